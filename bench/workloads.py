@@ -89,6 +89,11 @@ STRINGS = [
     Test("incr", check=is_counted, key="counter:__rand_int__"),
     Test("mset", share=5, check=is_key_set("STRLEN", VALUE_SIZE)),
 ]
+# Ten keys, on several cores if there are any: the fill is that of the other tests.
+SEVERAL = [
+    Test("mget", ("MGET", *["key:__rand_int__"] * 10), share=5),
+    STRINGS[-1],
+]
 COLLECTIONS = [
     Test("lpush", keys=ONE, key="mylist", check=has_all("LLEN", "mylist")),
     Test("rpush", keys=ONE, key="mylist", check=has_all("LLEN", "mylist")),
@@ -115,7 +120,8 @@ COLLECTIONS = [
     Test("hgetall", ("HGETALL", "myhash"), ONE, 5, "myhash", ("HSET",), fill_hash,
          has(HASH_FIELDS, "HLEN", "myhash")),
 ]
-GROUPS = {"strings": STRINGS, "collections": COLLECTIONS, "all": STRINGS + COLLECTIONS}
+GROUPS = {"strings": STRINGS, "several": SEVERAL, "collections": COLLECTIONS,
+          "all": STRINGS + SEVERAL[:1] + COLLECTIONS}
 TESTS = {test.name: test for test in GROUPS["all"]}
 
 

@@ -2,9 +2,9 @@ gf_library(core
   alloc.c assert.c buf.c bytes.c double.c error.c extent.c fiber.c histogram.c log.c option.c pages.c slab.c
 )
 target_sources(gf_core PRIVATE
-  core.c driver_epoll.c driver_epoll_file.c driver_posix.c driver_posix_disk.c driver_posix_file.c
-  driver_sweep.c driver_uring.c driver_uring_buffers.c driver_uring_file.c mesh.c ring.c thread.c
-  timer.c
+  core.c daemon.c driver_epoll.c driver_epoll_file.c driver_posix.c driver_posix_disk.c
+  driver_posix_file.c driver_sweep.c driver_uring.c driver_uring_buffers.c driver_uring_file.c
+  mesh.c ring.c thread.c timer.c
 )
 find_library(URING_LIBRARY uring REQUIRED)
 target_link_libraries(gf_core PRIVATE ${URING_LIBRARY})

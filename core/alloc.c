@@ -7,8 +7,9 @@
  * and a locked read-modify-write (20 times as dear) is not needed. Readers may see a figure that
  * is a few blocks old.
  *
- * What clients make large (values, requests, replies) is an extent (core/extent.h): the allocator
- * would keep its memory, and its share of what is resident could not be bounded.
+ * What clients make large (values, requests, replies, batches of the log) is an extent
+ * (core/extent.h): the allocator would keep its memory, and its share of what is resident could not
+ * be bounded.
  *
  * With GF_SYSTEM_ALLOC all blocks come from the C library, where a sanitizer can watch them.
  */
@@ -223,14 +224,42 @@ void *gf_alloc_zero(enum gf_memory_kind kind, size_t size)
 
 void *gf_alloc_aligned(enum gf_memory_kind kind, size_t size, size_t alignment)
 {
+    void *block = NULL;
+
     GF_ASSERT(alignment != 0);
     GF_ASSERT((alignment & (alignment - 1)) == 0);
     GF_ASSERT(alignment <= ALIGNMENT_MAX);
 
     if (alignment < BLOCK_ALIGNMENT)
         alignment = BLOCK_ALIGNMENT;
-    return block_required(
-        block_booked(kind, block_spoiled(block_take_aligned(size_round(size), alignment), size)));
+    if (size_is_extent(kind, size))
+        block = gf_extent_take(size);
+    if (!block)
+        block = block_spoiled(block_take_aligned(size_round(size), alignment), size);
+    return block_required(block_booked(kind, block));
+}
+
+void *gf_realloc_aligned(enum gf_memory_kind kind, void *block, size_t used, size_t size,
+                         size_t alignment)
+{
+    void *resized = NULL;
+
+    GF_ASSERT(used <= gf_alloc_size(block));
+    GF_ASSERT(used <= size);
+
+    if (used == 0) {
+        gf_free(kind, block); /* first: the two need not be there at once */
+        return gf_alloc_aligned(kind, size, alignment);
+    }
+    /* Extents begin with a page, and often grow where they are. */
+    if (gf_extent_holds(block) && size_is_extent(kind, size))
+        resized = gf_realloc_try(kind, block, size);
+    if (resized)
+        return resized;
+    resized = gf_alloc_aligned(kind, size, alignment);
+    memcpy(resized, block, used);
+    gf_free(kind, block);
+    return resized;
 }
 
 /* From an extent to none, or the other way. */

@@ -52,6 +52,10 @@ void *gf_alloc_try(enum gf_memory_kind kind, size_t size);
 
 /* gf_alloc_aligned - alignment a power of two, at most 4096. Freed with gf_free. */
 void *gf_alloc_aligned(enum gf_memory_kind kind, size_t size, size_t alignment);
+/* gf_realloc_aligned - a block as gf_alloc_aligned gives it, which begins with the first `used`
+ * bytes of `block`; NULL is fine for that. */
+void *gf_realloc_aligned(enum gf_memory_kind kind, void *block, size_t used, size_t size,
+                         size_t alignment);
 
 /* gf_realloc_try - grow or shrink; NULL when there is no memory (the block is then untouched). */
 void *gf_realloc_try(enum gf_memory_kind kind, void *block, size_t size);

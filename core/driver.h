@@ -140,8 +140,8 @@ struct gf_driver_ops {
      * they are for start-up and rare moments. Names that were made, changed or removed are on the
      * disk when the call returns.
      *
-     * file_open      flags: enum gf_file_flag. A handle, or GF_ENOENT, GF_EEXIST, GF_EACCES (also a
-     *                read-only file system), GF_EMFILE, GF_ENOSPACE, GF_EIO
+     * file_open      flags: enum gf_file_flag. A handle, or GF_ENOENT, GF_EEXIST, GF_EACCES,
+     *                GF_EREADONLY, GF_EMFILE, GF_ENOSPACE, GF_EIO
      * file_size      bytes
      * file_close     nothing may be in flight
      * file_allocate  the first `size` bytes have their place on the disk; contents are not promised

@@ -34,8 +34,9 @@ int gf_posix_error(int system_error)
         return GF_EADDRINUSE;
     case EACCES:
     case EPERM:
-    case EROFS:
         return GF_EACCES;
+    case EROFS:
+        return GF_EREADONLY;
     case EMFILE:
     case ENFILE:
         return GF_EMFILE;

@@ -16,7 +16,8 @@
     X(GF_EEXIST,            -11, "it is there already")                           \
     X(GF_ENOSPACE,          -12, "no space left on the disk")                     \
     X(GF_EBUSY,             -13, "another process uses it")                       \
-    X(GF_ECORRUPT,          -14, "stored data is damaged")
+    X(GF_ECORRUPT,          -14, "stored data is damaged")                        \
+    X(GF_EREADONLY,         -15, "the file system is read-only")
 
 enum gf_error {
     GF_OK = 0,

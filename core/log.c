@@ -9,11 +9,13 @@
 #include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "core/assert.h"
 #include "core/core.h"
+#include "core/driver_posix.h"
 #include "core/error.h"
 
 #define LOG_FILE_MODE 0644
@@ -30,10 +32,36 @@ const struct gf_option_value gf_log_level_values[] = {
     {.name = "warning", .value = GF_LOG_WARNING}, {.name = NULL},
 };
 
+static int log_file_open(const char *path)
+{
+    return open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, LOG_FILE_MODE);
+}
+
+/* The file behind the descriptor is the one of that name. Threads that see it go at the same time
+ * each put a descriptor of the same new file there. */
+static void log_follow(const struct gf_log *log)
+{
+    struct stat ours;
+    struct stat named;
+    int file;
+
+    if (fstat(log->file, &ours) != 0 ||
+        (stat(log->path, &named) == 0 && named.st_ino == ours.st_ino &&
+         named.st_dev == ours.st_dev))
+        return;
+    file = log_file_open(log->path);
+    if (file < 0)
+        return; /* better where nobody looks than nowhere */
+    (void)dup3(file, log->file, O_CLOEXEC);
+    (void)close(file);
+}
+
 static void log_write_file(struct gf_log *log, const char *line, size_t size)
 {
     ssize_t written;
 
+    if (log->file_owned)
+        log_follow(log);
     do {
         written = write(log->file, line, size);
     } while (written < 0 && errno == EINTR);
@@ -45,16 +73,15 @@ int gf_log_open(struct gf_log *log, const char *path, enum gf_log_level level, u
     int file = STDERR_FILENO;
 
     if (path[0]) {
-        file = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, LOG_FILE_MODE);
-        if (file < 0 && (errno == EACCES || errno == EPERM || errno == EROFS))
-            return GF_EACCES;
+        file = log_file_open(path);
         if (file < 0)
-            return errno == ENOENT ? GF_ENOENT : GF_EIO;
+            return gf_posix_error(errno);
     }
     *log = (struct gf_log){
         .level = (int)level,
         .wall_us = wall_us,
         .file = file,
+        .path = path,
         .file_owned = path[0] != '\0',
         .write = log_write_file,
     };
@@ -189,4 +216,3 @@ void gf_log_line(enum gf_log_level level, const char *format, ...)
     log_event(level, format, args);
     va_end(args);
 }
-

@@ -7,6 +7,8 @@
  * mix. The date is the clock of the core whose turn it is; threads that are no core (`-` in the
  * place of the core's number) use the time a core logged last.
  *
+ * Who rotates logs moves the file away and tells nobody: the next line goes to a new one.
+ *
  * Libraries return errors; the folders that decide what to do about them log, once. What a client
  * can cause at will is logged through a guard.
  */
@@ -32,7 +34,8 @@ enum gf_log_level {
 struct gf_log {
     _Atomic int level;           /* enum gf_log_level; lower ones are dropped */
     _Atomic uint64_t wall_us;    /* Unix time of the last line from a core */
-    int file;                    /* descriptor */
+    int file;                    /* descriptor; its number stays, the file behind it may change */
+    const char *path;            /* of the file; "" for stderr; borrowed */
     bool file_owned;             /* closed by gf_log_close */
     /* What writes a finished line; the simulator and tests put their own here. */
     void (*write)(struct gf_log *log, const char *line, size_t size);
@@ -41,8 +44,9 @@ struct gf_log {
 
 /* gf_log_open - lines go to the end of the file `path`, or to stderr when it is "".
  *
+ * path       borrowed until gf_log_close
  * wall_us    Unix time in microseconds for lines from before the first core runs; 0 = not known
- * Returns    GF_OK, GF_EACCES, GF_ENOENT or GF_EIO (the log is then untouched)
+ * Returns    GF_OK, or as file_open of a driver (the log is then untouched)
  */
 int gf_log_open(struct gf_log *log, const char *path, enum gf_log_level level, uint64_t wall_us);
 

@@ -283,7 +283,8 @@ static int refuse_change(const struct gf_option *row, void *options, struct why 
         gf_free(GF_MEMORY_OTHER, *(gf_option_ctype_TEXT *)option_field(row, options));
     option_init(row, options);
     size = gf_option_format(row, options, initial, sizeof(initial));
-    snprintf(why.text, why.size, "only '%.*s' works in this build", (int)size, initial);
+    snprintf(why.text, why.size, "only '%.*s' works in this build. %s", (int)size, initial,
+             row->doc);
     return GF_EINVAL;
 }
 

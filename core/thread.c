@@ -1,12 +1,16 @@
 /* Threads of the cores, the signals they do not see, and what the machine gives to this process. */
 #include "core/thread.h"
 
+#include <errno.h>
+#include <linux/seccomp.h>
 #include <pthread.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "core/assert.h"
@@ -142,6 +146,29 @@ uint64_t gf_machine_memory_limit(void)
     cgroup_walk("/sys/fs/cgroup", "", memory_limit_look, &bytes);
     cgroup_walk("/sys/fs/cgroup/memory", "memory", memory_limit_look, &bytes);
     return bytes;
+}
+
+/* A filter cannot be read, only tried: by a child, which it may kill. */
+bool gf_machine_lets_pin(void)
+{
+    cpu_set_t cpus;
+    int status = 0;
+    pid_t child;
+
+    if (prctl(PR_GET_SECCOMP) != SECCOMP_MODE_FILTER ||
+        sched_getaffinity(0, sizeof(cpus), &cpus) != 0)
+        return true;
+    child = fork();
+    if (child == 0) {
+        (void)prctl(PR_SET_DUMPABLE, 0); /* no core file of that */
+        (void)sched_setaffinity(0, sizeof(cpus), &cpus);
+        _exit(0);
+    }
+    if (child < 0)
+        return false;
+    while (waitpid(child, &status, 0) < 0 && errno == EINTR)
+        continue;
+    return WIFEXITED(status);
 }
 
 /* ---- Threads ---- */

@@ -13,6 +13,10 @@ uint16_t gf_machine_cores(void);
 /* gf_machine_memory_limit - the cgroup's memory limit in bytes, or the machine's memory. */
 uint64_t gf_machine_memory_limit(void);
 
+/* gf_machine_lets_pin - false where a filter of system calls, as services have it, would end the
+ * process for it. */
+bool gf_machine_lets_pin(void);
+
 /* One core's thread. */
 struct gf_thread {
     struct gf_core *core;

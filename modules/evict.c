@@ -18,10 +18,9 @@ void gf_evictor_init(struct gf_evictor *evictor, enum gf_eviction_policy policy,
     *evictor = (struct gf_evictor){.policy = policy, .samples = samples ? samples : 1};
 }
 
-/* Keys of the keyspace that the policy may take. */
-static uint64_t candidates_count(enum gf_eviction_policy policy, const struct gf_keyspace *keyspace)
+uint64_t gf_evictor_count(const struct gf_evictor *evictor, const struct gf_keyspace *keyspace)
 {
-    switch (policy) {
+    switch (evictor->policy) {
     case GF_ALLKEYS_LRU:
     case GF_ALLKEYS_LFU:
     case GF_ALLKEYS_RANDOM:
@@ -46,7 +45,7 @@ static struct gf_keyspace *keyspace_choose(struct gf_evictor *evictor,
         uint64_t random = gf_random_next(seed);
         uint32_t index = (uint32_t)(((random >> 32) * source->count) >> 32);
         struct gf_keyspace *keyspace = source->at(source->context, index);
-        uint64_t count = keyspace ? candidates_count(evictor->policy, keyspace) : 0;
+        uint64_t count = keyspace ? gf_evictor_count(evictor, keyspace) : 0;
 
         if (count > evictor->count_max)
             evictor->count_max = count;
@@ -71,7 +70,7 @@ static struct gf_keyspace *keyspace_search(struct gf_evictor *evictor,
         uint32_t index = (start + i) % source->count;
         struct gf_keyspace *keyspace = source->at(source->context, index);
 
-        if (keyspace && candidates_count(evictor->policy, keyspace) > 0) {
+        if (keyspace && gf_evictor_count(evictor, keyspace) > 0) {
             *ret_index = index;
             return keyspace;
         }

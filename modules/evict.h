@@ -54,6 +54,9 @@ struct gf_evict_goal {
 /* gf_evictor_init - also when the policy or the number of samples has changed. */
 void gf_evictor_init(struct gf_evictor *evictor, enum gf_eviction_policy policy, uint32_t samples);
 
+/* gf_evictor_count - keys of a keyspace that may go under this policy. */
+uint64_t gf_evictor_count(const struct gf_evictor *evictor, const struct gf_keyspace *keyspace);
+
 /* gf_evictor_run - evict keys until the goal is reached, the budget spent, or nothing is found.
  * Objects of all keyspaces may move.
  *

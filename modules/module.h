@@ -53,7 +53,8 @@ struct gf_value;
     X(GF_POSTPONES, 25, "") /* GF_SLICED, several keys: calls gf_exec_is_long all the same */      \
     X(GF_SEEDED, 26, "")    /* writes what chance decides: x->seed goes to the log */              \
     X(GF_TWO_DATABASES, 27, "") /* MOVE: changes its one key in another database, too */           \
-    X(GF_LOOKS_UP, 28, "")  /* writes what it reads of its keys: they are hits or misses */
+    X(GF_LOOKS_UP, 28, "")  /* writes what it reads of its keys: they are hits or misses */        \
+    X(GF_DISABLED, 29, "")  /* set by gf_registry_disable: only the log may run it */
 
 enum gf_command_flag {
 #define GF_COMMAND_FLAG(flag, bit, name) flag = 1u << (bit),
@@ -155,9 +156,8 @@ struct gf_command {
     int16_t element;   /* word index of an element of the first key's value, for gf_type.prefetch:
                         * HSET's field, say; 0 = none */
     enum gf_merge merge;
-    /* Keys that key_first/last/step cannot say (GF_MOVABLE; of a GF_PUBSUB command, that there are
-     * none): writes at most `max` word indexes,
-     * returns how many there are; 0 and a broken command line are the same. */
+    /* Keys that key_first/last/step cannot say (GF_MOVABLE; of a GF_PUBSUB command: none): writes
+     * at most `max` word indexes, returns how many there are; 0, too, for a broken command line. */
     uint32_t (*find_keys)(const struct gf_bytes *words, uint32_t count, uint32_t *ret_indexes,
                           uint32_t max);
     /* Does this request read keys that only data tells (SORT with BY)? It is given every partition

@@ -7,6 +7,7 @@
 #include "modules/keyspace.h"
 #include "modules/module.h"
 #include "modules/place.h"
+#include "modules/registry.h"
 
 #define SAMPLES_DEFAULT 5 /* elements of a collection that MEMORY USAGE looks at */
 
@@ -87,16 +88,13 @@ static void object_freq(struct gf_exec *x)
 static void usage_answer(struct gf_exec *x, const struct gf_type *type,
                          const struct gf_object *object, uint64_t samples)
 {
-    uint64_t size = gf_object_memory(object);
-
     if ((object->flags & GF_OBJECT_POINTER) != 0) {
         uint64_t steps = gf_type_steps(type, object);
 
         if (gf_exec_is_long(x, samples != 0 && samples < steps ? samples : steps))
             return;
-        size += type->memory(gf_object_pointer(object), samples, &x->pace);
     }
-    gf_reply_int(x->reply, (int64_t)size);
+    gf_reply_int(x->reply, (int64_t)gf_type_memory(type, object, samples, &x->pace));
 }
 
 static void memory_usage(struct gf_exec *x)

@@ -465,3 +465,13 @@ uint32_t gf_command_counted_keys(const struct gf_bytes *words, uint32_t count, u
         ret_indexes[i] = at + 1 + i;
     return (uint32_t)keys;
 }
+
+size_t gf_type_memory(const struct gf_type *type, const struct gf_object *object, uint64_t samples,
+                      struct gf_pace *pace)
+{
+    size_t size = gf_object_memory(object);
+
+    if (object->flags & GF_OBJECT_POINTER)
+        size += type->memory(gf_object_pointer(object), samples, pace);
+    return size;
+}

@@ -36,6 +36,10 @@ int gf_registry_add(const struct gf_registry *registry, const struct gf_module *
 struct gf_registry *gf_registry_remove(const struct gf_registry *registry,
                                        const struct gf_module *module);
 
+/* gf_registry_disable - a command is no longer listed, and its row says GF_DISABLED; logs still
+ * find it. Before others use the registry. Returns false: there is no such command. */
+bool gf_registry_disable(struct gf_registry *registry, struct gf_bytes name);
+
 /* gf_registry_find - the row of a command by its name, ignoring case; NULL if unknown. Container
  * commands (CLIENT, OBJECT …) give their own row. Hot: called once per request. */
 const struct gf_command *gf_registry_find(const struct gf_registry *registry, struct gf_bytes name);
@@ -91,3 +95,7 @@ static inline bool gf_command_arity_ok(const struct gf_command *row, uint32_t co
 {
     return row->arity >= 0 ? count == (uint32_t)row->arity : count >= (uint32_t)-row->arity;
 }
+
+/* gf_type_memory - bytes that a key takes with its value; samples and pace as in gf_type.memory. */
+size_t gf_type_memory(const struct gf_type *type, const struct gf_object *object, uint64_t samples,
+                      struct gf_pace *pace);

@@ -391,19 +391,25 @@ static void key_prefetch(const struct gf_object *object)
     gf_prefetch((const char *)object + 23);
 }
 
-/* Lines that moving home bucket `index` will need, and some of those after it. */
-static void table_prefetch_home(const struct gf_table *table, uint32_t index)
+/* Lines that hashing the objects of bucket `index` will need, and some buckets after it. */
+static void half_prefetch(const struct gf_table_half *half, uint32_t index)
 {
-    const struct gf_table_half *old = &table->half[0];
     const struct gf_bucket *bucket;
 
-    if (index + PREFETCH_BUCKETS < old->allocated)
-        gf_prefetch(gf_half_bucket(old, index + PREFETCH_BUCKETS));
-    if (index >= old->allocated)
+    if (index + PREFETCH_BUCKETS < half->allocated)
+        gf_prefetch(gf_half_bucket(half, index + PREFETCH_BUCKETS));
+    if (index >= half->allocated)
         return;
-    bucket = gf_half_bucket(old, index);
+    bucket = gf_half_bucket(half, index);
     for (uint32_t used = gf_bucket_used(bucket); used; used &= used - 1)
         key_prefetch(gf_bucket_object(bucket, (uint32_t)__builtin_ctz(used)));
+}
+
+void gf_table_prefetch_home(const struct gf_table *table, uint64_t hash)
+{
+    const struct gf_table_half *half = &table->half[gf_table_half_of(table, hash)];
+
+    half_prefetch(half, gf_half_home(half, hash));
 }
 
 /* Move the frontier by one bucket. */
@@ -413,7 +419,7 @@ static void table_step_one(struct gf_table *table, struct known *known)
     uint32_t next = table->frontier_bucket + 1;
     uint64_t frontier = (((uint64_t)next << 32) + old->buckets - 1) / old->buckets;
 
-    table_prefetch_home(table, table->frontier_bucket + PREFETCH_OBJECTS);
+    half_prefetch(old, table->frontier_bucket + PREFETCH_OBJECTS);
     table_move_home(table, known);
     /* Searches start at home buckets below the frontier: these must exist. */
     half_reserve(table, &table->half[1], gf_half_home(&table->half[1], (frontier - 1) << 32));
@@ -436,7 +442,7 @@ bool gf_table_step(struct gf_table *table, uint32_t budget)
         return false;
     known_init(&known);
     for (uint32_t ahead = 0; ahead < PREFETCH_OBJECTS; ahead++)
-        table_prefetch_home(table, table->frontier_bucket + ahead);
+        half_prefetch(&table->half[0], table->frontier_bucket + ahead);
     for (; budget > 0 && gf_table_is_changing(table); budget--)
         table_step_one(table, &known);
     return gf_table_is_changing(table);

@@ -237,10 +237,12 @@ struct gf_table_entry {
  * ret_entries  room for GF_GATHER_MAX
  * ret_next     the upper 32 bits of the hash at which the range ends; 2^32 at the end of all
  * Returns      how many objects
+ * gf_table_prefetch_home - before that, and before something else is done; reads a bucket.
  */
 #define GF_GATHER_MAX 64u
 uint32_t gf_table_gather(const struct gf_table *table, uint64_t hash,
                          struct gf_table_entry *ret_entries, uint64_t *ret_next);
+void gf_table_prefetch_home(const struct gf_table *table, uint64_t hash);
 
 /* gf_table_memory - bytes of the buckets and their directories. */
 size_t gf_table_memory(const struct gf_table *table);

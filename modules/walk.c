@@ -17,9 +17,10 @@ struct scan {
     const struct gf_keyspace *keyspace;
     uint32_t count;   /* wanted */
     uint32_t visited; /* so far */
+    bool enough;      /* says the visitor */
     uint64_t last;    /* cursor position of the last one visited */
     uint64_t now_ms;
-    void (*visit)(void *context, struct gf_object *object);
+    bool (*visit)(void *context, struct gf_object *object);
     void *context;
 };
 
@@ -33,11 +34,12 @@ static bool scan_entries(struct scan *scan, const struct gf_table_entry *entries
 
         if (gf_keyspace_is_expired(scan->keyspace, entries[i].object, scan->now_ms))
             continue;
-        if (scan->visited >= scan->count && position != scan->last) {
+        if ((scan->enough || scan->visited >= scan->count) && position != scan->last) {
             *ret_cursor = position;
             return false;
         }
-        scan->visit(scan->context, entries[i].object);
+        if (!scan->visit(scan->context, entries[i].object))
+            scan->enough = true;
         scan->visited++;
         scan->last = position;
     }
@@ -45,7 +47,7 @@ static bool scan_entries(struct scan *scan, const struct gf_table_entry *entries
 }
 
 uint64_t gf_keyspace_scan(struct gf_keyspace *keyspace, uint64_t cursor, uint32_t count,
-                          uint64_t now_ms, void (*visit)(void *context, struct gf_object *object),
+                          uint64_t now_ms, bool (*visit)(void *context, struct gf_object *object),
                           void *context)
 {
     struct scan scan = {.keyspace = keyspace,
@@ -64,6 +66,8 @@ uint64_t gf_keyspace_scan(struct gf_keyspace *keyspace, uint64_t cursor, uint32_
     for (; budget > 0; budget--) {
         uint32_t found = gf_table_gather(&keyspace->table, hash, entries, &next);
 
+        if (next != HASH_END)
+            gf_table_prefetch_home(&keyspace->table, next << 32);
         if (!scan_entries(&scan, entries, found, &cursor))
             return cursor;
         if (next == HASH_END)

@@ -8,7 +8,7 @@
 #include "raft/segment.h"
 
 #define CAPACITY_MIN (64u << 10)
-#define CAPACITY_KEPT_MAX (16u << 20) /* what an idle log may hold on to, twice */
+#define DOUBLING_LIMIT (1u << 20) /* above it the memory grows by a half, not by a whole */
 
 void gf_batch_init(struct gf_batch *batch, uint32_t frame_size_max)
 {
@@ -29,18 +29,17 @@ void gf_batch_deinit(struct gf_batch *batch)
 static void batch_reserve(struct gf_batch *batch, size_t size)
 {
     size_t needed = batch->size + size + GF_FILE_BLOCK;
-    size_t capacity = batch->capacity ? 2 * batch->capacity : CAPACITY_MIN;
-    char *data;
+    size_t capacity = batch->capacity < DOUBLING_LIMIT ? 2 * batch->capacity
+                                                       : batch->capacity + batch->capacity / 2;
 
     if (GF_LIKELY(needed <= batch->capacity))
         return;
+    if (capacity < CAPACITY_MIN)
+        capacity = CAPACITY_MIN;
     if (capacity < needed)
         capacity = needed;
-    data = gf_alloc_aligned(GF_MEMORY_LOG, capacity, GF_FILE_BLOCK);
-    if (batch->size > 0)
-        memcpy(data, batch->data, batch->size);
-    gf_free(GF_MEMORY_LOG, batch->data);
-    batch->data = data;
+    batch->data =
+        gf_realloc_aligned(GF_MEMORY_LOG, batch->data, batch->size, capacity, GF_FILE_BLOCK);
     batch->capacity = capacity;
 }
 
@@ -113,13 +112,17 @@ void gf_batch_finish(struct gf_batch *batch)
 
 void gf_batch_clear(struct gf_batch *batch)
 {
-    bool too_large = batch->capacity > CAPACITY_KEPT_MAX ||
-                     (batch->capacity > CAPACITY_MIN && batch->size < batch->capacity / 4);
-
-    if (too_large)
-        gf_batch_deinit(batch);
+    if (batch->size > batch->used_max)
+        batch->used_max = batch->size;
     batch->size = 0;
     batch->frame_at = 0;
     batch->records_count = 0;
     batch->frames_count = 0;
+}
+
+void gf_batch_trim(struct gf_batch *batch)
+{
+    if (batch->size == 0 && batch->capacity > CAPACITY_MIN && batch->used_max < batch->capacity / 4)
+        gf_batch_deinit(batch);
+    batch->used_max = 0;
 }

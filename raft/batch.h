@@ -14,6 +14,7 @@ struct gf_batch {
     char *data;  /* aligned to GF_FILE_BLOCK; owned */
     size_t size; /* bytes in use */
     size_t capacity;
+    size_t used_max;         /* bytes of the largest one since gf_batch_trim */
     size_t frame_at;         /* where the last frame begins */
     uint32_t records_count;  /* in that one; 0 = there is none that more could go into */
     uint32_t frames_count;   /* before that one */
@@ -30,5 +31,7 @@ void gf_batch_append(struct gf_batch *batch, const struct gf_record *record);
 /* gf_batch_finish - the last frame gets no more records; `data` can be written up to `size`. */
 void gf_batch_finish(struct gf_batch *batch);
 
-/* gf_batch_clear - empty again. Memory that a rare large batch took is given back. */
+/* gf_batch_clear - empty again, with its memory for the next one.
+ * gf_batch_trim - now and then: what was hardly used since the last time is given back. */
 void gf_batch_clear(struct gf_batch *batch);
+void gf_batch_trim(struct gf_batch *batch);

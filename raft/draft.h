@@ -27,6 +27,12 @@ struct gf_tail {
     bool is_used;  /* it was another segment: its blocks were written before */
 };
 
+/* gf_tail_left - bytes that frames can still take: the last block is the mark's. */
+static inline uint64_t gf_tail_left(const struct gf_tail *tail)
+{
+    return tail->size - GF_FILE_BLOCK - tail->end;
+}
+
 struct gf_draft {
     struct gf_core *core;
     const char *dir; /* borrowed */

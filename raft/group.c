@@ -9,10 +9,6 @@
 #include "raft/step.h"
 #include "raft/wal.h"
 
-/* An open entry's memory is kept for the next one, but not what a single large one needed: there
- * are hundreds of groups. */
-#define OPEN_CAPACITY_KEPT (32 * 1024)
-
 void gf_group_init(struct gf_group *group, uint16_t id, uint64_t node)
 {
     GF_ASSERT(node != 0);
@@ -264,8 +260,6 @@ void gf_group_submit(struct gf_group *group, uint64_t now_ms)
     gf_step(group, &event);
     /* The wal has a copy, and nobody else will ask for it. */
     group->open.size = 0;
-    if (group->open.capacity > OPEN_CAPACITY_KEPT)
-        gf_buf_deinit(&group->open);
 }
 
 void gf_group_persisted(struct gf_group *group, uint64_t now_ms)

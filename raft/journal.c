@@ -33,10 +33,12 @@
 
 /* So much does not wait for its interval: a write of this size uses the disk well. */
 #define OPEN_SIZE_MAX (1u << 20)
-/* In one group, less: an entry that grows further is memory that is fetched, copied and given back
- * each time, which cost a third of the time of a SET of one key at 64 deep. */
-#define ENTRY_SIZE_MAX (256u << 10)
-#define REASON_SIZE 512
+/* An open entry's memory is kept for the group's next one, but not what a large one needed: there
+ * are hundreds of groups. The few that are busy pass that on among themselves. */
+#define ENTRY_CAPACITY_KEPT (32u << 10)
+#define ENTRY_CAPACITY_MAX (2u << 20)
+#define SPARES_COUNT 4u
+#define REASON_SIZE 1024
 
 enum journal_state {
     JOURNAL_READING,     /* the log is read and applied            */
@@ -70,6 +72,8 @@ struct gf_journal {
     struct gf_group *begun;     /* whose open entry was asked for last, and how long it was then */
     size_t begun_size;
     uint64_t open_size; /* bytes in open entries, but for what came to `begun` since */
+    struct gf_buf spares[SPARES_COUNT]; /* empty, with the memory of large entries; owned */
+    uint32_t spares_count;
 
     uint64_t appended;      /* bytes of entries given to the wal */
     uint64_t submitted;     /* batches given to the wal */
@@ -166,7 +170,7 @@ static void journal_campaign_done(struct gf_journal *journal)
     for (uint32_t i = 0; i < journal->groups_count; i++)
         gf_group_lead(&journal->groups[i], now_ms);
     journal->state = JOURNAL_OPEN;
-    journal->owner->opened(journal->owner, GF_OK, NULL);
+    journal->owner->opened(journal->owner, GF_OK, journal->reason);
 }
 
 static void journal_read_done(struct gf_wal_owner *owner, int error, const char *reason)
@@ -181,9 +185,11 @@ static void journal_read_done(struct gf_wal_owner *owner, int error, const char 
         journal_refuse(journal, error, reason);
         return;
     }
+    if (reason)
+        (void)snprintf(journal->reason, sizeof(journal->reason), "%s", reason);
     if (journal->only_read) {
         journal->state = JOURNAL_READ;
-        journal->owner->opened(journal->owner, GF_OK, NULL);
+        journal->owner->opened(journal->owner, GF_OK, journal->reason);
         return;
     }
     journal->state = JOURNAL_CAMPAIGNING;
@@ -236,6 +242,19 @@ static void journal_schedule(struct gf_journal *journal)
         gf_timer_start(journal->core, &journal->timer, wait_ns);
 }
 
+/* The group's entry is written, and empty again. */
+static void journal_keep_memory(struct gf_journal *journal, struct gf_group *group)
+{
+    if (group->open.capacity <= ENTRY_CAPACITY_KEPT)
+        return;
+    if (journal->spares_count == SPARES_COUNT || group->open.capacity > ENTRY_CAPACITY_MAX) {
+        gf_buf_deinit(&group->open);
+        return;
+    }
+    journal->spares[journal->spares_count++] = group->open;
+    group->open = (struct gf_buf){0};
+}
+
 struct gf_buf *gf_journal_begin(struct gf_journal *journal, uint16_t id)
 {
     struct gf_group *group = journal_find(journal, id);
@@ -246,8 +265,7 @@ struct gf_buf *gf_journal_begin(struct gf_journal *journal, uint16_t id)
     journal_count(journal);
     journal->begun = group;
     journal->begun_size = group->open.size;
-    if ((journal->open_size >= OPEN_SIZE_MAX || group->open.size >= ENTRY_SIZE_MAX) &&
-        !journal->is_due) {
+    if (journal->open_size >= OPEN_SIZE_MAX && !journal->is_due) {
         journal->is_due = true;
         journal_schedule(journal);
     }
@@ -255,6 +273,8 @@ struct gf_buf *gf_journal_begin(struct gf_journal *journal, uint16_t id)
         journal_schedule(journal);
     if (!group->is_open) {
         group->is_open = true;
+        if (group->open.capacity == 0 && journal->spares_count > 0)
+            group->open = journal->spares[--journal->spares_count];
         journal->open.groups[journal->open.count++] = group;
         if (journal->open.count == 1)
             journal_schedule(journal);
@@ -294,6 +314,7 @@ static void journal_write(struct gf_journal *journal)
     for (uint32_t i = 0; i < batch.count; i++) {
         batch.groups[i]->is_open = false;
         gf_group_submit(batch.groups[i], now_ms);
+        journal_keep_memory(journal, batch.groups[i]);
     }
     journal->submitted++;
     gf_wal_write(journal->wal);
@@ -388,16 +409,22 @@ void gf_journal_roll(struct gf_journal *journal)
 void gf_journal_release(struct gf_journal *journal, uint16_t id, uint64_t mark)
 {
     struct gf_group *group = journal_find(journal, id);
-    uint64_t needed = mark;
 
     GF_ASSERT(group != NULL);
     GF_ASSERT(mark >= group->needed);
     group->needed = mark;
+}
+
+void gf_journal_trim(struct gf_journal *journal)
+{
+    uint64_t needed = UINT64_MAX;
+
     for (uint32_t i = 0; i < journal->groups_count; i++) {
         if (journal->groups[i].needed < needed)
             needed = journal->groups[i].needed;
     }
-    gf_wal_release(journal->wal, needed);
+    if (journal->groups_count > 0)
+        gf_wal_release(journal->wal, needed);
 }
 
 uint64_t gf_journal_before(const struct gf_journal *journal, uint64_t mark)
@@ -483,6 +510,8 @@ void gf_journal_close(struct gf_journal *journal)
     gf_wal_close(journal->wal);
     for (uint32_t i = 0; i < journal->groups_count; i++)
         gf_group_deinit(&journal->groups[i]);
+    while (journal->spares_count > 0)
+        gf_buf_deinit(&journal->spares[--journal->spares_count]);
     gf_free(GF_MEMORY_LOG, journal->groups);
     gf_free(GF_MEMORY_LOG, journal->by_id);
     gf_free(GF_MEMORY_LOG, journal->open.groups);
@@ -545,6 +574,17 @@ void gf_journal_look_for_room(struct gf_journal *journal)
 {
     if (journal->state == JOURNAL_OPEN)
         gf_wal_look_for_room(journal->wal);
+}
+
+void gf_journal_give_room(struct gf_journal *journal)
+{
+    if (journal->state == JOURNAL_OPEN)
+        gf_wal_give_room(journal->wal);
+}
+
+void gf_journal_trim_memory(struct gf_journal *journal)
+{
+    gf_wal_trim_memory(journal->wal);
 }
 
 bool gf_journal_busy(const struct gf_journal *journal)

@@ -29,7 +29,8 @@ struct gf_journal_owner {
      * is, and others before it were released. */
     void (*apply)(struct gf_journal_owner *owner, uint16_t group, struct gf_bytes entry, bool cut);
     /* All entries were applied, and it may be written to; or it cannot be: `reason` tells the
-     * operator, and nothing but gf_journal_close may follow, after this call. */
+     * operator, and nothing but gf_journal_close may follow, after this call. When it is open:
+     * "", or what the operator may want to know of its end. */
     void (*opened)(struct gf_journal_owner *owner, int error, const char *reason);
     /* gf_journal_settled has grown. */
     void (*settled)(struct gf_journal_owner *owner);
@@ -80,9 +81,10 @@ void gf_journal_flush(struct gf_journal *journal);
 
 /* gf_journal_begin_anew - all that this group needs will be written from now on. Returns where that
  * begins, for gf_journal_release: it has been written, nothing before `mark` is needed any more.
- * The disk gets back what no group needs. */
+ * gf_journal_trim - the disk gets back what no group needs. */
 uint64_t gf_journal_begin_anew(struct gf_journal *journal, uint16_t group);
 void gf_journal_release(struct gf_journal *journal, uint16_t group, uint64_t mark);
+void gf_journal_trim(struct gf_journal *journal);
 /* gf_journal_before - bytes of the files that go when no group needs what lies before `mark`. */
 uint64_t gf_journal_before(const struct gf_journal *journal, uint64_t mark);
 
@@ -102,7 +104,13 @@ size_t gf_journal_room(const struct gf_journal *journal);
  * nothing is written. May fail, as a write. gf_journal_busy - it does, or writes, or a
  * file that nobody needs is being removed. */
 void gf_journal_look_for_room(struct gf_journal *journal);
+/* gf_journal_give_room - an old file that waits to be written to again goes, if there is one: the
+ * disk has no room for another log. */
+void gf_journal_give_room(struct gf_journal *journal);
 bool gf_journal_busy(const struct gf_journal *journal);
+
+/* gf_journal_trim_memory - now and then: memory that was hardly used since is given back. */
+void gf_journal_trim_memory(struct gf_journal *journal);
 
 /* gf_journal_placed - bytes that have their place already, whether the disk is full or not. */
 uint64_t gf_journal_placed(const struct gf_journal *journal);

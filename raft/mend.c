@@ -131,6 +131,7 @@ void gf_mend_start(struct gf_mend *mend)
 {
     struct gf_segments *segments = mend->segments;
     bool is_newer = mend->end > GF_SEGMENT_HEADER_SIZE && mend->written > mend->version;
+    uint64_t full_size = mend->end + GF_FILE_BLOCK; /* with its mark */
     int error = GF_OK;
 
     GF_ASSERT(mend->end >= GF_SEGMENT_HEADER_SIZE);
@@ -145,7 +146,7 @@ void gf_mend_start(struct gf_mend *mend)
         error = gf_segments_drop_last(segments);
     if (error == GF_OK)
         error = gf_draft_start(&mend->draft, mend->node, mend->number,
-                               is_newer || mend->end > mend->size ? mend->end : mend->size, false);
+                               is_newer || full_size > mend->size ? full_size : mend->size, false);
     if (error != GF_OK)
         mend_end(mend, error);
 }

@@ -59,7 +59,7 @@ static enum step recover_missing(struct gf_recover *r, uint64_t number)
     char path[GF_SEGMENT_PATH_MAX];
     uint32_t next = 0;
 
-    while (r->segments->items[next].number < number)
+    while (next < r->segments->count && r->segments->items[next].number < number)
         next++;
     damage_note(r, next, 0);
     gf_segment_path(path, r->options->dir, number, true);
@@ -232,7 +232,22 @@ static enum step frame_pass(struct gf_recover *r)
         r->begin = r->frame.oldest;
     gf_reader_take(&r->reader, gf_frame_room(r->frame.size));
     r->last = recover_here(r, r->position);
+    r->torn_size = r->frame.behind == 0 ? 0 : r->torn_size + gf_frame_room(r->frame.size);
     return STEP_ON;
+}
+
+/* While the end is searched: is this block the front of a frame that was being written? What an
+ * older segment has left in the file has a lower position. */
+static void torn_note(struct gf_recover *r)
+{
+    const char *block = r->reader.blocks.data;
+    struct gf_frame frame;
+
+    if (!gf_frame_is_claimed(block))
+        return;
+    frame = gf_frame_peek(block);
+    if (frame.position >= r->position && frame.size <= GF_FRAME_SIZE_MAX)
+        r->torn_size += gf_frame_room(frame.size);
 }
 
 /* While the end is searched: the next frame is not here. Does one behind it need it? */
@@ -247,6 +262,10 @@ static enum step frame_search(struct gf_recover *r, enum gf_frame_state state)
     r->is_lost = true;
     if (state == GF_FRAME_GOOD && r->frame.durable > r->lost.position)
         return recover_damaged(r, r->lost.index, r->lost.offset);
+    if (r->reader.index + 1 == r->segments->count &&
+        gf_mark_is_there(r->reader.blocks.data, r->segment.salt))
+        return recover_missing(r, r->segment.number + 1);
+    torn_note(r);
     gf_reader_take(&r->reader, GF_FILE_BLOCK);
     return STEP_ON;
 }
@@ -324,6 +343,22 @@ static void recover_mended(struct gf_mend *mend, int error)
     recover_end(r, GF_OK);
 }
 
+/* An operator who finds less than he expects should know what was not read. */
+static void recover_tell_torn(struct gf_recover *r)
+{
+    char path[GF_SEGMENT_PATH_MAX];
+
+    if (r->torn_size == 0)
+        return;
+    gf_segment_path(path, r->options->dir, r->segments->items[r->place.index].number, true);
+    (void)snprintf(r->reason, sizeof(r->reason),
+                   "%s ends at offset %" PRIu64 ": the %" PRIu64
+                   " bytes behind it were being written when the server or the machine stopped, "
+                   "and are cut off. That is what a crash leaves; with --durability sync, nothing "
+                   "that was acknowledged is lost",
+                   path, r->place.offset, r->torn_size);
+}
+
 /* All was read, and it is a log. */
 static void recover_end_giving(struct gf_recover *r)
 {
@@ -332,6 +367,7 @@ static void recover_end_giving(struct gf_recover *r)
     gf_reader_deinit(&r->reader);
     r->position = r->whole.position;
     r->place = r->whole;
+    recover_tell_torn(r);
     if (r->options->only_read) {
         r->mend.tail.handle = -1;
         recover_end(r, GF_OK);
@@ -377,8 +413,10 @@ static void recover_read(struct gf_recover *r, uint32_t first)
     r->lost = (struct gf_recover_place){0};
     /* The first segment of all begins with the first frame of all; any other one with any. */
     r->position = r->segments->items[first].number == 1 ? 1 : 0;
-    if (!r->is_giving)
+    if (!r->is_giving) {
         r->end = r->position;
+        r->torn_size = 0;
+    }
     gf_reader_start(&r->reader, r->segments, first);
     gf_core_defer(r->core, GF_PHASE_WORK, &r->work);
 }

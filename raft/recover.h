@@ -20,6 +20,8 @@
  *
  *     7   8   9   10   -          10 says: 2 of its batch before it, 3 behind it: 7 is the last one
  *
+ * A last segment that says that the log goes on is not the last one: files are missing.
+ *
  * Failure: `done` with an error and a reason, when no read is in flight any more.
  */
 #pragma once
@@ -37,7 +39,7 @@
 
 /* Somewhere in the log. */
 struct gf_recover_place {
-    uint32_t index;    /* in segments->items */
+    uint32_t index;    /* in segments->items; their count: a segment behind them is missing */
     uint64_t offset;   /* in that segment */
     uint64_t salt;     /* of it */
     uint32_t version;  /* of it */
@@ -50,7 +52,7 @@ struct gf_recover {
     struct gf_wal_owner *owner; /* gets the records */
     struct gf_segments *segments;
     /* Set by the owner, as all before: `mend.tail`, `position` and `oldest` say how the log goes
-     * on; or `reason` why it does not. */
+     * on; or `reason` why it does not. Without an error, `reason` is "", or what was cut off. */
     void (*done)(struct gf_recover *recover, int error);
     struct gf_mend mend;
     uint64_t position; /* of the next frame */
@@ -65,6 +67,7 @@ struct gf_recover {
     struct gf_op work;
     uint32_t first; /* segment in which the search began */
     struct gf_recover_place last; /* behind the last frame that the search has found */
+    uint64_t torn_size; /* bytes of frames behind the last whole batch, torn or not */
     uint64_t end;   /* the log's frames are those below this position; 0 = not known yet */
     uint64_t begin; /* number of the segment that is needed first, as a batch near the end says */
     bool is_giving; /* otherwise it searches the end */

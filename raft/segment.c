@@ -12,7 +12,9 @@
 
 #define SEGMENT_MAGIC UINT64_C(0x0a676f6c68736667) /* "gfshlog\n" */
 #define FRAME_MAGIC 0x6d617266u                    /* "fram" */
+#define MARK_MAGIC UINT64_C(0x0a6e6f2073656f67)    /* "goes on\n" */
 #define HASH_SIZE 8
+#define MARK_SIZE 16
 #define SEGMENT_SIZE 48 /* of the header's fields */
 #define NUMBER_DIGITS 16
 #define RECORD_SIZE_MAX (UINT64_C(1) << 48) /* more is no size, and sums of two do not wrap */
@@ -107,6 +109,20 @@ int gf_segment_read(struct gf_bytes data, struct gf_segment *ret_segment)
     ret_segment->salt = take_u64(&at);
     ret_segment->size = (uint64_t)blocks * GF_FILE_BLOCK;
     return GF_OK;
+}
+
+void gf_mark_write(uint64_t salt, char *data)
+{
+    memset(data, 0, GF_FILE_BLOCK);
+    put_u64(data + HASH_SIZE, MARK_MAGIC);
+    hash_write(data, MARK_SIZE, salt);
+}
+
+bool gf_mark_is_there(const char *data, uint64_t salt)
+{
+    const char *at = data + HASH_SIZE;
+
+    return take_u64(&at) == MARK_MAGIC && hash_is_good(data, MARK_SIZE, salt);
 }
 
 void gf_segment_path(char path[GF_SEGMENT_PATH_MAX], const char *dir, uint64_t number, bool made)

@@ -1,9 +1,10 @@
-/* The format of a segment: a file of a core's log. Version 2; all numbers little endian.
+/* The format of a segment: a file of a core's log. Version 3; all numbers little endian.
  *
  *     header        GF_SEGMENT_HEADER_SIZE bytes
  *     frame         whole blocks of GF_FILE_BLOCK bytes, the rest of the last one zeros
  *     frame         …
  *     anything      what was there before: no frame of this segment, because of the salt
+ *     mark          the last block of the file, when the log goes on in the next segment
  *
  *     header   offset  size  meaning
  *                   0     8  XXH3 of what follows, up to 48
@@ -36,17 +37,26 @@
  *                  16     8  term
  *                  24        payload
  *
+ *     mark     offset  size  meaning
+ *                   0     8  XXH3 of what follows, up to 16, seeded with the salt
+ *                   8     8  magic
+ *
  * A record that is larger than a frame lies in several, each of which holds one piece of it and
  * nothing else; each piece has the whole header, with the size of the piece.
  *
  * What was written together is a batch: frames without a gap, in one segment or in several. It
  * counts when all of them are there. A segment gets its first frame when all before it is safe.
  *
+ * A segment gets its mark when a whole batch has ended in the next one: which is there from then on
+ * as long as this one is, whatever happens. So one that has a mark and no successor tells that
+ * somebody has removed files, or not copied them. Segments from before there were marks have none,
+ * and programs from then pass over it.
+ *
  * Names: <number, 16 digits>.log, and .new while it is made: what has the first name has a header.
  *
- * Version 1 is the same, but for what may be in an entry, which is its owner's, and it does not say
- * the file's size: whoever knows only version 1 could not use it, so he must not begin to read.
- * Segments of both can be in one log.
+ * Versions 1 and 2 are the same, but for what may be in an entry, which is its owner's, and version
+ * 1 does not say the file's size: whoever knows only an older one could not use a newer one, so he
+ * must not begin to read. Segments of all can be in one log.
  */
 #pragma once
 
@@ -58,7 +68,7 @@
 #include "raft/record.h"
 
 #define GF_SEGMENT_HEADER_SIZE GF_FILE_BLOCK
-#define GF_SEGMENT_VERSION 2u
+#define GF_SEGMENT_VERSION 3u
 #define GF_FRAME_HEADER_SIZE 64u
 #define GF_FRAME_SIZE_MAX (1u << 20) /* bytes, whole blocks */
 #define GF_RECORD_HEADER_SIZE 24u
@@ -88,6 +98,10 @@ struct gf_frame {
 void gf_segment_write(const struct gf_segment *segment, char *data);
 /* gf_segment_read - Returns GF_OK, GF_ECORRUPT, or GF_EUNSUPPORTED for another version. */
 int gf_segment_read(struct gf_bytes data, struct gf_segment *ret_segment);
+
+/* gf_mark_write - GF_FILE_BLOCK bytes for the end of the segment with this salt. */
+void gf_mark_write(uint64_t salt, char *data);
+bool gf_mark_is_there(const char *data, uint64_t salt);
 
 /* gf_segment_path - of a segment in a folder; made: its final name. */
 void gf_segment_path(char path[GF_SEGMENT_PATH_MAX], const char *dir, uint64_t number, bool made);

@@ -90,21 +90,25 @@ static void removal_rested(struct gf_timer *timer)
 }
 
 /* Removes the next one, if there is one and it is time. */
-static void removal_look(struct gf_segments *segments)
+void gf_segments_give(struct gf_segments *segments)
 {
     struct gf_driver *driver = segments->core->driver;
 
     if (segments->is_removing || segments->is_closing || !gf_timer_is_idle(&segments->rest) ||
         segments->old_count == 0)
         return;
-    if (segments->old_count <= GF_SEGMENTS_SPARES_MAX &&
-        segments->items[0].size == segments->new_size)
-        return;
     gf_segment_path(segments->removal_path, segments->dir, segments->items[0].number, true);
     segments->removal =
         (struct gf_remove_op){.op.done = removal_done, .path = segments->removal_path};
     segments->is_removing = true;
     driver->ops->file_remove_start(driver, &segments->removal);
+}
+
+static void removal_look(struct gf_segments *segments)
+{
+    if (segments->old_count > GF_SEGMENTS_SPARES_MAX ||
+        (segments->old_count > 0 && segments->items[0].size != segments->new_size))
+        gf_segments_give(segments);
 }
 
 /* Those that were not read when the log was opened have no size yet. */

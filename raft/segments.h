@@ -76,6 +76,9 @@ int gf_segments_drop_last(struct gf_segments *segments);
 
 /* gf_segments_release - those before `number` are old. */
 void gf_segments_release(struct gf_segments *segments, uint64_t number);
+/* gf_segments_give - somebody else needs the room: an old one goes, though it could become a new
+ * one. */
+void gf_segments_give(struct gf_segments *segments);
 /* gf_segments_close - leave old ones where they are from now on; one may be on its way out. */
 void gf_segments_close(struct gf_segments *segments);
 

@@ -14,6 +14,9 @@
  * one that nobody needs any more, if there is one. And where it is a new file, blocks are written
  * before they are used.
  *
+ * The first batch that ends in another segment counts when the one before says that the log goes on
+ * (its mark, raft/segment.h).
+ *
  * Files that nobody needs are removed for their own part, whatever the log does (segments.h).
  *
  * On close: nothing is in flight, by contract.
@@ -69,6 +72,7 @@ struct gf_wal {
 
     struct gf_tail tail;     /* the segment that is written to */
     struct gf_tail next;     /* the one after it; handle -1 = there is none */
+    struct gf_tail before;   /* ... before it, until it has its mark; otherwise handle -1 */
     struct gf_draft draft;   /* of that one */
     enum roll roll;          /* does the next batch begin it, whatever place there is before? */
     uint64_t position;       /* of the next frame that is written */
@@ -78,6 +82,8 @@ struct gf_wal {
 
     struct gf_file_op write;
     struct gf_file_op ahead;
+    struct gf_file_op mark;
+    char *mark_data;        /* owned, while it is written */
     uint64_t ahead_end;     /* the tail has been written up to here */
     char *zeros;            /* AHEAD_SIZE; owned; NULL before it is needed */
     uint32_t in_flight;     /* the write and its chores */
@@ -185,7 +191,9 @@ static void next_use(struct gf_wal *wal)
 {
     struct gf_driver *driver = driver_of(wal);
 
-    driver->ops->file_close(driver, wal->tail.handle);
+    if (wal->before.handle >= 0) /* this batch has filled a whole one */
+        driver->ops->file_close(driver, wal->before.handle);
+    wal->before = wal->tail;
     wal->tail = wal->next;
     wal->next.handle = -1;
     wal->ahead_end = wal->tail.is_used ? wal->tail.size : wal->tail.end;
@@ -266,7 +274,7 @@ static struct gf_segments_item *tail_item(struct gf_wal *wal)
 static size_t frames_seal(struct gf_wal *wal)
 {
     const struct gf_batch *batch = batch_closed(wal);
-    uint64_t room = wal->tail.size - wal->tail.end;
+    uint64_t room = gf_tail_left(&wal->tail);
     uint64_t durable = wal->position;
     size_t at = wal->written;
 
@@ -332,6 +340,34 @@ static void batch_end(struct gf_wal *wal)
         wal->owner->durable(wal->owner);
 }
 
+static void mark_done(struct gf_op *op, int result)
+{
+    struct gf_wal *wal = gf_container(op, struct gf_wal, mark.op);
+    struct gf_driver *driver = driver_of(wal);
+
+    gf_free(GF_MEMORY_LOG, wal->mark_data);
+    wal->mark_data = NULL;
+    driver->ops->file_close(driver, wal->before.handle);
+    wal->before.handle = -1;
+    flight_done(wal, result);
+}
+
+/* A batch has ended in a new segment: the one before gets its mark. It is not synced: without it,
+ * all is as well as long as nobody removes files. */
+static void mark_start(struct gf_wal *wal)
+{
+    struct gf_driver *driver = driver_of(wal);
+
+    wal->mark_data = gf_alloc_aligned(GF_MEMORY_LOG, GF_FILE_BLOCK, GF_FILE_BLOCK);
+    gf_mark_write(wal->before.segment.salt, wal->mark_data);
+    wal->mark = (struct gf_file_op){.op.done = mark_done,
+                                    .data = wal->mark_data,
+                                    .size = GF_FILE_BLOCK,
+                                    .offset = wal->before.size - GF_FILE_BLOCK};
+    wal->in_flight++;
+    driver->ops->file_write_at(driver, wal->before.handle, &wal->mark);
+}
+
 /* No frame fits any more. */
 static void batch_wait(struct gf_wal *wal)
 {
@@ -376,7 +412,10 @@ static void batch_go_on(struct gf_wal *wal)
     GF_ASSERT(wal->state == WAL_WRITING);
     GF_ASSERT(wal->in_flight == 0);
     if (wal->written == batch_closed(wal)->size) {
-        batch_end(wal);
+        if (wal->before.handle >= 0)
+            mark_start(wal);
+        else
+            batch_end(wal);
         return;
     }
     if (wal->roll != ROLL_NOT && wal->written == 0 && !batch_roll(wal))
@@ -391,6 +430,12 @@ static void batch_go_on(struct gf_wal *wal)
         frames_write(wal, size);
     else
         batch_wait(wal);
+}
+
+void gf_wal_trim_memory(struct gf_wal *wal)
+{
+    for (int i = 0; i < 2; i++)
+        gf_batch_trim(&wal->batches[i]);
 }
 
 /* As a batch with nothing in it. */
@@ -436,12 +481,12 @@ struct gf_wal *gf_wal_open(struct gf_core *core, const struct gf_wal_options *op
                            struct gf_wal_owner *owner)
 {
     struct gf_wal *wal = gf_alloc_zero(GF_MEMORY_LOG, sizeof(*wal));
-    uint32_t frame_size_max = options->segment_size - GF_SEGMENT_HEADER_SIZE;
+    uint32_t frame_size_max = options->segment_size - GF_SEGMENT_HEADER_SIZE - GF_FILE_BLOCK;
     size_t dir_size = strlen(options->dir) + 1;
 
     gf_core_assert_here(core->id);
     GF_ASSERT(options->segment_size % GF_FILE_BLOCK == 0);
-    GF_ASSERT(options->segment_size > GF_SEGMENT_HEADER_SIZE);
+    GF_ASSERT(options->segment_size > GF_SEGMENT_HEADER_SIZE + GF_FILE_BLOCK);
     if (frame_size_max > GF_FRAME_SIZE_MAX)
         frame_size_max = GF_FRAME_SIZE_MAX;
     wal->core = core;
@@ -455,6 +500,7 @@ struct gf_wal *gf_wal_open(struct gf_core *core, const struct gf_wal_options *op
     wal->collecting = 1;
     wal->tail.handle = -1;
     wal->next.handle = -1;
+    wal->before.handle = -1;
     wal->full_timer.fired = full_fired;
     gf_segments_init(&wal->segments, core, wal->dir);
     wal->segments.new_size = options->segment_size;
@@ -539,15 +585,15 @@ uint64_t gf_wal_past(const struct gf_wal *wal)
 
 uint64_t gf_wal_left(const struct gf_wal *wal)
 {
-    return wal->tail.size - wal->tail.end;
+    return gf_tail_left(&wal->tail);
 }
 
 uint64_t gf_wal_room(const struct gf_wal *wal)
 {
-    uint64_t spare_size = wal->options.segment_size - GF_SEGMENT_HEADER_SIZE;
+    uint64_t spare_size = wal->options.segment_size - GF_SEGMENT_HEADER_SIZE - GF_FILE_BLOCK;
     uint64_t room = gf_wal_left(wal) + gf_segments_spares(&wal->segments) * spare_size;
 
-    return wal->next.handle >= 0 ? room + wal->next.size - wal->next.end : room;
+    return wal->next.handle >= 0 ? room + gf_tail_left(&wal->next) : room;
 }
 
 bool gf_wal_is_full(const struct gf_wal *wal)
@@ -602,6 +648,11 @@ void gf_wal_roll(struct gf_wal *wal)
     wal->roll = ROLL_WANTED;
 }
 
+void gf_wal_give_room(struct gf_wal *wal)
+{
+    gf_segments_give(&wal->segments);
+}
+
 void gf_wal_leave(struct gf_wal *wal)
 {
     gf_segments_close(&wal->segments);
@@ -621,6 +672,8 @@ void gf_wal_close(struct gf_wal *wal)
         driver->ops->file_close(driver, wal->tail.handle);
     if (wal->next.handle >= 0)
         driver->ops->file_close(driver, wal->next.handle);
+    if (wal->before.handle >= 0)
+        driver->ops->file_close(driver, wal->before.handle);
     for (int i = 0; i < 2; i++)
         gf_batch_deinit(&wal->batches[i]);
     gf_segments_deinit(&wal->segments);

@@ -39,7 +39,8 @@ struct gf_wal_owner {
      * Anything but GF_OK ends the opening with that error. */
     int (*record)(struct gf_wal_owner *owner, const struct gf_record *record);
     /* It is open, `durable` counts from here, and it may be appended to; or it cannot be opened:
-     * `reason` says so in a sentence for the operator, that names the file. */
+     * `reason` says so in a sentence for the operator, that names the file. When it is open:
+     * NULL or "", or what was cut off its end. */
     void (*opened)(struct gf_wal_owner *owner, int error, const char *reason);
     /* gf_wal_durable has grown. It may append and write, and close when nothing is left. */
     void (*durable)(struct gf_wal_owner *owner);
@@ -51,7 +52,7 @@ struct gf_wal_options {
     const char *dir;       /* made when it is not there; of this core alone, and nobody else's:
                             * the owner has locked it, or the folder it is in */
     uint64_t node;         /* whose log it is: another one's is refused */
-    uint32_t segment_size; /* bytes, a multiple of GF_FILE_BLOCK, two of them at least */
+    uint32_t segment_size; /* bytes, a multiple of GF_FILE_BLOCK, three of them at least */
     uint32_t version;      /* of segments that are made (raft/segment.h) */
     bool only_read;        /* nothing in `dir` is changed; when it is open, it can be closed */
 };
@@ -105,6 +106,12 @@ bool gf_wal_is_full(const struct gf_wal *wal);
 
 /* gf_wal_look_for_room - ask a full disk again, where no write does. May fail, as a write. */
 void gf_wal_look_for_room(struct gf_wal *wal);
+
+/* gf_wal_give_room - an old file that could become the next segment goes: others need its room. */
+void gf_wal_give_room(struct gf_wal *wal);
+
+/* gf_wal_trim_memory - now and then: memory that batches have hardly used since is given back. */
+void gf_wal_trim_memory(struct gf_wal *wal);
 
 /* gf_wal_position - what is appended from now on lies at this position of the log or behind it;
  * while it is opened: the record that is being given does. Positions outlive the process. */

@@ -25,6 +25,7 @@ gf_library(shards
   dispatch.c
   durable.c
   entry.c
+  epoch.c
   events.c
   handover.c
   info_command.c
@@ -47,9 +48,11 @@ gf_library(shards
   modules.c
   monitor.c
   multi.c
+  multi_start.c
   names.c
   notice.c
   notify.c
+  output_limit.c
   parcel.c
   part.c
   partition.c
@@ -75,6 +78,7 @@ gf_library(shards
   server_command.c
   session.c
   settings.c
+  settings_load.c
   settings_text.c
   shutdown.c
   slice.c

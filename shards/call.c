@@ -4,14 +4,26 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
+#include "shards/epoch.h"
 #include "shards/request.h"
 #include "shards/worker.h"
 
+#define EPOCH_LOOK_NS 1000000u /* between two looks at whether an epoch is safe */
+
 static void call_finish(struct gf_call *call)
 {
+    if (!gf_epochs_are_safe(call->home, call->epoch)) {
+        gf_timer_start(call->home->core, &call->timer, EPOCH_LOOK_NS);
+        return;
+    }
     gf_free(GF_MEMORY_OTHER, call->legs);
     call->legs = NULL;
     call->done(call->home, call);
+}
+
+static void call_look(struct gf_timer *timer)
+{
+    call_finish(gf_container(timer, struct gf_call, timer));
 }
 
 static void call_answered(struct gf_call *call)
@@ -56,6 +68,8 @@ void gf_call_start(struct gf_worker *worker, struct gf_call *call)
 
     call->home = worker;
     call->waiting = count;
+    call->epoch = call->settled && !call->ends_epoch ? gf_epochs_last(worker) : 0;
+    call->timer = (struct gf_timer){.fired = call_look};
     call->op = (struct gf_op){.done = call_here_done};
     gf_core_defer(worker->core, GF_PHASE_WORK, &call->op);
     call->legs = gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(*call->legs));

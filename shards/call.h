@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "core/driver.h"
+#include "core/timer.h"
 #include "shards/durable.h"
 #include "shards/parcel.h"
 
@@ -24,7 +25,11 @@ struct gf_call {
     void (*on_core)(struct gf_worker *worker, struct gf_call *call);
     void (*done)(struct gf_worker *worker, struct gf_call *call); /* may free the call */
     bool settled;              /* a core answers when all that its log holds by then is on the
-                                  disk; at once where there is no log */
+                                  disk; at once where there is no log. And `done` comes when
+                                  nothing of it can be lost any more (epoch.h) ... */
+    bool ends_epoch;           /* ... but for who sees to that */
+    uint64_t epoch;            /* the last one of what had been written */
+    struct gf_timer timer;     /* while that is not safe */
     struct gf_settle settle;   /* ... of this core */
     uint32_t waiting;          /* cores that have not answered */
     struct gf_op op;           /* runs this core's own part */

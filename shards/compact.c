@@ -5,6 +5,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "modules/keyspace.h"
+#include "modules/registry.h"
 #include "raft/journal.h"
 #include "shards/compact_room.h"
 #include "shards/record.h"
@@ -17,19 +18,26 @@
 #define SCAN_KEYS 64u               /* between two looks at the clock */
 #define SCAN_SIZE (32u << 10)       /* ... or so many bytes, and one value: they are compressed */
 #define WAITING_SIZE_MAX (1u << 20) /* bytes for the disk: then the disk's turn comes first */
+#define SIZE_SAMPLES 5u             /* elements that say how large the others are */
 #define REST_NS 1000000u            /* until a command that has the partition is looked for again */
 #define RATIO 1.2                   /* bytes of the log for one of the data, before that is known */
 
 struct visit {
     struct gf_worker *worker;
     uint32_t db;
+    uint64_t end; /* bytes for the disk: then it is enough */
 };
 
-static void visit_key(void *context, struct gf_object *object)
+static bool visit_key(void *context, struct gf_object *object)
 {
     const struct visit *visit = context;
+    struct gf_worker *worker = visit->worker;
+    const struct gf_type *const *types = gf_registry_types(worker->plugins->registry);
 
-    gf_record_object(visit->worker, visit->worker->compact.partition, visit->db, object);
+    worker->compact.data +=
+        gf_type_memory(types[gf_object_type(object)], object, SIZE_SAMPLES, NULL);
+    gf_record_object(worker, worker->compact.partition, visit->db, object);
+    return gf_journal_waiting(worker->durable.journal) < visit->end;
 }
 
 static void compact_defer(struct gf_worker *worker)
@@ -61,8 +69,7 @@ static void partition_begin(struct gf_worker *worker, uint16_t partition)
     compact->mark = gf_journal_begin_anew(worker->durable.journal, partition);
     if (gf_compact_partitions_left(worker) == worker->owned_count) {
         compact->first_mark = compact->mark;
-        compact->begin = gf_journal_appended(worker->durable.journal);
-        compact->own = 0;
+        gf_compact_measure_begin(worker);
     }
     gf_record_anew(worker, partition);
 }
@@ -76,8 +83,6 @@ static void partition_end(struct gf_worker *worker)
     compact->marks[compact->partition] = compact->mark;
     if (++compact->rounds % worker->owned_count != 0)
         return;
-    if (gf_compact_data_size(worker) > worker->settings.durability_segment_size)
-        compact->ratio = (double)compact->written / (double)gf_compact_data_size(worker);
     compact->keys = compact->written;
     compact->written = 0;
 }
@@ -106,6 +111,7 @@ static void partitions_release(struct gf_worker *worker)
             gf_journal_release(worker->durable.journal, partition,
                                worker->compact.marks[partition]);
     }
+    gf_journal_trim(worker->durable.journal);
 }
 
 /* Some keys of a database more, and how far that is. */
@@ -113,17 +119,14 @@ static void keys_write(struct gf_worker *worker, struct gf_keyspace *keyspace,
                        struct gf_entry_walk *walk)
 {
     const struct gf_journal *journal = worker->durable.journal;
-    struct visit visit = {.worker = worker, .db = walk->db};
     uint32_t elements = (uint32_t)worker->settings.command_slice_elements;
-    uint32_t left = elements ? elements : SCAN_KEYS;
     uint16_t partition = worker->compact.partition;
     size_t mark = gf_record_mark(worker, partition);
     uint64_t start = gf_journal_waiting(journal);
+    struct visit visit = {.worker = worker, .db = walk->db, .end = start + SCAN_SIZE};
 
-    do {
-        walk->cursor = gf_keyspace_scan(keyspace, walk->cursor, 1, gf_core_now_ms(worker->core),
-                                        visit_key, &visit);
-    } while (walk->cursor != 0 && --left > 0 && gf_journal_waiting(journal) < start + SCAN_SIZE);
+    walk->cursor = gf_keyspace_scan(keyspace, walk->cursor, elements ? elements : SCAN_KEYS,
+                                    gf_core_now_ms(worker->core), visit_key, &visit);
     if (worker->settings.log_compression)
         gf_record_compress(worker, partition, mark);
     worker->compact.written += gf_journal_waiting(journal) - start;
@@ -204,6 +207,22 @@ static enum step compact_step(struct gf_worker *worker)
     return compact->rounds % worker->owned_count == 0 || compact->wanted == 0 ? STEP_END : STEP_GO;
 }
 
+/* What was written anew has what commands over several logs did: it must count before the files go
+ * that could tell it apart. */
+static bool waits_for_epoch(struct gf_worker *worker)
+{
+    struct gf_compact *compact = &worker->compact;
+
+    if (compact->epoch == 0)
+        compact->epoch = gf_epochs_last(worker);
+    if (!gf_epochs_are_safe(worker, compact->epoch)) {
+        gf_timer_start(worker->core, &compact->tied, REST_NS);
+        return true;
+    }
+    compact->epoch = 0;
+    return false;
+}
+
 static void compact_settled(struct gf_worker *worker, struct gf_settle *settle)
 {
     struct gf_compact *compact = &worker->compact;
@@ -218,9 +237,12 @@ static void compact_settled(struct gf_worker *worker, struct gf_settle *settle)
     if (!compact->active && !compact->released) {
         uint64_t start = gf_journal_appended(journal);
 
+        if (waits_for_epoch(worker))
+            return;
         partitions_release(worker);
         compact->released = true;
         gf_record_joints(worker, compact->partition);
+        gf_record_safe(worker, compact->partition);
         gf_record_written(worker, compact->partition); /* said twice: files go with a write */
         compact->own += gf_journal_appended(journal) - start;
         settle->position = gf_journal_position(journal);
@@ -284,6 +306,13 @@ static void compact_rested(struct gf_timer *timer)
     compact_defer(gf_container(compact, struct gf_worker, compact));
 }
 
+static void compact_epoch_look(struct gf_timer *timer)
+{
+    struct gf_compact *compact = gf_container(timer, struct gf_compact, tied);
+
+    compact_settled(gf_container(compact, struct gf_worker, compact), &compact->settle);
+}
+
 void gf_compact_swapped(struct gf_worker *worker, uint16_t partition)
 {
     if (gf_compact_is_writing(&worker->compact, partition))
@@ -293,7 +322,7 @@ void gf_compact_swapped(struct gf_worker *worker, uint16_t partition)
 static bool compact_is_idle(const struct gf_compact *compact)
 {
     return !gf_op_is_deferred(&compact->op) && gf_link_is_free(&compact->settle.link) &&
-           gf_timer_is_idle(&compact->rest);
+           gf_timer_is_idle(&compact->rest) && gf_timer_is_idle(&compact->tied);
 }
 
 void gf_compact_look(struct gf_worker *worker)
@@ -322,6 +351,7 @@ void gf_compact_start(struct gf_worker *worker)
     compact->base = gf_journal_size(worker->durable.journal);
     compact->settle.done = compact_settled;
     compact->rest.fired = compact_rested;
+    compact->tied.fired = compact_epoch_look;
     gf_compact_measure(worker);
     compact->marks = gf_alloc_zero(GF_MEMORY_OTHER, worker->server->router.partitions_count *
                                                         sizeof(*compact->marks));
@@ -333,6 +363,7 @@ void gf_compact_stop(struct gf_worker *worker)
 
     gf_core_defer_cancel(worker->core, &compact->op);
     gf_timer_stop(worker->core, &compact->rest);
+    gf_timer_stop(worker->core, &compact->tied);
     gf_durable_cancel(&compact->settle);
     gf_free(GF_MEMORY_OTHER, compact->marks);
     compact->marks = NULL;

@@ -45,6 +45,8 @@ struct gf_compact {
     uint32_t wanted;         /* partitions to write, however small the log is                */
     struct gf_settle settle; /* until the disk has what was written                          */
     struct gf_timer rest;    /* until the partition may be free, or others have had the core */
+    struct gf_timer tied;    /* ... or until other disks have what belongs to it             */
+    uint64_t epoch;          /* ... up to this one                                           */
     uint64_t commands;       /* that had run by the last slice                               */
     bool has_waited;         /* for the disk, since then                                     */
     uint64_t mark;           /* place in the log of its ANEW                                 */
@@ -53,6 +55,9 @@ struct gf_compact {
     uint64_t *marks;         /* of the last complete one, by partition; owned                */
     uint64_t rounds;         /* partitions so far                                            */
     bool released;           /* what came before is, and goes with the write that is waited for */
+    uint64_t data;           /* bytes in memory of the keys that this round has written      */
+    int64_t booked;          /* ... of all data, by this core's account, when it began       */
+    int64_t misbooked;       /* bytes too many in that account                               */
     /* Bytes of the log: */
     uint64_t base;           /* when all had just been written anew, or read at the start    */
     uint64_t extra;          /* that a round takes besides its keys: the log is no shorter   */

@@ -1,6 +1,8 @@
 /* Comparing sizes: of the data, its log and the disk. See compact_room.h. */
 #include "shards/compact_room.h"
 
+#include <stdlib.h>
+
 #include "core/core.h"
 #include "raft/journal.h"
 #include "shards/server.h"
@@ -13,14 +15,21 @@
 #define LOG_SEGMENTS_MIN 4u
 #define SPARE_PART 16u /* of a segment, and of the data: what a round may take besides the keys */
 #define UNUSED_SIZE (256u << 10) /* at the end of a segment: the next entry does not fit there */
+#define CERTAIN_PART 2u          /* the sizes of keys do not say more of the data's than that */
 #define GAIN_PART 4u             /* of the data: a round that gains less is not worth it */
 /* Bytes that may be written until somebody looks again: one batch is on its way, one collects. */
 #define UNSEEN_SIZE (128u << 20)
 
-uint64_t gf_compact_data_size(const struct gf_worker *worker)
+/* Bytes that this core's data takes in memory, about. */
+static int64_t data_account(const struct gf_worker *worker)
 {
-    int64_t data =
-        atomic_load_explicit(&worker->core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed);
+    return atomic_load_explicit(&worker->core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed) -
+           worker->compact.misbooked;
+}
+
+static uint64_t data_size(const struct gf_worker *worker)
+{
+    int64_t data = data_account(worker);
 
     return data > 0 ? (uint64_t)data : 0;
 }
@@ -42,7 +51,7 @@ uint64_t gf_compact_partitions_left(const struct gf_worker *worker)
 /* Bytes of the log that all keys take. */
 static uint64_t keys_size(const struct gf_worker *worker)
 {
-    return (uint64_t)((double)gf_compact_data_size(worker) * worker->compact.ratio);
+    return (uint64_t)((double)data_size(worker) * worker->compact.ratio);
 }
 
 /* Some partitions have been written anew, or a part of one; nothing is gained before all are. */
@@ -94,8 +103,23 @@ static uint64_t room_size(const struct gf_worker *worker)
     return size + placed > waiting ? size + placed - waiting : 0;
 }
 
+/* Bytes that can be old at most: when all has been written once, only what others wrote since that
+ * began, and what went of the data. */
+static uint64_t old_size_max(const struct gf_worker *worker)
+{
+    const struct gf_compact *compact = &worker->compact;
+    uint64_t all = gf_journal_appended(worker->durable.journal) - compact->begin;
+    uint64_t others = all > compact->own ? all - compact->own : 0;
+    uint64_t size = keys_size(worker);
+
+    if (compact->rounds < worker->owned_count)
+        return UINT64_MAX;
+    return compact->keys > size ? others + compact->keys - size : others;
+}
+
 /* Bytes of old entries that go when all has been written: what is new lies in the segment where it
- * begins, and those behind. */
+ * begins, and those behind. Segments say it roughly: by them alone, one round that gains nothing
+ * could follow another for ever, and clients would wait for all of them. */
 static uint64_t gain_size(const struct gf_worker *worker)
 {
     const struct gf_journal *journal = worker->durable.journal;
@@ -104,18 +128,44 @@ static uint64_t gain_size(const struct gf_worker *worker)
     uint64_t begin = left < segment_size ? segment_size - left : 0;
     uint64_t kept = (begin + keys_size(worker)) / segment_size * segment_size;
     uint64_t past = gf_journal_past(journal);
+    uint64_t gain = past > kept ? past - kept : 0;
+    uint64_t old = old_size_max(worker);
 
-    return past > kept ? past - kept : 0;
+    return gain < old ? gain : old;
 }
 
 /* Bytes of the log: more, and it is written anew. */
 static uint64_t size_limit(const struct gf_worker *worker)
 {
     uint64_t limit = LOG_SEGMENTS_MIN * worker->settings.durability_segment_size +
-                     LOG_PER_DATA * gf_compact_data_size(worker);
+                     LOG_PER_DATA * data_size(worker);
     uint64_t least = keys_size(worker) + worker->compact.extra; /* it does not get smaller */
 
     return limit > 2 * least ? limit : 2 * least;
+}
+
+void gf_compact_measure_begin(struct gf_worker *worker)
+{
+    struct gf_compact *compact = &worker->compact;
+
+    compact->begin = gf_journal_appended(worker->durable.journal);
+    compact->own = 0;
+    compact->data = 0;
+    compact->booked = data_account(worker);
+}
+
+/* What a command over several cores allocates and frees is booked where it runs, whosever the keys
+ * are. When all keys have been met, it is known how large they are. Much has to be wrong: what
+ * others wrote `meanwhile`, or emptied, explains a difference, and sizes are about right only. */
+static void correct_account(struct gf_worker *worker, int64_t meanwhile)
+{
+    struct gf_compact *compact = &worker->compact;
+    int64_t data = (int64_t)compact->data;
+    int64_t wrong = data_account(worker) - data;
+
+    if (llabs(wrong) >
+        meanwhile + llabs(data_account(worker) - compact->booked) + data / CERTAIN_PART)
+        compact->misbooked += wrong;
 }
 
 /* What clients wrote meanwhile is in the log as well: as much of it as of what was appended. */
@@ -128,6 +178,9 @@ void gf_compact_measure_log(struct gf_worker *worker)
     uint64_t least =
         all > compact->own ? (uint64_t)((double)size * (double)compact->own / (double)all) : size;
 
+    correct_account(worker, all > compact->own ? (int64_t)(all - compact->own) : 0);
+    if (data_size(worker) > worker->settings.durability_segment_size)
+        compact->ratio = (double)compact->keys / (double)data_size(worker);
     compact->base = size;
     compact->extra = least > compact->keys ? least - compact->keys : 0;
 }
@@ -196,6 +249,11 @@ bool gf_compact_needs_room(const struct gf_worker *worker)
     if (is_ending(worker) ? is_stuck(worker) : !gf_compact_may_write(worker))
         return false;
     return spare_size(worker) == 0;
+}
+
+bool gf_compact_can_give(const struct gf_worker *worker)
+{
+    return spare_size(worker) >= worker->settings.durability_segment_size;
 }
 
 bool gf_compact_is_late(const struct gf_worker *worker)

@@ -26,10 +26,9 @@ struct gf_worker;
  * below goes by what it was then. */
 void gf_compact_measure(struct gf_worker *worker);
 
-/* gf_compact_data_size - bytes that this core's data takes in memory. */
-uint64_t gf_compact_data_size(const struct gf_worker *worker);
-
-/* gf_compact_measure_log - all has just been written anew: how long is the log, and at least? */
+/* gf_compact_measure_begin - a round begins. gf_compact_measure_log - all has just been written
+ * anew: how much was it, and how long is the log, at least? */
+void gf_compact_measure_begin(struct gf_worker *worker);
 void gf_compact_measure_log(struct gf_worker *worker);
 
 /* gf_compact_partitions_left - those still to be written before all have been. */
@@ -41,6 +40,10 @@ bool gf_compact_may_write(const struct gf_worker *worker);
 /* gf_compact_needs_room - a round takes all the room there is: others write when it is done, and
  * there is more. */
 bool gf_compact_needs_room(const struct gf_worker *worker);
+
+/* gf_compact_can_give - another core may have a segment's room that this one has: it has enough for
+ * its next round without. */
+bool gf_compact_can_give(const struct gf_worker *worker);
 
 /* gf_compact_is_late - a round that runs has no time to lose: the log grows faster than it should,
  * or room is scarce. */

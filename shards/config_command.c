@@ -21,57 +21,17 @@
 #include "shards/session.h"
 #include "shards/worker.h"
 
-/* A second name of an option, which clients still ask for. */
-struct alias {
-    const char *name;
-    const char *option;
-};
-
-static const struct alias aliases[] = {
-    {.name = "hash-max-ziplist-entries", .option = "hash-max-listpack-entries"},
-    {.name = "hash-max-ziplist-value", .option = "hash-max-listpack-value"},
-    {.name = "list-max-ziplist-size", .option = "list-max-listpack-size"},
-    {.name = "lua-time-limit", .option = "busy-reply-threshold"},
-    {.name = "min-slaves-max-lag", .option = "min-replicas-max-lag"},
-    {.name = "min-slaves-to-write", .option = "min-replicas-to-write"},
-    {.name = "slave-announce-ip", .option = "replica-announce-ip"},
-    {.name = "slave-announce-port", .option = "replica-announce-port"},
-    {.name = "slave-ignore-maxmemory", .option = "replica-ignore-maxmemory"},
-    {.name = "slave-lazy-flush", .option = "replica-lazy-flush"},
-    {.name = "slave-priority", .option = "replica-priority"},
-    {.name = "slave-read-only", .option = "replica-read-only"},
-    {.name = "slave-serve-stale-data", .option = "replica-serve-stale-data"},
-    {.name = "slaveof", .option = "replicaof"},
-    {.name = "zset-max-ziplist-entries", .option = "zset-max-listpack-entries"},
-    {.name = "zset-max-ziplist-value", .option = "zset-max-listpack-value"},
-};
-
 /* What others must not see, whether it can be set here or not. */
 static const char *const secrets[] = {
     "requirepass", "masterauth", "masteruser", "tls-key-file-pass", "tls-client-key-file-pass",
 };
 
-static const struct alias *alias_of(struct gf_bytes name)
-{
-    for (size_t i = 0; i < GF_COUNT(aliases); i++) {
-        if (gf_bytes_is(name, aliases[i].name))
-            return &aliases[i];
-    }
-    return NULL;
-}
-
 /* By the name that clients use: '_' is for the command line and for variables. */
 static const struct gf_option *option_of(struct gf_bytes name)
 {
-    size_t count;
-    const struct gf_option *rows = gf_settings_rows(&count);
-    const struct alias *alias = alias_of(name);
-
     if (name.size > 0 && memchr(name.data, '_', name.size))
         return NULL;
-    if (alias)
-        name = gf_bytes_of(alias->option);
-    return gf_option_find(rows, count, name);
+    return gf_settings_find(name);
 }
 
 bool gf_config_is_secret(const struct gf_command *command, const struct gf_bytes *words,
@@ -135,6 +95,8 @@ static void config_get(struct gf_exec *x)
     struct gf_reply_open map = gf_reply_map_open(x->reply);
     size_t rows_count;
     const struct gf_option *rows = gf_settings_rows(&rows_count);
+    size_t aliases_count;
+    const struct gf_settings_alias *aliases = gf_settings_aliases(&aliases_count);
     uint64_t count = 0;
 
     for (size_t i = 0; i < rows_count; i++) {
@@ -142,7 +104,7 @@ static void config_get(struct gf_exec *x)
 
         count += reply_setting(x, gf_option_public_name(&rows[i], name), &rows[i]);
     }
-    for (size_t i = 0; i < GF_COUNT(aliases); i++)
+    for (size_t i = 0; i < aliases_count; i++)
         count += reply_setting(x, aliases[i].name, option_of(gf_bytes_of(aliases[i].option)));
     gf_reply_close(x->reply, map, count);
 }
@@ -190,7 +152,7 @@ static void config_set_on_core(struct gf_worker *worker, struct gf_ask *ask)
         if (*version > set->version)
             continue;
         *version = set->version;
-        int error = gf_option_parse(row, &worker->settings, set->pairs[i].value, why, sizeof(why));
+        int error = gf_settings_set(&worker->settings, row, set->pairs[i].value, why, sizeof(why));
 
         GF_ASSERT(error == GF_OK); /* the home core tried it */
     }
@@ -228,7 +190,7 @@ static void refuse_name(struct gf_exec *x, struct gf_bytes name, const char *why
 /* Answers what is wrong with the value of a pair, naming it by its own name (or its second one). */
 static void refuse_value(struct gf_exec *x, struct gf_bytes name, const char *why)
 {
-    const struct alias *alias = alias_of(name);
+    const struct gf_settings_alias *alias = gf_settings_alias_of(name);
     char text[64];
 
     gf_reply_error_explain(x->reply, GF_MSG_CONFIG_FAILED,
@@ -242,7 +204,7 @@ static bool name_is_repeated(const struct gf_args *args, uint32_t index)
 
     for (uint32_t i = 2; i < index; i += 2) {
         if (option_of(args->words[i]) == option_of(name) &&
-            alias_of(args->words[i]) == alias_of(name))
+            gf_settings_alias_of(args->words[i]) == gf_settings_alias_of(name))
             return true;
     }
     return false;
@@ -283,7 +245,7 @@ static bool values_are_good(struct gf_exec *x)
     for (uint32_t i = 2; i < x->args->count && error == GF_OK; i += 2) {
         name = x->args->words[i];
         error =
-            gf_option_parse(option_of(name), &settings, x->args->words[i + 1], why, sizeof(why));
+            gf_settings_set(&settings, option_of(name), x->args->words[i + 1], why, sizeof(why));
         if (error == GF_OK)
             error = gf_settings_check(&settings, why, sizeof(why));
     }
@@ -359,8 +321,8 @@ static int rewrite_file(struct gf_worker *worker)
     /* Removed meanwhile: then it is written anew. */
     if (error != GF_OK && error != GF_ENOENT)
         return error;
-    text = gf_settings_rewrite(&worker->settings, (struct gf_bytes){.data = old, .size = old_size},
-                               &content.size);
+    text = gf_settings_rewrite(&worker->settings, driver,
+                               (struct gf_bytes){.data = old, .size = old_size}, &content.size);
     content.data = text;
     error = driver->ops->file_replace(driver, path, content);
     gf_free(GF_MEMORY_OTHER, text);

@@ -328,6 +328,16 @@ static void conn_close_now(struct gf_conn *conn, bool linger)
     core->driver->ops->close(core->driver, conn->handle, linger, &conn->closed);
 }
 
+/* Whether the client is owed something when the connection ends now. Who waits for keys that may
+ * never come is not. */
+static bool loses_answers(const struct gf_conn *conn)
+{
+    uint32_t waiting = conn->blocked ? 1 : 0;
+
+    return gf_conn_output_size(conn) > 0 || conn->requests_count > waiting || conn->pins > 0 ||
+           conn->in.size > 0;
+}
+
 void gf_conn_close(struct gf_conn *conn, bool after_reply)
 {
     struct gf_driver *driver = conn->worker->core->driver;
@@ -335,7 +345,7 @@ void gf_conn_close(struct gf_conn *conn, bool after_reply)
     if (conn->state == GF_CONN_CLOSING || conn->state == GF_CONN_CLOSED)
         return;
     if (!after_reply) {
-        conn_close_now(conn, false);
+        conn_close_now(conn, !loses_answers(conn));
         return;
     }
     if (conn->state == GF_CONN_DRAINING)

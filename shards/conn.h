@@ -10,16 +10,15 @@
  *
  * Stopping: a command that must see all others finished (`held`: commands over several cores,
  * CLIENT PAUSE, admin commands that ask other cores), or one that finds the ring to its core full,
- * stops the parsing; what has arrived stays in `in`, and
- * beyond GF_CONN_IN_HIGH the socket is not read any more. gf_conn_release goes on.
+ * stops the parsing; what has arrived stays in `in`, and beyond GF_CONN_IN_HIGH the socket is not
+ * read any more. gf_conn_release goes on.
  *
  * Failure: a protocol error answers and closes after the answer is sent. An output above
  * client-output-buffer-limit, an unfinished request above client-query-buffer-limit, or one that
  * makes no progress for client-request-timeout, closes at once; so does a client that does not take
  * its last answers for that long.
  *
- * The client's end (it closed, or shut down its sending side): what came before it is run and
- * answered first.
+ * The client's end (it closed, or shut down sending): what came before it is run and answered.
  *
  * On close: the receive and send in flight end first (the driver's close waits for them), then the
  * requests on other cores come back and are dropped; the connection is freed when the last is home.
@@ -146,6 +145,7 @@ struct gf_conn {
     uint32_t requests_count;
     struct gf_transaction *transaction; /* between MULTI and EXEC; or NULL; owned           */
     struct gf_list watches;       /* gf_watch.link: WATCH; owned                          */
+    struct gf_multi *gathered;    /* commands that go together; only while it is dispatched */
     struct gf_request *blocking;  /* a blocking command that is not answered yet; or NULL   */
     bool blocked;                 /* it waits for its keys                                 */
     struct gf_request *executing; /* EXEC that waits for a command of this connection;
@@ -168,8 +168,8 @@ struct gf_conn *gf_conn_open(struct gf_worker *worker, int handle,
 void gf_conn_adopt(struct gf_worker *worker, int handle, const struct gf_session *session,
                    struct gf_buf *in);
 
-/* gf_conn_close - stop receiving, drop what is queued, close. after_reply: send `out` first. Safe
- * to call more than once and from inside its own command. */
+/* gf_conn_close - stop receiving, drop what is queued, close: by a reset if answers are lost.
+ * after_reply: send `out` first. Safe to call more than once and from inside its own command. */
 void gf_conn_close(struct gf_conn *conn, bool after_reply);
 
 /* gf_conn_flush_later - something was added to `out`: it is sent at the end of the turn. */

@@ -35,6 +35,8 @@ static void explain(const char *dir, int error, char *ret_why, size_t why_size)
     else if (error == GF_EACCES)
         advice = ": gofish must be able to write there; change its owner, or choose another "
                  "directory with --dir";
+    else if (error == GF_EREADONLY)
+        advice = ": choose another directory with --dir, or keep nothing with --durability none";
     else if (error == GF_EEXIST)
         advice = ": it is a file; name a folder with --dir";
     else if (error == GF_ENOSPACE)

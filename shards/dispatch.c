@@ -176,12 +176,20 @@ static inline bool run_lacks_room(struct gf_worker *worker, const struct gf_run 
            !gf_worker_has_room(worker, words_size(run->words, run->words_count));
 }
 
-static void run_refuse(struct gf_worker *worker, const struct gf_run *run)
+/* Its client's core has asked, too, but it may not know yet that this one's log is full. */
+static inline bool run_lacks_disk(struct gf_worker *worker, const struct gf_run *run)
 {
-    gf_reply_error(run->reply, GF_MSG_OOM);
+    return GF_UNLIKELY((worker->attention & GF_ATTENTION_DISK) != 0) && !run->part &&
+           !run->admitted && gf_durable_admits(worker, run->command->flags) == GF_DURABLE_FULL;
+}
+
+static void run_refuse(struct gf_worker *worker, const struct gf_run *run,
+                       enum gf_message_id message)
+{
+    gf_reply_error(run->reply, message);
     gf_reply_end(run->reply);
     run->reply->failed = false;
-    gf_stats_count_error(worker, GF_MSG_OOM);
+    gf_stats_count_error(worker, message);
     gf_worker_stats_of(worker, run->command)->rejected++;
 }
 
@@ -329,7 +337,11 @@ static inline __attribute__((always_inline)) void run_command(struct gf_worker *
     run->failure = GF_MSG_NONE;
     worker->events.client = run->client;
     if (GF_UNLIKELY(run_lacks_room(worker, run))) {
-        run_refuse(worker, run);
+        run_refuse(worker, run, GF_MSG_OOM);
+        return;
+    }
+    if (run_lacks_disk(worker, run)) {
+        run_refuse(worker, run, GF_MSG_DISK_FULL);
         return;
     }
     if (GF_UNLIKELY((run->command->flags & GF_CURSOR) && !run->admitted)) {
@@ -556,7 +568,8 @@ static inline bool run_one(struct gf_conn *conn, const struct gf_ahead *ahead,
 
     if (GF_UNLIKELY(!command || (worker->attention | conn->attention) != 0 ||
                     !gf_command_arity_ok(command, ahead->parsed.words_count) ||
-                    (command->flags & GF_HOME) != 0 || command->subcommands_count > 0))
+                    (command->flags & (GF_HOME | GF_DISABLED)) != 0 ||
+                    command->subcommands_count > 0))
         return gf_session_run(conn, ahead, words);
     conn->session.last_command = command;
     if (GF_LIKELY(ahead->here && gf_locks_free(&worker->locks, ahead->partition))) {
@@ -578,6 +591,12 @@ static uint32_t run_ahead(struct gf_conn *conn, uint32_t count)
 
         if (GF_UNLIKELY(conn->held || conn->state != GF_CONN_OPEN))
             break;
+        if (GF_UNLIKELY(conn->gathered != NULL)) {
+            if (gf_multi_gather(conn, ahead, &worker->words.items[ahead->parsed.words_first]))
+                continue;
+            gf_multi_depart(conn);
+            break;
+        }
         if (GF_UNLIKELY(conn->requests_count >= GF_CONN_REQUESTS_MAX)) {
             conn->full = true;
             gf_conn_hold(conn);
@@ -631,6 +650,7 @@ size_t gf_dispatch(struct gf_conn *conn, const char *data, size_t size)
     GF_ASSERT(!conn->held);
     gf_core_assert_here(worker->core->id);
     gf_timing_turn(worker);
+    gf_durable_hear(worker);
     while (result == GF_PARSE_REQUEST && !conn->held && conn->state == GF_CONN_OPEN) {
         uint32_t count;
         uint32_t ran;
@@ -650,13 +670,17 @@ size_t gf_dispatch(struct gf_conn *conn, const char *data, size_t size)
             break;
         }
         used += parsed_size;
+        if (GF_UNLIKELY(conn->gathered != NULL) && result != GF_PARSE_REQUEST)
+            gf_multi_depart(conn);
         if (GF_UNLIKELY(conn->held))
-            gf_parser_reset(&conn->parser); /* CONFIG SET: other limits; it is begun again */
+            gf_parser_reset(&conn->parser); /* other limits may follow: it is begun again */
         if (count == GF_CONN_AHEAD && gf_conn_limit_output(conn))
             break;
         if (result == GF_PARSE_ERROR && conn->state == GF_CONN_OPEN && !conn->held)
             protocol_error(conn);
     }
+    if (GF_UNLIKELY(conn->gathered != NULL))
+        gf_multi_depart(conn);
     conn->session.active_ms = gf_conn_turn_ms(worker);
     if (!gf_chain_empty(&conn->out))
         gf_conn_flush_later(conn);

@@ -16,6 +16,7 @@
 #define MARKS_COUNT 16384u /* a power of two: 128 KiB, of which a busy sync fills a part */
 #define WAITING_SIZE_MAX (64u << 20) /* bytes for the disk of one core: then writes wait ... */
 #define WAITING_PART_MAX 16u         /* ... and of all: this part of maxmemory           */
+#define LATE_NS 500000000ull         /* so long, and a tick, may a write wait for the disk */
 #define ROOM_MIN_PART 8u             /* of a segment: less room, and not even DEL may write */
 
 static struct gf_worker *worker_of(struct gf_journal_owner *owner)
@@ -44,6 +45,16 @@ static uint64_t segments_size(const struct gf_journal *journal)
     return gf_journal_size(journal) + gf_journal_past(journal);
 }
 
+/* Something that others should know before they write more. On a fast disk there may be many new
+ * segments from one tick to the next. */
+static bool has_news(const struct gf_durable *durable)
+{
+    bool is_full = gf_journal_room(durable->journal) != SIZE_MAX;
+
+    return durable->segments != segments_size(durable->journal) ||
+           durable->disk[GF_DISK_FULL] != is_full || durable->disk[GF_DISK_BEHIND];
+}
+
 static void durable_settled(struct gf_journal_owner *owner)
 {
     struct gf_worker *worker = worker_of(owner);
@@ -60,8 +71,7 @@ static void durable_settled(struct gf_journal_owner *owner)
             settle->done(worker, settle);
         }
     }
-    /* Another segment: on a fast disk there may be many of them from one tick to the next. */
-    if (durable->segments != segments_size(durable->journal))
+    if (has_news(durable))
         gf_durable_look(worker);
 }
 
@@ -84,17 +94,28 @@ static void limit_waiting(struct gf_worker *worker)
 }
 
 /* With `async`, clients are told of writes that the disk does not have yet. When it has stopped,
- * that must not go on for longer than the second that may be lost. */
-static bool is_late(const struct gf_durable *durable)
+ * that must not go on for longer than the second that may be lost. On a busy machine, or with large
+ * values, ticks are rare: it is the time that counts. */
+static bool is_late(const struct gf_worker *worker)
 {
-    return !durable->sync && gf_journal_settled(durable->journal) < durable->written[0];
+    const struct gf_durable *durable = &worker->durable;
+    uint64_t settled = gf_journal_settled(durable->journal);
+    bool late = false;
+
+    for (uint32_t i = 0; i < GF_DURABLE_TICKS; i++)
+        late |= settled < durable->written[i].position &&
+                worker->core->now_ns - durable->written[i].when_ns >= LATE_NS;
+    return late && !durable->sync;
 }
 
-static void note_written(struct gf_durable *durable)
+static void note_written(struct gf_worker *worker)
 {
+    struct gf_durable *durable = &worker->durable;
+
     memmove(durable->written, durable->written + 1,
             sizeof(durable->written) - sizeof(durable->written[0]));
-    durable->written[GF_DURABLE_TICKS - 1] = gf_journal_position(durable->journal);
+    durable->written[GF_DURABLE_TICKS - 1] = (struct gf_written){
+        .position = gf_journal_position(durable->journal), .when_ns = worker->core->now_ns};
 }
 
 static void say_full(const struct gf_worker *worker, bool full)
@@ -122,6 +143,19 @@ static void disk_set(struct gf_worker *worker, enum gf_disk_state state, bool no
         atomic_fetch_add(&worker->server->disk_delays, 1);
 }
 
+/* With `async`, more may wait for the disk than it has room for. Where that is scarce, writes wait
+ * until the log has a place for what was written before, and for one more: a batch for which no
+ * place is large enough would be in the way of all that makes room, FLUSHALL too. At the end of a
+ * segment there may be no place for a frame: that is less than what waits. */
+static bool has_no_sure_place(const struct gf_worker *worker)
+{
+    const struct gf_journal *journal = worker->durable.journal;
+    uint64_t waiting = gf_journal_waiting(journal);
+    uint64_t next = worker->settings.durability_segment_size / ROOM_MIN_PART;
+
+    return waiting > 0 && 2 * waiting + next > gf_journal_placed(journal);
+}
+
 static void disk_look(struct gf_worker *worker)
 {
     struct gf_durable *durable = &worker->durable;
@@ -131,9 +165,10 @@ static void disk_look(struct gf_worker *worker)
     const bool now[GF_DISK_STATES] = {
         [GF_DISK_SCARCE] = scarce,
         /* What has no place on it waits for somebody who makes room: it is full, not behind. */
-        [GF_DISK_BEHIND] = ((waiting > durable->waiting_max || is_late(durable)) &&
-                            waiting <= room) ||
-                           (scarce && gf_compact_needs_room(worker)),
+        [GF_DISK_BEHIND] =
+            ((waiting > durable->waiting_max || is_late(worker)) && waiting <= room) ||
+            (scarce && room == SIZE_MAX && has_no_sure_place(worker)) ||
+            (scarce && gf_compact_needs_room(worker)),
         [GF_DISK_FULL] = room != SIZE_MAX,
         [GF_DISK_SHORT] = room < worker->settings.durability_segment_size / ROOM_MIN_PART,
     };
@@ -157,6 +192,17 @@ void gf_durable_watch(struct gf_worker *worker)
     if (GF_UNLIKELY(gf_journal_waiting(journal) > worker->durable.waiting_max ||
                     gf_journal_room(journal) != SIZE_MAX))
         worker->attention |= GF_ATTENTION_DISK;
+    /* Who writes here from another core has not been asked for by this one. */
+    if (GF_UNLIKELY(worker->durable.disk[GF_DISK_SCARCE]))
+        disk_look(worker);
+}
+
+void gf_durable_hear(struct gf_worker *worker)
+{
+    for (int i = 0; i < GF_DISK_STATES; i++) {
+        if (disk_is(worker, i))
+            worker->attention |= GF_ATTENTION_DISK;
+    }
 }
 
 void gf_durable_look(struct gf_worker *worker)
@@ -167,20 +213,23 @@ void gf_durable_look(struct gf_worker *worker)
         gf_compact_look(worker);
         disk_look(worker);
     }
-    for (int i = 0; i < GF_DISK_STATES; i++) {
-        if (disk_is(worker, i))
-            worker->attention |= GF_ATTENTION_DISK;
-    }
+    gf_durable_hear(worker);
 }
 
 void gf_durable_tick(struct gf_worker *worker)
 {
     if (worker->durable.open) {
         limit_waiting(worker);
-        note_written(&worker->durable);
+        note_written(worker);
         gf_journal_look_for_room(worker->durable.journal);
+        gf_journal_trim_memory(worker->durable.journal);
     }
     gf_durable_look(worker);
+    gf_epochs_tick(worker);
+    /* Who has no room cannot make his log shorter either. */
+    if (worker->durable.open && disk_is(worker, GF_DISK_FULL) &&
+        !worker->durable.disk[GF_DISK_FULL] && gf_compact_can_give(worker))
+        gf_journal_give_room(worker->durable.journal);
 }
 
 enum gf_durable_verdict gf_durable_admits(struct gf_worker *worker, uint32_t flags)

@@ -33,7 +33,7 @@ struct gf_worker;
 /* Positions at a time that are not on the disk yet: one batch is being written, one collects. */
 #define GF_DURABLE_BATCHES 4u
 
-#define GF_DURABLE_TICKS 6u /* of a core, until a write has waited too long for the disk: 0.6 s */
+#define GF_DURABLE_TICKS 8u /* of a core, 0.1 s each at least: what was written then may be late */
 
 /* Somebody who may go on when the log is on the disk up to a position. Embedded in its owner. */
 struct gf_settle {
@@ -42,8 +42,14 @@ struct gf_settle {
     void (*done)(struct gf_worker *worker, struct gf_settle *settle);
 };
 
+/* What was written until a tick. */
+struct gf_written {
+    uint64_t position;
+    uint64_t when_ns;
+};
+
 /* What may be the matter with the disk, as a core's log sees it. A write may end in any core's log:
- * what one of them says counts for all, a tick later. */
+ * what one of them says counts for all. */
 enum gf_disk_state {
     GF_DISK_SCARCE, /* a log may soon need all of its room (compact_room.h): writes are asked for */
     GF_DISK_BEHIND, /* too much waits for it, or needs its last room    */
@@ -61,7 +67,7 @@ struct gf_durable {
     bool disk[GF_DISK_STATES]; /* what this core has said of it */
     uint64_t waiting_max;      /* bytes on their way to it: more, and writes wait */
     uint64_t segments;         /* their sizes when the disk was last looked at */
-    uint64_t written[GF_DURABLE_TICKS]; /* positions at the last ticks, oldest first */
+    struct gf_written written[GF_DURABLE_TICKS]; /* at the last ticks, oldest first */
     uint64_t settled;          /* whoever waited for this position, or an earlier one, was told */
     struct gf_list waits[GF_DURABLE_BATCHES]; /* gf_settle.link, by position */
     uint64_t *marks;  /* by hash of key: position of the last change; owned */
@@ -100,9 +106,12 @@ void gf_durable_changed(struct gf_worker *worker, const uint64_t *hash);
  * is full or far behind. */
 void gf_durable_watch(struct gf_worker *worker);
 
-/* gf_durable_tick - now and then: how the disk is. gf_durable_look - when that may have changed. */
+/* gf_durable_tick - now and then: how the disk is. gf_durable_look - when that may have changed.
+ * gf_durable_hear - what other cores have said of it: before requests, since one over several cores
+ * cannot be refused any more when a part of it has run. */
 void gf_durable_tick(struct gf_worker *worker);
 void gf_durable_look(struct gf_worker *worker);
+void gf_durable_hear(struct gf_worker *worker);
 
 /* gf_durable_admits - may a command with these flags run, as far as the disk goes? Asked for while
  * there is GF_ATTENTION_DISK, which this ends when all is well again. */

@@ -29,6 +29,9 @@ enum entry_step {
     STEP_WALKED,
     STEP_WRITTEN,
     STEP_COMPRESSED,
+    STEP_EPOCH,
+    STEP_SAFE,
+    STEP_VOID,
 };
 
 /* ---- writing ------------------------------------------------------------------------------- */
@@ -257,6 +260,17 @@ void gf_entry_add_done(struct gf_buf *entry, struct gf_entry_state *state, uint6
     entry_commit(entry, put_u64(put_byte(put_begin(at, entry, state), STEP_DONE), number));
 }
 
+void gf_entry_add_epoch(struct gf_buf *entry, struct gf_entry_state *state,
+                        enum gf_entry_result what, uint64_t epoch)
+{
+    char *at = put_begin(entry_reserve(entry, HEAD_SIZE_MAX), entry, state);
+    enum entry_step step = what == GF_ENTRY_EPOCH  ? STEP_EPOCH
+                           : what == GF_ENTRY_SAFE ? STEP_SAFE
+                                                   : STEP_VOID;
+
+    entry_commit(entry, put_number(put_byte(at, (uint8_t)step), epoch));
+}
+
 void gf_entry_add_anew(struct gf_buf *entry, struct gf_entry_state *state)
 {
     char *at = entry_reserve(entry, HEAD_SIZE_MAX);
@@ -402,6 +416,12 @@ static void load_joint(struct gf_entry_reader *reader)
     joint->entry = gf_load_bytes(loader);
 }
 
+static enum gf_entry_result load_epoch(struct gf_entry_reader *reader, enum gf_entry_result what)
+{
+    reader->epoch = gf_load_u64(&reader->loader);
+    return gf_loader_ok(&reader->loader) ? what : GF_ENTRY_DAMAGED;
+}
+
 /* What follows is read from the block, up to its end. */
 static void load_block(struct gf_entry_reader *reader)
 {
@@ -481,6 +501,12 @@ enum gf_entry_result gf_entry_next(struct gf_entry_reader *reader)
         case STEP_DONE:
             reader->joint.number = load_fixed(loader);
             return gf_loader_ok(loader) ? GF_ENTRY_DONE : GF_ENTRY_DAMAGED;
+        case STEP_EPOCH:
+            return load_epoch(reader, GF_ENTRY_EPOCH);
+        case STEP_SAFE:
+            return load_epoch(reader, GF_ENTRY_SAFE);
+        case STEP_VOID:
+            return load_epoch(reader, GF_ENTRY_VOID);
         case STEP_ANEW:
             return GF_ENTRY_ANEW;
         case STEP_WALKED:

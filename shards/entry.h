@@ -17,6 +17,12 @@
  *               partitions, each;   these partitions has its own with the same 8 bytes, or when
  *               size, an entry      DONE says so
  *   DONE        8 bytes             the JOINT with these 8 bytes, before it in this log, counts
+ *   EPOCH       number              what follows belongs to what other logs, or partitions, have of
+ *                                   this epoch (epoch.h), and counts when a log has a SAFE for it
+ *   SAFE        number              all disks have all of this epoch, and of those before
+ *   VOID        number              what was read again after a crash: of this partition, what
+ *                                   came before this counts up to the first EPOCH that is later
+ *                                   than that
  *
  *   and while the partition is written anew (compact.h):
  *   ANEW                            what follows, up to WRITTEN, is all there is to know
@@ -24,7 +30,7 @@
  *                                   not matter yet what happens to them
  *   WRITTEN                         all keys have been written
  *   COMPRESSED  size; size, bytes   so many bytes of KEY, TIME and DATABASE, as a block of LZ4;
- *                                   only in logs of version 2 (raft/segment.h)
+ *                                   not in logs of version 1 (raft/segment.h)
  *
  * A number is written 7 bits at a time, low ones first; the highest bit of a byte says that another
  * follows. The 8 bytes of the others come low ones first, too.
@@ -52,6 +58,8 @@ struct gf_entry_state {
     uint64_t now_ms;
     uint32_t db;
     uint32_t limits; /* which version of the options: the writer's count; 0 = none yet */
+    uint64_t tied;   /* of the last EPOCH */
+    uint64_t told;   /* ... and SAFE      */
 };
 
 /* What a command saw besides its words. */
@@ -138,6 +146,7 @@ struct gf_entry_reader {
     uint32_t partitions_capacity;
     struct gf_entry_value value; /* that was read last: views, until the next one */
     struct gf_entry_walk walk; /* that was read last                              */
+    uint64_t epoch;            /* ... of EPOCH, SAFE or VOID                      */
     struct gf_buf block;       /* its keys, while a block is read; owned          */
     struct gf_loader outer;    /* ... the entry behind it; end NULL: none is read */
 };
@@ -147,12 +156,19 @@ enum gf_entry_result {
     GF_ENTRY_VALUE,   /* `seen` and `value` are set */
     GF_ENTRY_JOINT,   /* `joint` is set */
     GF_ENTRY_DONE,    /* `joint.number` is set */
+    GF_ENTRY_EPOCH,   /* `epoch` is set */
+    GF_ENTRY_SAFE,    /* the same */
+    GF_ENTRY_VOID,    /* the same */
     GF_ENTRY_ANEW,
     GF_ENTRY_WALKED,  /* `walk` is set */
     GF_ENTRY_WRITTEN,
     GF_ENTRY_END,
     GF_ENTRY_DAMAGED, /* not written by gf_entry_add */
 };
+
+/* gf_entry_add_epoch - EPOCH, SAFE or VOID. */
+void gf_entry_add_epoch(struct gf_buf *entry, struct gf_entry_state *state,
+                        enum gf_entry_result what, uint64_t epoch);
 
 /* gf_entry_read - begin to read an entry. */
 void gf_entry_read(struct gf_entry_reader *reader, struct gf_bytes entry, struct gf_limits *limits);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "core/core.h"
+#include "core/daemon.h"
 #include "shards/background.h"
 #include "shards/conn.h"
 #include "shards/info.h"
@@ -41,11 +42,13 @@ void gf_info_server(const struct gf_report *report, struct gf_buf *text)
     gf_info_line(text, "multiplexing_api:%s", server->driver_name ? server->driver_name : "");
     gf_info_line(text, "gcc_version:%s", __VERSION__);
     gf_info_number(text, "process_id", server->process_id);
+    gf_info_line(text, "process_supervised:%s", gf_daemon_supervisor(server->daemon));
     gf_info_line(text, "run_id:%s", server->run_id);
     gf_info_number(text, "tcp_port", report->settings->port);
     gf_info_number(text, "server_time_usec", report->worker->core->wall_us);
     gf_info_number(text, "uptime_in_seconds", uptime_s);
     gf_info_number(text, "uptime_in_days", uptime_s / S_PER_DAY);
+    info_option(report, "configured_hz", "hz", text);
     gf_info_line(text, "executable:%s", server->executable ? server->executable : "");
     gf_info_line(text, "config_file:%s", server->config_path ? server->config_path : "");
     gf_info_number(text, "cores", server->cores_count);
@@ -64,7 +67,8 @@ void gf_info_clients(const struct gf_report *report, struct gf_buf *text)
     gf_info_number(text, "blocked_clients", report->sum.blocked);
     gf_info_number(text, "tracking_clients", report->sum.trackers);
     gf_info_number(text, "pubsub_clients", report->sum.subscribers);
-    GF_INFO_ZEROS(text, "watching_clients", "clients_in_timeout_table");
+    gf_info_number(text, "watching_clients", report->sum.watchers);
+    GF_INFO_ZEROS(text, "clients_in_timeout_table");
     gf_info_number(text, "total_blocking_keys", report->sum.blocking_keys);
     gf_info_number(text, "monitor_clients", report->sum.monitors);
 }
@@ -212,8 +216,7 @@ void gf_info_cpu(const struct gf_report *report, struct gf_buf *text)
  * first whether they may. */
 void gf_info_cluster(const struct gf_report *report, struct gf_buf *text)
 {
-    (void)report;
-    gf_info_number(text, "cluster_enabled", 1);
+    gf_info_number(text, "cluster_enabled", report->settings->cluster_enabled);
 }
 
 void gf_info_modules(const struct gf_report *report, struct gf_buf *text)

@@ -43,8 +43,6 @@ static void joint_name(struct gf_worker *worker, struct gf_joint *joint,
 void gf_joint_deal(struct gf_worker *worker, struct gf_joint *joint, struct gf_part *parts,
                    uint32_t parts_count)
 {
-    uint32_t dealt = 0;
-
     while (joint->sheets) {
         struct gf_sheet *sheet = joint->sheets;
         struct gf_part *part = part_of(worker, parts, parts_count, sheet->partition);
@@ -54,8 +52,8 @@ void gf_joint_deal(struct gf_worker *worker, struct gf_joint *joint, struct gf_p
         part->sheets = sheet;
     }
     for (uint32_t i = 0; i < parts_count; i++)
-        dealt += parts[i].sheets != NULL;
-    if (dealt > 1)
+        joint->cores_count += parts[i].sheets != NULL;
+    if (joint->cores_count > 1 && !gf_epochs_are_on(worker))
         joint_name(worker, joint, parts, parts_count);
 }
 
@@ -75,8 +73,10 @@ void gf_joints_add(struct gf_buf *joints, uint64_t number)
 
 uint64_t gf_joint_keep(struct gf_worker *worker, struct gf_part *part)
 {
+    gf_epoch_join(worker, part->joint->epoch);
     for (const struct gf_sheet *sheet = part->sheets; sheet; sheet = sheet->next)
         gf_record_sheet(worker, sheet, part->joint);
+    gf_durable_watch(worker);
     return gf_journal_position(worker->durable.journal);
 }
 

@@ -15,7 +15,8 @@
  * When a log has been written anew, the write with which its old files go says again which joints
  * count: another core may not have its DONE on the disk yet, and looks here (replay.h).
  *
- * Sheets of one core need none of this: one batch of its log is kept, or none of it.
+ * Sheets of one core need none of this: one batch of its log is kept, or none of it. Nor is it
+ * needed where there are epochs (epoch.h): there, nobody waits for a disk.
  */
 #pragma once
 
@@ -31,7 +32,9 @@ struct gf_worker;
 /* What is to be kept of one command; of its home core. */
 struct gf_joint {
     struct gf_sheet *sheets; /* that nobody has taken yet; owned              */
-    uint64_t number;         /* by chance; 0: it is all on one core           */
+    uint64_t number;         /* by chance; 0: it is all on one core, or of an epoch */
+    uint64_t epoch;          /* of sheets on several cores; 0: there are none */
+    uint32_t cores_count;    /* that have a sheet                             */
     uint16_t *partitions;    /* that have a sheet, when there is a number; owned */
     uint32_t partitions_count;
 };

@@ -203,10 +203,11 @@ static void loading_move(struct gf_worker *worker)
     serve(worker);
 }
 
-/* No command over several cores that this core's log speaks of waits for what others have read. */
+/* Nothing in this core's log waits for what others have read. */
 static bool is_decided(const struct gf_worker *worker)
 {
-    return former_cores(worker) == 0 && gf_list_empty(&worker->replay.aside);
+    return former_cores(worker) == 0 && gf_list_empty(&worker->replay.aside) &&
+           worker->replay.held_count == 0;
 }
 
 /* Cores wait for each other twice: until all have read, and can say what they know of commands over
@@ -233,6 +234,15 @@ static void loading_meet(struct gf_timer *timer)
     }
 }
 
+/* All cores read the logs of former ones: the first one tells. */
+static void tell_end(const struct gf_worker *worker, const char *end)
+{
+    bool own = worker->loading.former == former_cores(worker);
+
+    if (end[0] && (own || worker->core->id == 0))
+        gf_log_line(GF_LOG_NOTICE, "%s", end);
+}
+
 static void loading_opened(struct gf_journal_owner *owner, int error, const char *reason)
 {
     struct gf_worker *worker = worker_of(owner);
@@ -245,12 +255,16 @@ static void loading_opened(struct gf_journal_owner *owner, int error, const char
         gf_durable_give_up(worker, reason);
         return;
     }
+    tell_end(worker, reason);
+    gf_epochs_learn(worker->server, worker->replay.safe, worker->replay.seen);
     if (loading->former < former_cores(worker)) {
         gf_core_defer(worker->core, GF_PHASE_WORK, &loading->next);
         return;
     }
-    if (atomic_fetch_sub(&worker->server->reading, 1) == 1)
+    if (atomic_fetch_sub(&worker->server->reading, 1) == 1) {
+        gf_epochs_start(worker->server);
         directory_complete(worker);
+    }
     loading_meet(&loading->meet);
 }
 

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "core/alloc.h"
+#include "core/daemon.h"
 #include "core/driver.h"
 #include "core/log.h"
 #include "core/thread.h"
@@ -65,23 +66,59 @@ static uint64_t clients_max(const struct gf_server *server)
     return clients;
 }
 
+/* What is to be done when it runs. */
+struct start {
+    struct gf_driver *driver;
+    struct gf_daemon daemon;
+    const struct gf_log *log;
+    const char *pidfile; /* empty: none */
+    bool has_pidfile;    /* it was written */
+};
+
+static void write_pidfile(struct start *start)
+{
+    char text[GF_I64_TEXT_MAX + 1];
+    size_t size = gf_u64_format(text, (uint64_t)getpid());
+    int error;
+
+    text[size++] = '\n';
+    error = start->driver->ops->file_replace(start->driver, start->pidfile,
+                                             (struct gf_bytes){.data = text, .size = size});
+    start->has_pidfile = error == GF_OK;
+    if (error != GF_OK)
+        gf_log_line(GF_LOG_WARNING, "cannot write the pidfile %s: %s", start->pidfile,
+                    gf_error_text(error));
+}
+
+static void started(void *context)
+{
+    struct start *start = context;
+
+    if (start->pidfile[0])
+        write_pidfile(start);
+    gf_daemon_ready(&start->daemon, start->log->file_owned ? start->log->file : -1);
+}
+
 static int run(const struct gf_settings *settings, const char *config_path,
                struct gf_driver *driver)
 {
+    struct gf_log log;
+    struct start start = {.driver = driver, .pidfile = settings->pidfile, .log = &log};
     char executable[PATH_MAX];
     char system[3 * sizeof(((struct utsname *)NULL)->sysname)];
     struct gf_server server;
-    struct gf_log log;
     char why[512];
-    int error = gf_log_open(&log, settings->logfile, (enum gf_log_level)settings->loglevel,
-                            driver->ops->wall_us(driver));
+    int error;
 
+    error = gf_log_open(&log, settings->logfile, (enum gf_log_level)settings->loglevel,
+                        driver->ops->wall_us(driver));
     if (error != GF_OK) {
         fprintf(stderr, "gofish: cannot open the log file %s: %s\n", settings->logfile,
                 gf_error_text(error));
         return EXIT_STATUS_FAILED;
     }
     gf_log_use(&log);
+    gf_daemon_start(&start.daemon, (enum gf_supervisor)settings->supervised, settings->daemonize);
     error = gf_server_init(&server, settings, driver, why, sizeof(why));
     if (error == GF_OK) {
         server.open_module = gf_plugin_open;
@@ -97,7 +134,12 @@ static int run(const struct gf_settings *settings, const char *config_path,
         server.process_id = (uint64_t)getpid();
         server.clients_max = clients_max(&server);
         server.log = &log;
+        server.daemon = &start.daemon;
+        server.started = started;
+        server.started_context = &start;
         error = gf_server_run(&server);
+        if (start.has_pidfile)
+            (void)driver->ops->file_remove(driver, start.pidfile);
         gf_server_deinit(&server);
     } else {
         fprintf(stderr, "gofish: %s\n", why);
@@ -117,6 +159,7 @@ int main(int argc, char **argv)
     char why[512];
     int status = EXIT_STATUS_OK;
 
+    gf_daemon_open_streams();
     gf_memory_start();
     gf_signals_block();
     if (gf_driver_epoll_create(&options, &source.driver) != GF_OK) {

@@ -177,23 +177,29 @@ static struct gf_keyspace *evict_at(void *context, uint32_t index)
                : NULL;
 }
 
-/* One more than the highest database that any partition of this core has. In one that is away,
+/* How many databases there are, and what may be evicted from them. In a partition that is away,
  * another core may be making a database. */
-static uint32_t databases_used(const struct gf_worker *worker)
+static void look_at_databases(struct gf_worker *worker)
 {
+    const struct gf_evictor *evictor = &worker->maxmemory.evictor;
     uint32_t used = 1;
+    uint64_t keys = 0;
 
     for (uint32_t i = 0; i < worker->owned_count; i++) {
         const struct gf_partition *partition = worker->partitions[worker->owned[i]];
 
         if (gf_locks_is_away(&worker->locks, worker->owned[i]))
             continue;
-        for (uint32_t db = used; db < partition->databases_count; db++) {
-            if (partition->databases[db])
+        for (uint32_t db = 0; db < partition->databases_count; db++) {
+            if (!partition->databases[db])
+                continue;
+            keys += gf_evictor_count(evictor, partition->databases[db]);
+            if (db >= used)
                 used = db + 1;
         }
     }
-    return used;
+    worker->maxmemory.databases_used = used;
+    atomic_store_explicit(&worker->maxmemory.keys, (int64_t)keys, memory_order_relaxed);
 }
 
 /* Evicts `size` bytes, EVICT_STEP at most, or tries EVICT_BUDGET candidates. false: there is
@@ -221,6 +227,8 @@ static bool evict_some(struct gf_worker *worker, int64_t size)
         return false;
     freed = gf_evictor_run(evictor, &source, &goal);
     worker->counters.keys_evicted += evictor->evictions - evictions;
+    atomic_fetch_sub_explicit(&worker->maxmemory.keys, evictor->evictions - evictions,
+                              memory_order_relaxed);
     worker->maxmemory.freed += (int64_t)freed;
     if (worker->maxmemory.freed > (int64_t)(worker->settings.maxmemory / LOOK_PART))
         measure_outside(worker);
@@ -356,7 +364,7 @@ void gf_maxmemory_tick(struct gf_worker *worker)
 {
     struct gf_maxmemory *memory = &worker->maxmemory;
 
-    memory->databases_used = databases_used(worker);
+    look_at_databases(worker);
     memory->expected -= memory->expected / EXPECTED_FADES;
     worker->pressure.spent = false; /* others may have something to evict again */
     measure_outside(worker);
@@ -371,8 +379,10 @@ void gf_maxmemory_apply(struct gf_worker *worker)
 
     if (samples > GF_EVICT_SAMPLES_MAX)
         samples = GF_EVICT_SAMPLES_MAX;
-    if (evictor->policy != policy || evictor->samples != samples)
+    if (evictor->policy != policy || evictor->samples != samples) {
         gf_evictor_init(evictor, policy, samples);
+        look_at_databases(worker); /* other keys may go now */
+    }
     set_waiting(worker, false);
     measure_outside(worker);
     share_room(worker);

@@ -21,6 +21,7 @@ struct gf_worker;
 struct gf_maxmemory {
     struct gf_evictor evictor;
     uint32_t databases_used; /* one more than the highest; at the last tick                     */
+    _Atomic int64_t keys;    /* that may be evicted; at the last tick, less those that were     */
     int64_t outside;         /* bytes resident that neither accounts nor pages know of: code,
                                 stacks, what the allocator keeps; at the last look               */
     int64_t freed;           /* bytes evicted since then                                        */

@@ -1,50 +1,24 @@
-/* Commands over several partitions, at home: plan, lock, run, merge. See multi.h. */
+/* Commands over several cores, at home: lock, run, answer, keep. See multi.h. */
 #include "shards/multi.h"
 
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/conn.h"
-#include "shards/dispatch.h"
 #include "shards/merge.h"
-#include "shards/plan.h"
+#include "shards/multi_state.h"
 #include "shards/request.h"
 #include "shards/server.h"
 #include "shards/slice.h"
 #include "shards/stats.h"
 #include "shards/timing.h"
-#include "shards/trip.h"
 #include "shards/worker.h"
 
-/* How far the logs are. */
-enum keeping {
-    KEEPING_NOTHING,
-    KEEPING_SEEN,   /* parts without sheets have what the command has seen there */
-    KEEPING_SHEETS, /* the others have what it has changed                       */
-};
+#define NO_STEP (-1)
 
-/* The coordinator's side of a command over several cores. */
-struct gf_multi {
-    struct gf_request *request; /* holds the words and gets the answer; at its connection; NULL
-                                   when it was answered already                           */
-    struct gf_part *parts;      /* ascending by core; owned                               */
-    uint32_t parts_count;       /* 2 or more; an errand's: 1 or more                      */
-    uint32_t parts_locked;
-    uint32_t parts_out; /* RUN or UNLOCK under way                                */
-    bool lend;
-    bool kept;              /* there is a log, and it may change something                */
-    enum keeping keeping;
-    struct gf_joint joint;  /* ... what that log is to hold                               */
-    bool keys_first;        /* partitions are taken when all keys are locked         */
-    struct gf_slice *slice; /* that waits until the parts are back; or NULL          */
-    uint32_t *key_parts;    /* part of the i-th key, for MERGE_KEYS; in `block`       */
-    uint32_t keys_count;
-    void *block; /* partitions, words, key_parts; owned                    */
-};
-
-static void multi_lock_next(struct gf_worker *worker, struct gf_multi *multi);
 static void multi_locked(struct gf_worker *worker, struct gf_multi *multi);
 static void multi_continue(struct gf_worker *worker, struct gf_multi *multi);
+static void multi_end(struct gf_worker *worker, struct gf_multi *multi);
 
 /* ---- locking and running ------------------------------------------------------------------- */
 
@@ -60,7 +34,7 @@ static void part_send(struct gf_worker *worker, struct gf_part *part, enum gf_pa
         gf_parcel_post(worker, &part->parcel);
 }
 
-static void multi_lock_next(struct gf_worker *worker, struct gf_multi *multi)
+void gf_multi_lock_next(struct gf_worker *worker, struct gf_multi *multi)
 {
     struct gf_part *part = &multi->parts[multi->parts_locked];
     bool last = multi->parts_locked + 1 == multi->parts_count;
@@ -68,7 +42,7 @@ static void multi_lock_next(struct gf_worker *worker, struct gf_multi *multi)
 
     if (multi->lend && multi->keys_count > 0)
         step = multi->keys_first ? GF_PART_KEYS : GF_PART_TRY;
-    else if (last && !multi->lend && !multi->kept)
+    else if (last && !multi->lend)
         step = GF_PART_LOCK_RUN;
     if (step == GF_PART_LOCK_RUN)
         multi->parts_out = 1;
@@ -90,7 +64,7 @@ static void multi_tried(struct gf_worker *worker, struct gf_multi *multi, bool r
     if (refused && multi->parts_locked > 0)
         multi_hold(worker, multi, multi->parts_locked);
     else if (multi->parts_locked < multi->parts_count)
-        multi_lock_next(worker, multi);
+        gf_multi_lock_next(worker, multi);
     else
         multi_locked(worker, multi);
 }
@@ -120,7 +94,7 @@ static void lent_set_untouched(struct gf_worker *worker, const struct gf_multi *
 /* The partitions on loan are used now. */
 static void multi_begin_lent(struct gf_worker *worker, const struct gf_multi *multi)
 {
-    if (multi->request->no_touch)
+    if (multi->first.request->no_touch)
         lent_set_untouched(worker, multi, true);
     gf_events_lend(&worker->events);
 }
@@ -129,15 +103,17 @@ static void multi_begin_lent(struct gf_worker *worker, const struct gf_multi *mu
 static void multi_end_lent(struct gf_worker *worker, const struct gf_multi *multi)
 {
     gf_events_return(&worker->events);
-    if (multi->request->no_touch)
+    if (multi->first.request->no_touch)
         lent_set_untouched(worker, multi, false);
 }
 
 /* Returns false when it needs the partitions longer, or again. */
 static bool multi_run_lent(struct gf_worker *worker, struct gf_multi *multi)
 {
+    struct gf_request *request = multi->first.request;
+
     multi_begin_lent(worker, multi);
-    if (!gf_request_run(worker, multi->request) && multi->request->state != GF_REQUEST_PARKED)
+    if (!gf_request_run(worker, request) && request->state != GF_REQUEST_PARKED)
         return false;
     multi_end_lent(worker, multi);
     return true;
@@ -193,25 +169,25 @@ static void multi_took(struct gf_worker *worker, struct gf_multi *multi)
 
 /* ---- answering ----------------------------------------------------------------------------- */
 
-static void multi_merge(struct gf_worker *worker, struct gf_multi *multi)
+static void member_merge(struct gf_worker *worker, const struct gf_member *member)
 {
-    struct gf_request *request = multi->request;
+    struct gf_request *request = member->request;
     struct gf_chain *replies[GF_CORES_MAX];
     struct gf_merge_input input = {
         .kind = request->command->merge,
         .replies = replies,
-        .replies_count = multi->parts_count,
-        .key_parts = multi->key_parts,
-        .keys_count = multi->keys_count,
+        .replies_count = member->parts_count,
+        .key_parts = member->key_parts,
+        .keys_count = member->keys_count,
         .seed = gf_worker_seed(worker),
     };
     struct gf_reply reply;
     enum gf_message_id failure = GF_MSG_NONE;
 
-    for (uint32_t i = 0; i < multi->parts_count; i++) {
-        const struct gf_part *part = &multi->parts[i];
+    for (uint32_t i = 0; i < member->parts_count; i++) {
+        const struct gf_part *part = &member->parts[i];
 
-        replies[i] = &multi->parts[i].reply;
+        replies[i] = &member->parts[i].reply;
         if (failure == GF_MSG_NONE)
             failure = part->failure;
         /* The slowest part: that is how long its client waited. */
@@ -229,27 +205,35 @@ static void multi_merge(struct gf_worker *worker, struct gf_multi *multi)
     }
 }
 
-/* The multi needs its request no more: it has its answer. */
-static struct gf_request *multi_finish_request(struct gf_worker *worker, struct gf_multi *multi)
+/* The multi needs its requests no more: they have their answers. Returns the first of them, which
+ * leads to the others; NULL: that was earlier. */
+static struct gf_request *multi_finish(struct gf_worker *worker, struct gf_multi *multi)
 {
-    struct gf_request *request = multi->request;
-
-    if (!multi->lend)
-        multi_merge(worker, multi);
-    multi->request = NULL;
-    return request;
+    if (multi->finished)
+        return NULL;
+    multi->finished = true;
+    for (struct gf_member *member = &multi->first; member; member = member->next) {
+        if (!multi->lend)
+            member_merge(worker, member);
+        member->request->together = member->next ? member->next->request : NULL;
+    }
+    return multi->first.request;
 }
 
-static void request_answer(struct gf_worker *worker, struct gf_request *request)
+/* It, and those that went with it: of one connection, as it is. */
+static void requests_answer(struct gf_worker *worker, struct gf_request *first)
 {
-    struct gf_conn *conn = request->conn;
+    struct gf_conn *conn = first->conn;
 
-    if (request->state == GF_REQUEST_PARKED) {
-        request->multi = NULL;
-        gf_waiters_settled(worker, request);
+    if (first->state == GF_REQUEST_PARKED) {
+        first->multi = NULL;
+        gf_waiters_settled(worker, first);
         return;
     }
-    gf_request_home(worker, request);
+    for (struct gf_request *request = first, *next; request; request = next) {
+        next = request->together;
+        gf_request_home(worker, request);
+    }
     if (conn)
         gf_conn_release(conn);
 }
@@ -265,59 +249,104 @@ static void multi_send(struct gf_worker *worker, struct gf_multi *multi, uint32_
         part_send(worker, &multi->parts[i], step);
 }
 
-/* To the parts that have sheets, or to those that have none. Returns false: there are none. */
-static bool multi_send_keep(struct gf_worker *worker, struct gf_multi *multi, bool sheets)
+/* What a part does now; or NO_STEP. */
+static int keep_step(const struct gf_worker *worker, const struct gf_multi *multi,
+                     const struct gf_part *part)
 {
-    struct gf_part *first = multi->parts;
-    struct gf_part *end = first + multi->parts_count;
+    bool sync = worker->durable.sync;
+    bool alone = multi->joint.number == 0 && !sync; /* nobody waits for a disk */
+
+    switch (multi->keeping) {
+    case GF_KEEPING_SEEN:
+        return sync && !part->sheets ? GF_PART_KEEP : NO_STEP;
+    case GF_KEEPING_SHEETS:
+        if (alone)
+            return NO_STEP;
+        if (part->sheets)
+            return GF_PART_KEEP;
+        return sync ? NO_STEP : GF_PART_UNLOCK;
+    case GF_KEEPING_LOCKS:
+        if (alone)
+            return GF_PART_KEEP_UNLOCK;
+        return sync || part->sheets ? GF_PART_UNLOCK : NO_STEP;
+    case GF_KEEPING_NOTHING:
+        break;
+    }
+    GF_ASSERT(multi->keeping != GF_KEEPING_NOTHING);
+    return NO_STEP;
+}
+
+/* Returns false: no part has anything to do now. */
+static bool multi_send_keep(struct gf_worker *worker, struct gf_multi *multi)
+{
+    struct gf_part *part = multi->parts;
 
     multi->parts_out = 0;
-    for (const struct gf_part *part = first; part < end; part++)
-        multi->parts_out += (part->sheets != NULL) == sheets;
+    for (uint32_t i = 0; i < multi->parts_count; i++)
+        multi->parts_out += keep_step(worker, multi, &multi->parts[i]) != NO_STEP;
     if (multi->parts_out == 0)
         return false;
     /* The last one home may go on with the multi, and free it: nothing of it is looked at then. */
-    for (uint32_t left = multi->parts_out; left > 0; first++) {
-        if ((first->sheets != NULL) == sheets) {
+    for (uint32_t left = multi->parts_out; left > 0; part++) {
+        int step = keep_step(worker, multi, part);
+
+        if (step != NO_STEP) {
             left--;
-            part_send(worker, first, GF_PART_KEEP);
+            part_send(worker, part, (enum gf_part_step)step);
         }
     }
     return true;
 }
 
-/* The next of: what was only read is on the disk, where that counts; what was changed is; all locks
- * are given back. */
 static void multi_keep_next(struct gf_worker *worker, struct gf_multi *multi)
 {
-    while (multi->keeping < KEEPING_SHEETS) {
-        bool sheets = ++multi->keeping == KEEPING_SHEETS;
-
-        if ((sheets || worker->durable.sync) && multi_send_keep(worker, multi, sheets))
+    do {
+        if (multi->keeping == GF_KEEPING_LOCKS) {
+            multi_end(worker, multi);
             return;
-    }
-    multi_send(worker, multi, multi->parts_count, GF_PART_UNLOCK);
+        }
+        multi->keeping++;
+    } while (!multi_send_keep(worker, multi));
+}
+
+static void multi_entered(struct gf_worker *worker, struct gf_epoch_guest *guest)
+{
+    struct gf_multi *multi = gf_container(guest, struct gf_multi, guest);
+
+    multi->joint.epoch = guest->epoch;
+    multi_keep_next(worker, multi);
+}
+
+/* Its sheets are written in one epoch; that may have to be the next one. */
+static void multi_keep_begin(struct gf_worker *worker, struct gf_multi *multi)
+{
+    bool tied = multi->joint.cores_count > 1 && gf_epochs_are_on(worker);
+
+    multi->guest.go = multi_entered;
+    if (!tied)
+        multi_keep_next(worker, multi);
+    else if (gf_epoch_enter(worker, &multi->guest))
+        multi_entered(worker, &multi->guest);
 }
 
 /* Everything has run, and is still locked: to the disks with it. Only with `sync` does the client
  * wait for them, too. What he asks next comes behind this on every core. */
 static void multi_keep(struct gf_worker *worker, struct gf_multi *multi)
 {
-    bool answers = !worker->durable.sync && multi->request->state != GF_REQUEST_PARKED;
-    struct gf_request *request = answers ? multi_finish_request(worker, multi) : NULL;
+    bool answers = !worker->durable.sync && multi->first.request->state != GF_REQUEST_PARKED;
+    struct gf_request *request = answers ? multi_finish(worker, multi) : NULL;
 
     gf_joint_deal(worker, &multi->joint, multi->parts, multi->parts_count);
-    multi->keeping = KEEPING_NOTHING;
-    multi_keep_next(worker, multi);
+    multi->keeping = GF_KEEPING_NOTHING;
+    multi_keep_begin(worker, multi);
     if (request)
-        request_answer(worker, request);
+        requests_answer(worker, request);
 }
 
 static void multi_continue(struct gf_worker *worker, struct gf_multi *multi)
 {
     if (!multi->lend)
-        multi_send(worker, multi, multi->kept ? multi->parts_count : multi->parts_count - 1,
-                   GF_PART_RUN);
+        multi_send(worker, multi, multi->parts_count - 1, GF_PART_RUN);
     else if (multi->kept)
         multi_keep(worker, multi);
     else
@@ -332,17 +361,17 @@ struct gf_sheet **gf_multi_sheets(struct gf_multi *multi)
 /* All of it is over. */
 static void multi_end(struct gf_worker *worker, struct gf_multi *multi)
 {
-    struct gf_request *request = multi->request ? multi_finish_request(worker, multi) : NULL;
+    struct gf_request *request = multi_finish(worker, multi);
 
+    if (multi->joint.epoch != 0)
+        gf_epoch_leave(worker);
     for (uint32_t i = 0; i < multi->parts_count; i++)
         gf_sheets_free(multi->parts[i].sheets);
     gf_joint_deinit(&multi->joint);
-    gf_free(GF_MEMORY_OTHER, multi->parts);
-    gf_free(GF_MEMORY_OTHER, multi->block);
-    gf_free(GF_MEMORY_OTHER, multi);
+    gf_multi_free(multi);
     worker->multis_live--;
     if (request)
-        request_answer(worker, request);
+        requests_answer(worker, request);
 }
 
 static void multi_held(struct gf_worker *worker, struct gf_multi *multi)
@@ -350,7 +379,7 @@ static void multi_held(struct gf_worker *worker, struct gf_multi *multi)
     if (multi->slice)
         gf_slice_held(worker, multi->slice);
     else
-        multi_lock_next(worker, multi);
+        gf_multi_lock_next(worker, multi);
 }
 
 void gf_part_home(struct gf_worker *worker, struct gf_part *part)
@@ -361,7 +390,7 @@ void gf_part_home(struct gf_worker *worker, struct gf_part *part)
     case GF_PART_LOCK:
         multi->parts_locked++;
         if (multi->parts_locked < multi->parts_count)
-            multi_lock_next(worker, multi);
+            gf_multi_lock_next(worker, multi);
         else
             multi_locked(worker, multi);
         return;
@@ -375,7 +404,7 @@ void gf_part_home(struct gf_worker *worker, struct gf_part *part)
     case GF_PART_KEYS:
         multi->parts_locked++;
         if (multi->parts_locked < multi->parts_count)
-            multi_lock_next(worker, multi);
+            gf_multi_lock_next(worker, multi);
         else
             multi_take(worker, multi);
         return;
@@ -388,174 +417,20 @@ void gf_part_home(struct gf_worker *worker, struct gf_part *part)
         if (multi->parts_out == 0)
             multi_held(worker, multi);
         return;
-    case GF_PART_KEEP:
-        GF_ASSERT(multi->parts_out > 0);
-        multi->parts_out--;
-        if (multi->parts_out == 0)
-            multi_keep_next(worker, multi);
-        return;
     case GF_PART_RUN:
+    case GF_PART_KEEP:
+    case GF_PART_KEEP_UNLOCK:
     case GF_PART_UNLOCK:
         GF_ASSERT(multi->parts_out > 0);
         multi->parts_out--;
         if (multi->parts_out > 0)
             return;
-        if (part->step == GF_PART_RUN && multi->kept)
+        if (!multi->kept)
+            multi_end(worker, multi);
+        else if (part->step == GF_PART_RUN)
             multi_keep(worker, multi);
         else
-            multi_end(worker, multi);
+            multi_keep_next(worker, multi);
         return;
     }
-}
-
-/* ---- planning ------------------------------------------------------------------------------ */
-
-static struct gf_request *request_make(struct gf_conn *conn, const struct gf_ahead *ahead,
-                                       const struct gf_bytes *words)
-{
-    struct gf_request *request = gf_request_acquire(conn->worker, conn);
-
-    request->command = ahead->command;
-    request->db = conn->session.db;
-    request->resp = conn->session.resp;
-    request->owner = conn->worker->core->id;
-    gf_request_keep_words(request, words, ahead->parsed.words_count);
-    gf_list_push_back(&conn->requests, &request->link);
-    conn->requests_count++;
-    return request;
-}
-
-void gf_multi_start(struct gf_worker *worker, struct gf_request *request, struct gf_plan *plan)
-{
-    struct gf_multi *multi = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*multi));
-    uint64_t number;
-
-    request->partition = plan->first_partition;
-    request->key_hash = plan->first_hash;
-    worker->counters.commands_multi++;
-    worker->multis_live++;
-    number = ++worker->tracking.numbers << 16 | worker->core->id;
-    multi->request = request;
-    multi->lend = request->command->merge == GF_MERGE_NONE;
-    multi->kept = worker->record.on && gf_request_writes(request);
-    request->multi = multi;
-    multi->parts_count = plan->cores_count;
-    multi->parts = gf_alloc_zero(GF_MEMORY_OTHER, plan->cores_count * sizeof(*multi->parts));
-    multi->keys_count = plan->keys_count;
-    multi->block = gf_plan_parts(plan, request, multi->parts, &multi->key_parts);
-    for (uint32_t i = 0; i < multi->parts_count; i++) {
-        struct gf_part *part = &multi->parts[i];
-
-        part->multi = multi;
-        part->request = request;
-        part->lend = multi->lend;
-        part->kept = multi->kept;
-        part->joint = &multi->joint;
-        part->flush = (struct gf_tracking_flush){.command = number, .cores = multi->parts_count};
-        part->parcel.message =
-            (struct gf_message){.home = worker->core->id, .kind = GF_MESSAGE_PART};
-        part->parcel.to = part->core;
-    }
-    multi_lock_next(worker, multi);
-}
-
-/* It is here, can pause, and has large values before it. (Or it says so itself when it runs.) */
-static bool is_worth_slices(struct gf_conn *conn, const struct gf_ahead *ahead,
-                            const struct gf_bytes *words, struct gf_plan *plan)
-{
-    const struct gf_command *command = ahead->command;
-
-    if (GF_LIKELY((command->flags & (GF_SLICED | GF_POSTPONES)) != GF_SLICED))
-        return false;
-    if (plan->keys_count == 0) /* SORT with BY; what it names is large */
-        return gf_slice_is_worth(conn->worker, command, conn->session.db, words,
-                                 ahead->parsed.words_count);
-    return gf_slice_plan_is_worth(conn->worker, plan, conn->session.db);
-}
-
-/* The client may have to wait for it, and may hang up meanwhile. */
-static void conn_block(struct gf_conn *conn, struct gf_request *request)
-{
-    conn->blocking = request;
-    request->handle = conn->handle;
-}
-
-/* Everything is on one core: this one, where it may have to wait behind a lock, or another. */
-static bool start_on_one_core(struct gf_conn *conn, const struct gf_ahead *ahead,
-                              const struct gf_bytes *words, struct gf_plan *plan)
-{
-    struct gf_worker *worker = conn->worker;
-    bool trip = (ahead->command->flags & GF_CURSOR) != 0;
-    bool blocking = (ahead->command->flags & GF_BLOCKING) != 0;
-    bool names = gf_command_sees_names(ahead->command);
-    struct gf_request *request;
-
-    if (!trip && !blocking && plan->core == worker->core->id &&
-        gf_plan_is_free(plan, &worker->locks) && !is_worth_slices(conn, ahead, words, plan)) {
-        struct gf_ahead one = *ahead;
-
-        one.partition = plan->first_partition;
-        one.key_hash = plan->first_hash;
-        one.located = true;
-        gf_dispatch_here(conn, &one, words);
-        return true;
-    }
-    if (plan->core != worker->core->id && !gf_parcel_room_for_request(worker, plan->core))
-        return false;
-    request = request_make(conn, ahead, words);
-    request->owner = plan->core;
-    request->partition = plan->first_partition;
-    request->key_hash = plan->first_hash;
-    gf_request_set_partitions(request, plan->partitions, gf_plan_hashes(plan),
-                              plan->partitions_count);
-    if (trip) /* it walks on: what follows must not overtake it */
-        gf_trip_begin(conn, request);
-    if (blocking)
-        conn_block(conn, request);
-    gf_request_start(worker, request);
-    if ((conn->blocking || (names && conn->requests_count > 0)) && !conn->held)
-        gf_conn_hold(conn); /* it has not been answered yet, and may wait: others pass it */
-    return true;
-}
-
-static void start_on_several(struct gf_conn *conn, const struct gf_ahead *ahead,
-                             const struct gf_bytes *words, struct gf_plan *plan)
-{
-    struct gf_request *request = request_make(conn, ahead, words);
-
-    if (ahead->command->flags & GF_BLOCKING) {
-        request->spread = true;
-        conn_block(conn, request);
-    }
-    gf_conn_hold(conn);
-    gf_multi_start(conn->worker, request, plan);
-}
-
-bool gf_multi_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
-                       const struct gf_bytes *words)
-{
-    struct gf_worker *worker = conn->worker;
-    struct gf_plan plan;
-    bool started = true;
-
-    /* It may pass who waits for a key: not those of its own connection. */
-    if (conn->requests_count > 0 && gf_command_sees_names(ahead->command)) {
-        gf_conn_drain(conn);
-        return false;
-    }
-    gf_plan_init(&plan, worker, ahead->command);
-    plan.one_core = gf_conn_sees_one_core(conn);
-    if (!gf_plan_keys(&plan, words, ahead->parsed.words_count)) {
-        /* No keys where its row looks for them: the command itself says what is wrong. */
-        gf_dispatch_here(conn, ahead, words);
-    } else if (plan.cores_count == 1) {
-        started = start_on_one_core(conn, ahead, words, &plan);
-    } else if ((ahead->command->flags & GF_GROWS) && !gf_worker_has_room(worker, 0)) {
-        gf_dispatch_refuse(conn, GF_MSG_OOM); /* before any part of it ran */
-        gf_worker_stats_of(worker, ahead->command)->rejected++;
-    } else {
-        start_on_several(conn, ahead, words, &plan);
-    }
-    gf_plan_deinit(&plan);
-    return started;
 }

@@ -29,12 +29,15 @@
  *
  *   RUNNING -> KEEPING -> (on all disks) -> UNLOCK -> answered
  *
- * With `--durability async` it is answered when it has run; its keys stay locked all the same.
+ * Partitions that were lent go back before that: only its keys stay locked. With `--durability
+ * async` it is answered when it has run, and all is unlocked at once (epoch.h).
  *
  * No lock is taken after the first was given back (two-phase locking), so the commands are serial;
  * and no two wait for each other, because all go through the cores in the same order.
  *
- * The connection is held meanwhile: what follows in its pipeline sees the command's effect.
+ * The connection is held meanwhile: what follows in its pipeline sees the command's effect. But
+ * split commands that follow each other there go together, as one: each core locks the keys of all,
+ * and runs their parts in the order of the pipeline.
  */
 #pragma once
 
@@ -62,11 +65,12 @@ enum gf_part_step {
     GF_PART_LOCK,     /* lock and come back; lend: as the home core's property */
     GF_PART_TRY,      /* the same of what is lent, if it is free now; or come back refused */
     GF_PART_KEYS,     /* lock its keys, and come back */
-    GF_PART_LOCK_RUN, /* lock, run, unlock and come back: the last core of a split */
+    GF_PART_LOCK_RUN, /* lock, run and come back; unlocked, unless kept: the last of a split */
     GF_PART_RUN,      /* locked before: run when it is here, unlock and come back */
     GF_PART_UNLOCK,   /* take back what was lent and come back */
     GF_PART_HOLD,     /* the same, but the command keeps its keys */
     GF_PART_KEEP,     /* write down what it changed; when that is on the disk, come back */
+    GF_PART_KEEP_UNLOCK, /* both, and nobody waits for the disk */
     GF_PART_TAKE,     /* wait until the partitions are here, lend them and come back */
 };
 
@@ -76,13 +80,18 @@ struct gf_part {
     enum gf_part_step step;
     bool lend;
     bool refused;              /* TRY: somebody is there                              */
+    bool away;                 /* lend: the home core has its partitions              */
     bool keeps;                /* `keys` is granted, besides `claim`, or instead of it */
     struct gf_multi *multi;    /* home core only                                      */
     struct gf_tracking_flush flush; /* which command this is, should it flush        */
-    const struct gf_request *request; /* command, db, resp: read only                 */
+    const struct gf_request *request; /* command, db, resp: read only; until it has run */
+    bool reads;                /* its keys, and does not change them                  */
+    bool changes;              /* one core after the other: who looks at names would see half */
     uint16_t core;
     uint16_t *partitions;      /* ascending, each once; in the multi's block          */
     uint32_t partitions_count;
+    struct gf_part *runs;      /* of several commands: what each does here; NULL: itself */
+    struct gf_part *behind;    /* ... the next of them                                */
     struct gf_bytes *words;    /* the command's words for this core; in the block     */
     uint32_t words_count;
     uint64_t *key_hashes;      /* of its keys, in the block; NULL: it has none        */
@@ -107,6 +116,13 @@ struct gf_part {
  */
 bool gf_multi_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
                        const struct gf_bytes *words);
+
+/* gf_multi_gather - the next request of its pipeline, while conn->gathered is one. true: it goes
+ * with those; false: it comes again when they have been answered.
+ * gf_multi_depart - all that go together are there: they start, and the connection is held. */
+bool gf_multi_gather(struct gf_conn *conn, const struct gf_ahead *ahead,
+                     const struct gf_bytes *words);
+void gf_multi_depart(struct gf_conn *conn);
 
 /* gf_multi_start - lock and lend what the plan says, run the request here, give everything back.
  * The connection is held by the caller, and released in the end. */

@@ -30,26 +30,19 @@ static void part_finish(struct gf_worker *worker, struct gf_part *part)
         gf_stay_return(worker, &part->parcel.message, GF_MESSAGE_PART);
 }
 
-/* Others who look at names would see what it has changed on one core, and not what it will change
- * on another. What runs in slices changes one key, in the end. */
-static bool part_changes(const struct gf_part *part)
+/* Runs what one split command does here. Its memory was checked for by the coordinator. Returns the
+ * position of the log that its answer waits for.
+ *
+ * part       that it belongs to, or itself
+ */
+static uint64_t part_run_one(struct gf_worker *worker, struct gf_part *part, struct gf_part *one)
 {
-    const struct gf_request *request = part->request;
-
-    return !(request->command->flags & GF_SLICED) &&
-           gf_request_writes(request);
-}
-
-/* Runs a split command's part. Its memory was checked for by the coordinator. Returns the position
- * of the log that its answer waits for. */
-static uint64_t part_run(struct gf_worker *worker, struct gf_part *part)
-{
-    const struct gf_request *request = part->request;
+    const struct gf_request *request = one->request;
     struct gf_reply reply;
     struct gf_run run = {
         .command = request->command,
-        .words = part->words,
-        .words_count = part->words_count,
+        .words = one->words,
+        .words_count = one->words_count,
         .db = request->db,
         .space = &worker->space.space,
         .reply = &reply,
@@ -62,18 +55,30 @@ static uint64_t part_run(struct gf_worker *worker, struct gf_part *part)
     };
 
     if (request->command->key_first > 0) {
-        struct gf_bytes key = part->words[request->command->key_first];
+        struct gf_bytes key = one->words[request->command->key_first];
 
         run.partition = gf_router_partition(&worker->server->router, key);
         run.key_hash = gf_keyspace_hash(worker->server->hash_seed, key);
     }
-    gf_reply_init(&reply, &part->reply, request->resp);
-    worker->tracking.flush = part->flush;
+    gf_reply_init(&reply, &one->reply, request->resp);
+    worker->tracking.flush = one->flush;
     gf_run_command(worker, &run);
     worker->tracking.flush = (struct gf_tracking_flush){0};
-    part->duration_ns = run.duration_ns;
-    part->failure = run.failure;
+    one->duration_ns = run.duration_ns;
+    one->failure = run.failure;
     return run.position;
+}
+
+static uint64_t part_run(struct gf_worker *worker, struct gf_part *part)
+{
+    uint64_t last = 0;
+
+    for (struct gf_part *one = part->runs ? part->runs : part; one; one = one->behind) {
+        uint64_t position = part_run_one(worker, part, one);
+
+        last = position > last ? position : last;
+    }
+    return last;
 }
 
 /* The partitions are the home core's for some time. */
@@ -81,11 +86,13 @@ static void part_lend(struct gf_worker *worker, struct gf_part *part)
 {
     gf_heap_lend(worker->heap);
     part_set_owner(worker, part, part->parcel.message.home);
+    part->away = true;
 }
 
 static void part_return(struct gf_worker *worker, struct gf_part *part)
 {
     part_set_owner(worker, part, part->core);
+    part->away = false;
     gf_heap_return(worker->heap);
     for (uint32_t i = 0; i < part->partitions_count; i++)
         gf_waiters_returned(worker, worker->partitions[part->partitions[i]]);
@@ -186,8 +193,8 @@ static void part_lock(struct gf_worker *worker, struct gf_part *part)
         .count = keyed ? part->keys_count : part->partitions_count,
         .holds = true,
         .names = !part->lend && gf_command_sees_names(part->request->command),
-        .changes = keyed && part_changes(part),
-        .reads = keyed && (part->request->command->flags & GF_READ) != 0,
+        .changes = keyed && part->changes,
+        .reads = keyed && part->reads,
         .granted = part_granted,
     };
     part_claim(worker, part);
@@ -228,8 +235,8 @@ static struct gf_claim keys_of(const struct gf_part *part)
         .hashes = keyed ? part->key_hashes : NULL,
         .count = keyed ? part->keys_count : part->partitions_count,
         .holds = true,
-        .changes = keyed && part_changes(part),
-        .reads = !keyed || (part->request->command->flags & GF_READ) != 0,
+        .changes = keyed && part->changes,
+        .reads = !keyed || part->reads,
     };
 }
 
@@ -240,18 +247,24 @@ static void part_keep(struct gf_worker *worker, struct gf_part *part)
     gf_heap_pin(worker->heap);
 }
 
-/* The partitions come back. */
-static void part_hold(struct gf_worker *worker, struct gf_part *part)
+/* The partitions come back: others may use them, but not its keys. */
+static void part_return_partitions(struct gf_worker *worker, struct gf_part *part)
 {
     part_return(worker, part);
     if (part->keeps) {
-        gf_heap_pin(worker->heap);
         gf_locks_release(&worker->locks, &part->claim);
         return;
     }
-    part_keep(worker, part);
+    part->keeps = true;
     part->keys = keys_of(part);
     gf_locks_keep_keys(&worker->locks, &part->claim, &part->keys);
+}
+
+/* The same, until it takes them again. */
+static void part_hold(struct gf_worker *worker, struct gf_part *part)
+{
+    gf_heap_pin(worker->heap);
+    part_return_partitions(worker, part);
 }
 
 static void part_keys_locked(struct gf_worker *worker, struct gf_part *part)
@@ -292,23 +305,26 @@ static void part_take(struct gf_worker *worker, struct gf_part *part)
 }
 
 /* Everything that was seen here is on the disk before what it led to is on another, so it is a
- * part without sheets that waits first (multi.c). The partitions may be lent: what is written is
- * all in the sheets. */
+ * part without sheets that waits first (multi.c). */
 static void part_keep_sheets(struct gf_worker *worker, struct gf_part *part)
 {
-    part_finish_after(worker, part, gf_joint_keep(worker, part));
+    uint64_t position = gf_joint_keep(worker, part);
+
+    if (part->away && part->keys_count > 0)
+        part_return_partitions(worker, part); /* while the disk works */
+    part_finish_after(worker, part, position);
 }
 
 static void part_unlock(struct gf_worker *worker, struct gf_part *part)
 {
+    bool away = part->away;
+
     if (part->kept)
         gf_joint_done(worker, part);
-    if (!part->lend) {
+    if (away)
+        part_return(worker, part);
+    if (away || !part->lend)
         gf_locks_release(&worker->locks, &part->claim);
-        return;
-    }
-    part_return(worker, part);
-    gf_locks_release(&worker->locks, &part->claim);
     if (part->keeps)
         gf_locks_release(&worker->locks, &part->keys);
 }
@@ -335,7 +351,12 @@ void gf_part_arrive(struct gf_worker *worker, struct gf_part *part)
         return;
     case GF_PART_KEEP:
         part_keep_sheets(worker, part);
+        gf_waiters_after(worker);
         return;
+    case GF_PART_KEEP_UNLOCK:
+        (void)gf_joint_keep(worker, part);
+        part_unlock(worker, part);
+        break;
     case GF_PART_UNLOCK:
         part_unlock(worker, part);
         part_finish_after(worker, part, part_waits_for(part, gf_durable_seen(worker)));

@@ -65,12 +65,8 @@ static void plan_add(struct gf_plan *plan, uint32_t partition)
 
 void gf_plan_add_once(struct gf_plan *plan, uint16_t partition, uint8_t *seen)
 {
-    uint8_t bit = (uint8_t)(1u << (partition % 8));
-
-    if (seen[partition / 8] & bit)
-        return;
-    seen[partition / 8] |= bit;
-    plan_add(plan, partition);
+    if (gf_partition_is_new(seen, partition))
+        plan_add(plan, partition);
 }
 
 void gf_plan_reserve_keys(struct gf_plan *plan, uint32_t count)
@@ -233,10 +229,8 @@ static void parts_take_partitions(const struct gf_plan *plan, struct gf_part *pa
         uint16_t partition = plan->partitions[i];
         struct gf_part *part = &parts[index[owners[partition]]];
 
-        if (seen[partition / 8] & (1u << (partition % 8)))
-            continue;
-        seen[partition / 8] |= (uint8_t)(1u << (partition % 8));
-        part->partitions[part->partitions_count++] = partition;
+        if (gf_partition_is_new(seen, partition))
+            part->partitions[part->partitions_count++] = partition;
     }
 }
 
@@ -286,8 +280,8 @@ static void parts_take_words(const struct gf_plan *plan, const struct gf_request
     }
 }
 
-void *gf_plan_parts(struct gf_plan *plan, const struct gf_request *request,
-                    struct gf_part *parts, uint32_t **ret_key_parts)
+void *gf_plan_parts(struct gf_plan *plan, const struct gf_request *request, struct gf_part *parts,
+                    uint32_t **ret_key_parts)
 {
     bool split = plan->command->merge != GF_MERGE_NONE && plan->keys_count > 0;
     uint32_t words_count =

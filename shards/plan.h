@@ -72,6 +72,23 @@ static inline bool gf_command_sees_names(const struct gf_command *command)
             command->merge != GF_MERGE_XOR);
 }
 
+/* gf_command_is_sum - DEL, MSET: the sum of what it does with each key alone, whatever the others
+ * are. */
+static inline bool gf_command_is_sum(const struct gf_command *command)
+{
+    return command->merge != GF_MERGE_NONE && command->key_first > 0;
+}
+
+/* gf_partition_is_new - its bit in `seen` (of GF_PARTITIONS_MAX) was not set; it is now. */
+static inline bool gf_partition_is_new(uint8_t *seen, uint16_t partition)
+{
+    uint8_t bit = (uint8_t)(1u << (partition % 8));
+    bool is_new = (seen[partition / 8] & bit) == 0;
+
+    seen[partition / 8] |= bit;
+    return is_new;
+}
+
 /* gf_plan_parts - one part per core, ascending: core, partitions, keys, words (views into
  * request's).
  *

@@ -8,31 +8,30 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-static int64_t data_of(const struct gf_server *server, uint16_t core)
+static int64_t keys_of(const struct gf_server *server, uint16_t core)
 {
-    return atomic_load_explicit(&server->cores[core].memory.bytes[GF_MEMORY_DATA],
-                                memory_order_relaxed);
+    return atomic_load_explicit(&server->workers[core].maxmemory.keys, memory_order_relaxed);
 }
 
-static int64_t data_mean(const struct gf_server *server)
+static int64_t keys_mean(const struct gf_server *server)
 {
     int64_t sum = 0;
 
     for (uint16_t core = 0; core < server->cores_count; core++)
-        sum += data_of(server, core);
+        sum += keys_of(server, core);
     return sum / server->cores_count;
 }
 
 int64_t gf_pressure_share(const struct gf_worker *worker, int64_t room)
 {
     const struct gf_server *server = worker->server;
-    int64_t mean = data_mean(server);
+    int64_t mean = keys_mean(server);
     int64_t full_cores = 0;
 
-    if (room >= 0 || data_of(server, worker->core->id) < mean)
+    if (room >= 0 || keys_of(server, worker->core->id) < mean)
         return 0;
     for (uint16_t core = 0; core < server->cores_count; core++)
-        full_cores += data_of(server, core) >= mean;
+        full_cores += keys_of(server, core) >= mean;
     return full_cores > 0 ? -room / full_cores : -room;
 }
 
@@ -48,7 +47,7 @@ bool gf_pressure_ask(struct gf_worker *worker)
     if (pressure->out)
         return !pressure->spent;
     for (uint16_t core = 0; core < server->cores_count; core++) {
-        if (data_of(server, core) > data_of(server, fullest))
+        if (keys_of(server, core) > keys_of(server, fullest))
             fullest = core;
     }
     if (fullest == worker->core->id)

@@ -1,9 +1,12 @@
 /* Who must evict when the node is over maxmemory.
  *
  * Cores do not fill up evenly, and the core that wants to write is often not the one that holds the
- * data: so the cores that hold more than the mean evict, and a core below the mean asks the fullest
- * one to, once at a time, and writes on meanwhile. What it may be over by is one round trip's
- * worth.
+ * data: so the cores that hold more keys than the mean evict, and a core below the mean asks the
+ * one with the most to, once at a time, and writes on meanwhile. What it may be over by is one
+ * round trip's worth.
+ *
+ * Keys that may be evicted are what counts, as for who picks any at random. Not bytes: those are
+ * known for the node, but what commands over several cores have moved is booked where they ran.
  */
 #pragma once
 
@@ -22,10 +25,11 @@ struct gf_pressure {
 };
 
 /* gf_pressure_share - bytes that this core must evict now: 0 when the node has room, or when others
- * hold more. */
+ * have more keys. */
 int64_t gf_pressure_share(const struct gf_worker *worker, int64_t room);
 
-/* gf_pressure_ask - the fullest core must evict. false: it said that it has nothing that may go. */
+/* gf_pressure_ask - the core with the most keys must evict. false: it said that it has nothing that
+ * may go, or nobody has more than this one. */
 bool gf_pressure_ask(struct gf_worker *worker);
 
 /* gf_pressure_arrive - on the core that was asked; gf_pressure_home - back. */

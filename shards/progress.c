@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "core/core.h"
+#include "core/daemon.h"
 #include "core/log.h"
 #include "modules/keyspace.h"
 #include "shards/server.h"
@@ -61,22 +62,30 @@ void gf_progress_sum(const struct gf_worker *worker, struct gf_progress_sum *ret
 
 /* ---- lines --------------------------------------------------------------------------------- */
 
-static void say(const struct gf_worker *worker)
+static void say(struct gf_worker *worker)
 {
     const struct gf_server *server = worker->server;
+    struct gf_progress *progress = &worker->progress;
     struct gf_progress_sum sum;
     char size[SIZE_TEXT];
+    char text[128];
 
     gf_progress_sum(worker, &sum);
     if (sum.total == 0)
         return;
     if (atomic_load(&server->reading) > 0)
-        gf_log_line(GF_LOG_NOTICE, "loading: %u %% of %s, %llu s left",
-                    (unsigned)(100 * (double)sum.read / (double)sum.total),
-                    size_text(sum.total, size), (unsigned long long)sum.left_s);
+        snprintf(text, sizeof(text), "loading: %u %% of %s, %llu s left",
+                 (unsigned)(100 * (double)sum.read / (double)sum.total),
+                 size_text(sum.total, size), (unsigned long long)sum.left_s);
     else if (server->former.cores_count > 0)
-        gf_log_line(GF_LOG_NOTICE, "loading: %llu of %u partitions have moved",
-                    (unsigned long long)sum.moved, server->router.partitions_count);
+        snprintf(text, sizeof(text), "loading: %llu of %u partitions have moved",
+                 (unsigned long long)sum.moved, server->router.partitions_count);
+    else
+        return;
+    gf_log_line(GF_LOG_NOTICE, "%s", text);
+    if (sum.read + sum.moved > progress->said) /* a start that hangs gets no more time */
+        gf_daemon_loading(server->daemon, text);
+    progress->said = sum.read + sum.moved;
 }
 
 void gf_progress_say_end(const struct gf_worker *worker)

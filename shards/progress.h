@@ -24,6 +24,7 @@ struct gf_progress {
     _Atomic uint64_t keys;   /* that there were at the end                         */
     uint64_t before;         /* bytes of the logs that were read before this one   */
     uint64_t said_ns;        /* when the last line was written; the first core's   */
+    uint64_t said;           /* what had been read and moved then                  */
     struct gf_timer timer;
 };
 

@@ -11,7 +11,9 @@
 #include "raft/journal.h"
 #include "shards/compact.h"
 #include "shards/dispatch.h"
+#include "shards/epoch.h"
 #include "shards/joint.h"
+#include "shards/plan.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -57,6 +59,17 @@ static void page_limit(const struct gf_worker *worker, const struct page *page)
     }
 }
 
+/* All disks have more than this log says. */
+static void page_tell_safe(const struct gf_worker *worker, const struct page *page)
+{
+    uint64_t known = atomic_load_explicit(&worker->server->epochs.known, memory_order_relaxed);
+
+    if (known <= page->state->told)
+        return;
+    gf_entry_add_epoch(page->entry, page->state, GF_ENTRY_SAFE, known);
+    page->state->told = known;
+}
+
 static struct page log_page(struct gf_worker *worker, uint16_t partition)
 {
     struct page page = {
@@ -64,16 +77,31 @@ static struct page log_page(struct gf_worker *worker, uint16_t partition)
         .state = &worker->record.states[partition],
     };
 
+    if (GF_UNLIKELY(page.state->tied > page.state->told))
+        page_tell_safe(worker, &page);
     page_limit(worker, &page);
     return page;
 }
 
-static struct page page_of(struct gf_worker *worker, uint16_t partition)
+/* What follows must not be kept without what belongs to it in other logs, or partitions. */
+static struct page log_page_tied(struct gf_worker *worker, uint16_t partition)
+{
+    struct page page = log_page(worker, partition);
+    uint64_t epoch = gf_epoch_tie(worker);
+
+    if (epoch > page.state->tied) {
+        gf_entry_add_epoch(page.entry, page.state, GF_ENTRY_EPOCH, epoch);
+        page.state->tied = epoch;
+    }
+    return page;
+}
+
+static struct page page_of(struct gf_worker *worker, uint16_t partition, bool tied)
 {
     struct page page;
 
     if (!worker->record.sheets)
-        return log_page(worker, partition);
+        return tied ? log_page_tied(worker, partition) : log_page(worker, partition);
     page = sheet_page(worker->record.sheets, partition);
     page_limit(worker, &page);
     return page;
@@ -88,7 +116,7 @@ static void page_add(const struct page *page, const struct gf_entry_seen *seen,
 void gf_record_sheet(struct gf_worker *worker, const struct gf_sheet *sheet,
                      const struct gf_joint *joint)
 {
-    struct page page = log_page(worker, sheet->partition);
+    struct page page = log_page_tied(worker, sheet->partition);
     struct gf_entry_joint part = {
         .number = joint->number,
         .partitions = joint->partitions,
@@ -168,7 +196,7 @@ static void add_key(struct gf_worker *worker, uint32_t db, struct gf_bytes key, 
     uint16_t partition = (uint16_t)gf_router_partition(&worker->server->router, key);
     const struct gf_object *object = object_find(worker, partition, db, key, now_ms);
     const struct gf_entry_seen seen = {.now_ms = now_ms, .db = db};
-    struct page page = page_of(worker, partition);
+    struct page page = page_of(worker, partition, true);
 
     if (object)
         add_object(worker, &page, &seen, object, false);
@@ -182,7 +210,7 @@ static void add_deed(struct gf_worker *worker, struct gf_deed *deed, uint64_t no
 {
     uint32_t partition = gf_router_partition(&worker->server->router, deed->key);
     const struct gf_entry_seen seen = {.now_ms = now_ms, .db = deed->db};
-    struct page page = page_of(worker, (uint16_t)partition);
+    struct page page = page_of(worker, (uint16_t)partition, true);
 
     gf_entry_add(page.entry, page.state, &seen, deed->words_count);
     for (uint32_t i = deed->words_count; i > 0; i--)
@@ -249,7 +277,7 @@ static void record_databases(struct gf_worker *worker, const struct gf_partition
 
     if (worker->record.notes)
         notes_flush(worker, worker->record.notes);
-    page = page_of(worker, partition->id);
+    page = page_of(worker, partition->id, true);
     page_add(&page, &seen, words, count);
     gf_durable_changed(worker, NULL);
 }
@@ -316,7 +344,7 @@ static void record_words(struct gf_worker *worker, const struct gf_run *run,
         .seed = x->seed,
         .db = run->db,
     };
-    struct page page = page_of(worker, (uint16_t)partition);
+    struct page page = page_of(worker, (uint16_t)partition, run->own_log); /* of a transaction */
 
     page_add(&page, &seen, run->words, run->words_count);
 }
@@ -373,15 +401,9 @@ static void notes_end(struct gf_worker *worker, struct gf_record_notes *notes)
     gf_deeds_clear(&notes->deeds);
 }
 
-/* DEL, MSET: the sum of what the same command does with each key alone, whatever the others are. */
-static bool is_sum(const struct gf_command *command)
-{
-    return command->merge != GF_MERGE_NONE && command->key_first > 0;
-}
-
 static bool needs_notes(const struct gf_command *command)
 {
-    return !has_one_place(command) && !is_sum(command);
+    return !has_one_place(command) && !gf_command_is_sum(command);
 }
 
 void gf_record_prefetch(const struct gf_worker *worker, uint16_t partition)
@@ -407,7 +429,7 @@ static void record_part(struct gf_worker *worker, const struct gf_run *run, cons
     uint32_t first = (uint32_t)run->command->key_first;
     uint32_t step = (uint32_t)run->command->key_step;
     uint32_t partition = gf_router_partition(&worker->server->router, run->words[index]);
-    struct page page = page_of(worker, (uint16_t)partition);
+    struct page page = page_of(worker, (uint16_t)partition, true);
 
     gf_entry_add(page.entry, page.state, &seen, first + step);
     for (uint32_t i = 0; i < first; i++)
@@ -470,6 +492,10 @@ void gf_record_anew(struct gf_worker *worker, uint16_t partition)
 {
     struct page page = log_page(worker, partition);
 
+    /* It begins with what is there, of that epoch, too. The file with its EPOCH may go before this
+     * one does. */
+    if (page.state->tied > page.state->told)
+        gf_entry_add_epoch(page.entry, page.state, GF_ENTRY_EPOCH, page.state->tied);
     gf_entry_add_anew(page.entry, page.state);
     gf_entry_add_limits(page.entry, page.state, &worker->limits);
 }
@@ -520,6 +546,23 @@ void gf_record_joints(struct gf_worker *worker, uint16_t partition)
         memcpy(&number, joints->data + place, sizeof(number));
         gf_entry_add_done(page.entry, page.state, number);
     }
+}
+
+void gf_record_safe(struct gf_worker *worker, uint16_t partition)
+{
+    struct page page;
+
+    worker->record.states[partition].told = 0; /* it may be the only log that says so: again */
+    page = log_page(worker, partition);
+    page_tell_safe(worker, &page); /* unless that has: nothing may be tied here */
+}
+
+void gf_record_void(struct gf_worker *worker, uint16_t partition, uint64_t epoch)
+{
+    struct gf_buf *entry = gf_journal_begin(worker->durable.journal, partition);
+
+    GF_ASSERT(entry->size == 0); /* whoever reads it again looks for it there */
+    gf_entry_add_epoch(entry, &worker->record.states[partition], GF_ENTRY_VOID, epoch);
 }
 
 /* ---- on and off ---------------------------------------------------------------------------- */

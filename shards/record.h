@@ -13,6 +13,8 @@
  * is gone from its millisecond on, wherever the log is replayed, and nobody can tell when its
  * memory was taken back.
  *
+ * Where there are epochs (epoch.h), what changes several partitions says in which one it was made.
+ *
  * Of a command over several cores it is not the logs that are written, but sheets: one for each
  * partition, which go to their cores (joint.h).
  */
@@ -92,6 +94,12 @@ void gf_record_walked(struct gf_worker *worker, uint16_t partition,
                       const struct gf_entry_walk *walk);
 void gf_record_written(struct gf_worker *worker, uint16_t partition);
 void gf_record_joints(struct gf_worker *worker, uint16_t partition);
+
+/* gf_record_safe - the last epoch that is known to be on all disks. gf_record_void - first thing
+ * after a start: what came before counts up to the end of `epoch`. To the log of a partition that
+ * lives here. */
+void gf_record_safe(struct gf_worker *worker, uint16_t partition);
+void gf_record_void(struct gf_worker *worker, uint16_t partition, uint64_t epoch);
 
 /* gf_record_sheet - append a sheet to the log of its partition, which lives here; if the joint has
  * a number, as a part of it. gf_record_done - that joint counts. */

@@ -83,7 +83,8 @@ static bool counts(const struct gf_worker *worker, const struct gf_replay_log *l
 static void refuse(struct gf_worker *worker, struct gf_bytes what, uint32_t db)
 {
     snprintf(worker->replay.refused, sizeof(worker->replay.refused),
-             "%.*s in database %u is not known here; --load-module or --databases may differ",
+             "%.*s in database %u is not known here; start with the --load-module and --databases "
+             "of before, and call BGREWRITEAOF to forget what was deleted",
              (int)(what.size < 32 ? what.size : 32), what.data, db);
 }
 
@@ -247,6 +248,7 @@ void gf_replay_next_log(struct gf_replay *replay)
     gf_buf_add(&replay->earlier,
                (struct gf_bytes){.data = replay->done.data, .size = replay->done.size});
     replay->done.size = 0;
+    replay->safe = 0; /* of that log: another may say void what this one says is safe */
 }
 
 static bool joint_done(struct gf_worker *worker, uint16_t partition, uint64_t number)
@@ -281,33 +283,6 @@ static bool aside_counts(const struct gf_server *server, const struct aside *asi
     return true;
 }
 
-bool gf_replay_finish(struct gf_worker *worker)
-{
-    const struct gf_list *list = &worker->replay.aside;
-    bool ran = true;
-
-    for (struct gf_link *link = gf_list_peek_front(list); link && ran;
-         link = gf_list_next(list, link)) {
-        if (!aside_counts(worker->server, aside_of(link)))
-            continue;
-        ran = aside_run(worker, aside_of(link));
-        aside_of(link)->ran = true;
-    }
-    return ran;
-}
-
-void gf_replay_conclude(struct gf_worker *worker)
-{
-    const struct gf_list *list = &worker->replay.aside;
-    const struct gf_buf *done = &worker->replay.done;
-
-    gf_buf_add(&worker->record.joints, (struct gf_bytes){.data = done->data, .size = done->size});
-    for (struct gf_link *link = gf_list_peek_front(list); link; link = gf_list_next(list, link)) {
-        if (aside_of(link)->ran)
-            gf_record_done(worker, aside_of(link)->partition, aside_of(link)->number);
-    }
-}
-
 /* ---- partitions that were written anew ----------------------------------------------------- */
 
 void gf_replay_cut(struct gf_worker *worker, uint16_t partition)
@@ -328,58 +303,261 @@ static void replay_anew(struct gf_worker *worker, uint16_t partition)
         gf_partition_clear(worker->partitions[partition], db);
 }
 
+/* What a log says of an epoch. */
+static void epoch_note(struct gf_replay *replay, enum gf_entry_result what, uint64_t epoch)
+{
+    if (what == GF_ENTRY_EPOCH && epoch > replay->seen)
+        replay->seen = epoch;
+    if ((what == GF_ENTRY_SAFE || what == GF_ENTRY_VOID) && epoch > replay->safe)
+        replay->safe = epoch;
+}
+
 /* ---- entries ------------------------------------------------------------------------------- */
 
-bool gf_replay_entry(struct gf_worker *worker, uint16_t partition, struct gf_bytes entry)
+enum run {
+    RUN_DONE,
+    RUN_HELD, /* what follows may not count */
+    RUN_DAMAGED,
+};
+
+/* Does what was read last. */
+static bool step_run(struct gf_worker *worker, struct gf_partition_space *space,
+                     enum gf_entry_result what)
+{
+    struct gf_replay *replay = &worker->replay;
+    const struct gf_entry_reader *reader = &replay->reader;
+    uint16_t partition = *space->given;
+
+    switch (what) {
+    case GF_ENTRY_RAN:
+        return replay_read(worker, reader, space);
+    case GF_ENTRY_VALUE:
+        return replay_value(worker, reader, partition);
+    case GF_ENTRY_JOINT:
+        aside_add(replay, partition, &reader->joint);
+        return true;
+    case GF_ENTRY_DONE:
+        return joint_done(worker, partition, reader->joint.number);
+    case GF_ENTRY_ANEW:
+        replay_anew(worker, partition);
+        return true;
+    case GF_ENTRY_WALKED:
+        replay->logs[partition].walk = reader->walk;
+        return true;
+    case GF_ENTRY_WRITTEN:
+        /* Unless the file with its ANEW is gone: then there is another one further on. */
+        if (replay->logs[partition].state == GF_REPLAY_ANEW)
+            replay->logs[partition].state = GF_REPLAY_WHOLE;
+        return true;
+    case GF_ENTRY_EPOCH:
+    case GF_ENTRY_SAFE:
+    case GF_ENTRY_VOID:
+        epoch_note(replay, what, reader->epoch);
+        return true;
+    case GF_ENTRY_END:
+    case GF_ENTRY_DAMAGED:
+        break;
+    }
+    return false;
+}
+
+/* Runs an entry, but for the first *steps steps, which have run. */
+static enum run entry_run(struct gf_worker *worker, uint16_t partition, struct gf_bytes entry,
+                          uint32_t *steps)
 {
     struct gf_replay *replay = &worker->replay;
     struct gf_replay_log *log = &replay->logs[partition];
     struct gf_entry_reader *reader = &replay->reader;
     struct gf_partition_space space;
-    bool good = true;
 
     space_init(worker, &partition, &space);
     gf_entry_read(reader, entry, &log->limits);
     gf_scout_begin(worker, partition, entry);
-    while (good) {
+    for (uint32_t step = 0;; step++) {
+        enum gf_entry_result what;
+
         gf_scout_next(worker);
-        switch (gf_entry_next(reader)) {
-        case GF_ENTRY_RAN:
-            good = replay_read(worker, reader, &space);
+        what = gf_entry_next(reader);
+        if (what == GF_ENTRY_END)
+            return RUN_DONE;
+        if (what == GF_ENTRY_EPOCH && reader->epoch > replay->safe) {
+            log->epoch = reader->epoch;
+            *steps = step;
+            return RUN_HELD;
+        }
+        if (what == GF_ENTRY_DAMAGED || (step >= *steps && !step_run(worker, &space, what)))
+            return RUN_DAMAGED;
+    }
+}
+
+/* ---- epochs -------------------------------------------------------------------------------- */
+
+/* An entry, or the end of one, of an epoch that may not count. */
+struct held {
+    struct gf_link link;
+    struct gf_buf entry; /* owned */
+};
+
+/* Forgets the first one. Returns false: there was none. */
+static bool held_pop(struct gf_replay *replay, struct gf_replay_log *log)
+{
+    struct gf_link *link = gf_list_pop_front(&log->held);
+
+    if (!link)
+        return false;
+    gf_buf_deinit(&gf_container(link, struct held, link)->entry);
+    gf_free(GF_MEMORY_OTHER, gf_container(link, struct held, link));
+    log->steps = 0;
+    replay->held_count -= gf_list_empty(&log->held);
+    return true;
+}
+
+static void held_free(struct gf_replay *replay, struct gf_replay_log *log)
+{
+    while (held_pop(replay, log))
+        continue;
+}
+
+/* Runs what is held, as far as it is known to count. */
+static bool held_run(struct gf_worker *worker, uint16_t partition)
+{
+    struct gf_replay_log *log = &worker->replay.logs[partition];
+    struct gf_link *link;
+
+    while (log->epoch <= worker->replay.safe && (link = gf_list_peek_front(&log->held))) {
+        const struct gf_buf *entry = &gf_container(link, struct held, link)->entry;
+        struct gf_bytes bytes = {.data = entry->data, .size = entry->size};
+
+        switch (entry_run(worker, partition, bytes, &log->steps)) {
+        case RUN_DONE:
+            (void)held_pop(&worker->replay, log);
             break;
-        case GF_ENTRY_VALUE:
-            good = replay_value(worker, reader, partition);
+        case RUN_HELD:
             break;
-        case GF_ENTRY_JOINT:
-            aside_add(replay, partition, &reader->joint);
-            break;
-        case GF_ENTRY_DONE:
-            good = joint_done(worker, partition, reader->joint.number);
-            break;
-        case GF_ENTRY_ANEW:
-            replay_anew(worker, partition);
-            break;
-        case GF_ENTRY_WALKED:
-            log->walk = reader->walk;
-            break;
-        case GF_ENTRY_WRITTEN:
-            log->state = GF_REPLAY_WHOLE;
-            break;
-        case GF_ENTRY_END:
-            return true;
-        case GF_ENTRY_DAMAGED:
+        case RUN_DAMAGED:
             return false;
         }
     }
+    return true;
+}
+
+/* It waits, and tells already what it knows of epochs. */
+static bool entry_hold(struct gf_worker *worker, uint16_t partition, struct gf_bytes entry)
+{
+    struct gf_replay *replay = &worker->replay;
+    struct gf_replay_log *log = &replay->logs[partition];
+    struct held *held = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*held));
+    struct gf_limits limits;
+    enum gf_entry_result what;
+
+    gf_entry_read(&replay->inner, entry, &limits);
+    while ((what = gf_entry_next(&replay->inner)) != GF_ENTRY_END) {
+        if (what == GF_ENTRY_DAMAGED)
+            break;
+        epoch_note(replay, what, replay->inner.epoch);
+    }
+    gf_buf_add(&held->entry, entry);
+    replay->held_count += gf_list_empty(&log->held);
+    gf_list_push_back(&log->held, &held->link);
+    return what == GF_ENTRY_END && held_run(worker, partition);
+}
+
+/* After a crash it was decided what counts of all that is held. */
+static bool is_decision(struct gf_replay *replay, struct gf_bytes entry)
+{
+    struct gf_limits limits;
+
+    gf_entry_read(&replay->inner, entry, &limits);
+    if (gf_entry_next(&replay->inner) != GF_ENTRY_VOID)
+        return false;
+    epoch_note(replay, GF_ENTRY_VOID, replay->inner.epoch);
+    return true;
+}
+
+bool gf_replay_entry(struct gf_worker *worker, uint16_t partition, struct gf_bytes entry)
+{
+    struct gf_replay_log *log = &worker->replay.logs[partition];
+    uint32_t steps = 0;
+
+    if (GF_UNLIKELY(!gf_list_empty(&log->held))) {
+        if (!is_decision(&worker->replay, entry))
+            return entry_hold(worker, partition, entry);
+        if (!held_run(worker, partition))
+            return false;
+        held_free(&worker->replay, log);
+    }
+    switch (entry_run(worker, partition, entry, &steps)) {
+    case RUN_DONE:
+        return true;
+    case RUN_HELD:
+        log->steps = steps;
+        return entry_hold(worker, partition, entry);
+    case RUN_DAMAGED:
+        break;
+    }
     return false;
+}
+
+/* ---- the end of all logs -------------------------------------------------------------------- */
+
+/* What no log says is safe was under way. */
+static bool held_finish(struct gf_worker *worker)
+{
+    struct gf_replay *replay = &worker->replay;
+
+    replay->safe = atomic_load(&worker->server->epochs.safe);
+    for (uint32_t partition = 0; partition < replay->logs_count; partition++) {
+        struct gf_replay_log *log = &replay->logs[partition];
+
+        if (gf_list_empty(&log->held))
+            continue;
+        if (!held_run(worker, (uint16_t)partition))
+            return false;
+        held_free(replay, log);
+        log->decided = true;
+    }
+    return true;
+}
+
+bool gf_replay_finish(struct gf_worker *worker)
+{
+    const struct gf_list *list = &worker->replay.aside;
+    bool ran = held_finish(worker);
+
+    for (struct gf_link *link = gf_list_peek_front(list); link && ran;
+         link = gf_list_next(list, link)) {
+        if (!aside_counts(worker->server, aside_of(link)))
+            continue;
+        ran = aside_run(worker, aside_of(link));
+        aside_of(link)->ran = true;
+    }
+    return ran;
+}
+
+void gf_replay_conclude(struct gf_worker *worker)
+{
+    const struct gf_list *list = &worker->replay.aside;
+    const struct gf_buf *done = &worker->replay.done;
+
+    for (uint32_t partition = 0; partition < worker->replay.logs_count; partition++) {
+        if (worker->replay.logs[partition].decided)
+            gf_record_void(worker, (uint16_t)partition, worker->replay.safe);
+    }
+    gf_buf_add(&worker->record.joints, (struct gf_bytes){.data = done->data, .size = done->size});
+    for (struct gf_link *link = gf_list_peek_front(list); link; link = gf_list_next(list, link)) {
+        if (aside_of(link)->ran)
+            gf_record_done(worker, aside_of(link)->partition, aside_of(link)->number);
+    }
 }
 
 void gf_replay_init(struct gf_replay *replay, const struct gf_worker *worker)
 {
     *replay = (struct gf_replay){0};
     gf_list_init(&replay->aside);
-    replay->logs = gf_alloc_zero(GF_MEMORY_OTHER,
-                                 worker->server->router.partitions_count * sizeof(*replay->logs));
+    replay->logs_count = worker->server->router.partitions_count;
+    replay->logs = gf_alloc_zero(GF_MEMORY_OTHER, replay->logs_count * sizeof(*replay->logs));
+    for (uint32_t i = 0; i < replay->logs_count; i++)
+        gf_list_init(&replay->logs[i].held);
 }
 
 void gf_replay_deinit(struct gf_replay *replay)
@@ -388,6 +566,8 @@ void gf_replay_deinit(struct gf_replay *replay)
 
     while (replay->logs && (link = gf_list_pop_front(&replay->aside)))
         aside_free(aside_of(link));
+    for (uint32_t i = 0; i < replay->logs_count; i++)
+        held_free(replay, &replay->logs[i]);
     gf_buf_deinit(&replay->done);
     gf_buf_deinit(&replay->earlier);
     gf_entry_reader_deinit(&replay->reader);

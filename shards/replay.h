@@ -5,6 +5,10 @@
  * comes behind it in the log is about other keys, which were locked meanwhile (joint.h). What still
  * stands aside when all cores have read their logs was under way when the server ended: then the
  * cores look at each other's.
+ *
+ * Where there were epochs (epoch.h), it is the rest of a partition's log that is held, from the
+ * first EPOCH on for which there was no SAFE yet. What is still held when all logs have been read,
+ * and for which none of them has one, is forgotten.
  */
 #pragma once
 
@@ -30,6 +34,10 @@ struct gf_replay_log {
     struct gf_limits limits;
     enum gf_replay_state state;
     struct gf_entry_walk walk; /* ANEW: how far its keys were written */
+    struct gf_list held;       /* struct held.link: entries that may not count yet */
+    uint32_t steps;            /* ... of the first of them, that have run          */
+    uint64_t epoch;            /* ... that it waits for                            */
+    bool decided;              /* ... in the end, what of that counts              */
 };
 
 /* Of one core, while it reads its log. When it has read all of it, others may read this, too, until
@@ -39,11 +47,15 @@ struct gf_replay {
     struct gf_entry_reader inner; /* of an entry within an entry                    */
     struct gf_scout scout;        /* ahead of the reader                            */
     struct gf_replay_log *logs;   /* by partition; owned                            */
+    uint32_t logs_count;
     struct gf_list aside;         /* struct aside.link, in the order of the log     */
     struct gf_buf done;           /* joints that count (joint.h)                    */
     struct gf_buf earlier;        /* ... as logs said that were read before this one */
+    uint32_t held_count;          /* partitions that something is held of           */
+    uint64_t safe;                /* epoch, by the log that is being read           */
+    uint64_t seen;                /* the last one in any                            */
     uint64_t commands;            /* so far                                         */
-    char refused[128];            /* why the last entry could not be run            */
+    char refused[192];            /* why the last entry could not be run            */
 };
 
 void gf_replay_init(struct gf_replay *replay, const struct gf_worker *worker);
@@ -67,6 +79,7 @@ void gf_replay_next_log(struct gf_replay *replay);
  * rest. */
 bool gf_replay_finish(struct gf_worker *worker);
 
-/* gf_replay_conclude - first thing in the log from now on: what stood aside and counts. Whoever
- * reads it again has that before what changes the same keys later. */
+/* gf_replay_conclude - first thing in the log from now on: what stood aside and counts, and how
+ * much of what was held. Whoever reads it again has that before what changes the same keys
+ * later. */
 void gf_replay_conclude(struct gf_worker *worker);

@@ -55,6 +55,7 @@ static void count_connections(const struct gf_worker *worker, struct gf_report_c
         size_t output_size = gf_conn_output_size(conn);
 
         core->monitors += conn->session.monitor;
+        core->watchers += !gf_list_empty(&conn->watches);
         core->input_max = conn->in.size > core->input_max ? conn->in.size : core->input_max;
         core->output_max = output_size > core->output_max ? output_size : core->output_max;
     }
@@ -200,6 +201,7 @@ static void add_core(const struct gf_report *report, struct gf_report_core *sum,
     sum->monitors += core->monitors;
     sum->subscribers += core->subscribers;
     sum->trackers += core->trackers;
+    sum->watchers += core->watchers;
     sum->tracked_keys += core->tracked_keys;
     sum->tracked_items += core->tracked_items;
     sum->tracked_prefixes += core->tracked_prefixes;

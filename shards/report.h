@@ -36,6 +36,7 @@ struct gf_report_core {
     uint64_t monitors;
     uint64_t subscribers;  /* connections subscribed to anything */
     uint64_t trackers;     /* connections that cache what they read */
+    uint64_t watchers;     /* connections with a WATCH */
     uint64_t tracked_keys;
     uint64_t tracked_items;
     uint64_t tracked_prefixes;

@@ -83,9 +83,8 @@ struct gf_errand {
     void (*done)(struct gf_worker *worker, struct gf_errand *errand);
 };
 
-/* Lies in cache lines by who writes them while it is under way: a small command moves two to three
- * lines that its home wrote, and on its way back two that its owner wrote. What its home alone uses
- * stays there. */
+/* Lies in cache lines by who writes them while it is under way: a small command moves two or three
+ * that its home wrote, and on its way back two that its owner wrote. The rest stays at home. */
 struct gf_request {
     /* Written at home before it goes, and read by the owner. */
     _Alignas(GF_CACHE_LINE) struct gf_message message; /* first                            */
@@ -122,6 +121,7 @@ struct gf_request {
     void *block;                     /* words too big for inside; owned                    */
     void *partitions_block;          /* owned                                              */
     struct gf_multi *multi;          /* that has locked its partitions; or NULL            */
+    struct gf_request *together;     /* the next one of it: they are answered together     */
 
     /* Written by the owner while it has it, and read at home. */
     _Alignas(GF_CACHE_LINE) enum gf_request_state state;

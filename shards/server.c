@@ -6,6 +6,7 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "core/daemon.h"
 #include "core/hash.h"
 #include "core/log.h"
 #include "core/thread.h"
@@ -64,7 +65,7 @@ static uint16_t server_free_core_ports(const struct gf_server *server, struct gf
     uint64_t end = first + server->cores_count;
     char why[256];
 
-    if (server->cores_count == 1)
+    if (server->cores_count == 1 || !settings->cluster_enabled)
         return 0;
     if (settings->core_port_base != 0)
         return (uint16_t)first;
@@ -107,7 +108,7 @@ static int server_check(const struct gf_settings *settings, struct gf_driver *dr
         snprintf(ret_why, why_size, "partitions: %u cores need at least as many partitions", cores);
         return GF_EINVAL;
     }
-    if (cores > 1 && settings->core_port_base + cores > PORT_MAX + 1) {
+    if (cores > 1 && settings->cluster_enabled && settings->core_port_base + cores > PORT_MAX + 1) {
         snprintf(ret_why, why_size, "core-port-base: %u cores need a port each, and the last is %u",
                  cores, PORT_MAX);
         return GF_EINVAL;
@@ -191,17 +192,30 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
 }
 
 /* The text up to the next space, which is taken off `rest`; empty at the end. */
-static struct gf_bytes path_next(struct gf_bytes *rest)
+static struct gf_bytes word_next(struct gf_bytes *rest)
 {
-    struct gf_bytes path = {0};
+    struct gf_bytes word = {0};
 
     while (rest->size > 0 && rest->data[0] == ' ')
         *rest = (struct gf_bytes){.data = rest->data + 1, .size = rest->size - 1};
-    path.data = rest->data;
-    while (path.size < rest->size && path.data[path.size] != ' ')
-        path.size++;
-    *rest = (struct gf_bytes){.data = rest->data + path.size, .size = rest->size - path.size};
-    return path;
+    word.data = rest->data;
+    while (word.size < rest->size && word.data[word.size] != ' ')
+        word.size++;
+    *rest = (struct gf_bytes){.data = rest->data + word.size, .size = rest->size - word.size};
+    return word;
+}
+
+/* Clients take them for unknown. Some that Redis has are. */
+static void disable_commands(struct gf_server *server)
+{
+    struct gf_bytes rest = gf_bytes_of(server->settings.disabled_commands);
+    struct gf_bytes name;
+
+    while ((name = word_next(&rest)).size > 0) {
+        if (!gf_registry_disable(server->plugins_newest->registry, name))
+            gf_log_line(GF_LOG_NOTICE, "disabled-commands: there is no command %.*s",
+                        (int)name.size, name.data);
+    }
 }
 
 int gf_server_load(struct gf_server *server, char *ret_why, size_t why_size)
@@ -210,7 +224,7 @@ int gf_server_load(struct gf_server *server, char *ret_why, size_t why_size)
     struct gf_bytes word;
     int error = GF_OK;
 
-    while (error == GF_OK && (word = path_next(&rest)).size > 0) {
+    while (error == GF_OK && (word = word_next(&rest)).size > 0) {
         const struct gf_module *module;
         char *path = gf_alloc_zero(GF_MEMORY_OTHER, word.size + 1);
 
@@ -220,6 +234,7 @@ int gf_server_load(struct gf_server *server, char *ret_why, size_t why_size)
             error = gf_plugin_set_add(&server->plugins_newest, module, path, ret_why, why_size);
         gf_free(GF_MEMORY_OTHER, path);
     }
+    disable_commands(server);
     server->plugins = server->plugins_newest;
     return error;
 }
@@ -333,20 +348,28 @@ void gf_server_say_ready(const struct gf_server *server)
                 (unsigned)server->settings.port, server->cores_count,
                 server->cores_count == 1 ? "" : "s", server->router.partitions_count,
                 server->driver_name ? server->driver_name : "");
+    gf_daemon_serving(server->daemon);
 }
 
 int gf_server_run(struct gf_server *server)
 {
     struct gf_thread *threads =
         gf_alloc_zero(GF_MEMORY_OTHER, server->cores_count * sizeof(*threads));
+    bool pin = server->settings.pin_cores && gf_machine_lets_pin();
     int error;
 
-    for (uint16_t core = 0; core < server->cores_count; core++)
+    if (server->settings.pin_cores && !pin)
+        gf_log_line(GF_LOG_NOTICE, "pin-cores: a filter of system calls does not allow it here");
+    for (uint16_t core = 0; core < server->cores_count; core++) {
         threads[core] = gf_server_thread(server, core);
+        threads[core].pin = pin;
+    }
     error = gf_threads_start(threads, server->cores_count);
     if (error == GF_OK) {
         if (server->datadir.node == 0)
             gf_server_say_ready(server);
+        if (server->started)
+            server->started(server->started_context);
         gf_shutdown_wait(server);
         gf_threads_join(threads, server->cores_count);
         gf_log_line(GF_LOG_NOTICE, "stopped");

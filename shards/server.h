@@ -16,6 +16,7 @@
 #include "modules/heap.h"
 #include "modules/registry.h"
 #include "shards/datadir.h"
+#include "shards/epoch.h"
 #include "shards/plugin.h"
 #include "shards/router.h"
 #include "shards/settings.h"
@@ -27,15 +28,21 @@
 
 #define GF_RUN_ID_SIZE 40 /* hex digits, as Redis's run_id and node ids */
 
+struct gf_daemon;
+
 struct gf_server {
     struct gf_settings settings;       /* as started; workers have their own copies        */
     struct gf_plugin_set *plugins;     /* as started; workers have their own pointers      */
     struct gf_plugin_set *plugins_newest; /* owned, with all older ones; used by whoever made
                                           plugins_busy 1                                   */
     _Atomic uint32_t plugins_busy;     /* what is loaded is being changed                  */
+    /* Called by the main thread when all cores run; NULL: nobody waits for that.          */
+    void (*started)(void *context);
+    void *started_context;
     /* Opens a shared object (gf_plugin_open); NULL: none can be loaded.                   */
     int (*open_module)(const char *path, const struct gf_module **ret_module, char *ret_why,
                        size_t why_size);
+    const struct gf_daemon *daemon;    /* tells a supervisor; NULL: there is none; borrowed  */
     struct gf_router router;
     uint16_t cores_count;
     struct gf_core *cores;             /* owned                                            */
@@ -66,6 +73,7 @@ struct gf_server {
     _Atomic uint64_t next_setting;     /* last version of a setting given out              */
     _Atomic uint64_t memory_peak;      /* bytes; the most that was accounted at any tick   */
     _Atomic uint32_t garbage_count;    /* flushed keyspaces that wait to be freed, all cores */
+    struct gf_epochs epochs;           /* of all logs                                      */
     _Atomic uint32_t reading;          /* cores that still read their logs                 */
     _Atomic uint32_t loading;          /* ... or do not serve yet                          */
     _Atomic uint32_t disk[GF_DISK_STATES]; /* cores whose logs say so (durable.h)          */
@@ -87,8 +95,8 @@ struct gf_server {
  */
 int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
                    struct gf_driver *driver, char *ret_why, size_t why_size);
-/* gf_server_load - before the cores run: the modules that --load-module names. open_module is set.
- * GF_OK, or GF_EINVAL and why; deinit all the same. */
+/* gf_server_load - before the cores run: the modules that --load-module names, without the commands
+ * of --disabled-commands. open_module is set. GF_OK, or GF_EINVAL and why; deinit all the same. */
 int gf_server_load(struct gf_server *server, char *ret_why, size_t why_size);
 void gf_server_deinit(struct gf_server *server);
 

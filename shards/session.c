@@ -98,6 +98,17 @@ static enum admission_verdict check_debug(struct admission *a)
     return ADMIT_REFUSE;
 }
 
+/* Some clients take whoever answers CLUSTER NODES for a cluster, and use one database only. */
+static enum admission_verdict check_cluster(struct admission *a)
+{
+    const char *group = a->command->group; /* a module's command may have none */
+
+    if (GF_LIKELY(a->worker->settings.cluster_enabled) || !group || strcmp(group, "cluster") != 0)
+        return ADMIT_GO;
+    gf_reply_error(a->reply, GF_MSG_CLUSTER_OFF);
+    return ADMIT_REFUSE;
+}
+
 /* A subscriber's answers and messages look alike in RESP2: it may do little else. */
 static enum admission_verdict check_subscribed(struct admission *a)
 {
@@ -208,9 +219,9 @@ static enum admission_verdict check_transaction(struct admission *a)
 static enum admission_verdict checks_run(struct admission *a)
 {
     static enum admission_verdict (*const checks[])(struct admission *) = {
-        check_debug,   check_known,      check_arity,       check_authenticated,
-        check_loading, check_subscribed, check_transaction, check_disk,
-        check_paused,  check_memory,     check_monitoring,
+        check_debug,      check_known,   check_arity,      check_authenticated,
+        check_cluster,    check_loading, check_subscribed, check_transaction,
+        check_disk,       check_paused,  check_memory,     check_monitoring,
     };
 
     for (size_t i = 0; i < GF_COUNT(checks); i++) {
@@ -389,6 +400,8 @@ static void resolve(struct admission *a, const struct gf_ahead *ahead)
     const struct gf_registry *registry = a->worker->plugins->registry;
 
     a->command = ahead->command;
+    if (a->command && (a->command->flags & GF_DISABLED))
+        a->command = NULL;
     if (a->command && a->command->subcommands_count > 0 && a->words_count >= 2)
         a->command = gf_registry_find_words(registry, a->words, a->words_count, &a->container);
 }

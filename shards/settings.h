@@ -36,6 +36,18 @@ struct gf_settings {
 /* gf_settings_rows - the table behind flags, file, CONFIG and the reference page. */
 const struct gf_option *gf_settings_rows(size_t *ret_count);
 
+/* A second name of an option: the one that it had in older versions of Redis. */
+struct gf_settings_alias {
+    const char *name;
+    const char *option;
+};
+
+const struct gf_settings_alias *gf_settings_aliases(size_t *ret_count);
+/* gf_settings_alias_of - NULL: the name is not a second one. */
+const struct gf_settings_alias *gf_settings_alias_of(struct gf_bytes name);
+/* gf_settings_find - an option by any of its names; NULL if unknown. */
+const struct gf_option *gf_settings_find(struct gf_bytes name);
+
 static inline size_t gf_settings_count(void)
 {
     size_t count;
@@ -72,9 +84,30 @@ int gf_settings_load(struct gf_settings *settings, const struct gf_settings_sour
                      enum gf_settings_action *ret_action, const char **ret_config_path,
                      char *ret_why, size_t why_size);
 
+/* gf_settings_read - what the text of a config file says, up to the first line that is wrong.
+ * `driver` reads the files that it includes. Returns GF_OK or GF_EINVAL. */
+int gf_settings_read(struct gf_settings *settings, struct gf_driver *driver, struct gf_bytes text);
+
+/* gf_settings_takes_words - whether an option's value is a list of words, each a word of its own on
+ * a line of the config file, and behind a flag. */
+bool gf_settings_takes_words(struct gf_bytes name);
+
+/* gf_settings_set - one option from text: as CONFIG SET does, and a line of the config file.
+ *
+ * ret_why    on failure: at least 160 bytes
+ * Returns    GF_OK, or GF_EINVAL; the option may be anything then
+ */
+int gf_settings_set(struct gf_settings *settings, const struct gf_option *row,
+                    struct gf_bytes value, char *ret_why, size_t why_size);
+
 /* gf_settings_check - what no single row can say. Returns GF_OK, or GF_EINVAL and ret_why: at least
  * 160 bytes. */
 int gf_settings_check(const struct gf_settings *settings, char *ret_why, size_t why_size);
+
+/* gf_settings_take_redis_words - a redis.conf says in Redis's words what is to be kept: the disk
+ * has at least that. It may ask for less than there is, as the one that comes with Redis does; a
+ * flag that does is refused. */
+void gf_settings_take_redis_words(struct gf_settings *settings);
 
 /* gf_settings_value - an option's value as CONFIG GET shows it; in `number` (GF_SETTINGS_VALUE_SIZE
  * bytes) unless it is a text, which is borrowed. */
@@ -82,11 +115,22 @@ int gf_settings_check(const struct gf_settings *settings, char *ret_why, size_t 
 struct gf_bytes gf_settings_value(const struct gf_settings *settings, const struct gf_option *row,
                                   char *number);
 
+/* gf_settings_follows_durability - whether an option shows what durability has decided. */
+bool gf_settings_follows_durability(const struct gf_option *row);
+
+/* gf_settings_differ - whether `other` shows another value of an option. */
+bool gf_settings_differ(const struct gf_settings *settings, const struct gf_settings *other,
+                        const struct gf_option *row);
+
 /* gf_settings_help - the text of --help. gf_alloc'd (OTHER), terminated. */
 char *gf_settings_help(void);
 
-/* gf_settings_rewrite - the content of the config file with the current values: known lines are
- * replaced where they stand, comments kept, options that differ from their default appended.
- * `old` may be empty. gf_alloc'd (OTHER); its size in ret_size. */
-char *gf_settings_rewrite(const struct gf_settings *settings, struct gf_bytes old,
-                          size_t *ret_size);
+/* gf_settings_rewrite - the content of the config file with the current values: lines that say
+ * another are replaced where they stand, all others kept, what a start would not give appended.
+ *
+ * old       the content now; may be empty
+ * driver    reads the files that it includes
+ * Returns   gf_alloc'd (OTHER); its size in ret_size
+ */
+char *gf_settings_rewrite(const struct gf_settings *settings, struct gf_driver *driver,
+                          struct gf_bytes old, size_t *ret_size);

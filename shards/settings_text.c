@@ -109,27 +109,53 @@ char *gf_settings_help(void)
 
 /* ---- the config file ----------------------------------------------------------------------- */
 
-/* "name value", the value in quotes where it would not be read back as it is. */
+/* Whether a value is read back as it is when it stands in the file without quotes: it is one word
+ * or, of an option that is a list, words with one space between them. */
+static bool is_plain(struct gf_bytes value, bool is_list)
+{
+    bool word = false; /* the byte before is one of a word */
+
+    for (size_t i = 0; i < value.size; i++) {
+        if (strchr("\t\v\f\"'", value.data[i]) || (value.data[i] == ' ' && !(is_list && word)))
+            return false;
+        word = value.data[i] != ' ';
+    }
+    return word;
+}
+
+static void append_value(struct gf_buf *buf, struct gf_bytes value, bool is_list)
+{
+    if (is_plain(value, is_list)) {
+        gf_buf_add(buf, value);
+        return;
+    }
+    gf_buf_add_text(buf, "\"");
+    for (size_t i = 0; i < value.size; i++) {
+        if (value.data[i] == '"' || value.data[i] == '\\')
+            gf_buf_add_text(buf, "\\");
+        gf_buf_add(buf, (struct gf_bytes){.data = value.data + i, .size = 1});
+    }
+    gf_buf_add_text(buf, "\"");
+}
+
+/* "name value", as Redis, too, would read it back. */
 static void append_setting(struct gf_buf *buf, const struct gf_settings *settings,
                            const struct gf_option *row)
 {
     char name[64];
     char number[GF_SETTINGS_VALUE_SIZE];
-    struct gf_bytes value = gf_settings_value(settings, row, number);
-    bool quoted = value.size == 0 || memchr(value.data, ' ', value.size) ||
-                  memchr(value.data, '\t', value.size) || memchr(value.data, '"', value.size);
 
     gf_buf_add_text(buf, gf_option_public_name(row, name));
-    gf_buf_add_text(buf, quoted ? " \"" : " ");
-    gf_buf_add(buf, value);
-    gf_buf_add_text(buf, quoted ? "\"\n" : "\n");
+    gf_buf_add_text(buf, " ");
+    append_value(buf, gf_settings_value(settings, row, number),
+                 gf_settings_takes_words(gf_bytes_of(name)));
+    gf_buf_add_text(buf, "\n");
 }
 
-/* The option that a line sets, or NULL for comments, empty lines and what is not known. */
+/* The option that a line sets, or NULL for comments, empty lines and what is not known. Lines that
+ * say when Redis is to save are left for it. */
 static const struct gf_option *line_option(struct gf_bytes line)
 {
-    size_t count;
-    const struct gf_option *rows = gf_settings_rows(&count);
     size_t size = 0;
 
     while (line.size > 0 && (line.data[0] == ' ' || line.data[0] == '\t')) {
@@ -138,37 +164,52 @@ static const struct gf_option *line_option(struct gf_bytes line)
     }
     while (size < line.size && !memchr(" \t\r", line.data[size], 3))
         size++;
-    return gf_option_find(rows, count, (struct gf_bytes){.data = line.data, .size = size});
+    line.size = size;
+    return gf_bytes_is(line, "save") ? NULL : gf_settings_find(line);
 }
 
-/* Settings that no line of the file has, behind its last line. */
-static void append_missing(struct gf_buf *buf, const struct gf_settings *settings, const bool *seen)
+/* What the file does not say, or takes back further down or in a file that it includes. */
+static void append_missing(struct gf_buf *buf, const struct gf_settings *settings,
+                           struct gf_driver *driver)
 {
+    struct gf_settings said;
     size_t count;
     const struct gf_option *rows = gf_settings_rows(&count);
 
+    gf_settings_init(&said);
+    (void)gf_settings_read(&said, driver, (struct gf_bytes){.data = buf->data, .size = buf->size});
+    gf_settings_take_redis_words(&said);
     for (size_t i = 0; i < count; i++) {
-        if (!seen[i] && !gf_option_is_initial(&rows[i], settings))
+        if (gf_settings_differ(settings, &said, &rows[i]) &&
+            !gf_settings_follows_durability(&rows[i]))
             append_setting(buf, settings, &rows[i]);
     }
+    gf_settings_deinit(&said);
 }
 
-char *gf_settings_rewrite(const struct gf_settings *settings, struct gf_bytes old, size_t *ret_size)
+char *gf_settings_rewrite(const struct gf_settings *settings, struct gf_driver *driver,
+                          struct gf_bytes old, size_t *ret_size)
 {
     struct gf_buf buf = {0};
     size_t count;
     const struct gf_option *rows = gf_settings_rows(&count);
     bool *seen = gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(*seen));
+    struct gf_settings said;
     size_t start = 0;
+
+    gf_settings_init(&said);
+    (void)gf_settings_read(&said, driver, old);
 
     while (start < old.size) {
         const char *end = memchr(old.data + start, '\n', old.size - start);
         size_t size = end ? (size_t)(end - (old.data + start)) : old.size - start;
         struct gf_bytes line = {.data = old.data + start, .size = size};
         const struct gf_option *row = line_option(line);
+        bool is_true = !row || (!gf_settings_differ(settings, &said, row) &&
+                                !gf_settings_follows_durability(row));
 
         start += size + 1;
-        if (!row) {
+        if (is_true) {
             gf_buf_add(&buf, line);
             gf_buf_add_text(&buf, "\n");
         } else if (!seen[row - rows]) {
@@ -176,8 +217,9 @@ char *gf_settings_rewrite(const struct gf_settings *settings, struct gf_bytes ol
             append_setting(&buf, settings, row);
         } /* else: the same option once more; the first line now says its value */
     }
-    append_missing(&buf, settings, seen);
     gf_free(GF_MEMORY_OTHER, seen);
+    gf_settings_deinit(&said);
+    append_missing(&buf, settings, driver);
 
     char *text = gf_alloc(GF_MEMORY_OTHER, buf.size);
 

@@ -5,6 +5,7 @@
 
 #include "core/assert.h"
 #include "core/core.h"
+#include "core/daemon.h"
 #include "core/log.h"
 #include "core/thread.h"
 #include "shards/conn.h"
@@ -24,6 +25,7 @@ void gf_shutdown_wait(struct gf_server *server)
         continue; /* a terminal that went away is no reason to stop serving */
     atomic_store(&server->stopping, 1);
     gf_log_line(GF_LOG_NOTICE, "stopping: finishing what clients asked");
+    gf_daemon_stopping(server->daemon);
     gf_signals_let_interrupt(); /* somebody at a terminal who does not want to wait for that */
 }
 
@@ -90,7 +92,9 @@ void gf_shutdown_poll(struct gf_worker *worker)
         shutdown->quiet = true;
         atomic_fetch_add(&server->quiet_count, 1);
     }
-    if (atomic_load(&server->quiet_count) == server->cores_count)
+    /* Nobody writes any more: what they wrote last has to count at the next start. */
+    if (atomic_load(&server->quiet_count) == server->cores_count &&
+        gf_epochs_are_safe(worker, gf_epochs_last(worker)))
         gf_core_stop(worker->core);
 }
 

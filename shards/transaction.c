@@ -358,7 +358,7 @@ static void transaction_done(struct gf_worker *worker, struct gf_errand *errand)
     struct gf_transaction *transaction = transaction_of(errand);
     struct gf_conn *conn = transaction->conn;
 
-    show(conn, transaction->exec, &(struct gf_bytes)GF_BYTES("EXEC"), 1);
+    show(conn, transaction->exec, &GF_BYTES("EXEC"), 1);
     transaction_free(worker, transaction);
     gf_conn_unpin(conn);
 }
@@ -522,7 +522,7 @@ static void answer_error(struct gf_conn *conn, const struct gf_command *exec,
     else
         gf_reply_error(&conn->reply, message);
     gf_session_end_reply(conn, exec);
-    show(conn, exec, &(struct gf_bytes)GF_BYTES("EXEC"), 1);
+    show(conn, exec, &GF_BYTES("EXEC"), 1);
     gf_transaction_end(conn);
 }
 

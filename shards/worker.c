@@ -159,7 +159,7 @@ void gf_worker_apply_settings(struct gf_worker *worker)
         .stream_node_max_entries = settings->stream_node_max_entries,
     };
     worker->record.limits++; /* the logs have to say so */
-    gf_output_limit_parse(settings->client_output_buffer_limit, worker->output_limits);
+    (void)gf_output_limit_parse(settings->client_output_buffer_limit, worker->output_limits);
     worker->attention &= ~(uint32_t)GF_ATTENTION_TIMING;
     if (slow_us >= 0 && slow_us < 1000)
         worker->attention |= GF_ATTENTION_TIMING;
@@ -168,72 +168,6 @@ void gf_worker_apply_settings(struct gf_worker *worker)
     gf_notify_apply(worker);
     gf_notice_settings(worker);
     gf_maxmemory_apply(worker);
-}
-
-/* The word up to the next space, which may be empty; *text goes behind that space, NULL at the
- * end. */
-static struct gf_bytes next_word(const char **text)
-{
-    const char *end = strchrnul(*text, ' ');
-    struct gf_bytes word = {.data = *text, .size = (size_t)(end - *text)};
-
-    *text = *end ? end + 1 : NULL;
-    return word;
-}
-
-static uint32_t words_count(const char *text)
-{
-    uint32_t count = 0;
-
-    while (text) {
-        next_word(&text);
-        count++;
-    }
-    return count;
-}
-
-/* One class and its three numbers; there are no replicas to keep theirs for. Returns what is wrong,
- * or NULL. */
-static const char *limit_parse_class(const char **text, struct gf_output_limit *limits)
-{
-    struct gf_bytes class = next_word(text);
-    struct gf_bytes hard = next_word(text);
-    struct gf_bytes soft = next_word(text);
-    struct gf_bytes soft_s = next_word(text);
-    struct gf_output_limit parsed;
-    uint64_t seconds;
-
-    if (!gf_bytes_is(class, "normal") && !gf_bytes_is(class, "replica") &&
-        !gf_bytes_is(class, "slave") && !gf_bytes_is(class, "pubsub"))
-        return "Invalid client class specified in buffer limit configuration.";
-    if (!gf_bytes_parse_memory(hard, &parsed.hard_size) ||
-        !gf_bytes_parse_memory(soft, &parsed.soft_size) || !gf_bytes_parse_u64(soft_s, &seconds) ||
-        seconds > INT32_MAX)
-        return "Error in hard, soft or soft_seconds setting in buffer limit configuration.";
-    parsed.soft_ns = seconds * 1000000000u;
-    if (gf_bytes_is(class, "normal"))
-        limits[GF_OUTPUT_NORMAL] = parsed;
-    else if (gf_bytes_is(class, "pubsub"))
-        limits[GF_OUTPUT_PUBSUB] = parsed;
-    return NULL;
-}
-
-const char *gf_output_limit_parse(const char *text, struct gf_output_limit *ret_limits)
-{
-    struct gf_output_limit limits[GF_OUTPUT_CLASSES] = {
-        [GF_OUTPUT_PUBSUB] = {.hard_size = 32u << 20,
-                              .soft_size = 8u << 20,
-                              .soft_ns = 60 * 1000000000ull},
-    };
-    const char *why = NULL;
-
-    if (words_count(text) % 4 != 0)
-        return "Wrong number of arguments in buffer limit configuration.";
-    while (text && !why)
-        why = limit_parse_class(&text, limits);
-    if (!why)
-        memcpy(ret_limits, limits, sizeof(limits));
-    return why;
 }
 
 /* Where the heap looks for an object's keyspace when it moves the object. */
@@ -336,6 +270,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_list_init(&worker->requests_free);
     gf_list_init(&worker->outbox);
     gf_list_init(&worker->corked);
+    gf_list_init(&worker->epoch.waiting);
     worker->cork_timer.fired = gf_conn_uncork_fired;
     gf_slowlog_init(&worker->slowlog);
     gf_monitors_init(worker);
@@ -395,7 +330,7 @@ void gf_worker_deinit(struct gf_worker *worker)
     gf_locks_deinit(&worker->locks);
     gf_words_deinit(&worker->words);
     gf_settings_deinit(&worker->settings);
-    *worker = (struct gf_worker){0};
+    worker->core = NULL; /* the rest stays: cores that still run read the shared figures */
 }
 
 void gf_worker_space_from(const struct gf_worker *worker, uint32_t partition,

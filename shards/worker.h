@@ -15,6 +15,7 @@
 #include "shards/compact.h"
 #include "shards/conn.h"
 #include "shards/durable.h"
+#include "shards/epoch.h"
 #include "shards/events.h"
 #include "shards/latency.h"
 #include "shards/listener.h"
@@ -23,12 +24,13 @@
 #include "shards/maxmemory.h"
 #include "shards/monitor.h"
 #include "shards/notify.h"
+#include "shards/output_limit.h"
 #include "shards/partition.h"
 #include "shards/pause.h"
+#include "shards/plugin.h"
 #include "shards/pressure.h"
 #include "shards/progress.h"
 #include "shards/pubsub.h"
-#include "shards/plugin.h"
 #include "shards/record.h"
 #include "shards/replay.h"
 #include "shards/settings.h"
@@ -54,15 +56,6 @@ struct gf_ahead {
     bool repeats;  /* ... the key is that of the last one before it that was located */
     size_t offset; /* of its first byte in what was parsed */
 };
-
-/* client-output-buffer-limit of one class of clients. */
-struct gf_output_limit {
-    uint64_t hard_size; /* bytes; 0 = none */
-    uint64_t soft_size; /* bytes; 0 = none */
-    uint64_t soft_ns;   /* how long it may stay over soft_size */
-};
-
-enum gf_output_class { GF_OUTPUT_NORMAL, GF_OUTPUT_PUBSUB, GF_OUTPUT_CLASSES };
 
 struct gf_worker {
     struct gf_core *core;             /* borrowed                                         */
@@ -116,11 +109,12 @@ struct gf_worker {
     struct gf_timer cork_timer;       /* ... until then                                   */
     struct gf_list outbox;            /* gf_parcel.link: messages the rings had no room for */
     struct gf_op outbox_op;
-    struct gf_pressure pressure;      /* asking the fullest core to evict                 */
+    struct gf_pressure pressure;      /* asking the core with most keys to evict          */
     struct gf_watch_sink watch;       /* WATCH                                            */
     struct gf_waiting waiting;        /* who waits for keys                               */
     struct gf_slicing slicing;        /* commands that run in slices                      */
     struct gf_durable durable;        /* the log, and who waits for it                    */
+    struct gf_epoch_core epoch;       /* ... what it writes together with others          */
     struct gf_loading loading;        /* the start: until it serves                       */
     struct gf_progress progress;      /* ... how far it is; read by every core            */
     struct gf_record record;          /* what commands change, on its way to the log      */
@@ -145,13 +139,6 @@ struct gf_command_stats *gf_worker_stats_of(struct gf_worker *worker,
 
 /* gf_worker_apply_settings - derive what the hot path reads after `settings` changed. */
 void gf_worker_apply_settings(struct gf_worker *worker);
-
-/* gf_output_limit_parse - "normal 1gb 256mb 60 replica 0 0 0": classes of clients and their limits;
- * one that is not named has Redis's default. Returns NULL, or what is wrong in Redis's words.
- *
- * ret_limits  GF_OUTPUT_CLASSES of them
- */
-const char *gf_output_limit_parse(const char *text, struct gf_output_limit *ret_limits);
 
 /* gf_worker_space_from - what a command with a cursor may walk: this core's partitions from
  * `partition` on, up to the first behind it that is locked or that others wait for. */

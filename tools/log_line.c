@@ -73,6 +73,15 @@ static void entry_print(const struct log_line *line, const struct gf_type *const
     case GF_ENTRY_DONE:
         printf("command %016" PRIx64 " counts", entry->joint.number);
         break;
+    case GF_ENTRY_EPOCH:
+        printf("what follows counts when epoch %" PRIu64 " is safe", entry->epoch);
+        break;
+    case GF_ENTRY_SAFE:
+        printf("epoch %" PRIu64 " is safe", entry->epoch);
+        break;
+    case GF_ENTRY_VOID:
+        printf("after a crash: what came before counts up to epoch %" PRIu64, entry->epoch);
+        break;
     case GF_ENTRY_ANEW:
         printf("written anew from here on: what was before is not needed");
         break;
@@ -135,8 +144,10 @@ static const char *line_type(const struct log_line *line)
     static const char *const entries[] = {
         [GF_ENTRY_RAN] = "command",     [GF_ENTRY_VALUE] = "value",
         [GF_ENTRY_JOINT] = "joint",     [GF_ENTRY_DONE] = "done",
-        [GF_ENTRY_ANEW] = "anew",       [GF_ENTRY_WALKED] = "walked",
-        [GF_ENTRY_WRITTEN] = "written", [GF_ENTRY_DAMAGED] = "damaged",
+        [GF_ENTRY_EPOCH] = "epoch",     [GF_ENTRY_SAFE] = "safe",
+        [GF_ENTRY_VOID] = "void",       [GF_ENTRY_ANEW] = "anew",
+        [GF_ENTRY_WALKED] = "walked",   [GF_ENTRY_WRITTEN] = "written",
+        [GF_ENTRY_DAMAGED] = "damaged",
     };
     static const char *const records[] = {
         [GF_RECORD_HARDSTATE] = "term",
@@ -201,6 +212,9 @@ static void entry_print_json(const struct log_line *line, const struct gf_type *
         joint_print_json(&entry->joint);
     else if (line->what == GF_ENTRY_DONE)
         printf(",\"joint\":\"%016" PRIx64 "\"", entry->joint.number);
+    else if (line->what == GF_ENTRY_EPOCH || line->what == GF_ENTRY_SAFE ||
+             line->what == GF_ENTRY_VOID)
+        printf(",\"epoch\":%" PRIu64, entry->epoch);
     else if (line->what == GF_ENTRY_WALKED)
         printf(",\"db\":%" PRIu32 ",\"cursor\":%" PRIu64, entry->walk.db, entry->walk.cursor);
 }

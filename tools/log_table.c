@@ -258,6 +258,20 @@ static void cut_print(const struct log_check *check, const struct gf_recover_pla
     }
 }
 
+/* The segment before the cut says that the log goes on (its mark, raft/segment.h). */
+static void mark_cut_print(const struct log_table *table)
+{
+    const struct gf_recover_place *place = &table->check->recover.place;
+    struct gf_recover_place end;
+
+    if (place->index == 0 || place->offset > GF_SEGMENT_HEADER_SIZE)
+        return;
+    end = (struct gf_recover_place){.index = place->index - 1,
+                                    .offset = table->rows[place->index - 1].end};
+    if (end.offset > 0)
+        cut_print(table->check, &end);
+}
+
 /* How to go on without what lies behind the damage. Only a log that still has all that was needed
  * at that time can be cut off there. */
 static void cut_explain(const struct log_table *table)
@@ -274,6 +288,7 @@ static void cut_explain(const struct log_table *table)
     print_time(table->kept_ms);
     puts(" UTC, and of commands over several cores a part may be missing.\n"
          "Make a copy of the whole data directory first, then:");
+    mark_cut_print(table);
     if (place->offset > 0)
         cut_print(check, place);
     for (uint32_t i = place->index + (place->offset > 0); i < check->segments.count; i++) {

@@ -5,7 +5,9 @@
 #include <criterion/new/assert.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/resource.h>
 
+#include "core/extent.h"
 #include "support/random.h"
 
 static struct gf_memory_account account;
@@ -54,6 +56,59 @@ Test(alloc, blocks_are_aligned_whatever_their_size)
         gf_free(GF_MEMORY_OTHER, block);
     }
     cr_expect(eq(i64, held(&account, GF_MEMORY_OTHER), 0));
+}
+
+/* What is freed of them goes back to the system at once: a log takes and frees many megabytes a
+ * second, and maxmemory counts what is resident. */
+Test(alloc, large_aligned_blocks_are_extents_like_others)
+{
+    char *plain = gf_alloc(GF_MEMORY_LOG, 100000);
+    char *aligned = gf_alloc_aligned(GF_MEMORY_LOG, 100000, 4096);
+
+    cr_expect(eq(int, gf_extent_holds(aligned), gf_extent_holds(plain)));
+    cr_expect(eq(u64, (uint64_t)(uintptr_t)aligned % 4096, 0));
+    gf_free(GF_MEMORY_LOG, aligned);
+    gf_free(GF_MEMORY_LOG, plain);
+    cr_expect(eq(i64, held(&account, GF_MEMORY_LOG), 0));
+}
+
+Test(alloc, an_aligned_block_grows_with_what_it_holds)
+{
+    size_t sizes[] = {100, 5000, 20000, 50000, 3000000, 4000000, 10000};
+    char *block = NULL;
+    size_t used = 0;
+
+    for (size_t i = 0; i < sizeof(sizes) / sizeof(*sizes); i++) {
+        if (used > sizes[i])
+            used = 0;
+        block = gf_realloc_aligned(GF_MEMORY_LOG, block, used, sizes[i], 4096);
+        cr_assert(eq(u64, (uint64_t)(uintptr_t)block % 4096, 0));
+        cr_assert(ge(u64, gf_alloc_size(block), sizes[i]));
+        for (size_t at = 0; at < used; at++)
+            cr_assert(eq(chr, block[at], 'x'));
+        used = sizes[i];
+        memset(block, 'x', used);
+    }
+    gf_free(GF_MEMORY_LOG, block);
+    cr_expect(eq(i64, held(&account, GF_MEMORY_LOG), 0));
+}
+
+/* Where the system counts what could be touched, extents are opened many megabytes at a time: when
+ * that is refused, there may still be memory for one block. */
+Test(alloc, an_aligned_block_grows_while_there_is_any_memory)
+{
+    char *warm = gf_alloc(GF_MEMORY_OTHER, 3000000); /* the allocator has more of that */
+    char *block = gf_alloc_aligned(GF_MEMORY_LOG, 20000, 4096);
+    struct rlimit limit = {.rlim_cur = 4096, .rlim_max = RLIM_INFINITY};
+
+    memset(block, 'x', 20000);
+    if (gf_extent_holds(block)) /* where there are any */
+        cr_assert_eq(setrlimit(RLIMIT_DATA, &limit), 0);
+    block = gf_realloc_aligned(GF_MEMORY_LOG, block, 20000, 3000000, 4096);
+    cr_expect(eq(chr, block[19999], 'x'));
+    gf_free(GF_MEMORY_LOG, block);
+    gf_free(GF_MEMORY_OTHER, warm);
+    cr_expect(eq(i64, held(&account, GF_MEMORY_LOG), 0));
 }
 
 /* A client may ask for more than there is; the server answers with an error and goes on. */

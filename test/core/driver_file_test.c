@@ -2,6 +2,7 @@
  * Every test runs once per driver. Runs wait for ever: a result that does not end the wait is a
  * test that does not end. */
 #include <criterion/criterion.h>
+#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -270,6 +271,12 @@ FILE_TEST(says_when_a_write_fails)
     cr_assert_eq(read_at(handle, data, BLOCK, 0), GF_EIO, "it is a folder");
     driver->ops->file_close(driver, handle);
     gf_free(GF_MEMORY_OTHER, data);
+}
+
+/* Who is told that permission is denied changes the owner, which does not help. */
+Test(driver_file, a_read_only_file_system_is_called_so)
+{
+    cr_expect_str_eq(gf_error_text(gf_posix_error(EROFS)), "the file system is read-only");
 }
 
 FILE_TEST(says_why_a_file_cannot_be_opened)

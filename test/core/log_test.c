@@ -6,6 +6,7 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "core/core.h"
@@ -128,6 +129,31 @@ Test(log, a_file_that_cannot_be_opened_is_an_error)
     cr_expect(eq(int, gf_log_open(&log, "/nonexistent/folder/log", GF_LOG_INFO, 0), GF_ENOENT));
     cr_expect(eq(int, gf_log_open(&log, "/", GF_LOG_INFO, 0), GF_EIO));
     cr_expect(eq(int, log.file, 4711));
+}
+
+/* logrotate does that with Redis's logs, and sends no signal. */
+Test(log, a_file_that_was_moved_away_is_followed_by_a_new_one)
+{
+    char path[] = "/tmp/gofish_log_test_XXXXXX";
+    char old_path[sizeof(path) + 2];
+    struct gf_log log;
+    struct stat old;
+    struct stat new;
+
+    close(mkstemp(path));
+    snprintf(old_path, sizeof(old_path), "%s.1", path);
+    cr_assert(eq(int, gf_log_open(&log, path, GF_LOG_NOTICE, WALL_US), GF_OK));
+    gf_log_use(&log);
+    gf_log_line(GF_LOG_NOTICE, "before");
+    cr_assert(eq(int, rename(path, old_path), 0));
+    gf_log_line(GF_LOG_NOTICE, "after");
+    gf_log_line(GF_LOG_NOTICE, "and");
+    gf_log_close(&log);
+    cr_expect(eq(int, stat(old_path, &old), 0));
+    cr_expect(eq(int, stat(path, &new), 0));
+    cr_expect(new.st_size > old.st_size);
+    unlink(path);
+    unlink(old_path);
 }
 
 #define THREADS 4

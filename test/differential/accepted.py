@@ -89,7 +89,8 @@ def _one_line_settings(pair):
 
 
 def _not_in_this_build(pair):
-    return _set_error(pair, b"works in this build")
+    return (pair.name, pair.sub) == (b"config", b"set") and pair.right.is_error() \
+        and b" works in this build. " in pair.right.value
 
 
 def _log_by_default(pair):
@@ -100,10 +101,8 @@ def _log_by_default(pair):
 
 def _output_limit(pair):
     name = b"client-output-buffer-limit"
-    if (pair.name, pair.sub) == (b"config", b"get"):
-        return name in (word.lower() for word in pair.words[2:])
-    return _set_error(pair, b"Wrong number of arguments in buffer limit configuration.") \
-        and (name, b"") in zip((word.lower() for word in pair.words[2::2]), pair.words[3::2])
+    return (pair.name, pair.sub) == (b"config", b"get") \
+        and name in (word.lower() for word in pair.words[2:])
 
 
 def _maxclients_of_the_system(pair):
@@ -196,6 +195,18 @@ def _clock_ids(pair):
 def _sort_leaves_form(pair):
     return (pair.name, pair.sub) == (b"object", b"encoding") and pair.sorts \
         and (pair.left.value, pair.right.value) == (b"skiplist", b"listpack")
+
+
+def _sort_after_range_error(pair):
+    """The reference's complaint is about a number that some command read before, until it reads
+    another one; whether that is so cannot be asked in a pipeline."""
+    if pair.name not in (b"sort", b"sort_ro") or pair.right.is_error() or \
+            pair.left.value != b"ERR One or more scores can't be converted into double":
+        return False
+    if not pair.ask:
+        return True
+    pair.ask((b"GEORADIUS_RO", b"none", b"1", b"1", b"1", b"km"))
+    return not pair.ask(pair.words)[0].is_error()
 
 
 def _restore_keeps_form(pair):
@@ -349,8 +360,8 @@ ACCEPTED = [
              "maxmemory-clients and others take their default only", _not_in_this_build),
     Accepted("log-by-default", "there is a log unless durability is none, and appendonly and "
              "appendfsync say so", _log_by_default),
-    Accepted("output-limit", "client-output-buffer-limit is shown as it was given, has another "
-             "default, and no empty value; classes it does not name have Redis's defaults", _output_limit),
+    Accepted("output-limit", "client-output-buffer-limit has another default for normal clients",
+             _output_limit),
     Accepted("maxclients-of-the-system", "maxclients may be more than the system's limit of open "
              "files, which can be raised while the server runs", _maxclients_of_the_system),
     Accepted("reset-ends-no-evict", "RESET ends CLIENT NO-EVICT, as it does since 7.2",
@@ -359,6 +370,8 @@ ACCEPTED = [
              "be sent; with a password the reference does when they are many", _reset_closes),
     Accepted("sort-leaves-form", "SORT does not make a large sorted set of a small one",
              _sort_leaves_form),
+    Accepted("sort-after-range-error", "SORT complains of its own numbers only, not of one out of "
+             "range that another command was given before", _sort_after_range_error, ends=True),
     Accepted("restore-keeps-form", "RESTORE does not make a small hash or sorted set of one that had been "
              "large when it was dumped", _restore_keeps_form),
     Accepted("small-sets", "OBJECT ENCODING of a small set is listpack, as it is since 7.2",

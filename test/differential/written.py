@@ -76,6 +76,11 @@ STREAMS = {
   0 > RESTORE r 0 "\\x00payload"
   0 > OBJECT ENCODING r
 """,
+    "a sort after a number out of range": """
+  0 > ZADD z 1 5 2 -3
+  0 > ZADD z 1e400 7
+  0 > SORT z
+""",
 }
 
 

@@ -81,6 +81,15 @@ class Inspect(unittest.TestCase):
             data = file.read()
         return [at for at in range(BLOCK, len(data), BLOCK) if data[at + 8:at + 12] == b"fram"]
 
+    def cut_off(self, output, kept):
+        """Does what tools/inspect has said: the log is good again, and has these keys."""
+        for command in re.findall(r"^ {4}((?:truncate|rm) .*)$", output, re.M):
+            subprocess.run(shlex.split(command), check=True)
+        self.assertIn("The log is good.", self.inspect())
+        self.server.restart(*OPTIONS)
+        with self.server.client() as client:
+            self.assertEqual(client.call("EXISTS", *kept), resp.number(len(kept)))
+
     def write(self, count=300, size=1000):
         with self.server.client() as client:
             for i in range(count):
@@ -118,8 +127,13 @@ class Inspect(unittest.TestCase):
         output = self.inspect()
         self.assertRegex(output, f"Its end is torn: 4 KiB, from offset {self.frames(path)[-1]} on")
         self.assertIn("the next start cuts it off", output)
-        self.server.restart(*OPTIONS)
-        self.server.end()
+        told = f"notice {path} ends at offset {self.frames(path)[-1]}: the 4096 bytes behind it"
+        self.assertNotIn(" ends at offset ", self.server.stderr())
+        for _ in range(2):   # it is cut off, and told, once
+            self.server.restart(*OPTIONS)
+            self.server.end()
+            self.assertEqual(self.server.stderr().count(told), 1, self.server.stderr())
+            self.assertEqual(self.server.stderr().count(" ends at offset "), 1)
         self.assertNotIn("torn", self.inspect())
 
     def test_damage(self):
@@ -139,13 +153,9 @@ class Inspect(unittest.TestCase):
 
         self.server.restart(*OPTIONS, ready=False)
         self.assertNotEqual(self.server.wait_exit(), 0)
-        for command in re.findall(r"^ {4}((?:truncate|rm) .*)$", output, re.M):
-            subprocess.run(shlex.split(command), check=True)
-        self.assertIn("The log is good.", self.inspect())
-        self.server.restart(*OPTIONS)
-        with self.server.client() as client:
-            self.assertEqual(client.call("EXISTS", *kept), resp.number(len(kept)))
-            if self.server.cores == 1:
+        self.cut_off(output, kept)
+        if self.server.cores == 1:
+            with self.server.client() as client:
                 self.assertEqual(client.call("EXISTS", "key:299"), resp.number(0))
 
     def test_damaged_header_and_missing_files(self):
@@ -162,6 +172,24 @@ class Inspect(unittest.TestCase):
         output = self.inspect(status=1)
         self.assertIn(f"{first} is missing", output)
         self.assertNotIn("truncate", output)
+
+    def test_missing_end(self):
+        """No server starts without the last files of a log, unless it is cut off before them."""
+        self.write()
+        self.server.kill()
+        for path in glob.glob(os.path.dirname(self.segments()[0]) + "/*"):
+            if path >= self.segments()[2]:
+                os.rename(path, path + ".aside")
+        missing = self.segments()[1].replace("2.log", "3.log")
+        self.server.restart(*OPTIONS, ready=False)
+        self.assertNotEqual(self.server.wait_exit(), 0)
+        self.assertIn(f"{missing} is missing", self.server.stderr())
+        output = self.inspect(status=1)
+        self.assertIn(f"{missing} is missing", output)
+        kept = {record["words"][1] for record in self.records() if record["type"] == "command"
+                and record["core"] == 0}
+        self.assertGreater(len(kept), 10)
+        self.cut_off(output, kept)
 
     def test_records(self):
         with self.server.client() as client:
@@ -203,7 +231,7 @@ class Inspect(unittest.TestCase):
         """Keys that were written anew. With --log-compression no, the version before can read it."""
         keys = {f"key:{i}": "v" * 1000 for i in range(500)}
         self.server.end()
-        for compression, version in (("yes", 2), ("no", 1)):
+        for compression, version in (("yes", 3), ("no", 2)):
             self.server.restart(*OPTIONS, "--log-compression", compression)
             with self.server.client() as client:
                 client.call("MSET", *(word for pair in keys.items() for word in pair))

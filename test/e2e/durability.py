@@ -504,6 +504,25 @@ class WrongUse(unittest.TestCase):
             server.restart("--partitions", 64, *durable.options(binary(), "async"))
             self.check(server)
 
+    def test_fewer_databases(self):
+        """What was in the others may be gone; it is in the log until that is written anew."""
+        with self.start() as server:
+            with server.client() as client:
+                client.pipeline([("SELECT", 9), ("SET", "gone", 1), ("FLUSHDB",)])
+            server.end()
+            server.restart(*durable.options(binary(), "async"), "--databases", 4, ready=False)
+            self.assertEqual(server.wait_exit(), 1)
+            self.assertRegex(server.stderr(), "SET in database 9 is not known here; start with "
+                                              ".*--databases of before, and call BGREWRITEAOF")
+            server.restart(*durable.options(binary(), "async"))
+            with server.client() as client:
+                client.call("BGREWRITEAOF")
+                self.assertTrue(eventually(lambda: b"aof_rewrite_in_progress:0" in
+                                           client.call("INFO", "persistence").value, 30))
+            server.end()
+            server.restart(*durable.options(binary(), "async"), "--databases", 4)
+            self.check(server)
+
 
 if __name__ == "__main__":
     run()

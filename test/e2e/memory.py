@@ -10,6 +10,7 @@ volatile-* only keys that would expire anyway may go.
 
 import os
 import random
+import re
 import socket
 import sys
 import threading
@@ -26,6 +27,7 @@ LIMIT = LIMIT_MB << 20
 TOLERANCE = 1.05
 STORM_SIZE = 2.0 * LIMIT    # bytes a storm writes, or ...
 STORM_SECONDS = 4.0         # ... as long as it takes at most
+PATIENT_SECONDS = 60.0      # where all of it has to be written
 BATCH_SIZE = 200000         # bytes in flight
 POLICIES = ("allkeys-lru", "allkeys-lfu", "allkeys-random",
             "volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl")
@@ -158,7 +160,7 @@ class MaxMemory(unittest.TestCase):
 
     def test_a_refused_command_changes_nothing(self):
         server = self.start("noeviction")
-        self.blow(server, "refused", SIZES["mixed"])
+        self.blow(server, "refused", SIZES["mixed"], seconds=PATIENT_SECONDS)
         keys = [f"many:{i}" for i in range(200)]
         pairs = [word for key in keys for word in (key, "value")]
         with server.client() as client:
@@ -185,7 +187,7 @@ class MaxMemory(unittest.TestCase):
         server = self.start("noeviction")
         with server.client() as client:
             client.call("SET", "kept", "value")
-            storm = self.blow(server, "refused", SIZES["mixed"])
+            storm = self.blow(server, "refused", SIZES["mixed"], seconds=PATIENT_SECONDS)
             self.assertGreater(storm.refused, 0)
             reply = client.call("SET", "another", "x" * 100)
             self.assertTrue(reply.is_error(), reply)
@@ -214,6 +216,24 @@ class MaxMemory(unittest.TestCase):
                     reply = client.call("EXISTS", *(f"kept:{i}" for i in range(first, first + 1000)))
                     self.assertEqual(reply, resp.number(1000))
             server.stop()
+
+    def test_what_moves_between_cores_empties_none(self):
+        """Jobs go from one list to others, on any core, and are taken there."""
+        server = self.start("allkeys-lru")
+        element = "x" * 10000
+        moves = 20 * LIMIT // len(element) // 10
+        with server.client() as client:
+            for number in range(moves // 200):
+                to = f"to:{number % 16}"
+                replies = client.pipeline([["RPUSH", "from", element]] * 200 +
+                                          [["LMOVE", "from", to, "LEFT", "RIGHT"]] * 200 +
+                                          [["LPOP", to]] * 200)
+                self.assertEqual(replies[-1], resp.bulk(element))
+            storm = self.blow(server, "after", SIZES["medium"], seconds=3 * STORM_SECONDS)
+            self.assertEqual(storm.refused, 0)
+            info = client.call("INFO", "cores").value.decode()
+        keys = [int(count) for count in re.findall(r"keys=(\d+)", info)]
+        self.assertGreater(min(keys), max(keys) // 2, keys)
 
     def test_the_limit_can_be_lowered(self):
         server = self.start("allkeys-lru", f"{2 * LIMIT_MB}mb")

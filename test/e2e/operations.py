@@ -23,6 +23,30 @@ from support.server import PATIENCE, SANITIZED, Server, free_port           # no
 IDLE_CPU_SHARE = 0.06 if SANITIZED else 0.005
 
 
+# Runs a program that the kernel ends when it calls sched_setaffinity, as systemd's filter
+# ~@resources has it: a BPF program that loads the number of the call, compares, kills or allows.
+WITHOUT_PINNING = """#!/usr/bin/python3
+import ctypes, os, struct, sys
+number = {"x86_64": 203, "aarch64": 122}[os.uname().machine]
+steps = [(0x20, 0, 0, 0), (0x15, 0, 1, number), (0x06, 0, 0, 0x80000000), (0x06, 0, 0, 0x7fff0000)]
+code = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *step) for step in steps))
+program = struct.pack("HxxxxxxP", len(steps), ctypes.addressof(code))
+prctl = ctypes.CDLL(None).prctl
+if prctl(38, 1, 0, 0, 0) != 0 or prctl(22, 2, program) != 0:   # no new privileges; the filter
+    sys.exit("no filter")
+os.execv(sys.argv[1], sys.argv[1:])
+"""
+
+
+def starter(directory, script):
+    """A program that starts the server in its own way."""
+    path = os.path.join(directory, "starter")
+    with open(path, "w", encoding="utf-8") as file:
+        file.write("#!/bin/sh\n" + script)
+    os.chmod(path, 0o755)
+    return path
+
+
 class Idle(ServerCase):
     def share(self, seconds=4.0):
         started, began = self.server.cpu_seconds(), time.monotonic()
@@ -139,6 +163,16 @@ class Ending(unittest.TestCase):
     def test_shutdown_now_force(self):
         self.ends(lambda server, client: client.send("SHUTDOWN", "NOW", "FORCE"))
 
+    def test_while_every_core_makes_room(self):
+        """Cores look at each other's figures for that, and do not end at the same moment."""
+        for _ in range(3):
+            with start_server("--maxmemory-policy", "allkeys-random", "--durability", "none",
+                              cores=2) as server, server.client() as client:
+                for start in range(0, 40000, 1000):
+                    client.pipeline([("SET", f"k{i}", "v" * 400)
+                                     for i in range(start, start + 1000)])
+                client.call("CONFIG", "SET", "maxmemory", "1mb")
+
     def test_the_port_is_free_again_at_once(self):
         with start_server() as first:
             port = first.port
@@ -245,15 +279,16 @@ class Starting(unittest.TestCase):
                 self.assertEqual(client.call("CONFIG", "GET", "maxmemory"),
                                  resp.array(resp.bulk("maxmemory"), resp.bulk(100 << 20)))
                 limits = client.call("CONFIG", "GET", "client-output-buffer-limit").value[1].value
-                self.assertEqual(limits, b"normal 5mb 4mb 3 pubsub 3mb 2mb 1")
+                self.assertEqual(limits, b"normal 5242880 4194304 3 slave 268435456 67108864 60 "
+                                         b"pubsub 3145728 2097152 1")
 
     def test_redis_conf(self):
-        """As Debian's package has it, but for what would promise something that is not so."""
+        """As Debian's package has it, but for where the files are."""
         self.needs_gofish()
         port = free_port()
         with open("/etc/redis/redis.conf", encoding="utf-8") as original:
             lines = [line for line in original if not re.match(
-                "(port|dir|logfile|daemonize|pidfile|appendonly) ", line)]
+                "(port|dir|logfile|daemonize|pidfile) ", line)]
         with tempfile.NamedTemporaryFile("w", suffix=".conf") as config:
             config.writelines([*lines, "lfu-decay-time 7\n"])   # the rest is what it is anyway
             config.flush()
@@ -261,6 +296,172 @@ class Starting(unittest.TestCase):
                     server.client() as client:
                 self.assertEqual(client.call("CONFIG", "GET", "lfu-decay-time"),
                                  resp.array(resp.bulk("lfu-decay-time"), resp.bulk("7")))
+
+    def test_redis_conf_of_older_versions(self):
+        """What those of Redis 4 to 6 say, and newer ones do not: names have changed since."""
+        self.needs_gofish()
+        lines = ("save 900 1", "save 300 10", "save 60 10000", "slave-serve-stale-data yes",
+                 "slave-read-only yes", "slave-priority 100", "lua-time-limit 5000",
+                 "hash-max-ziplist-entries 99", "hash-max-ziplist-value 64",
+                 "list-max-ziplist-size -2", "zset-max-ziplist-entries 128",
+                 "zset-max-ziplist-value 64", "client-output-buffer-limit slave 256mb 64mb 60")
+        with tempfile.NamedTemporaryFile("w", suffix=".conf") as config:
+            config.write("\n".join(lines))
+            config.flush()
+            with start_server("--config", config.name) as server, server.client() as client:
+                for name in ("hash-max-listpack-entries", "hash-max-ziplist-entries"):
+                    self.assertEqual(client.call("CONFIG", "GET", name),
+                                     resp.array(resp.bulk(name), resp.bulk("99")))
+
+    def test_redis_conf_with_all_that_may_be_in_it(self):
+        """What charts and images for Redis write, and what nothing follows from here."""
+        self.needs_gofish()
+        lines = ("io-threads 4", "io-threads-do-reads yes", "repl-backlog-size 64mb",
+                 "repl-ping-slave-period 10", "unixsocketperm 700", "syslog-enabled no",
+                 "syslog-ident redis", "crash-log-enabled no", "bio_cpulist 1,3", "tls-port 0",
+                 "tls-auth-clients no", "cluster-enabled yes", "cluster-config-file nodes.conf",
+                 "cluster-node-timeout 5000", "shutdown-on-sigterm save", "dir /data",
+                 "oom-score-adj-values 0 200 800", "timeout 7")
+        with tempfile.TemporaryDirectory() as directory:
+            path = os.path.join(directory, "redis.conf")
+            with open(path, "w", encoding="utf-8") as config:
+                config.write("\n".join(lines))
+            with start_server("--config", path) as server, server.client() as client:
+                self.assertEqual(client.call("CONFIG", "GET", "timeout").value[1], resp.bulk("7"))
+
+    def test_what_would_be_a_broken_promise_is_refused_with_the_way_out(self):
+        self.needs_gofish()
+        for line, expected in (
+                ("user alice on >secret ~* +@all", "There is one user.*requirepass"),
+                ("rename-command CONFIG secret", "can only switch a command off.*\"\""),
+                ("loadmodule /usr/lib/redis/rejson.so", "load-module"),
+                ("server_cpulist 0-3", "taskset -c"),
+                ("syslog-enabled yes", "logfile"),
+                ("tls-port 6380", "There is no TLS"),
+                ("replicaof 10.0.0.1 6379", "There are no replicas"),
+                ("timeout 5 # seconds", "takes one value"),
+                ('requirepass "secret', "quote")):
+            with self.subTest(line=line), tempfile.NamedTemporaryFile("w") as config:
+                config.write(f"databases 16\n{line}\n")
+                config.flush()
+                self.refused(f"^gofish: {config.name} line 2: .*{expected}", config.name)
+
+    def test_files_that_include_others(self):
+        self.needs_gofish()
+        with tempfile.TemporaryDirectory() as directory:
+            def write(name, text):
+                path = os.path.join(directory, name)
+                with open(path, "w", encoding="utf-8") as file:
+                    file.write(text)
+                return path
+
+            secret = write("secret", "requirepass 'open \"sesame\"'\n")
+            os.mkdir(os.path.join(directory, "conf.d"))
+            write("conf.d/1.conf", "timeout 1\nmaxclients 100\n")
+            write("conf.d/2.conf", "timeout 2\n")
+            write("conf.d/3.conf.old", "no-option 3\n")
+            path = write("redis.conf", f"include {secret}\ntimeout 9\n"
+                                       f"include {directory}/conf.d/*.conf\n"
+                                       f"include {directory}/none.d/*.conf\n")
+            with start_server("--config", path) as server, server.client() as client:
+                self.assertEqual(client.call("AUTH", 'open "sesame"'), resp.OK)
+                for name, value in (("timeout", "2"), ("maxclients", "100")):
+                    self.assertEqual(client.call("CONFIG", "GET", name).value[1], resp.bulk(value))
+                self.assertEqual(client.call("CONFIG", "SET", "timeout", "0"), resp.OK)
+                self.assertEqual(client.call("CONFIG", "REWRITE"), resp.OK)
+            with start_server("--config", path) as server, server.client() as client:
+                self.assertEqual(client.call("AUTH", 'open "sesame"'), resp.OK)
+                self.assertEqual(client.call("CONFIG", "GET", "timeout").value[1], resp.bulk("0"))
+            wrong = write("conf.d/2.conf", "\ntimeout many\n")
+            self.refused(f"^gofish: {wrong} line 2: timeout 'many'", path)
+            self.refused("include each other", write("self.conf", f"include {directory}/self.conf"))
+            self.refused("line 1: cannot read /no/such", write("no.conf", "include /no/such"))
+
+    def test_commands_that_are_switched_off(self):
+        """As charts of Redis do by default. What they did before is still in the log."""
+        self.needs_gofish()
+        with tempfile.TemporaryDirectory() as directory:
+            path = os.path.join(directory, "redis.conf")
+            with open(path, "w", encoding="utf-8") as config:
+                config.write('rename-command FLUSHALL ""\nrename-command incr ""\n'
+                             'rename-command EVAL ""\n')
+            data = ("--dir", os.path.join(directory, "data"))
+            with start_server(*data) as server, server.client() as client:
+                client.call("SET", "old", "1")
+                client.call("FLUSHALL")
+                client.call("INCR", "new")
+            with start_server("--config", path, *data) as server, server.client() as client:
+                self.assertEqual(client.call("GET", "new"), resp.bulk("1"))
+                self.assertEqual(client.call("DBSIZE"), resp.number(1))
+                for name in ("FLUSHALL", "incr"):
+                    self.assertRegex(str(client.call(name, "new")), f"unknown command '{name}'")
+                    self.assertEqual(client.call("COMMAND", "INFO", name).value[0].value, None)
+                client.call("MULTI")
+                self.assertTrue(client.call("INCR", "new").is_error())
+                self.assertRegex(str(client.call("EXEC")), "EXECABORT")
+                self.assertEqual(client.call("GET", "new"), resp.bulk("1"))
+
+    def test_flags_of_several_words(self):
+        """The image of Redis is started with `--save 60 1 --loglevel warning`."""
+        with start_server("--save", "60", "1", "--client-output-buffer-limit", "normal", "5mb", "0",
+                          "0", "--bind", "127.0.0.1", "-::1", "--timeout", "9") as server, \
+                server.client() as client:
+            for name, value in (("timeout", b"9"), ("bind", b"127.0.0.1 -::1")):
+                self.assertEqual(client.call("CONFIG", "GET", name).value[1].value, value)
+            limits = client.call("CONFIG", "GET", "client-output-buffer-limit").value[1].value
+            self.assertTrue(limits.startswith(b"normal 5242880 0 0 "), limits)
+
+    def test_a_config_file_may_say_durability_in_redis_words(self):
+        self.needs_gofish()
+        for text, options, kept in (("appendonly yes\nappendfsync always\n", (), b"always"),
+                                    ("appendonly yes\n", (), b"everysec"),
+                                    ("appendonly no\nappendfsync always\n", (), b"everysec"),
+                                    ("appendonly yes\n", ("--durability", "none"), b"no")):
+            with tempfile.NamedTemporaryFile("w", suffix=".conf") as config:
+                config.write(text)
+                config.flush()
+                with start_server("--config", config.name, *options) as server, \
+                        server.client() as client:
+                    reply = client.call("CONFIG", "GET", "appendfsync")
+                    self.assertEqual(reply.value[1].value, kept, text)
+
+    def test_in_the_background(self):
+        self.needs_gofish()
+        port = free_port()
+        with tempfile.TemporaryDirectory() as directory:
+            pidfile = os.path.join(directory, "pid")
+            command = [binary(), "--port", port, "--bind", "127.0.0.1", "--dir", directory,
+                       "--cores", "1", "--daemonize", "yes", "--pidfile", pidfile,
+                       "--logfile", os.path.join(directory, "log")]
+            exit_status, output, _ = shell(command)
+            self.assertEqual(exit_status, 0, output)
+            with open(pidfile, encoding="ascii") as file:
+                pid = int(file.read())
+            try:
+                with resp.Client(port) as client:
+                    self.assertEqual(client.call("PING"), resp.PONG)
+                # A panic would be seen.
+                self.assertEqual(os.readlink(f"/proc/{pid}/fd/2"), os.path.join(directory, "log"))
+                # A second one does not come up, and whoever starts it sees why.
+                exit_status, _, errors = shell(command[:-2])
+                self.assertNotEqual(exit_status, 0)
+                self.assertIn(str(port), errors)
+                self.assertTrue(os.path.exists(pidfile))
+            finally:
+                os.kill(pid, signal.SIGTERM)
+            deadline = time.monotonic() + 10 * PATIENCE
+            while os.path.exists(pidfile) and time.monotonic() < deadline:
+                time.sleep(0.01)
+            self.assertFalse(os.path.exists(pidfile))
+
+    def test_without_standard_streams(self):
+        """What is logged must not go to the file that got the number of stderr."""
+        self.needs_gofish()
+        with tempfile.TemporaryDirectory() as directory:
+            closing = starter(directory, f'exec "{binary()}" "$@" <&- >&- 2>&-\n')
+            with Server(closing) as server:
+                self.assertEqual({os.readlink(f"/proc/{server.pid}/fd/{i}") for i in range(3)},
+                                 {"/dev/null"})
 
     def test_mistake_in_a_config_file_names_the_line(self):
         self.needs_gofish()
@@ -295,10 +496,7 @@ class Starting(unittest.TestCase):
     def test_connections_leave_files_for_the_log(self):
         self.needs_gofish()
         with tempfile.TemporaryDirectory() as directory:
-            limited = os.path.join(directory, "limited")
-            with open(limited, "w", encoding="utf-8") as script:
-                script.write(f'#!/bin/sh\nulimit -n 300\nexec "{binary()}" "$@"\n')
-            os.chmod(limited, 0o755)
+            limited = starter(directory, f'ulimit -n 300\nexec "{binary()}" "$@"\n')
             server = Server(limited, "--durability", "sync", "--durability-segment-size", "1mb")
             try:
                 with server.client() as client:
@@ -314,6 +512,17 @@ class Starting(unittest.TestCase):
                 server.end()
             finally:
                 server.discard()
+
+    def test_filter_of_system_calls(self):
+        """Debian's redis-server.service has one that kills who pins a thread."""
+        self.needs_gofish()
+        with tempfile.TemporaryDirectory() as directory:
+            path = os.path.join(directory, "filter.py")
+            with open(path, "w", encoding="utf-8") as script:
+                script.write(WITHOUT_PINNING)
+            filtered = starter(directory, f'exec "{sys.executable}" "{path}" "{binary()}" "$@"\n')
+            with Server(filtered, cores=2) as server:
+                self.assertRegex(server.stderr(), "pin-cores: ")
 
     def test_port_that_is_still_in_use(self):
         """A server that was killed may have it for a moment."""
@@ -335,6 +544,91 @@ class Starting(unittest.TestCase):
                     timeout=5)
                 self.assertEqual((exit_status, output), (1, ""))
                 self.assertRegex(errors, f"^gofish: .*127.0.0.2 port {port}[^\n]*\n$")
+
+
+class Supervised(unittest.TestCase):
+    """systemd is told in datagrams how the server is; READY=1 when it serves, not before."""
+
+    def setUp(self):
+        if os.path.basename(binary()).startswith(("redis", "valkey")):
+            self.skipTest("Debian's is not told where the socket is in a test")
+        self.directory = tempfile.TemporaryDirectory()
+        self.addCleanup(self.directory.cleanup)
+        self.manager = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+        self.addCleanup(self.manager.close)
+        self.manager.settimeout(20 * PATIENCE)
+
+    def listen(self, name):
+        """NOTIFY_SOCKET is this for the servers of the test."""
+        self.manager.bind("\0" + name[1:] if name[0] == "@" else name)
+        self.environment("NOTIFY_SOCKET", name)
+
+    def environment(self, name, value):
+        os.environ[name] = value
+        self.addCleanup(os.environ.pop, name)
+
+    def told(self, last):
+        """All that the server says up to this, as a list of lines."""
+        lines = []
+        while last not in lines:
+            lines += self.manager.recv(4096).decode().splitlines()
+        return lines
+
+    def test_systemd(self):
+        self.listen(os.path.join(self.directory.name, "notify"))
+        with start_server("--supervised", "systemd", "--durability", "none") as server:
+            self.assertEqual(self.told("READY=1"), ["STATUS=Starting", "READY=1",
+                                                    "STATUS=Ready to accept connections"])
+            with server.client() as client:
+                self.assertEqual(client.call("CONFIG", "GET", "supervised").value[1],
+                                 resp.bulk("systemd"))
+                self.assertIn(b"\r\nprocess_supervised:systemd\r\n",
+                              client.call("INFO", "server").value)
+            server.end()
+            self.assertEqual(self.told("STOPPING=1")[0], "STOPPING=1")
+            server.restart("--durability", "none")
+            self.manager.setblocking(False)   # nobody asked for it: nothing is said
+            self.assertRaises(BlockingIOError, self.manager.recv, 4096)
+
+    def test_auto(self):
+        """It stays the process that systemd started, whatever daemonize says."""
+        self.listen(f"@gofish-{os.getpid()}-{free_port()}")
+        with start_server("--supervised", "auto", "--daemonize", "yes") as server, \
+                server.client() as client:
+            self.told("READY=1")
+            self.assertEqual(client.call("PING"), resp.PONG)
+
+    def test_ready_is_not_said_while_it_loads(self):
+        self.listen(os.path.join(self.directory.name, "notify"))
+        server = start_server()
+        self.addCleanup(server.discard)
+        with server.client(timeout=60) as client:
+            for start in range(0, 300000, 1000):
+                client.call("MSET", *(word for i in range(start, start + 1000)
+                                      for word in (f"k{i}", i)))
+        server.end()
+        server.restart("--supervised", "systemd", ready=False)
+        self.told("READY=1")
+        with server.client() as client:
+            self.assertEqual(client.call("DBSIZE"), resp.number(300000))
+        server.end()
+
+    def test_without_a_supervisor_it_goes_on(self):
+        self.environment("NOTIFY_SOCKET", os.path.join(self.directory.name, "nobody"))
+        for mode, said in (("systemd", "supervised: .*No such file"), ("upstart", "UPSTART_JOB")):
+            with start_server("--supervised", mode) as server:
+                self.assertRegex(server.stderr(), said)
+
+    def test_upstart(self):
+        """It waits for the process to stop once, and lets it go on."""
+        self.environment("UPSTART_JOB", "gofish")
+        server = start_server("--supervised", "auto", ready=False)
+        self.addCleanup(server.discard)
+        _, status = os.waitpid(server.pid, os.WUNTRACED)
+        self.assertTrue(os.WIFSTOPPED(status), status)
+        server.process.send_signal(signal.SIGCONT)
+        server.wait_ready()
+        server.end()
 
 
 class Drivers(unittest.TestCase):

@@ -88,6 +88,18 @@ class Clients(ServerCase):
         self.assertTrue(all(other.is_closed(5) for other in others))
         self.check(PONG, "PING")
 
+    def test_who_is_owed_nothing_sees_an_ordinary_end(self):
+        """Not a reset, which clients report as a broken connection."""
+        idle, waiting, subscriber = self.connect(), self.connect(), self.connect()
+        idle.call("PING")
+        waiting.send("BLPOP", "nothing", "0")
+        subscriber.call("SUBSCRIBE", "news")
+        self.assertTrue(eventually(lambda: b"cmd=blpop" in self.client.call("CLIENT", "LIST").value))
+        self.check(number(2), "CLIENT", "KILL", "TYPE", "normal")
+        self.check(number(1), "CLIENT", "KILL", "TYPE", "pubsub")
+        for other in (idle, waiting, subscriber):
+            self.assertEqual(other.sock.recv(1), b"")
+
     def test_killing_oneself_answers_first(self):
         own = self.client.call("CLIENT", "ID").value
         self.check(number(1), "CLIENT", "KILL", "ID", own, "SKIPME", "no")
@@ -374,7 +386,7 @@ class Statistics(ServerCase):
         for section, names in (
                 ("server", "redis_version redis_mode os arch_bits multiplexing_api gcc_version "
                  "process_id run_id tcp_port server_time_usec uptime_in_seconds uptime_in_days "
-                 "executable config_file"),
+                 "executable config_file configured_hz"),
                 ("clients", "connected_clients cluster_connections maxclients blocked_clients "
                  "client_recent_max_input_buffer client_recent_max_output_buffer tracking_clients "
                  "clients_in_timeout_table"),
@@ -409,6 +421,13 @@ class Statistics(ServerCase):
                               ("HEXPIRE", "hash", 100, "FIELDS", 1, "field")])
         self.assertRegex(self.info("keyspace")["db0"],
                          r"^keys=2,expires=1,avg_ttl=\d+,subexpiry=1$")
+
+    def test_watching_clients(self):
+        with self.server.client() as other, self.server.client() as client:
+            other.call("WATCH", "k")
+            self.assertIn(b"\nwatching_clients:1\r", client.call("INFO", "clients").value)
+            other.call("UNWATCH")
+            self.assertIn(b"\nwatching_clients:0\r", client.call("INFO", "clients").value)
 
     def test_the_last_save_was_the_start(self):
         """What was never saved is as old as the server, as in Redis."""

@@ -32,6 +32,10 @@ const struct gf_bytes fuzz_seeds[] = {
     GF_BYTES("eGOFISH_MAXMEMORY=1gb\0GOFISH_PORT=tcp://10.0.0.1:6379\0GOFISH_=\0PATH=/\0GOFISH"),
     GF_BYTES("ftimeout 1\n\0timeout 2\ntimeout 3\n"),
     GF_BYTES("fdir \"a\r\"\n"),
+    GF_BYTES("frename-command FLUSHALL \"\"\ndisabled-commands DEBUG\nsave 900 1\n"),
+    GF_BYTES("finclude conf.d/*.conf\ntimeout 1\n"),
+    GF_BYTES("finclude file\n"),
+    GF_BYTES("frequirepass 'a\\'b'\nlogfile \"\\x41 \\\\\"\nbind 127.0.0.1 -::1\n"),
     GF_BYTES("a--requirepass\0a\nmaxclients 5\0"),
     {0},
 };
@@ -55,7 +59,21 @@ static int one_file_read(struct gf_driver *driver, const char *path, char **ret_
     return GF_OK;
 }
 
-static const struct gf_driver_ops one_file_ops = {.name = "one file", .file_read = one_file_read};
+static int no_folder(struct gf_driver *driver, const char *path,
+                     void (*each)(void *context, const char *name), void *context)
+{
+    (void)driver;
+    (void)each;
+    (void)context;
+    GF_ASSERT(path != NULL);
+    return GF_ENOENT;
+}
+
+static const struct gf_driver_ops one_file_ops = {
+    .name = "one file",
+    .file_read = one_file_read,
+    .dir_list = no_folder,
+};
 
 /* GF_OK: `settings` are the caller's to deinit. */
 static int load(struct gf_settings_source *source, struct gf_bytes content,
@@ -120,16 +138,17 @@ static void assert_same(const struct gf_settings *a, const struct gf_settings *b
 /* What is written in place of `old` is read back as it was, and written again as it is. */
 static void assert_rewritten(const struct gf_settings *settings, struct gf_bytes old)
 {
+    struct one_file file = {.driver = {.ops = &one_file_ops}};
     struct gf_settings again;
     struct gf_bytes once;
     struct gf_bytes twice;
-    char *text_once = gf_settings_rewrite(settings, old, &once.size);
+    char *text_once = gf_settings_rewrite(settings, &file.driver, old, &once.size);
     char *text_twice;
 
     once.data = text_once;
     GF_ASSERT(load_file(once, &again) == GF_OK);
     assert_same(settings, &again);
-    text_twice = gf_settings_rewrite(&again, once, &twice.size);
+    text_twice = gf_settings_rewrite(&again, &file.driver, once, &twice.size);
     twice.data = text_twice;
     GF_ASSERT(gf_bytes_equal(once, twice));
     gf_settings_deinit(&again);

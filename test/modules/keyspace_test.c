@@ -295,7 +295,7 @@ struct seen {
     uint32_t visits;
 };
 
-static void seen_visit(void *context, struct gf_object *object)
+static bool seen_visit(void *context, struct gf_object *object)
 {
     struct seen *seen = context;
     uint32_t number = (uint32_t)strtoul(gf_object_key(object).data + 4, NULL, 10);
@@ -304,6 +304,34 @@ static void seen_visit(void *context, struct gf_object *object)
     seen->times[number]++;
     seen->digest = seen->digest * 31 + number;
     seen->visits++;
+    return true;
+}
+
+static bool one_visit(void *context, struct gf_object *object)
+{
+    seen_visit(context, object);
+    return false;
+}
+
+Test(keyspace, scan_ends_when_the_visitor_has_enough)
+{
+    static struct seen seen;
+    uint64_t cursor = 0;
+    uint32_t calls = 0;
+    struct world w;
+
+    world_open(&w, 1, 1);
+    for (uint32_t number = 0; number < 1000; number++)
+        key_put(w.keyspace, number, 10);
+    do {
+        cursor = gf_keyspace_scan(w.keyspace, cursor, 1000, 1, one_visit, &seen);
+        calls++;
+    } while (cursor != 0);
+    cr_assert_eq(seen.visits, 1000);
+    cr_assert_geq(calls, 1000, "keys of one position would go together");
+    for (uint32_t number = 0; number < 1000; number++)
+        cr_assert_eq(seen.times[number], 1);
+    world_close(&w);
 }
 
 Test(keyspace, scan_sees_what_stays)

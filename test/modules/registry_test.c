@@ -490,3 +490,19 @@ Test(registry, modules_come_and_go)
     gf_registry_destroy(more);
     gf_registry_destroy(first);
 }
+
+/* Clients do not see it; the log, which may have it from before, still finds it. */
+Test(registry, a_disabled_command_is_found_and_not_listed)
+{
+    struct gf_registry *registry = registry_with(NULL);
+    uint32_t count = gf_registry_count(registry);
+
+    cr_expect(gf_registry_disable(registry, GF_BYTES("flushall")));
+    cr_expect_not(gf_registry_disable(registry, GF_BYTES("flushall")));
+    cr_expect_not(gf_registry_disable(registry, GF_BYTES("nothing")));
+    cr_expect_eq(gf_registry_count(registry), count - 1);
+    cr_expect(gf_registry_find(registry, GF_BYTES("FLUSHALL"))->flags & GF_DISABLED);
+    for (uint32_t i = 0; i < count - 1; i++)
+        cr_expect_str_neq(gf_registry_at(registry, i)->name, "FLUSHALL");
+    gf_registry_destroy(registry);
+}

@@ -1,5 +1,6 @@
 /* The log of a core on a simulated disk: what was durable is there, whatever happened. */
 #include <criterion/criterion.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -192,7 +193,9 @@ static void log_keeps_large(uint32_t segment_size, size_t size)
     gf_free(GF_MEMORY_OTHER, data);
     wal_fixture_append(&fixture, 3);
     wal_fixture_flush(&fixture);
-    /* Its memory is not kept. */
+    /* Its memory is not kept for long. */
+    gf_wal_trim_memory(fixture.wal);
+    gf_wal_trim_memory(fixture.wal);
     cr_assert_lt(atomic_load(&fixture.core.memory.bytes[GF_MEMORY_LOG]), 2 << 20);
     wal_fixture_close(&fixture);
     cr_assert_eq(wal_fixture_open(&fixture), GF_OK);
@@ -203,7 +206,7 @@ static void log_keeps_large(uint32_t segment_size, size_t size)
 
 Test(wal, keeps_records_larger_than_a_segment)
 {
-    log_keeps_large(2 * GF_FILE_BLOCK, 300000);
+    log_keeps_large(3 * GF_FILE_BLOCK, 300000);
 }
 
 Test(wal, keeps_a_record_of_200_megabytes)
@@ -419,6 +422,18 @@ static void log_write(uint32_t batches, uint32_t records)
     wal_fixture_close(&fixture);
 }
 
+/* The operator hears of what was cut off the first segment, and of nothing else. */
+static void assert_told_of_end(uint64_t size, uint64_t offset)
+{
+    char text[256] = "";
+
+    if (size > 0)
+        (void)snprintf(text, sizeof(text), "%s ends at offset %" PRIu64 ": the %" PRIu64 " bytes ",
+                       wal_fixture_path(1), offset, size);
+    cr_assert_eq(strncmp(fixture.reason, text, size > 0 ? strlen(text) : 1), 0, "%s",
+                 fixture.reason);
+}
+
 Test(wal, cuts_a_torn_end_at_any_sector)
 {
     struct sim_disk *disk = &fixture.machine.disk;
@@ -443,10 +458,13 @@ Test(wal, cuts_a_torn_end_at_any_sector)
         fixture.safe = 200;
         cr_assert_eq(wal_fixture_open(&fixture), GF_OK);
         cr_assert_eq(fixture.appended, is_whole ? 350 : 200);
+        if (at > last) /* its front is there */
+            assert_told_of_end(is_whole ? 0 : end - last, last);
         wal_fixture_append(&fixture, 10);
         wal_fixture_close(&fixture);
         cr_assert_eq(wal_fixture_open(&fixture), GF_OK);
         cr_assert_eq(fixture.appended, is_whole ? 360 : 210);
+        assert_told_of_end(0, 0);
         wal_fixture_close(&fixture);
         for (uint64_t i = 201; i <= 350; i++)
             fixture.boots[i] = 2; /* as the image has them */
@@ -678,6 +696,26 @@ Test(wal, refuses_a_missing_segment)
     cr_assert_eq(sim_disk_rename(disk, "/data/aside", wal_fixture_path(1)), GF_OK);
     log_write(1, 1);
     cr_assert_geq(files_count(), segments - 1);
+}
+
+/* Nothing is behind them that could miss them. */
+Test(wal, refuses_a_log_whose_last_segments_are_missing)
+{
+    struct sim_disk *disk = &fixture.machine.disk;
+    uint64_t last;
+
+    log_write(60, 50);
+    log_write(60, 5); /* the last one that has frames, from two runs */
+    last = wal_fixture_files(&fixture).last;
+    if (gf_frame_peek(bytes_of(last, &(uint64_t){0}) + GF_SEGMENT_HEADER_SIZE).position == 0)
+        cr_assert_eq(sim_disk_remove(disk, wal_fixture_path(last--)), GF_OK);
+    log_write(0, 0);
+    last = wal_fixture_files(&fixture).last;
+    cr_assert_gt(last, 4);
+    for (; last > 1; last--) {
+        cr_assert_eq(sim_disk_remove(disk, wal_fixture_path(last)), GF_OK);
+        log_is_refused(wal_fixture_path(last), "missing");
+    }
 }
 
 /* A copy that was not finished, say; what it lacks had been acknowledged. */

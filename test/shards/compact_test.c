@@ -25,7 +25,7 @@
 #define VALUE_SIZE 60000
 #define VALUE_SIZE_MAX 130000
 #define LOOK_NS 10000u    /* pass whenever somebody looks at the clock */
-#define ACCESS_NS 100000u /* the disk takes for each operation, and 1 ns for each byte */
+#define ACCESS_NS 100000u /* the disk takes for each operation, and some for each byte */
 #define PATIENCE_NS 10000000000ull
 #define REFUSED "-MISCONF the disk is full"
 
@@ -36,7 +36,9 @@ static const struct gf_driver_ops *real;
 static struct gf_driver_ops small; /* a disk that is */
 static uint64_t disk_size;         /* bytes of the log there may be */
 static uint64_t disk_used;
+static uint32_t disk_byte_ns = 1;
 static uint32_t segment_size;
+static bool together; /* every write is one over both cores, in an epoch (epoch.h) */
 static uint64_t clock_ns;
 static char line_said[512];       /* the last line of the log */
 static unsigned lines_of_disk;    /* how many have spoken of the disk */
@@ -92,8 +94,8 @@ static void disk_begin(uint16_t core)
     struct gf_link *link = gf_list_peek_front(&disk[core].ops);
 
     if (link)
-        disk[core].done_ns =
-            clock_ns + ACCESS_NS + gf_container(link, struct gf_file_op, op.link)->size;
+        disk[core].done_ns = clock_ns + ACCESS_NS +
+                             disk_byte_ns * gf_container(link, struct gf_file_op, op.link)->size;
 }
 
 static void disk_add(struct gf_file_op *op, ssize_t size)
@@ -168,9 +170,9 @@ static void expect_end(const char *line)
 
 static void configure(struct gf_settings *settings)
 {
-    settings->durability = GF_DURABILITY_SYNC;
+    settings->durability = together ? GF_DURABILITY_ASYNC : GF_DURABILITY_SYNC;
     settings->durability_segment_size = segment_size;
-    settings->log_compression = false; /* the log is as large as its values */
+    settings->log_compression = together; /* without, the log is as large as its values */
     gf_free(GF_MEMORY_OTHER, settings->dir);
     settings->dir = gf_alloc(GF_MEMORY_OTHER, sizeof(folder));
     memcpy(settings->dir, folder, sizeof(folder));
@@ -202,19 +204,34 @@ static void start(uint16_t cores)
     node_client_open(&client, &node, 0);
 }
 
-static void begin(uint32_t segments, uint32_t size)
+static void begin_on(uint16_t cores, uint32_t segments, uint32_t size)
 {
     cr_assert_not_null(mkdtemp(folder));
     segment_size = size;
     disk_size = segments * (uint64_t)size + GF_FILE_BLOCK; /* and what the folder says of itself */
-    start(1);
+    start(cores);
+}
+
+static void begin(uint32_t segments, uint32_t size)
+{
+    begin_on(1, segments, size);
+}
+
+static bool is_quiet(void)
+{
+    bool quiet = true;
+
+    for (uint16_t id = 0; id < node.server.cores_count; id++)
+        quiet = gf_durable_is_quiet(node_enter(&node, id)) && quiet;
+    return quiet;
 }
 
 static void stop(void)
 {
     node_client_close(&client);
-    gf_durable_end(node_enter(&node, 0));
-    for (int i = 0; i < 20000 && !gf_durable_is_quiet(node_enter(&node, 0)); i++)
+    for (uint16_t id = 0; id < node.server.cores_count; id++)
+        gf_durable_end(node_enter(&node, id));
+    for (int i = 0; i < 20000 && !is_quiet(); i++)
         node_turn_all(&node, 1);
     node_end(&node);
 }
@@ -256,8 +273,28 @@ static void send_set(struct node_client *to, unsigned key, int value_size)
     node_client_send(to, text);
 }
 
+/* Keys of both cores, with values that cannot be compressed. */
+static const char *set_together(unsigned key)
+{
+    static char text[VALUE_SIZE + 1000];
+    static uint32_t random = 1;
+    int size = snprintf(text, sizeof(text), "MSET");
+
+    for (unsigned i = 0; i < 8; i++) {
+        size += snprintf(text + size, sizeof(text) - (size_t)size, " k%03u:%u ", key, i);
+        for (int end = size + VALUE_SIZE / 8; size < end; size++) {
+            random = random * 1664525u + 1013904223u;
+            text[size] = (char)('0' + (random >> 26));
+        }
+    }
+    memcpy(text + size, "\r\n", 3);
+    return ask(text);
+}
+
 static const char *set(unsigned key)
 {
+    if (together)
+        return set_together(key);
     send_set(&client, key, VALUE_SIZE);
     return answer(&client);
 }
@@ -352,6 +389,70 @@ Test(compact, makes_a_log_short_that_has_little_in_it)
     end();
 }
 
+/* Nor is what was met before somebody emptied the databases. */
+Test(compact, makes_a_log_short_that_was_emptied_meanwhile)
+{
+    const struct gf_worker *worker;
+
+    begin(400, 1 << 20);
+    worker = node_worker(&node, 0);
+    for (unsigned i = 0; i < 300; i++)
+        cr_assert_not(is_refused(set(i % 100)));
+    node_client_send(&client, "BGSAVE\r\n");
+    do
+        node_turn_all(&node, 1);
+    while (!worker->compact.active || worker->compact.data > 50 * VALUE_SIZE);
+    node_client_send(&client, "FLUSHALL\r\n");
+    for (unsigned i = 0; i < 5000; i++) {
+        node_turn_all(&node, 1);
+        cr_assert_lt(llabs(worker->compact.misbooked), VALUE_SIZE, "its keys are gone, too");
+    }
+    cr_assert_leq(gf_journal_size(worker->durable.journal), 5 << 20);
+    end();
+}
+
+/* What a command over several cores has moved to this core is booked on another. The log of keys
+ * that the account does not know must not be written anew for ever. */
+Test(compact, ends_though_the_data_is_booked_elsewhere)
+{
+    const struct gf_compact *compact;
+    uint64_t rounds;
+
+    begin(400, 1 << 20);
+    compact = &node_worker(&node, 0)->compact;
+    for (unsigned i = 0; i < 300; i++)
+        cr_assert_not(is_refused(set(i % 100)));
+    node_enter(&node, 0);
+    gf_memory_add(GF_MEMORY_DATA, -(50 << 20));
+    ask("BGSAVE\r\n");
+    node_turn_all(&node, 20000);
+    rounds = compact->rounds;
+    cr_assert_gt(rounds, 0);
+    node_turn_all(&node, 20000);
+    cr_assert_eq(compact->rounds, rounds);
+    gf_memory_add(GF_MEMORY_DATA, 50 << 20);
+    end();
+}
+
+/* Much is lost at the ends of small segments. No round gains that, so none is begun for it while
+ * those who write wait. */
+Test(compact, does_not_go_round_for_what_is_lost)
+{
+    const struct gf_compact *compact;
+    unsigned i;
+
+    begin(9, 256 << 10);
+    compact = &node_worker(&node, 0)->compact;
+    for (i = 0; i < 1000; i++) {
+        send_set(&client, i, 3000);
+        if (is_refused(answer(&client)))
+            break;
+    }
+    cr_assert_lt(i, 1000);
+    cr_assert_lt(compact->rounds, 20 * node_worker(&node, 0)->owned_count);
+    end();
+}
+
 /* The last room is for who gives up everything: then there is some again. */
 Test(compact, flushall_is_the_way_out)
 {
@@ -367,6 +468,49 @@ Test(compact, flushall_is_the_way_out)
     cr_assert(is_refused(ask("DEL k000\r\n")));
     cr_assert_str_eq(ask("FLUSHALL\r\n"), "+OK\r\n");
     cr_assert(set_at_last(1), "it is refused for ever");
+    end();
+}
+
+/* Fills the disk and empties it, again and again: each time the log ends elsewhere in a segment. */
+static void fill_and_empty(unsigned rounds)
+{
+    for (unsigned round = 0; round < rounds; round++) {
+        unsigned i = 0;
+
+        while (!is_refused(set(i)))
+            cr_assert_lt(++i, 1000);
+        cr_assert_str_eq(ask("FLUSHALL\r\n"), "+OK\r\n");
+        cr_assert(set_at_last(1), "it is refused for ever, the %uth time", round);
+    }
+}
+
+/* The log was written anew without end, to gain a segment that the next round took again, and who
+ * wrote waited for that. */
+Test(compact, does_not_go_on_where_nothing_is_gained)
+{
+    begin(5, 1 << 20);
+    fill_and_empty(20);
+    end();
+}
+
+/* The core whose log is short again has old files that it could write to; the other one needs their
+ * room to make its log short, too. */
+Test(compact, a_core_does_not_keep_the_room_that_another_needs)
+{
+    begin_on(2, 9, 1 << 20);
+    fill_and_empty(20);
+    end();
+}
+
+/* What one core has written anew counts when the other one's disk has what belongs to it; and that
+ * one may have no room until the first gives some back. With FLUSHALL, too, it was refused for
+ * ever. */
+Test(compact, cores_that_write_together_do_not_wait_for_each_others_room)
+{
+    together = true;
+    disk_byte_ns = 20; /* slower than its client: much waits for it */
+    begin_on(2, 9, 4 << 20);
+    fill_and_empty(2);
     end();
 }
 

@@ -110,10 +110,12 @@ Test(config_command, what_would_be_a_lie_is_refused)
         "+OK\r\n");
     ask(&first, "CONFIG SET maxmemory-clients 5\r\n",
         "-ERR CONFIG SET failed (possibly related to argument 'maxmemory-clients') - only '0' "
-        "works in this build\r\n");
+        "works in this build. No client is closed for what all of them use; "
+        "client-output-buffer-limit is for each.\r\n");
     ask(&first, "CONFIG SET maxmemory-clients 1gb\r\n",
         "-ERR CONFIG SET failed (possibly related to argument 'maxmemory-clients') - only '0' "
-        "works in this build\r\n");
+        "works in this build. No client is closed for what all of them use; "
+        "client-output-buffer-limit is for each.\r\n");
     ask(&second, "CONFIG GET maxmemory-clients\r\n",
         "*2\r\n$17\r\nmaxmemory-clients\r\n$1\r\n0\r\n");
     ask(&first, "CONFIG SET appendonly yes\r\n",
@@ -129,7 +131,7 @@ Test(config_command, facts_can_be_read_and_not_set)
 {
     static const char *const facts[][2] = {{"cluster-enabled", "yes"},
                                            {"io-threads", "1"},
-                                           {"daemonize", "no"},
+                                           {"supervised", "no"},
                                            {"aclfile", ""},
                                            {"slaveof", ""},
                                            {"unixsocket", ""}};

@@ -40,7 +40,8 @@ static void tick(uint16_t core)
 
 Test(conn_limits, are_read_from_the_option)
 {
-    struct gf_output_limit limits[GF_OUTPUT_CLASSES];
+    struct gf_output_limit limits[GF_OUTPUT_CLASSES] = {
+        [GF_OUTPUT_PUBSUB] = {.hard_size = 32u << 20}};
     const struct gf_output_limit *normal = &limits[GF_OUTPUT_NORMAL];
     const struct gf_output_limit *pubsub = &limits[GF_OUTPUT_PUBSUB];
 
@@ -48,13 +49,13 @@ Test(conn_limits, are_read_from_the_option)
     cr_assert_eq(normal->hard_size, UINT64_C(1) << 30);
     cr_assert_eq(normal->soft_size, UINT64_C(256) << 20);
     cr_assert_eq(normal->soft_ns, 60 * SECOND_NS);
-    cr_assert_eq(pubsub->hard_size, UINT64_C(32) << 20, "what is not named is as in Redis");
+    cr_assert_eq(pubsub->hard_size, UINT64_C(32) << 20, "what is not named stays");
     cr_assert_eq(gf_output_limit_parse("replica 1 2 3 Normal 0 7 5 pubsub 1 2 3", limits), NULL);
     cr_assert_eq(normal->hard_size, 0);
     cr_assert_eq(normal->soft_size, 7);
     cr_assert_eq(pubsub->hard_size, 1);
     cr_assert_eq(gf_output_limit_parse("pubsub 1 2 3", limits), NULL);
-    cr_assert_eq(normal->soft_size, 0);
+    cr_assert_eq(normal->soft_size, 7);
     cr_assert_eq(pubsub->soft_size, 2);
 }
 
@@ -69,7 +70,6 @@ Test(conn_limits, that_make_no_sense_are_refused_as_redis_does)
         const char *text;
         const char *why;
     } cases[] = {
-        {"", count},
         {"normal 1gb 256mb", count},
         {" normal 1 2 3", count},
         {"normal  1 2 3", count},

@@ -9,6 +9,8 @@
 
 #include "core/alloc.h"
 #include "core/core.h"
+#include "core/error.h"
+#include "shards/background.h"
 #include "support/folder.h"
 #include "support/pair_fixture.h"
 
@@ -170,6 +172,100 @@ Test(durable, a_command_over_several_cores_is_answered_before_the_disk_has_it)
     end();
 }
 
+/* ... and nobody who wants others of the keys that are there, or what it has only read. */
+Test(durable, a_command_over_several_cores_locks_no_more_than_it_must)
+{
+    start(GF_DURABILITY_ASYNC);
+    node_client_format(&client, "MSET %s 1 {%s}2 2 {%s}3 3\r\n", near, near, far);
+    node_client_expect(&client, "+OK\r\n");
+    node_client_format(&client, "MGET %s {%s}2 {%s}3\r\n", near, near, far); /* it is over */
+    node_client_expect(&client, "*3\r\n$1\r\n1\r\n$1\r\n2\r\n$1\r\n3\r\n");
+    holds_back = true;
+    node_client_format(&client, "RENAME %s %s\r\n", near, far);
+    node_client_expect(&client, "+OK\r\n");
+    node_client_format(&client, "GET {%s}2\r\nINCR {%s}3\r\n", near, far);
+    node_client_expect(&client, "$1\r\n2\r\n:4\r\n");
+    disk_go_on();
+    node_client_format(&client, "SADD {%s}2s a\r\nEXISTS %s\r\n", near, far);
+    node_client_expect(&client, ":1\r\n:1\r\n");
+    holds_back = true;
+    node_client_format(&client, "SUNIONSTORE %s {%s}2s\r\n", far, near);
+    node_client_expect(&client, ":1\r\n");
+    node_client_format(&client, "SADD {%s}2s b\r\nSCARD %s\r\n", near, far);
+    node_client_expect(&client, ":1\r\n:1\r\n");
+    disk_go_on();
+    end();
+}
+
+/* ... and nobody who wants the same keys, either: his command counts when this one does. */
+Test(durable, commands_over_several_cores_follow_each_other_while_the_disk_works)
+{
+    char text[200];
+
+    start(GF_DURABILITY_ASYNC);
+    snprintf(text, sizeof(text), "MSET %s 1 %s 2\r\nMSET %s 3 %s 4\r\nRENAME %s %s\r\nGET %s\r\n",
+             near, far, far, near, near, far, far);
+    cr_assert(is_answered_at_once(text, "+OK\r\n+OK\r\n+OK\r\n$1\r\n4\r\n"));
+    end();
+}
+
+/* An epoch is safe when every disk has it, and not before. Meanwhile others go on. */
+Test(durable, an_epoch_is_safe_when_all_disks_have_it)
+{
+    uint64_t last;
+
+    start(GF_DURABILITY_ASYNC);
+    holds_back = true;
+    node_client_format(&client, "MSET %s 1 %s 2\r\n", near, far);
+    node_client_expect(&client, "+OK\r\n");
+    last = gf_epochs_last(node_worker(&node, 0));
+    cr_assert_gt(last, 0);
+    while (atomic_load(&node.server.epochs.current) == last)
+        node_turn_all(&node, 1);
+    node_client_format(&client, "MSET %s 3 %s 4\r\n", near, far);
+    node_client_expect(&client, "+OK\r\n");
+    node_turn_all(&node, ROUNDS);
+    cr_assert_not(gf_epochs_are_safe(node_worker(&node, 0), last));
+    disk_go_on();
+    while (!gf_epochs_are_safe(node_worker(&node, 0), last + 1))
+        node_turn_all(&node, 1);
+    end();
+}
+
+/* What is written anew has what was done in an epoch that may still be void. The file that tells so
+ * may go; then what was written anew must. */
+Test(durable, what_is_written_anew_says_of_which_epoch_it_is)
+{
+    struct gf_entry_reader reader = {0};
+    enum gf_entry_result before = GF_ENTRY_END;
+    enum gf_entry_result what;
+    struct gf_limits limits;
+    const struct gf_buf *entry;
+    struct gf_worker *worker;
+    uint16_t partition;
+
+    start(GF_DURABILITY_ASYNC);
+    holds_back = true;
+    node_client_format(&client, "MSET %s 1 %s 2\r\n", near, far);
+    node_client_expect(&client, "+OK\r\n");
+    node_turn_all(&node, ROUNDS);
+    worker = node_enter(&node, 0);
+    partition = (uint16_t)gf_router_partition(&node.server.router, gf_bytes_of(near));
+    gf_record_anew(worker, partition);
+    entry = gf_journal_begin(worker->durable.journal, partition);
+    gf_entry_read(&reader, (struct gf_bytes){.data = entry->data, .size = entry->size}, &limits);
+    while ((what = gf_entry_next(&reader)) != GF_ENTRY_ANEW) {
+        cr_assert(what != GF_ENTRY_END && what != GF_ENTRY_DAMAGED);
+        before = what;
+    }
+    cr_expect_eq(before, GF_ENTRY_EPOCH);
+    cr_expect_eq(reader.epoch, gf_epochs_last(worker));
+    gf_entry_reader_deinit(&reader);
+    gf_record_written(worker, partition);
+    disk_go_on();
+    end();
+}
+
 /* A second's writes may be lost, so there are no more than a second's. */
 Test(durable, writes_wait_for_a_disk_that_has_stopped)
 {
@@ -184,6 +280,89 @@ Test(durable, writes_wait_for_a_disk_that_has_stopped)
         node_turn_all(&node, 1);
     cr_assert_not(is_answered_at_once(text, "+OK\r\n"));
     node_client_expect(&client, "+OK\r\n");
+    end();
+}
+
+/* ... however rarely the core looks: it may have much to do, or little time. */
+Test(durable, writes_wait_in_time_though_turns_are_long)
+{
+    start(GF_DURABILITY_ASYNC);
+    holds_back = true;
+    node_client_format(&client, "SET %s 1\r\n", near);
+    node_client_expect(&client, "+OK\r\n");
+    for (int i = 0; i < 3; i++) {
+        usleep(350000);
+        node_turn(&node, 0);
+    }
+    cr_expect(node_worker(&node, 0)->durable.disk[GF_DISK_BEHIND]);
+    disk_go_on();
+    end();
+}
+
+static int no_room(struct gf_driver *driver, int handle, uint64_t size)
+{
+    (void)driver;
+    (void)handle;
+    (void)size;
+    return GF_ENOSPACE;
+}
+
+/* A disk without room for another segment. What one core finds out, the other one must be told:
+ * none looks by itself. */
+static void start_without_room(void)
+{
+    start(GF_DURABILITY_SYNC);
+    slow.file_allocate = no_room;
+    for (uint16_t id = 0; id < 2; id++)
+        gf_timer_stop(node_enter(&node, id)->core, &node_worker(&node, id)->background->tick);
+}
+
+/* Writes to the other core's log: a segment has room for a few hundred. Returns whether that was
+ * refused. */
+static bool far_write_is_refused(void)
+{
+    static const char refused[] = "-MISCONF ";
+    char value[3000];
+
+    memset(value, 'v', sizeof(value) - 1);
+    value[sizeof(value) - 1] = '\0';
+    client.in_size = 0;
+    node_client_format(&client, "EXISTS %s\r\n", near); /* or it would be handed over */
+    node_client_expect(&client, ":0\r\n");
+    node_client_format(&client, "SET %s %s\r\n", far, value);
+    while (client.in_size < 5) {
+        node_turn_all(&node, 1);
+        node_client_read(&client);
+    }
+    return memcmp(client.in, refused, strlen(refused)) == 0;
+}
+
+/* The client's core does not know yet that the other one's log is full. Once a core had taken what
+ * has no place there, and its client waited until there was some. */
+Test(durable, who_writes_to_a_full_log_of_another_core_is_refused)
+{
+    uint32_t writes = 0;
+
+    start_without_room();
+    while (!far_write_is_refused())
+        cr_assert_lt(writes++, 1000);
+    slow.file_allocate = real->file_allocate;
+    end();
+}
+
+/* Of a command over several cores nothing can be taken back: it is refused before any of it has
+ * run, as soon as one of them knows that the disk is full. */
+Test(durable, what_changes_several_cores_is_refused_as_a_whole)
+{
+    start_without_room();
+    while (gf_journal_room(node_worker(&node, 1)->durable.journal) == SIZE_MAX)
+        cr_assert_not(far_write_is_refused());
+    client.in_size = 0;
+    node_client_format(&client, "MSET %s 1 %s 1\r\nEXISTS %s\r\n", near, far, near);
+    node_client_expect(&client,
+                       "-MISCONF the disk is full, and the log has no room for more: writes "
+                       "are refused until there is some\r\n:0\r\n");
+    slow.file_allocate = real->file_allocate;
     end();
 }
 

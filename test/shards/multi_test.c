@@ -1,5 +1,6 @@
 /* Commands over several cores: locks, splitting, lending, and what waits behind them. */
 #include <criterion/criterion.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "core/mesh.h"
@@ -133,6 +134,64 @@ Test(multi, goes_on_without_its_client)
     node_client_expect(&reader, "*2\r\n$1\r\n1\r\n$1\r\n2\r\n");
     node_client_close(&reader);
     node_client_close(&client);
+}
+
+/* ---- pipelines ------------------------------------------------------------------------------ */
+
+#define PIPELINE 100 /* requests; more than go together */
+
+/* As many answers as fit into one trip to the other core and back. */
+Test(multi, that_follow_each_other_go_together)
+{
+    struct node_client client;
+    char text[400];
+
+    node_client_open(&client, &node, 0);
+    snprintf(
+        text, sizeof(text),
+        "MSET %s 1 %s 2\r\nMGET %s %s\r\nDEL %s x\r\nEXISTS %s %s\r\nMSET %s 3\r\nMGET %s %s\r\n",
+        near, far, far, near, near, near, far, near, far, near);
+    node_client_send(&client, text);
+    node_turn(&node, 0); /* locks its own, and asks core 1 */
+    node_turn(&node, 1); /* locks, and runs all its parts */
+    node_turn(&node, 0); /* runs its parts, and answers ... */
+    node_turn(&node, 0); /* ... which leaves now */
+    node_client_read(&client);
+    cr_assert_eq(client.in_size, strlen("+OK\r\n*2\r\n$1\r\n2\r\n$1\r\n1\r\n:1\r\n:1\r\n+OK\r\n"
+                                        "*2\r\n$1\r\n2\r\n$1\r\n3\r\n"));
+    node_client_expect(&client, "+OK\r\n*2\r\n$1\r\n2\r\n$1\r\n1\r\n:1\r\n:1\r\n+OK\r\n"
+                                "*2\r\n$1\r\n2\r\n$1\r\n3\r\n");
+    node_client_close(&client);
+}
+
+/* Whatever comes between: other commands, refused ones, and bytes that are no request. */
+Test(multi, in_a_pipeline_are_answered_in_order)
+{
+    struct node_client client;
+
+    for (uint16_t core = 0; core < 2; core++) {
+        node_client_open(&client, &node, core);
+        for (int i = 0; i < PIPELINE; i++)
+            node_client_format(&client, "MSET %s %d %s %d\r\nMGET %s %s\r\n", near, i % 10, far,
+                               9 - i % 10, far, near);
+        for (int i = 0; i < PIPELINE; i++) {
+            char answer[40];
+
+            snprintf(answer, sizeof(answer), "+OK\r\n*2\r\n$1\r\n%d\r\n$1\r\n%d\r\n", 9 - i % 10,
+                     i % 10);
+            node_client_expect(&client, answer);
+        }
+        node_client_format(&client,
+                           "MSET %s 1 %s 2\r\nGET %s\r\nMGET\r\nMGET %s %s\r\nINCR %s\r\n"
+                           "EXISTS %s %s\r\nRENAME %s %s\r\nTOUCH %s %s\r\n*1\r\n?\r\n",
+                           near, far, far, near, far, near, near, far, near, far, near, far);
+        node_client_expect(&client, "+OK\r\n$1\r\n2\r\n"
+                                    "-ERR wrong number of arguments for 'mget' command\r\n"
+                                    "*2\r\n$1\r\n1\r\n$1\r\n2\r\n:2\r\n:2\r\n+OK\r\n:1\r\n"
+                                    "-ERR Protocol error: expected '$', got '?'\r\n");
+        node_client_expect_end(&client);
+        node_client_close(&client);
+    }
 }
 
 /* ---- any interleaving ----------------------------------------------------------------------- */

@@ -22,8 +22,9 @@ static void start(void)
 
 TestSuite(pressure, .init = start, .fini = pair_end, .timeout = 60);
 
-/* The other core holds all the data, and none of it may go. Who asks hears that, and goes on
- * hearing it while he asks again: otherwise he would wait for ever. */
+/* The other core holds all the data, and none of it may go any more, though it could when the core
+ * last counted. Who asks hears that, and goes on hearing it while he asks again: otherwise he would
+ * wait for ever. */
 Test(pressure, a_core_that_has_nothing_to_evict_says_so)
 {
     struct node_client client;
@@ -43,6 +44,8 @@ Test(pressure, a_core_that_has_nothing_to_evict_says_so)
         gf_maxmemory_apply(worker);
     }
     worker = node_enter(&node, 0);
+    cr_assert_not(gf_pressure_ask(worker), "nobody has anything");
+    atomic_store(&node_worker(&node, 1)->maxmemory.keys, KEYS);
     cr_assert(gf_pressure_ask(worker), "it has not been asked yet");
     node_turn_all(&node, 3);
     worker = node_enter(&node, 0);

@@ -83,6 +83,95 @@ static void expect_keys(const char *count)
     node_client_expect(&client, count);
 }
 
+/* What its log says of an epoch, and, unless it is NULL, what somebody wrote then. */
+static void read_epoch(int part, enum gf_entry_result what, uint64_t epoch, const char *value)
+{
+    const struct gf_bytes words[] = {GF_BYTES("SET"), gf_bytes_of(keys[part]),
+                                     gf_bytes_of(value ? value : "")};
+    const struct gf_entry_seen seen = {.now_ms = 1};
+    struct gf_entry_state state = {0};
+    struct gf_buf entry = {0};
+
+    gf_entry_add_epoch(&entry, &state, what, epoch);
+    if (value)
+        gf_entry_add_words(&entry, &state, &seen, words, GF_COUNT(words));
+    read_entry(part, &entry);
+}
+
+static void expect_value(const char *value)
+{
+    node_client_format(&client, "GET %s\r\n", keys[0]);
+    node_client_expect(&client, value);
+}
+
+/* A partition of which only the last keys are there is not all there. */
+Test(replay, passes_over_the_end_of_what_was_written_anew)
+{
+    struct gf_entry_state state = {0};
+    struct gf_buf entry = {0};
+
+    gf_replay_cut(node_enter(&node, 0), partitions[0]);
+    gf_entry_add_written(&entry, &state);
+    read_entry(0, &entry);
+    read_epoch(0, GF_ENTRY_SAFE, 1, "a");
+    expect_value("$-1\r\n");
+}
+
+/* One partition waits, and goes on where it was; others do not wait with it. */
+Test(replay, holds_an_epoch_until_it_is_safe)
+{
+    read_epoch(0, GF_ENTRY_EPOCH, 5, "a");
+    read_epoch(1, GF_ENTRY_SAFE, 4, "b");
+    expect_value("$-1\r\n");
+    read_epoch(0, GF_ENTRY_EPOCH, 6, "c");
+    read_epoch(0, GF_ENTRY_SAFE, 5, "d");
+    expect_value("$1\r\na\r\n");
+    read_epoch(0, GF_ENTRY_SAFE, 6, NULL);
+    expect_value("$1\r\nd\r\n");
+    cr_assert_eq(node_worker(&node, 0)->replay.held_count, 0);
+}
+
+Test(replay, forgets_an_epoch_that_no_log_calls_safe)
+{
+    read_epoch(0, GF_ENTRY_SAFE, 5, "a");
+    read_epoch(0, GF_ENTRY_EPOCH, 6, "b");
+    read_epoch(0, GF_ENTRY_SAFE, 5, "c");
+    gf_epochs_learn(&node.server, 5, 6);
+    cr_assert(gf_replay_finish(node_enter(&node, 0)));
+    expect_value("$1\r\na\r\n");
+}
+
+Test(replay, takes_an_epoch_that_another_log_calls_safe)
+{
+    read_epoch(0, GF_ENTRY_EPOCH, 6, "a");
+    read_epoch(0, GF_ENTRY_EPOCH, 7, "b");
+    gf_epochs_learn(&node.server, 6, 6);
+    cr_assert(gf_replay_finish(node_enter(&node, 0)));
+    expect_value("$1\r\na\r\n");
+}
+
+/* What was decided after a crash stays: later epochs are safe, but not what was void then. */
+Test(replay, keeps_to_what_was_decided)
+{
+    read_epoch(0, GF_ENTRY_EPOCH, 6, "a");
+    read_epoch(0, GF_ENTRY_EPOCH, 7, "b");
+    read_epoch(0, GF_ENTRY_VOID, 6, NULL);
+    expect_value("$1\r\na\r\n");
+    read_epoch(0, GF_ENTRY_EPOCH, 8, "c");
+    read_epoch(0, GF_ENTRY_SAFE, 8, NULL);
+    expect_value("$1\r\nc\r\n");
+}
+
+/* ... also when the log of another core, from before there were as many as now, is read first. */
+Test(replay, believes_a_log_only_of_itself)
+{
+    read_epoch(1, GF_ENTRY_SAFE, 8, "a");
+    gf_replay_next_log(&node_worker(&node, 0)->replay);
+    read_epoch(0, GF_ENTRY_EPOCH, 7, "b");
+    read_epoch(0, GF_ENTRY_VOID, 6, NULL);
+    expect_value("$-1\r\n");
+}
+
 Test(replay, leaves_out_what_is_not_in_all_logs)
 {
     read_part(0);

@@ -54,7 +54,7 @@ static void refuse(const char *name, const char *value, const char *expected)
 static void expect_rewritten(const char *before, const char *after)
 {
     size_t size;
-    char *text = gf_settings_rewrite(&settings, gf_bytes_of(before), &size);
+    char *text = gf_settings_rewrite(&settings, NULL, gf_bytes_of(before), &size);
 
     cr_expect_eq(size, strlen(after));
     cr_expect_arr_eq(text, after, size < strlen(after) ? size : strlen(after), "got: %.*s",
@@ -69,9 +69,12 @@ Test(settings, defaults_satisfy_the_checks)
 
 Test(settings, what_this_build_cannot_do_is_refused)
 {
-    refuse("activedefrag", "yes", "only 'no' works in this build");
-    refuse("save", "900 1", "only '' works in this build");
-    refuse("cluster-enabled", "no", "only 'yes' works in this build");
+    refuse("activedefrag", "yes",
+           "only 'no' works in this build. Nothing is moved to other memory.");
+    refuse("save", "900 1",
+           "only '' works in this build. The log is written anew when it gets long, and by BGSAVE: "
+           "there are no other snapshots.");
+    refuse("tls-port", "6380", "only '0' works in this build. There is no TLS.");
     refuse("activedefrag", "maybe", "argument must be 'yes' or 'no'");
     set("activedefrag", "NO");
     set("save", "");
@@ -83,6 +86,54 @@ static void expect_value(const char *name, const char *expected)
     struct gf_bytes value = gf_settings_value(&settings, row_of(name), number);
 
     cr_expect(gf_bytes_is(value, expected), "%s: %.*s", name, (int)value.size, value.data);
+}
+
+static int read_text(const char *text)
+{
+    return gf_settings_read(&settings, NULL, gf_bytes_of(text));
+}
+
+/* A password that is another than the one in the file keeps everybody out. */
+Test(settings, lines_are_split_as_redis_splits_them)
+{
+    const char *const rows[][2] = {
+        {"requirepass secret", "secret"},
+        {"requirepass 'a \"b\"'  \r", "a \"b\""},
+        {"\t requirepass \"a\\\"\\x41\\\\ b\"", "a\"A\\ b"},
+        {"requirepass back\\slash", "back\\slash"},
+        {"requirepass \"\"", ""},
+    };
+    const char *const wrong[] = {
+        "requirepass",
+        "requirepass secret # of mine",
+        "requirepass \"secret",
+        "timeout 5 6",
+    };
+
+    for (size_t i = 0; i < GF_COUNT(rows); i++) {
+        cr_expect_eq(read_text(rows[i][0]), GF_OK, "%s", rows[i][0]);
+        expect_value("requirepass", rows[i][1]);
+    }
+    for (size_t i = 0; i < GF_COUNT(wrong); i++)
+        cr_expect_eq(read_text(wrong[i]), GF_EINVAL, "%s", wrong[i]);
+}
+
+Test(settings, lists_take_several_words)
+{
+    cr_expect_eq(
+        read_text("bind 127.0.0.1  -::1\noom-score-adj-values 0 200 800\nsave 900 1 300 10"),
+        GF_OK);
+    expect_value("bind", "127.0.0.1 -::1");
+    cr_expect_eq(read_text("bind \"* -::*\""), GF_OK);
+    expect_value("bind", "* -::*");
+}
+
+Test(settings, commands_are_switched_off_as_in_redis)
+{
+    cr_expect_eq(read_text("rename-command FLUSHALL \"\"\nrename-command debug ''"), GF_OK);
+    expect_value("disabled-commands", "FLUSHALL debug");
+    cr_expect_eq(read_text("rename-command CONFIG other"), GF_EINVAL);
+    expect_value("disabled-commands", "FLUSHALL debug");
 }
 
 /* Redis's names for what durability has decided: they say it, and take it. */
@@ -147,22 +198,28 @@ Test(settings, kubernetes_links_are_no_options)
     cr_expect_eq((int64_t)settings.port, port);
 }
 
-Test(settings, output_limit_is_checked_before_it_is_taken)
+static void set_limits(const char *value, int expected)
 {
-    static const char *const bad[] = {"",
-                                      "normal",
-                                      "normal 1 2",
-                                      "foo 1 2 3",
-                                      "normal x 2 3",
-                                      "normal 1 2 3 pubsub",
-                                      "normal 1 2 3 4"};
+    cr_expect_eq(gf_settings_set(&settings, row_of("client-output-buffer-limit"),
+                                 gf_bytes_of(value), why, sizeof(why)),
+                 expected, "'%s': %s", value, why);
+}
 
-    for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
-        set("client-output-buffer-limit", bad[i]);
-        cr_expect_eq(gf_settings_check(&settings, why, sizeof(why)), GF_EINVAL, "%s", bad[i]);
-    }
-    set("client-output-buffer-limit", "normal 1gb 256mb 60 pubsub 0 0 0 slave 0 0 0");
-    cr_expect_eq(gf_settings_check(&settings, why, sizeof(why)), GF_OK, "%s", why);
+Test(settings, output_limits_change_for_the_classes_that_are_named)
+{
+    set_limits("pubsub 0 0 0", GF_OK);
+    set_limits("replica 1kb 2 3 Normal 4 5 6", GF_OK);
+    set_limits("", GF_OK);
+    expect_value("client-output-buffer-limit", "normal 4 5 6 slave 1024 2 3 pubsub 0 0 0");
+}
+
+Test(settings, output_limits_are_checked)
+{
+    static const char *const bad[] = {"normal",       "normal 1 2",          "foo 1 2 3",
+                                      "normal x 2 3", "normal 1 2 3 pubsub", "normal 1 2 3 4"};
+
+    for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+        set_limits(bad[i], GF_EINVAL);
 }
 
 /* Long texts are not cut, as they would be in a buffer. */
@@ -190,6 +247,40 @@ Test(settings, rewrite_of_nothing_says_what_is_not_default)
     expect_rewritten("", "requirepass \"two words\"\ntimeout 7\n");
 }
 
+/* Redis does not take `bind "127.0.0.1 -::1"`. */
+Test(settings, rewrite_writes_a_list_as_words)
+{
+    set("bind", "127.0.0.1 ::1");
+    expect_rewritten("bind 10.0.0.1\n", "bind 127.0.0.1 ::1\n");
+}
+
+Test(settings, rewrite_is_read_back_as_it_was)
+{
+    const char *const passwords[] = {"", " ", "a\"b", "it's", "a \\\" b", "\\x41", "#", "\t\v"};
+
+    for (size_t i = 0; i < GF_COUNT(passwords); i++) {
+        struct gf_bytes text;
+        char *data;
+
+        set("requirepass", passwords[i]);
+        data = gf_settings_rewrite(&settings, NULL, GF_BYTES("requirepass x\n"), &text.size);
+        text.data = data;
+        set("requirepass", "another");
+        cr_expect_eq(gf_settings_read(&settings, NULL, text), GF_OK, "%s", data);
+        expect_value("requirepass", passwords[i]);
+        gf_free(GF_MEMORY_OTHER, data);
+    }
+}
+
+/* What is said in other words than an option's own stays, and is not said twice. */
+Test(settings, rewrite_leaves_what_only_redis_does)
+{
+    const char *text = "save 900 1\nrename-command FLUSHALL \"\"\nappendonly yes\n";
+
+    cr_assert_eq(read_text(text), GF_OK);
+    expect_rewritten(text, text);
+}
+
 Test(settings, rewrite_keeps_comments_and_places)
 {
     set("timeout", "7");
@@ -203,6 +294,17 @@ Test(settings, rewrite_drops_repeated_lines)
 {
     set("timeout", "7");
     expect_rewritten("timeout 1\nmaxclients 10000\ntimeout 2", "timeout 7\nmaxclients 10000\n");
+}
+
+/* Who keeps the file under version control sees what has changed, and nothing else. */
+Test(settings, rewrite_leaves_lines_that_are_true)
+{
+    const char *text = "maxmemory  64mb \nclient-output-buffer-limit normal 0 0 0\n"
+                       "client-output-buffer-limit pubsub 8mb 2mb 60\nnotify-keyspace-events KEA\n"
+                       "logfile \"x\"\r\n";
+
+    cr_assert_eq(read_text(text), GF_OK);
+    expect_rewritten(text, text);
 }
 
 /* Files from systems that end lines with CR LF. */

@@ -300,8 +300,6 @@ Test(slice_commands, fields_between_expired_ones)
         used += snprintf(text + used, sizeof(text) - (size_t)used, " field:%u", i);
     node_client_send(&other, "DEBUG SET-ACTIVE-EXPIRE 0\r\n");
     node_client_expect(&other, "+OK\r\n");
-    node_client_send(&other, "CONFIG SET command-slice-elements 100\r\n");
-    node_client_expect(&other, "+OK\r\n");
     node_client_send(&other, text);
     node_client_send(&other, "\r\n");
     read_all(&other);

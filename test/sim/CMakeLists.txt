@@ -70,7 +70,7 @@ sim_plant(plants/stammering_monitor.c 60 "a monitor saw")
 sim_plant(plants/hasty_ask.c 400 "CLIENT LIST misses|CLIENT KILL" --kind operates)
 sim_plant(plants/forgetful_protocol.c 100 "this is no reply")
 sim_plant(plants/idle_evictor.c 60 "evicting: it does not come to an end")
-sim_plant(plants/runaway_clock.c 100 "which cannot be" --kind sets-clock)
+sim_plant(plants/runaway_clock.c 200 "which cannot be|a pause does not end" --kind sets-clock)
 sim_plant(plants/short_scan.c 30 "SCAN .* which cannot be")
 sim_plant(plants/half_refused.c 100 "is torn")
 sim_plant(plants/forgetful_publish.c 60 "a subscriber heard" --kind listens)
@@ -82,6 +82,8 @@ sim_plant(plants/forgetful_waiter.c 60 "line_is_neglected|waiting.postponed" --k
 sim_plant(plants/hasty_answers.c 60 "after a crash|had seen more|twice|linearizable|which cannot be"
           --kind crashes)
 sim_plant(plants/hasty_joint.c 60 "after a crash|torn" --kind crashes --kind late)
+sim_plant(plants/hasty_epoch.c 100 "after a crash|torn" --kind crashes --kind late)
+sim_plant(plants/loose_ends.c 100 "after a crash|torn" --kind crashes --kind late)
 sim_plant(plants/silent_walk.c 60
           "after a crash|keys are not what they were|which cannot be|cannot be run"
           --kind crashes --kind slices)

@@ -74,7 +74,8 @@ struct sim_client {
     bool (*message)(struct sim_client *client, const struct sim_reply *reply);
     struct sim_track *track;     /* of this connection, for monitors; borrowed; or NULL    */
     uint64_t server_id;          /* CLIENT ID of this connection; 0 = not known            */
-    uint64_t condemned_tick;     /* CLIENT KILL has been answered; 0 = not                 */
+    bool accused;                /* somebody asked CLIENT KILL for it: its end may come    */
+    uint64_t condemned_tick;     /* ... and that has been answered; 0 = not                */
     uint64_t replies;            /* so far                                                 */
     uint64_t replied_ns;         /* the last one                                           */
 };

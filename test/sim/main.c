@@ -40,7 +40,8 @@
 #define STEPS_TO_END 3000000
 #define TIME_TO_END_NS 60000000000ull
 #define STEPS_TO_HEAR 50000 /* for SHUTDOWN to come to the server */
-#define STOP_MAX_NS (GF_SHUTDOWN_GRACE_MS * SIM_MS + SIM_S)
+/* What was begun over several cores ends one after the other when its clients are gone. */
+#define STOP_MAX_NS (GF_SHUTDOWN_GRACE_MS * SIM_MS + 3 * SIM_S)
 
 /* By enum sim_plant. */
 static const char *const plants[] = {"", "lost-wakes", "halves", "short-ends"};

@@ -120,13 +120,31 @@ bool sim_node_is_serving(const struct sim_node *node)
     return true;
 }
 
+/* Somebody has connected and was not accepted yet: a server without handles rests for a moment.
+ * What he has sent will run. */
+static bool is_called(const struct sim_node *node)
+{
+    for (int i = 0; i < SIM_HANDLES_MAX; i++) {
+        const struct sim_socket *socket = node->machine.handles[i];
+
+        if (socket && !socket->connection && !gf_list_empty(&socket->backlog))
+            return true;
+    }
+    return false;
+}
+
 bool sim_node_is_quiet(const struct sim_node *node)
 {
-    for (uint16_t core = 0; core < node->server.cores_count; core++) {
-        if (!gf_shutdown_is_quiet(&node->server.workers[core]))
-            return false;
+    bool quiet = true;
+
+    if (is_called(node))
+        return false;
+    for (uint16_t core = 0; core < node->server.cores_count && quiet; core++) {
+        gf_core_enter(&node->server.cores[core]); /* what is open goes to the disk */
+        quiet = gf_shutdown_is_quiet(&node->server.workers[core]);
     }
-    return true;
+    gf_core_enter(NULL);
+    return quiet;
 }
 
 bool sim_node_is_paused(const struct sim_node *node)
@@ -297,7 +315,7 @@ struct digest {
     uint64_t sum;
 };
 
-static void digest_visit(void *context, struct gf_object *object)
+static bool digest_visit(void *context, struct gf_object *object)
 {
     struct digest *digest = context;
     const struct gf_type *type = digest->types[gf_object_type(object)];
@@ -305,6 +323,7 @@ static void digest_visit(void *context, struct gf_object *object)
 
     if (gf_object_expire_ms(object) == 0)
         digest->sum ^= gf_hash64(key.data, key.size, type->digest(object, digest->db));
+    return true;
 }
 
 uint64_t sim_node_digest(const struct sim_node *node)

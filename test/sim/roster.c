@@ -124,6 +124,7 @@ static void kill_answered(struct sim_request *request, const struct sim_reply *r
 
 void sim_roster_kill(struct sim_client *client, struct sim_client *other)
 {
+    other->accused = true;
     question_send(question_create(other, kill_answered), client, "KILL", true);
 }
 

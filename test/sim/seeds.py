@@ -20,7 +20,7 @@ def play(arguments):
 
 def failure(played):
     """What a run says that failed; None when it did not."""
-    said = [line for line in played.stdout.splitlines() if "FAILED" in line or "panic" in line]
+    said = [line for line in played.stdout.split("\n") if "FAILED" in line or "panic" in line]
     return said[0] if played.returncode != 0 and said else None
 
 

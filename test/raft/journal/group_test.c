@@ -139,20 +139,6 @@ Test(group, has_a_new_term_in_each_run)
     cr_assert_eq(wal_memory_count(GF_RECORD_HARDSTATE), 5);
 }
 
-Test(group, keeps_no_memory_of_a_large_entry)
-{
-    static char large[1 << 20];
-
-    group_lead();
-    group_submit("small");
-    cr_assert_gt(group.open.capacity, 0);
-    memset(large, 'x', sizeof(large) - 1);
-    group_submit(large);
-    cr_assert_eq(group.open.capacity, 0);
-    group_sync();
-    group_close();
-}
-
 /* The log can be cut off anywhere, also between a beginning and the term in front of it. */
 Test(group, begins_at_the_first_beginning_that_is_whole)
 {

@@ -176,6 +176,7 @@ Test(journal, a_group_begins_where_its_owner_says)
         wal_memory_sync();
         if (i + 1 < GROUPS_COUNT)
             gf_journal_release(journal, ids[i], mark); /* the others still need the beginning */
+        gf_journal_trim(journal);
     }
     journal_finish();
 
@@ -188,6 +189,7 @@ Test(journal, a_group_begins_where_its_owner_says)
         wal_memory_sync();
         gf_journal_release(journal, ids[i], mark);
     }
+    gf_journal_trim(journal);
     add(1, "last");
     journal_finish();
 
@@ -403,17 +405,36 @@ Test(journal, does_not_keep_large_entries_for_the_interval)
     turn();
     cr_assert_eq(wal_memory_writes(), writes + 1);
     wal_memory_sync();
-
-    /* Of one group it is less. */
-    for (uint32_t i = 0; i < 4; i++)
-        gf_buf_add(gf_journal_begin(journal, 1), (struct gf_bytes){block, sizeof(block)});
-    turn();
-    cr_assert_eq(wal_memory_writes(), writes + 1);
-    add(1, "one more");
-    turn();
-    cr_assert_eq(wal_memory_writes(), writes + 2);
-    wal_memory_sync();
     gf_journal_close(journal);
+}
+
+/* Of the memory that a large entry needed, the next one has all; of a huge one's, nothing. */
+Test(journal, keeps_the_memory_of_large_entries)
+{
+    static const char block[64 * 1024];
+    struct gf_buf *entry;
+    size_t capacity;
+
+    journal_open(0);
+    for (uint32_t i = 0; i < 6; i++)
+        gf_buf_add(gf_journal_begin(journal, 1), (struct gf_bytes){block, sizeof(block)});
+    entry = gf_journal_begin(journal, 1);
+    gf_buf_add_text(entry, "x");
+    capacity = entry->capacity;
+    turn();
+    wal_memory_sync();
+    cr_assert_eq(entry->capacity, 0, "hundreds of groups do not keep it");
+    entry = gf_journal_begin(journal, ids[2]);
+    cr_assert_eq(entry->capacity, capacity);
+    cr_assert_eq(entry->size, 0);
+    for (uint32_t i = 0; i < 40; i++)
+        gf_buf_add(entry, (struct gf_bytes){block, sizeof(block)});
+    turn();
+    wal_memory_sync();
+    entry = gf_journal_begin(journal, 1);
+    cr_assert_eq(entry->capacity, 0);
+    gf_buf_add_text(entry, "y");
+    journal_finish();
 }
 
 Test(journal, may_be_canceled_while_it_reads)

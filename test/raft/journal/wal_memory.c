@@ -204,6 +204,11 @@ bool gf_wal_is_full(const struct gf_wal *wal)
     return false;
 }
 
+void gf_wal_trim_memory(struct gf_wal *wal)
+{
+    (void)wal; /* what was appended stays, for the test to look at */
+}
+
 void gf_wal_look_for_room(struct gf_wal *wal)
 {
     (void)wal; /* it has it */
@@ -222,6 +227,11 @@ void gf_wal_cancel(struct gf_wal *wal)
 }
 
 void gf_wal_roll(struct gf_wal *wal)
+{
+    (void)wal; /* it has no files */
+}
+
+void gf_wal_give_room(struct gf_wal *wal)
 {
     (void)wal; /* it has no files */
 }

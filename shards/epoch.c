@@ -1,0 +1,182 @@
+/* Ending epochs. See epoch.h. */
+#include "shards/epoch.h"
+
+#include "core/assert.h"
+#include "core/core.h"
+#include "shards/record.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+/* ---- the start ----------------------------------------------------------------------------- */
+
+static void raise_to(_Atomic uint64_t *number, uint64_t value)
+{
+    uint64_t before = atomic_load(number);
+
+    while (before < value && !atomic_compare_exchange_weak(number, &before, value))
+        continue;
+}
+
+void gf_epochs_learn(struct gf_server *server, uint64_t safe, uint64_t seen)
+{
+    raise_to(&server->epochs.safe, safe);
+    raise_to(&server->epochs.seen, seen > safe ? seen : safe);
+}
+
+/* One log is kept up to some place, and nothing can be torn. Older programs know no epochs: for
+ * them, locks are held until the disks have it (joint.h). */
+static bool are_needed(const struct gf_server *server)
+{
+    return server->settings.durability == GF_DURABILITY_ASYNC && server->cores_count > 1 &&
+           server->settings.log_compression;
+}
+
+void gf_epochs_start(struct gf_server *server)
+{
+    struct gf_epochs *epochs = &server->epochs;
+
+    if (!are_needed(server))
+        return;
+    atomic_store(&epochs->known, atomic_load(&epochs->safe));
+    atomic_store(&epochs->current, atomic_load(&epochs->seen) + 1);
+}
+
+bool gf_epochs_are_on(const struct gf_worker *worker)
+{
+    return atomic_load_explicit(&worker->server->epochs.current, memory_order_relaxed) != 0;
+}
+
+/* ---- what is written ----------------------------------------------------------------------- */
+
+void gf_epoch_join(struct gf_worker *worker, uint64_t epoch)
+{
+    if (epoch > worker->epoch.current)
+        worker->epoch.current = epoch;
+}
+
+uint64_t gf_epoch_tie(struct gf_worker *worker)
+{
+    struct gf_epochs *epochs = &worker->server->epochs;
+    struct gf_epoch_core *here = &worker->epoch;
+
+    if (GF_UNLIKELY(here->current == 0))
+        here->current = atomic_load(&epochs->current);
+    if (here->current > atomic_load_explicit(&epochs->tied, memory_order_relaxed))
+        raise_to(&epochs->tied, here->current);
+    return here->current;
+}
+
+/* Who closes an epoch and who enters it each write first, and then look at what the other has
+ * written: one of them sees it. */
+bool gf_epoch_enter(struct gf_worker *worker, struct gf_epoch_guest *guest)
+{
+    struct gf_epoch_core *here = &worker->epoch;
+    uint32_t guests = atomic_load_explicit(&here->guests, memory_order_relaxed);
+
+    atomic_store(&here->guests, guests + 1);
+    if (GF_LIKELY(!atomic_load(&worker->server->epochs.closing))) {
+        guest->epoch = atomic_load(&worker->server->epochs.current);
+        return true;
+    }
+    atomic_store(&here->guests, guests);
+    gf_list_push_back(&here->waiting, &guest->link);
+    /* It will be of the next one: whoever asks for what was written until now means it, too. */
+    raise_to(&worker->server->epochs.tied, atomic_load(&worker->server->epochs.current) + 1);
+    return false;
+}
+
+void gf_epoch_leave(struct gf_worker *worker)
+{
+    uint32_t guests = atomic_load_explicit(&worker->epoch.guests, memory_order_relaxed);
+
+    GF_ASSERT(guests > 0);
+    atomic_store_explicit(&worker->epoch.guests, guests - 1, memory_order_release);
+}
+
+uint64_t gf_epochs_last(const struct gf_worker *worker)
+{
+    return gf_epochs_are_on(worker) ? atomic_load(&worker->server->epochs.tied) : 0;
+}
+
+bool gf_epochs_are_safe(const struct gf_worker *worker, uint64_t last)
+{
+    return last <= atomic_load(&worker->server->epochs.safe) || !gf_epochs_are_on(worker);
+}
+
+/* ---- the end of one ------------------------------------------------------------------------ */
+
+/* The next one has begun. When this core answers, its disk has all of the one before. */
+static void begin_on_core(struct gf_worker *worker, struct gf_call *call)
+{
+    struct gf_link *link;
+
+    (void)call;
+    gf_epoch_join(worker, atomic_load(&worker->server->epochs.current));
+    while ((link = gf_list_pop_front(&worker->epoch.waiting))) {
+        struct gf_epoch_guest *guest = gf_container(link, struct gf_epoch_guest, link);
+        bool entered = gf_epoch_enter(worker, guest);
+
+        GF_ASSERT(entered);
+        guest->go(worker, guest);
+    }
+}
+
+/* One log would be enough; but not every core has a partition. */
+static void tell_on_core(struct gf_worker *worker, struct gf_call *call)
+{
+    (void)call;
+    if (worker->owned_count > 0)
+        gf_record_safe(worker, worker->owned[0]);
+}
+
+static void epochs_written(struct gf_worker *worker, struct gf_call *call)
+{
+    struct gf_epochs *epochs = gf_container(call, struct gf_epochs, call);
+    uint64_t ended = atomic_load(&epochs->current) - 1;
+
+    if (epochs->step == GF_EPOCHS_TELLING) {
+        epochs->step = GF_EPOCHS_REST;
+        atomic_store(&epochs->safe, ended);
+        return;
+    }
+    GF_ASSERT(epochs->step == GF_EPOCHS_WRITING);
+    epochs->step = GF_EPOCHS_TELLING;
+    atomic_store(&epochs->known, ended);
+    call->on_core = tell_on_core;
+    gf_call_start(worker, call);
+}
+
+static void epochs_look(struct gf_op *op, int result)
+{
+    struct gf_epochs *epochs = gf_container(op, struct gf_epochs, look);
+    struct gf_server *server = gf_container(epochs, struct gf_server, epochs);
+    struct gf_worker *worker = &server->workers[0];
+
+    (void)result; /* always GF_OK */
+    GF_ASSERT(epochs->step == GF_EPOCHS_CLOSING);
+    for (uint16_t core = 0; core < server->cores_count; core++) {
+        if (atomic_load(&server->workers[core].epoch.guests) > 0) {
+            gf_core_defer(worker->core, GF_PHASE_WORK, op);
+            return;
+        }
+    }
+    epochs->step = GF_EPOCHS_WRITING;
+    atomic_store(&epochs->current, atomic_load(&epochs->current) + 1);
+    atomic_store(&epochs->closing, false);
+    epochs->call = (struct gf_call){
+        .on_core = begin_on_core, .done = epochs_written, .settled = true, .ends_epoch = true};
+    gf_call_start(worker, &epochs->call);
+}
+
+void gf_epochs_tick(struct gf_worker *worker)
+{
+    struct gf_epochs *epochs = &worker->server->epochs;
+
+    if (worker->core->id != 0 || epochs->step != GF_EPOCHS_REST || gf_loading_is_on(worker) ||
+        gf_epochs_are_safe(worker, gf_epochs_last(worker)))
+        return;
+    epochs->step = GF_EPOCHS_CLOSING;
+    epochs->look.done = epochs_look;
+    atomic_store(&epochs->closing, true);
+    gf_core_defer(worker->core, GF_PHASE_WORK, &epochs->look);
+}

@@ -1,0 +1,87 @@
+/* raft/batch: its memory is what the log of a busy core is written from. */
+#include "raft/batch.h"
+
+#include <criterion/criterion.h>
+#include <criterion/new/assert.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include "core/alloc.h"
+#include "raft/segment.h"
+
+#define FRAME_SIZE_MAX (16u * GF_FILE_BLOCK)
+#define LARGE_SIZE 3000000u
+#define SMALL_SIZE 100u
+
+static struct gf_memory_account account;
+static struct gf_batch batch;
+static char *bytes;
+
+static void setup(void)
+{
+    gf_memory_account_use(&account);
+    gf_batch_init(&batch, FRAME_SIZE_MAX);
+    bytes = calloc(1, LARGE_SIZE);
+}
+
+static void teardown(void)
+{
+    gf_batch_deinit(&batch);
+    free(bytes);
+    cr_expect(eq(i64, atomic_load(&account.bytes[GF_MEMORY_LOG]), 0));
+}
+
+TestSuite(batch, .init = setup, .fini = teardown, .timeout = 10);
+
+/* As it is written: collected, finished, durable. */
+static void fill(size_t size)
+{
+    struct gf_record record = {
+        .type = GF_RECORD_ENTRY, .index = 1, .payload = {.data = bytes, .size = size}};
+
+    gf_batch_append(&batch, &record);
+    gf_batch_finish(&batch);
+    gf_batch_clear(&batch);
+}
+
+/* Memory is dear where it is touched for the first time. */
+Test(batch, keeps_the_memory_that_it_needs_again)
+{
+    const char *data;
+
+    fill(LARGE_SIZE);
+    data = batch.data;
+    for (int i = 0; i < 100; i++) {
+        fill(SMALL_SIZE);
+        fill(LARGE_SIZE);
+        cr_assert(eq(ptr, batch.data, (void *)data));
+        gf_batch_trim(&batch);
+    }
+}
+
+Test(batch, gives_back_what_it_has_hardly_used)
+{
+    fill(LARGE_SIZE);
+    gf_batch_trim(&batch);
+    cr_expect(gt(u64, batch.capacity, LARGE_SIZE));
+    fill(SMALL_SIZE);
+    gf_batch_trim(&batch);
+    cr_expect(eq(u64, batch.capacity, 0));
+    fill(SMALL_SIZE);
+    gf_batch_trim(&batch);
+    cr_expect(gt(u64, batch.capacity, 0));
+}
+
+/* Records wait in it. */
+Test(batch, is_never_trimmed_while_it_holds_something)
+{
+    struct gf_record record = {
+        .type = GF_RECORD_ENTRY, .index = 1, .payload = {.data = bytes, .size = SMALL_SIZE}};
+
+    fill(LARGE_SIZE);
+    gf_batch_append(&batch, &record);
+    gf_batch_trim(&batch);
+    gf_batch_trim(&batch);
+    cr_expect(gt(u64, batch.capacity, LARGE_SIZE));
+    cr_expect(gt(u64, batch.size, SMALL_SIZE));
+}
