@@ -22,6 +22,7 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "core/chunks.h"
 #include "core/list.h"
 
 #define TRIM_PAGES_MAX 64u   /* one call: about 50 us of madvise */
@@ -40,6 +41,7 @@ struct chunk {
     uint16_t bare_count;
     uint16_t populated; /* fresh pages below this index have memory already */
     bool asked_huge;    /* for a huge page */
+    struct gf_reservation *reservation;
 };
 
 _Static_assert(sizeof(struct chunk) <= GF_PAGES_HEADER_COUNT * GF_PAGE_NOTE_SIZE,
@@ -56,12 +58,13 @@ struct free_note {
 
 /* The chunks that are cut into pieces of one size. The figures are read by anyone at any time. */
 struct kind {
+    struct gf_chunks *source; /* shared by all kinds */
     uint32_t pages;           /* of a piece */
     uint32_t pieces;          /* of a chunk */
     struct gf_list available; /* chunk.link: chunks with free pieces */
     struct gf_link *trimmed;  /* the last one of these that was trimmed; the list's head: none */
     size_t empty;             /* chunks without used pieces: 0 or 1 after each call */
-    _Atomic size_t chunks;    /* mapped */
+    _Atomic size_t chunks;    /* taken from the source */
     _Atomic size_t used;      /* pieces in use */
     _Atomic size_t resident;  /* free pieces that may have memory behind them */
 };
@@ -69,6 +72,7 @@ struct kind {
 struct gf_pages {
     _Atomic bool is_in_hurry; /* see gf_pages_hurry */
     pthread_mutex_t lock; /* over everything below, for writing */
+    struct gf_chunks source;
     struct kind kinds[KINDS];
 };
 
@@ -110,23 +114,6 @@ static uint32_t chunk_free_count(const struct chunk *chunk)
     return (uint32_t)chunk->resident_count + chunk->bare_count;
 }
 
-/* A mapping aligned to its size: map twice as much and cut off the ends. */
-static void *chunk_map(void)
-{
-    size_t size = 2 * (size_t)GF_PAGES_CHUNK_SIZE;
-    char *base = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    size_t front;
-
-    if (base == MAP_FAILED)
-        return NULL;
-    front = -(uintptr_t)base & (GF_PAGES_CHUNK_SIZE - 1);
-    if (front > 0)
-        (void)munmap(base, front); /* on failure only address space is lost */
-    if (size - front > GF_PAGES_CHUNK_SIZE)
-        (void)munmap(base + front + GF_PAGES_CHUNK_SIZE, size - front - GF_PAGES_CHUNK_SIZE);
-    return base + front;
-}
-
 /* Off the list. A trim that would go on before this chunk goes on there all the same. */
 static void kind_unlist(struct kind *kind, struct chunk *chunk)
 {
@@ -150,19 +137,21 @@ static void pages_populate(void *page, uint32_t count)
 /* at_once: with all of its memory. */
 static bool kind_add_chunk(struct kind *kind, bool at_once)
 {
-    struct chunk *chunk = chunk_map();
+    struct gf_reservation *reservation = NULL;
+    struct chunk *chunk = gf_chunks_take(kind->source, &reservation);
     uint32_t index = FIRST;
 
     if (!chunk)
         return false;
     if (at_once) {
-        (void)madvise(chunk, GF_PAGES_CHUNK_SIZE, MADV_HUGEPAGE); /* a wish */
+        gf_chunks_want_huge(reservation, chunk, true);
         pages_populate(chunk, GF_PAGES_CHUNK_COUNT);
     }
     *chunk = (struct chunk){.bare = (uint16_t)FIRST,
                             .bare_count = (uint16_t)kind->pieces,
                             .populated = at_once ? GF_PAGES_CHUNK_COUNT : GF_PAGES_HEADER_COUNT,
-                            .asked_huge = at_once};
+                            .asked_huge = at_once,
+                            .reservation = reservation};
     for (uint32_t i = 1; i < kind->pieces; i++, index += kind->pages)
         chunk_note(chunk, index)->next = (uint16_t)(index + kind->pages);
     chunk_note(chunk, index)->next = NONE;
@@ -178,13 +167,12 @@ static void kind_remove_chunk(struct kind *kind, struct chunk *chunk)
     figure_add(&kind->resident, -(size_t)chunk->resident_count);
     figure_add(&kind->chunks, -(size_t)1);
     kind->empty--;
-    /* A system that keeps no more mappings gets the memory back all the same. */
-    if (munmap(chunk, GF_PAGES_CHUNK_SIZE) != 0)
-        (void)madvise(chunk, GF_PAGES_CHUNK_SIZE, MADV_DONTNEED); /* only addresses are lost */
+    gf_chunks_give(kind->source, chunk->reservation, chunk);
 }
 
-static void kind_init(struct kind *kind, uint32_t pages)
+static void kind_init(struct kind *kind, struct gf_chunks *source, uint32_t pages)
 {
+    kind->source = source;
     kind->pages = pages;
     kind->pieces = (GF_PAGES_CHUNK_COUNT - FIRST) / pages;
     gf_list_init(&kind->available);
@@ -207,8 +195,9 @@ struct gf_pages *gf_pages_create(void)
     int error = pthread_mutex_init(&pages->lock, NULL);
 
     GF_ASSERT(error == 0);
+    gf_chunks_init(&pages->source);
     for (uint32_t i = 0; i < KINDS; i++)
-        kind_init(&pages->kinds[i], lengths[i]);
+        kind_init(&pages->kinds[i], &pages->source, lengths[i]);
     return pages;
 }
 
@@ -230,6 +219,7 @@ void gf_pages_destroy(struct gf_pages *pages)
         return;
     for (uint32_t i = 0; i < KINDS; i++)
         kind_deinit(&pages->kinds[i]);
+    gf_chunks_deinit(&pages->source);
     error = pthread_mutex_destroy(&pages->lock);
     GF_ASSERT(error == 0);
     gf_free(GF_MEMORY_OTHER, pages);
@@ -278,7 +268,7 @@ static void *chunk_take(struct kind *kind, struct chunk *chunk, bool *ret_bare)
     if (chunk_free_count(chunk) == 0) {
         kind_unlist(kind, chunk);
         if (!chunk->asked_huge)
-            (void)madvise(chunk, GF_PAGES_CHUNK_SIZE, MADV_HUGEPAGE); /* a wish */
+            gf_chunks_want_huge(chunk->reservation, chunk, true);
         chunk->asked_huge = true;
     }
     figure_add(&kind->used, 1);
@@ -389,7 +379,7 @@ static uint32_t chunk_trim(struct kind *kind, struct chunk *chunk, uint32_t coun
 
     /* Or the kernel would fill the holes again. */
     if (chunk->asked_huge && chunk->resident != NONE)
-        (void)madvise(chunk, GF_PAGES_CHUNK_SIZE, MADV_NOHUGEPAGE);
+        gf_chunks_want_huge(chunk->reservation, chunk, false);
     chunk->asked_huge = chunk->asked_huge && chunk->resident == NONE;
     for (; count < count_max && chunk->resident != NONE; count++) {
         uint32_t index = chunk->resident;

@@ -1,8 +1,11 @@
-/* Pages from chunks that came with all of their memory. */
+/* Pages, and what their chunks take from the system. */
 #include "core/pages.h"
 
 #include <criterion/criterion.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #define PAGES 2000u /* of four chunks */
 
@@ -29,5 +32,57 @@ Test(pages, taken_in_a_hurry_are_given_back_one_by_one)
         gf_pages_give(pages, taken[i]);
     }
     gf_pages_check(pages);
+    gf_pages_destroy(pages);
+}
+
+#define CHUNKS 256u /* half a GiB */
+#define CHUNK_RUNS ((GF_PAGES_CHUNK_COUNT - GF_PAGES_HEADER_COUNT) / GF_RUN_LONG_PAGES)
+#define MAPPINGS_PER_GIB_MAX 48u /* of the first reservations, which are the smallest */
+
+/* Counts only the mappings that hold one of the chunks: sanitizers make others. */
+static uint32_t mappings_per_gib(void *runs[CHUNKS][CHUNK_RUNS])
+{
+    FILE *maps = fopen("/proc/self/maps", "r");
+    uint32_t count = 0;
+    char line[8192];
+
+    cr_assert_not_null(maps);
+    while (fgets(line, sizeof(line), maps)) {
+        char *dash;
+        uintptr_t begin = strtoull(line, &dash, 16);
+        uintptr_t end = strtoull(dash + 1, NULL, 16);
+        bool holds = false;
+
+        for (uint32_t i = 0; i < CHUNKS; i++)
+            holds |= (uintptr_t)runs[i][0] >= begin && (uintptr_t)runs[i][0] < end;
+        count += holds;
+    }
+    fclose(maps);
+    return count * ((1u << 30) / GF_PAGES_CHUNK_SIZE) / CHUNKS;
+}
+
+/* Linux allows 65,530 mappings: with one for each chunk, a server would end at 128 GiB. */
+Test(pages, need_few_mappings_however_they_are_given_back)
+{
+    static const uint32_t kept[] = {CHUNK_RUNS, 0, CHUNK_RUNS, CHUNK_RUNS / 2};
+    static void *runs[CHUNKS][CHUNK_RUNS];
+    struct gf_pages *pages = gf_pages_create();
+
+    for (uint32_t i = 0; i < CHUNKS; i++) {
+        for (uint32_t j = 0; j < CHUNK_RUNS; j++) {
+            runs[i][j] = gf_pages_take_run(pages, GF_RUN_LONG_PAGES);
+            cr_assert_eq(madvise(runs[i][j], GF_RUN_LONG_SIZE, MADV_DONTNEED), 0);
+        }
+    }
+    cr_expect_leq(mappings_per_gib(runs), MAPPINGS_PER_GIB_MAX, "%u", mappings_per_gib(runs));
+    for (uint32_t i = 0; i < CHUNKS; i++)
+        for (uint32_t j = kept[i % 4]; j < CHUNK_RUNS; j++)
+            gf_pages_give_run(pages, runs[i][j], GF_RUN_LONG_PAGES);
+    while (gf_pages_trim(pages))
+        continue;
+    cr_expect_leq(mappings_per_gib(runs), MAPPINGS_PER_GIB_MAX, "%u", mappings_per_gib(runs));
+    for (uint32_t i = 0; i < CHUNKS; i++)
+        for (uint32_t j = 0; j < kept[i % 4]; j++)
+            gf_pages_give_run(pages, runs[i][j], GF_RUN_LONG_PAGES);
     gf_pages_destroy(pages);
 }
