@@ -117,6 +117,7 @@ static int journal_record(struct gf_wal_owner *owner, const struct gf_record *re
     struct gf_journal *journal = gf_container(owner, struct gf_journal, wal_owner);
     struct gf_group *group = journal_find(journal, record->group);
     const char *wrong;
+    uint64_t term_before;
 
     GF_ASSERT(journal->state == JOURNAL_READING);
 
@@ -124,6 +125,7 @@ static int journal_record(struct gf_wal_owner *owner, const struct gf_record *re
         journal_say_other_core(journal, record->group, "it has");
         return GF_EINVAL;
     }
+    term_before = group->last_term;
     wrong = gf_group_restore(group, record);
     if (wrong) {
         snprintf(journal->reason, sizeof(journal->reason),
@@ -133,6 +135,8 @@ static int journal_record(struct gf_wal_owner *owner, const struct gf_record *re
     }
     if (record->type == GF_RECORD_ENTRY && record->kind == GF_ENTRY_COMMAND &&
         record->index == group->last_index) {
+        if (record->term > term_before && journal->owner->restarted) /* each run has its term */
+            journal->owner->restarted(journal->owner, record->group);
         journal->owner->apply(journal->owner, record->group, record->payload, group->is_cut);
         group->is_cut = false;
     }

@@ -28,6 +28,9 @@ struct gf_journal_owner {
     /* While it is opened: an entry of a group, in the order of its log. cut: the first one there
      * is, and others before it were released. */
     void (*apply)(struct gf_journal_owner *owner, uint16_t group, struct gf_bytes entry, bool cut);
+    /* Before `apply`: a later run of the server has written this entry than the one before it.
+     * NULL: the owner does not care. */
+    void (*restarted)(struct gf_journal_owner *owner, uint16_t group);
     /* All entries were applied, and it may be written to; or it cannot be: `reason` tells the
      * operator, and nothing but gf_journal_close may follow, after this call. When it is open:
      * "", or what the operator may want to know of its end. */

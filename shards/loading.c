@@ -35,11 +35,12 @@ static uint16_t former_cores(const struct gf_worker *worker)
 
 /* ---- reading ------------------------------------------------------------------------------- */
 
-static void give_up_replay(const struct gf_worker *worker, uint16_t group)
+static void give_up_replay(const struct gf_worker *worker)
 {
     char reason[256];
 
-    snprintf(reason, sizeof(reason), "the log of partition %u cannot be run: %s", group,
+    snprintf(reason, sizeof(reason), "the log of partition %u cannot be run: %s",
+             worker->replay.partition,
              worker->replay.refused[0] ? worker->replay.refused : "an entry is damaged");
     gf_durable_give_up(worker, reason);
 }
@@ -54,7 +55,12 @@ static void loading_apply(struct gf_journal_owner *owner, uint16_t group, struct
     if (cut)
         gf_replay_cut(worker, group);
     if (!gf_replay_entry(worker, group, entry))
-        give_up_replay(worker, group);
+        give_up_replay(worker);
+}
+
+static void loading_restarted(struct gf_journal_owner *owner, uint16_t group)
+{
+    gf_replay_restarted(worker_of(owner), group);
 }
 
 /* The partitions of a former core. Returns how many; ret_groups has room for all that there are. */
@@ -189,8 +195,7 @@ static void give_up_moving(const struct gf_worker *worker)
 static void loading_move(struct gf_worker *worker)
 {
     if (worker->compact.asked) { /* not all of it is on the disk */
-        if (gf_journal_room(worker->durable.journal) <
-            gf_journal_waiting(worker->durable.journal))
+        if (gf_journal_room(worker->durable.journal) < gf_journal_waiting(worker->durable.journal))
             give_up_moving(worker);
         return;
     }
@@ -220,7 +225,7 @@ static void loading_meet(struct gf_timer *timer)
     if (!worker->durable.open &&
         (is_decided(worker) || atomic_load(&worker->server->reading) == 0)) {
         if (!gf_replay_finish(worker))
-            gf_durable_give_up(worker, "the end of the log cannot be run");
+            give_up_replay(worker);
         loading_begin(worker);
     }
     if (loading->moves)
@@ -293,6 +298,7 @@ void gf_loading_start(struct gf_worker *worker)
 
     worker->attention |= GF_ATTENTION_LOADING;
     worker->durable.owner.apply = loading_apply;
+    worker->durable.owner.restarted = loading_restarted;
     worker->durable.owner.opened = loading_opened;
     loading->next.done = loading_next;
     loading->meet.fired = loading_meet;

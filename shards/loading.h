@@ -48,7 +48,7 @@ struct gf_loading {
     _Atomic bool serves;  /* commands with one key of its own; read by every core        */
 };
 
-/* gf_loading_start - open the log; its owner has been set, but for `apply` and `opened`. */
+/* gf_loading_start - open the log; its owner has been set, but for what reading needs. */
 void gf_loading_start(struct gf_worker *worker);
 void gf_loading_stop(struct gf_worker *worker);
 

@@ -148,11 +148,24 @@ static bool replay_read(struct gf_worker *worker, const struct gf_entry_reader *
     return replay_command(worker, reader, command, space);
 }
 
-static void space_init(const struct gf_worker *worker, const uint16_t *partition,
+/* SWAPDB: the walk no longer says which keys are there. The rewrite begins again, but only behind
+ * the rest of the transaction. */
+static void space_swap(struct gf_space *space, uint32_t a, uint32_t b)
+{
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
+
+    worker->space.space.swap(space, a, b);
+    worker->replay.logs[worker->replay.partition].walk = (struct gf_entry_walk){0};
+}
+
+/* What commands of this partition's log see. */
+static void space_init(struct gf_worker *worker, uint16_t partition,
                        struct gf_partition_space *ret_space)
 {
+    worker->replay.partition = partition;
     *ret_space = worker->space;
-    ret_space->given = partition;
+    ret_space->space.swap = space_swap;
+    ret_space->given = &worker->replay.partition;
     ret_space->given_count = 1;
     ret_space->events = NULL;
 }
@@ -218,7 +231,7 @@ static bool aside_run(struct gf_worker *worker, const struct aside *aside)
     struct gf_partition_space space;
     enum gf_entry_result result;
 
-    space_init(worker, &aside->partition, &space);
+    space_init(worker, aside->partition, &space);
     gf_entry_read(&replay->inner, entry, &limits);
     while ((result = gf_entry_next(&replay->inner)) == GF_ENTRY_RAN || result == GF_ENTRY_VALUE) {
         if (result == GF_ENTRY_RAN ? !replay_read(worker, &replay->inner, &space)
@@ -290,14 +303,21 @@ void gf_replay_cut(struct gf_worker *worker, uint16_t partition)
     worker->replay.logs[partition].state = GF_REPLAY_CUT;
 }
 
-/* Who has everything that came before need not begin anew. */
-static void replay_anew(struct gf_worker *worker, uint16_t partition)
+void gf_replay_restarted(struct gf_worker *worker, uint16_t partition)
+{
+    worker->replay.logs[partition].restarted = true;
+}
+
+/* A rewrite begins, or was given up: the keys of an incomplete one are of no use. A partition that
+ * is whole stays so. */
+static void partition_reset(struct gf_worker *worker, uint16_t partition,
+                            enum gf_replay_state state)
 {
     struct gf_replay_log *log = &worker->replay.logs[partition];
 
     if (log->state == GF_REPLAY_WHOLE)
         return;
-    log->state = GF_REPLAY_ANEW;
+    log->state = state;
     log->walk = (struct gf_entry_walk){0};
     for (uint32_t db = 0; db < worker->partitions[partition]->databases_count; db++)
         gf_partition_clear(worker->partitions[partition], db);
@@ -339,7 +359,7 @@ static bool step_run(struct gf_worker *worker, struct gf_partition_space *space,
     case GF_ENTRY_DONE:
         return joint_done(worker, partition, reader->joint.number);
     case GF_ENTRY_ANEW:
-        replay_anew(worker, partition);
+        partition_reset(worker, partition, GF_REPLAY_ANEW);
         return true;
     case GF_ENTRY_WALKED:
         replay->logs[partition].walk = reader->walk;
@@ -370,7 +390,7 @@ static enum run entry_run(struct gf_worker *worker, uint16_t partition, struct g
     struct gf_entry_reader *reader = &replay->reader;
     struct gf_partition_space space;
 
-    space_init(worker, &partition, &space);
+    space_init(worker, partition, &space);
     gf_entry_read(reader, entry, &log->limits);
     gf_scout_begin(worker, partition, entry);
     for (uint32_t step = 0;; step++) {
@@ -474,18 +494,37 @@ static bool is_decision(struct gf_replay *replay, struct gf_bytes entry)
     return true;
 }
 
+/* Ends what the run before has left open. `first`, the first entry of the next run, says how much
+ * counts of what is held. If it says nothing, all of it does: that start read a SAFE which has gone
+ * with its file since. */
+static bool run_end(struct gf_worker *worker, uint16_t partition, struct gf_bytes first)
+{
+    struct gf_replay *replay = &worker->replay;
+    struct gf_replay_log *log = &replay->logs[partition];
+    bool all_counts = !is_decision(replay, first);
+
+    do {
+        if (all_counts && !gf_list_empty(&log->held))
+            epoch_note(replay, GF_ENTRY_SAFE, log->epoch);
+        if (!held_run(worker, partition))
+            return false;
+    } while (all_counts && !gf_list_empty(&log->held));
+    held_free(replay, log);
+    partition_reset(worker, partition, GF_REPLAY_CUT);
+    log->restarted = false;
+    return true;
+}
+
 bool gf_replay_entry(struct gf_worker *worker, uint16_t partition, struct gf_bytes entry)
 {
     struct gf_replay_log *log = &worker->replay.logs[partition];
     uint32_t steps = 0;
 
-    if (GF_UNLIKELY(!gf_list_empty(&log->held))) {
-        if (!is_decision(&worker->replay, entry))
-            return entry_hold(worker, partition, entry);
-        if (!held_run(worker, partition))
-            return false;
-        held_free(&worker->replay, log);
-    }
+    worker->replay.partition = partition;
+    if (GF_UNLIKELY(log->restarted) && !run_end(worker, partition, entry))
+        return false;
+    if (GF_UNLIKELY(!gf_list_empty(&log->held)))
+        return entry_hold(worker, partition, entry);
     switch (entry_run(worker, partition, entry, &steps)) {
     case RUN_DONE:
         return true;
@@ -519,10 +558,24 @@ static bool held_finish(struct gf_worker *worker)
     return true;
 }
 
+/* Old files go only when a rewrite is complete. Better no start than one with keys missing. */
+static bool all_are_whole(struct gf_replay *replay)
+{
+    for (uint32_t partition = 0; partition < replay->logs_count; partition++) {
+        if (replay->logs[partition].state == GF_REPLAY_WHOLE)
+            continue;
+        replay->partition = (uint16_t)partition;
+        snprintf(replay->refused, sizeof(replay->refused),
+                 "it has only a part of its keys; restore the data directory from a backup");
+        return false;
+    }
+    return true;
+}
+
 bool gf_replay_finish(struct gf_worker *worker)
 {
     const struct gf_list *list = &worker->replay.aside;
-    bool ran = held_finish(worker);
+    bool ran = held_finish(worker) && all_are_whole(&worker->replay);
 
     for (struct gf_link *link = gf_list_peek_front(list); link && ran;
          link = gf_list_next(list, link)) {

@@ -9,6 +9,14 @@
  * Where there were epochs (epoch.h), it is the rest of a partition's log that is held, from the
  * first EPOCH on for which there was no SAFE yet. What is still held when all logs have been read,
  * and for which none of them has one, is forgotten.
+ *
+ * A log whose first files are gone begins somewhere before a complete rewrite of each partition
+ * (compact.h). Before that one there may be others that were given up:
+ *
+ *     CUT  -> ANEW    at ANEW
+ *     ANEW -> WHOLE   at WRITTEN
+ *     ANEW -> CUT     the server has started again: a rewrite belongs to the run that began it, and
+ *                     the next run logs commands that need all keys
  */
 #pragma once
 
@@ -34,6 +42,7 @@ struct gf_replay_log {
     struct gf_limits limits;
     enum gf_replay_state state;
     struct gf_entry_walk walk; /* ANEW: how far its keys were written */
+    bool restarted;            /* its next entry is the first of a run             */
     struct gf_list held;       /* struct held.link: entries that may not count yet */
     uint32_t steps;            /* ... of the first of them, that have run          */
     uint64_t epoch;            /* ... that it waits for                            */
@@ -48,14 +57,15 @@ struct gf_replay {
     struct gf_scout scout;        /* ahead of the reader                            */
     struct gf_replay_log *logs;   /* by partition; owned                            */
     uint32_t logs_count;
-    struct gf_list aside;         /* struct aside.link, in the order of the log     */
-    struct gf_buf done;           /* joints that count (joint.h)                    */
-    struct gf_buf earlier;        /* ... as logs said that were read before this one */
-    uint32_t held_count;          /* partitions that something is held of           */
-    uint64_t safe;                /* epoch, by the log that is being read           */
-    uint64_t seen;                /* the last one in any                            */
-    uint64_t commands;            /* so far                                         */
-    char refused[192];            /* why the last entry could not be run            */
+    struct gf_list aside;  /* struct aside.link, in the order of the log     */
+    struct gf_buf done;    /* joints that count (joint.h)                    */
+    struct gf_buf earlier; /* ... as logs said that were read before this one */
+    uint32_t held_count;   /* partitions that something is held of           */
+    uint64_t safe;         /* epoch, by the log that is being read           */
+    uint64_t seen;         /* the last one in any                            */
+    uint64_t commands;     /* so far                                         */
+    uint16_t partition;    /* whose entry ran last                           */
+    char refused[192];     /* ... why it could not                           */
 };
 
 void gf_replay_init(struct gf_replay *replay, const struct gf_worker *worker);
@@ -63,6 +73,9 @@ void gf_replay_deinit(struct gf_replay *replay);
 
 /* gf_replay_cut - what came before in the log of this partition is gone. */
 void gf_replay_cut(struct gf_worker *worker, uint16_t partition);
+
+/* gf_replay_restarted - the next entry of this partition is the first of another run. */
+void gf_replay_restarted(struct gf_worker *worker, uint16_t partition);
 
 /* gf_replay_entry - run its commands, in order, each as it ran the first time: with the same words,
  * clock and chance. Their answers go nowhere.
@@ -76,7 +89,7 @@ bool gf_replay_entry(struct gf_worker *worker, uint16_t partition, struct gf_byt
 void gf_replay_next_log(struct gf_replay *replay);
 
 /* gf_replay_finish - every core has read its log: run what stands aside and counts, forget the
- * rest. */
+ * rest. Returns false as gf_replay_entry does, or when the log lacks keys of a partition. */
 bool gf_replay_finish(struct gf_worker *worker);
 
 /* gf_replay_conclude - first thing in the log from now on: what stood aside and counts, and how

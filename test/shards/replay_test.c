@@ -92,6 +92,8 @@ static void read_epoch(int part, enum gf_entry_result what, uint64_t epoch, cons
     struct gf_entry_state state = {0};
     struct gf_buf entry = {0};
 
+    if (what == GF_ENTRY_VOID)
+        gf_replay_restarted(node_enter(&node, 0), partitions[part]);
     gf_entry_add_epoch(&entry, &state, what, epoch);
     if (value)
         gf_entry_add_words(&entry, &state, &seen, words, GF_COUNT(words));
@@ -115,6 +117,63 @@ Test(replay, passes_over_the_end_of_what_was_written_anew)
     read_entry(0, &entry);
     read_epoch(0, GF_ENTRY_SAFE, 1, "a");
     expect_value("$-1\r\n");
+}
+
+/* The log begins with a rewrite that has come to the end of database 0. */
+static void read_half_a_rewrite(void)
+{
+    struct gf_entry_state state = {0};
+    struct gf_buf entry = {0};
+
+    gf_replay_cut(node_enter(&node, 0), partitions[0]);
+    gf_entry_add_anew(&entry, &state);
+    gf_entry_add_walked(&entry, &state, &(struct gf_entry_walk){.db = 1});
+    read_entry(0, &entry);
+}
+
+static void read_command(const char *name, const char *first, const char *second)
+{
+    const struct gf_bytes words[] = {gf_bytes_of(name), gf_bytes_of(first), gf_bytes_of(second)};
+    struct gf_entry_state state = {0};
+    struct gf_buf entry = {0};
+
+    gf_entry_add_words(&entry, &state, &(struct gf_entry_seen){.now_ms = 1}, words, 3);
+    read_entry(0, &entry);
+}
+
+Test(replay, gives_up_the_rewrite_of_an_earlier_run)
+{
+    read_half_a_rewrite();
+    read_command("SET", keys[0], "a");
+    expect_value("$1\r\na\r\n");
+    gf_replay_restarted(node_enter(&node, 0), partitions[0]);
+    read_command("RPUSH", keys[0], "b");
+    expect_value("$-1\r\n");
+}
+
+/* The key came from database 1, which was not written yet: here the command would fail. */
+Test(replay, knows_no_key_behind_a_swap_in_a_rewrite)
+{
+    read_half_a_rewrite();
+    read_command("SWAPDB", "0", "1");
+    read_command("RENAME", keys[0], keys[0]);
+    cr_assert_eq(node_worker(&node, 0)->replay.commands, 1);
+}
+
+Test(replay, refuses_a_log_that_ends_without_all_keys)
+{
+    read_half_a_rewrite();
+    cr_assert_not(gf_replay_finish(node_enter(&node, 0)));
+    cr_assert_eq(node_worker(&node, 0)->replay.partition, partitions[0]);
+}
+
+Test(replay, takes_the_epochs_that_a_later_run_does_not_void)
+{
+    read_epoch(0, GF_ENTRY_EPOCH, 6, "a");
+    read_epoch(0, GF_ENTRY_EPOCH, 7, "b");
+    gf_replay_restarted(node_enter(&node, 0), partitions[0]);
+    read_command("PEXPIREAT", keys[0], "99999999999999");
+    expect_value("$1\r\nb\r\n");
 }
 
 /* One partition waits, and goes on where it was; others do not wait with it. */
