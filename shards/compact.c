@@ -142,8 +142,8 @@ static bool partition_write(struct gf_worker *worker)
 
     if (keyspace)
         keys_write(worker, keyspace, walk);
-    if (!keyspace || walk->cursor == 0)
-        walk->db++;
+    if (!keyspace || walk->cursor == 0) /* one that was flushed ends at any cursor */
+        *walk = (struct gf_entry_walk){.db = walk->db + 1};
     if (walk->db == partition->databases_count)
         return false;
     gf_record_walked(worker, compact->partition, walk);
