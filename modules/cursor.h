@@ -2,7 +2,11 @@
  * cursor is the upper part of one. */
 #pragma once
 
+#include <stdbool.h>
 #include <stdint.h>
+
+struct gf_keyspace;
+struct gf_object;
 
 #define GF_CURSOR_SHIFT 16 /* a cursor is the upper 48 bits of a hash */
 
@@ -11,3 +15,10 @@ static inline uint64_t gf_cursor_of(uint64_t hash)
 {
     return hash >> GF_CURSOR_SHIFT;
 }
+
+/* gf_keyspace_scan_while - gf_keyspace_scan that ends early when `visit` returns false. Keys with
+ * the same cursor are still visited together. */
+uint64_t gf_keyspace_scan_while(struct gf_keyspace *keyspace, uint64_t cursor, uint32_t count,
+                                uint64_t now_ms,
+                                bool (*visit)(void *context, struct gf_object *object),
+                                void *context);

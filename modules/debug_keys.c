@@ -70,7 +70,7 @@ struct digest_walk {
     struct digest sum;
 };
 
-static bool digest_visit(void *context, struct gf_object *object)
+static void digest_visit(void *context, struct gf_object *object)
 {
     struct digest_walk *walk = context;
     struct gf_bytes key = gf_object_key(object);
@@ -78,7 +78,6 @@ static bool digest_visit(void *context, struct gf_object *object)
 
     for (int i = 0; i < DIGEST_WORDS; i++)
         walk->sum.words[i] ^= gf_hash64(key.data, key.size, digest.words[i] + walk->db);
-    return true;
 }
 
 static void digest_keyspace(struct gf_keyspace *keyspace, uint64_t now_ms, struct digest_walk *walk)

@@ -179,14 +179,14 @@ uint64_t gf_keyspace_average_ttl_ms(const struct gf_keyspace *keyspace, uint64_t
  * until about `count` have been visited.
  *
  * cursor     0 to start; what the last call returned
- * visit      must not change the keyspace; returns false: that is enough, though fewer than `count`
+ * visit      must not change the keyspace
  * Returns    the next cursor, 0 at the end. Below 2^48. An object that is there from the first to
  *            the last call is visited at least once, whatever else happens to the keyspace
  *            (growth included); the cursor means the same in every keyspace with the same
  *            hash_seed.
  */
 uint64_t gf_keyspace_scan(struct gf_keyspace *keyspace, uint64_t cursor, uint32_t count,
-                          uint64_t now_ms, bool (*visit)(void *context, struct gf_object *object),
+                          uint64_t now_ms, void (*visit)(void *context, struct gf_object *object),
                           void *context);
 
 /* gf_keyspace_random - a live object chosen by seed, near uniform; NULL when there is none (bounded

@@ -99,3 +99,7 @@ static inline bool gf_command_arity_ok(const struct gf_command *row, uint32_t co
 /* gf_type_memory - bytes that a key takes with its value; samples and pace as in gf_type.memory. */
 size_t gf_type_memory(const struct gf_type *type, const struct gf_object *object, uint64_t samples,
                       struct gf_pace *pace);
+
+/* gf_module_abi_fits - can a module that was compiled with this GF_MODULE_ABI run here? It may know
+ * fewer messages than the server. */
+bool gf_module_abi_fits(uint32_t abi);

@@ -6,6 +6,7 @@
 #include "core/assert.h"
 #include "core/error.h"
 #include "modules/object.h"
+#include "modules/registry.h"
 
 static const char *const groups[] = {
     "generic", "string", "list",         "set",        "sorted-set", "hash",
@@ -208,11 +209,19 @@ static const char *type_complaint(const struct gf_module_list *list, uint32_t mo
     return NULL;
 }
 
+bool gf_module_abi_fits(uint32_t abi)
+{
+    const uint32_t messages = 0xfffu << 12; /* where GF_MODULE_ABI has their count */
+
+    return (abi & ~messages) == (GF_MODULE_ABI & ~messages) &&
+           (abi & messages) <= (GF_MODULE_ABI & messages);
+}
+
 static const char *module_complaint(const struct gf_module_list *list, uint32_t module)
 {
     const struct gf_module *self = list->modules[module];
 
-    if (self->abi != GF_MODULE_ABI)
+    if (!gf_module_abi_fits(self->abi))
         return "built for another version of modules/module.h";
     if (self->name == NULL)
         return "the module has no name";

@@ -74,15 +74,14 @@ struct keys_walk {
     uint64_t count; /* keys answered */
 };
 
-static bool keys_visit(void *context, struct gf_object *object)
+static void keys_visit(void *context, struct gf_object *object)
 {
     struct keys_walk *walk = context;
 
     if (!filter_passes(&walk->filter, object))
-        return true;
+        return;
     gf_reply_bulk(walk->reply, gf_object_key(object));
     walk->count++;
-    return true;
 }
 
 static void keys(struct gf_exec *x)
@@ -142,19 +141,18 @@ static bool scan_found_grow(struct scan *scan)
     return true;
 }
 
-static bool scan_visit(void *context, struct gf_object *object)
+static void scan_visit(void *context, struct gf_object *object)
 {
     struct scan *scan = context;
 
     scan->visited++;
     if (scan->no_memory || !filter_passes(&scan->filter, object))
-        return true;
+        return;
     if (scan->found_count == scan->found_capacity && !scan_found_grow(scan)) {
         scan->no_memory = true;
-        return false;
+        return;
     }
     scan->found[scan->found_count++] = gf_object_key(object);
-    return true;
 }
 
 static bool scan_has_enough(const struct scan *scan)

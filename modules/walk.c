@@ -46,7 +46,7 @@ static bool scan_entries(struct scan *scan, const struct gf_table_entry *entries
     return true;
 }
 
-uint64_t gf_keyspace_scan(struct gf_keyspace *keyspace, uint64_t cursor, uint32_t count,
+uint64_t gf_keyspace_scan_while(struct gf_keyspace *keyspace, uint64_t cursor, uint32_t count,
                           uint64_t now_ms, bool (*visit)(void *context, struct gf_object *object),
                           void *context)
 {
@@ -75,6 +75,29 @@ uint64_t gf_keyspace_scan(struct gf_keyspace *keyspace, uint64_t cursor, uint32_
         hash = next << 32;
     }
     return hash >> GF_CURSOR_SHIFT;
+}
+
+/* A visitor that never ends a scan early. */
+struct visitor {
+    void (*visit)(void *context, struct gf_object *object);
+    void *context;
+};
+
+static bool visitor_visit(void *context, struct gf_object *object)
+{
+    const struct visitor *visitor = context;
+
+    visitor->visit(visitor->context, object);
+    return true;
+}
+
+uint64_t gf_keyspace_scan(struct gf_keyspace *keyspace, uint64_t cursor, uint32_t count,
+                          uint64_t now_ms, void (*visit)(void *context, struct gf_object *object),
+                          void *context)
+{
+    struct visitor visitor = {.visit = visit, .context = context};
+
+    return gf_keyspace_scan_while(keyspace, cursor, count, now_ms, visitor_visit, &visitor);
 }
 
 /* Live keys in a row from a random place on; one of them. Where keys stand on the line of hashes is

@@ -31,25 +31,24 @@ struct slot_ask {
     struct gf_buf keys; /* found: each its size and its bytes; owned */
 };
 
-static bool slot_visit(void *context, struct gf_object *object)
+static void slot_visit(void *context, struct gf_object *object)
 {
     struct slot_ask *walk = context;
     struct gf_bytes key = gf_object_key(object);
     uint32_t size = (uint32_t)key.size;
 
     if (gf_slot_of(key) != walk->slot || walk->found == walk->wanted || walk->no_memory)
-        return true;
+        return;
     if (walk->with_keys) {
         if (gf_buf_reserve(&walk->keys, sizeof(size) + key.size) != GF_OK) {
             walk->no_memory = true;
-            return false;
+            return;
         }
         gf_buf_append(&walk->keys,
                       (struct gf_bytes){.data = (const char *)&size, .size = sizeof(size)});
         gf_buf_append(&walk->keys, key);
     }
     walk->found++;
-    return true;
 }
 
 static void slot_on_core(struct gf_worker *worker, struct gf_ask *ask)

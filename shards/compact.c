@@ -4,6 +4,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
+#include "modules/cursor.h"
 #include "modules/keyspace.h"
 #include "modules/registry.h"
 #include "raft/journal.h"
@@ -125,7 +126,7 @@ static void keys_write(struct gf_worker *worker, struct gf_keyspace *keyspace,
     uint64_t start = gf_journal_waiting(journal);
     struct visit visit = {.worker = worker, .db = walk->db, .end = start + SCAN_SIZE};
 
-    walk->cursor = gf_keyspace_scan(keyspace, walk->cursor, elements ? elements : SCAN_KEYS,
+    walk->cursor = gf_keyspace_scan_while(keyspace, walk->cursor, elements ? elements : SCAN_KEYS,
                                     gf_core_now_ms(worker->core), visit_key, &visit);
     if (worker->settings.log_compression)
         gf_record_compress(worker, partition, mark);

@@ -60,12 +60,11 @@ struct values_count {
     uint64_t count;
 };
 
-static bool values_visit(void *context, struct gf_object *object)
+static void values_visit(void *context, struct gf_object *object)
 {
     struct values_count *count = context;
 
     count->count += gf_object_type(object) == count->type;
-    return true;
 }
 
 static uint64_t values_of_type(struct gf_keyspace *keyspace, uint8_t type)

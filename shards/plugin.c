@@ -30,7 +30,7 @@ int gf_plugin_open(const char *path, const struct gf_module **ret_module, char *
         snprintf(ret_why, why_size, "%s: no symbol gf_module: is it a module for gofish?", path);
         return GF_EINVAL;
     }
-    if (module->abi != GF_MODULE_ABI) {
+    if (!gf_module_abi_fits(module->abi)) {
         snprintf(
             ret_why, why_size,
             "%s: made for version %#x of modules/module.h, this server has %#x: build it again "

@@ -145,6 +145,17 @@ class WhileRunning(ServerCase):
         build(old, "old.c")
         self.assertIn("build it again with this server's headers", self.message("MODULE", "LOAD", old))
 
+    def test_a_module_for_the_released_headers_compiles_and_loads(self):
+        released = os.path.join(FOLDER, "released.so")
+        shutil.copy(os.path.join(os.path.dirname(SOURCE), "released.inc"), FOLDER)
+        with open(SOURCE, encoding="utf-8") as source:
+            text = source.read().replace("GF_MODULE_ABI", "RELEASED_ABI")
+        with open(os.path.join(FOLDER, "released.c"), "w", encoding="utf-8") as changed:
+            changed.write('#include "released.inc"\n' + text)
+        build(released, "released.c")
+        with Server(binary(), "--load-module", released) as server, server.client() as client:
+            self.assertEqual(client.call("TALLY.ADD", "t", "apples", 3), number(3))
+
     def test_what_is_no_module_is_refused(self):
         empty = os.path.join(FOLDER, "empty.so")
         subprocess.run(["cc", "-shared", "-fPIC", "-x", "c", "/dev/null", "-o", empty], check=True)

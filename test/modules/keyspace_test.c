@@ -7,6 +7,7 @@
 
 #include "core/alloc.h"
 #include "core/random.h"
+#include "modules/cursor.h"
 #include "modules/heap.h"
 #include "modules/keyspace_parts.h"
 #include "modules/module.h"
@@ -295,7 +296,7 @@ struct seen {
     uint32_t visits;
 };
 
-static bool seen_visit(void *context, struct gf_object *object)
+static void seen_visit(void *context, struct gf_object *object)
 {
     struct seen *seen = context;
     uint32_t number = (uint32_t)strtoul(gf_object_key(object).data + 4, NULL, 10);
@@ -304,7 +305,6 @@ static bool seen_visit(void *context, struct gf_object *object)
     seen->times[number]++;
     seen->digest = seen->digest * 31 + number;
     seen->visits++;
-    return true;
 }
 
 static bool one_visit(void *context, struct gf_object *object)
@@ -324,7 +324,7 @@ Test(keyspace, scan_ends_when_the_visitor_has_enough)
     for (uint32_t number = 0; number < 1000; number++)
         key_put(w.keyspace, number, 10);
     do {
-        cursor = gf_keyspace_scan(w.keyspace, cursor, 1000, 1, one_visit, &seen);
+        cursor = gf_keyspace_scan_while(w.keyspace, cursor, 1000, 1, one_visit, &seen);
         calls++;
     } while (cursor != 0);
     cr_assert_eq(seen.visits, 1000);

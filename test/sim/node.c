@@ -315,7 +315,7 @@ struct digest {
     uint64_t sum;
 };
 
-static bool digest_visit(void *context, struct gf_object *object)
+static void digest_visit(void *context, struct gf_object *object)
 {
     struct digest *digest = context;
     const struct gf_type *type = digest->types[gf_object_type(object)];
@@ -323,7 +323,6 @@ static bool digest_visit(void *context, struct gf_object *object)
 
     if (gf_object_expire_ms(object) == 0)
         digest->sum ^= gf_hash64(key.data, key.size, type->digest(object, digest->db));
-    return true;
 }
 
 uint64_t sim_node_digest(const struct sim_node *node)

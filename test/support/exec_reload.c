@@ -18,7 +18,7 @@ struct keys {
     uint32_t count;
 };
 
-static bool keys_visit(void *context, struct gf_object *object)
+static void keys_visit(void *context, struct gf_object *object)
 {
     struct keys *keys = context;
     struct gf_bytes key = gf_object_key(object);
@@ -27,7 +27,6 @@ static bool keys_visit(void *context, struct gf_object *object)
                (struct gf_bytes){.data = (const char *)&key.size, .size = sizeof(key.size)});
     gf_buf_add(&keys->text, key);
     keys->count++;
-    return true;
 }
 
 static struct keys keys_of(struct gf_keyspace *keyspace, uint64_t now_ms)
