@@ -20,14 +20,21 @@
 #define SCAN_SIZE (32u << 10)       /* ... or so many bytes, and one value: they are compressed */
 #define WAITING_SIZE_MAX (1u << 20) /* bytes for the disk: then the disk's turn comes first */
 #define SIZE_SAMPLES 5u             /* elements that say how large the others are */
-#define REST_NS 1000000u            /* until a command that has the partition is looked for again */
+#define EPOCH_LOOK_NS 1000000u      /* between two looks at whether an epoch is safe */
 #define RATIO 1.2                   /* bytes of the log for one of the data, before that is known */
+#define NO_STOP UINT64_MAX          /* a cursor behind all keys */
 
 struct visit {
     struct gf_worker *worker;
     uint32_t db;
-    uint64_t end; /* bytes for the disk: then it is enough */
+    uint64_t end;  /* bytes for the disk: then it is enough */
+    uint64_t stop; /* cursor of the next key that is locked */
 };
+
+static uint64_t cursor_of(const struct gf_worker *worker, const struct gf_object *object)
+{
+    return gf_cursor_of(gf_keyspace_hash(worker->server->hash_seed, gf_object_key(object)));
+}
 
 static bool visit_key(void *context, struct gf_object *object)
 {
@@ -35,6 +42,8 @@ static bool visit_key(void *context, struct gf_object *object)
     struct gf_worker *worker = visit->worker;
     const struct gf_type *const *types = gf_registry_types(worker->plugins->registry);
 
+    if (visit->stop != NO_STOP && cursor_of(worker, object) >= visit->stop)
+        return false;
     worker->compact.data +=
         gf_type_memory(types[gf_object_type(object)], object, SIZE_SAMPLES, NULL);
     gf_record_object(worker, worker->compact.partition, visit->db, object);
@@ -88,7 +97,7 @@ static void partition_end(struct gf_worker *worker)
     compact->written = 0;
 }
 
-/* What BGSAVE asked for is on the disk. */
+/* What BGSAVE asked for is on the disk, and no start will read what was before. */
 static void compact_asked(struct gf_worker *worker)
 {
     struct gf_server *server = worker->server;
@@ -115,26 +124,44 @@ static void partitions_release(struct gf_worker *worker)
     gf_journal_trim(worker->durable.journal);
 }
 
-/* Some keys of a database more, and how far that is. */
+/* The cursor up to which keys may be written now. Sets `claimed` to the key that is in the way; any
+ * key will do to wait for a partition that is away. */
+static uint64_t walk_stop(struct gf_worker *worker)
+{
+    struct gf_compact *compact = &worker->compact;
+    uint16_t partition = compact->partition;
+
+    compact->claimed = compact->walk.cursor << GF_CURSOR_SHIFT;
+    if (gf_locks_is_away(&worker->locks, partition))
+        return compact->walk.cursor;
+    if (!worker->partitions[partition]->databases[compact->walk.db] ||
+        !gf_locks_next_held(&worker->locks, partition, compact->claimed, &compact->claimed))
+        return NO_STOP;
+    return gf_cursor_of(compact->claimed);
+}
+
+/* Some keys of a database more, of those before `stop`, and how far that is. */
 static void keys_write(struct gf_worker *worker, struct gf_keyspace *keyspace,
-                       struct gf_entry_walk *walk)
+                       struct gf_entry_walk *walk, uint64_t stop)
 {
     const struct gf_journal *journal = worker->durable.journal;
     uint32_t elements = (uint32_t)worker->settings.command_slice_elements;
     uint16_t partition = worker->compact.partition;
     size_t mark = gf_record_mark(worker, partition);
     uint64_t start = gf_journal_waiting(journal);
-    struct visit visit = {.worker = worker, .db = walk->db, .end = start + SCAN_SIZE};
+    struct visit visit = {.worker = worker, .db = walk->db, .end = start + SCAN_SIZE, .stop = stop};
 
     walk->cursor = gf_keyspace_scan_while(keyspace, walk->cursor, elements ? elements : SCAN_KEYS,
                                     gf_core_now_ms(worker->core), visit_key, &visit);
+    if (stop != NO_STOP && (walk->cursor == 0 || walk->cursor > stop))
+        walk->cursor = stop; /* also when the locked key is not there: it may just have gone */
     if (worker->settings.log_compression)
         gf_record_compress(worker, partition, mark);
     worker->compact.written += gf_journal_waiting(journal) - start;
 }
 
 /* Some keys more. Returns false when there are none left. */
-static bool partition_write(struct gf_worker *worker)
+static bool partition_write(struct gf_worker *worker, uint64_t stop)
 {
     struct gf_compact *compact = &worker->compact;
     const struct gf_partition *partition = worker->partitions[compact->partition];
@@ -142,7 +169,7 @@ static bool partition_write(struct gf_worker *worker)
     struct gf_keyspace *keyspace = partition->databases[walk->db];
 
     if (keyspace)
-        keys_write(worker, keyspace, walk);
+        keys_write(worker, keyspace, walk, stop);
     if (!keyspace || walk->cursor == 0) /* one that was flushed ends at any cursor */
         *walk = (struct gf_entry_walk){.db = walk->db + 1};
     if (walk->db == partition->databases_count)
@@ -175,37 +202,46 @@ enum step {
     STEP_DISK,    /* the disk has to catch up              */
     STEP_BEGIN,   /* ... with what is old                  */
     STEP_END,     /* ... and to have all that was written  */
-    STEP_LOCK,    /* a command has something of the partition */
+    STEP_LOCK,    /* a command has the key that is next    */
 };
+
+static bool round_is_over(const struct gf_worker *worker)
+{
+    return !worker->compact.active && worker->compact.rounds % worker->owned_count == 0;
+}
+
+/* Some file holds nothing that a partition needs, once the disk has what was written. */
+static bool file_can_go(const struct gf_worker *worker)
+{
+    uint64_t oldest = worker->compact.marks[partition_next(worker)];
+
+    return gf_journal_before(worker->durable.journal, oldest) > 0;
+}
 
 static enum step compact_step(struct gf_worker *worker)
 {
     struct gf_compact *compact = &worker->compact;
-    uint16_t next;
+    uint64_t stop;
 
     if (!gf_compact_may_write(worker))
         return STEP_NOTHING;
     if (!compact->active) {
-        next = partition_next(worker);
-        /* What a command that pauses has done goes to the log when it ends: behind all of this. */
-        if (!gf_locks_is_quiet(&worker->locks, next))
-            return STEP_LOCK;
         if (!file_begin(worker))
             return STEP_BEGIN;
-        partition_begin(worker, next);
+        partition_begin(worker, partition_next(worker));
         compact->wanted -= compact->wanted > 0;
     }
-    if (!gf_locks_is_quiet(&worker->locks, compact->partition))
-        return STEP_LOCK;
     /* One slice for each batch at least: what waits may be that of clients. */
     if (!compact->has_waited && gf_journal_waiting(worker->durable.journal) > WAITING_SIZE_MAX)
         return STEP_DISK;
+    stop = walk_stop(worker);
+    if (stop == compact->walk.cursor)
+        return STEP_LOCK;
     compact->has_waited = false;
-    if (partition_write(worker))
+    if (partition_write(worker, stop))
         return STEP_GO;
     partition_end(worker);
-    /* All of them once, or all that were wanted: it goes on when the disk has that. */
-    return compact->rounds % worker->owned_count == 0 || compact->wanted == 0 ? STEP_END : STEP_GO;
+    return round_is_over(worker) || file_can_go(worker) ? STEP_END : STEP_GO;
 }
 
 /* What was written anew has what commands over several logs did: it must count before the files go
@@ -217,7 +253,7 @@ static bool waits_for_epoch(struct gf_worker *worker)
     if (compact->epoch == 0)
         compact->epoch = gf_epochs_last(worker);
     if (!gf_epochs_are_safe(worker, compact->epoch)) {
-        gf_timer_start(worker->core, &compact->tied, REST_NS);
+        gf_timer_start(worker->core, &compact->tied, EPOCH_LOOK_NS);
         return true;
     }
     compact->epoch = 0;
@@ -233,8 +269,6 @@ static void compact_settled(struct gf_worker *worker, struct gf_settle *settle)
         compact_defer(worker);
         return;
     }
-    if (!compact->active && compact->asked && compact->wanted == 0)
-        compact_asked(worker);
     if (!compact->active && !compact->released) {
         uint64_t start = gf_journal_appended(journal);
 
@@ -242,7 +276,8 @@ static void compact_settled(struct gf_worker *worker, struct gf_settle *settle)
             return;
         partitions_release(worker);
         compact->released = true;
-        gf_record_joints(worker, compact->partition);
+        if (round_is_over(worker)) /* until then, the list behind the last round stays */
+            gf_record_joints(worker, compact->partition);
         gf_record_safe(worker, compact->partition);
         gf_record_written(worker, compact->partition); /* said twice: files go with a write */
         compact->own += gf_journal_appended(journal) - start;
@@ -250,8 +285,10 @@ static void compact_settled(struct gf_worker *worker, struct gf_settle *settle)
         if (gf_durable_wait(worker, settle))
             return;
     }
-    if (!compact->active && compact->rounds % worker->owned_count == 0)
+    if (round_is_over(worker))
         gf_compact_measure_log(worker);
+    if (round_is_over(worker) && compact->asked && compact->wanted == 0)
+        compact_asked(worker);
     compact->released = false;
     compact->has_waited = true;
     compact_defer(worker);
@@ -269,6 +306,30 @@ static void compact_go_on(struct gf_worker *worker, bool is_late)
     else /* counted from the turn's beginning, as the slice is */
         gf_timer_start(worker->core, &compact->rest, SHARE * SLICE_NS);
     compact->commands = commands;
+}
+
+static void compact_granted(struct gf_claim *claim)
+{
+    struct gf_compact *compact = gf_container(claim, struct gf_compact, claim);
+
+    if (compact->active) /* not stopped meanwhile; now, before the next in line has the key */
+        compact->op.done(&compact->op, GF_OK);
+}
+
+static void compact_queue(struct gf_worker *worker)
+{
+    struct gf_compact *compact = &worker->compact;
+    bool is_free;
+
+    compact->claim = (struct gf_claim){
+        .partitions = &compact->partition,
+        .hashes = &compact->claimed,
+        .count = 1,
+        .reads = true,
+        .granted = compact_granted,
+    };
+    is_free = gf_locks_claim(&worker->locks, &compact->claim);
+    GF_ASSERT(!is_free);
 }
 
 static void compact_done(struct gf_op *op, int result)
@@ -294,7 +355,7 @@ static void compact_done(struct gf_op *op, int result)
     compact->settle.position = step == STEP_DISK ? gf_journal_settled(worker->durable.journal) + 1
                                                  : gf_journal_position(worker->durable.journal);
     if (step == STEP_LOCK)
-        gf_timer_start(worker->core, &compact->rest, REST_NS);
+        compact_queue(worker);
     else if (step != STEP_NOTHING && !gf_durable_wait(worker, &compact->settle))
         compact_settled(worker, &compact->settle);
     gf_durable_look(worker);
@@ -323,7 +384,8 @@ void gf_compact_swapped(struct gf_worker *worker, uint16_t partition)
 static bool compact_is_idle(const struct gf_compact *compact)
 {
     return !gf_op_is_deferred(&compact->op) && gf_link_is_free(&compact->settle.link) &&
-           gf_timer_is_idle(&compact->rest) && gf_timer_is_idle(&compact->tied);
+           gf_link_is_free(&compact->claim.link) && gf_timer_is_idle(&compact->rest) &&
+           gf_timer_is_idle(&compact->tied);
 }
 
 void gf_compact_look(struct gf_worker *worker)

@@ -14,6 +14,9 @@
  * needed besides one value's bytes. A value stands in the log as it is when its turn comes. What is
  * written of them at once is compressed (entry.h).
  *
+ * A locked key may have changes that are not in the log yet, or may not count. The walk stops in
+ * front of it and queues for that key like a command; all other keys stay free meanwhile.
+ *
  * What BGSAVE asks for begins a new file of the log: in the end nothing from before is left.
  *
  * That needs room on the disk for all that there is once more: compact_room.h says when it is
@@ -31,6 +34,7 @@
 #include "core/timer.h"
 #include "shards/durable.h"
 #include "shards/entry.h"
+#include "shards/lock.h"
 
 struct gf_worker;
 
@@ -44,7 +48,9 @@ struct gf_compact {
     bool rolls;              /* ... and waits for what is old, to begin in a new file        */
     uint32_t wanted;         /* partitions to write, however small the log is                */
     struct gf_settle settle; /* until the disk has what was written                          */
-    struct gf_timer rest;    /* until the partition may be free, or others have had the core */
+    struct gf_claim claim;   /* until the key that is next is free                           */
+    uint64_t claimed;        /* ... its hash                                                 */
+    struct gf_timer rest;    /* until others have had the core                               */
     struct gf_timer tied;    /* ... or until other disks have what belongs to it             */
     uint64_t epoch;          /* ... up to this one                                           */
     uint64_t commands;       /* that had run by the last slice                               */

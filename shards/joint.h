@@ -12,8 +12,8 @@
  * After a crash, a JOINT without its DONE counts when every partition that it names has its own
  * (replay.h). Nobody has used its keys before that was certain, so it can also be forgotten.
  *
- * When a log has been written anew, the write with which its old files go says again which joints
- * count: another core may not have its DONE on the disk yet, and looks here (replay.h).
+ * When all of a log has been written anew, the write with which its old files go says again which
+ * joints count: another core may not have its DONE on the disk yet, and looks here (replay.h).
  *
  * Sheets of one core need none of this: one batch of its log is kept, or none of it. Nor is it
  * needed where there are epochs (epoch.h): there, nobody waits for a disk.

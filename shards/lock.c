@@ -13,6 +13,7 @@ void gf_locks_init(struct gf_locks *locks, uint32_t partitions_count)
     locks->partitions =
         gf_alloc_zero(GF_MEMORY_OTHER, partitions_count * sizeof(*locks->partitions));
     for (uint32_t id = 0; id < partitions_count; id++) {
+        gf_list_init(&locks->partitions[id].keys);
         gf_list_init(&locks->partitions[id].whole);
         gf_list_init(&locks->partitions[id].names);
         gf_list_init(&locks->partitions[id].due);
@@ -50,6 +51,23 @@ bool gf_locks_free_key(const struct gf_locks *locks, uint32_t id, uint64_t hash)
         return true;
     return (partition->held_whole | partition->held_names | partition->held_reads) == 0 &&
            gf_list_empty(&partition->whole) && !gf_lock_key_find(locks, hash);
+}
+
+bool gf_locks_next_held(const struct gf_locks *locks, uint32_t id, uint64_t from,
+                        uint64_t *ret_hash)
+{
+    const struct gf_list *keys = &locks->partitions[id].keys;
+    bool found = false;
+
+    for (struct gf_link *link = gf_list_peek_front(keys); link; link = gf_list_next(keys, link)) {
+        uint64_t hash = gf_container(link, struct gf_lock_key, held_link)->hash;
+
+        if (hash < from || (found && hash > *ret_hash))
+            continue;
+        *ret_hash = hash;
+        found = true;
+    }
+    return found;
 }
 
 static bool is_behind(const struct turn *turn, const struct gf_lock_wait *other)
@@ -148,6 +166,12 @@ bool gf_locks_would(const struct gf_locks *locks, const struct gf_claim *claim)
 
 /* ---- claims -------------------------------------------------------------------------------- */
 
+static void key_take(struct gf_lock_partition *partition, struct gf_lock_key *key)
+{
+    if (key->held++ == 0)
+        gf_list_push_back(&partition->keys, &key->held_link);
+}
+
 static void claim_take(struct gf_locks *locks, const struct gf_claim *claim)
 {
     for (uint32_t i = 0; i < claim->count; i++) {
@@ -156,7 +180,7 @@ static void claim_take(struct gf_locks *locks, const struct gf_claim *claim)
         GF_ASSERT(partition->held_whole == 0);
         partition->held++;
         if (claim->hashes)
-            gf_lock_key_use(locks, claim->hashes[i])->held++;
+            key_take(partition, gf_lock_key_use(locks, claim->hashes[i]));
         else if (claim->names)
             partition->held_names++;
         else if (claim->reads)
@@ -265,7 +289,8 @@ static void entry_drop(struct gf_locks *locks, const struct gf_claim *claim, uin
         struct gf_lock_key *key = gf_lock_key_find(locks, claim->hashes[i]);
 
         GF_ASSERT(key->held > 0);
-        key->held--;
+        if (--key->held == 0)
+            gf_list_remove(&key->held_link);
         gf_lock_left_key(locks, key);
     } else if (claim->names) {
         GF_ASSERT(partition->held_names == 1);

@@ -79,6 +79,7 @@ struct gf_lock_partition {
     uint32_t wanted;       /* entries of waiting claims, but of those that take it   */
     uint32_t wanted_names; /* those of them that look at names                       */
     uint32_t came;         /* all there ever were of them; wraps                     */
+    struct gf_list keys;   /* gf_lock_key.held_link of the keys that are held        */
     struct gf_list whole;  /* gf_lock_place.link of who wants all of it, oldest first */
     struct gf_list names;  /* ... of who looks at names                              */
     struct gf_list due;    /* gf_lock_place.due_link of who is due, oldest first     */
@@ -137,6 +138,11 @@ static inline bool gf_locks_is_quiet(const struct gf_locks *locks, uint32_t part
 
 /* gf_locks_free_key - any request for this key may run now: the slow half of gf_locks_free. */
 bool gf_locks_free_key(const struct gf_locks *locks, uint32_t partition, uint64_t hash);
+
+/* gf_locks_next_held - the lowest hash, `from` or higher, of a key that is held in this partition.
+ * Returns false: there is none. */
+bool gf_locks_next_held(const struct gf_locks *locks, uint32_t partition, uint64_t from,
+                        uint64_t *ret_hash);
 
 /* gf_locks_free_names - it may be looked at which keys there are in this partition. */
 static inline bool gf_locks_free_names(const struct gf_locks *locks, uint32_t partition)

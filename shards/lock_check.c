@@ -99,6 +99,7 @@ static void keys_check(const struct gf_locks *locks, uint32_t held, uint32_t wan
             uint32_t waiting = queue_check(&key->queue, false);
 
             GF_ASSERT(key->held + waiting > 0);
+            GF_ASSERT(gf_link_is_free(&key->held_link) == (key->held == 0));
             held -= key->held;
             wanted -= waiting;
             count++;

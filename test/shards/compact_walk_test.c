@@ -104,3 +104,80 @@ Test(compact_walk, begins_at_the_front_of_the_database_behind_a_flushed_one)
     node_client_send(&client, "SELECT 1\r\nDBSIZE\r\n");
     node_client_expect(&client, "+OK\r\n:200\r\n");
 }
+
+/* Clients write `near` and `far` together, each again as soon as it has its answer. */
+static uint32_t crowd_turn(struct node_client *crowd)
+{
+    uint32_t answers = 0;
+
+    node_turn_all(&node, 1);
+    for (uint32_t i = 0; i < CLIENTS; i++) {
+        node_client_read(&crowd[i]);
+        if (crowd[i].in_size == 0)
+            continue;
+        node_client_expect(&crowd[i], "+OK\r\n");
+        node_client_format(&crowd[i], "MSET %s 1 %s 1\r\n", near, far);
+        answers++;
+    }
+    return answers;
+}
+
+Test(compact_walk, has_its_turn_at_a_key_that_is_always_locked)
+{
+    struct node_client crowd[CLIENTS];
+    uint32_t answers = 0;
+
+    start(2, 2);
+    node_key(&node, 0, 0, near);
+    node_key(&node, 1, 0, far);
+    for (uint32_t i = 0; i < CLIENTS; i++) {
+        node_client_open(&crowd[i], &node, 0);
+        node_client_format(&crowd[i], "MSET %s 1 %s 1\r\n", near, far);
+    }
+    while (answers < CLIENTS)
+        answers += crowd_turn(crowd);
+    gf_compact_now(node_enter(&node, 0));
+    while (node_worker(&node, 0)->compact.asked && answers < 20 * CLIENTS)
+        answers += crowd_turn(crowd);
+    cr_expect_not(node_worker(&node, 0)->compact.asked);
+    for (uint32_t i = 0; i < CLIENTS; i++) {
+        node_client_expect(&crowd[i], "+OK\r\n");
+        node_client_close(&crowd[i]);
+    }
+}
+
+Test(compact_walk, waits_at_a_locked_key_and_keeps_nobody_from_others)
+{
+    const uint16_t partition = 0;
+    const uint64_t hash = UINT64_C(3) << 62;
+    struct gf_claim claim = {.partitions = &partition, .hashes = &hash, .count = 1, .holds = true};
+
+    start(1, 1);
+    fill(0);
+    cr_assert(gf_locks_claim(&node_enter(&node, 0)->locks, &claim));
+    rewrite_half();
+    fill(0);
+    while (gf_link_is_free(&node_worker(&node, 0)->compact.claim.link))
+        node_turn_all(&node, 1);
+    fill(0);
+    cr_expect_eq(node_worker(&node, 0)->compact.walk.cursor, hash >> 16);
+    gf_locks_release(&node_enter(&node, 0)->locks, &claim);
+    rewrite_rest();
+}
+
+/* A round that nobody has asked for, as when the log has become too large. */
+Test(compact_walk, lists_the_joints_once_a_round)
+{
+    const uint64_t list_size = GF_JOINTS_KEPT * (1 + sizeof(uint64_t));
+    struct gf_worker *worker;
+
+    start(1, 16);
+    worker = node_enter(&node, 0);
+    for (uint64_t number = 1; number <= GF_JOINTS_KEPT; number++)
+        gf_joints_add(&worker->record.joints, number);
+    worker->compact.wanted = 1;
+    while (worker->compact.rounds < 16 || !gf_link_is_free(&worker->compact.settle.link))
+        node_turn_all(&node, 1);
+    cr_expect_gt(gf_journal_appended(worker->durable.journal), list_size);
+    cr_expect_lt(gf_journal_appended(worker->durable.journal), 2 * list_size);
+}
