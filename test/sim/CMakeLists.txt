@@ -9,7 +9,7 @@ add_library(sim_world OBJECT world.c clock.c kind.c network.c disk.c driver_sim.
             driver_sim_file.c fill.c node.c reply.c client.c
             history.c watch.c listen.c roster.c model.c model_apply.c model_volatile.c model_evict.c
             model_scan.c workload.c workload_shared.c workload_deals.c
-            workload_ledgers.c workload_recover.c kept.c outage.c)
+            workload_ledgers.c workload_recover.c kept.c outage.c rewrite.c)
 target_include_directories(sim_world PUBLIC ${CMAKE_SOURCE_DIR}/test)
 target_link_libraries(sim_world PUBLIC gf_shards)
 
@@ -25,6 +25,8 @@ if(GF_SYSTEM_ALLOC)
   add_test(NAME sim_crashes COMMAND sim --seeds 101..108 --kind crashes)
   add_test(NAME sim_crashes_late COMMAND sim --seeds 101..106 --kind crashes --kind late)
   add_test(NAME sim_fills COMMAND sim --seeds 101..106 --kind fills --kind crashes)
+  add_test(NAME sim_rewrites COMMAND sim --seeds 101..103 --kind rewrites)
+  add_test(NAME sim_rewrites_late COMMAND sim --seeds 104..106 --kind rewrites --kind late)
 else()
   add_test(NAME sim_fixed COMMAND sim --seeds 1..20 --twice)
   add_test(NAME sim_seeds COMMAND sim --seeds 101..150)
@@ -32,10 +34,12 @@ else()
   add_test(NAME sim_crashes COMMAND sim --seeds 101..125 --kind crashes)
   add_test(NAME sim_crashes_late COMMAND sim --seeds 101..130 --kind crashes --kind late)
   add_test(NAME sim_fills COMMAND sim --seeds 101..125 --kind fills --kind crashes)
+  add_test(NAME sim_rewrites COMMAND sim --seeds 101..115 --kind rewrites)
+  add_test(NAME sim_rewrites_late COMMAND sim --seeds 116..130 --kind rewrites --kind late)
 endif()
 set_tests_properties(sim_fixed PROPERTIES LABELS sim TIMEOUT 900)
-set_tests_properties(sim_seeds sim_waits sim_crashes sim_crashes_late sim_fills
-                     PROPERTIES LABELS "sim;soak" TIMEOUT 900)
+set_tests_properties(sim_seeds sim_waits sim_crashes sim_crashes_late sim_fills sim_rewrites
+                     sim_rewrites_late PROPERTIES LABELS "sim;soak" TIMEOUT 900)
 
 # Ten minutes of seeds that nobody has played: the one that fails is printed, with its command. COST:
 # it begins first.
@@ -92,6 +96,10 @@ sim_plant(plants/hasty_block.c 60
           --kind crashes)
 sim_plant(plants/trusting_reader.c 60
           "after a crash|the server has ended|keys are not what they were" --kind crashes)
+sim_plant(plants/endless_rewrite.c 200 "cannot be run" --kind rewrites)
+sim_plant(plants/hasty_walk.c 100
+          "after a crash|keys are not what they were|torn|which cannot be|cannot be run|panic"
+          --kind rewrites)
 sim_plant(plants/sulking_disk.c 60 "but the disk has room" --kind fills)
 
 # sim_fault(<fault> <reason>) - one of the simulator's own.

@@ -26,7 +26,8 @@ bool sim_kind_add(struct sim_kind *kind, const char *name)
                  {"keeps", &kind->keeps},
                  {"late", &kind->late},
                  {"crashes", &kind->crashes},
-                 {"fills", &kind->fills}};
+                 {"fills", &kind->fills},
+                 {"rewrites", &kind->rewrites}};
 
     for (size_t i = 0; i < GF_COUNT(parts); i++) {
         if (strcmp(parts[i].name, name) != 0)
@@ -74,11 +75,24 @@ void sim_kind_draw_again(struct sim_world *world, struct gf_settings *settings)
     settings->log_compression = sim_one_in(world, 2);
 }
 
+/* Steps go to commands, not to single bytes; keys share partitions, and runs share files. */
+static void rewrites_settle(struct sim_world *world, struct gf_settings *settings)
+{
+    world->climate.piece_max = 1500;
+    world->climate.window_max = 16384;
+    while (settings->partitions >= 4 * settings->cores)
+        settings->partitions /= 2;
+    if (sim_one_in(world, 2))
+        world->kind.segment_size = GF_FILE_BLOCK * 4 * SEGMENT_BLOCKS_MAX;
+}
+
 void sim_kind_settle(struct sim_world *world, struct gf_settings *settings)
 {
     static const uint64_t elements[] = {1, 2, 5, 30};
     struct sim_kind *kind = &world->kind;
 
+    kind->crashes = kind->crashes || kind->rewrites;
+    kind->slices = kind->slices || kind->rewrites; /* a few keys a turn: much happens in between */
     kind->keeps = kind->keeps || kind->late || kind->crashes || kind->fills;
     if (kind->keeps) {
         settings->durability = kind->late ? GF_DURABILITY_ASYNC : GF_DURABILITY_SYNC;
@@ -88,6 +102,8 @@ void sim_kind_settle(struct sim_world *world, struct gf_settings *settings)
         kind->stops = kind->stops && !kind->crashes;     /* one way to end is enough */
         kind->monitors = kind->monitors && !kind->fills; /* they do not see what is refused */
     }
+    if (kind->rewrites)
+        rewrites_settle(world, settings);
     if (!kind->slices)
         return;
     settings->command_slice_elements = elements[sim_below(world, GF_COUNT(elements))];
@@ -108,7 +124,7 @@ void sim_kind_format(const struct sim_world *world, char *text, size_t size)
 {
     const struct sim_kind *kind = &world->kind;
 
-    snprintf(text, size, "%s%s%s%s%s%s%s%s%s%s%s%s%s", kind->sets_clock ? " sets-clock" : "",
+    snprintf(text, size, "%s%s%s%s%s%s%s%s%s%s%s%s%s%s", kind->sets_clock ? " sets-clock" : "",
              kind->evicts_all ? " evicts-all"
              : kind->evicts   ? " evicts"
                               : "",
@@ -116,5 +132,6 @@ void sim_kind_format(const struct sim_world *world, char *text, size_t size)
              kind->operates ? " operates" : "", kind->stops ? " stops" : "",
              kind->listens ? " listens" : "", kind->slices ? " slices" : "",
              kind->waits ? " waits" : "", kind->keeps ? " keeps" : "", kind->late ? " late" : "",
-             kind->crashes ? " crashes" : "", kind->fills ? " fills" : "");
+             kind->crashes ? " crashes" : "", kind->fills ? " fills" : "",
+             kind->rewrites ? " rewrites" : "");
 }

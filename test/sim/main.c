@@ -6,7 +6,7 @@
  *   sim --plant FAULT ...                 with a fault planted, which the run must find
  *   sim --kind KIND ...                   every run does that, too, and the same again: sets-clock,
  *                                         evicts, monitors, speaks3, operates, stops, listens,
- *                                         slices, waits, keeps, late, crashes, fills
+ *                                         slices, waits, keeps, late, crashes, fills, rewrites
  *
  * A run that fails says why and how to repeat it, and ends the process by SIGABRT.
  */
@@ -30,6 +30,7 @@
 #include "sim/kind.h"
 #include "sim/node.h"
 #include "sim/outage.h"
+#include "sim/rewrite.h"
 #include "sim/workload.h"
 #include "sim/world.h"
 #include "support/seeds.h"
@@ -245,6 +246,8 @@ static void run_once(const struct options *options, uint64_t seed, struct run *r
          steps < options->steps || !sim_outages_end(&outages) || !sim_fill_end(&fill); steps++) {
         sim_world_step(&world);
         sim_outages_follow(&outages);
+        if (world.kind.rewrites && !outages.down)
+            sim_rewrites_follow(&node);
         sim_fill_follow(&fill);
     }
     ret_run->crashes = outages.count;

@@ -7,6 +7,10 @@
  *
  * The process ends, or the power goes: sim/disk.h says what is left then. A write that fails must
  * end the process, too.
+ *
+ * With the kind `rewrites` there are more outages, half of them in the middle of a rewrite. Some
+ * are orderly stops, and some starts are followed by another one at once, which must find the same
+ * keys.
  */
 #pragma once
 
@@ -23,6 +27,10 @@ struct sim_outages {
     uint32_t count;               /* so far                                           */
     uint64_t at_step;             /* of the world: the next one; 0 = the disk decides */
     uint32_t in_slices;           /* ... after so many more in which a command pauses */
+    uint32_t in_rewrite;          /* ... or in which a partition is half written      */
+    bool stopping;                /* as on SIGTERM; it is down already for the clients */
+    bool repeats;                 /* the start before this one served nobody ...      */
+    uint64_t digest;              /* ... and had these keys                           */
     bool down;
     uint64_t down_ns;  /* since when                                       */
     uint64_t error_ns; /* since when the disk has refused something; 0 = never */

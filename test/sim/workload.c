@@ -11,6 +11,7 @@
 #include "sim/fill.h"
 #include "sim/kept.h"
 #include "sim/kind.h"
+#include "sim/rewrite.h"
 #include "sim/roster.h"
 
 #define SAVES_ONE_IN 300     /* commands, where there is a log */
@@ -247,7 +248,8 @@ static void player_play(struct sim_player *player)
         watcher_play(player);
     else if (player->manner == SIM_LISTENER)
         listener_play(player);
-    else if (world->kind.keeps && !player->client.track && sim_one_in(world, SAVES_ONE_IN))
+    else if (world->kind.keeps && !player->client.track &&
+             sim_one_in(world, world->kind.rewrites ? 10 * SAVES_ONE_IN : SAVES_ONE_IN))
         sim_save(&player->client);
     else if (player->publisher && !player->client.track && sim_one_in(world, 4))
         sim_publisher_play(&workload->publishers, player->publisher, &player->client);
@@ -258,6 +260,8 @@ static void player_play(struct sim_player *player)
         sim_shared_hammer(&workload->shared, &player->client, player->hot);
     else if (shared && player->manner == SIM_OPERATOR)
         sim_shared_operate(&workload->shared, &player->client);
+    else if (shared && player->manner == SIM_POLITE && world->kind.rewrites && sim_one_in(world, 4))
+        sim_rewrites_play(&player->client);
     else if (shared && player->manner == SIM_POLITE)
         sim_shared_play(&workload->shared, &player->client);
     else

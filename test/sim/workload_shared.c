@@ -114,11 +114,6 @@ static void counter_play(struct sim_shared *shared, struct sim_client *client, u
     step_send(step, client, &command);
 }
 
-void sim_shared_hammer(struct sim_shared *shared, struct sim_client *client, uint32_t counter)
-{
-    counter_play(shared, client, counter, !sim_one_in(shared->world, 5));
-}
-
 /* ---- Groups ---- */
 
 static void group_written(struct sim_request *request, const struct sim_reply *reply)
@@ -181,6 +176,16 @@ static void group_write(struct sim_shared *shared, struct sim_client *client, ui
                           (int)sim_size(shared->world, 100), 0);
     }
     step_send(step, client, &command);
+}
+
+void sim_shared_hammer(struct sim_shared *shared, struct sim_client *client, uint32_t counter)
+{
+    if (shared->world->kind.rewrites) {
+        shared->last_value++;
+        group_write(shared, client, 0, 0, shared->groups[0].keys_count);
+        return;
+    }
+    counter_play(shared, client, counter, !sim_one_in(shared->world, 5));
 }
 
 static void group_play(struct sim_shared *shared, struct sim_client *client)

@@ -64,7 +64,7 @@ void sim_shared_limit(struct sim_shared *shared, struct sim_client *client, uint
 /* sim_shared_play - one random command on shared keys of database 0, where the client must be. */
 void sim_shared_play(struct sim_shared *shared, struct sim_client *client);
 
-/* sim_shared_hammer - one more INCR of a counter. */
+/* sim_shared_hammer - one more INCR of a counter; beside rewrites, an MSET of the first group. */
 void sim_shared_hammer(struct sim_shared *shared, struct sim_client *client, uint32_t counter);
 
 /* sim_shared_operate - one command of an operator: statistics, pauses, a memory limit that comes

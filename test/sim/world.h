@@ -88,6 +88,7 @@ struct sim_kind {
     bool late;             /* ... if they are a second old: `--durability async`          */
     bool crashes;          /* the node does, again and again                              */
     bool fills;            /* its disk becomes full, and has room again                   */
+    bool rewrites;         /* its logs are written anew all the time, and it stops meanwhile */
     uint32_t segment_size; /* of its log */
 };
 
