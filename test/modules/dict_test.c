@@ -266,6 +266,72 @@ Test(dict, a_scan_in_peace_returns_each_once)
         gf_dict_scan(&dict, test_random_next(&random), 10, visit, &seen);
 }
 
+#define MANY 60000u
+#define BUCKET_ENTRIES_MAX 100u /* keys in any order make about 45 */
+
+static void fill_many(struct gf_dict *set)
+{
+    char text[GF_I64_TEXT_MAX];
+
+    gf_dict_init(set, GF_DICT_KEYS, SEED);
+    for (uint32_t i = 0; i < MANY; i++)
+        gf_dict_put(set, (struct gf_bytes){.data = text, .size = gf_u64_format(text, i)}, NULL,
+                    NULL);
+}
+
+static void copy_visit(void *context, const struct gf_dict_entry *entry)
+{
+    char text[GF_PACKED_TEXT_MAX];
+
+    if (gf_dict_put(context, gf_packed_text(&entry->key, text), NULL, NULL) != GF_DICT_ADDED)
+        cr_fatal("an entry is refused");
+}
+
+/* SSCAN and SADD, or SUNIONSTORE: a bucket that is full would refuse members. */
+Test(dict, a_copy_in_the_order_of_a_scan_or_a_walk_has_short_buckets)
+{
+    struct gf_dict source, copy;
+    struct gf_dict_entry entry;
+    struct gf_dict_walk walk;
+
+    fill_many(&source);
+    gf_dict_init(&copy, GF_DICT_KEYS, SEED);
+    gf_dict_scan(&source, 0, UINT64_MAX, copy_visit, &copy);
+    cr_expect_eq(copy.count, MANY);
+    cr_expect_leq(copy.largest, BUCKET_ENTRIES_MAX);
+    gf_dict_deinit(&copy);
+    for (gf_dict_walk_init(&walk, &source); gf_dict_walk_next(&walk, &entry);)
+        copy_visit(&copy, &entry);
+    cr_expect_leq(copy.largest, BUCKET_ENTRIES_MAX);
+    gf_dict_deinit(&copy);
+    gf_dict_deinit(&source);
+}
+
+static void remove_visit(void *context, const struct gf_dict_entry *entry)
+{
+    char text[GF_PACKED_TEXT_MAX];
+
+    gf_dict_remove(context, gf_packed_text(&entry->key, text));
+}
+
+/* SSCAN and SREM: the table shrinks under the scan. */
+Test(dict, emptied_in_the_order_of_a_scan_has_short_buckets)
+{
+    struct gf_dict set, page;
+    uint64_t cursor = 0;
+
+    fill_many(&set);
+    do {
+        cr_assert_leq(set.largest, BUCKET_ENTRIES_MAX);
+        gf_dict_init(&page, GF_DICT_KEYS, SEED + 1);
+        cursor = gf_dict_scan(&set, cursor, 100, copy_visit, &page);
+        gf_dict_scan(&page, 0, UINT64_MAX, remove_visit, &set);
+        gf_dict_deinit(&page);
+    } while (cursor != 0);
+    cr_expect_eq(set.count, 0);
+    gf_dict_deinit(&set);
+}
+
 /* Every entry is drawn equally often: within six standard deviations. */
 Test(dict, random_entries_are_uniform)
 {
