@@ -71,7 +71,7 @@ struct kind {
 
 struct gf_pages {
     _Atomic bool is_in_hurry; /* see gf_pages_hurry */
-    pthread_mutex_t lock; /* over everything below, for writing */
+    pthread_mutex_t lock;     /* over everything below, for writing */
     struct gf_chunks source;
     struct kind kinds[KINDS];
 };

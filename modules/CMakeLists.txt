@@ -2,7 +2,7 @@ gf_library(modules
   exec.c registry.c registry_change.c registry_check.c category.c
   command.c command_info.c command_docs.c command_help.c
   access.c block.c column.c dump.c evict.c heap.c keyspace.c object.c packed.c purge.c
-  table.c table_walk.c walk.c
+  table.c table_size.c table_walk.c walk.c
   order.c order_inner.c order_leaf.c
   dict.c dict_expire.c dict_grow.c dict_store.c dict_walk.c
   strings.c strings_type.c strings_many.c strings_range.c strings_number.c strings_lcs.c

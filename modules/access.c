@@ -22,7 +22,8 @@
 #define LFU_TICK_BITS (GF_OBJECT_ACCESS_BITS - 8)
 #define LFU_TICK_MASK ((1u << LFU_TICK_BITS) - 1)
 #define MS_PER_MINUTE 60000u
-#define SAMPLE_TRIES 8u /* random buckets looked at for each that is used, when many are empty */
+#define SAMPLE_TRIES 8u   /* random buckets looked at for each that is used, when many are empty */
+#define SAMPLE_DRAWS 128u /* for one such bucket, in a table that is mostly holes */
 
 static uint32_t lru_ticks(uint64_t now_ms)
 {
@@ -174,6 +175,17 @@ static uint32_t bucket_candidates(const struct gf_bucket *bucket, enum gf_evicti
     return used;
 }
 
+/* NULL when no draw has hit one. */
+static const struct gf_bucket *bucket_draw(const struct gf_table *table, uint64_t *seed)
+{
+    const struct gf_bucket *bucket = NULL;
+    uint32_t lines = gf_table_lines(table);
+
+    for (uint32_t draws = 0; draws < SAMPLE_DRAWS && !bucket; draws++)
+        bucket = gf_table_line(table, (uint32_t)(((gf_random_next(seed) >> 32) * lines) >> 32));
+    return bucket;
+}
+
 uint32_t gf_keyspace_sample(struct gf_keyspace *keyspace, enum gf_eviction_policy policy,
                             uint64_t *seed, uint64_t now_ms, struct gf_victim *ret_victims,
                             uint32_t count)
@@ -184,8 +196,7 @@ uint32_t gf_keyspace_sample(struct gf_keyspace *keyspace, enum gf_eviction_polic
     if (lines == 0 || (policy_is_volatile(policy) && keyspace->volatile_count == 0))
         return 0;
     for (uint32_t tries = count * SAMPLE_TRIES; tries > 0 && sampled < count; tries--) {
-        uint32_t line = (uint32_t)(((gf_random_next(seed) >> 32) * lines) >> 32);
-        const struct gf_bucket *bucket = gf_table_line(&keyspace->table, line);
+        const struct gf_bucket *bucket = bucket_draw(&keyspace->table, seed);
         uint32_t slots = bucket ? bucket_candidates(bucket, policy) : 0;
 
         for (; slots && sampled < count; slots &= slots - 1) {

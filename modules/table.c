@@ -12,22 +12,21 @@
 #include "core/pages.h"
 #include "modules/table_parts.h"
 
-#define SLACK_BUCKETS 2u /* behind the home buckets of a table of whole segments */
-
-/* Load limits, in objects per bucket of 9 slots, times 32. */
-#define GROW_ABOVE 261u   /* 0.906 */
-#define SHRINK_BELOW 115u /* 0.4 */
-#define SHRINK_TO 216u    /* 0.75 */
-
 #define WRITES_PER_STEP 4u
 #define BUCKETS_PER_STEP 16u /* some 4 us */
 #define PREFETCH_OBJECTS 2u  /* buckets ahead whose objects are fetched while one is moved */
 #define PREFETCH_BUCKETS 3u  /* and ahead of those, the buckets themselves */
 
+#define WRITES_PER_SURVEY 16u /* of one segment */
+#define BUCKETS_PER_SURVEY 2u /* are moved in the time that takes */
+#define STEPS_PER_CROWDED 16u /* for an insert into a crowd */
+#define HOLES_AT_ONCE 256u    /* that the frontier passes: some 4 us */
+#define NOT_CROWDED UINT32_MAX
+
 #define KNOWN_BUCKETS 8u /* longer chains of full buckets are rare */
 
-static const struct gf_bucket empty_bucket;
-static struct gf_bucket *const empty_segments[1] = {(struct gf_bucket *)&empty_bucket};
+const struct gf_bucket gf_table_hole[GF_SEGMENT_BUCKETS] = {0};
+static struct gf_bucket *const empty_segments[1] = {(struct gf_bucket *)gf_table_hole};
 
 /* The table of a keyspace without objects: one bucket that is never written. */
 static struct gf_table_half half_empty(uint32_t buckets)
@@ -61,17 +60,17 @@ static void segment_give(const struct gf_table *table, struct gf_bucket *segment
     gf_pages_give(table->pages, segment);
 }
 
-/* Room in the directory for one more segment. */
-static void directory_reserve(struct gf_table_half *half)
+/* Room in the directory for `count` segments. */
+static void directory_reserve(struct gf_table_half *half, size_t count)
 {
     size_t used = half->allocated / GF_SEGMENT_BUCKETS;
-    size_t wanted = (half->buckets + SLACK_BUCKETS) / GF_SEGMENT_BUCKETS;
+    size_t wanted = (half->buckets + GF_TABLE_SLACK) / GF_SEGMENT_BUCKETS;
     struct gf_bucket **segments;
 
-    if (half->allocated > 0 && gf_alloc_size(half->segments) > used * sizeof(*segments))
+    if (half->allocated > 0 && gf_alloc_size(half->segments) >= count * sizeof(*segments))
         return;
-    if (wanted <= used)
-        wanted = used + 1;
+    if (wanted < count)
+        wanted = count;
     segments = gf_alloc_zero(GF_MEMORY_DATA, wanted * sizeof(*segments));
     if (half->allocated > 0) {
         memcpy(segments, half->segments, used * sizeof(*segments));
@@ -102,18 +101,31 @@ static void half_extend_small(struct gf_table_half *half)
     half->allocated = allocated;
 }
 
-/* Make bucket `index` exist. */
-static void half_reserve(const struct gf_table *table, struct gf_table_half *half, uint32_t index)
+static void half_extend(struct gf_table_half *half, uint32_t index)
 {
-    while (index >= half->allocated) {
-        if (gf_half_is_small(half) && half->allocated < GF_SEGMENT_BUCKETS) {
-            half_extend_small(half);
-            continue;
-        }
-        directory_reserve(half);
-        half->segments[half->allocated / GF_SEGMENT_BUCKETS] = segment_take(table);
-        half->allocated += GF_SEGMENT_BUCKETS;
+    while (gf_half_is_small(half) && half->allocated < GF_SEGMENT_BUCKETS) {
+        half_extend_small(half);
+        if (index < half->allocated)
+            return;
     }
+    directory_reserve(half, index / GF_SEGMENT_BUCKETS + 1);
+    for (; index >= half->allocated; half->allocated += GF_SEGMENT_BUCKETS)
+        half->segments[half->allocated / GF_SEGMENT_BUCKETS] = empty_segments[0];
+}
+
+/* Make all buckets up to `index` readable. */
+static inline void half_reserve(struct gf_table_half *half, uint32_t index)
+{
+    if (GF_UNLIKELY(index >= half->allocated))
+        half_extend(half, index);
+}
+
+/* Make bucket `index` writable. */
+static void half_fill_hole(const struct gf_table *table, struct gf_table_half *half, uint32_t index)
+{
+    half_reserve(half, index);
+    if (gf_half_is_hole(half, index))
+        half->segments[index / GF_SEGMENT_BUCKETS] = segment_take(table);
 }
 
 static void half_free_segment(const struct gf_table *table, struct gf_table_half *half,
@@ -125,7 +137,7 @@ static void half_free_segment(const struct gf_table *table, struct gf_table_half
         return;
     if (number == 0 && gf_half_is_small(half))
         gf_free(GF_MEMORY_DATA, segment);
-    else
+    else if (segment != gf_table_hole)
         segment_give(table, segment);
     half->segments[number] = NULL;
 }
@@ -169,13 +181,6 @@ static void slot_set(struct gf_bucket *bucket, uint32_t slot, const struct gf_ob
         bucket->meta |= GF_BUCKET_VOLATILE;
 }
 
-/* Count one more that passes by; at the limit the count is lost and stays. */
-static void bucket_pass(struct gf_bucket *bucket)
-{
-    if (gf_bucket_passed(bucket) < GF_BUCKET_PASSED)
-        bucket->meta++;
-}
-
 static void bucket_unpass(struct gf_bucket *bucket)
 {
     GF_ASSERT(gf_bucket_passed(bucket) > 0);
@@ -183,26 +188,43 @@ static void bucket_unpass(struct gf_bucket *bucket)
         bucket->meta--;
 }
 
-static void half_insert(const struct gf_table *table, struct gf_table_half *half, uint64_t hash,
-                        const struct gf_object *object)
+/* False when the bucket is full. */
+static inline bool bucket_put(struct gf_bucket *bucket, uint64_t hash,
+                              const struct gf_object *object)
+{
+    uint32_t empty = gf_bucket_match(bucket, 0);
+    uint32_t slot;
+
+    if (!empty)
+        return false;
+    slot = (uint32_t)__builtin_ctz(empty);
+    bucket->tags[slot] = gf_table_tag(hash);
+    slot_set(bucket, slot, object);
+    return true;
+}
+
+/* The home bucket must be readable. Each full bucket counts the object as passing; at the limit the
+ * count is lost and stays. Returns the first bucket where it was, or NOT_CROWDED. */
+__attribute__((always_inline)) static inline uint32_t half_insert(const struct gf_table *table,
+                                                                  struct gf_table_half *half,
+                                                                  uint64_t hash,
+                                                                  const struct gf_object *object)
 {
     uint32_t index = gf_half_home(half, hash);
+    uint32_t crowded = NOT_CROWDED;
 
-    for (;; index++) {
+    for (;; half_reserve(half, ++index)) {
         struct gf_bucket *bucket;
-        uint32_t empty;
 
-        half_reserve(table, half, index);
+        if (GF_UNLIKELY(gf_half_is_hole(half, index)))
+            half_fill_hole(table, half, index);
         bucket = gf_half_bucket(half, index);
-        empty = gf_bucket_match(bucket, 0);
-        if (empty) {
-            uint32_t slot = (uint32_t)__builtin_ctz(empty);
-
-            bucket->tags[slot] = gf_table_tag(hash);
-            slot_set(bucket, slot, object);
-            return;
-        }
-        bucket_pass(bucket);
+        if (bucket_put(bucket, hash, object))
+            return crowded;
+        if (GF_LIKELY(gf_bucket_passed(bucket) < GF_BUCKET_PASSED))
+            bucket->meta++;
+        else if (crowded == NOT_CROWDED)
+            crowded = index;
     }
 }
 
@@ -254,47 +276,74 @@ void gf_table_replace(const struct gf_table_place *place, struct gf_object *obje
 
 /* Growing and shrinking. */
 
-/* The number of home buckets nearest to `wanted` that leaves no segment half used. */
-static uint32_t buckets_round(uint64_t wanted)
+static void survey_reset(struct gf_table *table, bool is_dense)
 {
-    uint64_t segments;
-
-    if (wanted < GF_TABLE_SMALL_MAX)
-        return wanted < 1 ? 1 : (uint32_t)wanted;
-    segments = (wanted + SLACK_BUCKETS + GF_SEGMENT_BUCKETS / 2) / GF_SEGMENT_BUCKETS;
-    GF_ASSERT(segments < UINT32_MAX / GF_SEGMENT_BUCKETS);
-    return (uint32_t)(segments * GF_SEGMENT_BUCKETS) - SLACK_BUCKETS;
-}
-
-/* By a quarter. Who is in a hurry takes a half, and moves every object half as often. */
-static uint32_t buckets_larger(const struct gf_table *table)
-{
-    uint32_t buckets = table->half[0].buckets;
-    uint32_t more = buckets / (gf_pages_is_in_hurry(table->pages) ? 2 : 4);
-    uint32_t larger = buckets_round((uint64_t)buckets + more + 1);
-
-    return larger > buckets ? larger : buckets + GF_SEGMENT_BUCKETS;
+    table->frontier_bucket = 0;
+    table->overflow = 0;
+    table->writes = 0;
+    table->is_dense = is_dense;
 }
 
 static void table_change(struct gf_table *table, uint32_t buckets)
 {
     GF_ASSERT(!gf_table_is_changing(table));
+    survey_reset(table, false);
+    if (buckets == table->half[0].buckets)
+        return;
     table->half[1] = half_empty(buckets);
-    half_reserve(table, &table->half[1], 0);
+    half_reserve(&table->half[1], 0);
 }
 
-static void table_change_if_needed(struct gf_table *table)
+static bool table_is_underused(const struct gf_table *table)
 {
     uint32_t buckets = table->half[0].buckets;
-    uint32_t smaller;
 
-    if (table->count * 32 > (uint64_t)buckets * GROW_ABOVE) {
-        table_change(table, buckets_larger(table));
-    } else if (table->count * 32 < (uint64_t)buckets * SHRINK_BELOW && buckets > 1) {
-        smaller = buckets_round(table->count * 32 / SHRINK_TO + 1);
-        if (smaller < buckets)
-            table_change(table, smaller);
+    return table->count * 32 < (uint64_t)buckets * GF_TABLE_SHRINK_BELOW && buckets > 1;
+}
+
+static bool survey_is_due(const struct gf_table *table)
+{
+    return !gf_table_is_changing(table) && table_is_underused(table) &&
+           gf_table_needs_survey(table) && !table->is_dense;
+}
+
+/* One segment more; an empty one becomes a hole. After the last one the table shrinks. */
+static void survey_step(struct gf_table *table)
+{
+    struct gf_table_half *half = &table->half[0];
+    uint32_t number = table->frontier_bucket / GF_SEGMENT_BUCKETS;
+    enum gf_survey found = gf_table_survey_segment(table, half->segments[number]);
+
+    if (found == GF_SURVEY_DENSE) {
+        survey_reset(table, true);
+        return;
     }
+    if (found == GF_SURVEY_EMPTY) {
+        half_free_segment(table, half, number);
+        half->segments[number] = empty_segments[0];
+    }
+    table->frontier_bucket += GF_SEGMENT_BUCKETS;
+    if (table->frontier_bucket >= half->buckets)
+        table_change(table, gf_table_size_smaller(table));
+}
+
+static void table_shrink(struct gf_table *table)
+{
+    if (!gf_table_needs_survey(table)) {
+        table_change(table, gf_table_size_smaller(table));
+    } else if (++table->writes == WRITES_PER_SURVEY) {
+        table->writes = 0;
+        table->is_dense = false;
+        survey_step(table);
+    }
+}
+
+static inline void table_change_if_needed(struct gf_table *table)
+{
+    if (table->count * 32 > (uint64_t)table->half[0].buckets * GF_TABLE_GROW_ABOVE)
+        table_change(table, gf_table_size_larger(table));
+    else if (table_is_underused(table))
+        table_shrink(table);
 }
 
 /* An object that passed `home` by and lay in bucket `index` is gone from half[0]. */
@@ -349,7 +398,7 @@ static uint32_t bucket_move_home(struct gf_table *table, struct known *known, ui
             continue;
         bucket->tags[slot] = 0;
         passed_gone(old, home + 1, index);
-        half_insert(table, &table->half[1], hashes[slot], gf_bucket_object(bucket, slot));
+        (void)half_insert(table, &table->half[1], hashes[slot], gf_bucket_object(bucket, slot));
         moved++;
     }
     return moved;
@@ -412,18 +461,40 @@ void gf_table_prefetch_home(const struct gf_table *table, uint64_t hash)
     half_prefetch(half, gf_half_home(half, hash));
 }
 
+/* Hashes that are at home before bucket `next` of half[0] belong to half[1] from now on. */
+static inline void frontier_set(struct gf_table *table, uint32_t next)
+{
+    uint32_t buckets = table->half[0].buckets;
+
+    table->frontier = (((uint64_t)next << 32) + buckets - 1) / buckets;
+    half_reserve(&table->half[1], gf_half_home(&table->half[1], (table->frontier - 1) << 32));
+}
+
+/* The frontier is at the start of a segment. */
+static void frontier_pass_holes(struct gf_table *table)
+{
+    struct gf_table_half *old = &table->half[0];
+
+    for (uint32_t holes = 0; holes < HOLES_AT_ONCE; holes++) {
+        uint32_t index = table->frontier_bucket;
+
+        if (index + GF_SEGMENT_BUCKETS >= old->buckets || !gf_half_is_hole(old, index))
+            return;
+        half_free_segment(table, old, index / GF_SEGMENT_BUCKETS);
+        table->frontier_bucket += GF_SEGMENT_BUCKETS;
+        frontier_set(table, table->frontier_bucket);
+    }
+}
+
 /* Move the frontier by one bucket. */
 static void table_step_one(struct gf_table *table, struct known *known)
 {
     struct gf_table_half *old = &table->half[0];
     uint32_t next = table->frontier_bucket + 1;
-    uint64_t frontier = (((uint64_t)next << 32) + old->buckets - 1) / old->buckets;
 
     half_prefetch(old, table->frontier_bucket + PREFETCH_OBJECTS);
+    frontier_set(table, next);
     table_move_home(table, known);
-    /* Searches start at home buckets below the frontier: these must exist. */
-    half_reserve(table, &table->half[1], gf_half_home(&table->half[1], (frontier - 1) << 32));
-    table->frontier = frontier;
     table->frontier_bucket = next;
     if (next == old->buckets) {
         table_finish_change(table);
@@ -431,41 +502,74 @@ static void table_step_one(struct gf_table *table, struct known *known)
         table_change_if_needed(table);
     } else if (next % GF_SEGMENT_BUCKETS == 0) {
         half_free_segment(table, old, next / GF_SEGMENT_BUCKETS - 1);
+        frontier_pass_holes(table);
     }
 }
 
-bool gf_table_step(struct gf_table *table, uint32_t budget)
+static void table_move(struct gf_table *table, uint32_t budget)
 {
     struct known known;
 
-    if (!gf_table_is_changing(table))
-        return false;
     known_init(&known);
     for (uint32_t ahead = 0; ahead < PREFETCH_OBJECTS; ahead++)
         half_prefetch(&table->half[0], table->frontier_bucket + ahead);
     for (; budget > 0 && gf_table_is_changing(table); budget--)
         table_step_one(table, &known);
-    return gf_table_is_changing(table);
+}
+
+bool gf_table_step(struct gf_table *table, uint32_t budget)
+{
+    if (gf_table_is_changing(table)) {
+        table_move(table, budget);
+    } else {
+        for (uint64_t spent = 0; spent < budget && survey_is_due(table);
+             spent += BUCKETS_PER_SURVEY)
+            survey_step(table);
+    }
+    return gf_table_is_changing(table) || survey_is_due(table);
 }
 
 /* After each write: four buckets move for each, or the rest of the old table would fill up
  * meanwhile (near 100 % the chains of full buckets have no end); many together, so that memory is
  * waited for once. */
-static void table_changed(struct gf_table *table)
+static inline void table_changed(struct gf_table *table)
 {
     if (!gf_table_is_changing(table)) {
         table_change_if_needed(table);
     } else if (++table->writes == WRITES_PER_STEP) {
         table->writes = 0;
-        (void)gf_table_step(table, BUCKETS_PER_STEP);
+        table_move(table, BUCKETS_PER_STEP);
+    }
+}
+
+/* An insert has passed bucket `crowded`. Each such insert lengthens the chain, so a change that is
+ * under way hurries; but not within the crowd, where moving one bucket reads all of the chain. */
+__attribute__((noinline)) static void table_crowded(struct gf_table *table, uint32_t crowded)
+{
+    table->was_crowded = true;
+    if (!gf_table_is_changing(table))
+        table_change(table, gf_table_size_for_crowd(table, crowded));
+    for (uint32_t steps = 0; steps < STEPS_PER_CROWDED && gf_table_is_changing(table); steps++) {
+        const struct gf_bucket *next = gf_half_bucket(&table->half[0], table->frontier_bucket);
+
+        if (gf_bucket_passed(next) == GF_BUCKET_PASSED) {
+            table_move(table, BUCKETS_PER_STEP / WRITES_PER_STEP);
+            return;
+        }
+        table_move(table, BUCKETS_PER_STEP);
     }
 }
 
 void gf_table_insert(struct gf_table *table, uint64_t hash, struct gf_object *object)
 {
-    half_insert(table, &table->half[gf_table_half_of(table, hash)], hash, object);
+    uint32_t crowded =
+        half_insert(table, &table->half[gf_table_half_of(table, hash)], hash, object);
+
     table->count++;
-    table_changed(table);
+    if (GF_UNLIKELY(crowded != NOT_CROWDED))
+        table_crowded(table, crowded);
+    else
+        table_changed(table);
 }
 
 void gf_table_remove(struct gf_table *table, uint64_t hash, const struct gf_table_place *place)

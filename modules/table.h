@@ -18,7 +18,7 @@
  * The table grows (and shrinks) from the left: objects with a hash below `frontier` are already in
  * half[1], the new table, the others still in half[0]. Each write moves some home buckets. Buckets
  * are in segments of a page; those behind the frontier are freed, new ones taken as it goes, so
- * there never are two whole tables, nor a pause.
+ * there never are two whole tables, nor a pause. Segments without objects may be holes.
  */
 #pragma once
 
@@ -49,8 +49,7 @@ struct gf_bucket {
 
 _Static_assert(sizeof(struct gf_bucket) == 64, "a bucket is a cache line");
 
-/* One table. The segments of less than GF_SEGMENT_BUCKETS buckets are from gf_alloc; there is only
- * one then. */
+/* One table. With fewer than GF_SEGMENT_BUCKETS buckets, its only segment is from gf_alloc. */
 struct gf_table_half {
     struct gf_bucket **segments; /* owned; NULL where the frontier has passed */
     uint32_t buckets;            /* home buckets */
@@ -61,8 +60,11 @@ struct gf_table {
     struct gf_table_half half[2]; /* half[1] is in use only while the table changes its size */
     uint64_t frontier;            /* upper 32 bits of hashes: those below it are in half[1] */
     uint64_t count;               /* objects */
-    uint32_t frontier_bucket;     /* the first home bucket of half[0] that was not moved */
-    uint32_t writes;              /* since the last step, while the table changes its size */
+    uint32_t frontier_bucket;     /* the next home bucket of half[0] to be moved, or surveyed */
+    uint8_t writes;               /* since the last step of a move or a survey */
+    uint8_t overflow;             /* objects that the survey carries to the next segment */
+    bool is_dense;                /* the survey has failed, and waits for more writes */
+    bool was_crowded;             /* it has grown for a crowd (table_size.c) */
     uint64_t hash_seed;
     struct gf_pages *pages; /* borrowed; where segments come from */
 };
@@ -218,8 +220,7 @@ void gf_table_remove(struct gf_table *table, uint64_t hash, const struct gf_tabl
 /* gf_table_step - move the frontier by up to `budget` buckets; true when there is more to do. */
 bool gf_table_step(struct gf_table *table, uint32_t budget);
 
-/* All buckets by number, 0 .. gf_table_lines() - 1, in no useful order; NULL where there is
- * none. */
+/* All buckets by number, below gf_table_lines(), in no useful order; NULL where there is none. */
 static inline uint32_t gf_table_lines(const struct gf_table *table)
 {
     return table->half[0].allocated + table->half[1].allocated;
@@ -246,5 +247,4 @@ void gf_table_prefetch_home(const struct gf_table *table, uint64_t hash);
 
 /* gf_table_memory - bytes of the buckets and their directories. */
 size_t gf_table_memory(const struct gf_table *table);
-
 void gf_table_check(const struct gf_table *table);

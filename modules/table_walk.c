@@ -4,6 +4,8 @@
 #include "core/pages.h"
 #include "modules/table_parts.h"
 
+#define GATHER_HOLES_MAX 64u /* passed in one call */
+
 struct gf_bucket *gf_table_line(const struct gf_table *table, uint32_t number)
 {
     const struct gf_table_half *half = &table->half[0];
@@ -12,7 +14,8 @@ struct gf_bucket *gf_table_line(const struct gf_table *table, uint32_t number)
         number -= half->allocated;
         half = &table->half[1];
     }
-    if (number >= half->allocated || !half->segments[number / GF_SEGMENT_BUCKETS])
+    if (number >= half->allocated || !half->segments[number / GF_SEGMENT_BUCKETS] ||
+        gf_half_is_hole(half, number))
         return NULL;
     return gf_half_bucket(half, number);
 }
@@ -56,14 +59,29 @@ static bool half_gather(const struct gf_table *table, uint64_t hash, uint64_t en
     return true;
 }
 
+/* The home bucket behind `home`, or behind the holes that begin there. */
+static uint32_t half_next_home(const struct gf_table_half *half, uint32_t home)
+{
+    uint32_t next = home;
+
+    for (uint32_t holes = 0; holes < GATHER_HOLES_MAX; holes++) {
+        if (next >= half->allocated || !gf_half_is_hole(half, next))
+            break;
+        next += GF_SEGMENT_BUCKETS - next % GF_SEGMENT_BUCKETS;
+    }
+    if (next == home)
+        return home + 1;
+    return next < half->buckets ? next : half->buckets;
+}
+
 uint32_t gf_table_gather(const struct gf_table *table, uint64_t hash,
                          struct gf_table_entry *ret_entries, uint64_t *ret_next)
 {
     uint32_t which = gf_table_half_of(table, hash);
     const struct gf_table_half *half = &table->half[which];
-    uint64_t home = gf_half_home(half, hash);
+    uint64_t next = half_next_home(half, gf_half_home(half, hash));
     uint64_t begin = hash >> 32;
-    uint64_t end = (((home + 1) << 32) + half->buckets - 1) / half->buckets;
+    uint64_t end = ((next << 32) + half->buckets - 1) / half->buckets;
     uint32_t count;
 
     if (which == 1 && end > table->frontier)
@@ -78,19 +96,19 @@ uint32_t gf_table_gather(const struct gf_table *table, uint64_t hash,
 
 static size_t half_memory(const struct gf_table_half *half)
 {
-    if (half->allocated == 0)
-        return 0;
-    return (size_t)half->allocated * sizeof(struct gf_bucket) + gf_alloc_size(half->segments);
+    size_t size = half->allocated > 0 ? gf_alloc_size(half->segments) : 0;
+
+    if (half->allocated < GF_SEGMENT_BUCKETS)
+        return size + half->allocated * sizeof(struct gf_bucket);
+    for (uint32_t index = 0; index < half->allocated; index += GF_SEGMENT_BUCKETS)
+        if (half->segments[index / GF_SEGMENT_BUCKETS] && !gf_half_is_hole(half, index))
+            size += GF_PAGE_SIZE;
+    return size;
 }
 
 size_t gf_table_memory(const struct gf_table *table)
 {
-    size_t size = half_memory(&table->half[0]) + half_memory(&table->half[1]);
-
-    /* Segments behind the frontier are gone. */
-    if (gf_table_is_changing(table) && !gf_half_is_small(&table->half[0]))
-        size -= (size_t)table->frontier_bucket / GF_SEGMENT_BUCKETS * GF_PAGE_SIZE;
-    return size;
+    return half_memory(&table->half[0]) + half_memory(&table->half[1]);
 }
 
 static uint64_t half_check(const struct gf_table *table, uint32_t which)
@@ -139,7 +157,7 @@ static void half_check_passed(const struct gf_table *table, uint32_t which)
         if (gf_bucket_passed(bucket) == GF_BUCKET_PASSED)
             return;
         /* What is left in buckets that have been moved means nothing. */
-        if (which == 1 || index >= table->frontier_bucket)
+        if (which == 1 || !gf_table_is_changing(table) || index >= table->frontier_bucket)
             passed += gf_bucket_passed(bucket);
         for (uint32_t used = gf_bucket_used(bucket); used; used &= used - 1) {
             uint32_t slot = (uint32_t)__builtin_ctz(used);

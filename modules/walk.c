@@ -10,6 +10,7 @@
 #define SCAN_BUCKETS_MIN 64u         /* …and so many more, then gives up until the next call */
 #define RANDOM_CANDIDATES 16u        /* keys in a row from which a random one is chosen */
 #define RANDOM_BUCKETS_MAX 4096u
+#define RANDOM_BUCKETS_EMPTY 64u    /* without a key, then a large table is tried elsewhere */
 #define DYING_ELEMENTS_PER_STEP 16u /* cost about as much as moving one bucket */
 
 /* A scan in the making. */
@@ -47,8 +48,9 @@ static bool scan_entries(struct scan *scan, const struct gf_table_entry *entries
 }
 
 uint64_t gf_keyspace_scan_while(struct gf_keyspace *keyspace, uint64_t cursor, uint32_t count,
-                          uint64_t now_ms, bool (*visit)(void *context, struct gf_object *object),
-                          void *context)
+                                uint64_t now_ms,
+                                bool (*visit)(void *context, struct gf_object *object),
+                                void *context)
 {
     struct scan scan = {.keyspace = keyspace,
                         .count = count ? count : 1,
@@ -119,6 +121,9 @@ struct gf_object *gf_keyspace_random(struct gf_keyspace *keyspace, uint64_t seed
             if (!gf_keyspace_is_expired(keyspace, entries[i].object, now_ms))
                 live[count++] = entries[i].object;
         hash = next == HASH_END ? 0 : next << 32; /* round and round: few keys are met again */
+        if (count == 0 && budget % RANDOM_BUCKETS_EMPTY == 1 &&
+            gf_table_lines(&keyspace->table) > RANDOM_BUCKETS_MAX)
+            hash = gf_random_next(&seed);
     }
     return count ? live[gf_random_next(&seed) % count] : NULL;
 }
