@@ -47,20 +47,20 @@ static void explain(const char *dir, int error, char *ret_why, size_t why_size)
 static int datadir_parse(struct gf_bytes text, struct gf_datadir *ret_datadir)
 {
     char copy[TEXT_SIZE];
-    unsigned version;
-    unsigned long long node, partitions, cores, hash_seed, layout;
+    size_t size = text.size < sizeof(copy) ? text.size : sizeof(copy) - 1;
+    unsigned long long version, node, partitions, cores, hash_seed, layout;
 
-    if (text.size >= sizeof(copy))
-        return GF_ECORRUPT;
-    memcpy(copy, text.data, text.size);
-    copy[text.size] = '\0';
-    if (sscanf(copy,
-               "gofish-data %u\nnode %llx\npartitions %llu\ncores %llu\nhash-seed %llx\n"
+    memcpy(copy, text.data, size);
+    copy[size] = '\0';
+    /* The first line decides: a later version may have anything behind it. */
+    if (sscanf(copy, "gofish-data %llu", &version) == 1 && version > VERSION)
+        return GF_EUNSUPPORTED;
+    if (size < text.size ||
+        sscanf(copy,
+               "gofish-data %llu\nnode %llx\npartitions %llu\ncores %llu\nhash-seed %llx\n"
                "layout %llu\n",
                &version, &node, &partitions, &cores, &hash_seed, &layout) != 6)
         return GF_ECORRUPT;
-    if (version > VERSION)
-        return GF_EUNSUPPORTED;
     if (node == 0 || partitions == 0 || cores == 0 || cores > UINT16_MAX || layout == 0)
         return GF_ECORRUPT;
     *ret_datadir = (struct gf_datadir){.node = node,
@@ -196,21 +196,33 @@ static void log_remove(void *context, const char *name)
         removal->error = gf_journal_remove(removal->driver, path);
 }
 
-static void log_ignore(void *context, const char *name)
+/* A first start that ended before any core had a log: there is no data. */
+static bool is_unused(const struct gf_settings *settings, const struct gf_datadir *datadir,
+                      struct gf_driver *driver)
 {
-    (void)context;
-    (void)name;
+    char path[GF_DATADIR_PATH_MAX];
+
+    for (uint16_t core = 0; !datadir->has_logs && core < datadir->cores; core++) {
+        gf_datadir_log(settings->dir, datadir->layout, core, path);
+        if (gf_journal_exists(driver, path))
+            return false;
+    }
+    return !datadir->has_logs;
 }
 
-/* A first start that ended early has left none. */
-static bool logs_exist(const struct gf_settings *settings, const struct gf_datadir *datadir,
-                       struct gf_driver *driver)
+/* A first start that ended before all cores had a log: the missing ones are empty. The others stay,
+ * since they may hold data. */
+static int logs_add_missing(const struct gf_settings *settings, const struct gf_datadir *datadir,
+                            struct gf_driver *driver)
 {
-    char dir[GF_DATADIR_PATH_MAX];
+    char path[GF_DATADIR_PATH_MAX];
+    int error = GF_OK;
 
-    (void)snprintf(dir, sizeof(dir), "%s/logs-%llu", settings->dir,
-                   (unsigned long long)datadir->layout);
-    return driver->ops->dir_list(driver, dir, log_ignore, NULL) != GF_ENOENT;
+    for (uint16_t core = 0; !datadir->has_logs && core < datadir->cores && error == GF_OK; core++) {
+        gf_datadir_log(settings->dir, datadir->layout, core, path);
+        error = driver->ops->dir_make(driver, path);
+    }
+    return error;
 }
 
 /* The logs of a layout that is not the data; fine if there are none. */
@@ -298,6 +310,13 @@ int gf_datadir_open(const struct gf_settings *settings, uint16_t cores, struct g
             return error;
         error = datadir_make(driver, path, &datadir);
         datadir.is_new = true;
+    } else if (error == GF_OK && is_unused(settings, &datadir, driver)) {
+        datadir.partitions = settings->partitions;
+        datadir.cores = cores;
+        datadir.is_new = true;
+        error = logs_remove(settings, datadir.layout, driver);
+        if (error == GF_OK)
+            error = datadir_write(driver, path, &datadir);
     } else if (error == GF_OK) {
         error = datadir_check(&datadir, settings, ret_why, why_size);
         if (error == GF_OK)
@@ -308,10 +327,8 @@ int gf_datadir_open(const struct gf_settings *settings, uint16_t cores, struct g
         error = logs_remove(settings, datadir.layout - 1, driver);
         if (error == GF_OK)
             error = logs_remove(settings, datadir.layout + 1, driver);
-        if (error == GF_OK && datadir.cores != cores && !logs_exist(settings, &datadir, driver)) {
-            datadir.cores = cores;
-            error = datadir_write(driver, path, &datadir);
-        }
+        if (error == GF_OK)
+            error = logs_add_missing(settings, &datadir, driver);
     }
     if (error != GF_OK) {
         explain(settings->dir, error, ret_why, why_size);

@@ -9,7 +9,9 @@
  *     logs complete
  *
  * The last line comes when all cores have begun their logs: one that is missing then is lost, and
- * no server starts without it. (What an older version has written has no such line.)
+ * no server starts without it. (What an older version has written has no such line.) Without
+ * the line a missing log is an empty one, and a directory with no log at all is begun again, with
+ * the cores and partitions of this start.
  *
  * Beside it are the logs, logs-1/core-0 and so on. Who starts with other cores writes new ones,
  * logs-2, and names them here when they are complete (loading.h): so the file says which logs are

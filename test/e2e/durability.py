@@ -497,6 +497,38 @@ class WrongUse(unittest.TestCase):
             with server.client() as client:
                 self.assertEqual(client.call("DBSIZE"), resp.number(0))
 
+    def test_other_cores_after_a_first_start_that_ended_between_two_logs(self):
+        """What is in the log that there is, stays: the key is the second core's."""
+        with self.start(cores=2) as server:
+            server.end()
+            self.forget_logs(server)
+            shutil.rmtree(os.path.join(server.directory, "logs-1", "core-0"))
+            server.cores = 1
+            server.restart(*durable.options(binary(), "async"))
+            self.check(server)
+
+    def test_a_first_start_that_made_no_log_is_begun_again(self):
+        """With other partitions, too."""
+        with self.start(cores=2) as server:
+            server.end()
+            self.forget_logs(server)
+            logs = pathlib.Path(server.directory, "logs-1")
+            shutil.rmtree(logs / "core-0")
+            for path in list(logs.rglob("*.log")):
+                path.rename(path.with_suffix(".new"))
+            server.cores = 1
+            server.restart(*durable.options(binary(), "async"), "--partitions", 64)
+            self.assertEqual(os.listdir(logs), ["core-0"])
+
+    def test_a_description_of_a_later_version(self):
+        """Its first line decides."""
+        with tempfile.TemporaryDirectory() as directory:
+            path = pathlib.Path(directory, "gofish")
+            for rest in ("", "cluster 7\n", "peer 1\n" * 1000):
+                for version, pattern in ((2, "written by a newer gofish"), (1, "damaged")):
+                    path.write_text(f"gofish-data {version}\n{rest}")
+                    self.refused(pattern, directory)
+
     def test_another_number_of_partitions(self):
         with self.start("--partitions", 64) as server:
             server.end()
