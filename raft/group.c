@@ -9,6 +9,10 @@
 #include "raft/step.h"
 #include "raft/wal.h"
 
+/* The library counts the entries since its last snapshot in 32 bits. A group that is alone sends
+ * none of them again, so they are released by their number, whether the log is rewritten or not. */
+#define SNAPSHOT_ENTRIES 65536u
+
 void gf_group_init(struct gf_group *group, uint16_t id, uint64_t node)
 {
     GF_ASSERT(node != 0);
@@ -191,14 +195,26 @@ void gf_group_campaign(struct gf_group *group, struct gf_wal *wal)
         group_write_first(group);
 }
 
-void gf_group_lead(struct gf_group *group, uint64_t now_ms)
+/* All entries are applied. To the library it is as if there were a snapshot of them: it takes the
+ * place of their list. The library takes the configuration. */
+static struct raft_snapshot_metadata group_snapshot(struct gf_group *group)
 {
     struct raft_buffer payload = {group->members.data, group->members.size};
-    struct raft_snapshot_metadata log = {
+    struct raft_snapshot_metadata snapshot = {
         .index = group->last_index,
         .term = group->last_term,
         .configuration_index = group->members_index,
     };
+    int error = raft_configuration_decode(&payload, &snapshot.configuration);
+
+    GF_ASSERT(error == 0);
+    group->snapshot_index = group->last_index;
+    return snapshot;
+}
+
+void gf_group_lead(struct gf_group *group, uint64_t now_ms)
+{
+    struct raft_snapshot_metadata log = group_snapshot(group);
     struct raft_event event = {
         .time = now_ms,
         .type = RAFT_START,
@@ -207,17 +223,12 @@ void gf_group_lead(struct gf_group *group, uint64_t now_ms)
                   .metadata = &log,
                   .start_index = group->last_index + 1},
     };
-    int error;
 
     GF_ASSERT(group->state == GF_GROUP_CAMPAIGNING);
     GF_ASSERT(group->last_index > 0);
 
     group->persisted_index = group->last_index;
-    error = raft_configuration_decode(&payload, &log.configuration);
-    GF_ASSERT(error == 0);
     gf_step_open(group);
-    /* All entries are applied. To the library it is as if there were a snapshot of them: it takes
-     * the place of their list, and takes the configuration. */
     gf_step(group, &event);
     GF_ASSERT(raft_state(group->raft) == RAFT_LEADER);
     GF_ASSERT(group->commit_index == group->last_index);
@@ -275,4 +286,10 @@ void gf_group_persisted(struct gf_group *group, uint64_t now_ms)
     gf_step(group, &event);
     group->persisted_index = group->last_index;
     GF_ASSERT(group->commit_index == group->last_index);
+    if (group->last_index - group->snapshot_index < SNAPSHOT_ENTRIES)
+        return;
+    event.type = RAFT_SNAPSHOT;
+    event.snapshot.metadata = group_snapshot(group);
+    event.snapshot.trailing = 0;
+    gf_step(group, &event);
 }

@@ -8,7 +8,7 @@
  *          RESTORING ----------------> CAMPAIGNING ------------------> LEADING
  *
  *   RESTORING   -> CAMPAIGNING  [gf_group_campaign]  the log was read to its end
- *   CAMPAIGNING -> LEADING      [gf_group_lead]      term and vote are durable
+ *   CAMPAIGNING -> LEADING      [gf_group_lead]      term and vote are durable, or wait for room
  *
  * Today a group is alone: its one voter is this node. So what is durable is committed, also what a
  * former run wrote, it leads as soon as it can, and it has no timeout to wait for.
@@ -56,6 +56,7 @@ struct gf_group {
     uint64_t last_term;       /* and its term                                                */
     uint64_t persisted_index; /* as far as that is durable                                   */
     uint64_t commit_index;    /* as far as it is agreed on; never falls                      */
+    uint64_t snapshot_index;  /* the library keeps track of the entries behind this one       */
     bool is_cut;              /* entries from before its first one were released             */
     uint64_t members_index;   /* of the last entry with members; 0 = there is none           */
     struct gf_buf members;    /* its payload                                                 */
@@ -74,7 +75,8 @@ void gf_group_deinit(struct gf_group *group);
 const char *gf_group_restore(struct gf_group *group, const struct gf_record *record);
 
 /* gf_group_campaign - write a term that never was, and our vote for ourselves; the first entry,
- * too, when the log is empty. It must be durable before gf_group_lead. */
+ * too, when the log is empty. It must be durable before gf_group_lead, unless the group is
+ * alone. */
 void gf_group_campaign(struct gf_group *group, struct gf_wal *wal);
 void gf_group_lead(struct gf_group *group, uint64_t now_ms);
 

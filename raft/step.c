@@ -137,10 +137,13 @@ static void step_check(const struct gf_group *group, const struct raft_event *ev
         GF_ASSERT(event->persisted_entries.index > group->persisted_index);
         GF_ASSERT(event->persisted_entries.index <= group->last_index);
         break;
+    case RAFT_SNAPSHOT:
+        GF_ASSERT(event->snapshot.metadata.index <= group->commit_index);
+        GF_ASSERT(group->members_index <= group->commit_index);
+        break;
     case RAFT_RECEIVE:
     case RAFT_PERSISTED_SNAPSHOT:
     case RAFT_CONFIGURATION:
-    case RAFT_SNAPSHOT:
     case RAFT_TIMEOUT:
     case RAFT_CATCH_UP:
     case RAFT_TRANSFER:

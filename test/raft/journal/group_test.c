@@ -2,6 +2,7 @@
 #include "raft/group.h"
 
 #include <criterion/criterion.h>
+#include <raft.h>
 #include <string.h>
 
 #include "core/error.h"
@@ -175,6 +176,32 @@ Test(group, begins_at_the_first_beginning_that_is_whole)
     cr_assert(group.is_cut);
     group_close();
     gf_buf_deinit(&members);
+}
+
+/* The library counts entries in 32 bits, and one busy partition has more within weeks. */
+Test(group, goes_on_after_four_billion_entries)
+{
+    const uint64_t count = 70000;
+    const uint64_t start = (UINT64_C(1) << 32) - count;
+
+    group_lead();
+    wal_memory_format(true);
+    group.last_index = start;
+    gf_group_begin(&group);
+    gf_wal_write(wal);
+    wal_memory_sync();
+    group_close();
+    for (uint64_t run = 1; run <= 2; run++) {
+        group_lead();
+        for (uint64_t i = 0; i < 2 * count; i++) {
+            group_submit("x");
+            if (run == 1 && i == 0) /* as if it had led since the first entry */
+                group.raft->trail.offset = group.raft->trail.snapshot.index = 1;
+            group_sync();
+        }
+        cr_assert_eq(group.commit_index, start + run * 2 * count);
+        group_close();
+    }
 }
 
 /* Whatever a damaged log says, it is told and not believed. */

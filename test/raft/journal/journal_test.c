@@ -611,7 +611,7 @@ static void model_write(struct model *model)
 
 static void model_sync(struct model *model)
 {
-    strcat(model->settled, model->flying);
+    memmove(model->settled + strlen(model->settled), model->flying, strlen(model->flying) + 1);
     model->flying[0] = '\0';
 }
 
