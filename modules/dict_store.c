@@ -240,9 +240,9 @@ void gf_dict_save(const struct gf_dict *dict, struct gf_saver *saver)
 
 /* Loading. */
 
-/* One entry into the bucket at `index`, where it must belong and not be yet. */
-static bool entry_load(struct gf_dict *dict, uint32_t index, bool expiring,
-                       struct gf_loader *loader)
+/* One entry that is not there yet. It goes to the bucket that it was saved from, unless another
+ * server has saved it: that has another hash seed. */
+static bool entry_load(struct gf_dict *dict, bool expiring, struct gf_loader *loader)
 {
     struct gf_bytes key = gf_load_bytes(loader);
     struct gf_packed_draft key_draft;
@@ -258,9 +258,9 @@ static bool entry_load(struct gf_dict *dict, uint32_t index, bool expiring,
     if (!gf_loader_ok(loader) || key.size > GF_PACKED_SIZE_MAX || draft.expire_ms > INT64_MAX)
         return false;
     gf_packed_draft(key, &key_draft);
-    if (gf_dict_locate(dict, &key_draft, &place) || place.index != index)
+    if (gf_dict_locate(dict, &key_draft, &place))
         return false;
-    return gf_dict_append(dict, index, &key_draft, &draft);
+    return gf_dict_append(dict, place.index, &key_draft, &draft);
 }
 
 static bool bucket_load(struct gf_dict *dict, uint32_t index, struct gf_loader *loader)
@@ -272,7 +272,7 @@ static bool bucket_load(struct gf_dict *dict, uint32_t index, struct gf_loader *
         (expiring && (dict->kind != GF_DICT_BYTES || meta == 1)))
         return false;
     for (uint64_t i = 0; i < meta / 2; i++) {
-        if (!entry_load(dict, index, expiring, loader))
+        if (!entry_load(dict, expiring, loader))
             return false;
     }
     /* It may be `expiring` although no entry has an expiry any more. */
@@ -290,12 +290,13 @@ static bool buckets_load(struct gf_dict *dict, uint64_t buckets_count, struct gf
     for (uint32_t index = 0; index < dict->buckets_count; index++)
         if (!bucket_load(dict, index, loader))
             return false;
-    if (largest < dict->largest || largest > GF_DICT_BUCKET_COUNT_MAX)
+    if (largest > GF_DICT_BUCKET_COUNT_MAX)
         return false;
     /* Far fewer entries than a table of this size ever has: looking for one would take for ever. */
     if (dict->count < dict->buckets_count / LOAD_LOADED_MIN + 1)
         return false;
-    dict->largest = (uint16_t)largest;
+    if (largest > dict->largest)
+        dict->largest = (uint16_t)largest;
     return true;
 }
 

@@ -484,6 +484,25 @@ Test(dict, copies_and_loaded_ones_go_on_the_same)
     gf_buf_deinit(&bytes);
 }
 
+/* DUMP on one server, RESTORE on another. */
+Test(dict, is_loaded_under_another_seed)
+{
+    struct test_random random = {.state = 6};
+    struct gf_buf bytes = {0};
+    struct gf_loader loader;
+    struct gf_dict loaded;
+
+    grow_for_saves(&random);
+    save(&dict, &bytes);
+    loader =
+        (struct gf_loader){.at = bytes.data, .end = bytes.data + bytes.size, .hash_seed = SEED + 1};
+    cr_assert(gf_dict_load(&loaded, GF_DICT_BYTES, &loader));
+    gf_dict_check(&loaded);
+    expect_all(&loaded);
+    gf_dict_deinit(&loaded);
+    gf_buf_deinit(&bytes);
+}
+
 /* Saved bytes come from anybody: whatever was changed in them, the result is a sound dict or
  * none. */
 Test(dict, load_survives_any_bytes)
