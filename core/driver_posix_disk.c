@@ -4,10 +4,12 @@
 #include <fcntl.h>
 #include <libgen.h>
 #include <limits.h>
+#include <linux/fs.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -133,6 +135,11 @@ int gf_posix_file_open(struct gf_driver *driver, const char *path, uint32_t flag
      * the file goes through the cache. */
     if (flags & GF_FILE_DIRECT)
         (void)fcntl(handle, F_SETFL, fcntl(handle, F_GETFL) | O_DIRECT);
+    if ((flags & GF_FILE_SYNC) && fdatasync(handle) < 0) {
+        error = gf_posix_error(errno);
+        close(handle);
+        return error;
+    }
     if (!(flags & GF_FILE_CREATE))
         return handle;
     error = gf_posix_dir_sync(path);
@@ -167,12 +174,25 @@ static int file_allocate_by_writing(int handle, uint64_t size)
     return system_error == 0 ? GF_OK : gf_posix_error(system_error);
 }
 
+/* With copy-on-write, an allocated block is reserved for its first write only. btrfs can turn that
+ * off for a file that is still empty (chattr +C); other file systems refuse or ignore the flag. */
+static void file_overwrite_in_place(int handle)
+{
+    int flags = 0;
+
+    if (ioctl(handle, FS_IOC_GETFLAGS, &flags) < 0)
+        return;
+    flags |= FS_NOCOW_FL;
+    (void)ioctl(handle, FS_IOC_SETFLAGS, &flags);
+}
+
 /* That they have their place survives a power cut from the first sync write on. */
 int gf_posix_file_allocate(struct gf_driver *driver, int handle, uint64_t size)
 {
     int error;
 
     (void)driver;
+    file_overwrite_in_place(handle);
     do {
         error = fallocate(handle, 0, 0, (off_t)size) == 0 ? 0 : errno;
     } while (error == EINTR);

@@ -142,6 +142,12 @@ out:
     return error;
 }
 
+/* Why a write or a sync has just failed. */
+static int write_error(void)
+{
+    return gf_posix_error(errno) == GF_ENOSPACE ? GF_ENOSPACE : GF_EIO;
+}
+
 static int file_write_synced(int file, struct gf_bytes content)
 {
     while (content.size > 0) {
@@ -150,11 +156,11 @@ static int file_write_synced(int file, struct gf_bytes content)
         if (count < 0 && errno == EINTR)
             continue;
         if (count <= 0)
-            return GF_EIO;
+            return count < 0 ? write_error() : GF_EIO;
         content.data += count;
         content.size -= (size_t)count;
     }
-    return fsync(file) == 0 ? GF_OK : GF_EIO;
+    return fsync(file) == 0 ? GF_OK : write_error();
 }
 
 /* An empty file that whoever may not read `path` may not read either. */

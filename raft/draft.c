@@ -45,6 +45,10 @@ static int file_open(struct gf_draft *draft)
     if (!draft->tail.is_used)
         flags |= GF_FILE_CREATE;
     draft->tail.handle = driver->ops->file_open(driver, path, flags);
+    if (draft->tail.handle == GF_EEXIST) { /* a full disk can refuse to remove a draft, too */
+        error = driver->ops->file_remove(driver, path);
+        draft->tail.handle = error == GF_OK ? driver->ops->file_open(driver, path, flags) : error;
+    }
     if (draft->tail.handle < 0)
         return draft->tail.handle;
     if (!draft->tail.is_used)
@@ -104,6 +108,6 @@ void gf_draft_discard(struct gf_draft *draft)
     GF_ASSERT(draft->header == NULL);
     draft_path(draft, path, false);
     driver->ops->file_close(driver, draft->tail.handle);
-    (void)driver->ops->file_remove(driver, path); /* the next opening does it */
+    (void)driver->ops->file_remove(driver, path); /* or the next draft or opening does */
     draft->tail.handle = -1;
 }

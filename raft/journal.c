@@ -362,6 +362,19 @@ static void journal_durable(struct gf_wal_owner *owner)
         journal_write_done(journal);
 }
 
+/* A start does not wait for room: what was read can be served. A group that is alone may lead
+ * before its term is durable, since nobody else hears of it, and its entries lie behind it in the
+ * log. */
+static void journal_stalled(struct gf_wal_owner *owner)
+{
+    struct gf_journal *journal = gf_container(owner, struct gf_journal, wal_owner);
+
+    if (journal->state == JOURNAL_CAMPAIGNING)
+        journal_campaign_done(journal);
+    else if (journal->state == JOURNAL_OPEN)
+        journal->owner->settled(journal->owner);
+}
+
 static void journal_failed(struct gf_wal_owner *owner, int error, const char *reason)
 {
     struct gf_journal *journal = gf_container(owner, struct gf_journal, wal_owner);
@@ -483,6 +496,7 @@ struct gf_journal *gf_journal_open(struct gf_core *core, const struct gf_journal
         .opened = journal_read_done,
         .durable = journal_durable,
         .failed = journal_failed,
+        .stalled = journal_stalled,
     };
     journal->wal = gf_wal_open(core, &wal_options, &journal->wal_owner);
     return journal;
@@ -506,7 +520,7 @@ void gf_journal_leave(struct gf_journal *journal)
 void gf_journal_close(struct gf_journal *journal)
 {
     GF_ASSERT(journal->state >= JOURNAL_OPEN);
-    GF_ASSERT(journal->state >= JOURNAL_FAILED ||
+    GF_ASSERT(journal->state >= JOURNAL_FAILED || gf_journal_is_stalled(journal) ||
               gf_journal_settled(journal) == gf_journal_position(journal));
 
     gf_core_defer_cancel(journal->core, &journal->turn_end);
@@ -567,6 +581,16 @@ uint64_t gf_journal_appended(const struct gf_journal *journal)
 size_t gf_journal_room(const struct gf_journal *journal)
 {
     return gf_wal_is_full(journal->wal) ? gf_wal_room(journal->wal) : SIZE_MAX;
+}
+
+bool gf_journal_is_blocked(const struct gf_journal *journal)
+{
+    return gf_wal_is_blocked(journal->wal);
+}
+
+bool gf_journal_is_stalled(const struct gf_journal *journal)
+{
+    return gf_wal_is_stalled(journal->wal);
 }
 
 uint64_t gf_journal_placed(const struct gf_journal *journal)

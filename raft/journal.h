@@ -35,7 +35,7 @@ struct gf_journal_owner {
      * operator, and nothing but gf_journal_close may follow, after this call. When it is open:
      * "", or what the operator may want to know of its end. */
     void (*opened)(struct gf_journal_owner *owner, int error, const char *reason);
-    /* gf_journal_settled has grown. */
+    /* gf_journal_settled has grown, or a batch has found no room on the disk. */
     void (*settled)(struct gf_journal_owner *owner);
     /* The disk refused a write. The process must end: it cannot promise anything any more. */
     void (*failed)(struct gf_journal_owner *owner, int error, const char *reason);
@@ -103,6 +103,11 @@ uint64_t gf_journal_appended(const struct gf_journal *journal);
 /* gf_journal_room - bytes that the disk is sure to take; SIZE_MAX: it has more than enough. */
 size_t gf_journal_room(const struct gf_journal *journal);
 
+/* gf_journal_is_blocked - the disk is so full that it takes no write at all (raft/wal.h).
+ * gf_journal_is_stalled - a batch waits for room, and nothing is in flight until the next try. */
+bool gf_journal_is_blocked(const struct gf_journal *journal);
+bool gf_journal_is_stalled(const struct gf_journal *journal);
+
 /* gf_journal_look_for_room - now and then, while the disk has not enough: there may be more, though
  * nothing is written. May fail, as a write. gf_journal_busy - it does, or writes, or a
  * file that nobody needs is being removed. */
@@ -125,8 +130,8 @@ uint64_t gf_journal_past(const struct gf_journal *journal);
 uint64_t gf_journal_left(const struct gf_journal *journal);
 
 /* gf_journal_leave - it will be closed: what can wait for the next start is not begun any more.
- * gf_journal_close - everything must be settled, or it has failed, and it is not busy. Not inside a
- * call to the owner. */
+ * gf_journal_close - everything must be settled, or it has failed, and it is not busy; or it is
+ * stalled, and what waits is dropped. Not inside a call to the owner. */
 void gf_journal_leave(struct gf_journal *journal);
 void gf_journal_close(struct gf_journal *journal);
 

@@ -13,6 +13,19 @@ static struct gf_driver *driver_of(const struct gf_mend *mend)
     return mend->segments->core->driver;
 }
 
+/* The new file takes the old one's place in the list, too. */
+static void list_update(struct gf_mend *mend)
+{
+    struct gf_segments *segments = mend->segments;
+    struct gf_segments_item item = {.number = mend->number, .size = mend->tail.size};
+
+    if (mend->end > GF_SEGMENT_HEADER_SIZE)
+        item.position = gf_segments_last(segments)->position;
+    if (segments->count > 0)
+        segments->size -= segments->items[--segments->count].size;
+    gf_segments_push(segments, item);
+}
+
 static void mend_end(struct gf_mend *mend, int error)
 {
     struct gf_driver *driver = driver_of(mend);
@@ -24,6 +37,8 @@ static void mend_end(struct gf_mend *mend, int error)
     mend->data = NULL;
     if (error == GF_OK)
         error = gf_draft_publish(&mend->draft, &mend->tail);
+    if (error == GF_OK)
+        list_update(mend);
     gf_draft_discard(&mend->draft);
     mend->done(mend, error);
 }
@@ -149,4 +164,40 @@ void gf_mend_start(struct gf_mend *mend)
                                is_newer || full_size > mend->size ? full_size : mend->size, false);
     if (error != GF_OK)
         mend_end(mend, error);
+}
+
+/* Segments from before there were marks may have frames in their last block. */
+static bool can_append(const struct gf_mend *mend)
+{
+    const struct gf_segments_item *last = gf_segments_last(mend->segments);
+
+    return !mend->is_torn && mend->written == mend->version && last->number == mend->number &&
+           last->size % GF_FILE_BLOCK == 0 && mend->end < last->size;
+}
+
+int gf_mend_keep(struct gf_mend *mend)
+{
+    struct gf_driver *driver = driver_of(mend);
+    uint64_t size = gf_segments_last(mend->segments)->size;
+    char path[GF_SEGMENT_PATH_MAX];
+    int handle;
+
+    gf_segment_path(path, mend->segments->dir, mend->number, true);
+    handle = driver->ops->file_open(driver, path, GF_FILE_WRITE | GF_FILE_DIRECT | GF_FILE_SYNC);
+    if (handle < 0)
+        return handle;
+    mend->tail = (struct gf_tail){.segment = {.version = mend->written,
+                                              .node = mend->node,
+                                              .number = mend->number,
+                                              .salt = mend->salt,
+                                              .size = size},
+                                  .size = size,
+                                  .end = mend->end,
+                                  .handle = handle};
+    if (!can_append(mend)) {
+        driver->ops->file_close(driver, handle);
+        mend->tail.handle = -1;
+        mend->tail.end = size - GF_FILE_BLOCK;
+    }
+    return GF_OK;
 }

@@ -17,6 +17,10 @@
  *
  * A segment of a newer version than is to be written stays one, and is full: so it goes as soon as
  * nobody needs what is in it, and older programs can read the log.
+ *
+ * A full disk has no room for the copy. Then the old segment is synced and kept (gf_mend_keep). If
+ * nothing behind its end looks like a later frame, nothing can come back, and the log goes on in
+ * it: so keys can still be deleted to make room. Otherwise nothing is written before it is mended.
  */
 #pragma once
 
@@ -32,6 +36,7 @@ struct gf_mend {
     uint64_t end;     /* and where */
     uint64_t salt;    /* of that segment */
     uint32_t written; /* its version */
+    bool is_torn;     /* frames that do not count, or pieces of them, lie behind the end */
     uint64_t size;    /* of segments that are made */
     uint32_t version; /* of those */
     /* Set by the owner: the log goes on at `tail`; or the disk's error. */
@@ -45,5 +50,12 @@ struct gf_mend {
 };
 
 /* gf_mend_start - the fields down to `done` are set by the owner. `done` comes inside this call
- * only when the disk refuses at once. */
+ * only when the disk refuses at once. After GF_ENOSPACE it may be started again. */
 void gf_mend_start(struct gf_mend *mend);
+
+/* gf_mend_keep - after GF_ENOSPACE, for a log that has a segment: sync that one instead. Blocks.
+ *
+ * Returns    GF_OK: what was read is safe, and the log goes on at `tail`; if that has no handle,
+ *            not before gf_mend_start has succeeded. Or the disk's error.
+ */
+int gf_mend_keep(struct gf_mend *mend);

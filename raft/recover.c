@@ -323,24 +323,34 @@ static void recover_end(struct gf_recover *r, int error)
     r->done(r, error);
 }
 
+/* A new log has nothing to serve, and its disk may simply be too small. */
+static void recover_no_room(struct gf_recover *r)
+{
+    struct gf_driver *driver = r->core->driver;
+    uint64_t free_size = 0;
+
+    (void)driver->ops->disk_free(driver, r->options->dir, &free_size);
+    recover_fail(r, GF_ENOSPACE,
+                 "%s: a new log cannot be made: %s (%.1f MiB are free, each core needs %.1f MiB); "
+                 "make room, or lower --durability-segment-size",
+                 r->options->dir, gf_error_text(GF_ENOSPACE), (double)free_size / (1 << 20),
+                 (double)r->options->segment_size / (1 << 20));
+}
+
 static void recover_mended(struct gf_mend *mend, int error)
 {
     struct gf_recover *r = gf_container(mend, struct gf_recover, mend);
-    struct gf_segments *segments = r->segments;
-    struct gf_segments_item item = {.number = mend->number, .size = mend->tail.size};
+    bool is_new = r->segments->count == 0;
 
-    if (error != GF_OK) {
+    r->is_full = error == GF_ENOSPACE;
+    if (r->is_full && !is_new)
+        error = gf_mend_keep(mend);
+    if (r->is_full && is_new)
+        recover_no_room(r);
+    else if (error != GF_OK)
         recover_fail(r, error, "%s: the log was read, but cannot be written to: %s",
                      r->options->dir, gf_error_text(error));
-        recover_end(r, error);
-        return;
-    }
-    if (mend->end > GF_SEGMENT_HEADER_SIZE)
-        item.position = gf_segments_last(segments)->position;
-    if (segments->count > 0)
-        segments->size -= segments->items[--segments->count].size;
-    gf_segments_push(segments, item);
-    recover_end(r, GF_OK);
+    recover_end(r, error);
 }
 
 /* An operator who finds less than he expects should know what was not read. */
@@ -380,6 +390,7 @@ static void recover_end_giving(struct gf_recover *r)
                          .end = r->whole.offset,
                          .salt = r->whole.salt,
                          .written = r->whole.version,
+                         .is_torn = r->torn_size > 0,
                          .size = r->options->segment_size,
                          .version = r->options->version,
                          .done = recover_mended};

@@ -57,6 +57,7 @@ struct gf_recover {
     struct gf_mend mend;
     uint64_t position; /* of the next frame */
     uint64_t oldest;   /* number of the oldest segment that is needed */
+    bool is_full;      /* the disk had no room to mend it: see gf_mend_keep */
     char reason[GF_RECOVER_REASON_MAX];
     /* Where the log ends, behind a whole batch. When it is_damaged: where that is; from there on,
      * nothing counts. */
@@ -65,9 +66,9 @@ struct gf_recover {
     /* The rest is its own. */
     struct gf_reader reader;
     struct gf_op work;
-    uint32_t first; /* segment in which the search began */
+    uint32_t first;               /* segment in which the search began */
     struct gf_recover_place last; /* behind the last frame that the search has found */
-    uint64_t torn_size; /* bytes of frames behind the last whole batch, torn or not */
+    uint64_t torn_size;           /* bytes of frames behind the last whole batch, torn or not */
     uint64_t end;   /* the log's frames are those below this position; 0 = not known yet */
     uint64_t begin; /* number of the segment that is needed first, as a batch near the end says */
     bool is_giving; /* otherwise it searches the end */

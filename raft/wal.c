@@ -19,6 +19,9 @@
  *
  * Files that nobody needs are removed for their own part, whatever the log does (segments.h).
  *
+ * Without room a batch rests (batch_rest), and tries again what was refused (full_fired): the next
+ * segment, its write, or the mending of the log's end.
+ *
  * On close: nothing is in flight, by contract.
  */
 #include "raft/wal.h"
@@ -90,6 +93,8 @@ struct gf_wal {
     int error;              /* the first of them */
     uint64_t full_until_ns; /* 0 = the disk is not full */
     struct gf_timer full_timer;
+    bool is_blocked;     /* by a refused `write`; or by `mend`, while the tail has no handle */
+    struct gf_mend mend; /* that found no room when the log was opened */
 };
 
 static void batch_go_on(struct gf_wal *wal);
@@ -136,6 +141,48 @@ static void flight_done(struct gf_wal *wal, int error)
         batch_go_on(wal);
 }
 
+/* ---- A full disk ---- */
+
+static void full_begin(struct gf_wal *wal)
+{
+    wal->full_until_ns = wal->core->now_ns + FULL_REST_NS;
+}
+
+static void full_end(struct gf_wal *wal)
+{
+    if (!wal->is_blocked)
+        wal->full_until_ns = 0;
+}
+
+static int unless_full(int error)
+{
+    return error == GF_ENOSPACE ? GF_OK : error;
+}
+
+/* An operation has ended that the log cannot go on without. */
+static void needed_done(struct gf_wal *wal, int error)
+{
+    bool was_blocked = wal->is_blocked;
+
+    wal->is_blocked = error == GF_ENOSPACE;
+    if (wal->is_blocked)
+        full_begin(wal);
+    else if (was_blocked)
+        full_end(wal);
+    flight_done(wal, unless_full(error));
+}
+
+static void wal_mended(struct gf_mend *mend, int error)
+{
+    struct gf_wal *wal = gf_container(mend, struct gf_wal, mend);
+
+    if (error == GF_OK) {
+        wal->tail = mend->tail;
+        wal->ahead_end = wal->tail.end;
+    }
+    needed_done(wal, error);
+}
+
 /* ---- Chores: the next segment ---- */
 
 static void next_add(struct gf_wal *wal)
@@ -143,16 +190,15 @@ static void next_add(struct gf_wal *wal)
     struct gf_segments_item item = {.number = wal->next.segment.number, .size = wal->next.size};
 
     gf_segments_push(&wal->segments, item);
-    wal->full_until_ns = 0;
+    full_end(wal);
 }
 
 /* A full disk is asked again later; everything else is a failure of the log. */
 static int next_error(struct gf_wal *wal, int error)
 {
-    if (error != GF_ENOSPACE)
-        return error;
-    wal->full_until_ns = wal->core->now_ns + FULL_REST_NS;
-    return GF_OK;
+    if (error == GF_ENOSPACE)
+        full_begin(wal);
+    return unless_full(error);
 }
 
 static void wal_draft_done(struct gf_draft *draft, int error)
@@ -203,7 +249,7 @@ static void next_use(struct gf_wal *wal)
 
 static void ahead_done(struct gf_op *op, int result)
 {
-    flight_done(gf_container(op, struct gf_wal, ahead.op), result);
+    flight_done(gf_container(op, struct gf_wal, ahead.op), unless_full(result));
 }
 
 static void ahead_start(struct gf_wal *wal)
@@ -241,7 +287,7 @@ static void wal_removed(struct gf_segments *segments)
 {
     struct gf_wal *wal = gf_container(segments, struct gf_wal, segments);
 
-    wal->full_until_ns = 0; /* there is room for another one, unless somebody takes it */
+    full_end(wal); /* there is room for another one, unless somebody takes it */
     if (gf_timer_is_idle(&wal->full_timer))
         return;
     gf_timer_stop(wal->core, &wal->full_timer);
@@ -254,9 +300,11 @@ static void wal_write_done(struct gf_op *op, int result)
 {
     struct gf_wal *wal = gf_container(op, struct gf_wal, write.op);
 
-    wal->written += wal->write.size;
-    wal->tail.end += wal->write.size;
-    flight_done(wal, result);
+    if (result == GF_OK) {
+        wal->written += wal->write.size;
+        wal->tail.end += wal->write.size;
+    }
+    needed_done(wal, result);
 }
 
 /* The next segment may be on the list already. */
@@ -308,7 +356,8 @@ static void frames_write(struct gf_wal *wal, size_t size)
                                      .sync = true};
     wal->in_flight++;
     driver->ops->file_write_at(driver, wal->tail.handle, &wal->write);
-    chores_start(wal, wal->tail.end + size);
+    if (!wal->is_blocked)
+        chores_start(wal, wal->tail.end + size);
 }
 
 static void batch_start(struct gf_wal *wal)
@@ -349,7 +398,7 @@ static void mark_done(struct gf_op *op, int result)
     wal->mark_data = NULL;
     driver->ops->file_close(driver, wal->before.handle);
     wal->before.handle = -1;
-    flight_done(wal, result);
+    flight_done(wal, unless_full(result));
 }
 
 /* A batch has ended in a new segment: the one before gets its mark. It is not synced: without it,
@@ -368,22 +417,35 @@ static void mark_start(struct gf_wal *wal)
     driver->ops->file_write_at(driver, wal->before.handle, &wal->mark);
 }
 
+static void batch_rest(struct gf_wal *wal)
+{
+    gf_timer_start(wal->core, &wal->full_timer, FULL_REST_NS);
+    if (gf_wal_is_full(wal) && wal->owner->stalled)
+        wal->owner->stalled(wal->owner);
+}
+
 /* No frame fits any more. */
 static void batch_wait(struct gf_wal *wal)
 {
     next_start(wal);
     if (wal->in_flight == 0)
-        gf_timer_start(wal->core, &wal->full_timer, FULL_REST_NS);
+        batch_rest(wal);
 }
 
 static void full_fired(struct gf_timer *timer)
 {
     struct gf_wal *wal = gf_container(timer, struct gf_wal, full_timer);
 
-    if (wal->error != GF_OK)
+    if (wal->error != GF_OK) {
         wal_fail(wal, wal->error);
-    else
+    } else if (!wal->is_blocked) {
         batch_go_on(wal);
+    } else if (wal->tail.handle >= 0) {
+        frames_write(wal, wal->write.size); /* they are sealed already */
+    } else {
+        wal->in_flight++;
+        gf_mend_start(&wal->mend);
+    }
 }
 
 /* A batch begins the next segment, though there is place for it in this one. Returns false when
@@ -411,6 +473,11 @@ static void batch_go_on(struct gf_wal *wal)
 
     GF_ASSERT(wal->state == WAL_WRITING);
     GF_ASSERT(wal->in_flight == 0);
+    if (wal->is_blocked) {
+        gf_segments_give(&wal->segments); /* a spare file is of no use now, but its room is */
+        batch_rest(wal);
+        return;
+    }
     if (wal->written == batch_closed(wal)->size) {
         if (wal->before.handle >= 0)
             mark_start(wal);
@@ -443,6 +510,12 @@ void gf_wal_look_for_room(struct gf_wal *wal)
 {
     if (wal->state != WAL_IDLE || wal->full_until_ns == 0)
         return;
+    if (wal->is_blocked) {
+        wal->batch_position = wal->position;
+        wal->state = WAL_WRITING;
+        batch_go_on(wal);
+        return;
+    }
     next_start(wal);
     if (wal->error != GF_OK) {
         wal_fail(wal, wal->error);
@@ -473,6 +546,12 @@ static void wal_recovered(struct gf_recover *recover, int error)
         wal->tail.handle = -1;
     else if (!wal->options.only_read)
         gf_segments_release(&wal->segments, wal->oldest);
+    if (error == GF_OK && recover->is_full) {
+        full_begin(wal);
+        wal->is_blocked = wal->tail.handle < 0;
+        wal->mend = recover->mend;
+        wal->mend.done = wal_mended;
+    }
     gf_free(GF_MEMORY_LOG, recover);
     wal->owner->opened(wal->owner, error, reason);
 }
@@ -593,12 +672,24 @@ uint64_t gf_wal_room(const struct gf_wal *wal)
     uint64_t spare_size = wal->options.segment_size - GF_SEGMENT_HEADER_SIZE - GF_FILE_BLOCK;
     uint64_t room = gf_wal_left(wal) + gf_segments_spares(&wal->segments) * spare_size;
 
+    if (wal->is_blocked)
+        return 0;
     return wal->next.handle >= 0 ? room + gf_tail_left(&wal->next) : room;
 }
 
 bool gf_wal_is_full(const struct gf_wal *wal)
 {
-    return wal->full_until_ns != 0 && gf_segments_spares(&wal->segments) == 0;
+    return wal->full_until_ns != 0 && (wal->is_blocked || gf_segments_spares(&wal->segments) == 0);
+}
+
+bool gf_wal_is_blocked(const struct gf_wal *wal)
+{
+    return wal->is_blocked;
+}
+
+bool gf_wal_is_stalled(const struct gf_wal *wal)
+{
+    return !gf_timer_is_idle(&wal->full_timer) && !wal->segments.is_removing;
 }
 
 uint64_t gf_wal_position(const struct gf_wal *wal)
@@ -664,9 +755,10 @@ void gf_wal_close(struct gf_wal *wal)
 
     if (!wal)
         return;
-    GF_ASSERT(wal->state == WAL_IDLE || wal->state == WAL_FAILED);
     GF_ASSERT(wal->in_flight == 0);
-    GF_ASSERT(wal->state == WAL_FAILED || gf_wal_waiting(wal) == 0);
+    GF_ASSERT(wal->state == WAL_FAILED || gf_wal_is_stalled(wal) ||
+              (wal->state == WAL_IDLE && gf_wal_waiting(wal) == 0));
+    gf_timer_stop(wal->core, &wal->full_timer);
     driver = driver_of(wal);
     if (wal->tail.handle >= 0)
         driver->ops->file_close(driver, wal->tail.handle);

@@ -21,6 +21,11 @@
  *
  * A full disk is no failure: the batch that has no place waits until there is some. gf_wal_room
  * says early that it is near, so that its owner can refuse what he would have to append.
+ *
+ * Two things come without that warning, and block the log until there is room: a file system that
+ * copies on write refuses blocks that were allocated; or the log is opened, and its end cannot be
+ * mended (raft/mend.h). A refused write is repeated as a whole, with its sync: no sync is trusted
+ * for bytes that were written before one failed.
  */
 #pragma once
 
@@ -46,6 +51,8 @@ struct gf_wal_owner {
     void (*durable)(struct gf_wal_owner *owner);
     /* The disk refused a write: nothing more will be durable. */
     void (*failed)(struct gf_wal_owner *owner, int error, const char *reason);
+    /* A batch waits for room: after every try, also inside gf_wal_write. May be NULL. */
+    void (*stalled)(struct gf_wal_owner *owner);
 };
 
 struct gf_wal_options {
@@ -101,8 +108,12 @@ uint64_t gf_wal_left(const struct gf_wal *wal);
  * one is about to be made, or the disk is full: see gf_wal_is_full. */
 uint64_t gf_wal_room(const struct gf_wal *wal);
 /* gf_wal_is_full - there was no space for the next segment when it was last looked for, and there
- * is no old file for it. */
+ * is no old file for it; or it is blocked. */
 bool gf_wal_is_full(const struct gf_wal *wal);
+/* gf_wal_is_blocked - the disk takes no write at all, however small (see above). */
+bool gf_wal_is_blocked(const struct gf_wal *wal);
+/* gf_wal_is_stalled - a batch waits for room, and nothing is in flight until the next try. */
+bool gf_wal_is_stalled(const struct gf_wal *wal);
 
 /* gf_wal_look_for_room - ask a full disk again, where no write does. May fail, as a write. */
 void gf_wal_look_for_room(struct gf_wal *wal);
@@ -128,6 +139,6 @@ void gf_wal_roll(struct gf_wal *wal);
 
 /* gf_wal_leave - it will be closed: no more files are removed. */
 void gf_wal_leave(struct gf_wal *wal);
-/* gf_wal_close - it may not be busy, and nothing collected, unless it could not be opened or has
- * failed. NULL is fine. */
+/* gf_wal_close - it may not be busy, and nothing collected, unless it could not be opened, has
+ * failed, or is stalled: what waits is dropped then. NULL is fine. */
 void gf_wal_close(struct gf_wal *wal);

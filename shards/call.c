@@ -41,7 +41,9 @@ static bool call_waits(struct gf_worker *worker, const struct gf_call *call,
 {
     if (!call->settled)
         return false;
-    *settle = (struct gf_settle){.position = gf_durable_written(worker), .done = done};
+    *settle = (struct gf_settle){.done = done};
+    /* An epoch is not safe before every log says which earlier ones its start has given up. */
+    settle->position = call->ends_epoch ? gf_durable_written(worker) : gf_durable_changes(worker);
     return gf_durable_wait(worker, settle);
 }
 
@@ -80,8 +82,7 @@ void gf_call_start(struct gf_worker *worker, struct gf_call *call)
             continue;
         leg++;
         to->call = call;
-        to->parcel.message =
-            (struct gf_message){.home = worker->core->id, .kind = GF_MESSAGE_CALL};
+        to->parcel.message = (struct gf_message){.home = worker->core->id, .kind = GF_MESSAGE_CALL};
         to->parcel.to = core;
         gf_parcel_post(worker, &to->parcel);
     }
@@ -89,8 +90,7 @@ void gf_call_start(struct gf_worker *worker, struct gf_call *call)
 
 static void leg_settled(struct gf_worker *worker, struct gf_settle *settle)
 {
-    gf_mesh_return(worker->core,
-                   &gf_container(settle, struct gf_call_leg, settle)->parcel.message);
+    gf_mesh_return(worker->core, &gf_container(settle, struct gf_call_leg, settle)->parcel.message);
 }
 
 void gf_call_arrive(struct gf_worker *worker, struct gf_call_leg *leg)

@@ -224,6 +224,8 @@ bool gf_compact_may_write(const struct gf_worker *worker)
         return false;
     if (worker->loading.moves)
         return worker->compact.active || worker->compact.wanted > 0;
+    if (gf_journal_is_blocked(worker->durable.journal))
+        return false;
     return has_begun(worker) ? !is_stuck(worker) : is_due(worker);
 }
 

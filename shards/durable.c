@@ -52,7 +52,8 @@ static bool has_news(const struct gf_durable *durable)
     bool is_full = gf_journal_room(durable->journal) != SIZE_MAX;
 
     return durable->segments != segments_size(durable->journal) ||
-           durable->disk[GF_DISK_FULL] != is_full || durable->disk[GF_DISK_BEHIND];
+           durable->disk[GF_DISK_FULL] != is_full || durable->disk[GF_DISK_BEHIND] ||
+           (is_full && durable->disk[GF_DISK_BLOCKED] != gf_journal_is_blocked(durable->journal));
 }
 
 static void durable_settled(struct gf_journal_owner *owner)
@@ -118,15 +119,21 @@ static void note_written(struct gf_worker *worker)
         .position = gf_journal_position(durable->journal), .when_ns = worker->core->now_ns};
 }
 
-static void say_full(const struct gf_worker *worker, bool full)
+static void say_full(struct gf_worker *worker, bool full)
 {
-    if (full)
-        gf_log_line(GF_LOG_WARNING,
-                    "the disk is full: writes that need memory are refused (MISCONF), reads go on; "
-                    "make room where %s is, or delete keys",
-                    worker->settings.dir);
-    else
+    bool blocked = gf_journal_is_blocked(worker->durable.journal);
+
+    if (!full) {
         gf_log_line(GF_LOG_NOTICE, "the disk has room again: writes go on");
+        return;
+    }
+    gf_compact_measure(worker);
+    gf_log_line(GF_LOG_WARNING,
+                "the disk is full: writes%s are refused (MISCONF), reads go on; %.1f MiB are free, "
+                "each core needs %.1f MiB; make room where %s is%s",
+                blocked ? "" : " that need memory", (double)worker->compact.disk_free / (1 << 20),
+                (double)worker->settings.durability_segment_size / (1 << 20), worker->settings.dir,
+                blocked ? "" : ", or delete keys");
 }
 
 /* This core has found that it is so, or is not any more. What is told is the first core's turn, or
@@ -171,6 +178,7 @@ static void disk_look(struct gf_worker *worker)
             (scarce && gf_compact_needs_room(worker)),
         [GF_DISK_FULL] = room != SIZE_MAX,
         [GF_DISK_SHORT] = room < worker->settings.durability_segment_size / ROOM_MIN_PART,
+        [GF_DISK_BLOCKED] = gf_journal_is_blocked(durable->journal),
     };
 
     for (int i = 0; i < GF_DISK_STATES; i++) {
@@ -247,7 +255,7 @@ enum gf_durable_verdict gf_durable_admits(struct gf_worker *worker, uint32_t fla
             worker->attention &= ~(uint32_t)GF_ATTENTION_DISK;
         return GF_DURABLE_GO;
     }
-    if (flags & GF_GROWS)
+    if ((flags & GF_GROWS) || disk_is(worker, GF_DISK_BLOCKED))
         return GF_DURABLE_FULL;
     if (disk_is(worker, GF_DISK_SHORT) && !(flags & GF_ALL_KEYS)) /* FLUSHALL makes most room */
         return GF_DURABLE_FULL;
@@ -267,9 +275,18 @@ uint64_t gf_durable_written(const struct gf_worker *worker)
     return worker->durable.open ? gf_journal_position(worker->durable.journal) : 0;
 }
 
+uint64_t gf_durable_changes(const struct gf_worker *worker)
+{
+    const struct gf_durable *durable = &worker->durable;
+
+    if (!durable->open || gf_journal_appended(durable->journal) == durable->start_size)
+        return 0;
+    return gf_journal_position(durable->journal);
+}
+
 uint64_t gf_durable_seen(const struct gf_worker *worker)
 {
-    return worker->durable.sync ? gf_durable_written(worker) : 0;
+    return worker->durable.sync ? gf_durable_changes(worker) : 0;
 }
 
 bool gf_durable_wait(struct gf_worker *worker, struct gf_settle *settle)
@@ -320,7 +337,7 @@ uint64_t gf_durable_answers(struct gf_worker *worker, const struct gf_run *run, 
     if (changed)
         gf_durable_changed(worker, one_key ? &run->key_hash : NULL);
     if (!one_key)
-        return gf_journal_position(durable->journal);
+        return gf_durable_changes(worker);
     mark = *mark_of(durable, run->key_hash);
     return mark > durable->changed ? mark : durable->changed;
 }
@@ -344,6 +361,23 @@ void gf_durable_start(struct gf_worker *worker)
     gf_loading_start(worker);
 }
 
+void gf_durable_started(struct gf_worker *worker)
+{
+    worker->durable.start_size = gf_journal_appended(worker->durable.journal);
+    if (gf_journal_room(worker->durable.journal) != SIZE_MAX)
+        gf_durable_look(worker); /* before the first write is admitted */
+}
+
+/* Only the start has written, and nobody waits for that. */
+static bool has_nothing_to_lose(const struct gf_worker *worker)
+{
+    for (uint32_t i = 0; i < GF_DURABLE_BATCHES; i++) {
+        if (!gf_list_empty(&worker->durable.waits[i]))
+            return false;
+    }
+    return gf_durable_changes(worker) == 0;
+}
+
 bool gf_durable_is_quiet(const struct gf_worker *worker)
 {
     const struct gf_durable *durable = &worker->durable;
@@ -351,6 +385,8 @@ bool gf_durable_is_quiet(const struct gf_worker *worker)
     if (!durable->journal)
         return true;
     gf_journal_leave(durable->journal);
+    if (gf_journal_is_stalled(durable->journal) && has_nothing_to_lose(worker))
+        return durable->open || gf_loading_has_left(worker);
     if (!durable->open)
         return gf_loading_has_left(worker) && !gf_journal_busy(durable->journal);
     gf_journal_flush(durable->journal);
@@ -362,7 +398,7 @@ bool gf_durable_has_no_place(const struct gf_worker *worker)
 {
     const struct gf_durable *durable = &worker->durable;
 
-    return durable->open &&
+    return durable->open && !has_nothing_to_lose(worker) &&
            gf_journal_room(durable->journal) < gf_journal_waiting(durable->journal);
 }
 

@@ -11,8 +11,8 @@
  * So a command runs at once and only once, nothing waits for a write but the answers that know of
  * it, and all answers of one sync leave together.
  *
- * Failure: what the disk refuses ends the process with one line. Nothing that was promised is lost
- * then: the promise was not made yet.
+ * Failure: while the disk is full, writes are refused. Any other error of the disk ends the process
+ * with one line. Nothing that was promised is lost then: the promise was not made yet.
  *
  * On close: a core ends when all of its log is on the disk. One that still reads it leaves off.
  */
@@ -55,6 +55,7 @@ enum gf_disk_state {
     GF_DISK_BEHIND, /* too much waits for it, or needs its last room    */
     GF_DISK_FULL,   /* no place for another segment                     */
     GF_DISK_SHORT,  /* ... and hardly any left in this one              */
+    GF_DISK_BLOCKED, /* ... or it takes no write at all                 */
     GF_DISK_STATES
 };
 
@@ -66,9 +67,10 @@ struct gf_durable {
     bool sync;                 /* answers wait */
     bool disk[GF_DISK_STATES]; /* what this core has said of it */
     uint64_t waiting_max;      /* bytes on their way to it: more, and writes wait */
+    uint64_t start_size;       /* bytes that the start itself has appended */
     uint64_t segments;         /* their sizes when the disk was last looked at */
     struct gf_written written[GF_DURABLE_TICKS]; /* at the last ticks, oldest first */
-    uint64_t settled;          /* whoever waited for this position, or an earlier one, was told */
+    uint64_t settled; /* whoever waited for this position, or an earlier one, was told */
     struct gf_list waits[GF_DURABLE_BATCHES]; /* gf_settle.link, by position */
     uint64_t *marks;  /* by hash of key: position of the last change; owned */
     uint64_t changed; /* position of the last change of several keys, or all */
@@ -76,6 +78,9 @@ struct gf_durable {
 
 /* gf_durable_start - read the log, if there is to be one (loading.h). */
 void gf_durable_start(struct gf_worker *worker);
+/* gf_durable_started - the log was read, and what the start concludes from it was appended. The
+ * next start would conclude the same: so no answer waits for that, nor a stop on a full disk. */
+void gf_durable_started(struct gf_worker *worker);
 /* gf_durable_end - nothing is written any more but what is under way. gf_durable_stop - that is on
  * the disk. */
 void gf_durable_end(struct gf_worker *worker);
@@ -127,6 +132,9 @@ void gf_durable_saved(struct gf_worker *worker);
 
 /* gf_durable_written - the position of all that this core has written; 0 without a log. */
 uint64_t gf_durable_written(const struct gf_worker *worker);
+
+/* gf_durable_changes - the same; but 0 while that is only what the start has written. */
+uint64_t gf_durable_changes(const struct gf_worker *worker);
 
 /* gf_durable_seen - the position that an answer waits for that may speak of anything on this core;
  * 0: none, without `sync`. */

@@ -145,6 +145,7 @@ static void loading_begin(struct gf_worker *worker)
     gf_replay_conclude(worker);
     gf_compact_start(worker);
     worker->loading.moves = former_cores(worker) > 0;
+    gf_durable_started(worker);
     if (worker->loading.moves)
         gf_compact_now(worker);
     else

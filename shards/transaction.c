@@ -185,7 +185,7 @@ static void transaction_keep(struct gf_worker *worker, struct gf_request *reques
         return;
     for (uint32_t i = 0; i < request->partitions_count; i++)
         gf_durable_changed(worker, request->hashes ? &request->hashes[i] : NULL);
-    gf_request_wait_for(request, gf_journal_position(worker->durable.journal));
+    gf_request_wait_for(request, gf_durable_changes(worker));
 }
 
 /* A command on keys, or on none. */

@@ -36,6 +36,7 @@ static const struct gf_driver_ops *real;
 static struct gf_driver_ops small; /* a disk that is */
 static uint64_t disk_size;         /* bytes of the log there may be */
 static uint64_t disk_used;
+static bool disk_copies; /* on write: when it is full, it takes no write at all */
 static uint32_t disk_byte_ns = 1;
 static uint32_t segment_size;
 static bool together; /* every write is one over both cores, in an epoch (epoch.h) */
@@ -121,6 +122,11 @@ static void small_read_at(struct gf_driver *driver, int handle, struct gf_file_o
 static void small_write_at(struct gf_driver *driver, int handle, struct gf_file_op *op)
 {
     (void)driver;
+    if (disk_copies && used() > disk_size) {
+        disk_add(op, 0);
+        op->op.result = GF_ENOSPACE;
+        return;
+    }
     disk_add(op, pwrite(handle, op->data, op->size, (off_t)op->offset));
 }
 
@@ -234,6 +240,16 @@ static void stop(void)
     for (int i = 0; i < 20000 && !is_quiet(); i++)
         node_turn_all(&node, 1);
     node_end(&node);
+}
+
+static void start_again(uint16_t cores)
+{
+    char lock[64];
+
+    stop();
+    snprintf(lock, sizeof(lock), "%s/lock", folder);
+    cr_assert_eq(remove(lock), 0); /* this process has it until it ends */
+    start(cores);
 }
 
 static void end(void)
@@ -524,6 +540,7 @@ Test(compact, says_when_the_disk_is_full_and_when_not)
         cr_assert_lt(i, 100);
     cr_expect(strstr(ask("INFO persistence\r\n"), "aof_last_write_status:err"));
     cr_expect(strstr(line_said, "the disk is full: writes"), "%s", line_said);
+    cr_expect(strstr(line_said, "0.0 MiB are free, each core needs 1.0 MiB"), "%s", line_said);
     cr_expect(is_refused(set(1)));
     cr_expect_eq(lines_of_disk, 1);
     disk_size = UINT64_MAX;
@@ -534,19 +551,52 @@ Test(compact, says_when_the_disk_is_full_and_when_not)
     end();
 }
 
+/* The disk is full of its own data: deleting that makes room, as before the stop. */
+Test(compact, starts_on_a_full_disk)
+{
+    begin(3, 1 << 20);
+    for (unsigned i = 0; !is_refused(set(i)); i++)
+        cr_assert_lt(i, 100);
+    expect_end("it does not end");
+    start_again(1);
+    cr_expect_eq(lines_of_disk, 1);
+    cr_expect(is_refused(set(1)));
+    cr_expect_str_eq(ask("STRLEN k001\r\n"), ":60000\r\n");
+    cr_expect_str_eq(ask("FLUSHALL\r\n"), "+OK\r\n");
+    cr_assert(set_at_last(1));
+    end();
+}
+
+/* Not even what a start writes has room. No read waits for that, nor a stop. */
+Test(compact, starts_and_stops_on_a_disk_that_takes_no_write)
+{
+    begin_on(2, 8, 1 << 20);
+    cr_assert_str_eq(ask("MSET a 1 b 2 c 3 d 4\r\n"), "+OK\r\n");
+    cr_assert_str_eq(ask("SAVE\r\n"), "+OK\r\n");
+    disk_copies = true;
+    disk_size = 0;
+    expect_end("it does not end");
+    for (int i = 0; i < 2; i++) {
+        start_again(2);
+        cr_expect(is_refused(set(1)));
+        cr_expect(is_refused(ask("FLUSHALL\r\n")));
+        cr_expect_str_eq(ask("EXISTS a b c d\r\n"), ":4\r\n");
+    }
+    disk_size = UINT64_MAX;
+    cr_assert(set_at_last(1));
+    start_again(2);
+    cr_expect_str_eq(ask("DBSIZE\r\n"), ":5\r\n");
+    end();
+}
+
 /* Who starts with other cores is told that the disk has no room for that, and does not wait. */
 Test(compact, ends_a_start_that_has_no_room, .exit_code = 1)
 {
-    char lock[64];
-
     begin(8, 1 << 20);
     for (unsigned i = 0; i < 60; i++)
         cr_assert_not(is_refused(set(i)));
-    stop();
-    snprintf(lock, sizeof(lock), "%s/lock", folder);
-    cr_assert_eq(remove(lock), 0); /* this process has it until it ends */
     expect_end("make room, or start with --cores 1");
-    start(2);
+    start_again(2);
     end();
 }
 

@@ -345,6 +345,10 @@ static int flight_write(struct flight *flight)
     error = file_grow(disk, file, op->offset + op->size);
     if (error != GF_OK)
         return error;
+    if (disk->copies && !disk_has_room(disk, op->size)) {
+        flight_tear(flight, loss_draw(disk->world)); /* all of it arrives when the sync fails */
+        return GF_ENOSPACE;
+    }
     if (disk->error_at != 0 && disk->steps >= disk->error_at) {
         disk->error_at = 0;
         disk->refused = true;
@@ -462,6 +466,8 @@ int sim_disk_open(struct sim_disk *disk, const char *path, uint32_t flags)
 
     if (disk->dead)
         return GF_EIO;
+    if (file && (flags & GF_FILE_SYNC))
+        file_lose(disk, file, 0);
     if (!(flags & GF_FILE_CREATE))
         return file && !file->is_dir ? handle_open(disk, file, flags) : GF_ENOENT;
     if (file)

@@ -48,6 +48,7 @@ struct sim_disk {
     struct sim_disk_file *trash; /* the last one removed: new ones may find its bytes; owned */
     uint64_t size_max;           /* bytes of all files; more is GF_ENOSPACE */
     uint64_t size;
+    bool copies; /* on write: a write needs room for its bytes, also over allocated blocks */
     bool dead;
     uint64_t steps; /* operations and calls that changed something, so far */
     /* What shall happen, and when: at that step; 0 = never. */

@@ -17,6 +17,8 @@ static void fill_fire(struct sim_event *event)
     struct sim_disk *disk = &fill->node->machine.disk;
     uint64_t room = sim_below(world, SEGMENTS_MAX * (uint64_t)world->kind.segment_size);
 
+    if (sim_one_in(world, 3))
+        room = 0;
     disk->size_max = sim_one_in(world, 3) ? UINT64_MAX : disk->size + room;
     sim_note(world, "disk has room", (int64_t)room, disk->size_max == UINT64_MAX);
     sim_schedule(world, event, sim_size(world, PHASE_MAX_NS));
@@ -25,6 +27,7 @@ static void fill_fire(struct sim_event *event)
 void sim_fill_start(struct sim_fill *fill, struct sim_node *node)
 {
     *fill = (struct sim_fill){.node = node, .event = {.fire = fill_fire, .idle = true}};
+    node->machine.disk.copies = sim_one_in(node->world, 2);
     sim_schedule(node->world, &fill->event, sim_size(node->world, PHASE_MAX_NS));
 }
 

@@ -6,6 +6,7 @@
  *            |<--- writes may be refused, answers may wait --->|<-- a while -->| never again
  *
  * Commands that need no memory are refused only where a log has used its last segment's reserve.
+ * Every other disk copies on write: it has no reserve, and can refuse any write.
  */
 #pragma once
 

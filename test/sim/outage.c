@@ -75,10 +75,11 @@ static void outage_begin(struct sim_outages *outages)
     } while (!sim_node_start(outages->node, outages->settings));
 }
 
-/* It found no room to start, and says so: then somebody makes some. */
+/* It found no room to move its data to other cores, and says so: then somebody makes some. Any
+ * other start must do without. */
 static bool outage_is_full(const struct sim_outages *outages)
 {
-    if (sim_node_is_serving(outages->node) ||
+    if (sim_node_is_serving(outages->node) || outages->node->server.former.cores_count == 0 ||
         !sim_fill_was_full(outages->world, outages->world->now_ns) ||
         !strstr(outages->node->said, "no space left on the disk"))
         return false;

@@ -204,6 +204,16 @@ bool gf_wal_is_full(const struct gf_wal *wal)
     return false;
 }
 
+bool gf_wal_is_blocked(const struct gf_wal *wal)
+{
+    return gf_wal_is_full(wal);
+}
+
+bool gf_wal_is_stalled(const struct gf_wal *wal)
+{
+    return gf_wal_is_full(wal);
+}
+
 void gf_wal_trim_memory(struct gf_wal *wal)
 {
     (void)wal; /* what was appended stays, for the test to look at */
