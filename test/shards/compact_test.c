@@ -567,6 +567,13 @@ Test(compact, starts_on_a_full_disk)
     end();
 }
 
+/* As a start after a crash does (gf_replay_conclude). */
+static void conclude(struct gf_worker *worker)
+{
+    gf_record_void(worker, worker->owned[0], 1);
+    gf_durable_started(worker);
+}
+
 /* Not even what a start writes has room. No read waits for that, nor a stop. */
 Test(compact, starts_and_stops_on_a_disk_that_takes_no_write)
 {
@@ -578,9 +585,11 @@ Test(compact, starts_and_stops_on_a_disk_that_takes_no_write)
     expect_end("it does not end");
     for (int i = 0; i < 2; i++) {
         start_again(2);
+        conclude(node_enter(&node, 1));
         cr_expect(is_refused(set(1)));
         cr_expect(is_refused(ask("FLUSHALL\r\n")));
         cr_expect_str_eq(ask("EXISTS a b c d\r\n"), ":4\r\n");
+        cr_expect_str_eq(ask("SAVE\r\n"), "+OK\r\n");
     }
     disk_size = UINT64_MAX;
     cr_assert(set_at_last(1));

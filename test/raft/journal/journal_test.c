@@ -70,7 +70,8 @@ static void told_failed(struct gf_journal_owner *owner, int error, const char *r
     told_error(error, reason);
 }
 
-static struct gf_journal_owner owner = {told_apply, told_opened, told_settled, told_failed};
+static struct gf_journal_owner owner = {
+    .apply = told_apply, .opened = told_opened, .settled = told_settled, .failed = told_failed};
 
 /* Opens it with the first `count` groups and reads the log; its groups' terms are in flight
  * then. */
