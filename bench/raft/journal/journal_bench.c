@@ -37,8 +37,10 @@ static void nothing_settled(struct gf_journal_owner *owner)
     (void)owner;
 }
 
-static struct gf_journal_owner owner = {nothing_applied, nothing_opened, nothing_settled,
-                                        nothing_opened};
+static struct gf_journal_owner owner = {.apply = nothing_applied,
+                                        .opened = nothing_opened,
+                                        .settled = nothing_settled,
+                                        .failed = nothing_opened};
 
 /* Returns the nanoseconds of a turn, as in the best of ROUNDS rounds: others use the machine,
  * too. */
