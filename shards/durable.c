@@ -207,7 +207,7 @@ void gf_durable_watch(struct gf_worker *worker)
 
 void gf_durable_hear(struct gf_worker *worker)
 {
-    for (int i = 0; i < GF_DISK_STATES; i++) {
+    for (int i = 0; i <= GF_DISK_FULL; i++) { /* the states behind it imply it */
         if (disk_is(worker, i))
             worker->attention |= GF_ATTENTION_DISK;
     }
