@@ -27,6 +27,7 @@ gf_library(shards
   entry.c
   epoch.c
   events.c
+  expiry.c
   handover.c
   info_command.c
   info_node.c

@@ -8,40 +8,18 @@
 #include "core/log.h"
 #include "modules/keyspace.h"
 #include "shards/conn.h"
+#include "shards/expiry.h"
 #include "shards/notice.h"
 #include "shards/server.h"
 #include "shards/stats.h"
 #include "shards/worker.h"
 
 #define PARTITION_BUDGET 64         /* buckets or objects between two looks at the clock */
-#define EXPIRE_BUCKETS 256          /* buckets looked at in one partition and round */
 #define ROUND_TICKS 4               /* ticks between rounds of a core that is not pushed */
 #define STALLED_CONNS_PER_TICK 1000 /* connections looked at in one tick */
 
-/* Expired keys of one partition, and expired fields of its hashes; returns whether there is more to
- * do. */
-static bool partition_expire(struct gf_worker *worker, struct gf_partition *partition)
-{
-    uint64_t now_ms = gf_core_now_ms(worker->core);
-    uint32_t removed = 0;
-    bool more = false;
-
-    if (worker->background->expire_paused)
-        return false;
-    for (uint32_t db = 0; db < partition->databases_count; db++) {
-        struct gf_keyspace *keyspace = partition->databases[db];
-
-        if (!keyspace)
-            continue;
-        removed += gf_keyspace_expire_slice(keyspace, EXPIRE_BUCKETS, now_ms);
-        more |= gf_keyspace_purge_slice(keyspace, EXPIRE_BUCKETS, now_ms);
-    }
-    worker->counters.keys_expired += removed;
-    return more || removed > EXPIRE_BUCKETS / 4;
-}
-
 /* The next partition that is this core's to touch now; NULL when the one in turn is lent or
- * locked. */
+ * locked as a whole. */
 static struct gf_partition *partition_next(struct gf_worker *worker)
 {
     struct gf_background *background = worker->background;
@@ -50,7 +28,7 @@ static struct gf_partition *partition_next(struct gf_worker *worker)
     if (background->next_partition >= worker->owned_count)
         background->next_partition = 0;
     id = worker->owned[background->next_partition++];
-    return gf_locks_is_quiet(&worker->locks, id) ? worker->partitions[id] : NULL;
+    return gf_locks_let_tidy(&worker->locks, id) ? worker->partitions[id] : NULL;
 }
 
 /* One slice: goes round the partitions until its time is over or a whole round found nothing to
@@ -74,7 +52,7 @@ static void background_work_done(struct gf_op *op, int result)
 
         if (partition) {
             more |= gf_partition_work(partition, PARTITION_BUDGET);
-            more |= partition_expire(worker, partition);
+            more |= !background->expire_paused && gf_expiry_slice(worker, partition);
         }
         background->round_idle = more ? 0 : background->round_idle + 1;
         if (gf_core_clock_ns(worker->core) >= end_ns) {
@@ -154,6 +132,7 @@ static void background_tick(struct gf_timer *timer)
     struct gf_background *background = gf_container(timer, struct gf_background, tick);
     struct gf_worker *worker = background->worker;
 
+    worker->locks.now_ms = gf_core_now_ms(worker->core);
     gf_maxmemory_tick(worker);
     gf_tracking_tick(worker);
     gf_durable_tick(worker);

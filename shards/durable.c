@@ -72,6 +72,7 @@ static void durable_settled(struct gf_journal_owner *owner)
             settle->done(worker, settle);
         }
     }
+    gf_epochs_limit(worker);
     if (has_news(durable))
         gf_durable_look(worker);
 }

@@ -271,6 +271,15 @@ void gf_entry_add_epoch(struct gf_buf *entry, struct gf_entry_state *state,
     entry_commit(entry, put_number(put_byte(at, (uint8_t)step), epoch));
 }
 
+void gf_entry_add_expired(struct gf_buf *entry, struct gf_entry_state *state, uint64_t until_ms)
+{
+    char *at = put_begin(entry_reserve(entry, HEAD_SIZE_MAX), entry, state);
+
+    at = put_u64(put_byte(at, STEP_TIME), until_ms);
+    entry_commit(entry, put_u64(put_byte(at, STEP_TIME), until_ms));
+    state->now_ms = until_ms;
+}
+
 void gf_entry_add_anew(struct gf_buf *entry, struct gf_entry_state *state)
 {
     char *at = entry_reserve(entry, HEAD_SIZE_MAX);
@@ -472,12 +481,16 @@ void gf_entry_read(struct gf_entry_reader *reader, struct gf_bytes entry, struct
 enum gf_entry_result gf_entry_next(struct gf_entry_reader *reader)
 {
     struct gf_loader *loader = &reader->loader;
+    bool has_time = false;
 
     reader->seen.seed = 0;
     while (has_more(reader)) {
         switch ((enum entry_step)load_step(reader)) {
         case STEP_TIME:
             reader->seen.now_ms = load_fixed(loader);
+            if (has_time)
+                return gf_loader_ok(loader) ? GF_ENTRY_EXPIRED : GF_ENTRY_DAMAGED;
+            has_time = true;
             break;
         case STEP_DATABASE:
             reader->seen.db = (uint32_t)gf_load_u64(loader);

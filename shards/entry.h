@@ -13,6 +13,8 @@
  *   VALUE       when it expires;    a key that holds this (modules/payload.h) from now on, whatever
  *               key; value          it held before; both: size, bytes
  *   KEY         as VALUE            the same, for who begins to read at ANEW
+ *   EXPIRED     (TIME, twice)       no later step has seen an earlier time (expiry.h); written so
+ *                                   that versions which do not know it pass over it
  *   JOINT       8 bytes; number of  a command over several cores did this: it counts when each of
  *               partitions, each;   these partitions has its own with the same 8 bytes, or when
  *               size, an entry      DONE says so
@@ -60,6 +62,8 @@ struct gf_entry_state {
     uint32_t limits; /* which version of the options: the writer's count; 0 = none yet */
     uint64_t tied;   /* of the last EPOCH */
     uint64_t told;   /* ... and SAFE      */
+    uint64_t expired_ms; /* ... and EXPIRED */
+    uint64_t expired_at; /* ... gf_journal_appended then */
 };
 
 /* What a command saw besides its words. */
@@ -121,6 +125,8 @@ void gf_entry_add_done(struct gf_buf *entry, struct gf_entry_state *state, uint6
 void gf_entry_add_value(struct gf_buf *entry, struct gf_entry_state *state,
                         const struct gf_entry_seen *seen, const struct gf_entry_value *value);
 
+void gf_entry_add_expired(struct gf_buf *entry, struct gf_entry_state *state, uint64_t until_ms);
+
 /* gf_entry_add_anew, _walked, _written - see above; cursor: of gf_keyspace_scan. */
 void gf_entry_add_anew(struct gf_buf *entry, struct gf_entry_state *state);
 void gf_entry_add_walked(struct gf_buf *entry, struct gf_entry_state *state,
@@ -154,6 +160,7 @@ struct gf_entry_reader {
 enum gf_entry_result {
     GF_ENTRY_RAN, /* `seen` and `words` are set */
     GF_ENTRY_VALUE,   /* `seen` and `value` are set */
+    GF_ENTRY_EXPIRED, /* `seen.now_ms` is set */
     GF_ENTRY_JOINT,   /* `joint` is set */
     GF_ENTRY_DONE,    /* `joint.number` is set */
     GF_ENTRY_EPOCH,   /* `epoch` is set */

@@ -7,6 +7,8 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
+#define SEGMENT_PART 64u /* an epoch is large when it fills this part of a segment: 1 MiB */
+
 /* ---- the start ----------------------------------------------------------------------------- */
 
 static void raise_to(_Atomic uint64_t *number, uint64_t value)
@@ -21,6 +23,9 @@ void gf_epochs_learn(struct gf_server *server, uint64_t safe, uint64_t seen)
 {
     raise_to(&server->epochs.safe, safe);
     raise_to(&server->epochs.seen, seen > safe ? seen : safe);
+    /* A rewrite says it again before the file goes that said it: another core may need it yet. */
+    if (server->settings.log_compression)
+        raise_to(&server->epochs.known, safe);
 }
 
 /* One log is kept up to some place, and nothing can be torn. Older programs know no epochs: for
@@ -37,7 +42,6 @@ void gf_epochs_start(struct gf_server *server)
 
     if (!are_needed(server))
         return;
-    atomic_store(&epochs->known, atomic_load(&epochs->safe));
     atomic_store(&epochs->current, atomic_load(&epochs->seen) + 1);
 }
 
@@ -111,6 +115,7 @@ static void begin_on_core(struct gf_worker *worker, struct gf_call *call)
     struct gf_link *link;
 
     (void)call;
+    worker->epoch.begin = gf_journal_appended(worker->durable.journal);
     gf_epoch_join(worker, atomic_load(&worker->server->epochs.current));
     while ((link = gf_list_pop_front(&worker->epoch.waiting))) {
         struct gf_epoch_guest *guest = gf_container(link, struct gf_epoch_guest, link);
@@ -135,8 +140,8 @@ static void epochs_written(struct gf_worker *worker, struct gf_call *call)
     uint64_t ended = atomic_load(&epochs->current) - 1;
 
     if (epochs->step == GF_EPOCHS_TELLING) {
-        epochs->step = GF_EPOCHS_REST;
         atomic_store(&epochs->safe, ended);
+        epochs->step = GF_EPOCHS_REST;
         return;
     }
     GF_ASSERT(epochs->step == GF_EPOCHS_WRITING);
@@ -150,7 +155,7 @@ static void epochs_look(struct gf_op *op, int result)
 {
     struct gf_epochs *epochs = gf_container(op, struct gf_epochs, look);
     struct gf_server *server = gf_container(epochs, struct gf_server, epochs);
-    struct gf_worker *worker = &server->workers[0];
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
 
     (void)result; /* always GF_OK */
     GF_ASSERT(epochs->step == GF_EPOCHS_CLOSING);
@@ -168,15 +173,38 @@ static void epochs_look(struct gf_op *op, int result)
     gf_call_start(worker, &epochs->call);
 }
 
-void gf_epochs_tick(struct gf_worker *worker)
+static bool needs_closing(const struct gf_worker *worker)
+{
+    return !gf_loading_is_on(worker) && !gf_epochs_are_safe(worker, gf_epochs_last(worker));
+}
+
+static void epochs_close(struct gf_worker *worker)
 {
     struct gf_epochs *epochs = &worker->server->epochs;
+    enum gf_epochs_step rest = GF_EPOCHS_REST;
 
-    if (worker->core->id != 0 || epochs->step != GF_EPOCHS_REST || gf_loading_is_on(worker) ||
-        gf_epochs_are_safe(worker, gf_epochs_last(worker)))
+    if (!needs_closing(worker) ||
+        !atomic_compare_exchange_strong(&epochs->step, &rest, GF_EPOCHS_CLOSING))
         return;
-    epochs->step = GF_EPOCHS_CLOSING;
+    if (!needs_closing(worker)) { /* another core has just done it, and cores may be stopping */
+        epochs->step = GF_EPOCHS_REST;
+        return;
+    }
     epochs->look.done = epochs_look;
     atomic_store(&epochs->closing, true);
     gf_core_defer(worker->core, GF_PHASE_WORK, &epochs->look);
+}
+
+void gf_epochs_tick(struct gf_worker *worker)
+{
+    if (worker->core->id == 0)
+        epochs_close(worker);
+}
+
+void gf_epochs_limit(struct gf_worker *worker)
+{
+    uint64_t size = gf_journal_appended(worker->durable.journal) - worker->epoch.begin;
+
+    if (size > worker->settings.durability_segment_size / SEGMENT_PART)
+        epochs_close(worker);
 }

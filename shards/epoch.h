@@ -11,9 +11,10 @@
  *     log of core 1   EPOCH 7  MSET ..b   INCR c  SAFE 7  EPOCH 8  LMOVE a b   SET b     power off
  *                     '--------- counts ---------------'  '--------- does not ---------'
  *
- * An epoch ends between two changes over several cores, never within one: the first core closes it,
+ * An epoch ends between two changes over several cores, never within one. The first core closes it at
+ * its tick; any core does when it has logged some megabytes, which a start has to hold in memory:
  *
- *   REST -> CLOSING    [gf_epochs_tick]   something was tied in it; changes over several cores that
+ *   REST -> CLOSING    [epochs_close]     something was tied in it; changes over several cores that
  *                                         would begin now wait for the next one, some microseconds
  *   CLOSING -> WRITING [epochs_look]      those that had begun are in the logs: the next one begins
  *   WRITING -> TELLING [epochs_written]   every disk has it, as far as it was written until then
@@ -49,8 +50,8 @@ struct gf_epochs {
     _Atomic uint64_t safe;    /* ... and a log says so; when logs are read: that one has said */
     _Atomic uint64_t seen;    /* the last one that was found in the logs                      */
     _Atomic bool closing;     /* who would begin waits for the next one                       */
-    /* The first core's: */
-    enum gf_epochs_step step;
+    _Atomic enum gf_epochs_step step;
+    /* Of the core that has left GF_EPOCHS_REST: */
     struct gf_call call;
     struct gf_op look;
 };
@@ -65,6 +66,7 @@ struct gf_epoch_guest {
 /* Of one core. */
 struct gf_epoch_core {
     uint64_t current;        /* for this core: it changes between two commands, not within one */
+    uint64_t begin;          /* ... gf_journal_appended when it began                    */
     _Atomic uint32_t guests; /* of this core, that are under way: the epoch does not end */
     struct gf_list waiting;  /* gf_epoch_guest.link: for the next one                    */
 };
@@ -77,8 +79,10 @@ void gf_epochs_start(struct gf_server *server);
 /* gf_epochs_are_on - no change over several cores keeps its locks until the disks have it. */
 bool gf_epochs_are_on(const struct gf_worker *worker);
 
-/* gf_epochs_tick - on every core; the first one ends an epoch now and then. */
+/* gf_epochs_tick - on every core; the first one ends an epoch now and then.
+ * gf_epochs_limit - a batch of this core's log is on the disk: an epoch that is large ends. */
 void gf_epochs_tick(struct gf_worker *worker);
+void gf_epochs_limit(struct gf_worker *worker);
 
 /* gf_epoch_tie - what is written now belongs to something in another log, or in that of another
  * partition. Returns the epoch to write before it; 0: none is needed. */

@@ -70,6 +70,13 @@ bool gf_locks_next_held(const struct gf_locks *locks, uint32_t id, uint64_t from
     return found;
 }
 
+uint64_t gf_locks_held_since(const struct gf_locks *locks, uint32_t id, uint64_t now_ms)
+{
+    struct gf_link *oldest = gf_list_peek_front(&locks->partitions[id].keys);
+
+    return oldest ? gf_container(oldest, struct gf_lock_key, held_link)->since_ms : now_ms;
+}
+
 static bool is_behind(const struct turn *turn, const struct gf_lock_wait *other)
 {
     return other && other->order < turn->order;
@@ -166,13 +173,16 @@ bool gf_locks_would(const struct gf_locks *locks, const struct gf_claim *claim)
 
 /* ---- claims -------------------------------------------------------------------------------- */
 
-static void key_take(struct gf_lock_partition *partition, struct gf_lock_key *key)
+static void key_take(struct gf_lock_partition *partition, struct gf_lock_key *key,
+                     uint64_t since_ms)
 {
-    if (key->held++ == 0)
-        gf_list_push_back(&partition->keys, &key->held_link);
+    if (key->held++ > 0)
+        return;
+    key->since_ms = since_ms;
+    gf_list_push_back(&partition->keys, &key->held_link);
 }
 
-static void claim_take(struct gf_locks *locks, const struct gf_claim *claim)
+static void claim_take(struct gf_locks *locks, const struct gf_claim *claim, uint64_t since_ms)
 {
     for (uint32_t i = 0; i < claim->count; i++) {
         struct gf_lock_partition *partition = &locks->partitions[claim->partitions[i]];
@@ -180,13 +190,15 @@ static void claim_take(struct gf_locks *locks, const struct gf_claim *claim)
         GF_ASSERT(partition->held_whole == 0);
         partition->held++;
         if (claim->hashes)
-            key_take(partition, gf_lock_key_use(locks, claim->hashes[i]));
+            key_take(partition, gf_lock_key_use(locks, claim->hashes[i]), since_ms);
         else if (claim->names)
             partition->held_names++;
         else if (claim->reads)
             partition->held_reads++;
         else
             partition->held_whole++;
+        if (partition->held_whole > 0)
+            partition->whole_ms = since_ms;
         partition->held_takes += claim->takes;
         partition->held_changes += claim->changes;
     }
@@ -218,14 +230,14 @@ bool gf_locks_claim(struct gf_locks *locks, struct gf_claim *claim)
     }
     locks->passes += claim_passes_names(locks, claim);
     if (claim->holds)
-        claim_take(locks, claim);
+        claim_take(locks, claim, locks->now_ms);
     return true;
 }
 
 void gf_locks_take(struct gf_locks *locks, const struct gf_claim *claim)
 {
     GF_ASSERT(claim->holds);
-    claim_take(locks, claim);
+    claim_take(locks, claim, locks->now_ms);
 }
 
 /* ---- giving back --------------------------------------------------------------------------- */
@@ -235,7 +247,7 @@ static void wait_grant(struct gf_locks *locks, struct gf_lock_wait *wait)
     struct gf_claim *claim = wait->claim;
 
     if (claim->holds)
-        claim_take(locks, claim);
+        claim_take(locks, claim, locks->now_ms);
     gf_lock_wait_end(locks, wait);
     locks->passes += claim_passes_names(locks, claim);
     claim->granted(claim);
@@ -327,6 +339,6 @@ void gf_locks_keep_keys(struct gf_locks *locks, struct gf_claim *whole, struct g
     GF_ASSERT(keys->holds);
     GF_ASSERT(keys->hashes || keys->reads);
     claim_drop(locks, whole);
-    claim_take(locks, keys);
+    claim_take(locks, keys, locks->partitions[whole->partitions[0]].whole_ms);
     locks_grant(locks);
 }

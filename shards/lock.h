@@ -79,7 +79,8 @@ struct gf_lock_partition {
     uint32_t wanted;       /* entries of waiting claims, but of those that take it   */
     uint32_t wanted_names; /* those of them that look at names                       */
     uint32_t came;         /* all there ever were of them; wraps                     */
-    struct gf_list keys;   /* gf_lock_key.held_link of the keys that are held        */
+    struct gf_list keys;   /* gf_lock_key.held_link of the keys that are held, oldest first */
+    uint64_t whole_ms;     /* gf_locks.now_ms when it was last locked as a whole     */
     struct gf_list whole;  /* gf_lock_place.link of who wants all of it, oldest first */
     struct gf_list names;  /* ... of who looks at names                              */
     struct gf_list due;    /* gf_lock_place.due_link of who is due, oldest first     */
@@ -102,6 +103,7 @@ struct gf_locks {
     uint32_t passes;                      /* before names that wait                     */
     bool granting;                        /* who is ready is looked at                  */
     struct gf_lock_wait *ready;           /* heap of who is to be looked at             */
+    uint64_t now_ms;                      /* the core's clock, or earlier; its owner's  */
     uint64_t arrivals;                    /* claims that ever had to wait               */
     uint64_t looks;                       /* at claims that waited: the work of releases */
     uint32_t unchecked;                   /* releases since gf_locks_check, if they call it */
@@ -128,13 +130,26 @@ static inline bool gf_locks_free(const struct gf_locks *locks, uint32_t partitio
 }
 
 /* gf_locks_is_quiet - nobody has anything of this partition, or waits for it but to look at names,
- * which may take as long as a command in slices: keys may expire here, or be evicted. */
+ * which may take as long as a command in slices. */
 static inline bool gf_locks_is_quiet(const struct gf_locks *locks, uint32_t partition)
 {
     const struct gf_lock_partition *it = &locks->partitions[partition];
 
     return locks->busy == 0 || (it->held == 0 && it->wanted == it->wanted_names);
 }
+
+/* gf_locks_let_tidy - at most single keys of this partition are held: its others may expire or be
+ * evicted, its tables grow. Some partitions are never quiet. */
+static inline bool gf_locks_let_tidy(const struct gf_locks *locks, uint32_t partition)
+{
+    const struct gf_lock_partition *it = &locks->partitions[partition];
+
+    return locks->busy == 0 || (it->held_whole | it->held_names | it->held_reads) == 0;
+}
+
+/* gf_locks_held_since - no command that holds a key of this partition began before this time;
+ * now_ms if there is none. */
+uint64_t gf_locks_held_since(const struct gf_locks *locks, uint32_t partition, uint64_t now_ms);
 
 /* gf_locks_free_key - any request for this key may run now: the slow half of gf_locks_free. */
 bool gf_locks_free_key(const struct gf_locks *locks, uint32_t partition, uint64_t hash);

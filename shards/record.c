@@ -19,6 +19,8 @@
 
 #define KEYS_INSIDE 64
 #define VALUE_INSIDE 1024 /* bytes */
+#define EXPIRED_EVERY_MS 100u           /* at most one for a partition in this time ... */
+#define EXPIRED_EVERY_SIZE (256u << 10) /* ... or in so many bytes of the core's log */
 
 /* ---- where it is written ------------------------------------------------------------------- */
 
@@ -484,6 +486,22 @@ void gf_record_evicted(struct gf_worker *worker, uint32_t db, struct gf_bytes ke
 
     add_gone(&page, &seen, key);
     gf_durable_changed(worker, &hash);
+}
+
+/* Nothing depends on it: it takes neither the last room on a disk, nor time from a stop. */
+void gf_record_expired(struct gf_worker *worker, uint16_t partition, uint64_t until_ms)
+{
+    const struct gf_journal *journal = worker->durable.journal;
+    struct gf_entry_state *state = &worker->record.states[partition];
+
+    if (gf_journal_room(journal) != SIZE_MAX || worker->shutdown.since_ms != 0)
+        return;
+    if (until_ms < state->expired_ms + EXPIRED_EVERY_MS &&
+        gf_journal_appended(journal) < state->expired_at + EXPIRED_EVERY_SIZE)
+        return;
+    gf_entry_add_expired(log_page(worker, partition).entry, state, until_ms);
+    state->expired_ms = until_ms;
+    state->expired_at = gf_journal_appended(journal);
 }
 
 /* ---- all keys of a partition ---------------------------------------------------------------- */

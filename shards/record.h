@@ -11,7 +11,7 @@
  *
  * A command that changed nothing writes nothing. Nor does what has had its time: a key or a field
  * is gone from its millisecond on, wherever the log is replayed, and nobody can tell when its
- * memory was taken back.
+ * memory was taken back. The log only says now and then that this may be done (expiry.h).
  *
  * Where there are epochs (epoch.h), what changes several partitions says in which one it was made.
  *
@@ -81,6 +81,9 @@ void gf_record_end(struct gf_worker *worker, const struct gf_run *run, const str
 
 /* gf_record_evicted - a key goes, because memory is short; while `on`. */
 void gf_record_evicted(struct gf_worker *worker, uint32_t db, struct gf_bytes key);
+
+/* gf_record_expired - some of what had expired by until_ms has left memory; while `on`. */
+void gf_record_expired(struct gf_worker *worker, uint16_t partition, uint64_t until_ms);
 
 /* For compact.h, of a partition that lives here: it begins; a value; before some values, and behind
  * them, to compress them; how far it is; its end; and which joints count, before the files go that

@@ -7,15 +7,19 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
+#include "core/extent.h"
 #include "modules/cursor.h"
 #include "modules/keyspace.h"
 #include "modules/payload.h"
 #include "modules/registry.h"
 #include "shards/dispatch.h"
+#include "shards/expiry.h"
 #include "shards/joint.h"
 #include "shards/record.h"
 #include "shards/server.h"
 #include "shards/worker.h"
+
+#define TIDY_BUDGET 1024u /* of gf_partition_work */
 
 /* Returns whether it did what it had done: no error. */
 static bool replay_command(struct gf_worker *worker, const struct gf_entry_reader *reader,
@@ -353,6 +357,11 @@ static bool step_run(struct gf_worker *worker, struct gf_partition_space *space,
         return replay_read(worker, reader, space);
     case GF_ENTRY_VALUE:
         return replay_value(worker, reader, partition);
+    case GF_ENTRY_EXPIRED:
+        gf_expiry_replay(worker->partitions[partition], reader->seen.now_ms,
+                         replay->logs[partition].read_size);
+        replay->logs[partition].read_size = 0;
+        return true;
     case GF_ENTRY_JOINT:
         aside_add(replay, partition, &reader->joint);
         return true;
@@ -381,6 +390,14 @@ static bool step_run(struct gf_worker *worker, struct gf_partition_space *space,
     return false;
 }
 
+/* Frees what was flushed, deleted or overwritten. The run had time for that between its commands;
+ * a start would outrun any background work. */
+static void partition_tidy(struct gf_partition *partition)
+{
+    while (gf_partition_work(partition, TIDY_BUDGET) || gf_extent_settle())
+        continue;
+}
+
 /* Runs an entry, but for the first *steps steps, which have run. */
 static enum run entry_run(struct gf_worker *worker, uint16_t partition, struct gf_bytes entry,
                           uint32_t *steps)
@@ -398,8 +415,11 @@ static enum run entry_run(struct gf_worker *worker, uint16_t partition, struct g
 
         gf_scout_next(worker);
         what = gf_entry_next(reader);
-        if (what == GF_ENTRY_END)
+        if (what == GF_ENTRY_END) {
+            log->read_size += entry.size;
+            partition_tidy(worker->partitions[partition]);
             return RUN_DONE;
+        }
         if (what == GF_ENTRY_EPOCH && reader->epoch > replay->safe) {
             log->epoch = reader->epoch;
             *steps = step;
@@ -515,7 +535,7 @@ static bool run_end(struct gf_worker *worker, uint16_t partition, struct gf_byte
     return true;
 }
 
-bool gf_replay_entry(struct gf_worker *worker, uint16_t partition, struct gf_bytes entry)
+static bool entry_take(struct gf_worker *worker, uint16_t partition, struct gf_bytes entry)
 {
     struct gf_replay_log *log = &worker->replay.logs[partition];
     uint32_t steps = 0;
@@ -535,6 +555,18 @@ bool gf_replay_entry(struct gf_worker *worker, uint16_t partition, struct gf_byt
         break;
     }
     return false;
+}
+
+bool gf_replay_entry(struct gf_worker *worker, uint16_t partition, struct gf_bytes entry)
+{
+    struct gf_replay *replay = &worker->replay;
+    uint64_t safe_before = replay->safe;
+    bool ran = entry_take(worker, partition, entry);
+
+    /* What other partitions hold may be a flush, and their next entry far away. */
+    for (uint32_t i = 0; ran && replay->safe > safe_before && i < worker->owned_count; i++)
+        ran = held_run(worker, worker->owned[i]);
+    return ran;
 }
 
 /* ---- the end of all logs -------------------------------------------------------------------- */

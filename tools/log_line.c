@@ -67,6 +67,11 @@ static void entry_print(const struct log_line *line, const struct gf_type *const
     case GF_ENTRY_VALUE:
         value_print(entry, types);
         break;
+    case GF_ENTRY_EXPIRED:
+        printf("what has expired by ");
+        print_time(entry->seen.now_ms);
+        printf(" may leave memory");
+        break;
     case GF_ENTRY_JOINT:
         joint_print(&entry->joint);
         break;
@@ -147,7 +152,7 @@ static const char *line_type(const struct log_line *line)
         [GF_ENTRY_EPOCH] = "epoch",     [GF_ENTRY_SAFE] = "safe",
         [GF_ENTRY_VOID] = "void",       [GF_ENTRY_ANEW] = "anew",
         [GF_ENTRY_WALKED] = "walked",   [GF_ENTRY_WRITTEN] = "written",
-        [GF_ENTRY_DAMAGED] = "damaged",
+        [GF_ENTRY_DAMAGED] = "damaged", [GF_ENTRY_EXPIRED] = "expired",
     };
     static const char *const records[] = {
         [GF_RECORD_HARDSTATE] = "term",
@@ -208,6 +213,8 @@ static void entry_print_json(const struct log_line *line, const struct gf_type *
         command_print_json(entry);
     else if (line->what == GF_ENTRY_VALUE)
         value_print_json(entry, types);
+    else if (line->what == GF_ENTRY_EXPIRED)
+        printf(",\"until_ms\":%" PRIu64, entry->seen.now_ms);
     else if (line->what == GF_ENTRY_JOINT)
         joint_print_json(&entry->joint);
     else if (line->what == GF_ENTRY_DONE)

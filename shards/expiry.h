@@ -1,0 +1,31 @@
+/* Keys and fields whose time is over leave memory: while the server runs, and at the same places
+ * when its log is read again.
+ *
+ * Commands do not see them anyway. But a command that pauses, or runs on another core, keeps the
+ * clock that it began with, and is logged when it ends. So nothing may go that such a command still
+ * sees, and the times in a log do not tell what may go. The running server knows, and says it:
+ *
+ *     SET a PX 100   SET b PX 100   PERSIST b   EXPIRED 200   SET c ...
+ *                                               '-- no later command has seen a time before 200
+ *
+ * A start removes what had expired by then, never by today's clock, and so needs no more memory
+ * than the run did.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct gf_partition;
+struct gf_worker;
+
+/* gf_expiry_slice - removes some of what has expired in a partition that is here
+ * (gf_locks_let_tidy). Returns whether there is more to do. */
+bool gf_expiry_slice(struct gf_worker *worker, struct gf_partition *partition);
+
+/* gf_expiry_replay - the log says EXPIRED. Nobody is told of the keys that go.
+ *
+ * read_size  bytes of the partition's log since the last time. The search is in proportion to them
+ *            and to what it finds: a start takes no longer because the server ran for long
+ */
+void gf_expiry_replay(struct gf_partition *partition, uint64_t until_ms, uint64_t read_size);
