@@ -107,6 +107,14 @@ bool gf_epochs_are_safe(const struct gf_worker *worker, uint64_t last)
     return last <= atomic_load(&worker->server->epochs.safe) || !gf_epochs_are_on(worker);
 }
 
+bool gf_epochs_need_old_files(const struct gf_worker *worker)
+{
+    const struct gf_server *server = worker->server;
+
+    return !server->settings.log_compression && atomic_load(&server->epochs.safe) > 0 &&
+           atomic_load(&server->epochs.decided) < server->cores_count;
+}
+
 /* ---- the end of one ------------------------------------------------------------------------ */
 
 /* The next one has begun. When this core answers, its disk has all of the one before. */
@@ -197,6 +205,14 @@ static void epochs_close(struct gf_worker *worker)
 
 void gf_epochs_tick(struct gf_worker *worker)
 {
+    const struct gf_durable *durable = &worker->durable;
+
+    /* A VOID is in the first batch. */
+    if (!worker->epoch.decided && durable->open &&
+        (durable->start_size == 0 || durable->settled > 0)) {
+        worker->epoch.decided = true;
+        atomic_fetch_add(&worker->server->epochs.decided, 1);
+    }
     if (worker->core->id == 0)
         epochs_close(worker);
 }

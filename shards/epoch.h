@@ -49,6 +49,7 @@ struct gf_epochs {
     _Atomic uint64_t known;   /* every disk has all of it, and of those before                */
     _Atomic uint64_t safe;    /* ... and a log says so; when logs are read: that one has said */
     _Atomic uint64_t seen;    /* the last one that was found in the logs                      */
+    _Atomic uint32_t decided; /* cores whose logs say what counts of the run before           */
     _Atomic bool closing;     /* who would begin waits for the next one                       */
     _Atomic enum gf_epochs_step step;
     /* Of the core that has left GF_EPOCHS_REST: */
@@ -67,6 +68,7 @@ struct gf_epoch_guest {
 struct gf_epoch_core {
     uint64_t current;        /* for this core: it changes between two commands, not within one */
     uint64_t begin;          /* ... gf_journal_appended when it began                    */
+    bool decided;            /* it is counted in gf_epochs.decided                       */
     _Atomic uint32_t guests; /* of this core, that are under way: the epoch does not end */
     struct gf_list waiting;  /* gf_epoch_guest.link: for the next one                    */
 };
@@ -99,3 +101,7 @@ void gf_epoch_join(struct gf_worker *worker, uint64_t epoch);
  * gf_epochs_are_safe - nothing is lost of it any more, nor of those before. */
 uint64_t gf_epochs_last(const struct gf_worker *worker);
 bool gf_epochs_are_safe(const struct gf_worker *worker, uint64_t last);
+
+/* gf_epochs_need_old_files - a log for older versions cannot say SAFE again when it is written
+ * anew, and some core may still depend on what it said in the run before. */
+bool gf_epochs_need_old_files(const struct gf_worker *worker);

@@ -72,12 +72,18 @@ static void page_tell_safe(const struct gf_worker *worker, const struct page *pa
     page->state->told = known;
 }
 
-static struct page log_page(struct gf_worker *worker, uint16_t partition)
+/* The open entry as it is: between the keys of a block nothing else may be said. */
+static struct page bare_page(struct gf_worker *worker, uint16_t partition)
 {
-    struct page page = {
+    return (struct page){
         .entry = gf_journal_begin(worker->durable.journal, partition),
         .state = &worker->record.states[partition],
     };
+}
+
+static struct page log_page(struct gf_worker *worker, uint16_t partition)
+{
+    struct page page = bare_page(worker, partition);
 
     if (GF_UNLIKELY(page.state->tied > page.state->told))
         page_tell_safe(worker, &page);
@@ -522,7 +528,7 @@ void gf_record_object(struct gf_worker *worker, uint16_t partition, uint32_t db,
                       const struct gf_object *object)
 {
     const struct gf_entry_seen seen = {.now_ms = gf_core_now_ms(worker->core), .db = db};
-    struct page page = log_page(worker, partition);
+    struct page page = bare_page(worker, partition);
 
     add_object(worker, &page, &seen, object, true);
 }
@@ -536,7 +542,7 @@ size_t gf_record_mark(struct gf_worker *worker, uint16_t partition)
 
 void gf_record_compress(struct gf_worker *worker, uint16_t partition, size_t mark)
 {
-    gf_entry_compress(log_page(worker, partition).entry, mark);
+    gf_entry_compress(bare_page(worker, partition).entry, mark);
 }
 
 void gf_record_walked(struct gf_worker *worker, uint16_t partition,

@@ -181,3 +181,28 @@ Test(compact_walk, lists_the_joints_once_a_round)
     cr_expect_gt(gf_journal_appended(worker->durable.journal), list_size);
     cr_expect_lt(gf_journal_appended(worker->durable.journal), 2 * list_size);
 }
+
+/* Another core may find an epoch safe at any moment; a compressed block holds keys only. */
+Test(compact_walk, says_nothing_of_epochs_among_its_keys)
+{
+    const struct gf_bytes key = GF_BYTES("k0");
+    const struct gf_object *object;
+    struct gf_worker *worker;
+    size_t mark;
+
+    start(1, 1);
+    fill(0);
+    worker = node_enter(&node, 0);
+    object = gf_keyspace_peek(worker->partitions[0]->databases[0],
+                              gf_keyspace_hash(node.server.hash_seed, key), key, 0);
+    worker->record.states[0].tied = 1;
+    mark = gf_record_mark(worker, 0);
+    atomic_store(&node.server.epochs.known, 1);
+    for (uint32_t i = 0; i < KEYS; i++)
+        gf_record_object(worker, 0, 0, object);
+    gf_record_compress(worker, 0, mark);
+    stop();
+    start(1, 1);
+    node_client_send(&client, "DBSIZE\r\n");
+    node_client_expect(&client, ":200\r\n");
+}

@@ -176,6 +176,37 @@ Test(replay, takes_the_epochs_that_a_later_run_does_not_void)
     expect_value("$1\r\nb\r\n");
 }
 
+static uint64_t keys_in_memory(void)
+{
+    return gf_keyspace_count(node.server.partitions[partitions[0]]->databases[0]);
+}
+
+static void read_expired(uint64_t until_ms)
+{
+    struct gf_entry_state state = {0};
+    struct gf_buf entry = {0};
+
+    gf_entry_add_expired(&entry, &state, until_ms);
+    read_entry(0, &entry);
+}
+
+Test(replay, removes_what_has_expired_by_the_clock_of_the_log)
+{
+    read_command("SET", keys[0], "a");
+    read_command("PEXPIREAT", keys[0], "100");
+    read_expired(99);
+    cr_assert_eq(keys_in_memory(), 1);
+    read_expired(100);
+    cr_assert_eq(keys_in_memory(), 0);
+}
+
+Test(replay, runs_what_is_held_when_another_partition_calls_it_safe)
+{
+    read_epoch(0, GF_ENTRY_EPOCH, 5, "a");
+    read_epoch(1, GF_ENTRY_SAFE, 5, NULL);
+    expect_value("$1\r\na\r\n");
+}
+
 /* One partition waits, and goes on where it was; others do not wait with it. */
 Test(replay, holds_an_epoch_until_it_is_safe)
 {
