@@ -11,8 +11,9 @@
  *     log of core 1   EPOCH 7  MSET ..b   INCR c  SAFE 7  EPOCH 8  LMOVE a b   SET b     power off
  *                     '--------- counts ---------------'  '--------- does not ---------'
  *
- * An epoch ends between two changes over several cores, never within one. The first core closes it at
- * its tick; any core does when it has logged some megabytes, which a start has to hold in memory:
+ * An epoch ends between two changes over several cores, never within one. The first core closes it
+ * at its tick; any core does when it has logged some megabytes, which a start has to hold in
+ * memory:
  *
  *   REST -> CLOSING    [epochs_close]     something was tied in it; changes over several cores that
  *                                         would begin now wait for the next one, some microseconds

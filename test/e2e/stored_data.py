@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """What a released version has stored still opens: its data directories, and its answers to DUMP.
 
-The archives are in data/, and data/make.py has made them.
+The archives are in data/, and data/make.py has made those with every type.
 """
 
 import json
@@ -91,6 +91,26 @@ class Compressed(Released, unittest.TestCase):
 class NotCompressed(Released, unittest.TestCase):
     archive = "4e293eb-log-1.tar.xz"
     version = 1
+
+
+class InterruptedRewrite(unittest.TestCase):
+    """The released version has left this directory, and cannot start on it. It was stopped during a
+    BGSAVE; in the next run RENAME made lists of every second key; a third run wrote the log anew."""
+
+    def test_opens_whole(self):
+        with start_server("--durability", "none") as server:
+            server.end()
+            with tarfile.open(DATA / "4e293eb-interrupted-rewrite.tar.xz") as archive:
+                archive.extractall(server.directory)
+            server.restart("--partitions", 1)
+            with server.client() as client:
+                self.assertEqual(client.call("DBSIZE"), resp.number(2101))
+                self.assertEqual(client.call("STRLEN", "fill"), resp.number(250000))
+                for i in range(100):
+                    self.assertEqual(client.call("STRLEN", f"big{i}"), resp.number(10000))
+                for i in range(0, 2000, 2):
+                    self.assertEqual(resp.plain(client.call("LRANGE", f"k{i}", 0, -1)), [b"1", b"2"])
+                    self.assertEqual(client.call("GET", f"k{i + 1}"), resp.bulk("v"))
 
 
 if __name__ == "__main__":

@@ -196,7 +196,10 @@ Test(replay, removes_what_has_expired_by_the_clock_of_the_log)
     read_command("PEXPIREAT", keys[0], "100");
     read_expired(99);
     cr_assert_eq(keys_in_memory(), 1);
-    read_expired(100);
+    read_command("PEXPIREAT", keys[0], "200"); /* saves it, though both times are long past */
+    read_expired(199);
+    cr_assert_eq(keys_in_memory(), 1);
+    read_expired(200);
     cr_assert_eq(keys_in_memory(), 0);
 }
 
