@@ -18,6 +18,7 @@
 #include "core/error.h"
 
 #define PATH_SIZE 1024
+#define MILLI 1000
 
 /* ---- What the machine gives ---- */
 
@@ -86,10 +87,10 @@ static void cgroup_walk(const char *root, const char *controller,
     }
 }
 
-/* Lowers *context, a number of CPUs, to the quota in `directory`, rounded up. */
+/* Lowers *context, thousandths of a CPU, to the quota in `directory`. */
 static void cpu_quota_look(const char *directory, void *context)
 {
-    int64_t *ret_cpus = context;
+    int64_t *ret_millis = context;
     int64_t quota[2] = {0, 0};  /* microseconds per period; the period */
     int64_t period[2] = {0, 0}; /* where it has a file of its own */
     char path[3 * PATH_SIZE];
@@ -104,19 +105,38 @@ static void cpu_quota_look(const char *directory, void *context)
             return;
         quota[1] = period[0];
     }
-    if (quota[0] > 0 && quota[1] > 0 && (quota[0] + quota[1] - 1) / quota[1] < *ret_cpus)
-        *ret_cpus = (quota[0] + quota[1] - 1) / quota[1];
+    if (quota[0] > 0 && quota[1] > 0 && quota[0] * MILLI / quota[1] < *ret_millis)
+        *ret_millis = quota[0] * MILLI / quota[1];
+}
+
+static int64_t cpus_allowed(void)
+{
+    cpu_set_t cpus;
+
+    return sched_getaffinity(0, sizeof(cpus), &cpus) == 0 ? CPU_COUNT(&cpus) : 1;
+}
+
+/* How much of them the quota leaves, in thousandths of a CPU. */
+static int64_t cpus_usable_millis(void)
+{
+    int64_t millis = cpus_allowed() * MILLI;
+
+    cgroup_walk("/sys/fs/cgroup", "", cpu_quota_look, &millis);
+    cgroup_walk("/sys/fs/cgroup/cpu", "cpu", cpu_quota_look, &millis);
+    return millis;
+}
+
+uint16_t gf_machine_own_cpus(void)
+{
+    int64_t count = cpus_allowed();
+
+    return cpus_usable_millis() < count * MILLI ? 0 : (uint16_t)count;
 }
 
 uint16_t gf_machine_cores(void)
 {
-    cpu_set_t cpus;
-    int64_t count = 1;
+    int64_t count = (cpus_usable_millis() + MILLI - 1) / MILLI;
 
-    if (sched_getaffinity(0, sizeof(cpus), &cpus) == 0)
-        count = CPU_COUNT(&cpus);
-    cgroup_walk("/sys/fs/cgroup", "", cpu_quota_look, &count);
-    cgroup_walk("/sys/fs/cgroup/cpu", "cpu", cpu_quota_look, &count);
     if (count > GF_CORES_MAX)
         count = GF_CORES_MAX;
     return count < 1 ? 1 : (uint16_t)count;

@@ -10,6 +10,10 @@ struct gf_core;
  * rounded up. At least 1. */
 uint16_t gf_machine_cores(void);
 
+/* gf_machine_own_cpus - CPUs in the affinity mask: the machine's, or a cpuset's. 0 when a cgroup
+ * quota gives this process only a share of them. */
+uint16_t gf_machine_own_cpus(void);
+
 /* gf_machine_memory_limit - the cgroup's memory limit in bytes, or the machine's memory. */
 uint64_t gf_machine_memory_limit(void);
 
@@ -23,9 +27,9 @@ struct gf_thread {
     int (*start)(struct gf_core *core, void *context); /* first on the thread: makes the driver */
     void (*stopped)(struct gf_core *core, void *context); /* last thing on the thread */
     void *context;
-    bool pin;          /* to the id-th CPU of the affinity mask */
-    int start_error;   /* what `start` returned */
-    uint64_t handle;   /* pthread_t */
+    bool pin;        /* to the id-th CPU of the affinity mask */
+    int start_error; /* what `start` returned */
+    uint64_t handle; /* pthread_t */
 };
 
 /* gf_threads_start - start `count` threads and wait until every `start` has returned. When one

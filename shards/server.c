@@ -351,15 +351,27 @@ void gf_server_say_ready(const struct gf_server *server)
     gf_daemon_serving(server->daemon);
 }
 
+/* Servers that share CPUs would all choose the first ones, and leave the others idle. */
+static bool server_may_pin(const struct gf_server *server)
+{
+    if (!gf_machine_lets_pin()) {
+        gf_log_line(GF_LOG_NOTICE, "pin-cores: a filter of system calls does not allow it here");
+        return false;
+    }
+    if (gf_machine_own_cpus() != server->cores_count) {
+        gf_log_line(GF_LOG_INFO, "pin-cores: the CPUs may be shared, so the scheduler chooses");
+        return false;
+    }
+    return true;
+}
+
 int gf_server_run(struct gf_server *server)
 {
     struct gf_thread *threads =
         gf_alloc_zero(GF_MEMORY_OTHER, server->cores_count * sizeof(*threads));
-    bool pin = server->settings.pin_cores && gf_machine_lets_pin();
+    bool pin = server->settings.pin_cores && server_may_pin(server);
     int error;
 
-    if (server->settings.pin_cores && !pin)
-        gf_log_line(GF_LOG_NOTICE, "pin-cores: a filter of system calls does not allow it here");
     for (uint16_t core = 0; core < server->cores_count; core++) {
         threads[core] = gf_server_thread(server, core);
         threads[core].pin = pin;
