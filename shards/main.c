@@ -16,6 +16,13 @@
 #define FILES_OF_SERVER 32u
 #define FILES_OF_CORE 32u /* listening sockets, its log, connections that are being refused */
 
+/* Debug and sanitizer builds free every key at the end, so that leaks show. */
+#if defined(GF_VERIFY_ENABLED) || defined(__SANITIZE_ADDRESS__)
+#define LEAVES_DATA false
+#else
+#define LEAVES_DATA true
+#endif
+
 enum exit_status {
     EXIT_STATUS_OK,
     EXIT_STATUS_FAILED,  /* the server could not start, or ended by a failure */
@@ -133,6 +140,7 @@ static int run(const struct gf_settings *settings, const char *config_path,
         server.memory_size = gf_machine_memory_limit();
         server.process_id = (uint64_t)getpid();
         server.clients_max = clients_max(&server);
+        server.leaves_data = LEAVES_DATA;
         server.log = &log;
         server.daemon = &start.daemon;
         server.started = started;

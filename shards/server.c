@@ -250,7 +250,8 @@ void gf_server_deinit(struct gf_server *server)
     gf_free(GF_MEMORY_OTHER, server->node_ids);
     gf_router_deinit(&server->router);
     gf_router_deinit(&server->former);
-    gf_pages_destroy(server->pages);
+    if (!server->leaves_data)
+        gf_pages_destroy(server->pages);
     gf_plugin_set_destroy(server->plugins_newest);
     gf_settings_deinit(&server->settings);
     *server = (struct gf_server){0};

@@ -31,61 +31,64 @@
 struct gf_daemon;
 
 struct gf_server {
-    struct gf_settings settings;       /* as started; workers have their own copies        */
-    struct gf_plugin_set *plugins;     /* as started; workers have their own pointers      */
+    struct gf_settings settings;          /* as started; workers have their own copies        */
+    struct gf_plugin_set *plugins;        /* as started; workers have their own pointers      */
     struct gf_plugin_set *plugins_newest; /* owned, with all older ones; used by whoever made
                                           plugins_busy 1                                   */
-    _Atomic uint32_t plugins_busy;     /* what is loaded is being changed                  */
+    _Atomic uint32_t plugins_busy;        /* what is loaded is being changed                  */
     /* Called by the main thread when all cores run; NULL: nobody waits for that.          */
     void (*started)(void *context);
     void *started_context;
     /* Opens a shared object (gf_plugin_open); NULL: none can be loaded.                   */
     int (*open_module)(const char *path, const struct gf_module **ret_module, char *ret_why,
                        size_t why_size);
-    const struct gf_daemon *daemon;    /* tells a supervisor; NULL: there is none; borrowed  */
+    const struct gf_daemon *daemon; /* tells a supervisor; NULL: there is none; borrowed  */
     struct gf_router router;
     uint16_t cores_count;
-    struct gf_core *cores;             /* owned                                            */
-    struct gf_core **core_pointers;    /* by id; owned                                     */
-    struct gf_worker *workers;         /* by core id; owned; each used on its core only    */
-    struct gf_partition **partitions;  /* by id; the pointers never change; owned          */
-    char run_id[GF_RUN_ID_SIZE + 1];   /* this process                                     */
+    struct gf_core *cores;                /* owned                                            */
+    struct gf_core **core_pointers;       /* by id; owned                                     */
+    struct gf_worker *workers;            /* by core id; owned; each used on its core only    */
+    struct gf_partition **partitions;     /* by id; the pointers never change; owned          */
+    char run_id[GF_RUN_ID_SIZE + 1];      /* this process                                     */
     char (*node_ids)[GF_RUN_ID_SIZE + 1]; /* by core: each core is a node to cluster clients */
     uint64_t hash_seed;
-    struct gf_datadir datadir;         /* as it was found, or made; node 0: there is none  */
-    struct gf_router former;           /* the cores whose logs are there; none if it is as now */
-    struct gf_pages *pages;            /* memory of all keyspaces; owned                   */
-    struct gf_log *log;                /* borrowed                                         */
-    uint64_t started_ms;               /* Unix time                                        */
-    const char *config_path;           /* --config FILE, or NULL; borrowed                 */
-    uint64_t process_id;               /* 0 = not known                                    */
-    const char *executable;            /* path, or ""; borrowed                            */
-    const char *system;                /* name and release of the OS, or NULL; borrowed    */
-    uint64_t memory_size;              /* bytes that this process may use: of the machine,
+    struct gf_datadir datadir; /* as it was found, or made; node 0: there is none  */
+    struct gf_router former;   /* the cores whose logs are there; none if it is as now */
+    struct gf_pages *pages;    /* memory of all keyspaces; owned                   */
+    struct gf_log *log;        /* borrowed                                         */
+    uint64_t started_ms;       /* Unix time                                        */
+    uint64_t started_ns;       /* the same moment by the monotonic clock           */
+    bool leaves_data;          /* the process ends with the server: keys are not
+                                          freed, which would take seconds                  */
+    const char *config_path;   /* --config FILE, or NULL; borrowed                 */
+    uint64_t process_id;       /* 0 = not known                                    */
+    const char *executable;    /* path, or ""; borrowed                            */
+    const char *system;        /* name and release of the OS, or NULL; borrowed    */
+    uint64_t memory_size;      /* bytes that this process may use: of the machine,
                                           or its control group's limit                     */
-    uint64_t clients_max;              /* more, and the log may have no files; 0 = no limit */
-    const char *driver_name;           /* what won: "io_uring" or "epoll"                  */
+    uint64_t clients_max;      /* more, and the log may have no files; 0 = no limit */
+    const char *driver_name;   /* what won: "io_uring" or "epoll"                  */
     /* Makes a core's driver on that core; set by gf_server_init, the simulator sets its own.  */
     int (*make_driver)(struct gf_server *server, struct gf_driver **ret_driver);
-    uint16_t core_ports_first;         /* port of core 0; 0 = cores have no ports          */
-    _Atomic uint64_t next_client;      /* last client id given out                         */
-    _Atomic uint64_t next_slow;        /* last slow log id given out                       */
-    _Atomic uint64_t next_setting;     /* last version of a setting given out              */
-    _Atomic uint64_t memory_peak;      /* bytes; the most that was accounted at any tick   */
-    _Atomic uint32_t garbage_count;    /* flushed keyspaces that wait to be freed, all cores */
-    struct gf_epochs epochs;           /* of all logs                                      */
-    _Atomic uint32_t reading;          /* cores that still read their logs                 */
-    _Atomic uint32_t loading;          /* ... or do not serve yet                          */
+    uint16_t core_ports_first;             /* port of core 0; 0 = cores have no ports          */
+    _Atomic uint64_t next_client;          /* last client id given out                         */
+    _Atomic uint64_t next_slow;            /* last slow log id given out                       */
+    _Atomic uint64_t next_setting;         /* last version of a setting given out              */
+    _Atomic uint64_t memory_peak;          /* bytes; the most that was accounted at any tick   */
+    _Atomic uint32_t garbage_count;        /* flushed keyspaces that wait to be freed, all cores */
+    struct gf_epochs epochs;               /* of all logs                                      */
+    _Atomic uint32_t reading;              /* cores that still read their logs                 */
+    _Atomic uint32_t loading;              /* ... or do not serve yet                          */
     _Atomic uint32_t disk[GF_DISK_STATES]; /* cores whose logs say so (durable.h)          */
-    _Atomic uint64_t saved_ms;         /* Unix time of the last SAVE or BGSAVE             */
-    _Atomic uint64_t saves;            /* of both, that have ended                         */
-    _Atomic uint32_t saving;           /* cores that write their logs anew, as asked for   */
-    _Atomic uint64_t saving_ms;        /* Unix time when the first of them began           */
-    _Atomic int64_t saving_took_s;     /* the last time; -1: there was none                */
-    _Atomic uint64_t disk_delays;      /* how often writes have begun to wait for the disk */
-    _Atomic uint32_t stopping;         /* SHUTDOWN or a signal: 1 = in progress            */
-    _Atomic uint32_t quiet_count;      /* cores that have nothing left to do               */
-    _Atomic uint32_t written_count;    /* ... whose logs are on the disk, or cannot be     */
+    _Atomic uint64_t saved_ms;             /* Unix time of the last SAVE or BGSAVE             */
+    _Atomic uint64_t saves;                /* of both, that have ended                         */
+    _Atomic uint32_t saving;               /* cores that write their logs anew, as asked for   */
+    _Atomic uint64_t saving_ms;            /* Unix time when the first of them began           */
+    _Atomic int64_t saving_took_s;         /* the last time; -1: there was none                */
+    _Atomic uint64_t disk_delays;          /* how often writes have begun to wait for the disk */
+    _Atomic uint32_t stopping;             /* SHUTDOWN or a signal: 1 = in progress            */
+    _Atomic uint32_t quiet_count;          /* cores that have nothing left to do               */
+    _Atomic uint32_t written_count;        /* ... whose logs are on the disk, or cannot be     */
 };
 
 /* gf_server_init - everything but the cores' threads.

@@ -295,6 +295,17 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     return GF_OK;
 }
 
+static void worker_free_data(struct gf_worker *worker)
+{
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        struct gf_partition *partition = worker->partitions[worker->owned[i]];
+
+        gf_partition_deinit(partition);
+        gf_free(GF_MEMORY_OTHER, partition);
+    }
+    gf_heap_destroy(worker->heap);
+}
+
 void gf_worker_deinit(struct gf_worker *worker)
 {
     if (!worker->core)
@@ -312,13 +323,8 @@ void gf_worker_deinit(struct gf_worker *worker)
     gf_watch_deinit(worker);
     gf_core_defer_cancel(worker->core, &worker->outbox_op);
     gf_timer_stop(worker->core, &worker->cork_timer);
-    for (uint32_t i = 0; i < worker->owned_count; i++) {
-        struct gf_partition *partition = worker->partitions[worker->owned[i]];
-
-        gf_partition_deinit(partition);
-        gf_free(GF_MEMORY_OTHER, partition);
-    }
-    gf_heap_destroy(worker->heap);
+    if (!worker->server->leaves_data)
+        worker_free_data(worker);
     gf_requests_deinit(worker);
     for (uint32_t i = 0; i < gf_registry_rows_max(worker->plugins->registry); i++)
         gf_free(GF_MEMORY_OTHER, worker->commands[i].histogram);
