@@ -7,6 +7,8 @@
 #define COALESCE_NS_MIN 20000
 #define COALESCE_NS_MAX 60000
 
+#define CLOCKS_READING_MAX_NS 50000u /* more, and the thread was interrupted */
+
 /* Which core this thread makes turns for. Thread-local and written by gf_core_enter only: it is
  * what gf_core_assert_here compares with, so it cannot be a parameter. */
 static _Thread_local struct gf_core *here;
@@ -55,18 +57,42 @@ static bool core_has_deferred(const struct gf_core *core)
     return false;
 }
 
+/* The system's clock is read before the monotonic one: an interruption between the two then leaves
+ * the node's clock behind, which the next turn corrects, and never ahead. */
+__attribute__((noinline)) static void core_follow_system(struct gf_core *core)
+{
+    uint64_t system_us = core->driver->ops->wall_us(core->driver);
+    uint64_t now_ns = gf_core_clock_ns(core);
+
+    if (now_ns - core->now_ns < CLOCKS_READING_MAX_NS)
+        core->follow_ns = now_ns + GF_CLOCK_FOLLOW_NS;
+    core->now_ns = now_ns;
+    gf_clock_raise(gf_core_node_clock(core), now_ns, system_us);
+}
+
+void gf_core_read_clocks(struct gf_core *core)
+{
+    core->now_ns = gf_core_clock_ns(core);
+    if (core->now_ns >= core->follow_ns)
+        core_follow_system(core);
+    core->wall_us = gf_clock_read_us(gf_core_node_clock(core), core->now_ns);
+}
+
+void gf_core_raise_clock(struct gf_core *core, uint64_t floor_us)
+{
+    gf_core_assert_here(core->id);
+    gf_clock_raise(gf_core_node_clock(core), core->now_ns, floor_us);
+    core->wall_us = gf_clock_read_us(gf_core_node_clock(core), core->now_ns);
+}
+
 /* The driver's wait is over: from here on everything happens under this turn's clock. */
 static void core_awake(void *context)
 {
     struct gf_core *core = context;
-    struct gf_driver *driver = core->driver;
-    uint64_t wall_us = driver->ops->wall_us(driver);
 
-    driver->awake = NULL; /* once per run */
+    core->driver->awake = NULL; /* once per run */
     gf_mesh_awake(core);
-    core->now_ns = driver->ops->now_ns(driver);
-    if (wall_us > core->wall_us)
-        core->wall_us = wall_us;
+    gf_core_read_clocks(core);
 }
 
 /* How long this turn may sleep. Deferred work, and messages that are not yet out or not yet in,

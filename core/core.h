@@ -1,4 +1,4 @@
-/* One core of the machine: a pinned thread, its driver, clock, timers, mesh and account.
+/* One core of the machine: a thread, its driver, clock, timers, mesh and account.
  *
  * A turn is a fixed list of phases:
  *
@@ -18,6 +18,7 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "core/clock.h"
 #include "core/driver.h"
 #include "core/histogram.h"
 #include "core/list.h"
@@ -33,28 +34,42 @@ enum gf_phase {
 };
 
 struct gf_core {
-    uint16_t id;               /* 0 .. count - 1 */
-    uint16_t count;            /* cores of this node */
-    bool stopping;             /* gf_core_stop was called */
-    struct gf_core **peers;    /* all cores of the node, by id; borrowed, never changes */
-    struct gf_driver *driver;  /* owned */
-    struct gf_mesh *mesh;      /* owned */
-    struct gf_timers *timers;  /* owned */
-    uint64_t now_ns;           /* monotonic, read once per turn */
-    uint64_t wall_us;          /* Unix time, read once per turn, never running backwards */
-    uint64_t turns;            /* turns made */
-    uint64_t busy_ns;          /* time not spent waiting; updated once per turn */
+    uint16_t id;              /* 0 .. count - 1 */
+    uint16_t count;           /* cores of this node */
+    bool stopping;            /* gf_core_stop was called */
+    struct gf_core **peers;   /* all cores of the node, by id; borrowed, never changes */
+    struct gf_driver *driver; /* owned */
+    struct gf_mesh *mesh;     /* owned */
+    struct gf_timers *timers; /* owned */
+    uint64_t now_ns;          /* monotonic, read once per turn */
+    uint64_t wall_us;         /* Unix time by the node's clock, read once per turn */
+    uint64_t follow_ns;       /* when this core reads the system's clock again */
+    uint64_t turns;           /* turns made */
+    uint64_t busy_ns;         /* time not spent waiting; updated once per turn */
     /* The owner's: until then he waits for more requests anyway, so they may come in fewer turns;
      * 0 = he does not. */
     uint64_t coalesce_until_ns;
     struct gf_list deferred[GF_PHASES_COUNT]; /* gf_op.link */
     struct gf_memory_account memory;
-    gf_mesh_receive *receive;  /* the mesh's door upward; set before the first turn */
-    void *owner;               /* the upper layer's world on this core (struct gf_shard_core) */
+    gf_mesh_receive *receive; /* the mesh's door upward; set before the first turn */
+    void *owner;              /* the upper layer's world on this core (struct gf_shard_core) */
     /* How long turns took, without their waits: so long nobody else on this core was served. */
     struct gf_histogram turn_times;
-    uint64_t turn_longest_ns;  /* of them, since the owner last put this to 0 */
+    uint64_t turn_longest_ns; /* of them, since the owner last put this to 0 */
+    struct gf_clock clock;    /* that of core 0 is the node's */
 };
+
+static inline struct gf_clock *gf_core_node_clock(const struct gf_core *core)
+{
+    return &core->peers[0]->clock;
+}
+
+/* gf_core_read_clocks - set now_ns and wall_us. Each turn does it; call it before the first. */
+void gf_core_read_clocks(struct gf_core *core);
+
+/* gf_core_raise_clock - the node's clock goes on from floor_us (Unix time), unless it shows more:
+ * on this core at once, on the others from their next turn. */
+void gf_core_raise_clock(struct gf_core *core, uint64_t floor_us);
 
 static inline uint64_t gf_core_now_ms(const struct gf_core *core)
 {

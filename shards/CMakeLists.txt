@@ -9,6 +9,7 @@ gf_library(shards
   client_list.c
   client_pause.c
   cluster.c
+  clock_watch.c
   cluster_command.c
   cluster_slot.c
   compact.c

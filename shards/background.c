@@ -140,6 +140,7 @@ static void background_tick(struct gf_timer *timer)
     gf_stats_sample(worker);
     gf_notice_turns(worker);
     tell_log_time(worker);
+    gf_clock_watch_tick(worker);
     gf_shutdown_poll(worker);
     close_stalled(worker);
     if ((++worker->background->ticks % ROUND_TICKS == 0 && anything_volatile(worker)) ||

@@ -31,7 +31,7 @@ static void info_option(const struct gf_report *report, const char *label, const
 void gf_info_server(const struct gf_report *report, struct gf_buf *text)
 {
     const struct gf_server *server = report->worker->server;
-    uint64_t uptime_s = (report->now_ms - server->started_ms) / 1000;
+    uint64_t uptime_s = (report->worker->core->now_ns - server->started_ns) / 1000000000u;
 
     gf_info_line(text, "redis_version:" GF_REDIS_VERSION);
     gf_info_line(text, "server_name:go-fish");

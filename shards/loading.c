@@ -140,6 +140,7 @@ static void loading_begin(struct gf_worker *worker)
 {
     worker->loading.commands = worker->replay.commands;
     gf_progress_loaded(worker);
+    gf_clock_watch_resume(worker);
     worker->durable.open = true;
     gf_record_start(worker);
     gf_replay_conclude(worker);

@@ -41,7 +41,6 @@ static void store(_Atomic uint64_t *number, uint64_t value)
 void gf_progress_sum(const struct gf_worker *worker, struct gf_progress_sum *ret_sum)
 {
     const struct gf_server *server = worker->server;
-    uint64_t now_ms = gf_core_now_ms(worker->core);
     struct gf_progress_sum sum = {0};
 
     for (uint16_t core = 0; core < server->cores_count; core++) {
@@ -52,8 +51,7 @@ void gf_progress_sum(const struct gf_worker *worker, struct gf_progress_sum *ret
         sum.moved += load(&progress->moved);
         sum.keys += load(&progress->keys);
     }
-    if (now_ms > server->started_ms)
-        sum.elapsed_ms = now_ms - server->started_ms;
+    sum.elapsed_ms = (worker->core->now_ns - server->started_ns) / 1000000u;
     if (sum.read > 0 && sum.total > sum.read)
         sum.left_s = (uint64_t)((double)(sum.total - sum.read) / (double)sum.read *
                                 (double)sum.elapsed_ms / 1000);
@@ -75,8 +73,8 @@ static void say(struct gf_worker *worker)
         return;
     if (atomic_load(&server->reading) > 0)
         snprintf(text, sizeof(text), "loading: %u %% of %s, %llu s left",
-                 (unsigned)(100 * (double)sum.read / (double)sum.total),
-                 size_text(sum.total, size), (unsigned long long)sum.left_s);
+                 (unsigned)(100 * (double)sum.read / (double)sum.total), size_text(sum.total, size),
+                 (unsigned long long)sum.left_s);
     else if (server->former.cores_count > 0)
         snprintf(text, sizeof(text), "loading: %llu of %u partitions have moved",
                  (unsigned long long)sum.moved, server->router.partitions_count);

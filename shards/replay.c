@@ -110,6 +110,7 @@ static bool replay_value(struct gf_worker *worker, const struct gf_entry_reader 
                     : !counts(worker, log, reader->seen.db, &entry->key))
         return true;
     worker->replay.commands++;
+    gf_clock_watch_logged(&worker->clock_watch, reader->seen.now_ms);
     keyspace = gf_partition_keyspace(worker->partitions[partition], reader->seen.db);
     if (!gf_payload_read(gf_keyspace_context_of(keyspace), entry->bytes, NULL, &value)) {
         refuse(worker, (struct gf_bytes)GF_BYTES("a value"), reader->seen.db);
@@ -149,6 +150,7 @@ static bool replay_read(struct gf_worker *worker, const struct gf_entry_reader *
     if (!command_counts(worker, reader, command, *space->given))
         return true;
     worker->replay.commands++;
+    gf_clock_watch_logged(&worker->clock_watch, reader->seen.now_ms);
     return replay_command(worker, reader, command, space);
 }
 

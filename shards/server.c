@@ -45,6 +45,7 @@ static void server_make_ids(struct gf_server *server, struct gf_driver *driver)
         format_hex(bytes, sizeof(bytes), server->node_ids[core]);
     }
     server->started_ms = driver->ops->wall_us(driver) / 1000;
+    server->started_ns = driver->ops->now_ns(driver);
     atomic_init(&server->saved_ms, server->started_ms);
     atomic_init(&server->saving_took_s, -1);
 }
@@ -94,8 +95,8 @@ static int server_wait_for_port(const struct gf_settings *settings, struct gf_dr
     for (uint32_t tries = 0; error == GF_EADDRINUSE && tries < PORT_TRIES; tries++) {
         if (tries > 0 && driver->ops->sleep)
             driver->ops->sleep(driver, PORT_REST_NS);
-        error = gf_listeners_probe(settings->bind, (uint16_t)settings->port, driver, ret_why,
-                                   why_size);
+        error =
+            gf_listeners_probe(settings->bind, (uint16_t)settings->port, driver, ret_why, why_size);
     }
     return error;
 }
@@ -299,12 +300,12 @@ static int core_start(struct gf_core *core, void *context)
     }
     if (core->id == 0)
         server->driver_name = core->driver->ops->name;
-    core->now_ns = core->driver->ops->now_ns(core->driver);
-    core->wall_us = core->driver->ops->wall_us(core->driver);
+    gf_core_read_clocks(core);
     error = gf_worker_init(worker, core, server);
     if (error == GF_OK) {
         char why[256];
 
+        gf_clock_watch_tick(worker);
         /* In this order: from a log that is being read there is no way back. */
         error = gf_listeners_start(worker, why, sizeof(why));
         if (error == GF_OK) {
@@ -344,11 +345,10 @@ struct gf_thread gf_server_thread(struct gf_server *server, uint16_t core)
 
 void gf_server_say_ready(const struct gf_server *server)
 {
-    gf_log_line(GF_LOG_NOTICE,
-                "gofish " GOFISH_VERSION " ready on port %u: %u core%s, %u partitions, %s",
-                (unsigned)server->settings.port, server->cores_count,
-                server->cores_count == 1 ? "" : "s", server->router.partitions_count,
-                server->driver_name ? server->driver_name : "");
+    gf_log_line(
+        GF_LOG_NOTICE, "gofish " GOFISH_VERSION " ready on port %u: %u core%s, %u partitions, %s",
+        (unsigned)server->settings.port, server->cores_count, server->cores_count == 1 ? "" : "s",
+        server->router.partitions_count, server->driver_name ? server->driver_name : "");
     gf_daemon_serving(server->daemon);
 }
 

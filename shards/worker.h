@@ -12,6 +12,7 @@
 #include "core/list.h"
 #include "modules/lookups.h"
 #include "protocol/parser.h"
+#include "shards/clock_watch.h"
 #include "shards/compact.h"
 #include "shards/conn.h"
 #include "shards/durable.h"
@@ -58,74 +59,75 @@ struct gf_ahead {
 };
 
 struct gf_worker {
-    struct gf_core *core;             /* borrowed                                         */
-    struct gf_server *server;         /* what is the same on every core; read only        */
+    struct gf_core *core;                /* borrowed                                         */
+    struct gf_server *server;            /* what is the same on every core; read only        */
     const struct gf_plugin_set *plugins; /* the modules there are, as this core knows them */
-    uint32_t attention;               /* enum gf_attention: checks beyond the usual       */
-    struct gf_settings settings;      /* this core's copy; CONFIG SET changes all copies  */
+    uint32_t attention;                  /* enum gf_attention: checks beyond the usual       */
+    struct gf_settings settings;         /* this core's copy; CONFIG SET changes all copies  */
     struct gf_parser_limits parser_limits;
-    struct gf_limits limits;          /* what commands obey                               */
-    struct gf_event_bus events;       /* who listens to changes of keys                   */
+    struct gf_limits limits;    /* what commands obey                               */
+    struct gf_event_bus events; /* who listens to changes of keys                   */
     struct gf_output_limit output_limits[GF_OUTPUT_CLASSES];
-    int64_t memory_ceiling;           /* GROWS commands are refused while this core's data
+    int64_t memory_ceiling; /* GROWS commands are refused while this core's data
                                          is above it; INT64_MAX without maxmemory         */
     struct gf_locks locks;
     struct gf_partition *const *partitions; /* all of the node by id; use only owned ones */
-    uint16_t *owned;                  /* ids of this core's partitions, ascending; owned  */
+    uint16_t *owned;                        /* ids of this core's partitions, ascending; owned  */
     uint32_t owned_count;
-    struct gf_heap *heap;             /* of the objects in them; owned                    */
-    struct gf_partition_space space;  /* any key of this core's partitions                */
-    uint64_t seed;                    /* series of exec seeds                             */
-    struct gf_words words;            /* scratch of the parser                            */
+    struct gf_heap *heap;            /* of the objects in them; owned                    */
+    struct gf_partition_space space; /* any key of this core's partitions                */
+    uint64_t seed;                   /* series of exec seeds                             */
+    struct gf_words words;           /* scratch of the parser                            */
     struct gf_ahead ahead[GF_CONN_AHEAD];
-    struct gf_list conns;             /* gf_conn.link, oldest first; owned                */
-    _Atomic uint32_t conns_count;     /* written here, read by every core's listener      */
-    struct gf_list requests_free;     /* pool of struct gf_request                        */
+    struct gf_list conns;         /* gf_conn.link, oldest first; owned                */
+    _Atomic uint32_t conns_count; /* written here, read by every core's listener      */
+    struct gf_list requests_free; /* pool of struct gf_request                        */
     uint32_t requests_free_count;
     uint32_t requests_live;
-    struct gf_request *keeper;        /* of the buffer that is being dispatched; or NULL  */
+    struct gf_request *keeper; /* of the buffer that is being dispatched; or NULL  */
     struct gf_counters counters;
-    struct gf_lookups lookups;        /* keyspace hits and misses                         */
-    uint64_t writes_saved;            /* commands that wrote until the last SAVE (stats.h) */
+    struct gf_lookups lookups; /* keyspace hits and misses                         */
+    uint64_t writes_saved;     /* commands that wrote until the last SAVE (stats.h) */
     struct gf_rates rates;
     uint64_t errors[GF_MESSAGES_COUNT]; /* errors answered, by message                     */
-    uint64_t notable_ns;              /* a command this slow is looked at by notice.h     */
+    uint64_t notable_ns;                /* a command this slow is looked at by notice.h     */
     struct gf_slowlog slowlog;
     struct gf_latency latency;
-    uint64_t *settings_versions;      /* by option row: what set it last (config.h); owned */
-    struct gf_command_stats *commands;/* by row id; owned                                 */
-    struct gf_listener *listeners;    /* owned                                            */
+    uint64_t *settings_versions;       /* by option row: what set it last (config.h); owned */
+    struct gf_command_stats *commands; /* by row id; owned                                 */
+    struct gf_listener *listeners;     /* owned                                            */
     uint32_t listeners_count;
     struct gf_background *background; /* expiry, growth, stalled clients; owned           */
     struct gf_maxmemory maxmemory;    /* what keeps the node under it                     */
     struct gf_timing timing;
-    struct gf_pause pause;            /* CLIENT PAUSE                                     */
-    struct gf_monitors monitors;      /* MONITOR                                          */
-    struct gf_trackings tracking;     /* client-side caching                              */
-    struct gf_notify notify;          /* keyspace notifications                           */
-    struct gf_pubsub pubsub;          /* subscriptions, and messages for them             */
+    struct gf_pause pause;        /* CLIENT PAUSE                                     */
+    struct gf_monitors monitors;  /* MONITOR                                          */
+    struct gf_trackings tracking; /* client-side caching                              */
+    struct gf_notify notify;      /* keyspace notifications                           */
+    struct gf_pubsub pubsub;      /* subscriptions, and messages for them             */
     struct gf_shutdown shutdown;
-    struct gf_list corked;            /* gf_conn.cork_link: wait for answers of other cores */
-    struct gf_timer cork_timer;       /* ... until then                                   */
-    struct gf_list outbox;            /* gf_parcel.link: messages the rings had no room for */
+    struct gf_list corked;      /* gf_conn.cork_link: wait for answers of other cores */
+    struct gf_timer cork_timer; /* ... until then                                   */
+    struct gf_list outbox;      /* gf_parcel.link: messages the rings had no room for */
     struct gf_op outbox_op;
-    struct gf_pressure pressure;      /* asking the core with most keys to evict          */
-    struct gf_watch_sink watch;       /* WATCH                                            */
-    struct gf_waiting waiting;        /* who waits for keys                               */
-    struct gf_slicing slicing;        /* commands that run in slices                      */
-    struct gf_durable durable;        /* the log, and who waits for it                    */
-    struct gf_epoch_core epoch;       /* ... what it writes together with others          */
-    struct gf_loading loading;        /* the start: until it serves                       */
-    struct gf_progress progress;      /* ... how far it is; read by every core            */
-    struct gf_record record;          /* what commands change, on its way to the log      */
-    struct gf_compact compact;        /* the log, written anew when it is too large       */
-    struct gf_replay replay;          /* the log on its way back, at the start            */
+    struct gf_pressure pressure;        /* asking the core with most keys to evict          */
+    struct gf_watch_sink watch;         /* WATCH                                            */
+    struct gf_waiting waiting;          /* who waits for keys                               */
+    struct gf_slicing slicing;          /* commands that run in slices                      */
+    struct gf_durable durable;          /* the log, and who waits for it                    */
+    struct gf_epoch_core epoch;         /* ... what it writes together with others          */
+    struct gf_loading loading;          /* the start: until it serves                       */
+    struct gf_progress progress;        /* ... how far it is; read by every core            */
+    struct gf_record record;            /* what commands change, on its way to the log      */
+    struct gf_clock_watch clock_watch;  /* jumps of the system's clock                     */
+    struct gf_compact compact;          /* the log, written anew when it is too large       */
+    struct gf_replay replay;            /* the log on its way back, at the start            */
     uint32_t places_kept[GF_CORES_MAX]; /* by home: messages that wait here (stay.h)      */
-    uint32_t stays_live;              /* under way from here (stay.h)                     */
-    uint32_t multis_live;             /* over several cores, begun here (multi.h)         */
-    uint32_t visits_live;             /* under way from here (visit.h)                    */
-    uint32_t handovers_live;          /* connections on their way to other cores          */
-    uint32_t handovers_stopped;       /* asks that must meet every connection (ask.h)     */
+    uint32_t stays_live;                /* under way from here (stay.h)                     */
+    uint32_t multis_live;               /* over several cores, begun here (multi.h)         */
+    uint32_t visits_live;               /* under way from here (visit.h)                    */
+    uint32_t handovers_live;            /* connections on their way to other cores          */
+    uint32_t handovers_stopped;         /* asks that must meet every connection (ask.h)     */
 };
 
 /* gf_worker_init - on the core's own thread (or the simulator), before its first turn. */

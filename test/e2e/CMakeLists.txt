@@ -51,6 +51,11 @@ e2e_test(atomicity 180 e2e/atomicity.py)
 e2e_test(stored_data 180 e2e/stored_data.py)
 set_tests_properties(stored_data PROPERTIES LABELS "e2e;once")
 
+# Other builds free every key at the end, and sanitizers allow no preloaded clock.
+if(NOT GF_VERIFY AND NOT GF_SYSTEM_ALLOC)
+  e2e_test(machine 180 e2e/machine.py)
+endif()
+
 # Sanitizers bring their own allocator, whose resident memory follows other rules, and keep what is
 # freed: gigabytes in the tests of large values.
 if(NOT GF_SYSTEM_ALLOC)

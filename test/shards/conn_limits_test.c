@@ -199,7 +199,8 @@ Test(conn_limits, idle_time_is_not_the_wall_clocks)
 
     node_client_open(&client, &node, 0);
     worker->settings.timeout = 300;
-    worker->core->wall_us += 86400ull * 1000000;
+    gf_clock_raise(gf_core_node_clock(worker->core), worker->core->now_ns,
+                   worker->core->wall_us + 86400ull * 1000000);
     tick(0);
     node_turn_all(&node, 5);
     cr_assert_eq(client.conn->state, GF_CONN_OPEN);

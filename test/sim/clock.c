@@ -1,7 +1,11 @@
 /* Setting the wall clock. */
 #include "sim/clock.h"
 
+#include "core/core.h"
 #include "core/list.h"
+
+#define BEHIND_MAX_US 10u /* that a node loses between two readings of the wall clock */
+#define ROUNDING_US 3u
 
 static int64_t jump_draw(struct sim_world *world)
 {
@@ -70,21 +74,44 @@ uint64_t sim_clock_low_ms(const struct sim_clock *clock, uint64_t since_ns, uint
 
         if (setting->at_ns >= since_ns && setting->at_ns <= until_ns && us < low_us)
             low_us = us;
+        /* The node may not have noticed this setting yet. */
+        if (i > 0 && setting->at_ns <= since_ns &&
+            since_ns - setting->at_ns <= 2 * GF_CLOCK_FOLLOW_NS) {
+            us = wall_us(since_ns, setting[-1].offset_us);
+            low_us = us < low_us ? us : low_us;
+        }
     }
-    return low_us / 1000;
+    return (low_us - BEHIND_MAX_US) / 1000;
 }
 
 uint64_t sim_clock_high_ms(const struct sim_clock *clock, uint64_t until_ns)
 {
     uint64_t high_us = sim_clock_wall_us(clock, until_ns);
 
-    /* Just before it was set, each time. */
-    for (uint32_t i = 1; i < clock->settings_count; i++) {
+    /* From just before it was set, each time, a little slower. */
+    for (uint32_t i = 1; i < clock->settings_count && clock->settings[i].at_ns <= until_ns; i++) {
         const struct sim_clock_setting *setting = &clock->settings[i];
-        uint64_t us = wall_us(setting->at_ns, setting[-1].offset_us);
+        uint64_t us = wall_us(setting->at_ns, setting[-1].offset_us) +
+                      (until_ns - setting->at_ns) / GF_CLOCK_NS_PER_US;
 
-        if (setting->at_ns <= until_ns && us > high_us)
+        if (us > high_us)
             high_us = us;
     }
-    return high_us / 1000;
+    return (high_us + ROUNDING_US) / 1000;
+}
+
+void sim_clock_check(struct sim_clock *clock, const struct gf_core *core)
+{
+    uint64_t now_ns = core->now_ns;
+
+    if (clock->settings_count > 1 &&
+        (gf_core_now_ms(core) < sim_clock_low_ms(clock, now_ns, now_ns) ||
+         gf_core_now_ms(core) > sim_clock_high_ms(clock, now_ns)))
+        sim_fail(clock->world, "core %u has a time which cannot be", core->id);
+    if (clock->settings_count > 1 && core->turns > 0 &&
+        core->wall_us < clock->seen_us + (now_ns - clock->seen_ns) / GF_CLOCK_NS_PER_US)
+        sim_fail(clock->world, "time goes back or stands still on core %u, which cannot be",
+                 core->id);
+    clock->seen_ns = now_ns;
+    clock->seen_us = core->wall_us;
 }

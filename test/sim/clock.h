@@ -20,6 +20,9 @@ struct sim_clock {
     struct sim_event event;
     struct sim_clock_setting settings[SIM_CLOCK_SETTINGS_MAX];
     uint32_t settings_count;
+    /* The last reading of any core. */
+    uint64_t seen_ns;
+    uint64_t seen_us;
 };
 
 /* sim_clock_init - one that only runs; sim_clock_start - from now on it is set now and then. */
@@ -30,7 +33,11 @@ void sim_clock_stop(struct sim_clock *clock);
 /* sim_clock_wall_us - what it shows at `at_ns`, not later than now. */
 uint64_t sim_clock_wall_us(const struct sim_clock *clock, uint64_t at_ns);
 
-/* What a core, whose time never runs backwards, can take for the time when it reads the clock
- * between since_ns and until_ns: the lowest and the highest value. */
+/* What a node's clock (core/clock.h) can show between since_ns and until_ns: the lowest and the
+ * highest value. */
 uint64_t sim_clock_low_ms(const struct sim_clock *clock, uint64_t since_ns, uint64_t until_ns);
 uint64_t sim_clock_high_ms(const struct sim_clock *clock, uint64_t until_ns);
+
+/* sim_clock_check - a core has just read its clocks. The node's time is within those bounds, and
+ * has kept its pace since any core last read it. */
+void sim_clock_check(struct sim_clock *clock, const struct gf_core *core);

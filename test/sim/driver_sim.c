@@ -605,6 +605,7 @@ static uint32_t sim_driver_run(struct gf_driver *base, uint64_t timeout_ns)
     if (base->awake) {
         gf_memory_account_use(account);
         base->awake(base->awake_context);
+        sim_clock_check(driver->world->clock, gf_core_here());
         gf_memory_account_use(NULL);
     }
     delivered = ready_deliver(driver);

@@ -41,8 +41,7 @@ void node_start(struct node *node, uint16_t cores, void (*configure)(struct gf_s
 
         gf_core_enter(core);
         cr_assert_eq(gf_driver_epoll_create(&driver_options, &core->driver), GF_OK);
-        core->now_ns = core->driver->ops->now_ns(core->driver);
-        core->wall_us = core->driver->ops->wall_us(core->driver);
+        gf_core_read_clocks(core);
         cr_assert_eq(gf_worker_init(node_worker(node, id), core, &node->server), GF_OK);
     }
 }

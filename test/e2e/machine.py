@@ -1,0 +1,137 @@
+#!/usr/bin/python3
+"""The server and its machine: a clock that is set, CPUs that are shared, the end of the process."""
+
+import contextlib
+import os
+import resource
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+from unittest import mock
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+
+from support import resp                                     # noqa: E402
+from support.fixture import eventually, run, start_server    # noqa: E402
+
+# Adds as many seconds to the real-time clock as the file $CLOCK_FILE is long.
+SHIFTED_CLOCK = """
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+int clock_gettime(clockid_t clock, struct timespec *time)
+{
+    int result = syscall(SYS_clock_gettime, clock, time);
+    struct stat file;
+
+    if (clock == CLOCK_REALTIME && stat(getenv("CLOCK_FILE"), &file) == 0)
+        time->tv_sec += file.st_size;
+    return result;
+}
+"""
+DURABLE = ("--durability", "async")
+VOLATILE = ("--durability", "none")
+
+
+def server_time(server):
+    with server.client() as client:
+        seconds, microseconds = resp.plain(client.call("TIME"))
+    return int(seconds) + int(microseconds) / 1e6
+
+
+class Clock(unittest.TestCase):
+    def setUp(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        library = os.path.join(folder, "clock.so")
+        subprocess.run(["cc", "-shared", "-fPIC", "-x", "c", "-", "-o", library],
+                       input=SHIFTED_CLOCK, text=True, check=True)
+        file = self.enterContext(tempfile.NamedTemporaryFile())
+        self.shift = file.truncate
+        self.enterContext(mock.patch.dict(os.environ, LD_PRELOAD=library, CLOCK_FILE=file.name))
+
+    def test_keys_expire_after_it_is_set_back(self):
+        self.shift(600)
+        with start_server(cores=2) as server, server.client() as client:
+            before = server_time(server)
+            self.shift(0)
+            self.assertEqual(client.call("SET", "lock", "1", "NX", "PX", 200), resp.OK)
+            self.assertTrue(eventually(lambda: client.call("EXISTS", "lock").value == 0, 20))
+            self.assertGreater(server_time(server), before + 0.19)
+            self.assertTrue(eventually(lambda: "jumped back by 600.0 s" in server.stderr(), 20))
+            self.shift(900)
+            self.assertTrue(eventually(lambda: "has caught up" in server.stderr(), 20))
+            self.assertIn("jumped forward by 900.0 s", server.stderr())
+            self.assertGreater(server_time(server), before + 300)
+
+    def test_a_start_goes_on_from_the_log_unless_that_is_far_ahead(self):
+        self.shift(3600)
+        with start_server(*DURABLE, cores=2) as server:
+            before = server_time(server)
+            with server.client() as client:
+                client.call("SET", "lock", "1", "PX", 200)
+            server.end()
+            self.shift(0)
+            server.restart(*DURABLE)
+            with server.client() as client:
+                self.assertTrue(eventually(lambda: client.call("EXISTS", "lock").value == 0, 20))
+                self.assertRegex(client.call("INFO").value, rb"uptime_in_seconds:\d{1,2}\r")
+            self.assertGreater(server_time(server), before)
+            server.end()
+            server.restart(*DURABLE, "--clock-max-lead", 60)
+            self.assertLess(server_time(server), time.time() + 1)
+            self.assertIn("more than clock-max-lead", server.stderr())
+
+
+class Pinning(unittest.TestCase):
+    def setUp(self):
+        allowed = os.sched_getaffinity(0)
+        if len(allowed) < 2:
+            self.skipTest("one CPU")
+        self.cpus = sorted(allowed)[:2]
+        os.sched_setaffinity(0, self.cpus)
+        self.addCleanup(os.sched_setaffinity, 0, allowed)
+
+    @staticmethod
+    def pinned(server):
+        """The CPUs to which a thread is confined."""
+        masks = []
+        for task in os.listdir(f"/proc/{server.pid}/task"):
+            with contextlib.suppress(ProcessLookupError):   # the kernel's workers come and go
+                masks.append(os.sched_getaffinity(int(task)))
+        return sorted({min(mask) for mask in masks if len(mask) == 1})
+
+    def test_a_server_on_some_of_the_cpus_is_not_pinned(self):
+        with start_server(cores=1) as server:
+            self.assertEqual(self.pinned(server), [])
+
+    def test_a_server_on_all_of_its_cpus_is_pinned(self):
+        with start_server("--loglevel", "verbose", cores=2) as server:
+            if "pin-cores: " in server.stderr():
+                self.skipTest("a CPU quota, or a filter of system calls")
+            self.assertEqual(self.pinned(server), self.cpus)
+
+
+class Exit(unittest.TestCase):
+    def test_keys_are_not_freed_one_by_one(self):
+        """That takes a good part of the CPU time that storing them took."""
+        with start_server(*VOLATILE, cores=1) as server:
+            subprocess.run(["redis-benchmark", "-h", "127.0.0.1", "-p", str(server.port), "-c", "1",
+                            "-n", "30000", "-P", "10", "-r", "1000000000", "MSET",
+                            *["{a}__rand_int__", "v"] * 100],
+                           stdout=subprocess.DEVNULL, check=True)
+            others = resource.getrusage(resource.RUSAGE_CHILDREN).ru_utime
+            with open(f"/proc/{server.pid}/stat", "rb") as stat:
+                storing = int(stat.read().rsplit(b")", 1)[1].split()[11]) / os.sysconf("SC_CLK_TCK")
+            server.end()
+            ending = resource.getrusage(resource.RUSAGE_CHILDREN).ru_utime - others - storing
+            server.restart(*VOLATILE)
+            self.assertLess(ending, 0.04 + storing / 20)
+
+
+if __name__ == "__main__":
+    run()
