@@ -52,12 +52,13 @@ bool sim_fill_end(struct sim_fill *fill)
 
 void sim_fill_follow(const struct sim_fill *fill)
 {
-    if (!fill->node || !sim_node_is_serving(fill->node))
+    if (!fill->node)
         return;
     for (uint16_t core = 0; core < fill->node->server.cores_count; core++) {
-        const struct gf_journal *journal = fill->node->server.workers[core].durable.journal;
+        const struct gf_durable *durable = &fill->node->server.workers[core].durable;
 
-        if (gf_journal_room(journal) < fill->node->world->kind.segment_size / RESERVE_PART)
+        if (durable->open && /* others may still read their logs */
+            gf_journal_room(durable->journal) < fill->node->world->kind.segment_size / RESERVE_PART)
             fill->node->world->short_ns = fill->node->world->now_ns;
     }
 }
