@@ -112,6 +112,11 @@ static bool multi_run_lent(struct gf_worker *worker, struct gf_multi *multi)
 {
     struct gf_request *request = multi->first.request;
 
+    /* This turn may have begun before those of the owners: what has expired for them has here. */
+    for (uint32_t i = 0; i < multi->parts_count; i++) {
+        if (multi->parts[i].lent_us > worker->core->wall_us)
+            worker->core->wall_us = multi->parts[i].lent_us;
+    }
     multi_begin_lent(worker, multi);
     if (!gf_request_run(worker, request) && request->state != GF_REQUEST_PARKED)
         return false;

@@ -82,6 +82,7 @@ struct gf_part {
     bool refused;              /* TRY: somebody is there                              */
     bool away;                 /* lend: the home core has its partitions              */
     bool keeps;                /* `keys` is granted, besides `claim`, or instead of it */
+    uint64_t lent_us;          /* the clock of `core` when it last lent them          */
     struct gf_multi *multi;    /* home core only                                      */
     struct gf_tracking_flush flush; /* which command this is, should it flush        */
     const struct gf_request *request; /* command, db, resp: read only; until it has run */

@@ -87,6 +87,7 @@ static void part_lend(struct gf_worker *worker, struct gf_part *part)
     gf_heap_lend(worker->heap);
     part_set_owner(worker, part, part->parcel.message.home);
     part->away = true;
+    part->lent_us = worker->core->wall_us;
 }
 
 static void part_return(struct gf_worker *worker, struct gf_part *part)

@@ -318,3 +318,22 @@ Test(multi_crowd, sees_whole_writes_in_any_order_of_turns, .timeout = 120)
         node_end(&crowd_node);
     }
 }
+
+/* The home core is still in a turn that began before the owner's. With that older clock it would
+ * log a command on a key that the owner may have removed, or left out of a rewrite. */
+Test(multi, runs_no_earlier_than_the_clock_of_what_is_lent)
+{
+    struct gf_core *home = &node.server.cores[0];
+    struct node_client client;
+
+    node_client_open(&client, &node, 0);
+    node_client_format(&client, "SET %s 1 EX 1000\r\n", far);
+    node_client_expect(&client, "+OK\r\n");
+    node_client_format(&client, "COPY %s %s\r\n", far, near);
+    node_turn(&node, 0);
+    gf_core_raise_clock(node_enter(&node, 1)->core, home->wall_us + 2000 * UINT64_C(1000000));
+    node_turn(&node, 1);
+    cr_assert_eq(gf_mesh_poll(node_enter(&node, 0)->core), 1);
+    node_client_expect(&client, ":0\r\n");
+    node_client_close(&client);
+}
