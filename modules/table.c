@@ -546,7 +546,6 @@ static inline void table_changed(struct gf_table *table)
  * under way hurries; but not within the crowd, where moving one bucket reads all of the chain. */
 __attribute__((noinline)) static void table_crowded(struct gf_table *table, uint32_t crowded)
 {
-    table->was_crowded = true;
     if (!gf_table_is_changing(table))
         table_change(table, gf_table_size_for_crowd(table, crowded));
     for (uint32_t steps = 0; steps < STEPS_PER_CROWDED && gf_table_is_changing(table); steps++) {

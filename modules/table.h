@@ -64,7 +64,6 @@ struct gf_table {
     uint8_t writes;               /* since the last step of a move or a survey */
     uint8_t overflow;             /* objects that the survey carries to the next segment */
     bool is_dense;                /* the survey has failed, and waits for more writes */
-    bool was_crowded;             /* it has grown for a crowd (table_size.c) */
     uint64_t hash_seed;
     struct gf_pages *pages; /* borrowed; where segments come from */
 };

@@ -10,7 +10,6 @@
  *     which cost a pointer each.
  *   - A table shrinks only after a survey has found that every part fits into the smaller one.
  */
-#include "core/pages.h"
 #include "modules/table_parts.h"
 
 #define SHRINK_TO 216u /* objects per bucket times 32: a load of 0.75 */
@@ -41,21 +40,17 @@ static uint32_t buckets_round(uint64_t wanted)
     return (uint32_t)(segments * GF_SEGMENT_BUCKETS) - GF_TABLE_SLACK;
 }
 
-static uint32_t buckets_add(uint32_t buckets, uint32_t more)
+/* By a quarter, also at a start: larger steps would need more memory than the run before had. */
+static uint32_t buckets_larger(uint32_t buckets)
 {
-    uint32_t larger = buckets_round((uint64_t)buckets + more + 1);
+    uint32_t larger = buckets_round((uint64_t)buckets + buckets / 4 + 1);
 
     return larger > buckets ? larger : buckets + GF_SEGMENT_BUCKETS;
 }
 
-/* By a quarter. A start takes a half, and moves every object half as often; but a table that was
- * sized for a crowd is near its final size already. */
 uint32_t gf_table_size_larger(const struct gf_table *table)
 {
-    uint32_t buckets = table->half[0].buckets;
-    bool by_half = gf_pages_is_in_hurry(table->pages) && !table->was_crowded;
-
-    return buckets_add(buckets, buckets / (by_half ? 2 : 4));
+    return buckets_larger(table->half[0].buckets);
 }
 
 /* How many objects the table would hold if all hashes were as close as those that passed bucket
@@ -99,7 +94,7 @@ uint32_t gf_table_size_for_crowd(const struct gf_table *table, uint32_t crowded)
         return buckets;
     wanted = crowd_extrapolate(table, crowded) / CROWD_LOAD;
     do {
-        buckets = buckets_add(buckets, buckets / 4);
+        buckets = buckets_larger(buckets);
     } while (buckets < wanted && buckets < limit);
     return buckets;
 }

@@ -3,6 +3,7 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
+#include "core/pages.h"
 #include "modules/keyspace_parts.h"
 #include "modules/module.h"
 
@@ -109,6 +110,23 @@ Test(table_size, ascending_keys_need_no_long_chains_and_no_more_memory)
         cr_assert_leq(memory_at_rest(), unordered);
         teardown();
         setup();
+    }
+}
+
+Test(table_size, a_start_needs_no_more_memory_than_the_run_before)
+{
+    size_t sizes[20];
+
+    for (uint32_t i = 0; i < 20; i++) {
+        keys_put(i * 1000, (i + 1) * 1000);
+        sizes[i] = memory_at_rest();
+    }
+    teardown();
+    setup();
+    gf_pages_hurry(keyspace->table.pages, true);
+    for (uint32_t i = 0; i < 20; i++) {
+        keys_put(i * 1000, (i + 1) * 1000);
+        cr_assert_leq(memory_at_rest(), sizes[i]);
     }
 }
 
