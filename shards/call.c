@@ -30,8 +30,11 @@ static void call_answered(struct gf_call *call)
 {
     GF_ASSERT(call->waiting > 0);
     call->waiting--;
-    if (call->waiting == 0)
-        call_finish(call);
+    if (call->waiting > 0)
+        return;
+    /* Only now: a change that was answered may still have been on its way to another core's log. */
+    call->epoch = call->settled && !call->ends_epoch ? gf_epochs_last(call->home) : 0;
+    call_finish(call);
 }
 
 /* Whether the answer of this core comes later, by `done`. */
@@ -70,7 +73,6 @@ void gf_call_start(struct gf_worker *worker, struct gf_call *call)
 
     call->home = worker;
     call->waiting = count;
-    call->epoch = call->settled && !call->ends_epoch ? gf_epochs_last(worker) : 0;
     call->timer = (struct gf_timer){.fired = call_look};
     call->op = (struct gf_op){.done = call_here_done};
     gf_core_defer(worker->core, GF_PHASE_WORK, &call->op);

@@ -381,6 +381,10 @@ Test(durable, waitaof_waits_for_the_disk)
     node_client_format(&client, "MULTI\r\nSET %s 3\r\nWAITAOF 1 0 0\r\nEXEC\r\n", near);
     node_client_expect(&client, "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+OK\r\n*2\r\n:0\r\n:0\r\n");
     disk_go_on();
+    node_client_send(&client, "WAITAOF 1 0 0\r\n");
+    node_client_expect(&client, "*2\r\n:1\r\n:0\r\n");
+    while (node_worker(&node, 0)->requests_live > 0) /* those that timed out wait for its epoch */
+        node_turn_all(&node, 1);
     end();
 }
 
@@ -392,5 +396,15 @@ Test(durable, no_client_is_promised_more_than_there_is)
     node_client_expect(&client,
                        "-ERR the server promises less: it needs another --durability; WAITAOF "
                        "waits for the disk\r\n+OK\r\n+OK\r\n-ERR syntax error\r\n");
+    end();
+}
+
+/* The answer of COPY leaves before the other core has tied its change to an epoch. */
+Test(durable, waitaof_waits_for_the_epoch_of_a_change_on_its_way)
+{
+    start(GF_DURABILITY_ASYNC);
+    node_client_format(&client, "SET %s 1\r\nCOPY %s %s\r\nWAITAOF 1 0 0\r\n", near, near, far);
+    node_client_expect(&client, "+OK\r\n:1\r\n*2\r\n:1\r\n:0\r\n");
+    cr_expect_eq(atomic_load(&node.server.epochs.safe), 1);
     end();
 }
