@@ -11,6 +11,12 @@
  * (core/extent.h): the allocator would keep its memory, and its share of what is resident could not
  * be bounded.
  *
+ * mimalloc keeps the memory of an empty page for a delay, and after that until the thread happens
+ * to use the same segment again, which may be never; mi_collect does not release it either. Without
+ * a delay it makes a system call for every page that becomes empty. So each thread counts the bytes
+ * that it has freed and not taken again, and the delay is switched off while a thread frees beyond
+ * its allowance (gf_memory_keep).
+ *
  * With GF_SYSTEM_ALLOC all blocks come from the C library, where a sanitizer can watch them.
  */
 #include "core/alloc.h"
@@ -37,6 +43,17 @@
 /* The account of this thread's core; NULL books nothing. Thread-local and not an argument because a
  * block may be returned anywhere, by code that knows no core. */
 static _Thread_local struct gf_memory_account *account_here;
+
+/* What this thread has freed in the allocator. By kind, so that buffers which come and go do not
+ * hide that the data shrinks. */
+struct slack {
+    int64_t size[GF_MEMORY_KINDS_COUNT];     /* bytes freed and not taken again, up to ... */
+    int64_t size_max[GF_MEMORY_KINDS_COUNT]; /* ... the allowance; 0: there is no limit */
+    int64_t alarm[GF_MEMORY_KINDS_COUNT]; /* a free that brings `size` above it calls slack_alarm */
+    bool is_releasing;                    /* this thread has switched the delay off */
+};
+
+static _Thread_local struct slack slack_here;
 
 #ifdef GF_SYSTEM_ALLOC
 
@@ -83,6 +100,11 @@ static bool size_is_extent(enum gf_memory_kind kind, size_t size)
     return false;
 }
 
+static void release_switch(bool on)
+{
+    (void)on;
+}
+
 void gf_memory_purge(void)
 {
     (void)malloc_trim(0);
@@ -121,20 +143,37 @@ static void *block_resize(void *block, size_t size)
 
 static void block_return(void *block)
 {
-    if (GF_UNLIKELY(gf_extent_holds(block)))
-        gf_extent_give(block);
-    else
-        mi_free(block);
+    mi_free(block);
 }
 
 static size_t block_size(const void *block)
 {
-    return GF_UNLIKELY(gf_extent_holds(block)) ? gf_extent_size(block) : mi_usable_size(block);
+    return mi_usable_size(block);
+}
+
+/* tidy: allow mutable - mimalloc has one delay for the whole process */
+static struct {
+    _Atomic uint32_t threads; /* that have switched it off */
+    long ms;                  /* while none has; written before the first thread begins */
+} delay = {.ms = GF_MEMORY_KEPT_MS};
+
+static void release_switch(bool on)
+{
+    if (on) {
+        atomic_fetch_add(&delay.threads, 1);
+    } else if (atomic_fetch_sub(&delay.threads, 1) == 1) {
+        mi_option_set(mi_option_decommit_delay, delay.ms);
+        atomic_thread_fence(memory_order_seq_cst); /* another thread may have begun meanwhile */
+    }
+    if (atomic_load(&delay.threads) > 0)
+        mi_option_set(mi_option_decommit_delay, 0);
 }
 
 void gf_memory_purge(void)
 {
+    release_switch(true);
     mi_collect(true);
+    release_switch(false);
 }
 
 /* Each piece that goes back is a system call, up to a hundred in a row: while millions of blocks
@@ -143,6 +182,7 @@ void gf_memory_purge(void)
 void gf_memory_start(void)
 {
     mi_option_set_default(mi_option_decommit_delay, GF_MEMORY_KEPT_MS);
+    delay.ms = mi_option_get(mi_option_decommit_delay);
 }
 
 #endif
@@ -171,12 +211,57 @@ void gf_memory_add(enum gf_memory_kind kind, int64_t bytes)
     atomic_store_explicit(&account->bytes[kind], held + bytes, memory_order_relaxed);
 }
 
-/* Book a block just taken, if there was memory for it. */
-static void *block_booked(enum gf_memory_kind kind, void *block)
+/* While the thread is releasing, every free asks whether it still has to. */
+static void slack_set_releasing(bool is_releasing)
 {
-    if (GF_LIKELY(block != NULL))
-        gf_memory_add(kind, (int64_t)block_size(block));
+    if (slack_here.is_releasing != is_releasing)
+        release_switch(is_releasing);
+    slack_here.is_releasing = is_releasing;
+    for (int kind = 0; kind < GF_MEMORY_KINDS_COUNT; kind++)
+        slack_here.alarm[kind] = is_releasing ? 0 : slack_here.size_max[kind];
+}
+
+static __attribute__((noinline)) void slack_alarm(enum gf_memory_kind kind)
+{
+    int64_t size_max = slack_here.size_max[kind];
+    bool is_over = size_max > 0 && slack_here.size[kind] > size_max;
+
+    if (is_over)
+        slack_here.size[kind] = size_max;
+    if (is_over != slack_here.is_releasing)
+        slack_set_releasing(is_over);
+}
+
+void gf_memory_keep(enum gf_memory_kind kind, size_t size)
+{
+    slack_here.size_max[kind] = (int64_t)size;
+    slack_set_releasing(false);
+}
+
+/* Book a block just taken from the allocator, if there was memory for it. */
+static inline void *block_booked(enum gf_memory_kind kind, void *block)
+{
+    int64_t size;
+    int64_t slack;
+
+    if (GF_UNLIKELY(block == NULL))
+        return NULL;
+    size = (int64_t)block_size(block);
+    slack = slack_here.size[kind] - size;
+    slack_here.size[kind] = slack > 0 ? slack : 0;
+    gf_memory_add(kind, size);
     return block;
+}
+
+/* The reverse, before the block goes back. */
+static inline void block_unbook(enum gf_memory_kind kind, const void *block)
+{
+    int64_t size = (int64_t)block_size(block);
+
+    gf_memory_add(kind, -size);
+    slack_here.size[kind] += size;
+    if (GF_UNLIKELY(slack_here.size[kind] > slack_here.alarm[kind]))
+        slack_alarm(kind);
 }
 
 /* What is in a new block is nobody's to count on. Fresh memory is all zeros, which hides that
@@ -199,22 +284,33 @@ static void *block_required(void *block)
     return block;
 }
 
-/* An extent where it is to be one and there are addresses for it. */
-static void *block_take_any(enum gf_memory_kind kind, size_t size)
+/* A booked extent, or a block of the allocator when there are no addresses for one. */
+static __attribute__((noinline)) void *large_take(enum gf_memory_kind kind, size_t size,
+                                                  size_t alignment)
 {
-    void *block = size_is_extent(kind, size) ? gf_extent_take(size) : NULL;
+    void *extent = gf_extent_take(size);
 
-    return block ? block : block_spoiled(block_take(size_round(size)), size);
+    if (!extent)
+        return block_booked(kind, block_spoiled(block_take_aligned(size, alignment), size));
+    gf_memory_add(kind, (int64_t)gf_extent_size(extent));
+    return extent;
+}
+
+static inline __attribute__((always_inline)) void *any_take(enum gf_memory_kind kind, size_t size)
+{
+    if (GF_UNLIKELY(size_is_extent(kind, size)))
+        return large_take(kind, size, BLOCK_ALIGNMENT);
+    return block_booked(kind, block_spoiled(block_take(size_round(size)), size));
 }
 
 void *gf_alloc_try(enum gf_memory_kind kind, size_t size)
 {
-    return block_booked(kind, block_take_any(kind, size));
+    return any_take(kind, size);
 }
 
 void *gf_alloc(enum gf_memory_kind kind, size_t size)
 {
-    return block_required(gf_alloc_try(kind, size));
+    return block_required(any_take(kind, size));
 }
 
 void *gf_alloc_zero(enum gf_memory_kind kind, size_t size)
@@ -233,9 +329,8 @@ void *gf_alloc_aligned(enum gf_memory_kind kind, size_t size, size_t alignment)
     if (alignment < BLOCK_ALIGNMENT)
         alignment = BLOCK_ALIGNMENT;
     if (size_is_extent(kind, size))
-        block = gf_extent_take(size);
-    if (!block)
-        block = block_spoiled(block_take_aligned(size_round(size), alignment), size);
+        return block_required(large_take(kind, size, alignment));
+    block = block_spoiled(block_take_aligned(size_round(size), alignment), size);
     return block_required(block_booked(kind, block));
 }
 
@@ -265,24 +360,24 @@ void *gf_realloc_aligned(enum gf_memory_kind kind, void *block, size_t used, siz
 /* From an extent to none, or the other way. */
 static void *block_convert(enum gf_memory_kind kind, void *block, size_t size)
 {
-    void *converted = block_take_any(kind, size);
-    size_t size_before = block_size(block);
+    void *converted = gf_alloc_try(kind, size);
+    size_t size_before = gf_alloc_size(block);
 
     if (converted) {
         memcpy(converted, block, size_before < size ? size_before : size);
-        block_return(block);
+        gf_free(kind, block);
     }
     return converted;
 }
 
-static void *block_resize_any(enum gf_memory_kind kind, void *block, size_t size)
+static void *extent_resize(enum gf_memory_kind kind, void *extent, size_t size)
 {
-    if (!block)
-        return block_take_any(kind, size);
-    if (gf_extent_holds(block) != size_is_extent(kind, size))
-        return block_convert(kind, block, size);
-    return gf_extent_holds(block) ? gf_extent_resize(block, size)
-                                  : block_resize(block, size_round(size));
+    size_t size_before = gf_extent_size(extent);
+    void *resized = gf_extent_resize(extent, size);
+
+    if (resized)
+        gf_memory_add(kind, (int64_t)gf_extent_size(resized) - (int64_t)size_before);
+    return resized;
 }
 
 void *gf_alloc_zero_try(enum gf_memory_kind kind, size_t size)
@@ -310,24 +405,40 @@ void *gf_realloc_zero_try(enum gf_memory_kind kind, void *block, size_t used, si
 
 void *gf_realloc_try(enum gf_memory_kind kind, void *block, size_t size)
 {
-    size_t size_before = block ? block_size(block) : 0;
-    void *resized = block_resize_any(kind, block, size);
+    int64_t size_before;
+    void *resized;
 
+    if (!block)
+        return gf_alloc_try(kind, size);
+    if (gf_extent_holds(block) != size_is_extent(kind, size))
+        return block_convert(kind, block, size);
+    if (size_is_extent(kind, size))
+        return extent_resize(kind, block, size);
+    size_before = (int64_t)block_size(block);
+    resized = block_resize(block, size_round(size));
     if (GF_UNLIKELY(resized == NULL))
         return NULL;
-    gf_memory_add(kind, (int64_t)block_size(resized) - (int64_t)size_before);
-    return resized;
+    gf_memory_add(kind, -size_before);
+    slack_here.size[kind] += size_before;
+    return block_booked(kind, resized);
 }
 
 void gf_free(enum gf_memory_kind kind, void *block)
 {
     if (!block)
         return;
-    gf_memory_add(kind, -(int64_t)block_size(block));
+    if (GF_UNLIKELY(gf_extent_holds(block))) {
+        gf_memory_add(kind, -(int64_t)gf_extent_size(block));
+        gf_extent_give(block);
+        return;
+    }
+    block_unbook(kind, block);
     block_return(block);
 }
 
 size_t gf_alloc_size(const void *block)
 {
-    return block ? block_size(block) : 0;
+    if (!block)
+        return 0;
+    return GF_UNLIKELY(gf_extent_holds(block)) ? gf_extent_size(block) : block_size(block);
 }

@@ -76,5 +76,11 @@ void gf_free(enum gf_memory_kind kind, void *block);
 void gf_memory_purge(void);
 void gf_memory_start(void);
 
+/* gf_memory_keep - the allocator may keep `size` bytes of this kind that this thread has freed;
+ * what the thread frees beyond that goes back to the system at once. 0, the default: any amount.
+ * Call it regularly: after a free beyond the limit all threads release at once, until this thread
+ * frees within the limit or calls this. */
+void gf_memory_keep(enum gf_memory_kind kind, size_t size);
+
 /* gf_alloc_size - bytes the block really occupies, at least what was asked for. */
 size_t gf_alloc_size(const void *block);
