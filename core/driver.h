@@ -98,7 +98,7 @@ enum gf_file_flag {
 
 struct gf_driver_options {
     uint32_t recv_buffer_size;  /* bytes of one receive buffer */
-    uint32_t recv_buffer_count; /* a power of two */
+    uint32_t recv_buffer_count; /* at most; a power of two */
     uint32_t queue_size;        /* operations that can be started in one turn before a flush */
     uint32_t tcp_keepalive_s;   /* 0 = off; for accepted and connected sockets */
     uint32_t backlog;           /* of listening sockets */
@@ -116,6 +116,8 @@ struct gf_driver_ops {
     /* Ask a receive to stop; it ends with done(GF_ECANCELED), or with what ended it before. Pieces
      * that had already arrived may still be delivered first. */
     void (*recv_stop)(struct gf_driver *driver, struct gf_recv_op *op);
+    /* Receive buffers are to take about `size` bytes at most. NULL where there is only one. */
+    void (*recv_limit)(struct gf_driver *driver, size_t size);
     void (*send)(struct gf_driver *driver, int handle, struct gf_send_op *op);
     /* done(result): the new connection's handle or a negative error. host as in listen. */
     void (*connect)(struct gf_driver *driver, const char *host, uint16_t port, struct gf_op *op);

@@ -293,6 +293,11 @@ static void uring_recv_start(struct gf_driver *driver, int handle, struct gf_rec
     uring_recv_submit(uring, &op->op);
 }
 
+static void uring_recv_limit(struct gf_driver *driver, size_t size)
+{
+    gf_uring_buffers_limit(&uring_of(driver)->buffers, size);
+}
+
 static void uring_recv_stop(struct gf_driver *driver, struct gf_recv_op *op)
 {
     bool runs = (op->op.state & STATE_MASK) == STATE_RECV; /* else it has ended, or is about to */
@@ -337,6 +342,8 @@ static void uring_recv_done(struct uring_driver *uring, struct gf_op *op, int re
         gf_uring_buffers_return(&uring->buffers, flags >> IORING_CQE_BUFFER_SHIFT);
     if (flags & IORING_CQE_F_MORE)
         return;
+    if (result == -ENOBUFS)
+        gf_uring_buffers_grow(&uring->buffers);
     if (result == -ENOBUFS || result == -EINTR || result == -EAGAIN ||
         (result == -ECANCELED && (op->state & STATE_RESTART))) {
         if (op->state & STATE_CANCELED)
@@ -701,6 +708,7 @@ static const struct gf_driver_ops uring_ops = {
     .listen = gf_posix_listen,
     .accept_start = uring_accept_start,
     .recv_start = uring_recv_start,
+    .recv_limit = uring_recv_limit,
     .recv_stop = uring_recv_stop,
     .send = uring_send,
     .connect = uring_connect,

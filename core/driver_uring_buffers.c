@@ -9,6 +9,8 @@
 
 #define ALIGNMENT 4096   /* a page, as the kernel wants it */
 #define RECYCLE_BATCH 32 /* buffers given back at once */
+#define GROW_COUNT 4     /* buffers added at once */
+#define ALLOWED_MIN 16
 
 void gf_uring_buffers_publish(struct gf_uring_buffers *buffers)
 {
@@ -18,14 +20,45 @@ void gf_uring_buffers_publish(struct gf_uring_buffers *buffers)
     buffers->returning = 0;
 }
 
-void gf_uring_buffers_return(struct gf_uring_buffers *buffers, uint32_t index)
+static __attribute__((noinline)) void buffer_free(struct gf_uring_buffers *buffers, uint32_t index)
 {
     GF_ASSERT(index < buffers->count);
+    gf_free(GF_MEMORY_BUFFERS, buffers->data[index]);
+    buffers->data[index] = NULL;
+}
+
+void gf_uring_buffers_return(struct gf_uring_buffers *buffers, uint32_t index)
+{
+    if (GF_UNLIKELY(index >= buffers->allowed)) {
+        buffer_free(buffers, index);
+        return;
+    }
     io_uring_buf_ring_add(buffers->ring, gf_uring_buffers_at(buffers, index), buffers->size,
                           (unsigned short)index, io_uring_buf_ring_mask(buffers->count),
                           (int)buffers->returning++);
     if (buffers->returning == RECYCLE_BATCH)
         gf_uring_buffers_publish(buffers);
+}
+
+void gf_uring_buffers_grow(struct gf_uring_buffers *buffers)
+{
+    for (uint32_t i = 0; i < GROW_COUNT && buffers->present < buffers->allowed; i++) {
+        uint32_t index = buffers->present++;
+
+        if (buffers->data[index])
+            continue; /* it has outlived a lower limit */
+        buffers->data[index] = gf_alloc(GF_MEMORY_BUFFERS, buffers->size);
+        gf_uring_buffers_return(buffers, index);
+    }
+}
+
+void gf_uring_buffers_limit(struct gf_uring_buffers *buffers, size_t size)
+{
+    size_t count = size / buffers->size < ALLOWED_MIN ? ALLOWED_MIN : size / buffers->size;
+
+    buffers->allowed = count < buffers->count ? (uint32_t)count : buffers->count;
+    if (buffers->present > buffers->allowed)
+        buffers->present = buffers->allowed;
 }
 
 int gf_uring_buffers_init(struct gf_uring_buffers *buffers, struct io_uring *uring, uint32_t size,
@@ -34,22 +67,23 @@ int gf_uring_buffers_init(struct gf_uring_buffers *buffers, struct io_uring *uri
     struct io_uring_buf_reg registration = {.ring_entries = count, .bgid = GF_URING_BUFFERS_GROUP};
 
     GF_ASSERT((count & (count - 1)) == 0);
-    *buffers = (struct gf_uring_buffers){.size = size, .count = count};
+    *buffers = (struct gf_uring_buffers){.size = size, .count = count, .allowed = count};
     buffers->ring =
         gf_alloc_aligned(GF_MEMORY_BUFFERS, count * sizeof(struct io_uring_buf), ALIGNMENT);
-    buffers->data = gf_alloc_aligned(GF_MEMORY_BUFFERS, (size_t)count * size, ALIGNMENT);
+    buffers->data = gf_alloc_zero(GF_MEMORY_BUFFERS, count * sizeof(*buffers->data));
     io_uring_buf_ring_init(buffers->ring);
     registration.ring_addr = (uintptr_t)buffers->ring;
     if (io_uring_register_buf_ring(uring, &registration, 0) < 0)
         return GF_EUNSUPPORTED;
-    for (uint32_t i = 0; i < count; i++)
-        gf_uring_buffers_return(buffers, i);
+    gf_uring_buffers_grow(buffers);
     gf_uring_buffers_publish(buffers);
     return GF_OK;
 }
 
 void gf_uring_buffers_deinit(struct gf_uring_buffers *buffers)
 {
+    for (uint32_t i = 0; i < buffers->count; i++)
+        buffer_free(buffers, i);
     gf_free(GF_MEMORY_BUFFERS, buffers->ring);
     gf_free(GF_MEMORY_BUFFERS, buffers->data);
 }

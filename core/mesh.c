@@ -27,9 +27,9 @@
 #include "core/ring.h"
 
 #define BATCH_MAX 64
-#define RING_CAPACITY (2 * GF_MESH_CREDITS) /* own messages of both directions: never full */
+#define CORE_CREDITS_MAX (4 * GF_MESH_CREDITS) /* for all peers: 256 KiB of rings */
 
-_Static_assert((RING_CAPACITY & (RING_CAPACITY - 1)) == 0, "a ring's capacity");
+_Static_assert((GF_MESH_CREDITS & (GF_MESH_CREDITS - 1)) == 0, "half of a ring's capacity");
 
 /* What a core knows of one peer. */
 struct mesh_peer {
@@ -47,6 +47,17 @@ struct gf_mesh {
     struct mesh_peer peers[];               /* `count`; the core's own is unused */
 };
 
+/* There is a ring for each pair of cores: with all credits, those of 64 cores would take 256
+ * MiB. */
+static uint32_t peer_credits(uint16_t count)
+{
+    uint32_t credits = GF_MESH_CREDITS;
+
+    while (credits > GF_MESH_CREDITS_MIN && credits * count > CORE_CREDITS_MAX)
+        credits /= 2;
+    return credits;
+}
+
 struct gf_mesh *gf_mesh_create(uint16_t count)
 {
     size_t size = sizeof(struct gf_mesh) + count * sizeof(struct mesh_peer);
@@ -57,8 +68,9 @@ struct gf_mesh *gf_mesh_create(uint16_t count)
     memset(mesh, 0, size);
     mesh->count = count;
     for (uint16_t i = 0; count > 1 && i < count; i++) {
-        gf_ring_init(&mesh->peers[i].in, RING_CAPACITY);
-        mesh->peers[i].credits = GF_MESH_CREDITS;
+        mesh->peers[i].credits = peer_credits(count);
+        /* It holds the messages of both directions, so it is never full. */
+        gf_ring_init(&mesh->peers[i].in, 2 * mesh->peers[i].credits);
     }
     return mesh;
 }

@@ -16,7 +16,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define GF_MESH_CREDITS 4096
+#define GF_MESH_CREDITS 4096    /* with up to four cores; fewer with more cores ... */
+#define GF_MESH_CREDITS_MIN 256 /* ... down to this */
 
 struct gf_core;
 struct gf_mesh;

@@ -5,7 +5,7 @@
 #include "core/core.h"
 #include "shards/worker.h"
 
-_Static_assert(2 * GF_PARCEL_RESERVE < GF_MESH_CREDITS, "most places are for requests");
+_Static_assert(4 * GF_PARCEL_RESERVE <= GF_MESH_CREDITS_MIN, "half of the places are for requests");
 
 /* Places that it leaves to others. */
 static uint32_t parcel_reserve(const struct gf_parcel *parcel)
