@@ -7,6 +7,15 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "modules/keyspace_parts.h"
+#include "modules/module.h"
+
+#define FREE_STEP 16u /* elements of one call of gf_type.free_slice */
+
+struct retired {
+    struct gf_link link; /* gf_heap.retired */
+    bool (*free_slice)(void *value, uint64_t budget);
+    void *value;
+};
 
 struct gf_heap *gf_heap_create(struct gf_pages *pages)
 {
@@ -16,6 +25,8 @@ struct gf_heap *gf_heap_create(struct gf_pages *pages)
     heap->pages = pages ? pages : gf_pages_create();
     gf_slab_init(&heap->slab, heap->pages);
     gf_list_init(&heap->keyspaces);
+    gf_list_init(&heap->retired);
+    heap->retired_count = &heap->retired_count_own;
     return heap;
 }
 
@@ -24,6 +35,8 @@ void gf_heap_destroy(struct gf_heap *heap)
     if (!heap)
         return;
     GF_ASSERT(gf_list_empty(&heap->keyspaces));
+    while (gf_heap_free_slice(heap, UINT32_MAX))
+        continue;
     gf_slab_deinit(&heap->slab);
     if (heap->pages_owned)
         gf_pages_destroy(heap->pages);
@@ -34,6 +47,52 @@ void gf_heap_set_route(struct gf_heap *heap, gf_heap_route *route, void *context
 {
     heap->route = route;
     heap->route_context = context;
+}
+
+void gf_heap_set_counter(struct gf_heap *heap, _Atomic uint32_t *count)
+{
+    GF_ASSERT(!gf_heap_has_retired(heap));
+    heap->retired_count = count;
+}
+
+void gf_heap_retire(struct gf_heap *heap, const struct gf_type *type, void *value)
+{
+    struct retired *retired = gf_alloc(GF_MEMORY_DATA, sizeof(*retired));
+
+    *retired = (struct retired){.free_slice = type->free_slice, .value = value};
+    gf_slab_enter(&heap->slab);
+    gf_list_push_back(&heap->retired, &retired->link);
+    atomic_fetch_add_explicit(heap->retired_count, 1, memory_order_relaxed);
+    gf_slab_leave(&heap->slab);
+}
+
+/* The value is off the list while it is worked on, so the lock is not held for that long. */
+static void retired_step(struct gf_heap *heap)
+{
+    struct retired *retired;
+    struct gf_link *link;
+
+    gf_slab_enter(&heap->slab);
+    link = gf_list_pop_front(&heap->retired);
+    gf_slab_leave(&heap->slab);
+    if (!link)
+        return;
+    retired = gf_container(link, struct retired, link);
+    if (retired->free_slice(retired->value, FREE_STEP)) {
+        gf_free(GF_MEMORY_DATA, retired);
+        atomic_fetch_sub_explicit(heap->retired_count, 1, memory_order_relaxed);
+        return;
+    }
+    gf_slab_enter(&heap->slab);
+    gf_list_push_front(&heap->retired, link);
+    gf_slab_leave(&heap->slab);
+}
+
+bool gf_heap_free_slice(struct gf_heap *heap, uint32_t budget)
+{
+    for (uint64_t spent = 0; spent < budget && gf_heap_has_retired(heap); spent += FREE_STEP)
+        retired_step(heap);
+    return gf_heap_has_retired(heap);
 }
 
 /* The place that refers to `object`: in a keyspace that its key leads to, or in one that is out of

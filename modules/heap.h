@@ -5,6 +5,9 @@
  * values of all sizes up to 1000 bytes held 22 MB of free blocks besides 67 MB of objects, one heap
  * holds next to none.
  *
+ * Big values that no key holds any more wait here to be freed in slices. They do not wait in their
+ * keyspace, which may be locked or lent just when their memory is needed.
+ *
  * A heap belongs to a core. While a partition is lent to another core, that core allocates and
  * frees in the heap too: gf_heap_lend before it is told, gf_heap_return when the partition is back.
  */
@@ -21,6 +24,7 @@
 
 struct gf_keyspace;
 struct gf_pages;
+struct gf_type;
 
 /* The keyspaces that may hold `key`: the index-th, NULL behind the last. */
 typedef struct gf_keyspace *gf_heap_route(void *context, struct gf_bytes key, uint32_t index);
@@ -29,6 +33,9 @@ struct gf_heap {
     struct gf_slab slab;
     struct gf_list keyspaces; /* gf_keyspace.heap_link; whose objects are in the slab; changed
                                  between gf_slab_enter and gf_slab_leave */
+    struct gf_list retired; /* values to be freed, oldest first; owned; changed like `keyspaces` */
+    _Atomic uint32_t *retired_count;    /* how many; borrowed, or ... */
+    _Atomic uint32_t retired_count_own; /* ... this one */
     struct gf_pages *pages;
     uint32_t pinned;      /* times that its objects must stay where they are */
     gf_heap_route *route; /* NULL: all keyspaces are searched, which only serves a few */
@@ -44,7 +51,10 @@ struct gf_heap {
 struct gf_heap *gf_heap_create(struct gf_pages *pages);
 /* gf_heap_set_route - how evacuation finds the keyspace of an object. */
 void gf_heap_set_route(struct gf_heap *heap, gf_heap_route *route, void *context);
-/* gf_heap_destroy - its keyspaces must have been destroyed. */
+/* gf_heap_set_counter - count retired values in `count`, which is 0: for other cores, which may
+ * read it after the heap is gone. Before the first value is retired. */
+void gf_heap_set_counter(struct gf_heap *heap, _Atomic uint32_t *count);
+/* gf_heap_destroy - its keyspaces must have been destroyed. Frees what is retired. */
 void gf_heap_destroy(struct gf_heap *heap);
 
 /* gf_heap_lend, gf_heap_return - another core may, and may no more, work on keyspaces of this heap.
@@ -73,6 +83,18 @@ static inline void gf_heap_unpin(struct gf_heap *heap)
     GF_ASSERT(heap->pinned > 0);
     heap->pinned--;
 }
+
+/* gf_heap_retire - takes a value whose type has free_slice. Any core that may use the heap. */
+void gf_heap_retire(struct gf_heap *heap, const struct gf_type *type, void *value);
+
+static inline bool gf_heap_has_retired(const struct gf_heap *heap)
+{
+    return atomic_load_explicit(heap->retired_count, memory_order_relaxed) > 0;
+}
+
+/* gf_heap_free_slice - free about `budget` elements of retired values, also while the heap is lent
+ * or pinned. Returns true when there is more to do. */
+bool gf_heap_free_slice(struct gf_heap *heap, uint32_t budget);
 
 /* gf_heap_work_slice - give pages back that few objects are on: moves the objects of up to `budget`
  * pages, but none while anything is lent or pinned. Pointers to objects are then no longer good.

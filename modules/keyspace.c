@@ -34,10 +34,9 @@ void gf_keyspace_destroy(struct gf_keyspace *keyspace)
 {
     if (!keyspace)
         return;
-    while (!gf_keyspace_clear_slice(keyspace, UINT32_MAX))
-        continue;
+    while (keyspace->table.count > 0)
+        (void)gf_keyspace_clear_slice(keyspace, UINT32_MAX);
     gf_table_deinit(&keyspace->table);
-    gf_free(GF_MEMORY_DATA, keyspace->dying);
     gf_slab_enter(&keyspace->heap->slab);
     gf_list_remove(&keyspace->heap_link);
     gf_slab_leave(&keyspace->heap->slab);
@@ -115,7 +114,6 @@ static void volatile_remove(struct gf_keyspace *keyspace, const struct gf_object
 void gf_keyspace_retire(struct gf_keyspace *keyspace, uint8_t type_id, void *value)
 {
     const struct gf_type *type = keyspace->context->types[type_id];
-    size_t capacity = gf_alloc_size(keyspace->dying) / sizeof(*keyspace->dying);
 
     GF_ASSERT(type != NULL);
     GF_ASSERT(type->free != NULL);
@@ -123,15 +121,7 @@ void gf_keyspace_retire(struct gf_keyspace *keyspace, uint8_t type_id, void *val
         type->free(value);
         return;
     }
-    if (keyspace->dying_count == capacity) {
-        struct gf_dying *dying =
-            gf_realloc_try(GF_MEMORY_DATA, keyspace->dying,
-                           2 * (keyspace->dying_count + 1) * sizeof(*keyspace->dying));
-
-        GF_ASSERT(dying != NULL);
-        keyspace->dying = dying;
-    }
-    keyspace->dying[keyspace->dying_count++] = (struct gf_dying){.value = value, .type = type_id};
+    gf_heap_retire(keyspace->heap, type, value);
 }
 
 void gf_keyspace_object_free(struct gf_keyspace *keyspace, struct gf_object *object)

@@ -7,12 +7,6 @@
 #include "modules/keyspace.h"
 #include "modules/table.h"
 
-/* A structure on its way out. */
-struct gf_dying {
-    void *value;
-    uint8_t type;
-};
-
 struct gf_keyspace {
     struct gf_table table;                         /* first: the prefetches count on it */
     const struct gf_keyspace_context *context;     /* borrowed */
@@ -22,10 +16,8 @@ struct gf_keyspace {
     __extension__ unsigned __int128 expire_sum_ms; /* sum of their expire_ms */
     uint64_t random;                               /* state of the coin for access counts */
     struct gf_link heap_link;                      /* heap->keyspaces */
-    struct gf_dying *dying;                        /* owned; structures being freed in slices */
-    uint32_t dying_count;
-    uint64_t made_hash; /* of the last key that a put made */
-    uint64_t made_ms;   /* when; 0 = asked for already */
+    uint64_t made_hash;                            /* of the last key that a put made */
+    uint64_t made_ms;                              /* when; 0 = asked for already */
     bool made_over_expired;
     uint32_t expire_line; /* where the next expiry slice goes on */
     uint32_t purge_line;  /* the next purge slice */

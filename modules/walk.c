@@ -10,8 +10,7 @@
 #define SCAN_BUCKETS_MIN 64u         /* …and so many more, then gives up until the next call */
 #define RANDOM_CANDIDATES 16u        /* keys in a row from which a random one is chosen */
 #define RANDOM_BUCKETS_MAX 4096u
-#define RANDOM_BUCKETS_EMPTY 64u    /* without a key, then a large table is tried elsewhere */
-#define DYING_ELEMENTS_PER_STEP 16u /* cost about as much as moving one bucket */
+#define RANDOM_BUCKETS_EMPTY 64u /* without a key, then a large table is tried elsewhere */
 
 /* A scan in the making. */
 struct scan {
@@ -188,19 +187,6 @@ uint32_t gf_keyspace_expire_slice(struct gf_keyspace *keyspace, uint32_t budget,
     return removed;
 }
 
-/* Free one dying structure's elements; true when none is dying any more. */
-static bool dying_step(struct gf_keyspace *keyspace)
-{
-    struct gf_dying *last;
-
-    if (keyspace->dying_count == 0)
-        return true;
-    last = &keyspace->dying[keyspace->dying_count - 1];
-    if (keyspace->context->types[last->type]->free_slice(last->value, DYING_ELEMENTS_PER_STEP))
-        keyspace->dying_count--;
-    return keyspace->dying_count == 0;
-}
-
 /* Out of use means: the table need not be kept in order, only emptied. */
 bool gf_keyspace_clear_slice(struct gf_keyspace *keyspace, uint32_t budget)
 {
@@ -222,21 +208,17 @@ bool gf_keyspace_clear_slice(struct gf_keyspace *keyspace, uint32_t budget)
         }
         budget -= budget < GF_BUCKET_SLOTS ? budget : GF_BUCKET_SLOTS;
     }
-    for (; budget > 0 && !dying_step(keyspace); budget--)
-        continue;
     keyspace->volatile_count = 0;
     keyspace->going_count = 0;
     keyspace->expire_sum_ms = 0;
-    return keyspace->table.count == 0 && keyspace->dying_count == 0;
+    return keyspace->table.count == 0 && !gf_heap_free_slice(keyspace->heap, budget);
 }
 
 bool gf_keyspace_work_slice(struct gf_keyspace *keyspace, uint32_t budget)
 {
     bool more = gf_table_step(&keyspace->table, budget);
 
-    for (; budget > 0 && !dying_step(keyspace); budget--)
-        continue;
-    more |= keyspace->dying_count > 0;
+    more |= gf_heap_free_slice(keyspace->heap, budget);
     /* A page of small objects is worth about eight buckets. */
     if (!more)
         more = gf_heap_work_slice(keyspace->heap, (budget + 7) / 8);
