@@ -25,6 +25,8 @@
 #define FOLLOWER UINT8_MAX  /* class of the notes of a run's other pages */
 #define EVACUATE_LOOKS 16u  /* pages compared when one to empty is chosen */
 #define BORROW_PAGES_MAX 8u /* a class with fewer takes blocks of larger ones */
+#define FREE_PART 32u       /* of the blocks in use: so many may be free */
+#define FREE_PART_TIGHT 256u
 #define BLOCKS_MAX (GF_PAGE_SIZE / 16u)
 
 /* The note of a slab's page. */
@@ -392,7 +394,7 @@ size_t gf_slab_block_size(const void *block)
     return class_size(page_of(block)->class);
 }
 
-/* Worth it: two pages and a thirty-second of what is used are free. */
+/* Worth it: two pages and a part of what is used are free. */
 static bool class_is_sparse(const struct gf_slab *slab, uint32_t class)
 {
     const struct gf_slab_class *c = &slab->classes[class];
@@ -401,7 +403,8 @@ static bool class_is_sparse(const struct gf_slab *slab, uint32_t class)
     if (c->pages < 3)
         return false;
     blocks = class_blocks(class);
-    return c->pages * blocks - c->used > 2 * blocks + c->used / 32;
+    return c->pages * blocks - c->used >
+           2 * blocks + c->used / (slab->is_tight ? FREE_PART_TIGHT : FREE_PART);
 }
 
 static struct gf_slab_page *class_sparsest_page(const struct gf_slab_class *class)

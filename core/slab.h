@@ -22,7 +22,7 @@
 
 #include "core/pages.h"
 
-#define GF_SLAB_SIZE_MAX 16384u    /* larger blocks are gf_alloc's */
+#define GF_SLAB_SIZE_MAX 16384u     /* larger blocks are gf_alloc's */
 #define GF_SLAB_SMALL_SIZE_MAX 256u /* of blocks in single pages; larger ones are in runs */
 #define GF_SLAB_CLASSES 127u
 #define GF_SLAB_CLASS_WORDS ((GF_SLAB_CLASSES + 63) / 64)
@@ -31,20 +31,22 @@ struct gf_slab_page;
 
 /* One size. */
 struct gf_slab_class {
-    struct gf_slab_page *partial; /* pages with free blocks, the one to take from first */
+    struct gf_slab_page *partial;      /* pages with free blocks, the one to take from first */
     struct gf_slab_page *partial_last; /* partial the longest, so likely with the most */
-    uint32_t pages;               /* pages, or runs, of this class */
-    uint32_t used;                /* blocks in use */
+    uint32_t pages;                    /* pages, or runs, of this class */
+    uint32_t used;                     /* blocks in use */
 };
 
 struct gf_slab {
-    struct gf_pages *pages;   /* borrowed */
-    _Atomic uint32_t shares;  /* gf_slab_share not yet undone; changed by the owner only */
-    pthread_mutex_t lock;     /* over everything below, while shares > 0 */
+    struct gf_pages *pages;  /* borrowed */
+    _Atomic uint32_t shares; /* gf_slab_share not yet undone; changed by the owner only */
+    pthread_mutex_t lock;    /* over everything below, while shares > 0 */
     uint64_t partial_classes[GF_SLAB_CLASS_WORDS]; /* bit c: classes[c].partial is not empty */
-    uint32_t evacuate_class;  /* where the search for a sparse class goes on */
-    size_t pages_size;        /* bytes of the pages held */
-    size_t used_size;         /* bytes of the blocks in use */
+    uint32_t evacuate_class;                       /* where the search for a sparse class goes on */
+    bool is_tight;     /* memory is short: evacuation leaves fewer free blocks. The owner's,
+                                 without the lock */
+    size_t pages_size; /* bytes of the pages held */
+    size_t used_size;  /* bytes of the blocks in use */
     struct gf_slab_class classes[GF_SLAB_CLASSES];
 };
 

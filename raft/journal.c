@@ -74,6 +74,7 @@ struct gf_journal {
     uint64_t open_size; /* bytes in open entries, but for what came to `begun` since */
     struct gf_buf spares[SPARES_COUNT]; /* empty, with the memory of large entries; owned */
     uint32_t spares_count;
+    size_t kept_size_max; /* see gf_journal_limit_memory */
 
     uint64_t appended;      /* bytes of entries given to the wal */
     uint64_t submitted;     /* batches given to the wal */
@@ -249,14 +250,23 @@ static void journal_schedule(struct gf_journal *journal)
 /* The group's entry is written, and empty again. */
 static void journal_keep_memory(struct gf_journal *journal, struct gf_group *group)
 {
-    if (group->open.capacity <= ENTRY_CAPACITY_KEPT)
+    size_t capacity = group->open.capacity;
+
+    if (capacity <= ENTRY_CAPACITY_KEPT &&
+        capacity * journal->groups_count <= journal->kept_size_max)
         return;
-    if (journal->spares_count == SPARES_COUNT || group->open.capacity > ENTRY_CAPACITY_MAX) {
+    if (journal->spares_count == SPARES_COUNT || capacity > ENTRY_CAPACITY_MAX ||
+        capacity * SPARES_COUNT > journal->kept_size_max) {
         gf_buf_deinit(&group->open);
         return;
     }
     journal->spares[journal->spares_count++] = group->open;
     group->open = (struct gf_buf){0};
+}
+
+void gf_journal_limit_memory(struct gf_journal *journal, size_t size)
+{
+    journal->kept_size_max = size;
 }
 
 struct gf_buf *gf_journal_begin(struct gf_journal *journal, uint16_t id)
@@ -488,6 +498,7 @@ struct gf_journal *gf_journal_open(struct gf_core *core, const struct gf_journal
     journal->interval_ms = options->interval_ms;
     journal->timer.fired = journal_interval_over;
     journal->turn_end.done = journal_turn_end;
+    journal->kept_size_max = SIZE_MAX;
     journal->dir = gf_alloc(GF_MEMORY_LOG, dir_size);
     memcpy(journal->dir, options->dir, dir_size);
     journal_add_groups(journal, options);

@@ -119,6 +119,9 @@ bool gf_journal_busy(const struct gf_journal *journal);
 
 /* gf_journal_trim_memory - now and then: memory that was hardly used since is given back. */
 void gf_journal_trim_memory(struct gf_journal *journal);
+/* gf_journal_limit_memory - of the memory of written entries, keep at most `size` bytes for small
+ * ones to come, and as much for large ones. */
+void gf_journal_limit_memory(struct gf_journal *journal, size_t size);
 
 /* gf_journal_placed - bytes that have their place already, whether the disk is full or not. */
 uint64_t gf_journal_placed(const struct gf_journal *journal);

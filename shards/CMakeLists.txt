@@ -28,7 +28,9 @@ gf_library(shards
   entry.c
   epoch.c
   events.c
+  eviction.c
   expiry.c
+  footprint.c
   handover.c
   info_command.c
   info_node.c
@@ -71,6 +73,7 @@ gf_library(shards
   push.c
   pubsub_info.c
   report.c
+  reclaim.c
   record.c
   replay.c
   request.c

@@ -10,6 +10,7 @@
 #include "shards/conn.h"
 #include "shards/expiry.h"
 #include "shards/notice.h"
+#include "shards/reclaim.h"
 #include "shards/server.h"
 #include "shards/stats.h"
 #include "shards/worker.h"
@@ -48,7 +49,7 @@ static void background_work_done(struct gf_op *op, int result)
         background->round_idle = 0;
     while (background->round_idle < worker->owned_count) {
         struct gf_partition *partition = partition_next(worker);
-        bool more = gf_extent_settle();
+        bool more = gf_extent_settle() || gf_reclaim_garbage(worker);
 
         if (partition) {
             more |= gf_partition_work(partition, PARTITION_BUDGET);
@@ -108,8 +109,6 @@ static bool anything_volatile(const struct gf_worker *worker)
 
         if (partition->owner != worker->core->id)
             continue;
-        if (partition->garbage_count > 0)
-            return true;
         for (uint32_t db = 0; db < partition->databases_count; db++) {
             if (partition->databases[db] && gf_keyspace_count(partition->databases[db]) > 0)
                 return true;
@@ -144,7 +143,7 @@ static void background_tick(struct gf_timer *timer)
     gf_shutdown_poll(worker);
     close_stalled(worker);
     if ((++worker->background->ticks % ROUND_TICKS == 0 && anything_volatile(worker)) ||
-        gf_extent_settle())
+        gf_reclaim_is_pending(worker->server) || gf_extent_settle())
         gf_background_poke(worker);
     gf_timer_start(worker->core, timer, GF_BACKGROUND_TICK_NS);
 }

@@ -130,6 +130,14 @@ static void conn_balance(struct gf_conn *conn)
     }
 }
 
+/* The input of a connection that waits may be many small requests, which need no room ahead. */
+static __attribute__((noinline)) void conn_expect(struct gf_conn *conn)
+{
+    bool waits = conn->held || conn->moving || gf_op_is_deferred(&conn->resume);
+
+    gf_maxmemory_expect(conn->worker, waits ? 0 : conn->in.size);
+}
+
 static void conn_take_bytes(struct gf_conn *conn, const char *data, size_t size)
 {
     size_t used = 0;
@@ -147,7 +155,7 @@ static void conn_take_bytes(struct gf_conn *conn, const char *data, size_t size)
         GF_ASSERT(gf_buf_append(&conn->in, rest) == GF_OK);
         conn->in_since_ns = conn->worker->core->now_ns;
         if (conn->in.size > GF_CONN_IN_LARGE)
-            gf_maxmemory_expect(conn->worker, conn->in.size);
+            conn_expect(conn);
         if (more_of_old)
             conn_process_in(conn);
     }

@@ -156,6 +156,11 @@ static inline bool over_memory(const struct gf_worker *worker, size_t size)
 
 bool gf_worker_has_room(struct gf_worker *worker, size_t size)
 {
+    return !over_memory(worker, size) || gf_maxmemory_admits(worker, size);
+}
+
+bool gf_worker_has_room_to_queue(struct gf_worker *worker, size_t size)
+{
     return !over_memory(worker, size) || gf_maxmemory_make_room(worker, size);
 }
 

@@ -15,9 +15,11 @@
 
 #define MARKS_COUNT 16384u /* a power of two: 128 KiB, of which a busy sync fills a part */
 #define WAITING_SIZE_MAX (64u << 20) /* bytes for the disk of one core: then writes wait ... */
-#define WAITING_PART_MAX 16u         /* ... and of all: this part of maxmemory           */
-#define LATE_NS 500000000ull         /* so long, and a tick, may a write wait for the disk */
-#define ROOM_MIN_PART 8u             /* of a segment: less room, and not even DEL may write */
+#define WAITING_PART_MAX                                                                           \
+    32u                   /* ... and of all: this part of maxmemory; its buffers take twice that */
+#define WAITING_ALARMS 8u /* looks at memory on the way there */
+#define LATE_NS 500000000ull /* so long, and a tick, may a write wait for the disk */
+#define ROOM_MIN_PART 8u     /* of a segment: less room, and not even DEL may write */
 
 static struct gf_worker *worker_of(struct gf_journal_owner *owner)
 {
@@ -93,6 +95,7 @@ static void limit_waiting(struct gf_worker *worker)
 
     worker->durable.waiting_max =
         maxmemory == 0 || part > WAITING_SIZE_MAX ? WAITING_SIZE_MAX : part;
+    worker->durable.waiting_alarm = worker->durable.waiting_max / WAITING_ALARMS;
 }
 
 /* With `async`, clients are told of writes that the disk does not have yet. When it has stopped,
@@ -194,13 +197,27 @@ static bool disk_is(const struct gf_worker *worker, enum gf_disk_state state)
     return atomic_load_explicit(&worker->server->disk[state], memory_order_relaxed) > 0;
 }
 
+/* Writes that replace values fill the log without growing the data, which is all that they
+ * check. */
+static __attribute__((noinline)) void watch_alarm(struct gf_worker *worker)
+{
+    struct gf_durable *durable = &worker->durable;
+    uint64_t waiting = gf_journal_waiting(durable->journal);
+    uint64_t next = waiting + durable->waiting_max / WAITING_ALARMS;
+
+    if (waiting > durable->waiting_max || gf_journal_room(durable->journal) != SIZE_MAX)
+        worker->attention |= GF_ATTENTION_DISK;
+    durable->waiting_alarm = next < durable->waiting_max ? next : durable->waiting_max;
+    gf_maxmemory_check(worker);
+}
+
 void gf_durable_watch(struct gf_worker *worker)
 {
     const struct gf_journal *journal = worker->durable.journal;
 
-    if (GF_UNLIKELY(gf_journal_waiting(journal) > worker->durable.waiting_max ||
+    if (GF_UNLIKELY(gf_journal_waiting(journal) > worker->durable.waiting_alarm ||
                     gf_journal_room(journal) != SIZE_MAX))
-        worker->attention |= GF_ATTENTION_DISK;
+        watch_alarm(worker);
     /* Who writes here from another core has not been asked for by this one. */
     if (GF_UNLIKELY(worker->durable.disk[GF_DISK_SCARCE]))
         disk_look(worker);

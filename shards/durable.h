@@ -67,6 +67,7 @@ struct gf_durable {
     bool sync;                 /* answers wait */
     bool disk[GF_DISK_STATES]; /* what this core has said of it */
     uint64_t waiting_max;      /* bytes on their way to it: more, and writes wait */
+    uint64_t waiting_alarm;    /* ... more, and memory is looked at; at most waiting_max */
     uint64_t start_size;       /* bytes that the start itself has appended */
     uint64_t segments;         /* their sizes when the disk was last looked at */
     struct gf_written written[GF_DURABLE_TICKS]; /* at the last ticks, oldest first */

@@ -21,6 +21,7 @@
 /* Requests kept for reuse: a deep pipeline of every connection of a benchmark; more go back to
  * the allocator. */
 #define REQUESTS_POOL_MAX 8192
+#define REQUESTS_TRIM_MAX 512 /* freed by one call of gf_requests_trim */
 
 #define WORDS_KEPT_MIN 131072u /* bytes of a buffer that is worth more than a copy of its words */
 
@@ -224,6 +225,18 @@ void gf_request_release(struct gf_worker *worker, struct gf_request *request)
     /* Front: the one used last is still in the cache. */
     gf_list_push_front(&worker->requests_free, &request->link);
     worker->requests_free_count++;
+}
+
+void gf_requests_trim(struct gf_worker *worker, size_t size)
+{
+    size_t count_max = size / sizeof(struct gf_request);
+
+    for (uint32_t i = 0; i < REQUESTS_TRIM_MAX && worker->requests_free_count > count_max; i++) {
+        struct gf_link *link = gf_list_pop_front(&worker->requests_free);
+
+        worker->requests_free_count--;
+        gf_free(GF_MEMORY_OTHER, gf_container(link, struct gf_request, link));
+    }
 }
 
 void gf_requests_deinit(struct gf_worker *worker)

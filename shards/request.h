@@ -245,6 +245,6 @@ void gf_request_home(struct gf_worker *worker, struct gf_request *request);
 
 /* gf_request_release - back to the pool of its home core. */
 void gf_request_release(struct gf_worker *worker, struct gf_request *request);
-
-/* gf_requests_deinit - frees the pool; no request may be alive. */
+/* The pool: deinit frees it, when no request is alive; trim frees some of what is beyond `size`. */
 void gf_requests_deinit(struct gf_worker *worker);
+void gf_requests_trim(struct gf_worker *worker, size_t size);

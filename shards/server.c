@@ -10,6 +10,7 @@
 #include "core/hash.h"
 #include "core/log.h"
 #include "core/thread.h"
+#include "shards/footprint.h"
 #include "shards/listener.h"
 #include "shards/modules.h"
 #include "shards/shutdown.h"
@@ -114,6 +115,8 @@ static int server_check(const struct gf_settings *settings, struct gf_driver *dr
                  cores, PORT_MAX);
         return GF_EINVAL;
     }
+    if (gf_footprint_check(settings, cores, ret_why, why_size) != GF_OK)
+        return GF_EINVAL;
     return server_wait_for_port(settings, driver, ret_why, why_size);
 }
 

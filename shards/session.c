@@ -163,7 +163,8 @@ static enum admission_verdict check_paused(struct admission *a)
 /* Far over maxmemory: a write is tried again after the background has evicted some more. */
 static enum admission_verdict check_memory(struct admission *a)
 {
-    bool waits = (a->worker->attention & GF_ATTENTION_MEMORY) && (a->command->flags & GF_GROWS);
+    bool waits = (a->worker->attention & GF_ATTENTION_MEMORY) && (a->command->flags & GF_GROWS) &&
+                 gf_maxmemory_delays(a->worker, a->conn->requests_count > 0);
 
     return waits ? ADMIT_LATER : ADMIT_GO;
 }
@@ -210,7 +211,7 @@ static enum admission_verdict check_transaction(struct admission *a)
         return ADMIT_GO;
     for (uint32_t i = 0; i < a->words_count; i++)
         size += a->words[i].size;
-    if (gf_worker_has_room(a->worker, size))
+    if (gf_worker_has_room_to_queue(a->worker, size))
         return ADMIT_GO;
     gf_reply_error(a->reply, GF_MSG_OOM);
     return ADMIT_REFUSE;
@@ -219,9 +220,9 @@ static enum admission_verdict check_transaction(struct admission *a)
 static enum admission_verdict checks_run(struct admission *a)
 {
     static enum admission_verdict (*const checks[])(struct admission *) = {
-        check_debug,      check_known,   check_arity,      check_authenticated,
-        check_cluster,    check_loading, check_subscribed, check_transaction,
-        check_disk,       check_paused,  check_memory,     check_monitoring,
+        check_debug,   check_known,   check_arity,      check_authenticated,
+        check_cluster, check_loading, check_subscribed, check_transaction,
+        check_disk,    check_paused,  check_memory,     check_monitoring,
     };
 
     for (size_t i = 0; i < GF_COUNT(checks); i++) {

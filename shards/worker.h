@@ -150,6 +150,8 @@ void gf_worker_space_from(const struct gf_worker *worker, uint32_t partition,
 /* gf_worker_has_room - a GROWS command with `size` bytes of words may run; evicts a little when it
  * may not yet. */
 bool gf_worker_has_room(struct gf_worker *worker, size_t size);
+/* gf_worker_has_room_to_queue - the same for words that are kept for EXEC and cannot be evicted. */
+bool gf_worker_has_room_to_queue(struct gf_worker *worker, size_t size);
 
 static inline struct gf_worker *gf_worker_of(struct gf_core *core)
 {

@@ -145,6 +145,10 @@ class MaxMemory(unittest.TestCase):
             self.assertGreater(client.call("DBSIZE").value, 0)
         server.stop()
 
+    def stay_over_the_limit(self, client):
+        """The buffers of a storm that has ended would be room for a few more writes."""
+        client.call("CONFIG", "SET", "maxmemory", LIMIT * 9 // 10)
+
     def test_every_policy(self):
         for policy in POLICIES:
             with self.subTest(policy):
@@ -164,6 +168,7 @@ class MaxMemory(unittest.TestCase):
         keys = [f"many:{i}" for i in range(200)]
         pairs = [word for key in keys for word in (key, "value")]
         with server.client() as client:
+            self.stay_over_the_limit(client)
             for command in ("MSET", "MSETNX"):
                 reply = client.call(command, *pairs)
                 self.assertTrue(reply.is_error() and reply.value.startswith(b"OOM "), reply)
@@ -189,6 +194,7 @@ class MaxMemory(unittest.TestCase):
             client.call("SET", "kept", "value")
             storm = self.blow(server, "refused", SIZES["mixed"], seconds=PATIENT_SECONDS)
             self.assertGreater(storm.refused, 0)
+            self.stay_over_the_limit(client)
             reply = client.call("SET", "another", "x" * 100)
             self.assertTrue(reply.is_error(), reply)
             self.assertTrue(reply.value.startswith(b"OOM "), reply)

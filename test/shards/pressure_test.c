@@ -49,6 +49,8 @@ Test(pressure, a_core_that_has_nothing_to_evict_says_so)
     cr_assert(gf_pressure_ask(worker), "it has not been asked yet");
     node_turn_all(&node, 3);
     worker = node_enter(&node, 0);
+    cr_assert_not(gf_pressure_has_keys(&node.server), "it has counted again");
+    atomic_store(&node_worker(&node, 1)->maxmemory.keys, KEYS);
     cr_assert_not(gf_pressure_ask(worker), "it had nothing");
     cr_assert_not(gf_pressure_ask(worker), "it had nothing, and is being asked again");
     gf_maxmemory_tick(worker);

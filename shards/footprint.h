@@ -1,0 +1,28 @@
+/* The memory that the server needs for itself, and how that adapts to maxmemory.
+ *
+ * Receive buffers, spare requests, buffers of the log and free pages of the allocator make the
+ * server faster, and it works with few of them. Each grows on demand, up to a small part of
+ * maxmemory. The rest cannot shrink, and gives the smallest limit that a server starts with.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct gf_settings;
+struct gf_worker;
+
+/* gf_footprint_check - GF_EINVAL when maxmemory is too small for these settings and so many cores;
+ * ret_why then names the smallest limit that is not. */
+int gf_footprint_check(const struct gf_settings *settings, uint16_t cores, char *ret_why,
+                       size_t why_size);
+
+/* gf_footprint_fits - an empty server would have room for `size` bytes. There must be a limit. */
+bool gf_footprint_fits(const struct gf_worker *worker, size_t size);
+
+/* gf_footprint_apply - tell this core's pools how much they may keep. At each tick. */
+void gf_footprint_apply(struct gf_worker *worker);
+
+/* gf_footprint_limit_allocator - the part of that which depends on gf_maxmemory.outside. */
+void gf_footprint_limit_allocator(struct gf_worker *worker);
