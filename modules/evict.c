@@ -109,6 +109,12 @@ static void pool_add(struct gf_evictor *evictor, const struct gf_victim *victim,
     pool[at] = (struct gf_evict_candidate){.victim = *victim, .index = index};
 }
 
+static bool is_used(const struct gf_evict_source *source, uint32_t index,
+                    const struct gf_victim *victim)
+{
+    return source->is_used && source->is_used(source->context, index, victim->hash);
+}
+
 /* Look at some more keys. */
 static void pool_fill(struct gf_evictor *evictor, const struct gf_evict_source *source,
                       uint64_t *seed, uint64_t now_ms)
@@ -127,8 +133,10 @@ static void pool_fill(struct gf_evictor *evictor, const struct gf_evict_source *
     if (!keyspace)
         return;
     count = gf_keyspace_sample(keyspace, evictor->policy, seed, now_ms, victims, wanted);
-    for (uint32_t i = 0; i < count; i++)
-        pool_add(evictor, &victims[i], index);
+    for (uint32_t i = 0; i < count; i++) {
+        if (!is_used(source, index, &victims[i]))
+            pool_add(evictor, &victims[i], index);
+    }
 }
 
 bool gf_evictor_next(struct gf_evictor *evictor, const struct gf_evict_source *source,
@@ -143,7 +151,8 @@ bool gf_evictor_next(struct gf_evictor *evictor, const struct gf_evict_source *s
     while (evictor->pool_count > 0) {
         const struct gf_evict_candidate *best = &evictor->pool[--evictor->pool_count];
 
-        if (source->at(source->context, best->index) == best->victim.keyspace) {
+        if (source->at(source->context, best->index) == best->victim.keyspace &&
+            !is_used(source, best->index, &best->victim)) {
             *ret_victim = best->victim;
             return true;
         }

@@ -24,6 +24,8 @@ struct gf_evict_source {
     /* The keyspace with this index, always the same while it is here; NULL when there is none, or
      * not on this core now. Called several times per key: make it an array. */
     struct gf_keyspace *(*at)(void *context, uint32_t index);
+    /* Whether a command uses the key with this hash there: it stays. NULL: none does. */
+    bool (*is_used)(void *context, uint32_t index, uint64_t hash);
     void *context;
     uint32_t count; /* indexes are 0 .. count - 1 */
 };

@@ -42,9 +42,10 @@ static void background_work_done(struct gf_op *op, int result)
     bool pressed;
 
     (void)result; /* always GF_OK */
-    if (gf_loading_is_on(worker))
-        return; /* the partitions are not what they will be */
-    pressed = gf_maxmemory_make_room_ahead(worker, end_ns);
+    if (worker->durable.journal && !worker->durable.open)
+        return; /* its partitions are not what they will be */
+    /* A core that serves early must not evict its keys for those that others still read. */
+    pressed = !gf_loading_is_on(worker) && gf_maxmemory_make_room_ahead(worker, end_ns);
     if (pressed)
         background->round_idle = 0;
     while (background->round_idle < worker->owned_count) {

@@ -25,9 +25,16 @@ static struct gf_keyspace *evict_at(void *context, uint32_t index)
     struct gf_worker *worker = context;
     uint16_t id = worker->owned[index % worker->owned_count];
 
-    return gf_locks_is_quiet(&worker->locks, id)
+    return gf_locks_let_tidy(&worker->locks, id)
                ? worker->partitions[id]->databases[index / worker->owned_count]
                : NULL;
+}
+
+static bool evict_is_used(void *context, uint32_t index, uint64_t hash)
+{
+    const struct gf_worker *worker = context;
+
+    return !gf_locks_free_key(&worker->locks, worker->owned[index % worker->owned_count], hash);
 }
 
 /* A partition that is away is left out: another core may be making a database there. */
@@ -82,6 +89,7 @@ static uint32_t evict(struct gf_worker *worker, int64_t size)
     uint32_t evictions = evictor->evictions;
     struct gf_evict_source source = {
         .at = evict_at,
+        .is_used = gf_locks_idle(&worker->locks) ? NULL : evict_is_used,
         .context = worker,
         .count = worker->owned_count * worker->maxmemory.databases_used,
     };

@@ -31,7 +31,7 @@ static bool free_flushed(struct gf_worker *worker)
         uint32_t index = (worker->maxmemory.flushed_index + i) % worker->owned_count;
         struct gf_partition *partition = worker->partitions[worker->owned[index]];
 
-        if (!gf_locks_is_quiet(&worker->locks, worker->owned[index]) ||
+        if (!gf_locks_let_tidy(&worker->locks, worker->owned[index]) ||
             partition->garbage_count == 0)
             continue;
         worker->maxmemory.flushed_index = index;

@@ -188,3 +188,21 @@ Test(maxmemory, writes_do_not_pile_up_before_a_busy_core)
     cr_assert_eq(client.conn->requests_count, 1);
     node_client_expect_times(&client, "+OK\r\n", 20);
 }
+
+/* With one hot key in commands over several cores, its partition is never without a lock. */
+Test(maxmemory, evicts_beside_a_locked_key)
+{
+    const struct gf_bytes key = GF_BYTES("{a}:0");
+    const uint16_t partition = (uint16_t)gf_router_partition(&node.server.router, key);
+    const uint16_t core = node.server.router.owners[partition];
+    const uint64_t hash = gf_keyspace_hash(node.server.hash_seed, key);
+    struct gf_claim claim = {.partitions = &partition, .hashes = &hash, .count = 1, .holds = true};
+
+    set_keys("{a}", 20);
+    cr_assert(gf_locks_claim(&node_enter(&node, core)->locks, &claim));
+    leave_room(-MIB);
+    node_turn_all(&node, 1000);
+    cr_expect_eq(evicted(), 19);
+    cr_expect(gf_keyspace_peek(node.server.partitions[partition]->databases[0], hash, key, 0));
+    gf_locks_release(&node_enter(&node, core)->locks, &claim);
+}
