@@ -486,6 +486,7 @@ struct gf_journal *gf_journal_open(struct gf_core *core, const struct gf_journal
         .dir = options->dir,
         .node = options->node,
         .segment_size = options->segment_size,
+        .read_ahead_size = options->read_ahead_size,
         .version = GF_SEGMENT_VERSION - options->for_older,
         .only_read = options->only_read,
     };

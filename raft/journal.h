@@ -48,6 +48,7 @@ struct gf_journal_options {
     uint32_t groups_count;
     uint32_t interval_ms; /* how long an open entry may wait; 0 = until the disk is free */
     uint32_t segment_size;
+    size_t read_ahead_size; /* bytes at most, while it is opened; 0 = what is fastest */
     bool for_older; /* its entries hold nothing that the version before this one does not know, so
                      * that may read them (raft/segment.h) */
     bool only_read; /* nothing in `dir` is changed; when it is open, it can be closed */

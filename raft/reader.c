@@ -7,7 +7,8 @@
 #include "core/core.h"
 #include "raft/segment.h"
 
-#define PIECE_SIZE (1u << 20)
+#define PIECE_SIZE_MIN (64u << 10)
+#define PIECE_SIZE_MAX (1u << 20)
 
 static struct gf_driver *driver_of(const struct gf_reader *reader)
 {
@@ -58,18 +59,41 @@ static int segment_open(struct gf_reader *reader)
     return GF_OK;
 }
 
-/* Room for `size` bytes at `offset`, and for what is carried over from before them. Returns where
- * they go. */
-static char *piece_reserve(struct gf_reader_piece *piece, uint64_t offset, size_t size)
+/* Room for `size` bytes, behind that for what is carried over. Returns where they go. */
+static char *piece_reserve(struct gf_reader_piece *piece, size_t size)
 {
-    size_t carried_max = offset < GF_FRAME_SIZE_MAX ? offset : GF_FRAME_SIZE_MAX;
-
-    if (carried_max + size > piece->room_size) {
+    if (piece->front_size + size > piece->room_size) {
         gf_free(GF_MEMORY_LOG, piece->room);
-        piece->room_size = carried_max + size;
+        piece->room_size = piece->front_size + size;
         piece->room = gf_alloc_aligned(GF_MEMORY_LOG, piece->room_size, GF_FILE_BLOCK);
     }
-    return piece->room + carried_max;
+    return piece->room + piece->front_size;
+}
+
+/* Room for `size` bytes before what was read. It grows as needed: most logs have no large
+ * frames. */
+static void piece_widen(struct gf_reader_piece *piece, size_t size)
+{
+    char *room;
+
+    if (size <= piece->front_size)
+        return;
+    room = gf_alloc_aligned(GF_MEMORY_LOG, size + piece->op.size, GF_FILE_BLOCK);
+    memcpy(room + size, piece->op.data, piece->op.read);
+    gf_free(GF_MEMORY_LOG, piece->room);
+    piece->room = room;
+    piece->room_size = size + piece->op.size;
+    piece->front_size = size;
+    piece->op.data = room + size;
+}
+
+static size_t piece_size(const struct gf_reader *reader)
+{
+    size_t size = reader->ahead_size / GF_READER_PIECES / GF_FILE_BLOCK * GF_FILE_BLOCK;
+
+    if (reader->ahead_size == 0 || size > PIECE_SIZE_MAX)
+        return PIECE_SIZE_MAX;
+    return size > PIECE_SIZE_MIN ? size : PIECE_SIZE_MIN;
 }
 
 static void piece_start(struct gf_reader *reader, struct gf_reader_piece *piece)
@@ -85,9 +109,9 @@ static void piece_start(struct gf_reader *reader, struct gf_reader_piece *piece)
         return;
     left = reader->next_size - reader->next_offset;
     left = (left + GF_FILE_BLOCK - 1) / GF_FILE_BLOCK * GF_FILE_BLOCK;
-    size = left < PIECE_SIZE ? left : PIECE_SIZE;
+    size = left < piece_size(reader) ? left : piece_size(reader);
     piece->op = (struct gf_file_op){.op.done = piece_done,
-                                    .data = piece_reserve(piece, reader->next_offset, size),
+                                    .data = piece_reserve(piece, size),
                                     .size = size,
                                     .offset = reader->next_offset};
     piece->index = reader->next_index;
@@ -108,6 +132,7 @@ void gf_reader_start(struct gf_reader *reader, struct gf_segments *segments, uin
     GF_ASSERT(!reader->started);
     *reader = (struct gf_reader){.segments = segments,
                                  .ready = reader->ready,
+                                 .ahead_size = reader->ahead_size,
                                  .next_index = index,
                                  .handle = -1,
                                  .started = true,
@@ -133,7 +158,7 @@ enum gf_reader_state gf_reader_more(struct gf_reader *reader)
     uint32_t index = (reader->current + 1) % GF_READER_PIECES;
     struct gf_reader_piece *next = &reader->pieces[index];
     struct gf_bytes left = reader->blocks;
-    char *data = next->op.data;
+    char *data;
 
     if (reader->error != GF_OK)
         return GF_READER_FAILED;
@@ -147,6 +172,8 @@ enum gf_reader_state gf_reader_more(struct gf_reader *reader)
         reader->index = next->index;
     }
     GF_ASSERT(left.size <= GF_FRAME_SIZE_MAX);
+    piece_widen(next, left.size);
+    data = next->op.data;
     if (left.size > 0)
         memcpy(data - left.size, left.data, left.size);
     reader->blocks.data = data - left.size;

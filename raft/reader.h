@@ -23,6 +23,7 @@ struct gf_reader_piece {
     struct gf_reader *reader;
     char *room; /* owned */
     size_t room_size;
+    size_t front_size; /* bytes of it for what is carried over: whole blocks */
     uint32_t index; /* in segments->items */
     int handle;     /* of the segment that ends with it: to be closed after it; -1 = none */
     bool is_used;   /* in flight, or not looked at yet */
@@ -33,6 +34,7 @@ struct gf_reader {
     struct gf_segments *segments;
     /* Set by the owner: something has been read; or the last read is over after a stop. */
     void (*ready)(struct gf_reader *reader);
+    size_t ahead_size; /* set by the owner: bytes to read ahead at most; 0 = what is fastest */
     /* What can be looked at. */
     struct gf_bytes blocks; /* whole ones */
     uint64_t offset;        /* of the first one in its segment */

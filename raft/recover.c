@@ -428,6 +428,7 @@ static void recover_read(struct gf_recover *r, uint32_t first)
         r->end = r->position;
         r->torn_size = 0;
     }
+    r->reader.ahead_size = r->options->read_ahead_size;
     gf_reader_start(&r->reader, r->segments, first);
     gf_core_defer(r->core, GF_PHASE_WORK, &r->work);
 }

@@ -60,6 +60,7 @@ struct gf_wal_options {
                             * the owner has locked it, or the folder it is in */
     uint64_t node;         /* whose log it is: another one's is refused */
     uint32_t segment_size; /* bytes, a multiple of GF_FILE_BLOCK, three of them at least */
+    size_t read_ahead_size; /* bytes at most, while it is opened; 0 = what is fastest */
     uint32_t version;      /* of segments that are made (raft/segment.h) */
     bool only_read;        /* nothing in `dir` is changed; when it is open, it can be closed */
 };

@@ -92,6 +92,7 @@ static void log_open(struct gf_worker *worker)
         .interval_ms = settings->durability == GF_DURABILITY_SYNC ? 0 : ASYNC_INTERVAL_MS,
         .segment_size =
             (uint32_t)(settings->durability_segment_size / GF_FILE_BLOCK * GF_FILE_BLOCK),
+        .read_ahead_size = worker->durable.waiting_max, /* what the run had for writing */
         .for_older = !settings->log_compression,
         .only_read = !own,
     };

@@ -60,6 +60,12 @@ class StartMemory(unittest.TestCase):
         self.write(lambda name: ("HSET", "large", name, VALUE), ("DEL", "large"))
         self.check_start()
 
+    def test_many_cores_read_ahead_within_the_limit(self):
+        with start_server(*OPTIONS, cores=16) as self.server:
+            self.server.end()
+            self.server.restart(*OPTIONS)
+            self.assertLess(self.peak(), 60 << 20)
+
 
 if __name__ == "__main__":
     run()
