@@ -15,11 +15,10 @@
 
 #define MARKS_COUNT 16384u /* a power of two: 128 KiB, of which a busy sync fills a part */
 #define WAITING_SIZE_MAX (64u << 20) /* bytes for the disk of one core: then writes wait ... */
-#define WAITING_PART_MAX                                                                           \
-    32u                   /* ... and of all: this part of maxmemory; its buffers take twice that */
-#define WAITING_ALARMS 8u /* looks at memory on the way there */
-#define LATE_NS 500000000ull /* so long, and a tick, may a write wait for the disk */
-#define ROOM_MIN_PART 8u     /* of a segment: less room, and not even DEL may write */
+#define WAITING_PART_MAX 32u         /* ... and of all: this part of maxmemory */
+#define WAITING_ALARMS 8u            /* looks at memory on the way there */
+#define LATE_NS 500000000ull         /* so long, and a tick, may a write wait for the disk */
+#define ROOM_MIN_PART 8u             /* of a segment: less room, and not even DEL may write */
 
 static struct gf_worker *worker_of(struct gf_journal_owner *owner)
 {
@@ -167,6 +166,14 @@ static bool has_no_sure_place(const struct gf_worker *worker)
     return waiting > 0 && 2 * waiting + next > gf_journal_placed(journal);
 }
 
+/* With a small maxmemory, less may wait than a batch collects: writes would wait for an idle
+ * disk. */
+static void flush_early(const struct gf_durable *durable, uint64_t waiting)
+{
+    if (waiting > durable->waiting_max / 2)
+        gf_journal_flush(durable->journal);
+}
+
 static void disk_look(struct gf_worker *worker)
 {
     struct gf_durable *durable = &worker->durable;
@@ -185,6 +192,7 @@ static void disk_look(struct gf_worker *worker)
         [GF_DISK_BLOCKED] = gf_journal_is_blocked(durable->journal),
     };
 
+    flush_early(durable, waiting);
     for (int i = 0; i < GF_DISK_STATES; i++) {
         if (now[i] != durable->disk[i])
             disk_set(worker, i, now[i]);
@@ -207,6 +215,7 @@ static __attribute__((noinline)) void watch_alarm(struct gf_worker *worker)
 
     if (waiting > durable->waiting_max || gf_journal_room(durable->journal) != SIZE_MAX)
         worker->attention |= GF_ATTENTION_DISK;
+    flush_early(durable, waiting);
     durable->waiting_alarm = next < durable->waiting_max ? next : durable->waiting_max;
     gf_maxmemory_check(worker);
 }

@@ -408,3 +408,18 @@ Test(durable, waitaof_waits_for_the_epoch_of_a_change_on_its_way)
     cr_expect_eq(atomic_load(&node.server.epochs.safe), 1);
     end();
 }
+
+Test(durable, the_disk_works_before_writes_have_to_wait_for_it)
+{
+    start(GF_DURABILITY_ASYNC);
+    node_worker(&node, 0)->durable.waiting_max = 1000;
+    node_worker(&node, 0)->durable.waiting_alarm = 0;
+    gf_timer_stop(node_enter(&node, 0)->core, &node_worker(&node, 0)->background->tick);
+    holds_back = true;
+    node_client_format(&client, "SET %s %0600d\r\n", near, 0);
+    node_client_expect(&client, "+OK\r\n");
+    node_turn_all(&node, 2);
+    cr_expect_gt(held_count, 0);
+    disk_go_on();
+    end();
+}
