@@ -146,6 +146,7 @@ static void disk_set(struct gf_worker *worker, enum gf_disk_state state, bool no
     _Atomic uint32_t *cores = &worker->server->disk[state];
     bool turns = now ? atomic_fetch_add(cores, 1) == 0 : atomic_fetch_sub(cores, 1) == 1;
 
+    atomic_fetch_add(&worker->server->disk_states, now ? 1 : -1);
     worker->durable.disk[state] = now;
     if (turns && state == GF_DISK_FULL)
         say_full(worker, now);
@@ -234,10 +235,8 @@ void gf_durable_watch(struct gf_worker *worker)
 
 void gf_durable_hear(struct gf_worker *worker)
 {
-    for (int i = 0; i <= GF_DISK_FULL; i++) { /* the states behind it imply it */
-        if (disk_is(worker, i))
-            worker->attention |= GF_ATTENTION_DISK;
-    }
+    if (GF_UNLIKELY(atomic_load_explicit(&worker->server->disk_states, memory_order_relaxed) > 0))
+        worker->attention |= GF_ATTENTION_DISK;
 }
 
 void gf_durable_look(struct gf_worker *worker)

@@ -70,6 +70,8 @@ void gf_eviction_tick(struct gf_worker *worker)
 {
     struct gf_maxmemory *memory = &worker->maxmemory;
 
+    if (worker->settings.maxmemory == 0)
+        return;
     gf_eviction_count(worker);
     memory->stuck_ticks = memory->is_stuck ? memory->stuck_ticks + 1 : 0;
     memory->is_stuck = false;

@@ -81,7 +81,8 @@ static struct page bare_page(struct gf_worker *worker, uint16_t partition)
     };
 }
 
-static struct page log_page(struct gf_worker *worker, uint16_t partition)
+/* flatten: every write comes this way, and the calls cost it 20 instructions. */
+static __attribute__((flatten)) struct page log_page(struct gf_worker *worker, uint16_t partition)
 {
     struct page page = bare_page(worker, partition);
 
