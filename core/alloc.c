@@ -105,9 +105,13 @@ static void release_switch(bool on)
     (void)on;
 }
 
+/* A sanitizer has its own malloc. That of glibc is never set up then, and two threads that trim it
+ * at the same moment crash in setting it up. */
 void gf_memory_purge(void)
 {
+#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
     (void)malloc_trim(0);
+#endif
 }
 
 void gf_memory_start(void)
