@@ -173,11 +173,21 @@ def _has_moved(told):
         any(reply.kind == "$" and reply.value for reply in told.left)
 
 
-def _destination(told):
-    """Where the last blocking move in these words puts what it takes."""
+def _way(told):
+    """Source and destination of the last blocking move in these words."""
     at = max(index for index, word in enumerate(told.words)
              if word.upper() in (b"BLMOVE", b"BRPOPLPUSH"))
-    return told.words[at + 2] if at + 2 < len(told.words) else None
+    return tuple(told.words[at + 1:at + 3]) if at + 2 < len(told.words) else (None, None)
+
+
+def _destination(told):
+    return _way(told)[1]
+
+
+def _ways_meet(movers):
+    """Moves from different keys have ended in the same one: their elements lie there in any order."""
+    ways = {_way(told) for told in movers}
+    return len({destination for _, destination in ways}) < len(ways)
 
 
 def _sorted_out(told):
@@ -253,6 +263,9 @@ class Play:
         for index in different:
             self._accept(told[index], f"{index} is told after {text([step])}",
                          _sorted_out(told[index].left), _sorted_out(told[index].right))
+        if _ways_meet(told[index] for index in movers):
+            self.accepted[MOVED_ON] = self.accepted.get(MOVED_ON, 0) + 1
+            raise Over
         for index, replies in enumerate(left):
             if _sorted_out(replies)[0]:
                 self.asked[index] = ()
