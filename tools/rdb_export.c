@@ -13,9 +13,9 @@
 
 #include "core/assert.h"
 #include "core/error.h"
-#include "rdb/format.h"
-#include "rdb/requests.h"
-#include "rdb/writer.h"
+#include "protocol/rdb/format.h"
+#include "protocol/rdb/requests.h"
+#include "protocol/rdb/writer.h"
 #include "tools/client.h"
 #include "tools/progress.h"
 #include "tools/rdb_file.h"

@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "core/assert.h"
-#include "rdb/format.h"
-#include "rdb/writer.h"
+#include "protocol/rdb/format.h"
+#include "protocol/rdb/writer.h"
 #include "tools/client.h"
 
 #define WRITE_SIZE 65536

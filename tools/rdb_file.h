@@ -5,7 +5,7 @@
 #include <stdint.h>
 
 #include "core/buf.h"
-#include "rdb/crc64.h"
+#include "protocol/rdb/crc64.h"
 
 struct rdb_file {
     struct gf_chain out; /* what comes next in the file; written now and then */

@@ -2,7 +2,7 @@
  *
  * The file is read twice. The first time it is only checked, from its first byte to its checksum: a
  * file that is damaged, or has what the server cannot have, changes nothing there. The second time
- * its keys become ordinary commands (rdb/reader.h), many of them on their way at once; the first
+ * its keys become ordinary commands, many of them on their way at once; the first
  * that the server refuses ends it.
  */
 #include <errno.h>
@@ -18,7 +18,7 @@
 
 #include "core/assert.h"
 #include "core/list.h"
-#include "rdb/reader.h"
+#include "protocol/rdb/reader.h"
 #include "tools/client.h"
 #include "tools/progress.h"
 

@@ -2,8 +2,8 @@
 #include "tools/stream_export.h"
 
 #include "core/assert.h"
-#include "rdb/stream_node.h"
-#include "rdb/writer.h"
+#include "protocol/rdb/stream_node.h"
+#include "protocol/rdb/writer.h"
 
 /* An entry's fields and values: copies, since what is read is there only until the next element. */
 struct words {

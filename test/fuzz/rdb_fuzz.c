@@ -7,7 +7,7 @@
 
 #include "core/assert.h"
 #include "protocol/parser.h"
-#include "rdb/reader.h"
+#include "protocol/rdb/reader.h"
 
 /* One key in each form, then records that are no keys. */
 const struct gf_bytes fuzz_seeds[] = {

@@ -10,7 +10,7 @@
 
 #include "core/buf.h"
 #include "core/bytes.h"
-#include "rdb/id.h"
+#include "protocol/rdb/id.h"
 
 #define GF_RDB_NODE_ENTRIES_MAX 100 /* as Redis makes them */
 

@@ -1,5 +1,5 @@
 /* CRC-64 by tables, eight bytes a step: files are as large as memories. */
-#include "rdb/crc64.h"
+#include "protocol/rdb/crc64.h"
 
 #include <string.h>
 

@@ -14,9 +14,9 @@
 
 #include "core/buf.h"
 #include "core/bytes.h"
-#include "rdb/cursor.h"
-#include "rdb/format.h"
-#include "rdb/requests.h"
+#include "protocol/rdb/cursor.h"
+#include "protocol/rdb/format.h"
+#include "protocol/rdb/requests.h"
 
 #define GF_RDB_MODULE_NAME_SIZE 10 /* nine letters and a zero */
 

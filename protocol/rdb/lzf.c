@@ -1,7 +1,7 @@
 /* LZF: a byte below 32 is in front of so many bytes, and one more, as they are; any other begins a
  * piece of what was written before: three bits of its size, or seven and a byte more; then thirteen
  * bits that say how far back it is. */
-#include "rdb/lzf.h"
+#include "protocol/rdb/lzf.h"
 
 #include <string.h>
 

@@ -1,13 +1,13 @@
 /* Files become keys, and keys become requests. That every form of every type is read as Redis means
  * it is told by test/e2e/rdb_files.py. */
-#include "rdb/reader.h"
+#include "protocol/rdb/reader.h"
 
 #include <criterion/criterion.h>
 #include <criterion/new/assert.h>
 #include <stdio.h>
 
-#include "rdb/stream_node.h"
-#include "rdb/writer.h"
+#include "protocol/rdb/stream_node.h"
+#include "protocol/rdb/writer.h"
 
 static struct gf_rdb_reader reader;
 static struct gf_rdb_requests requests;

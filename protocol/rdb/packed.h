@@ -17,7 +17,7 @@
 #include <stdint.h>
 
 #include "core/bytes.h"
-#include "rdb/cursor.h"
+#include "protocol/rdb/cursor.h"
 
 #define GF_RDB_PACKED_END 0xff
 

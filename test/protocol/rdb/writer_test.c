@@ -1,10 +1,10 @@
 /* What is written is read again. */
-#include "rdb/writer.h"
+#include "protocol/rdb/writer.h"
 
 #include <criterion/criterion.h>
 #include <criterion/new/assert.h>
 
-#include "rdb/cursor.h"
+#include "protocol/rdb/cursor.h"
 
 TestSuite(writer, .timeout = 60);
 

@@ -1,5 +1,5 @@
 /* Requests are written as answers are: both are RESP. */
-#include "rdb/requests.h"
+#include "protocol/rdb/requests.h"
 
 #include "core/assert.h"
 

@@ -1,10 +1,10 @@
 /* The records of an RDB file, but for the values. */
-#include "rdb/reader.h"
+#include "protocol/rdb/reader.h"
 
 #include <string.h>
 
 #include "core/assert.h"
-#include "rdb/crc64.h"
+#include "protocol/rdb/crc64.h"
 
 #define CHECKSUM_SIZE 8
 

@@ -1,5 +1,5 @@
 /* Numbers and texts of an RDB file. */
-#include "rdb/cursor.h"
+#include "protocol/rdb/cursor.h"
 
 #include <criterion/criterion.h>
 #include <criterion/new/assert.h>

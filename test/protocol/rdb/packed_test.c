@@ -1,5 +1,5 @@
 /* Small collections in one block. */
-#include "rdb/packed.h"
+#include "protocol/rdb/packed.h"
 
 #include <criterion/criterion.h>
 #include <criterion/new/assert.h>

@@ -9,7 +9,7 @@
  * What is pending may be gone from the stream: trimmed, or deleted. XCLAIM knows only what is
  * there. So such entries are added again, in their place between the others, and deleted at last.
  * For this the groups, which come behind the entries, are looked through first. */
-#include "rdb/stream_reader.h"
+#include "protocol/rdb/stream_reader.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,8 +17,8 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
-#include "rdb/id.h"
-#include "rdb/packed.h"
+#include "protocol/rdb/id.h"
+#include "protocol/rdb/packed.h"
 
 #define ID_SIZE 16
 #define ID_TEXT_MAX (2 * GF_I64_TEXT_MAX + 2)

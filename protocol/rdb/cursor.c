@@ -1,9 +1,9 @@
 /* Reading an RDB file's numbers and texts. */
-#include "rdb/cursor.h"
+#include "protocol/rdb/cursor.h"
 
 #include "core/assert.h"
 #include "core/error.h"
-#include "rdb/lzf.h"
+#include "protocol/rdb/lzf.h"
 
 #define TRUNCATED "it ends too early"
 #define WORD_4 0x80 /* first bytes of lengths */

@@ -1,7 +1,7 @@
 /* A stream of an RDB file, as requests that make it. */
 #pragma once
 
-#include "rdb/reader.h"
+#include "protocol/rdb/reader.h"
 
 /* gf_rdb_stream_read - the value of the key just found, which is a stream.
  *

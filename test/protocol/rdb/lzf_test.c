@@ -1,5 +1,5 @@
 /* Compressed texts, good ones and others. */
-#include "rdb/lzf.h"
+#include "protocol/rdb/lzf.h"
 
 #include <criterion/criterion.h>
 #include <criterion/new/assert.h>

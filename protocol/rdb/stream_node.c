@@ -1,10 +1,10 @@
-/* Listpacks of stream entries (rdb/packed.h has their form). */
-#include "rdb/stream_node.h"
+/* Listpacks of stream entries (protocol/rdb/packed.h has their form). */
+#include "protocol/rdb/stream_node.h"
 
 #include "core/assert.h"
-#include "rdb/format.h"
-#include "rdb/packed.h"
-#include "rdb/writer.h"
+#include "protocol/rdb/format.h"
+#include "protocol/rdb/packed.h"
+#include "protocol/rdb/writer.h"
 
 #define HEADER_SIZE 6
 #define COUNT_UNKNOWN UINT16_MAX

@@ -1,13 +1,13 @@
 /* Writing an RDB file's numbers and texts. */
-#include "rdb/writer.h"
+#include "protocol/rdb/writer.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #include "core/assert.h"
-#include "rdb/format.h"
+#include "protocol/rdb/format.h"
 
-/* Above these a length takes more bytes (rdb/cursor.h has the forms). */
+/* Above these a length takes more bytes (protocol/rdb/cursor.h has the forms). */
 #define LENGTH_1_MAX 0x3f
 #define LENGTH_2_MAX 0x3fff
 

@@ -1,5 +1,5 @@
 /* The checksum of RDB files. */
-#include "rdb/crc64.h"
+#include "protocol/rdb/crc64.h"
 
 #include <criterion/criterion.h>
 #include <criterion/new/assert.h>

@@ -5,7 +5,7 @@
  *   0xff         the end, and since version 5 the CRC-64 of all before, low byte first; 0 = none
  *
  * A length says with its first two bits how long it is itself, or that a number or compressed text
- * follows (rdb/cursor.h).
+ * follows (protocol/rdb/cursor.h).
  */
 #pragma once
 

@@ -1,6 +1,6 @@
 /* The bytes of an RDB file: what every version since 3.0 reads, but for streams.
  *
- * A file is gf_rdb_write_header, records (rdb/format.h) and GF_RDB_END; then 8 bytes, the checksum
+ * A file is gf_rdb_write_header, records (format.h) and GF_RDB_END; then 8 bytes, the checksum
  * of all that. Collections are their count and then their elements.
  */
 #pragma once

@@ -1,5 +1,5 @@
 /* Elements of ziplists, listpacks, intsets and zipmaps. */
-#include "rdb/packed.h"
+#include "protocol/rdb/packed.h"
 
 #include "core/assert.h"
 

@@ -1,8 +1,8 @@
 /* Values of every type, as requests that make them. */
 #include "core/assert.h"
-#include "rdb/packed.h"
-#include "rdb/reader.h"
-#include "rdb/stream_reader.h"
+#include "protocol/rdb/packed.h"
+#include "protocol/rdb/reader.h"
+#include "protocol/rdb/stream_reader.h"
 
 /* What a node of a quicklist is. */
 enum node {
