@@ -1,14 +1,12 @@
-/* What this server looks like to cluster clients: each core is a node, on the core's own port.
+/* What this server looks like with `cluster-enabled yes`: each core is a node, on its own port.
  *
  * A client that knows the map sends a key's commands to the port of the core that owns it, and no
  * command leaves its core. Without core ports (one core, or no room for the ports) there is one
  * node, on the main port. There are no replicas, and no bus between nodes yet.
  *
- * Clients of a cluster ask every node for its keys and add up: on a core's port DBSIZE, KEYS, SCAN,
- * RANDOMKEY (and DEBUG DIGEST) are about the keys of that core. On the main port they are about
- * all. Everything else is the same on all ports: a single key is found wherever it is, FLUSHALL
- * empties the whole server, INFO tells about it. (redis-cli --cluster takes the port it was given
- * for one of the nodes: give it a core's port, or it adds up the whole and the parts.)
+ * Cluster clients ask every node and add up. So on a core's port, commands about all keys or all
+ * subscribers speak of that core only (gf_conn_sees_one_core); docs/clients.md lists them. A single
+ * key is served on any port, wherever it lives.
  */
 #pragma once
 
@@ -18,7 +16,10 @@
 #include "core/driver.h"
 
 struct gf_conn;
+struct gf_datadir;
 struct gf_server;
+struct gf_settings;
+struct gf_worker;
 
 /* Consecutive slots of one node. */
 struct gf_cluster_range {
@@ -27,16 +28,33 @@ struct gf_cluster_range {
     uint16_t node;
 };
 
+/* The host of all nodes, as one client is told. The texts are valid during its command. */
+struct gf_cluster_host {
+    const char *ip;
+    const char *name;        /* "" = none */
+    const char *endpoint;    /* what the client is to connect to; NULL = the host that it asked */
+    struct gf_address local; /* holds `ip` when none is announced */
+};
+
+/* gf_cluster_choose_default - if cluster-enabled was not given, turn it on for an installation that
+ * may rely on it, and log why. */
+void gf_cluster_choose_default(struct gf_settings *settings, const struct gf_datadir *datadir);
+
+/* gf_cluster_check_ports - GF_EINVAL and ret_why if the ports of `cores` would pass 65535. */
+int gf_cluster_check_ports(const struct gf_settings *settings, uint16_t cores, char *ret_why,
+                           size_t why_size);
+
 /* gf_cluster_nodes_count - nodes are numbered 0 .. count - 1. */
 uint16_t gf_cluster_nodes_count(const struct gf_server *server);
 
-uint16_t gf_cluster_port(const struct gf_server *server, uint16_t node);
+/* gf_cluster_port - the port of a node, as clients are told. */
+uint16_t gf_cluster_port(const struct gf_worker *worker, uint16_t node);
 
 /* gf_cluster_myself - the node that a connection talks to. */
 uint16_t gf_cluster_myself(const struct gf_conn *conn);
 
 /* gf_cluster_host - the address under which the client of this connection reaches this server. */
-void gf_cluster_host(struct gf_conn *conn, struct gf_address *ret_host);
+void gf_cluster_host(struct gf_conn *conn, struct gf_cluster_host *ret_host);
 
 /* gf_cluster_first_range, gf_cluster_next_range - all slots, ascending, in the longest possible
  * ranges. false: there are no more. */

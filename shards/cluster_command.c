@@ -15,11 +15,43 @@
 #include "shards/slot.h"
 #include "shards/worker.h"
 
-#define LINE_MAX 256 /* one node without its slots: 40 digits, an address, a few numbers */
+/* One node without its slots: an address and a name, 40 digits, a few numbers. */
+#define LINE_MAX (2 * GF_ANNOUNCED_HOST_MAX + 128)
 
 static const struct gf_server *server_of(struct gf_exec *x)
 {
     return gf_session_of(x)->worker->server;
+}
+
+static uint16_t port_of(struct gf_exec *x, uint16_t node)
+{
+    return gf_cluster_port(gf_session_of(x)->worker, node);
+}
+
+static void reply_field(struct gf_reply *reply, const char *name, const char *value)
+{
+    gf_reply_bulk_text(reply, name);
+    gf_reply_bulk_text(reply, value);
+}
+
+/* A node in CLUSTER SLOTS: endpoint, port, id, and the addresses that are not the endpoint. */
+static void reply_slots_node(struct gf_exec *x, uint16_t node, const struct gf_cluster_host *host)
+{
+    bool adds_ip = host->endpoint != host->ip;
+    bool adds_name = host->endpoint != host->name && host->name[0];
+
+    gf_reply_array(x->reply, 4);
+    if (host->endpoint)
+        gf_reply_bulk_text(x->reply, host->endpoint);
+    else
+        gf_reply_null(x->reply);
+    gf_reply_int(x->reply, port_of(x, node));
+    gf_reply_bulk_text(x->reply, server_of(x)->node_ids[node]);
+    gf_reply_map(x->reply, (uint64_t)adds_ip + adds_name);
+    if (adds_ip)
+        reply_field(x->reply, "ip", host->ip);
+    if (adds_name)
+        reply_field(x->reply, "hostname", host->name);
 }
 
 static void cluster_slots(struct gf_exec *x)
@@ -27,7 +59,7 @@ static void cluster_slots(struct gf_exec *x)
     const struct gf_server *server = server_of(x);
     struct gf_reply_open open = gf_reply_array_open(x->reply);
     struct gf_cluster_range range;
-    struct gf_address host;
+    struct gf_cluster_host host;
     uint64_t count = 0;
 
     gf_cluster_host(gf_session_of(x)->conn, &host);
@@ -36,11 +68,7 @@ static void cluster_slots(struct gf_exec *x)
         gf_reply_array(x->reply, 3);
         gf_reply_int(x->reply, range.first);
         gf_reply_int(x->reply, range.last);
-        gf_reply_array(x->reply, 4);
-        gf_reply_bulk_text(x->reply, host.text);
-        gf_reply_int(x->reply, gf_cluster_port(server, range.node));
-        gf_reply_bulk_text(x->reply, server->node_ids[range.node]);
-        gf_reply_map(x->reply, 0);
+        reply_slots_node(x, range.node, &host);
         count++;
     } while (gf_cluster_next_range(server, &range));
     gf_reply_close(x->reply, open, count);
@@ -63,31 +91,29 @@ static void reply_ranges_of(struct gf_reply *reply, const struct gf_server *serv
     gf_reply_close(reply, open, count);
 }
 
-static void reply_node(struct gf_reply *reply, const struct gf_server *server, uint16_t node,
-                       const char *host)
+static void reply_shards_node(struct gf_exec *x, uint16_t node, const struct gf_cluster_host *host)
 {
-    gf_reply_map(reply, 7);
-    gf_reply_bulk_text(reply, "id");
-    gf_reply_bulk_text(reply, server->node_ids[node]);
+    struct gf_reply *reply = x->reply;
+
+    gf_reply_map(reply, host->name[0] ? 8 : 7);
+    reply_field(reply, "id", server_of(x)->node_ids[node]);
     gf_reply_bulk_text(reply, "port");
-    gf_reply_int(reply, gf_cluster_port(server, node));
-    gf_reply_bulk_text(reply, "ip");
-    gf_reply_bulk_text(reply, host);
-    gf_reply_bulk_text(reply, "endpoint");
-    gf_reply_bulk_text(reply, host);
-    gf_reply_bulk_text(reply, "role");
-    gf_reply_bulk_text(reply, "master");
+    gf_reply_int(reply, port_of(x, node));
+    reply_field(reply, "ip", host->ip);
+    reply_field(reply, "endpoint", host->endpoint ? host->endpoint : "");
+    if (host->name[0])
+        reply_field(reply, "hostname", host->name);
+    reply_field(reply, "role", "master");
     gf_reply_bulk_text(reply, "replication-offset");
     gf_reply_int(reply, 0);
-    gf_reply_bulk_text(reply, "health");
-    gf_reply_bulk_text(reply, "online");
+    reply_field(reply, "health", "online");
 }
 
 static void cluster_shards(struct gf_exec *x)
 {
     const struct gf_server *server = server_of(x);
     uint16_t count = gf_cluster_nodes_count(server);
-    struct gf_address host;
+    struct gf_cluster_host host;
 
     gf_cluster_host(gf_session_of(x)->conn, &host);
     gf_reply_array(x->reply, count);
@@ -97,7 +123,7 @@ static void cluster_shards(struct gf_exec *x)
         reply_ranges_of(x->reply, server, node);
         gf_reply_bulk_text(x->reply, "nodes");
         gf_reply_array(x->reply, 1);
-        reply_node(x->reply, server, node, host.text);
+        reply_shards_node(x, node, &host);
     }
 }
 
@@ -125,14 +151,14 @@ static void cluster_nodes(struct gf_exec *x)
     const struct gf_server *server = server_of(x);
     uint16_t myself = gf_cluster_myself(gf_session_of(x)->conn);
     struct gf_buf text = {0};
-    struct gf_address host;
+    struct gf_cluster_host host;
     char line[LINE_MAX];
 
     gf_cluster_host(gf_session_of(x)->conn, &host);
     for (uint16_t node = 0; node < gf_cluster_nodes_count(server); node++) {
-        snprintf(line, sizeof(line), "%s %s:%u@0 %smaster - 0 0 %u connected",
-                 server->node_ids[node], host.text, gf_cluster_port(server, node),
-                 node == myself ? "myself," : "", node + 1u);
+        snprintf(line, sizeof(line), "%s %s:%u@0%s%s %smaster - 0 0 %u connected",
+                 server->node_ids[node], host.ip, port_of(x, node), host.name[0] ? "," : "",
+                 host.name, node == myself ? "myself," : "", node + 1u);
         gf_buf_add_text(&text, line);
         text_add_ranges_of(&text, server, node);
         gf_buf_add_text(&text, "\n");

@@ -14,6 +14,7 @@
 #define VERSION 1u
 #define LOG_SIZE 100 /* of a log, and of a file in it, within the directory */
 #define TEXT_SIZE 256
+#define STANDALONE "default standalone\n"
 #define LOGS_COMPLETE "logs complete\n"
 
 /* Why a call on the directory failed, with what can be done about it. */
@@ -68,6 +69,7 @@ static int datadir_parse(struct gf_bytes text, struct gf_datadir *ret_datadir)
                                        .cores = cores,
                                        .hash_seed = hash_seed,
                                        .layout = layout,
+                                       .is_standalone = strstr(copy, "\n" STANDALONE) != NULL,
                                        .has_logs = strstr(copy, "\n" LOGS_COMPLETE) != NULL};
     return GF_OK;
 }
@@ -76,13 +78,14 @@ static int datadir_write(struct gf_driver *driver, const char *path,
                          const struct gf_datadir *datadir)
 {
     char text[TEXT_SIZE];
-    int size = snprintf(text, sizeof(text),
-                        "gofish-data %u\nnode %016llx\npartitions %llu\ncores %llu\n"
-                        "hash-seed %016llx\nlayout %llu\n%s",
-                        VERSION, (unsigned long long)datadir->node,
-                        (unsigned long long)datadir->partitions, (unsigned long long)datadir->cores,
-                        (unsigned long long)datadir->hash_seed, (unsigned long long)datadir->layout,
-                        datadir->has_logs ? LOGS_COMPLETE : "");
+    int size =
+        snprintf(text, sizeof(text),
+                 "gofish-data %u\nnode %016llx\npartitions %llu\ncores %llu\n"
+                 "hash-seed %016llx\nlayout %llu\n%s%s",
+                 VERSION, (unsigned long long)datadir->node,
+                 (unsigned long long)datadir->partitions, (unsigned long long)datadir->cores,
+                 (unsigned long long)datadir->hash_seed, (unsigned long long)datadir->layout,
+                 datadir->is_standalone ? STANDALONE : "", datadir->has_logs ? LOGS_COMPLETE : "");
 
     GF_ASSERT(size > 0 && size < (int)sizeof(text));
     return driver->ops->file_replace(driver, path,
@@ -263,6 +266,7 @@ int gf_datadir_change(const struct gf_settings *settings, const struct gf_datadi
 
 static int datadir_make(struct gf_driver *driver, const char *path, struct gf_datadir *datadir)
 {
+    datadir->is_standalone = true;
     while (datadir->node == 0)
         driver->ops->random(driver, &datadir->node, sizeof(datadir->node));
     driver->ops->random(driver, &datadir->hash_seed, sizeof(datadir->hash_seed));

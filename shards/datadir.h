@@ -6,7 +6,11 @@
  *     cores 2
  *     hash-seed 90d1b2c3a4f50617
  *     layout 1
+ *     default standalone
  *     logs complete
+ *
+ * "default standalone" is written only into a new directory. One without that line was made when
+ * cluster-enabled was yes by default, and keeps that default (cluster.h).
  *
  * The last line comes when all cores have begun their logs: one that is missing then is lost, and
  * no server starts without it. (What an older version has written has no such line.) Without
@@ -36,6 +40,7 @@ struct gf_datadir {
     uint64_t cores;      /* whose logs it has */
     uint64_t hash_seed;  /* SCAN's cursors mean the same after a restart */
     uint64_t layout;     /* which logs: 1, 2, 3 … */
+    bool is_standalone;  /* cluster-enabled is no by default */
     bool has_logs;       /* all cores have begun theirs */
     bool is_new;         /* this start has made it; not in the file */
 };

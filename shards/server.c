@@ -10,6 +10,7 @@
 #include "core/hash.h"
 #include "core/log.h"
 #include "core/thread.h"
+#include "shards/cluster.h"
 #include "shards/footprint.h"
 #include "shards/listener.h"
 #include "shards/modules.h"
@@ -110,11 +111,8 @@ static int server_check(const struct gf_settings *settings, struct gf_driver *dr
         snprintf(ret_why, why_size, "partitions: %u cores need at least as many partitions", cores);
         return GF_EINVAL;
     }
-    if (cores > 1 && settings->cluster_enabled && settings->core_port_base + cores > PORT_MAX + 1) {
-        snprintf(ret_why, why_size, "core-port-base: %u cores need a port each, and the last is %u",
-                 cores, PORT_MAX);
+    if (gf_cluster_check_ports(settings, cores, ret_why, why_size) != GF_OK)
         return GF_EINVAL;
-    }
     if (gf_footprint_check(settings, cores, ret_why, why_size) != GF_OK)
         return GF_EINVAL;
     return server_wait_for_port(settings, driver, ret_why, why_size);
@@ -169,6 +167,7 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
     server_make_ids(server, driver);
     atomic_init(&server->reading, server->datadir.node != 0 ? cores : 0);
     atomic_init(&server->loading, server->datadir.node != 0 ? cores : 0);
+    gf_cluster_choose_default(&server->settings, &server->datadir);
     server->core_ports_first = server_free_core_ports(server, driver);
     server->pages = gf_pages_create();
     gf_pages_hurry(server->pages, server->datadir.node != 0);

@@ -1,6 +1,7 @@
 /* Options: where they come from, and what they must satisfy together. */
 #include "shards/settings.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -40,6 +41,13 @@ static const struct gf_option_value gf_io_driver_values[] = {
     {.name = "auto", .value = GF_IO_AUTO},
     {.name = "io_uring", .value = GF_IO_URING},
     {.name = "epoll", .value = GF_IO_EPOLL},
+    {.name = NULL},
+};
+
+static const struct gf_option_value gf_endpoint_values[] = {
+    {.name = "ip", .value = GF_ENDPOINT_IP},
+    {.name = "hostname", .value = GF_ENDPOINT_HOSTNAME},
+    {.name = "unknown-endpoint", .value = GF_ENDPOINT_UNKNOWN},
     {.name = NULL},
 };
 
@@ -148,6 +156,7 @@ const struct gf_option *gf_settings_find(struct gf_bytes name)
 
 void gf_settings_init(struct gf_settings *settings)
 {
+    *settings = (struct gf_settings){0};
     gf_options_init(rows, GF_COUNT(rows), settings);
 }
 
@@ -260,9 +269,31 @@ static int set_output_limits(struct gf_settings *settings, const struct gf_optio
     return gf_option_parse(row, settings, value, ret_why, why_size);
 }
 
+/* Other characters would break the lines of CLUSTER NODES. */
+static bool is_host(struct gf_bytes text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        if (!isalnum((unsigned char)text.data[i]) && !memchr("-._:%", text.data[i], 5))
+            return false;
+    }
+    return text.size <= GF_ANNOUNCED_HOST_MAX;
+}
+
+static bool takes_host(const struct gf_option *row)
+{
+    return row->offset == offsetof(struct gf_settings, cluster_announce_ip) ||
+           row->offset == offsetof(struct gf_settings, cluster_announce_hostname);
+}
+
 int gf_settings_set(struct gf_settings *settings, const struct gf_option *row,
                     struct gf_bytes value, char *ret_why, size_t why_size)
 {
+    if (takes_host(row) && !is_host(value)) {
+        snprintf(ret_why, why_size, "must be one address or host name");
+        return GF_EINVAL;
+    }
+    if (row->offset == offsetof(struct gf_settings, cluster_enabled))
+        settings->cluster_enabled_is_given = true;
     if (row->offset == offsetof(struct gf_settings, client_output_buffer_limit))
         return set_output_limits(settings, row, value, ret_why, why_size);
     return gf_option_parse(row, settings, value, ret_why, why_size);
@@ -302,6 +333,10 @@ bool gf_settings_differ(const struct gf_settings *settings, const struct gf_sett
     char number[GF_SETTINGS_VALUE_SIZE];
     char other_number[GF_SETTINGS_VALUE_SIZE];
 
+    /* CONFIG REWRITE has to keep an explicit `no`: without it, a start may choose `yes`. */
+    if (row->offset == offsetof(struct gf_settings, cluster_enabled) &&
+        settings->cluster_enabled_is_given && !other->cluster_enabled_is_given)
+        return true;
     return !gf_bytes_equal(gf_settings_value(settings, row, number),
                            gf_settings_value(other, row, other_number));
 }

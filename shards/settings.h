@@ -19,8 +19,11 @@
 
 struct gf_driver;
 
+#define GF_ANNOUNCED_HOST_MAX 255 /* bytes: the longest name in the DNS */
+
 enum gf_durability { GF_DURABILITY_NONE, GF_DURABILITY_ASYNC, GF_DURABILITY_SYNC };
 enum gf_io_driver { GF_IO_AUTO, GF_IO_URING, GF_IO_EPOLL };
+enum gf_endpoint { GF_ENDPOINT_IP, GF_ENDPOINT_HOSTNAME, GF_ENDPOINT_UNKNOWN };
 enum gf_debug_access { GF_DEBUG_NO, GF_DEBUG_YES, GF_DEBUG_LOCAL };
 
 struct gf_settings {
@@ -31,6 +34,7 @@ struct gf_settings {
     GF_SHARDS_OPTIONS(GF_FIELD)
     GF_REDIS_OPTIONS(GF_FIELD)
 #undef GF_FIELD
+    bool cluster_enabled_is_given; /* if not, gf_cluster_choose_default decides */
 };
 
 /* gf_settings_rows - the table behind flags, file, CONFIG and the reference page. */

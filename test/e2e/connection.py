@@ -313,22 +313,9 @@ class ManyMonitors(ServerCase):
         self.check(OK, "CONFIG", "SET", "client-output-buffer-limit", "normal 1gb 256mb 60")
 
 
-class NoCluster(ServerCase):
-    """StackExchange.Redis asks CLUSTER NODES, and takes whoever answers for a cluster."""
-
-    options = ("--cluster-enabled", "no")
-
-    def test_it_is_a_single_server(self):
-        disabled = error("ERR This instance has cluster support disabled")
-        for words in (["CLUSTER", "NODES"], ["CLUSTER", "SLOTS"], ["CLUSTER", "KEYSLOT", "k"],
-                      ["READONLY"], ["ASKING"]):
-            self.check(disabled, *words)
-        self.assertEqual(self.info("cluster")["cluster_enabled"], "0")
-        self.check(OK, "SELECT", "1")
-        self.check(OK, "MSET", "a", "1", "b", "2")
-
-
 class Cluster(ServerCase):
+    options = ("--cluster-enabled", "yes")
+
     def test_slots_shards_and_nodes_say_the_same(self):
         covered, owners = [], {}
         for first, last, node in plain(self.client.call("CLUSTER", "SLOTS")):

@@ -256,7 +256,8 @@ class Starting(unittest.TestCase):
     def test_core_ports_that_cannot_be_are_said(self):
         self.needs_gofish()
         port = free_port(first=56000, last=65000)  # 10000 more is no port
-        with start_server("--core-port-base", "0", cores=2, port=port) as server:
+        with start_server("--cluster-enabled", "yes", "--core-port-base", "0",
+                          cores=2, port=port) as server:
             with open(server.stderr_path, encoding="utf-8") as log:
                 self.assertRegex(log.read(), "no ports of their own.*--core-port-base")
 

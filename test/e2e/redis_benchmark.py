@@ -12,7 +12,7 @@ import unittest
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from support import resp                                 # noqa: E402
-from support.fixture import ServerCase, run, shell, start_server    # noqa: E402
+from support.fixture import ClusterCase, ServerCase, run, shell, start_server    # noqa: E402
 
 BASIC = ["SET", "GET", "INCR", "MSET (10 keys)"]
 
@@ -79,12 +79,14 @@ class Benchmark(ServerCase):
                             warning="WARNING: Keepalive disabled.")
         self.assertEqual(self.finished(output), ["PING_MBULK"])
 
+
+class Cluster(ClusterCase):
     def test_cluster_mode_ends_by_itself(self):
         """It refuses a cluster of one node, or runs; it never hangs."""
         _, output, errors = shell(["redis-benchmark", "-p", self.server.port, "--cluster", "-q",
                                    "-t", "set", "-n", "1000"], timeout=30)
         self.assertRegex(output + errors, r"requests per second|Cluster has 1 master|"
-                                          r"[Ii]nvalid cluster|cluster support disabled")
+                                          r"[Ii]nvalid cluster")
 
 
 class WithPassword(unittest.TestCase):

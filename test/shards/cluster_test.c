@@ -55,7 +55,7 @@ Test(cluster, without_core_ports_is_one_node, .timeout = 60)
     node.server.core_ports_first = 0;
     cr_assert_eq(gf_cluster_nodes_count(&node.server), 1);
     cr_assert_eq(check_ranges(&node.server), 1);
-    cr_assert_eq(gf_cluster_port(&node.server, 0), node.server.settings.port);
+    cr_assert_eq(gf_cluster_port(node_worker(&node, 0), 0), node.server.settings.port);
     node_end(&node);
 }
 

@@ -50,7 +50,8 @@ void sim_kind_draw(struct sim_world *world, struct gf_settings *settings)
         settings->partitions *= 2;
     settings->partitions *= times[sim_below(world, GF_COUNT(times))];
     settings->pin_cores = false;
-    settings->protected_mode = false; /* its clients are on machines of their own */
+    settings->cluster_enabled = true;          /* some clients use the ports of cores */
+    settings->protected_mode = false;          /* its clients are on machines of their own */
     settings->durability = GF_DURABILITY_NONE; /* until it is settled */
     kind->sets_clock = sim_one_in(world, 3);
     if (kind->sets_clock && sim_one_in(world, 2))

@@ -13,7 +13,7 @@ import time
 import unittest
 
 from support import resp
-from support.server import PATIENCE, Server, binary_from, free_port
+from support.server import PATIENCE, Server, binary_from, flavour_of, free_port
 
 _chosen = {"binary": None, "cores": 1}
 
@@ -59,11 +59,9 @@ def eventually(condition, timeout=5.0):
 
 
 def start_cluster_server():
-    """One node that serves all slots to cluster clients: go-fish as it is, the others asked to."""
-    server = start_server()
-    if server.flavour == "gofish":
-        return server
-    server.stop()
+    """One server that serves all slots to cluster clients."""
+    if flavour_of(binary()) == "gofish":
+        return start_server("--cluster-enabled", "yes")
     server = start_server("--cluster-enabled", "yes", "--cluster-port", free_port(),
                           "--cluster-announce-ip", "127.0.0.1")
     with server.client() as client:

@@ -27,6 +27,7 @@ void node_start(struct node *node, uint16_t cores, void (*configure)(struct gf_s
     gf_settings_init(&settings);
     settings.cores = cores;
     settings.partitions = 16;
+    settings.cluster_enabled = true;
     settings.durability = GF_DURABILITY_NONE;
     if (configure)
         configure(&settings);

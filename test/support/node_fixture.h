@@ -30,7 +30,7 @@ struct node_client {
     size_t in_size;
 };
 
-/* node_start - `configure` may change the defaults (NULL: 16 partitions, nothing else). */
+/* node_start - `configure` may change the defaults (NULL: 16 partitions, cluster-enabled). */
 void node_start(struct node *node, uint16_t cores, void (*configure)(struct gf_settings *settings));
 /* node_end - closes what is open, turns until it is gone, checks that nothing is left. */
 void node_end(struct node *node);

@@ -133,6 +133,8 @@ class Server:
 
     def _start(self, options):
         self.arguments = self._arguments(self.cores) + [str(option) for option in options]
+        if self.flavour == "gofish" and "--cluster-enabled" in options:
+            self.arguments[1:1] = ["--core-port-base", str(self.port + 1)]   # known to be free
         if self.password is not None:
             self.arguments += ["--requirepass", self.password]
         with open(self.stderr_path, "ab") as output:
@@ -145,7 +147,7 @@ class Server:
         arguments = [self.binary, "--port", str(self.port), "--bind", "127.0.0.1",
                      "--dir", self.directory]
         if self.flavour == "gofish":
-            return arguments + ["--cores", str(cores), "--core-port-base", str(self.port + 1)]
+            return arguments + ["--cores", str(cores)]
         return arguments + ["--save", "", "--daemonize", "no", "--loglevel", "warning"]
 
     def __enter__(self):
