@@ -123,7 +123,7 @@ void gf_info_latencystats(const struct gf_report *report, struct gf_buf *text)
 void gf_info_keyspace(const struct gf_report *report, struct gf_buf *text)
 {
     for (uint32_t db = 0; db < report->settings->databases; db++) {
-        const struct gf_report_db *database = &report->sum.databases[db];
+        const struct gf_report_db *database = &report->shown->databases[db];
 
         if (database->keys == 0)
             continue;

@@ -6,6 +6,7 @@
 
 #include "core/assert.h"
 #include "shards/pubsub.h"
+#include "shards/server.h"
 #include "shards/worker.h"
 
 /* In the order in which they are shown. */
@@ -61,16 +62,19 @@ void gf_notify_format(uint32_t flags, char *text)
     *text = '\0';
 }
 
-static void publish(struct gf_notify *notify, const char *kind, uint32_t db, struct gf_bytes what,
-                    struct gf_bytes message)
+static void publish(struct gf_notify *notify, const char *kind, const struct gf_event *event,
+                    struct gf_bytes what, struct gf_bytes message)
 {
+    const struct gf_router *router = &notify->worker->server->router;
+    /* Not always this core: a command over several cores runs on one of them. */
+    uint16_t owner = router->owners[gf_router_partition(router, event->key)];
     char start[40];
 
-    snprintf(start, sizeof(start), "__%s@%u__:", kind, db);
+    snprintf(start, sizeof(start), "__%s@%u__:", kind, event->db);
     notify->channel.size = 0;
     gf_buf_add_text(&notify->channel, start);
     gf_buf_add(&notify->channel, what);
-    gf_publish(notify->worker, GF_SUBSCRIPTION_CHANNEL,
+    gf_publish(notify->worker, GF_SUBSCRIPTION_CHANNEL, owner,
                (struct gf_bytes){.data = notify->channel.data, .size = notify->channel.size},
                message);
 }
@@ -82,9 +86,9 @@ static void notify_take(struct gf_event_sink *sink, const struct gf_event *event
     if (!event->name || !gf_publish_is_wanted(notify->worker, GF_SUBSCRIPTION_CHANNEL))
         return;
     if (notify->flags & GF_NOTIFY_KEYSPACE)
-        publish(notify, "keyspace", event->db, event->key, gf_bytes_of(event->name));
+        publish(notify, "keyspace", event, event->key, gf_bytes_of(event->name));
     if (notify->flags & GF_NOTIFY_KEYEVENT)
-        publish(notify, "keyevent", event->db, gf_bytes_of(event->name), event->key);
+        publish(notify, "keyevent", event, gf_bytes_of(event->name), event->key);
 }
 
 void gf_notify_init(struct gf_worker *worker)

@@ -83,6 +83,7 @@ static struct gf_publication *publication_create(struct gf_worker *worker, int k
 
     *publication = (struct gf_publication){
         .kind = (uint8_t)kind,
+        .key_owner = GF_ALL_CORES,
         .size = size,
         .legs = (struct gf_publish_leg *)(void *)(publication + 1),
         .bytes = (char *)(publication + 1) + legs_size,
@@ -158,7 +159,7 @@ static char *bytes_put(char *to, struct gf_bytes from, struct gf_bytes *ret_byte
     return to + from.size;
 }
 
-void gf_publish(struct gf_worker *worker, int kind, struct gf_bytes channel,
+void gf_publish(struct gf_worker *worker, int kind, uint16_t key_owner, struct gf_bytes channel,
                 struct gf_bytes message)
 {
     struct gf_publication *publication;
@@ -168,6 +169,7 @@ void gf_publish(struct gf_worker *worker, int kind, struct gf_bytes channel,
     publication = gf_publication_create(worker, kind, GF_ALL_CORES, channel.size + message.size);
     if (!publication)
         return;
+    publication->key_owner = key_owner;
     bytes_put(bytes_put(publication->bytes, channel, &publication->channel), message,
               &publication->message);
     gf_publication_start(worker, publication);
@@ -273,7 +275,7 @@ void gf_publish_run(struct gf_exec *x)
         gf_reply_int(x->reply, 0);
         return;
     }
-    gf_publish(worker, kind, channel, gf_args_next(x->args));
+    gf_publish(worker, kind, GF_ALL_CORES, channel, gf_args_next(x->args));
     asked = gf_container(gf_ask_create(x, &receivers_kind), struct receivers_ask, ask);
     asked->kind = kind;
     bytes_put(gf_alloc(GF_MEMORY_OTHER, channel.size + 1), channel, &asked->channel);

@@ -63,16 +63,17 @@ struct gf_publish_leg {
 
 /* One message. Made and freed by its home core; others read it while they have a leg of it. */
 struct gf_publication {
-    uint8_t kind; /* enum gf_subscription_kind or gf_publication_kind      */
-    bool gap;     /* no message: some were lost, close who would miss them */
-    bool flush;   /* REDIRECT: of a flush                                  */
-    uint8_t resp; /* REDIRECT: of who caches                               */
+    uint8_t kind;       /* enum gf_subscription_kind or gf_publication_kind      */
+    bool gap;           /* no message: some were lost, close who would miss them */
+    bool flush;         /* REDIRECT: of a flush                                  */
+    uint8_t resp;       /* REDIRECT: of who caches                               */
+    uint16_t key_owner; /* of a keyspace notification; else GF_ALL_CORES */
     uint32_t legs_out;
     uint64_t receivers;
-    uint64_t writer;            /* CLIENT ID of who changed the key; REDIRECT: of who caches */
-    uint64_t target;            /* REDIRECT: CLIENT ID                                   */
+    uint64_t writer;                /* CLIENT ID of who changed the key; REDIRECT: of who caches */
+    uint64_t target;                /* REDIRECT: CLIENT ID                                   */
     struct gf_tracking_flush tells; /* FLUSH: of which command                           */
-    struct gf_request *request; /* PUBLISH's, which holds the words; NULL: nobody waits  */
+    struct gf_request *request;     /* PUBLISH's, which holds the words; NULL: nobody waits  */
     struct gf_bytes channel;
     struct gf_bytes message;
     char *bytes; /* room for both, `size` of it                           */
@@ -102,8 +103,10 @@ void gf_publication_start(struct gf_worker *worker, struct gf_publication *publi
 /* gf_publish - tell every subscriber of `channel` on every core, soon; nobody waits for it.
  *
  * kind       GF_SUBSCRIPTION_CHANNEL (reaches patterns as well) or _SHARD
+ * key_owner  the core of the key that it is about, or GF_ALL_CORES. Subscribers on the ports of
+ *            other cores are left out.
  */
-void gf_publish(struct gf_worker *worker, int kind, struct gf_bytes channel,
+void gf_publish(struct gf_worker *worker, int kind, uint16_t key_owner, struct gf_bytes channel,
                 struct gf_bytes message);
 
 /* gf_publish_is_wanted - some core has subscriptions that a message of `kind` may reach. */

@@ -156,6 +156,8 @@ static bool deliver_some(struct gf_worker *worker, struct gf_publish_leg *leg, u
     struct gf_deliveries *deliveries = &worker->pubsub.deliveries;
     const struct gf_publication *publication = leg->publication;
     uint32_t cost = 1 + (uint32_t)(publication->message.size / COPY_COST_SIZE);
+    bool foreign_key =
+        publication->key_owner != GF_ALL_CORES && publication->key_owner != worker->core->id;
 
     if (!deliveries->begun)
         cursor_begin(worker);
@@ -171,6 +173,8 @@ static bool deliver_some(struct gf_worker *worker, struct gf_publish_leg *leg, u
         gf_deliveries_pass(worker, subscription);
         *budget -= *budget < cost ? *budget : cost;
         if (subscription->since >= leg->sequence)
+            continue;
+        if (foreign_key && gf_conn_sees_one_core(subscription->conn))
             continue;
         leg->receivers++;
         deliver_one(subscription->conn,

@@ -10,6 +10,7 @@
 #include "shards/conn.h"
 #include "shards/pubsub.h"
 #include "shards/session.h"
+#include "shards/slot.h"
 
 /* ---- confirmations ------------------------------------------------------------------------- */
 
@@ -103,9 +104,23 @@ static void psubscribe(struct gf_exec *x)
     subscribe_to(x, GF_SUBSCRIPTION_PATTERN);
 }
 
+static bool channels_share_slot(const struct gf_args *args)
+{
+    uint32_t slot = gf_slot_of(args->words[1]);
+
+    for (uint32_t i = 2; i < args->count; i++) {
+        if (gf_slot_of(args->words[i]) != slot)
+            return false;
+    }
+    return true;
+}
+
 static void ssubscribe(struct gf_exec *x)
 {
-    subscribe_to(x, GF_SUBSCRIPTION_SHARD);
+    if (gf_conn_sees_one_core(gf_session_of(x)->conn) && !channels_share_slot(x->args))
+        gf_reply_error(x->reply, GF_MSG_CROSS_SLOT);
+    else
+        subscribe_to(x, GF_SUBSCRIPTION_SHARD);
 }
 
 static void unsubscribe(struct gf_exec *x)

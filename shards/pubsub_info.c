@@ -1,4 +1,4 @@
-/* PUBSUB: what somebody is subscribed to on any core. */
+/* PUBSUB: what somebody is subscribed to on any core; on a core's port, on that core. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -6,9 +6,16 @@
 #include "core/core.h"
 #include "modules/command.h"
 #include "shards/ask.h"
+#include "shards/conn.h"
 #include "shards/pubsub.h"
 #include "shards/session.h"
 #include "shards/worker.h"
+
+/* Whether the subscribers of a core belong in the answer. Called on the home core. */
+static bool core_is_shown(const struct gf_ask *ask, uint32_t core)
+{
+    return !gf_conn_sees_one_core(ask->conn) || core == ask->worker->core->id;
+}
 
 /* ---- which channels there are -------------------------------------------------------------- */
 
@@ -71,6 +78,8 @@ static struct gf_bytes *names_merge(const struct gf_ask *ask, uint64_t *ret_coun
         const struct names_slot *slot = gf_ask_slot(ask, core);
         const char *at = slot->text.data;
 
+        if (!core_is_shown(ask, core))
+            continue;
         for (uint64_t i = 0; i < slot->count; i++) {
             struct gf_bytes *name = &names[count++];
 
@@ -195,7 +204,7 @@ static void counts_answer(struct gf_ask *ask, struct gf_reply *reply)
         uint64_t count = 0;
 
         for (uint32_t core = 0; core < ask->cores_count; core++)
-            count += asked->counts[core][i];
+            count += core_is_shown(ask, core) ? asked->counts[core][i] : 0;
         gf_reply_bulk(reply, asked->names[i]);
         gf_reply_int(reply, (int64_t)count);
     }

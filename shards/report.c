@@ -251,6 +251,7 @@ static void report_answer(struct gf_ask *ask, struct gf_reply *reply)
     }
     for (int kind = 0; kind < GF_SUBSCRIPTION_KINDS; kind++)
         sum->channels[kind] = channels_of_all(&report, kind);
+    report.shown = gf_conn_sees_one_core(ask->conn) ? cores[worker->core->id] : sum;
     asked->write(&report, asked->options, reply);
     gf_free(GF_MEMORY_OTHER, sum->databases);
     gf_free(GF_MEMORY_OTHER, sum->commands);

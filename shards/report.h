@@ -34,17 +34,17 @@ struct gf_report_core {
     uint64_t turn_longest_ns;
     uint64_t connections;
     uint64_t monitors;
-    uint64_t subscribers;  /* connections subscribed to anything */
-    uint64_t trackers;     /* connections that cache what they read */
-    uint64_t watchers;     /* connections with a WATCH */
+    uint64_t subscribers; /* connections subscribed to anything */
+    uint64_t trackers;    /* connections that cache what they read */
+    uint64_t watchers;    /* connections with a WATCH */
     uint64_t tracked_keys;
     uint64_t tracked_items;
     uint64_t tracked_prefixes;
-    uint64_t channels[GF_SUBSCRIPTION_KINDS]; /* different ones, patterns as well       */
+    uint64_t channels[GF_SUBSCRIPTION_KINDS];        /* different ones, patterns as well       */
     uint64_t *channel_hashes[GF_SUBSCRIPTION_KINDS]; /* of them; owned. Not of a sum */
-    uint64_t blocked;      /* connections that wait for keys */
-    uint64_t blocking_keys; /* keys that somebody waits for */
-    uint64_t log_size;    /* bytes on the disk */
+    uint64_t blocked;                                /* connections that wait for keys */
+    uint64_t blocking_keys;                          /* keys that somebody waits for */
+    uint64_t log_size;                               /* bytes on the disk */
     uint64_t log_base;    /* ... when it was last written anew, or read at the start */
     uint64_t log_waiting; /* bytes on their way there */
     uint64_t log_rounds;  /* how often all of it was written anew; the highest */
@@ -53,7 +53,7 @@ struct gf_report_core {
     uint64_t input_max;   /* bytes: the longest unfinished request */
     uint64_t output_max;  /* bytes: the most answers that a client has not read */
     uint64_t partitions;
-    uint64_t expire_paused; /* cores on which DEBUG SET-ACTIVE-EXPIRE 0 is on */
+    uint64_t expire_paused;                /* cores on which DEBUG SET-ACTIVE-EXPIRE 0 is on */
     int64_t memory[GF_MEMORY_KINDS_COUNT]; /* of one core it can be negative */
     uint64_t errors[GF_MESSAGES_COUNT];
     struct gf_report_db *databases;    /* by number; owned by the report */
@@ -61,12 +61,13 @@ struct gf_report_core {
 };
 
 struct gf_report {
-    struct gf_worker *worker;            /* the core that asked */
-    const struct gf_settings *settings;  /* its copy */
-    uint64_t now_ms;                     /* Unix time */
+    struct gf_worker *worker;           /* the core that asked */
+    const struct gf_settings *settings; /* its copy */
+    uint64_t now_ms;                    /* Unix time */
     uint32_t cores_count;
-    struct gf_report_core **cores;       /* by id */
+    struct gf_report_core **cores; /* by id */
     struct gf_report_core sum;
+    const struct gf_report_core *shown; /* whose keys the client sees: `sum`, or its core's */
 };
 
 /* gf_report_ask - gather a report, then `write` it; `options` is given to it, too. Called by a

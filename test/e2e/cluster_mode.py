@@ -9,9 +9,10 @@ import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
-from support import stored                                        # noqa: E402
+from support import resp, stored                                  # noqa: E402
 from support.fixture import ServerCase, run, start_server         # noqa: E402
 from support.resp import OK, error, number, plain                 # noqa: E402
+from support.server import PATIENCE                               # noqa: E402
 
 DISABLED = error("ERR This instance has cluster support disabled")
 RELEASED = pathlib.Path(__file__).resolve().parent / "data" / "4e293eb-log-2.tar.xz"
@@ -126,6 +127,52 @@ class Announced(ServerCase):
         for option in ("cluster-announce-ip", "cluster-announce-hostname"):
             for value in ("a b", "a,b", "a" * 256):
                 self.check_error("ERR CONFIG SET failed", "CONFIG", "SET", option, value)
+
+
+class CorePorts(ServerCase):
+    """Core 0 owns the key d, core 1 the keys a and b."""
+
+    cores = 2
+    options = ("--cluster-enabled", "yes", "--notify-keyspace-events", "EA")
+
+    def nodes(self):
+        nodes = [resp.Client(node[1], timeout=10 * PATIENCE) for node in nodes_of(self.client)]
+        self.clients += nodes
+        return nodes
+
+    def answers(self, *words):
+        """Of core 0, core 1 and the main port."""
+        return [plain(client.call(*words)) for client in (*self.nodes(), self.client)]
+
+    def test_info_keyspace(self):
+        self.check(OK, "MSET", "a", 1, "d", 1, "b", 1)
+        for text, keys in zip(self.answers("INFO", "keyspace"), (1, 2, 3)):
+            self.assertIn(b"db0:keys=%d," % keys, text)
+
+    def test_pubsub(self):
+        self.nodes()[1].pipeline([("SUBSCRIBE", "a"), ("PSUBSCRIBE", "p*"), ("SSUBSCRIBE", "a")])
+        self.assertEqual(self.answers("PUBSUB", "NUMPAT"), [0, 1, 1])
+        for kind in ("", "SHARD"):
+            self.assertEqual(self.answers("PUBSUB", kind + "CHANNELS", "a"), [[], [b"a"], [b"a"]])
+            self.assertEqual(self.answers("PUBSUB", kind + "NUMSUB", "a"),
+                             [[b"a", 0], [b"a", 1], [b"a", 1]])
+
+    def test_the_owner_of_a_key_tells_of_it(self):
+        listeners = [*self.nodes(), self.connect()]
+        for listener in listeners:
+            for event in ("rename_from", "rename_to", "expired"):
+                listener.call("SUBSCRIBE", f"__keyevent@0__:{event}")
+        self.client.pipeline([("SET", "a", 1), ("RENAME", "a", "d"), ("SET", "b", 1, "PX", 1)])
+        for listener, keys in zip(listeners, ([b"d"], [b"a", b"b"], [b"a", b"d", b"b"])):
+            self.assertCountEqual([plain(listener.read())[2] for _ in keys], keys)
+        for listener in listeners:
+            self.assertEqual(plain(listener.call("PING")), [b"pong", b""])
+
+    def test_ssubscribe_across_slots(self):
+        crossed = b"CROSSSLOT Keys in request don't hash to the same slot"
+        self.check(error(crossed), "SSUBSCRIBE", "x", "y", client=self.nodes()[0])
+        self.assertFalse(self.nodes()[0].call("SSUBSCRIBE", "{b}x", "{b}y").is_error())
+        self.assertFalse(self.client.call("SSUBSCRIBE", "x", "y").is_error())
 
 
 if __name__ == "__main__":
