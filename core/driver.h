@@ -179,6 +179,7 @@ struct gf_driver_ops {
     uint64_t (*now_ns)(struct gf_driver *driver);              /* monotonic; any origin */
     uint64_t (*wall_us)(struct gf_driver *driver);             /* Unix time, microseconds */
     uint64_t (*cpu_ns)(struct gf_driver *driver, bool system); /* the process's CPU time so far */
+    uint64_t (*thread_cpu_ns)(struct gf_driver *driver, bool system);   /* this thread's */
     void (*random)(struct gf_driver *driver, void *bytes, size_t size); /* from the system */
     /* Stop this thread, DEBUG SLEEP: everything else on the core waits. NULL: cannot. */
     void (*sleep)(struct gf_driver *driver, uint64_t duration_ns);

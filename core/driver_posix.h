@@ -167,6 +167,7 @@ int gf_posix_disk_free(struct gf_driver *driver, const char *path, uint64_t *ret
 uint64_t gf_posix_now_ns(struct gf_driver *driver);
 uint64_t gf_posix_wall_us(struct gf_driver *driver);
 uint64_t gf_posix_cpu_ns(struct gf_driver *driver, bool system);
+uint64_t gf_posix_thread_cpu_ns(struct gf_driver *driver, bool system);
 void gf_posix_random(struct gf_driver *driver, void *bytes, size_t size);
 void gf_posix_end(struct gf_driver *driver, int status);
 void gf_posix_sleep(struct gf_driver *driver, uint64_t duration_ns);

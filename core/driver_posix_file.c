@@ -39,14 +39,25 @@ uint64_t gf_posix_wall_us(struct gf_driver *driver)
     return clock_read_ns(CLOCK_REALTIME) / NS_PER_US;
 }
 
-uint64_t gf_posix_cpu_ns(struct gf_driver *driver, bool system)
+static uint64_t usage_read_ns(int who, bool system)
 {
     struct rusage usage;
     const struct timeval *time = system ? &usage.ru_stime : &usage.ru_utime;
 
-    (void)driver;
-    getrusage(RUSAGE_SELF, &usage);
+    getrusage(who, &usage);
     return (uint64_t)time->tv_sec * NS_PER_S + (uint64_t)time->tv_usec * NS_PER_US;
+}
+
+uint64_t gf_posix_cpu_ns(struct gf_driver *driver, bool system)
+{
+    (void)driver;
+    return usage_read_ns(RUSAGE_SELF, system);
+}
+
+uint64_t gf_posix_thread_cpu_ns(struct gf_driver *driver, bool system)
+{
+    (void)driver;
+    return usage_read_ns(RUSAGE_THREAD, system);
 }
 
 void gf_posix_sleep(struct gf_driver *driver, uint64_t duration_ns)

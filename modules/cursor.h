@@ -7,6 +7,7 @@
 
 struct gf_keyspace;
 struct gf_object;
+struct gf_table;
 
 #define GF_CURSOR_SHIFT 16 /* a cursor is the upper 48 bits of a hash */
 
@@ -22,3 +23,6 @@ uint64_t gf_keyspace_scan_while(struct gf_keyspace *keyspace, uint64_t cursor, u
                                 uint64_t now_ms,
                                 bool (*visit)(void *context, struct gf_object *object),
                                 void *context);
+
+/* gf_keyspace_table - the table that scans go through, to measure it. */
+const struct gf_table *gf_keyspace_table(const struct gf_keyspace *keyspace);

@@ -5,6 +5,7 @@
  * first time took it away.
  */
 #include "core/assert.h"
+#include "modules/key_counts.h"
 #include "modules/keyspace.h"
 #include "modules/module.h"
 #include "modules/place.h"
@@ -24,6 +25,7 @@ static void del(struct gf_exec *x)
         gf_exec_changed(x, x->db, place.key, GF_EVENT_GENERIC, "del");
         removed++;
     }
+    gf_exec_count_changes(x, (uint64_t)removed);
     gf_reply_int(x->reply, removed);
 }
 

@@ -80,6 +80,7 @@ static void retired_step(struct gf_heap *heap)
     retired = gf_container(link, struct retired, link);
     if (retired->free_slice(retired->value, FREE_STEP)) {
         gf_free(GF_MEMORY_DATA, retired);
+        heap->freed_count++;
         atomic_fetch_sub_explicit(heap->retired_count, 1, memory_order_relaxed);
         return;
     }
@@ -133,6 +134,7 @@ static void object_move(void *context, void *block)
     memcpy(moved, block, size);
     gf_table_replace(&place, moved);
     gf_slab_free(&heap->slab, block);
+    heap->moved_count++;
 }
 
 bool gf_heap_work_slice(struct gf_heap *heap, uint32_t budget)

@@ -40,6 +40,8 @@ struct gf_heap {
     uint32_t pinned;      /* times that its objects must stay where they are */
     gf_heap_route *route; /* NULL: all keyspaces are searched, which only serves a few */
     void *route_context;
+    uint64_t freed_count; /* retired values and flushed keys that were freed in slices */
+    uint64_t moved_count; /* objects that were moved off sparse pages */
     bool pages_owned;
 };
 

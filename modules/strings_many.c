@@ -3,6 +3,7 @@
  * Keys are worked on in batches: first every bucket of a batch is fetched ahead, then every object,
  * then the work is done, so that the cache misses of a batch overlap.
  */
+#include "modules/key_counts.h"
 #include "modules/place.h"
 #include "modules/strings.h"
 
@@ -80,6 +81,7 @@ static bool pairs_store(struct gf_exec *x)
             gf_exec_changed(x, x->db, place->key, GF_EVENT_STRING, "set");
         }
     }
+    gf_exec_count_changes(x, x->args->count / 2);
     return true;
 }
 

@@ -78,6 +78,11 @@ uint64_t gf_keyspace_scan_while(struct gf_keyspace *keyspace, uint64_t cursor, u
     return hash >> GF_CURSOR_SHIFT;
 }
 
+const struct gf_table *gf_keyspace_table(const struct gf_keyspace *keyspace)
+{
+    return &keyspace->table;
+}
+
 /* A visitor that never ends a scan early. */
 struct visitor {
     void (*visit)(void *context, struct gf_object *object);
@@ -204,6 +209,7 @@ bool gf_keyspace_clear_slice(struct gf_keyspace *keyspace, uint32_t budget)
 
             bucket->tags[slot] = 0;
             keyspace->table.count--;
+            keyspace->heap->freed_count++;
             gf_keyspace_object_free(keyspace, gf_bucket_object(bucket, slot));
         }
         budget -= budget < GF_BUCKET_SLOTS ? budget : GF_BUCKET_SLOTS;

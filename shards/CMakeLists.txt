@@ -33,6 +33,7 @@ gf_library(shards
   footprint.c
   handover.c
   info_command.c
+  info_memory.c
   info_node.c
   info_stats.c
   joint.c
@@ -112,7 +113,16 @@ find_library(LZ4_LIBRARY lz4 REQUIRED)
 target_include_directories(gf_shards SYSTEM PRIVATE ${LZ4_INCLUDE})
 target_link_libraries(gf_shards PRIVATE ${LZ4_LIBRARY})
 
-add_executable(gofish main.c)
+set(build_source ${CMAKE_CURRENT_BINARY_DIR}/build.c)
+string(TOUPPER "${CMAKE_BUILD_TYPE}" build_type)
+string(JOIN " " toolchain ${PROJECT_VERSION} ${CMAKE_C_COMPILER_ID} ${CMAKE_C_COMPILER_VERSION}
+            ${CMAKE_C_FLAGS} ${CMAKE_C_FLAGS_${build_type}})
+add_custom_target(build_id BYPRODUCTS ${build_source} COMMENT "Reading the commit" VERBATIM
+                  COMMAND ${CMAKE_COMMAND} -DSOURCE=${CMAKE_SOURCE_DIR} -DOUTPUT=${build_source}
+                          -DTOOLCHAIN=${toolchain} -P ${CMAKE_CURRENT_SOURCE_DIR}/build.cmake)
+
+add_executable(gofish main.c ${build_source})
+add_dependencies(gofish build_id)
 target_link_libraries(gofish PRIVATE gf_shards ${CMAKE_DL_LIBS})
 # Modules from outside the tree call the same functions as those inside.
 set_target_properties(gofish PROPERTIES ENABLE_EXPORTS ON)

@@ -39,6 +39,7 @@ static void background_work_done(struct gf_op *op, int result)
     struct gf_background *background = gf_container(op, struct gf_background, work);
     struct gf_worker *worker = background->worker;
     uint64_t end_ns = gf_core_clock_ns(worker->core) + GF_BACKGROUND_SLICE_NS;
+    uint64_t expired = worker->counters.keys_expired;
     bool pressed;
 
     (void)result; /* always GF_OK */
@@ -58,6 +59,7 @@ static void background_work_done(struct gf_op *op, int result)
         }
         background->round_idle = more ? 0 : background->round_idle + 1;
         if (gf_core_clock_ns(worker->core) >= end_ns) {
+            worker->counters.expiry_cut_short += worker->counters.keys_expired > expired;
             gf_core_defer(worker->core, GF_PHASE_WORK, op);
             break;
         }

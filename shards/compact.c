@@ -47,6 +47,7 @@ static bool visit_key(void *context, struct gf_object *object)
     worker->compact.data +=
         gf_type_memory(types[gf_object_type(object)], object, SIZE_SAMPLES, NULL);
     gf_record_object(worker, worker->compact.partition, visit->db, object);
+    worker->compact.save_keys_written++;
     return gf_journal_waiting(worker->durable.journal) < visit->end;
 }
 
@@ -152,7 +153,7 @@ static void keys_write(struct gf_worker *worker, struct gf_keyspace *keyspace,
     struct visit visit = {.worker = worker, .db = walk->db, .end = start + SCAN_SIZE, .stop = stop};
 
     walk->cursor = gf_keyspace_scan_while(keyspace, walk->cursor, elements ? elements : SCAN_KEYS,
-                                    gf_core_now_ms(worker->core), visit_key, &visit);
+                                          gf_core_now_ms(worker->core), visit_key, &visit);
     if (stop != NO_STOP && (walk->cursor == 0 || walk->cursor > stop))
         walk->cursor = stop; /* also when the locked key is not there: it may just have gone */
     if (worker->settings.log_compression)
@@ -394,10 +395,31 @@ void gf_compact_look(struct gf_worker *worker)
         compact_defer(worker);
 }
 
+/* Starts the figures that INFO shows of a save. */
+static void save_begin(struct gf_worker *worker)
+{
+    struct gf_compact *compact = &worker->compact;
+
+    if (atomic_fetch_add(&worker->server->saving, 1) == 0)
+        atomic_store(&worker->server->saving_ms, gf_core_now_ms(worker->core));
+    compact->save_keys_written = 0;
+    compact->save_keys_total = 0;
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        const struct gf_partition *partition = worker->partitions[worker->owned[i]];
+
+        if (partition->owner != worker->core->id)
+            continue;
+        for (uint32_t db = 0; db < partition->databases_count; db++) {
+            if (partition->databases[db])
+                compact->save_keys_total += gf_keyspace_count(partition->databases[db]);
+        }
+    }
+}
+
 void gf_compact_now(struct gf_worker *worker)
 {
-    if (!worker->compact.asked && atomic_fetch_add(&worker->server->saving, 1) == 0)
-        atomic_store(&worker->server->saving_ms, gf_core_now_ms(worker->core));
+    if (!worker->compact.asked)
+        save_begin(worker);
     worker->compact.asked = true;
     /* One that runs already is enough, and ends with all of them. */
     worker->compact.wanted = (uint32_t)gf_compact_partitions_left(worker) - worker->compact.active;

@@ -40,38 +40,40 @@ struct gf_worker;
 
 /* Of one core; zeroed: nothing is written anew. */
 struct gf_compact {
-    struct gf_op op;         /* deferred while a partition is being written                  */
+    struct gf_op op; /* deferred while a partition is being written                  */
     bool active;
-    uint16_t partition;      /* that one                                                     */
+    uint16_t partition;        /* that one                                                     */
     struct gf_entry_walk walk; /* ... how far it is                                          */
-    bool asked;              /* by BGSAVE, or a start with other cores                       */
-    bool rolls;              /* ... and waits for what is old, to begin in a new file        */
-    uint32_t wanted;         /* partitions to write, however small the log is                */
-    struct gf_settle settle; /* until the disk has what was written                          */
-    struct gf_claim claim;   /* until the key that is next is free                           */
-    uint64_t claimed;        /* ... its hash                                                 */
-    struct gf_timer rest;    /* until others have had the core                               */
-    struct gf_timer tied;    /* ... or until other disks have what belongs to it             */
-    uint64_t epoch;          /* ... up to this one                                           */
-    uint64_t commands;       /* that had run by the last slice                               */
-    bool has_waited;         /* for the disk, since then                                     */
-    uint64_t mark;           /* place in the log of its ANEW                                 */
-    uint64_t first_mark;     /* ... and of the first one's of this round                     */
-    uint64_t disk_free;      /* bytes, at the last look (compact_room.h)                     */
-    uint64_t *marks;         /* of the last complete one, by partition; owned                */
-    uint64_t rounds;         /* partitions so far                                            */
-    bool released;           /* what came before is, and goes with the write that is waited for */
-    uint64_t data;           /* bytes in memory of the keys that this round has written      */
-    int64_t booked;          /* ... of all data, by this core's account, when it began       */
-    int64_t misbooked;       /* bytes too many in that account                               */
+    bool asked;                /* by BGSAVE, or a start with other cores                       */
+    bool rolls;                /* ... and waits for what is old, to begin in a new file        */
+    uint32_t wanted;           /* partitions to write, however small the log is                */
+    struct gf_settle settle;   /* until the disk has what was written                          */
+    struct gf_claim claim;     /* until the key that is next is free                           */
+    uint64_t claimed;          /* ... its hash                                                 */
+    struct gf_timer rest;      /* until others have had the core                               */
+    struct gf_timer tied;      /* ... or until other disks have what belongs to it             */
+    uint64_t epoch;            /* ... up to this one                                           */
+    uint64_t commands;         /* that had run by the last slice                               */
+    bool has_waited;           /* for the disk, since then                                     */
+    uint64_t mark;             /* place in the log of its ANEW                                 */
+    uint64_t first_mark;       /* ... and of the first one's of this round                     */
+    uint64_t disk_free;        /* bytes, at the last look (compact_room.h)                     */
+    uint64_t *marks;           /* of the last complete one, by partition; owned                */
+    uint64_t rounds;           /* partitions so far                                            */
+    bool released;             /* what came before is, and goes with the write that is waited for */
+    uint64_t data;             /* bytes in memory of the keys that this round has written      */
+    int64_t booked;            /* ... of all data, by this core's account, when it began       */
+    int64_t misbooked;         /* bytes too many in that account                               */
+    uint64_t save_keys_total;  /* keys of this core when `asked` was set                    */
+    uint64_t save_keys_written; /* keys written since then                                   */
     /* Bytes of the log: */
-    uint64_t base;           /* when all had just been written anew, or read at the start    */
-    uint64_t extra;          /* that a round takes besides its keys: the log is no shorter   */
-    uint64_t begin;          /* gf_journal_appended when this round began                    */
-    uint64_t own;            /* appended by this round                                       */
-    uint64_t written;        /* ... for its keys                                             */
-    uint64_t keys;           /* ... for those of the last complete one                       */
-    double ratio;            /* ... for each byte of the data, then                          */
+    uint64_t base;    /* when all had just been written anew, or read at the start    */
+    uint64_t extra;   /* that a round takes besides its keys: the log is no shorter   */
+    uint64_t begin;   /* gf_journal_appended when this round began                    */
+    uint64_t own;     /* appended by this round                                       */
+    uint64_t written; /* ... for its keys                                             */
+    uint64_t keys;    /* ... for those of the last complete one                       */
+    double ratio;     /* ... for each byte of the data, then                          */
 };
 
 void gf_compact_start(struct gf_worker *worker);

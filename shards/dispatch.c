@@ -316,12 +316,12 @@ static inline void exec_init(struct gf_worker *worker, const struct gf_run *run,
     x->command = run->command;
     x->limits = &worker->limits;
     x->registry = worker->plugins->registry;
-    x->lookups = run->postponed ? NULL : &worker->lookups; /* they were counted */
+    x->lookups = run->postponed ? NULL : &worker->key_counts.lookups; /* they were counted */
     x->trip = run->trip;
     x->events = &worker->events.events;
     x->wait = run->wait;
     x->pace = (struct gf_pace){0};
-    x->at_once = worker->settings.command_slice_elements > 0 ? 0 : GF_SLICE_ELEMENTS;
+    x->at_once = worker->at_once;
     x->may_postpone = run->may_postpone;
     x->postponed = false;
     x->changed = false;
@@ -362,6 +362,7 @@ static inline __attribute__((always_inline)) void run_command(struct gf_worker *
         run->postponed = true;
         return;
     }
+    worker->key_counts.changes += x.changed;
     if (GF_UNLIKELY(run->tracker != 0))
         gf_tracking_remember(worker, run);
     if (GF_UNLIKELY(run->wait != NULL && run->wait->waits))

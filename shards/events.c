@@ -54,7 +54,7 @@ void gf_events_init(struct gf_event_bus *bus)
 
 void gf_events_add(struct gf_event_bus *bus, struct gf_event_sink *sink)
 {
-    GF_ASSERT(sink->take != NULL);
+    GF_ASSERT(sink->take != NULL || sink->cleared != NULL);
     gf_list_push_back(&bus->sinks, &sink->link);
     bus->events.wanted = wanted_now(bus);
 }

@@ -24,9 +24,9 @@ struct gf_partition;
 
 /* One thing that happened. */
 struct gf_event {
-    struct gf_exec *x;   /* the command that did it; NULL: none, it expired or was evicted  */
-    uint32_t classes;    /* enum gf_event_class                                             */
-    const char *name;    /* Redis's name of the event; NULL: it has none                    */
+    struct gf_exec *x; /* the command that did it; NULL: none, it expired or was evicted  */
+    uint32_t classes;  /* enum gf_event_class                                             */
+    const char *name;  /* Redis's name of the event; NULL: it has none                    */
     uint32_t db;
     struct gf_bytes key; /* until the call returns                                          */
     uint64_t client;     /* CLIENT ID of who did it; 0: nobody                              */
@@ -37,7 +37,8 @@ struct gf_event_sink {
     struct gf_link link;  /* the bus's list                                                 */
     uint32_t wanted;      /* enum gf_event_class; set it with gf_events_want                */
     uint32_t wanted_lent; /* ... and these, while partitions of other cores are here        */
-    /* Must not touch keyspaces, nor begin a command: note what is to be done afterwards. */
+    /* Must not touch keyspaces, nor begin a command: note what is to be done afterwards.
+     * NULL for a sink that never wants any class. */
     void (*take)(struct gf_event_sink *sink, const struct gf_event *event);
     /* Before every key of a database goes, and before two databases change places; told once for
      * each partition, whatever is wanted. The keyspaces may be looked at. NULL: does not care. */

@@ -27,5 +27,6 @@ bool gf_expiry_slice(struct gf_worker *worker, struct gf_partition *partition);
  *
  * read_size  bytes of the partition's log since the last time. The search is in proportion to them
  *            and to what it finds: a start takes no longer because the server ran for long
+ * Returns    how many keys were removed
  */
-void gf_expiry_replay(struct gf_partition *partition, uint64_t until_ms, uint64_t read_size);
+uint64_t gf_expiry_replay(struct gf_partition *partition, uint64_t until_ms, uint64_t read_size);

@@ -1,11 +1,13 @@
 /* INFO: sections of lines, from what all cores say. */
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "core/assert.h"
 #include "modules/command.h"
 #include "shards/info.h"
 #include "shards/session.h"
+#include "shards/settings.h"
 
 void gf_info_line(struct gf_buf *text, const char *format, ...)
 {
@@ -50,6 +52,27 @@ void gf_info_size(struct gf_buf *text, const char *name, uint64_t size)
         gf_info_line(text, "%s_human:%lluB", name, (unsigned long long)size);
     else
         gf_info_line(text, "%s_human:%.2f%c", name, value, units[unit]);
+}
+
+void gf_info_option(const struct gf_report *report, const char *label, const char *name,
+                    struct gf_buf *text)
+{
+    char number[GF_SETTINGS_VALUE_SIZE];
+    size_t count;
+    const struct gf_option *rows = gf_settings_rows(&count);
+    struct gf_bytes value =
+        gf_settings_value(report->settings, gf_option_find(rows, count, gf_bytes_of(name)), number);
+
+    gf_info_line(text, "%s:%.*s", label, (int)value.size, value.data);
+}
+
+void gf_info_gauges(const struct gf_report *report, const char *section, struct gf_buf *text)
+{
+#define GAUGE_LINE(name, shown_in, how, value)                                                     \
+    if (strcmp(section, #shown_in) == 0)                                                           \
+        gf_info_number(text, #name, report->sum.name);
+    GF_GAUGES(GAUGE_LINE)
+#undef GAUGE_LINE
 }
 
 /* Who shows a section that was not asked for by name. */

@@ -8,37 +8,84 @@
 #include "protocol/messages.h"
 #include "shards/info.h"
 #include "shards/server.h"
+#include "shards/transaction.h"
 #include "shards/worker.h"
 
-#define NS_PER_US 1000u
 #define BYTES_PER_KB 1024.0
+
+static void info_kilobytes(struct gf_buf *text, const char *name, uint64_t size)
+{
+    gf_info_line(text, "%s:%.2f", name, (double)size / BYTES_PER_KB);
+}
+
+static void info_rates(const uint64_t *rates, struct gf_buf *text)
+{
+    uint64_t turns = rates[GF_RATE_TURNS];
+
+    gf_info_number(text, "instantaneous_ops_per_sec", rates[GF_RATE_COMMANDS]);
+    info_kilobytes(text, "instantaneous_input_kbps", rates[GF_RATE_BYTES_IN]);
+    info_kilobytes(text, "instantaneous_output_kbps", rates[GF_RATE_BYTES_OUT]);
+    info_kilobytes(text, "instantaneous_input_repl_kbps", 0);
+    info_kilobytes(text, "instantaneous_output_repl_kbps", 0);
+    gf_info_number(text, "instantaneous_eventloop_cycles_per_sec", turns);
+    gf_info_number(text, "instantaneous_eventloop_duration_usec",
+                   turns > 0 ? rates[GF_RATE_BUSY_NS] / turns / GF_NS_PER_US : 0);
+}
+
+static void info_stale_keys(const struct gf_report *report, struct gf_buf *text)
+{
+    double stale = 0;
+    double expires = 0;
+
+    for (uint32_t db = 0; db < report->settings->databases; db++) {
+        stale += report->sum.databases[db].stale;
+        expires += (double)report->sum.databases[db].expires;
+    }
+    gf_info_line(text, "expired_stale_perc:%.2f", expires > 0 ? 100 * stale / expires : 0.0);
+}
+
+/* Totals that follow from the figures of single commands. */
+static void info_command_totals(const struct gf_report *report, struct gf_buf *text)
+{
+    const struct gf_registry *registry = report->worker->plugins->registry;
+    uint64_t duration_ns = 0;
+    uint64_t restored = 0;
+
+    for (uint32_t row = 0; row < gf_registry_rows(registry); row++) {
+        const struct gf_command *command = gf_registry_row(registry, row);
+        const struct gf_command_stats *stats = &report->sum.commands[row];
+
+        if (!gf_transaction_is_exec(command)) /* its time is that of other commands */
+            duration_ns += stats->duration_ns;
+        if (strcmp(command->name, "RESTORE") == 0) /* it checks every payload in full */
+            restored += stats->calls - stats->failed;
+    }
+    gf_info_number(text, "eventloop_duration_cmd_sum", duration_ns / GF_NS_PER_US);
+    gf_info_number(text, "dump_payload_sanitizations", restored);
+}
 
 void gf_info_stats(const struct gf_report *report, struct gf_buf *text)
 {
     const struct gf_report_core *sum = &report->sum;
 
-    gf_info_number(text, "instantaneous_ops_per_sec", sum->rates[GF_RATE_COMMANDS]);
-    gf_info_line(text, "instantaneous_input_kbps:%.2f",
-                 (double)sum->rates[GF_RATE_BYTES_IN] / BYTES_PER_KB);
-    gf_info_line(text, "instantaneous_output_kbps:%.2f",
-                 (double)sum->rates[GF_RATE_BYTES_OUT] / BYTES_PER_KB);
-#define COUNTER_LINE(name, info) gf_info_number(text, info, sum->counters.name);
+    info_rates(sum->rates, text);
+#define COUNTER_LINE(name, info, divisor)                                                          \
+    gf_info_number(text, info, sum->counters.name / (divisor));
     GF_COUNTERS(COUNTER_LINE)
 #undef COUNTER_LINE
-    gf_info_number(text, "keyspace_hits", sum->lookups.hits);
-    gf_info_number(text, "keyspace_misses", sum->lookups.misses);
-    gf_info_number(text, "eviction_longest_usec", sum->eviction_longest_ns / NS_PER_US);
+    info_stale_keys(report, text);
+    gf_info_gauges(report, "stats", text);
+    info_command_totals(report, text);
     gf_info_number(text, "pubsub_channels", sum->channels[GF_SUBSCRIPTION_CHANNEL]);
     gf_info_number(text, "pubsub_patterns", sum->channels[GF_SUBSCRIPTION_PATTERN]);
-    gf_info_number(text, "tracking_total_keys", sum->tracked_keys);
-    gf_info_number(text, "tracking_total_items", sum->tracked_items);
-    gf_info_number(text, "tracking_total_prefixes", sum->tracked_prefixes);
     gf_info_number(text, "pubsubshard_channels", sum->channels[GF_SUBSCRIPTION_SHARD]);
     GF_INFO_ZEROS(text, "total_net_repl_input_bytes", "total_net_repl_output_bytes", "sync_full",
                   "sync_partial_ok", "sync_partial_err", "evicted_clients", "latest_fork_usec",
                   "total_forks", "migrate_cached_sockets", "slave_expires_tracked_keys",
                   "unexpected_error_replies", "acl_access_denied_cmd", "acl_access_denied_key",
-                  "acl_access_denied_channel");
+                  "acl_access_denied_channel", "active_defrag_misses", "active_defrag_key_misses",
+                  "io_threaded_reads_processed", "io_threaded_writes_processed",
+                  "reply_buffer_shrinks", "reply_buffer_expands");
 }
 
 void gf_info_commandstats(const struct gf_report *report, struct gf_buf *text)
@@ -47,7 +94,7 @@ void gf_info_commandstats(const struct gf_report *report, struct gf_buf *text)
 
     for (uint32_t row = 0; row < gf_registry_rows(registry); row++) {
         const struct gf_command_stats *stats = &report->sum.commands[row];
-        double us = (double)stats->duration_ns / NS_PER_US;
+        double us = (double)stats->duration_ns / GF_NS_PER_US;
         char name[64];
 
         if (stats->calls == 0 && stats->rejected == 0 && stats->failed == 0)
@@ -113,9 +160,9 @@ void gf_info_latencystats(const struct gf_report *report, struct gf_buf *text)
             continue;
         (void)gf_registry_row_name(registry, row, name);
         gf_info_line(text, "latency_percentiles_usec_%s:p50=%.3f,p99=%.3f,p99.9=%.3f", name,
-                     (double)gf_histogram_percentile(sum, 50) / NS_PER_US,
-                     (double)gf_histogram_percentile(sum, 99) / NS_PER_US,
-                     (double)gf_histogram_percentile(sum, 99.9) / NS_PER_US);
+                     (double)gf_histogram_percentile(sum, 50) / GF_NS_PER_US,
+                     (double)gf_histogram_percentile(sum, 99) / GF_NS_PER_US,
+                     (double)gf_histogram_percentile(sum, 99.9) / GF_NS_PER_US);
     }
     gf_free(GF_MEMORY_OTHER, sum);
 }
@@ -156,9 +203,9 @@ void gf_info_cores(const struct gf_report *report, struct gf_buf *text)
             "remote=%llu,multi=%llu,partitions=%llu,keys=%llu,data_bytes=%lld,"
             "buffers_bytes=%lld,other_bytes=%lld,port=%u,driver=%s",
             id, (unsigned long long)core->turns,
-            (unsigned long long)(core->turn_p999_ns / NS_PER_US),
-            (unsigned long long)(core->turn_longest_ns / NS_PER_US), core->busy_share,
-            (unsigned long long)core->connections,
+            (unsigned long long)(core->turn_p999_ns / GF_NS_PER_US),
+            (unsigned long long)(core->turn_longest_ns / GF_NS_PER_US), core->busy_share,
+            (unsigned long long)core->connected_clients,
             (unsigned long long)core->rates[GF_RATE_COMMANDS],
             (unsigned long long)counters->commands_local,
             (unsigned long long)counters->commands_remote,

@@ -10,6 +10,7 @@
 #include "core/driver.h"
 #include "core/log.h"
 #include "core/thread.h"
+#include "shards/build.h"
 #include "shards/plugin.h"
 #include "shards/server.h"
 
@@ -138,6 +139,7 @@ static int run(const struct gf_settings *settings, const char *config_path,
         server.executable = executable_path(executable, sizeof(executable));
         server.system = system_text(system, sizeof(system));
         server.memory_size = gf_machine_memory_limit();
+        server.build = &gf_build;
         server.process_id = (uint64_t)getpid();
         server.clients_max = clients_max(&server);
         server.leaves_data = LEAVES_DATA;

@@ -201,6 +201,7 @@ static int64_t look(struct gf_worker *worker)
     if (!memory->has_garbage)
         memory->outside_before = memory->outside;
     follow_excess(worker, room);
+    memory->is_over = room < 0;
     worker->heap->slab.is_tight = room < node_reserve(worker);
     return room;
 }
@@ -442,6 +443,7 @@ void gf_maxmemory_apply(struct gf_worker *worker)
         gf_evictor_init(&memory->evictor, policy, samples);
     memory->limit = worker->settings.maxmemory;
     memory->measured_ns = 0;
+    memory->is_over = false;
     worker->heap->slab.is_tight = false;
     gf_footprint_apply(worker);
     gf_eviction_count(worker);

@@ -43,6 +43,7 @@ struct gf_maxmemory {
     bool is_new;              /* the limit or the policy is, and `excess` is yet to be set */
     bool has_garbage;         /* some core had, at the last look */
     bool is_sparse;           /* garbage has left the allocator with nearly empty pages */
+    bool is_over;             /* the node was over the limit at the last look */
     bool is_waiting;          /* far over the limit: writes wait */
     bool blind;               /* there is no telling what is resident (the simulator)            */
 };

@@ -23,37 +23,73 @@ static void reply_pair(struct gf_reply *reply, const char *name, int64_t value)
     gf_reply_int(reply, value);
 }
 
-static void reply_ratio(struct gf_reply *reply, const char *name, double part, double whole)
+static void reply_ratio(struct gf_reply *reply, const char *name, int64_t part, int64_t whole)
 {
     gf_reply_bulk_text(reply, name);
-    gf_reply_double(reply, whole > 0 ? part / whole : 0);
+    gf_reply_double(reply, gf_report_ratio(part, whole));
+}
+
+static uint32_t databases_with_keys(const struct gf_report *report)
+{
+    uint32_t count = 0;
+
+    for (uint32_t db = 0; db < report->settings->databases; db++)
+        count += report->sum.databases[db].keys > 0;
+    return count;
+}
+
+/* A database has one kind of table: an expiry is stored with its key, and slots have no index. */
+static void reply_databases(const struct gf_report *report, struct gf_reply *reply)
+{
+    for (uint32_t db = 0; db < report->settings->databases; db++) {
+        char name[16];
+
+        if (report->sum.databases[db].keys == 0)
+            continue;
+        snprintf(name, sizeof(name), "db.%u", db);
+        gf_reply_bulk_text(reply, name);
+        gf_reply_map(reply, 3);
+        reply_pair(reply, "overhead.hashtable.main", (int64_t)report->sum.databases[db].table_size);
+        reply_pair(reply, "overhead.hashtable.expires", 0);
+        reply_pair(reply, "overhead.hashtable.slot-to-keys", 0);
+    }
 }
 
 static void stats_write(const struct gf_report *report, uint64_t options, struct gf_reply *reply)
 {
-    const int64_t *memory = report->sum.memory;
-    uint64_t used = gf_report_memory(report);
-    uint64_t resident = gf_report_resident(report);
-    uint64_t peak = gf_report_peak(report);
-    uint64_t keys = gf_report_keys(report, &report->sum);
-    int64_t data = memory[GF_MEMORY_DATA];
+    struct gf_report_memory memory = gf_report_memory(report);
+    int64_t keys = (int64_t)gf_report_keys(report, &report->sum);
 
     (void)options;
-    gf_reply_map(reply, 14);
-    reply_pair(reply, "peak.allocated", (int64_t)peak);
-    reply_pair(reply, "total.allocated", (int64_t)used);
+    gf_reply_map(reply, 27 + databases_with_keys(report));
+    reply_pair(reply, "peak.allocated", memory.peak);
+    reply_pair(reply, "total.allocated", memory.used);
+    reply_pair(reply, "startup.allocated", (int64_t)report->sum.used_memory_startup);
     reply_pair(reply, "replication.backlog", 0);
     reply_pair(reply, "clients.slaves", 0);
-    reply_pair(reply, "clients.normal", memory[GF_MEMORY_BUFFERS]);
-    reply_pair(reply, "aof.buffer", memory[GF_MEMORY_LOG]);
-    reply_pair(reply, "overhead.total", (int64_t)used - data);
-    reply_pair(reply, "keys.count", (int64_t)keys);
-    reply_pair(reply, "keys.bytes-per-key", keys > 0 && data > 0 ? data / (int64_t)keys : 0);
-    reply_pair(reply, "dataset.bytes", data);
-    reply_ratio(reply, "dataset.percentage", 100.0 * (double)data, (double)used);
-    reply_ratio(reply, "peak.percentage", 100.0 * (double)used, (double)peak);
-    reply_ratio(reply, "fragmentation", (double)resident, (double)used);
-    reply_pair(reply, "fragmentation.bytes", (int64_t)resident - (int64_t)used);
+    reply_pair(reply, "clients.normal", report->sum.memory[GF_MEMORY_BUFFERS]);
+    reply_pair(reply, "cluster.links", 0);
+    reply_pair(reply, "aof.buffer", report->sum.memory[GF_MEMORY_LOG]);
+    reply_pair(reply, "lua.caches", 0);
+    reply_pair(reply, "functions.caches", 0);
+    reply_databases(report, reply);
+    reply_pair(reply, "overhead.total", memory.used - memory.dataset);
+    reply_pair(reply, "keys.count", keys);
+    reply_pair(reply, "keys.bytes-per-key", keys > 0 ? memory.dataset / keys : 0);
+    reply_pair(reply, "dataset.bytes", memory.dataset);
+    reply_ratio(reply, "dataset.percentage", 100 * memory.dataset, memory.used);
+    reply_ratio(reply, "peak.percentage", 100 * memory.used, memory.peak);
+    reply_pair(reply, "allocator.allocated", memory.used);
+    reply_pair(reply, "allocator.active", memory.active);
+    reply_pair(reply, "allocator.resident", memory.held);
+    reply_ratio(reply, "allocator-fragmentation.ratio", memory.active, memory.used);
+    reply_pair(reply, "allocator-fragmentation.bytes", memory.active - memory.used);
+    reply_ratio(reply, "allocator-rss.ratio", memory.held, memory.active);
+    reply_pair(reply, "allocator-rss.bytes", memory.held - memory.active);
+    reply_ratio(reply, "rss-overhead.ratio", memory.resident, memory.held);
+    reply_pair(reply, "rss-overhead.bytes", memory.resident - memory.held);
+    reply_ratio(reply, "fragmentation", memory.resident, memory.used);
+    reply_pair(reply, "fragmentation.bytes", memory.resident - memory.used);
 }
 
 static void memory_stats(struct gf_exec *x)
@@ -63,25 +99,25 @@ static void memory_stats(struct gf_exec *x)
 
 static void doctor_write(const struct gf_report *report, uint64_t options, struct gf_reply *reply)
 {
-    uint64_t used = gf_report_memory(report);
-    uint64_t resident = gf_report_resident(report);
+    struct gf_report_memory memory = gf_report_memory(report);
     uint64_t limit = report->settings->maxmemory;
     struct gf_buf text = {0};
     char line[256];
 
     (void)options;
-    if (report->sum.memory[GF_MEMORY_DATA] < SMALL_SIZE) {
+    if (memory.dataset < SMALL_SIZE) {
         gf_buf_add_text(&text, "There is too little data to say anything about it.\n");
-    } else if ((double)resident > FRAGMENTED_RATIO * (double)used) {
+    } else if ((double)memory.resident > FRAGMENTED_RATIO * (double)memory.used) {
         snprintf(line, sizeof(line),
                  "The process holds %.1f MB, %.1f MB more than it uses: freed memory that was not "
                  "given back yet. MEMORY PURGE asks for it.\n",
-                 (double)resident / MB, ((double)resident - (double)used) / MB);
+                 (double)memory.resident / MB,
+                 ((double)memory.resident - (double)memory.used) / MB);
         gf_buf_add_text(&text, line);
     }
-    if (limit > 0 && used > limit - limit / 10)
+    if (limit > 0 && (uint64_t)memory.used > limit - limit / 10)
         gf_buf_add_text(&text, "More than nine tenths of maxmemory are in use.\n");
-    if ((uint64_t)report->sum.output_max > SMALL_SIZE)
+    if (report->sum.client_recent_max_output_buffer > SMALL_SIZE)
         gf_buf_add_text(&text, "A client reads its answers slowly; see CLIENT LIST, field omem.\n");
     if (text.size == 0)
         gf_buf_add_text(&text, "Nothing is wrong with the memory.\n");

@@ -73,6 +73,15 @@ void gf_partition_clear(struct gf_partition *partition, uint32_t db)
     garbage_push(partition, keyspace);
 }
 
+uint64_t gf_partition_flushed_count(const struct gf_partition *partition)
+{
+    uint64_t count = 0;
+
+    for (uint32_t i = 0; i < partition->garbage_count; i++)
+        count += gf_keyspace_count(partition->garbage[i]);
+    return count;
+}
+
 void gf_partition_swap(struct gf_partition *partition, uint32_t a, uint32_t b)
 {
     struct gf_keyspace *keyspace = partition->databases[a];

@@ -361,8 +361,8 @@ static bool step_run(struct gf_worker *worker, struct gf_partition_space *space,
         return replay_value(worker, reader, partition);
     case GF_ENTRY_EXPIRED:
         gf_clock_watch_logged(&worker->clock_watch, reader->seen.now_ms);
-        gf_expiry_replay(worker->partitions[partition], reader->seen.now_ms,
-                         replay->logs[partition].read_size);
+        worker->stats.expired_at_start += gf_expiry_replay(
+            worker->partitions[partition], reader->seen.now_ms, replay->logs[partition].read_size);
         replay->logs[partition].read_size = 0;
         return true;
     case GF_ENTRY_JOINT:

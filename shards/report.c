@@ -6,10 +6,11 @@
 
 #include "core/assert.h"
 #include "core/core.h"
+#include "core/extent.h"
+#include "modules/cursor.h"
 #include "modules/keyspace.h"
 #include "modules/registry.h"
 #include "shards/ask.h"
-#include "shards/background.h"
 #include "shards/conn.h"
 #include "shards/server.h"
 #include "shards/session.h"
@@ -39,42 +40,78 @@ static void count_keys(const struct gf_worker *worker, struct gf_report_core *co
             sum->keys += gf_keyspace_count(keyspace);
             sum->expires += gf_keyspace_volatile_count(keyspace);
             sum->going += gf_keyspace_going_count(keyspace);
+            sum->table_size += gf_table_memory(gf_keyspace_table(keyspace));
+            sum->stale += worker->stats.stale_share * (double)gf_keyspace_volatile_count(keyspace);
             sum->ttl_sum_ms += (double)gf_keyspace_average_ttl_ms(keyspace, now_ms) *
                                (double)gf_keyspace_volatile_count(keyspace);
         }
     }
-    core->partitions = worker->owned_count;
 }
 
-static void count_connections(const struct gf_worker *worker, struct gf_report_core *core)
+static uint64_t thread_cpu_ns(const struct gf_worker *worker, bool system)
 {
-    struct gf_link *link = gf_list_peek_front(&worker->conns);
+    return worker->core->driver->ops->thread_cpu_ns(worker->core->driver, system);
+}
 
-    for (; link; link = gf_list_next(&worker->conns, link)) {
+/* Another core may be allocating in the heap, for a partition that it has on loan. */
+static uint64_t heap_free_size(const struct gf_worker *worker)
+{
+    uint64_t size;
+
+    gf_slab_enter(&worker->heap->slab);
+    size = gf_heap_free_size(worker->heap);
+    gf_slab_leave(&worker->heap->slab);
+    return size;
+}
+
+static void count_if_needed(void *context, struct gf_keyed *keyed)
+{
+    *(uint64_t *)context += gf_container(keyed, struct gf_wait_line, keyed)->needs > 0;
+}
+
+/* Keys whose deletion would end a client's wait, as it does that of XREADGROUP. */
+static uint64_t keys_that_must_exist(const struct gf_partition *partition)
+{
+    uint64_t count = 0;
+
+    gf_keyed_visit(&partition->waited, count_if_needed, &count);
+    return count;
+}
+
+static void gauge_sum(uint64_t *gauge, uint64_t value)
+{
+    *gauge += value;
+}
+
+static void gauge_max(uint64_t *gauge, uint64_t value)
+{
+    if (value > *gauge)
+        *gauge = value;
+}
+
+static void read_gauges(const struct gf_worker *worker, struct gf_report_core *core)
+{
+#define GAUGE_READ(name, section, how, value) gauge_##how(&core->name, (value));
+    GF_CORE_GAUGES(GAUGE_READ)
+    for (struct gf_link *link = gf_list_peek_front(&worker->conns); link;
+         link = gf_list_next(&worker->conns, link)) {
         const struct gf_conn *conn = gf_container(link, struct gf_conn, link);
-        size_t output_size = gf_conn_output_size(conn);
 
-        core->monitors += conn->session.monitor;
-        core->watchers += !gf_list_empty(&conn->watches);
-        core->input_max = conn->in.size > core->input_max ? conn->in.size : core->input_max;
-        core->output_max = output_size > core->output_max ? output_size : core->output_max;
+        GF_CONN_GAUGES(GAUGE_READ)
     }
-    core->blocked = worker->waiting.clients;
-    core->blocking_keys = worker->waiting.lines;
-    core->connections = atomic_load_explicit(&worker->conns_count, memory_order_relaxed);
-}
+    if (worker->durable.open) {
+        const struct gf_journal *journal = worker->durable.journal;
 
-static void count_log(const struct gf_worker *worker, struct gf_report_core *core)
-{
-    const struct gf_durable *durable = &worker->durable;
+        GF_LOG_GAUGES(GAUGE_READ)
+    }
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        const struct gf_partition *partition = worker->partitions[worker->owned[i]];
 
-    if (!durable->open)
-        return;
-    core->log_size = gf_journal_size(durable->journal);
-    core->log_waiting = gf_journal_waiting(durable->journal);
-    core->log_base = worker->compact.base;
-    core->log_rounds = worker->compact.rounds / worker->owned_count;
-    core->replayed = worker->loading.commands;
+        if (partition->owner != worker->core->id)
+            continue;
+        GF_PARTITION_GAUGES(GAUGE_READ)
+    }
+#undef GAUGE_READ
 }
 
 /* The same channel may be known to several cores: which ones there are is told by their hashes. */
@@ -82,11 +119,6 @@ static void count_channels(const struct gf_worker *worker, struct gf_report_core
 {
     const struct gf_pubsub *pubsub = &worker->pubsub;
 
-    core->subscribers = pubsub->subscribers;
-    core->trackers = atomic_load_explicit(&worker->tracking.count, memory_order_relaxed);
-    core->tracked_keys = gf_tracking_keys(worker);
-    core->tracked_items = gf_tracking_items(worker);
-    core->tracked_prefixes = worker->tracking.prefixes_count;
     for (int kind = 0; kind < GF_SUBSCRIPTION_KINDS; kind++) {
         const struct gf_list *list = &pubsub->channels[kind];
         uint64_t count = 0;
@@ -138,17 +170,12 @@ static void report_on_core(struct gf_worker *worker, struct gf_ask *ask)
     size_t commands_size =
         gf_registry_rows_max(worker->plugins->registry) * sizeof(*core->commands);
 
-    core->unsaved = gf_stats_unsaved(worker); /* counts what ran just now, for all that follow */
+    gf_timing_batch(worker); /* counts what ran just now */
     core->counters = worker->counters;
-    core->lookups = worker->lookups;
-    core->eviction_longest_ns = worker->maxmemory.longest_ns;
+    core->counters.fields_expired += worker->key_counts.lookups.fields_expired;
     for (int rate = 0; rate < GF_RATES_COUNT; rate++)
         core->rates[rate] = gf_stats_rate(&worker->rates, (enum gf_rate)rate);
     core->busy_share = worker->rates.busy_share;
-    core->turns = worker->core->turns;
-    core->turn_p999_ns = gf_histogram_percentile(&worker->core->turn_times, 99.9);
-    core->turn_longest_ns = gf_histogram_percentile(&worker->core->turn_times, 100);
-    core->expire_paused = worker->background->expire_paused;
     for (int kind = 0; kind < GF_MEMORY_KINDS_COUNT; kind++)
         core->memory[kind] =
             atomic_load_explicit(&worker->core->memory.bytes[kind], memory_order_relaxed);
@@ -157,9 +184,8 @@ static void report_on_core(struct gf_worker *worker, struct gf_ask *ask)
         gf_alloc_zero(GF_MEMORY_OTHER, worker->settings.databases * sizeof(*core->databases));
     core->commands =
         memcpy(gf_alloc(GF_MEMORY_OTHER, commands_size), worker->commands, commands_size);
-    count_connections(worker, core);
+    read_gauges(worker, core);
     count_channels(worker, core);
-    count_log(worker, core);
     count_keys(worker, core);
 }
 
@@ -186,41 +212,20 @@ static void add_core(const struct gf_report *report, struct gf_report_core *sum,
 {
     add_counters((uint64_t *)&sum->counters, (const uint64_t *)&core->counters,
                  sizeof(sum->counters));
-    sum->lookups.hits += core->lookups.hits;
-    sum->lookups.misses += core->lookups.misses;
-    sum->counters.fields_expired += core->lookups.fields_expired;
-    if (core->eviction_longest_ns > sum->eviction_longest_ns)
-        sum->eviction_longest_ns = core->eviction_longest_ns;
+#define GAUGE_ADD(name, section, how, value) gauge_##how(&sum->name, core->name);
+    GF_GAUGES(GAUGE_ADD)
+#undef GAUGE_ADD
     add_counters(sum->rates, core->rates, sizeof(sum->rates));
     add_counters(sum->errors, core->errors, sizeof(sum->errors));
     sum->busy_share += core->busy_share;
-    sum->turns += core->turns;
-    sum->connections += core->connections;
-    sum->blocked += core->blocked;
-    sum->blocking_keys += core->blocking_keys;
-    sum->monitors += core->monitors;
-    sum->subscribers += core->subscribers;
-    sum->trackers += core->trackers;
-    sum->watchers += core->watchers;
-    sum->tracked_keys += core->tracked_keys;
-    sum->tracked_items += core->tracked_items;
-    sum->tracked_prefixes += core->tracked_prefixes;
-    sum->log_size += core->log_size;
-    sum->log_waiting += core->log_waiting;
-    sum->log_base += core->log_base;
-    sum->log_rounds = core->log_rounds > sum->log_rounds ? core->log_rounds : sum->log_rounds;
-    sum->unsaved += core->unsaved;
-    sum->replayed += core->replayed;
-    sum->input_max = core->input_max > sum->input_max ? core->input_max : sum->input_max;
-    sum->output_max = core->output_max > sum->output_max ? core->output_max : sum->output_max;
-    sum->partitions += core->partitions;
-    sum->expire_paused += core->expire_paused;
     for (int kind = 0; kind < GF_MEMORY_KINDS_COUNT; kind++)
         sum->memory[kind] += core->memory[kind];
     for (uint64_t db = 0; db < report->settings->databases; db++) {
         sum->databases[db].keys += core->databases[db].keys;
         sum->databases[db].expires += core->databases[db].expires;
         sum->databases[db].going += core->databases[db].going;
+        sum->databases[db].table_size += core->databases[db].table_size;
+        sum->databases[db].stale += core->databases[db].stale;
         sum->databases[db].ttl_sum_ms += core->databases[db].ttl_sum_ms;
     }
     add_commands(sum->commands, core->commands,
@@ -289,29 +294,30 @@ void gf_report_ask(struct gf_exec *x, uint64_t options,
     gf_ask_start(ask);
 }
 
-uint64_t gf_report_memory(const struct gf_report *report)
+static int64_t at_least(int64_t size, int64_t limit)
 {
-    int64_t sum = 0;
+    return size > limit ? size : limit;
+}
+
+/* The cores were asked at different moments, so a sum or a difference may come out below zero. */
+struct gf_report_memory gf_report_memory(const struct gf_report *report)
+{
+    struct gf_server *server = report->worker->server;
+    struct gf_driver *driver = report->worker->core->driver;
+    int64_t pages_free_size =
+        (int64_t)gf_pages_held_size(server->pages) - (int64_t)gf_pages_used_size(server->pages);
+    struct gf_report_memory memory = {
+        .dataset = at_least(report->sum.memory[GF_MEMORY_DATA], 0),
+        .resident = (int64_t)driver->ops->resident_size(driver),
+    };
 
     for (int kind = 0; kind < GF_MEMORY_KINDS_COUNT; kind++)
-        sum += report->sum.memory[kind];
-    return sum > 0 ? (uint64_t)sum : 0;
-}
-
-uint64_t gf_report_peak(const struct gf_report *report)
-{
-    uint64_t used = gf_report_memory(report);
-    uint64_t peak =
-        atomic_load_explicit(&report->worker->server->memory_peak, memory_order_relaxed);
-
-    return used > peak ? used : peak;
-}
-
-uint64_t gf_report_resident(const struct gf_report *report)
-{
-    struct gf_driver *driver = report->worker->core->driver;
-
-    return driver->ops->resident_size(driver);
+        memory.used += report->sum.memory[kind];
+    memory.used = at_least(memory.used, memory.dataset);
+    memory.peak = at_least((int64_t)atomic_load(&server->memory_peak), memory.used);
+    memory.active = memory.used + (int64_t)report->sum.heap_free_size;
+    memory.held = memory.active + at_least(pages_free_size, 0) + (int64_t)gf_extent_free_size();
+    return memory;
 }
 
 uint64_t gf_report_keys(const struct gf_report *report, const struct gf_report_core *core)

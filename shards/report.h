@@ -4,7 +4,6 @@
 #include <stdint.h>
 
 #include "core/alloc.h"
-#include "modules/lookups.h"
 #include "protocol/messages.h"
 #include "shards/pubsub.h"
 #include "shards/stats.h"
@@ -17,44 +16,24 @@ struct gf_worker;
 /* One database on one core, or on all. */
 struct gf_report_db {
     uint64_t keys;
-    uint64_t expires;  /* those with an expiry */
-    uint64_t going;    /* hashes with fields that have, or had, one */
-    double ttl_sum_ms; /* of the times to live of all of them, about */
+    uint64_t expires;    /* those with an expiry */
+    uint64_t going;      /* hashes with fields that have, or had, one */
+    uint64_t table_size; /* bytes of the hash tables */
+    double stale;        /* an estimate of the keys that have expired and are still in memory */
+    double ttl_sum_ms;   /* of the times to live of all of them, about */
 };
 
 /* One core's, as it says itself; or the sum of all, the highest where a sum makes no sense. */
 struct gf_report_core {
     struct gf_counters counters;
-    struct gf_lookups lookups;
-    uint64_t eviction_longest_ns;
+#define GF_GAUGE_FIELD(name, section, how, value) uint64_t name;
+    GF_GAUGES(GF_GAUGE_FIELD)
+#undef GF_GAUGE_FIELD
     uint64_t rates[GF_RATES_COUNT];
     double busy_share;
-    uint64_t turns;
-    uint64_t turn_p999_ns; /* 999 of 1000 turns took no longer, without their waits */
-    uint64_t turn_longest_ns;
-    uint64_t connections;
-    uint64_t monitors;
-    uint64_t subscribers; /* connections subscribed to anything */
-    uint64_t trackers;    /* connections that cache what they read */
-    uint64_t watchers;    /* connections with a WATCH */
-    uint64_t tracked_keys;
-    uint64_t tracked_items;
-    uint64_t tracked_prefixes;
     uint64_t channels[GF_SUBSCRIPTION_KINDS];        /* different ones, patterns as well       */
     uint64_t *channel_hashes[GF_SUBSCRIPTION_KINDS]; /* of them; owned. Not of a sum */
-    uint64_t blocked;                                /* connections that wait for keys */
-    uint64_t blocking_keys;                          /* keys that somebody waits for */
-    uint64_t log_size;                               /* bytes on the disk */
-    uint64_t log_base;    /* ... when it was last written anew, or read at the start */
-    uint64_t log_waiting; /* bytes on their way there */
-    uint64_t log_rounds;  /* how often all of it was written anew; the highest */
-    uint64_t unsaved;     /* commands that wrote since the last SAVE or BGSAVE */
-    uint64_t replayed;    /* commands of the log that ran again at the start */
-    uint64_t input_max;   /* bytes: the longest unfinished request */
-    uint64_t output_max;  /* bytes: the most answers that a client has not read */
-    uint64_t partitions;
-    uint64_t expire_paused;                /* cores on which DEBUG SET-ACTIVE-EXPIRE 0 is on */
-    int64_t memory[GF_MEMORY_KINDS_COUNT]; /* of one core it can be negative */
+    int64_t memory[GF_MEMORY_KINDS_COUNT];           /* of one core it can be negative */
     uint64_t errors[GF_MESSAGES_COUNT];
     struct gf_report_db *databases;    /* by number; owned by the report */
     struct gf_command_stats *commands; /* by row id; owned. Of a sum, without histograms */
@@ -76,11 +55,23 @@ void gf_report_ask(struct gf_exec *x, uint64_t options,
                    void (*write)(const struct gf_report *report, uint64_t options,
                                  struct gf_reply *reply));
 
-/* gf_report_memory - bytes of all kinds together; never negative. gf_report_peak - the most that it
- * has ever been. gf_report_resident - what the system says that the process holds. */
-uint64_t gf_report_memory(const struct gf_report *report);
-uint64_t gf_report_peak(const struct gf_report *report);
-uint64_t gf_report_resident(const struct gf_report *report);
+/* The memory of the node, in bytes; never negative. */
+struct gf_report_memory {
+    int64_t dataset;  /* keys, values and their tables */
+    int64_t used;     /* all that is allocated */
+    int64_t peak;     /* the most that `used` has been */
+    int64_t active;   /* `used`, and the free blocks on pages that hold keys */
+    int64_t held;     /* `active`, and free pages that were not given back to the system */
+    int64_t resident; /* what the system says that the process holds */
+};
+
+struct gf_report_memory gf_report_memory(const struct gf_report *report);
+
+/* gf_report_ratio - part / whole; 0 when there is no whole. */
+static inline double gf_report_ratio(int64_t part, int64_t whole)
+{
+    return whole > 0 ? (double)part / (double)whole : 0;
+}
 
 /* gf_report_keys - keys of all databases, on one core or (`sum`) on all. */
 uint64_t gf_report_keys(const struct gf_report *report, const struct gf_report_core *core);

@@ -28,6 +28,7 @@
 
 #define GF_RUN_ID_SIZE 40 /* hex digits, as Redis's run_id and node ids */
 
+struct gf_build;
 struct gf_daemon;
 
 struct gf_server {
@@ -43,6 +44,7 @@ struct gf_server {
     int (*open_module)(const char *path, const struct gf_module **ret_module, char *ret_why,
                        size_t why_size);
     const struct gf_daemon *daemon; /* tells a supervisor; NULL: there is none; borrowed  */
+    const struct gf_build *build;   /* NULL: not known; borrowed */
     struct gf_router router;
     uint16_t cores_count;
     struct gf_core *cores;                /* owned                                            */
@@ -80,7 +82,7 @@ struct gf_server {
     _Atomic uint32_t reading;              /* cores that still read their logs                 */
     _Atomic uint32_t loading;              /* ... or do not serve yet                          */
     _Atomic uint32_t disk[GF_DISK_STATES]; /* cores whose logs say so (durable.h)          */
-    _Atomic uint32_t disk_states; /* the sum of these: one look for a request */
+    _Atomic uint32_t disk_states;          /* the sum of these: one look for a request */
     _Atomic uint64_t saved_ms;             /* Unix time of the last SAVE or BGSAVE             */
     _Atomic uint64_t saves;                /* of both, that have ended                         */
     _Atomic uint32_t saving;               /* cores that write their logs anew, as asked for   */

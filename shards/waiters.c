@@ -98,6 +98,8 @@ static void waiter_create(struct gf_worker *worker, struct gf_request *request,
     }
     gf_free(GF_MEMORY_OTHER, indexes);
     waiter->timer.fired = waiter_timer_fired;
+    waiter->timed = wait->timeout_ms > 0;
+    worker->stats.timed_waits += waiter->timed;
     if (wait->timeout_ms > 0 && wait->timeout_ms < GF_TIMER_MAX_MS)
         gf_timer_start(worker->core, &waiter->timer, wait->timeout_ms * 1000000u);
 }
@@ -131,6 +133,7 @@ static void waiter_leave(struct gf_worker *worker, struct gf_waiter *waiter)
     uint64_t wakes = 0;
 
     gf_timer_stop(worker->core, &waiter->timer);
+    worker->stats.timed_waits -= waiter->timed;
     waiter_unstall(worker, waiter);
     for (uint32_t i = 0; i < waiter->entries_count; i++) {
         struct gf_wait_entry *entry = &waiter->entries[i];

@@ -58,14 +58,14 @@ struct gf_worker;
 /* Why a wait ends without a change of its keys; the later in this list wins. */
 enum gf_wait_end {
     GF_WAIT_GOES_ON,
-    GF_WAIT_OVER,     /* its time is over, or CLIENT UNBLOCK TIMEOUT: one last run */
+    GF_WAIT_OVER,      /* its time is over, or CLIENT UNBLOCK TIMEOUT: one last run */
     GF_WAIT_UNBLOCKED, /* CLIENT UNBLOCK ERROR */
-    GF_WAIT_GONE,     /* nobody is there to be answered */
+    GF_WAIT_GONE,      /* nobody is there to be answered */
 };
 
 /* Everybody who waits for one key; in its partition. */
 struct gf_wait_line {
-    struct gf_keyed keyed;     /* first                                                      */
+    struct gf_keyed keyed; /* first                                                      */
     uint16_t partition;
     bool used;                 /* is being served: stays, even when it is empty              */
     uint32_t round;            /* one more with each change: who has not been run since?     */
@@ -81,8 +81,8 @@ struct gf_wait_entry {
     struct gf_link link;
     struct gf_wait_line *line;
     struct gf_waiter *waiter;
-    uint32_t round;   /* the line's, when it was run last                              */
-    uint32_t wakes;   /* sent to its home for this place; the partition's core writes  */
+    uint32_t round; /* the line's, when it was run last                              */
+    uint32_t wakes; /* sent to its home for this place; the partition's core writes  */
 };
 
 /* Made by the core that runs it, which uses and frees it. */
@@ -90,13 +90,14 @@ struct gf_waiter {
     struct gf_request *request; /* NULL: answered, but wakes for it are under way           */
     struct gf_timer timer;
     enum gf_wait_end end;
-    bool needs;                 /* it must hear that a key is not there                     */
-    uint8_t type;               /* enum gf_type_id of keys that can end it                  */
-    bool trying;                /* its run has begun, or waits behind a lock                */
-    bool again;                 /* something changed meanwhile (on several cores only)      */
-    bool spread;                /* its keys are on several cores                            */
-    uint64_t wakes;             /* received                                                 */
-    struct gf_bytes *words;     /* for the runs to come; owned; NULL: the request's         */
+    bool timed;             /* it has a timeout                                         */
+    bool needs;             /* it must hear that a key is not there                     */
+    uint8_t type;           /* enum gf_type_id of keys that can end it                  */
+    bool trying;            /* its run has begun, or waits behind a lock                */
+    bool again;             /* something changed meanwhile (on several cores only)      */
+    bool spread;            /* its keys are on several cores                            */
+    uint64_t wakes;         /* received                                                 */
+    struct gf_bytes *words; /* for the runs to come; owned; NULL: the request's         */
     uint32_t words_count;
     uint32_t entries_count;
     struct gf_wait_entry entries[];

@@ -158,6 +158,7 @@ void gf_worker_apply_settings(struct gf_worker *worker)
         .stream_node_max_bytes = settings->stream_node_max_bytes,
         .stream_node_max_entries = settings->stream_node_max_entries,
     };
+    worker->at_once = settings->command_slice_elements > 0 ? 0 : GF_SLICE_ELEMENTS;
     worker->record.limits++; /* the logs have to say so */
     (void)gf_output_limit_parse(settings->client_output_buffer_limit, worker->output_limits);
     worker->attention &= ~(uint32_t)GF_ATTENTION_TIMING;
@@ -292,6 +293,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_maxmemory_init(worker);
     worker->background = gf_background_create(worker);
     gf_worker_apply_settings(worker);
+    gf_stats_init(worker);
     return GF_OK;
 }
 

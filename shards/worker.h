@@ -10,7 +10,7 @@
 
 #include "core/core.h"
 #include "core/list.h"
-#include "modules/lookups.h"
+#include "modules/key_counts.h"
 #include "protocol/parser.h"
 #include "shards/clock_watch.h"
 #include "shards/compact.h"
@@ -66,6 +66,7 @@ struct gf_worker {
     struct gf_settings settings;         /* this core's copy; CONFIG SET changes all copies  */
     struct gf_parser_limits parser_limits;
     struct gf_limits limits;    /* what commands obey                               */
+    uint32_t at_once;           /* gf_exec.at_once                                  */
     struct gf_event_bus events; /* who listens to changes of keys                   */
     struct gf_output_limit output_limits[GF_OUTPUT_CLASSES];
     int64_t memory_ceiling; /* GROWS commands are refused while this core's data
@@ -86,8 +87,8 @@ struct gf_worker {
     uint32_t requests_live;
     struct gf_request *keeper; /* of the buffer that is being dispatched; or NULL  */
     struct gf_counters counters;
-    struct gf_lookups lookups; /* keyspace hits and misses                         */
-    uint64_t writes_saved;     /* commands that wrote until the last SAVE (stats.h) */
+    struct gf_key_counts key_counts;
+    struct gf_stats stats;
     struct gf_rates rates;
     uint64_t errors[GF_MESSAGES_COUNT]; /* errors answered, by message                     */
     uint64_t notable_ns;                /* a command this slow is looked at by notice.h     */

@@ -224,10 +224,10 @@ Test(config_command, lookups_are_counted)
     node_client_format(&first, "SET %s 1\r\nGET %s\r\nGET %s\r\nINCR %s\r\n", near, near, far,
                        near);
     node_client_expect(&first, "+OK\r\n$1\r\n1\r\n$-1\r\n:2\r\n");
-    cr_expect_eq(node_worker(&node, 0)->lookups.hits, 1);
-    cr_expect_eq(node_worker(&node, 0)->lookups.misses, 0);
-    cr_expect_eq(node_worker(&node, 1)->lookups.hits, 0);
-    cr_expect_eq(node_worker(&node, 1)->lookups.misses, 1);
+    cr_expect_eq(node_worker(&node, 0)->key_counts.lookups.hits, 1);
+    cr_expect_eq(node_worker(&node, 0)->key_counts.lookups.misses, 0);
+    cr_expect_eq(node_worker(&node, 1)->key_counts.lookups.hits, 0);
+    cr_expect_eq(node_worker(&node, 1)->key_counts.lookups.misses, 1);
 }
 
 /* A word that no value could hold is refused before it is received. */

@@ -753,6 +753,7 @@ static const struct gf_driver_ops sim_driver_ops = {
     .now_ns = sim_driver_now_ns,
     .wall_us = sim_driver_wall_us,
     .cpu_ns = sim_driver_cpu_ns,
+    .thread_cpu_ns = sim_driver_cpu_ns,
     .random = sim_driver_random,
     .resident_size = sim_driver_resident_size,
     .end = sim_driver_end,
