@@ -5,6 +5,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/conn.h"
+#include "shards/notice.h"
 #include "shards/session.h"
 #include "shards/worker.h"
 
@@ -21,6 +22,9 @@ struct gf_ask *gf_ask_create(struct gf_exec *x, const struct gf_ask_kind *kind)
     ask->worker = session->worker;
     ask->conn = session->conn;
     ask->command = x->command;
+    ask->draft = gf_notice_draft(session->conn, x->command, x->args->words, x->args->count);
+    ask->duration_ns = gf_timing_measure(session->worker, &session->span);
+    session->books_itself = true;
     ask->cores_count = session->worker->core->count;
     ask->discard = session->conn->reply.discard;
     ask->step = kind->whole ? GF_ASK_STOP : GF_ASK_RUN;
@@ -37,6 +41,15 @@ static char *ask_unsettled(const struct gf_ask *ask, uint32_t core)
     return (char *)gf_ask_slot(ask, core) + ask->slot_stride - 1;
 }
 
+static void ask_run(struct gf_worker *worker, struct gf_ask *ask)
+{
+    struct gf_timing_span span;
+
+    gf_timing_begin(worker, &span);
+    ask->kind->on_core(worker, ask);
+    ask->duration_ns += gf_timing_measure(worker, &span);
+}
+
 static void ask_on_core(struct gf_worker *worker, struct gf_call *call)
 {
     struct gf_ask *ask = gf_container(call, struct gf_ask, call);
@@ -49,7 +62,7 @@ static void ask_on_core(struct gf_worker *worker, struct gf_call *call)
         *ask_unsettled(ask, worker->core->id) = worker->handovers_live > 0;
         break;
     case GF_ASK_RUN:
-        ask->kind->on_core(worker, ask);
+        ask_run(worker, ask);
         if (ask->kind->whole) {
             GF_ASSERT(worker->handovers_stopped > 0);
             worker->handovers_stopped--;
@@ -101,8 +114,15 @@ static bool ask_is_read(const struct gf_ask *ask)
 
 static void ask_end(struct gf_ask *ask)
 {
+    struct gf_timing_span span;
+    uint64_t duration_ns;
+
+    gf_timing_begin(ask->worker, &span);
     if (ask_is_read(ask))
         ask_reply(ask);
+    duration_ns = ask->duration_ns + gf_timing_measure(ask->worker, &span);
+    gf_timing_book(ask->worker, ask->command, duration_ns);
+    gf_notice_drafted(ask->conn, ask->command, ask->draft, duration_ns);
     gf_conn_release(ask->conn);
     if (ask->close)
         gf_conn_close(ask->conn, true);

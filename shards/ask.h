@@ -8,6 +8,9 @@
  *             been met may be met a second time, on another core)
  *   answer    here, once all have answered: merges the slots into one reply
  *
+ * The command enters commandstats and the slow log after its answer, with the time that all cores
+ * worked on it. So CONFIG RESETSTAT and SLOWLOG RESET are the first entry after the reset.
+ *
  * Failure: a client that hangs up meanwhile is not answered; everything else happens all the same.
  *
  *     struct count_ask {
@@ -32,6 +35,7 @@ struct gf_command;
 struct gf_conn;
 struct gf_exec;
 struct gf_reply;
+struct gf_slowlog_entry;
 
 /* Where a `whole` ask is; others are at GF_ASK_RUN from the beginning. */
 enum gf_ask_step {
@@ -60,6 +64,8 @@ struct gf_ask {
     struct gf_worker *worker; /* home */
     struct gf_conn *conn;     /* pinned and held until the answer */
     const struct gf_command *command;
+    struct gf_slowlog_entry *draft; /* of its words, until the answer; owned */
+    _Atomic uint64_t duration_ns;   /* of the work so far; every core adds its own */
     uint32_t cores_count;
     enum gf_ask_step step;
     bool discard; /* CLIENT REPLY says: nobody wants the answer */

@@ -60,44 +60,58 @@ static void redact(const struct gf_command *command, const struct gf_slowlog_eve
     }
 }
 
-static void slowlog_notice(struct gf_conn *conn, const struct gf_command *command,
-                           struct gf_slowlog_event *event)
+struct gf_slowlog_entry *gf_notice_draft(const struct gf_conn *conn,
+                                         const struct gf_command *command,
+                                         const struct gf_bytes *words, uint32_t words_count)
+{
+    struct gf_slowlog_event event = {.words = words, .words_count = words_count};
+    struct gf_bytes shown[GF_SLOWLOG_ARGS_MAX];
+
+    redact(command, &event, shown);
+    event.words = shown;
+    if (conn->session.name)
+        event.name = gf_bytes_of(conn->session.name);
+    return gf_slowlog_entry_create(&event);
+}
+
+static void slowlog_notice(struct gf_conn *conn, struct gf_slowlog_entry *entry,
+                           uint64_t duration_ns)
 {
     struct gf_worker *worker = conn->worker;
     struct gf_driver *driver = worker->core->driver;
-    struct gf_bytes shown[GF_SLOWLOG_ARGS_MAX];
     struct gf_address local;
 
-    redact(command, event, shown);
-    event->words = shown;
-    event->id = atomic_fetch_add_explicit(&worker->server->next_slow, 1, memory_order_relaxed);
-    event->time_s = worker->core->wall_us / US_PER_S;
-    if (conn->session.name)
-        event->name = gf_bytes_of(conn->session.name);
+    entry->id = atomic_fetch_add_explicit(&worker->server->next_slow, 1, memory_order_relaxed);
+    entry->time_s = worker->core->wall_us / US_PER_S;
+    entry->duration_us = duration_ns / NS_PER_US;
     if (gf_conn_is_open(conn) || conn->state == GF_CONN_DRAINING)
-        driver->ops->addresses(driver, conn->handle, &local, &event->peer);
-    gf_slowlog_add(&worker->slowlog, event, worker->settings.slowlog_max_len);
+        driver->ops->addresses(driver, conn->handle, &local, &entry->peer);
+    gf_slowlog_add(&worker->slowlog, entry, worker->settings.slowlog_max_len);
 }
 
-void gf_notice_slow(struct gf_conn *conn, const struct gf_command *command,
-                    const struct gf_bytes *words, uint32_t words_count, uint64_t duration_ns)
+void gf_notice_drafted(struct gf_conn *conn, const struct gf_command *command,
+                       struct gf_slowlog_entry *draft, uint64_t duration_ns)
 {
     struct gf_worker *worker = conn->worker;
     const struct gf_settings *settings = &worker->settings;
     uint64_t duration_ms = duration_ns / NS_PER_MS;
-    struct gf_slowlog_event event = {
-        .duration_us = duration_ns / NS_PER_US,
-        .words = words,
-        .words_count = words_count,
-    };
 
     if (settings->slowlog_log_slower_than >= 0 &&
         duration_ns >= to_ns((uint64_t)settings->slowlog_log_slower_than, NS_PER_US) &&
         settings->slowlog_max_len > 0 && !(command->flags & GF_NO_SLOWLOG))
-        slowlog_notice(conn, command, &event);
+        slowlog_notice(conn, draft, duration_ns);
+    else
+        gf_free(GF_MEMORY_OTHER, draft);
     if (settings->latency_monitor_threshold > 0 &&
         duration_ms >= settings->latency_monitor_threshold)
         gf_latency_add(&worker->latency,
                        command->flags & GF_FAST ? GF_LATENCY_FAST_COMMAND : GF_LATENCY_COMMAND,
                        worker->core->wall_us / US_PER_S, duration_ms);
+}
+
+void gf_notice_slow(struct gf_conn *conn, const struct gf_command *command,
+                    const struct gf_bytes *words, uint32_t words_count, uint64_t duration_ns)
+{
+    gf_notice_drafted(conn, command, gf_notice_draft(conn, command, words, words_count),
+                      duration_ns);
 }

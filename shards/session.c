@@ -305,6 +305,14 @@ void gf_session_end_reply(struct gf_conn *conn, const struct gf_command *command
     }
 }
 
+/* The command has run: it enters the statistics, and the slow log if it was slow. */
+static void book(const struct admission *a, uint64_t duration_ns)
+{
+    gf_timing_book(a->worker, a->command, duration_ns);
+    if (GF_UNLIKELY(duration_ns >= a->worker->notable_ns))
+        gf_notice_slow(a->conn, a->command, a->words, a->words_count, duration_ns);
+}
+
 static void run_with_session(struct gf_conn *conn, const struct admission *a,
                              void (*run)(struct gf_exec *x))
 {
@@ -328,16 +336,15 @@ static void run_with_session(struct gf_conn *conn, const struct admission *a,
         .worker = worker,
         .queued = a->queued,
     };
-    struct gf_timing_span span;
     uint64_t duration_ns;
 
     gf_args_init(&args, a->words, a->words_count);
     worker->events.client = conn->session.id;
-    gf_timing_begin(worker, &span);
+    gf_timing_begin(worker, &x.span);
     run(&x.exec);
-    duration_ns = gf_timing_end(worker, &span, a->command);
-    if (GF_UNLIKELY(duration_ns >= worker->notable_ns))
-        gf_notice_slow(conn, a->command, a->words, a->words_count, duration_ns);
+    duration_ns = gf_timing_measure(worker, &x.span);
+    if (!x.books_itself)
+        book(a, duration_ns);
     show_monitors(a);
     /* A command that asks other cores answers later, and ends its reply itself. */
     if (!conn->held)
@@ -465,7 +472,7 @@ bool gf_session_run(struct gf_conn *conn, const struct gf_ahead *ahead,
         if (GF_UNLIKELY(gf_transaction_takes(conn, a.command)))
             keep(&a);
         else if (GF_UNLIKELY(conn->transaction != NULL) && gf_transaction_is_exec(a.command))
-            ran = gf_transaction_exec(conn, a.command);
+            ran = gf_transaction_exec(conn, a.command, words[0]);
         else if (is_publish(a.command))
             ran = publish(&a, &admitted);
         else if (gf_session_is_subscribed_ping(conn, a.command))

@@ -43,7 +43,7 @@ static char *bytes_put(char *p, const void *bytes, size_t size)
     return size > 0 ? (char *)memcpy(p, bytes, size) + size : p;
 }
 
-static struct gf_slowlog_entry *entry_create(const struct gf_slowlog_event *event)
+struct gf_slowlog_entry *gf_slowlog_entry_create(const struct gf_slowlog_event *event)
 {
     uint32_t args_count = kept_count(event);
     size_t size = offsetof(struct gf_slowlog_entry, bytes) + event->name.size;
@@ -93,10 +93,10 @@ static void slowlog_trim(struct gf_slowlog *log, uint64_t max)
     }
 }
 
-void gf_slowlog_add(struct gf_slowlog *log, const struct gf_slowlog_event *event, uint64_t max)
+void gf_slowlog_add(struct gf_slowlog *log, struct gf_slowlog_entry *entry, uint64_t max)
 {
-    GF_ASSERT(event->words_count > 0);
-    gf_list_push_front(&log->entries, &entry_create(event)->link);
+    GF_ASSERT(entry->args_count > 0);
+    gf_list_push_front(&log->entries, &entry->link);
     log->count++;
     slowlog_trim(log, max);
 }

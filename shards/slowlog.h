@@ -22,10 +22,10 @@
 
 struct gf_slowlog_entry {
     struct gf_link link;
-    uint64_t id;          /* unique on the node, rising */
-    uint64_t time_s;      /* Unix time */
+    uint64_t id;     /* unique on the node, rising */
+    uint64_t time_s; /* Unix time */
     uint64_t duration_us;
-    uint32_t size;        /* of the block */
+    uint32_t size; /* of the block */
     uint32_t name_size;
     uint32_t args_count;
     struct gf_address peer;
@@ -50,8 +50,11 @@ struct gf_slowlog_event {
 
 void gf_slowlog_init(struct gf_slowlog *log);
 
-/* gf_slowlog_add - remember it, forget what is beyond the newest `max`. */
-void gf_slowlog_add(struct gf_slowlog *log, const struct gf_slowlog_event *event, uint64_t max);
+/* gf_slowlog_entry_create - gf_alloc'd (OTHER), linked nowhere. */
+struct gf_slowlog_entry *gf_slowlog_entry_create(const struct gf_slowlog_event *event);
+
+/* gf_slowlog_add - take the entry, and forget what is beyond the newest `max`. */
+void gf_slowlog_add(struct gf_slowlog *log, struct gf_slowlog_entry *entry, uint64_t max);
 
 /* gf_slowlog_clear - forget everything. */
 void gf_slowlog_clear(struct gf_slowlog *log);

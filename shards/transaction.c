@@ -47,6 +47,7 @@ static void transaction_free(struct gf_worker *worker, struct gf_transaction *tr
     for (uint32_t i = 0; i < transaction->commands_count; i++)
         gf_free(GF_MEMORY_BUFFERS, transaction->commands[i].words);
     gf_free(GF_MEMORY_BUFFERS, transaction->commands);
+    gf_free(GF_MEMORY_BUFFERS, transaction->exec_word);
     gf_free(GF_MEMORY_OTHER, transaction->all);
     gf_free(GF_MEMORY_BUFFERS, transaction);
 }
@@ -190,7 +191,7 @@ static void transaction_keep(struct gf_worker *worker, struct gf_request *reques
 
 /* A command on keys, or on none. */
 static void run_on_keys(struct gf_worker *worker, struct gf_request *request,
-                        const struct gf_queued *queued)
+                        struct gf_queued *queued)
 {
     struct gf_transaction *transaction = transaction_of(request->errand);
     struct gf_partition_space space;
@@ -226,6 +227,8 @@ static void run_on_keys(struct gf_worker *worker, struct gf_request *request,
     gf_request_wait_for(request, run.position);
     if (request->message.home == worker->core->id)
         show(transaction->conn, queued->command, queued->words, queued->words_count);
+    else
+        queued->away_ns = run.duration_ns;
     if (run.duration_ns >= worker->notable_ns && request->message.home == worker->core->id)
         gf_notice_slow(transaction->conn, queued->command, queued->words, queued->words_count,
                        run.duration_ns);
@@ -283,7 +286,7 @@ static bool needs_conn(const struct gf_transaction *transaction, const struct gf
 }
 
 /* Runs what is left. Returns false when it is suspended. */
-static bool transaction_run(struct gf_worker *worker, struct gf_request *request)
+static bool commands_run(struct gf_worker *worker, struct gf_request *request)
 {
     struct gf_transaction *transaction = transaction_of(request->errand);
 
@@ -299,7 +302,7 @@ static bool transaction_run(struct gf_worker *worker, struct gf_request *request
         transaction_header(request, transaction->commands_count);
     }
     while (transaction->next < transaction->commands_count) {
-        const struct gf_queued *queued = &transaction->commands[transaction->next++];
+        struct gf_queued *queued = &transaction->commands[transaction->next++];
 
         if (!needs_conn(transaction, queued->command))
             run_on_keys(worker, request, queued);
@@ -309,6 +312,22 @@ static bool transaction_run(struct gf_worker *worker, struct gf_request *request
     if (transaction->sheets)
         transaction_keep(worker, request);
     return true;
+}
+
+/* The same, timed. What runs between slices does not count. */
+static bool transaction_run(struct gf_worker *worker, struct gf_request *request)
+{
+    struct gf_transaction *transaction = transaction_of(request->errand);
+    struct gf_slice *slice = worker->slicing.running;
+    struct gf_timing_span span;
+    bool is_done;
+
+    gf_timing_begin(worker, &span);
+    is_done = commands_run(worker, request);
+    gf_timing_batch(worker);
+    transaction->duration_ns +=
+        slice ? gf_slice_duration_ns(worker, slice) : gf_timing_measure(worker, &span);
+    return is_done;
 }
 
 /* Worth slices as soon as one of its commands is. The connection's own run on the core's stack; and
@@ -353,12 +372,31 @@ void gf_transaction_resume(struct gf_conn *conn)
     gf_core_defer(conn->worker->core, GF_PHASE_WORK, &transaction->resume);
 }
 
+/* EXEC is counted after its commands. Those that ran on another core reach the slow log only here,
+ * where their client is. */
+static void transaction_book(struct gf_worker *worker, const struct gf_transaction *transaction)
+{
+    gf_timing_book(worker, transaction->exec, transaction->duration_ns);
+    if (GF_LIKELY(transaction->duration_ns < worker->notable_ns))
+        return;
+    for (uint32_t i = 0; i < transaction->commands_count; i++) {
+        const struct gf_queued *queued = &transaction->commands[i];
+
+        if (queued->away_ns >= worker->notable_ns)
+            gf_notice_slow(transaction->conn, queued->command, queued->words, queued->words_count,
+                           queued->away_ns);
+    }
+    gf_notice_slow(transaction->conn, transaction->exec, transaction->exec_word, 1,
+                   transaction->duration_ns);
+}
+
 static void transaction_done(struct gf_worker *worker, struct gf_errand *errand)
 {
     struct gf_transaction *transaction = transaction_of(errand);
     struct gf_conn *conn = transaction->conn;
 
-    show(conn, transaction->exec, &GF_BYTES("EXEC"), 1);
+    transaction_book(worker, transaction);
+    show(conn, transaction->exec, transaction->exec_word, 1);
     transaction_free(worker, transaction);
     gf_conn_unpin(conn);
 }
@@ -522,7 +560,8 @@ static void answer_error(struct gf_conn *conn, const struct gf_command *exec,
     else
         gf_reply_error(&conn->reply, message);
     gf_session_end_reply(conn, exec);
-    show(conn, exec, &GF_BYTES("EXEC"), 1);
+    gf_timing_book(conn->worker, exec, 0);
+    show(conn, exec, conn->transaction->exec_word, 1);
     gf_transaction_end(conn);
 }
 
@@ -548,7 +587,7 @@ static void exec_start(struct gf_conn *conn, const struct gf_command *exec, stru
         start_on_one_core(conn, request, plan);
 }
 
-bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec)
+bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec, struct gf_bytes word)
 {
     struct gf_worker *worker = conn->worker;
     struct gf_transaction *transaction = conn->transaction;
@@ -556,6 +595,8 @@ bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec)
     struct gf_plan plan;
     struct gf_link *link;
 
+    if (!transaction->exec_word)
+        transaction->exec_word = gf_words_copy(&word, 1);
     if (transaction->broken) {
         answer_error(conn, exec, GF_MSG_EXEC_ABORTED);
         return true;
@@ -573,9 +614,5 @@ bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec)
     else
         exec_start(conn, exec, &plan);
     gf_plan_deinit(&plan);
-    if (started) {
-        worker->counters.commands_processed++;
-        gf_worker_stats_of(worker, exec)->calls++;
-    }
     return started;
 }

@@ -48,6 +48,7 @@ struct gf_queued {
     const struct gf_command *command;
     struct gf_bytes *words; /* with their bytes in one block; owned */
     uint32_t words_count;
+    uint64_t away_ns; /* how long it ran on another core, if it was timed on its own */
 };
 
 /* The connection's until EXEC, then its request's; made and freed on the home core, run where the
@@ -57,20 +58,22 @@ struct gf_transaction {
     struct gf_queued *commands; /* owned                                                  */
     uint32_t commands_count;
     uint32_t commands_capacity;
-    size_t size;                /* bytes of their words                                   */
-    uint32_t flags;             /* enum gf_command_flag of any of them                    */
-    bool broken;                /* a command was refused                                  */
+    size_t size;    /* bytes of their words                                   */
+    uint32_t flags; /* enum gf_command_flag of any of them                    */
+    bool broken;    /* a command was refused                                  */
     /* From EXEC on: */
-    struct gf_conn *conn;       /* pinned; used at home only                              */
+    struct gf_conn *conn;          /* pinned; used at home only                              */
     const struct gf_command *exec; /* its row                                             */
-    struct gf_list watches;     /* gf_watch.link: were the connection's                   */
-    uint32_t next;              /* command that runs next                                 */
+    struct gf_bytes *exec_word;    /* as the client spelled it; owned                        */
+    uint64_t duration_ns;          /* of its commands so far                                 */
+    struct gf_list watches;        /* gf_watch.link: were the connection's                   */
+    uint32_t next;                 /* command that runs next                                 */
     bool begun;
-    uint32_t db;                /* as selected by the commands so far                     */
+    uint32_t db; /* as selected by the commands so far                     */
     uint8_t resp;
-    struct gf_sheet *sheets;    /* of one core, in slices: go to the log in the end; owned */
-    uint16_t *all;              /* every partition, for commands over all; or NULL; owned */
-    struct gf_op resume;        /* goes on after a command that asked other cores         */
+    struct gf_sheet *sheets; /* of one core, in slices: go to the log in the end; owned */
+    uint16_t *all;           /* every partition, for commands over all; or NULL; owned */
+    struct gf_op resume;     /* goes on after a command that asked other cores         */
 };
 
 /* gf_transaction_begin - MULTI. */
@@ -101,9 +104,10 @@ bool gf_transaction_is_exec(const struct gf_command *command);
 
 /* gf_transaction_exec - EXEC of a connection in MULTI with nothing outstanding.
  *
+ * word       the name of the command as the client sent it, for monitors
  * Returns    false: not now; it must come again
  */
-bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec);
+bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec, struct gf_bytes word);
 
 /* gf_transaction_resume - the connection's command that asked other cores has been answered. */
 void gf_transaction_resume(struct gf_conn *conn);

@@ -143,6 +143,59 @@ class Figures(InfoCase):
         self.assertEqual(self.figure("dump_payload_sanitizations"), 1)
 
 
+class Commands(InfoCase):
+    """A command is counted and logged after it has run."""
+
+    def stats(self, name):
+        pairs = (pair.split("=") for pair in self.info()[f"cmdstat_{name}"].split(","))
+        return {field: float(value) for field, value in pairs}
+
+    def slowlog(self):
+        """The commands in it, oldest first."""
+        entries = plain(self.client.call("SLOWLOG", "GET", -1))
+        return [b" ".join(entry[3]).decode() for entry in reversed(entries)]
+
+    def log_slower_than(self, time_us):
+        self.check(OK, "CONFIG", "SET", "slowlog-log-slower-than", time_us)
+
+    def test_resetstat_is_counted_and_info_not_yet(self):
+        self.assertEqual(list(self.info("commandstats")), ["cmdstat_config|resetstat"])
+        self.check(OK, "CONFIG", "RESETSTAT")
+        self.assertEqual(plain(self.client.call("LATENCY", "HISTOGRAM"))[::2],
+                         [b"config|resetstat"])
+
+    def test_the_slow_log_follows_the_new_settings(self):
+        self.log_slower_than(-1)
+        self.check(OK, "SLOWLOG", "RESET")
+        self.log_slower_than(0)
+        self.assertEqual(self.slowlog(), ["CONFIG SET slowlog-log-slower-than 0"])
+        self.check(OK, "SLOWLOG", "RESET")
+        self.check(number(1), "SLOWLOG", "LEN")
+        self.log_slower_than(-1)
+        self.assertEqual(self.slowlog(), ["SLOWLOG RESET", "SLOWLOG LEN"])
+
+    def test_exec_takes_the_time_of_its_commands(self):
+        self.client.pipeline([("MULTI",), ("DEBUG", "SLEEP", 0.01), ("EXEC",),
+                              ("MULTI",), ("NOSUCH",), ("EXEC",)])
+        stats = self.stats("exec")
+        self.assertEqual((stats["calls"], stats["failed_calls"]), (2, 1))
+        self.assertGreaterEqual(stats["usec"], 10000)
+        self.assertIn("latency_percentiles_usec_exec", self.info())
+
+    def test_commands_of_a_transaction_are_logged_from_any_core(self):
+        self.log_slower_than(0)
+        for key in "abcdefgh":
+            self.client.pipeline([("SLOWLOG", "RESET"), ("MULTI",), ("INCR", key), ("EXEC",)])
+            self.assertEqual(self.slowlog(), ["SLOWLOG RESET", "MULTI", f"INCR {key}"])
+
+    def test_monitors_see_exec_as_it_was_spelled(self):
+        monitor = self.connect()
+        self.check(OK, "MONITOR", client=monitor)
+        self.client.pipeline([("multi",), ("exec",), ("multi",), ("nosuch",), ("Exec",)])
+        self.assertEqual([monitor.read().value.split(b'"')[1] for _ in range(4)],
+                         [b"multi", b"exec", b"multi", b"Exec"])
+
+
 class Restart(InfoCase):
     def restart(self):
         self.server.end()

@@ -34,7 +34,7 @@ static void add(uint64_t id, const struct gf_bytes *words, uint32_t count)
         .words_count = count,
     };
 
-    gf_slowlog_add(&slowlog, &event, 3);
+    gf_slowlog_add(&slowlog, gf_slowlog_entry_create(&event), 3);
 }
 
 static const struct gf_slowlog_entry *newest(void)
