@@ -39,7 +39,7 @@ struct gf_value;
     X(GF_ASKING, 11, "asking")                                                                     \
     X(GF_FAST, 12, "fast")                                                                         \
     X(GF_NO_AUTH, 13, "no_auth")                                                                   \
-    X(GF_MAY_REPLICATE, 14, "may_replicate")                                                       \
+    X(GF_MAY_REPLICATE, 14, "") /* CLIENT PAUSE WRITE holds it, though it changes no key */        \
     X(GF_NO_MULTI, 15, "no_multi")                                                                 \
     X(GF_MOVABLE, 16, "movablekeys")                                                               \
     X(GF_ALLOW_BUSY, 17, "allow_busy")                                                             \
@@ -53,8 +53,8 @@ struct gf_value;
     X(GF_POSTPONES, 25, "") /* GF_SLICED, several keys: calls gf_exec_is_long all the same */      \
     X(GF_SEEDED, 26, "")    /* writes what chance decides: x->seed goes to the log */              \
     X(GF_TWO_DATABASES, 27, "") /* MOVE: changes its one key in another database, too */           \
-    X(GF_LOOKS_UP, 28, "")  /* writes what it reads of its keys: they are hits or misses */        \
-    X(GF_DISABLED, 29, "")  /* set by gf_registry_disable: only the log may run it */
+    X(GF_LOOKS_UP, 28, "")      /* writes what it reads of its keys: they are hits or misses */    \
+    X(GF_DISABLED, 29, "")      /* set by gf_registry_disable: only the log may run it */
 
 enum gf_command_flag {
 #define GF_COMMAND_FLAG(flag, bit, name) flag = 1u << (bit),

@@ -40,13 +40,14 @@ static void background_work_done(struct gf_op *op, int result)
     struct gf_worker *worker = background->worker;
     uint64_t end_ns = gf_core_clock_ns(worker->core) + GF_BACKGROUND_SLICE_NS;
     uint64_t expired = worker->counters.keys_expired;
+    bool paused = (worker->attention & GF_ATTENTION_PAUSE) != 0; /* the data must not change */
     bool pressed;
 
     (void)result; /* always GF_OK */
     if (worker->durable.journal && !worker->durable.open)
         return; /* its partitions are not what they will be */
     /* A core that serves early must not evict its keys for those that others still read. */
-    pressed = !gf_loading_is_on(worker) && gf_maxmemory_make_room_ahead(worker, end_ns);
+    pressed = !paused && !gf_loading_is_on(worker) && gf_maxmemory_make_room_ahead(worker, end_ns);
     if (pressed)
         background->round_idle = 0;
     while (background->round_idle < worker->owned_count) {
@@ -55,7 +56,7 @@ static void background_work_done(struct gf_op *op, int result)
 
         if (partition) {
             more |= gf_partition_work(partition, PARTITION_BUDGET);
-            more |= !background->expire_paused && gf_expiry_slice(worker, partition);
+            more |= !paused && !background->expire_paused && gf_expiry_slice(worker, partition);
         }
         background->round_idle = more ? 0 : background->round_idle + 1;
         if (gf_core_clock_ns(worker->core) >= end_ns) {

@@ -1,4 +1,5 @@
-/* CLIENT PAUSE on one core: requests that it applies to wait until it is over. */
+/* CLIENT PAUSE on one core: requests that it applies to wait until it is over. So do expiry and
+ * eviction in the background. */
 #pragma once
 
 #include <stdbool.h>

@@ -185,7 +185,7 @@ static uint32_t no_keys(const struct gf_bytes *words, uint32_t count, uint32_t *
 
 /* clang-format off */
 #define SUBSCRIBE_FLAGS (GF_HOME | GF_PUBSUB | GF_NOSCRIPT | GF_LOADING_OK | GF_STALE_OK)
-#define PUBLISH_FLAGS (GF_HOME | GF_PUBSUB | GF_LOADING_OK | GF_STALE_OK | GF_FAST)
+#define PUBLISH_FLAGS (GF_HOME | GF_PUBSUB | GF_LOADING_OK | GF_STALE_OK | GF_FAST | GF_MAY_REPLICATE)
 
 static const struct gf_key_spec shard_one[] = {
     {.flags = GF_KEY_NOT_KEY, .begin_index = 1, .step = 1},

@@ -3,6 +3,7 @@
 
 import os
 import sys
+import time
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
@@ -194,6 +195,34 @@ class Commands(InfoCase):
         self.client.pipeline([("multi",), ("exec",), ("multi",), ("nosuch",), ("Exec",)])
         self.assertEqual([monitor.read().value.split(b'"')[1] for _ in range(4)],
                          [b"multi", b"exec", b"multi", b"Exec"])
+
+
+class Pause(InfoCase):
+    def test_a_pause_of_writes_holds_messages(self):
+        held = ([("PUBLISH", "c", "m")], [("SPUBLISH", "c", "m")], [("PFCOUNT", "h")],
+                [("DEL", "k")], [("MULTI",), ("PUBLISH", "c", "m"), ("EXEC",)])
+        clients = [self.connect() for _ in held]
+        for client, requests in zip(clients, held):
+            client.pipeline(requests[:-1])
+        self.check(OK, "CLIENT", "PAUSE", 10**6, "WRITE")
+        for client, requests in zip(clients, held):
+            client.send(*requests[-1])
+        self.wait_for("blocked_clients", len(held))
+        self.check(OK, "CLIENT", "UNPAUSE")
+        self.assertEqual([plain(client.read()) for client in clients], [0, 0, 0, 0, [0]])
+        self.assertEqual(self.figure("blocked_clients"), 0)
+
+    def test_no_key_is_expired_or_evicted_meanwhile(self):
+        self.check(OK, "DEBUG", "SET-ACTIVE-EXPIRE", 0)
+        self.fill(20, "PX", 1)
+        self.check(OK, "CLIENT", "PAUSE", 10**6, "WRITE")
+        self.check(OK, "DEBUG", "SET-ACTIVE-EXPIRE", 1)
+        self.check(OK, "CONFIG", "SET", "maxmemory-policy", "allkeys-random", "maxmemory", 1)
+        time.sleep(0.6)   # longer than between two rounds of the background
+        self.check(number(20), "DBSIZE")
+        self.check(OK, "CONFIG", "SET", "maxmemory", 0)
+        self.check(OK, "CLIENT", "UNPAUSE")
+        self.wait_for("expired_keys", 20)
 
 
 class Restart(InfoCase):
