@@ -149,6 +149,12 @@ Test(command, getkeysandflags)
         {"COMMAND GETKEYSANDFLAGS set a 1", "*1\r\n*2\r\n$1\r\na\r\n*2\r\n+OW\r\n+update"},
         {"COMMAND GETKEYSANDFLAGS set a 1 NX GET",
          "*1\r\n*2\r\n$1\r\na\r\n*3\r\n+RW\r\n+access\r\n+update"},
+        {"COMMAND GETKEYSANDFLAGS sort a BY w STORE b",
+         "*2\r\n*2\r\n$1\r\na\r\n*2\r\n+RO\r\n+access\r\n*2\r\n$1\r\nb\r\n*2\r\n+OW\r\n+update"},
+        {"COMMAND GETKEYSANDFLAGS georadius a 0 0 1 m STORE b",
+         "*2\r\n*2\r\n$1\r\na\r\n*2\r\n+RO\r\n+access\r\n*2\r\n$1\r\nb\r\n*2\r\n+OW\r\n+update"},
+        {"COMMAND GETKEYSANDFLAGS zunionstore a 1 b",
+         "*2\r\n*2\r\n$1\r\na\r\n*2\r\n+OW\r\n+update\r\n*2\r\n$1\r\nb\r\n*2\r\n+RO\r\n+access"},
         {"COMMAND GETKEYSANDFLAGS lcs a b LEN",
          "*2\r\n*2\r\n$1\r\na\r\n*2\r\n+RO\r\n+access\r\n*2\r\n$1\r\nb\r\n*2\r\n+RO\r\n+access"});
 }
