@@ -8,6 +8,7 @@
 
 #include "core/assert.h"
 #include "core/hash.h"
+#include "modules/hashes.h"
 #include "modules/keyspace.h"
 #include "modules/place.h"
 #include "modules/registry.h"
@@ -20,8 +21,11 @@ struct digest {
 };
 
 static uint64_t value_digest(const struct gf_type *type, const struct gf_object *object,
-                             uint64_t seed)
+                             uint64_t seed, uint64_t now_ms)
 {
+    /* Whether an expired field is still in memory depends on the background. */
+    if (type->id == GF_TYPE_HASH)
+        return gf_hash_digest(object, seed, now_ms);
     if (type->digest)
         return type->digest(object, seed);
     if ((object->flags & GF_OBJECT_POINTER) != 0)
@@ -33,7 +37,8 @@ static uint64_t value_digest(const struct gf_type *type, const struct gf_object 
 }
 
 /* Type, value and expiry. */
-static struct digest object_digest(const struct gf_type *type, const struct gf_object *object)
+static struct digest object_digest(const struct gf_type *type, const struct gf_object *object,
+                                   uint64_t now_ms)
 {
     struct digest digest;
     uint64_t expire_ms = gf_object_expire_ms(object);
@@ -41,7 +46,7 @@ static struct digest object_digest(const struct gf_type *type, const struct gf_o
     for (uint64_t i = 0; i < DIGEST_WORDS; i++) {
         uint64_t seed = gf_hash64(&expire_ms, sizeof(expire_ms), i << 8 | type->id);
 
-        digest.words[i] = value_digest(type, object, seed);
+        digest.words[i] = value_digest(type, object, seed, now_ms);
     }
     return digest;
 }
@@ -67,6 +72,7 @@ static void reply_digest(struct gf_reply *reply, const struct digest *digest)
 struct digest_walk {
     const struct gf_type *const *types;
     uint64_t db;
+    uint64_t now_ms;
     struct digest sum;
 };
 
@@ -74,31 +80,31 @@ static void digest_visit(void *context, struct gf_object *object)
 {
     struct digest_walk *walk = context;
     struct gf_bytes key = gf_object_key(object);
-    struct digest digest = object_digest(walk->types[gf_object_type(object)], object);
+    struct digest digest = object_digest(walk->types[gf_object_type(object)], object, walk->now_ms);
 
     for (int i = 0; i < DIGEST_WORDS; i++)
         walk->sum.words[i] ^= gf_hash64(key.data, key.size, digest.words[i] + walk->db);
 }
 
-static void digest_keyspace(struct gf_keyspace *keyspace, uint64_t now_ms, struct digest_walk *walk)
+static void digest_keyspace(struct gf_keyspace *keyspace, struct digest_walk *walk)
 {
     uint64_t cursor = 0;
 
     do {
-        cursor = gf_keyspace_scan(keyspace, cursor, UINT32_MAX, now_ms, digest_visit, walk);
+        cursor = gf_keyspace_scan(keyspace, cursor, UINT32_MAX, walk->now_ms, digest_visit, walk);
     } while (cursor != 0);
 }
 
 static void debug_digest(struct gf_exec *x)
 {
-    struct digest_walk walk = {.types = gf_registry_types(x->registry)};
+    struct digest_walk walk = {.types = gf_registry_types(x->registry), .now_ms = x->now_ms};
 
     for (uint32_t db = 0; db < x->space->databases; db++) {
         struct gf_keyspace *keyspace;
 
         walk.db = db;
         for (uint32_t i = 0; (keyspace = x->space->at(x->space, db, i)) != NULL; i++)
-            digest_keyspace(keyspace, x->now_ms, &walk);
+            digest_keyspace(keyspace, &walk);
     }
     reply_digest(x->reply, &walk.sum);
 }
@@ -113,7 +119,7 @@ static void debug_digest_value(struct gf_exec *x)
         struct digest digest = {{0}};
 
         if (object != NULL)
-            digest = object_digest(gf_place_type(&place, object), object);
+            digest = object_digest(gf_place_type(&place, object), object, x->now_ms);
         reply_digest(x->reply, &digest);
     }
 }

@@ -75,13 +75,14 @@ static const void *hash_prefetch(const void *value, struct gf_bytes element, uin
 }
 
 /* The sum over all fields: neither form nor order matters. */
-static uint64_t hash_digest(const struct gf_object *object, uint64_t seed)
+uint64_t gf_hash_digest(const struct gf_object *object, uint64_t seed, uint64_t now_ms)
 {
     struct gf_hash_walk walk;
     struct gf_dict_entry entry;
     uint64_t sum = 0;
 
     gf_hash_walk_all(&walk, object);
+    walk.now_ms = now_ms;
     while (gf_hash_walk_next(&walk, &entry)) {
         char text[GF_PACKED_TEXT_MAX];
         struct gf_bytes field = gf_packed_text(&entry.key, text);
@@ -92,6 +93,11 @@ static uint64_t hash_digest(const struct gf_object *object, uint64_t seed)
         sum += gf_hash64(&entry.expire_ms, sizeof(entry.expire_ms), hash);
     }
     return sum;
+}
+
+static uint64_t hash_digest(const struct gf_object *object, uint64_t seed)
+{
+    return gf_hash_digest(object, seed, 0);
 }
 
 /* Saving: the encoding; then a dict, or the number of fields, and each with its value and, when the

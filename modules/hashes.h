@@ -133,3 +133,6 @@ bool gf_hash_read_when(struct gf_exec *x, struct gf_bytes word, int64_t unit_ms,
 /* gf_hash_read_fields - FIELDS, how many, and that many words behind it: the cursor is at the first
  * then. number_error: when that is no number, or too small. */
 bool gf_hash_read_fields(struct gf_exec *x, enum gf_message_id number_error);
+
+/* gf_hash_digest - gf_type.digest of the fields that have not expired at now_ms. */
+uint64_t gf_hash_digest(const struct gf_object *object, uint64_t seed, uint64_t now_ms);

@@ -375,6 +375,7 @@ static uint64_t digest_entry(uint64_t digest, struct gf_stream_entry *entry)
     return digest;
 }
 
+/* A consumer's seen_ms is left out: a read that finds nothing sets it, and is not logged. */
 static uint64_t digest_group(uint64_t digest, const struct gf_stream_group *group)
 {
     struct gf_id_cursor cursor = {.leaf = group->pending.first};
@@ -385,10 +386,9 @@ static uint64_t digest_group(uint64_t digest, const struct gf_stream_group *grou
     digest = gf_hash64(&group->entries_read, sizeof(group->entries_read), digest);
     for (uint32_t i = 0; i < group->consumers_count; i++) {
         const struct gf_stream_consumer *consumer = group->consumers[i];
-        uint64_t times[2] = {consumer->seen_ms, (uint64_t)consumer->active_ms};
 
         digest = gf_hash64(consumer->name, consumer->name_size, digest);
-        digest = gf_hash64(times, sizeof(times), digest);
+        digest = gf_hash64(&consumer->active_ms, sizeof(consumer->active_ms), digest);
     }
     while ((pending = gf_id_cursor_at(&group->pending, cursor)) != NULL) {
         uint64_t facts[] = {pending->id.ms, pending->id.seq, pending->delivery_ms,

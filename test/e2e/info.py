@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""INFO and MEMORY STATS have every field of Redis 7.2, and the figures follow what happens."""
+"""What the server reports about itself: the fields of INFO and MEMORY STATS, figures that follow
+what happens, the statistics of commands, and DEBUG DIGEST."""
 
 import os
 import sys
@@ -21,6 +22,11 @@ class InfoCase(ServerCase):
         super().setUp()
         self.wait_for("lazyfree_pending_objects", 0)
         self.check(OK, "CONFIG", "RESETSTAT")
+
+    def restart(self):
+        self.server.end()
+        self.server.restart(*self.options)
+        self.client = self.connect()
 
     def figure(self, name):
         return float(self.info()[name])
@@ -226,11 +232,6 @@ class Pause(InfoCase):
 
 
 class Restart(InfoCase):
-    def restart(self):
-        self.server.end()
-        self.server.restart(*self.options)
-        self.client = self.connect()
-
     def test_keys_of_the_last_load(self):
         self.fill(10, "PX", 1)
         self.wait_for("expired_keys", 10)
@@ -239,6 +240,31 @@ class Restart(InfoCase):
         self.assertEqual(self.figure("rdb_last_load_keys_loaded"), 300)
         self.assertEqual(self.figure("rdb_last_load_keys_expired"), 10)
         self.assertEqual(self.figure("rdb_changes_since_last_save"), 0)
+
+
+class Digest(InfoCase):
+    """DEBUG DIGEST depends on nothing that the log does not hold."""
+
+    def test_reads_of_a_group_that_find_nothing(self):
+        read = ("XREADGROUP", "GROUP", "g", "c")
+        self.client.pipeline([("XGROUP", "CREATE", key, "g", "$", "MKSTREAM") for key in "ab"])
+        for words in ((*read, "STREAMS", "a", "b", ">", ">"), ("XADD", "a", "*", "f", "v"),
+                      (*read, "STREAMS", "a", "b", ">", ">"), ("XAUTOCLAIM", "b", "g", "c", 0, 0),
+                      (*read, "BLOCK", 1, "STREAMS", "b", ">"), (*read, "STREAMS", "a", ">")):
+            time.sleep(0.002)
+            self.assertFalse(self.client.call(*words).is_error(), words)
+        digest = self.client.call("DEBUG", "DIGEST")
+        self.restart()
+        self.check(digest, "DEBUG", "DIGEST")
+
+    def test_expired_fields_that_are_still_in_memory(self):
+        self.check(OK, "DEBUG", "SET-ACTIVE-EXPIRE", 0)
+        for key, value in (("small", "v"), ("large", "v" * 1000)):
+            self.client.call("HSET", key, "stays", value)
+            digest = self.client.call("DEBUG", "DIGEST")
+            self.check(number(1), "HSETEX", key, "PX", 1, "FIELDS", 1, "goes", value)
+            self.assertTrue(eventually(lambda: self.client.call("HLEN", key) == number(1)))
+            self.check(digest, "DEBUG", "DIGEST")
 
 
 class Save(InfoCase):
