@@ -39,3 +39,7 @@ add_test(NAME soak COMMAND ${GF_PYTHON} ${CMAKE_SOURCE_DIR}/tools/soak --build $
 add_test(NAME soak_tells_failures COMMAND ${GF_PYTHON} ${CMAKE_SOURCE_DIR}/test/tools/soak_test.py
                                           ${CMAKE_BINARY_DIR})
 set_tests_properties(soak soak_tells_failures PROPERTIES LABELS once TIMEOUT 120)
+
+add_test(NAME build_and_install COMMAND ${GF_PYTHON} ${CMAKE_SOURCE_DIR}/test/tools/build_test.py
+                                        ${CMAKE_BINARY_DIR})
+set_tests_properties(build_and_install PROPERTIES LABELS once TIMEOUT 120)

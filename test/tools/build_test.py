@@ -1,0 +1,64 @@
+#!/usr/bin/python3
+"""Building and installing as a user does it.
+
+    test/tools/build_test.py BUILD_DIRECTORY
+"""
+import json
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+
+# A project that is quick to build, with the targets that the scripts ask for.
+SMALL_PROJECT = """
+cmake_minimum_required(VERSION 3.25)
+project(small C)
+add_executable(gofish main.c)
+add_executable(inspect main.c)
+set_target_properties(inspect PROPERTIES RUNTIME_OUTPUT_DIRECTORY tools)
+"""
+ECHO = "#include <stdio.h>\nint main(int count, char **words) { puts(words[count - 1]); }\n"
+
+
+def run(*words, check=True):
+    return subprocess.run(words, capture_output=True, text=True, check=check)
+
+
+class Build(unittest.TestCase):
+    def setUp(self):
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def test_all_programs_are_installed(self):
+        run("cmake", "--install", sys.argv[1], "--component", "program", "--prefix", self.folder)
+        for name in ("gofish", "rdb-import", "rdb-export", "inspect"):
+            self.assertIn(name, run(self.folder / "bin" / name, "--help").stdout)
+
+    def test_a_plain_build_is_optimised(self):
+        run("cmake", "-S", ROOT, "-B", self.folder, "-G", "Ninja", "-DGF_TESTS=OFF")
+        steps = json.loads((self.folder / "compile_commands.json").read_text())
+        self.assertEqual({"-O3" in step["command"].split() for step in steps}, {True})
+
+    def test_the_scripts_show_that_they_build(self):
+        tools = shutil.copytree(ROOT / "tools", self.folder / "tools", symlinks=True)
+        shutil.copy(ROOT / "CMakePresets.json", self.folder)
+        (tools / "setup").write_text("#!/bin/sh\n")
+        (self.folder / "CMakeLists.txt").write_text(SMALL_PROJECT)
+        (self.folder / "main.c").write_text("#error a mistake\n")
+        failed = run(tools / "run", check=False)
+        self.assertEqual((failed.returncode, failed.stdout), (1, ""))
+        self.assertIn("a mistake", failed.stderr)
+
+        (self.folder / "main.c").write_text(ECHO)
+        for script, target in (("run", "gofish"), ("inspect", "inspect")):
+            first, second = (run(tools / script, "two words") for _ in range(2))
+            self.assertIn(f"building {target}, step 1 of 2", first.stderr)
+            self.assertEqual(first.stdout, "two words\n")
+            self.assertEqual((second.stdout, second.stderr), ("two words\n", ""))
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1])
