@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -19,7 +20,7 @@
 #include "core/error.h"
 
 #define LOG_FILE_MODE 0644
-#define DATE_SIZE 64 /* "2026-11-22 14:53:43.120", and what gcc thinks an int can be */
+#define DATE_SIZE 128 /* "2026-11-22 14:53:43.120+01:00", and what gcc thinks an int can be */
 #define CORE_SIZE 16
 
 /* Where this thread's lines go. Thread-local and not an argument: an event far from any context
@@ -27,9 +28,13 @@
 static _Thread_local struct gf_log *log_here;
 
 const struct gf_option_value gf_log_level_values[] = {
-    {.name = "debug", .value = GF_LOG_DEBUG},     {.name = "verbose", .value = GF_LOG_INFO},
-    {.name = "info", .value = GF_LOG_INFO},       {.name = "notice", .value = GF_LOG_NOTICE},
-    {.name = "warning", .value = GF_LOG_WARNING}, {.name = NULL},
+    {.name = "debug", .value = GF_LOG_DEBUG},
+    {.name = "verbose", .value = GF_LOG_INFO},
+    {.name = "info", .value = GF_LOG_INFO},
+    {.name = "notice", .value = GF_LOG_NOTICE},
+    {.name = "warning", .value = GF_LOG_WARNING},
+    {.name = "nothing", .value = GF_LOG_NOTHING},
+    {.name = NULL},
 };
 
 static int log_file_open(const char *path)
@@ -37,21 +42,27 @@ static int log_file_open(const char *path)
     return open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, LOG_FILE_MODE);
 }
 
-/* The file behind the descriptor is the one of that name. Threads that see it go at the same time
- * each put a descriptor of the same new file there. */
-static void log_follow(const struct gf_log *log)
+static bool is_same_file(const struct stat *a, const struct stat *b)
+{
+    return a->st_ino == b->st_ino && a->st_dev == b->st_dev;
+}
+
+/* Threads that notice the move at the same time open the same new file: no lock is needed. */
+void gf_log_follow(const struct gf_log *log)
 {
     struct stat ours;
-    struct stat named;
+    struct stat other;
     int file;
 
-    if (fstat(log->file, &ours) != 0 ||
-        (stat(log->path, &named) == 0 && named.st_ino == ours.st_ino &&
-         named.st_dev == ours.st_dev))
+    if (!log || !log->file_owned || fstat(log->file, &ours) != 0)
+        return;
+    if (stat(log->path, &other) == 0 && is_same_file(&other, &ours))
         return;
     file = log_file_open(log->path);
     if (file < 0)
         return; /* better where nobody looks than nowhere */
+    if (fstat(STDERR_FILENO, &other) == 0 && is_same_file(&other, &ours))
+        (void)dup2(file, STDERR_FILENO); /* a daemon's panic belongs in the new file, too */
     (void)dup3(file, log->file, O_CLOEXEC);
     (void)close(file);
 }
@@ -60,8 +71,7 @@ static void log_write_file(struct gf_log *log, const char *line, size_t size)
 {
     ssize_t written;
 
-    if (log->file_owned)
-        log_follow(log);
+    gf_log_follow(log);
     do {
         written = write(log->file, line, size);
     } while (written < 0 && errno == EINTR);
@@ -77,6 +87,7 @@ int gf_log_open(struct gf_log *log, const char *path, enum gf_log_level level, u
         if (file < 0)
             return gf_posix_error(errno);
     }
+    tzset(); /* reads the time zone now, so that no core has to */
     *log = (struct gf_log){
         .level = (int)level,
         .wall_us = wall_us,
@@ -127,6 +138,8 @@ static const char *level_name(enum gf_log_level level)
         return "notice";
     case GF_LOG_WARNING:
         return "warning";
+    case GF_LOG_NOTHING:
+        break;
     }
     return "?";
 }
@@ -147,13 +160,14 @@ static void date_format(char *text, uint64_t wall_us)
     time_t seconds = (time_t)(wall_us / 1000000);
     struct tm date;
 
-    if (wall_us == 0 || !gmtime_r(&seconds, &date)) {
+    if (wall_us == 0 || !localtime_r(&seconds, &date)) {
         snprintf(text, DATE_SIZE, "-");
         return;
     }
-    snprintf(text, DATE_SIZE, "%04d-%02d-%02d %02d:%02d:%02d.%03u", date.tm_year + 1900,
-             date.tm_mon + 1, date.tm_mday, date.tm_hour, date.tm_min, date.tm_sec,
-             (unsigned)(wall_us / 1000 % 1000));
+    snprintf(text, DATE_SIZE, "%04d-%02d-%02d %02d:%02d:%02d.%03u%c%02ld:%02ld",
+             date.tm_year + 1900, date.tm_mon + 1, date.tm_mday, date.tm_hour, date.tm_min,
+             date.tm_sec, (unsigned)(wall_us / 1000 % 1000), date.tm_gmtoff < 0 ? '-' : '+',
+             labs(date.tm_gmtoff) / 3600, labs(date.tm_gmtoff) / 60 % 60);
 }
 
 /* Start a line: everything in front of the text. Returns its size. */

@@ -1,16 +1,16 @@
 /* Leveled log lines, one line per event:
  *
- *     4711:2 2026-11-22 14:53:43.120 notice Ready to accept connections
- *     pid:core     UTC               level  text
+ *     4711:2 2026-11-22 14:53:43.120+01:00 notice Ready to accept connections
+ *     pid:core     local time, offset      level  text
  *
  * A line is one write to stderr or to a file opened for appending, so lines of several cores never
  * mix. The date is the clock of the core whose turn it is; threads that are no core (`-` in the
  * place of the core's number) use the time a core logged last.
  *
- * Who rotates logs moves the file away and tells nobody: the next line goes to a new one.
+ * When the file is moved away, the next line or gf_log_follow creates a new one.
  *
  * Libraries return errors; the folders that decide what to do about them log, once. What a client
- * can cause at will is logged through a guard.
+ * can cause at will is logged within a quota.
  */
 #pragma once
 
@@ -28,18 +28,19 @@ enum gf_log_level {
     GF_LOG_INFO,
     GF_LOG_NOTICE,
     GF_LOG_WARNING,
+    GF_LOG_NOTHING, /* for `loglevel` only: no line has this level */
 };
 
 /* Where lines go. Shared by all threads of a node; `level` may change while it is used. */
 struct gf_log {
-    _Atomic int level;           /* enum gf_log_level; lower ones are dropped */
-    _Atomic uint64_t wall_us;    /* Unix time of the last line from a core */
-    int file;                    /* descriptor; its number stays, the file behind it may change */
-    const char *path;            /* of the file; "" for stderr; borrowed */
-    bool file_owned;             /* closed by gf_log_close */
+    _Atomic int level;        /* enum gf_log_level; lower ones are dropped */
+    _Atomic uint64_t wall_us; /* Unix time of the last line from a core */
+    int file;                 /* descriptor; its number stays, the file behind it may change */
+    const char *path;         /* of the file; "" for stderr; borrowed */
+    bool file_owned;          /* closed by gf_log_close */
     /* What writes a finished line; the simulator and tests put their own here. */
     void (*write)(struct gf_log *log, const char *line, size_t size);
-    void *context;               /* for `write` */
+    void *context; /* for `write` */
 };
 
 /* gf_log_open - lines go to the end of the file `path`, or to stderr when it is "".
@@ -49,6 +50,9 @@ struct gf_log {
  * Returns    GF_OK, or as file_open of a driver (the log is then untouched)
  */
 int gf_log_open(struct gf_log *log, const char *path, enum gf_log_level level, uint64_t wall_us);
+
+/* gf_log_follow - creates the file again if it was moved or removed. Any thread; accepts NULL. */
+void gf_log_follow(const struct gf_log *log);
 
 /* gf_log_close - no thread uses it any more. Accepts a zeroed log. */
 void gf_log_close(struct gf_log *log);

@@ -367,15 +367,15 @@ void gf_signals_block(void)
     pthread_sigmask(SIG_BLOCK, &set, NULL);
 }
 
-int gf_signals_wait(void)
+int gf_signals_wait(uint32_t timeout_ms)
 {
+    struct timespec timeout = {.tv_sec = timeout_ms / 1000, .tv_nsec = timeout_ms % 1000 * 1000000};
     sigset_t set;
     int signal_number;
 
     signals_set(&set);
-    for (;;)
-        if (sigwait(&set, &signal_number) == 0)
-            return signal_number;
+    signal_number = sigtimedwait(&set, NULL, &timeout);
+    return signal_number > 0 ? signal_number : 0;
 }
 
 void gf_signals_let_interrupt(void)

@@ -45,9 +45,10 @@ void gf_threads_join(struct gf_thread *threads, uint16_t count);
 uint64_t gf_files_max(void);
 
 /* gf_signals_block - SIGTERM, SIGINT, SIGHUP, SIGPIPE, SIGXFSZ are blocked in this and later
- * threads; gf_signals_wait gives the next of TERM, INT, HUP. On the main thread. */
+ * threads; gf_signals_wait gives the next of TERM, INT, HUP, or 0 if none came in time.
+ * On the main thread. */
 void gf_signals_block(void);
-int gf_signals_wait(void);
+int gf_signals_wait(uint32_t timeout_ms);
 
 /* gf_signals_let_interrupt - from now on SIGINT ends the process at once. */
 void gf_signals_let_interrupt(void);

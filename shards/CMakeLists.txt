@@ -17,6 +17,7 @@ gf_library(shards
   compress.c
   config_command.c
   conn.c
+  conn_log.c
   conn_send.c
   connection.c
   datadir.c
@@ -32,6 +33,7 @@ gf_library(shards
   expiry.c
   footprint.c
   handover.c
+  incident.c
   info_command.c
   info_memory.c
   info_node.c

@@ -5,6 +5,7 @@
 #include "core/core.h"
 #include "shards/client.h"
 #include "shards/conn.h"
+#include "shards/conn_log.h"
 #include "shards/modules.h"
 #include "shards/server.h"
 #include "shards/session.h"
@@ -26,12 +27,15 @@ bool gf_auth_needed(const struct gf_worker *worker)
     return worker->settings.requirepass[0] != '\0';
 }
 
-bool gf_auth_check(struct gf_worker *worker, struct gf_bytes user, struct gf_bytes password)
+bool gf_auth_check(struct gf_conn *conn, struct gf_bytes user, struct gf_bytes password)
 {
+    struct gf_worker *worker = conn->worker;
     bool right = !gf_auth_needed(worker) || password_is(password, worker->settings.requirepass);
 
     right = gf_bytes_equal(user, GF_BYTES("default")) && right;
     worker->counters.passwords_wrong += !right;
+    if (!right) /* without the user name: it may be a password in the wrong place */
+        gf_conn_log(conn, GF_INCIDENT_AUTH_FAILED, "failed to authenticate");
     return right;
 }
 
@@ -108,7 +112,7 @@ static void auth(struct gf_exec *x)
     if (x->args->count == 3)
         user = gf_args_next(x->args);
     password = gf_args_next(x->args);
-    if (!gf_auth_check(session->worker, user, password)) {
+    if (!gf_auth_check(session->conn, user, password)) {
         gf_reply_error(x->reply, GF_MSG_WRONGPASS);
         return;
     }
@@ -141,7 +145,7 @@ static bool hello_auth(struct gf_exec *x)
     struct gf_bytes user = gf_args_next(x->args);
     struct gf_bytes password = gf_args_next(x->args);
 
-    if (!gf_auth_check(session->worker, user, password)) {
+    if (!gf_auth_check(session->conn, user, password)) {
         gf_reply_error(x->reply, GF_MSG_WRONGPASS);
         return false;
     }

@@ -8,6 +8,7 @@
 #include "core/log.h"
 #include "modules/keyspace.h"
 #include "shards/conn.h"
+#include "shards/conn_log.h"
 #include "shards/expiry.h"
 #include "shards/notice.h"
 #include "shards/reclaim.h"
@@ -97,10 +98,10 @@ static void close_stalled(struct gf_worker *worker)
         if (conn->sending && gf_conn_limit_output(conn))
             continue;
         if (half_ns > 0 && gf_conn_stalled(conn, half_ns))
-            gf_conn_close(conn, false);
+            gf_conn_cut_off(conn, GF_INCIDENT_CUT_OFF, "stalled for client-request-timeout");
         else if (idle_ms > 0 && !conn->held && gf_conn_idle_ms(conn) > idle_ms &&
                  conn->requests_count == 0 && !conn->session.monitor && !conn->subscriber)
-            gf_conn_close(conn, false);
+            gf_conn_cut_off(conn, GF_INCIDENT_CLOSED, "idle for longer than timeout");
         if (left > atomic_load_explicit(&worker->conns_count, memory_order_relaxed))
             left = atomic_load_explicit(&worker->conns_count, memory_order_relaxed);
     }
@@ -130,6 +131,16 @@ static void tell_log_time(const struct gf_worker *worker)
         atomic_store_explicit(&log->wall_us, worker->core->wall_us, memory_order_relaxed);
 }
 
+static void log_status(struct gf_worker *worker)
+{
+    if (gf_incident_is_enabled(GF_INCIDENT_STATUS))
+        gf_incident_log(worker, GF_INCIDENT_STATUS,
+                        "status: %u clients and %llu commands on this core, %lld bytes on all",
+                        atomic_load_explicit(&worker->conns_count, memory_order_relaxed),
+                        (unsigned long long)worker->counters.commands_processed,
+                        (long long)gf_server_memory(worker->server));
+}
+
 static void background_tick(struct gf_timer *timer)
 {
     struct gf_background *background = gf_container(timer, struct gf_background, tick);
@@ -143,6 +154,8 @@ static void background_tick(struct gf_timer *timer)
     gf_stats_sample(worker);
     gf_notice_turns(worker);
     tell_log_time(worker);
+    gf_incidents_tick(worker);
+    log_status(worker);
     gf_clock_watch_tick(worker);
     gf_shutdown_poll(worker);
     close_stalled(worker);

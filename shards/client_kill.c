@@ -5,6 +5,7 @@
 #include "shards/ask.h"
 #include "shards/client.h"
 #include "shards/conn.h"
+#include "shards/conn_log.h"
 #include "shards/session.h"
 #include "shards/worker.h"
 
@@ -62,7 +63,7 @@ static void kill_on_core(struct gf_worker *worker, struct gf_ask *ask)
         if (conn == ask->conn)
             slot->self = true;
         else
-            gf_conn_close(conn, false);
+            gf_conn_cut_off(conn, GF_INCIDENT_CLOSED, "CLIENT KILL");
     }
 }
 

@@ -70,6 +70,12 @@ static uint16_t partition_next(const struct gf_worker *worker)
     return oldest;
 }
 
+static void log_rewrite(struct gf_worker *worker, const char *event)
+{
+    gf_incident_log(worker, GF_INCIDENT_REWRITE, "rewrite %s: this core's log has %.1f MiB", event,
+                    (double)gf_journal_size(worker->durable.journal) / (1 << 20));
+}
+
 static void partition_begin(struct gf_worker *worker, uint16_t partition)
 {
     struct gf_compact *compact = &worker->compact;
@@ -81,6 +87,7 @@ static void partition_begin(struct gf_worker *worker, uint16_t partition)
     if (gf_compact_partitions_left(worker) == worker->owned_count) {
         compact->first_mark = compact->mark;
         gf_compact_measure_begin(worker);
+        log_rewrite(worker, compact->asked ? "begins on request" : "begins");
     }
     gf_record_anew(worker, partition);
 }
@@ -286,8 +293,10 @@ static void compact_settled(struct gf_worker *worker, struct gf_settle *settle)
         if (gf_durable_wait(worker, settle))
             return;
     }
-    if (round_is_over(worker))
+    if (round_is_over(worker)) {
         gf_compact_measure_log(worker);
+        log_rewrite(worker, "is done");
+    }
     if (round_is_over(worker) && compact->asked && compact->wanted == 0)
         compact_asked(worker);
     compact->released = false;

@@ -17,6 +17,7 @@
 #include "modules/command.h"
 #include "shards/ask.h"
 #include "shards/conn.h"
+#include "shards/conn_log.h"
 #include "shards/server.h"
 #include "shards/session.h"
 #include "shards/worker.h"
@@ -34,16 +35,21 @@ static const struct gf_option *option_of(struct gf_bytes name)
     return gf_settings_find(name);
 }
 
+static bool option_is_secret(const struct gf_option *row)
+{
+    for (size_t i = 0; i < GF_COUNT(secrets); i++) {
+        if (row == gf_settings_find(gf_bytes_of(secrets[i])))
+            return true;
+    }
+    return false;
+}
+
 bool gf_config_is_secret(const struct gf_command *command, const struct gf_bytes *words,
                          uint32_t index)
 {
     if (index < 3 || strcmp(command->name, "SET") != 0 || !gf_bytes_is(words[0], "CONFIG"))
         return false;
-    for (size_t i = 0; i < GF_COUNT(secrets); i++) {
-        if (gf_bytes_is(words[index - 1], secrets[i]))
-            return true;
-    }
-    return false;
+    return option_is_secret(gf_settings_find(words[index - 1]));
 }
 
 /* ---- CONFIG GET ---------------------------------------------------------------------------- */
@@ -264,6 +270,16 @@ static struct gf_bytes bytes_copy(struct gf_bytes bytes)
     return (struct gf_bytes){.data = copy, .size = bytes.size};
 }
 
+static void log_pair(struct gf_conn *conn, const struct config_pair *pair)
+{
+    struct gf_bytes value = option_is_secret(pair->row) ? GF_BYTES("(redacted)") : pair->value;
+    int size = value.size < GF_LOG_LINE_MAX ? (int)value.size : GF_LOG_LINE_MAX;
+    char name[64];
+
+    gf_conn_log(conn, GF_INCIDENT_CONFIG_SET, "ran CONFIG SET %s '%.*s'",
+                gf_option_public_name(pair->row, name), size, size > 0 ? value.data : "");
+}
+
 static void config_set(struct gf_exec *x)
 {
     struct gf_server *server = gf_session_of(x)->worker->server;
@@ -282,11 +298,13 @@ static void config_set(struct gf_exec *x)
     set->version = atomic_fetch_add(&server->next_setting, 1) + 1;
     set->pairs_count = count;
     set->pairs = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*set->pairs));
-    for (uint32_t i = 0; i < count; i++)
+    for (uint32_t i = 0; i < count; i++) {
         set->pairs[i] = (struct config_pair){
             .row = option_of(x->args->words[2 + 2 * i]),
             .value = bytes_copy(x->args->words[3 + 2 * i]),
         };
+        log_pair(ask->conn, &set->pairs[i]);
+    }
     gf_ask_start(ask);
 }
 

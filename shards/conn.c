@@ -8,6 +8,7 @@
 #include "core/core.h"
 #include "core/error.h"
 #include "shards/background.h"
+#include "shards/conn_log.h"
 #include "shards/dispatch.h"
 #include "shards/handover.h"
 #include "shards/monitor.h"
@@ -149,7 +150,7 @@ static void conn_take_bytes(struct gf_conn *conn, const char *data, size_t size)
         bool more_of_old = conn->in.size > 0;
 
         if (gf_conn_reserve_in(conn, rest.size) != GF_OK) {
-            gf_conn_close(conn, false);
+            gf_conn_cut_off(conn, GF_INCIDENT_CUT_OFF, "input over client-query-buffer-limit");
             return;
         }
         GF_ASSERT(gf_buf_append(&conn->in, rest) == GF_OK);
@@ -319,6 +320,7 @@ static void conn_close_now(struct gf_conn *conn, bool linger)
     struct gf_core *core = conn->worker->core;
 
     GF_ASSERT(conn->state == GF_CONN_OPEN || conn->state == GF_CONN_DRAINING);
+    gf_conn_log(conn, GF_INCIDENT_CONNECTION, "disconnected");
     conn->state = GF_CONN_CLOSING;
     gf_waiters_leave(conn);
     conn_forget_requests(conn);

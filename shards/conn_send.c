@@ -17,6 +17,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/conn.h"
+#include "shards/conn_log.h"
 #include "shards/handover.h"
 #include "shards/worker.h"
 
@@ -44,7 +45,7 @@ bool gf_conn_limit_output(struct gf_conn *conn)
     if ((limit->hard_size > 0 && size > limit->hard_size) ||
         (conn->out_since_ns != 0 && now_ns - conn->out_since_ns > limit->soft_ns)) {
         conn->worker->counters.output_limit_disconnects++;
-        gf_conn_close(conn, false);
+        gf_conn_cut_off(conn, GF_INCIDENT_CUT_OFF, "output over client-output-buffer-limit");
         return true;
     }
     return false;

@@ -11,6 +11,7 @@
 #include "modules/registry.h"
 #include "shards/background.h"
 #include "shards/conn.h"
+#include "shards/conn_log.h"
 #include "shards/handover.h"
 #include "shards/multi.h"
 #include "shards/notice.h"
@@ -328,6 +329,19 @@ static inline void exec_init(struct gf_worker *worker, const struct gf_run *run,
     _Static_assert(sizeof(*x) == 144, "all fields are set above");
 }
 
+/* A flush leaves memory to free, and an operator wants to know who asked for it. */
+static __attribute__((noinline)) void ran_on_all_keys(struct gf_worker *worker,
+                                                      const struct gf_run *run)
+{
+    const char *name = run->command->name;
+    bool is_flush = strcmp(name, "FLUSHALL") == 0 || strcmp(name, "FLUSHDB") == 0;
+
+    gf_background_poke(worker);
+    if (is_flush && run->failure == GF_MSG_NONE && (!run->part || worker->core->id == 0))
+        gf_incident_log(worker, GF_INCIDENT_FLUSH, "client id=%llu db=%u ran %s",
+                        (unsigned long long)run->client, run->db, name);
+}
+
 /* Inlined where runs begin: most of what a run may need is known not to be there in the hot one. */
 static inline __attribute__((always_inline)) void run_command(struct gf_worker *worker,
                                                               struct gf_run *run)
@@ -371,7 +385,7 @@ static inline __attribute__((always_inline)) void run_command(struct gf_worker *
     if (GF_UNLIKELY(run->reply->failed))
         run_failed(worker, run);
     if (GF_UNLIKELY(run->command->flags & GF_ALL_KEYS))
-        gf_background_poke(worker);
+        ran_on_all_keys(worker, run);
 }
 
 void gf_run_command(struct gf_worker *worker, struct gf_run *run)
@@ -632,6 +646,7 @@ static void protocol_error(struct gf_conn *conn)
     gf_stats_count_error(conn->worker, GF_MSG_PROTOCOL);
     if (request)
         gf_dispatch_parked(conn, request);
+    gf_conn_log(conn, GF_INCIDENT_CLOSED, "closed: protocol error: %s", conn->parser.error_text);
     gf_conn_close(conn, true);
 }
 

@@ -4,6 +4,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
+#include "shards/conn_log.h"
 #include "shards/shutdown.h"
 #include "shards/worker.h"
 
@@ -68,6 +69,7 @@ void gf_handover_try(struct gf_conn *conn)
     }
     if (!conn_is_quiet(conn))
         return; /* when its answers are sent */
+    gf_conn_log(conn, GF_INCIDENT_CONNECTION, "moves to core %u", conn->away_core);
     handover = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*handover));
     handover->parcel.message =
         (struct gf_message){.home = worker->core->id, .kind = GF_MESSAGE_HANDOVER};

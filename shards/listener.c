@@ -6,9 +6,9 @@
 
 #include "core/alloc.h"
 #include "core/core.h"
-#include "core/log.h"
 #include "shards/auth.h"
 #include "shards/conn.h"
+#include "shards/conn_log.h"
 #include "shards/server.h"
 #include "shards/stats.h"
 #include "shards/worker.h"
@@ -35,8 +35,9 @@ uint64_t gf_listener_clients_max(const struct gf_worker *worker)
 }
 
 /* It is told why, and closed. */
-static void conn_refuse(struct gf_conn *conn, enum gf_message_id why)
+static void conn_refuse(struct gf_conn *conn, enum gf_message_id why, const char *reason)
 {
+    gf_conn_log(conn, GF_INCIDENT_REFUSED, "refused: %s", reason);
     conn->worker->counters.connections_rejected++;
     gf_reply_error(&conn->reply, why);
     gf_reply_end(&conn->reply);
@@ -55,7 +56,8 @@ static void listener_accept_done(struct gf_op *op, int result)
 
     if (result < 0) {
         if (result != GF_ECANCELED)
-            gf_log_line(GF_LOG_WARNING, "accepting a connection: %s", gf_error_text(result));
+            gf_incident_log(worker, GF_INCIDENT_REFUSED, "accepting a connection: %s",
+                            gf_error_text(result));
         return;
     }
     session.id =
@@ -68,9 +70,11 @@ static void listener_accept_done(struct gf_op *op, int result)
     worker->counters.connections_received++;
     conn = gf_conn_open(worker, result, &session);
     if (clients_of_node(worker->server) > gf_listener_clients_max(worker))
-        conn_refuse(conn, GF_MSG_MAX_CLIENTS);
+        conn_refuse(conn, GF_MSG_MAX_CLIENTS, "maxclients is reached");
     else if (worker->settings.protected_mode && session.authenticated && !gf_auth_is_local(conn))
-        conn_refuse(conn, GF_MSG_PROTECTED);
+        conn_refuse(conn, GF_MSG_PROTECTED, "protected-mode admits only local clients");
+    else
+        gf_conn_log(conn, GF_INCIDENT_CONNECTION, "connected");
 }
 
 static const char *listen_error_text(int error)

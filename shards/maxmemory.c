@@ -240,6 +240,9 @@ static void set_waiting(struct gf_worker *worker, bool is_waiting)
 bool gf_maxmemory_delays(struct gf_worker *worker, bool has_requests)
 {
     set_waiting(worker, worker->maxmemory.is_waiting);
+    if (worker->maxmemory.is_waiting)
+        gf_incident_log(worker, GF_INCIDENT_EVICTION_BEHIND,
+                        "eviction falls behind: writes wait until memory is free");
     return worker->maxmemory.is_waiting ||
            (has_requests && (worker->attention & GF_ATTENTION_MEMORY));
 }
@@ -291,6 +294,7 @@ static enum progress evict(struct gf_worker *worker, int64_t missing, bool is_ur
     if (share == 0 && gf_pressure_ask(worker) && !is_urgent)
         return PROGRESS_LATER;
     if (gf_eviction_step(worker, share > 0 ? share : missing)) {
+        gf_incident_log(worker, GF_INCIDENT_EVICTING, "maxmemory is reached: keys are evicted");
         /* Otherwise a storm of writes could take all that is evicted, for ever. */
         memory->excess = at_least(memory->excess - EXCESS_STEP, 0);
         return PROGRESS_MADE;
@@ -368,9 +372,13 @@ bool gf_maxmemory_admits(struct gf_worker *worker, size_t size)
 {
     /* With no key to evict, it is buffers that fill the memory. To refuse would not empty them, and
      * the next write can evict this one. */
-    return gf_maxmemory_make_room(worker, size) ||
-           (gf_eviction_takes_all(worker) && gf_footprint_fits(worker, size) &&
-            node_memory_of(worker->server, GF_MEMORY_DATA) <= memory_limit(worker));
+    if (gf_maxmemory_make_room(worker, size) ||
+        (gf_eviction_takes_all(worker) && gf_footprint_fits(worker, size) &&
+         node_memory_of(worker->server, GF_MEMORY_DATA) <= memory_limit(worker)))
+        return true;
+    gf_incident_log(worker, GF_INCIDENT_MEMORY_FULL, "maxmemory is reached: writes are refused, %s",
+                    may_evict(worker) ? "no key can be evicted" : "maxmemory-policy is noeviction");
+    return false;
 }
 
 bool gf_maxmemory_make_room_ahead(struct gf_worker *worker, uint64_t end_ns)

@@ -9,6 +9,7 @@
 #include "shards/ask.h"
 #include "shards/auth.h"
 #include "shards/conn.h"
+#include "shards/conn_log.h"
 #include "shards/session.h"
 #include "shards/worker.h"
 
@@ -167,7 +168,7 @@ void gf_monitor_batch_arrive(struct gf_worker *worker, struct gf_monitor_batch *
 
         worker->counters.output_limit_disconnects++;
         gf_monitor_remove(conn);
-        gf_conn_close(conn, false);
+        gf_conn_cut_off(conn, GF_INCIDENT_CUT_OFF, "MONITOR cannot keep up with the commands");
     }
     gf_mesh_return(worker->core, &batch->parcel.message);
 }

@@ -3,6 +3,7 @@
 #include "core/core.h"
 #include "protocol/reply.h"
 #include "shards/conn.h"
+#include "shards/conn_log.h"
 #include "shards/publish.h"
 #include "shards/pubsub.h"
 #include "shards/push.h"
@@ -145,7 +146,7 @@ static void close_subscribers(struct gf_worker *worker)
         if (!conn->subscriber && !conn->tracking)
             continue;
         worker->counters.output_limit_disconnects++;
-        gf_conn_close(conn, false);
+        gf_conn_cut_off(conn, GF_INCIDENT_CUT_OFF, "its core cannot keep up with the messages");
     }
 }
 

@@ -8,6 +8,7 @@
 #include "modules/registry.h"
 #include "shards/auth.h"
 #include "shards/conn.h"
+#include "shards/conn_log.h"
 #include "shards/dispatch.h"
 #include "shards/monitor.h"
 #include "shards/notice.h"
@@ -57,7 +58,7 @@ static enum admission_verdict check_known(struct admission *a)
                               (struct gf_bytes){.data = name, .size = size});
     } else if (gf_bytes_is(a->words[0], "POST") || gf_bytes_is(a->words[0], "Host:")) {
         /* A browser was made to send an HTTP request here; its body may hold commands. */
-        gf_conn_close(a->conn, false);
+        gf_conn_cut_off(a->conn, GF_INCIDENT_CUT_OFF, "it sent an HTTP request");
         return ADMIT_LATER;
     } else {
         gf_reply_error_unknown(a->reply, a->words, a->words_count);

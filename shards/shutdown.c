@@ -13,6 +13,8 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
+#define LOG_FOLLOW_MS 500 /* between two checks whether the log file was moved */
+
 void gf_shutdown_begin(struct gf_server *server)
 {
     if (atomic_exchange(&server->stopping, 1) == 0)
@@ -21,8 +23,12 @@ void gf_shutdown_begin(struct gf_server *server)
 
 void gf_shutdown_wait(struct gf_server *server)
 {
-    while (gf_signals_wait() == SIGHUP)
-        continue; /* a terminal that went away is no reason to stop serving */
+    int signal_number;
+
+    do {
+        signal_number = gf_signals_wait(LOG_FOLLOW_MS);
+        gf_log_follow(server->log);
+    } while (signal_number == 0 || signal_number == SIGHUP);
     atomic_store(&server->stopping, 1);
     gf_log_line(GF_LOG_NOTICE, "stopping: finishing what clients asked");
     gf_daemon_stopping(server->daemon);

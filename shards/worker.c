@@ -314,6 +314,7 @@ void gf_worker_deinit(struct gf_worker *worker)
         return;
     gf_core_assert_here(worker->core->id);
     GF_ASSERT(gf_list_empty(&worker->conns));
+    gf_incidents_stop(worker);
     gf_durable_stop(worker);
     gf_background_destroy(worker->background);
     gf_monitors_deinit(worker);

@@ -18,6 +18,7 @@
 #include "shards/durable.h"
 #include "shards/epoch.h"
 #include "shards/events.h"
+#include "shards/incident.h"
 #include "shards/latency.h"
 #include "shards/listener.h"
 #include "shards/loading.h"
@@ -107,6 +108,7 @@ struct gf_worker {
     struct gf_notify notify;      /* keyspace notifications                           */
     struct gf_pubsub pubsub;      /* subscriptions, and messages for them             */
     struct gf_shutdown shutdown;
+    struct gf_incident_period incidents[GF_INCIDENTS_COUNT];
     struct gf_list corked;      /* gf_conn.cork_link: wait for answers of other cores */
     struct gf_timer cork_timer; /* ... until then                                   */
     struct gf_list outbox;      /* gf_parcel.link: messages the rings had no room for */

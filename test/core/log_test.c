@@ -5,6 +5,7 @@
 #include <criterion/new/assert.h>
 #include <pthread.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -30,6 +31,7 @@ static void lines_write(struct gf_log *log, const char *line, size_t size)
 
 static void setup(void)
 {
+    setenv("TZ", "UTC0", 1);
     cr_assert(eq(int, gf_log_open(&log_used, "", GF_LOG_NOTICE, 0), GF_OK));
     log_used.write = lines_write;
     gf_log_use(&log_used);
@@ -55,7 +57,7 @@ static char *logged(void)
 Test(log, a_line_says_who_when_and_how_bad)
 {
     gf_log_line(GF_LOG_WARNING, "disk %s is %d%% full", "sda", 93);
-    cr_expect(eq(str, logged(), "2 2026-11-22 14:43:43.120 warning disk sda is 93% full\n"));
+    cr_expect(eq(str, logged(), "2 2026-11-22 14:43:43.120+00:00 warning disk sda is 93% full\n"));
 }
 
 /* What nobody asked for costs nothing and is not written. */
@@ -68,7 +70,7 @@ Test(log, lower_levels_are_dropped)
     gf_log_level_set(&log_used, GF_LOG_DEBUG);
     cr_expect(gf_log_enabled(GF_LOG_DEBUG));
     gf_log_line(GF_LOG_DEBUG, "yes");
-    cr_expect(eq(str, logged(), "2 2026-11-22 14:43:43.120 debug yes\n"));
+    cr_expect(eq(str, logged(), "2 2026-11-22 14:43:43.120+00:00 debug yes\n"));
 }
 
 /* A client's name with a line break must not forge a line. */
@@ -76,7 +78,7 @@ Test(log, one_event_is_one_line)
 {
     gf_log_line(GF_LOG_NOTICE, "client %s", "a\nb\x1b[31m\x7f \xc3\xa4");
     cr_expect(eq(str, logged(),
-                 "2 2026-11-22 14:43:43.120 notice client "
+                 "2 2026-11-22 14:43:43.120+00:00 notice client "
                  "a\\x0ab\\x1b[31m\\x7f \xc3\xa4\n"));
 }
 
@@ -109,7 +111,7 @@ Test(log, outside_a_core_the_last_time_seen_is_used)
     (void)logged();
     gf_core_enter(NULL);
     gf_log_line(GF_LOG_NOTICE, "stopping");
-    cr_expect(eq(str, logged(), "- 2026-11-22 14:43:43.120 notice stopping\n"));
+    cr_expect(eq(str, logged(), "- 2026-11-22 14:43:43.120+00:00 notice stopping\n"));
 }
 
 /* Code under test logs without a log. */
@@ -191,7 +193,8 @@ Test(log, lines_of_several_threads_do_not_mix)
         int number;
 
         count +=
-            sscanf(line, "%*d:- 2026-11-22 14:43:43.120 notice a line of some length, number %d",
+            sscanf(line,
+                   "%*d:- 2026-11-22 14:43:43.120+00:00 notice a line of some length, number %d",
                    &number) == 1;
     }
     fclose(file);
