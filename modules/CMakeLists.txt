@@ -1,5 +1,6 @@
 gf_library(modules
-  exec.c registry.c registry_change.c registry_check.c category.c
+  exec.c registry.c registry_change.c registry_check.c
+  registry_rename.c category.c
   command.c command_info.c command_docs.c command_help.c
   access.c block.c column.c dump.c evict.c heap.c keyspace.c object.c packed.c purge.c
   table.c table_size.c table_walk.c walk.c

@@ -5,15 +5,6 @@
 #include "core/assert.h"
 #include "modules/category.h"
 
-/* As clients see them: one that is disabled is none. */
-static const struct gf_command *find_enabled(const struct gf_registry *registry,
-                                             struct gf_bytes name)
-{
-    const struct gf_command *row = gf_registry_find(registry, name);
-
-    return row != NULL && (row->flags & GF_DISABLED) == 0 ? row : NULL;
-}
-
 const struct gf_command *gf_command_find(const struct gf_registry *registry, struct gf_bytes name)
 {
     const char *bar = name.size > 0 ? memchr(name.data, '|', name.size) : NULL;
@@ -21,12 +12,13 @@ const struct gf_command *gf_command_find(const struct gf_registry *registry, str
     struct gf_bytes words[2] = {name};
 
     if (bar == NULL)
-        return find_enabled(registry, name);
+        return gf_registry_find_public(registry, name);
     words[0].size = (size_t)(bar - name.data);
     words[1] = (struct gf_bytes){.data = bar + 1, .size = name.size - words[0].size - 1};
-    container = find_enabled(registry, words[0]);
+    container = gf_registry_find_public(registry, words[0]);
     if (container == NULL || container->subcommands_count == 0)
         return NULL;
+    words[0] = gf_bytes_of(container->name);
     return gf_registry_find_words(registry, words, 2, &container);
 }
 

@@ -54,7 +54,7 @@ struct gf_value;
     X(GF_SEEDED, 26, "")    /* writes what chance decides: x->seed goes to the log */              \
     X(GF_TWO_DATABASES, 27, "") /* MOVE: changes its one key in another database, too */           \
     X(GF_LOOKS_UP, 28, "")      /* writes what it reads of its keys: they are hits or misses */    \
-    X(GF_DISABLED, 29, "")      /* set by gf_registry_disable: only the log may run it */
+    X(GF_DISABLED, 29, "")      /* disabled or renamed: only the log may use its name */
 
 enum gf_command_flag {
 #define GF_COMMAND_FLAG(flag, bit, name) flag = 1u << (bit),

@@ -40,6 +40,19 @@ struct gf_registry *gf_registry_remove(const struct gf_registry *registry,
  * find it. Before others use the registry. Returns false: there is no such command. */
 bool gf_registry_disable(struct gf_registry *registry, struct gf_bytes name);
 
+/* gf_registry_rename - clients must use `new_name` for a command; logs keep its own name. Before
+ * others use the registry.
+ *
+ * Returns    GF_OK, GF_ENOENT (no such command), or GF_EEXIST (another command has the new name)
+ * Owner      `new_name` is borrowed for as long as any registry lives
+ */
+int gf_registry_rename(struct gf_registry *registry, struct gf_bytes name,
+                       struct gf_bytes new_name);
+
+/* gf_registry_find_public - as gf_registry_find, but by the name that clients must use. */
+const struct gf_command *gf_registry_find_public(const struct gf_registry *registry,
+                                                 struct gf_bytes name);
+
 /* gf_registry_find - the row of a command by its name, ignoring case; NULL if unknown. Container
  * commands (CLIENT, OBJECT …) give their own row. Hot: called once per request. */
 const struct gf_command *gf_registry_find(const struct gf_registry *registry, struct gf_bytes name);

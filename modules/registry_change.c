@@ -91,19 +91,3 @@ struct gf_registry *gf_registry_remove(const struct gf_registry *registry,
     }
     return gf_registry_finish(less);
 }
-
-bool gf_registry_disable(struct gf_registry *registry, struct gf_bytes name)
-{
-    for (uint32_t i = 0; i < registry->count; i++) {
-        struct gf_command *row = &registry->rows[registry->tops[i]];
-
-        if (!gf_bytes_is(name, row->name))
-            continue;
-        row->flags |= GF_DISABLED;
-        registry->count--;
-        memmove(&registry->tops[i], &registry->tops[i + 1],
-                (registry->count - i) * sizeof(*registry->tops));
-        return true;
-    }
-    return false;
-}

@@ -23,20 +23,28 @@ struct gf_name_slot {
 
 _Static_assert(sizeof(struct gf_name_slot) == 32, "two slots to a cache line");
 
+/* The name that clients must use for a command. */
+struct gf_rename {
+    struct gf_bytes name; /* borrowed; empty: the command is disabled */
+    const struct gf_command *row;
+};
+
 /* What a registry shares with those that come after it: rows never move and never go. */
 struct gf_registry_rows {
-    uint32_t users;    /* registries */
-    uint32_t count;    /* in use, with subcommands and with what was removed */
+    uint32_t users; /* registries */
+    uint32_t count; /* in use, with subcommands and with what was removed */
     uint32_t capacity;
-    uint32_t built_in; /* modules: the first ones of every registry */
-    struct gf_command *rows; /* owned */
-    uint32_t *containers;    /* owned; by row: its container's, or GF_ROW_NONE */
+    uint32_t built_in;         /* modules: the first ones of every registry */
+    struct gf_command *rows;   /* owned */
+    uint32_t *containers;      /* owned; by row: its container's, or GF_ROW_NONE */
+    struct gf_rename *renames; /* owned; at most one for each row; NULL: none */
+    uint32_t renames_count;
     const struct gf_type *types[GF_TYPES_MAX]; /* a type stays, too: its values wait to be freed */
 };
 
 struct gf_registry {
     struct gf_name_slot *slots; /* owned; 1 << slot_bits of them, 64-byte aligned */
-    uint64_t seed;           /* odd */
+    uint64_t seed;              /* odd */
     uint32_t slot_bits;
     uint32_t count;          /* top-level rows */
     uint32_t *tops;          /* owned; their numbers, in the order of registration */

@@ -89,6 +89,8 @@ static uint64_t reply_setting(struct gf_exec *x, const char *name, const struct 
     char number[GF_SETTINGS_VALUE_SIZE];
     struct gf_bytes asked;
 
+    if (row->offset == offsetof(struct gf_settings, renamed_commands))
+        return 0; /* the new names serve as passwords */
     if (!asked_name(x->args, gf_bytes_of(name), &asked))
         return 0;
     gf_reply_bulk(x->reply, asked);

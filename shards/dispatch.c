@@ -579,6 +579,26 @@ bool gf_dispatch_route(struct gf_conn *conn, const struct gf_ahead *ahead,
     return run_elsewhere(conn, &one, words);
 }
 
+/* The slow path. A renamed command gets its own name back here, so that the log and everything
+ * else behind this point never see the other one. */
+static __attribute__((noinline)) bool
+run_checked(struct gf_conn *conn, const struct gf_ahead *ahead, const struct gf_bytes *words)
+{
+    struct gf_worker *worker = conn->worker;
+    struct gf_ahead renamed;
+
+    if (GF_LIKELY(ahead->command && !(ahead->command->flags & GF_DISABLED)))
+        return gf_session_run(conn, ahead, words);
+    renamed = (struct gf_ahead){
+        .command = gf_registry_find_public(worker->plugins->registry, words[0]),
+        .parsed = ahead->parsed,
+        .offset = ahead->offset,
+    };
+    if (renamed.command)
+        worker->words.items[ahead->parsed.words_first] = gf_bytes_of(renamed.command->name);
+    return gf_session_run(conn, &renamed, words);
+}
+
 /* Runs one parsed request. false: not now; it must be tried again later. */
 static inline bool run_one(struct gf_conn *conn, const struct gf_ahead *ahead,
                            const struct gf_bytes *words)
@@ -590,7 +610,7 @@ static inline bool run_one(struct gf_conn *conn, const struct gf_ahead *ahead,
                     !gf_command_arity_ok(command, ahead->parsed.words_count) ||
                     (command->flags & (GF_HOME | GF_DISABLED)) != 0 ||
                     command->subcommands_count > 0))
-        return gf_session_run(conn, ahead, words);
+        return run_checked(conn, ahead, words);
     conn->session.last_command = command;
     if (GF_LIKELY(ahead->here && gf_locks_free(&worker->locks, ahead->partition))) {
         gf_dispatch_here(conn, ahead, words);

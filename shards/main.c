@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
@@ -14,6 +15,7 @@
 #include "shards/plugin.h"
 #include "shards/server.h"
 
+#define MISTAKES_SIZE 32768 /* some 200 wrong options */
 #define FILES_OF_SERVER 32u
 #define FILES_OF_CORE 32u /* listening sockets, its log, connections that are being refused */
 
@@ -37,6 +39,12 @@ static int print_help(void)
     fputs(text, stdout);
     gf_free(GF_MEMORY_OTHER, text);
     return EXIT_STATUS_OK;
+}
+
+static void print_mistakes(char *lines)
+{
+    while (lines)
+        fprintf(stderr, "gofish: %s\n", strsep(&lines, "\n"));
 }
 
 /* The path of this program, for INFO; empty when the system does not tell. */
@@ -126,6 +134,7 @@ static int run(const struct gf_settings *settings, const char *config_path,
         return EXIT_STATUS_FAILED;
     }
     gf_log_use(&log);
+    gf_settings_log_unknown_variables(environ);
     gf_daemon_start(&start.daemon, (enum gf_supervisor)settings->supervised, settings->daemonize);
     error = gf_server_init(&server, settings, driver, why, sizeof(why));
     if (error == GF_OK) {
@@ -135,6 +144,8 @@ static int run(const struct gf_settings *settings, const char *config_path,
             gf_server_deinit(&server);
     }
     if (error == GF_OK) {
+        if (settings->durability == GF_DURABILITY_NONE)
+            gf_log_line(GF_LOG_NOTICE, "durability is none: no data is read from or kept on disk");
         server.config_path = config_path;
         server.executable = executable_path(executable, sizeof(executable));
         server.system = system_text(system, sizeof(system));
@@ -166,7 +177,7 @@ int main(int argc, char **argv)
     struct gf_settings settings;
     enum gf_settings_action action;
     const char *config_path;
-    char why[512];
+    char why[MISTAKES_SIZE];
     int status = EXIT_STATUS_OK;
 
     gf_daemon_open_streams();
@@ -177,7 +188,7 @@ int main(int argc, char **argv)
         return EXIT_STATUS_FAILED;
     }
     if (gf_settings_load(&settings, &source, &action, &config_path, why, sizeof(why)) != GF_OK) {
-        fprintf(stderr, "gofish: %s\n", why);
+        print_mistakes(why);
         source.driver->ops->destroy(source.driver);
         return EXIT_STATUS_OPTIONS;
     }

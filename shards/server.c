@@ -208,17 +208,43 @@ static struct gf_bytes word_next(struct gf_bytes *rest)
     return word;
 }
 
-/* Clients take them for unknown. Some that Redis has are. */
-static void disable_commands(struct gf_server *server)
+/* Disables the commands that are listed by their own names, or else those listed by other names.
+ * An unknown name is no error: Redis has commands that this server lacks. */
+static void disable_commands(struct gf_server *server, bool by_own_name)
 {
+    struct gf_registry *registry = server->plugins_newest->registry;
     struct gf_bytes rest = gf_bytes_of(server->settings.disabled_commands);
     struct gf_bytes name;
 
     while ((name = word_next(&rest)).size > 0) {
-        if (!gf_registry_disable(server->plugins_newest->registry, name))
+        bool is_own_name = gf_registry_find(registry, name) != NULL;
+
+        if (is_own_name == by_own_name && !gf_registry_disable(registry, name))
             gf_log_line(GF_LOG_NOTICE, "disabled-commands: there is no command %.*s",
                         (int)name.size, name.data);
     }
+}
+
+static int rename_commands(struct gf_server *server, char *ret_why, size_t why_size)
+{
+    struct gf_registry *registry = server->plugins_newest->registry;
+    struct gf_bytes rest = gf_bytes_of(server->settings.renamed_commands);
+    struct gf_bytes name;
+
+    while ((name = word_next(&rest)).size > 0) {
+        struct gf_bytes new_name = word_next(&rest);
+        int error = new_name.size > 0 ? gf_registry_rename(registry, name, new_name) : GF_EINVAL;
+
+        if (error == GF_ENOENT) {
+            gf_log_line(GF_LOG_NOTICE, "rename-command: there is no command %.*s", (int)name.size,
+                        name.data);
+        } else if (error != GF_OK) {
+            snprintf(ret_why, why_size, "rename-command %.*s: the new name is %s", (int)name.size,
+                     name.data, error == GF_EEXIST ? "taken" : "missing");
+            return GF_EINVAL;
+        }
+    }
+    return GF_OK;
 }
 
 int gf_server_load(struct gf_server *server, char *ret_why, size_t why_size)
@@ -237,7 +263,10 @@ int gf_server_load(struct gf_server *server, char *ret_why, size_t why_size)
             error = gf_plugin_set_add(&server->plugins_newest, module, path, ret_why, why_size);
         gf_free(GF_MEMORY_OTHER, path);
     }
-    disable_commands(server);
+    disable_commands(server, true); /* first: their names become free for others */
+    if (error == GF_OK)
+        error = rename_commands(server, ret_why, why_size);
+    disable_commands(server, false);
     server->plugins = server->plugins_newest;
     return error;
 }

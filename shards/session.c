@@ -409,8 +409,6 @@ static void resolve(struct admission *a, const struct gf_ahead *ahead)
     const struct gf_registry *registry = a->worker->plugins->registry;
 
     a->command = ahead->command;
-    if (a->command && (a->command->flags & GF_DISABLED))
-        a->command = NULL;
     if (a->command && a->command->subcommands_count > 0 && a->words_count >= 2)
         a->command = gf_registry_find_words(registry, a->words, a->words_count, &a->container);
 }

@@ -19,21 +19,18 @@ static const struct gf_option_value gf_durability_values[] = {
     {.name = NULL},
 };
 
-/* Redis's words for durability. Nobody need say them: `auto`. */
-enum { GF_AUTO, GF_NO, GF_YES, GF_EVERYSEC, GF_ALWAYS };
-
 static const struct gf_option_value gf_appendonly_values[] = {
-    {.name = "auto", .value = GF_AUTO},
-    {.name = "yes", .value = GF_YES},
-    {.name = "no", .value = GF_NO},
+    {.name = "auto", .value = GF_APPEND_AUTO},
+    {.name = "yes", .value = GF_APPEND_YES},
+    {.name = "no", .value = GF_APPEND_NO},
     {.name = NULL},
 };
 
 static const struct gf_option_value gf_appendfsync_values[] = {
-    {.name = "auto", .value = GF_AUTO},
-    {.name = "everysec", .value = GF_EVERYSEC},
-    {.name = "always", .value = GF_ALWAYS},
-    {.name = "no", .value = GF_NO},
+    {.name = "auto", .value = GF_APPEND_AUTO},
+    {.name = "everysec", .value = GF_APPEND_EVERYSEC},
+    {.name = "always", .value = GF_APPEND_ALWAYS},
+    {.name = "no", .value = GF_APPEND_NO},
     {.name = NULL},
 };
 
@@ -111,6 +108,8 @@ const struct gf_option *gf_settings_rows(size_t *ret_count)
 static const struct gf_settings_alias aliases[] = {
     {.name = "cluster-slave-no-failover", .option = "cluster-replica-no-failover"},
     {.name = "cluster-slave-validity-factor", .option = "cluster-replica-validity-factor"},
+    {.name = "commandlog-execution-slower-than", .option = "slowlog-log-slower-than"},
+    {.name = "commandlog-slow-execution-max-len", .option = "slowlog-max-len"},
     {.name = "hash-max-ziplist-entries", .option = "hash-max-listpack-entries"},
     {.name = "hash-max-ziplist-value", .option = "hash-max-listpack-value"},
     {.name = "list-max-ziplist-size", .option = "list-max-listpack-size"},
@@ -202,14 +201,22 @@ void gf_settings_take_redis_words(struct gf_settings *settings)
 {
     int said = GF_DURABILITY_NONE;
 
-    if (settings->appendonly == GF_YES)
-        said = settings->appendfsync == GF_ALWAYS ? GF_DURABILITY_SYNC : GF_DURABILITY_ASYNC;
+    if (settings->appendonly == GF_APPEND_YES)
+        said = settings->appendfsync == GF_APPEND_ALWAYS ? GF_DURABILITY_SYNC : GF_DURABILITY_ASYNC;
     if (settings->durability == GF_DURABILITY_ASYNC && said == GF_DURABILITY_SYNC)
         settings->durability = GF_DURABILITY_SYNC; /* nobody has said otherwise */
     if (said <= settings->durability) {
-        settings->appendonly = GF_AUTO;
-        settings->appendfsync = GF_AUTO;
+        settings->appendonly = GF_APPEND_AUTO;
+        settings->appendfsync = GF_APPEND_AUTO;
     }
+}
+
+void gf_settings_derive_durability(struct gf_settings *settings, bool saves_nothing)
+{
+    bool keeps_nothing = settings->appendonly == GF_APPEND_NO && saves_nothing;
+
+    settings->durability = keeps_nothing ? GF_DURABILITY_NONE : GF_DURABILITY_ASYNC;
+    gf_settings_take_redis_words(settings);
 }
 
 /* Nobody is told that there is a log, or none, when it is not so. */

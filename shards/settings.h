@@ -22,6 +22,14 @@ struct gf_driver;
 #define GF_ANNOUNCED_HOST_MAX 255 /* bytes: the longest name in the DNS */
 
 enum gf_durability { GF_DURABILITY_NONE, GF_DURABILITY_ASYNC, GF_DURABILITY_SYNC };
+/* Values of appendonly and appendfsync, Redis's words for durability. AUTO: not given. */
+enum gf_append {
+    GF_APPEND_AUTO,
+    GF_APPEND_NO,
+    GF_APPEND_YES,
+    GF_APPEND_EVERYSEC,
+    GF_APPEND_ALWAYS
+};
 enum gf_io_driver { GF_IO_AUTO, GF_IO_URING, GF_IO_EPOLL };
 enum gf_endpoint { GF_ENDPOINT_IP, GF_ENDPOINT_HOSTNAME, GF_ENDPOINT_UNKNOWN };
 enum gf_debug_access { GF_DEBUG_NO, GF_DEBUG_YES, GF_DEBUG_LOCAL };
@@ -81,14 +89,20 @@ struct gf_settings_source {
 /* gf_settings_load - defaults, file, environment, command line, and the checks across options.
  *
  * ret_config_path   --config's argument, or NULL; borrowed from argv
- * ret_why           on failure: one line for people, what is wrong where; at least 512 bytes
+ * ret_why           on failure: one line for each mistake, with its place; at least 512 bytes
  * Returns           GF_OK, or GF_EINVAL
  */
 int gf_settings_load(struct gf_settings *settings, const struct gf_settings_source *source,
                      enum gf_settings_action *ret_action, const char **ret_config_path,
                      char *ret_why, size_t why_size);
 
-/* gf_settings_read - what the text of a config file says, up to the first line that is wrong.
+/* gf_settings_log_unknown_variables - warns of each GOFISH_ variable that names no option. */
+void gf_settings_log_unknown_variables(char **environment);
+
+/* gf_settings_bom_size - bytes of the UTF-8 byte order mark at the start of a file; 0 if none. */
+size_t gf_settings_bom_size(struct gf_bytes text);
+
+/* gf_settings_read - what the text of a config file says, without the lines that are wrong.
  * `driver` reads the files that it includes. Returns GF_OK or GF_EINVAL. */
 int gf_settings_read(struct gf_settings *settings, struct gf_driver *driver, struct gf_bytes text);
 
@@ -109,9 +123,12 @@ int gf_settings_set(struct gf_settings *settings, const struct gf_option *row,
 int gf_settings_check(const struct gf_settings *settings, char *ret_why, size_t why_size);
 
 /* gf_settings_take_redis_words - a redis.conf says in Redis's words what is to be kept: the disk
- * has at least that. It may ask for less than there is, as the one that comes with Redis does; a
- * flag that does is refused. */
+ * has at least that. It may ask for less than there is, as the one that comes with Redis does. */
 void gf_settings_take_redis_words(struct gf_settings *settings);
+
+/* gf_settings_derive_durability - sets a durability that was not given from Redis's words.
+ * saves_nothing: `save ""` was given. */
+void gf_settings_derive_durability(struct gf_settings *settings, bool saves_nothing);
 
 /* gf_settings_value - an option's value as CONFIG GET shows it; in `number` (GF_SETTINGS_VALUE_SIZE
  * bytes) unless it is a text, which is borrowed. */

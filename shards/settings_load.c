@@ -1,11 +1,14 @@
 /* Where options come from at start: the config file, variables, the command line.
  *
  * A line of the file is a name and words, split as a client's inline commands are, which is how
- * Redis reads its own. Most options take one word. A few names are no options: `include` is another
- * file, `rename-command` and `save` are what Redis calls something that is another here.
+ * Redis reads its own. Most options take one word. `include`, `rename-command` and `save` are
+ * directives with rules of their own.
+ *
+ * Loading goes on after a mistake, so that one start reports all of them.
  */
 #include "shards/settings.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -19,16 +22,40 @@
 
 #define VALUE_SHOWN_MAX 64 /* bytes of a wrong value in its error message */
 #define INCLUDES_MAX 16    /* files that include each other, one in the other */
+#define WHY_SIZE 512
+#define MORE_MISTAKES "... and more"
 
-/* What is loaded, and with what. */
 struct loader {
     struct gf_settings *settings;
     struct gf_driver *driver; /* reads files */
+    const char *source;       /* the file or variable that is being read; NULL: the command line */
+    uint32_t line;            /* of that file; 0: it is a variable */
     uint32_t depth;           /* files that are open */
-    char *why;                /* what is wrong */
-    size_t why_size;
-    bool why_has_place; /* it says where, too */
+    bool gave_up;             /* files include each other: no further one is read */
+    bool names_durability;    /* `durability` itself was given */
+    bool saves_nothing;       /* the last `save` was empty */
+    struct gf_buf mistakes;   /* one line for each */
 };
+
+/* Notes a mistake at the place that is being read. */
+static __attribute__((format(printf, 2, 3))) void complain(struct loader *loader,
+                                                           const char *format, ...)
+{
+    char text[WHY_SIZE] = "";
+    va_list args;
+
+    if (loader->line > 0)
+        snprintf(text, sizeof(text), "%s line %u: ", loader->source, loader->line);
+    else if (loader->source)
+        snprintf(text, sizeof(text), "environment %.*s: ", (int)strcspn(loader->source, "="),
+                 loader->source);
+    gf_buf_add_text(&loader->mistakes, loader->mistakes.size > 0 ? "\n" : "");
+    gf_buf_add_text(&loader->mistakes, text);
+    va_start(args, format);
+    vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
+    gf_buf_add_text(&loader->mistakes, text);
+}
 
 /* The words behind a name, on a line or behind a flag. */
 struct values {
@@ -37,25 +64,19 @@ struct values {
 };
 
 /* Sets one row from text, with the option's public name and the text in front of any complaint. */
-static int set_option(struct loader *loader, struct gf_bytes name, struct gf_bytes value)
+static void set_option(struct loader *loader, struct gf_bytes name, struct gf_bytes value)
 {
     const struct gf_option *row = gf_settings_find(name);
     char why[256];
     char public_name[64];
 
-    if (!row) {
-        snprintf(loader->why, loader->why_size, "unknown option '%.*s'; --help lists them",
-                 (int)name.size, name.data);
-        return GF_EINVAL;
-    }
-    if (gf_settings_set(loader->settings, row, value, why, sizeof(why)) != GF_OK) {
-        snprintf(loader->why, loader->why_size, "%s '%.*s': %s%s",
-                 gf_option_public_name(row, public_name),
+    if (!row)
+        complain(loader, "unknown option '%.*s'; --help lists them", (int)name.size, name.data);
+    else if (gf_settings_set(loader->settings, row, value, why, sizeof(why)) != GF_OK)
+        complain(loader, "%s '%.*s': %s%s", gf_option_public_name(row, public_name),
                  (int)(value.size < VALUE_SHOWN_MAX ? value.size : VALUE_SHOWN_MAX), value.data,
                  why, row->type == GF_OPTION_SIZE ? ", for example 512mb" : "");
-        return GF_EINVAL;
-    }
-    return GF_OK;
+    loader->names_durability |= gf_bytes_is(name, "durability");
 }
 
 /* Never without data: a value may be empty. */
@@ -68,9 +89,16 @@ static struct gf_bytes buf_bytes(const struct gf_buf *buf)
 bool gf_settings_takes_words(struct gf_bytes name)
 {
     static const char *const lists[] = {
-        "bind",        "client-output-buffer-limit", "disabled-commands",
-        "load-module", "oom-score-adj-values",       "rename-command",
+        "bind",
+        "client-output-buffer-limit",
+        "disabled-commands",
+        "load-module",
+        "oom-score-adj-values",
+        "rename-command",
+        "renamed-commands",
         "save",
+        "shutdown-on-sigint",
+        "shutdown-on-sigterm",
     };
     const struct gf_option *row = gf_settings_find(name);
 
@@ -82,248 +110,310 @@ bool gf_settings_takes_words(struct gf_bytes name)
 }
 
 /* What an option is set to by these words. */
-static int take_option(struct loader *loader, struct gf_bytes name, struct values values)
+static void take_option(struct loader *loader, struct gf_bytes name, struct values values)
 {
-    bool known = gf_settings_find(name) != NULL;
+    bool has_hashes = gf_bytes_is(name, "user"); /* of passwords: they begin with # */
+    const char *mistake = NULL;
     struct gf_buf text = {0};
-    int error;
 
-    if (known && values.count == 0) {
-        snprintf(loader->why, loader->why_size, "%.*s needs a value", (int)name.size, name.data);
-        return GF_EINVAL;
-    }
-    if (known && values.count > 1 && !gf_settings_takes_words(name)) {
-        snprintf(loader->why, loader->why_size,
-                 "%.*s takes one value; one with spaces must be in quotes", (int)name.size,
-                 name.data);
-        return GF_EINVAL;
-    }
     for (uint32_t i = 0; i < values.count; i++) {
+        if (i > 0 && !has_hashes && values.words[i].size > 0 && values.words[i].data[0] == '#')
+            mistake = "is followed by a comment, which needs a line of its own";
         gf_buf_add_text(&text, i > 0 ? " " : "");
         gf_buf_add(&text, values.words[i]);
     }
-    error = set_option(loader, name, buf_bytes(&text));
+    if (values.count == 0)
+        mistake = "needs a value";
+    else if (!mistake && values.count > 1 && !gf_settings_takes_words(name))
+        mistake = "takes one value; one with spaces must be in quotes";
+    if (mistake && gf_settings_find(name))
+        complain(loader, "%.*s %s", (int)name.size, name.data, mistake);
+    else
+        set_option(loader, name, buf_bytes(&text));
     gf_buf_deinit(&text);
-    return error;
 }
 
-/* `rename-command FLUSHALL ""`: nobody may use it. Another name than none would have to be known to
- * everybody who reads the log. */
-static int take_renamed(struct loader *loader, struct values values)
+/* Adds words to an option whose value is `list` so far. */
+static void extend_option(struct loader *loader, const char *name, const char *list,
+                          struct values values)
 {
-    const char *disabled = loader->settings->disabled_commands;
     struct gf_buf text = {0};
-    int error;
 
-    if (values.count != 2 || values.words[1].size > 0) {
-        snprintf(loader->why, loader->why_size,
-                 "rename-command can only switch a command off: rename-command FLUSHALL \"\"");
-        return GF_EINVAL;
+    gf_buf_add_text(&text, list);
+    for (uint32_t i = 0; i < values.count; i++) {
+        gf_buf_add_text(&text, text.size > 0 ? " " : "");
+        gf_buf_add(&text, values.words[i]);
     }
-    gf_buf_add_text(&text, disabled);
-    gf_buf_add_text(&text, disabled[0] ? " " : "");
-    gf_buf_add(&text, values.words[0]);
-    error = set_option(loader, GF_BYTES("disabled-commands"), buf_bytes(&text));
+    set_option(loader, gf_bytes_of(name), buf_bytes(&text));
     gf_buf_deinit(&text);
-    return error;
 }
 
-static int take_included(struct loader *loader, struct values values);
+static bool is_one_word(struct gf_bytes text)
+{
+    return text.size > 0 && !memchr(text.data, ' ', text.size);
+}
 
-/* A line of a file, or a flag. */
-static int take(struct loader *loader, struct gf_bytes name, struct values values)
+static void take_renamed(struct loader *loader, struct values values)
+{
+    const struct gf_settings *settings = loader->settings;
+    struct values command = {.words = values.words, .count = 1};
+
+    if (values.count == 2 && values.words[1].size == 0)
+        extend_option(loader, "disabled-commands", settings->disabled_commands, command);
+    else if (values.count == 2 && is_one_word(values.words[0]) && is_one_word(values.words[1]))
+        extend_option(loader, "renamed-commands", settings->renamed_commands, values);
+    else
+        complain(loader, "rename-command takes a command and a new name without spaces, or \"\"");
+}
+
+/* The log has each change sooner than any snapshot would. Only "never" makes a difference. */
+static void take_save(struct loader *loader, struct values values)
+{
+    loader->saves_nothing = true;
+    for (uint32_t i = 0; i < values.count; i++) {
+        loader->saves_nothing &= values.words[i].size == 0;
+        if (gf_bytes_match(GF_BYTES("*[^0-9 ]*"), values.words[i], false)) {
+            complain(loader, "save takes numbers of seconds and changes, or \"\"");
+            return;
+        }
+    }
+}
+
+/* CONFIG REWRITE of Redis adds such a line to every file. It restricts nothing. */
+static bool is_unrestricted_default_user(struct values values)
+{
+    static const char *const words[] = {"default", "on", "nopass", "~*", "+@all"};
+    size_t next = 0;
+
+    for (uint32_t i = 0; i < values.count; i++) {
+        struct gf_bytes word = values.words[i];
+
+        if (next < GF_COUNT(words) && gf_bytes_is(word, words[next]))
+            next++;
+        else if (!gf_bytes_is(word, "&*") && !gf_bytes_is(word, "sanitize-payload"))
+            return false;
+    }
+    return next == GF_COUNT(words);
+}
+
+static void take_included(struct loader *loader, struct values values);
+
+/* A line of a file, a variable, or a flag. */
+static void take(struct loader *loader, struct gf_bytes name, struct values values)
 {
     if (gf_bytes_is(name, "save"))
-        return GF_OK; /* when to write a snapshot: the log has each change sooner than that */
-    if (gf_bytes_is(name, "rename-command"))
-        return take_renamed(loader, values);
-    if (gf_bytes_is(name, "include"))
-        return take_included(loader, values);
-    return take_option(loader, name, values);
+        take_save(loader, values);
+    else if (gf_bytes_is(name, "rename-command"))
+        take_renamed(loader, values);
+    else if (gf_bytes_is(name, "include"))
+        take_included(loader, values);
+    else if (!gf_bytes_is(name, "user") || !is_unrestricted_default_user(values))
+        take_option(loader, name, values);
 }
 
 /* ---- the config file ----------------------------------------------------------------------- */
 
 /* One line: "name value", a comment, or nothing. */
-static int take_line(struct loader *loader, struct gf_bytes line)
+static void take_line(struct loader *loader, struct gf_bytes line)
 {
     uint32_t capacity = (uint32_t)(line.size / 2 + 1);
     struct gf_words words = {0};
-    int error = GF_OK;
 
     while (line.size > 0 && memchr(" \t\r", line.data[0], 3)) {
         line.data++;
         line.size--;
     }
     if (line.size == 0 || line.data[0] == '#')
-        return GF_OK;
+        return;
     words.items = gf_alloc(GF_MEMORY_BUFFERS, capacity * sizeof(*words.items));
     words.capacity = capacity;
-    if (!gf_inline_split(line, &words)) {
-        snprintf(loader->why, loader->why_size, "a quote is missing, or one is inside a word");
-        error = GF_EINVAL;
-    } else if (words.count > 0) {
-        error = take(loader, words.items[0],
-                     (struct values){.words = words.items + 1, .count = words.count - 1});
-    }
+    if (!gf_inline_split(line, &words))
+        complain(loader, "a quote is missing, or one is inside a word");
+    else if (words.count > 0)
+        take(loader, words.items[0],
+             (struct values){.words = words.items + 1, .count = words.count - 1});
     gf_words_deinit(&words);
-    return error;
 }
 
-/* All lines of a text, or those up to the first that is wrong; ret_line says how many. */
-static int take_text(struct loader *loader, struct gf_bytes text, uint32_t *ret_line)
+size_t gf_settings_bom_size(struct gf_bytes text)
 {
-    size_t start = 0;
-    int error = GF_OK;
+    return text.size >= 3 && memcmp(text.data, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+}
 
-    for (*ret_line = 0; start < text.size && error == GF_OK; ++*ret_line) {
+static void take_text(struct loader *loader, const char *path, struct gf_bytes text)
+{
+    const char *outer_source = loader->source;
+    uint32_t outer_line = loader->line;
+    size_t start = gf_settings_bom_size(text);
+
+    loader->source = path;
+    loader->depth++;
+    for (loader->line = 1; start < text.size && !loader->gave_up; loader->line++) {
         const char *end = memchr(text.data + start, '\n', text.size - start);
         size_t size = end ? (size_t)(end - (text.data + start)) : text.size - start;
 
-        error = take_line(loader, (struct gf_bytes){.data = text.data + start, .size = size});
+        take_line(loader, (struct gf_bytes){.data = text.data + start, .size = size});
         start += size + 1;
     }
-    return error;
+    loader->depth--;
+    loader->source = outer_source;
+    loader->line = outer_line;
 }
 
 int gf_settings_read(struct gf_settings *settings, struct gf_driver *driver, struct gf_bytes text)
 {
-    char why[512];
-    struct loader loader = {
-        .settings = settings,
-        .driver = driver,
-        .why = why,
-        .why_size = sizeof(why),
-    };
-    uint32_t line;
+    struct loader loader = {.settings = settings, .driver = driver};
+    int error;
 
-    return take_text(&loader, text, &line);
+    take_text(&loader, "", text);
+    if (loader.names_durability)
+        gf_settings_take_redis_words(settings);
+    else
+        gf_settings_derive_durability(settings, loader.saves_nothing);
+    error = loader.mistakes.size > 0 ? GF_EINVAL : GF_OK;
+    gf_buf_deinit(&loader.mistakes);
+    return error;
 }
 
-static int take_file(struct loader *loader, const char *path)
+static void take_file(struct loader *loader, const char *path)
 {
-    char why[400];
     char *data;
     size_t size;
-    uint32_t line;
     int error;
 
     if (loader->depth == INCLUDES_MAX) {
-        snprintf(loader->why, loader->why_size, "include: the files include each other");
-        return GF_EINVAL;
+        complain(loader, "include: the files include each other");
+        loader->gave_up = true;
+        return;
     }
     error = loader->driver->ops->file_read(loader->driver, path, &data, &size);
     if (error != GF_OK) {
-        snprintf(loader->why, loader->why_size, "cannot read %s: %s", path,
+        complain(loader, "cannot read %s: %s", path,
                  error == GF_EINVAL ? "it is not a file" : gf_error_text(error));
-        return GF_EINVAL;
+        return;
     }
-    loader->depth++;
-    error = take_text(loader, (struct gf_bytes){.data = data, .size = size}, &line);
-    loader->depth--;
+    take_text(loader, path, (struct gf_bytes){.data = data, .size = size});
     gf_free(GF_MEMORY_OTHER, data);
-    if (error != GF_OK && !loader->why_has_place) {
-        snprintf(why, sizeof(why), "%s", loader->why);
-        snprintf(loader->why, loader->why_size, "%s line %u: %s", path, line, why);
-        loader->why_has_place = true;
-    }
-    return error;
 }
 
-/* `include conf.d/` and a pattern: the files of a folder that match it. */
+/* A folder that is searched for the files of an `include` with wildcards. */
 struct folder {
     struct loader *loader;
-    struct gf_bytes path; /* with the / at its end; empty: where the server was started */
-    struct gf_bytes pattern;
-    int error; /* of the first file that is wrong */
+    const char *path;    /* with the / at its end; empty: where the server was started */
+    const char *pattern; /* the rest of the path */
 };
+
+static void take_folder(struct loader *loader, const char *path, const char *pattern);
 
 static void take_matching(void *context, const char *name)
 {
-    struct folder *folder = context;
+    const struct folder *folder = context;
+    struct gf_bytes first = {.data = folder->pattern, .size = strcspn(folder->pattern, "/")};
+    bool is_last = folder->pattern[first.size] == '\0';
     struct gf_buf path = {0};
 
-    if (folder->error != GF_OK || name[0] == '.' ||
-        !gf_bytes_match(folder->pattern, gf_bytes_of(name), false))
+    if (folder->loader->gave_up || (name[0] == '.' && first.data[0] != '.') ||
+        !gf_bytes_match(first, gf_bytes_of(name), false))
         return;
-    gf_buf_add(&path, folder->path);
-    gf_buf_add(&path, (struct gf_bytes){.data = name, .size = strlen(name) + 1});
-    folder->error = take_file(folder->loader, path.data);
+    gf_buf_add_text(&path, folder->path);
+    gf_buf_add_text(&path, name);
+    gf_buf_add(&path, is_last ? GF_BYTES("\0") : GF_BYTES("/\0"));
+    if (is_last)
+        take_file(folder->loader, path.data);
+    else
+        take_folder(folder->loader, path.data, folder->pattern + first.size + 1);
     gf_buf_deinit(&path);
 }
 
-static int take_folder(struct loader *loader, const char *path)
+/* A pattern may match nothing, and a wildcard for folders may match a file. But a folder that the
+ * server may not read could hide a password. */
+static void take_folder(struct loader *loader, const char *path, const char *pattern)
 {
-    const char *slash = strrchr(path, '/');
-    const char *pattern = slash ? slash + 1 : path;
-    struct folder folder = {
-        .loader = loader,
-        .path = {.data = path, .size = (size_t)(pattern - path)},
-        .pattern = gf_bytes_of(pattern),
-    };
-    char *name = gf_alloc_zero(GF_MEMORY_OTHER, folder.path.size + 2);
-    int error;
+    struct folder folder = {.loader = loader, .path = path, .pattern = pattern};
+    const char *name = path[0] ? path : ".";
+    int error = loader->driver->ops->dir_list(loader->driver, name, take_matching, &folder);
 
-    memcpy(name, slash ? path : ".", slash ? folder.path.size : 1);
-    error = loader->driver->ops->dir_list(loader->driver, name, take_matching, &folder);
-    if (error != GF_OK && error != GF_ENOENT) { /* none is as good as an empty one */
-        snprintf(loader->why, loader->why_size, "cannot read %s: %s", name, gf_error_text(error));
-        folder.error = GF_EINVAL;
-    }
-    gf_free(GF_MEMORY_OTHER, name);
-    return folder.error;
+    if (error == GF_EACCES)
+        complain(loader, "cannot read %s: %s", name, gf_error_text(error));
 }
 
-static int take_included(struct loader *loader, struct values values)
+static char *text_create(const char *data, size_t size)
 {
-    struct gf_buf path = {0};
-    int error;
+    return memcpy(gf_alloc_zero(GF_MEMORY_OTHER, size + 1), data, size);
+}
+
+static void take_included(struct loader *loader, struct values values)
+{
+    const char *pattern;
+    char *folder = NULL;
+    char *path;
 
     if (values.count != 1 || values.words[0].size == 0) {
-        snprintf(loader->why, loader->why_size, "include takes one file, or a pattern for several");
-        return GF_EINVAL;
+        complain(loader, "include takes one file, or a pattern for several");
+        return;
     }
-    gf_buf_add(&path, values.words[0]);
-    gf_buf_add(&path, (struct gf_bytes){.data = "", .size = 1});
-    error =
-        strpbrk(path.data, "*?[") ? take_folder(loader, path.data) : take_file(loader, path.data);
-    gf_buf_deinit(&path);
-    return error;
+    path = text_create(values.words[0].data, values.words[0].size);
+    pattern = strpbrk(path, "*?[");
+    if (pattern) {
+        while (pattern > path && pattern[-1] != '/')
+            pattern--;
+        folder = text_create(path, (size_t)(pattern - path));
+        take_folder(loader, folder, pattern);
+    } else {
+        take_file(loader, path);
+    }
+    gf_free(GF_MEMORY_OTHER, folder);
+    gf_free(GF_MEMORY_OTHER, path);
 }
 
 /* ---- variables and flags ------------------------------------------------------------------- */
 
-/* A service named gofish makes Kubernetes put GOFISH_PORT=tcp://10.0.0.1:6379 into every pod. */
-static bool is_service_link(struct gf_bytes key, const char *value)
+/* Kubernetes puts such variables into every pod, for each service whose name begins with gofish. */
+static bool is_service_link(const char *variable, struct gf_bytes name)
 {
-    return gf_bytes_is(key, "PORT") && strstr(value, "://") != NULL;
+    return gf_bytes_match(GF_BYTES("*_PORT=*://*"), gf_bytes_of(variable), false) ||
+           gf_bytes_match(GF_BYTES("*PORT_[0-9]*"), name, false) ||
+           gf_bytes_match(GF_BYTES("*SERVICE_*"), name, false);
 }
 
-/* GOFISH_TCP_KEEPALIVE=60 and the like. Names that are no options are left alone. */
-static int take_environment(struct loader *loader, char **environment)
+/* "TCP_KEEPALIVE" of "GOFISH_TCP_KEEPALIVE=60". Empty if the variable is not meant as an option. */
+static struct gf_bytes variable_name(const char *variable)
 {
     static const char prefix[] = "GOFISH_";
+    struct gf_bytes name;
 
+    if (strncmp(variable, prefix, strlen(prefix)) != 0 || !strchr(variable, '='))
+        return GF_BYTES("");
+    name.data = variable + strlen(prefix);
+    name.size = strcspn(name.data, "=");
+    return is_service_link(variable, name) ? GF_BYTES("") : name;
+}
+
+static void take_environment(struct loader *loader, char **environment)
+{
     for (; environment && *environment; environment++) {
-        const char *name = *environment + sizeof(prefix) - 1;
-        const char *equals = strchr(*environment, '=');
-        char why[400];
+        struct gf_bytes name = variable_name(*environment);
+        struct gf_bytes value;
 
-        if (strncmp(*environment, prefix, sizeof(prefix) - 1) != 0 || !equals || equals < name)
+        if (!gf_settings_find(name))
             continue;
-        struct gf_bytes key = {.data = name, .size = (size_t)(equals - name)};
-        struct gf_bytes value = gf_bytes_of(equals + 1);
-
-        if (!gf_settings_find(key) || is_service_link(key, equals + 1))
-            continue;
-        if (take(loader, key, (struct values){.words = &value, .count = 1}) != GF_OK) {
-            snprintf(why, sizeof(why), "%s", loader->why);
-            snprintf(loader->why, loader->why_size, "environment %s%.*s: %s", prefix, (int)key.size,
-                     key.data, why);
-            return GF_EINVAL;
-        }
+        value = gf_bytes_of(name.data + name.size + 1);
+        loader->source = *environment;
+        take(loader, name, (struct values){.words = &value, .count = 1});
     }
-    return GF_OK;
+    loader->source = NULL;
+}
+
+void gf_settings_log_unknown_variables(char **environment)
+{
+    for (; *environment; environment++) {
+        struct gf_bytes name = variable_name(*environment);
+
+        if (name.size > 0 && !gf_settings_find(name))
+            gf_log_line(GF_LOG_WARNING,
+                        "GOFISH_%.*s is ignored: there is no such option; --help lists them",
+                        (int)name.size, name.data);
+    }
 }
 
 /* `gofish redis.conf`: a file of options, as redis-server takes it. */
@@ -349,54 +439,50 @@ static uint32_t flag_words(const struct gf_settings_source *source, int index, s
 }
 
 /* --name word ..., and a BOOL alone is `yes`. */
-static int take_flag(struct loader *loader, struct gf_bytes name, char **argv, uint32_t count)
+static void take_flag(struct loader *loader, struct gf_bytes name, char **argv, uint32_t count)
 {
     const struct gf_option *row = gf_settings_find(name);
     struct gf_bytes *words = gf_alloc(GF_MEMORY_OTHER, (count + 1) * sizeof(*words));
-    int error;
 
     for (uint32_t i = 0; i < count; i++)
         words[i] = gf_bytes_of(argv[i]);
     if (count == 0 && row && row->type == GF_OPTION_BOOL)
         words[count++] = GF_BYTES("yes");
-    error = take(loader, name, (struct values){.words = words, .count = count});
+    take(loader, name, (struct values){.words = words, .count = count});
     gf_free(GF_MEMORY_OTHER, words);
-    return error;
 }
 
 /* --name value, --name=value. */
-static int take_flags(struct loader *loader, const struct gf_settings_source *source)
+static void take_flags(struct loader *loader, const struct gf_settings_source *source)
 {
-    int error = GF_OK;
-
-    for (int i = 1; i < source->argc && error == GF_OK; i++) {
+    for (int i = 1; i < source->argc; i++) {
         char *flag = source->argv[i];
         char *equals = strchr(flag, '=');
-        struct gf_bytes name = gf_bytes_of(flag + 2);
+        struct gf_bytes name;
 
         if (is_config_path(source, i))
             continue;
         if (strncmp(flag, "--", 2) != 0) {
-            snprintf(
-                loader->why, loader->why_size,
+            complain(
+                loader,
                 "unexpected argument '%s': options begin with --, a config file is the first word",
                 flag);
-            return GF_EINVAL;
+            return;
         }
+        name = gf_bytes_of(flag + 2);
         if (equals)
             name.size = (size_t)(equals - flag - 2);
         if (gf_bytes_is(name, "config")) {
             i += equals ? 0 : 1;
         } else if (equals) {
-            error = take_flag(loader, name, (char *[]){equals + 1}, 1);
+            take_flag(loader, name, (char *[]){equals + 1}, 1);
         } else {
             uint32_t count = flag_words(source, i + 1, name);
 
-            error = take_flag(loader, name, source->argv + i + 1, count);
+            take_flag(loader, name, source->argv + i + 1, count);
             i += (int)count;
         }
     }
-    return error;
 }
 
 /* --help, --version and --config are looked for first: they decide what else is read. */
@@ -428,42 +514,65 @@ static int settings_scan_flags(const struct gf_settings_source *source,
     return GF_OK;
 }
 
-static int load(struct loader *loader, const struct gf_settings_source *source,
-                const char *config_path)
+/* Variables and flags, and what follows for durability. An explicit `durability` overrules Redis's
+ * words in the file; without one, the words of all sources decide together. */
+static void take_overrides(struct loader *loader, const struct gf_settings_source *source)
 {
     struct gf_settings *settings = loader->settings;
-    int error = config_path ? take_file(loader, config_path) : GF_OK;
+    int appendonly = settings->appendonly;
+    int appendfsync = settings->appendfsync;
 
     gf_settings_take_redis_words(settings);
-    if (error == GF_OK)
-        error = take_environment(loader, source->environment);
-    if (error == GF_OK)
-        error = take_flags(loader, source);
-    if (error == GF_OK)
-        error = gf_settings_check(settings, loader->why, loader->why_size);
-    if (error == GF_OK && settings->bind[strspn(settings->bind, " ")] == '\0') {
-        snprintf(loader->why, loader->why_size,
-                 "bind: names no address to listen on; try --bind 127.0.0.1");
-        error = GF_EINVAL;
-    }
-    return error == GF_OK ? GF_OK : GF_EINVAL;
+    take_environment(loader, source->environment);
+    take_flags(loader, source);
+    if (loader->names_durability)
+        return;
+    if (settings->appendonly == GF_APPEND_AUTO)
+        settings->appendonly = appendonly;
+    if (settings->appendfsync == GF_APPEND_AUTO)
+        settings->appendfsync = appendfsync;
+    gf_settings_derive_durability(settings, loader->saves_nothing);
+}
+
+static void load(struct loader *loader, const struct gf_settings_source *source,
+                 const char *config_path)
+{
+    struct gf_settings *settings = loader->settings;
+    char why[WHY_SIZE];
+
+    if (config_path)
+        take_file(loader, config_path);
+    take_overrides(loader, source);
+    if (gf_settings_check(settings, why, sizeof(why)) != GF_OK)
+        complain(loader, "%s", why);
+    if (settings->bind[strspn(settings->bind, " ")] == '\0')
+        complain(loader, "bind: names no address to listen on; try --bind 127.0.0.1");
+}
+
+static void mistakes_format(const struct gf_buf *mistakes, char *text, size_t capacity)
+{
+    size_t room = capacity - sizeof(MORE_MISTAKES);
+    bool fits = mistakes->size <= room;
+
+    snprintf(text, capacity, "%.*s%s", (int)(fits ? mistakes->size : room), mistakes->data,
+             fits ? "" : MORE_MISTAKES);
 }
 
 int gf_settings_load(struct gf_settings *settings, const struct gf_settings_source *source,
                      enum gf_settings_action *ret_action, const char **ret_config_path,
                      char *ret_why, size_t why_size)
 {
-    struct loader loader = {
-        .settings = settings,
-        .driver = source->driver,
-        .why = ret_why,
-        .why_size = why_size,
-    };
+    struct loader loader = {.settings = settings, .driver = source->driver};
     int error = settings_scan_flags(source, ret_action, ret_config_path, ret_why, why_size);
 
     gf_settings_init(settings);
     if (error == GF_OK && *ret_action == GF_SETTINGS_RUN)
-        error = load(&loader, source, *ret_config_path);
+        load(&loader, source, *ret_config_path);
+    if (loader.mistakes.size > 0) {
+        mistakes_format(&loader.mistakes, ret_why, why_size);
+        error = GF_EINVAL;
+    }
+    gf_buf_deinit(&loader.mistakes);
     if (error != GF_OK)
         gf_settings_deinit(settings);
     return error;

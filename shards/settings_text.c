@@ -116,7 +116,7 @@ static bool is_plain(struct gf_bytes value, bool is_list)
     bool word = false; /* the byte before is one of a word */
 
     for (size_t i = 0; i < value.size; i++) {
-        if (strchr("\t\v\f\"'", value.data[i]) || (value.data[i] == ' ' && !(is_list && word)))
+        if (strchr("\t\v\f\"'#", value.data[i]) || (value.data[i] == ' ' && !(is_list && word)))
             return false;
         word = value.data[i] != ' ';
     }
@@ -178,7 +178,6 @@ static void append_missing(struct gf_buf *buf, const struct gf_settings *setting
 
     gf_settings_init(&said);
     (void)gf_settings_read(&said, driver, (struct gf_bytes){.data = buf->data, .size = buf->size});
-    gf_settings_take_redis_words(&said);
     for (size_t i = 0; i < count; i++) {
         if (gf_settings_differ(settings, &said, &rows[i]) &&
             !gf_settings_follows_durability(&rows[i]))
@@ -195,7 +194,7 @@ char *gf_settings_rewrite(const struct gf_settings *settings, struct gf_driver *
     const struct gf_option *rows = gf_settings_rows(&count);
     bool *seen = gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(*seen));
     struct gf_settings said;
-    size_t start = 0;
+    size_t start = gf_settings_bom_size(old);
 
     gf_settings_init(&said);
     (void)gf_settings_read(&said, driver, old);

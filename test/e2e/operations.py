@@ -232,7 +232,8 @@ class Starting(unittest.TestCase):
                  "--bind", "127.0.0.1 127.0.0.1", "--cores", "2", "--port", port),
                 ("bind: none of its addresses", "--bind", "-1.2.3.4 -1.2.3.5", "--port", port),
                 ("bind: more than 16", "--bind", "127.0.0.1 " * 17, "--port", port),
-                ("appendonly: only 'yes' works with --durability async", "--appendonly", "no"),
+                ("appendonly: only 'yes' works with --durability async",
+                 "--appendonly", "no", "--durability", "async"),
                 ("appendfsync: only 'no' works with --durability none",
                  "--appendfsync", "always", "--durability", "none"),
                 ("cannot read .*: it is not a file", "--config", directory),
@@ -334,13 +335,12 @@ class Starting(unittest.TestCase):
         self.needs_gofish()
         for line, expected in (
                 ("user alice on >secret ~* +@all", "There is one user.*requirepass"),
-                ("rename-command CONFIG secret", "can only switch a command off.*\"\""),
                 ("loadmodule /usr/lib/redis/rejson.so", "load-module"),
                 ("server_cpulist 0-3", "taskset -c"),
                 ("syslog-enabled yes", "logfile"),
                 ("tls-port 6380", "There is no TLS"),
                 ("replicaof 10.0.0.1 6379", "There are no replicas"),
-                ("timeout 5 # seconds", "takes one value"),
+                ("timeout 5 # seconds", "followed by a comment"),
                 ('requirepass "secret', "quote")):
             with self.subTest(line=line), tempfile.NamedTemporaryFile("w") as config:
                 config.write(f"databases 16\n{line}\n")

@@ -34,6 +34,7 @@ const struct gf_bytes fuzz_seeds[] = {
     GF_BYTES("fdir \"a\r\"\n"),
     GF_BYTES("frename-command FLUSHALL \"\"\ndisabled-commands DEBUG\nsave 900 1\n"),
     GF_BYTES("finclude conf.d/*.conf\ntimeout 1\n"),
+    GF_BYTES("f\357\273\277appendonly no\nsave ''\nrename-command GET #x\nunixsocketperm 0770\n"),
     GF_BYTES("finclude file\n"),
     GF_BYTES("frequirepass 'a\\'b'\nlogfile \"\\x41 \\\\\"\nbind 127.0.0.1 -::1\n"),
     GF_BYTES("a--requirepass\0a\nmaxclients 5\0"),

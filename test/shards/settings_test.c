@@ -69,14 +69,12 @@ Test(settings, defaults_satisfy_the_checks)
 
 Test(settings, what_this_build_cannot_do_is_refused)
 {
-    refuse("activedefrag", "yes",
-           "only 'no' works in this build. Nothing is moved to other memory.");
     refuse("save", "900 1",
            "only '' works in this build. The log is written anew when it gets long, and by BGSAVE: "
            "there are no other snapshots.");
     refuse("tls-port", "6380", "only '0' works in this build. There is no TLS.");
-    refuse("activedefrag", "maybe", "argument must be 'yes' or 'no'");
-    set("activedefrag", "NO");
+    refuse("syslog-enabled", "maybe", "argument must be 'yes' or 'no'");
+    set("syslog-enabled", "NO");
     set("save", "");
 }
 
@@ -132,7 +130,8 @@ Test(settings, commands_are_switched_off_as_in_redis)
 {
     cr_expect_eq(read_text("rename-command FLUSHALL \"\"\nrename-command debug ''"), GF_OK);
     expect_value("disabled-commands", "FLUSHALL debug");
-    cr_expect_eq(read_text("rename-command CONFIG other"), GF_EINVAL);
+    cr_expect_eq(read_text("rename-command CONFIG other"), GF_OK);
+    expect_value("renamed-commands", "CONFIG other");
     expect_value("disabled-commands", "FLUSHALL debug");
 }
 
