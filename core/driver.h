@@ -25,7 +25,7 @@ struct gf_driver;
 
 #define GF_ADDRESS_TEXT_MAX 64 /* "[" INET6 "%" scope "]:65535", rounded up */
 
-/* One end of a connection, as text: "127.0.0.1:6379", "[::1]:6379". */
+/* One end of a connection, as text: "127.0.0.1:6379", "[::1]:6379", "/run/gofish.sock:0". */
 struct gf_address {
     char text[GF_ADDRESS_TEXT_MAX]; /* zero-terminated */
 };
@@ -96,6 +96,13 @@ enum gf_file_flag {
 };
 #define GF_FILE_BLOCK 4096u
 
+/* A Unix domain socket to listen on. */
+struct gf_unix_socket {
+    const char *path;
+    const char *group; /* of the file; empty = the process's */
+    uint32_t mode;     /* of the file; 0 = what the umask gives */
+};
+
 struct gf_driver_options {
     uint32_t recv_buffer_size;  /* bytes of one receive buffer */
     uint32_t recv_buffer_count; /* at most; a power of two */
@@ -111,6 +118,15 @@ struct gf_driver_ops {
      * shared: several cores listen on the same port (SO_REUSEPORT).
      * Returns a handle, or GF_EADDRINUSE, GF_EACCES, GF_EINVAL (not an address), GF_EIO. */
     int (*listen)(struct gf_driver *driver, const char *host, uint16_t port, bool shared);
+    /* These three are NULL in a driver that has no real sockets.
+     *
+     * listen_unix       replaces a socket that is at the path, but no other file (GF_EADDRINUSE).
+     *                   A handle, or an error; GF_EINVAL: the path is too long or the group unknown
+     * listen_undo       closes at once a listening socket on which no accept was started
+     * listen_keepalive  tcp_keepalive_s for the connections that arrive from now on */
+    int (*listen_unix)(struct gf_driver *driver, const struct gf_unix_socket *file);
+    void (*listen_undo)(struct gf_driver *driver, int handle);
+    void (*listen_keepalive)(struct gf_driver *driver, int handle, uint32_t keepalive_s);
     void (*accept_start)(struct gf_driver *driver, int handle, struct gf_accept_op *op);
     void (*recv_start)(struct gf_driver *driver, int handle, struct gf_recv_op *op);
     /* Ask a receive to stop; it ends with done(GF_ECANCELED), or with what ended it before. Pieces

@@ -501,6 +501,9 @@ static void epoll_destroy(struct gf_driver *driver)
 static const struct gf_driver_ops epoll_ops = {
     .name = "epoll",
     .listen = gf_posix_listen,
+    .listen_unix = gf_posix_listen_unix,
+    .listen_undo = gf_posix_listen_undo,
+    .listen_keepalive = gf_posix_listen_keepalive,
     .accept_start = epoll_accept_start,
     .recv_start = epoll_recv_start,
     .recv_stop = epoll_recv_stop,

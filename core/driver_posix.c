@@ -3,6 +3,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <grp.h>
 #include <limits.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -11,12 +12,15 @@
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "core/alloc.h"
 #include "core/assert.h"
 
 #define HANDLES_COUNT_FIRST 256
+#define KEEPALIVE_S_MAX 32767        /* Linux refuses more */
 #define KEEPALIVE_PROBES 3           /* unanswered probes until a connection counts as dead */
 #define LINGER_DRAIN_SIZE (1 << 20)  /* bytes of unread input that closing discards */
 #define LINGER_DRAIN_PIECE (1 << 14) /* ... at a time */
@@ -25,6 +29,7 @@ union address {
     struct sockaddr any;
     struct sockaddr_in v4;
     struct sockaddr_in6 v6;
+    struct sockaddr_un file;
 };
 
 int gf_posix_error(int system_error)
@@ -185,19 +190,24 @@ static void option_set(int handle, int level, int name, int value)
     (void)setsockopt(handle, level, name, &value, sizeof(value));
 }
 
-/* A listening socket gets them too: on Linux what it accepts inherits them, for no system call. */
-static void stream_options_set(const struct gf_posix_driver *posix, int handle)
+static void keepalive_set(int handle, uint32_t wanted_s)
 {
-    int keepalive_s = (int)posix->options.tcp_keepalive_s;
+    int keepalive_s = wanted_s < KEEPALIVE_S_MAX ? (int)wanted_s : KEEPALIVE_S_MAX;
     int interval_s = keepalive_s / KEEPALIVE_PROBES;
 
-    option_set(handle, IPPROTO_TCP, TCP_NODELAY, 1);
+    option_set(handle, SOL_SOCKET, SO_KEEPALIVE, keepalive_s > 0);
     if (keepalive_s == 0)
         return;
-    option_set(handle, SOL_SOCKET, SO_KEEPALIVE, 1);
     option_set(handle, IPPROTO_TCP, TCP_KEEPIDLE, keepalive_s);
     option_set(handle, IPPROTO_TCP, TCP_KEEPINTVL, interval_s > 0 ? interval_s : 1);
     option_set(handle, IPPROTO_TCP, TCP_KEEPCNT, KEEPALIVE_PROBES);
+}
+
+/* A listening socket gets them too: on Linux what it accepts inherits them, for no system call. */
+static void stream_options_set(const struct gf_posix_driver *posix, int handle)
+{
+    option_set(handle, IPPROTO_TCP, TCP_NODELAY, 1);
+    keepalive_set(handle, posix->options.tcp_keepalive_s);
 }
 
 /* A TCP socket for that address. Returns an error, or the handle. */
@@ -237,6 +247,47 @@ int gf_posix_listen(struct gf_driver *driver, const char *host, uint16_t port, b
         return error;
     }
     return handle;
+}
+
+int gf_posix_listen_unix(struct gf_driver *driver, const struct gf_unix_socket *file)
+{
+    struct gf_posix_driver *posix = (struct gf_posix_driver *)driver;
+    const struct group *group = file->group[0] ? getgrnam(file->group) : NULL;
+    union address address = {.file = {.sun_family = AF_UNIX}};
+    struct stat old;
+    int handle;
+    int error;
+
+    if (strlen(file->path) >= sizeof(address.file.sun_path) || (file->group[0] && !group))
+        return GF_EINVAL;
+    memcpy(address.file.sun_path, file->path, strlen(file->path));
+    if (lstat(file->path, &old) == 0 && S_ISSOCK(old.st_mode))
+        (void)unlink(file->path); /* if that fails, so does bind */
+    handle = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (handle < 0)
+        return gf_posix_error(errno);
+    /* Nobody can connect before listen, so the permissions hold for the first client, too. */
+    if (bind(handle, &address.any, sizeof(address.file)) < 0 ||
+        (group && chown(file->path, (uid_t)-1, group->gr_gid) < 0) ||
+        (file->mode != 0 && chmod(file->path, file->mode) < 0) ||
+        listen(handle, (int)posix->options.backlog) < 0) {
+        error = gf_posix_error(errno);
+        close(handle);
+        return error;
+    }
+    return handle;
+}
+
+void gf_posix_listen_undo(struct gf_driver *driver, int handle)
+{
+    (void)driver;
+    close(handle);
+}
+
+void gf_posix_listen_keepalive(struct gf_driver *driver, int handle, uint32_t keepalive_s)
+{
+    (void)driver;
+    keepalive_set(handle, keepalive_s);
 }
 
 int gf_posix_connect(struct gf_posix_driver *posix, const char *host, uint16_t port)
@@ -336,6 +387,9 @@ static void address_format(const union address *address, struct gf_address *ret_
     } else if (address->any.sa_family == AF_INET6) {
         inet_ntop(AF_INET6, &address->v6.sin6_addr, host, sizeof(host));
         snprintf(text, GF_ADDRESS_TEXT_MAX, "[%s]:%u", host, ntohs(address->v6.sin6_port));
+    } else if (address->any.sa_family == AF_UNIX && address->file.sun_path[0]) {
+        snprintf(text, GF_ADDRESS_TEXT_MAX, "%.*s:0", GF_ADDRESS_TEXT_MAX - (int)sizeof(":0"),
+                 address->file.sun_path);
     }
 }
 
@@ -360,6 +414,8 @@ void gf_posix_addresses(struct gf_driver *driver, int handle, struct gf_address 
         local.any.sa_family = AF_UNSPEC;
     if (getpeername(handle, &peer.any, &peer_size) < 0)
         peer.any.sa_family = AF_UNSPEC;
+    if (peer.any.sa_family == AF_UNIX)
+        peer = local; /* such a client has no address of its own */
     address_format(&local, ret_local);
     address_format(&peer, ret_peer);
 }

@@ -706,6 +706,9 @@ static void uring_destroy(struct gf_driver *driver)
 static const struct gf_driver_ops uring_ops = {
     .name = "io_uring",
     .listen = gf_posix_listen,
+    .listen_unix = gf_posix_listen_unix,
+    .listen_undo = gf_posix_listen_undo,
+    .listen_keepalive = gf_posix_listen_keepalive,
     .accept_start = uring_accept_start,
     .recv_start = uring_recv_start,
     .recv_limit = uring_recv_limit,

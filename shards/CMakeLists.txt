@@ -66,6 +66,7 @@ gf_library(shards
   pause.c
   plan.c
   plugin.c
+  ports.c
   prefetch.c
   pressure.c
   progress.c

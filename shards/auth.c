@@ -46,6 +46,8 @@ bool gf_auth_is_local(const struct gf_conn *conn)
     struct gf_address local;
     struct gf_address peer;
 
+    if (conn->session.on_unix_socket)
+        return true;
     driver->ops->addresses(driver, conn->handle, &local, &peer);
     for (size_t i = 0; i < GF_COUNT(beginnings); i++) {
         if (strncmp(peer.text, beginnings[i], strlen(beginnings[i])) == 0)

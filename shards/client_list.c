@@ -55,6 +55,8 @@ static void format_flags(const struct gf_conn *conn, char *text)
         *p++ = 'b';
     if (conn->transaction)
         *p++ = 'x';
+    if (conn->session.on_unix_socket)
+        *p++ = 'U';
     if (p == text)
         *p++ = 'N';
     *p = '\0';

@@ -4,6 +4,9 @@
  * every core takes them over. Two CONFIG SETs from different cores may arrive at a third in either
  * order: each carries a version, and a core keeps a setting's newest. So all cores end with the
  * same values, those of some order in which the commands could have come.
+ *
+ * A new port or bind can fail, so the home core opens the sockets of all cores before anything
+ * changes. Only one such change runs at a time. It is answered when the old sockets are closed.
  */
 #include "shards/config.h"
 
@@ -18,6 +21,7 @@
 #include "shards/ask.h"
 #include "shards/conn.h"
 #include "shards/conn_log.h"
+#include "shards/ports.h"
 #include "shards/server.h"
 #include "shards/session.h"
 #include "shards/worker.h"
@@ -125,11 +129,19 @@ struct config_pair {
     struct gf_bytes value; /* owned by the ask */
 };
 
+/* What a CONFIG SET does to the listening sockets. */
+struct rebind {
+    bool holds_busy;        /* it has set gf_server.ports_busy */
+    struct gf_ports *ports; /* by core; owned; NULL: the sockets stay */
+};
+
 struct config_set_ask {
     struct gf_ask ask;         /* first */
     uint64_t version;          /* of this CONFIG SET */
     struct config_pair *pairs; /* owned */
     uint32_t pairs_count;
+    struct rebind rebind;
+    bool applied; /* by all cores */
 };
 
 /* Without a password everybody may come in, also who came while there was one. */
@@ -146,9 +158,8 @@ static void admit_everybody(struct gf_worker *worker)
     }
 }
 
-static void config_set_on_core(struct gf_worker *worker, struct gf_ask *ask)
+static void config_set_apply(struct gf_worker *worker, const struct config_set_ask *set)
 {
-    struct config_set_ask *set = gf_container(ask, struct config_set_ask, ask);
     size_t rows_count;
     const struct gf_option *rows = gf_settings_rows(&rows_count);
     char why[512];
@@ -164,11 +175,48 @@ static void config_set_on_core(struct gf_worker *worker, struct gf_ask *ask)
 
         GF_ASSERT(error == GF_OK); /* the home core tried it */
     }
+    if (set->rebind.ports)
+        gf_listeners_replace(worker, &set->rebind.ports[worker->core->id]);
     gf_worker_apply_settings(worker);
     if (worker->settings.requirepass[0] == '\0')
         admit_everybody(worker);
     if (worker->server->log)
         gf_log_level_set(worker->server->log, (enum gf_log_level)worker->settings.loglevel);
+}
+
+static void config_set_on_core(struct gf_worker *worker, struct gf_ask *ask)
+{
+    struct config_set_ask *set = gf_container(ask, struct config_set_ask, ask);
+    bool *is_closing = gf_ask_slot(ask, worker->core->id);
+
+    if (!set->applied)
+        config_set_apply(worker, set);
+    *is_closing = worker->listeners.closing_count > 0;
+}
+
+static bool config_set_again(struct gf_ask *ask)
+{
+    gf_container(ask, struct config_set_ask, ask)->applied = true;
+    for (uint32_t core = 0; core < ask->cores_count; core++) {
+        if (*(const bool *)gf_ask_slot(ask, core))
+            return true;
+    }
+    return false;
+}
+
+static void rebind_end(struct rebind *rebind, struct gf_server *server)
+{
+    if (rebind->holds_busy)
+        atomic_store(&server->ports_busy, false);
+    gf_free(GF_MEMORY_OTHER, rebind->ports);
+    *rebind = (struct rebind){0};
+}
+
+/* The next command of a transaction may run before deinit, and may change the port again. */
+static void config_set_answer(struct gf_ask *ask, struct gf_reply *reply)
+{
+    rebind_end(&gf_container(ask, struct config_set_ask, ask)->rebind, ask->worker->server);
+    gf_reply_ok(reply);
 }
 
 static void config_set_deinit(struct gf_ask *ask)
@@ -178,11 +226,15 @@ static void config_set_deinit(struct gf_ask *ask)
     for (uint32_t i = 0; i < set->pairs_count; i++)
         gf_free(GF_MEMORY_BUFFERS, (void *)set->pairs[i].value.data);
     gf_free(GF_MEMORY_OTHER, set->pairs);
+    rebind_end(&set->rebind, ask->worker->server);
 }
 
 static const struct gf_ask_kind config_set_kind = {
     .size = sizeof(struct config_set_ask),
+    .slot_size = sizeof(bool),
     .on_core = config_set_on_core,
+    .again = config_set_again,
+    .answer = config_set_answer,
     .deinit = config_set_deinit,
 };
 
@@ -241,8 +293,27 @@ static bool names_are_good(struct gf_exec *x)
     return true;
 }
 
+/* Opens the sockets that `settings` ask for, if they differ from the current ones. */
+static int rebind_begin(struct rebind *rebind, struct gf_worker *worker,
+                        const struct gf_settings *settings, char *ret_why, size_t why_size)
+{
+    rebind->holds_busy = !atomic_exchange(&worker->server->ports_busy, true);
+    if (!rebind->holds_busy) {
+        snprintf(ret_why, why_size, "another client is changing port or bind; try again");
+        return GF_EBUSY;
+    }
+    if (settings->port == worker->settings.port &&
+        strcmp(settings->bind, worker->settings.bind) == 0)
+        return GF_OK;
+    rebind->ports = gf_ports_open_all(worker, settings, ret_why, why_size);
+    if (rebind->ports)
+        return GF_OK;
+    rebind_end(rebind, worker->server);
+    return GF_EINVAL;
+}
+
 /* All values, tried on a copy of the settings. Answers what is wrong with the first bad one. */
-static bool values_are_good(struct gf_exec *x)
+static bool values_are_good(struct gf_exec *x, struct rebind *rebind)
 {
     struct gf_settings settings;
     struct gf_bytes name = x->args->words[2];
@@ -256,6 +327,11 @@ static bool values_are_good(struct gf_exec *x)
             gf_settings_set(&settings, option_of(name), x->args->words[i + 1], why, sizeof(why));
         if (error == GF_OK)
             error = gf_settings_check(&settings, why, sizeof(why));
+    }
+    for (uint32_t i = 2; i < x->args->count && error == GF_OK && !rebind->holds_busy; i += 2) {
+        name = x->args->words[i];
+        if (gf_bytes_is(name, "port") || gf_bytes_is(name, "bind"))
+            error = rebind_begin(rebind, gf_session_of(x)->worker, &settings, why, sizeof(why));
     }
     gf_settings_deinit(&settings);
     if (error != GF_OK)
@@ -286,18 +362,20 @@ static void config_set(struct gf_exec *x)
 {
     struct gf_server *server = gf_session_of(x)->worker->server;
     uint32_t count = (x->args->count - 2) / 2;
+    struct rebind rebind = {0};
 
     if (x->args->count % 2 != 0) {
         gf_reply_error(x->reply, GF_MSG_SYNTAX);
         return;
     }
-    if (!names_are_good(x) || !values_are_good(x))
+    if (!names_are_good(x) || !values_are_good(x, &rebind))
         return;
 
     struct gf_ask *ask = gf_ask_create(x, &config_set_kind);
     struct config_set_ask *set = gf_container(ask, struct config_set_ask, ask);
 
     set->version = atomic_fetch_add(&server->next_setting, 1) + 1;
+    set->rebind = rebind;
     set->pairs_count = count;
     set->pairs = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*set->pairs));
     for (uint32_t i = 0; i < count; i++) {

@@ -43,10 +43,10 @@ struct gf_subscriber;
 struct gf_tracking;
 struct gf_worker;
 
-#define GF_CONN_AHEAD 16                 /* requests parsed ahead of the one that runs */
-#define GF_CONN_REQUESTS_MAX 1024        /* in flight on other cores, then reading stops */
-#define GF_CONN_IN_HIGH (64 * 1024)      /* unparsed bytes when stopped, then no reading */
-#define GF_CONN_IN_LARGE (32 * 1024)     /* bytes of one request: memory is made for it ahead */
+#define GF_CONN_AHEAD 16             /* requests parsed ahead of the one that runs */
+#define GF_CONN_REQUESTS_MAX 1024    /* in flight on other cores, then reading stops */
+#define GF_CONN_IN_HIGH (64 * 1024)  /* unparsed bytes when stopped, then no reading */
+#define GF_CONN_IN_LARGE (32 * 1024) /* bytes of one request: memory is made for it ahead */
 #define GF_CONN_SEND_PARTS 8
 
 enum gf_conn_state {
@@ -58,46 +58,46 @@ enum gf_conn_state {
 
 /* Why the fast path must look closer. Bits of gf_conn.attention and gf_worker.attention. */
 enum gf_attention {
-    GF_ATTENTION_AUTH = 1u << 0,      /* conn: not authenticated yet                     */
-    GF_ATTENTION_REPLY = 1u << 1,     /* conn: CLIENT REPLY OFF or SKIP                  */
-    GF_ATTENTION_MONITOR = 1u << 2,   /* worker: somebody monitors                       */
-    GF_ATTENTION_PAUSE = 1u << 3,     /* worker: CLIENT PAUSE is on                      */
-    GF_ATTENTION_TIMING = 1u << 4,    /* worker: every command is timed on its own       */
-    GF_ATTENTION_MEMORY = 1u << 5,    /* worker: far over maxmemory: writes wait         */
-    GF_ATTENTION_MONITORING = 1u << 6,/* conn: it is a monitor                           */
-    GF_ATTENTION_NO_TOUCH = 1u << 7,  /* conn: CLIENT NO-TOUCH                           */
-    GF_ATTENTION_MULTI = 1u << 8,     /* conn: between MULTI and EXEC                    */
-    GF_ATTENTION_SUBSCRIBED = 1u << 9,/* conn: subscribed to something                   */
-    GF_ATTENTION_TRACKING = 1u << 10, /* conn: caches what it reads                      */
-    GF_ATTENTION_LOADING = 1u << 11,  /* worker: a core may still read its log           */
-    GF_ATTENTION_DISK = 1u << 12,     /* worker: the disk is full, or far behind          */
+    GF_ATTENTION_AUTH = 1u << 0,       /* conn: not authenticated yet                     */
+    GF_ATTENTION_REPLY = 1u << 1,      /* conn: CLIENT REPLY OFF or SKIP                  */
+    GF_ATTENTION_MONITOR = 1u << 2,    /* worker: somebody monitors                       */
+    GF_ATTENTION_PAUSE = 1u << 3,      /* worker: CLIENT PAUSE is on                      */
+    GF_ATTENTION_TIMING = 1u << 4,     /* worker: every command is timed on its own       */
+    GF_ATTENTION_MEMORY = 1u << 5,     /* worker: far over maxmemory: writes wait         */
+    GF_ATTENTION_MONITORING = 1u << 6, /* conn: it is a monitor                           */
+    GF_ATTENTION_NO_TOUCH = 1u << 7,   /* conn: CLIENT NO-TOUCH                           */
+    GF_ATTENTION_MULTI = 1u << 8,      /* conn: between MULTI and EXEC                    */
+    GF_ATTENTION_SUBSCRIBED = 1u << 9, /* conn: subscribed to something                   */
+    GF_ATTENTION_TRACKING = 1u << 10,  /* conn: caches what it reads                      */
+    GF_ATTENTION_LOADING = 1u << 11,   /* worker: a core may still read its log           */
+    GF_ATTENTION_DISK = 1u << 12,      /* worker: the disk is full, or far behind          */
 };
 
 enum gf_reply_mode { GF_REPLY_ON, GF_REPLY_OFF, GF_REPLY_SKIP, GF_REPLY_SKIP_NEXT };
 
 /* What a client has said about itself. Moves with the connection to another core. */
 struct gf_session {
-    uint64_t id;               /* CLIENT ID: unique on the node, rising                   */
+    uint64_t id; /* CLIENT ID: unique on the node, rising                   */
     uint32_t db;
-    uint8_t resp;              /* 2 or 3                                                  */
+    uint8_t resp; /* 2 or 3                                                  */
     bool authenticated;
     bool no_evict;
     bool no_touch;
-    bool hasty;                /* CLIENT DURABILITY: its answers do not wait for the disk  */
+    bool hasty; /* CLIENT DURABILITY: its answers do not wait for the disk  */
     bool monitor;
     enum gf_reply_mode reply_mode;
-    uint64_t created_ms;       /* clock of the turn (not the wall's, which may be set)    */
-    uint64_t active_ms;        /* last request; the same                                  */
-    char *name;                /* CLIENT SETNAME, or NULL; owned                          */
-    char *library_name;        /* CLIENT SETINFO; or NULL; owned                          */
+    uint64_t created_ms; /* clock of the turn (not the wall's, which may be set)    */
+    uint64_t active_ms;  /* last request; the same                                  */
+    char *name;          /* CLIENT SETNAME, or NULL; owned                          */
+    char *library_name;  /* CLIENT SETINFO; or NULL; owned                          */
     char *library_version;
-    char *peer;                /* addresses of both ends, once asked for; owned           */
+    char *peer; /* addresses of both ends, once asked for; owned           */
     char *local;
     const struct gf_command *last_command; /* for CLIENT LIST; or NULL                    */
-    uint64_t commands;         /* requests so far                                         */
-    uint64_t bytes_in;
-    uint64_t bytes_out;
-    bool on_core_port;         /* came in on the port of one core: it stays on that core  */
+    uint64_t commands; /* requests so far                                         */
+    uint64_t bytes_in, bytes_out;
+    bool on_unix_socket; /* came in on `unixsocket`                                 */
+    bool on_core_port;   /* came in on the port of one core: it stays on that core  */
 };
 
 /* Invariants (gf_conn_check walks them):
@@ -107,57 +107,57 @@ struct gf_session {
  *   `leaving` holds bytes while, and only while, it is on its way
  */
 struct gf_conn {
-    struct gf_worker *worker;     /* home; never changes                                  */
-    struct gf_link link;          /* worker->conns                                        */
-    struct gf_link monitor_link;  /* worker->monitors.conns                               */
-    struct gf_link cork_link;     /* worker->corked: `out` waits for answers behind it    */
+    struct gf_worker *worker;         /* home; never changes                                  */
+    struct gf_link link;              /* worker->conns                                        */
+    struct gf_link monitor_link;      /* worker->monitors.conns                               */
+    struct gf_link cork_link;         /* worker->corked: `out` waits for answers behind it    */
     struct gf_subscriber *subscriber; /* what it is subscribed to (pubsub.h); or NULL      */
-    struct gf_tracking *tracking; /* how it caches what it reads (tracking.h); or NULL    */
+    struct gf_tracking *tracking;     /* how it caches what it reads (tracking.h); or NULL    */
     struct gf_redirect_target *redirect_target; /* others' invalidations come here; or NULL */
-    bool tracks;                  /* the command that is being admitted: remember its keys */
+    bool tracks; /* the command that is being admitted: remember its keys */
     enum gf_conn_state state;
-    uint32_t attention;           /* enum gf_attention                                    */
+    uint32_t attention; /* enum gf_attention                                    */
     int handle;
-    bool receiving;               /* recv is in flight                                    */
-    bool sending;                 /* `leaving` is on its way: to the disk, to the client  */
-    bool stopping_recv;           /* recv was asked to stop                               */
-    bool held;                    /* no request may start; gf_conn_release ends it        */
-    bool full;                    /* held because too many requests are on other cores    */
-    bool draining;                /* held until `requests` is empty                       */
-    bool paused;                  /* held by CLIENT PAUSE                                 */
-    bool moving;                  /* being handed to another core                         */
-    bool uncorked;                /* `out` has waited long enough                         */
-    bool ended;                   /* the client has sent all it will; closes when `in` ran */
-    uint32_t pins;                /* calls to other cores that will come back to it       */
+    bool receiving;     /* recv is in flight                                    */
+    bool sending;       /* `leaving` is on its way: to the disk, to the client  */
+    bool stopping_recv; /* recv was asked to stop                               */
+    bool held;          /* no request may start; gf_conn_release ends it        */
+    bool full;          /* held because too many requests are on other cores    */
+    bool draining;      /* held until `requests` is empty                       */
+    bool paused;        /* held by CLIENT PAUSE                                 */
+    bool moving;        /* being handed to another core                         */
+    bool uncorked;      /* `out` has waited long enough                         */
+    bool ended;         /* the client has sent all it will; closes when `in` ran */
+    uint32_t pins;      /* calls to other cores that will come back to it       */
     struct gf_session session;
     struct gf_parser parser;
-    struct gf_buf in;             /* bytes of an unfinished request, or of a stopped conn */
-    uint64_t in_since_ns;         /* last progress of the unfinished request, or when the
+    struct gf_buf in;        /* bytes of an unfinished request, or of a stopped conn */
+    uint64_t in_since_ns;    /* last progress of the unfinished request, or when the
                                      last answers leave (DRAINING): of those              */
-    size_t draining_size;         /* bytes of output left when they were last looked at   */
-    struct gf_reply reply;        /* writes to `out`                                      */
-    struct gf_chain out;          /* answers not yet handed to a send                     */
-    struct gf_chain leaving;      /* answers in the send that is in flight                */
-    uint64_t position;            /* of the log: answers in `out` wait for it (durable.h)   */
-    struct gf_settle settle;      /* `leaving` waits for the disk, before it is sent        */
-    uint64_t out_since_ns;        /* since when the output is over its soft limit; 0 = not */
-    struct gf_list requests;      /* gf_request.link, in order                            */
+    size_t draining_size;    /* bytes of output left when they were last looked at   */
+    struct gf_reply reply;   /* writes to `out`                                      */
+    struct gf_chain out;     /* answers not yet handed to a send                     */
+    struct gf_chain leaving; /* answers in the send that is in flight                */
+    uint64_t position;       /* of the log: answers in `out` wait for it (durable.h)   */
+    struct gf_settle settle; /* `leaving` waits for the disk, before it is sent        */
+    uint64_t out_since_ns;   /* since when the output is over its soft limit; 0 = not */
+    struct gf_list requests; /* gf_request.link, in order                            */
     uint32_t requests_count;
     struct gf_transaction *transaction; /* between MULTI and EXEC; or NULL; owned           */
-    struct gf_list watches;       /* gf_watch.link: WATCH; owned                          */
-    struct gf_multi *gathered;    /* commands that go together; only while it is dispatched */
-    struct gf_request *blocking;  /* a blocking command that is not answered yet; or NULL   */
-    bool blocked;                 /* it waits for its keys                                 */
-    struct gf_request *executing; /* EXEC that waits for a command of this connection;
+    struct gf_list watches;             /* gf_watch.link: WATCH; owned                          */
+    struct gf_multi *gathered;          /* commands that go together; only while it is dispatched */
+    struct gf_request *blocking;        /* a blocking command that is not answered yet; or NULL   */
+    bool blocked;                       /* it waits for its keys                                 */
+    struct gf_request *executing;       /* EXEC that waits for a command of this connection;
                                      gf_conn_release goes on with that; or NULL           */
-    uint16_t away_core;           /* the other core its commands keep going to ...        */
-    uint16_t away_count;          /* ... this many times in a row                         */
+    uint16_t away_core;                 /* the other core its commands keep going to ...        */
+    uint16_t away_count;                /* ... this many times in a row                         */
     struct gf_recv_op recv;
     struct gf_send_op send;
     struct gf_bytes parts[GF_CONN_SEND_PARTS];
-    struct gf_op flush;           /* deferred to the send phase                           */
-    struct gf_op resume;          /* deferred: go on parsing `in`                         */
-    struct gf_op closed;          /* the driver's close                                   */
+    struct gf_op flush;  /* deferred to the send phase                           */
+    struct gf_op resume; /* deferred: go on parsing `in`                         */
+    struct gf_op closed; /* the driver's close                                   */
 };
 
 /* gf_conn_open - a new client on this core. Takes the handle. */

@@ -54,6 +54,17 @@ void gf_handover_consider(struct gf_conn *conn)
     driver->ops->recv_stop(driver, &conn->recv);
 }
 
+void gf_handover_spread(struct gf_conn *conn)
+{
+    uint16_t core = (uint16_t)(conn->session.id % conn->worker->core->count);
+
+    if (core == conn->worker->core->id)
+        return;
+    conn->away_core = core;
+    conn->away_count = GF_HANDOVER_AFTER;
+    gf_handover_consider(conn);
+}
+
 void gf_handover_try(struct gf_conn *conn)
 {
     struct gf_worker *worker = conn->worker;

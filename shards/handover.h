@@ -28,6 +28,9 @@ struct gf_handover {
 /* gf_handover_consider - begin to move it if it should and can. */
 void gf_handover_consider(struct gf_conn *conn);
 
+/* gf_handover_spread - moves new connections to each core in turn. */
+void gf_handover_spread(struct gf_conn *conn);
+
 /* gf_handover_try - it is being moved and has stopped receiving: let it go if nothing is in
  * flight. If nothing may move now, it stays and goes on here. */
 void gf_handover_try(struct gf_conn *conn);

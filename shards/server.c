@@ -14,6 +14,7 @@
 #include "shards/footprint.h"
 #include "shards/listener.h"
 #include "shards/modules.h"
+#include "shards/ports.h"
 #include "shards/shutdown.h"
 
 #define PORT_TRIES 20u /* while it is in use: a second in all */
@@ -68,7 +69,7 @@ static uint16_t server_free_core_ports(const struct gf_server *server, struct gf
     uint64_t end = first + server->cores_count;
     char why[256];
 
-    if (server->cores_count == 1 || !settings->cluster_enabled)
+    if (server->cores_count == 1 || settings->port == 0 || !settings->cluster_enabled)
         return 0;
     if (settings->core_port_base != 0)
         return (uint16_t)first;
@@ -76,7 +77,7 @@ static uint16_t server_free_core_ports(const struct gf_server *server, struct gf
         bool exists = port <= PORT_MAX;
 
         if (exists &&
-            gf_listeners_probe(settings->bind, (uint16_t)port, driver, why, sizeof(why)) == GF_OK)
+            gf_ports_probe(settings->bind, (uint16_t)port, driver, why, sizeof(why)) == GF_OK)
             continue;
         gf_log_line(GF_LOG_NOTICE,
                     "port %u %s: the cores have no ports of their own; choose others with "
@@ -97,8 +98,7 @@ static int server_wait_for_port(const struct gf_settings *settings, struct gf_dr
     for (uint32_t tries = 0; error == GF_EADDRINUSE && tries < PORT_TRIES; tries++) {
         if (tries > 0 && driver->ops->sleep)
             driver->ops->sleep(driver, PORT_REST_NS);
-        error =
-            gf_listeners_probe(settings->bind, (uint16_t)settings->port, driver, ret_why, why_size);
+        error = gf_ports_probe(settings->bind, (uint16_t)settings->port, driver, ret_why, why_size);
     }
     return error;
 }

@@ -76,6 +76,7 @@ struct gf_server {
     _Atomic uint64_t next_client;          /* last client id given out                         */
     _Atomic uint64_t next_slow;            /* last slow log id given out                       */
     _Atomic uint64_t next_setting;         /* last version of a setting given out              */
+    _Atomic bool ports_busy;               /* a CONFIG SET of port or bind is under way        */
     _Atomic uint64_t memory_peak;          /* bytes; the most that was accounted at any tick   */
     _Atomic uint32_t garbage_count;        /* flushed keyspaces that wait to be freed, all cores */
     struct gf_epochs epochs;               /* of all logs                                      */

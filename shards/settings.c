@@ -247,6 +247,10 @@ int gf_settings_check(const struct gf_settings *settings, char *ret_why, size_t 
         snprintf(ret_why, why_size, "partitions: must be a power of two, for example 256");
         return GF_EINVAL;
     }
+    if (settings->port == 0 && settings->unixsocket[0] == '\0') {
+        snprintf(ret_why, why_size, "port: 0 turns TCP off, so it needs a unixsocket");
+        return GF_EINVAL;
+    }
     if (!gf_notify_parse(settings->notify_keyspace_events, &notify_flags)) {
         snprintf(ret_why, why_size, "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
         return GF_EINVAL;
@@ -292,6 +296,19 @@ static bool takes_host(const struct gf_option *row)
            row->offset == offsetof(struct gf_settings, cluster_announce_hostname);
 }
 
+/* The field holds the digits as they are written: 770 for 0770. */
+static int set_octal(struct gf_settings *settings, const struct gf_option *row,
+                     struct gf_bytes value, char *ret_why, size_t why_size)
+{
+    if (gf_bytes_match(GF_BYTES("*[^0-7]*"), value, false)) {
+        snprintf(ret_why, why_size, "argument must be an octal number, for example 770");
+        return GF_EINVAL;
+    }
+    while (value.size > 1 && value.data[0] == '0')
+        value = (struct gf_bytes){.data = value.data + 1, .size = value.size - 1};
+    return gf_option_parse(row, settings, value, ret_why, why_size);
+}
+
 int gf_settings_set(struct gf_settings *settings, const struct gf_option *row,
                     struct gf_bytes value, char *ret_why, size_t why_size)
 {
@@ -303,6 +320,8 @@ int gf_settings_set(struct gf_settings *settings, const struct gf_option *row,
         settings->cluster_enabled_is_given = true;
     if (row->offset == offsetof(struct gf_settings, client_output_buffer_limit))
         return set_output_limits(settings, row, value, ret_why, why_size);
+    if (row->offset == offsetof(struct gf_settings, unixsocketperm))
+        return set_octal(settings, row, value, ret_why, why_size);
     return gf_option_parse(row, settings, value, ret_why, why_size);
 }
 

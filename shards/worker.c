@@ -166,6 +166,7 @@ void gf_worker_apply_settings(struct gf_worker *worker)
         worker->attention |= GF_ATTENTION_TIMING;
     for (uint32_t i = 0; i < worker->owned_count; i++)
         worker_set_access(worker, &worker->partitions[worker->owned[i]]->context);
+    gf_listeners_apply_settings(worker);
     gf_notify_apply(worker);
     gf_notice_settings(worker);
     gf_maxmemory_apply(worker);
@@ -274,6 +275,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_list_init(&worker->epoch.waiting);
     worker->cork_timer.fired = gf_conn_uncork_fired;
     gf_slowlog_init(&worker->slowlog);
+    gf_listeners_init(worker, gf_handover_spread);
     gf_monitors_init(worker);
     gf_pubsub_init(worker);
     gf_locks_init(&worker->locks, server->router.partitions_count);
@@ -335,7 +337,6 @@ void gf_worker_deinit(struct gf_worker *worker)
     gf_free(GF_MEMORY_OTHER, worker->settings_versions);
     gf_slowlog_clear(&worker->slowlog);
     gf_free(GF_MEMORY_OTHER, worker->owned);
-    gf_free(GF_MEMORY_OTHER, worker->listeners);
     gf_locks_deinit(&worker->locks);
     gf_words_deinit(&worker->words);
     gf_settings_deinit(&worker->settings);

@@ -97,8 +97,7 @@ struct gf_worker {
     struct gf_latency latency;
     uint64_t *settings_versions;       /* by option row: what set it last (config.h); owned */
     struct gf_command_stats *commands; /* by row id; owned                                 */
-    struct gf_listener *listeners;     /* owned                                            */
-    uint32_t listeners_count;
+    struct gf_listeners listeners;
     struct gf_background *background; /* expiry, growth, stalled clients; owned           */
     struct gf_maxmemory maxmemory;    /* what keeps the node under it                     */
     struct gf_timing timing;

@@ -74,8 +74,7 @@ def _names(pair):
 
 
 def _restart_only(pair):
-    return _set_error(pair, b"can't set immutable config") \
-        and bool(_names(pair) & {b"port", b"bind", b"dir", b"tcp-keepalive"})
+    return _set_error(pair, b"can't set immutable config") and b"dir" in _names(pair)
 
 
 def _odd_memory(pair):
@@ -350,8 +349,7 @@ ACCEPTED = [
     Accepted("refcount", "values are never shared: OBJECT REFCOUNT is 1 for small integers, too",
              _refcount),
     Accepted("no-sync", "SYNC and PSYNC are no commands: nodes do not replicate that way", _no_sync),
-    Accepted("restart-only", "port, bind, dir and tcp-keepalive cannot be changed while the server "
-             "runs: every core has its sockets made when it starts", _restart_only),
+    Accepted("restart-only", "dir cannot be changed while the log is open in it", _restart_only),
     Accepted("odd-memory-sizes", "2^64 bytes and more are no amount of memory, nor is one with a "
              "zero byte in it; the reference makes 0 of 2^64", _odd_memory),
     Accepted("one-line-settings", "no setting may have a zero byte or a line break in it: the "

@@ -126,7 +126,7 @@ Test(listener, says_that_the_port_of_a_core_is_taken)
     node.server.core_ports_first = port;
     cr_assert_eq(start("127.0.0.1", free_port, why), GF_EADDRINUSE);
     cr_assert(strstr(why, "core-port-base"), "%s", why);
-    cr_assert_eq(node_worker(&node, 0)->listeners_count, 1);
+    cr_assert_not(gf_listeners_stopped(node_worker(&node, 0)));
     close(fd);
 }
 

@@ -114,7 +114,7 @@ bool sim_node_is_serving(const struct sim_node *node)
     if (node->started < node->server.cores_count || atomic_load(&node->server.loading) > 0)
         return false;
     for (uint16_t core = 0; core < node->server.cores_count; core++) {
-        if (!node->server.workers[core].listeners[0].accepting)
+        if (!node->server.workers[core].listeners.accepting)
             return false;
     }
     return true;

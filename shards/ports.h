@@ -1,0 +1,60 @@
+/* The TCP sockets that `bind` and `port` ask for: probing and opening them. listener.h accepts
+ * clients on them.
+ *
+ * All sockets have SO_REUSEPORT. That lets the cores share the main port, and it lets CONFIG SET
+ * open all new sockets before any old one closes. So a change that fails has changed nothing.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct gf_driver;
+struct gf_settings;
+struct gf_worker;
+
+#define GF_BIND_ADDRESSES_MAX 16
+
+/* The listening sockets of one core: for each address, the main port and the core's own. */
+struct gf_ports {
+    uint32_t count;
+    struct gf_port {
+        int handle;
+        bool is_core_port;
+    } items[2 * GF_BIND_ADDRESSES_MAX];
+};
+
+/* gf_ports_open - this core's sockets at the start; none with port 0.
+ *
+ * ret_why    on failure: address, port and reason, for people
+ * Returns    GF_OK, or the error of the first address that is not optional ("-" in front), or
+ *            GF_EINVAL when there is none
+ * Owner      the caller owns what is in `ports`, also after a failure
+ */
+int gf_ports_open(const struct gf_worker *worker, struct gf_ports *ports, char *ret_why,
+                  size_t why_size);
+
+/* gf_ports_open_all - the sockets of all cores for other settings, while the server runs.
+ *
+ * Returns    an array by core (gf_alloc'd, OTHER), or NULL and ret_why; nothing stays open then
+ */
+struct gf_ports *gf_ports_open_all(const struct gf_worker *worker,
+                                   const struct gf_settings *settings, char *ret_why,
+                                   size_t why_size);
+
+/* gf_ports_close - closes sockets that no listener has taken. */
+void gf_ports_close(const struct gf_ports *ports, struct gf_driver *driver);
+
+/* gf_ports_probe - whether a node could listen on that port of every address.
+ *
+ * SO_REUSEPORT lets a second server of the same user share a port and take half of its clients. So
+ * the main thread listens once without it, on all addresses at a time, before the cores share it.
+ *
+ * bind       without any address there is nothing to ask
+ * driver     the main thread's; returns once it has closed what was opened
+ * ret_why    on failure: for people; at least 256 bytes
+ * Returns    GF_OK; GF_EADDRINUSE (optional or not); what gf_ports_open would return
+ */
+int gf_ports_probe(const char *bind, uint16_t port, struct gf_driver *driver, char *ret_why,
+                   size_t why_size);
