@@ -49,6 +49,8 @@ set_tests_properties(node_clients_1 node_clients_2 node_apps_1 node_apps_2
                      PROPERTIES RESOURCE_LOCK node_clients) # one of them fetches the clients
 e2e_test(cluster_mode 120 e2e/cluster_mode.py --cores 2)
 e2e_test(info 180 e2e/info.py --cores 2)
+e2e_test(configuration 180 e2e/configuration.py --cores 2)
+e2e_test(server_log 180 e2e/server_log.py --cores 2)
 e2e_test(atomicity 180 e2e/atomicity.py)
 e2e_test(stored_data 180 e2e/stored_data.py)
 set_tests_properties(stored_data PROPERTIES LABELS "e2e;once")

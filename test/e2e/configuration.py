@@ -1,0 +1,271 @@
+#!/usr/bin/python3
+"""Config files as people have them, renamed commands, Unix sockets, and ports that change."""
+
+import grp
+import os
+import re
+import stat
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+from unittest import mock
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+
+from support import resp                                                    # noqa: E402
+from support.fixture import binary, eventually, run, shell, start_server    # noqa: E402
+from support.server import PATIENCE, free_port                              # noqa: E402
+
+SAMPLES = Path(__file__).resolve().parent / "data" / "conf"
+DRIVERS = ("auto", "epoll")
+
+
+def setting(client, name):
+    return client.call("CONFIG", "GET", name).value[1].value.decode()
+
+
+def connect(port, host="127.0.0.1"):
+    return resp.Client(port, host, timeout=10 * PATIENCE)
+
+
+def serves(port, host="127.0.0.1"):
+    try:
+        with connect(port, host) as client:
+            return client.call("PING") == resp.PONG
+    except (ConnectionError, FileNotFoundError, resp.Closed):
+        return False
+
+
+class FolderCase(unittest.TestCase):
+    def setUp(self):
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def write(self, text, name="redis.conf"):
+        path = self.folder / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(text, encoding="utf-8")
+        return path
+
+    def mistakes(self, *options):
+        exit_status, _, errors = shell([binary(), "--port", free_port(), "--dir", self.folder,
+                                        *options], timeout=5)
+        self.assertIn(exit_status, (1, 2), errors)
+        return errors
+
+
+class Files(FolderCase):
+    def test_files_of_other_servers_start_it_unchanged(self):
+        """Flags only keep the server in the foreground, and within the test's port and folder."""
+        paths = sorted(SAMPLES.glob("*.conf"))
+        self.assertGreater(len(paths), 10)
+        for path in (*paths, "/etc/redis/redis.conf", "/etc/valkey/valkey.conf"):
+            with self.subTest(path=path), \
+                    start_server("--config", path, "--daemonize", "no", "--logfile", "",
+                                 "--pidfile", "pid", password="sesame") as server, \
+                    server.client() as client:
+                client.call("AUTH", "sesame")
+                self.assertEqual(client.call("SET", "k", "v"), resp.OK)
+
+    def test_a_file_that_redis_has_rewritten(self):
+        path = self.write("timeout 700\nlatency-tracking-info-percentiles 50 99 99.9\n"
+                          "user default on nopass sanitize-payload ~* &* +@all\n")
+        with start_server("--config", path) as server, server.client() as client:
+            self.assertEqual(setting(client, "timeout"), "700")
+        path = self.write("user default on nopass ~* &* +@all -flushall\n")
+        self.assertIn("There is one user", self.mistakes("--config", path))
+
+    def test_all_mistakes_are_reported_at_once(self):
+        other = self.write("\nbogus 1\n", "other.conf")
+        path = self.write(f"tls-port 6380\ntimeout 1\nreplicaof 127.0.0.1 1\ninclude {other}\n"
+                          "aclfile users.acl\nsave 60 1 # often\nbind 127.0.0.1 # only here\n"
+                          "requirepass sesame # mine\nunixsocketperm 680\n")
+        errors = self.mistakes("--config", path, "--timeout", "long")
+        self.assertEqual(re.findall(r"^gofish: .*/(\w+).conf line (\d): (\S+)", errors, re.M), [
+            ("redis", "1", "tls-port"), ("redis", "3", "replicaof"), ("other", "2", "unknown"),
+            ("redis", "5", "aclfile"), ("redis", "6", "save"), ("redis", "7", "bind"),
+            ("redis", "8", "requirepass"), ("redis", "9", "unixsocketperm")])
+        self.assertIn("\ngofish: timeout 'long'", errors)
+        self.assertNotIn("sesame", errors)
+        self.assertIn("and more", self.mistakes("--config", self.write("bogus 1\n" * 1000)))
+
+    def test_byte_order_mark_and_wildcards_for_folders(self):
+        self.write("maxclients 77\n", "apps/a/redis.conf")
+        self.write("bogus\n", "apps/b/other.conf")
+        self.write("bogus\n", "apps/README")
+        path = self.write(f"\ufefftimeout 700\r\ninclude {self.folder}/apps/*/redis.conf\r\n"
+                          "locale-collate C\ndbfilename 6379.rdb\nactivedefrag yes\n")
+        with start_server("--config", path) as server, server.client() as client:
+            self.assertEqual(setting(client, "timeout"), "700")
+            self.assertEqual(setting(client, "maxclients"), "77")
+
+    def test_durability_follows_the_words_of_all_sources(self):
+        cache = 'save ""\nappendonly no\n'
+        for text, options, expected in (
+                (cache, (), "none"),
+                (cache + "save 60 1\n", (), "async"),
+                (cache, ("--durability", "async"), "async"),
+                (cache, ("--appendonly", "yes"), "async"),
+                ("appendonly no\nsave 60 1\n", ("--save", ""), "none"),
+                ("", ("--save", "60", "1", "--appendonly", "no"), "async"),
+                ("", ("--appendonly", "yes", "--appendfsync", "always"), "sync")):
+            path = self.write(text)
+            for flags in (options, ()):
+                with self.subTest(text=text, options=options, flags=flags), \
+                        start_server("--config", path, *flags) as server, server.client() as client:
+                    self.assertEqual(setting(client, "durability"), expected)
+                    self.assertEqual(client.call("CONFIG", "REWRITE"), resp.OK)
+
+    def test_a_mistyped_variable_is_reported(self):
+        variables = {"GOFISH_REQUIREPAS": "sesame", "GOFISH_TIMEOUT": "500",
+                     "GOFISH_SERVICE_HOST": "127.0.0.1", "GOFISH_PORT_6379_TCP_PROTO": "tcp"}
+        with mock.patch.dict(os.environ, variables), start_server() as server:
+            self.assertEqual(re.findall(r"GOFISH_\w+", server.stderr()), ["GOFISH_REQUIREPAS"])
+            self.assertNotIn("sesame", server.stderr())
+
+
+class Renamed(FolderCase):
+    def start(self, *pairs):
+        return start_server("--config", self.write("".join(f"rename-command {pair}\n"
+                                                           for pair in pairs)))
+
+    def test_the_data_opens_without_the_new_names(self):
+        keys = [f"k{i}" for i in range(20)]
+        with self.start("INCR spare", "DECR incr", "spare decr", "MSET many", "SET put") as server:
+            with server.client() as client:
+                self.assertEqual(client.call("MANY", *(w for k in keys for w in (k, "1"))), resp.OK)
+                for key in keys:
+                    self.assertEqual(client.call("DECR", key), resp.number(2))
+                    self.assertEqual(client.call("put", "big" + key, "x" * 300000), resp.OK)
+                client.call("MULTI")
+                client.call("INCR", "down")
+                self.assertEqual(client.call("EXEC"), resp.array(resp.number(-1)))
+                for name in ("MSET", "spare", ""):
+                    self.assertIn("unknown command", str(client.call(name, "a", "b")))
+            server.end()
+            server.restart()
+            with server.client() as client:
+                self.assertEqual(resp.plain(client.call("MGET", "down", *keys)),
+                                 [b"-1"] + [b"2"] * 20)
+                self.assertEqual(client.call("DBSIZE"), resp.number(41))
+
+    def test_subcommands_work_and_secrets_stay_hidden(self):
+        with self.start("CONFIG hidden") as server, server.client() as client:
+            self.assertIn("unknown command", str(client.call("CONFIG", "GET", "port")))
+            self.assertFalse(client.call("hidden", "HELP").is_error())
+            self.assertEqual(client.call("hidden", "GET", "rename*"), resp.array())
+            self.assertEqual(client.call("hidden", "REWRITE"), resp.OK)
+            self.assertEqual((self.folder / "redis.conf").read_text().count("CONFIG hidden"), 1)
+            client.call("hidden", "SET", "slowlog-log-slower-than", "0")
+            self.assertEqual(client.call("hidden", "SET", "requirepass", "sesame"), resp.OK)
+            slow = str(resp.plain(client.call("SLOWLOG", "GET")))
+            self.assertIn("requirepass", slow)
+            self.assertNotRegex(slow, "sesame|hidden")
+
+    def test_a_disabled_command_does_not_run_in_a_pipeline(self):
+        keys = " ".join(f"k{i}" for i in range(20))
+        with self.start('DEL ""', "UNLINK x", 'x ""') as server, server.client() as client:
+            for name in ("DEL", "UNLINK", "x"):
+                client.send_raw(f"MSET {keys}\r\n{name} {keys}\r\n".encode())
+                self.assertEqual(client.read(), resp.OK)
+                self.assertIn("unknown command", str(client.read()))
+
+    def test_a_name_that_is_taken_is_refused(self):
+        self.assertIn("GET: the new name is taken", self.mistakes("--rename-command", "GET", "set"))
+
+
+class UnixSocket(FolderCase):
+    def test_clients_are_local_and_reach_all_cores(self):
+        path = str(self.folder / "s")
+        group = grp.getgrgid(os.getgid()).gr_name
+        for driver in DRIVERS:
+            with start_server("--unixsocket", path, "--unixsocketperm", "0760", "--unixsocketgroup",
+                              group, "--io-driver", driver, "--loglevel", "verbose") as server:
+                self.assertTrue(eventually(lambda: serves(path)))
+                self.assertEqual(stat.S_IMODE(os.stat(path).st_mode), 0o760)
+                for _ in range(4):
+                    with connect(path) as client:
+                        client.call("SET", "k", "x" * 1000000)
+                        self.assertEqual(len(client.call("GET", "k").value), 1000000)
+                        self.assertRegex(client.call("CLIENT", "INFO").value.decode(),
+                                         f" addr={path}:0 .* flags=U ")
+                self.assertEqual("moves to core 1" in server.stderr(), server.cores > 1)
+            self.assertFalse(os.path.exists(path))
+
+    def test_without_tcp_and_after_a_kill(self):
+        path = str(self.folder / "s")
+        with start_server("--unixsocket", path) as server:
+            self.assertTrue(eventually(lambda: serves(path)))
+            server.kill()
+            server.restart("--unixsocket", path, "--port", "0", ready=False)
+            self.assertTrue(eventually(lambda: serves(path), 20))
+            self.assertFalse(serves(server.port))
+            with connect(path) as client:
+                self.assertEqual(client.call("CONFIG", "SET", "port", str(server.port)), resp.OK)
+            self.assertTrue(serves(server.port))
+
+    def test_what_cannot_work_is_refused(self):
+        path = self.write("precious")
+        self.assertIn("cannot listen on unixsocket", self.mistakes("--unixsocket", path))
+        self.assertEqual(path.read_text(), "precious")
+        self.assertIn("too long", self.mistakes("--unixsocket", self.folder / ("s" * 120)))
+        self.assertIn("needs a unixsocket", self.mistakes("--port", "0"))
+
+
+class AtRunTime(unittest.TestCase):
+    def test_port_and_bind_change(self):
+        for driver in DRIVERS:
+            with start_server("--io-driver", driver, "--cluster-enabled", "yes") as server, \
+                    server.client() as client:
+                port = free_port()
+                self.assertEqual(client.call("CONFIG", "SET", "port", str(port)), resp.OK)
+                self.assertTrue(all(serves(port) for _ in range(20)))
+                self.assertFalse(serves(server.port))
+                self.assertIn(f"tcp_port:{port}", client.call("INFO", "server").value.decode())
+                for bind, on_first in (("localhost 127.0.0.2", True), ("127.0.0.2", False)):
+                    self.assertEqual(client.call("CONFIG", "SET", "bind", bind), resp.OK)
+                    self.assertEqual(serves(port), on_first)
+                    self.assertTrue(serves(port, "127.0.0.2"))
+                    self.assertEqual(serves(server.port + 1, "127.0.0.2"), server.cores > 1)
+
+    def test_cluster_clients_are_told_the_new_port(self):
+        with start_server("--cluster-enabled", "yes", cores=1) as server, server.client() as client:
+            port = free_port()
+            client.call("MULTI")
+            client.call("CONFIG", "SET", "bind", "127.0.0.1 127.0.0.2")
+            client.call("CONFIG", "SET", "port", str(port))
+            self.assertEqual(client.call("EXEC"), resp.array(resp.OK, resp.OK))
+            self.assertEqual(resp.plain(client.call("CLUSTER", "SLOTS"))[0][2][1], port)
+
+    def test_a_change_that_fails_changes_nothing(self):
+        with start_server() as server, start_server() as other, server.client() as client:
+            port = free_port()
+            for why, *pairs in (("cannot listen", "port", str(other.port)),
+                                ("cannot listen", "port", str(port), "bind", "127.0.0.1 1.2.3.400"),
+                                ("memory value", "port", str(port), "maxmemory", "lots")):
+                reply = client.call("CONFIG", "SET", "timeout", "900", *pairs)
+                self.assertIn(why, reply.value.decode())
+                self.assertEqual(setting(client, "timeout"), "0")
+                self.assertEqual(setting(client, "port"), str(server.port))
+                self.assertTrue(serves(server.port))
+                self.assertFalse(serves(port))
+
+    def test_keepalive_applies_to_new_connections(self):
+        def probe_in_s(client):
+            """The kernel's keepalive timer at the server's end; 0 if there is none."""
+            ends = (client.sock.getpeername()[1], client.sock.getsockname()[1])
+            timer = re.search(r":%04X \w+:%04X 01 \S+ 0[02]:(\w+)" % ends,
+                              Path("/proc/net/tcp").read_text())
+            return int(timer[1], 16) / os.sysconf("SC_CLK_TCK") if timer else -1
+
+        with start_server() as server, server.client() as admin:
+            for seconds in (20000, 0):
+                reply = admin.call("CONFIG", "SET", "tcp-keepalive", str(seconds))
+                self.assertEqual(reply, resp.OK)
+                with server.client() as client:
+                    self.assertTrue(eventually(
+                        lambda: seconds / 2 <= probe_in_s(client) <= seconds * 2))
+
+
+if __name__ == "__main__":
+    run()
