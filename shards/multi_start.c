@@ -273,7 +273,7 @@ static bool start_on_one_core(struct gf_conn *conn, const struct gf_ahead *ahead
 static bool is_gathered(const struct gf_conn *conn, const struct gf_command *command)
 {
     return (conn->worker->attention | conn->attention) == 0 && gf_command_is_sum(command) &&
-           !(command->flags & GF_HOME);
+           !(command->flags & (GF_HOME | GF_DISABLED));
 }
 
 static void start_on_several(struct gf_conn *conn, const struct gf_ahead *ahead,
