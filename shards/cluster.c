@@ -79,7 +79,7 @@ static void local_ip(struct gf_conn *conn, struct gf_address *ret_host)
 {
     const char *local = gf_conn_local(conn); /* "127.0.0.1:6379", "[::1]:6379" */
     const char *end = strrchr(local, ':');
-    size_t size = end ? (size_t)(end - local) : 0;
+    size_t size = end && !conn->session.on_unix_socket ? (size_t)(end - local) : 0;
 
     if (size >= 2 && local[0] == '[') {
         local++;
