@@ -135,15 +135,16 @@ void gf_ask_answer(struct gf_ask *ask)
     ask_end(ask);
 }
 
-static void ask_done(struct gf_worker *worker, struct gf_call *call)
+void gf_ask_hold(struct gf_ask *ask)
 {
-    struct gf_ask *ask = gf_container(call, struct gf_ask, call);
+    gf_conn_pin(ask->conn);
+    gf_conn_hold(ask->conn);
+}
+
+void gf_ask_finish(struct gf_ask *ask)
+{
     struct gf_conn *conn = ask->conn;
 
-    if (ask_steps_on(ask) || (ask_is_read(ask) && ask->kind->again && ask->kind->again(ask))) {
-        gf_call_start(worker, call);
-        return;
-    }
     if (!ask->ahead)
         ask_end(ask);
     if (ask->kind->deinit)
@@ -153,12 +154,22 @@ static void ask_done(struct gf_worker *worker, struct gf_call *call)
     gf_conn_unpin(conn);
 }
 
+static void ask_done(struct gf_worker *worker, struct gf_call *call)
+{
+    struct gf_ask *ask = gf_container(call, struct gf_ask, call);
+
+    if (ask_steps_on(ask) || (ask_is_read(ask) && ask->kind->again && ask->kind->again(ask))) {
+        gf_call_start(worker, call);
+        return;
+    }
+    gf_ask_finish(ask);
+}
+
 void gf_ask_start(struct gf_ask *ask)
 {
     ask->call.settled = ask->kind->settled;
     ask->call.on_core = ask_on_core;
     ask->call.done = ask_done;
-    gf_conn_pin(ask->conn);
-    gf_conn_hold(ask->conn);
+    gf_ask_hold(ask);
     gf_call_start(ask->worker, &ask->call);
 }

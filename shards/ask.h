@@ -82,6 +82,11 @@ struct gf_ask *gf_ask_create(struct gf_exec *x, const struct gf_ask_kind *kind);
 /* gf_ask_start - go. The command returns without a reply; the ask frees itself in the end. */
 void gf_ask_start(struct gf_ask *ask);
 
+/* gf_ask_hold, gf_ask_finish - in place of gf_ask_start, for a command that reaches the cores by
+ * messages of its own. The first holds the connection; the second answers, and frees the ask. */
+void gf_ask_hold(struct gf_ask *ask);
+void gf_ask_finish(struct gf_ask *ask);
+
 /* gf_ask_answer - at home: its client waits no longer; what is under way ends without it. */
 void gf_ask_answer(struct gf_ask *ask);
 

@@ -74,9 +74,9 @@ static void publish(struct gf_notify *notify, const char *kind, const struct gf_
     notify->channel.size = 0;
     gf_buf_add_text(&notify->channel, start);
     gf_buf_add(&notify->channel, what);
-    gf_publish(notify->worker, GF_SUBSCRIPTION_CHANNEL, owner,
-               (struct gf_bytes){.data = notify->channel.data, .size = notify->channel.size},
-               message);
+    gf_publish_event(notify->worker, owner,
+                     (struct gf_bytes){.data = notify->channel.data, .size = notify->channel.size},
+                     message);
 }
 
 static void notify_take(struct gf_event_sink *sink, const struct gf_event *event)

@@ -18,6 +18,14 @@
 #include "shards/tracking.h"
 #include "shards/worker.h"
 
+#define SECOND_NS 1000000000u
+
+/* A PUBLISH within a transaction, which waits for its answer. */
+struct gf_publish_ask {
+    struct gf_ask ask; /* first */
+    uint64_t receivers;
+};
+
 /* ---- at home ------------------------------------------------------------------------------- */
 
 static void count_run(struct gf_worker *worker, const struct gf_command *command)
@@ -50,12 +58,18 @@ void gf_publish_leg_home(struct gf_worker *worker, struct gf_publish_leg *leg)
         return;
     deliveries->publications_live--;
     deliveries->waiting_size -= publication->size;
+    if (publication->fenced && publication->receivers > 0)
+        deliveries->in_use_until_ns = worker->core->now_ns + SECOND_NS;
     if (publication->gap)
         deliveries->gap = false;
     if (publication->kind == GF_PUBLICATION_REDIRECT && publication->receivers == 0)
         gf_tracking_lost(worker, publication);
     if (publication->request)
         request_answer(worker, publication->request, publication->receivers);
+    if (publication->asked) {
+        publication->asked->receivers = publication->receivers;
+        gf_ask_finish(&publication->asked->ask);
+    }
     gf_free(GF_MEMORY_BUFFERS, publication);
 }
 
@@ -70,8 +84,14 @@ static bool core_wants(const struct gf_worker *worker, uint16_t core, int kind)
     return gf_pubsub_has_interest(worker, core, (enum gf_subscription_kind)kind);
 }
 
-/* With a leg for `only`; or for each core that wants it, and for this one, so that there always is
- * one. */
+/* With GF_ALL_CORES this core gets a leg in any case, so that there always is one. */
+static bool core_gets_leg(const struct gf_worker *worker, uint16_t core, int kind, uint16_t only)
+{
+    if (only == GF_ALL_CORES)
+        return core == worker->core->id || core_wants(worker, core, kind);
+    return only == GF_EVERY_CORE || core == only;
+}
+
 static struct gf_publication *publication_create(struct gf_worker *worker, int kind, uint16_t only,
                                                  size_t size)
 {
@@ -83,15 +103,14 @@ static struct gf_publication *publication_create(struct gf_worker *worker, int k
 
     *publication = (struct gf_publication){
         .kind = (uint8_t)kind,
+        .fenced = only == GF_EVERY_CORE,
         .key_owner = GF_ALL_CORES,
         .size = size,
         .legs = (struct gf_publish_leg *)(void *)(publication + 1),
         .bytes = (char *)(publication + 1) + legs_size,
     };
     for (uint16_t core = 0; core < cores; core++) {
-        bool here = core == worker->core->id;
-
-        if (only == GF_ALL_CORES ? !here && !core_wants(worker, core, kind) : core != only)
+        if (!core_gets_leg(worker, core, kind, only))
             continue;
         publication->legs[count++] = (struct gf_publish_leg){
             .publication = publication,
@@ -159,19 +178,23 @@ static char *bytes_put(char *to, struct gf_bytes from, struct gf_bytes *ret_byte
     return to + from.size;
 }
 
-void gf_publish(struct gf_worker *worker, int kind, uint16_t key_owner, struct gf_bytes channel,
-                struct gf_bytes message)
+static void publication_fill(struct gf_publication *publication, struct gf_bytes channel,
+                             struct gf_bytes message)
 {
-    struct gf_publication *publication;
+    bytes_put(bytes_put(publication->bytes, channel, &publication->channel), message,
+              &publication->message);
+}
 
-    if (!gf_publish_is_wanted(worker, kind))
-        return;
-    publication = gf_publication_create(worker, kind, GF_ALL_CORES, channel.size + message.size);
+void gf_publish_event(struct gf_worker *worker, uint16_t key_owner, struct gf_bytes channel,
+                      struct gf_bytes message)
+{
+    struct gf_publication *publication = gf_publication_create(
+        worker, GF_SUBSCRIPTION_CHANNEL, GF_ALL_CORES, channel.size + message.size);
+
     if (!publication)
         return;
     publication->key_owner = key_owner;
-    bytes_put(bytes_put(publication->bytes, channel, &publication->channel), message,
-              &publication->message);
+    publication_fill(publication, channel, message);
     gf_publication_start(worker, publication);
 }
 
@@ -182,11 +205,32 @@ static enum gf_subscription_kind kind_of(const struct gf_command *command)
     return command->name[0] == 'S' ? GF_SUBSCRIPTION_SHARD : GF_SUBSCRIPTION_CHANNEL;
 }
 
-static bool has_room(const struct gf_worker *worker, enum gf_subscription_kind kind)
+/* Whether this PUBLISH is fenced (publish.h). `wanted`: some core has subscribers now. */
+static bool fence_acquire(struct gf_worker *worker, bool wanted)
+{
+    struct gf_deliveries *deliveries = &worker->pubsub.deliveries;
+    uint64_t now_ns = worker->core->now_ns;
+
+    if (worker->core->count == 1)
+        return false;
+    if (wanted)
+        deliveries->in_use_until_ns = now_ns + SECOND_NS;
+    if (now_ns < deliveries->in_use_until_ns)
+        return true;
+    if (now_ns >= deliveries->idle_until_ns) {
+        deliveries->idle_until_ns = now_ns + SECOND_NS;
+        deliveries->idle_fences = 0;
+    }
+    if (deliveries->idle_fences == GF_IDLE_FENCES_MAX)
+        return false;
+    deliveries->idle_fences++;
+    return true;
+}
+
+static bool rings_have_room(const struct gf_worker *worker)
 {
     for (uint16_t core = 0; core < worker->core->count; core++) {
-        if (core != worker->core->id && core_wants(worker, core, kind) &&
-            !gf_parcel_room_for_request(worker, core))
+        if (core != worker->core->id && !gf_parcel_room_for_request(worker, core))
             return false;
     }
     return true;
@@ -197,16 +241,18 @@ bool gf_publish_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
 {
     struct gf_worker *worker = conn->worker;
     enum gf_subscription_kind kind = kind_of(ahead->command);
+    bool wanted = gf_publish_is_wanted(worker, kind);
+    bool fenced = fence_acquire(worker, wanted);
     struct gf_publication *publication;
     struct gf_request *request;
 
-    if (!gf_publish_is_wanted(worker, kind) && conn->requests_count == 0) {
+    if (!wanted && !fenced && conn->requests_count == 0) {
         gf_reply_int(&conn->reply, 0);
         gf_reply_end(&conn->reply);
         count_run(worker, ahead->command);
         return true;
     }
-    if (!has_room(worker, kind))
+    if (fenced && !rings_have_room(worker))
         return false;
     request = gf_request_acquire(worker, conn);
     request->command = ahead->command;
@@ -216,7 +262,7 @@ bool gf_publish_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
     gf_request_set_words(request, words, ahead->parsed.words_count);
     gf_list_push_back(&conn->requests, &request->link);
     conn->requests_count++;
-    publication = publication_create(worker, kind, GF_ALL_CORES, 0);
+    publication = publication_create(worker, kind, fenced ? GF_EVERY_CORE : worker->core->id, 0);
     publication->request = request;
     publication->channel = request->words[1];
     publication->message = request->words[2];
@@ -224,44 +270,14 @@ bool gf_publish_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
     return true;
 }
 
-/* A PUBLISH within a transaction: its answer cannot come later, so what it will reach is asked for
- * behind it. */
-struct receivers_ask {
-    struct gf_ask ask; /* first */
-    enum gf_subscription_kind kind;
-    struct gf_bytes channel; /* owned */
-};
-
-static void receivers_on_core(struct gf_worker *worker, struct gf_ask *ask)
-{
-    const struct receivers_ask *asked = gf_container(ask, struct receivers_ask, ask);
-    uint64_t *receivers = gf_ask_slot(ask, worker->core->id);
-
-    *receivers = gf_pubsub_receivers(worker, asked->kind, asked->channel);
-}
-
 static void receivers_answer(struct gf_ask *ask, struct gf_reply *reply)
 {
-    uint64_t receivers = 0;
-
-    for (uint32_t core = 0; core < ask->cores_count; core++)
-        receivers += *(const uint64_t *)gf_ask_slot(ask, core);
-    gf_reply_int(reply, (int64_t)receivers);
-}
-
-static void receivers_deinit(struct gf_ask *ask)
-{
-    struct receivers_ask *asked = gf_container(ask, struct receivers_ask, ask);
-
-    gf_free(GF_MEMORY_OTHER, (void *)(uintptr_t)asked->channel.data);
+    gf_reply_int(reply, (int64_t)gf_container(ask, struct gf_publish_ask, ask)->receivers);
 }
 
 static const struct gf_ask_kind receivers_kind = {
-    .size = sizeof(struct receivers_ask),
-    .slot_size = sizeof(uint64_t),
-    .on_core = receivers_on_core,
+    .size = sizeof(struct gf_publish_ask),
     .answer = receivers_answer,
-    .deinit = receivers_deinit,
 };
 
 void gf_publish_run(struct gf_exec *x)
@@ -269,15 +285,20 @@ void gf_publish_run(struct gf_exec *x)
     struct gf_worker *worker = gf_session_of(x)->worker;
     enum gf_subscription_kind kind = kind_of(x->command);
     struct gf_bytes channel = gf_args_next(x->args);
-    struct receivers_ask *asked;
+    struct gf_bytes message = gf_args_next(x->args);
+    bool wanted = gf_publish_is_wanted(worker, kind);
+    bool fenced = fence_acquire(worker, wanted);
+    struct gf_publication *publication;
 
-    if (!gf_publish_is_wanted(worker, kind)) {
+    if (!wanted && !fenced) {
         gf_reply_int(x->reply, 0);
         return;
     }
-    gf_publish(worker, kind, GF_ALL_CORES, channel, gf_args_next(x->args));
-    asked = gf_container(gf_ask_create(x, &receivers_kind), struct receivers_ask, ask);
-    asked->kind = kind;
-    bytes_put(gf_alloc(GF_MEMORY_OTHER, channel.size + 1), channel, &asked->channel);
-    gf_ask_start(&asked->ask);
+    publication = publication_create(worker, kind, fenced ? GF_EVERY_CORE : worker->core->id,
+                                     channel.size + message.size);
+    publication_fill(publication, channel, message);
+    publication->asked =
+        gf_container(gf_ask_create(x, &receivers_kind), struct gf_publish_ask, ask);
+    gf_ask_hold(&publication->asked->ask);
+    gf_publication_start(worker, publication);
 }

@@ -3,7 +3,7 @@
  *   PUBLISH            keyspace notification
  *      |                     |
  *   gf_publication: channel and message, once per message, at home
- *      | a leg for each core that has subscriptions, this one included
+ *      | a leg for each core that may have subscriptions, this one included
  *      v
  *   core A: queue -> [leg][leg] -> out of A's subscribers -> home: one leg less, so many receivers
  *   core B: queue -> [leg] ------> out of B's subscribers -> home     (lent over the ring)
@@ -11,6 +11,11 @@
  * Order: each core has one queue, taken in order; legs travel in order. So two messages of one
  * publisher arrive at a subscriber as they were published. A subscription counts from the message
  * after it. Nothing is delivered while a command runs: an answer is never cut in two.
+ *
+ * Clients send SUBSCRIBE on one connection and PUBLISH on another without waiting in between. The
+ * SUBSCRIBE may then lie unread in a socket of any core. So a PUBLISH is *fenced*: every core gets
+ * a leg, and reads its sockets before it queues that leg. A server without subscribers fences only
+ * GF_IDLE_FENCES_MAX messages a second on each core, and answers the others at once.
  *
  * Bounded: a turn delivers GF_DELIVERY_BUDGET messages to subscribers, then others have theirs. A
  * PUBLISH that finds the ring to another core full comes again. What is published by the server
@@ -35,11 +40,13 @@ struct gf_channel;
 struct gf_conn;
 struct gf_exec;
 struct gf_publication;
+struct gf_publish_ask;
 struct gf_request;
 struct gf_subscription;
 struct gf_worker;
 
 #define GF_PUBLISH_WAITING_MAX (64u * 1024 * 1024)
+#define GF_IDLE_FENCES_MAX 256u  /* at about 30 us each: under 1 % of a second */
 #define GF_DELIVERY_BUDGET 2048u /* copies into outputs in a turn: about 200 us */
 
 /* What else travels as a message does: tracking.h. They follow the kinds of subscriptions. */
@@ -50,7 +57,8 @@ enum gf_publication_kind {
     GF_PUBLICATION_REDIRECT,       /* channel: the key, or flush; to the connection `target`  */
 };
 
-#define GF_ALL_CORES UINT16_MAX /* that have somebody for it */
+#define GF_ALL_CORES UINT16_MAX        /* that have somebody for it */
+#define GF_EVERY_CORE (UINT16_MAX - 1) /* with or without: the message is fenced */
 
 /* What one core does for a message. The home core's, or another's while it is lent to it. */
 struct gf_publish_leg {
@@ -58,6 +66,7 @@ struct gf_publish_leg {
     struct gf_publication *publication;
     struct gf_link link; /* the queue of the core that delivers */
     uint64_t sequence;   /* its place in that queue              */
+    uint64_t due_turn;   /* when it leaves the fence             */
     uint64_t receivers;  /* subscriptions that it reached         */
 };
 
@@ -65,6 +74,7 @@ struct gf_publish_leg {
 struct gf_publication {
     uint8_t kind;       /* enum gf_subscription_kind or gf_publication_kind      */
     bool gap;           /* no message: some were lost, close who would miss them */
+    bool fenced;        /* each core reads its sockets first                     */
     bool flush;         /* REDIRECT: of a flush                                  */
     uint8_t resp;       /* REDIRECT: of who caches                               */
     uint16_t key_owner; /* of a keyspace notification; else GF_ALL_CORES */
@@ -74,6 +84,7 @@ struct gf_publication {
     uint64_t target;                /* REDIRECT: CLIENT ID                                   */
     struct gf_tracking_flush tells; /* FLUSH: of which command                           */
     struct gf_request *request;     /* PUBLISH's, which holds the words; NULL: nobody waits  */
+    struct gf_publish_ask *asked;   /* instead of `request`, within a transaction          */
     struct gf_bytes channel;
     struct gf_bytes message;
     char *bytes; /* room for both, `size` of it                           */
@@ -84,7 +95,11 @@ struct gf_publication {
 /* A core's queue, and how far its first message got. */
 struct gf_deliveries {
     struct gf_list queue;                 /* gf_publish_leg.link                      */
-    struct gf_op drain;                   /* deferred while `queue` is not empty      */
+    struct gf_list fence;                 /* legs that are not in `queue` yet         */
+    struct gf_op drain;                   /* deferred while either has legs           */
+    uint64_t in_use_until_ns;             /* a second after a PUBLISH saw subscribers */
+    uint64_t idle_until_ns;               /* end of the second that is being counted  */
+    uint32_t idle_fences;                 /* in that second, without subscribers      */
     uint32_t publications_live;           /* of this core, not home yet               */
     size_t waiting_size;                  /* bytes of those that nobody waits for     */
     bool gap;                             /* other cores are being told of a loss     */
@@ -100,14 +115,12 @@ struct gf_publication *gf_publication_create(struct gf_worker *worker, int kind,
                                              size_t size);
 void gf_publication_start(struct gf_worker *worker, struct gf_publication *publication);
 
-/* gf_publish - tell every subscriber of `channel` on every core, soon; nobody waits for it.
+/* gf_publish_event - send a keyspace notification to its subscribers, soon; nobody waits for it.
  *
- * kind       GF_SUBSCRIPTION_CHANNEL (reaches patterns as well) or _SHARD
- * key_owner  the core of the key that it is about, or GF_ALL_CORES. Subscribers on the ports of
- *            other cores are left out.
+ * key_owner  the core of its key; subscribers on the ports of other cores are left out
  */
-void gf_publish(struct gf_worker *worker, int kind, uint16_t key_owner, struct gf_bytes channel,
-                struct gf_bytes message);
+void gf_publish_event(struct gf_worker *worker, uint16_t key_owner, struct gf_bytes channel,
+                      struct gf_bytes message);
 
 /* gf_publish_is_wanted - some core has subscriptions that a message of `kind` may reach. */
 bool gf_publish_is_wanted(const struct gf_worker *worker, int kind);
@@ -119,7 +132,7 @@ bool gf_publish_is_wanted(const struct gf_worker *worker, int kind);
 bool gf_publish_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
                          const struct gf_bytes *words);
 
-/* gf_publish_run - the rows' run, within a transaction: answers when every core has been asked. */
+/* gf_publish_run - the rows' run, within a transaction: answers when every core has delivered. */
 void gf_publish_run(struct gf_exec *x);
 
 /* gf_publish_leg_arrive - on another core; gf_publish_leg_home - back. */

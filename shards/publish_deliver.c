@@ -12,6 +12,7 @@
 
 #define COPY_COST_SIZE 4096u         /* so many bytes of a message cost as much as another copy */
 #define OUTPUT_LOOK_SIZE (64 * 1024) /* output above this is compared with its limit at once    */
+#define FENCE_TURNS 2u               /* one may only accept a connection, the next reads it */
 
 static void encoded_clear(struct gf_deliveries *deliveries)
 {
@@ -191,6 +192,29 @@ static void deliver_tracking(struct gf_worker *worker, struct gf_publish_leg *le
     *budget -= leg->receivers < *budget ? (uint32_t)leg->receivers : *budget;
 }
 
+/* Queues the legs whose time at the fence is over. */
+static void fence_release(struct gf_worker *worker)
+{
+    struct gf_pubsub *pubsub = &worker->pubsub;
+    struct gf_link *link;
+
+    while ((link = gf_list_peek_front(&pubsub->deliveries.fence))) {
+        struct gf_publish_leg *leg = gf_container(link, struct gf_publish_leg, link);
+
+        if (leg->due_turn > worker->core->turns)
+            return;
+        if (leg->publication->fenced)
+            leg->sequence = ++pubsub->sequence; /* subscriptions made meanwhile count */
+        gf_list_remove(link);
+        gf_list_push_back(&pubsub->deliveries.queue, link);
+    }
+}
+
+static bool has_legs(const struct gf_deliveries *deliveries)
+{
+    return !gf_list_empty(&deliveries->queue) || !gf_list_empty(&deliveries->fence);
+}
+
 static void drain_done(struct gf_op *op, int result)
 {
     struct gf_deliveries *deliveries = gf_container(op, struct gf_deliveries, drain);
@@ -200,6 +224,7 @@ static void drain_done(struct gf_op *op, int result)
     struct gf_link *link;
 
     (void)result; /* always GF_OK */
+    fence_release(worker);
     while ((link = gf_list_peek_front(&deliveries->queue))) {
         struct gf_publish_leg *leg = gf_container(link, struct gf_publish_leg, link);
 
@@ -217,7 +242,7 @@ static void drain_done(struct gf_op *op, int result)
         else
             gf_mesh_return(worker->core, &leg->parcel.message);
     }
-    if (!gf_list_empty(&deliveries->queue) && !gf_op_is_deferred(op))
+    if (has_legs(deliveries) && !gf_op_is_deferred(op))
         gf_core_defer(worker->core, GF_PHASE_WORK, op);
 }
 
@@ -227,7 +252,13 @@ void gf_publish_leg_arrive(struct gf_worker *worker, struct gf_publish_leg *leg)
 
     leg->sequence = ++pubsub->sequence;
     leg->receivers = 0;
-    gf_list_push_back(&pubsub->deliveries.queue, &leg->link);
+    leg->due_turn = leg->publication->fenced ? worker->core->turns + FENCE_TURNS : 0;
+    /* Messages must not overtake each other. Invalidations need not wait for them. */
+    if (leg->publication->fenced || (leg->publication->kind < GF_PUBLICATION_INVALIDATE &&
+                                     !gf_list_empty(&pubsub->deliveries.fence)))
+        gf_list_push_back(&pubsub->deliveries.fence, &leg->link);
+    else
+        gf_list_push_back(&pubsub->deliveries.queue, &leg->link);
     if (!gf_op_is_deferred(&pubsub->deliveries.drain))
         gf_core_defer(worker->core, GF_PHASE_WORK, &pubsub->deliveries.drain);
 }
@@ -237,6 +268,7 @@ void gf_publish_leg_arrive(struct gf_worker *worker, struct gf_publish_leg *leg)
 void gf_deliveries_init(struct gf_worker *worker)
 {
     gf_list_init(&worker->pubsub.deliveries.queue);
+    gf_list_init(&worker->pubsub.deliveries.fence);
     worker->pubsub.deliveries.drain.done = drain_done;
 }
 
@@ -251,5 +283,5 @@ bool gf_deliveries_quiet(const struct gf_worker *worker)
 {
     const struct gf_deliveries *deliveries = &worker->pubsub.deliveries;
 
-    return deliveries->publications_live == 0 && gf_list_empty(&deliveries->queue);
+    return deliveries->publications_live == 0 && !has_legs(deliveries);
 }

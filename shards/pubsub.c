@@ -101,23 +101,6 @@ static void channel_free(struct gf_worker *worker, struct gf_channel *channel)
     gf_free(GF_MEMORY_OTHER, channel);
 }
 
-uint64_t gf_pubsub_receivers(const struct gf_worker *worker, enum gf_subscription_kind kind,
-                             struct gf_bytes name)
-{
-    const struct gf_list *patterns = &worker->pubsub.channels[GF_SUBSCRIPTION_PATTERN];
-    const struct gf_channel *channel = gf_pubsub_find(worker, kind, name);
-    uint64_t receivers = channel ? channel->count : 0;
-    struct gf_link *link = kind == GF_SUBSCRIPTION_CHANNEL ? gf_list_peek_front(patterns) : NULL;
-
-    for (; link; link = gf_list_next(patterns, link)) {
-        const struct gf_channel *pattern = gf_container(link, struct gf_channel, link);
-
-        if (gf_bytes_match(pattern->name, name, false))
-            receivers += pattern->count;
-    }
-    return receivers;
-}
-
 /* ---- subscriptions ------------------------------------------------------------------------- */
 
 static uint64_t pair_hash(const struct gf_conn *conn, const struct gf_channel *channel)

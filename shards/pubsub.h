@@ -94,10 +94,6 @@ uint32_t gf_pubsub_count(const struct gf_conn *conn, enum gf_subscription_kind k
 struct gf_channel *gf_pubsub_find(const struct gf_worker *worker, enum gf_subscription_kind kind,
                                   struct gf_bytes name);
 
-/* gf_pubsub_receivers - subscriptions of this core that a message would reach. */
-uint64_t gf_pubsub_receivers(const struct gf_worker *worker, enum gf_subscription_kind kind,
-                             struct gf_bytes name);
-
 /* gf_pubsub_has_interest - core `core` has subscriptions that a message of `kind` may reach. */
 bool gf_pubsub_has_interest(const struct gf_worker *worker, uint16_t core,
                             enum gf_subscription_kind kind);

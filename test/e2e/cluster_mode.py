@@ -54,6 +54,15 @@ class PlainClients(ServerCase):
         self.assertEqual(self.info("cluster")["cluster_enabled"], "0")
         self.check(OK, "SELECT", "3")
 
+    def test_django_channels(self):
+        """It publishes to a group without waiting for the answer to its SUBSCRIBE."""
+        for i in range(100):
+            with self.server.client() as member:
+                member.call("PING")
+                member.send("SUBSCRIBE", f"group{i}")
+                self.check(number(1), "PUBLISH", f"group{i}", "hello")
+                self.assertEqual([plain(member.read())[2] for _ in range(2)], [1, b"hello"])
+
     def test_perl_redis(self):
         """It reconnects after an orderly close. After a reset, where recv raises, it dies."""
         killed, idle = self.connect(), self.connect()

@@ -266,3 +266,50 @@ Test(pubsub, works_within_a_transaction)
     node_client_close(&subscriber);
     node_client_close(&client);
 }
+
+/* Core 0 runs `request` while the SUBSCRIBE, sent before it, lies unread at core 1. */
+static void publish_behind_unread_subscribe(const char *request, const char *answer)
+{
+    struct node_client subscriber;
+    struct node_client publisher;
+
+    node_client_open(&subscriber, &node, 1);
+    node_client_open(&publisher, &node, 0);
+    node_client_send(&subscriber, "SUBSCRIBE c\r\n");
+    node_client_send(&publisher, request);
+    for (int i = 0; i < 10; i++)
+        node_turn(&node, 0);
+    node_client_expect(&publisher, answer);
+    node_client_expect(&subscriber, "*3\r\n$9\r\nsubscribe\r\n$1\r\nc\r\n:1\r\n" MESSAGE("1"));
+    node_client_close(&subscriber);
+    node_client_close(&publisher);
+}
+
+Test(pubsub, a_subscribe_that_was_sent_first_counts)
+{
+    publish_behind_unread_subscribe("PUBLISH c 1\r\n", ":1\r\n");
+}
+
+Test(pubsub, a_subscribe_that_was_sent_first_counts_for_a_transaction)
+{
+    publish_behind_unread_subscribe("MULTI\r\nPUBLISH c 1\r\nEXEC\r\n",
+                                    "+OK\r\n+QUEUED\r\n*1\r\n:1\r\n");
+}
+
+Test(pubsub, a_stream_of_messages_to_nobody_needs_no_other_core)
+{
+    struct node_client publisher;
+
+    node_worker(&node, 0)->pubsub.deliveries.idle_until_ns = UINT64_MAX; /* an endless second */
+    node_client_open(&publisher, &node, 0);
+    for (uint32_t i = 0; i < GF_IDLE_FENCES_MAX; i++) {
+        node_client_send(&publisher, "PUBLISH c 1\r\n");
+        node_client_expect(&publisher, ":0\r\n");
+    }
+    node_client_send(&publisher, "PUBLISH c 1\r\n");
+    for (int i = 0; i < 10; i++)
+        node_turn(&node, 0);
+    node_client_read(&publisher);
+    cr_assert_str_eq(publisher.in, ":0\r\n");
+    node_client_close(&publisher);
+}
