@@ -62,53 +62,54 @@ struct gf_slice;
 struct gf_worker;
 
 enum gf_part_step {
-    GF_PART_LOCK,     /* lock and come back; lend: as the home core's property */
-    GF_PART_TRY,      /* the same of what is lent, if it is free now; or come back refused */
-    GF_PART_KEYS,     /* lock its keys, and come back */
-    GF_PART_LOCK_RUN, /* lock, run and come back; unlocked, unless kept: the last of a split */
-    GF_PART_RUN,      /* locked before: run when it is here, unlock and come back */
-    GF_PART_UNLOCK,   /* take back what was lent and come back */
-    GF_PART_HOLD,     /* the same, but the command keeps its keys */
-    GF_PART_KEEP,     /* write down what it changed; when that is on the disk, come back */
+    GF_PART_LOCK,        /* lock and come back; lend: as the home core's property */
+    GF_PART_TRY,         /* the same of what is lent, if it is free now; or come back refused */
+    GF_PART_KEYS,        /* lock its keys, and come back */
+    GF_PART_LOCK_RUN,    /* lock, run and come back; unlocked, unless kept: the last of a split */
+    GF_PART_RUN,         /* locked before: run when it is here, unlock and come back */
+    GF_PART_UNLOCK,      /* take back what was lent and come back */
+    GF_PART_HOLD,        /* the same, but the command keeps its keys */
+    GF_PART_KEEP,        /* write down what it changed; when that is on the disk, come back */
     GF_PART_KEEP_UNLOCK, /* both, and nobody waits for the disk */
-    GF_PART_TAKE,     /* wait until the partitions are here, lend them and come back */
+    GF_PART_TAKE,        /* wait until the partitions are here, lend them and come back */
 };
 
 /* What one core contributes. Allocated by the home core with its gf_multi. */
 struct gf_part {
-    struct gf_parcel parcel;   /* first */
+    struct gf_parcel parcel; /* first */
     enum gf_part_step step;
     bool lend;
-    bool refused;              /* TRY: somebody is there                              */
-    bool away;                 /* lend: the home core has its partitions              */
-    bool keeps;                /* `keys` is granted, besides `claim`, or instead of it */
-    uint64_t lent_us;          /* the clock of `core` when it last lent them          */
-    struct gf_multi *multi;    /* home core only                                      */
-    struct gf_tracking_flush flush; /* which command this is, should it flush        */
+    bool refused;                     /* TRY: somebody is there                              */
+    bool away;                        /* lend: the home core has its partitions              */
+    bool keeps;                       /* `keys` is granted, besides `claim`, or instead of it */
+    uint64_t lent_us;                 /* the clock of `core` when it last lent them          */
+    struct gf_multi *multi;           /* home core only                                      */
+    struct gf_tracking_flush flush;   /* which command this is, should it flush        */
     const struct gf_request *request; /* command, db, resp: read only; until it has run */
-    bool reads;                /* its keys, and does not change them                  */
-    bool changes;              /* one core after the other: who looks at names would see half */
+    bool reads;                       /* its keys, and does not change them                  */
+    bool changes; /* one core after the other: who looks at names would see half */
     uint16_t core;
-    uint16_t *partitions;      /* ascending, each once; in the multi's block          */
+    uint16_t *partitions; /* ascending, each once; in the multi's block          */
     uint32_t partitions_count;
-    struct gf_part *runs;      /* of several commands: what each does here; NULL: itself */
-    struct gf_part *behind;    /* ... the next of them                                */
-    struct gf_bytes *words;    /* the command's words for this core; in the block     */
+    struct gf_part *runs;   /* of several commands: what each does here; NULL: itself */
+    struct gf_part *behind; /* ... the next of them                                */
+    struct gf_bytes *words; /* the command's words for this core; in the block     */
     uint32_t words_count;
-    uint64_t *key_hashes;      /* of its keys, in the block; NULL: it has none        */
-    uint16_t *key_partitions;  /* ... where they are                                  */
+    uint64_t *key_hashes;     /* of its keys, in the block; NULL: it has none        */
+    uint16_t *key_partitions; /* ... where they are                                  */
     uint32_t keys_count;
-    struct gf_claim claim;     /* on `core`; of a split command with keys: those      */
-    struct gf_claim keys;      /* on `core`: what a command in slices keeps (keys, or
+    struct gf_claim claim;        /* on `core`; of a split command with keys: those      */
+    struct gf_claim keys;         /* on `core`: what a command in slices keeps (keys, or
                                   `reads`); of a split one: until its partitions are here */
-    struct gf_chain reply;     /* of a split part                                     */
-    bool kept;                 /* what it changes goes to the log: a split one keeps its locks
+    struct gf_buf changed;        /* of a split part: keys for gf_tracking_broadcast     */
+    struct gf_chain reply;        /* of a split part                                     */
+    bool kept;                    /* what it changes goes to the log: a split one keeps its locks
                                   until that is on the disk                           */
-    struct gf_sheet *sheets;   /* that log's; owned                                   */
+    struct gf_sheet *sheets;      /* that log's; owned                                   */
     const struct gf_joint *joint; /* with a log; the multi's                          */
-    struct gf_settle settle;   /* KEEP: until it is on the disk                       */
-    uint64_t duration_ns;      /* of a split part that was timed on its own           */
-    enum gf_message_id failure; /* of a split part: the error it answered             */
+    struct gf_settle settle;      /* KEEP: until it is on the disk                       */
+    uint64_t duration_ns;         /* of a split part that was timed on its own           */
+    enum gf_message_id failure;   /* of a split part: the error it answered             */
 };
 
 /* gf_multi_dispatch - run a command that has several keys, all keys, or a cursor.
@@ -127,8 +128,7 @@ void gf_multi_depart(struct gf_conn *conn);
 
 /* gf_multi_start - lock and lend what the plan says, run the request here, give everything back.
  * The connection is held by the caller, and released in the end. */
-void gf_multi_start(struct gf_worker *worker, struct gf_request *request,
-                    struct gf_plan *plan);
+void gf_multi_start(struct gf_worker *worker, struct gf_request *request, struct gf_plan *plan);
 
 /* gf_multi_sheets - where its request writes what it changes; NULL: there is no log. */
 struct gf_sheet **gf_multi_sheets(struct gf_multi *multi);

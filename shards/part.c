@@ -62,7 +62,9 @@ static uint64_t part_run_one(struct gf_worker *worker, struct gf_part *part, str
     }
     gf_reply_init(&reply, &one->reply, request->resp);
     worker->tracking.flush = one->flush;
+    worker->tracking.changed = &one->changed;
     gf_run_command(worker, &run);
+    worker->tracking.changed = NULL;
     worker->tracking.flush = (struct gf_tracking_flush){0};
     one->duration_ns = run.duration_ns;
     one->failure = run.failure;

@@ -54,7 +54,7 @@ enum gf_publication_kind {
     GF_PUBLICATION_INVALIDATE = 8, /* channel: the key; message: ids of those who read it     */
     GF_PUBLICATION_BCAST,          /* channel: the key; to all who broadcast                  */
     GF_PUBLICATION_FLUSH,          /* to all who track                                        */
-    GF_PUBLICATION_REDIRECT,       /* channel: the key, or flush; to the connection `target`  */
+    GF_PUBLICATION_REDIRECT,       /* bytes: gf_bytes of each key; to the connection `target` */
 };
 
 #define GF_ALL_CORES UINT16_MAX        /* that have somebody for it */
@@ -67,17 +67,18 @@ struct gf_publish_leg {
     struct gf_link link; /* the queue of the core that delivers */
     uint64_t sequence;   /* its place in that queue              */
     uint64_t due_turn;   /* when it leaves the fence             */
+    bool batched;        /* BCAST: delivered, in a batch         */
     uint64_t receivers;  /* subscriptions that it reached         */
 };
 
 /* One message. Made and freed by its home core; others read it while they have a leg of it. */
 struct gf_publication {
-    uint8_t kind;       /* enum gf_subscription_kind or gf_publication_kind      */
-    bool gap;           /* no message: some were lost, close who would miss them */
-    bool fenced;        /* each core reads its sockets first                     */
-    bool flush;         /* REDIRECT: of a flush                                  */
-    uint8_t resp;       /* REDIRECT: of who caches                               */
-    uint16_t key_owner; /* of a keyspace notification; else GF_ALL_CORES */
+    uint8_t kind;        /* enum gf_subscription_kind or gf_publication_kind      */
+    bool gap;            /* no message: some were lost, close who would miss them */
+    bool fenced;         /* each core reads its sockets first                     */
+    uint8_t resp;        /* REDIRECT: of who caches                               */
+    uint16_t key_owner;  /* of a keyspace notification; else GF_ALL_CORES */
+    uint32_t keys_count; /* REDIRECT: 0 = a flush */
     uint32_t legs_out;
     uint64_t receivers;
     uint64_t writer;                /* CLIENT ID of who changed the key; REDIRECT: of who caches */

@@ -12,7 +12,8 @@
 
 #define COPY_COST_SIZE 4096u         /* so many bytes of a message cost as much as another copy */
 #define OUTPUT_LOOK_SIZE (64 * 1024) /* output above this is compared with its limit at once    */
-#define FENCE_TURNS 2u               /* one may only accept a connection, the next reads it */
+#define KEYS_PER_COPY 8u /* so many keys, matched with a prefix, cost as much as one copy */
+#define FENCE_TURNS 2u   /* one may only accept a connection, the next reads it */
 
 static void encoded_clear(struct gf_deliveries *deliveries)
 {
@@ -186,10 +187,41 @@ static bool deliver_some(struct gf_worker *worker, struct gf_publish_leg *leg, u
     return true;
 }
 
+/* The changed keys near the front of the queue, together. Returns the cost, in copies. */
+static uint64_t deliver_broadcasts(struct gf_worker *worker)
+{
+    const struct gf_list *queue = &worker->pubsub.deliveries.queue;
+    uint64_t prefixes = worker->tracking.prefixes_count;
+    const struct gf_publication *batch[GF_TRACKING_BATCH];
+    struct gf_link *link = gf_list_peek_front(queue);
+    uint32_t count = 0;
+    uint64_t cost = 0;
+
+    for (uint32_t seen = 0; link && seen < GF_TRACKING_BATCH && cost < GF_DELIVERY_BUDGET; seen++) {
+        struct gf_publish_leg *leg = gf_container(link, struct gf_publish_leg, link);
+
+        link = gf_list_next(queue, link);
+        if (leg->publication->kind != GF_PUBLICATION_BCAST || leg->publication->gap)
+            continue;
+        leg->batched = true;
+        batch[count++] = leg->publication;
+        cost = prefixes + prefixes * count / KEYS_PER_COPY;
+    }
+    gf_tracking_deliver_batch(worker, batch, count);
+    return cost;
+}
+
 static void deliver_tracking(struct gf_worker *worker, struct gf_publish_leg *leg, uint32_t *budget)
 {
-    leg->receivers = gf_tracking_deliver(worker, leg->publication);
-    *budget -= leg->receivers < *budget ? (uint32_t)leg->receivers : *budget;
+    uint64_t cost = 0;
+
+    if (leg->publication->kind != GF_PUBLICATION_BCAST) {
+        leg->receivers = gf_tracking_deliver(worker, leg->publication);
+        cost = leg->receivers;
+    } else if (!leg->batched) {
+        cost = deliver_broadcasts(worker);
+    }
+    *budget -= cost < *budget ? (uint32_t)cost : *budget;
 }
 
 /* Queues the legs whose time at the fence is over. */

@@ -155,6 +155,26 @@ static void broadcast(struct gf_worker *worker, struct gf_bytes key, uint64_t wr
     gf_publication_start(worker, publication);
 }
 
+/* Each key is its size, then its bytes. */
+static void changed_add(struct gf_buf *changed, struct gf_bytes key)
+{
+    gf_buf_add(changed,
+               (struct gf_bytes){.data = (const char *)&key.size, .size = sizeof(key.size)});
+    gf_buf_add(changed, key);
+}
+
+void gf_tracking_broadcast(struct gf_worker *worker, struct gf_buf *changed, uint64_t writer)
+{
+    struct gf_bytes key;
+
+    for (size_t at = 0; at < changed->size; at += sizeof(key.size) + key.size) {
+        memcpy(&key.size, changed->data + at, sizeof(key.size));
+        key.data = changed->data + at + sizeof(key.size);
+        broadcast(worker, key, writer);
+    }
+    gf_buf_deinit(changed);
+}
+
 /* While the node stops nobody is told anything any more, and other cores may be gone already. */
 static bool any_core_has(const struct gf_worker *worker, bool bcast)
 {
@@ -185,7 +205,11 @@ static void tracking_take(struct gf_event_sink *sink, const struct gf_event *eve
             invalidate(worker, partition, gf_container(found, struct gf_tracked, keyed),
                        event->client);
     }
-    if (any_core_has(worker, true))
+    if (!any_core_has(worker, true))
+        return;
+    if (worker->tracking.changed && event->x) /* an expiry is not the writer's doing */
+        changed_add(worker->tracking.changed, event->key);
+    else
         broadcast(worker, event->key, event->client);
 }
 

@@ -11,7 +11,9 @@
  * is about to read is no longer so.
  *
  * Broadcasting mode. Nothing is remembered: every change goes to the cores that have such clients,
- * and is compared with their prefixes there.
+ * and is compared with their prefixes there. Keys that arrive together go out as one push per
+ * prefix. The parts of a split command (multi.h) bring their changed keys to its home core, which
+ * sends them together.
  *
  * Redirection. The message goes to another connection instead, a subscriber's if that speaks RESP2.
  * It stays on its core from then on.
@@ -27,6 +29,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "core/buf.h"
 #include "core/bytes.h"
 #include "core/list.h"
 #include "shards/events.h"
@@ -84,7 +87,8 @@ struct gf_tracking_flush {
     uint32_t cores;
 };
 
-#define GF_TRACKING_FLUSHES 8 /* that a core waits for; of more, each core is passed on */
+#define GF_TRACKING_BATCH 1024u /* keys in one push, at most */
+#define GF_TRACKING_FLUSHES 8   /* that a core waits for; of more, each core is passed on */
 
 /* One that some cores have told of. */
 struct gf_tracking_flushing {
@@ -95,15 +99,16 @@ struct gf_tracking_flushing {
 struct gf_trackings {
     struct gf_event_sink sink;
     struct gf_worker *worker;
-    struct gf_names clients; /* gf_tracking of this core's connections */
-    struct gf_list list;     /* the same                               */
-    struct gf_names targets; /* gf_redirect_target                     */
-    uint64_t prefixes_count; /* of them all                            */
-    uint64_t flush_seed;     /* of the command whose flush was told    */
-    uint64_t numbers;        /* given to commands over several cores   */
+    struct gf_names clients;        /* gf_tracking of this core's connections */
+    struct gf_list list;            /* the same                               */
+    struct gf_names targets;        /* gf_redirect_target                     */
+    uint64_t prefixes_count;        /* of them all                            */
+    uint64_t flush_seed;            /* of the command whose flush was told    */
+    uint64_t numbers;               /* given to commands over several cores   */
     struct gf_tracking_flush flush; /* of the part that runs now       */
+    struct gf_buf *changed;         /* ... gets the keys to broadcast; or NULL */
     struct gf_tracking_flushing flushing[GF_TRACKING_FLUSHES];
-    _Atomic uint32_t count;  /* clients here; written here, read by every core */
+    _Atomic uint32_t count; /* clients here; written here, read by every core */
     _Atomic uint32_t bcast_count;
 };
 
@@ -145,6 +150,14 @@ void gf_tracking_returned(struct gf_worker *worker, const struct gf_partition *p
  * gf_tracking_lost - nobody was there to be redirected to. */
 uint64_t gf_tracking_deliver(struct gf_worker *worker, const struct gf_publication *publication);
 void gf_tracking_lost(struct gf_worker *worker, const struct gf_publication *publication);
+
+/* gf_tracking_broadcast - send the keys that a part has collected in `changed`, and free that. */
+void gf_tracking_broadcast(struct gf_worker *worker, struct gf_buf *changed, uint64_t writer);
+
+/* gf_tracking_deliver_batch - up to GF_TRACKING_BATCH publications of kind BCAST, for connections
+ * of this core. Reorders `batch`. */
+void gf_tracking_deliver_batch(struct gf_worker *worker, const struct gf_publication **batch,
+                               uint32_t count);
 
 /* gf_tracking_settle - at every tick: a core may have had nothing to tell of a flush (nobody
  * tracked anywhere when it came there). Nobody waits for it any longer. */

@@ -1,4 +1,5 @@
 /* Client-side caching at the core of who caches: connections that track, and what they are sent. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "core/alloc.h"
@@ -12,6 +13,12 @@
 #include "shards/worker.h"
 
 static const char channel_name[] = "__redis__:invalidate";
+
+/* The keys of one invalidation. None means all: a database was flushed. */
+struct keys {
+    const struct gf_bytes *items;
+    uint32_t count;
+};
 
 /* ---- sent to connections ------------------------------------------------------------------- */
 
@@ -46,15 +53,13 @@ static struct gf_conn *target_find(struct gf_worker *worker, uint64_t id)
     return NULL;
 }
 
-/* The keys of an invalidation: one, or null for all of them. resp: of who caches. */
-static void reply_keys(struct gf_reply *reply, const struct gf_publication *publication,
-                       uint8_t resp)
+/* resp: of who caches. */
+static void reply_keys(struct gf_reply *reply, struct keys keys, uint8_t resp)
 {
-    bool flush = publication->kind == GF_PUBLICATION_FLUSH || publication->flush;
-
-    if (!flush) {
-        gf_reply_array(reply, 1);
-        gf_reply_bulk(reply, publication->channel);
+    if (keys.count > 0) {
+        gf_reply_array(reply, keys.count);
+        for (uint32_t i = 0; i < keys.count; i++)
+            gf_reply_bulk(reply, keys.items[i]);
     } else if (resp == 3) {
         gf_reply_raw(reply, GF_BYTES("_\r\n"), 1);
     } else {
@@ -63,8 +68,7 @@ static void reply_keys(struct gf_reply *reply, const struct gf_publication *publ
 }
 
 /* To a connection that may read it: the one that caches, or the one it redirects to. */
-static void tell(struct gf_conn *conn, const struct gf_publication *publication, bool redirected,
-                 uint8_t resp)
+static void tell(struct gf_conn *conn, struct keys keys, bool redirected, uint8_t resp)
 {
     struct gf_request *request;
     struct gf_reply reply;
@@ -80,69 +84,106 @@ static void tell(struct gf_conn *conn, const struct gf_publication *publication,
         gf_reply_bulk_text(&reply, "message");
         gf_reply_bulk_text(&reply, channel_name);
     }
-    reply_keys(&reply, publication, resp);
+    reply_keys(&reply, keys, resp);
     gf_push_end(conn, request, &reply);
 }
 
-static void redirect(struct gf_worker *worker, const struct gf_tracking *tracking,
-                     const struct gf_publication *publication)
+static void redirect(struct gf_worker *worker, const struct gf_tracking *tracking, struct keys keys)
 {
-    struct gf_bytes key = publication->channel;
-    struct gf_publication *onward =
-        gf_publication_create(worker, GF_PUBLICATION_REDIRECT, tracking->redirect_core, key.size);
+    size_t size = keys.count * sizeof(*keys.items);
+    struct gf_publication *onward;
+    struct gf_bytes *copies;
+    char *at;
 
+    for (uint32_t i = 0; i < keys.count; i++)
+        size += keys.items[i].size;
+    onward = gf_publication_create(worker, GF_PUBLICATION_REDIRECT, tracking->redirect_core, size);
     if (!onward)
         return;
-    if (key.size > 0)
-        memcpy(onward->bytes, key.data, key.size);
-    onward->channel = (struct gf_bytes){.data = onward->bytes, .size = key.size};
-    onward->flush = publication->kind == GF_PUBLICATION_FLUSH;
+    copies = (struct gf_bytes *)(void *)onward->bytes;
+    at = (char *)(copies + keys.count);
+    for (uint32_t i = 0; i < keys.count; i++) {
+        copies[i] = (struct gf_bytes){.data = at, .size = keys.items[i].size};
+        memcpy(at, keys.items[i].data, copies[i].size);
+        at += copies[i].size;
+    }
+    onward->keys_count = keys.count;
     onward->writer = tracking->conn->session.id;
     onward->resp = tracking->conn->session.resp;
     onward->target = tracking->redirect;
     gf_publication_start(worker, onward);
 }
 
-static void tell_client(struct gf_worker *worker, struct gf_tracking *tracking,
-                        const struct gf_publication *publication)
+static void tell_client(struct gf_worker *worker, const struct gf_tracking *tracking,
+                        struct keys keys)
 {
-    struct gf_conn *conn = tracking->conn;
-
-    if (tracking->noloop && publication->writer == conn->session.id)
-        return;
     if (tracking->redirect != 0)
-        redirect(worker, tracking, publication);
+        redirect(worker, tracking, keys);
     else
-        tell(conn, publication, false, conn->session.resp);
+        tell(tracking->conn, keys, false, tracking->conn->session.resp);
 }
 
-static bool wants_key(const struct gf_tracking *tracking, struct gf_bytes key)
+/* With NOLOOP a client is not told of its own changes. */
+static bool wants_change(const struct gf_tracking *tracking, const struct gf_publication *change)
 {
-    for (uint32_t i = 0; i < tracking->prefixes_count; i++) {
-        struct gf_bytes prefix = tracking->prefixes[i];
-
-        if (prefix.size <= key.size &&
-            (prefix.size == 0 || memcmp(prefix.data, key.data, prefix.size) == 0))
-            return true;
-    }
-    return false;
+    return !tracking->noloop || change->writer != tracking->conn->session.id;
 }
 
-static uint64_t deliver_to_all(struct gf_worker *worker, const struct gf_publication *publication)
+static uint64_t deliver_flush(struct gf_worker *worker)
 {
     struct gf_link *link = gf_list_peek_front(&worker->tracking.list);
-    bool bcast = publication->kind == GF_PUBLICATION_BCAST;
     uint64_t count = 0;
 
-    for (; link; link = gf_list_next(&worker->tracking.list, link)) {
-        struct gf_tracking *tracking = gf_container(link, struct gf_tracking, link);
-
-        if (bcast && (!tracking->bcast || !wants_key(tracking, publication->channel)))
-            continue;
-        tell_client(worker, tracking, publication);
-        count++;
-    }
+    for (; link; link = gf_list_next(&worker->tracking.list, link), count++)
+        tell_client(worker, gf_container(link, struct gf_tracking, link), (struct keys){0});
     return count;
+}
+
+/* ---- broadcasts ---------------------------------------------------------------------------- */
+
+static int change_compare(const void *a, const void *b)
+{
+    const struct gf_publication *const *left = a;
+    const struct gf_publication *const *right = b;
+
+    return gf_bytes_compare((*left)->channel, (*right)->channel);
+}
+
+/* One push with the keys of a sorted batch that begin with `prefix`, each once. */
+static void tell_prefix(const struct gf_tracking *tracking, struct gf_bytes prefix,
+                        const struct gf_publication **batch, uint32_t count)
+{
+    struct gf_bytes items[GF_TRACKING_BATCH];
+    struct keys keys = {.items = items};
+
+    for (uint32_t i = 0; i < count; i++) {
+        struct gf_bytes key = batch[i]->channel;
+        bool matches = key.size >= prefix.size && memcmp(key.data, prefix.data, prefix.size) == 0;
+
+        if (!matches || !wants_change(tracking, batch[i]))
+            continue;
+        if (keys.count == 0 || !gf_bytes_equal(items[keys.count - 1], key))
+            items[keys.count++] = key;
+    }
+    if (keys.count > 0)
+        tell_client(tracking->conn->worker, tracking, keys);
+}
+
+void gf_tracking_deliver_batch(struct gf_worker *worker, const struct gf_publication **batch,
+                               uint32_t count)
+{
+    const struct gf_list *list = &worker->tracking.list;
+
+    GF_ASSERT(count <= GF_TRACKING_BATCH);
+    if (worker->tracking.prefixes_count == 0)
+        return;
+    qsort(batch, count, sizeof(*batch), change_compare);
+    for (struct gf_link *link = gf_list_peek_front(list); link; link = gf_list_next(list, link)) {
+        const struct gf_tracking *tracking = gf_container(link, struct gf_tracking, link);
+
+        for (uint32_t i = 0; i < tracking->prefixes_count; i++)
+            tell_prefix(tracking, tracking->prefixes[i], batch, count);
+    }
 }
 
 /* ---- flushes ------------------------------------------------------------------------------- */
@@ -194,14 +235,12 @@ static void flushings_forget(struct gf_trackings *trackings)
 
 void gf_tracking_settle(struct gf_worker *worker)
 {
-    struct gf_publication null = {.kind = GF_PUBLICATION_FLUSH};
-
     for (uint32_t i = 0; i < GF_TRACKING_FLUSHES; i++) {
         struct gf_tracking_flushing *it = &worker->tracking.flushing[i];
 
         if (it->flush.cores > 0 && it->old) {
             it->flush.cores = 0;
-            (void)deliver_to_all(worker, &null);
+            (void)deliver_flush(worker);
         }
         it->old = true;
     }
@@ -216,23 +255,25 @@ uint64_t gf_tracking_deliver(struct gf_worker *worker, const struct gf_publicati
 
     if (publication->kind == GF_PUBLICATION_REDIRECT) {
         struct gf_conn *conn = target_find(worker, publication->target);
+        struct keys keys = {.items = (const void *)publication->bytes,
+                            .count = publication->keys_count};
 
         if (conn)
-            tell(conn, publication, true, publication->resp);
+            tell(conn, keys, true, publication->resp);
         return conn != NULL;
     }
-    if (publication->kind == GF_PUBLICATION_FLUSH && !flush_is_told(worker, publication))
-        return 0;
-    if (publication->kind != GF_PUBLICATION_INVALIDATE)
-        return deliver_to_all(worker, publication);
+    if (publication->kind == GF_PUBLICATION_FLUSH)
+        return flush_is_told(worker, publication) ? deliver_flush(worker) : 0;
+    GF_ASSERT(publication->kind == GF_PUBLICATION_INVALIDATE);
     for (size_t at = 0; at < publication->message.size; at += sizeof(uint64_t)) {
         struct gf_tracking *tracking;
         uint64_t id;
 
         memcpy(&id, ids + at, sizeof(id));
         tracking = client_find(worker, id);
-        if (tracking && !tracking->bcast) {
-            tell_client(worker, tracking, publication);
+        if (tracking && !tracking->bcast && wants_change(tracking, publication)) {
+            tell_client(worker, tracking,
+                        (struct keys){.items = &publication->channel, .count = 1});
             count++;
         }
     }

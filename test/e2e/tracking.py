@@ -76,6 +76,18 @@ class Modes(TrackingCase):
         self.assertEqual(tracker.call("SET", "user:1", "own"), status("OK"))
         self.assertEqual(tracker.call("GET", "user:1"), bulk("own"))
 
+    def test_broadcast_has_one_push_per_command_and_prefix(self):
+        direct = self.open("on", "BCAST", "PREFIX", "a:", "PREFIX", "b:")
+        target = self.connect(protocol=3)
+        self.open("on", "BCAST", "REDIRECT", target.call("CLIENT", "ID").value)
+        a, b = ([b"%s:%d" % (prefix, i) for i in range(10)] for prefix in (b"a", b"b"))
+        pairs = [word for key in b + a + a for word in (key, "v")]
+        for requests in ([("MSET", *pairs)], [("DEL", "absent", *a, *b)],
+                         [("MULTI",), *(("SET", key, "v") for key in a + b), ("EXEC",)]):
+            self.client.pipeline(requests)
+            self.assertEqual([self.invalidated(direct), self.invalidated(direct)], [a, b])
+            self.assertEqual(self.invalidated(target), a + b)
+
     def test_redirect(self):
         target = self.open()
         identity = target.call("CLIENT", "ID").value
