@@ -53,7 +53,7 @@ class Released:
             self.assertTrue(found[key] == value, f"{key}: {found[key]!s:.300}, not {value!s:.300}")
 
     def start(self):
-        self.server.restart(*stored.OPTIONS)
+        self.server.restart(*stored.OPTIONS, "--cluster-enabled", "no")
         self.check()
 
     def test_opens_takes_writes_and_is_rewritten(self):
