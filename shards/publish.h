@@ -46,7 +46,7 @@ struct gf_subscription;
 struct gf_worker;
 
 #define GF_PUBLISH_WAITING_MAX (64u * 1024 * 1024)
-#define GF_IDLE_FENCES_MAX 256u  /* at about 30 us each: under 1 % of a second */
+#define GF_IDLE_FENCES_MAX 32u   /* 30 us each; a millisecond where CPUs are shared */
 #define GF_DELIVERY_BUDGET 2048u /* copies into outputs in a turn: about 200 us */
 
 /* What else travels as a message does: tracking.h. They follow the kinds of subscriptions. */
