@@ -23,7 +23,7 @@ static void info_build(const struct gf_build *build, struct gf_buf *text)
     gf_info_line(text, "redis_build_id:%s", build->id);
 }
 
-static void info_listeners(const struct gf_settings *settings, struct gf_buf *text)
+static void info_tcp_listener(const struct gf_settings *settings, struct gf_buf *text)
 {
     const char *at = settings->bind;
 
@@ -68,7 +68,10 @@ void gf_info_server(const struct gf_report *report, struct gf_buf *text)
     gf_info_line(text, "executable:%s", server->executable ? server->executable : "");
     gf_info_line(text, "config_file:%s", server->config_path ? server->config_path : "");
     GF_INFO_ZEROS(text, "io_threads_active");
-    info_listeners(report->settings, text);
+    if (report->settings->port != 0)
+        info_tcp_listener(report->settings, text);
+    if (report->settings->unixsocket[0] != '\0')
+        gf_info_line(text, "listener1:name=unix,bind=%s", report->settings->unixsocket);
     gf_info_number(text, "cores", server->cores_count);
     gf_info_number(text, "partitions", server->router.partitions_count);
     gf_info_line(text, "io_driver:%s", server->driver_name ? server->driver_name : "");

@@ -43,6 +43,8 @@ class InfoCase(ServerCase):
 
 
 class Fields(InfoCase):
+    options = (*InfoCase.options, "--unixsocket", "socket")
+
     def test_info(self):
         self.fill(1)
         for (section, kind), names in info_fields.INFO.items():
@@ -72,6 +74,7 @@ class Fields(InfoCase):
         told = self.info("server")
         self.assertRegex(told["redis_git_sha1"], "^[0-9a-f]{8}$")
         self.assertEqual(told["listener0"], f"name=tcp,bind=127.0.0.1,port={self.server.port}")
+        self.assertEqual(told["listener1"], "name=unix,bind=socket")
 
 
 class Figures(InfoCase):
