@@ -14,7 +14,6 @@
 #include "shards/request.h"
 #include "shards/server.h"
 #include "shards/session.h"
-#include "shards/stats.h"
 #include "shards/tracking.h"
 #include "shards/worker.h"
 
@@ -28,12 +27,6 @@ struct gf_publish_ask {
 
 /* ---- at home ------------------------------------------------------------------------------- */
 
-static void count_run(struct gf_worker *worker, const struct gf_command *command)
-{
-    gf_worker_stats_of(worker, command)->calls++;
-    worker->counters.commands_processed++;
-}
-
 /* Every core has delivered: the client that published learns to how many. */
 static void request_answer(struct gf_worker *worker, struct gf_request *request, uint64_t receivers)
 {
@@ -43,7 +36,6 @@ static void request_answer(struct gf_worker *worker, struct gf_request *request,
     gf_reply_int(&reply, (int64_t)receivers);
     gf_reply_end(&reply);
     request->state = GF_REQUEST_DONE;
-    count_run(worker, request->command);
     gf_request_home(worker, request);
 }
 
@@ -249,7 +241,6 @@ bool gf_publish_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
     if (!wanted && !fenced && conn->requests_count == 0) {
         gf_reply_int(&conn->reply, 0);
         gf_reply_end(&conn->reply);
-        count_run(worker, ahead->command);
         return true;
     }
     if (fenced && !rings_have_room(worker))

@@ -390,8 +390,17 @@ static bool is_publish(const struct gf_command *command)
 
 static bool publish(const struct admission *a, const struct gf_ahead *ahead)
 {
+    bool alone = gf_timing_alone(a->worker, a->command);
+    struct gf_timing_span span = {0};
+
+    if (alone)
+        gf_timing_begin(a->worker, &span);
     if (!gf_publish_dispatch(a->conn, ahead, a->words))
         return false;
+    if (alone)
+        book(a, gf_timing_measure(a->worker, &span));
+    else
+        gf_timing_ran(a->worker, a->command);
     show_monitors(a);
     return true;
 }

@@ -198,6 +198,16 @@ class Commands(InfoCase):
             self.client.pipeline([("SLOWLOG", "RESET"), ("MULTI",), ("INCR", key), ("EXEC",)])
             self.assertEqual(self.slowlog(), ["SLOWLOG RESET", "MULTI", f"INCR {key}"])
 
+    def test_publish_is_timed(self):
+        self.connect().call("SUBSCRIBE", "c")
+        self.log_slower_than(-1)
+        self.check(number(1), "PUBLISH", "c", "quick")
+        self.assertIn("latency_percentiles_usec_publish", self.info())
+        self.log_slower_than(0)
+        self.check(number(1), "PUBLISH", "c", "slow")
+        self.assertEqual(self.slowlog()[-1], "PUBLISH c slow")
+        self.assertEqual(self.stats("publish")["calls"], 2)
+
     def test_monitors_see_exec_as_it_was_spelled(self):
         monitor = self.connect()
         self.check(OK, "MONITOR", client=monitor)
