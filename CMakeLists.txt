@@ -77,7 +77,8 @@ add_subdirectory(tools)
 # The headers that a module from outside the tree is built against (modules/README.md), self-contained
 # below include/gofish:  cmake --install build/release --component headers --prefix DIR
 set(GF_MODULE_HEADERS
-  core/alloc.h core/assert.h core/buf.h core/bytes.h core/error.h core/hash.h core/random.h
+  core/alloc.h core/assert.h core/buf.h core/bytes.h core/error.h core/hash.h core/pace.h
+  core/random.h
   protocol/args.h protocol/messages.def protocol/messages.h protocol/reply.h
   modules/dump.h modules/exec.h modules/expire.h modules/keyspace.h modules/lookups.h
   modules/module.h modules/object.h modules/place.h modules/table.h

@@ -1,6 +1,6 @@
 gf_library(core
   alloc.c assert.c buf.c bytes.c chunks.c double.c error.c extent.c fiber.c histogram.c log.c
-  option.c pages.c slab.c
+  option.c pace.c pages.c slab.c
 )
 target_sources(gf_core PRIVATE
   core.c daemon.c driver_epoll.c driver_epoll_file.c driver_posix.c driver_posix_disk.c

@@ -1,14 +1,10 @@
-/* What happens to keys, told to who listens; and long commands, put off and copying: the halves of
- * it that are rarely needed. */
+/* What happens to keys, told to who listens; and long commands, put off: the halves of it
+ * that are rarely needed. */
 #include "modules/exec.h"
-
-#include <string.h>
 
 #include "modules/place.h"
 
-#define COPY_PIECE 65536u   /* bytes */
-#define CHUNK_SIZE 1048576u /* of a chain that many pieces are appended to */
-#define BLOCK_STEPS 64u     /* of a value whose length is in blocks */
+#define BLOCK_STEPS 64u /* of a value whose length is in blocks */
 
 /* A change that made its key: say so before the change itself. */
 static void emit_made(struct gf_exec *x, uint32_t db, struct gf_bytes key)
@@ -46,32 +42,4 @@ uint64_t gf_type_steps(const struct gf_type *type, const struct gf_object *objec
         return 0;
     return type->length(gf_object_pointer(object)) *
            (type->id == GF_TYPE_LIST || type->id == GF_TYPE_STREAM ? BLOCK_STEPS : 1);
-}
-
-void gf_pace_copy(struct gf_pace *pace, char *to, struct gf_bytes bytes)
-{
-    while (bytes.size > COPY_PIECE) {
-        memcpy(to, bytes.data, COPY_PIECE);
-        to += COPY_PIECE;
-        bytes.data += COPY_PIECE;
-        bytes.size -= COPY_PIECE;
-        gf_pace_step(pace, COPY_PIECE / GF_PACE_STEP_SIZE);
-    }
-    if (bytes.size > 0)
-        memcpy(to, bytes.data, bytes.size);
-}
-
-void gf_pace_append(struct gf_pace *pace, struct gf_chain *chain, struct gf_bytes bytes)
-{
-    while (bytes.size > COPY_PIECE) {
-        size_t room = (size_t)(chain->end - chain->cursor);
-
-        if (room < COPY_PIECE)
-            (void)gf_chain_reserve(chain, bytes.size < CHUNK_SIZE ? bytes.size : CHUNK_SIZE);
-        gf_chain_append(chain, (struct gf_bytes){.data = bytes.data, .size = COPY_PIECE});
-        bytes.data += COPY_PIECE;
-        bytes.size -= COPY_PIECE;
-        gf_pace_step(pace, COPY_PIECE / GF_PACE_STEP_SIZE);
-    }
-    gf_chain_append(chain, bytes);
 }
