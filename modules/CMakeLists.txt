@@ -18,7 +18,7 @@ gf_library(modules
   generic.c rename.c expire.c scan.c database.c object_command.c debug_keys.c
   alphabet.c run.c run_shape.c deque.c deque_middle.c deque_seal.c timeout.c
   lists.c lists_ends.c lists_form.c lists_middle.c lists_move.c lists_range.c lists_wait.c
-  payload.c dump_command.c
+  payload.c dump_command.c rdb_dump.c rdb_restore.c stream_rdb.c
   zsets.c zsets_type.c zsets_value.c zsets_big.c zsets_walk.c zsets_bounds.c
   zsets_store.c zsets_range.c zsets_rank.c zsets_pop.c zsets_random.c zsets_combine.c zsets_operation.c
   hll.c hyperloglog.c

@@ -2,7 +2,7 @@
  *
  * Both pause as they go along, so that a type need not, where it does little between two calls.
  *
- * DUMP and RESTORE, the log and the tests that compare keyspaces all go through here. Numbers are
+ * The log goes through here, and so do DUMP and RESTORE for the types of plug-ins. Numbers are
  * LEB128 (seven bits a byte, low ones first), so the bytes are the same on every machine.
  *
  * A saver cannot fail. A loader reads bytes that anybody may have sent: after the first thing that

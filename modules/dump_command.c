@@ -3,17 +3,19 @@
 #include "modules/keyspace.h"
 #include "modules/payload.h"
 #include "modules/place.h"
+#include "modules/rdb_dump.h"
+#include "modules/rdb_restore.h"
 #include "modules/registry.h"
 #include "modules/strings.h"
 
 #define FREQUENCY_MAX 255
 #define NOT_GIVEN (-1)
-#define PAYLOAD_STEP_SIZE 64 /* bytes that take as long to load as to read an element */
+#define PAYLOAD_STEP_SIZE 2 /* bytes of a payload per element; few, because it may be compressed */
 
 static void dump(struct gf_exec *x)
 {
     struct gf_place place = gf_place_next(x);
-    const struct gf_object *object = gf_place_find(x, &place);
+    struct gf_object *object = gf_place_find(x, &place);
     struct gf_chain payload = {0};
     struct gf_saver saver = {.chain = &payload, .pace = &x->pace};
     const struct gf_type *type;
@@ -23,9 +25,10 @@ static void dump(struct gf_exec *x)
         return;
     }
     type = gf_place_type(&place, object);
-    if (gf_exec_is_long(x, gf_type_steps(type, object)))
+    if (gf_exec_is_long(x, gf_rdb_dump_steps(type, object)))
         return;
-    gf_payload_save(type, object, &saver);
+    if (!gf_rdb_dump(x, object, &payload))
+        gf_payload_save(type, object, &saver);
     gf_reply_bulk_chain(x->reply, &payload);
 }
 
@@ -166,6 +169,16 @@ static void restore_put(struct gf_exec *x, const struct restore *restore, struct
     gf_reply_ok(x->reply);
 }
 
+/* Its version tells go-fish's own format from Redis's. */
+static enum gf_payload_result restore_load(struct gf_exec *x, struct gf_bytes payload,
+                                           struct gf_value *ret_value)
+{
+    enum gf_payload_result result =
+        gf_payload_load(gf_keyspace_context_of(x->keyspace), payload, &x->pace, ret_value);
+
+    return result == GF_PAYLOAD_DAMAGED ? gf_rdb_restore(x, payload, ret_value) : result;
+}
+
 static void restore(struct gf_exec *x)
 {
     struct restore restore = {0};
@@ -183,9 +196,12 @@ static void restore(struct gf_exec *x)
     if (gf_exec_is_long(x, restore.payload.size / PAYLOAD_STEP_SIZE))
         return;
     context = gf_keyspace_context_of(restore.place.keyspace);
-    switch (gf_payload_load(context, restore.payload, &x->pace, &value)) {
+    switch (restore_load(x, restore.payload, &value)) {
     case GF_PAYLOAD_OK:
         break;
+    case GF_PAYLOAD_EXPIRED:
+        restore_nothing(x, &restore);
+        return;
     case GF_PAYLOAD_DAMAGED:
         gf_reply_error(x->reply, GF_MSG_PAYLOAD_DAMAGED);
         return;

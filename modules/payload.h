@@ -1,4 +1,5 @@
-/* One value on its own, as DUMP gives it away and RESTORE takes it: checksummed and versioned.
+/* One value in go-fish's own format. The log holds values so, without the footer. DUMP answers it
+ * for what the RDB format cannot hold (modules/rdb_dump.h); RESTORE takes it for every type.
  *
  *   OFFSET  SIZE  MEANING
  *   0       1     id of the value's type
@@ -29,6 +30,7 @@ enum gf_payload_result {
     GF_PAYLOAD_OK,
     GF_PAYLOAD_DAMAGED, /* not of this version, or not as it was written */
     GF_PAYLOAD_ODD,     /* as it was written, but no value; or there is no memory for it */
+    GF_PAYLOAD_EXPIRED, /* of gf_rdb_restore: a hash whose fields have all expired */
 };
 
 /* gf_payload_write - a value without version and checksum, for what has its own: append `object` to

@@ -1,7 +1,7 @@
 /* Writes all databases of a running go-fish to an RDB file, which Redis 7.0 and later load.
  *
  * Keys come from SCAN, which gives each of go-fish's keys once (modules/scan.h). A value is read by
- * one command, and again when its expiry was another one behind it than before. So every key is as
+ * DUMP, and again when its type or expiry has changed around that command. So every key is as
  * it was at one moment, but not all at the same one: what is written meanwhile is in the file or
  * not. A transaction would do, too, but a server that is full takes none.
  */
@@ -13,13 +13,13 @@
 
 #include "core/assert.h"
 #include "core/error.h"
-#include "protocol/rdb/format.h"
+#include "protocol/rdb/payload.h"
 #include "protocol/rdb/requests.h"
+#include "protocol/rdb/stream_reader.h"
 #include "protocol/rdb/writer.h"
 #include "tools/client.h"
 #include "tools/progress.h"
 #include "tools/rdb_file.h"
-#include "tools/stream_export.h"
 
 #define DATABASES_MAX 1024
 /* Keys read at once. All their answers wait in the server, which allows 1 GB (and the client that
@@ -29,124 +29,103 @@
 
 static const char usage[] =
     "usage: rdb-export FILE [options]\n"
-    "Writes all databases of a running go-fish to a file that Redis 7.0 loads. FILE can be a pipe\n"
+    "Writes all databases of a running go-fish to a file that Redis loads. FILE can be a pipe\n"
     "or a device, too: rdb-export /dev/stdout | ssh ...\n\n"
     "  --host NAME        of the server (127.0.0.1)\n"
     "  --port NUMBER      (6379)\n"
     "  --user NAME        and\n"
     "  --password TEXT    for AUTH; the variable REDISCLI_AUTH does the same, unseen by others\n"
+    "  --version NUMBER   of the RDB format: 10 for Redis 7.0 and later and all Valkeys "
+    "(default),\n"
+    "                     11, 12 for Redis 7.4 and later, 80 for Valkey 9 and later\n"
     "  --skip-modules     leave out values of modules, which Redis does not know\n"
     "  --quiet            say nothing but errors\n\n"
     "Each key is as it was at one moment, but not all keys at the same one. Fields of hashes\n"
-    "that expire come without their expiry: Redis 7.0 knows none.\n"
+    "keep their expiry with --version 12 or 80 only.\n"
     "status: 0 the file is complete, 1 there is none, 2 wrong arguments\n";
 
 struct export
 {
     const char *path;
     struct client_options server;
+    uint32_t version;
     bool skip_modules;
     bool quiet;
     struct progress progress;
     struct rdb_file file;
-    struct gf_chain value; /* being read */
+    struct gf_buf payload; /* of the key being read; owned */
     struct client client;
     struct gf_rdb_requests requests;
     uint64_t keys;
     uint64_t modules;
-    uint64_t expiring_hashes; /* with fields that have, or had, an expiry */
+    uint64_t expiring_hashes; /* whose fields have lost their expiry */
     uint32_t page_keys;       /* wanted */
 };
 
-/* What a type is in the file, and how it is read. */
-struct kind {
-    const char *name; /* as TYPE answers */
-    enum gf_rdb_type type;
-    const char *command;
-    const char *before; /* the key, or NULL */
-    const char *behind[3];
-    /* Write the value, whose first element was read. */
-    void (*write)(struct export *export, const struct client_element *element);
-};
-
-/* A key that SCAN gave. */
-struct key {
-    struct gf_bytes name;
-    const struct kind *kind; /* NULL: it is written, or gone */
+/* What is asked of a key before and after its value. */
+struct look {
+    char type[64]; /* as TYPE answers */
+    int64_t expire_ms;
 };
 
 struct page {
-    struct gf_buf names; /* owned */
-    struct key *keys;    /* owned */
+    struct gf_buf names;   /* owned */
+    struct gf_bytes *keys; /* owned; into `names` */
     uint64_t count;
     uint64_t capacity;
 };
 
 /* ---- values -------------------------------------------------------------------------------- */
 
-static void string_write(struct export *export, const struct client_element *element)
+static void field_count(void *hash, const struct gf_rdb_element *field)
 {
-    gf_rdb_write_string(&export->value, element->text);
+    gf_rdb_collection_count(hash, field->expire_ms);
 }
 
-static void texts_write(struct export *export, int64_t count)
+static void field_write(void *hash, const struct gf_rdb_element *field)
 {
-    for (; count > 0; count--)
-        gf_rdb_write_string(&export->value, client_read(&export->client).text);
+    gf_rdb_collection_add(hash, field);
 }
 
-/* A list or a set: `element` is their array. */
-static void elements_write(struct export *export, const struct client_element *element)
+/* A hash whose fields expire, in the type that the file's version has for it. */
+static void expiring_hash_write(struct export *export, struct gf_bytes key,
+                                struct gf_rdb_reader *reader)
 {
-    gf_rdb_write_length(&export->value, (uint64_t)element->number);
-    texts_write(export, element->number);
+    struct gf_rdb_collection hash = {.chain = &export->file.out, .type = GF_RDB_HASH};
+    const char *start = reader->cursor.at;
+
+    if (export->version >= GF_RDB_VERSION_VALKEY)
+        hash.type = GF_RDB_HASH_2;
+    else if (export->version >= GF_RDB_VERSION_FIELD_EXPIRY)
+        hash.type = GF_RDB_HASH_EXPIRING;
+    else
+        export->expiring_hashes++;
+    gf_rdb_elements_read(reader, field_count, &hash);
+    reader->cursor.at = start;
+    gf_rdb_write_number(hash.chain, hash.type, 1);
+    gf_rdb_write_string(hash.chain, key);
+    gf_rdb_collection_begin(&hash);
+    gf_rdb_elements_read(reader, field_write, &hash);
 }
 
-static void hash_write(struct export *export, const struct client_element *element)
+/* Any other value has the same bytes in a file as in a payload. */
+static void value_copy(struct export *export, struct gf_bytes key, struct gf_rdb_reader *reader)
 {
-    gf_rdb_write_length(&export->value, (uint64_t)element->number / 2);
-    texts_write(export, element->number);
-}
+    struct gf_chain *out = &export->file.out;
+    const char *start = reader->cursor.at;
+    const char *end = reader->cursor.end;
 
-static void zset_write(struct export *export, const struct client_element *element)
-{
-    gf_rdb_write_length(&export->value, (uint64_t)element->number / 2);
-    for (int64_t left = element->number / 2; left > 0; left--) {
-        double score;
-
-        texts_write(export, 1);
-        if (!gf_bytes_parse_double(client_read(&export->client).text, &score))
-            client_fail(CLIENT_FAILED, "the server gives a score that is no number");
-        gf_rdb_write_double(&export->value, score);
+    if (reader->version > export->version)
+        gf_rdb_fail(&reader->cursor, "it is of a later version than the file");
+    if (gf_rdb_value_kind(reader) ==
+        GF_RDB_KIND_STREAM) { /* more may follow: modules/stream_rdb.h */
+        gf_rdb_stream_read(reader, &(struct gf_rdb_stream_visitor){0}, NULL);
+        end = reader->cursor.at;
     }
+    gf_rdb_write_number(out, reader->type, 1);
+    gf_rdb_write_string(out, key);
+    gf_chain_append(out, (struct gf_bytes){.data = start, .size = (size_t)(end - start)});
 }
-
-static void stream_write(struct export *export, const struct client_element *element)
-{
-    stream_export(&export->client, element->number, &export->value);
-}
-
-static const struct kind kinds[] = {
-    {.name = "string", .type = GF_RDB_STRING, .command = "GET", .write = string_write},
-    {.name = "list",
-     .type = GF_RDB_LIST,
-     .command = "LRANGE",
-     .behind = {"0", "-1"},
-     .write = elements_write},
-    {.name = "set", .type = GF_RDB_SET, .command = "SMEMBERS", .write = elements_write},
-    {.name = "hash", .type = GF_RDB_HASH, .command = "HGETALL", .write = hash_write},
-    {.name = "zset",
-     .type = GF_RDB_ZSET_2,
-     .command = "ZRANGE",
-     .behind = {"0", "-1", "WITHSCORES"},
-     .write = zset_write},
-    {.name = "stream",
-     .type = GF_RDB_STREAM_2,
-     .command = "XINFO",
-     .before = "STREAM",
-     .behind = {"FULL", "COUNT", "0"},
-     .write = stream_write},
-};
 
 /* ---- keys ---------------------------------------------------------------------------------- */
 
@@ -156,78 +135,98 @@ static void request_add(struct export *export, const char *command, struct gf_by
     gf_rdb_request_end(&export->requests);
 }
 
-/* Ask for the types of all keys of a page. */
-static void kinds_read(struct export *export, struct page *page)
+static _Noreturn void key_fail(struct gf_bytes key, struct gf_bytes why)
 {
-    for (uint64_t i = 0; i < page->count; i++)
-        request_add(export, "TYPE", page->keys[i].name);
-    client_send(&export->client, &export->requests.chain);
-    for (uint64_t i = 0; i < page->count; i++) {
-        struct gf_bytes name = client_read(&export->client).text;
-        struct key *key = &page->keys[i];
-        char text[CLIENT_QUOTED_MAX + 4];
+    char text[CLIENT_QUOTED_MAX + 4];
 
-        key->kind = NULL;
-        for (size_t k = 0; k < GF_COUNT(kinds); k++)
-            if (gf_bytes_equal(name, gf_bytes_of(kinds[k].name)))
-                key->kind = &kinds[k];
-        if (key->kind || gf_bytes_equal(name, GF_BYTES("none")))
-            continue;
-        if (!export->skip_modules)
-            client_fail(CLIENT_FAILED,
-                        "key '%s' is of type %.*s, which Redis does not know; --skip-modules "
-                        "leaves out all such keys",
-                        client_quote(key->name, text), (int)name.size, name.data);
-        export->modules++;
-    }
+    client_fail(CLIENT_FAILED, "DUMP of key '%s': %.*s", client_quote(key, text), (int)why.size,
+                why.data);
 }
 
-/* A key's value, between two looks at its expiry. */
-static void key_ask(struct export *export, const struct key *key)
+static void key_write(struct export *export, struct gf_bytes key, int64_t expire_ms)
 {
-    struct gf_rdb_requests *requests = &export->requests;
+    struct gf_bytes payload = {.data = export->payload.data, .size = export->payload.size};
+    struct gf_rdb_reader reader;
 
-    request_add(export, "PEXPIRETIME", key->name);
-    gf_rdb_request_begin_alone(requests, key->kind->command);
-    if (key->kind->before)
-        gf_rdb_request_add_text(requests, key->kind->before);
-    gf_rdb_request_add(requests, key->name);
-    for (size_t i = 0; i < GF_COUNT(key->kind->behind) && key->kind->behind[i]; i++)
-        gf_rdb_request_add_text(requests, key->kind->behind[i]);
-    gf_rdb_request_end(requests);
-    request_add(export, "PEXPIRETIME", key->name);
-}
-
-static void key_write(struct export *export, const struct key *key, int64_t expire_ms)
-{
-    struct gf_chain *out = &export->file.out;
-
+    if (!gf_rdb_payload_open(&reader, payload, NULL))
+        key_fail(key, GF_BYTES("not in the RDB format; is the server older than this program?"));
     if (expire_ms > 0) {
-        gf_rdb_write_number(out, GF_RDB_EXPIRE_MS, 1);
-        gf_rdb_write_number(out, (uint64_t)expire_ms, 8);
+        gf_rdb_write_number(&export->file.out, GF_RDB_EXPIRE_MS, 1);
+        gf_rdb_write_number(&export->file.out, (uint64_t)expire_ms, 8);
     }
-    gf_rdb_write_number(out, key->kind->type, 1);
-    gf_rdb_write_string(out, key->name);
-    gf_chain_splice(out, &export->value);
+    if (reader.type == GF_RDB_HASH_EXPIRING && !reader.is_valkey)
+        expiring_hash_write(export, key, &reader);
+    else
+        value_copy(export, key, &reader);
+    if (!gf_rdb_ok(&reader.cursor))
+        key_fail(key, gf_bytes_of(reader.cursor.problem));
+    gf_rdb_reader_deinit(&reader);
     export->keys++;
     rdb_file_write(&export->file);
 }
 
-/* The answers to key_ask. Returns false when the key was changed between them. */
-static bool key_read(struct export *export, const struct key *key)
+static bool type_is_of_redis(const char *type)
 {
-    int64_t expire_ms = client_read(&export->client).number;
-    struct client_element element = client_read(&export->client);
-    bool is_there = element.number > 0 || (element.type == '$' && element.number == 0);
-    bool is_good = element.type != '-'; /* of another type by now, or a stream that is gone */
+    static const char *const types[] = {"string", "list", "set", "zset", "hash", "stream"};
 
-    if (is_good && is_there)
-        key->kind->write(export, &element);
-    is_good &= client_read(&export->client).number == expire_ms;
-    if (is_good && is_there)
-        key_write(export, key, expire_ms);
-    gf_chain_clear(&export->value);
-    return is_good;
+    for (size_t i = 0; i < GF_COUNT(types); i++)
+        if (strcmp(type, types[i]) == 0)
+            return true;
+    return false;
+}
+
+static void module_skip(struct export *export, struct gf_bytes key, const char *type)
+{
+    char text[CLIENT_QUOTED_MAX + 4];
+
+    if (!export->skip_modules)
+        client_fail(CLIENT_FAILED,
+                    "key '%s' is of type %s, which Redis does not know; --skip-modules "
+                    "leaves out all such keys",
+                    client_quote(key, text), type);
+    export->modules++;
+}
+
+static void key_ask(struct export *export, struct gf_bytes key)
+{
+    static const char *const commands[] = {"TYPE", "PEXPIRETIME", "DUMP", "TYPE", "PEXPIRETIME"};
+
+    for (size_t i = 0; i < GF_COUNT(commands); i++)
+        request_add(export, commands[i], key);
+}
+
+static struct look look_read(struct export *export)
+{
+    struct gf_bytes type = client_read(&export->client).text;
+    struct look look;
+
+    snprintf(look.type, sizeof(look.type), "%.*s", (int)type.size, type.data);
+    look.expire_ms = client_read(&export->client).number;
+    return look;
+}
+
+/* The answers to key_ask. Returns false when the key was changed between them. */
+static bool key_read(struct export *export, struct gf_bytes key)
+{
+    struct look before = look_read(export);
+    struct client_element dump = client_read(&export->client);
+    struct look after;
+
+    if (dump.type != '$')
+        key_fail(key, dump.text);
+    export->payload.size = 0;
+    if (dump.number > 0)
+        gf_buf_add(&export->payload, dump.text);
+    after = look_read(export);
+    if (before.expire_ms != after.expire_ms || strcmp(before.type, after.type) != 0)
+        return false;
+    if (dump.number < 0 || strcmp(after.type, "none") == 0)
+        return true; /* it is gone */
+    if (type_is_of_redis(after.type))
+        key_write(export, key, after.expire_ms);
+    else
+        module_skip(export, key, after.type);
+    return true;
 }
 
 /* All keys of a page; those that are changed while they are read, again. */
@@ -236,13 +235,11 @@ static void page_write(struct export *export, struct page *page)
     while (page->count > 0) {
         uint64_t left = 0;
 
-        kinds_read(export, page);
         for (uint64_t i = 0; i < page->count; i++)
-            if (page->keys[i].kind)
-                key_ask(export, &page->keys[i]);
+            key_ask(export, page->keys[i]);
         client_send(&export->client, &export->requests.chain);
         for (uint64_t i = 0; i < page->count; i++)
-            if (page->keys[i].kind && !key_read(export, &page->keys[i]))
+            if (!key_read(export, page->keys[i]))
                 page->keys[left++] = page->keys[i];
         page->count = left;
     }
@@ -258,17 +255,17 @@ static void page_read(struct export *export, struct page *page)
 
     if (count > page->capacity) {
         page->capacity = count;
-        page->keys = realloc(page->keys, count * sizeof(struct key));
+        page->keys = realloc(page->keys, count * sizeof(*page->keys));
         GF_ASSERT(page->keys != NULL);
     }
     page->names.size = 0;
     for (uint64_t i = 0; i < count; i++) {
-        page->keys[i].name = client_read(&export->client).text;
-        gf_buf_add(&page->names, page->keys[i].name);
+        page->keys[i] = client_read(&export->client).text;
+        gf_buf_add(&page->names, page->keys[i]);
     }
     for (uint64_t i = 0; i < count; i++) { /* the buffer has moved while it grew */
-        page->keys[i].name.data = page->names.data + offset;
-        offset += page->keys[i].name.size;
+        page->keys[i].data = page->names.data + offset;
+        offset += page->keys[i].size;
     }
     page->count = count;
 }
@@ -332,13 +329,8 @@ static uint32_t databases_list(struct export *export, uint64_t databases[DATABAS
     text = strndup(element.text.data, element.text.size);
     GF_ASSERT(text != NULL);
     for (char *line = strtok_r(text, "\r\n", &rest); line; line = strtok_r(NULL, "\r\n", &rest)) {
-        const char *hashes = strstr(line, "subexpiry=");
-
-        if (count == DATABASES_MAX || sscanf(line, "db%" SCNu64 ":", &databases[count]) != 1)
-            continue;
-        count++;
-        if (hashes)
-            export->expiring_hashes += strtoull(hashes + strlen("subexpiry="), NULL, 10);
+        if (count < DATABASES_MAX && sscanf(line, "db%" SCNu64 ":", &databases[count]) == 1)
+            count++;
     }
     free(text);
     return count;
@@ -365,6 +357,16 @@ static void databases_write(struct export *export)
 
 /* ---- the program --------------------------------------------------------------------------- */
 
+static uint32_t version_parse(const char *text)
+{
+    uint64_t version;
+
+    if (!gf_bytes_parse_u64(gf_bytes_of(text), &version) || version < GF_RDB_VERSION_STREAM_2 ||
+        (version > GF_RDB_VERSION_FIELD_EXPIRY && version != GF_RDB_VERSION_VALKEY))
+        client_fail(CLIENT_USAGE, "--version is 10, 11, 12 or 80");
+    return (uint32_t)version;
+}
+
 static void arguments_read(struct export *export, int argc, char **argv)
 {
     for (int i = 1; i < argc; i++) {
@@ -378,6 +380,8 @@ static void arguments_read(struct export *export, int argc, char **argv)
             export->quiet = true;
         else if (argv[i][0] != '-' && export->path == NULL)
             export->path = argv[i];
+        else if (i + 1 < argc && strcmp(argv[i], "--version") == 0)
+            export->version = version_parse(argv[++i]);
         else if (i + 1 < argc && client_option(&export->server, argv[i], argv[i + 1]))
             i++;
         else
@@ -398,25 +402,27 @@ static void summary_show(const struct export *export)
         fprintf(summary, "left out: %" PRIu64 " values of modules\n", export->modules);
     if (export->expiring_hashes > 0)
         fprintf(stderr,
-                "left out: the expiry of fields of up to %" PRIu64 " hashes; Redis 7.0 knows none, "
-                "so these fields stay\n",
+                "left out: the expiry of fields of up to %" PRIu64 " hashes, so these fields stay; "
+                "--version 12 (Redis) or 80 (Valkey) keeps it\n",
                 export->expiring_hashes);
 }
 
 int main(int argc, char **argv)
 {
-    struct export export = {.server = CLIENT_OPTIONS_DEFAULT, .page_keys = 1};
+    struct export export = {
+        .server = CLIENT_OPTIONS_DEFAULT, .version = GF_RDB_VERSION_STREAM_2, .page_keys = 1};
 
     arguments_read(&export, argc, argv);
     progress_start(&export.progress, export.quiet);
     client_open(&export.client, &export.server);
     client_wait(&export.client, export.quiet);
     gf_rdb_requests_init(&export.requests, NULL);
-    rdb_file_open(&export.file, export.path);
+    rdb_file_open(&export.file, export.path, export.version);
     databases_write(&export);
     rdb_file_close(&export.file);
     client_close(&export.client);
     gf_rdb_requests_deinit(&export.requests);
+    gf_buf_deinit(&export.payload);
     progress_end(&export.progress);
     summary_show(&export);
     return EXIT_SUCCESS;

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "core/assert.h"
+#include "protocol/rdb/crc64.h"
 #include "protocol/rdb/format.h"
 #include "protocol/rdb/writer.h"
 #include "tools/client.h"
@@ -47,7 +48,7 @@ static bool is_stdout(const struct stat *there)
            out.st_ino == there->st_ino;
 }
 
-void rdb_file_open(struct rdb_file *file, const char *path)
+void rdb_file_open(struct rdb_file *file, const char *path, uint32_t version)
 {
     char *target = realpath(path, NULL); /* a link stays one */
     struct stat there;
@@ -55,7 +56,6 @@ void rdb_file_open(struct rdb_file *file, const char *path)
 
     *file = (struct rdb_file){.path = target ? target : strdup(path)};
     GF_ASSERT(file->path != NULL);
-    gf_rdb_crc64_init(&file->crc);
     if (is_there && is_stdout(&there))
         file->fd = STDOUT_FILENO;
     else if (is_there && !S_ISREG(there.st_mode))
@@ -64,12 +64,12 @@ void rdb_file_open(struct rdb_file *file, const char *path)
         part_open(file);
     if (file->fd < 0)
         file_fail(file);
-    gf_rdb_write_header(&file->out);
+    gf_rdb_write_header(&file->out, version);
 }
 
 static void bytes_write(struct rdb_file *file, struct gf_bytes bytes)
 {
-    gf_rdb_crc64_add(&file->crc, bytes);
+    file->crc = gf_rdb_crc64(file->crc, bytes, NULL);
     file->size += bytes.size;
     while (bytes.size > 0) {
         ssize_t written = write(file->fd, bytes.data, bytes.size);
@@ -101,7 +101,7 @@ void rdb_file_close(struct rdb_file *file)
 {
     gf_rdb_write_number(&file->out, GF_RDB_END, 1);
     out_write(file);
-    gf_rdb_write_number(&file->out, file->crc.value, sizeof(file->crc.value));
+    gf_rdb_write_number(&file->out, file->crc, sizeof(file->crc));
     out_write(file);
     if ((fsync(file->fd) != 0 && errno != EINVAL) || close(file->fd) != 0) /* EINVAL: a pipe */
         file_fail(file);

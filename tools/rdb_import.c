@@ -18,7 +18,8 @@
 
 #include "core/assert.h"
 #include "core/list.h"
-#include "protocol/rdb/reader.h"
+#include "protocol/rdb/value_requests.h"
+#include "protocol/rdb/values.h"
 #include "tools/client.h"
 #include "tools/progress.h"
 
@@ -30,7 +31,7 @@
 
 static const char usage[] =
     "usage: rdb-import FILE [options]\n"
-    "Loads a dump of Redis (up to 7.2) or Valkey (up to 9) into a server that runs.\n\n"
+    "Loads a dump of Redis or Valkey into a server that runs.\n\n"
     "  --host NAME        of the server (127.0.0.1)\n"
     "  --port NUMBER      (6379)\n"
     "  --user NAME        and\n"
@@ -192,6 +193,11 @@ static void file_check(struct import *import)
         else
             import->functions++;
     }
+    if (gf_rdb_value_kind(reader) == GF_RDB_KIND_UNKNOWN)
+        client_fail(STATUS_NOTHING,
+                    "%s: offset %" PRIu64 ": type %d of RDB version %" PRIu32 " is not known",
+                    import->path, reader->cursor.problem_offset - 1, (int)reader->type,
+                    reader->version);
     if (found == GF_RDB_FOUND_DAMAGE)
         client_fail(STATUS_NOTHING, "%s: offset %" PRIu64 ": %s", import->path,
                     reader->cursor.problem_offset, reader->cursor.problem);

@@ -25,6 +25,7 @@ void gf_rdb_cursor_init(struct gf_rdb_cursor *cursor, struct gf_bytes file)
         .start = file.data,
         .at = file.data,
         .end = file.data + file.size,
+        .room_max = UINT64_MAX,
     };
 }
 
@@ -77,6 +78,7 @@ static uint64_t length_read(struct gf_rdb_cursor *cursor, enum special *ret_spec
 {
     uint64_t first = gf_rdb_read_number(cursor, 1);
 
+    gf_pace_step(cursor->pace, 1);
     *ret_special = SPECIAL_NONE;
     switch (first >> 6) {
     case 0:
@@ -137,10 +139,10 @@ static struct gf_bytes compressed_read(struct gf_rdb_cursor *cursor, struct gf_b
     struct gf_bytes packed = gf_rdb_read_raw(cursor, packed_size);
     char *text;
 
-    if (size / GF_RDB_LZF_GROWTH_MAX > packed.size)
+    if (size / GF_RDB_LZF_GROWTH_MAX > packed.size || size > cursor->room_max)
         gf_rdb_fail(cursor, "a compressed text larger than can be");
     text = room_make(cursor, room, size);
-    if (text && !gf_rdb_lzf_expand(packed, text, size))
+    if (text && !gf_rdb_lzf_expand(packed, text, size, cursor->pace))
         gf_rdb_fail(cursor, "a damaged compressed text");
     if (!gf_rdb_ok(cursor))
         return (struct gf_bytes){.data = ""};

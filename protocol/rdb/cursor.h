@@ -16,6 +16,7 @@
 
 #include "core/buf.h"
 #include "core/bytes.h"
+#include "core/pace.h"
 
 struct gf_rdb_cursor {
     const char *start; /* of the file; borrowed */
@@ -23,6 +24,8 @@ struct gf_rdb_cursor {
     const char *end;
     const char *problem; /* the first; static text. NULL: none */
     uint64_t problem_offset;
+    uint64_t room_max;    /* bytes of memory that one compressed text or stream entry may ask for */
+    struct gf_pace *pace; /* borrowed; any read may pause; NULL at first */
 };
 
 void gf_rdb_cursor_init(struct gf_rdb_cursor *cursor, struct gf_bytes file);

@@ -10,14 +10,20 @@
 #pragma once
 
 #define GF_RDB_MAGIC "REDIS"
-#define GF_RDB_HEADER_SIZE 9  /* the magic and the version */
-#define GF_RDB_VERSION_MAX 11 /* Redis 7.2, Valkey 8.0 */
 #define GF_RDB_MAGIC_VALKEY "VALKEY"
-#define GF_RDB_VERSION_VALKEY 80  /* Valkey has numbers of its own since 9.0 */
-#define GF_RDB_VERSION_CHECKED 5  /* the first that has a checksum */
-#define GF_RDB_VERSION_WRITTEN 10 /* Redis 7.0 */
+#define GF_RDB_HEADER_SIZE 9 /* the magic and the version */
+#define GF_RDB_CHECKSUM_SIZE 8
+
+/* The first version that has ... */
+#define GF_RDB_VERSION_CHECKED 5       /* a checksum */
+#define GF_RDB_VERSION_DUMP 6          /* DUMP and RESTORE: Redis 2.6 */
+#define GF_RDB_VERSION_STREAM 9        /* GF_RDB_STREAM: Redis 5.0 */
+#define GF_RDB_VERSION_STREAM_2 10     /* GF_RDB_STREAM_2: Redis 7.0 */
+#define GF_RDB_VERSION_FIELD_EXPIRY 12 /* GF_RDB_HASH_EXPIRING: Redis 7.4 */
+#define GF_RDB_VERSION_VALKEY 80       /* Valkey's own magic and types: Valkey 9.0 */
 
 enum gf_rdb_opcode {
+    GF_RDB_KEY_META = 243,   /* Redis 8.6: what modules have attached to the next key */
     GF_RDB_SLOT = 244,       /* how many keys a slot has: three lengths */
     GF_RDB_FUNCTION = 245,   /* a library: its text */
     GF_RDB_MODULE_AUX = 247, /* what a module keeps besides keys */
@@ -53,8 +59,19 @@ enum gf_rdb_type {
     GF_RDB_STREAM_2 = 19,         /* and what was deleted, and what groups have read */
     GF_RDB_SET_LISTPACK = 20,
     GF_RDB_STREAM_3 = 21, /* and when consumers were active */
-    GF_RDB_HASH_2 = 22,   /* with an expiry for each field; Valkey 9 */
+    /* From here on, Redis and Valkey give the same numbers to different types. Valkey: */
+    GF_RDB_HASH_2 = 22, /* field, value, expiry in 8 bytes or -1 */
+    /* Redis. Both hashes begin with their earliest expiry, in 8 bytes: */
+    GF_RDB_HASH_EXPIRING = 24,          /* 1 + expiry - the earliest, or 0; field, value */
+    GF_RDB_HASH_LISTPACK_EXPIRING = 25, /* field, value, expiry or 0 */
+    GF_RDB_STREAM_4 = 26,               /* and the ids by which XADD recognises duplicates */
+    GF_RDB_STREAM_5 = 27,               /* and pending entries that XNACK has released */
 };
+
+/* A score of GF_RDB_ZSET begins with the size of its text, or is one of these bytes. */
+#define GF_RDB_SCORE_NAN 253
+#define GF_RDB_SCORE_INFINITY 254
+#define GF_RDB_SCORE_MINUS_INFINITY 255
 
 /* An entry of a stream's listpack, its first element. */
 #define GF_RDB_ENTRY_DELETED 1

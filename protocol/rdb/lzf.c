@@ -21,7 +21,7 @@ static void repeat(char *to, size_t distance, size_t size)
         to[i] = from[i];
 }
 
-bool gf_rdb_lzf_expand(struct gf_bytes packed, char *text, size_t size)
+bool gf_rdb_lzf_expand(struct gf_bytes packed, char *text, size_t size, struct gf_pace *pace)
 {
     const unsigned char *at = (const unsigned char *)packed.data;
     const unsigned char *end = at + packed.size;
@@ -32,6 +32,7 @@ bool gf_rdb_lzf_expand(struct gf_bytes packed, char *text, size_t size)
         size_t piece = control + 1;
         size_t distance;
 
+        gf_pace_step(pace, 1);
         if (control < LITERALS) {
             if (piece > (size_t)(end - at) || piece > size - done)
                 return false;

@@ -121,12 +121,20 @@ uint32_t gf_rdb_listpack_size_size(uint64_t size)
     return bytes;
 }
 
+/* Behind an element stands its size, seven bits a byte, high ones first. Where older servers write
+ * one byte more than is needed (gf_rdb_listpack_size_size), Redis 8.8 and Valkey 9.1 do not. So the
+ * bytes are read until they spell the size. */
 static struct element listpack_next(struct gf_rdb_cursor *cursor)
 {
     const char *start = cursor->at;
     struct element element = listpack_element(cursor);
+    uint64_t size = (uint64_t)(cursor->at - start);
+    uint64_t written = 0;
 
-    (void)gf_rdb_read_raw(cursor, gf_rdb_listpack_size_size((uint64_t)(cursor->at - start)));
+    for (uint32_t left = gf_rdb_listpack_size_size(size); left > 0 && written != size; left--)
+        written = written << 7 | (gf_rdb_read_number(cursor, 1) & 0x7f);
+    if (written != size)
+        gf_rdb_fail(cursor, "an element with a wrong size behind it");
     return element;
 }
 
@@ -177,6 +185,13 @@ void gf_rdb_packed_init(struct gf_rdb_packed *packed, enum gf_rdb_packing packin
     }
 }
 
+void gf_rdb_packed_read(struct gf_rdb_packed *packed, enum gf_rdb_packing packing,
+                        struct gf_rdb_cursor *cursor, struct gf_buf *room)
+{
+    gf_rdb_packed_init(packed, packing, gf_rdb_read_string(cursor, room));
+    packed->cursor.pace = cursor->pace;
+}
+
 /* Whether the next thing in the block is its end. */
 static bool at_end(struct gf_rdb_packed *packed)
 {
@@ -202,6 +217,7 @@ static bool element_next(struct gf_rdb_packed *packed, struct element *ret_eleme
 
     if (at_end(packed))
         return false;
+    gf_pace_step(cursor->pace, 1);
     switch (packed->packing) {
     case GF_RDB_PACKED_ZIPLIST:
         *ret_element = ziplist_next(cursor);

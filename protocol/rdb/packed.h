@@ -39,6 +39,9 @@ struct gf_rdb_packed {
 /* gf_rdb_packed_init - in front of the first element of `block`, which is borrowed. */
 void gf_rdb_packed_init(struct gf_rdb_packed *packed, enum gf_rdb_packing packing,
                         struct gf_bytes block);
+/* gf_rdb_packed_read - the same for the block at `cursor`; room as for gf_rdb_read_string. */
+void gf_rdb_packed_read(struct gf_rdb_packed *packed, enum gf_rdb_packing packing,
+                        struct gf_rdb_cursor *cursor, struct gf_buf *room);
 
 /* gf_rdb_packed_next - the next element as text, valid until the one after the next is read.
  *

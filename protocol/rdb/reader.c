@@ -5,8 +5,7 @@
 
 #include "core/assert.h"
 #include "protocol/rdb/crc64.h"
-
-#define CHECKSUM_SIZE 8
+#include "protocol/rdb/values.h"
 
 /* What a module wrote, piece by piece. */
 enum piece {
@@ -40,10 +39,7 @@ static void header_read(struct gf_rdb_reader *reader)
 
     if (redis + valkey == 0)
         gf_rdb_fail_inside(&reader->cursor, 0, "it does not begin like an RDB file");
-    else if (redis > GF_RDB_VERSION_MAX || (redis == 0 && valkey != GF_RDB_VERSION_VALKEY))
-        gf_rdb_fail_inside(&reader->cursor, 0,
-                           "its version is not up to 11 of Redis, or 80 of "
-                           "Valkey");
+    reader->is_valkey = valkey != 0;
     reader->version = (uint32_t)(redis + valkey);
 }
 
@@ -77,20 +73,13 @@ static void end_read(struct gf_rdb_reader *reader)
 {
     struct gf_rdb_cursor *cursor = &reader->cursor;
     uint64_t offset = gf_rdb_offset(cursor);
-    struct gf_rdb_crc64 crc;
-    uint64_t checksum;
+    struct gf_bytes before = {.data = cursor->start, .size = offset};
+    uint64_t checksum = 0; /* also in the file of a server that was told to write none */
 
-    if (reader->version >= GF_RDB_VERSION_CHECKED) {
-        checksum = gf_rdb_read_number(cursor, CHECKSUM_SIZE);
-        if (checksum != 0) { /* 0: the server was told to write none */
-            gf_rdb_crc64_init(&crc);
-            gf_rdb_crc64_add(&crc, (struct gf_bytes){.data = cursor->start, .size = offset});
-            if (crc.value != checksum)
-                gf_rdb_fail_inside(cursor, offset,
-                                   "its checksum is wrong: something before is "
-                                   "damaged");
-        }
-    }
+    if (reader->version >= GF_RDB_VERSION_CHECKED)
+        checksum = gf_rdb_read_number(cursor, GF_RDB_CHECKSUM_SIZE);
+    if (checksum != 0 && checksum != gf_rdb_crc64(0, before, cursor->pace))
+        gf_rdb_fail_inside(cursor, offset, "its checksum is wrong: something before is damaged");
     if (cursor->at != cursor->end)
         gf_rdb_fail(cursor, "something follows its end");
 }
@@ -106,12 +95,10 @@ static void module_name(uint64_t id, char name[GF_RDB_MODULE_NAME_SIZE])
     name[GF_RDB_MODULE_NAME_SIZE - 1] = '\0';
 }
 
-void gf_rdb_module_skip(struct gf_rdb_reader *reader)
+static void pieces_skip(struct gf_rdb_cursor *cursor)
 {
-    struct gf_rdb_cursor *cursor = &reader->cursor;
     uint64_t piece;
 
-    module_name(gf_rdb_read_length(cursor), reader->module);
     while ((piece = gf_rdb_read_length(cursor)) != PIECE_END) {
         switch (piece) {
         case PIECE_SIGNED:
@@ -134,11 +121,32 @@ void gf_rdb_module_skip(struct gf_rdb_reader *reader)
     }
 }
 
+void gf_rdb_module_skip(struct gf_rdb_reader *reader)
+{
+    module_name(gf_rdb_read_length(&reader->cursor), reader->module);
+    pieces_skip(&reader->cursor);
+}
+
+/* Each attachment begins with 4 bytes, whose high 24 bits are a name of four letters. */
+static void key_meta_skip(struct gf_rdb_reader *reader)
+{
+    struct gf_rdb_cursor *cursor = &reader->cursor;
+
+    if (reader->is_valkey) /* there the number means something else */
+        gf_rdb_fail(cursor, "it was saved while slots were being imported");
+    for (uint64_t left = gf_rdb_read_count(cursor, 5); left > 0 && gf_rdb_ok(cursor); left--) {
+        module_name(gf_rdb_read_number(cursor, 4) << 32, reader->module);
+        reader->module[4] = '\0';
+        pieces_skip(cursor);
+    }
+    reader->has_meta = true;
+}
+
 static void key_read(struct gf_rdb_reader *reader, uint64_t type)
 {
-    if (!gf_rdb_type_is_known(type))
-        gf_rdb_fail(&reader->cursor, "a record of a kind that is not known");
     reader->type = (enum gf_rdb_type)type;
+    if (gf_rdb_value_kind(reader) == GF_RDB_KIND_UNKNOWN)
+        gf_rdb_fail(&reader->cursor, "a record of a type that is not known");
     reader->key = gf_rdb_read_string(&reader->cursor, &reader->key_room);
 }
 
@@ -180,6 +188,10 @@ static bool record_read(struct gf_rdb_reader *reader, uint64_t opcode, enum gf_r
         gf_rdb_module_skip(reader);
         *ret_found = GF_RDB_FOUND_MODULE;
         return true;
+    case GF_RDB_KEY_META:
+        key_meta_skip(reader);
+        *ret_found = GF_RDB_FOUND_MODULE;
+        return true;
     case GF_RDB_END:
         end_read(reader);
         *ret_found = GF_RDB_FOUND_END;
@@ -197,7 +209,9 @@ enum gf_rdb_found gf_rdb_reader_next(struct gf_rdb_reader *reader)
     enum gf_rdb_found found = GF_RDB_FOUND_DAMAGE;
     bool is_found = false;
 
-    reader->expire_ms = 0;
+    if (!reader->has_meta) /* which stands between a key and its expiry */
+        reader->expire_ms = 0;
+    reader->has_meta = false;
     reader->key_offset = gf_rdb_offset(cursor);
     while (gf_rdb_ok(cursor) && !is_found)
         is_found = record_read(reader, gf_rdb_read_number(cursor, 1), &found);

@@ -1,4 +1,4 @@
-/* An RDB file, read key by key: dumps of Redis up to 7.2 and of Valkey up to 9.
+/* An RDB file, read key by key: a dump of Redis or Valkey.
  *
  *     gf_rdb_reader_init(&reader, file);
  *     while ((found = gf_rdb_reader_next(&reader)) == GF_RDB_FOUND_KEY)
@@ -7,6 +7,7 @@
  *
  * The whole file is in memory, or mapped there: texts are used where they are. It is believed in
  * nothing. What it says about how long a key was not used, or how often it was, is left out.
+ * A file of any version is tried, and refused only at a record whose type is not known.
  */
 #pragma once
 
@@ -16,7 +17,6 @@
 #include "core/bytes.h"
 #include "protocol/rdb/cursor.h"
 #include "protocol/rdb/format.h"
-#include "protocol/rdb/requests.h"
 
 #define GF_RDB_MODULE_NAME_SIZE 10 /* nine letters and a zero */
 
@@ -31,6 +31,7 @@ enum gf_rdb_found {
 struct gf_rdb_reader {
     struct gf_rdb_cursor cursor;
     uint32_t version;
+    bool is_valkey;          /* types have the numbers of Valkey 9 */
     struct gf_bytes made_by; /* version of the server, as far as the file says */
     /* The last key. */
     uint64_t database;
@@ -38,6 +39,7 @@ struct gf_rdb_reader {
     struct gf_bytes key; /* valid until the next one */
     enum gf_rdb_type type;
     uint64_t expire_ms;                   /* 0 = never */
+    bool has_meta;                        /* GF_RDB_KEY_META was read; its key comes next */
     char module[GF_RDB_MODULE_NAME_SIZE]; /* whose value or data was read last */
     /* Texts that are not in the file as they are; owned. */
     struct gf_buf key_room;
@@ -53,18 +55,8 @@ void gf_rdb_reader_init(struct gf_rdb_reader *reader, struct gf_bytes file);
 void gf_rdb_reader_deinit(struct gf_rdb_reader *reader);
 
 /* gf_rdb_reader_next - go on to the next thing that is worth telling. After a key its value must be
- * read first. */
+ * read first (values.h, value_requests.h); the next call tells of damage in it. */
 enum gf_rdb_found gf_rdb_reader_next(struct gf_rdb_reader *reader);
-
-/* gf_rdb_value_read - the value of the key just found, as requests that make it where no such key
- * is. The expiry is the caller's. A value of a module (GF_RDB_MODULE_2) makes none.
- *
- * Damage is told by the next gf_rdb_reader_next.
- */
-void gf_rdb_value_read(struct gf_rdb_reader *reader, struct gf_rdb_requests *requests);
-
-/* gf_rdb_type_is_known - whether values of it can be read. */
-bool gf_rdb_type_is_known(uint64_t type);
 
 /* gf_rdb_module_skip - pass over what a module wrote; its name is in `module` then. */
 void gf_rdb_module_skip(struct gf_rdb_reader *reader);

@@ -12,6 +12,8 @@
 #include "core/bytes.h"
 #include "protocol/reply.h"
 
+#define GF_RDB_STOPPED "no more requests are wanted" /* the problem of a reader, after `stopped` */
+
 struct gf_rdb_requests {
     struct gf_chain chain;     /* owned */
     struct gf_reply reply;     /* writes to `chain`; discard: what is read is only checked */

@@ -2,11 +2,13 @@
 #include "protocol/rdb/stream_node.h"
 
 #include "core/assert.h"
+#include "core/error.h"
 #include "protocol/rdb/format.h"
 #include "protocol/rdb/packed.h"
 #include "protocol/rdb/writer.h"
 
 #define HEADER_SIZE 6
+#define ELEMENT_END_MAX 5 /* bytes */
 #define COUNT_UNKNOWN UINT16_MAX
 #define PACK_SIZE_MAX (1u << 30) /* Redis takes no larger ones */
 
@@ -22,7 +24,38 @@ static void element_end(struct gf_buf *pack, size_t start)
     gf_buf_add(pack, (struct gf_bytes){.data = text, .size = bytes});
 }
 
-static void text_add(struct gf_buf *pack, struct gf_bytes text)
+/* A number in the shortest of its forms: 7 or 13 bits, or 2, 3, 4 or 8 bytes behind their kind. */
+static void number_add(struct gf_buf *pack, uint64_t number)
+{
+    uint32_t bits = 64 - (uint32_t)__builtin_clrsbll((long long)number); /* with the sign */
+    size_t start = pack->size;
+    unsigned char bytes[9] = {(unsigned char)number};
+    size_t size = 1;
+
+    if (bits > 13) {
+        uint32_t width = bits > 32 ? 8 : (bits + 7) / 8;
+
+        bytes[0] = (unsigned char)(width == 8 ? 0xf4 : 0xf1 + width - 2);
+        for (uint32_t i = 0; i < width; i++)
+            bytes[size++] = (unsigned char)(number >> 8 * i);
+    } else if (number >= 1u << 7) {
+        bytes[0] = (unsigned char)(0xc0 | (number >> 8 & 0x1f));
+        bytes[size++] = (unsigned char)number;
+    }
+    gf_buf_add(pack, (struct gf_bytes){.data = (const char *)bytes, .size = size});
+    element_end(pack, start);
+}
+
+static void bytes_add(struct gf_buf *pack, struct gf_bytes bytes, struct gf_pace *pace)
+{
+    int error = gf_buf_reserve(pack, bytes.size + ELEMENT_END_MAX);
+
+    GF_ASSERT(error == GF_OK);
+    gf_pace_copy(pace, pack->data + pack->size, bytes);
+    pack->size += bytes.size;
+}
+
+static void text_add(struct gf_buf *pack, struct gf_bytes text, struct gf_pace *pace)
 {
     size_t start = pack->size;
     unsigned char head[5] = {0xf0, (unsigned char)text.size, (unsigned char)(text.size >> 8),
@@ -38,24 +71,19 @@ static void text_add(struct gf_buf *pack, struct gf_bytes text)
         head_size = 2;
     }
     gf_buf_add(pack, (struct gf_bytes){.data = (const char *)head, .size = head_size});
-    gf_buf_add(pack, text);
+    bytes_add(pack, text, pace);
     element_end(pack, start);
 }
 
-static void number_add(struct gf_buf *pack, uint64_t number)
+static void word_add(struct gf_buf *pack, struct gf_bytes word, struct gf_pace *pace)
 {
-    size_t start = pack->size;
-    unsigned char bytes[9] = {0xf4};
-    size_t size = sizeof(bytes);
+    int64_t number;
 
-    for (uint32_t i = 0; i < sizeof(number); i++)
-        bytes[1 + i] = (unsigned char)(number >> 8 * i);
-    if (number < 1u << 7) {
-        bytes[0] = (unsigned char)number;
-        size = 1;
-    }
-    gf_buf_add(pack, (struct gf_bytes){.data = (const char *)bytes, .size = size});
-    element_end(pack, start);
+    if (gf_bytes_parse_i64(word, &number))
+        number_add(pack, (uint64_t)number);
+    else
+        text_add(pack, word, pace);
+    gf_pace_step(pace, 1 + (uint32_t)(word.size / GF_PACE_STEP_SIZE));
 }
 
 static struct gf_bytes view(const struct gf_buf *buf)
@@ -73,11 +101,11 @@ void gf_rdb_stream_node_add(struct gf_rdb_stream_node *node, struct gf_rdb_id id
     GF_ASSERT(words_count % 2 == 0);
     node->own.size = 0;
     for (uint32_t i = 0; i < words_count; i += 2)
-        text_add(&node->own, words[i]);
+        word_add(&node->own, words[i], node->pace);
     if (node->entries++ == 0) {
         node->first = id;
         node->names_count = fields;
-        gf_buf_add(&node->names, view(&node->own));
+        bytes_add(&node->names, view(&node->own), node->pace);
     }
     is_same = gf_bytes_equal(view(&node->names), view(&node->own));
     number_add(&node->pack, is_same ? GF_RDB_ENTRY_SAME_FIELDS : 0);
@@ -86,7 +114,7 @@ void gf_rdb_stream_node_add(struct gf_rdb_stream_node *node, struct gf_rdb_id id
     if (!is_same)
         number_add(&node->pack, fields);
     for (uint32_t i = is_same ? 1 : 0; i < words_count; i += is_same ? 2 : 1)
-        text_add(&node->pack, words[i]);
+        word_add(&node->pack, words[i], node->pace);
     /* How many elements are before this one: for reading backwards. */
     number_add(&node->pack, is_same ? 3 + fields : 4 + words_count);
     node->elements += is_same ? 4 + fields : 5 + words_count;
@@ -101,7 +129,7 @@ bool gf_rdb_stream_node_write(struct gf_rdb_stream_node *node, struct gf_chain *
     number_add(&head, node->entries);
     number_add(&head, 0); /* deleted */
     number_add(&head, node->names_count);
-    gf_buf_add(&head, view(&node->names));
+    bytes_add(&head, view(&node->names), node->pace);
     number_add(&head, 0); /* ends the fields */
     size = HEADER_SIZE + head.size + node->pack.size + 1;
     if (size <= PACK_SIZE_MAX) {
@@ -111,8 +139,8 @@ bool gf_rdb_stream_node_write(struct gf_rdb_stream_node *node, struct gf_chain *
         gf_rdb_write_length(chain, size);
         gf_rdb_write_number(chain, size, 4);
         gf_rdb_write_number(chain, elements < COUNT_UNKNOWN ? elements : COUNT_UNKNOWN, 2);
-        gf_chain_append(chain, view(&head));
-        gf_chain_append(chain, view(&node->pack));
+        gf_pace_append(node->pace, chain, view(&head));
+        gf_pace_append(node->pace, chain, view(&node->pack));
         gf_rdb_write_number(chain, GF_RDB_PACKED_END, 1);
     }
     gf_buf_deinit(&head);

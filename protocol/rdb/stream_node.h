@@ -10,11 +10,11 @@
 
 #include "core/buf.h"
 #include "core/bytes.h"
+#include "core/pace.h"
 #include "protocol/rdb/id.h"
 
-#define GF_RDB_NODE_ENTRIES_MAX 100 /* as Redis makes them */
-
 struct gf_rdb_stream_node {
+    struct gf_pace *pace;   /* borrowed; or NULL */
     struct gf_rdb_id first; /* entry */
     uint32_t entries;
     uint32_t names_count;

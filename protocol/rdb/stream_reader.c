@@ -1,75 +1,25 @@
-/* Streams, made by XADD, XGROUP, XCLAIM and XSETID.
- *
- *   nodes              count; the first id of each, and its listpack
- *   length, last id    and from STREAM_2 on: first id, largest deleted id, entries ever added
- *   groups             count; each its name, last id, (entries read,)
- *     pending            count; each its id, when it was delivered, how often
- *     consumers          count; each its name, when it was seen, (when it was active,) ids pending
- *
- * What is pending may be gone from the stream: trimmed, or deleted. XCLAIM knows only what is
- * there. So such entries are added again, in their place between the others, and deleted at last.
- * For this the groups, which come behind the entries, are looked through first. */
+/* The nodes, groups and consumers of a stream. */
 #include "protocol/rdb/stream_reader.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "core/alloc.h"
-#include "core/assert.h"
-#include "protocol/rdb/id.h"
 #include "protocol/rdb/packed.h"
 
 #define ID_SIZE 16
-#define ID_TEXT_MAX (2 * GF_I64_TEXT_MAX + 2)
 #define PENDING_SIZE (ID_SIZE + 8 + 1) /* at least */
-
-/* An entry that a consumer has not acknowledged. */
-struct pending {
-    struct gf_rdb_id id;
-    uint64_t delivered_ms;
-    uint64_t deliveries;
-};
-
-/* Ids in ascending order. */
-struct ids {
-    struct gf_rdb_id *items; /* owned */
-    uint64_t count;
-    uint64_t capacity;
-};
-
-/* What stands behind the entries. */
-struct state {
-    struct gf_rdb_id last;
-    struct gf_rdb_id deleted; /* the largest */
-    uint64_t added;           /* entries, ever */
-};
 
 struct stream {
     struct gf_rdb_reader *reader;
-    struct gf_rdb_requests *requests;
-    struct state state;
-    struct ids pending; /* of all groups, once the stream was looked through */
-    bool looked_through;
-    uint64_t pending_done;  /* of those, up to the entry added last */
-    struct ids ghosts;      /* of those, the ones that are not in the stream */
-    struct gf_rdb_id first; /* entry of the stream */
-    struct gf_rdb_id last;  /* entry added, ghosts too */
+    struct gf_rdb_cursor *cursor; /* the reader's */
+    const struct gf_rdb_stream_visitor *visitor;
+    void *context;
+    struct gf_rdb_entry entry; /* being read; owned */
+    struct gf_rdb_id first;    /* of the entries so far */
+    struct gf_rdb_id last;
     uint64_t entries;
+    struct gf_rdb_stream_state state;
 };
-
-static int id_order(const void *a, const void *b)
-{
-    return gf_rdb_id_compare(*(const struct gf_rdb_id *)a, *(const struct gf_rdb_id *)b);
-}
-
-static void id_add(struct gf_rdb_requests *requests, struct gf_rdb_id id)
-{
-    char text[ID_TEXT_MAX];
-    int size = snprintf(text, sizeof(text), "%" PRIu64 "-%" PRIu64, id.ms, id.sequence);
-
-    gf_rdb_request_add(requests, (struct gf_bytes){.data = text, .size = (size_t)size});
-}
 
 /* 16 bytes, high ones first. */
 static struct gf_rdb_id id_read_high(struct gf_rdb_cursor *cursor)
@@ -86,23 +36,6 @@ static struct gf_rdb_id id_read(struct gf_rdb_cursor *cursor)
     return (struct gf_rdb_id){.ms = ms, .sequence = gf_rdb_read_length(cursor)};
 }
 
-static bool is_going(const struct stream *stream)
-{
-    return gf_rdb_ok(&stream->reader->cursor) && !stream->requests->stopped;
-}
-
-/* There is memory for as many as the file has bytes for. */
-static void ids_add(struct ids *ids, struct gf_rdb_id id)
-{
-    if (ids->count == ids->capacity) {
-        ids->capacity = ids->capacity > 0 ? ids->capacity * 2 : 64;
-        ids->items =
-            gf_realloc_try(GF_MEMORY_OTHER, ids->items, ids->capacity * sizeof(struct gf_rdb_id));
-        GF_ASSERT(ids->items != NULL);
-    }
-    ids->items[ids->count++] = id;
-}
-
 /* ---- entries ------------------------------------------------------------------------------- */
 
 /* A listpack of entries. The fields of the first one stand in front, for others to share. */
@@ -113,36 +46,39 @@ struct node {
     struct gf_rdb_id first; /* ids are counted from here */
 };
 
-/* The entries that are only pending, as far as they come before `id`. */
-static void ghosts_add(struct stream *stream, struct gf_rdb_id id)
+/* Make room for an entry of `fields` pairs, if the rest of the node can hold so many. */
+static void entry_begin(struct stream *stream, struct node *node, struct gf_rdb_id id,
+                        int64_t fields)
 {
-    for (; stream->pending_done < stream->pending.count; stream->pending_done++) {
-        struct gf_rdb_id ghost = stream->pending.items[stream->pending_done];
+    struct gf_rdb_cursor *block = &node->packed.cursor;
 
-        if (gf_rdb_id_compare(ghost, id) >= 0)
-            return;
-        if (gf_rdb_id_compare(ghost, stream->last) <= 0)
-            continue; /* it is there, or another group has it, too */
-        gf_rdb_request_begin(stream->requests, "XADD", stream->reader->key);
-        id_add(stream->requests, ghost);
-        gf_rdb_request_add_text(stream->requests, "gone");
-        gf_rdb_request_add_text(stream->requests, "");
-        gf_rdb_request_end(stream->requests);
-        ids_add(&stream->ghosts, ghost);
-        stream->last = ghost;
-    }
+    if (fields <= 0 || fields > INT32_MAX || fields > (block->end - block->at) / 2)
+        gf_rdb_fail(block, "an entry of a stream with a wrong number of fields");
+    else if (2 * (uint64_t)fields * GF_RDB_ENTRY_WORD_SIZE > stream->cursor->room_max ||
+             !gf_rdb_entry_begin(&stream->entry, id, 2 * (uint32_t)fields))
+        gf_rdb_fail(block, "no memory for an entry of a stream");
 }
 
-static void entry_begin(struct stream *stream, struct node *node, struct gf_rdb_id id)
+static void word_read(struct stream *stream, struct node *node, struct gf_rdb_packed *from)
 {
-    if (gf_rdb_id_compare(id, stream->last) <= 0)
+    struct gf_bytes word;
+
+    if (gf_rdb_packed_next(from, &word))
+        gf_rdb_entry_add(&stream->entry, word);
+    else
+        gf_rdb_fail(&node->packed.cursor, "an entry of a stream that ends too early");
+}
+
+static void entry_give(struct stream *stream, struct node *node)
+{
+    if (gf_rdb_id_compare(stream->entry.id, stream->last) <= 0)
         gf_rdb_fail(&node->packed.cursor, "entries of a stream that are in no order");
-    ghosts_add(stream, id);
+    if (!gf_rdb_ok(&node->packed.cursor))
+        return;
+    stream->last = stream->entry.id;
     if (stream->entries++ == 0)
-        stream->first = id;
-    stream->last = id;
-    gf_rdb_request_begin(stream->requests, "XADD", stream->reader->key);
-    id_add(stream->requests, id);
+        stream->first = stream->last;
+    stream->visitor->entry(stream->context, &stream->entry);
 }
 
 static void entry_read(struct stream *stream, struct node *node)
@@ -150,51 +86,36 @@ static void entry_read(struct stream *stream, struct node *node)
     struct gf_rdb_packed *packed = &node->packed;
     struct gf_rdb_packed names = node->names;
     int64_t flags = gf_rdb_packed_number(packed);
-    struct gf_rdb_id id = node->first;
-    int64_t count = node->names_count;
     bool is_shared = flags & GF_RDB_ENTRY_SAME_FIELDS;
-    bool is_there = !(flags & GF_RDB_ENTRY_DELETED);
-    struct gf_bytes name;
-    struct gf_bytes value;
+    struct gf_rdb_id id = node->first;
+    int64_t fields;
 
     id.ms += (uint64_t)gf_rdb_packed_number(packed);
     id.sequence += (uint64_t)gf_rdb_packed_number(packed);
-    if (!is_shared)
-        count = gf_rdb_packed_number(packed);
-    if (count <= 0)
-        gf_rdb_fail(&packed->cursor, "an entry of a stream without fields");
-    if (!gf_rdb_ok(&packed->cursor))
-        return;
-    if (is_there)
-        entry_begin(stream, node, id);
-    for (; count > 0 && gf_rdb_packed_next(is_shared ? &names : packed, &name) &&
-           gf_rdb_packed_next(packed, &value);
-         count--) {
-        if (is_there) {
-            gf_rdb_request_add(stream->requests, name);
-            gf_rdb_request_add(stream->requests, value);
-        }
+    fields = is_shared ? node->names_count : gf_rdb_packed_number(packed);
+    entry_begin(stream, node, id, fields);
+    for (; fields > 0 && gf_rdb_ok(&packed->cursor); fields--) {
+        word_read(stream, node, is_shared ? &names : packed);
+        word_read(stream, node, packed);
     }
-    if (is_there)
-        gf_rdb_request_end(stream->requests);
     (void)gf_rdb_packed_number(packed); /* how many elements it has: for reading backwards */
+    if (!(flags & GF_RDB_ENTRY_DELETED))
+        entry_give(stream, node);
 }
 
 static void node_read(struct stream *stream)
 {
-    struct gf_rdb_reader *reader = stream->reader;
-    struct gf_rdb_cursor *cursor = &reader->cursor;
+    struct gf_rdb_cursor *cursor = stream->cursor;
     uint64_t offset = gf_rdb_offset(cursor);
-    struct gf_bytes id = gf_rdb_read_string(cursor, &reader->text_room);
     struct gf_rdb_cursor id_cursor;
     struct node node;
     struct gf_bytes name;
-    uint64_t entries; /* two numbers of anybody's: their sum may be anything */
+    uint64_t entries; /* the sum of two untrusted numbers: it may wrap */
 
-    gf_rdb_cursor_init(&id_cursor, id);
+    gf_rdb_cursor_init(&id_cursor, gf_rdb_read_string(cursor, &stream->reader->text_room));
     node.first = id_read_high(&id_cursor);
-    gf_rdb_packed_init(&node.packed, GF_RDB_PACKED_LISTPACK,
-                       gf_rdb_read_string(cursor, &reader->block_room));
+    gf_rdb_fail_inside(cursor, offset, id_cursor.problem);
+    gf_rdb_packed_read(&node.packed, GF_RDB_PACKED_LISTPACK, cursor, &stream->reader->block_room);
     entries = (uint64_t)gf_rdb_packed_number(&node.packed);
     entries += (uint64_t)gf_rdb_packed_number(&node.packed); /* deleted */
     node.names_count = gf_rdb_packed_number(&node.packed);
@@ -202,95 +123,120 @@ static void node_read(struct stream *stream)
     for (int64_t i = 0; i < node.names_count && gf_rdb_packed_next(&node.packed, &name); i++)
         continue;
     (void)gf_rdb_packed_number(&node.packed); /* ends the fields */
-    for (; entries > 0 && gf_rdb_ok(&node.packed.cursor) && is_going(stream); entries--)
+    if (stream->visitor->node)
+        stream->visitor->node(stream->context);
+    for (; entries > 0 && gf_rdb_ok(&node.packed.cursor) && gf_rdb_ok(cursor); entries--)
         entry_read(stream, &node);
-    gf_rdb_fail_inside(cursor, offset, id_cursor.problem);
+    if (gf_rdb_packed_next(&node.packed, &name))
+        gf_rdb_fail(&node.packed.cursor, "a node of a stream with more entries than it says");
     gf_rdb_fail_inside(cursor, offset, node.packed.cursor.problem);
+}
+
+static void nodes_read(struct stream *stream)
+{
+    struct gf_rdb_cursor *cursor = stream->cursor;
+
+    for (uint64_t left = gf_rdb_read_count(cursor, 2); left > 0 && gf_rdb_ok(cursor); left--) {
+        if (stream->visitor->entry) {
+            node_read(stream);
+        } else {
+            gf_rdb_skip_string(cursor); /* the first id */
+            gf_rdb_skip_string(cursor); /* and the listpack */
+        }
+    }
 }
 
 /* ---- groups -------------------------------------------------------------------------------- */
 
-/* What a group waits for, in ascending order. */
-static struct pending *pending_read(struct stream *stream, uint64_t *ret_count)
-{
-    struct gf_rdb_cursor *cursor = &stream->reader->cursor;
-    uint64_t count = gf_rdb_read_count(cursor, PENDING_SIZE);
-    struct pending *items = gf_alloc_try(GF_MEMORY_OTHER, count * sizeof(struct pending));
+struct pending_item {
+    struct gf_rdb_pending pending;
+    bool has_consumer;
+};
 
-    if (items == NULL) {
+/* What is pending in one group, by ascending id. */
+struct pending_list {
+    struct pending_item *items; /* owned */
+    uint64_t count;
+};
+
+static struct pending_list pending_read(struct gf_rdb_cursor *cursor)
+{
+    struct pending_list list = {.count = gf_rdb_read_count(cursor, PENDING_SIZE)};
+
+    list.items = gf_alloc_try(GF_MEMORY_OTHER, list.count * sizeof(*list.items));
+    if (list.items == NULL)
         gf_rdb_fail(cursor, "no memory for what is pending");
-        count = 0;
-    }
-    for (uint64_t i = 0; i < count; i++) {
-        items[i].id = id_read_high(cursor);
-        items[i].delivered_ms = gf_rdb_read_number(cursor, 8);
-        items[i].deliveries = gf_rdb_read_length(cursor);
-        if (i > 0 && gf_rdb_id_compare(items[i - 1].id, items[i].id) >= 0)
+    for (uint64_t i = 0; i < list.count && gf_rdb_ok(cursor); i++) {
+        struct gf_rdb_pending pending = {.id = id_read_high(cursor)};
+
+        pending.delivered_ms = gf_rdb_read_number(cursor, 8);
+        pending.deliveries = gf_rdb_read_length(cursor);
+        if (i > 0 && gf_rdb_id_compare(list.items[i - 1].pending.id, pending.id) >= 0)
             gf_rdb_fail(cursor, "pending entries that are in no order");
-        if (!stream->looked_through)
-            ids_add(&stream->pending, items[i].id);
+        list.items[i] = (struct pending_item){.pending = pending};
     }
-    *ret_count = count;
-    return items;
+    return list;
 }
 
-static void claim_add(struct gf_rdb_requests *requests, const struct pending *pending)
+static int pending_order(const void *id, const void *item)
 {
-    id_add(requests, pending->id);
-    gf_rdb_request_add_text(requests, "TIME");
-    gf_rdb_request_add_number(requests, (int64_t)pending->delivered_ms);
-    gf_rdb_request_add_text(requests, "RETRYCOUNT");
-    gf_rdb_request_add_number(requests, (int64_t)pending->deliveries);
-    gf_rdb_request_add_text(requests, "FORCE");
-    gf_rdb_request_add_text(requests, "JUSTID");
-    gf_rdb_request_end(requests);
+    return gf_rdb_id_compare(*(const struct gf_rdb_id *)id,
+                             ((const struct pending_item *)item)->pending.id);
 }
 
-static int pending_order(const void *a, const void *b)
+static void pending_give(struct stream *stream, struct gf_bytes consumer, struct pending_item *item)
 {
-    return id_order(a, b); /* an id is the first thing in it */
+    item->has_consumer = true;
+    if (stream->visitor->pending)
+        stream->visitor->pending(stream->context, consumer, &item->pending);
 }
 
-/* A consumer and what it has, of the `count` entries that are pending in its group. */
-static void consumer_read(struct stream *stream, struct gf_bytes group,
-                          const struct pending *pending, uint64_t count)
+static void consumer_read(struct stream *stream, const struct pending_list *list)
 {
-    struct gf_rdb_reader *reader = stream->reader;
-    struct gf_rdb_requests *requests = stream->requests;
-    struct gf_bytes name = gf_rdb_read_string(&reader->cursor, &reader->text_room);
+    struct gf_rdb_cursor *cursor = stream->cursor;
+    struct gf_rdb_consumer consumer;
 
-    gf_rdb_request_begin(requests, "XGROUP", GF_BYTES("CREATECONSUMER"));
-    gf_rdb_request_add(requests, reader->key);
-    gf_rdb_request_add(requests, group);
-    gf_rdb_request_add(requests, name);
-    gf_rdb_request_end(requests);
-    (void)gf_rdb_read_number(&reader->cursor, 8); /* when it was seen */
-    if (reader->type >= GF_RDB_STREAM_3)
-        (void)gf_rdb_read_number(&reader->cursor, 8); /* when it was active */
-    for (uint64_t left = gf_rdb_read_count(&reader->cursor, ID_SIZE); left > 0 && is_going(stream);
+    consumer.name = gf_rdb_read_string(cursor, &stream->reader->text_room);
+    consumer.seen_ms = gf_rdb_read_number(cursor, 8);
+    consumer.active_ms = (int64_t)consumer.seen_ms;
+    if (stream->reader->type >= GF_RDB_STREAM_3)
+        consumer.active_ms = (int64_t)gf_rdb_read_number(cursor, 8);
+    if (stream->visitor->consumer && gf_rdb_ok(cursor))
+        stream->visitor->consumer(stream->context, &consumer);
+    for (uint64_t left = gf_rdb_read_count(cursor, ID_SIZE); left > 0 && gf_rdb_ok(cursor);
          left--) {
-        struct pending wanted = {.id = id_read_high(&reader->cursor)};
-        const struct pending *found =
-            bsearch(&wanted, pending, count, sizeof(struct pending), pending_order);
+        struct gf_rdb_id id = id_read_high(cursor);
+        struct pending_item *item =
+            bsearch(&id, list->items, list->count, sizeof(*item), pending_order);
 
-        if (found == NULL) {
-            gf_rdb_fail(&reader->cursor, "a consumer has what is not pending");
-            return;
-        }
-        gf_rdb_request_begin(requests, "XCLAIM", reader->key);
-        gf_rdb_request_add(requests, group);
-        gf_rdb_request_add(requests, name);
-        gf_rdb_request_add_text(requests, "0");
-        claim_add(requests, found);
+        if (item == NULL || item->has_consumer)
+            gf_rdb_fail(cursor, "a consumer has an entry that is not pending for it");
+        else
+            pending_give(stream, consumer.name, item);
+        gf_pace_step(cursor->pace, 1);
     }
 }
 
-/* How many entries a group has read, up to `last`. Before STREAM_2 nobody counted: it is known
- * where the stream begins and ends. */
+/* The pending entries that no consumer has. Their list says only in which order XNACK came. */
+static void released_read(struct stream *stream, const struct pending_list *list)
+{
+    struct gf_rdb_cursor *cursor = stream->cursor;
+
+    if (stream->reader->type >= GF_RDB_STREAM_5)
+        (void)gf_rdb_read_raw(cursor, gf_rdb_read_count(cursor, ID_SIZE) * ID_SIZE);
+    for (uint64_t i = 0; i < list->count && gf_rdb_ok(cursor); i++) {
+        if (!list->items[i].has_consumer)
+            pending_give(stream, GF_BYTES(""), &list->items[i]);
+        gf_pace_step(cursor->pace, 1);
+    }
+}
+
+/* How many entries a group has read, up to `last`. Before STREAM_2 this was not counted: it is
+ * known only at either end of the stream. */
 static int64_t entries_read(struct stream *stream, struct gf_rdb_id last)
 {
     if (stream->reader->type >= GF_RDB_STREAM_2)
-        return (int64_t)gf_rdb_read_length(&stream->reader->cursor);
+        return (int64_t)gf_rdb_read_length(stream->cursor);
     if (gf_rdb_id_compare(last, stream->state.last) == 0)
         return (int64_t)stream->entries;
     if (gf_rdb_id_compare(last, stream->first) <= 0)
@@ -300,158 +246,68 @@ static int64_t entries_read(struct stream *stream, struct gf_rdb_id last)
 
 static void group_read(struct stream *stream)
 {
-    struct gf_rdb_reader *reader = stream->reader;
-    struct gf_rdb_cursor *cursor = &reader->cursor;
-    struct gf_bytes name = gf_rdb_read_string(cursor, &reader->block_room);
-    struct gf_rdb_id last = id_read(cursor);
-    struct pending *pending;
-    uint64_t count;
+    struct gf_rdb_cursor *cursor = stream->cursor;
+    struct gf_rdb_group group;
+    struct pending_list list;
 
-    gf_rdb_request_begin(stream->requests, "XGROUP", GF_BYTES("CREATE"));
-    gf_rdb_request_add(stream->requests, reader->key);
-    gf_rdb_request_add(stream->requests, name);
-    id_add(stream->requests, last);
-    gf_rdb_request_add_text(stream->requests, "ENTRIESREAD");
-    gf_rdb_request_add_number(stream->requests, entries_read(stream, last));
-    gf_rdb_request_end(stream->requests);
-    pending = pending_read(stream, &count);
-    for (uint64_t left = gf_rdb_read_count(cursor, 1); left > 0 && is_going(stream); left--)
-        consumer_read(stream, name, pending, count);
-    gf_free(GF_MEMORY_OTHER, pending);
-}
-
-static void groups_read(struct stream *stream)
-{
-    for (uint64_t left = gf_rdb_read_count(&stream->reader->cursor, 1);
-         left > 0 && is_going(stream); left--)
-        group_read(stream);
-}
-
-/* What is pending in any group, from the groups in front of which the cursor is; it stays there. */
-static void pending_look(struct stream *stream)
-{
-    struct gf_rdb_requests *requests = stream->requests;
-    struct gf_rdb_cursor *cursor = &stream->reader->cursor;
-    const char *groups = cursor->at;
-    struct gf_rdb_requests nothing;
-
-    gf_rdb_requests_init(&nothing, NULL);
-    nothing.reply.discard = true;
-    stream->requests = &nothing;
-    groups_read(stream);
-    stream->requests = requests;
-    stream->looked_through = true;
-    cursor->at = groups;
-    if (stream->pending.count > 1)
-        qsort(stream->pending.items, stream->pending.count, sizeof(struct gf_rdb_id), id_order);
+    group.name = gf_rdb_read_string(cursor, &stream->reader->block_room);
+    group.last = id_read(cursor);
+    group.entries_read = entries_read(stream, group.last);
+    if (stream->visitor->group && gf_rdb_ok(cursor))
+        stream->visitor->group(stream->context, &group);
+    list = pending_read(cursor);
+    for (uint64_t left = gf_rdb_read_count(cursor, 1); left > 0 && gf_rdb_ok(cursor); left--)
+        consumer_read(stream, &list);
+    released_read(stream, &list);
+    gf_free(GF_MEMORY_OTHER, list.items);
 }
 
 /* ---- the whole ----------------------------------------------------------------------------- */
 
-static struct state state_read(struct gf_rdb_reader *reader)
+static void state_read(struct stream *stream)
 {
-    struct gf_rdb_cursor *cursor = &reader->cursor;
-    struct state state = {.added = gf_rdb_read_length(cursor)};
+    struct gf_rdb_cursor *cursor = stream->cursor;
+    struct gf_rdb_stream_state *state = &stream->state;
 
-    state.last = id_read(cursor);
-    if (reader->type >= GF_RDB_STREAM_2) {
+    state->length = gf_rdb_read_length(cursor);
+    state->added = state->length;
+    state->last = id_read(cursor);
+    if (stream->reader->type >= GF_RDB_STREAM_2) {
         (void)id_read(cursor); /* the first: the entries tell */
-        state.deleted = id_read(cursor);
-        state.added = gf_rdb_read_length(cursor);
+        state->deleted = id_read(cursor);
+        state->added = gf_rdb_read_length(cursor);
     }
-    return state;
+    if (stream->visitor->state && gf_rdb_ok(cursor))
+        stream->visitor->state(stream->context, state);
 }
 
-static void state_set(struct stream *stream)
+static void producers_skip(struct gf_rdb_cursor *cursor)
 {
-    const struct state *state = &stream->state;
-    struct gf_rdb_requests *requests = stream->requests;
-    uint64_t added = state->added;
-
-    if (added < stream->entries + stream->ghosts.count) /* not counted before STREAM_2 */
-        added = stream->entries + stream->ghosts.count;
-    gf_rdb_request_begin(requests, "XSETID", stream->reader->key);
-    id_add(requests, state->last);
-    gf_rdb_request_add_text(requests, "ENTRIESADDED");
-    gf_rdb_request_add_number(requests, (int64_t)added);
-    gf_rdb_request_add_text(requests, "MAXDELETEDID");
-    id_add(requests, state->deleted);
-    gf_rdb_request_end(requests);
-}
-
-/* A stream without entries begins with a group that goes at once. */
-static void empty_make(struct stream *stream)
-{
-    gf_rdb_request_begin(stream->requests, "XGROUP", GF_BYTES("CREATE"));
-    gf_rdb_request_add(stream->requests, stream->reader->key);
-    gf_rdb_request_add_text(stream->requests, "gone");
-    gf_rdb_request_add_text(stream->requests, "0");
-    gf_rdb_request_add_text(stream->requests, "MKSTREAM");
-    gf_rdb_request_end(stream->requests);
-    gf_rdb_request_begin(stream->requests, "XGROUP", GF_BYTES("DESTROY"));
-    gf_rdb_request_add(stream->requests, stream->reader->key);
-    gf_rdb_request_add_text(stream->requests, "gone");
-    gf_rdb_request_end(stream->requests);
-}
-
-/* The entries that were added only to be claimed. Those in front are trimmed, as they had been:
- * XDEL would be remembered by the stream. */
-static void ghosts_remove(struct stream *stream)
-{
-    const struct ids *ghosts = &stream->ghosts;
-    uint64_t i = 0;
-
-    while (i < ghosts->count &&
-           (stream->entries == 0 || gf_rdb_id_compare(ghosts->items[i], stream->first) < 0))
-        i++;
-    if (i > 0) {
-        gf_rdb_request_begin(stream->requests, "XTRIM", stream->reader->key);
-        gf_rdb_request_add_text(stream->requests, "MAXLEN");
-        gf_rdb_request_add_number(stream->requests, (int64_t)(stream->entries + ghosts->count - i));
-        gf_rdb_request_end(stream->requests);
+    (void)gf_rdb_read_length(cursor); /* how long ids are remembered */
+    (void)gf_rdb_read_length(cursor); /* and how many */
+    for (uint64_t left = gf_rdb_read_count(cursor, 2); left > 0 && gf_rdb_ok(cursor); left--) {
+        gf_rdb_skip_string(cursor); /* the producer */
+        for (uint64_t ids = gf_rdb_read_count(cursor, 3); ids > 0 && gf_rdb_ok(cursor); ids--) {
+            gf_rdb_skip_string(cursor); /* its own id for an entry */
+            (void)id_read(cursor);
+        }
     }
-    for (; i < ghosts->count; i++) {
-        gf_rdb_request_begin(stream->requests, "XDEL", stream->reader->key);
-        id_add(stream->requests, ghosts->items[i]);
-        gf_rdb_request_end(stream->requests);
-    }
+    (void)gf_rdb_read_length(cursor); /* ids ever added */
+    (void)gf_rdb_read_length(cursor); /* duplicates ever found */
 }
 
-/* The stream, whose entries and groups begin there. */
-static void stream_make(struct stream *stream, uint64_t nodes, const char *entries)
+void gf_rdb_stream_read(struct gf_rdb_reader *reader, const struct gf_rdb_stream_visitor *visitor,
+                        void *context)
 {
-    struct gf_rdb_cursor *cursor = &stream->reader->cursor;
-    const char *groups = cursor->at;
-
-    cursor->at = entries;
-    for (; nodes > 0 && is_going(stream); nodes--)
-        node_read(stream);
-    if (!is_going(stream))
-        return;
-    ghosts_add(stream, (struct gf_rdb_id){.ms = UINT64_MAX, .sequence = UINT64_MAX});
-    if (stream->entries + stream->ghosts.count == 0)
-        empty_make(stream);
-    state_set(stream);
-    cursor->at = groups;
-    groups_read(stream);
-    ghosts_remove(stream);
-}
-
-void gf_rdb_stream_read(struct gf_rdb_reader *reader, struct gf_rdb_requests *requests)
-{
-    struct stream stream = {.reader = reader, .requests = requests};
     struct gf_rdb_cursor *cursor = &reader->cursor;
-    uint64_t nodes = gf_rdb_read_count(cursor, 2);
-    const char *entries = cursor->at;
+    struct stream stream = {
+        .reader = reader, .cursor = cursor, .visitor = visitor, .context = context};
 
-    for (uint64_t i = 0; i < nodes; i++) {
-        gf_rdb_skip_string(cursor); /* the first id */
-        gf_rdb_skip_string(cursor); /* and the listpack */
-    }
-    stream.state = state_read(reader);
-    pending_look(&stream);
-    if (is_going(&stream))
-        stream_make(&stream, nodes, entries);
-    gf_free(GF_MEMORY_OTHER, stream.pending.items);
-    gf_free(GF_MEMORY_OTHER, stream.ghosts.items);
+    nodes_read(&stream);
+    gf_rdb_entry_deinit(&stream.entry);
+    state_read(&stream);
+    for (uint64_t left = gf_rdb_read_count(cursor, 1); left > 0 && gf_rdb_ok(cursor); left--)
+        group_read(&stream);
+    if (reader->type >= GF_RDB_STREAM_4)
+        producers_skip(cursor);
 }

@@ -1,8 +1,14 @@
-/* Values of every type, as requests that make them. */
+/* A row for each RDB type, and the functions that read its elements. */
+#include "protocol/rdb/values.h"
+
+#include <math.h>
+#include <string.h>
+
 #include "core/assert.h"
 #include "protocol/rdb/packed.h"
-#include "protocol/rdb/reader.h"
-#include "protocol/rdb/stream_reader.h"
+
+/* The latest expiry that HPEXPIREAT takes, in the year 4199. Valkey allows later ones. */
+#define FIELD_EXPIRE_MS_MAX ((UINT64_C(1) << 46) - 1)
 
 /* What a node of a quicklist is. */
 enum node {
@@ -10,280 +16,257 @@ enum node {
     NODE_PACKED = 2,
 };
 
-/* How elements belong together. */
-enum order {
-    ORDER_SINGLE,
-    ORDER_PAIRS,
-    ORDER_SCORES, /* member and score, which a request has the other way round */
+/* A value that is being read. */
+struct reading {
+    struct gf_rdb_reader *reader;
+    struct gf_rdb_cursor *cursor; /* the reader's */
+    const struct form *form;
+    gf_rdb_visit *visit;
+    void *context;
 };
-
-struct filling;
 
 /* How a type is read. */
 struct form {
-    const char *command; /* that adds elements; NULL: `read` knows */
-    void (*read)(struct filling *filling);
+    enum gf_rdb_kind kind;
+    void (*read)(struct reading *reading);
     enum gf_rdb_packing packing; /* of its blocks */
-    enum order order;
 };
 
-/* A value on its way into requests. */
-struct filling {
-    struct gf_rdb_reader *reader;
-    struct gf_rdb_requests *requests;
-    const struct form *form;
-};
-
-/* Before an element, or a pair: there is a request that it can be added to. */
-static void filling_prepare(struct filling *filling)
+static void element_give(struct reading *reading, struct gf_rdb_element *element)
 {
-    if (gf_rdb_request_is_large(filling->requests))
-        gf_rdb_request_end(filling->requests);
-    if (filling->requests->words == 0)
-        gf_rdb_request_begin(filling->requests, filling->form->command, filling->reader->key);
+    if (isnan(element->score))
+        gf_rdb_fail(reading->cursor, "a score that is no number");
+    if (element->expire_ms > FIELD_EXPIRE_MS_MAX)
+        element->expire_ms = FIELD_EXPIRE_MS_MAX;
+    if (gf_rdb_ok(reading->cursor))
+        reading->visit(reading->context, element);
 }
 
-static void filling_end(struct filling *filling)
+static double score_parse(struct gf_bytes text)
 {
-    if (filling->requests->words > 0)
-        gf_rdb_request_end(filling->requests);
+    double score;
+
+    return gf_bytes_parse_double(text, &score) ? score : NAN;
 }
 
-static bool is_going(const struct filling *filling)
+/* ---- values element by element ------------------------------------------------------------- */
+
+/* An element that has its first text only. */
+static struct gf_rdb_element element_read(struct reading *reading)
 {
-    return gf_rdb_ok(&filling->reader->cursor) && !filling->requests->stopped;
+    struct gf_bytes text = gf_rdb_read_string(reading->cursor, &reading->reader->text_room);
+
+    return (struct gf_rdb_element){.text = text};
 }
 
-/* ---- collections in one block -------------------------------------------------------------- */
-
-static void pair_add(struct filling *filling, struct gf_bytes first, struct gf_bytes second)
+static void string_read(struct reading *reading)
 {
-    filling_prepare(filling);
-    gf_rdb_request_add(filling->requests, first);
-    gf_rdb_request_add(filling->requests, second);
+    struct gf_rdb_element element = element_read(reading);
+
+    element_give(reading, &element);
 }
 
-static void block_read(struct filling *filling)
+static void texts_read(struct reading *reading)
 {
-    enum order order = filling->form->order;
-    struct gf_rdb_cursor *cursor = &filling->reader->cursor;
-    uint64_t offset = gf_rdb_offset(cursor);
-    struct gf_rdb_packed packed;
-    struct gf_bytes element;
-    struct gf_bytes second;
+    struct gf_rdb_cursor *cursor = reading->cursor;
 
-    gf_rdb_packed_init(&packed, filling->form->packing,
-                       gf_rdb_read_string(cursor, &filling->reader->block_room));
-    while (is_going(filling) && gf_rdb_packed_next(&packed, &element)) {
-        if (order == ORDER_SINGLE) {
-            filling_prepare(filling);
-            gf_rdb_request_add(filling->requests, element);
-        } else if (!gf_rdb_packed_next(&packed, &second)) {
-            gf_rdb_fail(&packed.cursor, "half a pair");
-        } else if (order == ORDER_PAIRS) {
-            pair_add(filling, element, second);
-        } else {
-            pair_add(filling, second, element);
-        }
-    }
-    gf_rdb_fail_inside(cursor, offset, packed.cursor.problem);
+    for (uint64_t left = gf_rdb_read_count(cursor, 1); left > 0 && gf_rdb_ok(cursor); left--)
+        string_read(reading);
 }
 
-/* A list in several blocks. */
-static void quicklist_read(struct filling *filling)
-{
-    struct gf_rdb_reader *reader = filling->reader;
-    uint64_t nodes = gf_rdb_read_count(&reader->cursor, 1);
-    struct gf_bytes element;
-
-    for (; nodes > 0 && is_going(filling); nodes--) {
-        uint64_t kind = NODE_PACKED;
-
-        if (reader->type == GF_RDB_LIST_QUICKLIST_2)
-            kind = gf_rdb_read_length(&reader->cursor);
-        switch (kind) {
-        case NODE_PLAIN:
-            element = gf_rdb_read_string(&reader->cursor, &reader->text_room);
-            filling_prepare(filling);
-            gf_rdb_request_add(filling->requests, element);
-            break;
-        case NODE_PACKED:
-            block_read(filling);
-            break;
-        default:
-            gf_rdb_fail(&reader->cursor, "a piece of a list of no kind");
-        }
-    }
-}
-
-/* ---- collections element by element -------------------------------------------------------- */
-
-/* A score as text: its size in front, or one of three that are no finite numbers. */
-static struct gf_bytes score_text_read(struct gf_rdb_cursor *cursor)
+static double score_text_read(struct gf_rdb_cursor *cursor)
 {
     uint64_t size = gf_rdb_read_number(cursor, 1);
 
     switch (size) {
-    case 253:
-        gf_rdb_fail(cursor, "a score that is no number");
-        return GF_BYTES("");
-    case 254:
-        return GF_BYTES("inf");
-    case 255:
-        return GF_BYTES("-inf");
+    case GF_RDB_SCORE_NAN:
+        return NAN;
+    case GF_RDB_SCORE_INFINITY:
+        return INFINITY;
+    case GF_RDB_SCORE_MINUS_INFINITY:
+        return -INFINITY;
     default:
-        return gf_rdb_read_raw(cursor, size);
+        return score_parse(gf_rdb_read_raw(cursor, size));
     }
 }
 
-static struct gf_bytes score_read(struct gf_rdb_cursor *cursor, char text[GF_DOUBLE_TEXT_MAX])
+static double score_bits_read(struct gf_rdb_cursor *cursor)
 {
     uint64_t bits = gf_rdb_read_number(cursor, sizeof(double));
     double score;
 
     memcpy(&score, &bits, sizeof(score));
-    if (score != score)
-        gf_rdb_fail(cursor, "a score that is no number");
-    return (struct gf_bytes){.data = text, .size = gf_double_format(text, score)};
+    return score;
 }
 
-/* Members with their scores, of either form. */
-static void scores_read(struct filling *filling)
+static void scores_read(struct reading *reading)
 {
-    struct gf_rdb_reader *reader = filling->reader;
-    struct gf_rdb_cursor *cursor = &reader->cursor;
-    char text[GF_DOUBLE_TEXT_MAX];
+    struct gf_rdb_cursor *cursor = reading->cursor;
+    bool is_text = reading->reader->type == GF_RDB_ZSET;
 
-    for (uint64_t left = gf_rdb_read_count(cursor, 2); left > 0 && is_going(filling); left--) {
-        struct gf_bytes member = gf_rdb_read_string(cursor, &reader->text_room);
-        struct gf_bytes score =
-            reader->type == GF_RDB_ZSET ? score_text_read(cursor) : score_read(cursor, text);
+    for (uint64_t left = gf_rdb_read_count(cursor, 2); left > 0 && gf_rdb_ok(cursor); left--) {
+        struct gf_rdb_element member = element_read(reading);
 
-        if (gf_rdb_ok(cursor))
-            pair_add(filling, score, member);
+        member.score = is_text ? score_text_read(cursor) : score_bits_read(cursor);
+        element_give(reading, &member);
     }
 }
 
-/* Elements that are texts one behind the other. */
-static void elements_read(struct filling *filling)
+static struct gf_rdb_element field_read(struct reading *reading)
 {
-    struct gf_rdb_reader *reader = filling->reader;
-    struct gf_rdb_cursor *cursor = &reader->cursor;
-    uint32_t texts = filling->form->order == ORDER_SINGLE ? 1 : 2;
+    struct gf_rdb_element field = element_read(reading);
 
-    for (uint64_t left = gf_rdb_read_count(cursor, texts); left > 0 && is_going(filling); left--) {
-        filling_prepare(filling);
-        for (uint32_t i = 0; i < texts; i++)
-            gf_rdb_request_add(filling->requests, gf_rdb_read_string(cursor, &reader->text_room));
+    field.value = gf_rdb_read_string(reading->cursor, &reading->reader->block_room);
+    return field;
+}
+
+/* Valkey writes -1 for never, so its 0 is a time long ago. */
+static uint64_t valkey_expiry_read(struct gf_rdb_cursor *cursor)
+{
+    int64_t expire_ms = (int64_t)gf_rdb_read_number(cursor, 8);
+
+    if (expire_ms < 0)
+        return 0;
+    return expire_ms == 0 ? 1 : (uint64_t)expire_ms;
+}
+
+static void fields_read(struct reading *reading)
+{
+    struct gf_rdb_cursor *cursor = reading->cursor;
+
+    for (uint64_t left = gf_rdb_read_count(cursor, 2); left > 0 && gf_rdb_ok(cursor); left--) {
+        struct gf_rdb_element field = field_read(reading);
+
+        if (reading->reader->type == GF_RDB_HASH_2)
+            field.expire_ms = valkey_expiry_read(cursor);
+        element_give(reading, &field);
     }
 }
 
-/* Fields, their values, and when each expires: 8 bytes, or -1. */
-static void expiring_read(struct filling *filling)
+static void expiring_fields_read(struct reading *reading)
 {
-    struct gf_rdb_reader *reader = filling->reader;
-    struct gf_rdb_cursor *cursor = &reader->cursor;
-    struct gf_rdb_requests *requests = filling->requests;
+    struct gf_rdb_cursor *cursor = reading->cursor;
+    uint64_t earliest_ms = gf_rdb_read_number(cursor, 8);
 
-    for (uint64_t left = gf_rdb_read_count(cursor, 10); left > 0 && is_going(filling); left--) {
-        struct gf_bytes field = gf_rdb_read_string(cursor, &reader->text_room);
-        struct gf_bytes value = gf_rdb_read_string(cursor, &reader->block_room);
-        int64_t expire_ms = (int64_t)gf_rdb_read_number(cursor, 8);
+    for (uint64_t left = gf_rdb_read_count(cursor, 3); left > 0 && gf_rdb_ok(cursor); left--) {
+        uint64_t distance = gf_rdb_read_length(cursor);
+        struct gf_rdb_element field = field_read(reading);
 
-        pair_add(filling, field, value);
-        if (expire_ms < 0)
-            continue;
-        gf_rdb_request_end(requests);
-        gf_rdb_request_begin(requests, "HPEXPIREAT", reader->key);
-        gf_rdb_request_add_number(requests, expire_ms);
-        gf_rdb_request_add_text(requests, "FIELDS");
-        gf_rdb_request_add_text(requests, "1");
-        gf_rdb_request_add(requests, field);
-        gf_rdb_request_end(requests);
+        if (distance != 0)
+            field.expire_ms = earliest_ms + distance - 1;
+        element_give(reading, &field);
+    }
+}
+
+/* ---- collections in blocks ----------------------------------------------------------------- */
+
+/* False at the end of the block, and when it is damaged. */
+static bool block_next(const struct reading *reading, struct gf_rdb_packed *packed,
+                       struct gf_rdb_element *element)
+{
+    enum gf_rdb_kind kind = reading->form->kind;
+    struct gf_bytes second;
+
+    if (!gf_rdb_packed_next(packed, &element->text))
+        return false;
+    if (kind == GF_RDB_KIND_LIST || kind == GF_RDB_KIND_SET)
+        return true;
+    if (!gf_rdb_packed_next(packed, &second))
+        gf_rdb_fail(&packed->cursor, "half a pair");
+    else if (kind == GF_RDB_KIND_ZSET)
+        element->score = score_parse(second);
+    else
+        element->value = second;
+    if (reading->reader->type == GF_RDB_HASH_LISTPACK_EXPIRING)
+        element->expire_ms = (uint64_t)gf_rdb_packed_number(packed);
+    return gf_rdb_ok(&packed->cursor);
+}
+
+static void block_read(struct reading *reading)
+{
+    struct gf_rdb_cursor *cursor = reading->cursor;
+    uint64_t offset = gf_rdb_offset(cursor);
+    struct gf_rdb_element element = {0};
+    struct gf_rdb_packed packed;
+
+    gf_rdb_packed_read(&packed, reading->form->packing, cursor, &reading->reader->block_room);
+    while (gf_rdb_ok(cursor) && block_next(reading, &packed, &element))
+        element_give(reading, &element);
+    gf_rdb_fail_inside(cursor, offset, packed.cursor.problem);
+}
+
+static void expiring_block_read(struct reading *reading)
+{
+    (void)gf_rdb_read_number(reading->cursor, 8); /* the earliest expiry */
+    block_read(reading);
+}
+
+/* A list in several blocks. */
+static void quicklist_read(struct reading *reading)
+{
+    struct gf_rdb_cursor *cursor = reading->cursor;
+    bool has_plain_nodes = reading->reader->type == GF_RDB_LIST_QUICKLIST_2;
+
+    for (uint64_t left = gf_rdb_read_count(cursor, 1); left > 0 && gf_rdb_ok(cursor); left--) {
+        uint64_t node = has_plain_nodes ? gf_rdb_read_length(cursor) : NODE_PACKED;
+
+        if (node == NODE_PLAIN)
+            string_read(reading);
+        else if (node == NODE_PACKED)
+            block_read(reading);
+        else
+            gf_rdb_fail(cursor, "a piece of a list of no kind");
     }
 }
 
 /* ---- any type ------------------------------------------------------------------------------ */
 
-static void string_read(struct filling *filling)
-{
-    struct gf_rdb_reader *reader = filling->reader;
-    struct gf_bytes value = gf_rdb_read_string(&reader->cursor, &reader->text_room);
-
-    if (gf_rdb_ok(&reader->cursor)) {
-        filling_prepare(filling);
-        gf_rdb_request_add(filling->requests, value);
-    }
-}
-
-static void stream_read(struct filling *filling)
-{
-    gf_rdb_stream_read(filling->reader, filling->requests);
-}
-
-static void module_read(struct filling *filling)
-{
-    gf_rdb_module_skip(filling->reader);
-}
-
 static const struct form forms[] = {
-    [GF_RDB_STRING] = {.command = "SET", .read = string_read},
-    [GF_RDB_LIST] = {.command = "RPUSH", .read = elements_read},
-    [GF_RDB_SET] = {.command = "SADD", .read = elements_read},
-    [GF_RDB_ZSET] = {.command = "ZADD", .read = scores_read},
-    [GF_RDB_HASH] = {.command = "HSET", .read = elements_read, .order = ORDER_PAIRS},
-    [GF_RDB_ZSET_2] = {.command = "ZADD", .read = scores_read},
-    [GF_RDB_MODULE_2] = {.read = module_read},
-    [GF_RDB_HASH_ZIPMAP] = {.command = "HSET",
-                            .read = block_read,
-                            .packing = GF_RDB_PACKED_ZIPMAP,
-                            .order = ORDER_PAIRS},
-    [GF_RDB_LIST_ZIPLIST] = {.command = "RPUSH",
-                             .read = block_read,
-                             .packing = GF_RDB_PACKED_ZIPLIST},
-    [GF_RDB_SET_INTSET] = {.command = "SADD", .read = block_read, .packing = GF_RDB_PACKED_INTSET},
-    [GF_RDB_ZSET_ZIPLIST] = {.command = "ZADD",
-                             .read = block_read,
-                             .packing = GF_RDB_PACKED_ZIPLIST,
-                             .order = ORDER_SCORES},
-    [GF_RDB_HASH_ZIPLIST] = {.command = "HSET",
-                             .read = block_read,
-                             .packing = GF_RDB_PACKED_ZIPLIST,
-                             .order = ORDER_PAIRS},
-    [GF_RDB_LIST_QUICKLIST] = {.command = "RPUSH",
-                               .read = quicklist_read,
-                               .packing = GF_RDB_PACKED_ZIPLIST},
-    [GF_RDB_STREAM] = {.read = stream_read},
-    [GF_RDB_HASH_LISTPACK] = {.command = "HSET",
-                              .read = block_read,
-                              .packing = GF_RDB_PACKED_LISTPACK,
-                              .order = ORDER_PAIRS},
-    [GF_RDB_ZSET_LISTPACK] = {.command = "ZADD",
-                              .read = block_read,
-                              .packing = GF_RDB_PACKED_LISTPACK,
-                              .order = ORDER_SCORES},
-    [GF_RDB_LIST_QUICKLIST_2] = {.command = "RPUSH",
-                                 .read = quicklist_read,
-                                 .packing = GF_RDB_PACKED_LISTPACK},
-    [GF_RDB_STREAM_2] = {.read = stream_read},
-    [GF_RDB_SET_LISTPACK] = {.command = "SADD",
-                             .read = block_read,
-                             .packing = GF_RDB_PACKED_LISTPACK},
-    [GF_RDB_STREAM_3] = {.read = stream_read},
-    [GF_RDB_HASH_2] = {.command = "HSET", .read = expiring_read, .order = ORDER_PAIRS},
+    [GF_RDB_STRING] = {.kind = GF_RDB_KIND_STRING, .read = string_read},
+    [GF_RDB_LIST] = {.kind = GF_RDB_KIND_LIST, .read = texts_read},
+    [GF_RDB_SET] = {.kind = GF_RDB_KIND_SET, .read = texts_read},
+    [GF_RDB_ZSET] = {.kind = GF_RDB_KIND_ZSET, .read = scores_read},
+    [GF_RDB_HASH] = {.kind = GF_RDB_KIND_HASH, .read = fields_read},
+    [GF_RDB_ZSET_2] = {.kind = GF_RDB_KIND_ZSET, .read = scores_read},
+    [GF_RDB_MODULE_2] = {.kind = GF_RDB_KIND_MODULE},
+    [GF_RDB_HASH_ZIPMAP] = {GF_RDB_KIND_HASH, block_read, GF_RDB_PACKED_ZIPMAP},
+    [GF_RDB_LIST_ZIPLIST] = {GF_RDB_KIND_LIST, block_read, GF_RDB_PACKED_ZIPLIST},
+    [GF_RDB_SET_INTSET] = {GF_RDB_KIND_SET, block_read, GF_RDB_PACKED_INTSET},
+    [GF_RDB_ZSET_ZIPLIST] = {GF_RDB_KIND_ZSET, block_read, GF_RDB_PACKED_ZIPLIST},
+    [GF_RDB_HASH_ZIPLIST] = {GF_RDB_KIND_HASH, block_read, GF_RDB_PACKED_ZIPLIST},
+    [GF_RDB_LIST_QUICKLIST] = {GF_RDB_KIND_LIST, quicklist_read, GF_RDB_PACKED_ZIPLIST},
+    [GF_RDB_STREAM] = {.kind = GF_RDB_KIND_STREAM},
+    [GF_RDB_HASH_LISTPACK] = {GF_RDB_KIND_HASH, block_read, GF_RDB_PACKED_LISTPACK},
+    [GF_RDB_ZSET_LISTPACK] = {GF_RDB_KIND_ZSET, block_read, GF_RDB_PACKED_LISTPACK},
+    [GF_RDB_LIST_QUICKLIST_2] = {GF_RDB_KIND_LIST, quicklist_read, GF_RDB_PACKED_LISTPACK},
+    [GF_RDB_STREAM_2] = {.kind = GF_RDB_KIND_STREAM},
+    [GF_RDB_SET_LISTPACK] = {GF_RDB_KIND_SET, block_read, GF_RDB_PACKED_LISTPACK},
+    [GF_RDB_STREAM_3] = {.kind = GF_RDB_KIND_STREAM},
+    [GF_RDB_HASH_2] = {.kind = GF_RDB_KIND_HASH, .read = fields_read},
+    [GF_RDB_HASH_EXPIRING] = {.kind = GF_RDB_KIND_HASH, .read = expiring_fields_read},
+    [GF_RDB_HASH_LISTPACK_EXPIRING] = {GF_RDB_KIND_HASH, expiring_block_read,
+                                       GF_RDB_PACKED_LISTPACK},
+    [GF_RDB_STREAM_4] = {.kind = GF_RDB_KIND_STREAM},
+    [GF_RDB_STREAM_5] = {.kind = GF_RDB_KIND_STREAM},
 };
 
-bool gf_rdb_type_is_known(uint64_t type)
+enum gf_rdb_kind gf_rdb_value_kind(const struct gf_rdb_reader *reader)
 {
-    return type < GF_COUNT(forms) && forms[type].read != NULL;
+    bool is_common = reader->type <= GF_RDB_STREAM_3;
+    bool is_valkey = reader->type == GF_RDB_HASH_2;
+
+    if (reader->type >= GF_COUNT(forms) || (!is_common && is_valkey != reader->is_valkey))
+        return GF_RDB_KIND_UNKNOWN;
+    return forms[reader->type].kind;
 }
 
-void gf_rdb_value_read(struct gf_rdb_reader *reader, struct gf_rdb_requests *requests)
+void gf_rdb_elements_read(struct gf_rdb_reader *reader, gf_rdb_visit *visit, void *context)
 {
-    struct filling filling = {.reader = reader, .requests = requests};
+    struct reading reading = {
+        .reader = reader, .cursor = &reader->cursor, .visit = visit, .context = context};
 
-    GF_ASSERT(gf_rdb_type_is_known(reader->type));
-    filling.form = &forms[reader->type];
-    filling.form->read(&filling);
-    filling_end(&filling);
+    GF_ASSERT(gf_rdb_value_kind(reader) != GF_RDB_KIND_UNKNOWN);
+    reading.form = &forms[reader->type];
+    GF_ASSERT(reading.form->read != NULL);
+    reading.form->read(&reading);
 }

@@ -1,8 +1,8 @@
 /* Writing an RDB file's numbers and texts. */
 #include "protocol/rdb/writer.h"
 
+#include <math.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "core/assert.h"
 #include "protocol/rdb/format.h"
@@ -10,12 +10,17 @@
 /* Above these a length takes more bytes (protocol/rdb/cursor.h has the forms). */
 #define LENGTH_1_MAX 0x3f
 #define LENGTH_2_MAX 0x3fff
+#define TEXT_IS_NUMBER 0xc0 /* plus 0, 1 or 2: of 1, 2 or 4 bytes */
 
-void gf_rdb_write_header(struct gf_chain *chain)
+void gf_rdb_write_header(struct gf_chain *chain, uint32_t version)
 {
-    char text[GF_RDB_HEADER_SIZE + 1];
+    char text[sizeof(GF_RDB_MAGIC_VALKEY) + GF_I64_TEXT_MAX];
 
-    snprintf(text, sizeof(text), "%s%04d", GF_RDB_MAGIC, GF_RDB_VERSION_WRITTEN);
+    GF_ASSERT(version < 1000);
+    if (version < GF_RDB_VERSION_VALKEY)
+        snprintf(text, sizeof(text), "%s%04u", GF_RDB_MAGIC, version);
+    else
+        snprintf(text, sizeof(text), "%s%03u", GF_RDB_MAGIC_VALKEY, version);
     gf_chain_append(chain, gf_bytes_of(text));
 }
 
@@ -49,16 +54,70 @@ void gf_rdb_write_length(struct gf_chain *chain, uint64_t length)
     }
 }
 
-void gf_rdb_write_string(struct gf_chain *chain, struct gf_bytes text)
+void gf_rdb_write_string_paced(struct gf_chain *chain, struct gf_bytes text, struct gf_pace *pace)
 {
-    gf_rdb_write_length(chain, text.size);
-    gf_chain_append(chain, text);
+    int64_t number;
+
+    if (gf_bytes_parse_i64(text, &number) && number == (int32_t)number) {
+        uint32_t form = number == (int8_t)number ? 0 : number == (int16_t)number ? 1 : 2;
+
+        gf_rdb_write_number(chain, TEXT_IS_NUMBER + form, 1);
+        gf_rdb_write_number(chain, (uint64_t)number, 1u << form);
+    } else {
+        gf_rdb_write_length(chain, text.size);
+        gf_pace_append(pace, chain, text);
+    }
+    gf_pace_step(pace, 1 + (uint32_t)(text.size / GF_PACE_STEP_SIZE));
 }
 
-void gf_rdb_write_double(struct gf_chain *chain, double number)
+void gf_rdb_write_string(struct gf_chain *chain, struct gf_bytes text)
 {
-    uint64_t bits;
+    gf_rdb_write_string_paced(chain, text, NULL);
+}
 
-    memcpy(&bits, &number, sizeof(bits));
-    gf_rdb_write_number(chain, bits, sizeof(bits));
+static void score_write(struct gf_chain *chain, double score)
+{
+    char text[GF_DOUBLE_TEXT_MAX];
+    size_t size;
+
+    if (isinf(score)) {
+        gf_rdb_write_number(chain, score > 0 ? GF_RDB_SCORE_INFINITY : GF_RDB_SCORE_MINUS_INFINITY,
+                            1);
+        return;
+    }
+    size = gf_double_format(text, score);
+    gf_rdb_write_number(chain, size, 1);
+    gf_chain_append(chain, (struct gf_bytes){.data = text, .size = size});
+}
+
+void gf_rdb_collection_count(struct gf_rdb_collection *collection, uint64_t expire_ms)
+{
+    collection->count++;
+    if (expire_ms != 0 && (collection->earliest_ms == 0 || expire_ms < collection->earliest_ms))
+        collection->earliest_ms = expire_ms;
+}
+
+void gf_rdb_collection_begin(const struct gf_rdb_collection *collection)
+{
+    if (collection->type == GF_RDB_HASH_EXPIRING)
+        gf_rdb_write_number(collection->chain, collection->earliest_ms, 8);
+    gf_rdb_write_length(collection->chain, collection->count);
+}
+
+void gf_rdb_collection_add(const struct gf_rdb_collection *collection,
+                           const struct gf_rdb_element *element)
+{
+    struct gf_chain *chain = collection->chain;
+    enum gf_rdb_type type = collection->type;
+    uint64_t expire_ms = element->expire_ms;
+
+    if (type == GF_RDB_HASH_EXPIRING)
+        gf_rdb_write_length(chain, expire_ms != 0 ? 1 + expire_ms - collection->earliest_ms : 0);
+    gf_rdb_write_string_paced(chain, element->text, collection->pace);
+    if (type == GF_RDB_ZSET)
+        score_write(chain, element->score);
+    else if (type != GF_RDB_LIST && type != GF_RDB_SET)
+        gf_rdb_write_string_paced(chain, element->value, collection->pace);
+    if (type == GF_RDB_HASH_2)
+        gf_rdb_write_number(chain, expire_ms != 0 ? expire_ms : UINT64_MAX, 8);
 }

@@ -208,11 +208,6 @@ def _sort_after_range_error(pair):
     return not pair.ask(pair.words)[0].is_error()
 
 
-def _restore_keeps_form(pair):
-    return (pair.name, pair.sub) == (b"object", b"encoding") and pair.restores \
-        and pair.left.value == b"listpack" and pair.right.value in (b"hashtable", b"skiplist")
-
-
 def _xread_balance(pair):
     """The same sentence with the command's name quoted, and > for XREADGROUP."""
     return all(reply.is_error() and reply.value.startswith(b"ERR Unbalanced ")
@@ -370,8 +365,6 @@ ACCEPTED = [
              _sort_leaves_form),
     Accepted("sort-after-range-error", "SORT complains of its own numbers only, not of one out of "
              "range that another command was given before", _sort_after_range_error, ends=True),
-    Accepted("restore-keeps-form", "RESTORE does not make a small hash or sorted set of one that had been "
-             "large when it was dumped", _restore_keeps_form),
     Accepted("small-sets", "OBJECT ENCODING of a small set is listpack, as it is since 7.2",
              _small_sets),
     Accepted("bit-range-before-key", "BITCOUNT and BITPOS tell a mistake in their words even when "

@@ -56,7 +56,6 @@ class Pair:
         self.left = _short_doubles(left, right)
         self.right = right
         self.sorts = False   # there was a SORT in this stream: small sorted sets may be large there
-        self.restores = False   # there was a RESTORE
         self.adds_many = False   # there was a SADD of more than 512 members
         self.pipeline = ()   # the requests of the step, when the reference hung up in it
         # function(words) -> both replies, same connections; None in a pipeline
@@ -510,7 +509,7 @@ RULES = {
     b"latency|reset": _latency_reset,
     b"latency|help": _help,
     b"debug|object": _same_kind,
-    b"dump": _same_kind,   # each server has a format of its own; RESTORE takes it back
+    b"dump": _same_kind,   # one value has several RDB forms; RESTORE takes it back
 }
 
 

@@ -8,7 +8,6 @@ older ones wrote; redis-server reads those too, and says what is right.
 """
 
 import os
-import random
 import re
 import shutil
 import socket
@@ -18,19 +17,16 @@ import subprocess
 import sys
 import tempfile
 import threading
-import time
 import unittest
 
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", folder)
                 for folder in ("", "differential")]
 
-from players import reader
 from support import rdb_old as old
-from support import resp
+from support import rdb_samples, resp
 from support.fixture import run, shell, start_server
+from support.rdb_keys import NUMBERS, PACKED, PLAIN, SIZES, content, digests, fill, noise, text
 from support.server import Server, free_port
-
-DATABASES = (0, 3, 15)
 
 
 def tools_from(arguments):
@@ -41,144 +37,6 @@ def tools_from(arguments):
     folder = arguments[at + 1]
     del arguments[at:at + 2]
     return folder
-
-
-# Thresholds that make small collections large, and large ones small; and files without compression.
-PLAIN = ("--rdbcompression", "no", "--hash-max-listpack-entries", "2",
-         "--zset-max-listpack-entries", "2", "--set-max-intset-entries", "2",
-         "--list-max-listpack-size", "3", "--stream-node-max-entries", "3")
-PACKED = ("--hash-max-listpack-entries", "100000", "--hash-max-listpack-value", "100000",
-          "--zset-max-listpack-entries", "100000", "--zset-max-listpack-value", "100000",
-          "--set-max-intset-entries", "100000", "--list-max-listpack-size", "-5",
-          "--list-compress-depth", "1")
-
-NUMBERS = [0, 1, 12, 13, 127, 128, -1, -128, -129, 4095, -4096, 4096, 32767, -32768, 32768,
-           8388607, -8388608, 8388608, 2 ** 31 - 1, -2 ** 31, 2 ** 31, 2 ** 63 - 1, -2 ** 63]
-# Where the forms of texts, and of their sizes in listpacks and ziplists, change.
-SIZES = [0, 1, 63, 64, 125, 126, 127, 253, 254, 4095, 4096, 16377, 16378, 16379, 16383, 16384]
-
-
-def text(size):
-    """Text that compresses, of exactly this size."""
-    return (b"the quick brown fox %d " % size * (size // 20 + 1))[:size]
-
-
-def noise(size):
-    return random.Random(size).randbytes(size)
-
-
-def collections():
-    """Commands that make strings, lists, sets, hashes and sorted sets."""
-    texts = [text(size) for size in SIZES]
-    for number in NUMBERS:
-        yield "SET", f"number:{number}", number
-    for size in (*SIZES, 100000):
-        yield "SET", f"text:{size}", text(size)
-        yield "SET", f"noise:{size}", noise(size)
-    yield "SET", text(300), "a long name"
-    yield "SET", noise(300), "an odd name"
-    yield "SET", "not a number", "007"
-    yield "RPUSH", "list:numbers", *NUMBERS
-    yield "RPUSH", "list:texts", *texts, *texts
-    yield "RPUSH", "list:long", *range(3000)
-    yield "RPUSH", "list:large", "small", text(200000), noise(20000), "small"
-    for bits in (15, 31, 63):
-        yield "SADD", f"set:{bits}", *(number for number in NUMBERS if abs(number) < 2 ** bits)
-    yield "SADD", "set:texts", *texts
-    yield "SADD", "set:few", "a", "b", 3
-    yield "SADD", "set:long", *(f"member {i}" for i in range(3000))
-    yield "HSET", "hash:few", "a", 1, "b", "two"
-    yield "HSET", "hash:numbers", *(word for number in NUMBERS for word in (number, number))
-    yield "HSET", "hash:texts", *(word for item in texts for word in (item, item[::-1]))
-    yield "HSET", "hash:long", *(word for i in range(1500) for word in (f"field {i}", i))
-    yield "ZADD", "zset:few", 1, "one", "-inf", "least", "inf", "most", 0.1, "tenth", -2.5e-300, "x"
-    yield "ZADD", "zset:numbers", *(word for number in NUMBERS for word in (number, number))
-    yield "ZADD", "zset:long", *(word for i in range(1500) for word in (i / 7, f"member {i}"))
-    yield "PFADD", "hll", *range(1000)
-    yield "SETBIT", "bits", 5000, 1
-
-
-def streams():
-    """Commands that make streams."""
-    for i in range(1, 400):
-        yield "XADD", "stream:long", f"{i // 3 + 1}-{i}", "field", i, "other", text(i)
-        yield "XADD", "stream:mixed", f"{i}-0", *(f"f{j}" for j in range(i % 3 * 2 + 2))
-    yield "XADD", "stream:numbers", f"{2 ** 63}-{2 ** 64 - 1}", *NUMBERS, "even"
-    yield "XGROUP", "CREATE", "stream:empty", "group", "$", "MKSTREAM"
-    yield "XADD", "stream:emptied", "MAXLEN", 0, "5-5", "a", "b"
-    yield "XDEL", "stream:long", "5-12", "5-13", "134-399"
-    yield "XTRIM", "stream:mixed", "MAXLEN", 300
-    for group, start in (("first", 0), ("second", "50-1"), ("idle", "$")):
-        yield "XGROUP", "CREATE", "stream:long", group, start
-    yield "XGROUP", "CREATECONSUMER", "stream:long", "first", "nobody"
-    for reader_name, count in (("ann", 30), ("bob", 20), ("ann", 5)):
-        yield ("XREADGROUP", "GROUP", "first", reader_name, "COUNT", count, "STREAMS",
-               "stream:long", ">")
-    yield "XREADGROUP", "GROUP", "second", "cat", "COUNT", 50, "STREAMS", "stream:long", ">"
-    yield "XACK", "stream:long", "first", "1-1", "2-4"
-    # What is pending is deleted: in the middle, at the front, at the end.
-    yield "XDEL", "stream:long", "4-9", "4-10", "60-179"
-    yield "XTRIM", "stream:long", "MINID", "3"
-    yield "XGROUP", "CREATE", "stream:gone", "group", 0, "MKSTREAM"
-    yield "XADD", "stream:gone", "7-1", "a", "b"
-    yield "XREADGROUP", "GROUP", "group", "dan", "STREAMS", "stream:gone", ">"
-    yield "XDEL", "stream:gone", "7-1"
-
-
-def fill(client):
-    """Everything in the first database, a little in others."""
-    later_ms = int(time.time() * 1000) + 3600000
-    requests = [*collections(), *streams()]
-    requests += [("PEXPIREAT", key, later_ms + at) for at, key in
-                 enumerate(("text:64", "list:long", "set:few", "hash:few", "zset:few",
-                            "stream:long"))]
-    requests += [("SET", "soon gone", 1, "PX", 1)]
-    for database in DATABASES[1:]:
-        requests += [("SELECT", database), ("SET", "number:0", f"of {database}"),
-                     ("RPUSH", "queue", 1, 2, database)]
-    for words, reply in zip(requests, client.pipeline(requests)):
-        if reply.is_error():
-            raise AssertionError(f"{words}: {reply}")
-
-
-UNSTEADY = {b"seen-time", b"active-time", b"radix-tree-keys", b"radix-tree-nodes"}
-
-
-def steady(reply):
-    """What XINFO says without how a server keeps the stream, and when consumers were seen."""
-    if reply.kind != "*" or reply.value is None:
-        return reply
-    items = reply.value
-    if items and items[0].kind == "$" and items[0].value in (b"length", b"name"):
-        return [(name.value, steady(value)) for name, value in zip(items[::2], items[1::2])
-                if name.value not in UNSTEADY]
-    return [steady(item) for item in items]
-
-
-def canonical(kind, reply):
-    """A value so that it can be compared: what has no order is sorted, scores are numbers."""
-    if kind == b"stream":
-        return steady(reply)
-    value = resp.plain(reply)
-    if kind == b"set":
-        return sorted(value)
-    if kind == b"hash":
-        return sorted(zip(value[::2], value[1::2]))
-    if kind == b"zset":
-        return list(zip(value[::2], map(float, value[1::2])))
-    return value
-
-
-def content(client):
-    """All that a server has: (database, key) to type, expiry and value."""
-    found = {}
-    for database in range(16):
-        client.call("SELECT", database)
-        for key in resp.plain(client.call("KEYS", "*")):
-            kind = client.call("TYPE", key).value
-            value, expiry = client.pipeline([reader(kind, key), ("PEXPIRETIME", key)])
-            found[database, key] = (kind, expiry.value, canonical(kind, value))
-    return found
 
 
 def old_records():
@@ -287,7 +145,6 @@ class Files(unittest.TestCase):
             # Larger elements of lists are not in a listpack.
             client.call("DEBUG", "QUICKLIST-PACKED-THRESHOLD", "20000b")
             fill(client)
-            time.sleep(0.01)
             self.assertEqual(client.call("SAVE"), resp.OK)
             expected = content(client)
         with start_server() as server:
@@ -330,7 +187,7 @@ class Files(unittest.TestCase):
             self.assert_content(expected, server)
 
     def test_fields_that_expire(self):
-        """Valkey 9 has them. No reference is at hand, so it is said here what they mean."""
+        """Valkey 9 has them. One whose time has come does not arrive."""
         later_ms = 10 ** 13
         self.write(old.record(22, b"hash", old.length(3) + b"".join(
             old.string(field) + old.string(b"v") + struct.pack("<q", expiry)
@@ -349,6 +206,40 @@ class Files(unittest.TestCase):
             self.assertIn("fields of up to 1 hashes", self.tool("rdb-export", server))
             self.assertEqual(self.tool("rdb-export", server, "--quiet"), "")
 
+    def test_fields_that_keep_their_expiry(self):
+        with start_server() as server, server.client() as client:
+            fill(client, field_expiry=True)
+            expected = content(client)
+            for version, header in (12, b"REDIS0012"), (80, b"VALKEY080"):
+                self.assertNotIn("left out", self.tool("rdb-export", server, "--version", version))
+                with open(self.path, "rb") as file:
+                    self.assertEqual(file.read(9), header)
+                client.call("FLUSHALL")
+                self.tool("rdb-import", server)
+                self.assert_content(expected, server)
+            self.tool("rdb-export", server, "--version", 9, status=2)
+
+    def test_later_versions(self):
+        """They are refused only at a type that is not known. Redis's are not Valkey's."""
+        good = old.record(old.STRING, b"key", old.string(b"value"))
+        with start_server() as server:
+            for version, unknown in (15, 22), (79, 99), (81, 24), (999, 23):
+                self.write(good, version=version)
+                self.assertIn("1 keys loaded", self.tool("rdb-import", server, "--replace"))
+                self.write(good, old.record(unknown, b"new", bytes(9)), version=version)
+                self.assertIn(f"offset 20: type {unknown} of RDB version {version} is not known",
+                              self.tool("rdb-import", server, "--replace", status=1))
+
+    def test_files_of_newer_servers(self):
+        with start_server() as server, server.client() as client:
+            for name, sample in rdb_samples.load().items():
+                with self.subTest(name):
+                    with open(self.path, "wb") as file:
+                        file.write(sample.file)
+                    client.call("FLUSHALL")
+                    self.tool("rdb-import", server)
+                    self.assertEqual(digests(client), sample.digests)
+
     def test_damaged_files_change_nothing(self):
         self.write(old.record(old.STRING, b"good", old.string(b"value")), *old_records(), version=9)
         with open(self.path, "rb") as file:
@@ -357,7 +248,7 @@ class Files(unittest.TestCase):
             for name, data in {
                     "cut": whole[:len(whole) // 2], "cut before its end": whole[:-9],
                     "longer": whole + b"more", "a bit": whole[:22] + b"V" + whole[23:],
-                    "no dump": b"Dear friend", "of the future": b"REDIS0099" + whole[9:],
+                    "no dump": b"Dear friend", "another version": b"REDIS0099" + whole[9:],
                     "empty": b""}.items():
                 with self.subTest(name):
                     with open(self.path, "wb") as file:

@@ -26,7 +26,9 @@ target_sources(dump_fuzz PRIVATE ../support/exec_fixture.c ../support/exec_reloa
 gf_fuzz(command_fuzz.c gf_modules 3000)
 target_sources(command_fuzz PRIVATE ../sim/reply.c ../support/exec_fixture.c
                                     ../support/exec_words.c)
-gf_fuzz(rdb_fuzz.c gf_protocol 20000)
+gf_fuzz(rdb_fuzz.c gf_modules 20000)
+target_sources(rdb_fuzz PRIVATE ../support/exec_fixture.c ../support/exec_reload.c
+                                ../support/exec_words.c)
 gf_fuzz(segment_fuzz.c gf_raft 3000)
 target_sources(segment_fuzz PRIVATE ${GF_WAL_FIXTURE})
 gf_fuzz(inspect_fuzz.c gf_shards 300)

@@ -2,7 +2,8 @@
  *
  * Input: one byte that chooses a stream of commands; they make some values of every type there is.
  * Then triples (where, how, what) that change the payload of one of them, chosen by the second
- * byte; or, when that byte is 255, the payload itself. The checksum is always made good.
+ * byte; or, when that byte is 255, the payload itself. The checksum is always made good. Each
+ * input is tried in the RDB format and in go-fish's own.
  */
 #include "fuzz/fuzz.h"
 
@@ -11,6 +12,7 @@
 #include "core/assert.h"
 #include "core/error.h"
 #include "modules/payload.h"
+#include "protocol/rdb/format.h"
 #include "support/exec_fixture.h"
 #include "support/exec_reload.h"
 #include "support/exec_words.h"
@@ -98,9 +100,28 @@ static struct gf_bytes key_choose(uint8_t which, uint8_t choice)
     return GF_BYTES("string:0");
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+static void payload_try(struct gf_bytes key, const uint8_t *data, size_t size, bool is_rdb)
 {
     struct gf_buf payload = {0};
+
+    if (data[1] != ITSELF && (is_rdb ? exec_dump : exec_payload)(&fixture, key, &payload)) {
+        payload.size -= GF_PAYLOAD_FOOTER_SIZE;
+        for (size_t i = 2; i + 3 <= size; i += 3)
+            payload_change(&payload, data + i);
+    } else {
+        gf_buf_add(&payload, (struct gf_bytes){.data = (const char *)data + 2, .size = size - 2});
+    }
+    if (is_rdb)
+        exec_rdb_seal(&payload, GF_RDB_VERSION_FIELD_EXPIRY);
+    else
+        exec_payload_seal(&payload);
+    (void)exec_load_and_use(&fixture, key,
+                            (struct gf_bytes){.data = payload.data, .size = payload.size});
+    gf_buf_deinit(&payload);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
     char key_text[64];
     struct gf_bytes key;
 
@@ -112,17 +133,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     GF_ASSERT(key.size < sizeof(key_text));
     memcpy(key_text, key.data, key.size);
     key.data = key_text;
-    if (data[1] != ITSELF && exec_payload(&fixture, key, &payload)) {
-        payload.size -= GF_PAYLOAD_FOOTER_SIZE;
-        for (size_t i = 2; i + 3 <= size; i += 3)
-            payload_change(&payload, data + i);
-    } else {
-        gf_buf_add(&payload, (struct gf_bytes){.data = (const char *)data + 2, .size = size - 2});
-    }
-    exec_payload_seal(&payload);
-    (void)exec_load_and_use(&fixture, key,
-                            (struct gf_bytes){.data = payload.data, .size = payload.size});
-    gf_buf_deinit(&payload);
+    payload_try(key, data, size, true);
+    payload_try(key, data, size, false);
     exec_fixture_deinit(&fixture);
     return 0;
 }

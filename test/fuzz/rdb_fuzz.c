@@ -1,13 +1,18 @@
 /* Any bytes as the records of an RDB file: they are refused, or what comes out are requests, and a
  * reader that only checks says the same.
  *
- * The header and the end are made around the input, without a checksum.
+ * The header and the end are made around the input, without a checksum. The value of the first key
+ * is also given to RESTORE, which refuses it or makes a value that every command can use.
  */
 #include "fuzz/fuzz.h"
 
+#include <stdlib.h>
+
 #include "core/assert.h"
 #include "protocol/parser.h"
-#include "protocol/rdb/reader.h"
+#include "protocol/rdb/value_requests.h"
+#include "protocol/rdb/values.h"
+#include "support/exec_reload.h"
 
 /* One key in each form, then records that are no keys. */
 const struct gf_bytes fuzz_seeds[] = {
@@ -67,6 +72,13 @@ const struct gf_bytes fuzz_seeds[] = {
     GF_BYTES("\365\001f\367\005\002\001\000"),
     GF_BYTES("\026\001h\002\001f\001v\377\377\377\377\377\377\377\377"
              "\001g\001w\005\000\000\000\000\000\000\000"),
+    GF_BYTES("\030\001h\000\000\000\000\000\010\000\000\002\000\001f\001v\005\001g\001w"),
+    GF_BYTES("\031\001h\005\000\000\000\000\000\000\000\025\025\000\000\000\006\000"
+             "\201f\002\001\001\005\001\201g\002\002\001\000\001\377"),
+    GF_BYTES("\033\001x\0\0\005\0\0\0\0\0\001\001\001g\005\0\001"
+             "\001\0\0\0\0\0\0\0\005\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\001\0"
+             "\001\0\0\0\0\0\0\0\005\0\0\0\0\0\0\0\0\011\011\001\001p\001\001i\005\0\001\0"),
+    GF_BYTES("\363\001\0\203\020\0\002\007\0"),
     {0},
 };
 
@@ -115,6 +127,48 @@ static enum gf_rdb_found file_read(struct gf_bytes file, struct gf_rdb_requests 
     return found;
 }
 
+static struct exec_fixture fixture; /* one for all inputs: it is slow to make */
+
+static void fixture_end(void)
+{
+    exec_fixture_deinit(&fixture);
+}
+
+/* Keys that the random commands of each type use (support/exec_words.c). */
+static const char *const keys[] = {
+    [GF_RDB_KIND_STRING] = "string:0", [GF_RDB_KIND_LIST] = "list:0",
+    [GF_RDB_KIND_SET] = "set:0",       [GF_RDB_KIND_ZSET] = "sorted-set:0",
+    [GF_RDB_KIND_HASH] = "hash:0",     [GF_RDB_KIND_STREAM] = "stream:0",
+    [GF_RDB_KIND_MODULE] = "module",
+};
+
+/* RESTORE what follows the first key, as a value of that key's type. */
+static void value_restore(struct gf_bytes file)
+{
+    struct gf_rdb_reader reader;
+    struct gf_buf payload = {0};
+    const char *end = file.data + file.size - 1 - GF_RDB_CHECKSUM_SIZE;
+
+    gf_rdb_reader_init(&reader, file);
+    if (gf_rdb_reader_next(&reader) == GF_RDB_FOUND_KEY && reader.cursor.at < end) {
+        char type = (char)reader.type;
+
+        gf_buf_add(&payload, (struct gf_bytes){.data = &type, .size = 1});
+        gf_buf_add(&payload, (struct gf_bytes){reader.cursor.at, (size_t)(end - reader.cursor.at)});
+        exec_rdb_seal(&payload, reader.version);
+        if (fixture.registry == NULL) {
+            exec_fixture_init(&fixture);
+            atexit(fixture_end);
+        }
+        fixture.seed = payload.size;
+        (void)exec_load_and_use(&fixture, gf_bytes_of(keys[gf_rdb_value_kind(&reader)]),
+                                (struct gf_bytes){payload.data, payload.size});
+        (void)exec_run(&fixture, "FLUSHALL");
+    }
+    gf_buf_deinit(&payload);
+    gf_rdb_reader_deinit(&reader);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const struct gf_parser_limits limits = GF_PARSER_LIMITS_DEFAULT;
@@ -123,7 +177,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct taker taker = {0};
     struct gf_rdb_requests nothing;
 
-    gf_buf_add_text(&file, "REDIS0011");
+    gf_buf_add_text(&file, size > 0 && data[0] == GF_RDB_HASH_2 ? "VALKEY080" : "REDIS0014");
     gf_buf_add(&file, (struct gf_bytes){.data = (const char *)data, .size = size});
     gf_buf_add(&file, GF_BYTES("\377\0\0\0\0\0\0\0\0"));
     view = (struct gf_bytes){.data = file.data, .size = file.size};
@@ -134,6 +188,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     taker.parser.authenticated = true;
     GF_ASSERT(file_read(view, &taker.requests) == file_read(view, &nothing));
     GF_ASSERT(gf_chain_empty(&taker.requests.chain));
+    value_restore(view);
     gf_parser_deinit(&taker.parser);
     gf_words_deinit(&taker.words);
     gf_buf_deinit(&file);

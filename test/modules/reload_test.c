@@ -139,3 +139,20 @@ Test(reload, damaged_values_are_refused_or_harmless)
             exec_reload_mutated(&whole, MUTATIONS, seed);
     }
 }
+
+Test(reload, the_rdb_format_holds_every_value)
+{
+    uint64_t seed = 5;
+    uint32_t values = 0;
+
+    for (uint32_t i = 0; i < COMMANDS / 2; i++) {
+        exec_words_draw(&words, whole.registry, &seed);
+        (void)exec_run_words(&whole, words.words, words.count, NULL);
+        whole.now_ms += gf_random_next(&seed) % 40;
+        if (i % 100 == 99) {
+            purge(&whole);
+            values += exec_dump_and_restore(&whole);
+        }
+    }
+    cr_expect(gt(u32, values, 100));
+}

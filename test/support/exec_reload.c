@@ -1,6 +1,7 @@
 /* Sends what a fixture holds through save and load. */
 #include "support/exec_reload.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "core/alloc.h"
@@ -8,6 +9,7 @@
 #include "core/error.h"
 #include "core/random.h"
 #include "modules/payload.h"
+#include "protocol/rdb/payload.h"
 #include "support/exec_words.h"
 
 #define COMMANDS_ON_LOADED 4
@@ -50,6 +52,15 @@ static struct gf_bytes key_next(const char **cursor)
     return key;
 }
 
+static void chain_take(struct gf_chain *chain, struct gf_buf *ret_buf)
+{
+    gf_chain_seal(chain);
+    ret_buf->size = 0;
+    for (const struct gf_chunk *chunk = chain->first; chunk != NULL; chunk = chunk->next)
+        gf_buf_add(ret_buf, (struct gf_bytes){.data = chunk->data, .size = chunk->used});
+    gf_chain_clear(chain);
+}
+
 /* The payload of an object, in one piece. */
 static void payload_of(const struct gf_keyspace_context *context, const struct gf_object *object,
                        struct gf_buf *ret_payload)
@@ -58,11 +69,7 @@ static void payload_of(const struct gf_keyspace_context *context, const struct g
     struct gf_saver saver = {.chain = &chain};
 
     gf_payload_save(context->types[gf_object_type(object)], object, &saver);
-    gf_chain_seal(&chain);
-    ret_payload->size = 0;
-    for (const struct gf_chunk *chunk = chain.first; chunk != NULL; chunk = chunk->next)
-        gf_buf_add(ret_payload, (struct gf_bytes){.data = chunk->data, .size = chunk->used});
-    gf_chain_clear(&chain);
+    chain_take(&chain, ret_payload);
 }
 
 static struct gf_bytes bytes_in(const struct gf_buf *buf)
@@ -180,11 +187,62 @@ void exec_payload_seal(struct gf_buf *payload)
 
     gf_chain_append(&chain, bytes_in(payload));
     gf_payload_seal(&saver);
-    gf_chain_seal(&chain);
-    payload->size = 0;
-    for (const struct gf_chunk *chunk = chain.first; chunk != NULL; chunk = chunk->next)
-        gf_buf_add(payload, (struct gf_bytes){.data = chunk->data, .size = chunk->used});
-    gf_chain_clear(&chain);
+    chain_take(&chain, payload);
+}
+
+void exec_rdb_seal(struct gf_buf *payload, uint32_t version)
+{
+    struct gf_chain chain = {0};
+
+    gf_chain_append(&chain, bytes_in(payload));
+    gf_rdb_payload_seal(&chain, version, NULL);
+    chain_take(&chain, payload);
+}
+
+bool exec_dump(struct exec_fixture *fixture, struct gf_bytes key, struct gf_buf *ret_payload)
+{
+    const struct gf_bytes dump[] = {GF_BYTES("DUMP"), key};
+    const char *answer = exec_run_words(fixture, dump, GF_COUNT(dump), NULL);
+
+    if (answer[0] != '$' || answer[1] == '-')
+        return false;
+    ret_payload->size = 0;
+    gf_buf_add(ret_payload, (struct gf_bytes){.data = strchr(answer, '\n') + 1,
+                                              .size = strtoull(answer + 1, NULL, 10)});
+    return true;
+}
+
+static void object_dump_and_restore(struct exec_fixture *fixture, struct gf_bytes key)
+{
+    const struct gf_bytes persist[] = {GF_BYTES("PERSIST"), key};
+    const struct gf_bytes digest[] = {GF_BYTES("DEBUG"), GF_BYTES("DIGEST-VALUE"), key};
+    struct gf_bytes restore[] = {GF_BYTES("RESTORE"), key, GF_BYTES("0"), {0}, GF_BYTES("REPLACE")};
+    struct gf_buf payload = {0};
+    char before[64] = "";
+
+    (void)exec_run_words(fixture, persist, GF_COUNT(persist), NULL);
+    strncat(before, exec_run_words(fixture, digest, GF_COUNT(digest), NULL), sizeof(before) - 1);
+    GF_ASSERT(exec_dump(fixture, key, &payload));
+    restore[3] = bytes_in(&payload);
+    GF_ASSERT(exec_run_words(fixture, restore, GF_COUNT(restore), NULL)[0] == '+');
+    GF_ASSERT(strcmp(before, exec_run_words(fixture, digest, GF_COUNT(digest), NULL)) == 0);
+    gf_buf_deinit(&payload);
+}
+
+uint32_t exec_dump_and_restore(struct exec_fixture *fixture)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < EXEC_PARTITIONS; i++) {
+        struct keys keys = keys_of(fixture->keyspaces[fixture->db][i], fixture->now_ms);
+        const char *cursor = keys.text.data;
+
+        for (uint32_t j = 0; j < keys.count; j++)
+            object_dump_and_restore(fixture, key_next(&cursor));
+        count += keys.count;
+        gf_buf_deinit(&keys.text);
+    }
+    return count;
 }
 
 bool exec_load_and_use(struct exec_fixture *fixture, struct gf_bytes key, struct gf_bytes payload)

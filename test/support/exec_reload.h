@@ -22,6 +22,13 @@ void exec_reload_mutated(struct exec_fixture *fixture, uint32_t count, uint64_t 
 bool exec_payload(struct exec_fixture *fixture, struct gf_bytes key, struct gf_buf *ret_payload);
 /* exec_payload_seal - append what a payload ends with. */
 void exec_payload_seal(struct gf_buf *payload);
+/* exec_dump, exec_rdb_seal - the same two in the RDB format, which DUMP answers. */
+bool exec_dump(struct exec_fixture *fixture, struct gf_bytes key, struct gf_buf *ret_payload);
+void exec_rdb_seal(struct gf_buf *payload, uint32_t version);
+
+/* exec_dump_and_restore - every value of the selected database is replaced by what RESTORE makes of
+ * its DUMP. Asserts that its digest is what it was. Returns how many values there were. */
+uint32_t exec_dump_and_restore(struct exec_fixture *fixture);
 
 /* exec_load_and_use - RESTORE a payload under `key`; what is loaded is asked whatever a value can
  * be asked, and random commands run. False when it was refused. */

@@ -1,10 +1,10 @@
 """RDB files as servers wrote them that nobody installs any more: zipmaps (until 2.4), ziplists (until
-6.2), scores as text, expiries in seconds, streams of Redis 5; and the newest that is read, Valkey 9's.
+6.2), scores as text, expiries in seconds, streams of Redis 5; and any others by hand.
 
     with open(path, "wb") as file:
         file.write(dump(6, record(HASH_ZIPMAP, b"key", string(zipmap([b"field", b"value"])))))
 
-The format is described in rdb/format.h, rdb/cursor.h and rdb/packed.h.
+The format is described in format.h, cursor.h and packed.h of protocol/rdb/.
 """
 
 import struct
@@ -110,3 +110,9 @@ def dump(version, *records, checksum=True):
     magic = b"REDIS%04d" if version < 80 else b"VALKEY%03d"
     data = magic % version + b"".join(records) + b"\xff"
     return data + struct.pack("<Q", crc64(data) if checksum else 0)
+
+
+def payload(version, kind, value):
+    """What DUMP answers."""
+    data = bytes([kind]) + value + struct.pack("<H", version)
+    return data + struct.pack("<Q", crc64(data))

@@ -10,7 +10,7 @@ static bool expands_to(struct gf_bytes packed, struct gf_bytes expected)
 {
     char text[300];
 
-    return gf_rdb_lzf_expand(packed, text, expected.size) &&
+    return gf_rdb_lzf_expand(packed, text, expected.size, NULL) &&
            gf_bytes_equal((struct gf_bytes){.data = text, .size = expected.size}, expected);
 }
 
@@ -32,10 +32,11 @@ Test(lzf, refuses_what_is_no_text)
 {
     char text[4];
 
-    cr_expect(not(gf_rdb_lzf_expand(GF_BYTES("\002ab"), text, 3)), "ends in a piece");
-    cr_expect(not(gf_rdb_lzf_expand(GF_BYTES("\002abc"), text, 4)), "too short");
-    cr_expect(not(gf_rdb_lzf_expand(GF_BYTES("\002abc"), text, 2)), "too long");
-    cr_expect(not(gf_rdb_lzf_expand(GF_BYTES("\000a\040\001"), text, 4)), "before the start");
-    cr_expect(not(gf_rdb_lzf_expand(GF_BYTES("\000a\100\000"), text, 4)), "too long a repetition");
-    cr_expect(not(gf_rdb_lzf_expand(GF_BYTES("\000a\040"), text, 4)), "half a repetition");
+    cr_expect(not(gf_rdb_lzf_expand(GF_BYTES("\002ab"), text, 3, NULL)), "ends in a piece");
+    cr_expect(not(gf_rdb_lzf_expand(GF_BYTES("\002abc"), text, 4, NULL)), "too short");
+    cr_expect(not(gf_rdb_lzf_expand(GF_BYTES("\002abc"), text, 2, NULL)), "too long");
+    cr_expect(not(gf_rdb_lzf_expand(GF_BYTES("\000a\040\001"), text, 4, NULL)), "before the start");
+    cr_expect(not(gf_rdb_lzf_expand(GF_BYTES("\000a\100\000"), text, 4, NULL)),
+              "too long a repetition");
+    cr_expect(not(gf_rdb_lzf_expand(GF_BYTES("\000a\040"), text, 4, NULL)), "half a repetition");
 }

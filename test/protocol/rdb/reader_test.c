@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "protocol/rdb/stream_node.h"
+#include "protocol/rdb/value_requests.h"
 #include "protocol/rdb/writer.h"
 
 static struct gf_rdb_reader reader;
@@ -146,4 +147,13 @@ Test(reader, says_where_a_file_is_damaged)
     cr_expect(eq(int, gf_rdb_reader_next(&reader), GF_RDB_FOUND_DAMAGE));
     cr_expect(eq(u64, reader.cursor.problem_offset, 9 + 5 + 3));
     cr_expect(eq(str, (char *)words(), "SET k v "));
+}
+
+Test(reader, keeps_an_expiry_across_what_modules_attach_to_its_key)
+{
+    file_open(GF_BYTES("\375\005\0\0\0\363\001\0\203\020\0\002\007\0\0\001k\001v"));
+    cr_assert(eq(int, gf_rdb_reader_next(&reader), GF_RDB_FOUND_MODULE));
+    cr_expect(eq(str, reader.module, "ABCD"));
+    cr_assert(eq(int, gf_rdb_reader_next(&reader), GF_RDB_FOUND_KEY));
+    cr_expect(eq(u64, reader.expire_ms, 5000));
 }
