@@ -50,11 +50,11 @@ struct gf_events {
 };
 
 /* A command that found nothing and may wait for its keys: BLPOP, XREAD with BLOCK. It is run again,
- * from its words, after one of its keys was changed, in the order in which commands began to wait;
- * and a last time when its time is over. */
+ * in its turn, when one has changed; that of a loaded module also when its time is over. */
 struct gf_wait {
     bool over;           /* in: the time is over, answer what there is to say then           */
-    bool waits;          /* out: it waits; it has changed nothing and answered nothing       */
+    bool waits;          /* out: it waits, and has answered nothing                          */
+    bool again;          /* in: it has waited before                                         */
     uint64_t timeout_ms; /* out: since it was first run; 0 = for ever                        */
     /* out: words for the runs to come, when they are others than now (XREAD's $ becomes an id);
      * NULL = the same. One block of gf_alloc(GF_MEMORY_OTHER), texts that the command made in it;

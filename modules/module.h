@@ -23,8 +23,7 @@ struct gf_pace;
 struct gf_saver;
 struct gf_value;
 
-/*                 flag        name in COMMAND INFO ("" = not shown) */
-#define GF_COMMAND_FLAGS(X)                                                                        \
+#define GF_COMMAND_FLAGS(X) /* flag, bit, name in COMMAND INFO ("" = not shown) */                 \
     X(GF_WRITE, 0, "write")                                                                        \
     X(GF_READ, 1, "readonly")                                                                      \
     X(GF_GROWS, 2, "denyoom") /* may need memory: refused over maxmemory */                        \
@@ -54,7 +53,8 @@ struct gf_value;
     X(GF_SEEDED, 26, "")    /* writes what chance decides: x->seed goes to the log */              \
     X(GF_TWO_DATABASES, 27, "") /* MOVE: changes its one key in another database, too */           \
     X(GF_LOOKS_UP, 28, "")      /* writes what it reads of its keys: they are hits or misses */    \
-    X(GF_DISABLED, 29, "")      /* disabled or renamed: only the log may use its name */
+    X(GF_DISABLED, 29, "")      /* disabled or renamed: only the log may use its name */           \
+    X(GF_POPS, 30, "")      /* GF_BLOCKING: waits until a key exists, takes from the first */
 
 enum gf_command_flag {
 #define GF_COMMAND_FLAG(flag, bit, name) flag = 1u << (bit),

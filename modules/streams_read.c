@@ -395,13 +395,12 @@ static bool any_resolved(const struct reading *r)
 
 static void reply_nothing(struct gf_exec *x, const struct reading *r)
 {
-    if (r->blocks && gf_exec_wait(x, r->timeout_ms)) {
-        if (any_resolved(r))
-            words_resolve(x, r);
+    if (!(x->wait && x->wait->again) && !make_consumers(x, r))
         return;
-    }
-    if (make_consumers(x, r))
+    if (!r->blocks || !gf_exec_wait(x, r->timeout_ms))
         gf_reply_null_array(x->reply);
+    else if (any_resolved(r))
+        words_resolve(x, r);
 }
 
 /* source_steps - about how many entries are answered of it, as far as `max`. */

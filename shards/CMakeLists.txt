@@ -105,8 +105,10 @@ gf_library(shards
   trip.c
   visit.c
   wait_line.c
+  wait_run.c
+  wait_step.c
+  waiter.c
   waiters.c
-  wake.c
   watch.c
   worker.c
 )

@@ -301,7 +301,6 @@ static void conn_forget_requests(struct gf_conn *conn)
             continue;
         }
         request->conn = NULL;
-        request->handle = -1;
     }
     conn->requests_count = 0;
 }

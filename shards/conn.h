@@ -146,7 +146,7 @@ struct gf_conn {
     struct gf_transaction *transaction; /* between MULTI and EXEC; or NULL; owned           */
     struct gf_list watches;             /* gf_watch.link: WATCH; owned                          */
     struct gf_multi *gathered;          /* commands that go together; only while it is dispatched */
-    struct gf_request *blocking;        /* a blocking command that is not answered yet; or NULL   */
+    struct gf_waiter *waiter;           /* a blocking command that is not answered yet; or NULL   */
     bool blocked;                       /* it waits for its keys                                 */
     struct gf_request *executing;       /* EXEC that waits for a command of this connection;
                                      gf_conn_release goes on with that; or NULL           */

@@ -352,20 +352,26 @@ void gf_durable_changed(struct gf_worker *worker, const uint64_t *hash)
         durable->changed = position;
 }
 
-uint64_t gf_durable_answers(struct gf_worker *worker, const struct gf_run *run, bool changed)
+uint64_t gf_durable_seen_key(const struct gf_worker *worker, uint64_t hash)
 {
     const struct gf_durable *durable = &worker->durable;
-    bool one_key = gf_command_has_one_key(run->command);
     uint64_t mark;
+
+    if (!durable->sync)
+        return 0;
+    mark = *mark_of(durable, hash);
+    return mark > durable->changed ? mark : durable->changed;
+}
+
+uint64_t gf_durable_answers(struct gf_worker *worker, const struct gf_run *run, bool changed)
+{
+    bool one_key = gf_command_has_one_key(run->command);
 
     if (!gf_command_has_keys(run->command))
         return 0;
     if (changed)
         gf_durable_changed(worker, one_key ? &run->key_hash : NULL);
-    if (!one_key)
-        return gf_durable_changes(worker);
-    mark = *mark_of(durable, run->key_hash);
-    return mark > durable->changed ? mark : durable->changed;
+    return one_key ? gf_durable_seen_key(worker, run->key_hash) : gf_durable_changes(worker);
 }
 
 /* ---- start and end ------------------------------------------------------------------------- */

@@ -141,6 +141,9 @@ uint64_t gf_durable_changes(const struct gf_worker *worker);
  * 0: none, without `sync`. */
 uint64_t gf_durable_seen(const struct gf_worker *worker);
 
+/* gf_durable_seen_key - the same for an answer that speaks of the key with this hash only. */
+uint64_t gf_durable_seen_key(const struct gf_worker *worker, uint64_t hash);
+
 /* gf_durable_wait - `settle` has position and done set. false: it need not wait; done is not
  * called. */
 bool gf_durable_wait(struct gf_worker *worker, struct gf_settle *settle);

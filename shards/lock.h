@@ -108,7 +108,7 @@ struct gf_locks {
     uint64_t looks;                       /* at claims that waited: the work of releases */
     uint32_t unchecked;                   /* releases since gf_locks_check, if they call it */
     struct gf_lock_partition *partitions; /* by id; owned                               */
-    struct gf_lock_key **keys; /* held or waited for, in buckets by hash; owned */
+    struct gf_lock_key **keys;            /* held or waited for, in buckets by hash; owned */
     uint32_t keys_count;
     uint32_t buckets_count; /* a power of two; 0: none yet                */
 };
@@ -153,6 +153,9 @@ uint64_t gf_locks_held_since(const struct gf_locks *locks, uint32_t partition, u
 
 /* gf_locks_free_key - any request for this key may run now: the slow half of gf_locks_free. */
 bool gf_locks_free_key(const struct gf_locks *locks, uint32_t partition, uint64_t hash);
+
+/* gf_locks_key_is_held - a command has this key now, or all of its partition. */
+bool gf_locks_key_is_held(const struct gf_locks *locks, uint32_t partition, uint64_t hash);
 
 /* gf_locks_next_held - the lowest hash, `from` or higher, of a key that is held in this partition.
  * Returns false: there is none. */

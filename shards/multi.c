@@ -118,7 +118,7 @@ static bool multi_run_lent(struct gf_worker *worker, struct gf_multi *multi)
             worker->core->wall_us = multi->parts[i].lent_us;
     }
     multi_begin_lent(worker, multi);
-    if (!gf_request_run(worker, request) && request->state != GF_REQUEST_PARKED)
+    if (!gf_request_run(worker, request))
         return false;
     multi_end_lent(worker, multi);
     return true;
@@ -232,11 +232,6 @@ static void requests_answer(struct gf_worker *worker, struct gf_request *first)
 {
     struct gf_conn *conn = first->conn;
 
-    if (first->state == GF_REQUEST_PARKED) {
-        first->multi = NULL;
-        gf_waiters_settled(worker, first);
-        return;
-    }
     for (struct gf_request *request = first, *next; request; request = next) {
         next = request->together;
         gf_request_home(worker, request);
@@ -340,8 +335,7 @@ static void multi_keep_begin(struct gf_worker *worker, struct gf_multi *multi)
  * wait for them, too. What he asks next comes behind this on every core. */
 static void multi_keep(struct gf_worker *worker, struct gf_multi *multi)
 {
-    bool answers = !worker->durable.sync && multi->first.request->state != GF_REQUEST_PARKED;
-    struct gf_request *request = answers ? multi_finish(worker, multi) : NULL;
+    struct gf_request *request = worker->durable.sync ? NULL : multi_finish(worker, multi);
 
     gf_joint_deal(worker, &multi->joint, multi->parts, multi->parts_count);
     multi->keeping = GF_KEEPING_NOTHING;

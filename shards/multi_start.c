@@ -3,6 +3,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
+#include "modules/registry.h"
 #include "shards/conn.h"
 #include "shards/dispatch.h"
 #include "shards/multi_state.h"
@@ -224,11 +225,29 @@ static bool is_worth_slices(struct gf_conn *conn, const struct gf_ahead *ahead,
     return gf_slice_plan_is_worth(conn->worker, plan, conn->session.db);
 }
 
-/* The client may have to wait for it, and may hang up meanwhile. */
-static void conn_block(struct gf_conn *conn, struct gf_request *request)
+/* Returns false: not now. Its way from core to core must not overtake earlier requests. */
+static bool start_blocking(struct gf_conn *conn, const struct gf_ahead *ahead,
+                           const struct gf_bytes *words, const struct gf_plan *plan)
 {
-    conn->blocking = request;
-    request->handle = conn->handle;
+    uint32_t count = ahead->parsed.words_count;
+    uint32_t *key_words;
+
+    if (plan->cores_count > 1 && conn->requests_count > 0) {
+        gf_conn_drain(conn);
+        return false;
+    }
+    key_words = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*key_words));
+    count = gf_command_keys(ahead->command, words, count, key_words, count);
+    gf_waiters_start(request_make(conn, ahead, words), key_words, count);
+    gf_free(GF_MEMORY_OTHER, key_words);
+    return true;
+}
+
+/* The parts of a split command cannot wait. */
+static bool may_block(const struct gf_command *command, const struct gf_plan *plan)
+{
+    return (command->flags & (GF_BLOCKING | GF_ALL_KEYS | GF_CURSOR)) == GF_BLOCKING &&
+           (plan->cores_count == 1 || command->merge == GF_MERGE_NONE);
 }
 
 /* Everything is on one core: this one, where it may have to wait behind a lock, or another. */
@@ -237,12 +256,11 @@ static bool start_on_one_core(struct gf_conn *conn, const struct gf_ahead *ahead
 {
     struct gf_worker *worker = conn->worker;
     bool trip = (ahead->command->flags & GF_CURSOR) != 0;
-    bool blocking = (ahead->command->flags & GF_BLOCKING) != 0;
     bool names = gf_command_sees_names(ahead->command);
     struct gf_request *request;
 
-    if (!trip && !blocking && plan->core == worker->core->id &&
-        gf_plan_is_free(plan, &worker->locks) && !is_worth_slices(conn, ahead, words, plan)) {
+    if (!trip && plan->core == worker->core->id && gf_plan_is_free(plan, &worker->locks) &&
+        !is_worth_slices(conn, ahead, words, plan)) {
         struct gf_ahead one = *ahead;
 
         one.partition = plan->first_partition;
@@ -261,10 +279,8 @@ static bool start_on_one_core(struct gf_conn *conn, const struct gf_ahead *ahead
                               plan->partitions_count);
     if (trip) /* it walks on: what follows must not overtake it */
         gf_trip_begin(conn, request);
-    if (blocking)
-        conn_block(conn, request);
     gf_request_start(worker, request);
-    if ((conn->blocking || (names && conn->requests_count > 0)) && !conn->held)
+    if (names && conn->requests_count > 0 && !conn->held)
         gf_conn_hold(conn); /* it has not been answered yet, and may wait: others pass it */
     return true;
 }
@@ -285,10 +301,6 @@ static void start_on_several(struct gf_conn *conn, const struct gf_ahead *ahead,
         conn->gathered = multi_make(conn->worker, request, plan);
         conn->gathered->size = ahead->parsed.size;
         return;
-    }
-    if (ahead->command->flags & GF_BLOCKING) {
-        request->spread = true;
-        conn_block(conn, request);
     }
     gf_conn_hold(conn);
     gf_multi_start(conn->worker, request, plan);
@@ -356,6 +368,8 @@ bool gf_multi_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
     if (!gf_plan_keys(&plan, words, ahead->parsed.words_count)) {
         /* No keys where its row looks for them: the command itself says what is wrong. */
         gf_dispatch_here(conn, ahead, words);
+    } else if (may_block(ahead->command, &plan)) {
+        started = start_blocking(conn, ahead, words, &plan);
     } else if (plan.cores_count == 1) {
         started = start_on_one_core(conn, ahead, words, &plan);
     } else if ((ahead->command->flags & GF_GROWS) && !gf_worker_has_room(worker, 0)) {

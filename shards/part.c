@@ -88,6 +88,7 @@ static void part_lend(struct gf_worker *worker, struct gf_part *part)
 {
     gf_heap_lend(worker->heap);
     part_set_owner(worker, part, part->parcel.message.home);
+    gf_waiters_lend(worker);
     part->away = true;
     part->lent_us = worker->core->wall_us;
 }

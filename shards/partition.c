@@ -20,6 +20,7 @@ void gf_partition_init(struct gf_partition *partition, uint16_t id, uint16_t own
         .node_garbage = node_garbage,
     };
     gf_list_init(&partition->waited_ready);
+    gf_list_init(&partition->waited_leaving);
     partition->databases =
         gf_alloc_zero(GF_MEMORY_OTHER, databases_count * sizeof(*partition->databases));
 }

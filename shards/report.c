@@ -64,20 +64,6 @@ static uint64_t heap_free_size(const struct gf_worker *worker)
     return size;
 }
 
-static void count_if_needed(void *context, struct gf_keyed *keyed)
-{
-    *(uint64_t *)context += gf_container(keyed, struct gf_wait_line, keyed)->needs > 0;
-}
-
-/* Keys whose deletion would end a client's wait, as it does that of XREADGROUP. */
-static uint64_t keys_that_must_exist(const struct gf_partition *partition)
-{
-    uint64_t count = 0;
-
-    gf_keyed_visit(&partition->waited, count_if_needed, &count);
-    return count;
-}
-
 static void gauge_sum(uint64_t *gauge, uint64_t value)
 {
     *gauge += value;

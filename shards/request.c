@@ -16,6 +16,7 @@
 #include "shards/stay.h"
 #include "shards/timing.h"
 #include "shards/trip.h"
+#include "shards/waiter.h"
 #include "shards/worker.h"
 
 /* Requests kept for reuse: a deep pipeline of every connection of a benchmark; more go back to
@@ -47,7 +48,7 @@ static void request_clear(struct gf_request *request)
     reply_start(request);
 }
 
-struct gf_request *gf_request_acquire(struct gf_worker *worker, struct gf_conn *conn)
+static inline struct gf_request *pool_acquire(struct gf_worker *worker)
 {
     struct gf_link *link = gf_list_pop_front(&worker->requests_free);
     struct gf_request *request;
@@ -65,10 +66,17 @@ struct gf_request *gf_request_acquire(struct gf_worker *worker, struct gf_conn *
     request->duration_ns = 0;
     request->position = 0;
     request->answered = false;
-    request->spread = false;
-    request->parked = false;
-    request->woken = false;
-    request->cancels = 0;
+    request->words_count = 0;
+    request->partitions_count = 0;
+    request->hashes = NULL;
+    request->multi = NULL;
+    return request;
+}
+
+struct gf_request *gf_request_acquire(struct gf_worker *worker, struct gf_conn *conn)
+{
+    struct gf_request *request = pool_acquire(worker);
+
     request->no_touch = conn->session.no_touch;
     request->hasty = conn->session.hasty;
     request->tracks = conn->tracks;
@@ -76,10 +84,22 @@ struct gf_request *gf_request_acquire(struct gf_worker *worker, struct gf_conn *
     request->discard = conn->reply.discard;
     request->client = conn->session.id;
     request->conn = conn;
-    request->words_count = 0;
-    request->partitions_count = 0;
-    request->hashes = NULL;
-    request->multi = NULL;
+    return request;
+}
+
+struct gf_request *gf_request_acquire_for(struct gf_worker *worker, const struct gf_caller *caller)
+{
+    struct gf_request *request = pool_acquire(worker);
+
+    request->owner = worker->core->id;
+    request->db = caller->db;
+    request->resp = caller->resp;
+    request->no_touch = caller->no_touch;
+    request->hasty = caller->hasty;
+    request->tracks = caller->tracks;
+    request->one_core = false;
+    request->discard = false;
+    request->client = caller->client;
     return request;
 }
 
@@ -248,17 +268,20 @@ void gf_requests_deinit(struct gf_worker *worker)
         gf_free(GF_MEMORY_OTHER, gf_container(link, struct gf_request, link));
 }
 
+static uint16_t client_core(const struct gf_request *request)
+{
+    return request->waiter ? request->waiter->caller.core : request->message.home;
+}
+
 void gf_request_make_run(struct gf_worker *worker, struct gf_request *request,
                          struct gf_reply *reply, struct gf_run *ret_run)
 {
     struct gf_scan_trip *trip = request->trip ? &request->trip->scan : NULL;
-    const struct gf_waiter *waiter = request->waiter;
-    bool reworded = waiter && waiter->words;
 
     *ret_run = (struct gf_run){
         .command = request->command,
-        .words = reworded ? waiter->words : request->words,
-        .words_count = reworded ? waiter->words_count : request->words_count,
+        .words = request->words,
+        .words_count = request->words_count,
         .db = request->db,
         .partition = request->partition,
         .key_hash = request->key_hash,
@@ -266,7 +289,7 @@ void gf_request_make_run(struct gf_worker *worker, struct gf_request *request,
         .reply = reply,
         .client = request->client,
         .no_touch = request->no_touch,
-        .tracker = request->tracks ? request->message.home + 1u : 0,
+        .tracker = request->tracks ? client_core(request) + 1u : 0,
         .one_core = request->one_core,
         .part = trip && trip->begun, /* counted at its first stop */
         .sheets = request->multi ? gf_multi_sheets(request->multi) : NULL,
@@ -348,7 +371,7 @@ bool gf_request_run(struct gf_worker *worker, struct gf_request *request)
     if (GF_UNLIKELY(request->errand != NULL))
         return request->errand->is_long(worker, request) ? gf_request_run_again(worker, request)
                                                          : request_do_errand(worker, request);
-    if (GF_UNLIKELY(request->command->flags & GF_BLOCKING))
+    if (GF_UNLIKELY(request->command->flags & GF_BLOCKING) && request->waiter)
         return gf_waiters_run(worker, request);
     if (GF_UNLIKELY(request->holds || request->multi) && request_is_worth(worker, request))
         return gf_slice_run(worker, request);
@@ -370,7 +393,6 @@ static void request_return(struct gf_worker *worker, struct gf_request *request)
         gf_request_home(worker, request);
     else
         gf_stay_return(worker, &request->message, GF_MESSAGE_REQUEST);
-    gf_waiters_after(worker);
 }
 
 static void request_settled(struct gf_worker *worker, struct gf_settle *settle)
@@ -396,29 +418,18 @@ static void request_finish(struct gf_worker *worker, struct gf_request *request)
         request_return(worker, request);
 }
 
-/* It waits here; its home is told, and keeps its memory for us. */
-static void request_park(struct gf_worker *worker, struct gf_request *request)
-{
-    if (request->message.home == worker->core->id) {
-        gf_waiters_parked(worker, request);
-        return;
-    }
-    gf_stay_return(worker, &request->message, GF_MESSAGE_PARKED);
-}
-
 /* It ran in one go, or in slices: others may have its keys. */
 static void request_ran(struct gf_worker *worker, struct gf_request *request)
 {
     gf_request_let_go(worker, request);
     request_finish(worker, request);
+    gf_waiters_after(worker);
 }
 
-static void request_run_here(struct gf_worker *worker, struct gf_request *request)
+void gf_request_run_here(struct gf_worker *worker, struct gf_request *request)
 {
     if (gf_request_run(worker, request))
         request_ran(worker, request);
-    else if (request->state == GF_REQUEST_PARKED)
-        request_park(worker, request);
     else if (request->holds) /* in slices */
         gf_stay_begin(worker, &request->message);
 }
@@ -430,15 +441,13 @@ static void request_granted(struct gf_claim *claim)
 
     GF_ASSERT(request->state == GF_REQUEST_WAITING);
     gf_stay_end(worker, &request->message);
-    request_run_here(worker, request);
+    gf_request_run_here(worker, request);
 }
 
 void gf_request_ran(struct gf_worker *worker, struct gf_request *request)
 {
     request->state = GF_REQUEST_DONE;
-    if (request->waiter) {
-        gf_waiters_ran(worker, request);
-    } else if (request->multi) {
+    if (request->multi) {
         gf_multi_ran(worker, request->multi);
     } else {
         gf_stay_end(worker, &request->message);
@@ -501,19 +510,7 @@ void gf_request_arrive(struct gf_worker *worker, struct gf_request *request)
         gf_stay_begin(worker, &request->message);
         return;
     }
-    request_run_here(worker, request);
-}
-
-/* Its connection waits for keys no more; who has hung up meanwhile is not waited for either. */
-static void request_unblock(const struct gf_request *request)
-{
-    struct gf_conn *conn = request->conn;
-
-    conn->worker->waiting.clients -= conn->blocked;
-    conn->blocking = NULL;
-    conn->blocked = false;
-    if (request->handle < 0)
-        gf_conn_close(conn, true);
+    gf_request_run_here(worker, request);
 }
 
 /* Whoever was held until this request is home. */
@@ -526,10 +523,6 @@ static struct gf_conn *request_holds(const struct gf_request *request)
         return NULL;
     if (conn->held && !request->multi)
         holds |= gf_command_sees_names(request->command);
-    if (conn->blocking == request) {
-        holds = !request->spread;
-        request_unblock(request);
-    }
     return holds && conn->held ? conn : NULL;
 }
 
@@ -548,10 +541,13 @@ void gf_request_home(struct gf_worker *worker, struct gf_request *request)
     if (GF_UNLIKELY(request->duration_ns >= worker->notable_ns && request->conn))
         gf_notice_slow(request->conn, request->command, request->words, request->words_count,
                        request->duration_ns);
-    if (request->conn)
+    if (request->conn) {
         gf_conn_complete(request->conn, request);
-    else
+    } else {
+        if (request->waiter)
+            gf_waiters_ran(worker, request);
         gf_request_release(worker, request);
+    }
     if (held)
         gf_conn_release(held);
     if (GF_UNLIKELY(errand != NULL))

@@ -11,7 +11,6 @@
  *   ARRIVED -> DONE     [gf_request_run]        posted back; the home core takes the reply
  *   WAITING -> DONE     [request_granted]       the same
  *   ... -> DONE         [gf_request_ran]        the same, after it ran in slices (slice.h)
- *   ARRIVED -> PARKED -> DONE                   a blocking command (waiters.h)
  *
  * Home core: the core that holds the connection. It acquires the request from its pool, copies the
  * words into it, and is the only one that releases it. Owner core: the core that owns the
@@ -23,7 +22,6 @@
  */
 #pragma once
 
-#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -34,6 +32,7 @@
 #include "shards/durable.h"
 #include "shards/lock.h"
 
+struct gf_caller;
 struct gf_conn;
 struct gf_multi;
 struct gf_reply;
@@ -43,9 +42,9 @@ struct gf_trip;
 struct gf_waiter;
 struct gf_worker;
 
-#define GF_REQUEST_INSIDE 304 /* words and their bytes, kept inside: all of most commands */
+#define GF_REQUEST_INSIDE 304  /* words and their bytes, kept inside: all of most commands */
 #define GF_REQUEST_LARGE 16384 /* bytes of words that memory is made for before they are copied */
-#define GF_REQUEST_REPLY 168  /* bytes of reply kept inside */
+#define GF_REQUEST_REPLY 168   /* bytes of reply kept inside */
 
 enum gf_message_kind {
     GF_MESSAGE_REQUEST,  /* struct gf_request           */
@@ -56,9 +55,7 @@ enum gf_message_kind {
     GF_MESSAGE_MONITOR,  /* struct gf_monitor_batch     */
     GF_MESSAGE_VISIT,    /* struct gf_visit             */
     GF_MESSAGE_PUBLISH,  /* struct gf_publish_leg       */
-    GF_MESSAGE_PARKED,   /* struct gf_request: it waits over there (waiters.h) */
-    GF_MESSAGE_WAKE,     /* struct gf_wake              */
-    GF_MESSAGE_CANCEL,   /* struct gf_cancel            */
+    GF_MESSAGE_WAIT,     /* a step of a waiter          */
     GF_MESSAGE_STAYS,    /* any: it waits over there (stay.h) */
     GF_MESSAGE_STAY,     /* struct gf_stay              */
 };
@@ -68,7 +65,6 @@ enum gf_request_state {
     GF_REQUEST_QUEUED,
     GF_REQUEST_ARRIVED,
     GF_REQUEST_WAITING,
-    GF_REQUEST_PARKED,
     GF_REQUEST_DONE,
 };
 
@@ -88,54 +84,51 @@ struct gf_errand {
 struct gf_request {
     /* Written at home before it goes, and read by the owner. */
     _Alignas(GF_CACHE_LINE) struct gf_message message; /* first                            */
-    uint16_t owner;                  /* core that runs it                                  */
-    uint16_t partition;              /* of the first key                                   */
+    uint16_t owner;     /* core that runs it                                  */
+    uint16_t partition; /* of the first key                                   */
     uint32_t db;
-    uint8_t resp;                    /* of the connection: 2 or 3                          */
-    bool no_touch;                   /* CLIENT NO-TOUCH                                    */
-    bool hasty;                      /* CLIENT DURABILITY: its answer does not wait        */
-    bool tracks;                     /* its client caches what it reads                    */
-    bool one_core;                   /* of a client that sees one core's keys              */
-    bool discard;                    /* CLIENT REPLY OFF: nobody wants the answer          */
-    _Atomic int handle;              /* a blocking command: its client's; -1: has hung up  */
+    uint8_t resp;  /* of the connection: 2 or 3                          */
+    bool no_touch; /* CLIENT NO-TOUCH                                    */
+    bool hasty;    /* CLIENT DURABILITY: its answer does not wait        */
+    bool tracks;   /* its client caches what it reads                    */
+    bool one_core; /* of a client that sees one core's keys              */
+    bool discard;  /* CLIENT REPLY OFF: nobody wants the answer          */
     const struct gf_command *command;
-    uint64_t key_hash;               /* of the first key                                   */
+    uint64_t key_hash; /* of the first key                                   */
     uint32_t words_count;
     uint32_t partitions_count;
-    struct gf_bytes *words;          /* inside, or in `block`                              */
-    const uint16_t *partitions;      /* of all keys: &partition, or partitions_block       */
-    const uint64_t *hashes;          /* of the keys in them; NULL: of all keys             */
-    struct gf_trip *trip;            /* SCAN over several cores (trip.h); owned            */
+    struct gf_bytes *words;     /* inside, or in `block`                              */
+    const uint16_t *partitions; /* of all keys: &partition, or partitions_block       */
+    const uint64_t *hashes;     /* of the keys in them; NULL: of all keys             */
+    struct gf_trip *trip;       /* SCAN over several cores (trip.h); owned            */
     _Alignas(GF_CACHE_LINE) uint64_t client; /* CLIENT ID                                  */
-    struct gf_errand *errand;        /* what to do instead; or NULL                        */
-    char inside[GF_REQUEST_INSIDE];  /* words, and then their bytes                        */
+    struct gf_errand *errand;       /* what to do instead; or NULL                        */
+    char inside[GF_REQUEST_INSIDE]; /* words, and then their bytes                        */
 
     /* The home core's alone. */
-    struct gf_link link;             /* conn->requests, in order; or the pool              */
-    struct gf_conn *conn;            /* NULL once it hung up                               */
-    bool answered;                   /* back, its reply may be taken                       */
-    bool spread;                     /* a blocking command over several cores              */
-    bool parked;                     /* it waits for keys, as far as is known here         */
-    bool woken;                      /* ... and waits no more                              */
-    uint32_t cancels;                /* under way                                          */
-    void *block;                     /* words too big for inside; owned                    */
-    void *partitions_block;          /* owned                                              */
-    struct gf_multi *multi;          /* that has locked its partitions; or NULL            */
-    struct gf_request *together;     /* the next one of it: they are answered together     */
+    struct gf_link link;         /* conn->requests, in order; or the pool              */
+    struct gf_conn *conn;        /* NULL once it hung up                               */
+    bool answered;               /* back, its reply may be taken                       */
+    void *block;                 /* words too big for inside; owned                    */
+    void *partitions_block;      /* owned                                              */
+    struct gf_multi *multi;      /* that has locked its partitions; or NULL            */
+    struct gf_request *together; /* the next one of it: they are answered together     */
 
     /* Written by the owner while it has it, and read at home. */
     _Alignas(GF_CACHE_LINE) enum gf_request_state state;
-    bool holds;                      /* its claim keeps its keys until it is done          */
-    uint64_t duration_ns;            /* when it was timed on its own; 0 otherwise          */
-    uint64_t position;               /* of its owner's log: its answer waits for it        */
-    struct gf_chain reply;           /* first chunk inside, the rest from gf_alloc         */
+    bool holds;            /* its claim keeps its keys until it is done          */
+    uint64_t duration_ns;  /* when it was timed on its own; 0 otherwise          */
+    uint64_t position;     /* of its owner's log: its answer waits for it        */
+    struct gf_chain reply; /* first chunk inside, the rest from gf_alloc         */
     /* The first chunk: a struct that ends without a size must not stand inside another. */
     _Alignas(GF_CACHE_LINE) char reply_inside[sizeof(struct gf_chunk) + GF_REQUEST_REPLY];
 
     /* The owner's alone. */
-    struct gf_claim claim;           /* waiting for partitions                             */
-    struct gf_waiter *waiter;        /* while it is parked                                 */
-    struct gf_settle settle;         /* while its answer waits for the disk                */
+    struct gf_claim claim;    /* waiting for partitions                             */
+    struct gf_waiter *waiter; /* that it stands in for (wait_run.c); or NULL        */
+    uint32_t wait_step;       /* ... enum gf_wait_step                              */
+    uint32_t wait_index;      /* ... at this key                                    */
+    struct gf_settle settle;  /* while its answer waits for the disk                */
 };
 
 /* gf_request_reply_chunk - the first chunk of the reply. */
@@ -161,6 +154,9 @@ static inline void gf_request_prefetch(const struct gf_request *request, bool ho
 
 /* gf_request_acquire - an empty request of this core, its reply ready to be written. */
 struct gf_request *gf_request_acquire(struct gf_worker *worker, struct gf_conn *conn);
+
+/* gf_request_acquire_for - the same without a connection: it runs here, for any client. */
+struct gf_request *gf_request_acquire_for(struct gf_worker *worker, const struct gf_caller *caller);
 
 /* gf_words_copy - the words and their bytes in one block of gf_alloc(GF_MEMORY_BUFFERS). */
 struct gf_bytes *gf_words_copy(const struct gf_bytes *words, uint32_t count);
@@ -194,9 +190,12 @@ void gf_request_start(struct gf_worker *worker, struct gf_request *request);
 /* gf_request_arrive - on the owner: run it, or let it wait behind a lock. */
 void gf_request_arrive(struct gf_worker *worker, struct gf_request *request);
 
+/* gf_request_run_here - gf_request_arrive without a look at the locks. */
+void gf_request_run_here(struct gf_worker *worker, struct gf_request *request);
+
 /* gf_request_run - where its partitions are and are free, on the owner or on the core they are lent
  * to: run its command, or do its errand, into its reply. DONE afterwards; false: it is not done
- * yet (or PARKED), and gf_request_ran follows. */
+ * yet, and gf_request_ran follows. */
 bool gf_request_run(struct gf_worker *worker, struct gf_request *request);
 
 /* gf_request_run_again - it has been run and has asked for slices (gf_run.postponed). It keeps its

@@ -227,6 +227,7 @@ bool gf_slice_run(struct gf_worker *worker, struct gf_request *request)
         slice_main(slice);
     }
     if (slice->fiber) {
+        atomic_fetch_add(&worker->server->slices_count, 1);
         slice_wait(worker, slice);
         return false;
     }
@@ -270,6 +271,7 @@ void gf_slice_go(struct gf_worker *worker, struct gf_slice *slice)
         slice_wait(worker, slice);
         return;
     }
+    atomic_fetch_sub(&worker->server->slices_count, 1);
     slice_destroy(slice);
     gf_request_ran(worker, request);
 }
@@ -311,6 +313,11 @@ static void slicing_done(struct gf_op *op, int result)
         slice_go_here(worker, slice);
     if (!gf_list_empty(&slicing->waiting) && !gf_op_is_deferred(op))
         gf_core_defer(worker->core, GF_PHASE_WORK, op);
+}
+
+bool gf_slices_anywhere(const struct gf_worker *worker)
+{
+    return atomic_load(&worker->server->slices_count) > 0;
 }
 
 void gf_slicing_init(struct gf_worker *worker)

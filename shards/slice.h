@@ -82,3 +82,6 @@ void gf_slice_go(struct gf_worker *worker, struct gf_slice *slice);
 void gf_slice_begin_run(struct gf_worker *worker, const struct gf_run *run, struct gf_exec *x);
 /* gf_slice_duration_ns - of all slices until now. */
 uint64_t gf_slice_duration_ns(struct gf_worker *worker, struct gf_slice *slice);
+
+/* gf_slices_anywhere - a long command is under way on some core. A hint: it changes at any time. */
+bool gf_slices_anywhere(const struct gf_worker *worker);

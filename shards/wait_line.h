@@ -1,41 +1,50 @@
-/* What wait_line.c (lines at keys), waiters.c (runs) and wake.c (messages) share. */
+/* The line of waiters at one key. Private to the waiters (waiters.h).
+ *
+ * A line lives in the partition of its key, and is lent with it. A change of the key makes the line
+ * ready. When the changing command is over, the partition's own core gives the waiters their turns
+ * in order. If a turn is not over at once, the line stands still (is stalled) until it is.
+ */
 #pragma once
 
-#include "shards/waiters.h"
+#include "shards/keyed.h"
+#include "shards/waiter.h"
 
-/* gf_wait_is_ours - the partition is this core's, be it on loan or not. */
-bool gf_wait_is_ours(const struct gf_worker *worker, uint32_t partition);
+struct gf_wait_line {
+    struct gf_keyed keyed; /* first                                                   */
+    uint16_t partition;
+    _Atomic bool filled;           /* the key may hold a value that was not served at once    */
+    bool swapped;                  /* SWAPDB changed it; other cores may not have swapped yet */
+    uint32_t round;                /* one more with each change                               */
+    uint32_t round_fertile;        /* of the last change that may have brought a value        */
+    uint32_t round_served;         /* when `next` began at the front                          */
+    uint32_t behind;               /* places that get a turn when the key is missing, too     */
+    uint32_t needs_key;            /* ... and so do the places of such waiters                */
+    struct gf_link ready_link;     /* gf_waiting.ready, or gf_partition.waited_ready; or free */
+    struct gf_link *next;          /* while it is ready: the place to look at next; or NULL   */
+    struct gf_wait_place *stalled; /* whose turn is not over; or NULL                         */
+    struct gf_list places;         /* gf_wait_place.link, oldest first; never empty           */
+};
 
-/* gf_wait_line_find - the line at a key, if its partition is here; or NULL. gf_wait_line_add - a
- * new one, empty: count it when somebody is in it. */
-struct gf_wait_line *gf_wait_line_find(const struct gf_worker *worker, uint32_t db,
-                                       struct gf_bytes key);
-struct gf_wait_line *gf_wait_line_add(struct gf_worker *worker, uint32_t db, struct gf_bytes key);
-void gf_wait_line_free_if_empty(struct gf_worker *worker, struct gf_wait_line *line);
+/* All of these but the last are called by the core that has the partition now. */
 
-/* gf_wait_line_make_ready - it is looked at when the command that runs now is over; or, of a
- * partition on loan, when that is back. */
-void gf_wait_line_make_ready(struct gf_worker *worker, struct gf_wait_line *line);
+/* gf_wait_place_value - what the key holds; or NULL. */
+const struct gf_object *gf_wait_place_value(const struct gf_worker *worker,
+                                            const struct gf_wait_place *place);
 
-/* gf_waiting_add_ready - of this core. */
-static inline void gf_waiting_add_ready(struct gf_waiting *waiting, struct gf_link *ready)
-{
-    gf_list_push_back(&waiting->ready, ready);
-    waiting->due = true;
-}
+/* gf_wait_place_is_served_by - there is a value, of the type that the waiter wants. */
+bool gf_wait_place_is_served_by(const struct gf_wait_place *place, const struct gf_object *value);
 
-/* gf_wait_lines_count - lines came or went in a partition. */
-void gf_wait_lines_count(struct gf_worker *worker, struct gf_partition *partition);
-void gf_wait_lines_init(struct gf_worker *worker);
+/* gf_wait_line_is_busy - others in line at this key have not had their turn yet. */
+bool gf_wait_line_is_busy(const struct gf_worker *worker, const struct gf_wait_place *place);
 
-/* gf_waiter_end - on the core that runs it: it ends so, at once or when its partitions are free. */
-void gf_waiter_end(struct gf_worker *worker, struct gf_waiter *waiter, enum gf_wait_end end);
+/* gf_wait_line_join - line up. A place that is in line stays where it is, and its turn is over.
+ *
+ * behind     it has not taken the value that is there, and gets a turn in any case
+ */
+void gf_wait_line_join(struct gf_worker *worker, struct gf_wait_place *place, bool behind);
 
-/* gf_waiter_woken - at home of a spread one: a key of it changed. */
-void gf_waiter_woken(struct gf_worker *worker, struct gf_waiter *waiter);
+/* gf_wait_line_leave - fine for a place that is not in line. */
+void gf_wait_line_leave(struct gf_worker *worker, struct gf_wait_place *place);
 
-/* gf_wake_answered - the request of a waiter is answered: tell its home, which may be here. */
-void gf_wake_answered(struct gf_worker *worker, struct gf_request *request);
-
-/* gf_wake_changed - tell the home of a spread waiter. */
-void gf_wake_changed(struct gf_worker *worker, struct gf_wait_entry *entry);
+/* gf_wait_line_leave_soon - on the partition's own core: now, or when the partition is back. */
+void gf_wait_line_leave_soon(struct gf_worker *worker, struct gf_wait_place *place);

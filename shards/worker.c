@@ -33,16 +33,10 @@ static void receive_one(struct gf_worker *worker, struct gf_message *message);
 /* What is said of requests that wait for keys, and messages that wait for anything. */
 static void receive_of_waiting(struct gf_worker *worker, struct gf_message *message, bool home)
 {
-    if (message->kind == GF_MESSAGE_PARKED)
-        gf_waiters_parked(worker, (struct gf_request *)message);
-    else if (message->kind == GF_MESSAGE_WAKE && home)
-        gf_wake_home(worker, (struct gf_wake *)message);
-    else if (message->kind == GF_MESSAGE_WAKE)
-        gf_wake_arrive(worker, (struct gf_wake *)message);
-    else if (message->kind == GF_MESSAGE_CANCEL && home)
-        gf_cancel_home(worker, (struct gf_cancel *)message);
-    else if (message->kind == GF_MESSAGE_CANCEL)
-        gf_cancel_arrive(worker, (struct gf_cancel *)message);
+    if (message->kind == GF_MESSAGE_WAIT && home)
+        gf_wait_step_home(worker, message);
+    else if (message->kind == GF_MESSAGE_WAIT)
+        gf_wait_step_arrive(worker, message);
     else if (message->kind == GF_MESSAGE_STAY && home)
         gf_stay_home(worker, (struct gf_stay *)message);
     else if (message->kind == GF_MESSAGE_STAY)
@@ -102,9 +96,7 @@ static void receive_one(struct gf_worker *worker, struct gf_message *message)
         else
             gf_publish_leg_arrive(worker, (struct gf_publish_leg *)message);
         return;
-    case GF_MESSAGE_PARKED:
-    case GF_MESSAGE_WAKE:
-    case GF_MESSAGE_CANCEL:
+    case GF_MESSAGE_WAIT:
     case GF_MESSAGE_STAYS:
     case GF_MESSAGE_STAY:
         receive_of_waiting(worker, message, home);
@@ -289,9 +281,9 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_notify_init(worker);
     gf_tracking_init(worker);
     gf_watch_init(worker);
-    gf_waiters_init(worker);
     gf_slicing_init(worker);
     worker_take_partitions(worker);
+    gf_waiters_init(worker);
     gf_maxmemory_init(worker);
     worker->background = gf_background_create(worker);
     gf_worker_apply_settings(worker);

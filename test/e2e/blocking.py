@@ -54,6 +54,48 @@ class Blocking(ServerCase):
         self.assertEqual(client.call("BLPOP", *KEYS, "0"), array(bulk(KEYS[2]), bulk("two")))
         self.assertEqual(client.call("BRPOP", *KEYS, "0"), array(bulk(KEYS[5]), bulk("five")))
 
+    def test_pops_moves_and_readers_share_hot_keys(self):
+        """Every way to wait at once, beside transactions and long commands."""
+        count, taken, stop = 600, [], threading.Event()
+        self.client.call("CONFIG", "SET", "command-slice-elements", "2")
+        self.addCleanup(self.client.call, "CONFIG", "SET", "command-slice-elements", "0")
+        streams = [f"stream:{i}" for i in range(4)]
+        for stream in streams:
+            self.client.call("XGROUP", "CREATE", stream, "g", "$", "MKSTREAM")
+
+        def jobs_in(reply):
+            if isinstance(reply.value, (list, tuple)):
+                return [job for part in reply.value for job in jobs_in(part)]
+            is_job = reply.kind == "$" and (reply.value or b"").startswith(b"job")
+            return [reply.value] if is_job or reply.is_error() else []
+
+        def repeat(client, words):
+            while not stop.is_set():
+                reply = client.call(*words)
+                if words[0] not in ("BLMOVE", "SORT"):
+                    taken.extend(jobs_in(reply))
+
+        group = ("XREADGROUP", "GROUP", "g", "c", "BLOCK", "3", "STREAMS")
+        commands = [("BLPOP", *KEYS, "0.001"), ("BRPOP", *KEYS[::-1], "0.02"),
+                    ("BLPOP", KEYS[0], KEYS[0], "0.002"), ("SORT", KEYS[1], "ALPHA"),
+                    ("BLMPOP", "0.005", "8", *KEYS, "LEFT", "COUNT", "9"),
+                    (*group, *streams, *">>>>"), (*group, streams[0], ">")]
+        commands += [("BLMOVE", KEYS[i], KEYS[i + 1], "LEFT", "LEFT", "0.003") for i in range(4)]
+        threads = [threading.Thread(target=repeat, args=(self.connect(), words))
+                   for words in commands * 2]
+        for thread in threads:
+            thread.start()
+            self.addCleanup(thread.join)
+        self.addCleanup(stop.set)
+        for i in range(0, count, 4):
+            gives = [("RPUSH", KEYS[i % 7], f"job{i}", f"job{i + 1}"),
+                     ("RPUSH", KEYS[i % 5], f"job{i + 2}"),
+                     ("XADD", streams[i % 3], "*", "f", f"job{i + 3}")]
+            for words in [("MULTI",), *gives, ("EXEC",)] if i % 8 else gives:
+                self.client.call(*words)
+        self.assertTrue(eventually(lambda: len(taken) >= count))
+        self.assertCountEqual(taken, [b"job%d" % i for i in range(count)])
+
     def test_timeouts(self):
         client = self.connect()
         for keys in (KEYS[:1], KEYS[1:2], KEYS):

@@ -639,3 +639,57 @@ Test(slice_spread, who_waits_for_its_keys_keeps_nobody_from_others, .timeout = 6
     }
     teardown();
 }
+
+/* ---- blocking commands beside a long one ----------------------------------------------------- */
+
+Test(slice, a_blocking_command_that_waits_for_it_locks_no_other_key)
+{
+    static const char *const commands[] = {"BLPOP a copy 0", "XREAD BLOCK 0 STREAMS a copy $ $"};
+    struct node_client waiter;
+
+    set_make("big");
+    node_client_open(&waiter, &node, 0);
+    for (uint32_t i = 0; i < GF_COUNT(commands); i++) {
+        copy_begin("big", "copy");
+        node_client_format(&waiter, "%s\r\n", commands[i]);
+        node_turn_all(&node, 2);
+        node_client_send(&other, "LLEN a\r\n");
+        node_client_expect(&other, ":0\r\n");
+        cr_assert(is_suspended());
+        node_client_expect(
+            &waiter, "-WRONGTYPE Operation against a key holding the wrong kind of value\r\n");
+        node_client_send(&client, "DEL copy\r\n");
+        node_client_expect(&client, ":1\r\n:1\r\n");
+    }
+    node_client_close(&waiter);
+}
+
+Test(slice, a_pop_times_out_while_its_key_is_being_made)
+{
+    set_make("big");
+    copy_begin("big", "copy");
+    node_client_send(&other, "BLPOP a copy b 0.01\r\n");
+    node_turn_all(&node, 2);
+    usleep(20000);
+    node_client_expect(&other, "*-1\r\n");
+    cr_assert(is_suspended());
+    node_client_expect(&client, ":1\r\n");
+}
+
+Test(slice, a_pop_that_it_held_back_takes_nothing_for_a_client_that_has_left)
+{
+    struct node_client waiter;
+
+    for (unsigned i = 0; i < MEMBERS; i++) {
+        node_client_format(&other, "ZADD queue %u member:%u\r\n", i, i);
+        node_client_expect(&other, ":1\r\n");
+    }
+    node_client_open(&waiter, &node, 0);
+    copy_begin("queue", "copy");
+    node_client_send(&waiter, "BZPOPMIN queue 0\r\n");
+    node_turn_all(&node, 2);
+    node_client_close(&waiter);
+    cr_assert(is_suspended());
+    node_client_send(&other, "ZCARD queue\r\n");
+    node_client_expect(&other, ":999\r\n");
+}

@@ -164,7 +164,7 @@ Test(tracking, who_is_about_to_wait_is_told_at_once)
     node_client_format(&writer, "SET %s 1\r\n", near);
     for (int i = 0; i < 4; i++)
         node_turn(&node, 0);
-    cr_assert(tracker.conn->blocking && !tracker.conn->blocked);
+    cr_assert(tracker.conn->waiter && !tracker.conn->blocked);
     node_client_expect(&writer, "+OK\r\n");
     expect_invalidation(&tracker, near);
     node_client_close(&tracker);

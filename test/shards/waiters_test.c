@@ -178,59 +178,127 @@ Test(waiters, that_are_gone_are_passed_over)
     clients_close();
 }
 
-/* It has been answered, and its partitions go back: then its client goes, or is unblocked. */
+static void turn(uint16_t core)
+{
+    for (uint32_t i = 0; i < 4; i++)
+        node_turn(&node, core);
+}
+
+static void expect_now(struct node_client *client, const char *answer)
+{
+    node_client_read(client);
+    cr_assert_str_eq(client->in, answer);
+    node_client_expect(client, answer);
+}
+
+/* Another core has served it, and home has not heard yet: then its client goes, or is unblocked. */
 Test(waiters, that_are_gone_while_their_answer_is_under_way_lose_nothing_else)
 {
-    struct gf_conn *conn;
-    unsigned long long id;
-
     clients_open();
     for (uint32_t k = 0; k < 2; k++) {
-        conn = clients[0].conn;
-        id = conn->session.id;
         node_client_format(&clients[0], "BZPOPMIN %s %s 0\r\n", near, far);
         expect_blocked(1);
-        node_client_format(&giver, "ZADD %s 1 a 1 b\r\n", near);
-        for (uint32_t turn = 0; conn->blocking && conn->blocking->waiter; turn++) {
-            cr_assert_lt(turn, 200);
-            node_turn(&node, (uint16_t)(turn % 2));
-        }
-        cr_assert(conn->blocked, "the answer is not under way");
+        node_client_format(&clients[3], "ZADD %s 1 a 1 b\r\n", far);
+        turn(1);
+        (void)node_enter(&node, 0);
         if (k == 0)
-            node_client_close(&clients[0]);
+            cr_assert(!gf_waiters_unblock(clients[0].conn, GF_WAIT_UNBLOCKED));
         else
-            node_client_format(&giver, "CLIENT UNBLOCK %llu ERROR\r\n", id);
-        node_client_expect(&giver, k == 0 ? ":2\r\n" : ":2\r\n:0\r\n");
+            gf_conn_close(clients[0].conn, false);
         expect_blocked(0);
-        say("PING", "+PONG\r\n");
-        wait_for(&clients[1], near, 0);
-        expect_popped(&clients[1], near, "b");
         if (k == 0)
-            node_client_open(&clients[0], &node, 0);
+            expect_popped(&clients[0], far, "a");
+        wait_for(&clients[1], far, 0);
+        expect_popped(&clients[1], far, "b");
     }
-    expect_popped(&clients[0], near, "a");
     clients_close();
 }
 
-/* Somebody of two cores stands in front and has not been run; who comes then has never waited for
- * anything: his request is as it was made. */
-Test(waiters, that_must_not_pass_a_line_that_stands_still_stand_behind_it)
+/* A hot queue must not wait for the cores of the other keys. */
+Test(waiters, of_keys_on_several_cores_are_served_by_one_of_them_alone)
+{
+    char both[40];
+
+    clients_open();
+    snprintf(both, sizeof(both), "%s %s", near, far);
+    wait_for(&clients[0], both, 1);
+    wait_for(&clients[2], both, 2);
+    node_client_format(&clients[1], "ZADD %s 1 a 1 b\r\nZCARD %s\r\n", far, far);
+    turn(1);
+    expect_now(&clients[1], ":2\r\n:0\r\n");
+    expect_popped(&clients[0], far, "a");
+    expect_popped(&clients[2], far, "b");
+    clients_close();
+}
+
+/* A move to another core is first in line at `far`, and that core has not turned yet. */
+static void stall_far(const char *elements)
+{
+    node_client_format(&clients[0], "BLMOVE %s %s LEFT LEFT 0\r\n", far, near);
+    expect_blocked(1);
+    node_client_format(&clients[3], "RPUSH %s %s\r\n", far, elements);
+    turn(1);
+}
+
+Test(waiters, that_come_to_a_line_that_stands_still_stand_behind_it)
 {
     clients_open();
-    node_client_format(&clients[0], "BZPOPMIN %s %s 0\r\n", near, far);
+    stall_far("a");
+    node_client_format(&clients[1], "BLMOVE %s %s LEFT LEFT 0\r\n", far, far);
+    turn(1);
+    node_client_expect(&clients[0], "$1\r\na\r\n");
     expect_blocked(1);
-    node_client_format(&clients[3], "ZADD %s 1 a 1 b\r\n", far);
-    for (uint32_t i = 0; node_worker(&node, 1)->waiting.stalled == 0; i++) {
-        cr_assert_lt(i, 10);
-        node_turn(&node, 1);
+    node_client_format(&clients[3], "RPUSH %s b\r\n", far);
+    node_client_expect(&clients[1], "$1\r\nb\r\n");
+    clients_close();
+}
+
+/* Null would be wrong: the list has had elements all along. */
+Test(waiters, stand_behind_others_no_longer_than_their_timeout)
+{
+    clients_open();
+    stall_far("a b");
+    node_client_format(&clients[1], "BLMOVE %s %s RIGHT RIGHT 0.01\r\n", far, far);
+    turn(1);
+    usleep(20000);
+    turn(1);
+    expect_now(&clients[1], "$1\r\nb\r\n");
+    node_client_expect(&clients[0], "$1\r\na\r\n");
+    clients_close();
+}
+
+/* The other core is busy: it never turns. */
+Test(waiters, end_without_the_cores_of_their_keys)
+{
+    clients_open();
+    node_client_format(&clients[0], "BLPOP %s %s 0\r\n", near, far);
+    node_client_format(&clients[2], "XREAD BLOCK 0 STREAMS %s $\r\n", far);
+    expect_blocked(2);
+    for (uint32_t i = 0; i <= 2; i += 2) {
+        (void)node_enter(&node, 0);
+        cr_assert(gf_waiters_unblock(clients[i].conn, GF_WAIT_OVER));
+        turn(0);
+        expect_now(&clients[i], "*-1\r\n");
     }
-    node_client_format(&clients[1], "BZPOPMIN %s 0\r\n", far);
-    for (uint32_t i = 0; i < 3; i++)
-        node_turn(&node, 1);
-    cr_assert(!gf_list_empty(&node_worker(&node, 1)->waiting.postponed));
-    node_client_expect(&clients[3], ":2\r\n");
-    expect_popped(&clients[0], far, "a");
-    expect_popped(&clients[1], far, "b");
+    clients_close();
+}
+
+Test(waiters, time_out_with_null_when_their_key_has_got_another_type)
+{
+    static const char *const commands[] = {
+        "BLPOP k 0",    "BLMOVE k d LEFT LEFT 0", "BLMPOP 0 2 k d LEFT",
+        "BZPOPMIN k 0", "BZMPOP 0 1 k MIN",       "XREAD BLOCK 0 STREAMS k $",
+    };
+
+    clients_open();
+    for (uint32_t i = 0; i < GF_COUNT(commands); i++) {
+        node_client_format(&clients[0], "%s\r\n", commands[i]);
+        expect_blocked(1);
+        node_client_format(&giver, "SET k v\r\nCLIENT UNBLOCK %llu TIMEOUT\r\n",
+                           (unsigned long long)clients[0].conn->session.id);
+        node_client_expect(&clients[0], "*-1\r\n");
+        say("DEL k", "+OK\r\n:1\r\n:1\r\n");
+    }
     clients_close();
 }
 

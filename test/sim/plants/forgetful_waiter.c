@@ -1,15 +1,14 @@
-/* A planted fault: a key that changes while a command over several cores is being run again for it
- * is not looked at afterwards. In the place of shards/waiters.c. */
-#define gf_waiter_woken waiter_woken_honest
-#include "shards/waiters.c"
-#undef gf_waiter_woken
+/* A planted fault: lines that became ready while their partition was on loan are not served when it
+ * is back. In the place of shards/wait_line.c. */
+#define gf_waiters_returned waiters_returned_honest
+#include "shards/wait_line.c"
+#undef gf_waiters_returned
 
-void gf_waiter_woken(struct gf_worker *worker, struct gf_waiter *waiter);
+void gf_waiters_returned(struct gf_worker *worker, struct gf_partition *partition);
 
-void gf_waiter_woken(struct gf_worker *worker, struct gf_waiter *waiter)
+void gf_waiters_returned(struct gf_worker *worker, struct gf_partition *partition)
 {
-    if (waiter->request && waiter->trying)
-        waiter->wakes++;
-    else
-        waiter_woken_honest(worker, waiter);
+    while (gf_list_pop_front(&partition->waited_ready))
+        continue;
+    waiters_returned_honest(worker, partition);
 }
