@@ -43,6 +43,7 @@ set(GF_USES_protocol core)
 set(GF_USES_raft     core)
 set(GF_USES_modules  core protocol)
 set(GF_USES_shards   core protocol raft modules)
+set(GF_FOLDERS_WITH_ROOMS modules shards)
 
 # gf_library(<folder> <sources...>) - one static library per top-level folder.
 # Its headers are reachable only through a private include root that contains
@@ -80,11 +81,17 @@ set(GF_MODULE_HEADERS
   core/alloc.h core/assert.h core/buf.h core/bytes.h core/error.h core/hash.h core/pace.h
   core/random.h
   protocol/args.h protocol/messages.def protocol/messages.h protocol/reply.h
-  modules/dump.h modules/exec.h modules/expire.h modules/keyspace.h modules/lookups.h
-  modules/module.h modules/object.h modules/place.h modules/table.h
+  modules/exec.h modules/module.h modules/keys/expire.h
+  modules/keyspace/dump.h modules/keyspace/keyspace.h modules/keyspace/lookups.h
+  modules/keyspace/object.h modules/keyspace/place.h modules/keyspace/table.h
 )
+# Installed paths name no room, so that a header can move without breaking anybody's module.
 foreach(header IN LISTS GF_MODULE_HEADERS)
-  get_filename_component(folder ${header} DIRECTORY)
-  install(FILES ${header} DESTINATION include/gofish/${folder} COMPONENT headers)
+  string(REGEX REPLACE "/.*/" "/" installed ${header})
+  file(READ ${header} text)
+  string(REGEX REPLACE "modules/[a-z]+/" "modules/" text "${text}")
+  file(CONFIGURE OUTPUT include/gofish/${installed} CONTENT "@text@" @ONLY)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${header})
 endforeach()
+install(DIRECTORY ${CMAKE_BINARY_DIR}/include/gofish DESTINATION include COMPONENT headers)
 install(TARGETS gofish rdb_import rdb_export inspect RUNTIME DESTINATION bin COMPONENT program)

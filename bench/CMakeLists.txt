@@ -2,6 +2,9 @@
 # are sources that all of a folder's need.
 function(gf_bench folder)
   file(GLOB sources CONFIGURE_DEPENDS ${folder}/*_bench.c)
+  if(folder IN_LIST GF_FOLDERS_WITH_ROOMS)
+    file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${folder}/*_bench.c)
+  endif()
   if(NOT sources)
     return()
   endif()

@@ -1,27 +1,136 @@
 gf_library(modules
-  exec.c registry.c registry_change.c registry_check.c
-  registry_rename.c category.c
-  command.c command_info.c command_docs.c command_help.c
-  access.c block.c column.c dump.c evict.c heap.c keyspace.c object.c packed.c purge.c
-  table.c table_size.c table_walk.c walk.c
-  order.c order_inner.c order_leaf.c
-  dict.c dict_expire.c dict_grow.c dict_store.c dict_walk.c
-  strings.c strings_type.c strings_many.c strings_range.c strings_number.c strings_lcs.c
-  ints.c
-  sets.c sets_value.c sets_member.c sets_random.c sets_combine.c sets_store.c
-  hashes.c hashes_all.c hashes_columns.c hashes_ex.c hashes_expire.c hashes_field.c hashes_form.c
-  hashes_packed.c
-  id_tree.c id_tree_remove.c stream.c stream_block.c stream_value.c stream_group.c stream_save.c
-  streams.c streams_args.c streams_write.c streams_range.c streams_read.c streams_groups.c
-  streams_pending.c streams_claim.c streams_info.c
-  rows.c sort.c sort_items.c sort_pattern.c
-  generic.c rename.c expire.c scan.c database.c object_command.c debug_keys.c
-  alphabet.c run.c run_shape.c deque.c deque_middle.c deque_seal.c timeout.c
-  lists.c lists_ends.c lists_form.c lists_middle.c lists_move.c lists_range.c lists_wait.c
-  payload.c dump_command.c rdb_dump.c rdb_restore.c stream_rdb.c
-  zsets.c zsets_type.c zsets_value.c zsets_big.c zsets_walk.c zsets_bounds.c
-  zsets_store.c zsets_range.c zsets_rank.c zsets_pop.c zsets_random.c zsets_combine.c zsets_operation.c
-  hll.c hyperloglog.c
-  bits.c bitmaps.c bitmaps_range.c bitmaps_op.c bitmaps_field.c
-  geohash.c geo.c geo_search.c geo_query.c
+  exec.c
+  registry.c
+  registry_change.c
+  registry_check.c
+  registry_rename.c
+
+  command/category.c
+  command/command.c
+  command/command_docs.c
+  command/command_help.c
+  command/command_info.c
+
+  keys/database.c
+  keys/debug_keys.c
+  keys/dump_command.c
+  keys/expire.c
+  keys/generic.c
+  keys/object_command.c
+  keys/rdb_dump.c
+  keys/rdb_restore.c
+  keys/rename.c
+  keys/scan.c
+  keys/sort.c
+  keys/sort_items.c
+  keys/sort_pattern.c
+
+  geo/geo.c
+  geo/geo_query.c
+  geo/geo_search.c
+  geo/geohash.c
+
+  streams/id_tree.c
+  streams/id_tree_remove.c
+  streams/stream.c
+  streams/stream_block.c
+  streams/stream_group.c
+  streams/stream_rdb.c
+  streams/stream_save.c
+  streams/stream_value.c
+  streams/streams.c
+  streams/streams_args.c
+  streams/streams_claim.c
+  streams/streams_groups.c
+  streams/streams_info.c
+  streams/streams_pending.c
+  streams/streams_range.c
+  streams/streams_read.c
+  streams/streams_write.c
+
+  zsets/order.c
+  zsets/order_inner.c
+  zsets/order_leaf.c
+  zsets/zsets.c
+  zsets/zsets_big.c
+  zsets/zsets_bounds.c
+  zsets/zsets_combine.c
+  zsets/zsets_operation.c
+  zsets/zsets_pop.c
+  zsets/zsets_random.c
+  zsets/zsets_range.c
+  zsets/zsets_rank.c
+  zsets/zsets_store.c
+  zsets/zsets_type.c
+  zsets/zsets_value.c
+  zsets/zsets_walk.c
+
+  sets/sets.c
+  sets/sets_combine.c
+  sets/sets_member.c
+  sets/sets_random.c
+  sets/sets_store.c
+  sets/sets_value.c
+
+  lists/alphabet.c
+  lists/deque.c
+  lists/deque_middle.c
+  lists/deque_seal.c
+  lists/lists.c
+  lists/lists_ends.c
+  lists/lists_form.c
+  lists/lists_middle.c
+  lists/lists_move.c
+  lists/lists_range.c
+  lists/lists_wait.c
+  lists/run.c
+  lists/run_shape.c
+
+  hashes/hashes.c
+  hashes/hashes_all.c
+  hashes/hashes_columns.c
+  hashes/hashes_ex.c
+  hashes/hashes_expire.c
+  hashes/hashes_field.c
+  hashes/hashes_form.c
+  hashes/hashes_packed.c
+
+  strings/bitmaps.c
+  strings/bitmaps_field.c
+  strings/bitmaps_op.c
+  strings/bitmaps_range.c
+  strings/bits.c
+  strings/hll.c
+  strings/hyperloglog.c
+  strings/strings.c
+  strings/strings_lcs.c
+  strings/strings_many.c
+  strings/strings_number.c
+  strings/strings_range.c
+  strings/strings_type.c
+
+  keyspace/access.c
+  keyspace/dump.c
+  keyspace/evict.c
+  keyspace/heap.c
+  keyspace/keyspace.c
+  keyspace/object.c
+  keyspace/payload.c
+  keyspace/purge.c
+  keyspace/table.c
+  keyspace/table_size.c
+  keyspace/table_walk.c
+  keyspace/timeout.c
+  keyspace/walk.c
+
+  shapes/block.c
+  shapes/column.c
+  shapes/dict.c
+  shapes/dict_expire.c
+  shapes/dict_grow.c
+  shapes/dict_store.c
+  shapes/dict_walk.c
+  shapes/ints.c
+  shapes/packed.c
+  shapes/rows.c
 )

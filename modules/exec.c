@@ -2,7 +2,7 @@
  * that are rarely needed. */
 #include "modules/exec.h"
 
-#include "modules/place.h"
+#include "modules/keyspace/place.h"
 
 #define BLOCK_STEPS 64u /* of a value whose length is in blocks */
 

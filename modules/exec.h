@@ -98,7 +98,7 @@ struct gf_exec {
     const struct gf_limits *limits;     /* options that commands obey */
     const struct gf_registry *registry; /* every command's row, for COMMAND */
     struct gf_lookups *lookups;         /* counts what is found and what is not; or NULL */
-    struct gf_scan_trip *trip;          /* SCAN over several cores (modules/scan.h); or NULL */
+    struct gf_scan_trip *trip;          /* SCAN over several cores (modules/keys/scan.h); or NULL */
     struct gf_events *events;           /* who listens to changes */
     struct gf_wait *wait;               /* a blocking command may wait; NULL: it may not (EXEC) */
     struct gf_pace pace;                /* zero: it runs in one go */

@@ -230,7 +230,7 @@ struct gf_type {
     /* A hash that does not depend on how the value is stored; NULL: of its bytes as they are. */
     uint64_t (*digest)(const struct gf_object *object, uint64_t seed);
     /* Every type: write the value so that `load` makes one that holds the same and from then on
-     * behaves the same, to the order in which it iterates (modules/dump.h). */
+     * behaves the same, to the order in which it iterates (modules/keyspace/dump.h). */
     void (*save)(const struct gf_object *object, struct gf_saver *saver);
     /* Make a value as gf_keyspace_take gives it. False when the bytes are not what a save wrote, or
      * there is no memory: any bytes may come, from anybody. */

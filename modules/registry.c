@@ -14,7 +14,7 @@
 #include "core/assert.h"
 #include "core/error.h"
 #include "core/random.h"
-#include "modules/object.h"
+#include "modules/keyspace/object.h"
 #include "modules/registry_check.h"
 #include "modules/registry_parts.h"
 

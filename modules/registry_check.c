@@ -5,7 +5,7 @@
 
 #include "core/assert.h"
 #include "core/error.h"
-#include "modules/object.h"
+#include "modules/keyspace/object.h"
 #include "modules/registry.h"
 
 static const char *const groups[] = {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "core/assert.h"
-#include "modules/object.h"
+#include "modules/keyspace/object.h"
 #include "modules/registry.h"
 #include "modules/registry_check.h"
 

@@ -12,7 +12,7 @@
 #include "core/log.h"
 #include "core/thread.h"
 #include "shards/build.h"
-#include "shards/plugin.h"
+#include "shards/map/plugin.h"
 #include "shards/server.h"
 
 #define MISTAKES_SIZE 32768 /* some 200 wrong options */

@@ -10,11 +10,11 @@
 #include "core/hash.h"
 #include "core/log.h"
 #include "core/thread.h"
-#include "shards/cluster.h"
-#include "shards/footprint.h"
-#include "shards/listener.h"
+#include "shards/clients/listener.h"
+#include "shards/clients/ports.h"
+#include "shards/map/cluster.h"
+#include "shards/memory/footprint.h"
 #include "shards/modules.h"
-#include "shards/ports.h"
 #include "shards/shutdown.h"
 
 #define PORT_TRIES 20u /* while it is in use: a second in all */

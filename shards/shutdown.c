@@ -8,8 +8,8 @@
 #include "core/daemon.h"
 #include "core/log.h"
 #include "core/thread.h"
-#include "shards/conn.h"
-#include "shards/listener.h"
+#include "shards/clients/conn.h"
+#include "shards/clients/listener.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

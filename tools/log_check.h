@@ -10,7 +10,7 @@
 
 #include "core/driver.h"
 #include "raft/recover.h"
-#include "shards/entry.h"
+#include "shards/log/entry.h"
 
 struct gf_group;
 

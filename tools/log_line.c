@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "core/assert.h"
-#include "modules/payload.h"
+#include "modules/keyspace/payload.h"
 #include "raft/group.h"
 #include "tools/print.h"
 

@@ -4,7 +4,7 @@
 #include <stdint.h>
 
 #include "raft/record.h"
-#include "shards/entry.h"
+#include "shards/log/entry.h"
 
 struct gf_type;
 

@@ -12,10 +12,10 @@
 
 #include "core/assert.h"
 #include "core/error.h"
-#include "modules/command.h"
+#include "modules/command/command.h"
 #include "modules/registry.h"
 #include "shards/modules.h"
-#include "shards/settings.h"
+#include "shards/settings/settings.h"
 
 #define GROUPS_MAX 32
 #define COMMANDS_MAX 1024

@@ -1,8 +1,8 @@
 /* Writes all databases of a running go-fish to an RDB file, which Redis 7.0 and later load.
  *
- * Keys come from SCAN, which gives each of go-fish's keys once (modules/scan.h). A value is read by
- * DUMP, and again when its type or expiry has changed around that command. So every key is as
- * it was at one moment, but not all at the same one: what is written meanwhile is in the file or
+ * Keys come from SCAN, which gives each of go-fish's keys once (modules/keys/scan.h). A value is
+ * read by DUMP, and again when its type or expiry has changed around that command. So every key is
+ * as it was at one moment, but not all at the same one: what is written meanwhile is in the file or
  * not. A transaction would do, too, but a server that is full takes none.
  */
 #include <inttypes.h>
@@ -118,7 +118,7 @@ static void value_copy(struct export *export, struct gf_bytes key, struct gf_rdb
     if (reader->version > export->version)
         gf_rdb_fail(&reader->cursor, "it is of a later version than the file");
     if (gf_rdb_value_kind(reader) ==
-        GF_RDB_KIND_STREAM) { /* more may follow: modules/stream_rdb.h */
+        GF_RDB_KIND_STREAM) { /* more may follow: modules/streams/stream_rdb.h */
         gf_rdb_stream_read(reader, &(struct gf_rdb_stream_visitor){0}, NULL);
         end = reader->cursor.at;
     }

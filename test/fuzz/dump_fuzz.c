@@ -11,7 +11,7 @@
 
 #include "core/assert.h"
 #include "core/error.h"
-#include "modules/payload.h"
+#include "modules/keyspace/payload.h"
 #include "protocol/rdb/format.h"
 #include "support/exec_fixture.h"
 #include "support/exec_reload.h"

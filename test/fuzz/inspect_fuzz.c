@@ -17,7 +17,7 @@
 #define SET "\5\3\3SET\1k\1v"
 #define JOINT "\10abcdefgh" /* its number */
 
-/* See shards/entry.h. */
+/* See shards/log/entry.h. */
 const struct gf_bytes fuzz_seeds[] = {
     GF_BYTES("\1" TIME "\2\1\4abcdefgh" SET),
     GF_BYTES("\1" TIME "\6\0\1k\3\0vv" /* a value */ "\7\5\1k\3\1vv"),

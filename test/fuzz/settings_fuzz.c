@@ -12,7 +12,7 @@
 #include "core/assert.h"
 #include "core/driver.h"
 #include "core/error.h"
-#include "shards/settings.h"
+#include "shards/settings/settings.h"
 
 #define INPUT_MAX 4096
 #define WORDS_MAX 64

@@ -1,4 +1,4 @@
 # The example under the tree's own warnings; test/e2e/plugins.py builds it as others would.
 add_library(tally MODULE tally.c)
 set_target_properties(tally PROPERTIES PREFIX "")
-target_include_directories(tally PRIVATE ${CMAKE_SOURCE_DIR})
+target_include_directories(tally PRIVATE ${CMAKE_BINARY_DIR}/include/gofish)

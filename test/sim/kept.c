@@ -7,7 +7,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/hash.h"
-#include "modules/strings.h"
+#include "modules/strings/strings.h"
 #include "sim/clock.h"
 #include "sim/fill.h"
 #include "sim/model_step.h"

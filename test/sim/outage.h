@@ -14,7 +14,7 @@
  */
 #pragma once
 
-#include "shards/settings.h"
+#include "shards/settings/settings.h"
 #include "sim/node.h"
 #include "sim/workload.h"
 

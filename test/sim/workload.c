@@ -7,7 +7,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "raft/gather.h"
-#include "shards/background.h"
+#include "shards/memory/background.h"
 #include "sim/fill.h"
 #include "sim/kept.h"
 #include "sim/kind.h"

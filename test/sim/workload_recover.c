@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "core/alloc.h"
-#include "modules/strings.h"
+#include "modules/strings/strings.h"
 #include "sim/workload_shared.h"
 
 /* The number at the start of a string; 0: there is none. */

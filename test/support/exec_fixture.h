@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 #include "core/buf.h"
-#include "modules/keyspace.h"
+#include "modules/keyspace/keyspace.h"
 #include "modules/module.h"
 #include "modules/registry.h"
 

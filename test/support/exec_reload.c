@@ -8,7 +8,7 @@
 #include "core/assert.h"
 #include "core/error.h"
 #include "core/random.h"
-#include "modules/payload.h"
+#include "modules/keyspace/payload.h"
 #include "protocol/rdb/payload.h"
 #include "support/exec_words.h"
 

@@ -1,12 +1,13 @@
 /* A planted fault: CLIENT LIST and KILL do not wait for connections that are between two cores. In
- * the place of shards/ask.c, and of shards/handover.c: connections move sooner, so that many do. */
-#include "shards/handover.h"
+ * the place of shards/commands/ask.c, and of shards/requests/handover.c: connections move sooner,
+ * so that many do. */
+#include "shards/requests/handover.h"
 #undef GF_HANDOVER_AFTER
 #define GF_HANDOVER_AFTER 1
-#include "shards/handover.c"
+#include "shards/requests/handover.c"
 
 #define gf_ask_create ask_create_honest
-#include "shards/ask.c"
+#include "shards/commands/ask.c"
 #undef gf_ask_create
 
 struct gf_ask *gf_ask_create(struct gf_exec *x, const struct gf_ask_kind *kind);

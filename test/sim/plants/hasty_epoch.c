@@ -1,6 +1,7 @@
-/* A planted fault: an epoch is said to be safe while it lasts. In the place of shards/epoch.c. */
+/* A planted fault: an epoch is said to be safe while it lasts. In the place of
+ * shards/log/epoch.c. */
 #define gf_epoch_tie epoch_tie_honest
-#include "shards/epoch.c"
+#include "shards/log/epoch.c"
 #undef gf_epoch_tie
 
 uint64_t gf_epoch_tie(struct gf_worker *worker);

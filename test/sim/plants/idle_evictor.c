@@ -1,6 +1,6 @@
-/* A planted fault: nothing is evicted. In the place of modules/evict.c. */
+/* A planted fault: nothing is evicted. In the place of modules/keyspace/evict.c. */
 #define gf_evictor_run evictor_run_honest
-#include "modules/evict.c"
+#include "modules/keyspace/evict.c"
 #undef gf_evictor_run
 
 size_t gf_evictor_run(struct gf_evictor *evictor, const struct gf_evict_source *source,

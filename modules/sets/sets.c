@@ -1,0 +1,96 @@
+/* Sets: the type. */
+#include "modules/sets/sets.h"
+
+#include "core/alloc.h"
+#include "core/hash.h"
+
+static const char *set_encoding_name(const struct gf_object *object)
+{
+    switch ((enum gf_set_encoding)gf_object_encoding(object)) {
+    case GF_SET_INTS:
+        return "intset";
+    case GF_SET_PACKED:
+        return "listpack";
+    case GF_SET_TABLE:
+        return "hashtable";
+    }
+    gf_panic(__FILE__, __LINE__, "a set has one of its encodings");
+}
+
+static void set_free(void *value)
+{
+    gf_dict_deinit(value);
+    gf_free(GF_MEMORY_DATA, value);
+}
+
+static bool set_free_slice(void *value, uint64_t budget)
+{
+    if (!gf_dict_free_slice(value, budget))
+        return false;
+    set_free(value);
+    return true;
+}
+
+static void *set_copy(const void *value, struct gf_pace *pace)
+{
+    struct gf_dict *copy = gf_alloc(GF_MEMORY_DATA, sizeof(*copy));
+
+    if (gf_dict_copy(copy, value, pace))
+        return copy;
+    gf_free(GF_MEMORY_DATA, copy);
+    return NULL;
+}
+
+static size_t set_memory(const void *value, uint64_t samples, struct gf_pace *pace)
+{
+    return gf_alloc_size(value) + gf_dict_memory(value, samples, pace);
+}
+
+static uint64_t set_length(const void *value)
+{
+    return gf_dict_count(value);
+}
+
+static const void *set_prefetch(const void *value, struct gf_bytes element, uint32_t step,
+                                const void *at)
+{
+    return gf_dict_prefetch(value, element, step, at);
+}
+
+/* Does not depend on the order: a sum. */
+static uint64_t set_digest(const struct gf_object *object, uint64_t seed)
+{
+    char text[GF_PACKED_TEXT_MAX];
+    struct gf_packed_view member;
+    struct gf_set_walk walk;
+    uint64_t sum = 0;
+
+    gf_set_walk_init(&walk, object);
+    while (gf_set_walk_next(&walk, &member)) {
+        struct gf_bytes bytes = gf_packed_text(&member, text);
+
+        sum += gf_hash64(bytes.data, bytes.size, seed);
+    }
+    return sum;
+}
+
+static const struct gf_type set_type = {
+    .name = "set",
+    .id = GF_TYPE_SET,
+    .encoding_name = set_encoding_name,
+    .free = set_free,
+    .free_slice = set_free_slice,
+    .copy = set_copy,
+    .memory = set_memory,
+    .length = set_length,
+    .prefetch = set_prefetch,
+    .digest = set_digest,
+    .save = gf_set_save,
+    .load = gf_set_load,
+};
+
+const struct gf_module gf_sets_module = {
+    .abi = GF_MODULE_ABI,
+    .name = "sets",
+    .type = &set_type,
+};

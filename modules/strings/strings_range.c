@@ -1,0 +1,211 @@
+/* Parts of a string: APPEND, GETRANGE, SETRANGE. */
+#include "core/alloc.h"
+#include "modules/strings/strings.h"
+
+/* size_is_allowed - `size` and `more` bytes together; otherwise the error is answered. */
+static bool size_is_allowed(struct gf_exec *x, uint64_t size, uint64_t more)
+{
+    uint64_t total;
+
+    if (!__builtin_add_overflow(size, more, &total) && total <= x->limits->bulk_size_max)
+        return true;
+    gf_reply_error(x->reply, GF_MSG_STRING_TOO_LONG);
+    return false;
+}
+
+char *gf_string_make_raw(struct gf_exec *x, struct gf_bytes key, struct gf_object *object,
+                         size_t size)
+{
+    bool made = object == NULL;
+    char text[GF_I64_TEXT_MAX];
+    char *data;
+
+    if (object == NULL || gf_object_encoding(object) == GF_STRING_INT) {
+        /* A number is no text yet: its digits become the value first. */
+        struct gf_value value = {
+            .type = GF_TYPE_STRING,
+            .encoding = GF_STRING_RAW,
+            .bytes = object ? gf_string_bytes(object, text) : GF_BYTES(""),
+        };
+
+        object = gf_keyspace_put(x->keyspace, x->key_hash, key, &value, made ? 0 : GF_KEEP_EXPIRE,
+                                 x->now_ms);
+    }
+    if (object != NULL &&
+        gf_keyspace_resize(x->keyspace, x->key_hash, object, size, GF_STRING_RAW, &data) != NULL) {
+        x->changed = true; /* its form, at least: clients see the same, and the log has to say it */
+        return data;
+    }
+    if (made && object != NULL)
+        gf_keyspace_remove(x->keyspace, x->key_hash, object);
+    gf_reply_error(x->reply, GF_MSG_OOM);
+    return NULL;
+}
+
+static void append(struct gf_exec *x)
+{
+    struct gf_bytes key = gf_args_next(x->args);
+    struct gf_bytes more = gf_args_next(x->args);
+    char text[GF_I64_TEXT_MAX];
+    struct gf_object *object;
+    size_t size = 0;
+
+    if (gf_string_is_long(x, more.size) || !gf_string_find(x, key, &object))
+        return;
+    if (object == NULL) {
+        if (!gf_string_put(x, key, more, 0))
+            return;
+        gf_exec_changed(x, x->db, key, GF_EVENT_STRING, "append");
+        gf_reply_int(x->reply, (int64_t)more.size);
+        return;
+    }
+    size = gf_string_bytes(object, text).size;
+    if (!size_is_allowed(x, size, more.size))
+        return;
+
+    char *data = gf_string_make_raw(x, key, object, size + more.size);
+    if (data == NULL)
+        return;
+    gf_pace_copy(&x->pace, data + size, more);
+    gf_exec_changed(x, x->db, key, GF_EVENT_STRING, "append");
+    gf_reply_int(x->reply, (int64_t)(size + more.size));
+}
+
+/* range_cut - bytes start .. end of `bytes`, both included; negative ones count from its end. */
+static struct gf_bytes range_cut(struct gf_bytes bytes, int64_t start, int64_t end)
+{
+    int64_t size = (int64_t)bytes.size;
+
+    if (start < 0 && end < 0 && start > end)
+        return GF_BYTES("");
+    if (start < 0)
+        start = start + size > 0 ? start + size : 0;
+    if (end < 0)
+        end = end + size > 0 ? end + size : 0;
+    if (end >= size)
+        end = size - 1;
+    if (start > end)
+        return GF_BYTES("");
+    return (struct gf_bytes){.data = bytes.data + start, .size = (size_t)(end - start + 1)};
+}
+
+static void getrange(struct gf_exec *x)
+{
+    struct gf_bytes key = gf_args_next(x->args);
+    int64_t start = gf_args_next_i64(x->args);
+    int64_t end = gf_args_next_i64(x->args);
+    struct gf_bytes bytes = GF_BYTES("");
+    char text[GF_I64_TEXT_MAX];
+    struct gf_object *object;
+
+    if (!gf_args_finish(x->args, x->reply) || !gf_string_find(x, key, &object))
+        return;
+    if (object != NULL)
+        bytes = range_cut(gf_string_bytes(object, text), start, end);
+    gf_string_answer_long(x, bytes);
+}
+
+/* A new string, with zeroes in front of `part`: the key is there when all of it is. */
+static bool range_make(struct gf_exec *x, struct gf_bytes key, size_t offset, struct gf_bytes part)
+{
+    struct gf_value value = {.type = GF_TYPE_STRING, .encoding = GF_STRING_RAW};
+    char *block = gf_alloc_zero_try(GF_MEMORY_DATA, offset + part.size);
+
+    if (block != NULL) {
+        gf_pace_copy(&x->pace, block + offset, part);
+        value.bytes = (struct gf_bytes){.data = block, .size = offset + part.size};
+        if (gf_keyspace_give(x->keyspace, x->key_hash, key, &value, 0, x->now_ms) != NULL)
+            return true;
+        gf_free(GF_MEMORY_DATA, block);
+    }
+    gf_reply_error(x->reply, GF_MSG_OOM);
+    return false;
+}
+
+static void setrange(struct gf_exec *x)
+{
+    struct gf_bytes key = gf_args_next(x->args);
+    int64_t offset = gf_args_next_range(x->args, 0, INT64_MAX, GF_MSG_OFFSET_OUT_OF_RANGE);
+    struct gf_bytes part = gf_args_next(x->args);
+    char text[GF_I64_TEXT_MAX];
+    struct gf_object *object;
+    size_t size = 0;
+
+    if (!gf_args_finish(x->args, x->reply) || gf_string_is_long(x, part.size) ||
+        !gf_string_find(x, key, &object))
+        return;
+    if (object != NULL)
+        size = gf_string_bytes(object, text).size;
+    if (part.size == 0) {
+        gf_reply_int(x->reply, (int64_t)size);
+        return;
+    }
+    if (!size_is_allowed(x, (uint64_t)offset, part.size))
+        return;
+
+    if (size < (size_t)offset + part.size)
+        size = (size_t)offset + part.size;
+    if (object == NULL) {
+        if (!range_make(x, key, (size_t)offset, part))
+            return;
+    } else {
+        char *data = gf_string_make_raw(x, key, object, size);
+
+        if (data == NULL)
+            return;
+        gf_pace_copy(&x->pace, data + offset, part);
+    }
+    gf_exec_changed(x, x->db, key, GF_EVENT_STRING, "setrange");
+    gf_reply_int(x->reply, (int64_t)size);
+}
+
+/* clang-format off */
+
+static const struct gf_command commands[] = {
+    {
+        .name = "APPEND", .run = append, .arity = 3,
+        .flags = GF_WRITE | GF_GROWS | GF_FAST | GF_SLICED,
+        .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_RW | GF_KEY_INSERT,
+        .since = "2.0.0", .group = "string", .complexity = "O(1) for each byte added, on average",
+        .summary = "Adds bytes to the end of a value.",
+        GF_ARGS({.name = "key", .type = GF_ARG_KEY}, {.name = "value", .type = GF_ARG_STRING}),
+    },
+    {
+        .name = "GETRANGE", .run = getrange, .flags = GF_READ | GF_SLICED, .arity = 4,
+        .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_RO | GF_KEY_ACCESS,
+        .since = "2.4.0", .group = "string", .complexity = "O(N) in the size of the answer",
+        .summary = "A part of a value, given by its first and last byte.",
+        GF_ARGS({.name = "key", .type = GF_ARG_KEY},
+                {.name = "start", .type = GF_ARG_INTEGER},
+                {.name = "end", .type = GF_ARG_INTEGER}),
+    },
+    {
+        .name = "SUBSTR", .run = getrange, .flags = GF_READ | GF_SLICED, .arity = 4,
+        .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_RO | GF_KEY_ACCESS,
+        .deprecated_since = "2.0.0", .replaced_by = "`GETRANGE`",
+        .since = "1.0.0", .group = "string", .complexity = "O(N) in the size of the answer",
+        .summary = "An older name of GETRANGE.",
+        GF_ARGS({.name = "key", .type = GF_ARG_KEY},
+                {.name = "start", .type = GF_ARG_INTEGER},
+                {.name = "end", .type = GF_ARG_INTEGER}),
+    },
+    {
+        .name = "SETRANGE", .run = setrange, .arity = 4,
+        .flags = GF_WRITE | GF_GROWS | GF_SLICED,
+        .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_RW | GF_KEY_UPDATE,
+        .since = "2.2.0", .group = "string", .complexity = "O(N) in the size of the new part",
+        .summary = "Overwrites a part of a value; what was missing before it becomes zero bytes.",
+        GF_ARGS({.name = "key", .type = GF_ARG_KEY},
+                {.name = "offset", .type = GF_ARG_INTEGER},
+                {.name = "value", .type = GF_ARG_STRING}),
+    },
+};
+
+/* clang-format on */
+
+const struct gf_module gf_string_range_module = {
+    .abi = GF_MODULE_ABI,
+    .name = "strings_range",
+    .commands = commands,
+    .commands_count = GF_COUNT(commands),
+};

@@ -1,0 +1,234 @@
+/* Listening sockets of one core. See listener.h. */
+#include "shards/clients/listener.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "core/alloc.h"
+#include "core/core.h"
+#include "core/log.h"
+#include "shards/clients/auth.h"
+#include "shards/clients/conn.h"
+#include "shards/clients/conn_log.h"
+#include "shards/clients/ports.h"
+#include "shards/figures/stats.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+enum listener_kind { LISTENER_MAIN_PORT, LISTENER_CORE_PORT, LISTENER_UNIX };
+
+struct listener {
+    struct gf_link link; /* in gf_listeners.open, until it begins to close */
+    struct gf_worker *worker;
+    struct gf_accept_op accept;
+    struct gf_op closed;
+    int handle;
+    enum listener_kind kind;
+};
+
+static uint32_t clients_of_node(const struct gf_server *server)
+{
+    uint32_t sum = 0;
+
+    for (uint16_t core = 0; core < server->cores_count; core++)
+        sum += atomic_load_explicit(&server->workers[core].conns_count, memory_order_relaxed);
+    return sum;
+}
+
+uint64_t gf_listener_clients_max(const struct gf_worker *worker)
+{
+    uint64_t files = worker->server->clients_max;
+    uint64_t wanted = worker->settings.maxclients;
+
+    return files != 0 && files < wanted ? files : wanted;
+}
+
+/* It is told why, and closed. */
+static void conn_refuse(struct gf_conn *conn, enum gf_message_id why, const char *reason)
+{
+    gf_conn_log(conn, GF_INCIDENT_REFUSED, "refused: %s", reason);
+    conn->worker->counters.connections_rejected++;
+    gf_reply_error(&conn->reply, why);
+    gf_reply_end(&conn->reply);
+    conn->reply.failed = false;
+    gf_stats_count_error(conn->worker, why);
+    gf_conn_close(conn, true);
+}
+
+static void listener_accept_done(struct gf_op *op, int result)
+{
+    struct gf_accept_op *accept = gf_container(op, struct gf_accept_op, op);
+    struct listener *listener = gf_container(accept, struct listener, accept);
+    struct gf_worker *worker = listener->worker;
+    struct gf_session session = {0};
+    struct gf_conn *conn;
+
+    if (result < 0) {
+        if (result != GF_ECANCELED)
+            gf_incident_log(worker, GF_INCIDENT_REFUSED, "accepting a connection: %s",
+                            gf_error_text(result));
+        return;
+    }
+    session.id =
+        atomic_fetch_add_explicit(&worker->server->next_client, 1, memory_order_relaxed) + 1;
+    session.resp = 2;
+    session.authenticated = !gf_auth_needed(worker);
+    session.created_ms = gf_conn_turn_ms(worker);
+    session.active_ms = session.created_ms;
+    session.on_core_port = listener->kind == LISTENER_CORE_PORT;
+    session.on_unix_socket = listener->kind == LISTENER_UNIX;
+    worker->counters.connections_received++;
+    conn = gf_conn_open(worker, result, &session);
+    if (clients_of_node(worker->server) > gf_listener_clients_max(worker))
+        conn_refuse(conn, GF_MSG_MAX_CLIENTS, "maxclients is reached");
+    else if (worker->settings.protected_mode && session.authenticated && !gf_auth_is_local(conn))
+        conn_refuse(conn, GF_MSG_PROTECTED, "protected-mode admits only local clients");
+    else
+        gf_conn_log(conn, GF_INCIDENT_CONNECTION, "connected");
+    if (session.on_unix_socket)
+        worker->listeners.spread(conn);
+}
+
+static void listener_add(struct gf_worker *worker, int handle, enum listener_kind kind)
+{
+    struct gf_driver *driver = worker->core->driver;
+    struct listener *listener = gf_alloc(GF_MEMORY_OTHER, sizeof(*listener));
+
+    *listener = (struct listener){.worker = worker, .handle = handle, .kind = kind};
+    listener->accept.op.done = listener_accept_done;
+    gf_list_push_back(&worker->listeners.open, &listener->link);
+    if (worker->listeners.accepting)
+        driver->ops->accept_start(driver, handle, &listener->accept);
+}
+
+static void listeners_add(struct gf_worker *worker, const struct gf_ports *ports)
+{
+    for (uint32_t i = 0; i < ports->count; i++)
+        listener_add(worker, ports->items[i].handle,
+                     ports->items[i].is_core_port ? LISTENER_CORE_PORT : LISTENER_MAIN_PORT);
+}
+
+/* `visit` may close the listener. */
+static void listeners_each(struct gf_worker *worker,
+                           void (*visit)(struct listener *listener, struct gf_driver *driver))
+{
+    struct gf_link *link = gf_list_peek_front(&worker->listeners.open);
+
+    while (link) {
+        struct listener *listener = gf_container(link, struct listener, link);
+
+        link = gf_list_next(&worker->listeners.open, link);
+        visit(listener, worker->core->driver);
+    }
+}
+
+static int listen_on_unix_socket(struct gf_worker *worker, char *ret_why, size_t why_size)
+{
+    struct gf_driver *driver = worker->core->driver;
+    uint32_t octal = (uint32_t)worker->settings.unixsocketperm;
+    struct gf_unix_socket file = {
+        .path = worker->settings.unixsocket,
+        .group = worker->settings.unixsocketgroup,
+        .mode = (octal / 100) << 6 | (octal / 10 % 10) << 3 | octal % 10,
+    };
+    int handle =
+        driver->ops->listen_unix ? driver->ops->listen_unix(driver, &file) : GF_EUNSUPPORTED;
+
+    if (handle < 0) {
+        snprintf(ret_why, why_size, "cannot listen on unixsocket %s: %s", file.path,
+                 handle == GF_EINVAL ? "the path is too long, or unixsocketgroup is unknown"
+                                     : gf_error_text(handle));
+        return handle;
+    }
+    listener_add(worker, handle, LISTENER_UNIX);
+    gf_log_line(GF_LOG_NOTICE, "listening on unixsocket %s", file.path);
+    return GF_OK;
+}
+
+void gf_listeners_init(struct gf_worker *worker, void (*spread)(struct gf_conn *conn))
+{
+    worker->listeners = (struct gf_listeners){.spread = spread};
+    gf_list_init(&worker->listeners.open);
+}
+
+int gf_listeners_start(struct gf_worker *worker, char *ret_why, size_t why_size)
+{
+    struct gf_ports ports;
+    int error = gf_ports_open(worker, &ports, ret_why, why_size);
+
+    listeners_add(worker, &ports);
+    if (error == GF_OK && worker->core->id == 0 && worker->settings.unixsocket[0])
+        error = listen_on_unix_socket(worker, ret_why, why_size);
+    return error;
+}
+
+static void listener_accept(struct listener *listener, struct gf_driver *driver)
+{
+    driver->ops->accept_start(driver, listener->handle, &listener->accept);
+}
+
+void gf_listeners_accept(struct gf_worker *worker)
+{
+    if (!worker->listeners.accepting)
+        listeners_each(worker, listener_accept);
+    worker->listeners.accepting = true;
+}
+
+static void listener_set_keepalive(struct listener *listener, struct gf_driver *driver)
+{
+    if (listener->kind != LISTENER_UNIX && driver->ops->listen_keepalive)
+        driver->ops->listen_keepalive(driver, listener->handle,
+                                      (uint32_t)listener->worker->settings.tcp_keepalive);
+}
+
+void gf_listeners_apply_settings(struct gf_worker *worker)
+{
+    listeners_each(worker, listener_set_keepalive);
+}
+
+/* ---- closing ------------------------------------------------------------------------------- */
+
+static void listener_close_done(struct gf_op *op, int result)
+{
+    struct listener *listener = gf_container(op, struct listener, closed);
+
+    (void)result; /* the handle is gone either way */
+    listener->worker->listeners.closing_count--;
+    gf_free(GF_MEMORY_OTHER, listener);
+}
+
+static void listener_close(struct listener *listener, struct gf_driver *driver)
+{
+    if (listener->kind == LISTENER_UNIX) /* if the file stays, the next start replaces it */
+        (void)driver->ops->file_remove(driver, listener->worker->settings.unixsocket);
+    gf_list_remove(&listener->link);
+    listener->worker->listeners.closing_count++;
+    listener->closed.done = listener_close_done;
+    driver->ops->close(driver, listener->handle, false, &listener->closed);
+}
+
+static void listener_close_if_tcp(struct listener *listener, struct gf_driver *driver)
+{
+    if (listener->kind != LISTENER_UNIX)
+        listener_close(listener, driver);
+}
+
+void gf_listeners_replace(struct gf_worker *worker, const struct gf_ports *ports)
+{
+    listeners_each(worker, listener_close_if_tcp);
+    if (worker->listeners.stopping)
+        gf_ports_close(ports, worker->core->driver);
+    else
+        listeners_add(worker, ports);
+}
+
+void gf_listeners_stop(struct gf_worker *worker)
+{
+    worker->listeners.stopping = true;
+    listeners_each(worker, listener_close);
+}
+
+bool gf_listeners_stopped(const struct gf_worker *worker)
+{
+    return gf_list_empty(&worker->listeners.open) && worker->listeners.closing_count == 0;
+}

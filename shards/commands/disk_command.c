@@ -1,0 +1,247 @@
+/* Commands about what is on the disk: LASTSAVE SAVE BGSAVE BGREWRITEAOF WAIT WAITAOF.
+ *
+ * Redis's words for a log that is always written: SAVE answers when everything that clients were
+ * told is on the disk; BGSAVE and BGREWRITEAOF write the log anew (compact.h).
+ */
+#include "core/assert.h"
+#include "core/core.h"
+#include "shards/clients/conn.h"
+#include "shards/commands/ask.h"
+#include "shards/requests/session.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+/* Whether there is a log; if not, that is answered. */
+static bool has_log(struct gf_exec *x)
+{
+    if (gf_session_of(x)->worker->durable.journal)
+        return true;
+    gf_reply_error(x->reply, GF_MSG_NOTHING_ON_DISK);
+    return false;
+}
+
+static void last_save(struct gf_exec *x)
+{
+    const struct gf_server *server = gf_session_of(x)->worker->server;
+
+    gf_reply_int(x->reply, (int64_t)(atomic_load(&server->saved_ms) / 1000));
+}
+
+/* ---- SAVE ---------------------------------------------------------------------------------- */
+
+static void save_on_core(struct gf_worker *worker, struct gf_ask *ask)
+{
+    (void)ask;
+    gf_stats_saved(worker);
+}
+
+static void save_answer(struct gf_ask *ask, struct gf_reply *reply)
+{
+    gf_durable_saved(ask->worker);
+    gf_reply_ok(reply);
+}
+
+static const struct gf_ask_kind save_kind = {
+    .size = sizeof(struct gf_ask), .settled = true, .on_core = save_on_core, .answer = save_answer};
+
+static void save(struct gf_exec *x)
+{
+    if (has_log(x))
+        gf_ask_start(gf_ask_create(x, &save_kind));
+}
+
+/* ---- BGSAVE, BGREWRITEAOF ------------------------------------------------------------------ */
+
+static void compact_on_core(struct gf_worker *worker, struct gf_ask *ask)
+{
+    (void)ask;
+    gf_compact_now(worker);
+}
+
+static void save_started(struct gf_ask *ask, struct gf_reply *reply)
+{
+    (void)ask;
+    gf_reply_status(reply, (struct gf_bytes)GF_BYTES("Background saving started"));
+}
+
+static void rewrite_started(struct gf_ask *ask, struct gf_reply *reply)
+{
+    (void)ask;
+    gf_reply_status(reply,
+                    (struct gf_bytes)GF_BYTES("Background append only file rewriting started"));
+}
+
+static const struct gf_ask_kind save_in_background = {
+    .size = sizeof(struct gf_ask), .on_core = compact_on_core, .answer = save_started};
+static const struct gf_ask_kind rewrite_in_background = {
+    .size = sizeof(struct gf_ask), .on_core = compact_on_core, .answer = rewrite_started};
+
+/* One that runs already is enough, for SCHEDULE as well. */
+static void background_save(struct gf_exec *x)
+{
+    gf_args_skip_if(x->args, "SCHEDULE");
+    if (gf_args_finish(x->args, x->reply) && has_log(x))
+        gf_ask_start(gf_ask_create(x, &save_in_background));
+}
+
+static void background_rewrite(struct gf_exec *x)
+{
+    if (has_log(x))
+        gf_ask_start(gf_ask_create(x, &rewrite_in_background));
+}
+
+/* ---- WAIT, WAITAOF ------------------------------------------------------------------------- */
+
+/* The next word as milliseconds; 0 = for ever. */
+static int64_t read_timeout(struct gf_args *args)
+{
+    int64_t timeout_ms = 0;
+
+    if (!gf_bytes_parse_i64(gf_args_next(args), &timeout_ms))
+        gf_args_fail(args, GF_MSG_TIMEOUT_INTEGER);
+    else if (timeout_ms < 0)
+        gf_args_fail(args, GF_MSG_TIMEOUT_NEGATIVE);
+    return timeout_ms;
+}
+
+/* Without replicas there is nothing to wait for. */
+static void wait_replicas(struct gf_exec *x)
+{
+    (void)gf_args_next_i64(x->args);
+    (void)read_timeout(x->args);
+    if (gf_args_finish(x->args, x->reply))
+        gf_reply_int(x->reply, 0);
+}
+
+static void disks_reply(struct gf_reply *reply, int64_t local)
+{
+    gf_reply_array(reply, 2);
+    gf_reply_int(reply, local);
+    gf_reply_int(reply, 0);
+}
+
+static void ignore(struct gf_worker *worker, struct gf_ask *ask)
+{
+    (void)worker;
+    (void)ask;
+}
+
+struct wait_ask {
+    struct gf_ask ask; /* first */
+    struct gf_timer timer;
+};
+
+static void wait_over(struct gf_timer *timer)
+{
+    gf_ask_answer(&gf_container(timer, struct wait_ask, timer)->ask);
+}
+
+static void wait_answer(struct gf_ask *ask, struct gf_reply *reply)
+{
+    disks_reply(reply, !ask->ahead);
+}
+
+static void wait_deinit(struct gf_ask *ask)
+{
+    gf_timer_stop(ask->worker->core, &gf_container(ask, struct wait_ask, ask)->timer);
+}
+
+static const struct gf_ask_kind wait_kind = {.size = sizeof(struct wait_ask),
+                                             .settled = true,
+                                             .on_core = ignore,
+                                             .answer = wait_answer,
+                                             .deinit = wait_deinit};
+
+/* Who waits for no disk is told in a moment whether it has everything already. */
+static void wait_start(struct gf_exec *x, bool needs_disk, int64_t timeout_ms)
+{
+    struct gf_ask *ask = gf_ask_create(x, &wait_kind);
+    struct wait_ask *wait = gf_container(ask, struct wait_ask, ask);
+
+    if (!needs_disk)
+        timeout_ms = 1;
+    wait->timer.fired = wait_over;
+    if (timeout_ms > 0 && timeout_ms < GF_TIMER_MAX_MS)
+        gf_timer_start(ask->worker->core, &wait->timer, (uint64_t)timeout_ms * 1000000u);
+    gf_ask_start(ask);
+}
+
+static void wait_disks(struct gf_exec *x)
+{
+    bool log = gf_session_of(x)->worker->durable.journal != NULL;
+    int64_t local = gf_args_next_range(x->args, 0, 1, GF_MSG_OUT_OF_RANGE);
+    int64_t timeout_ms;
+
+    (void)gf_args_next_range(x->args, 0, INT64_MAX, GF_MSG_MUST_BE_POSITIVE);
+    timeout_ms = read_timeout(x->args);
+    if (!gf_args_finish(x->args, x->reply))
+        return;
+    if (local > 0 && !log)
+        gf_reply_error(x->reply, GF_MSG_NO_APPEND_ONLY_FILE);
+    else if (log && !gf_session_of(x)->queued)
+        wait_start(x, local > 0, timeout_ms);
+    else
+        disks_reply(x->reply, 0);
+}
+
+static const struct gf_history background_save_history[] = {
+    {.since = "3.2.2", .what = "SCHEDULE."},
+};
+
+/* clang-format off */
+#define SAVE_FLAGS (GF_HOME | GF_ADMIN | GF_NOSCRIPT | GF_NO_ASYNC_LOADING)
+
+static const struct gf_command commands[] = {
+    {
+        .name = "LASTSAVE", .run = last_save, .arity = 1,
+        .flags = GF_HOME | GF_LOADING_OK | GF_STALE_OK | GF_FAST | GF_DANGEROUS,
+        .since = "1.0.0", .group = "server", .complexity = "O(1)", .categories = "@admin",
+        .summary = "When SAVE or BGSAVE was done last, in Unix time; the start, if never.",
+        .tips = "nondeterministic_output",
+    },
+    {
+        .name = "SAVE", .run = save, .arity = 1, .flags = SAVE_FLAGS | GF_NO_MULTI,
+        .since = "1.0.0", .group = "server", .complexity = "O(1)",
+        .summary = "Answers when everything written until then is on the disk.",
+    },
+    {
+        .name = "BGSAVE", .run = background_save, .arity = -1, .flags = SAVE_FLAGS,
+        .since = "1.0.0", .group = "server", .complexity = "O(1); O(N) in the background",
+        .summary = "Writes the log anew, without what is out of date.",
+        .history = background_save_history, .history_count = GF_COUNT(background_save_history),
+        GF_ARGS({.name = "schedule", .type = GF_ARG_TOKEN, .token = "SCHEDULE",
+                 .flags = GF_ARG_OPTIONAL, .since = "3.2.2"}),
+    },
+    {
+        .name = "BGREWRITEAOF", .run = background_rewrite, .arity = 1, .flags = SAVE_FLAGS,
+        .since = "1.0.0", .group = "server", .complexity = "O(1); O(N) in the background",
+        .summary = "Writes the log anew, without what is out of date.",
+    },
+    {
+        .name = "WAIT", .run = wait_replicas, .arity = 3, .flags = GF_NOSCRIPT,
+        .since = "3.0.0", .group = "generic", .complexity = "O(1)",
+        .categories = "@connection|-@keyspace",
+        .summary = "How many replicas have the connection's writes: none, at once.",
+        .tips = "request_policy:all_shards|response_policy:agg_min",
+        GF_ARGS({.name = "numreplicas", .type = GF_ARG_INTEGER},
+                {.name = "timeout", .type = GF_ARG_INTEGER}),
+    },
+    {
+        .name = "WAITAOF", .run = wait_disks, .arity = 4, .flags = GF_HOME | GF_NOSCRIPT,
+        .since = "7.2.0", .group = "generic", .complexity = "O(1)",
+        .categories = "@connection|-@keyspace",
+        .summary = "Waits until this disk has the connection's writes; there are no replicas.",
+        .tips = "request_policy:all_shards|response_policy:agg_min",
+        GF_ARGS({.name = "numlocal", .type = GF_ARG_INTEGER},
+                {.name = "numreplicas", .type = GF_ARG_INTEGER},
+                {.name = "timeout", .type = GF_ARG_INTEGER}),
+    },
+};
+/* clang-format on */
+
+const struct gf_module gf_disk_module = {
+    .abi = GF_MODULE_ABI,
+    .name = "disk",
+    .commands = commands,
+    .commands_count = GF_COUNT(commands),
+};

@@ -1,0 +1,223 @@
+/* INFO's sections about the process: server, clients, persistence, replication, cpu, cluster,
+ * modules. */
+#include <string.h>
+
+#include "core/core.h"
+#include "core/daemon.h"
+#include "shards/build.h"
+#include "shards/clients/conn.h"
+#include "shards/clients/listener.h"
+#include "shards/commands/info.h"
+#include "shards/memory/background.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define NS_PER_S 1000000000u
+#define LRU_CLOCK_RANGE (1u << 24) /* seconds after which the clock of Redis wraps */
+#define S_PER_DAY 86400u
+
+static void info_build(const struct gf_build *build, struct gf_buf *text)
+{
+    gf_info_line(text, "redis_git_sha1:%s", build->commit);
+    gf_info_number(text, "redis_git_dirty", build->is_dirty);
+    gf_info_line(text, "redis_build_id:%s", build->id);
+}
+
+static void info_tcp_listener(const struct gf_settings *settings, struct gf_buf *text)
+{
+    const char *at = settings->bind;
+
+    gf_buf_add_text(text, "listener0:name=tcp");
+    while (*(at += strspn(at, " ")) != '\0') {
+        struct gf_bytes address = {.data = at, .size = strcspn(at, " ")};
+
+        gf_buf_add_text(text, ",bind=");
+        gf_buf_add(text, address);
+        at += address.size;
+    }
+    gf_info_line(text, ",port=%u", (unsigned)settings->port);
+}
+
+void gf_info_server(const struct gf_report *report, struct gf_buf *text)
+{
+    const struct gf_server *server = report->worker->server;
+    uint64_t uptime_s = (report->worker->core->now_ns - server->started_ns) / NS_PER_S;
+
+    gf_info_line(text, "redis_version:" GF_REDIS_VERSION);
+    if (server->build)
+        info_build(server->build, text);
+    gf_info_line(text, "server_name:go-fish");
+    gf_info_line(text, "gofish_version:" GOFISH_VERSION);
+    gf_info_line(text, "redis_mode:standalone"); /* as HELLO's mode: several databases work */
+    gf_info_line(text, "os:%s", server->system ? server->system : "");
+    gf_info_number(text, "arch_bits", 8 * sizeof(void *));
+    gf_info_line(text, "monotonic_clock:POSIX clock_gettime");
+    gf_info_line(text, "multiplexing_api:%s", server->driver_name ? server->driver_name : "");
+    gf_info_line(text, "atomicvar_api:c11-builtin");
+    gf_info_line(text, "gcc_version:%s", __VERSION__);
+    gf_info_number(text, "process_id", server->process_id);
+    gf_info_line(text, "process_supervised:%s", gf_daemon_supervisor(server->daemon));
+    gf_info_line(text, "run_id:%s", server->run_id);
+    gf_info_number(text, "tcp_port", report->settings->port);
+    gf_info_number(text, "server_time_usec", report->worker->core->wall_us);
+    gf_info_number(text, "uptime_in_seconds", uptime_s);
+    gf_info_number(text, "uptime_in_days", uptime_s / S_PER_DAY);
+    gf_info_number(text, "hz", NS_PER_S / GF_BACKGROUND_TICK_NS);
+    gf_info_option(report, "configured_hz", "hz", text);
+    gf_info_number(text, "lru_clock", report->now_ms / 1000 % LRU_CLOCK_RANGE);
+    gf_info_line(text, "executable:%s", server->executable ? server->executable : "");
+    gf_info_line(text, "config_file:%s", server->config_path ? server->config_path : "");
+    GF_INFO_ZEROS(text, "io_threads_active");
+    if (report->settings->port != 0)
+        info_tcp_listener(report->settings, text);
+    if (report->settings->unixsocket[0] != '\0')
+        gf_info_line(text, "listener1:name=unix,bind=%s", report->settings->unixsocket);
+    gf_info_number(text, "cores", server->cores_count);
+    gf_info_number(text, "partitions", server->router.partitions_count);
+    gf_info_line(text, "io_driver:%s", server->driver_name ? server->driver_name : "");
+    gf_info_option(report, "durability", "durability", text);
+}
+
+void gf_info_clients(const struct gf_report *report, struct gf_buf *text)
+{
+    gf_info_gauges(report, "clients", text);
+    gf_info_number(text, "maxclients", gf_listener_clients_max(report->worker));
+    GF_INFO_ZEROS(text, "cluster_connections");
+}
+
+/* While logs are read. */
+static void info_loading(const struct gf_report *report, struct gf_buf *text)
+{
+    struct gf_progress_sum sum;
+
+    gf_progress_sum(report->worker, &sum);
+    gf_info_number(text, "loading_start_time", report->worker->server->started_ms / 1000);
+    gf_info_number(text, "loading_total_bytes", sum.total);
+    GF_INFO_ZEROS(text, "loading_rdb_used_mem");
+    gf_info_number(text, "loading_loaded_bytes", sum.read);
+    gf_info_line(text, "loading_loaded_perc:%.2f",
+                 sum.total > 0 ? 100 * (double)sum.read / (double)sum.total : 0.0);
+    gf_info_number(text, "loading_eta_seconds", sum.left_s);
+}
+
+/* For how long the log has been written anew, as BGSAVE and BGREWRITEAOF ask; -1: it is not. */
+static int64_t saving_s(const struct gf_report *report)
+{
+    struct gf_server *server = report->worker->server;
+
+    if (atomic_load(&server->saving) == 0)
+        return -1;
+    return (int64_t)(report->now_ms - atomic_load(&server->saving_ms)) / 1000;
+}
+
+/* Both names that Redis has for each, for the one thing that there is. */
+static void info_saving_times(const struct gf_report *report, struct gf_buf *text)
+{
+    long long last_s = atomic_load(&report->worker->server->saving_took_s);
+    long long current_s = saving_s(report);
+
+    gf_info_line(text, "rdb_last_bgsave_time_sec:%lld", last_s);
+    gf_info_line(text, "rdb_current_bgsave_time_sec:%lld", current_s);
+    gf_info_line(text, "aof_last_rewrite_time_sec:%lld", last_s);
+    gf_info_line(text, "aof_current_rewrite_time_sec:%lld", current_s);
+}
+
+/* Keys that are added during a save may be written, too. */
+static void info_saving_keys(const struct gf_report *report, bool saving, struct gf_buf *text)
+{
+    uint64_t total = saving ? report->sum.save_keys_total : 0;
+    uint64_t written =
+        report->sum.save_keys_written < total ? report->sum.save_keys_written : total;
+
+    gf_info_line(text, "current_fork_perc:%.2f",
+                 100 * gf_report_ratio((int64_t)written, (int64_t)total));
+    gf_info_number(text, "current_save_keys_processed", written);
+    gf_info_number(text, "current_save_keys_total", total);
+}
+
+static void info_log(const struct gf_report *report, struct gf_buf *text)
+{
+    gf_info_gauges(report, "log", text);
+    gf_info_number(text, "aof_delayed_fsync", atomic_load(&report->worker->server->disk_delays));
+    GF_INFO_ZEROS(text, "aof_pending_rewrite");
+}
+
+/* The log in Redis's words: it is an append only file, and saving is to write it anew. */
+void gf_info_persistence(const struct gf_report *report, struct gf_buf *text)
+{
+    struct gf_server *server = report->worker->server;
+    bool log = server->datadir.node != 0;
+    bool loading = gf_loading_is_on(report->worker);
+    uint64_t saving = atomic_load(&server->saving) > 0;
+
+    gf_info_number(text, "loading", loading);
+    GF_INFO_ZEROS(text, "async_loading");
+    gf_info_gauges(report, "persistence", text);
+    gf_info_number(text, "rdb_bgsave_in_progress", saving);
+    gf_info_number(text, "rdb_last_save_time", atomic_load(&server->saved_ms) / 1000);
+    gf_info_number(text, "rdb_saves", atomic_load(&server->saves));
+    gf_info_line(text, "rdb_last_bgsave_status:ok");
+    info_saving_times(report, text);
+    info_saving_keys(report, saving, text);
+    gf_info_number(text, "aof_enabled", log);
+    gf_info_number(text, "aof_rewrite_in_progress", saving);
+    GF_INFO_ZEROS(text, "aof_rewrite_scheduled", "aof_rewrites_consecutive_failures");
+    gf_info_line(text, "aof_last_bgrewrite_status:ok");
+    gf_info_line(text, "aof_last_write_status:%s",
+                 atomic_load(&server->disk[GF_DISK_FULL]) > 0 ? "err" : "ok");
+    if (log)
+        info_log(report, text);
+    /* The server never forks to save. */
+    GF_INFO_ZEROS(text, "current_cow_peak", "current_cow_size", "current_cow_size_age",
+                  "rdb_last_cow_size", "aof_last_cow_size", "module_fork_in_progress",
+                  "module_fork_last_cow_size");
+    if (loading)
+        info_loading(report, text);
+}
+
+void gf_info_replication(const struct gf_report *report, struct gf_buf *text)
+{
+    gf_info_line(text, "role:master");
+    gf_info_number(text, "connected_slaves", 0);
+    gf_info_line(text, "master_failover_state:no-failover");
+    gf_info_line(text, "master_replid:%s", report->worker->server->run_id);
+    gf_info_line(text, "master_replid2:%040d", 0);
+    gf_info_number(text, "master_repl_offset", 0);
+    gf_info_line(text, "second_repl_offset:-1");
+    GF_INFO_ZEROS(text, "repl_backlog_active", "repl_backlog_size",
+                  "repl_backlog_first_byte_offset", "repl_backlog_histlen");
+}
+
+static void info_seconds(struct gf_buf *text, const char *name, uint64_t time_ns)
+{
+    gf_info_line(text, "%s:%.6f", name, (double)time_ns / NS_PER_S);
+}
+
+/* The "main thread" is the busiest core: monitors use it to see how near saturation is. */
+void gf_info_cpu(const struct gf_report *report, struct gf_buf *text)
+{
+    struct gf_driver *driver = report->worker->core->driver;
+
+    info_seconds(text, "used_cpu_sys", driver->ops->cpu_ns(driver, true));
+    info_seconds(text, "used_cpu_user", driver->ops->cpu_ns(driver, false));
+    info_seconds(text, "used_cpu_sys_children", 0);
+    info_seconds(text, "used_cpu_user_children", 0);
+    info_seconds(text, "used_cpu_sys_main_thread", report->sum.thread_system_ns);
+    info_seconds(text, "used_cpu_user_main_thread", report->sum.thread_user_ns);
+}
+
+/* Cluster clients find their cores by CLUSTER SLOTS, however many there are; some of them ask here
+ * first whether they may. */
+void gf_info_cluster(const struct gf_report *report, struct gf_buf *text)
+{
+    gf_info_number(text, "cluster_enabled", report->settings->cluster_enabled);
+}
+
+void gf_info_modules(const struct gf_report *report, struct gf_buf *text)
+{
+    const struct gf_plugin_set *set = report->worker->plugins;
+
+    for (uint32_t i = 0; i < set->count; i++)
+        gf_info_line(text, "module:name=%s,ver=1,api=1,filters=0,usedby=[],using=[],options=[]",
+                     set->plugins[i].module->name);
+}

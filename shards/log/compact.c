@@ -1,0 +1,465 @@
+/* Slices, and rests between them. See compact.h. */
+#include "shards/log/compact.h"
+
+#include "core/alloc.h"
+#include "core/assert.h"
+#include "core/core.h"
+#include "modules/keyspace/cursor.h"
+#include "modules/keyspace/keyspace.h"
+#include "modules/registry.h"
+#include "raft/journal.h"
+#include "shards/log/compact_room.h"
+#include "shards/log/record.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define SLICE_NS 50000u             /* of one turn */
+#define LATE_SLICE_NS 200000u       /* ... when there is no time to lose */
+#define SHARE 4u                    /* one in so many of a core's time, while others use it */
+#define SCAN_KEYS 64u               /* between two looks at the clock */
+#define SCAN_SIZE (32u << 10)       /* ... or so many bytes, and one value: they are compressed */
+#define WAITING_SIZE_MAX (1u << 20) /* bytes for the disk: then the disk's turn comes first */
+#define SIZE_SAMPLES 5u             /* elements that say how large the others are */
+#define EPOCH_LOOK_NS 1000000u      /* between two looks at whether an epoch is safe */
+#define RATIO 1.2                   /* bytes of the log for one of the data, before that is known */
+#define NO_STOP UINT64_MAX          /* a cursor behind all keys */
+
+struct visit {
+    struct gf_worker *worker;
+    uint32_t db;
+    uint64_t end;  /* bytes for the disk: then it is enough */
+    uint64_t stop; /* cursor of the next key that is locked */
+};
+
+static uint64_t cursor_of(const struct gf_worker *worker, const struct gf_object *object)
+{
+    return gf_cursor_of(gf_keyspace_hash(worker->server->hash_seed, gf_object_key(object)));
+}
+
+static bool visit_key(void *context, struct gf_object *object)
+{
+    const struct visit *visit = context;
+    struct gf_worker *worker = visit->worker;
+    const struct gf_type *const *types = gf_registry_types(worker->plugins->registry);
+
+    if (visit->stop != NO_STOP && cursor_of(worker, object) >= visit->stop)
+        return false;
+    worker->compact.data +=
+        gf_type_memory(types[gf_object_type(object)], object, SIZE_SAMPLES, NULL);
+    gf_record_object(worker, worker->compact.partition, visit->db, object);
+    worker->compact.save_keys_written++;
+    return gf_journal_waiting(worker->durable.journal) < visit->end;
+}
+
+static void compact_defer(struct gf_worker *worker)
+{
+    if (!gf_op_is_deferred(&worker->compact.op))
+        gf_core_defer(worker->core, GF_PHASE_WORK, &worker->compact.op);
+}
+
+/* The partition whose beginning is the oldest. */
+static uint16_t partition_next(const struct gf_worker *worker)
+{
+    const uint64_t *marks = worker->compact.marks;
+    uint16_t oldest = worker->owned[0];
+
+    for (uint32_t i = 1; i < worker->owned_count; i++) {
+        if (marks[worker->owned[i]] < marks[oldest])
+            oldest = worker->owned[i];
+    }
+    return oldest;
+}
+
+static void log_rewrite(struct gf_worker *worker, const char *event)
+{
+    gf_incident_log(worker, GF_INCIDENT_REWRITE, "rewrite %s: this core's log has %.1f MiB", event,
+                    (double)gf_journal_size(worker->durable.journal) / (1 << 20));
+}
+
+static void partition_begin(struct gf_worker *worker, uint16_t partition)
+{
+    struct gf_compact *compact = &worker->compact;
+
+    compact->active = true;
+    compact->partition = partition;
+    compact->walk = (struct gf_entry_walk){0};
+    compact->mark = gf_journal_begin_anew(worker->durable.journal, partition);
+    if (gf_compact_partitions_left(worker) == worker->owned_count) {
+        compact->first_mark = compact->mark;
+        gf_compact_measure_begin(worker);
+        log_rewrite(worker, compact->asked ? "begins on request" : "begins");
+    }
+    gf_record_anew(worker, partition);
+}
+
+static void partition_end(struct gf_worker *worker)
+{
+    struct gf_compact *compact = &worker->compact;
+
+    gf_record_written(worker, compact->partition);
+    compact->active = false;
+    compact->marks[compact->partition] = compact->mark;
+    if (++compact->rounds % worker->owned_count != 0)
+        return;
+    compact->keys = compact->written;
+    compact->written = 0;
+}
+
+/* What BGSAVE asked for is on the disk, and no start will read what was before. */
+static void compact_asked(struct gf_worker *worker)
+{
+    struct gf_server *server = worker->server;
+    int64_t took_ms = (int64_t)(gf_core_now_ms(worker->core) - atomic_load(&server->saving_ms));
+
+    worker->compact.asked = false;
+    gf_stats_saved(worker);
+    if (atomic_fetch_sub(&server->saving, 1) > 1)
+        return;
+    atomic_store(&server->saving_took_s, took_ms / 1000);
+    gf_durable_saved(worker);
+}
+
+/* The disk has what was written anew: not before that is what came before it superfluous. */
+static void partitions_release(struct gf_worker *worker)
+{
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        uint16_t partition = worker->owned[i];
+
+        if (worker->compact.marks[partition] != 0)
+            gf_journal_release(worker->durable.journal, partition,
+                               worker->compact.marks[partition]);
+    }
+    gf_journal_trim(worker->durable.journal);
+}
+
+/* The cursor up to which keys may be written now. Sets `claimed` to the key that is in the way; any
+ * key will do to wait for a partition that is away. */
+static uint64_t walk_stop(struct gf_worker *worker)
+{
+    struct gf_compact *compact = &worker->compact;
+    uint16_t partition = compact->partition;
+
+    compact->claimed = compact->walk.cursor << GF_CURSOR_SHIFT;
+    if (gf_locks_is_away(&worker->locks, partition))
+        return compact->walk.cursor;
+    if (!worker->partitions[partition]->databases[compact->walk.db] ||
+        !gf_locks_next_held(&worker->locks, partition, compact->claimed, &compact->claimed))
+        return NO_STOP;
+    return gf_cursor_of(compact->claimed);
+}
+
+/* Some keys of a database more, of those before `stop`, and how far that is. */
+static void keys_write(struct gf_worker *worker, struct gf_keyspace *keyspace,
+                       struct gf_entry_walk *walk, uint64_t stop)
+{
+    const struct gf_journal *journal = worker->durable.journal;
+    uint32_t elements = (uint32_t)worker->settings.command_slice_elements;
+    uint16_t partition = worker->compact.partition;
+    size_t mark = gf_record_mark(worker, partition);
+    uint64_t start = gf_journal_waiting(journal);
+    struct visit visit = {.worker = worker, .db = walk->db, .end = start + SCAN_SIZE, .stop = stop};
+
+    walk->cursor = gf_keyspace_scan_while(keyspace, walk->cursor, elements ? elements : SCAN_KEYS,
+                                          gf_core_now_ms(worker->core), visit_key, &visit);
+    if (stop != NO_STOP && (walk->cursor == 0 || walk->cursor > stop))
+        walk->cursor = stop; /* also when the locked key is not there: it may just have gone */
+    if (worker->settings.log_compression)
+        gf_record_compress(worker, partition, mark);
+    worker->compact.written += gf_journal_waiting(journal) - start;
+}
+
+/* Some keys more. Returns false when there are none left. */
+static bool partition_write(struct gf_worker *worker, uint64_t stop)
+{
+    struct gf_compact *compact = &worker->compact;
+    const struct gf_partition *partition = worker->partitions[compact->partition];
+    struct gf_entry_walk *walk = &compact->walk;
+    struct gf_keyspace *keyspace = partition->databases[walk->db];
+
+    if (keyspace)
+        keys_write(worker, keyspace, walk, stop);
+    if (!keyspace || walk->cursor == 0) /* one that was flushed ends at any cursor */
+        *walk = (struct gf_entry_walk){.db = walk->db + 1};
+    if (walk->db == partition->databases_count)
+        return false;
+    gf_record_walked(worker, compact->partition, walk);
+    return true;
+}
+
+/* What was asked for begins with a file: then nothing that is old shares one with it, and all of
+ * that goes. Returns false: what is old has to be on the disk first. */
+static bool file_begin(struct gf_worker *worker)
+{
+    struct gf_compact *compact = &worker->compact;
+    bool rolls = compact->asked && !gf_compact_is_scarce(worker) &&
+                 gf_compact_partitions_left(worker) == worker->owned_count;
+
+    if (rolls && !compact->rolls) {
+        compact->rolls = true;
+        return false;
+    }
+    if (rolls)
+        gf_journal_roll(worker->durable.journal);
+    compact->rolls = false;
+    return true;
+}
+
+enum step {
+    STEP_GO,      /* there is more                         */
+    STEP_NOTHING, /* it is small enough, or does not fit   */
+    STEP_DISK,    /* the disk has to catch up              */
+    STEP_BEGIN,   /* ... with what is old                  */
+    STEP_END,     /* ... and to have all that was written  */
+    STEP_LOCK,    /* a command has the key that is next    */
+};
+
+static bool round_is_over(const struct gf_worker *worker)
+{
+    return !worker->compact.active && worker->compact.rounds % worker->owned_count == 0;
+}
+
+/* Some file holds nothing that a partition needs, once the disk has what was written. */
+static bool file_can_go(const struct gf_worker *worker)
+{
+    uint64_t oldest = worker->compact.marks[partition_next(worker)];
+
+    return gf_journal_before(worker->durable.journal, oldest) > 0;
+}
+
+static enum step compact_step(struct gf_worker *worker)
+{
+    struct gf_compact *compact = &worker->compact;
+    uint64_t stop;
+
+    if (!gf_compact_may_write(worker))
+        return STEP_NOTHING;
+    if (!compact->active) {
+        if (!file_begin(worker))
+            return STEP_BEGIN;
+        partition_begin(worker, partition_next(worker));
+        compact->wanted -= compact->wanted > 0;
+    }
+    /* One slice for each batch at least: what waits may be that of clients. */
+    if (!compact->has_waited && gf_journal_waiting(worker->durable.journal) > WAITING_SIZE_MAX)
+        return STEP_DISK;
+    stop = walk_stop(worker);
+    if (stop == compact->walk.cursor)
+        return STEP_LOCK;
+    compact->has_waited = false;
+    if (partition_write(worker, stop))
+        return STEP_GO;
+    partition_end(worker);
+    return round_is_over(worker) || file_can_go(worker) ? STEP_END : STEP_GO;
+}
+
+/* What was written anew has what commands over several logs did: it must count before the files go
+ * that could tell it apart. */
+static bool waits_for_epoch(struct gf_worker *worker)
+{
+    struct gf_compact *compact = &worker->compact;
+
+    if (compact->epoch == 0)
+        compact->epoch = gf_epochs_last(worker);
+    if (!gf_epochs_are_safe(worker, compact->epoch) || gf_epochs_need_old_files(worker)) {
+        gf_timer_start(worker->core, &compact->tied, EPOCH_LOOK_NS);
+        return true;
+    }
+    compact->epoch = 0;
+    return false;
+}
+
+static void compact_settled(struct gf_worker *worker, struct gf_settle *settle)
+{
+    struct gf_compact *compact = &worker->compact;
+    const struct gf_journal *journal = worker->durable.journal;
+
+    if (compact->rolls) {
+        compact_defer(worker);
+        return;
+    }
+    if (!compact->active && !compact->released) {
+        uint64_t start = gf_journal_appended(journal);
+
+        if (waits_for_epoch(worker))
+            return;
+        partitions_release(worker);
+        compact->released = true;
+        if (round_is_over(worker)) /* until then, the list behind the last round stays */
+            gf_record_joints(worker, compact->partition);
+        gf_record_safe(worker, compact->partition);
+        gf_record_written(worker, compact->partition); /* said twice: files go with a write */
+        compact->own += gf_journal_appended(journal) - start;
+        settle->position = gf_journal_position(journal);
+        if (gf_durable_wait(worker, settle))
+            return;
+    }
+    if (round_is_over(worker)) {
+        gf_compact_measure_log(worker);
+        log_rewrite(worker, "is done");
+    }
+    if (round_is_over(worker) && compact->asked && compact->wanted == 0)
+        compact_asked(worker);
+    compact->released = false;
+    compact->has_waited = true;
+    compact_defer(worker);
+}
+
+/* Another slice: at once when nobody else has wanted the core meanwhile, or there is no time to
+ * lose. */
+static void compact_go_on(struct gf_worker *worker, bool is_late)
+{
+    struct gf_compact *compact = &worker->compact;
+    uint64_t commands = worker->counters.commands_processed;
+
+    if (commands == compact->commands || is_late)
+        compact_defer(worker);
+    else /* counted from the turn's beginning, as the slice is */
+        gf_timer_start(worker->core, &compact->rest, SHARE * SLICE_NS);
+    compact->commands = commands;
+}
+
+static void compact_granted(struct gf_claim *claim)
+{
+    struct gf_compact *compact = gf_container(claim, struct gf_compact, claim);
+
+    if (compact->active) /* not stopped meanwhile; now, before the next in line has the key */
+        compact->op.done(&compact->op, GF_OK);
+}
+
+static void compact_queue(struct gf_worker *worker)
+{
+    struct gf_compact *compact = &worker->compact;
+    bool is_free;
+
+    compact->claim = (struct gf_claim){
+        .partitions = &compact->partition,
+        .hashes = &compact->claimed,
+        .count = 1,
+        .reads = true,
+        .granted = compact_granted,
+    };
+    is_free = gf_locks_claim(&worker->locks, &compact->claim);
+    GF_ASSERT(!is_free);
+}
+
+static void compact_done(struct gf_op *op, int result)
+{
+    struct gf_compact *compact = gf_container(op, struct gf_compact, op);
+    struct gf_worker *worker = gf_container(compact, struct gf_worker, compact);
+    bool is_late = gf_compact_is_late(worker);
+    uint64_t end_ns = gf_core_clock_ns(worker->core) + (is_late ? LATE_SLICE_NS : SLICE_NS);
+    uint64_t start = gf_journal_appended(worker->durable.journal);
+    enum step step;
+
+    (void)result; /* always GF_OK */
+    do {
+        step = compact_step(worker);
+    } while (step == STEP_GO && worker->settings.command_slice_elements == 0 &&
+             gf_core_clock_ns(worker->core) < end_ns);
+    compact->own += gf_journal_appended(worker->durable.journal) - start;
+    if (step == STEP_GO) {
+        compact_go_on(worker, is_late);
+        return;
+    }
+    /* To catch up, it needs the batch that it is writing; meanwhile the next one is collected. */
+    compact->settle.position = step == STEP_DISK ? gf_journal_settled(worker->durable.journal) + 1
+                                                 : gf_journal_position(worker->durable.journal);
+    if (step == STEP_LOCK)
+        compact_queue(worker);
+    else if (step != STEP_NOTHING && !gf_durable_wait(worker, &compact->settle))
+        compact_settled(worker, &compact->settle);
+    gf_durable_look(worker);
+}
+
+static void compact_rested(struct gf_timer *timer)
+{
+    struct gf_compact *compact = gf_container(timer, struct gf_compact, rest);
+
+    compact_defer(gf_container(compact, struct gf_worker, compact));
+}
+
+static void compact_epoch_look(struct gf_timer *timer)
+{
+    struct gf_compact *compact = gf_container(timer, struct gf_compact, tied);
+
+    compact_settled(gf_container(compact, struct gf_worker, compact), &compact->settle);
+}
+
+void gf_compact_swapped(struct gf_worker *worker, uint16_t partition)
+{
+    if (gf_compact_is_writing(&worker->compact, partition))
+        partition_begin(worker, partition);
+}
+
+static bool compact_is_idle(const struct gf_compact *compact)
+{
+    return !gf_op_is_deferred(&compact->op) && gf_link_is_free(&compact->settle.link) &&
+           gf_link_is_free(&compact->claim.link) && gf_timer_is_idle(&compact->rest) &&
+           gf_timer_is_idle(&compact->tied);
+}
+
+void gf_compact_look(struct gf_worker *worker)
+{
+    if (worker->record.on && compact_is_idle(&worker->compact) && gf_compact_may_write(worker))
+        compact_defer(worker);
+}
+
+/* Starts the figures that INFO shows of a save. */
+static void save_begin(struct gf_worker *worker)
+{
+    struct gf_compact *compact = &worker->compact;
+
+    if (atomic_fetch_add(&worker->server->saving, 1) == 0)
+        atomic_store(&worker->server->saving_ms, gf_core_now_ms(worker->core));
+    compact->save_keys_written = 0;
+    compact->save_keys_total = 0;
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        const struct gf_partition *partition = worker->partitions[worker->owned[i]];
+
+        if (partition->owner != worker->core->id)
+            continue;
+        for (uint32_t db = 0; db < partition->databases_count; db++) {
+            if (partition->databases[db])
+                compact->save_keys_total += gf_keyspace_count(partition->databases[db]);
+        }
+    }
+}
+
+void gf_compact_now(struct gf_worker *worker)
+{
+    if (!worker->compact.asked)
+        save_begin(worker);
+    worker->compact.asked = true;
+    /* One that runs already is enough, and ends with all of them. */
+    worker->compact.wanted = (uint32_t)gf_compact_partitions_left(worker) - worker->compact.active;
+    if (compact_is_idle(&worker->compact))
+        compact_defer(worker);
+}
+
+void gf_compact_start(struct gf_worker *worker)
+{
+    struct gf_compact *compact = &worker->compact;
+
+    compact->op.done = compact_done;
+    compact->ratio = RATIO;
+    compact->base = gf_journal_size(worker->durable.journal);
+    compact->settle.done = compact_settled;
+    compact->rest.fired = compact_rested;
+    compact->tied.fired = compact_epoch_look;
+    gf_compact_measure(worker);
+    compact->marks = gf_alloc_zero(GF_MEMORY_OTHER, worker->server->router.partitions_count *
+                                                        sizeof(*compact->marks));
+}
+
+void gf_compact_stop(struct gf_worker *worker)
+{
+    struct gf_compact *compact = &worker->compact;
+
+    gf_core_defer_cancel(worker->core, &compact->op);
+    gf_timer_stop(worker->core, &compact->rest);
+    gf_timer_stop(worker->core, &compact->tied);
+    gf_durable_cancel(&compact->settle);
+    gf_free(GF_MEMORY_OTHER, compact->marks);
+    compact->marks = NULL;
+    compact->active = false;
+}

@@ -1,0 +1,95 @@
+/* The log written anew, partition by partition, while everybody goes on.
+ *
+ * A log that only grows would fill the disk, and take ever longer to read. So when it has become
+ * much larger than the data, what a partition holds now is written to its log, key by key in the
+ * order of their hashes, in slices, among the commands that go on; then everything before the
+ * beginning is superfluous. The partition whose beginning is the oldest is next.
+ *
+ *     … old entries …   ANEW  keys  WALKED  INCR k  keys  WALKED  SET l  keys  WRITTEN
+ *     '--- may go ----'                        |
+ *                       in the log for everybody who still needs the old entries; who begins to
+ *                       read at ANEW runs it only if `k` has been written by then (replay.h)
+ *
+ * So there is no second file format, no fork, no copy of what is about to change, and no memory is
+ * needed besides one value's bytes. A value stands in the log as it is when its turn comes. What is
+ * written of them at once is compressed (entry.h).
+ *
+ * A locked key may have changes that are not in the log yet, or may not count. The walk stops in
+ * front of it and queues for that key like a command; all other keys stay free meanwhile.
+ *
+ * What BGSAVE asks for begins a new file of the log: in the end nothing from before is left.
+ *
+ * That needs room on the disk for all that there is once more: compact_room.h says when it is
+ * begun, and who waits for it.
+ *
+ * A command over several keys reads some that may not have been written yet: of the partition that
+ * is being written, changed keys go to the log with their values then (record.h).
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/driver.h"
+#include "core/timer.h"
+#include "shards/log/durable.h"
+#include "shards/log/entry.h"
+#include "shards/map/lock.h"
+
+struct gf_worker;
+
+/* Of one core; zeroed: nothing is written anew. */
+struct gf_compact {
+    struct gf_op op; /* deferred while a partition is being written                  */
+    bool active;
+    uint16_t partition;        /* that one                                                     */
+    struct gf_entry_walk walk; /* ... how far it is                                          */
+    bool asked;                /* by BGSAVE, or a start with other cores                       */
+    bool rolls;                /* ... and waits for what is old, to begin in a new file        */
+    uint32_t wanted;           /* partitions to write, however small the log is                */
+    struct gf_settle settle;   /* until the disk has what was written                          */
+    struct gf_claim claim;     /* until the key that is next is free                           */
+    uint64_t claimed;          /* ... its hash                                                 */
+    struct gf_timer rest;      /* until others have had the core                               */
+    struct gf_timer tied;      /* ... or until other disks have what belongs to it             */
+    uint64_t epoch;            /* ... up to this one                                           */
+    uint64_t commands;         /* that had run by the last slice                               */
+    bool has_waited;           /* for the disk, since then                                     */
+    uint64_t mark;             /* place in the log of its ANEW                                 */
+    uint64_t first_mark;       /* ... and of the first one's of this round                     */
+    uint64_t disk_free;        /* bytes, at the last look (compact_room.h)                     */
+    uint64_t *marks;           /* of the last complete one, by partition; owned                */
+    uint64_t rounds;           /* partitions so far                                            */
+    bool released;             /* what came before is, and goes with the write that is waited for */
+    uint64_t data;             /* bytes in memory of the keys that this round has written      */
+    int64_t booked;            /* ... of all data, by this core's account, when it began       */
+    int64_t misbooked;         /* bytes too many in that account                               */
+    uint64_t save_keys_total;  /* keys of this core when `asked` was set                    */
+    uint64_t save_keys_written; /* keys written since then                                   */
+    /* Bytes of the log: */
+    uint64_t base;    /* when all had just been written anew, or read at the start    */
+    uint64_t extra;   /* that a round takes besides its keys: the log is no shorter   */
+    uint64_t begin;   /* gf_journal_appended when this round began                    */
+    uint64_t own;     /* appended by this round                                       */
+    uint64_t written; /* ... for its keys                                             */
+    uint64_t keys;    /* ... for those of the last complete one                       */
+    double ratio;     /* ... for each byte of the data, then                          */
+};
+
+void gf_compact_start(struct gf_worker *worker);
+void gf_compact_stop(struct gf_worker *worker);
+
+/* gf_compact_look - is the log too large for what it holds? */
+void gf_compact_look(struct gf_worker *worker);
+
+/* gf_compact_now - write every partition anew, however small the log is (BGSAVE, BGREWRITEAOF). */
+void gf_compact_now(struct gf_worker *worker);
+
+/* gf_compact_swapped - two databases of a partition have changed places: it begins again. */
+void gf_compact_swapped(struct gf_worker *worker, uint16_t partition);
+
+/* gf_compact_is_writing - some keys of this partition may not have been written yet. */
+static inline bool gf_compact_is_writing(const struct gf_compact *compact, uint32_t partition)
+{
+    return compact->active && compact->partition == partition;
+}

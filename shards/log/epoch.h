@@ -1,0 +1,108 @@
+/* Time in pieces, for all logs of a node: with `--durability async` on several cores, what belongs
+ * together is kept together, and no lock waits for a disk.
+ *
+ * After a crash each log ends where its disk was. A command that has changed several partitions may
+ * stand in one log and not in the other, and somebody may have gone on with what it did. So the
+ * logs say of such a change in which epoch it was made (record.h), and of an epoch, later, that
+ * every disk has all of it. Where no log says that, what a partition has from that epoch on does
+ * not count (replay.h): a part of the last tenths of a second.
+ *
+ *     log of core 0   SET a   EPOCH 7  MSET a..   SET a   SAFE 7   EPOCH 8  LMOVE a b ..
+ *     log of core 1   EPOCH 7  MSET ..b   INCR c  SAFE 7  EPOCH 8  LMOVE a b   SET b     power off
+ *                     '--------- counts ---------------'  '--------- does not ---------'
+ *
+ * An epoch ends between two changes over several cores, never within one. The first core closes it
+ * at its tick; any core does when it has logged some megabytes, which a start has to hold in
+ * memory:
+ *
+ *   REST -> CLOSING    [epochs_close]     something was tied in it; changes over several cores that
+ *                                         would begin now wait for the next one, some microseconds
+ *   CLOSING -> WRITING [epochs_look]      those that had begun are in the logs: the next one begins
+ *   WRITING -> TELLING [epochs_written]   every disk has it, as far as it was written until then
+ *   TELLING -> REST    [epochs_written]   ... and a log says so
+ *
+ * Source: the epochs of Silo (Tu, Zheng, Kohler, Liskov, Madden: Speedy Transactions in Multicore
+ * In-Memory Databases, SOSP 2013).
+ */
+#pragma once
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/list.h"
+#include "shards/requests/call.h"
+
+struct gf_server;
+struct gf_worker;
+
+enum gf_epochs_step {
+    GF_EPOCHS_REST,
+    GF_EPOCHS_CLOSING,
+    GF_EPOCHS_WRITING,
+    GF_EPOCHS_TELLING,
+};
+
+/* Of the node. */
+struct gf_epochs {
+    _Atomic uint64_t current; /* what is written now is of this one; 0 = there are none       */
+    _Atomic uint64_t tied;    /* the last one in which something was                          */
+    _Atomic uint64_t known;   /* every disk has all of it, and of those before                */
+    _Atomic uint64_t safe;    /* ... and a log says so; when logs are read: that one has said */
+    _Atomic uint64_t seen;    /* the last one that was found in the logs                      */
+    _Atomic uint32_t decided; /* cores whose logs say what counts of the run before           */
+    _Atomic bool closing;     /* who would begin waits for the next one                       */
+    _Atomic enum gf_epochs_step step;
+    /* Of the core that has left GF_EPOCHS_REST: */
+    struct gf_call call;
+    struct gf_op look;
+};
+
+/* A change over several cores, on its way to their logs. Embedded in its owner. */
+struct gf_epoch_guest {
+    struct gf_link link;
+    void (*go)(struct gf_worker *worker, struct gf_epoch_guest *guest);
+    uint64_t epoch; /* that it is in */
+};
+
+/* Of one core. */
+struct gf_epoch_core {
+    uint64_t current;        /* for this core: it changes between two commands, not within one */
+    uint64_t begin;          /* ... gf_journal_appended when it began                    */
+    bool decided;            /* it is counted in gf_epochs.decided                       */
+    _Atomic uint32_t guests; /* of this core, that are under way: the epoch does not end */
+    struct gf_list waiting;  /* gf_epoch_guest.link: for the next one                    */
+};
+
+/* gf_epochs_learn - a core has read a log that knows of these two. gf_epochs_start - every core has
+ * read all: from now on there are epochs, if they are needed. */
+void gf_epochs_learn(struct gf_server *server, uint64_t safe, uint64_t seen);
+void gf_epochs_start(struct gf_server *server);
+
+/* gf_epochs_are_on - no change over several cores keeps its locks until the disks have it. */
+bool gf_epochs_are_on(const struct gf_worker *worker);
+
+/* gf_epochs_tick - on every core; the first one ends an epoch now and then.
+ * gf_epochs_limit - a batch of this core's log is on the disk: an epoch that is large ends. */
+void gf_epochs_tick(struct gf_worker *worker);
+void gf_epochs_limit(struct gf_worker *worker);
+
+/* gf_epoch_tie - what is written now belongs to something in another log, or in that of another
+ * partition. Returns the epoch to write before it; 0: none is needed. */
+uint64_t gf_epoch_tie(struct gf_worker *worker);
+
+/* gf_epoch_enter - sheets are about to be sent to the logs of several cores. false: not now,
+ * `go` follows. Between this and gf_epoch_leave, nothing waits for a lock or a disk.
+ * gf_epoch_join - on each of them, before it writes: they are of `epoch`, the guest's. */
+bool gf_epoch_enter(struct gf_worker *worker, struct gf_epoch_guest *guest);
+void gf_epoch_leave(struct gf_worker *worker);
+void gf_epoch_join(struct gf_worker *worker, uint64_t epoch);
+
+/* gf_epochs_last - of what was written until now, the last one in which something was tied.
+ * gf_epochs_are_safe - nothing is lost of it any more, nor of those before. */
+uint64_t gf_epochs_last(const struct gf_worker *worker);
+bool gf_epochs_are_safe(const struct gf_worker *worker, uint64_t last);
+
+/* gf_epochs_need_old_files - a log for older versions cannot say SAFE again when it is written
+ * anew, and some core may still depend on what it said in the run before. */
+bool gf_epochs_need_old_files(const struct gf_worker *worker);

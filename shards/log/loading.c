@@ -1,0 +1,339 @@
+/* Reading logs at the start, and changing to new ones. See loading.h. */
+#include "shards/log/loading.h"
+
+#include <stdio.h>
+
+#include "core/alloc.h"
+#include "core/assert.h"
+#include "core/core.h"
+#include "core/error.h"
+#include "core/log.h"
+#include "raft/journal.h"
+#include "shards/clients/listener.h"
+#include "shards/log/compact.h"
+#include "shards/log/datadir.h"
+#include "shards/log/progress.h"
+#include "shards/log/record.h"
+#include "shards/log/replay.h"
+#include "shards/requests/dispatch.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define MEET_NS 1000000 /* between two looks at how far the other cores are */
+#define ASYNC_INTERVAL_MS 100
+
+static struct gf_worker *worker_of(struct gf_journal_owner *owner)
+{
+    return gf_container(gf_container(owner, struct gf_durable, owner), struct gf_worker, durable);
+}
+
+/* Logs of other cores than there are now are to be read. */
+static uint16_t former_cores(const struct gf_worker *worker)
+{
+    return worker->server->former.cores_count;
+}
+
+/* ---- reading ------------------------------------------------------------------------------- */
+
+static void give_up_replay(const struct gf_worker *worker)
+{
+    char reason[256];
+
+    snprintf(reason, sizeof(reason), "the log of partition %u cannot be run: %s",
+             worker->replay.partition,
+             worker->replay.refused[0] ? worker->replay.refused : "an entry is damaged");
+    gf_durable_give_up(worker, reason);
+}
+
+static void loading_apply(struct gf_journal_owner *owner, uint16_t group, struct gf_bytes entry,
+                          bool cut)
+{
+    struct gf_worker *worker = worker_of(owner);
+
+    if (worker->server->router.owners[group] != worker->core->id)
+        return; /* another core reads it for itself */
+    if (cut)
+        gf_replay_cut(worker, group);
+    if (!gf_replay_entry(worker, group, entry))
+        give_up_replay(worker);
+}
+
+static void loading_restarted(struct gf_journal_owner *owner, uint16_t group)
+{
+    gf_replay_restarted(worker_of(owner), group);
+}
+
+/* The partitions of a former core. Returns how many; ret_groups has room for all that there are. */
+static uint32_t former_groups(const struct gf_router *former, uint16_t core, uint16_t *ret_groups)
+{
+    uint32_t count = 0;
+
+    for (uint32_t p = 0; p < former->partitions_count; p++) {
+        if (former->owners[p] == core)
+            ret_groups[count++] = (uint16_t)p;
+    }
+    return count;
+}
+
+/* The next log: those of all former cores come first. */
+static void log_open(struct gf_worker *worker)
+{
+    const struct gf_server *server = worker->server;
+    const struct gf_settings *settings = &worker->settings;
+    struct gf_loading *loading = &worker->loading;
+    bool own = loading->former == former_cores(worker);
+    char dir[GF_DATADIR_PATH_MAX];
+    uint16_t *groups = NULL;
+    struct gf_journal_options options = {
+        .dir = dir,
+        .node = server->datadir.node,
+        .groups = worker->owned,
+        .groups_count = worker->owned_count,
+        .interval_ms = settings->durability == GF_DURABILITY_SYNC ? 0 : ASYNC_INTERVAL_MS,
+        .segment_size =
+            (uint32_t)(settings->durability_segment_size / GF_FILE_BLOCK * GF_FILE_BLOCK),
+        .read_ahead_size = worker->durable.waiting_max, /* what the run had for writing */
+        .for_older = !settings->log_compression,
+        .only_read = !own,
+    };
+
+    if (!own) {
+        groups = gf_alloc(GF_MEMORY_OTHER, server->former.partitions_count * sizeof(*groups));
+        options.groups = groups;
+        options.groups_count = former_groups(&server->former, loading->former, groups);
+    }
+    gf_datadir_log(settings->dir, server->datadir.layout + (own && loading->former > 0),
+                   own ? worker->core->id : loading->former, dir);
+    loading->told = false;
+    worker->durable.journal = gf_journal_open(worker->core, &options, &worker->durable.owner);
+    gf_free(GF_MEMORY_OTHER, groups);
+}
+
+static void loading_next(struct gf_op *op, int result)
+{
+    struct gf_loading *loading = gf_container(op, struct gf_loading, next);
+    struct gf_worker *worker = gf_container(loading, struct gf_worker, loading);
+
+    (void)result; /* deferred work cannot fail */
+    if (loading->left)
+        return;
+    gf_progress_next_log(worker);
+    gf_journal_close(worker->durable.journal);
+    gf_replay_next_log(&worker->replay);
+    loading->former++;
+    log_open(worker);
+}
+
+/* ---- serving ------------------------------------------------------------------------------- */
+
+static void serve(struct gf_worker *worker)
+{
+    atomic_store(&worker->loading.serves, true);
+    if (atomic_fetch_sub(&worker->server->loading, 1) > 1)
+        return;
+    gf_pages_hurry(worker->server->pages, false);
+    gf_progress_say_end(worker);
+    gf_server_say_ready(worker->server);
+}
+
+/* Everything is as it was: changes are written from now on. */
+static void loading_begin(struct gf_worker *worker)
+{
+    worker->loading.commands = worker->replay.commands;
+    gf_progress_loaded(worker);
+    gf_clock_watch_resume(worker);
+    worker->durable.open = true;
+    gf_record_start(worker);
+    gf_replay_conclude(worker);
+    gf_compact_start(worker);
+    worker->loading.moves = former_cores(worker) > 0;
+    gf_durable_started(worker);
+    if (worker->loading.moves)
+        gf_compact_now(worker);
+    else
+        serve(worker);
+}
+
+/* The new logs are the data. The last core to serve is the first one. */
+static void directory_change(struct gf_worker *worker)
+{
+    const struct gf_server *server = worker->server;
+    struct gf_datadir datadir = server->datadir;
+    char why[512];
+
+    datadir.cores = server->cores_count;
+    datadir.layout++;
+    datadir.has_logs = true;
+    if (gf_datadir_change(&worker->settings, &datadir, worker->core->driver, why, sizeof(why)) !=
+        GF_OK)
+        gf_durable_give_up(worker, why);
+    gf_log_line(GF_LOG_NOTICE, "cores: the data has moved from %u to %u", former_cores(worker),
+                server->cores_count);
+}
+
+/* Every core has its log. If the disk does not take that now, the next start says it. */
+static void directory_complete(const struct gf_worker *worker)
+{
+    struct gf_datadir datadir = worker->server->datadir;
+    char why[512];
+
+    if (datadir.has_logs || former_cores(worker) > 0)
+        return;
+    datadir.has_logs = true;
+    (void)gf_datadir_change(&worker->settings, &datadir, worker->core->driver, why, sizeof(why));
+}
+
+/* There is room for the old logs, and not for the new ones as well. */
+static void give_up_moving(const struct gf_worker *worker)
+{
+    char reason[256];
+
+    snprintf(reason, sizeof(reason),
+             "cores: the data cannot move from %u to %u (%s): make room, or start with --cores %u",
+             former_cores(worker), worker->server->cores_count, gf_error_text(GF_ENOSPACE),
+             former_cores(worker));
+    gf_durable_give_up(worker, reason);
+}
+
+static void loading_move(struct gf_worker *worker)
+{
+    if (worker->compact.asked) { /* not all of it is on the disk */
+        if (gf_journal_room(worker->durable.journal) < gf_journal_waiting(worker->durable.journal))
+            give_up_moving(worker);
+        return;
+    }
+    if (worker->core->id == 0) {
+        if (atomic_load(&worker->server->loading) > 1)
+            return;
+        directory_change(worker);
+    }
+    worker->loading.moves = false;
+    serve(worker);
+}
+
+/* Nothing in this core's log waits for what others have read. */
+static bool is_decided(const struct gf_worker *worker)
+{
+    return former_cores(worker) == 0 && gf_list_empty(&worker->replay.aside) &&
+           worker->replay.held_count == 0;
+}
+
+/* Cores wait for each other twice: until all have read, and can say what they know of commands over
+ * several cores; and until none looks at the others' any more. */
+static void loading_meet(struct gf_timer *timer)
+{
+    struct gf_loading *loading = gf_container(timer, struct gf_loading, meet);
+    struct gf_worker *worker = gf_container(loading, struct gf_worker, loading);
+
+    if (!worker->durable.open &&
+        (is_decided(worker) || atomic_load(&worker->server->reading) == 0)) {
+        if (!gf_replay_finish(worker))
+            give_up_replay(worker);
+        loading_begin(worker);
+    }
+    if (loading->moves)
+        loading_move(worker);
+    if (worker->durable.open && !gf_loading_is_on(worker)) {
+        gf_replay_deinit(&worker->replay);
+        gf_progress_stop(worker);
+        gf_listeners_accept(worker);
+    } else {
+        gf_timer_start(worker->core, timer, MEET_NS);
+    }
+}
+
+/* All cores read the logs of former ones: the first one tells. */
+static void tell_end(const struct gf_worker *worker, const char *end)
+{
+    bool own = worker->loading.former == former_cores(worker);
+
+    if (end[0] && (own || worker->core->id == 0))
+        gf_log_line(GF_LOG_NOTICE, "%s", end);
+}
+
+static void loading_opened(struct gf_journal_owner *owner, int error, const char *reason)
+{
+    struct gf_worker *worker = worker_of(owner);
+    struct gf_loading *loading = &worker->loading;
+
+    loading->told = true;
+    if (loading->left)
+        return;
+    if (error != GF_OK) {
+        gf_durable_give_up(worker, reason);
+        return;
+    }
+    tell_end(worker, reason);
+    gf_epochs_learn(worker->server, worker->replay.safe, worker->replay.seen);
+    if (loading->former < former_cores(worker)) {
+        gf_core_defer(worker->core, GF_PHASE_WORK, &loading->next);
+        return;
+    }
+    if (atomic_fetch_sub(&worker->server->reading, 1) == 1) {
+        gf_epochs_start(worker->server);
+        directory_complete(worker);
+    }
+    loading_meet(&loading->meet);
+}
+
+/* ---- start and end ------------------------------------------------------------------------- */
+
+bool gf_loading_is_on(const struct gf_worker *worker)
+{
+    return atomic_load_explicit(&worker->server->loading, memory_order_acquire) > 0;
+}
+
+bool gf_loading_admits(const struct gf_worker *worker, const struct gf_command *command,
+                       const struct gf_bytes *words)
+{
+    const struct gf_server *server = worker->server;
+    uint32_t partition;
+
+    if (!gf_command_has_one_key(command))
+        return false;
+    partition = gf_router_partition(&server->router, words[command->key_first]);
+    return atomic_load(&server->workers[server->router.owners[partition]].loading.serves);
+}
+
+void gf_loading_start(struct gf_worker *worker)
+{
+    struct gf_loading *loading = &worker->loading;
+
+    worker->attention |= GF_ATTENTION_LOADING;
+    worker->durable.owner.apply = loading_apply;
+    worker->durable.owner.restarted = loading_restarted;
+    worker->durable.owner.opened = loading_opened;
+    loading->next.done = loading_next;
+    loading->meet.fired = loading_meet;
+    if (!worker->server->datadir.is_new)
+        gf_listeners_accept(worker);
+    gf_replay_init(&worker->replay, worker);
+    log_open(worker);
+    gf_progress_start(worker);
+}
+
+void gf_loading_leave(struct gf_worker *worker)
+{
+    struct gf_loading *loading = &worker->loading;
+
+    if (!worker->durable.journal || worker->durable.open || loading->left)
+        return;
+    loading->left = true;
+    gf_timer_stop(worker->core, &loading->meet);
+    gf_progress_stop(worker);
+    if (!loading->told)
+        gf_journal_cancel(worker->durable.journal);
+}
+
+bool gf_loading_has_left(const struct gf_worker *worker)
+{
+    return worker->loading.left && worker->loading.told;
+}
+
+void gf_loading_stop(struct gf_worker *worker)
+{
+    gf_core_defer_cancel(worker->core, &worker->loading.next);
+    gf_timer_stop(worker->core, &worker->loading.meet);
+    gf_progress_stop(worker);
+    gf_replay_deinit(&worker->replay);
+}

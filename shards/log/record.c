@@ -1,0 +1,620 @@
+/* Commands into logs: as words, or key by key. See record.h. */
+#include "shards/log/record.h"
+
+#include <string.h>
+
+#include "core/alloc.h"
+#include "core/assert.h"
+#include "core/core.h"
+#include "modules/keyspace/payload.h"
+#include "modules/registry.h"
+#include "raft/journal.h"
+#include "shards/log/compact.h"
+#include "shards/log/epoch.h"
+#include "shards/log/joint.h"
+#include "shards/requests/dispatch.h"
+#include "shards/requests/plan.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define KEYS_INSIDE 64
+#define VALUE_INSIDE 1024 /* bytes */
+#define EXPIRED_EVERY_MS 100u           /* at most one for a partition in this time ... */
+#define EXPIRED_EVERY_SIZE (256u << 10) /* ... or in so many bytes of the core's log */
+
+/* ---- where it is written ------------------------------------------------------------------- */
+
+/* An entry that is written to: a log's open one, or a sheet's. */
+struct page {
+    struct gf_buf *entry;
+    struct gf_entry_state *state;
+};
+
+static struct gf_sheet *sheet_of(struct gf_sheet **sheets, uint16_t partition)
+{
+    struct gf_sheet *sheet = *sheets;
+
+    while (sheet && sheet->partition != partition)
+        sheet = sheet->next;
+    if (!sheet) {
+        sheet = gf_alloc_zero(GF_MEMORY_LOG, sizeof(*sheet));
+        sheet->partition = partition;
+        sheet->next = *sheets;
+        *sheets = sheet;
+    }
+    return sheet;
+}
+
+static struct page sheet_page(struct gf_sheet **sheets, uint16_t partition)
+{
+    struct gf_sheet *sheet = sheet_of(sheets, partition);
+
+    return (struct page){.entry = &sheet->entry, .state = &sheet->state};
+}
+
+/* What its commands obey is said before them. */
+static void page_limit(const struct gf_worker *worker, const struct page *page)
+{
+    if (GF_UNLIKELY(page->state->limits != worker->record.limits)) {
+        gf_entry_add_limits(page->entry, page->state, &worker->limits);
+        page->state->limits = worker->record.limits;
+    }
+}
+
+/* All disks have more than this log says. */
+static void page_tell_safe(const struct gf_worker *worker, const struct page *page)
+{
+    uint64_t known = atomic_load_explicit(&worker->server->epochs.known, memory_order_relaxed);
+
+    if (known <= page->state->told)
+        return;
+    gf_entry_add_epoch(page->entry, page->state, GF_ENTRY_SAFE, known);
+    page->state->told = known;
+}
+
+/* The open entry as it is: between the keys of a block nothing else may be said. */
+static struct page bare_page(struct gf_worker *worker, uint16_t partition)
+{
+    return (struct page){
+        .entry = gf_journal_begin(worker->durable.journal, partition),
+        .state = &worker->record.states[partition],
+    };
+}
+
+/* flatten: every write comes this way, and the calls cost it 20 instructions. */
+static __attribute__((flatten)) struct page log_page(struct gf_worker *worker, uint16_t partition)
+{
+    struct page page = bare_page(worker, partition);
+
+    if (GF_UNLIKELY(page.state->tied > page.state->told))
+        page_tell_safe(worker, &page);
+    page_limit(worker, &page);
+    return page;
+}
+
+/* What follows must not be kept without what belongs to it in other logs, or partitions. */
+static struct page log_page_tied(struct gf_worker *worker, uint16_t partition)
+{
+    struct page page = log_page(worker, partition);
+    uint64_t epoch = gf_epoch_tie(worker);
+
+    if (epoch > page.state->tied) {
+        gf_entry_add_epoch(page.entry, page.state, GF_ENTRY_EPOCH, epoch);
+        page.state->tied = epoch;
+    }
+    return page;
+}
+
+static struct page page_of(struct gf_worker *worker, uint16_t partition, bool tied)
+{
+    struct page page;
+
+    if (!worker->record.sheets)
+        return tied ? log_page_tied(worker, partition) : log_page(worker, partition);
+    page = sheet_page(worker->record.sheets, partition);
+    page_limit(worker, &page);
+    return page;
+}
+
+static void page_add(const struct page *page, const struct gf_entry_seen *seen,
+                     const struct gf_bytes *words, uint32_t count)
+{
+    gf_entry_add_words(page->entry, page->state, seen, words, count);
+}
+
+void gf_record_sheet(struct gf_worker *worker, const struct gf_sheet *sheet,
+                     const struct gf_joint *joint)
+{
+    struct page page = log_page_tied(worker, sheet->partition);
+    struct gf_entry_joint part = {
+        .number = joint->number,
+        .partitions = joint->partitions,
+        .partitions_count = joint->partitions_count,
+        .entry = {.data = sheet->entry.data, .size = sheet->entry.size},
+    };
+
+    if (joint->number == 0)
+        gf_entry_append(page.entry, page.state, part.entry);
+    else
+        gf_entry_add_joint(page.entry, page.state, &part);
+    if (sheet->swapped)
+        gf_compact_swapped(worker, sheet->partition);
+}
+
+void gf_record_done(struct gf_worker *worker, uint16_t partition, uint64_t joint)
+{
+    struct page page = log_page(worker, partition);
+
+    gf_entry_add_done(page.entry, page.state, joint);
+    gf_joints_add(&worker->record.joints, joint);
+}
+
+void gf_sheets_free(struct gf_sheet *sheets)
+{
+    while (sheets) {
+        struct gf_sheet *next = sheets->next;
+
+        gf_buf_deinit(&sheets->entry);
+        gf_free(GF_MEMORY_LOG, sheets);
+        sheets = next;
+    }
+}
+
+/* ---- key by key ---------------------------------------------------------------------------- */
+
+static const struct gf_object *object_find(const struct gf_worker *worker, uint16_t partition,
+                                           uint32_t db, struct gf_bytes key, uint64_t now_ms)
+{
+    struct gf_keyspace *keyspace = worker->partitions[partition]->databases[db];
+
+    if (!keyspace)
+        return NULL;
+    return gf_keyspace_peek(keyspace, gf_keyspace_hash(worker->server->hash_seed, key), key,
+                            now_ms);
+}
+
+static void add_gone(const struct page *page, const struct gf_entry_seen *seen, struct gf_bytes key)
+{
+    const struct gf_bytes words[] = {GF_BYTES("DEL"), key};
+
+    page_add(page, seen, words, GF_COUNT(words));
+}
+
+/* Most values are small: they are written to the stack first. */
+static void add_object(const struct gf_worker *worker, const struct page *page,
+                       const struct gf_entry_seen *seen, const struct gf_object *object, bool anew)
+{
+    const struct gf_type *const *types = gf_registry_types(worker->plugins->registry);
+    const struct gf_entry_value value = {
+        .key = gf_object_key(object), .expire_ms = gf_object_expire_ms(object), .anew = anew};
+    _Alignas(8) char inside[sizeof(struct gf_chunk) + VALUE_INSIDE];
+    struct gf_chain bytes;
+    struct gf_saver saver = {.chain = &bytes};
+
+    gf_chain_init_inside(&bytes, (struct gf_chunk *)(void *)inside, VALUE_INSIDE);
+    gf_payload_write(types[gf_object_type(object)], object, &saver);
+    gf_chain_seal(&bytes);
+    gf_entry_add_value(page->entry, page->state, seen, &value);
+    gf_entry_add_chain(page->entry, &bytes);
+    gf_chain_clear(&bytes);
+}
+
+/* What a key is now. */
+static void add_key(struct gf_worker *worker, uint32_t db, struct gf_bytes key, uint64_t now_ms)
+{
+    uint16_t partition = (uint16_t)gf_router_partition(&worker->server->router, key);
+    const struct gf_object *object = object_find(worker, partition, db, key, now_ms);
+    const struct gf_entry_seen seen = {.now_ms = now_ms, .db = db};
+    struct page page = page_of(worker, partition, true);
+
+    if (object)
+        add_object(worker, &page, &seen, object, false);
+    else
+        add_gone(&page, &seen, key);
+}
+
+/* ---- what a command has changed ------------------------------------------------------------ */
+
+static void add_deed(struct gf_worker *worker, struct gf_deed *deed, uint64_t now_ms)
+{
+    uint32_t partition = gf_router_partition(&worker->server->router, deed->key);
+    const struct gf_entry_seen seen = {.now_ms = now_ms, .db = deed->db};
+    struct page page = page_of(worker, (uint16_t)partition, true);
+
+    gf_entry_add(page.entry, page.state, &seen, deed->words_count);
+    for (uint32_t i = deed->words_count; i > 0; i--)
+        gf_entry_add_word(page.entry, gf_deed_word(deed));
+}
+
+/* Writes down what was done to the changed keys, and forgets it. */
+static void notes_flush(struct gf_worker *worker, struct gf_record_notes *notes)
+{
+    struct gf_deed deed;
+    size_t place = 0;
+
+    while (gf_deeds_next(&notes->deeds, &place, &deed)) {
+        if (deed.words_count > 0)
+            add_deed(worker, &deed, notes->x->now_ms);
+        else
+            add_key(worker, deed.db, deed.key, notes->x->now_ms);
+    }
+    gf_deeds_clear(&notes->deeds);
+}
+
+/* NULL: its words are enough, whatever it does. */
+static struct gf_record_notes *notes_of(const struct gf_record *record, const struct gf_exec *x)
+{
+    struct gf_record_notes *notes = record->notes;
+
+    while (notes && notes->x != x)
+        notes = notes->next;
+    return notes;
+}
+
+static struct gf_worker *worker_of(struct gf_event_sink *sink)
+{
+    return gf_container(gf_container(sink, struct gf_record, sink), struct gf_worker, record);
+}
+
+static void record_take(struct gf_event_sink *sink, const struct gf_event *event)
+{
+    struct gf_record_notes *notes = notes_of(&worker_of(sink)->record, event->x);
+
+    if (notes)
+        gf_deeds_change(&notes->deeds, event->db, event->key);
+}
+
+static void record_did(struct gf_events *events, struct gf_exec *x, const struct gf_bytes *words,
+                       uint32_t count)
+{
+    const struct gf_event_bus *bus = gf_container(events, struct gf_event_bus, events);
+    const struct gf_worker *worker = gf_container(bus, struct gf_worker, events);
+    struct gf_record_notes *notes = notes_of(&worker->record, x);
+
+    if (notes)
+        gf_deeds_say(&notes->deeds, words, count);
+}
+
+/* ---- whole databases ----------------------------------------------------------------------- */
+
+/* The changes before it are written before it: the command that does it is the latest. */
+static void record_databases(struct gf_worker *worker, const struct gf_partition *partition,
+                             uint32_t db, const struct gf_bytes *words, uint32_t count)
+{
+    const struct gf_entry_seen seen = {.now_ms = gf_core_now_ms(worker->core), .db = db};
+    struct page page;
+
+    if (worker->record.notes)
+        notes_flush(worker, worker->record.notes);
+    page = page_of(worker, partition->id, true);
+    page_add(&page, &seen, words, count);
+    gf_durable_changed(worker, NULL);
+}
+
+static void record_cleared(struct gf_event_sink *sink, struct gf_partition *partition, uint32_t db)
+{
+    const struct gf_bytes word = GF_BYTES("FLUSHDB");
+
+    if (partition->databases[db])
+        record_databases(worker_of(sink), partition, db, &word, 1);
+}
+
+static void record_swapped(struct gf_event_sink *sink, struct gf_partition *partition, uint32_t a,
+                           uint32_t b)
+{
+    char numbers[2][GF_I64_TEXT_MAX];
+    const struct gf_bytes words[] = {
+        GF_BYTES("SWAPDB"),
+        {.data = numbers[0], .size = gf_u64_format(numbers[0], a)},
+        {.data = numbers[1], .size = gf_u64_format(numbers[1], b)},
+    };
+
+    if (!partition->databases[a] && !partition->databases[b])
+        return;
+    record_databases(worker_of(sink), partition, 0, words, GF_COUNT(words));
+    if (worker_of(sink)->record.sheets)
+        sheet_of(worker_of(sink)->record.sheets, partition->id)->swapped = true;
+    else
+        gf_compact_swapped(worker_of(sink), partition->id);
+}
+
+/* ---- commands ------------------------------------------------------------------------------ */
+
+/* The only partition that the command looks at; or GF_NO_PARTITION: there are several, or it may
+ * look at any. */
+static uint32_t only_partition(const struct gf_worker *worker, const struct gf_run *run)
+{
+    const struct gf_command *command = run->command;
+    uint32_t indexes[KEYS_INSIDE];
+    uint32_t only = GF_NO_PARTITION;
+    uint32_t count;
+
+    if ((command->flags & GF_ALL_KEYS) ||
+        (command->finds_more && command->finds_more(run->words, run->words_count)))
+        return GF_NO_PARTITION;
+    count = gf_command_keys(command, run->words, run->words_count, indexes, KEYS_INSIDE);
+    if (count > KEYS_INSIDE)
+        return GF_NO_PARTITION;
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t partition = gf_router_partition(&worker->server->router, run->words[indexes[i]]);
+
+        if (i > 0 && partition != only)
+            return GF_NO_PARTITION;
+        only = partition;
+    }
+    return only;
+}
+
+static void record_words(struct gf_worker *worker, const struct gf_run *run,
+                         const struct gf_exec *x, uint32_t partition)
+{
+    const struct gf_entry_seen seen = {
+        .now_ms = x->now_ms,
+        .seed = x->seed,
+        .db = run->db,
+    };
+    struct page page = page_of(worker, (uint16_t)partition, run->own_log); /* of a transaction */
+
+    page_add(&page, &seen, run->words, run->words_count);
+}
+
+/* It looks at one key, and changes no other; MOVE has one, and changes it in two databases. */
+static bool has_one_place(const struct gf_command *command)
+{
+    return gf_command_has_one_key(command) && !(command->flags & GF_TWO_DATABASES);
+}
+
+/* A part of its keys may not be in the log again yet, behind which it is written. Of what other
+ * cores do with their logs nothing is known here. */
+static bool may_be_half(const struct gf_worker *worker, const struct gf_run *run,
+                        uint32_t partition)
+{
+    return (run->sheets && !run->own_log) || gf_compact_is_writing(&worker->compact, partition);
+}
+
+/* Its words are enough: whoever runs them again has all that it looks at. Who changed something and
+ * answers an error has not done what his words say. */
+static bool may_record_words(const struct gf_worker *worker, const struct gf_run *run,
+                             uint32_t partition)
+{
+    return partition != GF_NO_PARTITION && !run->reply->failed &&
+           (has_one_place(run->command) || !may_be_half(worker, run, partition));
+}
+
+/* Its changes are told to record_take and record_did. */
+static void notes_begin(struct gf_worker *worker, const struct gf_exec *x,
+                        struct gf_record_notes *notes)
+{
+    struct gf_record *record = &worker->record;
+
+    *notes = (struct gf_record_notes){.next = record->notes, .x = x};
+    if (!record->notes) {
+        gf_events_want(&worker->events, &record->sink, GF_EVENT_CHANGED);
+        worker->events.events.did = record_did;
+    }
+    record->notes = notes;
+}
+
+static void notes_end(struct gf_worker *worker, struct gf_record_notes *notes)
+{
+    struct gf_record *record = &worker->record;
+    struct gf_record_notes **place = &record->notes;
+
+    while (*place != notes)
+        place = &(*place)->next;
+    *place = notes->next;
+    if (!record->notes) {
+        gf_events_want(&worker->events, &record->sink, 0);
+        worker->events.events.did = NULL;
+    }
+    gf_deeds_clear(&notes->deeds);
+}
+
+static bool needs_notes(const struct gf_command *command)
+{
+    return !has_one_place(command) && !gf_command_is_sum(command);
+}
+
+void gf_record_prefetch(const struct gf_worker *worker, uint16_t partition)
+{
+    __builtin_prefetch(&worker->record.states[partition], 1);
+    gf_journal_prefetch(worker->durable.journal, partition);
+}
+
+void gf_record_begin(struct gf_worker *worker, const struct gf_run *run, const struct gf_exec *x,
+                     struct gf_record_notes *notes)
+{
+    worker->record.sheets = run->sheets;
+    if (needs_notes(run->command))
+        notes_begin(worker, x, notes);
+    notes->limits = worker->record.limits;
+}
+
+/* The command with the key at `index` alone, and what belongs to it. */
+static void record_part(struct gf_worker *worker, const struct gf_run *run, const struct gf_exec *x,
+                        uint32_t index)
+{
+    const struct gf_entry_seen seen = {.now_ms = x->now_ms, .seed = x->seed, .db = run->db};
+    uint32_t first = (uint32_t)run->command->key_first;
+    uint32_t step = (uint32_t)run->command->key_step;
+    uint32_t partition = gf_router_partition(&worker->server->router, run->words[index]);
+    struct page page = page_of(worker, (uint16_t)partition, true);
+
+    gf_entry_add(page.entry, page.state, &seen, first + step);
+    for (uint32_t i = 0; i < first; i++)
+        gf_entry_add_word(page.entry, run->words[i]);
+    for (uint32_t i = 0; i < step; i++)
+        gf_entry_add_word(page.entry, run->words[index + i]);
+}
+
+/* Of a command with one key, or a sum: what it says of each, or what they are after an error. */
+static void record_keys(struct gf_worker *worker, const struct gf_run *run, const struct gf_exec *x,
+                        bool values)
+{
+    const struct gf_command *command = run->command;
+    uint32_t last = command->key_last < 0 ? run->words_count - (uint32_t)-command->key_last
+                                          : (uint32_t)command->key_last;
+
+    for (uint32_t i = (uint32_t)command->key_first; i <= last; i += (uint32_t)command->key_step) {
+        if (values)
+            add_key(worker, run->db, run->words[i], x->now_ms);
+        else
+            record_part(worker, run, x, i);
+    }
+}
+
+void gf_record_end(struct gf_worker *worker, const struct gf_run *run, const struct gf_exec *x,
+                   struct gf_record_notes *notes)
+{
+    uint32_t partition = run->partition;
+    bool limited = notes->limits != worker->record.limits; /* otherwise, while it paused */
+
+    worker->record.sheets = run->sheets; /* it may have paused */
+    if (x->changed && !gf_command_has_one_key(run->command))
+        partition = only_partition(worker, run);
+    if (x->changed && !limited && may_record_words(worker, run, partition))
+        record_words(worker, run, x, partition);
+    else if (needs_notes(run->command))
+        notes_flush(worker, notes);
+    else if (x->changed)
+        record_keys(worker, run, x, limited || run->reply->failed);
+    if (needs_notes(run->command))
+        notes_end(worker, notes);
+    worker->record.sheets = NULL;
+    gf_durable_watch(worker);
+}
+
+void gf_record_evicted(struct gf_worker *worker, uint32_t db, struct gf_bytes key)
+{
+    const struct gf_entry_seen seen = {.now_ms = gf_core_now_ms(worker->core), .db = db};
+    uint32_t partition = gf_router_partition(&worker->server->router, key);
+    struct page page = log_page(worker, (uint16_t)partition);
+    uint64_t hash = gf_keyspace_hash(worker->server->hash_seed, key);
+
+    add_gone(&page, &seen, key);
+    gf_durable_changed(worker, &hash);
+}
+
+/* Nothing depends on it: it takes neither the last room on a disk, nor time from a stop. */
+void gf_record_expired(struct gf_worker *worker, uint16_t partition, uint64_t until_ms)
+{
+    const struct gf_journal *journal = worker->durable.journal;
+    struct gf_entry_state *state = &worker->record.states[partition];
+
+    if (gf_journal_room(journal) != SIZE_MAX || worker->shutdown.since_ms != 0)
+        return;
+    if (until_ms < state->expired_ms + EXPIRED_EVERY_MS &&
+        gf_journal_appended(journal) < state->expired_at + EXPIRED_EVERY_SIZE)
+        return;
+    gf_entry_add_expired(log_page(worker, partition).entry, state, until_ms);
+    state->expired_ms = until_ms;
+    state->expired_at = gf_journal_appended(journal);
+}
+
+/* ---- all keys of a partition ---------------------------------------------------------------- */
+
+void gf_record_anew(struct gf_worker *worker, uint16_t partition)
+{
+    struct page page = log_page(worker, partition);
+
+    /* It begins with what is there, of that epoch, too. The file with its EPOCH may go before this
+     * one does. */
+    if (page.state->tied > page.state->told)
+        gf_entry_add_epoch(page.entry, page.state, GF_ENTRY_EPOCH, page.state->tied);
+    gf_entry_add_anew(page.entry, page.state);
+    gf_entry_add_limits(page.entry, page.state, &worker->limits);
+}
+
+void gf_record_object(struct gf_worker *worker, uint16_t partition, uint32_t db,
+                      const struct gf_object *object)
+{
+    const struct gf_entry_seen seen = {.now_ms = gf_core_now_ms(worker->core), .db = db};
+    struct page page = bare_page(worker, partition);
+
+    add_object(worker, &page, &seen, object, true);
+}
+
+size_t gf_record_mark(struct gf_worker *worker, uint16_t partition)
+{
+    struct page page = log_page(worker, partition);
+
+    return gf_entry_mark(page.entry, page.state);
+}
+
+void gf_record_compress(struct gf_worker *worker, uint16_t partition, size_t mark)
+{
+    gf_entry_compress(bare_page(worker, partition).entry, mark);
+}
+
+void gf_record_walked(struct gf_worker *worker, uint16_t partition,
+                      const struct gf_entry_walk *walk)
+{
+    struct page page = log_page(worker, partition);
+
+    gf_entry_add_walked(page.entry, page.state, walk);
+}
+
+void gf_record_written(struct gf_worker *worker, uint16_t partition)
+{
+    struct page page = log_page(worker, partition);
+
+    gf_entry_add_written(page.entry, page.state);
+}
+
+void gf_record_joints(struct gf_worker *worker, uint16_t partition)
+{
+    const struct gf_buf *joints = &worker->record.joints;
+    struct page page = log_page(worker, partition);
+    uint64_t number;
+
+    for (size_t place = 0; place < joints->size; place += sizeof(number)) {
+        memcpy(&number, joints->data + place, sizeof(number));
+        gf_entry_add_done(page.entry, page.state, number);
+    }
+}
+
+void gf_record_safe(struct gf_worker *worker, uint16_t partition)
+{
+    struct page page;
+
+    worker->record.states[partition].told = 0; /* it may be the only log that says so: again */
+    page = log_page(worker, partition);
+    page_tell_safe(worker, &page); /* unless that has: nothing may be tied here */
+}
+
+void gf_record_void(struct gf_worker *worker, uint16_t partition, uint64_t epoch)
+{
+    struct gf_buf *entry = gf_journal_begin(worker->durable.journal, partition);
+
+    GF_ASSERT(entry->size == 0); /* whoever reads it again looks for it there */
+    gf_entry_add_epoch(entry, &worker->record.states[partition], GF_ENTRY_VOID, epoch);
+}
+
+/* ---- on and off ---------------------------------------------------------------------------- */
+
+void gf_record_start(struct gf_worker *worker)
+{
+    struct gf_record *record = &worker->record;
+
+    GF_ASSERT(!record->on);
+    record->states = gf_alloc_zero(GF_MEMORY_OTHER, worker->server->router.partitions_count *
+                                                        sizeof(*record->states));
+    record->limits = 1;
+    record->sink.take = record_take;
+    record->sink.cleared = record_cleared;
+    record->sink.swapped = record_swapped;
+    gf_events_add(&worker->events, &record->sink);
+    record->on = true;
+}
+
+void gf_record_stop(struct gf_worker *worker)
+{
+    struct gf_record *record = &worker->record;
+
+    if (!record->on)
+        return;
+    record->on = false;
+    gf_events_remove(&worker->events, &record->sink);
+    gf_free(GF_MEMORY_OTHER, record->states);
+    gf_buf_deinit(&record->joints);
+}

@@ -1,0 +1,112 @@
+/* What commands did, written to the logs of the partitions that they changed.
+ *
+ *   one key, or keys of one partition   the words of the command (entry.h)
+ *   ... of several, one by one          DEL, MSET: the command for each key, to its partition's log
+ *   keys of several partitions          of each key that is not what it was, to the log of its
+ *                                       partition: what was done to it, as a command with that key
+ *                                       alone (GF_EXEC_DID); or its value, or that it is gone, as
+ *                                       DEL. Each log can be replayed without the others
+ *   whole databases                     FLUSHDB, SWAPDB, to the log of each partition
+ *   evicted keys                        DEL
+ *
+ * A command that changed nothing writes nothing. Nor does what has had its time: a key or a field
+ * is gone from its millisecond on, wherever the log is replayed, and nobody can tell when its
+ * memory was taken back. The log only says now and then that this may be done (expiry.h).
+ *
+ * Where there are epochs (epoch.h), what changes several partitions says in which one it was made.
+ *
+ * Of a command over several cores it is not the logs that are written, but sheets: one for each
+ * partition, which go to their cores (joint.h).
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/buf.h"
+#include "core/bytes.h"
+#include "shards/log/deeds.h"
+#include "shards/log/entry.h"
+#include "shards/map/events.h"
+
+struct gf_exec;
+struct gf_joint;
+struct gf_object;
+struct gf_run;
+struct gf_worker;
+
+/* What one partition's log is to hold of a command over several cores. */
+struct gf_sheet {
+    struct gf_sheet *next;
+    uint16_t partition;
+    bool swapped; /* SWAPDB is in it */
+    struct gf_entry_state state;
+    struct gf_buf entry; /* owned */
+};
+
+/* What a command that may change several keys has changed so far, while it runs or pauses. */
+struct gf_record_notes {
+    struct gf_record_notes *next; /* of who began before it and has not ended either */
+    const struct gf_exec *x;
+    struct gf_deeds deeds; /* owned */
+    uint32_t limits;       /* that it obeys: gf_record.limits; set for every command */
+};
+
+/* Of one core; all zero: nothing is written. */
+struct gf_record {
+    bool on;
+    uint32_t limits;               /* how often the options that commands obey were set     */
+    struct gf_entry_state *states; /* of the logs, by partition; owned                      */
+    struct gf_sheet **sheets;      /* instead of the logs; or NULL. Of who runs now         */
+    struct gf_event_sink sink;     /* keys that change, while a command may change several  */
+    struct gf_buf joints;          /* that count (joint.h); owned                           */
+    struct gf_record_notes *notes; /* of such commands that run, or pause; latest first     */
+};
+
+/* gf_record_start - from now on, everything is written. gf_record_stop - nothing is any more. */
+void gf_record_start(struct gf_worker *worker);
+void gf_record_stop(struct gf_worker *worker);
+
+/* gf_record_prefetch - a command will soon write to the log of a partition that lives here. */
+void gf_record_prefetch(const struct gf_worker *worker, uint16_t partition);
+
+/* gf_record_begin, gf_record_end - around a run of a GF_WRITE command, while `on`.
+ *
+ * notes      the same for both; the caller's, and not initialised
+ */
+void gf_record_begin(struct gf_worker *worker, const struct gf_run *run, const struct gf_exec *x,
+                     struct gf_record_notes *notes);
+void gf_record_end(struct gf_worker *worker, const struct gf_run *run, const struct gf_exec *x,
+                   struct gf_record_notes *notes);
+
+/* gf_record_evicted - a key goes, because memory is short; while `on`. */
+void gf_record_evicted(struct gf_worker *worker, uint32_t db, struct gf_bytes key);
+
+/* gf_record_expired - some of what had expired by until_ms has left memory; while `on`. */
+void gf_record_expired(struct gf_worker *worker, uint16_t partition, uint64_t until_ms);
+
+/* For compact.h, of a partition that lives here: it begins; a value; before some values, and behind
+ * them, to compress them; how far it is; its end; and which joints count, before the files go that
+ * say so. */
+void gf_record_anew(struct gf_worker *worker, uint16_t partition);
+void gf_record_object(struct gf_worker *worker, uint16_t partition, uint32_t db,
+                      const struct gf_object *object);
+size_t gf_record_mark(struct gf_worker *worker, uint16_t partition);
+void gf_record_compress(struct gf_worker *worker, uint16_t partition, size_t mark);
+void gf_record_walked(struct gf_worker *worker, uint16_t partition,
+                      const struct gf_entry_walk *walk);
+void gf_record_written(struct gf_worker *worker, uint16_t partition);
+void gf_record_joints(struct gf_worker *worker, uint16_t partition);
+
+/* gf_record_safe - the last epoch that is known to be on all disks. gf_record_void - first thing
+ * after a start: what came before counts up to the end of `epoch`. To the log of a partition that
+ * lives here. */
+void gf_record_safe(struct gf_worker *worker, uint16_t partition);
+void gf_record_void(struct gf_worker *worker, uint16_t partition, uint64_t epoch);
+
+/* gf_record_sheet - append a sheet to the log of its partition, which lives here; if the joint has
+ * a number, as a part of it. gf_record_done - that joint counts. */
+void gf_record_sheet(struct gf_worker *worker, const struct gf_sheet *sheet,
+                     const struct gf_joint *joint);
+void gf_record_done(struct gf_worker *worker, uint16_t partition, uint64_t joint);
+void gf_sheets_free(struct gf_sheet *sheets);

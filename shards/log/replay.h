@@ -1,0 +1,99 @@
+/* Entries of a log, run again on the partition that they are about. See entry.h.
+ *
+ * What a command over several cores did counts when every partition that has a part in it has
+ * written that down, or when its log says so afterwards. Until then the part stands aside; what
+ * comes behind it in the log is about other keys, which were locked meanwhile (joint.h). What still
+ * stands aside when all cores have read their logs was under way when the server ended: then the
+ * cores look at each other's.
+ *
+ * Where there were epochs (epoch.h), it is the rest of a partition's log that is held, from the
+ * first EPOCH on for which there was no SAFE yet. What is still held when all logs have been read,
+ * and for which none of them has one, is forgotten.
+ *
+ * A log whose first files are gone begins somewhere before a complete rewrite of each partition
+ * (compact.h). Before that one there may be others that were given up:
+ *
+ *     CUT  -> ANEW    at ANEW
+ *     ANEW -> WHOLE   at WRITTEN
+ *     ANEW -> CUT     the server has started again: a rewrite belongs to the run that began it, and
+ *                     the next run logs commands that need all keys
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/buf.h"
+#include "core/bytes.h"
+#include "core/list.h"
+#include "shards/log/entry.h"
+#include "shards/log/scout.h"
+
+struct gf_worker;
+
+/* What is known of a partition, of which the beginning of the log is gone. */
+enum gf_replay_state {
+    GF_REPLAY_WHOLE, /* everything: all commands run                                        */
+    GF_REPLAY_CUT,   /* nothing: they are passed over, up to ANEW                           */
+    GF_REPLAY_ANEW,  /* keys that were written since: commands on others are passed over    */
+};
+
+struct gf_replay_log {
+    struct gf_limits limits;
+    enum gf_replay_state state;
+    struct gf_entry_walk walk; /* ANEW: how far its keys were written */
+    uint64_t read_size;        /* bytes that have run since the last EXPIRED       */
+    bool restarted;            /* its next entry is the first of a run             */
+    struct gf_list held;       /* struct held.link: entries that may not count yet */
+    uint32_t steps;            /* ... of the first of them, that have run          */
+    uint64_t epoch;            /* ... that it waits for                            */
+    bool decided;              /* ... in the end, what of that counts              */
+};
+
+/* Of one core, while it reads its log. When it has read all of it, others may read this, too, until
+ * all of them have (server.h: reading, loading). */
+struct gf_replay {
+    struct gf_entry_reader reader;
+    struct gf_entry_reader inner; /* of an entry within an entry                    */
+    struct gf_scout scout;        /* ahead of the reader                            */
+    struct gf_replay_log *logs;   /* by partition; owned                            */
+    uint32_t logs_count;
+    struct gf_list aside;  /* struct aside.link, in the order of the log     */
+    struct gf_buf done;    /* joints that count (joint.h)                    */
+    struct gf_buf earlier; /* ... as logs said that were read before this one */
+    uint32_t held_count;   /* partitions that something is held of           */
+    uint64_t safe;         /* epoch, by the log that is being read           */
+    uint64_t seen;         /* the last one in any                            */
+    uint64_t commands;     /* so far                                         */
+    uint16_t partition;    /* whose entry ran last                           */
+    char refused[192];     /* ... why it could not                           */
+};
+
+void gf_replay_init(struct gf_replay *replay, const struct gf_worker *worker);
+void gf_replay_deinit(struct gf_replay *replay);
+
+/* gf_replay_cut - what came before in the log of this partition is gone. */
+void gf_replay_cut(struct gf_worker *worker, uint16_t partition);
+
+/* gf_replay_restarted - the next entry of this partition is the first of another run. */
+void gf_replay_restarted(struct gf_worker *worker, uint16_t partition);
+
+/* gf_replay_entry - run its commands, in order, each as it ran the first time: with the same words,
+ * clock and chance. Their answers go nowhere.
+ *
+ * Returns    false: it is none, or names a command that there is not (a module that was not
+ *            loaded); the partition is not what it was then
+ */
+bool gf_replay_entry(struct gf_worker *worker, uint16_t partition, struct gf_bytes entry);
+
+/* gf_replay_next_log - the log of another former core follows (loading.h). */
+void gf_replay_next_log(struct gf_replay *replay);
+
+/* gf_replay_finish - every core has read its log: run what stands aside and counts, forget the
+ * rest. Returns false as gf_replay_entry does, or when the log lacks keys of a partition. */
+bool gf_replay_finish(struct gf_worker *worker);
+
+/* gf_replay_conclude - first thing in the log from now on: what stood aside and counts, and how
+ * much of what was held. Whoever reads it again has that before what changes the same keys
+ * later. */
+void gf_replay_conclude(struct gf_worker *worker);

@@ -1,0 +1,22 @@
+/* Keys that are held or waited for, by hash. Private to the locks (lock.h). */
+#pragma once
+
+#include "shards/map/lock.h"
+
+struct gf_lock_key {
+    struct gf_lock_key *next; /* in its bucket */
+    uint64_t hash;
+    uint32_t held;            /* entries of granted claims that hold              */
+    struct gf_link held_link; /* ... while there are any: in its partition's `keys` */
+    uint64_t since_ms;        /* ... and gf_locks.now_ms when its holder began    */
+    struct gf_list queue;     /* gf_lock_place.link of who waits for it, oldest first */
+};
+
+/* gf_lock_key_find - NULL: nobody holds it, and nobody waits for it. */
+struct gf_lock_key *gf_lock_key_find(const struct gf_locks *locks, uint64_t hash);
+
+/* gf_lock_key_use - it is about to be held or waited for. */
+struct gf_lock_key *gf_lock_key_use(struct gf_locks *locks, uint64_t hash);
+
+/* gf_lock_key_forget - of a key that nobody holds or waits for any more. */
+void gf_lock_key_forget(struct gf_locks *locks, struct gf_lock_key *key);

@@ -1,0 +1,78 @@
+/* Claims that wait, and who of them is looked at when something is given back. Private to the locks
+ * (lock.h).
+ *
+ * A claim that waits has a place in one queue for each of its entries: of the key; or, in the
+ * partition, of those who want all of it, or its names. Only the first of a queue may go, so when
+ * somebody leaves it, or gives back what it is for, the first is looked at and nobody else. Who is
+ * due has places in one more queue, `due` of the partition; who takes partitions is always due, and
+ * has only those.
+ *
+ * The first in the queue of a key may wait for something that is not about this key: an older claim
+ * on all of the partition, somebody who has taken it, or looks at names. He sleeps there until that
+ * is over. Of all who are ready to be looked at, the oldest is the next.
+ *
+ *     queues -> ready            [look_at]            he is the first, and something has changed
+ *     asleep -> ready            [partition_wake]     the same, for all keys of the partition
+ *     ready  -> granted          [gf_lock_wait_end]   nothing is in the way
+ *     ready  -> queues, asleep   [gf_lock_wait_more]  something still is
+ */
+#pragma once
+
+#include "shards/map/lock.h"
+
+struct gf_lock_key;
+
+/* Of one entry of a claim that waits. */
+struct gf_lock_place {
+    struct gf_link link;       /* in the queue of its key, or of its kind in the partition */
+    struct gf_link due_link;   /* in the partition's `due`                                 */
+    struct gf_lock_wait *wait; /* whose it is                                              */
+    uint32_t came;             /* the partition's, when it came itself                     */
+};
+
+/* One claim that waits. Lives from then until it is granted. */
+struct gf_lock_wait {
+    struct gf_claim *claim;
+    uint64_t order;               /* of arrival                                        */
+    struct gf_lock_wait *child;   /* in a heap: the first of those that came later ... */
+    struct gf_lock_wait *sibling; /* ... and the next of them                          */
+    bool listed;                  /* it is ready, or sleeps                            */
+    uint32_t stuck;               /* index of the entry that it waits for              */
+    struct gf_lock_place places[]; /* one for each entry of the claim                  */
+};
+
+/* gf_lock_first - the oldest in the queue of a key, or in `whole` or `names`; or NULL. */
+static inline struct gf_lock_wait *gf_lock_first(const struct gf_list *queue)
+{
+    struct gf_link *link = gf_list_peek_front(queue);
+
+    return link ? gf_container(link, struct gf_lock_place, link)->wait : NULL;
+}
+
+/* gf_lock_first_due - the oldest who is due in a partition; or NULL. */
+static inline struct gf_lock_wait *gf_lock_first_due(const struct gf_lock_partition *partition)
+{
+    struct gf_link *link = gf_list_peek_front(&partition->due);
+
+    return link ? gf_container(link, struct gf_lock_place, due_link)->wait : NULL;
+}
+
+/* gf_lock_wait_begin - a claim must wait, because of its entry `stuck`. */
+void gf_lock_wait_begin(struct gf_locks *locks, struct gf_claim *claim, uint32_t stuck, bool due);
+
+/* gf_lock_wait_next - the oldest that is ready, to be looked at, or NULL. One of the two below
+ * follows. */
+struct gf_lock_wait *gf_lock_wait_next(struct gf_locks *locks);
+
+/* gf_lock_wait_more - it must still wait, because of its entry `stuck`. */
+void gf_lock_wait_more(struct gf_locks *locks, struct gf_lock_wait *wait, bool due);
+
+/* gf_lock_wait_end - it is granted, and has what it holds: it leaves its queues. */
+void gf_lock_wait_end(struct gf_locks *locks, struct gf_lock_wait *wait);
+
+/* gf_lock_left - one entry less of `claim` holds something in the partition, or waits there. */
+void gf_lock_left(struct gf_locks *locks, struct gf_lock_partition *partition,
+                  const struct gf_claim *claim);
+
+/* gf_lock_left_key - the same, of a key. */
+void gf_lock_left_key(struct gf_locks *locks, struct gf_lock_key *key);

@@ -1,0 +1,27 @@
+/* Evicting keys of one core: which keyspaces may lose keys now, and how many such keys there are.
+ *
+ * modules/keyspace/evict.h chooses the keys; maxmemory.h says when, and pressure.h which core.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct gf_worker;
+
+/* gf_eviction_takes_all - the policy is one of allkeys-*. */
+bool gf_eviction_takes_all(const struct gf_worker *worker);
+
+/* gf_eviction_count - count this core's keys that the policy may evict, locked ones included, and
+ * publish the number in gf_maxmemory.keys. */
+void gf_eviction_count(struct gf_worker *worker);
+
+void gf_eviction_tick(struct gf_worker *worker);
+
+/* gf_eviction_is_worth_waiting - after a step that found no key: there are some, which are locked
+ * or were missed by chance, and that has not lasted for a second. */
+bool gf_eviction_is_worth_waiting(const struct gf_worker *worker);
+
+/* gf_eviction_step - evict about `size` bytes, or fewer: the work is bounded, and ends at a value
+ * that is freed in slices. false: no key was found this time. */
+bool gf_eviction_step(struct gf_worker *worker, int64_t size);

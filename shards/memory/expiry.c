@@ -1,0 +1,103 @@
+/* Searching tables for what has expired. See expiry.h. */
+#include "shards/memory/expiry.h"
+
+#include "core/core.h"
+#include "modules/keyspace/cursor.h"
+#include "modules/keyspace/heap.h"
+#include "modules/keyspace/keyspace.h"
+#include "shards/log/record.h"
+#include "shards/worker.h"
+
+#define SLICE_BUCKETS 256u /* looked at in one database and slice */
+#define BUCKETS_PER_KEY 4u /* a search goes on while it finds a key in so many */
+#define REPLAY_BUCKETS_MIN 8u
+#define REPLAY_BUCKET_SIZE 256u /* bytes of the log that take about as long as a bucket */
+
+static bool has_expiries(const struct gf_partition *partition)
+{
+    for (uint32_t db = 0; db < partition->databases_count; db++) {
+        const struct gf_keyspace *keyspace = partition->databases[db];
+
+        if (keyspace &&
+            gf_keyspace_volatile_count(keyspace) + gf_keyspace_going_count(keyspace) > 0)
+            return true;
+    }
+    return false;
+}
+
+/* How many keys with an expiry one slice meets, on average. */
+static double keys_per_slice(const struct gf_keyspace *keyspace)
+{
+    uint32_t lines = gf_table_lines(gf_keyspace_table(keyspace));
+    double count = (double)gf_keyspace_volatile_count(keyspace);
+
+    return lines > SLICE_BUCKETS ? count * SLICE_BUCKETS / lines : count;
+}
+
+static bool partition_search(struct gf_worker *worker, struct gf_partition *partition)
+{
+    uint64_t now_ms = gf_core_now_ms(worker->core);
+    uint64_t until_ms = gf_locks_held_since(&worker->locks, partition->id, now_ms);
+    uint64_t fields_before = worker->counters.fields_expired;
+    /* A command that pauses may be in the middle of a hash. */
+    bool purges = worker->heap->pinned == 0 || gf_locks_is_quiet(&worker->locks, partition->id);
+    uint32_t removed = 0;
+    bool more = false;
+
+    for (uint32_t db = 0; db < partition->databases_count; db++) {
+        struct gf_keyspace *keyspace = partition->databases[db];
+
+        if (!keyspace)
+            continue;
+        worker->stats.expiry_checked += keys_per_slice(keyspace);
+        removed += gf_keyspace_expire_slice(keyspace, SLICE_BUCKETS, until_ms);
+        more |= purges && gf_keyspace_purge_slice(keyspace, SLICE_BUCKETS, until_ms);
+    }
+    worker->counters.keys_expired += removed;
+    worker->stats.expiry_removed += removed;
+    if (worker->record.on && (removed > 0 || worker->counters.fields_expired != fields_before))
+        gf_record_expired(worker, partition->id, until_ms);
+    return more || removed > SLICE_BUCKETS / BUCKETS_PER_KEY;
+}
+
+bool gf_expiry_slice(struct gf_worker *worker, struct gf_partition *partition)
+{
+    uint64_t begin_ns;
+    bool more;
+
+    if (!has_expiries(partition))
+        return false;
+    begin_ns = gf_core_clock_ns(worker->core);
+    more = partition_search(worker, partition);
+    worker->counters.expiry_ns += gf_core_clock_ns(worker->core) - begin_ns;
+    return more;
+}
+
+/* Returns how many keys it removed. */
+static uint64_t keyspace_sweep(struct gf_keyspace *keyspace, uint64_t until_ms, uint32_t buckets)
+{
+    uint64_t count = gf_keyspace_count(keyspace);
+
+    while (gf_keyspace_purge_slice(keyspace, buckets, until_ms))
+        continue;
+    while (buckets > 0)
+        buckets = BUCKETS_PER_KEY * gf_keyspace_expire_slice(keyspace, buckets, until_ms);
+    return count - gf_keyspace_count(keyspace);
+}
+
+uint64_t gf_expiry_replay(struct gf_partition *partition, uint64_t until_ms, uint64_t read_size)
+{
+    struct gf_keyspace_context context = partition->context;
+    uint64_t buckets = REPLAY_BUCKETS_MIN + read_size / REPLAY_BUCKET_SIZE;
+    uint64_t removed = 0;
+
+    partition->context.gone = NULL;
+    partition->context.purged = NULL;
+    for (uint32_t db = 0; db < partition->databases_count; db++) {
+        if (partition->databases[db])
+            removed += keyspace_sweep(partition->databases[db], until_ms,
+                                      buckets < UINT32_MAX ? (uint32_t)buckets : UINT32_MAX);
+    }
+    partition->context = context;
+    return removed;
+}

@@ -1,0 +1,469 @@
+/* The limit: what is resident, what may go, who waits. */
+#include "shards/memory/maxmemory.h"
+
+#include "core/core.h"
+#include "core/extent.h"
+#include "shards/figures/latency.h"
+#include "shards/memory/background.h"
+#include "shards/memory/eviction.h"
+#include "shards/memory/footprint.h"
+#include "shards/memory/reclaim.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define NS_PER_MS 1000000u
+#define US_PER_S 1000000u
+#define COMMAND_STEPS 8     /* that a write takes to make room, unless it is urgent */
+#define COMMAND_NS 200000u  /* ... and for no longer than this in any case */
+#define MEASURE_NS 2000000u /* between two looks at what is resident; one takes 10 us */
+#define EXPECTED_FADES 4    /* large requests are expected less at each tick: by 1/4 */
+#define LOG_COPIES 2        /* of a value on its way to the disk: in an entry, in a batch */
+#define EXCESS_STEP 1024    /* bytes by which each step of eviction lowers the excess */
+#define PURGE_SIZE_MIN (4 << 20)
+
+/* Parts of maxmemory: 128 means a 128th. */
+#define URGENT_PART 256       /* over by more: every core evicts */
+#define WAIT_PART 128         /* over by more: the next writes wait */
+#define WAIT_PART_FALLING 16  /* ... so much later while memory is on its way down anyway */
+#define RESERVE_PART 256      /* evicted ahead of the writes */
+#define RESERVE_PART_MAX 12   /* ... more, when large requests arrive, up to this part */
+#define NEEDED_PART_MAX 8     /* what one write may ask for */
+#define CEILING_PART_MAX 128  /* what all cores may take without looking at the sum again */
+#define CROWDED_PART 4        /* in buffers: a client's write waits for its earlier requests */
+#define CROWDED_PART_LARGE 16 /* ... while large requests arrive, which take more when they run */
+#define NEAR_PART 4           /* with less room, what is resident is looked at between ticks */
+#define PURGE_PART 16 /* more outside of the accounts than before: the allocator is purged */
+#define SPARE_PART_MAX 2
+#define OUTSIDE_PART_MAX 4
+
+/* ---- What the node holds ---- */
+
+/* Memory of one kind on all cores. */
+static int64_t node_memory_of(const struct gf_server *server, enum gf_memory_kind kind)
+{
+    int64_t sum = 0;
+
+    for (uint16_t core = 0; core < server->cores_count; core++)
+        sum += atomic_load_explicit(&server->cores[core].memory.bytes[kind], memory_order_relaxed);
+    return sum;
+}
+
+int64_t gf_server_memory(struct gf_server *server)
+{
+    uint64_t peak = atomic_load_explicit(&server->memory_peak, memory_order_relaxed);
+    int64_t sum = 0;
+
+    for (int kind = 0; kind < GF_MEMORY_KINDS_COUNT; kind++)
+        sum += node_memory_of(server, (enum gf_memory_kind)kind);
+    /* Two cores may race for the peak: the next look, a tick later at most, sets it right. */
+    if (sum > 0 && (uint64_t)sum > peak)
+        atomic_store_explicit(&server->memory_peak, (uint64_t)sum, memory_order_relaxed);
+    return sum;
+}
+
+static int64_t core_data(const struct gf_worker *worker)
+{
+    return atomic_load_explicit(&worker->core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed);
+}
+
+/* Memory that is held but booked nowhere: free blocks, free pages, free extents. */
+static int64_t node_spare(const struct gf_worker *worker)
+{
+    const struct gf_server *server = worker->server;
+    struct gf_memory_account *own = &worker->core->memory;
+    int64_t sum = (int64_t)(gf_pages_held_size(server->pages) - gf_pages_used_size(server->pages) +
+                            gf_extent_free_size());
+
+    if (!gf_heap_is_lent(worker->heap))
+        atomic_store_explicit(&own->spare, (int64_t)gf_heap_free_size(worker->heap),
+                              memory_order_relaxed);
+    for (uint16_t core = 0; core < server->cores_count; core++)
+        sum += atomic_load_explicit(&server->cores[core].memory.spare, memory_order_relaxed);
+    return sum;
+}
+
+static int64_t at_most(int64_t size, int64_t limit)
+{
+    return size < limit ? size : limit;
+}
+
+static int64_t at_least(int64_t size, int64_t limit)
+{
+    return size > limit ? size : limit;
+}
+
+/* maxmemory, where there is one. */
+static int64_t memory_limit(const struct gf_worker *worker)
+{
+    uint64_t maxmemory = worker->settings.maxmemory;
+
+    return maxmemory < INT64_MAX ? (int64_t)maxmemory : INT64_MAX;
+}
+
+/* Other cores allocate and free while the system is asked, so the answer gives only a range. */
+static void measure_outside(struct gf_worker *worker)
+{
+    struct gf_maxmemory *memory = &worker->maxmemory;
+    struct gf_driver *driver = worker->core->driver;
+    int64_t before = gf_server_memory(worker->server) + node_spare(worker);
+    int64_t resident = (int64_t)driver->ops->resident_size(driver);
+    int64_t after = gf_server_memory(worker->server) + node_spare(worker);
+    int64_t low = resident - at_least(before, after);
+    int64_t high = resident - at_most(before, after);
+
+    memory->blind = resident == 0;
+    memory->outside = at_least(at_most(at_least(memory->outside, low), high), 0);
+    memory->outside_low = at_most(memory->outside_low, memory->outside);
+    memory->measured_ns = gf_core_clock_ns(worker->core);
+    gf_footprint_limit_allocator(worker);
+}
+
+/* Bytes that the node may still take; negative when it holds too much. What is resident beyond the
+ * accounts counts, too, up to parts of maxmemory: beyond those, evicting would not help. Freeing
+ * garbage does help: the pages of a big value come back only with its last elements. */
+static int64_t node_room(const struct gf_worker *worker)
+{
+    const struct gf_maxmemory *memory = &worker->maxmemory;
+    int64_t limit = memory_limit(worker);
+    int64_t room = limit - gf_server_memory(worker->server);
+    int64_t outside = at_most(memory->outside, limit / OUTSIDE_PART_MAX);
+
+    if (memory->blind)
+        return room;
+    if (memory->has_garbage)
+        outside = at_least(outside, memory->outside - memory->outside_before);
+    return room - at_most(node_spare(worker), limit / SPARE_PART_MAX) - outside;
+}
+
+static bool may_evict(const struct gf_worker *worker)
+{
+    return worker->maxmemory.evictor.policy != GF_NOEVICTION;
+}
+
+/* How many times a write's bytes are in memory after it has run. */
+static int64_t stored_copies(const struct gf_worker *worker)
+{
+    return worker->durable.journal ? 1 + LOG_COPIES : 1;
+}
+
+/* Bytes that the large requests which are arriving will take: for the growth of the buffer, the
+ * copy on its way to another core, the value, the log. */
+static int64_t node_expected(const struct gf_worker *worker)
+{
+    int64_t copies = (worker->core->count > 1 ? 3 : 1) + stored_copies(worker);
+
+    if (!may_evict(worker))
+        return 0;
+    return at_most(copies * worker->maxmemory.expected, memory_limit(worker) / RESERVE_PART_MAX);
+}
+
+/* Bytes that are to be free before anybody asks for them. */
+static int64_t node_reserve(const struct gf_worker *worker)
+{
+    return may_evict(worker) ? memory_limit(worker) / RESERVE_PART + node_expected(worker) : 0;
+}
+
+/* The excess begins as what the node is over a new limit, and follows its memory down. */
+static void follow_excess(struct gf_worker *worker, int64_t room)
+{
+    struct gf_maxmemory *memory = &worker->maxmemory;
+
+    if (memory->is_new && !gf_loading_is_on(worker)) {
+        gf_eviction_count(worker);
+        memory->is_new = false;
+        memory->excess = may_evict(worker) && gf_footprint_fits(worker, 0) ? -room : 0;
+    }
+    if (room >= 0 || (memory->excess > 0 && !gf_pressure_has_keys(worker->server)))
+        memory->excess = 0;
+    else
+        memory->excess = at_most(memory->excess, memory_limit(worker) / RESERVE_PART - room);
+}
+
+/* Brings this core's view of the node up to date. Returns node_room. */
+static int64_t look(struct gf_worker *worker)
+{
+    struct gf_maxmemory *memory = &worker->maxmemory;
+    bool had_garbage = memory->has_garbage;
+    int64_t room;
+    bool is_due;
+
+    memory->has_garbage = gf_reclaim_is_pending(worker->server);
+    room = node_room(worker);
+    is_due = (memory->has_garbage || room < memory_limit(worker) / NEAR_PART) &&
+             gf_core_clock_ns(worker->core) - memory->measured_ns >= MEASURE_NS;
+    /* No key is to go for pages that garbage held when they were last measured. */
+    if (had_garbage && !memory->has_garbage)
+        is_due |= memory->outside - memory->outside_before > memory_limit(worker) / RESERVE_PART;
+    if (is_due || memory->measured_ns == 0) {
+        measure_outside(worker);
+        room = node_room(worker);
+    }
+    if (!memory->has_garbage)
+        memory->outside_before = memory->outside;
+    follow_excess(worker, room);
+    memory->is_over = room < 0;
+    worker->heap->slab.is_tight = room < node_reserve(worker);
+    return room;
+}
+
+/* ---- Who waits ---- */
+
+/* A write that was admitted runs, with or without room. So half of what is expected counts already;
+ * the other half lets eviction get ahead without anybody waiting. */
+static bool must_wait(const struct gf_worker *worker, int64_t room)
+{
+    const struct gf_maxmemory *memory = &worker->maxmemory;
+    int64_t limit = memory_limit(worker);
+    bool is_falling = memory->excess > 0 || memory->has_garbage;
+
+    room += memory->excess - node_expected(worker) / 2;
+    return room < -(limit / (is_falling ? WAIT_PART_FALLING : WAIT_PART));
+}
+
+static bool is_crowded(const struct gf_worker *worker)
+{
+    int64_t part =
+        worker->maxmemory.expected > GF_CONN_IN_LARGE ? CROWDED_PART_LARGE : CROWDED_PART;
+
+    return worker->settings.maxmemory != 0 &&
+           node_memory_of(worker->server, GF_MEMORY_BUFFERS) > memory_limit(worker) / part;
+}
+
+static void set_waiting(struct gf_worker *worker, bool is_waiting)
+{
+    worker->maxmemory.is_waiting = is_waiting;
+    worker->attention &= ~(uint32_t)GF_ATTENTION_MEMORY;
+    if (is_waiting || is_crowded(worker))
+        worker->attention |= GF_ATTENTION_MEMORY;
+}
+
+bool gf_maxmemory_delays(struct gf_worker *worker, bool has_requests)
+{
+    set_waiting(worker, worker->maxmemory.is_waiting);
+    if (worker->maxmemory.is_waiting)
+        gf_incident_log(worker, GF_INCIDENT_EVICTION_BEHIND,
+                        "eviction falls behind: writes wait until memory is free");
+    return worker->maxmemory.is_waiting ||
+           (has_requests && (worker->attention & GF_ATTENTION_MEMORY));
+}
+
+/* Room is shared out evenly; where it ends, and where the reserve begins, a write asks what is to
+ * be done. Without room the next one does, whatever is evicted until then. */
+static void share_room(struct gf_worker *worker, int64_t room)
+{
+    int64_t reserve = node_reserve(worker);
+
+    room += worker->maxmemory.excess;
+    if (room > reserve)
+        room -= reserve;
+    room = at_most(room, memory_limit(worker) / CEILING_PART_MAX);
+    worker->memory_ceiling = room >= 0 ? core_data(worker) + room / worker->core->count : INT64_MIN;
+}
+
+/* ---- Making room ---- */
+
+enum progress {
+    PROGRESS_MADE,  /* by this core, which can go on */
+    PROGRESS_LATER, /* room will come: from another core, or from keys that are locked now */
+    PROGRESS_NONE,  /* nothing may go, here or elsewhere */
+};
+
+/* Blocks that another core has freed (after a RENAME, say) stay with the allocator of the core that
+ * took them until it looks at their pages. That cannot be done in slices, so it is done only when
+ * many keys would go otherwise. */
+static bool purge_allocator(struct gf_worker *worker)
+{
+    struct gf_maxmemory *memory = &worker->maxmemory;
+    int64_t worth = at_least(memory_limit(worker) / PURGE_PART, PURGE_SIZE_MIN);
+
+    if (worker->core->count == 1 || memory->excess > 0 ||
+        memory->outside - memory->outside_low < at_least(worth, memory->outside_low))
+        return false;
+    gf_memory_purge();
+    measure_outside(worker);
+    memory->outside_low = memory->outside;
+    return true;
+}
+
+static enum progress evict(struct gf_worker *worker, int64_t missing, bool is_urgent)
+{
+    struct gf_maxmemory *memory = &worker->maxmemory;
+    int64_t share = gf_pressure_share(worker, -missing);
+
+    /* Others hold more: they must evict, and this core too when that takes too long. */
+    if (share == 0 && gf_pressure_ask(worker) && !is_urgent)
+        return PROGRESS_LATER;
+    if (gf_eviction_step(worker, share > 0 ? share : missing)) {
+        gf_incident_log(worker, GF_INCIDENT_EVICTING, "maxmemory is reached: keys are evicted");
+        /* Otherwise a storm of writes could take all that is evicted, for ever. */
+        memory->excess = at_least(memory->excess - EXCESS_STEP, 0);
+        return PROGRESS_MADE;
+    }
+    if (gf_pressure_ask(worker) || gf_eviction_is_worth_waiting(worker))
+        return PROGRESS_LATER;
+    return PROGRESS_NONE;
+}
+
+/* One step towards `missing` bytes, after a look. */
+static enum progress step(struct gf_worker *worker, int64_t missing, bool is_urgent)
+{
+    if (gf_reclaim_garbage(worker) || gf_reclaim_pages(worker))
+        return PROGRESS_MADE;
+    if (worker->maxmemory.has_garbage) {
+        (void)gf_pressure_ask(worker);
+        return PROGRESS_LATER;
+    }
+    if (purge_allocator(worker))
+        return PROGRESS_MADE;
+    return may_evict(worker) ? evict(worker, missing, is_urgent) : PROGRESS_NONE;
+}
+
+static bool make_room(struct gf_worker *worker, int64_t needed, uint64_t end_ns)
+{
+    enum progress progress = PROGRESS_MADE;
+    int64_t room = 0;
+
+    for (uint32_t steps = 0; progress == PROGRESS_MADE; steps++) {
+        int64_t missing;
+        bool is_urgent;
+
+        room = look(worker);
+        missing = needed - room - worker->maxmemory.excess;
+        is_urgent = missing > memory_limit(worker) / URGENT_PART;
+        if (missing <= 0 || (steps >= COMMAND_STEPS && !is_urgent) ||
+            (steps > 0 && gf_core_clock_ns(worker->core) >= end_ns))
+            break;
+        progress = step(worker, missing, is_urgent);
+    }
+    share_room(worker, room);
+    set_waiting(worker, progress != PROGRESS_NONE && must_wait(worker, room));
+    if (progress == PROGRESS_NONE)
+        return room >= 0; /* `needed` would help, but need not be */
+    if (room - needed < node_reserve(worker))
+        gf_background_poke(worker);
+    return true;
+}
+
+/* What a write that brings `size` bytes is to find free. Without eviction it is refused only when
+ * the limit has been reached already. */
+static int64_t needed_by(const struct gf_worker *worker, size_t size)
+{
+    if (!may_evict(worker))
+        return 0;
+    return at_most((int64_t)size * stored_copies(worker), memory_limit(worker) / NEEDED_PART_MAX);
+}
+
+bool gf_maxmemory_make_room(struct gf_worker *worker, size_t size)
+{
+    uint64_t begin_ns = gf_core_clock_ns(worker->core);
+    bool made = make_room(worker, needed_by(worker, size), begin_ns + COMMAND_NS);
+    uint64_t waited_ns = gf_core_clock_ns(worker->core) - begin_ns;
+    uint64_t threshold_ms = worker->settings.latency_monitor_threshold;
+
+    if (waited_ns > worker->maxmemory.longest_ns)
+        worker->maxmemory.longest_ns = waited_ns;
+    if (threshold_ms > 0 && waited_ns / NS_PER_MS >= threshold_ms)
+        gf_latency_add(&worker->latency, GF_LATENCY_EVICTION, worker->core->wall_us / US_PER_S,
+                       waited_ns / NS_PER_MS);
+    return made;
+}
+
+bool gf_maxmemory_admits(struct gf_worker *worker, size_t size)
+{
+    /* With no key to evict, it is buffers that fill the memory. To refuse would not empty them, and
+     * the next write can evict this one. */
+    if (gf_maxmemory_make_room(worker, size) ||
+        (gf_eviction_takes_all(worker) && gf_footprint_fits(worker, size) &&
+         node_memory_of(worker->server, GF_MEMORY_DATA) <= memory_limit(worker)))
+        return true;
+    gf_incident_log(worker, GF_INCIDENT_MEMORY_FULL, "maxmemory is reached: writes are refused, %s",
+                    may_evict(worker) ? "no key can be evicted" : "maxmemory-policy is noeviction");
+    return false;
+}
+
+bool gf_maxmemory_make_room_ahead(struct gf_worker *worker, uint64_t end_ns)
+{
+    enum progress progress;
+    int64_t room;
+
+    if (worker->settings.maxmemory == 0)
+        return false;
+    do {
+        int64_t missing;
+
+        room = look(worker);
+        missing = node_reserve(worker) - room;
+        progress = missing > 0 ? step(worker, missing, must_wait(worker, room)) : PROGRESS_NONE;
+    } while (progress == PROGRESS_MADE && gf_core_clock_ns(worker->core) < end_ns);
+    /* When nothing is left that may go, writes need not wait. */
+    set_waiting(worker, progress != PROGRESS_NONE && must_wait(worker, room));
+    share_room(worker, room);
+    return progress == PROGRESS_MADE || worker->maxmemory.is_waiting;
+}
+
+/* ---- Reasons to look again ---- */
+
+void gf_maxmemory_check(struct gf_worker *worker)
+{
+    int64_t room;
+
+    if (worker->settings.maxmemory == 0)
+        return;
+    room = look(worker);
+    share_room(worker, room);
+    set_waiting(worker,
+                must_wait(worker, room) && !gf_loading_is_on(worker) &&
+                    (worker->maxmemory.has_garbage || gf_pressure_has_keys(worker->server)));
+    if (room < node_reserve(worker))
+        gf_background_poke(worker);
+}
+
+void gf_maxmemory_expect(struct gf_worker *worker, size_t size)
+{
+    worker->maxmemory.expected = at_least(worker->maxmemory.expected, (int64_t)size);
+    gf_maxmemory_check(worker);
+}
+
+void gf_maxmemory_tick(struct gf_worker *worker)
+{
+    struct gf_maxmemory *memory = &worker->maxmemory;
+
+    (void)gf_server_memory(worker->server); /* for its peak */
+    gf_footprint_apply(worker);
+    gf_eviction_tick(worker);
+    memory->expected -= memory->expected / EXPECTED_FADES;
+    memory->measured_ns = 0;
+    worker->pressure.spent = false; /* others may have something to evict again */
+    gf_maxmemory_check(worker);
+}
+
+void gf_maxmemory_apply(struct gf_worker *worker)
+{
+    struct gf_maxmemory *memory = &worker->maxmemory;
+    enum gf_eviction_policy policy = (enum gf_eviction_policy)worker->settings.maxmemory_policy;
+    uint32_t samples = (uint32_t)worker->settings.maxmemory_samples;
+
+    if (samples > GF_EVICT_SAMPLES_MAX)
+        samples = GF_EVICT_SAMPLES_MAX;
+    if (memory->evictor.policy != policy || memory->limit != worker->settings.maxmemory)
+        memory->is_new = true;
+    if (memory->evictor.policy != policy || memory->evictor.samples != samples)
+        gf_evictor_init(&memory->evictor, policy, samples);
+    memory->limit = worker->settings.maxmemory;
+    memory->measured_ns = 0;
+    memory->is_over = false;
+    worker->heap->slab.is_tight = false;
+    gf_footprint_apply(worker);
+    gf_eviction_count(worker);
+    set_waiting(worker, false);
+    /* The look comes later: at a start, the other cores may not be there yet. */
+    worker->memory_ceiling = memory->limit == 0 ? INT64_MAX : INT64_MIN;
+    if (memory->limit != 0)
+        gf_background_poke(worker);
+}
+
+void gf_maxmemory_init(struct gf_worker *worker)
+{
+    worker->maxmemory = (struct gf_maxmemory){.databases_used = 1};
+    gf_heap_set_counter(worker->heap, &worker->maxmemory.retired);
+}

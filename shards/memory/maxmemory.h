@@ -1,0 +1,89 @@
+/* Keeping the node under maxmemory.
+ *
+ * What counts is what is resident, as far as it can be known: what the accounts of all cores say,
+ * what pools and pages hold free, and what the process holds beyond those. Each core looks at the
+ * sum and at its own part of the room that is left (gf_worker.memory_ceiling); only a write that
+ * comes to the end of that part asks what is to be done. Room is made ahead of the writes, in the
+ * background, and by a write itself for a bounded time only; while the node is far over, writes
+ * wait. What costs no key goes first (reclaim.h): while any core has garbage, no key is evicted and
+ * no write refused.
+ *
+ * A limit that is set below what the node holds leaves an excess. The background evicts it, and
+ * writes are held to the limit plus the excess, which only falls. So a write makes room for itself,
+ * and does not wait for the rest.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "modules/keyspace/evict.h"
+
+struct gf_server;
+struct gf_worker;
+
+struct gf_maxmemory {
+    struct gf_evictor evictor;
+    uint32_t databases_used;  /* one more than the highest; at the last tick                     */
+    _Atomic int64_t keys;     /* that may be evicted; at the last tick, less those that were     */
+    _Atomic uint32_t retired; /* big values that this core has yet to free */
+    uint32_t flushed_index;   /* into gf_worker.owned: where flushed keyspaces were last found */
+    int64_t outside;          /* bytes resident that neither accounts nor pages know of: code,
+                                stacks, what the allocator keeps; at the last look               */
+    int64_t outside_before;   /* ... at the last look that found no garbage */
+    int64_t outside_low;      /* ... at least, since the allocator was last purged */
+    uint64_t measured_ns;     /* when `outside` was measured; 0: it is due */
+    uint64_t limit;           /* the maxmemory that was last applied */
+    int64_t excess;           /* bytes over the limit that writes need not make room for */
+    int64_t expected;         /* bytes of the largest request that arrived lately                */
+    uint64_t longest_ns;      /* that one write waited for room; CONFIG RESETSTAT                */
+    uint32_t stuck_ticks;     /* in a row, at which ... */
+    bool is_stuck;            /* ... the last step of eviction found none of the keys */
+    bool is_new;              /* the limit or the policy is, and `excess` is yet to be set */
+    bool has_garbage;         /* some core had, at the last look */
+    bool is_sparse;           /* garbage has left the allocator with nearly empty pages */
+    bool is_over;             /* the node was over the limit at the last look */
+    bool is_waiting;          /* far over the limit: writes wait */
+    bool blind;               /* there is no telling what is resident (the simulator)            */
+};
+
+/* gf_server_memory - bytes of all cores, all kinds; remembers the peak. Any core. */
+int64_t gf_server_memory(struct gf_server *server);
+
+void gf_maxmemory_init(struct gf_worker *worker);
+
+/* gf_maxmemory_apply - the limit, the policy or its samples changed. */
+void gf_maxmemory_apply(struct gf_worker *worker);
+
+/* gf_maxmemory_tick - look again at what is resident, and at what this core may take of it. */
+void gf_maxmemory_tick(struct gf_worker *worker);
+
+/* gf_maxmemory_make_room - memory would be over the limit with `size` bytes more: evict now, for a
+ * bounded time. What is left then is evicted in the background; when it is much, the next writes
+ * wait for it (GF_ATTENTION_MEMORY). false: there is no room, and nothing may go. */
+bool gf_maxmemory_make_room(struct gf_worker *worker, size_t size);
+
+/* gf_maxmemory_admits - the same for a write that runs now. With an allkeys policy it is refused
+ * only if it would not fit into an empty server. */
+bool gf_maxmemory_admits(struct gf_worker *worker, size_t size);
+
+/* gf_maxmemory_delays - under GF_ATTENTION_MEMORY: a write must be tried again later.
+ *
+ * has_requests   its client has requests under way. It then also waits while buffers hold much of
+ *                the memory: keys are not to be evicted for a queue in front of a busy core
+ */
+bool gf_maxmemory_delays(struct gf_worker *worker, bool has_requests);
+
+/* gf_maxmemory_make_room_ahead - room for the writes to come; background work of one turn.
+ *
+ * end_ns     monotonic time at which to stop
+ * Returns    true when there is more to do
+ */
+bool gf_maxmemory_make_room_ahead(struct gf_worker *worker, uint64_t end_ns);
+
+/* gf_maxmemory_check - memory other than data has grown, which no write would notice. */
+void gf_maxmemory_check(struct gf_worker *worker);
+
+/* gf_maxmemory_expect - a request is arriving that has `size` bytes already: evict ahead. */
+void gf_maxmemory_expect(struct gf_worker *worker, size_t size);

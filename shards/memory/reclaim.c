@@ -1,0 +1,56 @@
+/* The steps are short because any free may return a page to the system, which takes 10 us. */
+#include "shards/memory/reclaim.h"
+
+#include "core/extent.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define RETIRED_BUDGET 16 /* elements */
+#define FLUSHED_BUDGET 64 /* buckets or objects */
+#define SPARSE_BUDGET 2   /* pages */
+
+static bool anything_flushed(const struct gf_server *server)
+{
+    return atomic_load_explicit(&server->garbage_count, memory_order_relaxed) > 0;
+}
+
+bool gf_reclaim_is_pending(const struct gf_server *server)
+{
+    for (uint16_t core = 0; core < server->cores_count; core++) {
+        if (atomic_load_explicit(&server->workers[core].maxmemory.retired, memory_order_relaxed) >
+            0)
+            return true;
+    }
+    return anything_flushed(server);
+}
+
+/* Stays with one partition until that has no flushed keyspace left. */
+static bool free_flushed(struct gf_worker *worker)
+{
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        uint32_t index = (worker->maxmemory.flushed_index + i) % worker->owned_count;
+        struct gf_partition *partition = worker->partitions[worker->owned[index]];
+
+        if (!gf_locks_let_tidy(&worker->locks, worker->owned[index]) ||
+            partition->garbage_count == 0)
+            continue;
+        worker->maxmemory.flushed_index = index;
+        (void)gf_partition_work(partition, FLUSHED_BUDGET);
+        return true;
+    }
+    return false;
+}
+
+bool gf_reclaim_garbage(struct gf_worker *worker)
+{
+    if (!gf_heap_has_retired(worker->heap))
+        return anything_flushed(worker->server) && free_flushed(worker);
+    (void)gf_heap_free_slice(worker->heap, RETIRED_BUDGET);
+    return true;
+}
+
+bool gf_reclaim_pages(struct gf_worker *worker)
+{
+    return gf_extent_settle() || gf_heap_work_slice(worker->heap, SPARSE_BUDGET) ||
+           gf_pages_trim(worker->server->pages);
+}

@@ -1,0 +1,295 @@
+/* Messages at home: a publication, with a leg for each core with subscribers. */
+#include "shards/messages/publish.h"
+
+#include <string.h>
+
+#include "core/alloc.h"
+#include "core/assert.h"
+#include "core/core.h"
+#include "protocol/reply.h"
+#include "shards/clients/conn.h"
+#include "shards/commands/ask.h"
+#include "shards/messages/pubsub.h"
+#include "shards/messages/tracking.h"
+#include "shards/requests/dispatch.h"
+#include "shards/requests/request.h"
+#include "shards/requests/session.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define SECOND_NS 1000000000u
+
+/* A PUBLISH within a transaction, which waits for its answer. */
+struct gf_publish_ask {
+    struct gf_ask ask; /* first */
+    uint64_t receivers;
+};
+
+/* ---- at home ------------------------------------------------------------------------------- */
+
+/* Every core has delivered: the client that published learns to how many. */
+static void request_answer(struct gf_worker *worker, struct gf_request *request, uint64_t receivers)
+{
+    struct gf_reply reply;
+
+    gf_reply_init(&reply, &request->reply, request->resp);
+    gf_reply_int(&reply, (int64_t)receivers);
+    gf_reply_end(&reply);
+    request->state = GF_REQUEST_DONE;
+    gf_request_home(worker, request);
+}
+
+void gf_publish_leg_home(struct gf_worker *worker, struct gf_publish_leg *leg)
+{
+    struct gf_publication *publication = leg->publication;
+    struct gf_deliveries *deliveries = &worker->pubsub.deliveries;
+
+    publication->receivers += leg->receivers;
+    GF_ASSERT(publication->legs_out > 0);
+    if (--publication->legs_out > 0)
+        return;
+    deliveries->publications_live--;
+    deliveries->waiting_size -= publication->size;
+    if (publication->fenced && publication->receivers > 0)
+        deliveries->in_use_until_ns = worker->core->now_ns + SECOND_NS;
+    if (publication->gap)
+        deliveries->gap = false;
+    if (publication->kind == GF_PUBLICATION_REDIRECT && publication->receivers == 0)
+        gf_tracking_lost(worker, publication);
+    if (publication->request)
+        request_answer(worker, publication->request, publication->receivers);
+    if (publication->asked) {
+        publication->asked->receivers = publication->receivers;
+        gf_ask_finish(&publication->asked->ask);
+    }
+    gf_free(GF_MEMORY_BUFFERS, publication);
+}
+
+static bool core_wants(const struct gf_worker *worker, uint16_t core, int kind)
+{
+    const struct gf_trackings *trackings = &worker->server->workers[core].tracking;
+
+    if (kind == GF_PUBLICATION_BCAST)
+        return atomic_load_explicit(&trackings->bcast_count, memory_order_seq_cst) > 0;
+    if (kind == GF_PUBLICATION_FLUSH)
+        return atomic_load_explicit(&trackings->count, memory_order_seq_cst) > 0;
+    return gf_pubsub_has_interest(worker, core, (enum gf_subscription_kind)kind);
+}
+
+/* With GF_ALL_CORES this core gets a leg in any case, so that there always is one. */
+static bool core_gets_leg(const struct gf_worker *worker, uint16_t core, int kind, uint16_t only)
+{
+    if (only == GF_ALL_CORES)
+        return core == worker->core->id || core_wants(worker, core, kind);
+    return only == GF_EVERY_CORE || core == only;
+}
+
+static struct gf_publication *publication_create(struct gf_worker *worker, int kind, uint16_t only,
+                                                 size_t size)
+{
+    uint16_t cores = worker->core->count;
+    size_t legs_size = cores * sizeof(struct gf_publish_leg);
+    struct gf_publication *publication =
+        gf_alloc(GF_MEMORY_BUFFERS, sizeof(*publication) + legs_size + size);
+    uint32_t count = 0;
+
+    *publication = (struct gf_publication){
+        .kind = (uint8_t)kind,
+        .fenced = only == GF_EVERY_CORE,
+        .key_owner = GF_ALL_CORES,
+        .size = size,
+        .legs = (struct gf_publish_leg *)(void *)(publication + 1),
+        .bytes = (char *)(publication + 1) + legs_size,
+    };
+    for (uint16_t core = 0; core < cores; core++) {
+        if (!core_gets_leg(worker, core, kind, only))
+            continue;
+        publication->legs[count++] = (struct gf_publish_leg){
+            .publication = publication,
+            .parcel = {.message = {.home = worker->core->id, .kind = GF_MESSAGE_PUBLISH},
+                       .to = core},
+        };
+    }
+    publication->legs_out = count;
+    return publication;
+}
+
+void gf_publication_start(struct gf_worker *worker, struct gf_publication *publication)
+{
+    uint32_t count = publication->legs_out;
+
+    GF_ASSERT(count > 0);
+    worker->pubsub.deliveries.publications_live++;
+    worker->pubsub.deliveries.waiting_size += publication->size;
+    for (uint32_t i = 0; i < count; i++) {
+        struct gf_publish_leg *leg = &publication->legs[i];
+
+        if (leg->parcel.to == worker->core->id)
+            gf_publish_leg_arrive(worker, leg);
+        else
+            gf_parcel_post(worker, &leg->parcel);
+    }
+}
+
+bool gf_publish_is_wanted(const struct gf_worker *worker, int kind)
+{
+    for (uint16_t core = 0; core < worker->core->count; core++) {
+        if (core_wants(worker, core, kind))
+            return true;
+    }
+    return false;
+}
+
+/* Too much is under way: the cores that it is for are told that some of it is missing. */
+static void publish_gap(struct gf_worker *worker, int kind, uint16_t only)
+{
+    struct gf_publication *publication;
+
+    if (worker->pubsub.deliveries.gap)
+        return;
+    worker->pubsub.deliveries.gap = true;
+    publication = publication_create(worker, kind, only, 0);
+    publication->gap = true;
+    gf_publication_start(worker, publication);
+}
+
+struct gf_publication *gf_publication_create(struct gf_worker *worker, int kind, uint16_t core,
+                                             size_t size)
+{
+    if (worker->pubsub.deliveries.waiting_size + size <= GF_PUBLISH_WAITING_MAX)
+        return publication_create(worker, kind, core, size);
+    publish_gap(worker, kind, core);
+    return NULL;
+}
+
+static char *bytes_put(char *to, struct gf_bytes from, struct gf_bytes *ret_bytes)
+{
+    if (from.size > 0)
+        memcpy(to, from.data, from.size);
+    *ret_bytes = (struct gf_bytes){.data = to, .size = from.size};
+    return to + from.size;
+}
+
+static void publication_fill(struct gf_publication *publication, struct gf_bytes channel,
+                             struct gf_bytes message)
+{
+    bytes_put(bytes_put(publication->bytes, channel, &publication->channel), message,
+              &publication->message);
+}
+
+void gf_publish_event(struct gf_worker *worker, uint16_t key_owner, struct gf_bytes channel,
+                      struct gf_bytes message)
+{
+    struct gf_publication *publication = gf_publication_create(
+        worker, GF_SUBSCRIPTION_CHANNEL, GF_ALL_CORES, channel.size + message.size);
+
+    if (!publication)
+        return;
+    publication->key_owner = key_owner;
+    publication_fill(publication, channel, message);
+    gf_publication_start(worker, publication);
+}
+
+/* ---- PUBLISH ------------------------------------------------------------------------------- */
+
+static enum gf_subscription_kind kind_of(const struct gf_command *command)
+{
+    return command->name[0] == 'S' ? GF_SUBSCRIPTION_SHARD : GF_SUBSCRIPTION_CHANNEL;
+}
+
+/* Whether this PUBLISH is fenced (publish.h). `wanted`: some core has subscribers now. */
+static bool fence_acquire(struct gf_worker *worker, bool wanted)
+{
+    struct gf_deliveries *deliveries = &worker->pubsub.deliveries;
+    uint64_t now_ns = worker->core->now_ns;
+
+    if (worker->core->count == 1)
+        return false;
+    if (wanted)
+        deliveries->in_use_until_ns = now_ns + SECOND_NS;
+    if (now_ns < deliveries->in_use_until_ns)
+        return true;
+    if (now_ns >= deliveries->idle_until_ns) {
+        deliveries->idle_until_ns = now_ns + SECOND_NS;
+        deliveries->idle_fences = 0;
+    }
+    if (deliveries->idle_fences == GF_IDLE_FENCES_MAX)
+        return false;
+    deliveries->idle_fences++;
+    return true;
+}
+
+static bool rings_have_room(const struct gf_worker *worker)
+{
+    for (uint16_t core = 0; core < worker->core->count; core++) {
+        if (core != worker->core->id && !gf_parcel_room_for_request(worker, core))
+            return false;
+    }
+    return true;
+}
+
+bool gf_publish_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
+                         const struct gf_bytes *words)
+{
+    struct gf_worker *worker = conn->worker;
+    enum gf_subscription_kind kind = kind_of(ahead->command);
+    bool wanted = gf_publish_is_wanted(worker, kind);
+    bool fenced = fence_acquire(worker, wanted);
+    struct gf_publication *publication;
+    struct gf_request *request;
+
+    if (!wanted && !fenced && conn->requests_count == 0) {
+        gf_reply_int(&conn->reply, 0);
+        gf_reply_end(&conn->reply);
+        return true;
+    }
+    if (fenced && !rings_have_room(worker))
+        return false;
+    request = gf_request_acquire(worker, conn);
+    request->command = ahead->command;
+    request->resp = conn->session.resp;
+    request->db = conn->session.db;
+    request->owner = worker->core->id;
+    gf_request_set_words(request, words, ahead->parsed.words_count);
+    gf_list_push_back(&conn->requests, &request->link);
+    conn->requests_count++;
+    publication = publication_create(worker, kind, fenced ? GF_EVERY_CORE : worker->core->id, 0);
+    publication->request = request;
+    publication->channel = request->words[1];
+    publication->message = request->words[2];
+    gf_publication_start(worker, publication);
+    return true;
+}
+
+static void receivers_answer(struct gf_ask *ask, struct gf_reply *reply)
+{
+    gf_reply_int(reply, (int64_t)gf_container(ask, struct gf_publish_ask, ask)->receivers);
+}
+
+static const struct gf_ask_kind receivers_kind = {
+    .size = sizeof(struct gf_publish_ask),
+    .answer = receivers_answer,
+};
+
+void gf_publish_run(struct gf_exec *x)
+{
+    struct gf_worker *worker = gf_session_of(x)->worker;
+    enum gf_subscription_kind kind = kind_of(x->command);
+    struct gf_bytes channel = gf_args_next(x->args);
+    struct gf_bytes message = gf_args_next(x->args);
+    bool wanted = gf_publish_is_wanted(worker, kind);
+    bool fenced = fence_acquire(worker, wanted);
+    struct gf_publication *publication;
+
+    if (!wanted && !fenced) {
+        gf_reply_int(x->reply, 0);
+        return;
+    }
+    publication = publication_create(worker, kind, fenced ? GF_EVERY_CORE : worker->core->id,
+                                     channel.size + message.size);
+    publication_fill(publication, channel, message);
+    publication->asked =
+        gf_container(gf_ask_create(x, &receivers_kind), struct gf_publish_ask, ask);
+    gf_ask_hold(&publication->asked->ask);
+    gf_publication_start(worker, publication);
+}

@@ -1,0 +1,441 @@
+/* Lines at keys: joined, made ready by changes, served. See wait_line.h. */
+#include "shards/requests/wait_line.h"
+
+#include <string.h>
+
+#include "core/alloc.h"
+#include "core/assert.h"
+#include "core/core.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+static struct gf_wait_line *line_of(struct gf_keyed *node)
+{
+    return node ? gf_container(node, struct gf_wait_line, keyed) : NULL;
+}
+
+static struct gf_wait_place *place_of(struct gf_link *link)
+{
+    return gf_container(link, struct gf_wait_place, link);
+}
+
+static bool is_borrowed(const struct gf_worker *worker, uint32_t partition)
+{
+    return worker->server->router.owners[partition] != worker->core->id;
+}
+
+const struct gf_object *gf_wait_place_value(const struct gf_worker *worker,
+                                            const struct gf_wait_place *place)
+{
+    const struct gf_partition *partition = worker->partitions[place->partition];
+    const struct gf_keyspace *keyspace = partition->databases[place->waiter->caller.db];
+
+    GF_ASSERT(partition->owner == worker->core->id);
+    return keyspace ? gf_keyspace_peek(keyspace, place->hash, gf_wait_place_key(place),
+                                       gf_core_now_ms(worker->core))
+                    : NULL;
+}
+
+bool gf_wait_place_is_served_by(const struct gf_wait_place *place, const struct gf_object *value)
+{
+    uint8_t type = place->waiter->type;
+
+    return value && (type == GF_TYPES_MAX || type == gf_object_type(value));
+}
+
+/* ---- lines --------------------------------------------------------------------------------- */
+
+/* Lines came or went. Those of a borrowed partition are counted when it is back. */
+static void lines_count(struct gf_worker *worker, struct gf_partition *partition)
+{
+    struct gf_waiting *waiting = &worker->waiting;
+
+    if (is_borrowed(worker, partition->id))
+        return;
+    waiting->lines += partition->waited.count - partition->waited_known;
+    partition->waited_known = partition->waited.count;
+    gf_events_want(&worker->events, &waiting->sink, waiting->lines > 0 ? GF_EVENT_CHANGED : 0);
+}
+
+static struct gf_wait_line *line_find(const struct gf_worker *worker,
+                                      const struct gf_wait_place *place)
+{
+    const struct gf_partition *partition = worker->partitions[place->partition];
+
+    gf_core_assert_here(partition->owner);
+    if (partition->waited.count == 0)
+        return NULL;
+    return line_of(gf_keyed_find(&partition->waited, place->waiter->caller.db, place->hash,
+                                 gf_wait_place_key(place)));
+}
+
+static struct gf_wait_line *line_create(struct gf_worker *worker, const struct gf_wait_place *place)
+{
+    struct gf_partition *partition = worker->partitions[place->partition];
+    struct gf_bytes key = gf_wait_place_key(place);
+    struct gf_wait_line *line = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*line) + key.size);
+
+    key.data = memcpy(line + 1, key.data, key.size);
+    line->keyed =
+        (struct gf_keyed){.db = place->waiter->caller.db, .hash = place->hash, .key = key};
+    line->partition = place->partition;
+    gf_list_init(&line->places);
+    gf_keyed_add(&partition->waited, &line->keyed);
+    lines_count(worker, partition);
+    return line;
+}
+
+static void line_destroy(struct gf_worker *worker, struct gf_wait_line *line)
+{
+    struct gf_partition *partition = worker->partitions[line->partition];
+
+    GF_ASSERT(!line->stalled);
+    GF_ASSERT(line->needs_key == 0);
+    if (!gf_link_is_free(&line->ready_link))
+        gf_list_remove(&line->ready_link);
+    gf_keyed_remove(&partition->waited, &line->keyed);
+    gf_free(GF_MEMORY_OTHER, line);
+    lines_count(worker, partition);
+}
+
+static void line_rewind(struct gf_wait_line *line)
+{
+    line->next = gf_list_peek_front(&line->places);
+    line->round_served = line->round;
+}
+
+static void line_make_ready(struct gf_worker *worker, struct gf_wait_line *line)
+{
+    struct gf_waiting *waiting = &worker->waiting;
+
+    if (!gf_link_is_free(&line->ready_link))
+        return;
+    line_rewind(line);
+    if (worker->events.lent > 0 || !gf_list_empty(&waiting->ready))
+        atomic_store(&line->filled, true);
+    if (is_borrowed(worker, line->partition)) {
+        gf_list_push_back(&worker->partitions[line->partition]->waited_ready, &line->ready_link);
+        return;
+    }
+    gf_list_push_back(&waiting->ready, &line->ready_link);
+    waiting->due = true;
+}
+
+bool gf_wait_line_is_busy(const struct gf_worker *worker, const struct gf_wait_place *place)
+{
+    const struct gf_wait_line *line = line_find(worker, place);
+
+    return line && (line->stalled || !gf_link_is_free(&line->ready_link));
+}
+
+static void line_count_if_needed(void *context, struct gf_keyed *node)
+{
+    *(uint64_t *)context += line_of(node)->needs_key > 0;
+}
+
+uint64_t gf_waiters_needed_keys(const struct gf_partition *partition)
+{
+    uint64_t count = 0;
+
+    gf_keyed_visit(&partition->waited, line_count_if_needed, &count);
+    return count;
+}
+
+/* ---- places -------------------------------------------------------------------------------- */
+
+static void place_end_turn(struct gf_worker *worker, struct gf_wait_place *place, bool behind)
+{
+    struct gf_wait_line *line = place->line;
+
+    line->behind += (uint32_t)behind - place->behind;
+    place->behind = behind;
+    if (line->stalled != place)
+        return;
+    line->stalled = NULL;
+    line_make_ready(worker, line);
+}
+
+void gf_wait_line_join(struct gf_worker *worker, struct gf_wait_place *place, bool behind)
+{
+    if (!place->line) {
+        struct gf_wait_line *line = line_find(worker, place);
+
+        place->line = line ? line : line_create(worker, place);
+        place->line->needs_key += gf_waiter_acquire(place->waiter)->needs_key;
+        gf_list_push_back(&place->line->places, &place->link);
+        if (!place->line->next)
+            place->line->next = &place->link;
+    }
+    place->round = place->line->round;
+    place_end_turn(worker, place, behind);
+}
+
+void gf_wait_line_leave(struct gf_worker *worker, struct gf_wait_place *place)
+{
+    struct gf_wait_line *line = place->line;
+
+    if (!line)
+        return;
+    place_end_turn(worker, place, false);
+    if (line->next == &place->link)
+        line->next = gf_list_next(&line->places, &place->link);
+    gf_list_remove(&place->link);
+    place->line = NULL;
+    line->needs_key -= place->waiter->needs_key;
+    if (gf_list_empty(&line->places))
+        line_destroy(worker, line);
+    gf_waiter_release(place->waiter);
+}
+
+void gf_wait_line_leave_soon(struct gf_worker *worker, struct gf_wait_place *place)
+{
+    struct gf_partition *partition = worker->partitions[place->partition];
+
+    if (partition->owner == worker->core->id) {
+        gf_wait_line_leave(worker, place);
+        return;
+    }
+    (void)gf_waiter_acquire(place->waiter);
+    gf_list_push_back(&partition->waited_leaving, &place->leave_link);
+}
+
+/* ---- serving ------------------------------------------------------------------------------- */
+
+/* XREAD gets a turn when there is an entry more, and not after XGROUP: it would look at its other
+ * keys, too, and might find one that has become a string. */
+static bool place_is_due(const struct gf_wait_place *place, const struct gf_object *value)
+{
+    if (atomic_load(&place->waiter->ticket) & GF_TICKET_SPENT)
+        return false;
+    if (place->behind)
+        return true;
+    if (place->waiter->needs_key)
+        return place->round != place->line->round;
+    return (int32_t)(place->line->round_fertile - place->round) > 0 &&
+           gf_wait_place_is_served_by(place, value);
+}
+
+/* The line may be gone afterwards, or on loan. */
+static void place_begin_turn(struct gf_worker *worker, struct gf_wait_place *place)
+{
+    struct gf_waiter *waiter = place->waiter;
+
+    place->round = place->line->round;
+    if (waiter->command->flags & GF_WRITE) /* a reader takes nothing from those behind it */
+        place->line->stalled = place;
+    if (!place->behind)
+        atomic_fetch_or(&waiter->ticket, GF_TICKET_LATE);
+    if (waiter->pops)
+        gf_waiter_look(worker, place);
+    else
+        gf_waiter_want_all(worker, waiter, (uint32_t)(place - waiter->places));
+}
+
+/* The next place in this pass that is due for a turn; or NULL. */
+static struct gf_wait_place *line_next(const struct gf_worker *worker, struct gf_wait_line *line)
+{
+    const struct gf_object *value =
+        line->next ? gf_wait_place_value(worker, place_of(line->next)) : NULL;
+
+    while (line->next && (value || line->behind + line->needs_key > 0)) {
+        struct gf_wait_place *place = place_of(line->next);
+
+        line->next = gf_list_next(&line->places, line->next);
+        if (place_is_due(place, value))
+            return place;
+    }
+    return NULL;
+}
+
+/* One turn, or the end of a pass. Passes are repeated until one has changed nothing. */
+static void line_serve(struct gf_worker *worker, struct gf_wait_line *line)
+{
+    struct gf_wait_place *place = line->stalled ? NULL : line_next(worker, line);
+
+    if (place) {
+        place_begin_turn(worker, place);
+    } else if (!line->stalled && line->round_served != line->round) {
+        line_rewind(line);
+    } else {
+        place = place_of(gf_list_peek_front(&line->places));
+        gf_list_remove(&line->ready_link);
+        line->swapped &= line->stalled != NULL;
+        atomic_store(&line->filled, gf_wait_place_value(worker, place) != NULL);
+    }
+}
+
+void gf_waiters_serve(struct gf_worker *worker)
+{
+    struct gf_waiting *waiting = &worker->waiting;
+    struct gf_link *link;
+
+    if (waiting->serving)
+        return; /* the call further up comes to it */
+    waiting->serving = true;
+    while ((link = gf_list_peek_front(&waiting->ready)))
+        line_serve(worker, gf_container(link, struct gf_wait_line, ready_link));
+    waiting->serving = false;
+    waiting->due = false;
+}
+
+/* ---- loans --------------------------------------------------------------------------------- */
+
+void gf_waiters_lend(struct gf_worker *worker)
+{
+    struct gf_list *ready = &worker->waiting.ready;
+
+    for (struct gf_link *link = gf_list_peek_front(ready), *next; link; link = next) {
+        struct gf_wait_line *line = gf_container(link, struct gf_wait_line, ready_link);
+        struct gf_partition *partition = worker->partitions[line->partition];
+
+        next = gf_list_next(ready, link);
+        if (partition->owner == worker->core->id)
+            continue;
+        atomic_store(&line->filled, true);
+        gf_list_remove(link);
+        gf_list_push_back(&partition->waited_ready, link);
+    }
+}
+
+void gf_waiters_returned(struct gf_worker *worker, struct gf_partition *partition)
+{
+    struct gf_link *link;
+
+    lines_count(worker, partition);
+    while ((link = gf_list_pop_front(&partition->waited_ready)))
+        line_make_ready(worker, gf_container(link, struct gf_wait_line, ready_link));
+    while ((link = gf_list_pop_front(&partition->waited_leaving))) {
+        struct gf_wait_place *place = gf_container(link, struct gf_wait_place, leave_link);
+
+        gf_wait_line_leave(worker, place);
+        gf_waiter_release(place->waiter);
+    }
+}
+
+/* ---- changes of keys ----------------------------------------------------------------------- */
+
+static struct gf_worker *worker_of(struct gf_event_sink *sink)
+{
+    return gf_container(gf_container(sink, struct gf_waiting, sink), struct gf_worker, waiting);
+}
+
+static void line_changed(struct gf_worker *worker, struct gf_wait_line *line, bool barren)
+{
+    line->round++;
+    if (!barren)
+        line->round_fertile = line->round;
+    line_make_ready(worker, line);
+}
+
+static void waiting_take(struct gf_event_sink *sink, const struct gf_event *event)
+{
+    struct gf_worker *worker = worker_of(sink);
+    const struct gf_server *server = worker->server;
+    const struct gf_partition *partition;
+    struct gf_keyed *found;
+
+    partition = worker->partitions[gf_router_partition(&server->router, event->key)];
+    if (partition->waited.count == 0)
+        return;
+    found = gf_keyed_find(&partition->waited, event->db,
+                          gf_keyspace_hash(server->hash_seed, event->key), event->key);
+    if (found)
+        line_changed(worker, line_of(found), (event->classes & GF_EVENT_BARREN) != 0);
+}
+
+/* Two databases that change places; or one, twice, that is flushed. */
+struct exchange {
+    struct gf_worker *worker;
+    uint32_t a;
+    uint32_t b;
+};
+
+static void line_exchange(void *context, struct gf_keyed *node)
+{
+    const struct exchange *exchange = context;
+
+    if (node->db != exchange->a && node->db != exchange->b)
+        return;
+    line_of(node)->swapped = true;
+    line_changed(exchange->worker, line_of(node), false);
+}
+
+static void waiting_swapped(struct gf_event_sink *sink, struct gf_partition *partition, uint32_t a,
+                            uint32_t b)
+{
+    struct exchange exchange = {.worker = worker_of(sink), .a = a, .b = b};
+
+    gf_keyed_visit(&partition->waited, line_exchange, &exchange);
+}
+
+static void waiting_cleared(struct gf_event_sink *sink, struct gf_partition *partition, uint32_t db)
+{
+    waiting_swapped(sink, partition, db, db);
+}
+
+void gf_waiters_init(struct gf_worker *worker)
+{
+    struct gf_waiting *waiting = &worker->waiting;
+
+    gf_list_init(&waiting->ready);
+    waiting->none = gf_keyspace_create(&worker->partitions[worker->owned[0]]->context);
+    waiting->sink = (struct gf_event_sink){
+        .wanted_lent = GF_EVENT_CHANGED,
+        .take = waiting_take,
+        .cleared = waiting_cleared,
+        .swapped = waiting_swapped,
+    };
+    gf_events_add(&worker->events, &waiting->sink);
+}
+
+void gf_waiters_deinit(struct gf_worker *worker)
+{
+    GF_ASSERT(worker->waiting.lines == 0);
+    GF_ASSERT(worker->waiting.clients == 0);
+    GF_ASSERT(atomic_load(&worker->waiting.alive) == 0);
+    gf_events_remove(&worker->events, &worker->waiting.sink);
+    gf_keyspace_destroy(worker->waiting.none);
+}
+
+/* ---- checks -------------------------------------------------------------------------------- */
+
+void gf_waiters_check(const struct gf_worker *worker)
+{
+    uint32_t lines = 0;
+
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        const struct gf_partition *partition = worker->partitions[worker->owned[i]];
+
+        lines += partition->waited_known;
+        if (partition->owner != worker->core->id)
+            continue;
+        gf_keyed_check(&partition->waited);
+        GF_ASSERT(partition->waited_known == partition->waited.count);
+    }
+    GF_ASSERT(lines == worker->waiting.lines);
+}
+
+/* It stands still, or its first waiter could pop the value that is there. */
+static bool line_is_neglected(const struct gf_worker *worker, const struct gf_wait_line *line)
+{
+    const struct gf_wait_place *first = place_of(gf_list_peek_front(&line->places));
+
+    return line->stalled || first->behind ||
+           (first->waiter->pops &&
+            gf_wait_place_is_served_by(first, gf_wait_place_value(worker, first)));
+}
+
+static void line_check_settled(void *context, struct gf_keyed *node)
+{
+    const struct gf_worker *const *worker = context;
+
+    GF_ASSERT(!gf_list_empty(&line_of(node)->places));
+    GF_ASSERT(!line_is_neglected(*worker, line_of(node)));
+}
+
+void gf_waiters_check_settled(const struct gf_worker *worker)
+{
+    GF_ASSERT(gf_list_empty(&worker->waiting.ready));
+    for (uint32_t i = 0; i < worker->owned_count; i++)
+        gf_keyed_visit(&worker->partitions[worker->owned[i]]->waited, line_check_settled, &worker);
+}

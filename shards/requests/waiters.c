@@ -1,0 +1,238 @@
+/* A blocking command on the core of its connection: start, timer, end. See waiters.h. */
+#include "shards/requests/waiters.h"
+
+#include <string.h>
+
+#include "core/assert.h"
+#include "core/core.h"
+#include "modules/keyspace/keyspace.h"
+#include "shards/clients/conn.h"
+#include "shards/figures/timing.h"
+#include "shards/requests/waiter.h"
+#include "shards/worker.h"
+
+#define NS_PER_MS 1000000u
+#define HURRY_EVERY_NS (5 * NS_PER_MS) /* while a pop is overdue and has not seen all its keys */
+
+/* ---- the end ------------------------------------------------------------------------------- */
+
+static void conn_unblock(struct gf_conn *conn)
+{
+    conn->worker->waiting.clients -= conn->blocked;
+    conn->waiter = NULL;
+    conn->blocked = false;
+}
+
+void gf_waiter_answered(struct gf_waiter *waiter)
+{
+    struct gf_request *request = waiter->request;
+    struct gf_conn *conn = request->conn;
+
+    GF_ASSERT(!waiter->finished);
+    waiter->finished = true;
+    waiter->home->stats.timed_waits -= waiter->blocked && waiter->timeout_ms > 0;
+    gf_timer_stop(waiter->home->core, &waiter->timer);
+    if (conn)
+        conn_unblock(conn);
+    if (conn && waiter->hung_up)
+        gf_conn_close(conn, true);
+    request->state = GF_REQUEST_DONE;
+    gf_request_home(waiter->home, request);
+    if (conn && conn->held)
+        gf_conn_release(conn);
+    gf_waiter_release(waiter);
+}
+
+void gf_waiter_released(struct gf_waiter *waiter)
+{
+    struct gf_request *request = waiter->request;
+    struct gf_reply reply;
+
+    GF_ASSERT(waiter->end != GF_WAIT_GOES_ON);
+    atomic_fetch_or(&waiter->ticket, GF_TICKET_CLOSED);
+    gf_wait_step_everywhere(waiter->home, waiter, GF_WAIT_LEAVE, waiter->places_count);
+    gf_reply_init(&reply, &request->reply, request->resp);
+    if (waiter->end == GF_WAIT_UNBLOCKED)
+        gf_reply_error(&reply, GF_MSG_UNBLOCKED);
+    else
+        gf_reply_null_array(&reply);
+    gf_reply_end(&reply);
+    if (waiter->end == GF_WAIT_OVER)
+        gf_timing_book(waiter->home, request->command, request->duration_ns);
+    gf_waiter_answered(waiter);
+}
+
+/* Every blocking command of Redis does. */
+static bool times_out_with_null(const struct gf_waiter *waiter)
+{
+    return (waiter->command->flags & GF_POPS) || waiter->needs_key ||
+           strcmp(waiter->command->name, "XREAD") == 0;
+}
+
+/* Returns whether it was still waiting. It may be freed afterwards. */
+static bool waiter_end(struct gf_waiter *waiter, enum gf_wait_end end)
+{
+    struct gf_worker *worker = waiter->home;
+    bool last_run = end == GF_WAIT_OVER && !times_out_with_null(waiter);
+    uint32_t before =
+        atomic_fetch_or(&waiter->ticket, last_run ? GF_TICKET_OVER : GF_TICKET_ENDING);
+
+    if (waiter->end < end)
+        waiter->end = end;
+    if (last_run)
+        gf_waiter_want_all(worker, waiter, 0);
+    else if (!(before & GF_TICKET_SPENT))
+        gf_waiter_released(waiter);
+    gf_waiters_after(worker);
+    return !(before & GF_TICKET_SPENT);
+}
+
+bool gf_waiters_unblock(struct gf_conn *conn, enum gf_wait_end end)
+{
+    GF_ASSERT(conn->blocked);
+    return waiter_end(conn->waiter, end);
+}
+
+void gf_waiters_leave(struct gf_conn *conn)
+{
+    struct gf_waiter *waiter = conn->waiter;
+
+    /* A connection that drains gets the answer of a command that does not have to wait. */
+    if (!waiter || (!conn->blocked && conn->state == GF_CONN_DRAINING))
+        return;
+    conn_unblock(conn);
+    gf_list_remove(&waiter->request->link);
+    conn->requests_count--;
+    waiter->request->conn = NULL;
+    (void)waiter_end(waiter, GF_WAIT_GONE);
+}
+
+/* ---- waiting ------------------------------------------------------------------------------- */
+
+static void timer_fired(struct gf_timer *timer)
+{
+    struct gf_waiter *waiter = gf_container(timer, struct gf_waiter, timer);
+    struct gf_worker *worker = waiter->home;
+
+    if (waiter->blocked) {
+        (void)waiter_end(waiter, GF_WAIT_OVER);
+        return;
+    }
+    if (atomic_fetch_or(&waiter->ticket, GF_TICKET_OVER) & GF_TICKET_CLOSED)
+        return;
+    gf_timer_start(worker->core, timer, HURRY_EVERY_NS);
+    gf_wait_step_everywhere(worker, waiter, GF_WAIT_HURRY, waiter->places_count);
+}
+
+/* The timeout counts from the command's arrival. */
+static void timer_start(struct gf_waiter *waiter)
+{
+    struct gf_core *core = waiter->home->core;
+    uint64_t passed_ns = core->now_ns - waiter->since_ns;
+    uint64_t timeout_ns = waiter->timeout_ms * NS_PER_MS;
+
+    waiter->timer.fired = timer_fired;
+    if (waiter->timeout_ms > 0 && waiter->timeout_ms < GF_TIMER_MAX_MS)
+        gf_timer_start(core, &waiter->timer, timeout_ns > passed_ns ? timeout_ns - passed_ns : 0);
+}
+
+void gf_waiters_let_pass(struct gf_conn *conn)
+{
+    struct gf_request *first;
+
+    /* What comes after the answer was made stays behind it. */
+    if (!conn->blocked || (atomic_load(&conn->waiter->ticket) & GF_TICKET_CLOSED))
+        return;
+    gf_list_remove(&conn->waiter->request->link);
+    gf_list_push_back(&conn->requests, &conn->waiter->request->link);
+    first = gf_container(gf_list_peek_front(&conn->requests), struct gf_request, link);
+    if (first->answered)
+        gf_conn_complete(conn, first);
+}
+
+void gf_waiter_blocked(struct gf_waiter *waiter)
+{
+    struct gf_conn *conn = waiter->finished ? NULL : waiter->request->conn;
+
+    if (!conn || waiter->blocked || (atomic_load(&waiter->ticket) & GF_TICKET_CLOSED))
+        return;
+    GF_ASSERT(conn->waiter == waiter);
+    waiter->blocked = true;
+    conn->blocked = true;
+    waiter->home->waiting.clients++;
+    waiter->home->stats.timed_waits += waiter->timeout_ms > 0;
+    timer_start(waiter);
+    gf_waiters_let_pass(conn);
+    if (!gf_chain_empty(&conn->out))
+        gf_conn_flush_later(conn); /* earlier answers do not wait with it */
+    if (conn->ended)
+        gf_conn_close(conn, true);
+    if (conn->state == GF_CONN_OPEN)
+        return;
+    gf_waiters_leave(conn);
+    gf_conn_close_if_drained(conn);
+}
+
+/* ---- the start ----------------------------------------------------------------------------- */
+
+static struct gf_keyspace *find_none(struct gf_space *space, uint32_t db, struct gf_bytes key)
+{
+    (void)space;
+    (void)db;
+    (void)key;
+    return gf_worker_of(gf_core_here())->waiting.none;
+}
+
+/* Runs a pop on no data, which tells its timeout. false: it answers an error instead. */
+static bool pop_read_timeout(struct gf_waiter *waiter)
+{
+    struct gf_worker *worker = waiter->home;
+    struct gf_space space = {.find = find_none};
+    struct gf_events nobody = {0};
+    struct gf_wait wait = {0};
+    struct gf_reply reply;
+    struct gf_args args;
+    struct gf_exec x = {
+        .keyspace = worker->waiting.none,
+        .key_hash = waiter->places[0].hash,
+        .args = &args,
+        .reply = &reply,
+        .now_ms = gf_core_now_ms(worker->core),
+        .space = &space,
+        .command = waiter->command,
+        .limits = &worker->limits,
+        .events = &nobody,
+        .wait = &wait,
+    };
+
+    gf_args_init(&args, waiter->words, waiter->words_count);
+    gf_reply_init(&reply, &waiter->request->reply, waiter->request->resp);
+    waiter->command->run(&x);
+    if (!wait.waits)
+        gf_request_drop_reply(waiter->request);
+    waiter->timeout_ms = wait.timeout_ms;
+    return wait.waits;
+}
+
+void gf_waiters_start(struct gf_request *request, const uint32_t *key_words, uint32_t count)
+{
+    struct gf_conn *conn = request->conn;
+    struct gf_worker *worker = conn->worker;
+    struct gf_waiter *waiter = gf_waiter_create(request, key_words, count);
+    uint32_t flags = request->command->flags;
+
+    GF_ASSERT(!conn->waiter);
+    conn->waiter = waiter;
+    /* A pop that will be refused takes the ordinary way, which words and counts the error. */
+    waiter->pops = (flags & GF_POPS) && (!(flags & GF_GROWS) || gf_worker_has_room(worker, 0)) &&
+                   pop_read_timeout(waiter);
+    waiter->on_one_key = waiter->pops && waiter->places[count - 1].source;
+    if (waiter->pops) {
+        timer_start(waiter);
+        gf_wait_step(worker, waiter, GF_WAIT_LOOK, 0);
+    } else {
+        gf_waiter_want_all(worker, waiter, 0);
+    }
+    if (conn->waiter)
+        gf_conn_hold(conn);
+}

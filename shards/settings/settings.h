@@ -1,0 +1,157 @@
+/* All options of the server as one struct, and where they come from.
+ *
+ * In rising order of authority: the default, the config file, a GOFISH_NAME variable, the command
+ * line, CONFIG SET. Each folder lists its own options; they are put together here.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "core/log.h"
+#include "core/option.h"
+#include "core/options.def"
+#include "modules/keyspace/keyspace.h"
+#include "modules/options.def"
+#include "protocol/options.def"
+#include "shards/settings/options.def"
+#include "shards/settings/redis_options.def"
+
+struct gf_driver;
+
+#define GF_ANNOUNCED_HOST_MAX 255 /* bytes: the longest name in the DNS */
+
+enum gf_durability { GF_DURABILITY_NONE, GF_DURABILITY_ASYNC, GF_DURABILITY_SYNC };
+/* Values of appendonly and appendfsync, Redis's words for durability. AUTO: not given. */
+enum gf_append {
+    GF_APPEND_AUTO,
+    GF_APPEND_NO,
+    GF_APPEND_YES,
+    GF_APPEND_EVERYSEC,
+    GF_APPEND_ALWAYS
+};
+enum gf_io_driver { GF_IO_AUTO, GF_IO_URING, GF_IO_EPOLL };
+enum gf_endpoint { GF_ENDPOINT_IP, GF_ENDPOINT_HOSTNAME, GF_ENDPOINT_UNKNOWN };
+enum gf_debug_access { GF_DEBUG_NO, GF_DEBUG_YES, GF_DEBUG_LOCAL };
+
+struct gf_settings {
+#define GF_FIELD(name, type, def, min, max, when, doc) gf_option_ctype_##type name;
+    GF_CORE_OPTIONS(GF_FIELD)
+    GF_PROTOCOL_OPTIONS(GF_FIELD)
+    GF_MODULES_OPTIONS(GF_FIELD)
+    GF_SHARDS_OPTIONS(GF_FIELD)
+    GF_REDIS_OPTIONS(GF_FIELD)
+#undef GF_FIELD
+    bool cluster_enabled_is_given; /* if not, gf_cluster_choose_default decides */
+};
+
+/* gf_settings_rows - the table behind flags, file, CONFIG and the reference page. */
+const struct gf_option *gf_settings_rows(size_t *ret_count);
+
+/* A second name of an option: the one that it had in older versions of Redis. */
+struct gf_settings_alias {
+    const char *name;
+    const char *option;
+};
+
+const struct gf_settings_alias *gf_settings_aliases(size_t *ret_count);
+/* gf_settings_alias_of - NULL: the name is not a second one. */
+const struct gf_settings_alias *gf_settings_alias_of(struct gf_bytes name);
+/* gf_settings_find - an option by any of its names; NULL if unknown. */
+const struct gf_option *gf_settings_find(struct gf_bytes name);
+
+static inline size_t gf_settings_count(void)
+{
+    size_t count;
+
+    (void)gf_settings_rows(&count);
+    return count;
+}
+
+void gf_settings_init(struct gf_settings *settings);
+void gf_settings_deinit(struct gf_settings *settings);
+/* gf_settings_copy - a copy with texts of its own; `to` is uninitialised. */
+void gf_settings_copy(struct gf_settings *to, const struct gf_settings *from);
+
+enum gf_settings_action {
+    GF_SETTINGS_RUN,     /* start the server             */
+    GF_SETTINGS_HELP,    /* --help: print it, exit 0     */
+    GF_SETTINGS_VERSION, /* --version: print it, exit 0  */
+};
+
+struct gf_settings_source {
+    int argc;
+    char **argv;
+    char **environment;       /* NAME=value, ends with NULL */
+    struct gf_driver *driver; /* reads the config file */
+};
+
+/* gf_settings_load - defaults, file, environment, command line, and the checks across options.
+ *
+ * ret_config_path   --config's argument, or NULL; borrowed from argv
+ * ret_why           on failure: one line for each mistake, with its place; at least 512 bytes
+ * Returns           GF_OK, or GF_EINVAL
+ */
+int gf_settings_load(struct gf_settings *settings, const struct gf_settings_source *source,
+                     enum gf_settings_action *ret_action, const char **ret_config_path,
+                     char *ret_why, size_t why_size);
+
+/* gf_settings_log_unknown_variables - warns of each GOFISH_ variable that names no option. */
+void gf_settings_log_unknown_variables(char **environment);
+
+/* gf_settings_bom_size - bytes of the UTF-8 byte order mark at the start of a file; 0 if none. */
+size_t gf_settings_bom_size(struct gf_bytes text);
+
+/* gf_settings_read - what the text of a config file says, without the lines that are wrong.
+ * `driver` reads the files that it includes. Returns GF_OK or GF_EINVAL. */
+int gf_settings_read(struct gf_settings *settings, struct gf_driver *driver, struct gf_bytes text);
+
+/* gf_settings_takes_words - whether an option's value is a list of words, each a word of its own on
+ * a line of the config file, and behind a flag. */
+bool gf_settings_takes_words(struct gf_bytes name);
+
+/* gf_settings_set - one option from text: as CONFIG SET does, and a line of the config file.
+ *
+ * ret_why    on failure: at least 160 bytes
+ * Returns    GF_OK, or GF_EINVAL; the option may be anything then
+ */
+int gf_settings_set(struct gf_settings *settings, const struct gf_option *row,
+                    struct gf_bytes value, char *ret_why, size_t why_size);
+
+/* gf_settings_check - what no single row can say. Returns GF_OK, or GF_EINVAL and ret_why: at least
+ * 160 bytes. */
+int gf_settings_check(const struct gf_settings *settings, char *ret_why, size_t why_size);
+
+/* gf_settings_take_redis_words - a redis.conf says in Redis's words what is to be kept: the disk
+ * has at least that. It may ask for less than there is, as the one that comes with Redis does. */
+void gf_settings_take_redis_words(struct gf_settings *settings);
+
+/* gf_settings_derive_durability - sets a durability that was not given from Redis's words.
+ * saves_nothing: `save ""` was given. */
+void gf_settings_derive_durability(struct gf_settings *settings, bool saves_nothing);
+
+/* gf_settings_value - an option's value as CONFIG GET shows it; in `number` (GF_SETTINGS_VALUE_SIZE
+ * bytes) unless it is a text, which is borrowed. */
+#define GF_SETTINGS_VALUE_SIZE 64
+struct gf_bytes gf_settings_value(const struct gf_settings *settings, const struct gf_option *row,
+                                  char *number);
+
+/* gf_settings_follows_durability - whether an option shows what durability has decided. */
+bool gf_settings_follows_durability(const struct gf_option *row);
+
+/* gf_settings_differ - whether `other` shows another value of an option. */
+bool gf_settings_differ(const struct gf_settings *settings, const struct gf_settings *other,
+                        const struct gf_option *row);
+
+/* gf_settings_help - the text of --help. gf_alloc'd (OTHER), terminated. */
+char *gf_settings_help(void);
+
+/* gf_settings_rewrite - the content of the config file with the current values: lines that say
+ * another are replaced where they stand, all others kept, what a start would not give appended.
+ *
+ * old       the content now; may be empty
+ * driver    reads the files that it includes
+ * Returns   gf_alloc'd (OTHER); its size in ret_size
+ */
+char *gf_settings_rewrite(const struct gf_settings *settings, struct gf_driver *driver,
+                          struct gf_bytes old, size_t *ret_size);

@@ -1,0 +1,230 @@
+/* Options as text: --help, and the config file that CONFIG REWRITE writes. */
+#include "shards/settings/settings.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "core/alloc.h"
+#include "core/buf.h"
+
+#define HELP_WIDTH 78 /* of a line of names */
+
+/* "none|async|sync", "yes|no", "N", "SIZE", "TEXT". */
+static void append_values(struct gf_buf *buf, const struct gf_option *row)
+{
+    switch (row->type) {
+    case GF_OPTION_BOOL:
+        gf_buf_add_text(buf, "yes|no");
+        return;
+    case GF_OPTION_ENUM:
+        for (const struct gf_option_value *value = row->values; value->name; value++) {
+            gf_buf_add_text(buf, value == row->values ? "" : "|");
+            gf_buf_add_text(buf, value->name);
+        }
+        return;
+    case GF_OPTION_UINT:
+    case GF_OPTION_INT:
+        gf_buf_add_text(buf, "N");
+        return;
+    case GF_OPTION_SIZE:
+        gf_buf_add_text(buf, "SIZE");
+        return;
+    case GF_OPTION_TEXT:
+        gf_buf_add_text(buf, "TEXT");
+        return;
+    }
+}
+
+static void append_option(struct gf_buf *buf, const struct gf_option *row,
+                          const struct gf_settings *defaults)
+{
+    char name[64];
+    char value[1024];
+    size_t size = gf_option_format(row, defaults, value, sizeof(value));
+
+    gf_buf_add_text(buf, "  --");
+    gf_buf_add_text(buf, gf_option_public_name(row, name));
+    gf_buf_add_text(buf, " ");
+    append_values(buf, row);
+    gf_buf_add_text(buf, "\n      ");
+    gf_buf_add_text(buf, row->doc);
+    gf_buf_add_text(buf, " [");
+    gf_buf_add(buf, (struct gf_bytes){.data = value, .size = size});
+    gf_buf_add_text(buf, "]\n");
+}
+
+/* Names alone, as many in a line as fit. */
+static void append_names_without_effect(struct gf_buf *buf, const struct gf_option *rows,
+                                        size_t count)
+{
+    size_t width = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        char name[64];
+        size_t size = strlen(gf_option_public_name(&rows[i], name)) + 1;
+
+        if (gf_option_has_effect(&rows[i]))
+            continue;
+        if (width > 0 && width + size > HELP_WIDTH) {
+            gf_buf_add_text(buf, "\n");
+            width = 0;
+        }
+        gf_buf_add_text(buf, width == 0 ? "  " : " ");
+        gf_buf_add_text(buf, name);
+        width += size;
+    }
+    gf_buf_add_text(buf, "\n");
+}
+
+char *gf_settings_help(void)
+{
+    struct gf_settings defaults;
+    struct gf_buf buf = {0};
+    size_t count;
+    const struct gf_option *rows = gf_settings_rows(&count);
+
+    gf_settings_init(&defaults);
+    gf_buf_add_text(
+        &buf, "gofish " GOFISH_VERSION ", a data structure server that speaks the Redis protocol"
+              "\n\nusage: gofish [FILE] [--option value] ...\n\n"
+              "  --config FILE, or FILE in front\n"
+              "      Read options from FILE, one `name value` a line, as in redis.conf.\n"
+              "  --help\n  --version\n");
+    for (size_t i = 0; i < count; i++) {
+        if (gf_option_has_effect(&rows[i]))
+            append_option(&buf, &rows[i], &defaults);
+    }
+    gf_buf_add_text(&buf, "\nKnown from Redis, and without effect here:\n");
+    append_names_without_effect(&buf, rows, count);
+    gf_buf_add_text(&buf, "\nEvery option can also be set by a variable: GOFISH_MAXMEMORY=1gb.\n");
+    gf_settings_deinit(&defaults);
+    gf_buf_add(&buf, (struct gf_bytes){.data = "", .size = 1});
+
+    char *text = gf_alloc(GF_MEMORY_OTHER, buf.size);
+
+    memcpy(text, buf.data, buf.size);
+    gf_buf_deinit(&buf);
+    return text;
+}
+
+/* ---- the config file ----------------------------------------------------------------------- */
+
+/* Whether a value is read back as it is when it stands in the file without quotes: it is one word
+ * or, of an option that is a list, words with one space between them. */
+static bool is_plain(struct gf_bytes value, bool is_list)
+{
+    bool word = false; /* the byte before is one of a word */
+
+    for (size_t i = 0; i < value.size; i++) {
+        if (strchr("\t\v\f\"'#", value.data[i]) || (value.data[i] == ' ' && !(is_list && word)))
+            return false;
+        word = value.data[i] != ' ';
+    }
+    return word;
+}
+
+static void append_value(struct gf_buf *buf, struct gf_bytes value, bool is_list)
+{
+    if (is_plain(value, is_list)) {
+        gf_buf_add(buf, value);
+        return;
+    }
+    gf_buf_add_text(buf, "\"");
+    for (size_t i = 0; i < value.size; i++) {
+        if (value.data[i] == '"' || value.data[i] == '\\')
+            gf_buf_add_text(buf, "\\");
+        gf_buf_add(buf, (struct gf_bytes){.data = value.data + i, .size = 1});
+    }
+    gf_buf_add_text(buf, "\"");
+}
+
+/* "name value", as Redis, too, would read it back. */
+static void append_setting(struct gf_buf *buf, const struct gf_settings *settings,
+                           const struct gf_option *row)
+{
+    char name[64];
+    char number[GF_SETTINGS_VALUE_SIZE];
+
+    gf_buf_add_text(buf, gf_option_public_name(row, name));
+    gf_buf_add_text(buf, " ");
+    append_value(buf, gf_settings_value(settings, row, number),
+                 gf_settings_takes_words(gf_bytes_of(name)));
+    gf_buf_add_text(buf, "\n");
+}
+
+/* The option that a line sets, or NULL for comments, empty lines and what is not known. Lines that
+ * say when Redis is to save are left for it. */
+static const struct gf_option *line_option(struct gf_bytes line)
+{
+    size_t size = 0;
+
+    while (line.size > 0 && (line.data[0] == ' ' || line.data[0] == '\t')) {
+        line.data++;
+        line.size--;
+    }
+    while (size < line.size && !memchr(" \t\r", line.data[size], 3))
+        size++;
+    line.size = size;
+    return gf_bytes_is(line, "save") ? NULL : gf_settings_find(line);
+}
+
+/* What the file does not say, or takes back further down or in a file that it includes. */
+static void append_missing(struct gf_buf *buf, const struct gf_settings *settings,
+                           struct gf_driver *driver)
+{
+    struct gf_settings said;
+    size_t count;
+    const struct gf_option *rows = gf_settings_rows(&count);
+
+    gf_settings_init(&said);
+    (void)gf_settings_read(&said, driver, (struct gf_bytes){.data = buf->data, .size = buf->size});
+    for (size_t i = 0; i < count; i++) {
+        if (gf_settings_differ(settings, &said, &rows[i]) &&
+            !gf_settings_follows_durability(&rows[i]))
+            append_setting(buf, settings, &rows[i]);
+    }
+    gf_settings_deinit(&said);
+}
+
+char *gf_settings_rewrite(const struct gf_settings *settings, struct gf_driver *driver,
+                          struct gf_bytes old, size_t *ret_size)
+{
+    struct gf_buf buf = {0};
+    size_t count;
+    const struct gf_option *rows = gf_settings_rows(&count);
+    bool *seen = gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(*seen));
+    struct gf_settings said;
+    size_t start = gf_settings_bom_size(old);
+
+    gf_settings_init(&said);
+    (void)gf_settings_read(&said, driver, old);
+
+    while (start < old.size) {
+        const char *end = memchr(old.data + start, '\n', old.size - start);
+        size_t size = end ? (size_t)(end - (old.data + start)) : old.size - start;
+        struct gf_bytes line = {.data = old.data + start, .size = size};
+        const struct gf_option *row = line_option(line);
+        bool is_true = !row || (!gf_settings_differ(settings, &said, row) &&
+                                !gf_settings_follows_durability(row));
+
+        start += size + 1;
+        if (is_true) {
+            gf_buf_add(&buf, line);
+            gf_buf_add_text(&buf, "\n");
+        } else if (!seen[row - rows]) {
+            seen[row - rows] = true;
+            append_setting(&buf, settings, row);
+        } /* else: the same option once more; the first line now says its value */
+    }
+    gf_free(GF_MEMORY_OTHER, seen);
+    gf_settings_deinit(&said);
+    append_missing(&buf, settings, driver);
+
+    char *text = gf_alloc(GF_MEMORY_OTHER, buf.size);
+
+    if (buf.size > 0)
+        memcpy(text, buf.data, buf.size);
+    *ret_size = buf.size;
+    gf_buf_deinit(&buf);
+    return text;
+}
