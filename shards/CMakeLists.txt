@@ -5,16 +5,16 @@ gf_library(shards
   worker.c
 
   commands/acl_command.c
-  commands/ask.c
   commands/client_kill.c
   commands/client_list.c
   commands/client_pause.c
   commands/cluster_command.c
   commands/cluster_slot.c
   commands/config_command.c
-  commands/connection.c
+  commands/connection_command.c
   commands/debug_command.c
   commands/disk_command.c
+  commands/fanout_command.c
   commands/info_command.c
   commands/info_memory.c
   commands/info_node.c
@@ -30,7 +30,7 @@ gf_library(shards
   commands/transaction_command.c
 
   messages/monitor.c
-  messages/names.c
+  messages/name_table.c
   messages/notify.c
   messages/publish.c
   messages/publish_deliver.c
@@ -40,22 +40,22 @@ gf_library(shards
   messages/tracking.c
   messages/tracking_conn.c
 
-  requests/call.c
+  requests/detached.c
   requests/dispatch.c
+  requests/fanout.c
   requests/handover.c
   requests/merge.c
   requests/multi.c
+  requests/multi_part.c
   requests/multi_start.c
-  requests/part.c
+  requests/partition_task.c
   requests/plan.c
   requests/prefetch.c
   requests/request.c
+  requests/scan_relay.c
   requests/session.c
   requests/slice.c
-  requests/stay.c
   requests/transaction.c
-  requests/trip.c
-  requests/visit.c
   requests/wait_line.c
   requests/wait_run.c
   requests/wait_step.c
@@ -67,19 +67,19 @@ gf_library(shards
   log/compact_room.c
   log/compress.c
   log/datadir.c
-  log/deeds.c
   log/durable.c
+  log/effects.c
   log/entry.c
   log/epoch.c
-  log/joint.c
+  log/joint_commit.c
   log/loading.c
   log/progress.c
+  log/read_ahead.c
   log/record.c
   log/replay.c
-  log/scout.c
 
   clients/auth.c
-  clients/client.c
+  clients/client_command.c
   clients/conn.c
   clients/conn_log.c
   clients/conn_send.c
@@ -98,19 +98,19 @@ gf_library(shards
   figures/clock_watch.c
   figures/incident.c
   figures/latency.c
-  figures/notice.c
+  figures/slow_event.c
   figures/slowlog.c
   figures/stats.c
   figures/timing.c
 
   map/cluster.c
   map/events.c
-  map/keyed.c
+  map/key_table.c
   map/lock.c
   map/lock_check.c
   map/lock_key.c
   map/lock_wait.c
-  map/parcel.c
+  map/outbox.c
   map/partition.c
   map/plugin.c
   map/router.c

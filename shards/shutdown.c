@@ -50,11 +50,11 @@ static void close_clients(struct gf_worker *worker, bool after_reply)
 bool gf_shutdown_is_quiet(const struct gf_worker *worker)
 {
     return gf_list_empty(&worker->conns) && worker->requests_live == 0 &&
-           worker->multis_live == 0 && worker->visits_live == 0 && worker->stays_live == 0 &&
-           worker->waiting.alive == 0 && worker->handovers_live == 0 && !worker->pressure.out &&
-           gf_monitors_quiet(worker) && gf_deliveries_quiet(worker) &&
-           gf_list_empty(&worker->outbox) && gf_locks_idle(&worker->locks) &&
-           gf_durable_is_quiet(worker);
+           worker->multis_live == 0 && worker->partition_tasks_live == 0 &&
+           worker->reattaches_live == 0 && worker->waiting.alive == 0 &&
+           worker->handovers_live == 0 && !worker->pressure.out && gf_monitors_quiet(worker) &&
+           gf_deliveries_quiet(worker) && gf_list_empty(&worker->outbox) &&
+           gf_locks_idle(&worker->locks) && gf_durable_is_quiet(worker);
 }
 
 /* Clients have had their time. A log that has no place on the disk may never get one. */

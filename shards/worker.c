@@ -8,15 +8,15 @@
 #include "core/assert.h"
 #include "modules/registry.h"
 #include "shards/clients/listener.h"
-#include "shards/figures/notice.h"
+#include "shards/figures/slow_event.h"
 #include "shards/memory/background.h"
-#include "shards/requests/call.h"
+#include "shards/requests/detached.h"
+#include "shards/requests/fanout.h"
 #include "shards/requests/handover.h"
 #include "shards/requests/multi.h"
+#include "shards/requests/partition_task.h"
 #include "shards/requests/prefetch.h"
 #include "shards/requests/request.h"
-#include "shards/requests/stay.h"
-#include "shards/requests/visit.h"
 #include "shards/server.h"
 
 /* Longer words are refused whatever proto-max-bulk-len says: what a packed value can hold. */
@@ -37,10 +37,10 @@ static void receive_of_waiting(struct gf_worker *worker, struct gf_message *mess
         gf_wait_step_home(worker, message);
     else if (message->kind == GF_MESSAGE_WAIT)
         gf_wait_step_arrive(worker, message);
-    else if (message->kind == GF_MESSAGE_STAY && home)
-        gf_stay_home(worker, (struct gf_stay *)message);
-    else if (message->kind == GF_MESSAGE_STAY)
-        receive_one(worker, gf_stay_arrive(worker, (struct gf_stay *)message));
+    else if (message->kind == GF_MESSAGE_REATTACH && home)
+        gf_reattach_home(worker, (struct gf_reattach *)message);
+    else if (message->kind == GF_MESSAGE_REATTACH)
+        receive_one(worker, gf_reattach_arrive(worker, (struct gf_reattach *)message));
 }
 
 static void receive_one(struct gf_worker *worker, struct gf_message *message)
@@ -60,11 +60,11 @@ static void receive_one(struct gf_worker *worker, struct gf_message *message)
         else
             gf_part_arrive(worker, (struct gf_part *)message);
         return;
-    case GF_MESSAGE_CALL:
+    case GF_MESSAGE_FANOUT:
         if (home)
-            gf_call_home((struct gf_call_leg *)message);
+            gf_fanout_home((struct gf_fanout_leg *)message);
         else
-            gf_call_arrive(worker, (struct gf_call_leg *)message);
+            gf_fanout_arrive(worker, (struct gf_fanout_leg *)message);
         return;
     case GF_MESSAGE_HANDOVER:
         if (home)
@@ -84,11 +84,11 @@ static void receive_one(struct gf_worker *worker, struct gf_message *message)
         else
             gf_monitor_batch_arrive(worker, (struct gf_monitor_batch *)message);
         return;
-    case GF_MESSAGE_VISIT:
+    case GF_MESSAGE_PARTITION_TASK:
         if (home)
-            gf_visit_home(worker, (struct gf_visit *)message);
+            gf_partition_task_home(worker, (struct gf_partition_task *)message);
         else
-            gf_visit_arrive(worker, (struct gf_visit *)message);
+            gf_partition_task_arrive(worker, (struct gf_partition_task *)message);
         return;
     case GF_MESSAGE_PUBLISH:
         if (home)
@@ -97,12 +97,12 @@ static void receive_one(struct gf_worker *worker, struct gf_message *message)
             gf_publish_leg_arrive(worker, (struct gf_publish_leg *)message);
         return;
     case GF_MESSAGE_WAIT:
-    case GF_MESSAGE_STAYS:
-    case GF_MESSAGE_STAY:
+    case GF_MESSAGE_DETACHED:
+    case GF_MESSAGE_REATTACH:
         receive_of_waiting(worker, message, home);
         return;
     }
-    GF_ASSERT(message->kind <= GF_MESSAGE_STAY);
+    GF_ASSERT(message->kind <= GF_MESSAGE_REATTACH);
 }
 
 static void worker_receive(struct gf_core *core, struct gf_message **messages, uint32_t count)
@@ -160,7 +160,7 @@ void gf_worker_apply_settings(struct gf_worker *worker)
         worker_set_access(worker, &worker->partitions[worker->owned[i]]->context);
     gf_listeners_apply_settings(worker);
     gf_notify_apply(worker);
-    gf_notice_settings(worker);
+    gf_slow_event_settings(worker);
     gf_maxmemory_apply(worker);
 }
 

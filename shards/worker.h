@@ -1,7 +1,7 @@
 /* What the server keeps on one core: connections, partitions it owns, locks, counters.
  *
  * Made, used and freed on its core. Other cores reach it only by messages: requests (request.h),
- * parts of commands over several cores (multi.h), calls (call.h), and connections handed over.
+ * parts of commands over several cores (multi.h), calls (fanout.h), and connections handed over.
  */
 #pragma once
 
@@ -92,7 +92,7 @@ struct gf_worker {
     struct gf_stats stats;
     struct gf_rates rates;
     uint64_t errors[GF_MESSAGES_COUNT]; /* errors answered, by message                     */
-    uint64_t notable_ns;                /* a command this slow is looked at by notice.h     */
+    uint64_t notable_ns;                /* a command this slow is looked at by slow_event.h     */
     struct gf_slowlog slowlog;
     struct gf_latency latency;
     uint64_t *settings_versions;       /* by option row: what set it last (config.h); owned */
@@ -110,7 +110,7 @@ struct gf_worker {
     struct gf_incident_period incidents[GF_INCIDENTS_COUNT];
     struct gf_list corked;      /* gf_conn.cork_link: wait for answers of other cores */
     struct gf_timer cork_timer; /* ... until then                                   */
-    struct gf_list outbox;      /* gf_parcel.link: messages the rings had no room for */
+    struct gf_list outbox;      /* gf_outgoing.link: messages the rings had no room for */
     struct gf_op outbox_op;
     struct gf_pressure pressure;        /* asking the core with most keys to evict          */
     struct gf_watch_sink watch;         /* WATCH                                            */
@@ -124,12 +124,12 @@ struct gf_worker {
     struct gf_clock_watch clock_watch;  /* jumps of the system's clock                     */
     struct gf_compact compact;          /* the log, written anew when it is too large       */
     struct gf_replay replay;            /* the log on its way back, at the start            */
-    uint32_t places_kept[GF_CORES_MAX]; /* by home: messages that wait here (stay.h)      */
-    uint32_t stays_live;                /* under way from here (stay.h)                     */
+    uint32_t places_kept[GF_CORES_MAX]; /* by home: messages that wait here (detached.h)      */
+    uint32_t reattaches_live;           /* under way from here (detached.h)                     */
     uint32_t multis_live;               /* over several cores, begun here (multi.h)         */
-    uint32_t visits_live;               /* under way from here (visit.h)                    */
-    uint32_t handovers_live;            /* connections on their way to other cores          */
-    uint32_t handovers_stopped;         /* asks that must meet every connection (ask.h)     */
+    uint32_t partition_tasks_live; /* under way from here (partition_task.h)                    */
+    uint32_t handovers_live;       /* connections on their way to other cores          */
+    uint32_t handovers_stopped;    /* asks that must meet every connection (fanout_command.h)     */
 };
 
 /* gf_worker_init - on the core's own thread (or the simulator), before its first turn. */

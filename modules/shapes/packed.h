@@ -11,7 +11,7 @@
  *   f8          size (2 bytes, low first)      bytes, 128 .. 65535
  *   f9          size (4 bytes, low first)      bytes, 65536 .. GF_PACKED_SIZE_MAX
  *   fa          a pointer (8 bytes)            bytes kept elsewhere: struct gf_packed_far
- *   fb          n (1 byte), n bytes            2n digits, 16 .. 64 and whole words (modules/shapes/hex.h)
+ *   fb          n (1 byte), n bytes            2n digits, 16 .. 64 and whole words (hex.h)
  *   fc          16 bytes                       the digits of a UUID: 8-4-4-4-12
  *   fd .. ff    nothing uses them
  *

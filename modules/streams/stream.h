@@ -1,7 +1,7 @@
 /* A stream: entries in blocks, ordered by id, and the groups that read them.
  *
  *   blocks (tree by first id):   [ block ] [ block ] [ block ]  <- entries are added to the last
- *   groups (by name):            group -> pending entries, consumers (modules/streams/stream_group.h)
+ *   groups (by name):            group -> pending entries, consumers (stream_group.h)
  *
  * Finding an id is O(log blocks) and a walk through one block; appending is O(1), taking away from
  * the front O(1) for each entry or whole block.

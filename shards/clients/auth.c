@@ -3,7 +3,7 @@
 
 #include "core/assert.h"
 #include "core/core.h"
-#include "shards/clients/client.h"
+#include "shards/clients/client_command.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
 #include "shards/modules.h"

@@ -2,10 +2,10 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
-#include "shards/clients/client.h"
+#include "shards/clients/client_command.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
-#include "shards/commands/ask.h"
+#include "shards/commands/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/worker.h"
 
@@ -20,7 +20,7 @@ struct kill_filter {
 };
 
 struct kill_ask {
-    struct gf_ask ask; /* first */
+    struct gf_fanout_command ask; /* first */
     struct kill_filter filter;
     bool old_form; /* CLIENT KILL address: answers OK or an error, not a number */
 };
@@ -47,10 +47,10 @@ static bool kill_wants(const struct kill_ask *kill, struct gf_conn *conn)
     return !filter->local || strcmp(filter->local, gf_conn_local(conn)) == 0;
 }
 
-static void kill_on_core(struct gf_worker *worker, struct gf_ask *ask)
+static void kill_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
 {
     struct kill_ask *kill = gf_container(ask, struct kill_ask, ask);
-    struct kill_slot *slot = gf_ask_slot(ask, worker->core->id);
+    struct kill_slot *slot = gf_fanout_command_slot(ask, worker->core->id);
     struct gf_link *link = gf_list_peek_front(&worker->conns);
 
     while (link) {
@@ -67,13 +67,13 @@ static void kill_on_core(struct gf_worker *worker, struct gf_ask *ask)
     }
 }
 
-static void kill_answer(struct gf_ask *ask, struct gf_reply *reply)
+static void kill_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
 {
     const struct kill_ask *kill = gf_container(ask, struct kill_ask, ask);
     uint64_t killed = 0;
 
     for (uint32_t core = 0; core < ask->cores_count; core++) {
-        const struct kill_slot *slot = gf_ask_slot(ask, core);
+        const struct kill_slot *slot = gf_fanout_command_slot(ask, core);
 
         killed += slot->killed;
         ask->close |= slot->self;
@@ -92,12 +92,12 @@ static void filter_deinit(struct kill_filter *filter)
     gf_free(GF_MEMORY_OTHER, filter->local);
 }
 
-static void kill_deinit(struct gf_ask *ask)
+static void kill_deinit(struct gf_fanout_command *ask)
 {
     filter_deinit(&gf_container(ask, struct kill_ask, ask)->filter);
 }
 
-static const struct gf_ask_kind kill_kind = {
+static const struct gf_fanout_command_kind kill_kind = {
     .size = sizeof(struct kill_ask),
     .slot_size = sizeof(struct kill_slot),
     .whole = true,
@@ -187,10 +187,10 @@ static void client_kill(struct gf_exec *x)
         filter_deinit(&filter);
         return;
     }
-    kill = gf_container(gf_ask_create(x, &kill_kind), struct kill_ask, ask);
+    kill = gf_container(gf_fanout_command_create(x, &kill_kind), struct kill_ask, ask);
     kill->filter = filter;
     kill->old_form = old_form;
-    gf_ask_start(&kill->ask);
+    gf_fanout_command_start(&kill->ask);
 }
 
 static const struct gf_history kill_history[] = {

@@ -11,9 +11,9 @@
 #include "core/buf.h"
 #include "core/core.h"
 #include "modules/registry.h"
-#include "shards/clients/client.h"
+#include "shards/clients/client_command.h"
 #include "shards/clients/conn.h"
-#include "shards/commands/ask.h"
+#include "shards/commands/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/requests/transaction.h"
 #include "shards/server.h"
@@ -167,7 +167,7 @@ struct list_slot {
 };
 
 struct list_ask {
-    struct gf_ask ask; /* first */
+    struct gf_fanout_command ask; /* first */
     enum gf_client_type type;
     uint64_t *ids; /* owned; only these, when ids_count > 0; ascending */
     uint32_t ids_count;
@@ -191,10 +191,10 @@ static bool list_wants(const struct list_ask *list, const struct gf_conn *conn)
                                            sizeof(*list->ids), id_compare) != NULL;
 }
 
-static void list_on_core(struct gf_worker *worker, struct gf_ask *ask)
+static void list_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
 {
     struct list_ask *list = gf_container(ask, struct list_ask, ask);
-    struct list_slot *slot = gf_ask_slot(ask, worker->core->id);
+    struct list_slot *slot = gf_fanout_command_slot(ask, worker->core->id);
     struct gf_link *link = gf_list_peek_front(&worker->conns);
     uint32_t conns_count = atomic_load_explicit(&worker->conns_count, memory_order_relaxed);
 
@@ -217,7 +217,7 @@ static int row_compare(const void *a, const void *b)
     return id_compare(&((const struct list_row *)a)->id, &((const struct list_row *)b)->id);
 }
 
-static void list_answer(struct gf_ask *ask, struct gf_reply *reply)
+static void list_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
 {
     struct gf_buf text = {0};
     struct list_row *rows;
@@ -225,10 +225,10 @@ static void list_answer(struct gf_ask *ask, struct gf_reply *reply)
     uint32_t row = 0;
 
     for (uint32_t core = 0; core < ask->cores_count; core++)
-        count += ((struct list_slot *)gf_ask_slot(ask, core))->rows_count;
+        count += ((struct list_slot *)gf_fanout_command_slot(ask, core))->rows_count;
     rows = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*rows));
     for (uint32_t core = 0; core < ask->cores_count; core++) {
-        struct list_slot *slot = gf_ask_slot(ask, core);
+        struct list_slot *slot = gf_fanout_command_slot(ask, core);
         const char *line = slot->text.data;
 
         for (uint32_t i = 0; i < slot->rows_count; i++) {
@@ -247,12 +247,12 @@ static void list_answer(struct gf_ask *ask, struct gf_reply *reply)
     gf_buf_deinit(&text);
 }
 
-static void list_deinit(struct gf_ask *ask)
+static void list_deinit(struct gf_fanout_command *ask)
 {
     struct list_ask *list = gf_container(ask, struct list_ask, ask);
 
     for (uint32_t core = 0; core < ask->cores_count; core++) {
-        struct list_slot *slot = gf_ask_slot(ask, core);
+        struct list_slot *slot = gf_fanout_command_slot(ask, core);
 
         gf_buf_deinit(&slot->text);
         gf_free(GF_MEMORY_OTHER, slot->rows);
@@ -260,7 +260,7 @@ static void list_deinit(struct gf_ask *ask)
     gf_free(GF_MEMORY_OTHER, list->ids);
 }
 
-static const struct gf_ask_kind list_kind = {
+static const struct gf_fanout_command_kind list_kind = {
     .size = sizeof(struct list_ask),
     .slot_size = sizeof(struct list_slot),
     .whole = true,
@@ -310,11 +310,11 @@ static void client_list(struct gf_exec *x)
             return;
         }
     }
-    list = gf_container(gf_ask_create(x, &list_kind), struct list_ask, ask);
+    list = gf_container(gf_fanout_command_create(x, &list_kind), struct list_ask, ask);
     list->type = type;
     list->ids = ids;
     list->ids_count = by_id ? count - 3 : 0;
-    gf_ask_start(&list->ask);
+    gf_fanout_command_start(&list->ask);
 }
 
 static const struct gf_history list_history[] = {

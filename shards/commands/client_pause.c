@@ -1,22 +1,22 @@
 /* CLIENT PAUSE, UNPAUSE and UNBLOCK: who may go on, on every core. */
 #include "core/assert.h"
 #include "core/core.h"
-#include "shards/clients/client.h"
+#include "shards/clients/client_command.h"
 #include "shards/clients/conn.h"
-#include "shards/commands/ask.h"
+#include "shards/commands/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/worker.h"
 
 #define PAUSE_MAX_MS UINT64_C(3153600000000) /* a hundred years: as good as for ever */
 
 struct pause_ask {
-    struct gf_ask ask; /* first */
+    struct gf_fanout_command ask; /* first */
     bool ends;
     bool writes_only;
     uint64_t timeout_ms; /* from when a core hears of it: its clock may differ from this one's */
 };
 
-static void pause_on_core(struct gf_worker *worker, struct gf_ask *ask)
+static void pause_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
 {
     const struct pause_ask *pause = gf_container(ask, struct pause_ask, ask);
 
@@ -27,7 +27,7 @@ static void pause_on_core(struct gf_worker *worker, struct gf_ask *ask)
                        pause->writes_only);
 }
 
-static const struct gf_ask_kind pause_kind = {
+static const struct gf_fanout_command_kind pause_kind = {
     .size = sizeof(struct pause_ask),
     .on_core = pause_on_core,
 };
@@ -60,30 +60,31 @@ static void client_pause(struct gf_exec *x)
     }
     if ((uint64_t)timeout_ms > PAUSE_MAX_MS)
         timeout_ms = (int64_t)PAUSE_MAX_MS;
-    pause = gf_container(gf_ask_create(x, &pause_kind), struct pause_ask, ask);
+    pause = gf_container(gf_fanout_command_create(x, &pause_kind), struct pause_ask, ask);
     pause->timeout_ms = (uint64_t)timeout_ms;
     pause->writes_only = writes_only;
-    gf_ask_start(&pause->ask);
+    gf_fanout_command_start(&pause->ask);
 }
 
 static void client_unpause(struct gf_exec *x)
 {
-    struct pause_ask *pause = gf_container(gf_ask_create(x, &pause_kind), struct pause_ask, ask);
+    struct pause_ask *pause =
+        gf_container(gf_fanout_command_create(x, &pause_kind), struct pause_ask, ask);
 
     pause->ends = true;
-    gf_ask_start(&pause->ask);
+    gf_fanout_command_start(&pause->ask);
 }
 
 struct unblock_ask {
-    struct gf_ask ask; /* first */
+    struct gf_fanout_command ask; /* first */
     uint64_t id;
     enum gf_wait_end end;
 };
 
-static void unblock_on_core(struct gf_worker *worker, struct gf_ask *ask)
+static void unblock_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
 {
     const struct unblock_ask *unblock = gf_container(ask, struct unblock_ask, ask);
-    uint64_t *unblocked = gf_ask_slot(ask, worker->core->id);
+    uint64_t *unblocked = gf_fanout_command_slot(ask, worker->core->id);
     struct gf_link *link = gf_list_peek_front(&worker->conns);
 
     for (; link; link = gf_list_next(&worker->conns, link)) {
@@ -96,16 +97,16 @@ static void unblock_on_core(struct gf_worker *worker, struct gf_ask *ask)
     }
 }
 
-static void unblock_answer(struct gf_ask *ask, struct gf_reply *reply)
+static void unblock_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
 {
     uint64_t unblocked = 0;
 
     for (uint32_t core = 0; core < ask->cores_count; core++)
-        unblocked += *(const uint64_t *)gf_ask_slot(ask, core);
+        unblocked += *(const uint64_t *)gf_fanout_command_slot(ask, core);
     gf_reply_int(reply, (int64_t)unblocked);
 }
 
-static const struct gf_ask_kind unblock_kind = {
+static const struct gf_fanout_command_kind unblock_kind = {
     .size = sizeof(struct unblock_ask),
     .slot_size = sizeof(uint64_t),
     .on_core = unblock_on_core,
@@ -115,11 +116,11 @@ static const struct gf_ask_kind unblock_kind = {
 static void unblock_start(struct gf_exec *x, uint64_t id, enum gf_wait_end end)
 {
     struct unblock_ask *unblock =
-        gf_container(gf_ask_create(x, &unblock_kind), struct unblock_ask, ask);
+        gf_container(gf_fanout_command_create(x, &unblock_kind), struct unblock_ask, ask);
 
     unblock->id = id;
     unblock->end = end;
-    gf_ask_start(&unblock->ask);
+    gf_fanout_command_start(&unblock->ask);
 }
 
 /* A client that waits is on one core and stays there: no hand-over can hide it. */

@@ -7,7 +7,7 @@
 #include "core/buf.h"
 #include "core/core.h"
 #include "modules/keyspace/keyspace.h"
-#include "shards/commands/ask.h"
+#include "shards/commands/fanout_command.h"
 #include "shards/map/partition.h"
 #include "shards/map/slot.h"
 #include "shards/requests/session.h"
@@ -17,7 +17,7 @@
 #define SLICE_KEYS 1024 /* of one visit: their slots take about 50 microseconds */
 
 struct slot_ask {
-    struct gf_ask ask; /* first */
+    struct gf_fanout_command ask; /* first */
     uint16_t slot;
     uint32_t partition;
     uint32_t db;
@@ -51,7 +51,7 @@ static void slot_visit(void *context, struct gf_object *object)
     walk->found++;
 }
 
-static void slot_on_core(struct gf_worker *worker, struct gf_ask *ask)
+static void slot_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
 {
     struct slot_ask *walk = gf_container(ask, struct slot_ask, ask);
     struct gf_keyspace *keyspace;
@@ -68,12 +68,12 @@ static void slot_on_core(struct gf_worker *worker, struct gf_ask *ask)
         !keyspace || walk->cursor == 0 || walk->found == walk->wanted || walk->no_memory;
 }
 
-static bool slot_again(struct gf_ask *ask)
+static bool slot_again(struct gf_fanout_command *ask)
 {
     return !gf_container(ask, struct slot_ask, ask)->finished;
 }
 
-static void slot_answer(struct gf_ask *ask, struct gf_reply *reply)
+static void slot_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
 {
     const struct slot_ask *walk = gf_container(ask, struct slot_ask, ask);
     const char *next = walk->keys.data;
@@ -96,12 +96,12 @@ static void slot_answer(struct gf_ask *ask, struct gf_reply *reply)
     }
 }
 
-static void slot_deinit(struct gf_ask *ask)
+static void slot_deinit(struct gf_fanout_command *ask)
 {
     gf_buf_deinit(&gf_container(ask, struct slot_ask, ask)->keys);
 }
 
-static const struct gf_ask_kind slot_kind = {
+static const struct gf_fanout_command_kind slot_kind = {
     .size = sizeof(struct slot_ask),
     .on_core = slot_on_core,
     .again = slot_again,
@@ -111,7 +111,8 @@ static const struct gf_ask_kind slot_kind = {
 
 static struct slot_ask *slot_ask_create(struct gf_exec *x, uint16_t slot)
 {
-    struct slot_ask *walk = gf_container(gf_ask_create(x, &slot_kind), struct slot_ask, ask);
+    struct slot_ask *walk =
+        gf_container(gf_fanout_command_create(x, &slot_kind), struct slot_ask, ask);
 
     walk->slot = slot;
     walk->partition = slot >> gf_session_of(x)->worker->server->router.slot_shift;
@@ -129,7 +130,7 @@ static void cluster_countkeysinslot(struct gf_exec *x)
     else if (slot < 0 || slot >= GF_SLOTS)
         gf_reply_error(x->reply, GF_MSG_CLUSTER_SLOT);
     else
-        gf_ask_start(&slot_ask_create(x, (uint16_t)slot)->ask);
+        gf_fanout_command_start(&slot_ask_create(x, (uint16_t)slot)->ask);
 }
 
 static void cluster_getkeysinslot(struct gf_exec *x)
@@ -150,7 +151,7 @@ static void cluster_getkeysinslot(struct gf_exec *x)
     walk = slot_ask_create(x, (uint16_t)slot);
     walk->with_keys = true;
     walk->wanted = (uint64_t)count;
-    gf_ask_start(&walk->ask);
+    gf_fanout_command_start(&walk->ask);
 }
 
 /* clang-format off */

@@ -21,7 +21,7 @@
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
 #include "shards/clients/ports.h"
-#include "shards/commands/ask.h"
+#include "shards/commands/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -136,9 +136,9 @@ struct rebind {
 };
 
 struct config_set_ask {
-    struct gf_ask ask;         /* first */
-    uint64_t version;          /* of this CONFIG SET */
-    struct config_pair *pairs; /* owned */
+    struct gf_fanout_command ask; /* first */
+    uint64_t version;             /* of this CONFIG SET */
+    struct config_pair *pairs;    /* owned */
     uint32_t pairs_count;
     struct rebind rebind;
     bool applied; /* by all cores */
@@ -184,21 +184,21 @@ static void config_set_apply(struct gf_worker *worker, const struct config_set_a
         gf_log_level_set(worker->server->log, (enum gf_log_level)worker->settings.loglevel);
 }
 
-static void config_set_on_core(struct gf_worker *worker, struct gf_ask *ask)
+static void config_set_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
 {
     struct config_set_ask *set = gf_container(ask, struct config_set_ask, ask);
-    bool *is_closing = gf_ask_slot(ask, worker->core->id);
+    bool *is_closing = gf_fanout_command_slot(ask, worker->core->id);
 
     if (!set->applied)
         config_set_apply(worker, set);
     *is_closing = worker->listeners.closing_count > 0;
 }
 
-static bool config_set_again(struct gf_ask *ask)
+static bool config_set_again(struct gf_fanout_command *ask)
 {
     gf_container(ask, struct config_set_ask, ask)->applied = true;
     for (uint32_t core = 0; core < ask->cores_count; core++) {
-        if (*(const bool *)gf_ask_slot(ask, core))
+        if (*(const bool *)gf_fanout_command_slot(ask, core))
             return true;
     }
     return false;
@@ -213,13 +213,13 @@ static void rebind_end(struct rebind *rebind, struct gf_server *server)
 }
 
 /* The next command of a transaction may run before deinit, and may change the port again. */
-static void config_set_answer(struct gf_ask *ask, struct gf_reply *reply)
+static void config_set_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
 {
     rebind_end(&gf_container(ask, struct config_set_ask, ask)->rebind, ask->worker->server);
     gf_reply_ok(reply);
 }
 
-static void config_set_deinit(struct gf_ask *ask)
+static void config_set_deinit(struct gf_fanout_command *ask)
 {
     struct config_set_ask *set = gf_container(ask, struct config_set_ask, ask);
 
@@ -229,7 +229,7 @@ static void config_set_deinit(struct gf_ask *ask)
     rebind_end(&set->rebind, ask->worker->server);
 }
 
-static const struct gf_ask_kind config_set_kind = {
+static const struct gf_fanout_command_kind config_set_kind = {
     .size = sizeof(struct config_set_ask),
     .slot_size = sizeof(bool),
     .on_core = config_set_on_core,
@@ -371,7 +371,7 @@ static void config_set(struct gf_exec *x)
     if (!names_are_good(x) || !values_are_good(x, &rebind))
         return;
 
-    struct gf_ask *ask = gf_ask_create(x, &config_set_kind);
+    struct gf_fanout_command *ask = gf_fanout_command_create(x, &config_set_kind);
     struct config_set_ask *set = gf_container(ask, struct config_set_ask, ask);
 
     set->version = atomic_fetch_add(&server->next_setting, 1) + 1;
@@ -385,25 +385,25 @@ static void config_set(struct gf_exec *x)
         };
         log_pair(ask->conn, &set->pairs[i]);
     }
-    gf_ask_start(ask);
+    gf_fanout_command_start(ask);
 }
 
 /* ---- CONFIG RESETSTAT, CONFIG REWRITE ------------------------------------------------------ */
 
-static void resetstat_on_core(struct gf_worker *worker, struct gf_ask *ask)
+static void resetstat_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
 {
     (void)ask;
     gf_stats_reset(worker);
 }
 
-static const struct gf_ask_kind resetstat_kind = {
-    .size = sizeof(struct gf_ask),
+static const struct gf_fanout_command_kind resetstat_kind = {
+    .size = sizeof(struct gf_fanout_command),
     .on_core = resetstat_on_core,
 };
 
 static void config_resetstat(struct gf_exec *x)
 {
-    gf_ask_start(gf_ask_create(x, &resetstat_kind));
+    gf_fanout_command_start(gf_fanout_command_create(x, &resetstat_kind));
 }
 
 static int rewrite_file(struct gf_worker *worker)

@@ -8,7 +8,7 @@
 #include "core/log.h"
 #include "modules/command/command.h"
 #include "shards/clients/conn.h"
-#include "shards/commands/ask.h"
+#include "shards/commands/fanout_command.h"
 #include "shards/memory/background.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"
@@ -35,16 +35,16 @@ static void debug_sleep(struct gf_exec *x)
 }
 
 struct expire_ask {
-    struct gf_ask ask; /* first */
+    struct gf_fanout_command ask; /* first */
     bool paused;
 };
 
-static void expire_on_core(struct gf_worker *worker, struct gf_ask *ask)
+static void expire_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
 {
     worker->background->expire_paused = gf_container(ask, struct expire_ask, ask)->paused;
 }
 
-static const struct gf_ask_kind expire_kind = {
+static const struct gf_fanout_command_kind expire_kind = {
     .size = sizeof(struct expire_ask),
     .on_core = expire_on_core,
 };
@@ -52,15 +52,15 @@ static const struct gf_ask_kind expire_kind = {
 static void debug_set_active_expire(struct gf_exec *x)
 {
     int64_t active;
-    struct gf_ask *ask;
+    struct gf_fanout_command *ask;
 
     x->args->index = 2;
     active = gf_args_next_i64(x->args);
     if (!gf_args_finish(x->args, x->reply))
         return;
-    ask = gf_ask_create(x, &expire_kind);
+    ask = gf_fanout_command_create(x, &expire_kind);
     gf_container(ask, struct expire_ask, ask)->paused = active == 0;
-    gf_ask_start(ask);
+    gf_fanout_command_start(ask);
 }
 
 static void debug_log(struct gf_exec *x)

@@ -6,7 +6,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/clients/conn.h"
-#include "shards/commands/ask.h"
+#include "shards/commands/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -29,65 +29,69 @@ static void last_save(struct gf_exec *x)
 
 /* ---- SAVE ---------------------------------------------------------------------------------- */
 
-static void save_on_core(struct gf_worker *worker, struct gf_ask *ask)
+static void save_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
 {
     (void)ask;
     gf_stats_saved(worker);
 }
 
-static void save_answer(struct gf_ask *ask, struct gf_reply *reply)
+static void save_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
 {
     gf_durable_saved(ask->worker);
     gf_reply_ok(reply);
 }
 
-static const struct gf_ask_kind save_kind = {
-    .size = sizeof(struct gf_ask), .settled = true, .on_core = save_on_core, .answer = save_answer};
+static const struct gf_fanout_command_kind save_kind = {.size = sizeof(struct gf_fanout_command),
+                                                        .settled = true,
+                                                        .on_core = save_on_core,
+                                                        .answer = save_answer};
 
 static void save(struct gf_exec *x)
 {
     if (has_log(x))
-        gf_ask_start(gf_ask_create(x, &save_kind));
+        gf_fanout_command_start(gf_fanout_command_create(x, &save_kind));
 }
 
 /* ---- BGSAVE, BGREWRITEAOF ------------------------------------------------------------------ */
 
-static void compact_on_core(struct gf_worker *worker, struct gf_ask *ask)
+static void compact_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
 {
     (void)ask;
     gf_compact_now(worker);
 }
 
-static void save_started(struct gf_ask *ask, struct gf_reply *reply)
+static void save_started(struct gf_fanout_command *ask, struct gf_reply *reply)
 {
     (void)ask;
     gf_reply_status(reply, (struct gf_bytes)GF_BYTES("Background saving started"));
 }
 
-static void rewrite_started(struct gf_ask *ask, struct gf_reply *reply)
+static void rewrite_started(struct gf_fanout_command *ask, struct gf_reply *reply)
 {
     (void)ask;
     gf_reply_status(reply,
                     (struct gf_bytes)GF_BYTES("Background append only file rewriting started"));
 }
 
-static const struct gf_ask_kind save_in_background = {
-    .size = sizeof(struct gf_ask), .on_core = compact_on_core, .answer = save_started};
-static const struct gf_ask_kind rewrite_in_background = {
-    .size = sizeof(struct gf_ask), .on_core = compact_on_core, .answer = rewrite_started};
+static const struct gf_fanout_command_kind save_in_background = {
+    .size = sizeof(struct gf_fanout_command), .on_core = compact_on_core, .answer = save_started};
+static const struct gf_fanout_command_kind rewrite_in_background = {
+    .size = sizeof(struct gf_fanout_command),
+    .on_core = compact_on_core,
+    .answer = rewrite_started};
 
 /* One that runs already is enough, for SCHEDULE as well. */
 static void background_save(struct gf_exec *x)
 {
     gf_args_skip_if(x->args, "SCHEDULE");
     if (gf_args_finish(x->args, x->reply) && has_log(x))
-        gf_ask_start(gf_ask_create(x, &save_in_background));
+        gf_fanout_command_start(gf_fanout_command_create(x, &save_in_background));
 }
 
 static void background_rewrite(struct gf_exec *x)
 {
     if (has_log(x))
-        gf_ask_start(gf_ask_create(x, &rewrite_in_background));
+        gf_fanout_command_start(gf_fanout_command_create(x, &rewrite_in_background));
 }
 
 /* ---- WAIT, WAITAOF ------------------------------------------------------------------------- */
@@ -120,42 +124,42 @@ static void disks_reply(struct gf_reply *reply, int64_t local)
     gf_reply_int(reply, 0);
 }
 
-static void ignore(struct gf_worker *worker, struct gf_ask *ask)
+static void ignore(struct gf_worker *worker, struct gf_fanout_command *ask)
 {
     (void)worker;
     (void)ask;
 }
 
 struct wait_ask {
-    struct gf_ask ask; /* first */
+    struct gf_fanout_command ask; /* first */
     struct gf_timer timer;
 };
 
 static void wait_over(struct gf_timer *timer)
 {
-    gf_ask_answer(&gf_container(timer, struct wait_ask, timer)->ask);
+    gf_fanout_command_answer(&gf_container(timer, struct wait_ask, timer)->ask);
 }
 
-static void wait_answer(struct gf_ask *ask, struct gf_reply *reply)
+static void wait_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
 {
     disks_reply(reply, !ask->ahead);
 }
 
-static void wait_deinit(struct gf_ask *ask)
+static void wait_deinit(struct gf_fanout_command *ask)
 {
     gf_timer_stop(ask->worker->core, &gf_container(ask, struct wait_ask, ask)->timer);
 }
 
-static const struct gf_ask_kind wait_kind = {.size = sizeof(struct wait_ask),
-                                             .settled = true,
-                                             .on_core = ignore,
-                                             .answer = wait_answer,
-                                             .deinit = wait_deinit};
+static const struct gf_fanout_command_kind wait_kind = {.size = sizeof(struct wait_ask),
+                                                        .settled = true,
+                                                        .on_core = ignore,
+                                                        .answer = wait_answer,
+                                                        .deinit = wait_deinit};
 
 /* Who waits for no disk is told in a moment whether it has everything already. */
 static void wait_start(struct gf_exec *x, bool needs_disk, int64_t timeout_ms)
 {
-    struct gf_ask *ask = gf_ask_create(x, &wait_kind);
+    struct gf_fanout_command *ask = gf_fanout_command_create(x, &wait_kind);
     struct wait_ask *wait = gf_container(ask, struct wait_ask, ask);
 
     if (!needs_disk)
@@ -163,7 +167,7 @@ static void wait_start(struct gf_exec *x, bool needs_disk, int64_t timeout_ms)
     wait->timer.fired = wait_over;
     if (timeout_ms > 0 && timeout_ms < GF_TIMER_MAX_MS)
         gf_timer_start(ask->worker->core, &wait->timer, (uint64_t)timeout_ms * 1000000u);
-    gf_ask_start(ask);
+    gf_fanout_command_start(ask);
 }
 
 static void wait_disks(struct gf_exec *x)

@@ -8,7 +8,7 @@
 #include "core/histogram.h"
 #include "modules/command/command.h"
 #include "modules/registry.h"
-#include "shards/commands/ask.h"
+#include "shards/commands/fanout_command.h"
 #include "shards/figures/latency.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"
@@ -20,8 +20,8 @@
 /* ---- what the samples of all cores are asked for ------------------------------------------- */
 
 struct samples_ask {
-    struct gf_ask ask; /* first */
-    uint64_t now_s;    /* Unix time, for the graph's axis and the report */
+    struct gf_fanout_command ask; /* first */
+    uint64_t now_s;               /* Unix time, for the graph's axis and the report */
     uint64_t threshold_ms;
     enum gf_latency_event event; /* of HISTORY and GRAPH */
     bool known;                  /* HISTORY and GRAPH: there is such an event */
@@ -30,22 +30,22 @@ struct samples_ask {
                   struct gf_reply *reply);
 };
 
-static void samples_on_core(struct gf_worker *worker, struct gf_ask *ask)
+static void samples_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
 {
-    *(struct gf_latency *)gf_ask_slot(ask, worker->core->id) = worker->latency;
+    *(struct gf_latency *)gf_fanout_command_slot(ask, worker->core->id) = worker->latency;
 }
 
-static void samples_answer(struct gf_ask *ask, struct gf_reply *reply)
+static void samples_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
 {
     const struct samples_ask *samples = gf_container(ask, struct samples_ask, ask);
     struct gf_latency sum = {0};
 
     for (uint32_t core = 0; core < ask->cores_count; core++)
-        gf_latency_merge(&sum, gf_ask_slot(ask, core));
+        gf_latency_merge(&sum, gf_fanout_command_slot(ask, core));
     samples->write(samples, &sum, reply);
 }
 
-static const struct gf_ask_kind samples_kind = {
+static const struct gf_fanout_command_kind samples_kind = {
     .size = sizeof(struct samples_ask),
     .slot_size = sizeof(struct gf_latency),
     .on_core = samples_on_core,
@@ -67,7 +67,7 @@ static void samples_ask(struct gf_exec *x,
                         void (*write)(const struct samples_ask *samples,
                                       const struct gf_latency *latency, struct gf_reply *reply))
 {
-    struct gf_ask *ask = gf_ask_create(x, &samples_kind);
+    struct gf_fanout_command *ask = gf_fanout_command_create(x, &samples_kind);
     struct samples_ask *samples = gf_container(ask, struct samples_ask, ask);
 
     samples->write = write;
@@ -81,7 +81,7 @@ static void samples_ask(struct gf_exec *x,
         snprintf(samples->name, sizeof(samples->name), "%.*s",
                  (int)(name.size < NAME_SHOWN ? name.size : NAME_SHOWN), name.data);
     }
-    gf_ask_start(ask);
+    gf_fanout_command_start(ask);
 }
 
 static void write_latest(const struct samples_ask *samples, const struct gf_latency *latency,
@@ -256,14 +256,14 @@ static void latency_doctor(struct gf_exec *x)
 /* ---- LATENCY RESET ------------------------------------------------------------------------- */
 
 struct reset_ask {
-    struct gf_ask ask; /* first */
-    uint32_t events;   /* a bit for each to be forgotten */
+    struct gf_fanout_command ask; /* first */
+    uint32_t events;              /* a bit for each to be forgotten */
 };
 
-static void reset_on_core(struct gf_worker *worker, struct gf_ask *ask)
+static void reset_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
 {
     uint32_t events = gf_container(ask, struct reset_ask, ask)->events;
-    uint32_t *forgotten = gf_ask_slot(ask, worker->core->id);
+    uint32_t *forgotten = gf_fanout_command_slot(ask, worker->core->id);
 
     for (int event = 0; event < GF_LATENCY_EVENTS_COUNT; event++) {
         if ((events & 1u << event) != 0 &&
@@ -273,16 +273,16 @@ static void reset_on_core(struct gf_worker *worker, struct gf_ask *ask)
 }
 
 /* An event that several cores had counts once. */
-static void reset_answer(struct gf_ask *ask, struct gf_reply *reply)
+static void reset_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
 {
     uint32_t forgotten = 0;
 
     for (uint32_t core = 0; core < ask->cores_count; core++)
-        forgotten |= *(const uint32_t *)gf_ask_slot(ask, core);
+        forgotten |= *(const uint32_t *)gf_fanout_command_slot(ask, core);
     gf_reply_int(reply, __builtin_popcount(forgotten));
 }
 
-static const struct gf_ask_kind reset_kind = {
+static const struct gf_fanout_command_kind reset_kind = {
     .size = sizeof(struct reset_ask),
     .slot_size = sizeof(uint32_t),
     .on_core = reset_on_core,
@@ -291,7 +291,7 @@ static const struct gf_ask_kind reset_kind = {
 
 static void latency_reset(struct gf_exec *x)
 {
-    struct gf_ask *ask = gf_ask_create(x, &reset_kind);
+    struct gf_fanout_command *ask = gf_fanout_command_create(x, &reset_kind);
     uint32_t *events = &gf_container(ask, struct reset_ask, ask)->events;
 
     if (x->args->count == 2)
@@ -302,14 +302,14 @@ static void latency_reset(struct gf_exec *x)
         if (event < GF_LATENCY_EVENTS_COUNT)
             *events |= 1u << event;
     }
-    gf_ask_start(ask);
+    gf_fanout_command_start(ask);
 }
 
 /* ---- LATENCY HISTOGRAM --------------------------------------------------------------------- */
 
 struct histogram_ask {
-    struct gf_ask ask; /* first */
-    bool *wanted;      /* by row id; owned */
+    struct gf_fanout_command ask; /* first */
+    bool *wanted;                 /* by row id; owned */
 };
 
 /* One core's figures of every row. */
@@ -317,9 +317,9 @@ struct histogram_slot {
     struct gf_command_stats *stats; /* owned; the histograms stay the core's, readable by all */
 };
 
-static void histogram_on_core(struct gf_worker *worker, struct gf_ask *ask)
+static void histogram_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
 {
-    struct histogram_slot *slot = gf_ask_slot(ask, worker->core->id);
+    struct histogram_slot *slot = gf_fanout_command_slot(ask, worker->core->id);
     size_t size = gf_registry_rows_max(worker->plugins->registry) * sizeof(*slot->stats);
 
     gf_timing_batch(worker); /* counts what ran just now */
@@ -327,11 +327,12 @@ static void histogram_on_core(struct gf_worker *worker, struct gf_ask *ask)
 }
 
 /* The histogram of a row over all cores. Returns how often it was called. */
-static uint64_t histogram_sum(const struct gf_ask *ask, uint32_t row, struct gf_histogram *ret_sum)
+static uint64_t histogram_sum(const struct gf_fanout_command *ask, uint32_t row,
+                              struct gf_histogram *ret_sum)
 {
     memset(ret_sum, 0, sizeof(*ret_sum));
     for (uint32_t core = 0; core < ask->cores_count; core++) {
-        const struct histogram_slot *slot = gf_ask_slot(ask, core);
+        const struct histogram_slot *slot = gf_fanout_command_slot(ask, core);
 
         if (slot->stats[row].histogram)
             gf_histogram_merge(ret_sum, slot->stats[row].histogram);
@@ -356,7 +357,7 @@ static void reply_histogram(struct gf_reply *reply, const struct gf_histogram *h
     }
 }
 
-static void histogram_answer(struct gf_ask *ask, struct gf_reply *reply)
+static void histogram_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
 {
     const struct histogram_ask *histogram = gf_container(ask, struct histogram_ask, ask);
     const struct gf_registry *registry = ask->worker->plugins->registry;
@@ -379,14 +380,15 @@ static void histogram_answer(struct gf_ask *ask, struct gf_reply *reply)
     gf_free(GF_MEMORY_OTHER, sum);
 }
 
-static void histogram_deinit(struct gf_ask *ask)
+static void histogram_deinit(struct gf_fanout_command *ask)
 {
     for (uint32_t core = 0; core < ask->cores_count; core++)
-        gf_free(GF_MEMORY_OTHER, ((struct histogram_slot *)gf_ask_slot(ask, core))->stats);
+        gf_free(GF_MEMORY_OTHER,
+                ((struct histogram_slot *)gf_fanout_command_slot(ask, core))->stats);
     gf_free(GF_MEMORY_OTHER, gf_container(ask, struct histogram_ask, ask)->wanted);
 }
 
-static const struct gf_ask_kind histogram_kind = {
+static const struct gf_fanout_command_kind histogram_kind = {
     .size = sizeof(struct histogram_ask),
     .slot_size = sizeof(struct histogram_slot),
     .on_core = histogram_on_core,
@@ -408,7 +410,7 @@ static void want_command(const struct gf_registry *registry, struct gf_bytes nam
 
 static void latency_histogram(struct gf_exec *x)
 {
-    struct gf_ask *ask = gf_ask_create(x, &histogram_kind);
+    struct gf_fanout_command *ask = gf_fanout_command_create(x, &histogram_kind);
     uint32_t rows = gf_registry_rows_max(x->registry);
     bool *wanted = gf_alloc_zero(GF_MEMORY_OTHER, rows * sizeof(*wanted));
 
@@ -417,7 +419,7 @@ static void latency_histogram(struct gf_exec *x)
         memset(wanted, 1, rows * sizeof(*wanted));
     for (uint32_t i = 2; i < x->args->count; i++)
         want_command(x->registry, x->args->words[i], wanted);
-    gf_ask_start(ask);
+    gf_fanout_command_start(ask);
 }
 
 /* ---- rows ---------------------------------------------------------------------------------- */

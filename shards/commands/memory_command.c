@@ -7,7 +7,7 @@
 #include "core/assert.h"
 #include "core/buf.h"
 #include "modules/command/command.h"
-#include "shards/commands/ask.h"
+#include "shards/commands/fanout_command.h"
 #include "shards/commands/report.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"
@@ -136,21 +136,21 @@ static void memory_malloc_stats(struct gf_exec *x)
                                  "INFO memory and INFO cores show what every core accounts.");
 }
 
-static void purge_on_core(struct gf_worker *worker, struct gf_ask *ask)
+static void purge_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
 {
     (void)worker;
     (void)ask;
     gf_memory_purge();
 }
 
-static const struct gf_ask_kind purge_kind = {
-    .size = sizeof(struct gf_ask),
+static const struct gf_fanout_command_kind purge_kind = {
+    .size = sizeof(struct gf_fanout_command),
     .on_core = purge_on_core,
 };
 
 static void memory_purge(struct gf_exec *x)
 {
-    gf_ask_start(gf_ask_create(x, &purge_kind));
+    gf_fanout_command_start(gf_fanout_command_create(x, &purge_kind));
 }
 
 /* clang-format off */

@@ -24,7 +24,7 @@
 #include "modules/module.h"
 #include "shards/clients/auth.h"
 #include "shards/clients/conn.h"
-#include "shards/commands/ask.h"
+#include "shards/commands/fanout_command.h"
 #include "shards/map/partition.h"
 #include "shards/map/plugin.h"
 #include "shards/modules.h"
@@ -40,7 +40,7 @@ static const char busy[] = "the server is busy, try again";
 
 /* A change of what is loaded. */
 struct module_ask {
-    struct gf_ask ask; /* first */
+    struct gf_fanout_command ask; /* first */
     struct gf_server *server;
     const struct gf_module *unloaded; /* NULL: something is loaded */
     uint32_t rounds;                  /* UNLOAD: in which values were counted ... */
@@ -96,13 +96,14 @@ static void count_on_core(struct gf_worker *worker, struct module_slot *slot, ui
     }
 }
 
-static void module_on_core(struct gf_worker *worker, struct gf_ask *ask)
+static void module_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
 {
     struct module_ask *change = gf_container(ask, struct module_ask, ask);
 
     if (change->unloaded != NULL && !change->counted) {
         if (change->unloaded->type != NULL)
-            count_on_core(worker, gf_ask_slot(ask, worker->core->id), change->unloaded->type->id);
+            count_on_core(worker, gf_fanout_command_slot(ask, worker->core->id),
+                          change->unloaded->type->id);
         return;
     }
     if (change->error == GF_MSG_NONE)
@@ -110,12 +111,12 @@ static void module_on_core(struct gf_worker *worker, struct gf_ask *ask)
 }
 
 /* Why the module cannot go; NULL: nothing is in the way. */
-static const char *hindrance(const struct gf_ask *ask)
+static const char *hindrance(const struct gf_fanout_command *ask)
 {
     const char *why = NULL;
 
     for (uint32_t core = 0; core < ask->cores_count; core++) {
-        const struct module_slot *slot = gf_ask_slot(ask, core);
+        const struct module_slot *slot = gf_fanout_command_slot(ask, core);
 
         if (slot->values > 0)
             return "there are values of its type";
@@ -127,7 +128,7 @@ static const char *hindrance(const struct gf_ask *ask)
 
 /* After a round of an UNLOAD: is there another one? Commands that were answered may keep their keys
  * until the disk has them, which each round waits for. */
-static bool module_again(struct gf_ask *ask)
+static bool module_again(struct gf_fanout_command *ask)
 {
     struct module_ask *change = gf_container(ask, struct module_ask, ask);
     struct gf_plugin_set **newest = &change->server->plugins_newest;
@@ -149,7 +150,7 @@ static bool module_again(struct gf_ask *ask)
     return true;
 }
 
-static void module_answer(struct gf_ask *ask, struct gf_reply *reply)
+static void module_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
 {
     const struct module_ask *change = gf_container(ask, struct module_ask, ask);
 
@@ -159,14 +160,14 @@ static void module_answer(struct gf_ask *ask, struct gf_reply *reply)
         gf_reply_error_explain(reply, change->error, change->why, "");
 }
 
-static void module_deinit(struct gf_ask *ask)
+static void module_deinit(struct gf_fanout_command *ask)
 {
     struct module_ask *change = gf_container(ask, struct module_ask, ask);
 
     atomic_store(&change->server->plugins_busy, 0);
 }
 
-static const struct gf_ask_kind module_kind = {
+static const struct gf_fanout_command_kind module_kind = {
     .size = sizeof(struct module_ask),
     .slot_size = sizeof(struct module_slot),
     .settled = true,
@@ -195,12 +196,12 @@ static bool change_begin(struct gf_exec *x, enum gf_message_id error)
 
 static void change_start(struct gf_exec *x, const struct gf_module *unloaded)
 {
-    struct gf_ask *ask = gf_ask_create(x, &module_kind);
+    struct gf_fanout_command *ask = gf_fanout_command_create(x, &module_kind);
     struct module_ask *change = gf_container(ask, struct module_ask, ask);
 
     change->server = ask->worker->server;
     change->unloaded = unloaded;
-    gf_ask_start(ask);
+    gf_fanout_command_start(ask);
 }
 
 /* Opens and adds; false when that failed, for the reason given. */

@@ -6,13 +6,13 @@
 #include "core/core.h"
 #include "modules/command/command.h"
 #include "shards/clients/conn.h"
-#include "shards/commands/ask.h"
+#include "shards/commands/fanout_command.h"
 #include "shards/messages/pubsub.h"
 #include "shards/requests/session.h"
 #include "shards/worker.h"
 
 /* Whether the subscribers of a core belong in the answer. Called on the home core. */
-static bool core_is_shown(const struct gf_ask *ask, uint32_t core)
+static bool core_is_shown(const struct gf_fanout_command *ask, uint32_t core)
 {
     return !gf_conn_sees_one_core(ask->conn) || core == ask->worker->core->id;
 }
@@ -26,17 +26,17 @@ struct names_slot {
 };
 
 struct names_ask {
-    struct gf_ask ask; /* first */
+    struct gf_fanout_command ask; /* first */
     enum gf_subscription_kind kind;
     bool any;                /* every name; else those that match */
     struct gf_bytes pattern; /* owned */
     bool count_only;         /* NUMPAT: how many different ones */
 };
 
-static void names_on_core(struct gf_worker *worker, struct gf_ask *ask)
+static void names_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
 {
     const struct names_ask *names = gf_container(ask, struct names_ask, ask);
-    struct names_slot *slot = gf_ask_slot(ask, worker->core->id);
+    struct names_slot *slot = gf_fanout_command_slot(ask, worker->core->id);
     const struct gf_list *list = &worker->pubsub.channels[names->kind];
 
     for (struct gf_link *link = gf_list_peek_front(list); link; link = gf_list_next(list, link)) {
@@ -64,18 +64,18 @@ static int name_compare(const void *a, const void *b)
 }
 
 /* The names of all cores in order, each once. gf_alloc'd. */
-static struct gf_bytes *names_merge(const struct gf_ask *ask, uint64_t *ret_count)
+static struct gf_bytes *names_merge(const struct gf_fanout_command *ask, uint64_t *ret_count)
 {
     struct gf_bytes *names;
     uint64_t count = 0;
     uint64_t kept = 0;
 
     for (uint32_t core = 0; core < ask->cores_count; core++)
-        count += ((const struct names_slot *)gf_ask_slot(ask, core))->count;
+        count += ((const struct names_slot *)gf_fanout_command_slot(ask, core))->count;
     names = gf_alloc(GF_MEMORY_OTHER, (count + 1) * sizeof(*names));
     count = 0;
     for (uint32_t core = 0; core < ask->cores_count; core++) {
-        const struct names_slot *slot = gf_ask_slot(ask, core);
+        const struct names_slot *slot = gf_fanout_command_slot(ask, core);
         const char *at = slot->text.data;
 
         if (!core_is_shown(ask, core))
@@ -97,7 +97,7 @@ static struct gf_bytes *names_merge(const struct gf_ask *ask, uint64_t *ret_coun
     return names;
 }
 
-static void names_answer(struct gf_ask *ask, struct gf_reply *reply)
+static void names_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
 {
     const struct names_ask *asked = gf_container(ask, struct names_ask, ask);
     uint64_t count;
@@ -113,16 +113,16 @@ static void names_answer(struct gf_ask *ask, struct gf_reply *reply)
     gf_free(GF_MEMORY_OTHER, names);
 }
 
-static void names_deinit(struct gf_ask *ask)
+static void names_deinit(struct gf_fanout_command *ask)
 {
     struct names_ask *names = gf_container(ask, struct names_ask, ask);
 
     for (uint32_t core = 0; core < ask->cores_count; core++)
-        gf_buf_deinit(&((struct names_slot *)gf_ask_slot(ask, core))->text);
+        gf_buf_deinit(&((struct names_slot *)gf_fanout_command_slot(ask, core))->text);
     gf_free(GF_MEMORY_OTHER, (void *)(uintptr_t)names->pattern.data);
 }
 
-static const struct gf_ask_kind names_kind = {
+static const struct gf_fanout_command_kind names_kind = {
     .size = sizeof(struct names_ask),
     .slot_size = sizeof(struct names_slot),
     .on_core = names_on_core,
@@ -148,13 +148,13 @@ static void ask_names(struct gf_exec *x, enum gf_subscription_kind kind, bool co
                               GF_BYTES("PUBSUB"));
         return;
     }
-    names = gf_container(gf_ask_create(x, &names_kind), struct names_ask, ask);
+    names = gf_container(gf_fanout_command_create(x, &names_kind), struct names_ask, ask);
     names->kind = kind;
     names->count_only = count_only;
     names->any = x->args->count < 3;
     if (!names->any)
         names->pattern = bytes_copy(x->args->words[2]);
-    gf_ask_start(&names->ask);
+    gf_fanout_command_start(&names->ask);
 }
 
 static void pubsub_channels(struct gf_exec *x)
@@ -176,14 +176,14 @@ static void pubsub_numpat(struct gf_exec *x)
 
 /* How many subscribers each of some channels has. */
 struct counts_ask {
-    struct gf_ask ask; /* first */
+    struct gf_fanout_command ask; /* first */
     enum gf_subscription_kind kind;
     struct gf_bytes *names; /* owned, with their bytes */
     uint32_t names_count;
     uint64_t **counts; /* by core, then name; owned; each written by its core */
 };
 
-static void counts_on_core(struct gf_worker *worker, struct gf_ask *ask)
+static void counts_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
 {
     const struct counts_ask *asked = gf_container(ask, struct counts_ask, ask);
     uint64_t *counts = asked->counts[worker->core->id];
@@ -195,7 +195,7 @@ static void counts_on_core(struct gf_worker *worker, struct gf_ask *ask)
     }
 }
 
-static void counts_answer(struct gf_ask *ask, struct gf_reply *reply)
+static void counts_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
 {
     const struct counts_ask *asked = gf_container(ask, struct counts_ask, ask);
 
@@ -210,7 +210,7 @@ static void counts_answer(struct gf_ask *ask, struct gf_reply *reply)
     }
 }
 
-static void counts_deinit(struct gf_ask *ask)
+static void counts_deinit(struct gf_fanout_command *ask)
 {
     struct counts_ask *asked = gf_container(ask, struct counts_ask, ask);
 
@@ -222,7 +222,7 @@ static void counts_deinit(struct gf_ask *ask)
     gf_free(GF_MEMORY_OTHER, asked->names);
 }
 
-static const struct gf_ask_kind counts_kind = {
+static const struct gf_fanout_command_kind counts_kind = {
     .size = sizeof(struct counts_ask),
     .on_core = counts_on_core,
     .answer = counts_answer,
@@ -231,7 +231,8 @@ static const struct gf_ask_kind counts_kind = {
 
 static void ask_counts(struct gf_exec *x, enum gf_subscription_kind kind)
 {
-    struct counts_ask *asked = gf_container(gf_ask_create(x, &counts_kind), struct counts_ask, ask);
+    struct counts_ask *asked =
+        gf_container(gf_fanout_command_create(x, &counts_kind), struct counts_ask, ask);
     uint32_t count = x->args->count - 2;
 
     asked->kind = kind;
@@ -242,7 +243,7 @@ static void ask_counts(struct gf_exec *x, enum gf_subscription_kind kind)
     asked->counts = gf_alloc(GF_MEMORY_OTHER, asked->ask.cores_count * sizeof(*asked->counts));
     for (uint32_t core = 0; core < asked->ask.cores_count; core++)
         asked->counts[core] = gf_alloc_zero(GF_MEMORY_OTHER, (count + 1) * sizeof(uint64_t));
-    gf_ask_start(&asked->ask);
+    gf_fanout_command_start(&asked->ask);
 }
 
 static void pubsub_numsub(struct gf_exec *x)

@@ -11,13 +11,13 @@
 #include "modules/keyspace/keyspace.h"
 #include "modules/registry.h"
 #include "shards/clients/conn.h"
-#include "shards/commands/ask.h"
+#include "shards/commands/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
 struct report_ask {
-    struct gf_ask ask; /* first */
+    struct gf_fanout_command ask; /* first */
     uint64_t options;
     void (*write)(const struct gf_report *report, uint64_t options, struct gf_reply *reply);
 };
@@ -150,9 +150,9 @@ static uint64_t channels_of_all(const struct gf_report *report, int kind)
     return different;
 }
 
-static void report_on_core(struct gf_worker *worker, struct gf_ask *ask)
+static void report_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
 {
-    struct gf_report_core *core = gf_ask_slot(ask, worker->core->id);
+    struct gf_report_core *core = gf_fanout_command_slot(ask, worker->core->id);
     size_t commands_size =
         gf_registry_rows_max(worker->plugins->registry) * sizeof(*core->commands);
 
@@ -218,7 +218,7 @@ static void add_core(const struct gf_report *report, struct gf_report_core *sum,
                  gf_registry_rows(report->worker->plugins->registry));
 }
 
-static void report_answer(struct gf_ask *ask, struct gf_reply *reply)
+static void report_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
 {
     const struct report_ask *asked = gf_container(ask, struct report_ask, ask);
     struct gf_worker *worker = ask->worker;
@@ -237,7 +237,7 @@ static void report_answer(struct gf_ask *ask, struct gf_reply *reply)
     sum->commands = gf_alloc_zero(GF_MEMORY_OTHER, gf_registry_rows_max(worker->plugins->registry) *
                                                        sizeof(*sum->commands));
     for (uint32_t core = 0; core < ask->cores_count; core++) {
-        cores[core] = gf_ask_slot(ask, core);
+        cores[core] = gf_fanout_command_slot(ask, core);
         add_core(&report, sum, cores[core]);
     }
     for (int kind = 0; kind < GF_SUBSCRIPTION_KINDS; kind++)
@@ -248,10 +248,10 @@ static void report_answer(struct gf_ask *ask, struct gf_reply *reply)
     gf_free(GF_MEMORY_OTHER, sum->commands);
 }
 
-static void report_deinit(struct gf_ask *ask)
+static void report_deinit(struct gf_fanout_command *ask)
 {
     for (uint32_t core = 0; core < ask->cores_count; core++) {
-        struct gf_report_core *slot = gf_ask_slot(ask, core);
+        struct gf_report_core *slot = gf_fanout_command_slot(ask, core);
 
         gf_free(GF_MEMORY_OTHER, slot->databases);
         gf_free(GF_MEMORY_OTHER, slot->commands);
@@ -260,7 +260,7 @@ static void report_deinit(struct gf_ask *ask)
     }
 }
 
-static const struct gf_ask_kind report_kind = {
+static const struct gf_fanout_command_kind report_kind = {
     .size = sizeof(struct report_ask),
     .slot_size = sizeof(struct gf_report_core),
     .on_core = report_on_core,
@@ -272,12 +272,12 @@ void gf_report_ask(struct gf_exec *x, uint64_t options,
                    void (*write)(const struct gf_report *report, uint64_t options,
                                  struct gf_reply *reply))
 {
-    struct gf_ask *ask = gf_ask_create(x, &report_kind);
+    struct gf_fanout_command *ask = gf_fanout_command_create(x, &report_kind);
     struct report_ask *asked = gf_container(ask, struct report_ask, ask);
 
     asked->options = options;
     asked->write = write;
-    gf_ask_start(ask);
+    gf_fanout_command_start(ask);
 }
 
 static int64_t at_least(int64_t size, int64_t limit)

@@ -4,7 +4,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "modules/command/command.h"
-#include "shards/commands/ask.h"
+#include "shards/commands/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/worker.h"
 
@@ -13,8 +13,8 @@
 /* ---- SLOWLOG GET --------------------------------------------------------------------------- */
 
 struct get_ask {
-    struct gf_ask ask; /* first */
-    uint64_t count;    /* entries wanted */
+    struct gf_fanout_command ask; /* first */
+    uint64_t count;               /* entries wanted */
 };
 
 /* Copies of one core's newest entries. */
@@ -23,11 +23,11 @@ struct get_slot {
     uint32_t count;
 };
 
-static void get_on_core(struct gf_worker *worker, struct gf_ask *ask)
+static void get_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
 {
     const struct get_ask *get = gf_container(ask, struct get_ask, ask);
     const struct gf_slowlog *log = &worker->slowlog;
-    struct get_slot *slot = gf_ask_slot(ask, worker->core->id);
+    struct get_slot *slot = gf_fanout_command_slot(ask, worker->core->id);
     struct gf_link *link = gf_list_peek_front(&log->entries);
 
     slot->entries = gf_alloc(GF_MEMORY_OTHER, log->count * sizeof(struct gf_slowlog_entry *));
@@ -60,12 +60,13 @@ static int newer_first(const void *a, const void *b)
     return (*x)->id < (*y)->id ? 1 : -1;
 }
 
-static uint32_t entries_of_all(const struct gf_ask *ask, const struct gf_slowlog_entry **ret_all)
+static uint32_t entries_of_all(const struct gf_fanout_command *ask,
+                               const struct gf_slowlog_entry **ret_all)
 {
     uint32_t count = 0;
 
     for (uint32_t core = 0; core < ask->cores_count; core++) {
-        const struct get_slot *slot = gf_ask_slot(ask, core);
+        const struct get_slot *slot = gf_fanout_command_slot(ask, core);
 
         for (uint32_t i = 0; ret_all && i < slot->count; i++)
             ret_all[count + i] = slot->entries[i];
@@ -74,7 +75,7 @@ static uint32_t entries_of_all(const struct gf_ask *ask, const struct gf_slowlog
     return count;
 }
 
-static void get_answer(struct gf_ask *ask, struct gf_reply *reply)
+static void get_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
 {
     const struct get_ask *get = gf_container(ask, struct get_ask, ask);
     uint32_t count = entries_of_all(ask, NULL);
@@ -91,10 +92,10 @@ static void get_answer(struct gf_ask *ask, struct gf_reply *reply)
     gf_free(GF_MEMORY_OTHER, all);
 }
 
-static void get_deinit(struct gf_ask *ask)
+static void get_deinit(struct gf_fanout_command *ask)
 {
     for (uint32_t core = 0; core < ask->cores_count; core++) {
-        struct get_slot *slot = gf_ask_slot(ask, core);
+        struct get_slot *slot = gf_fanout_command_slot(ask, core);
 
         for (uint32_t i = 0; i < slot->count; i++)
             gf_free(GF_MEMORY_OTHER, slot->entries[i]);
@@ -102,7 +103,7 @@ static void get_deinit(struct gf_ask *ask)
     }
 }
 
-static const struct gf_ask_kind get_kind = {
+static const struct gf_fanout_command_kind get_kind = {
     .size = sizeof(struct get_ask),
     .slot_size = sizeof(struct get_slot),
     .on_core = get_on_core,
@@ -114,7 +115,7 @@ static void slowlog_get(struct gf_exec *x)
 {
     uint64_t kept = gf_session_of(x)->worker->settings.slowlog_max_len;
     int64_t count = COUNT_DEFAULT;
-    struct gf_ask *ask;
+    struct gf_fanout_command *ask;
 
     x->args->index = 2;
     if (x->args->count > 3) {
@@ -129,35 +130,35 @@ static void slowlog_get(struct gf_exec *x)
     if (!gf_args_finish(x->args, x->reply))
         return;
 
-    ask = gf_ask_create(x, &get_kind);
+    ask = gf_fanout_command_create(x, &get_kind);
     gf_container(ask, struct get_ask, ask)->count =
         count < 0 || (uint64_t)count > kept ? kept : (uint64_t)count;
-    gf_ask_start(ask);
+    gf_fanout_command_start(ask);
 }
 
 /* ---- SLOWLOG LEN, SLOWLOG RESET ------------------------------------------------------------ */
 
 struct len_ask {
-    struct gf_ask ask; /* first */
-    uint64_t kept;     /* slowlog-max-len: every core keeps as many, together they show no more */
+    struct gf_fanout_command ask; /* first */
+    uint64_t kept; /* slowlog-max-len: every core keeps as many, together they show no more */
 };
 
-static void len_on_core(struct gf_worker *worker, struct gf_ask *ask)
+static void len_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
 {
-    *(uint64_t *)gf_ask_slot(ask, worker->core->id) = worker->slowlog.count;
+    *(uint64_t *)gf_fanout_command_slot(ask, worker->core->id) = worker->slowlog.count;
 }
 
-static void len_answer(struct gf_ask *ask, struct gf_reply *reply)
+static void len_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
 {
     uint64_t kept = gf_container(ask, struct len_ask, ask)->kept;
     uint64_t sum = 0;
 
     for (uint32_t core = 0; core < ask->cores_count; core++)
-        sum += *(const uint64_t *)gf_ask_slot(ask, core);
+        sum += *(const uint64_t *)gf_fanout_command_slot(ask, core);
     gf_reply_int(reply, (int64_t)(sum < kept ? sum : kept));
 }
 
-static const struct gf_ask_kind len_kind = {
+static const struct gf_fanout_command_kind len_kind = {
     .size = sizeof(struct len_ask),
     .slot_size = sizeof(uint64_t),
     .on_core = len_on_core,
@@ -166,27 +167,27 @@ static const struct gf_ask_kind len_kind = {
 
 static void slowlog_len(struct gf_exec *x)
 {
-    struct gf_ask *ask = gf_ask_create(x, &len_kind);
+    struct gf_fanout_command *ask = gf_fanout_command_create(x, &len_kind);
 
     gf_container(ask, struct len_ask, ask)->kept =
         gf_session_of(x)->worker->settings.slowlog_max_len;
-    gf_ask_start(ask);
+    gf_fanout_command_start(ask);
 }
 
-static void reset_on_core(struct gf_worker *worker, struct gf_ask *ask)
+static void reset_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
 {
     (void)ask;
     gf_slowlog_clear(&worker->slowlog);
 }
 
-static const struct gf_ask_kind reset_kind = {
-    .size = sizeof(struct gf_ask),
+static const struct gf_fanout_command_kind reset_kind = {
+    .size = sizeof(struct gf_fanout_command),
     .on_core = reset_on_core,
 };
 
 static void slowlog_reset(struct gf_exec *x)
 {
-    gf_ask_start(gf_ask_create(x, &reset_kind));
+    gf_fanout_command_start(gf_fanout_command_create(x, &reset_kind));
 }
 
 /* ---- rows ---------------------------------------------------------------------------------- */

@@ -4,17 +4,17 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
-#include "shards/clients/client.h"
+#include "shards/clients/client_command.h"
 #include "shards/clients/conn.h"
-#include "shards/commands/ask.h"
+#include "shards/commands/fanout_command.h"
 #include "shards/messages/tracking.h"
 #include "shards/requests/session.h"
 #include "shards/worker.h"
 
 /* What CLIENT TRACKING ON asks for. The prefixes are views of the words until they are copied. */
 struct tracking_ask {
-    struct gf_ask ask;          /* first */
-    struct gf_tracking options; /* its prefixes: owned */
+    struct gf_fanout_command ask; /* first */
+    struct gf_tracking options;   /* its prefixes: owned */
 };
 
 struct tracking_slot {
@@ -132,10 +132,10 @@ static bool prefixes_are_good(struct gf_exec *x, const struct gf_tracking *optio
 
 /* ---- CLIENT TRACKING ----------------------------------------------------------------------- */
 
-static void tracking_on_core(struct gf_worker *worker, struct gf_ask *ask)
+static void tracking_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
 {
     const struct gf_tracking *options = &gf_container(ask, struct tracking_ask, ask)->options;
-    struct tracking_slot *slot = gf_ask_slot(ask, worker->core->id);
+    struct tracking_slot *slot = gf_fanout_command_slot(ask, worker->core->id);
     struct gf_link *link = gf_list_peek_front(&worker->conns);
 
     if (options->bcast)
@@ -151,13 +151,13 @@ static void tracking_on_core(struct gf_worker *worker, struct gf_ask *ask)
 }
 
 /* The other cores tell of every change from now on, so that nothing is missed behind the OK. */
-static void tracking_answer(struct gf_ask *ask, struct gf_reply *reply)
+static void tracking_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
 {
     struct gf_tracking *options = &gf_container(ask, struct tracking_ask, ask)->options;
     bool found = options->redirect == 0;
 
     for (uint32_t core = 0; core < ask->cores_count; core++) {
-        if (((const struct tracking_slot *)gf_ask_slot(ask, core))->found) {
+        if (((const struct tracking_slot *)gf_fanout_command_slot(ask, core))->found) {
             options->redirect_core = (uint16_t)core;
             found = true;
         }
@@ -171,7 +171,7 @@ static void tracking_answer(struct gf_ask *ask, struct gf_reply *reply)
     gf_reply_ok(reply);
 }
 
-static void tracking_deinit(struct gf_ask *ask)
+static void tracking_deinit(struct gf_fanout_command *ask)
 {
     struct tracking_ask *tracking = gf_container(ask, struct tracking_ask, ask);
 
@@ -179,7 +179,7 @@ static void tracking_deinit(struct gf_ask *ask)
     prefixes_deinit(&tracking->options);
 }
 
-static const struct gf_ask_kind tracking_kind = {
+static const struct gf_fanout_command_kind tracking_kind = {
     .size = sizeof(struct tracking_ask),
     .slot_size = sizeof(struct tracking_slot),
     .whole = true,
@@ -191,7 +191,7 @@ static const struct gf_ask_kind tracking_kind = {
 static void tracking_ask_start(struct gf_exec *x, const struct gf_tracking *options)
 {
     struct tracking_ask *ask =
-        gf_container(gf_ask_create(x, &tracking_kind), struct tracking_ask, ask);
+        gf_container(gf_fanout_command_create(x, &tracking_kind), struct tracking_ask, ask);
 
     ask->options = *options;
     ask->options.prefixes =
@@ -205,7 +205,7 @@ static void tracking_ask_start(struct gf_exec *x, const struct gf_tracking *opti
         ask->options.prefixes[i] = (struct gf_bytes){.data = copy, .size = from.size};
     }
     gf_tracking_expect(gf_session_of(x)->worker, options->bcast);
-    gf_ask_start(&ask->ask);
+    gf_fanout_command_start(&ask->ask);
 }
 
 /* Whether one of its prefixes is that of every key. */

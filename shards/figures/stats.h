@@ -1,4 +1,4 @@
-/* What one core counts. Written by that core only; read by others through gf_call. */
+/* What one core counts. Written by that core only; read by others through gf_fanout. */
 #pragma once
 
 #include <stdint.h>

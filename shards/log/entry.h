@@ -10,7 +10,7 @@
  *   SEED        8 bytes             of the next command; 0 where there is none
  *   COMMAND     number of words;    one that ran
  *               each: size, bytes
- *   VALUE       when it expires;    a key that holds this (modules/keyspace/payload.h) from now on, whatever
+ *   VALUE       when it expires;    a key that holds this (payload.h) from now on, whatever
  *               key; value          it held before; both: size, bytes
  *   KEY         as VALUE            the same, for who begins to read at ANEW
  *   EXPIRED     (TIME, twice)       no later step has seen an earlier time (expiry.h); written so

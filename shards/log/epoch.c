@@ -29,7 +29,7 @@ void gf_epochs_learn(struct gf_server *server, uint64_t safe, uint64_t seen)
 }
 
 /* One log is kept up to some place, and nothing can be torn. Older programs know no epochs: for
- * them, locks are held until the disks have it (joint.h). */
+ * them, locks are held until the disks have it (joint_commit.h). */
 static bool are_needed(const struct gf_server *server)
 {
     return server->settings.durability == GF_DURABILITY_ASYNC && server->cores_count > 1 &&
@@ -118,7 +118,7 @@ bool gf_epochs_need_old_files(const struct gf_worker *worker)
 /* ---- the end of one ------------------------------------------------------------------------ */
 
 /* The next one has begun. When this core answers, its disk has all of the one before. */
-static void begin_on_core(struct gf_worker *worker, struct gf_call *call)
+static void begin_on_core(struct gf_worker *worker, struct gf_fanout *call)
 {
     struct gf_link *link;
 
@@ -135,14 +135,14 @@ static void begin_on_core(struct gf_worker *worker, struct gf_call *call)
 }
 
 /* One log would be enough; but not every core has a partition. */
-static void tell_on_core(struct gf_worker *worker, struct gf_call *call)
+static void tell_on_core(struct gf_worker *worker, struct gf_fanout *call)
 {
     (void)call;
     if (worker->owned_count > 0)
         gf_record_safe(worker, worker->owned[0]);
 }
 
-static void epochs_written(struct gf_worker *worker, struct gf_call *call)
+static void epochs_written(struct gf_worker *worker, struct gf_fanout *call)
 {
     struct gf_epochs *epochs = gf_container(call, struct gf_epochs, call);
     uint64_t ended = atomic_load(&epochs->current) - 1;
@@ -156,7 +156,7 @@ static void epochs_written(struct gf_worker *worker, struct gf_call *call)
     epochs->step = GF_EPOCHS_TELLING;
     atomic_store(&epochs->known, ended);
     call->on_core = tell_on_core;
-    gf_call_start(worker, call);
+    gf_fanout_start(worker, call);
 }
 
 static void epochs_look(struct gf_op *op, int result)
@@ -176,9 +176,9 @@ static void epochs_look(struct gf_op *op, int result)
     epochs->step = GF_EPOCHS_WRITING;
     atomic_store(&epochs->current, atomic_load(&epochs->current) + 1);
     atomic_store(&epochs->closing, false);
-    epochs->call = (struct gf_call){
+    epochs->call = (struct gf_fanout){
         .on_core = begin_on_core, .done = epochs_written, .settled = true, .ends_epoch = true};
-    gf_call_start(worker, &epochs->call);
+    gf_fanout_start(worker, &epochs->call);
 }
 
 static bool needs_closing(const struct gf_worker *worker)

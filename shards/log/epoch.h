@@ -31,7 +31,7 @@
 #include <stdint.h>
 
 #include "core/list.h"
-#include "shards/requests/call.h"
+#include "shards/requests/fanout.h"
 
 struct gf_server;
 struct gf_worker;
@@ -54,7 +54,7 @@ struct gf_epochs {
     _Atomic bool closing;     /* who would begin waits for the next one                       */
     _Atomic enum gf_epochs_step step;
     /* Of the core that has left GF_EPOCHS_REST: */
-    struct gf_call call;
+    struct gf_fanout call;
     struct gf_op look;
 };
 
@@ -91,8 +91,8 @@ void gf_epochs_limit(struct gf_worker *worker);
  * partition. Returns the epoch to write before it; 0: none is needed. */
 uint64_t gf_epoch_tie(struct gf_worker *worker);
 
-/* gf_epoch_enter - sheets are about to be sent to the logs of several cores. false: not now,
- * `go` follows. Between this and gf_epoch_leave, nothing waits for a lock or a disk.
+/* gf_epoch_enter - staged entries are about to be sent to the logs of several cores. false: not
+ * now, `go` follows. Between this and gf_epoch_leave, nothing waits for a lock or a disk.
  * gf_epoch_join - on each of them, before it writes: they are of `epoch`, the guest's. */
 bool gf_epoch_enter(struct gf_worker *worker, struct gf_epoch_guest *guest);
 void gf_epoch_leave(struct gf_worker *worker);

@@ -11,45 +11,45 @@
 #include "raft/journal.h"
 #include "shards/log/compact.h"
 #include "shards/log/epoch.h"
-#include "shards/log/joint.h"
+#include "shards/log/joint_commit.h"
 #include "shards/requests/dispatch.h"
 #include "shards/requests/plan.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
 #define KEYS_INSIDE 64
-#define VALUE_INSIDE 1024 /* bytes */
+#define VALUE_INSIDE 1024               /* bytes */
 #define EXPIRED_EVERY_MS 100u           /* at most one for a partition in this time ... */
 #define EXPIRED_EVERY_SIZE (256u << 10) /* ... or in so many bytes of the core's log */
 
 /* ---- where it is written ------------------------------------------------------------------- */
 
-/* An entry that is written to: a log's open one, or a sheet's. */
+/* An entry that is written to: a log's open one, or a staged entry's. */
 struct page {
     struct gf_buf *entry;
     struct gf_entry_state *state;
 };
 
-static struct gf_sheet *sheet_of(struct gf_sheet **sheets, uint16_t partition)
+static struct gf_staged_entry *staged_of(struct gf_staged_entry **staged, uint16_t partition)
 {
-    struct gf_sheet *sheet = *sheets;
+    struct gf_staged_entry *stage = *staged;
 
-    while (sheet && sheet->partition != partition)
-        sheet = sheet->next;
-    if (!sheet) {
-        sheet = gf_alloc_zero(GF_MEMORY_LOG, sizeof(*sheet));
-        sheet->partition = partition;
-        sheet->next = *sheets;
-        *sheets = sheet;
+    while (stage && stage->partition != partition)
+        stage = stage->next;
+    if (!stage) {
+        stage = gf_alloc_zero(GF_MEMORY_LOG, sizeof(*stage));
+        stage->partition = partition;
+        stage->next = *staged;
+        *staged = stage;
     }
-    return sheet;
+    return stage;
 }
 
-static struct page sheet_page(struct gf_sheet **sheets, uint16_t partition)
+static struct page staged_page(struct gf_staged_entry **staged, uint16_t partition)
 {
-    struct gf_sheet *sheet = sheet_of(sheets, partition);
+    struct gf_staged_entry *stage = staged_of(staged, partition);
 
-    return (struct page){.entry = &sheet->entry, .state = &sheet->state};
+    return (struct page){.entry = &stage->entry, .state = &stage->state};
 }
 
 /* What its commands obey is said before them. */
@@ -109,9 +109,9 @@ static struct page page_of(struct gf_worker *worker, uint16_t partition, bool ti
 {
     struct page page;
 
-    if (!worker->record.sheets)
+    if (!worker->record.staged)
         return tied ? log_page_tied(worker, partition) : log_page(worker, partition);
-    page = sheet_page(worker->record.sheets, partition);
+    page = staged_page(worker->record.staged, partition);
     page_limit(worker, &page);
     return page;
 }
@@ -122,23 +122,23 @@ static void page_add(const struct page *page, const struct gf_entry_seen *seen,
     gf_entry_add_words(page->entry, page->state, seen, words, count);
 }
 
-void gf_record_sheet(struct gf_worker *worker, const struct gf_sheet *sheet,
-                     const struct gf_joint *joint)
+void gf_record_staged(struct gf_worker *worker, const struct gf_staged_entry *stage,
+                      const struct gf_joint *joint)
 {
-    struct page page = log_page_tied(worker, sheet->partition);
+    struct page page = log_page_tied(worker, stage->partition);
     struct gf_entry_joint part = {
         .number = joint->number,
         .partitions = joint->partitions,
         .partitions_count = joint->partitions_count,
-        .entry = {.data = sheet->entry.data, .size = sheet->entry.size},
+        .entry = {.data = stage->entry.data, .size = stage->entry.size},
     };
 
     if (joint->number == 0)
         gf_entry_append(page.entry, page.state, part.entry);
     else
         gf_entry_add_joint(page.entry, page.state, &part);
-    if (sheet->swapped)
-        gf_compact_swapped(worker, sheet->partition);
+    if (stage->swapped)
+        gf_compact_swapped(worker, stage->partition);
 }
 
 void gf_record_done(struct gf_worker *worker, uint16_t partition, uint64_t joint)
@@ -149,14 +149,14 @@ void gf_record_done(struct gf_worker *worker, uint16_t partition, uint64_t joint
     gf_joints_add(&worker->record.joints, joint);
 }
 
-void gf_sheets_free(struct gf_sheet *sheets)
+void gf_staged_entries_free(struct gf_staged_entry *staged)
 {
-    while (sheets) {
-        struct gf_sheet *next = sheets->next;
+    while (staged) {
+        struct gf_staged_entry *next = staged->next;
 
-        gf_buf_deinit(&sheets->entry);
-        gf_free(GF_MEMORY_LOG, sheets);
-        sheets = next;
+        gf_buf_deinit(&staged->entry);
+        gf_free(GF_MEMORY_LOG, staged);
+        staged = next;
     }
 }
 
@@ -215,30 +215,30 @@ static void add_key(struct gf_worker *worker, uint32_t db, struct gf_bytes key, 
 
 /* ---- what a command has changed ------------------------------------------------------------ */
 
-static void add_deed(struct gf_worker *worker, struct gf_deed *deed, uint64_t now_ms)
+static void add_effect(struct gf_worker *worker, struct gf_effect *effect, uint64_t now_ms)
 {
-    uint32_t partition = gf_router_partition(&worker->server->router, deed->key);
-    const struct gf_entry_seen seen = {.now_ms = now_ms, .db = deed->db};
+    uint32_t partition = gf_router_partition(&worker->server->router, effect->key);
+    const struct gf_entry_seen seen = {.now_ms = now_ms, .db = effect->db};
     struct page page = page_of(worker, (uint16_t)partition, true);
 
-    gf_entry_add(page.entry, page.state, &seen, deed->words_count);
-    for (uint32_t i = deed->words_count; i > 0; i--)
-        gf_entry_add_word(page.entry, gf_deed_word(deed));
+    gf_entry_add(page.entry, page.state, &seen, effect->words_count);
+    for (uint32_t i = effect->words_count; i > 0; i--)
+        gf_entry_add_word(page.entry, gf_effect_word(effect));
 }
 
 /* Writes down what was done to the changed keys, and forgets it. */
 static void notes_flush(struct gf_worker *worker, struct gf_record_notes *notes)
 {
-    struct gf_deed deed;
+    struct gf_effect effect;
     size_t place = 0;
 
-    while (gf_deeds_next(&notes->deeds, &place, &deed)) {
-        if (deed.words_count > 0)
-            add_deed(worker, &deed, notes->x->now_ms);
+    while (gf_effects_next(&notes->effects, &place, &effect)) {
+        if (effect.words_count > 0)
+            add_effect(worker, &effect, notes->x->now_ms);
         else
-            add_key(worker, deed.db, deed.key, notes->x->now_ms);
+            add_key(worker, effect.db, effect.key, notes->x->now_ms);
     }
-    gf_deeds_clear(&notes->deeds);
+    gf_effects_clear(&notes->effects);
 }
 
 /* NULL: its words are enough, whatever it does. */
@@ -261,7 +261,7 @@ static void record_take(struct gf_event_sink *sink, const struct gf_event *event
     struct gf_record_notes *notes = notes_of(&worker_of(sink)->record, event->x);
 
     if (notes)
-        gf_deeds_change(&notes->deeds, event->db, event->key);
+        gf_effects_change(&notes->effects, event->db, event->key);
 }
 
 static void record_did(struct gf_events *events, struct gf_exec *x, const struct gf_bytes *words,
@@ -272,7 +272,7 @@ static void record_did(struct gf_events *events, struct gf_exec *x, const struct
     struct gf_record_notes *notes = notes_of(&worker->record, x);
 
     if (notes)
-        gf_deeds_say(&notes->deeds, words, count);
+        gf_effects_say(&notes->effects, words, count);
 }
 
 /* ---- whole databases ----------------------------------------------------------------------- */
@@ -312,8 +312,8 @@ static void record_swapped(struct gf_event_sink *sink, struct gf_partition *part
     if (!partition->databases[a] && !partition->databases[b])
         return;
     record_databases(worker_of(sink), partition, 0, words, GF_COUNT(words));
-    if (worker_of(sink)->record.sheets)
-        sheet_of(worker_of(sink)->record.sheets, partition->id)->swapped = true;
+    if (worker_of(sink)->record.staged)
+        staged_of(worker_of(sink)->record.staged, partition->id)->swapped = true;
     else
         gf_compact_swapped(worker_of(sink), partition->id);
 }
@@ -369,7 +369,7 @@ static bool has_one_place(const struct gf_command *command)
 static bool may_be_half(const struct gf_worker *worker, const struct gf_run *run,
                         uint32_t partition)
 {
-    return (run->sheets && !run->own_log) || gf_compact_is_writing(&worker->compact, partition);
+    return (run->staged && !run->own_log) || gf_compact_is_writing(&worker->compact, partition);
 }
 
 /* Its words are enough: whoever runs them again has all that it looks at. Who changed something and
@@ -407,7 +407,7 @@ static void notes_end(struct gf_worker *worker, struct gf_record_notes *notes)
         gf_events_want(&worker->events, &record->sink, 0);
         worker->events.events.did = NULL;
     }
-    gf_deeds_clear(&notes->deeds);
+    gf_effects_clear(&notes->effects);
 }
 
 static bool needs_notes(const struct gf_command *command)
@@ -424,7 +424,7 @@ void gf_record_prefetch(const struct gf_worker *worker, uint16_t partition)
 void gf_record_begin(struct gf_worker *worker, const struct gf_run *run, const struct gf_exec *x,
                      struct gf_record_notes *notes)
 {
-    worker->record.sheets = run->sheets;
+    worker->record.staged = run->staged;
     if (needs_notes(run->command))
         notes_begin(worker, x, notes);
     notes->limits = worker->record.limits;
@@ -469,7 +469,7 @@ void gf_record_end(struct gf_worker *worker, const struct gf_run *run, const str
     uint32_t partition = run->partition;
     bool limited = notes->limits != worker->record.limits; /* otherwise, while it paused */
 
-    worker->record.sheets = run->sheets; /* it may have paused */
+    worker->record.staged = run->staged; /* it may have paused */
     if (x->changed && !gf_command_has_one_key(run->command))
         partition = only_partition(worker, run);
     if (x->changed && !limited && may_record_words(worker, run, partition))
@@ -480,7 +480,7 @@ void gf_record_end(struct gf_worker *worker, const struct gf_run *run, const str
         record_keys(worker, run, x, limited || run->reply->failed);
     if (needs_notes(run->command))
         notes_end(worker, notes);
-    worker->record.sheets = NULL;
+    worker->record.staged = NULL;
     gf_durable_watch(worker);
 }
 

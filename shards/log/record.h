@@ -15,8 +15,8 @@
  *
  * Where there are epochs (epoch.h), what changes several partitions says in which one it was made.
  *
- * Of a command over several cores it is not the logs that are written, but sheets: one for each
- * partition, which go to their cores (joint.h).
+ * Of a command over several cores it is not the logs that are written, but staged entries: one for
+ * each partition, which go to their cores (joint_commit.h).
  */
 #pragma once
 
@@ -25,7 +25,7 @@
 
 #include "core/buf.h"
 #include "core/bytes.h"
-#include "shards/log/deeds.h"
+#include "shards/log/effects.h"
 #include "shards/log/entry.h"
 #include "shards/map/events.h"
 
@@ -36,8 +36,8 @@ struct gf_run;
 struct gf_worker;
 
 /* What one partition's log is to hold of a command over several cores. */
-struct gf_sheet {
-    struct gf_sheet *next;
+struct gf_staged_entry {
+    struct gf_staged_entry *next;
     uint16_t partition;
     bool swapped; /* SWAPDB is in it */
     struct gf_entry_state state;
@@ -48,18 +48,18 @@ struct gf_sheet {
 struct gf_record_notes {
     struct gf_record_notes *next; /* of who began before it and has not ended either */
     const struct gf_exec *x;
-    struct gf_deeds deeds; /* owned */
-    uint32_t limits;       /* that it obeys: gf_record.limits; set for every command */
+    struct gf_effects effects; /* owned */
+    uint32_t limits;           /* that it obeys: gf_record.limits; set for every command */
 };
 
 /* Of one core; all zero: nothing is written. */
 struct gf_record {
     bool on;
-    uint32_t limits;               /* how often the options that commands obey were set     */
-    struct gf_entry_state *states; /* of the logs, by partition; owned                      */
-    struct gf_sheet **sheets;      /* instead of the logs; or NULL. Of who runs now         */
-    struct gf_event_sink sink;     /* keys that change, while a command may change several  */
-    struct gf_buf joints;          /* that count (joint.h); owned                           */
+    uint32_t limits;                 /* how often the options that commands obey were set     */
+    struct gf_entry_state *states;   /* of the logs, by partition; owned                      */
+    struct gf_staged_entry **staged; /* instead of the logs; or NULL. Of who runs now         */
+    struct gf_event_sink sink;       /* keys that change, while a command may change several  */
+    struct gf_buf joints; /* that count (joint_commit.h); owned                           */
     struct gf_record_notes *notes; /* of such commands that run, or pause; latest first     */
 };
 
@@ -104,9 +104,9 @@ void gf_record_joints(struct gf_worker *worker, uint16_t partition);
 void gf_record_safe(struct gf_worker *worker, uint16_t partition);
 void gf_record_void(struct gf_worker *worker, uint16_t partition, uint64_t epoch);
 
-/* gf_record_sheet - append a sheet to the log of its partition, which lives here; if the joint has
- * a number, as a part of it. gf_record_done - that joint counts. */
-void gf_record_sheet(struct gf_worker *worker, const struct gf_sheet *sheet,
-                     const struct gf_joint *joint);
+/* gf_record_staged - append a staged entry to the log of its partition, which lives here; if the
+ * joint has a number, as a part of it. gf_record_done - that joint counts. */
+void gf_record_staged(struct gf_worker *worker, const struct gf_staged_entry *stage,
+                      const struct gf_joint *joint);
 void gf_record_done(struct gf_worker *worker, uint16_t partition, uint64_t joint);
-void gf_sheets_free(struct gf_sheet *sheets);
+void gf_staged_entries_free(struct gf_staged_entry *staged);

@@ -12,7 +12,7 @@
 #include "modules/keyspace/keyspace.h"
 #include "modules/keyspace/payload.h"
 #include "modules/registry.h"
-#include "shards/log/joint.h"
+#include "shards/log/joint_commit.h"
 #include "shards/log/record.h"
 #include "shards/memory/expiry.h"
 #include "shards/requests/dispatch.h"
@@ -412,11 +412,11 @@ static enum run entry_run(struct gf_worker *worker, uint16_t partition, struct g
 
     space_init(worker, partition, &space);
     gf_entry_read(reader, entry, &log->limits);
-    gf_scout_begin(worker, partition, entry);
+    gf_read_ahead_begin(worker, partition, entry);
     for (uint32_t step = 0;; step++) {
         enum gf_entry_result what;
 
-        gf_scout_next(worker);
+        gf_read_ahead_next(worker);
         what = gf_entry_next(reader);
         if (what == GF_ENTRY_END) {
             log->read_size += entry.size;
@@ -660,7 +660,7 @@ void gf_replay_deinit(struct gf_replay *replay)
     gf_buf_deinit(&replay->earlier);
     gf_entry_reader_deinit(&replay->reader);
     gf_entry_reader_deinit(&replay->inner);
-    gf_scout_deinit(&replay->scout);
+    gf_read_ahead_deinit(&replay->read_ahead);
     gf_free(GF_MEMORY_OTHER, replay->logs);
     *replay = (struct gf_replay){0};
 }

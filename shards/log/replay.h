@@ -2,9 +2,9 @@
  *
  * What a command over several cores did counts when every partition that has a part in it has
  * written that down, or when its log says so afterwards. Until then the part stands aside; what
- * comes behind it in the log is about other keys, which were locked meanwhile (joint.h). What still
- * stands aside when all cores have read their logs was under way when the server ended: then the
- * cores look at each other's.
+ * comes behind it in the log is about other keys, which were locked meanwhile (joint_commit.h).
+ * What still stands aside when all cores have read their logs was under way when the server ended:
+ * then the cores look at each other's.
  *
  * Where there were epochs (epoch.h), it is the rest of a partition's log that is held, from the
  * first EPOCH on for which there was no SAFE yet. What is still held when all logs have been read,
@@ -27,7 +27,7 @@
 #include "core/bytes.h"
 #include "core/list.h"
 #include "shards/log/entry.h"
-#include "shards/log/scout.h"
+#include "shards/log/read_ahead.h"
 
 struct gf_worker;
 
@@ -54,12 +54,12 @@ struct gf_replay_log {
  * all of them have (server.h: reading, loading). */
 struct gf_replay {
     struct gf_entry_reader reader;
-    struct gf_entry_reader inner; /* of an entry within an entry                    */
-    struct gf_scout scout;        /* ahead of the reader                            */
-    struct gf_replay_log *logs;   /* by partition; owned                            */
+    struct gf_entry_reader inner;    /* of an entry within an entry                    */
+    struct gf_read_ahead read_ahead; /* ahead of the reader                            */
+    struct gf_replay_log *logs;      /* by partition; owned                            */
     uint32_t logs_count;
     struct gf_list aside;  /* struct aside.link, in the order of the log     */
-    struct gf_buf done;    /* joints that count (joint.h)                    */
+    struct gf_buf done;    /* joints that count (joint_commit.h)                    */
     struct gf_buf earlier; /* ... as logs said that were read before this one */
     uint32_t held_count;   /* partitions that something is held of           */
     uint64_t safe;         /* epoch, by the log that is being read           */

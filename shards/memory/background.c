@@ -9,7 +9,7 @@
 #include "modules/keyspace/keyspace.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
-#include "shards/figures/notice.h"
+#include "shards/figures/slow_event.h"
 #include "shards/figures/stats.h"
 #include "shards/memory/expiry.h"
 #include "shards/memory/reclaim.h"
@@ -152,7 +152,7 @@ static void background_tick(struct gf_timer *timer)
     gf_durable_tick(worker);
     gf_tracking_settle(worker);
     gf_stats_sample(worker);
-    gf_notice_turns(worker);
+    gf_slow_event_turns(worker);
     tell_log_time(worker);
     gf_incidents_tick(worker);
     log_status(worker);

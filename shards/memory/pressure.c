@@ -82,10 +82,10 @@ bool gf_pressure_ask(struct gf_worker *worker)
     pressure->out = true;
     /* A little less, or two cores that ask each other would keep it from fading. */
     pressure->expected = worker->maxmemory.expected / 4 * 3;
-    pressure->parcel.message =
+    pressure->outgoing.message =
         (struct gf_message){.home = worker->core->id, .kind = GF_MESSAGE_PRESSURE};
-    pressure->parcel.to = to;
-    gf_parcel_post(worker, &pressure->parcel);
+    pressure->outgoing.to = to;
+    gf_outbox_post(worker, &pressure->outgoing);
     return !pressure->spent;
 }
 
@@ -93,7 +93,7 @@ void gf_pressure_arrive(struct gf_worker *worker, struct gf_pressure *pressure)
 {
     gf_maxmemory_expect(worker, (size_t)pressure->expected);
     pressure->found_none = worker->settings.maxmemory != 0 && !gf_maxmemory_make_room(worker, 0);
-    gf_mesh_return(worker->core, &pressure->parcel.message);
+    gf_mesh_return(worker->core, &pressure->outgoing.message);
 }
 
 void gf_pressure_home(struct gf_worker *worker, struct gf_pressure *pressure)

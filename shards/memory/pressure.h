@@ -13,17 +13,17 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "shards/map/parcel.h"
+#include "shards/map/outbox.h"
 
 struct gf_server;
 struct gf_worker;
 
 struct gf_pressure {
-    struct gf_parcel parcel; /* first */
-    int64_t expected;        /* bytes of the large requests that the asking core receives */
-    bool found_none;         /* the other core's answer; its own while it has this     */
-    bool out;                /* on its way, or at the other core                       */
-    bool spent;              /* the core asked had nothing to evict, since the last tick */
+    struct gf_outgoing outgoing; /* first */
+    int64_t expected;            /* bytes of the large requests that the asking core receives */
+    bool found_none;             /* the other core's answer; its own while it has this     */
+    bool out;                    /* on its way, or at the other core                       */
+    bool spent;                  /* the core asked had nothing to evict, since the last tick */
 };
 
 /* gf_pressure_has_keys - some core has keys that may be evicted, as far as they have counted. */

@@ -9,7 +9,7 @@
 #include "shards/clients/auth.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
-#include "shards/commands/ask.h"
+#include "shards/commands/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/worker.h"
 
@@ -34,12 +34,12 @@ static void monitors_count(struct gf_worker *worker, uint16_t core, int by)
         worker->attention &= ~(uint32_t)GF_ATTENTION_MONITOR;
 }
 
-static void gone_on_core(struct gf_worker *worker, struct gf_call *call)
+static void gone_on_core(struct gf_worker *worker, struct gf_fanout *call)
 {
     monitors_count(worker, call->home->core->id, -1);
 }
 
-static void gone_done(struct gf_worker *worker, struct gf_call *call)
+static void gone_done(struct gf_worker *worker, struct gf_fanout *call)
 {
     worker->monitors.calls--;
     gf_free(GF_MEMORY_OTHER, call);
@@ -48,12 +48,12 @@ static void gone_done(struct gf_worker *worker, struct gf_call *call)
 /* One monitor of this core less: tell everybody. */
 static void monitors_announce_gone(struct gf_worker *worker)
 {
-    struct gf_call *call = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*call));
+    struct gf_fanout *call = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*call));
 
     call->on_core = gone_on_core;
     call->done = gone_done;
     worker->monitors.calls++;
-    gf_call_start(worker, call);
+    gf_fanout_start(worker, call);
 }
 
 void gf_monitor_remove(struct gf_conn *conn)
@@ -66,13 +66,13 @@ void gf_monitor_remove(struct gf_conn *conn)
     monitors_announce_gone(conn->worker);
 }
 
-static void monitor_on_core(struct gf_worker *worker, struct gf_ask *ask)
+static void monitor_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
 {
     monitors_count(worker, ask->worker->core->id, 1);
 }
 
 /* All cores write lines for it from now on; it is told so before the first. */
-static void monitor_answer(struct gf_ask *ask, struct gf_reply *reply)
+static void monitor_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
 {
     struct gf_conn *conn = ask->conn;
 
@@ -84,14 +84,14 @@ static void monitor_answer(struct gf_ask *ask, struct gf_reply *reply)
     gf_list_push_back(&ask->worker->monitors.conns, &conn->monitor_link);
 }
 
-static void monitor_deinit(struct gf_ask *ask)
+static void monitor_deinit(struct gf_fanout_command *ask)
 {
     if (!ask->conn->session.monitor)
         monitors_announce_gone(ask->worker); /* hung up before it began */
 }
 
-static const struct gf_ask_kind monitor_kind = {
-    .size = sizeof(struct gf_ask),
+static const struct gf_fanout_command_kind monitor_kind = {
+    .size = sizeof(struct gf_fanout_command),
     .on_core = monitor_on_core,
     .answer = monitor_answer,
     .deinit = monitor_deinit,
@@ -102,7 +102,7 @@ static void monitor(struct gf_exec *x)
     if (gf_session_of(x)->conn->session.monitor)
         gf_reply_ok(x->reply);
     else
-        gf_ask_start(gf_ask_create(x, &monitor_kind));
+        gf_fanout_command_start(gf_fanout_command_create(x, &monitor_kind));
 }
 
 /* ---- delivery ------------------------------------------------------------------------------ */
@@ -131,11 +131,11 @@ static void batch_lend(struct gf_worker *worker, struct gf_monitor_batch *batch,
     batch->lent_lost = batch->lost;
     batch->lost = false;
     batch->away = true;
-    batch->parcel.message =
+    batch->outgoing.message =
         (struct gf_message){.home = worker->core->id, .kind = GF_MESSAGE_MONITOR};
-    batch->parcel.to = core;
+    batch->outgoing.to = core;
     worker->monitors.batches_away++;
-    gf_parcel_post(worker, &batch->parcel);
+    gf_outbox_post(worker, &batch->outgoing);
 }
 
 static void monitors_flush_done(struct gf_op *op, int result)
@@ -170,7 +170,7 @@ void gf_monitor_batch_arrive(struct gf_worker *worker, struct gf_monitor_batch *
         gf_monitor_remove(conn);
         gf_conn_cut_off(conn, GF_INCIDENT_CUT_OFF, "MONITOR cannot keep up with the commands");
     }
-    gf_mesh_return(worker->core, &batch->parcel.message);
+    gf_mesh_return(worker->core, &batch->outgoing.message);
 }
 
 void gf_monitor_batch_home(struct gf_worker *worker, struct gf_monitor_batch *batch)

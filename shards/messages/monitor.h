@@ -30,7 +30,7 @@
 #include "core/bytes.h"
 #include "core/driver.h"
 #include "core/list.h"
-#include "shards/map/parcel.h"
+#include "shards/map/outbox.h"
 
 struct gf_conn;
 struct gf_worker;
@@ -39,9 +39,9 @@ struct gf_worker;
 
 /* Lines for the monitors of one other core. */
 struct gf_monitor_batch {
-    struct gf_parcel parcel; /* first */
-    struct gf_chain lent;    /* the other core's while `away` */
-    struct gf_chain lines;   /* this core's: collected since */
+    struct gf_outgoing outgoing; /* first */
+    struct gf_chain lent;        /* the other core's while `away` */
+    struct gf_chain lines;       /* this core's: collected since */
     bool away;
     bool lent_lost; /* lines are missing behind `lent` */
     bool lost;      /* lines are missing behind `lines` */

@@ -8,7 +8,7 @@
 #include "core/core.h"
 #include "protocol/reply.h"
 #include "shards/clients/conn.h"
-#include "shards/commands/ask.h"
+#include "shards/commands/fanout_command.h"
 #include "shards/messages/pubsub.h"
 #include "shards/messages/tracking.h"
 #include "shards/requests/dispatch.h"
@@ -21,7 +21,7 @@
 
 /* A PUBLISH within a transaction, which waits for its answer. */
 struct gf_publish_ask {
-    struct gf_ask ask; /* first */
+    struct gf_fanout_command ask; /* first */
     uint64_t receivers;
 };
 
@@ -60,7 +60,7 @@ void gf_publish_leg_home(struct gf_worker *worker, struct gf_publish_leg *leg)
         request_answer(worker, publication->request, publication->receivers);
     if (publication->asked) {
         publication->asked->receivers = publication->receivers;
-        gf_ask_finish(&publication->asked->ask);
+        gf_fanout_command_finish(&publication->asked->ask);
     }
     gf_free(GF_MEMORY_BUFFERS, publication);
 }
@@ -106,8 +106,8 @@ static struct gf_publication *publication_create(struct gf_worker *worker, int k
             continue;
         publication->legs[count++] = (struct gf_publish_leg){
             .publication = publication,
-            .parcel = {.message = {.home = worker->core->id, .kind = GF_MESSAGE_PUBLISH},
-                       .to = core},
+            .outgoing = {.message = {.home = worker->core->id, .kind = GF_MESSAGE_PUBLISH},
+                         .to = core},
         };
     }
     publication->legs_out = count;
@@ -124,10 +124,10 @@ void gf_publication_start(struct gf_worker *worker, struct gf_publication *publi
     for (uint32_t i = 0; i < count; i++) {
         struct gf_publish_leg *leg = &publication->legs[i];
 
-        if (leg->parcel.to == worker->core->id)
+        if (leg->outgoing.to == worker->core->id)
             gf_publish_leg_arrive(worker, leg);
         else
-            gf_parcel_post(worker, &leg->parcel);
+            gf_outbox_post(worker, &leg->outgoing);
     }
 }
 
@@ -222,7 +222,7 @@ static bool fence_acquire(struct gf_worker *worker, bool wanted)
 static bool rings_have_room(const struct gf_worker *worker)
 {
     for (uint16_t core = 0; core < worker->core->count; core++) {
-        if (core != worker->core->id && !gf_parcel_room_for_request(worker, core))
+        if (core != worker->core->id && !gf_outbox_room_for_request(worker, core))
             return false;
     }
     return true;
@@ -261,12 +261,12 @@ bool gf_publish_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
     return true;
 }
 
-static void receivers_answer(struct gf_ask *ask, struct gf_reply *reply)
+static void receivers_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
 {
     gf_reply_int(reply, (int64_t)gf_container(ask, struct gf_publish_ask, ask)->receivers);
 }
 
-static const struct gf_ask_kind receivers_kind = {
+static const struct gf_fanout_command_kind receivers_kind = {
     .size = sizeof(struct gf_publish_ask),
     .answer = receivers_answer,
 };
@@ -289,7 +289,7 @@ void gf_publish_run(struct gf_exec *x)
                                      channel.size + message.size);
     publication_fill(publication, channel, message);
     publication->asked =
-        gf_container(gf_ask_create(x, &receivers_kind), struct gf_publish_ask, ask);
-    gf_ask_hold(&publication->asked->ask);
+        gf_container(gf_fanout_command_create(x, &receivers_kind), struct gf_publish_ask, ask);
+    gf_fanout_command_hold(&publication->asked->ask);
     gf_publication_start(worker, publication);
 }

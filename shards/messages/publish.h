@@ -32,7 +32,7 @@
 #include "core/bytes.h"
 #include "core/driver.h"
 #include "core/list.h"
-#include "shards/map/parcel.h"
+#include "shards/map/outbox.h"
 #include "shards/messages/tracking.h"
 
 struct gf_ahead;
@@ -62,7 +62,7 @@ enum gf_publication_kind {
 
 /* What one core does for a message. The home core's, or another's while it is lent to it. */
 struct gf_publish_leg {
-    struct gf_parcel parcel; /* first */
+    struct gf_outgoing outgoing; /* first */
     struct gf_publication *publication;
     struct gf_link link; /* the queue of the core that delivers */
     uint64_t sequence;   /* its place in that queue              */

@@ -269,10 +269,10 @@ static void drain_done(struct gf_op *op, int result)
         else if (!deliver_some(worker, leg, &budget))
             break;
         gf_list_remove(link);
-        if (leg->parcel.message.home == worker->core->id)
+        if (leg->outgoing.message.home == worker->core->id)
             gf_publish_leg_home(worker, leg);
         else
-            gf_mesh_return(worker->core, &leg->parcel.message);
+            gf_mesh_return(worker->core, &leg->outgoing.message);
     }
     if (has_legs(deliveries) && !gf_op_is_deferred(op))
         gf_core_defer(worker->core, GF_PHASE_WORK, op);

@@ -47,9 +47,9 @@ static struct gf_channel *channel_find(const struct gf_worker *worker,
                                        enum gf_subscription_kind kind, struct gf_bytes name,
                                        uint64_t hash)
 {
-    struct gf_named *named = gf_names_find(&worker->pubsub.names, hash);
+    struct gf_named *named = gf_name_table_find(&worker->pubsub.names, hash);
 
-    for (; named; named = gf_names_next(named)) {
+    for (; named; named = gf_name_table_next(named)) {
         struct gf_channel *channel = gf_container(named, struct gf_channel, named);
 
         if (channel->kind == kind && gf_bytes_equal(channel->name, name))
@@ -83,7 +83,7 @@ static struct gf_channel *channel_get(struct gf_worker *worker, enum gf_subscrip
         memcpy(text, name.data, name.size);
     *channel = (struct gf_channel){.kind = kind, .name = {.data = text, .size = name.size}};
     gf_list_init(&channel->subscriptions);
-    gf_names_add(&pubsub->names, &channel->named, hash);
+    gf_name_table_add(&pubsub->names, &channel->named, hash);
     gf_list_push_back(&pubsub->channels[kind], &channel->link);
     pubsub->channels_count[kind]++;
     return channel;
@@ -95,7 +95,7 @@ static void channel_free(struct gf_worker *worker, struct gf_channel *channel)
 
     GF_ASSERT(channel->count == 0);
     gf_deliveries_pass_channel(worker, channel);
-    gf_names_remove(&pubsub->names, &channel->named);
+    gf_name_table_remove(&pubsub->names, &channel->named);
     gf_list_remove(&channel->link);
     pubsub->channels_count[channel->kind]--;
     gf_free(GF_MEMORY_OTHER, channel);
@@ -111,9 +111,10 @@ static uint64_t pair_hash(const struct gf_conn *conn, const struct gf_channel *c
 static struct gf_subscription *pair_find(const struct gf_conn *conn,
                                          const struct gf_channel *channel)
 {
-    struct gf_named *named = gf_names_find(&conn->worker->pubsub.pairs, pair_hash(conn, channel));
+    struct gf_named *named =
+        gf_name_table_find(&conn->worker->pubsub.pairs, pair_hash(conn, channel));
 
-    for (; named; named = gf_names_next(named)) {
+    for (; named; named = gf_name_table_next(named)) {
         struct gf_subscription *subscription = gf_container(named, struct gf_subscription, named);
 
         if (subscription->conn == conn && subscription->channel == channel)
@@ -162,7 +163,7 @@ bool gf_pubsub_subscribe(struct gf_conn *conn, enum gf_subscription_kind kind, s
     subscription->channel = channel;
     subscription->conn = conn;
     subscription->since = worker->pubsub.sequence;
-    gf_names_add(&worker->pubsub.pairs, &subscription->named, pair_hash(conn, channel));
+    gf_name_table_add(&worker->pubsub.pairs, &subscription->named, pair_hash(conn, channel));
     gf_list_push_back(&channel->subscriptions, &subscription->channel_link);
     gf_list_push_back(&conn->subscriber->subscriptions[kind], &subscription->conn_link);
     channel->count++;
@@ -178,7 +179,7 @@ static void subscription_end(struct gf_subscription *subscription)
     struct gf_worker *worker = conn->worker;
 
     gf_deliveries_pass(worker, subscription);
-    gf_names_remove(&worker->pubsub.pairs, &subscription->named);
+    gf_name_table_remove(&worker->pubsub.pairs, &subscription->named);
     gf_list_remove(&subscription->channel_link);
     gf_list_remove(&subscription->conn_link);
     channel->count--;
@@ -267,8 +268,8 @@ void gf_pubsub_check(const struct gf_worker *worker)
     uint32_t interest[2] = {0};
     uint32_t channels = 0;
 
-    gf_names_check(&pubsub->names);
-    gf_names_check(&pubsub->pairs);
+    gf_name_table_check(&pubsub->names);
+    gf_name_table_check(&pubsub->pairs);
     for (int kind = 0; kind < GF_SUBSCRIPTION_KINDS; kind++) {
         const struct gf_list *list = &pubsub->channels[kind];
 

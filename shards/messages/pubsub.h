@@ -19,7 +19,7 @@
 
 #include "core/bytes.h"
 #include "core/list.h"
-#include "shards/messages/names.h"
+#include "shards/messages/name_table.h"
 #include "shards/messages/publish.h"
 
 struct gf_conn;
@@ -62,8 +62,8 @@ struct gf_subscriber {
  *   interest: subscriptions to channels and patterns; to shard channels
  */
 struct gf_pubsub {
-    struct gf_names names; /* gf_channel of all kinds                          */
-    struct gf_names pairs; /* gf_subscription                                  */
+    struct gf_name_table names; /* gf_channel of all kinds                          */
+    struct gf_name_table pairs; /* gf_subscription                                  */
     struct gf_list channels[GF_SUBSCRIPTION_KINDS];
     uint32_t channels_count[GF_SUBSCRIPTION_KINDS];
     uint32_t subscribers;         /* connections with subscriptions                   */

@@ -24,13 +24,13 @@ static struct gf_tracked *tracked_create(uint64_t hash, struct gf_bytes key)
 
     if (key.size > 0)
         memcpy(bytes, key.data, key.size);
-    tracked->keyed = (struct gf_keyed){.hash = hash, .key = {.data = bytes, .size = key.size}};
+    tracked->keyed = (struct gf_key_node){.hash = hash, .key = {.data = bytes, .size = key.size}};
     return tracked;
 }
 
 static void tracked_free(struct gf_partition *partition, struct gf_tracked *tracked)
 {
-    gf_keyed_remove(&partition->tracked, &tracked->keyed);
+    gf_key_table_remove(&partition->tracked, &tracked->keyed);
     partition->tracked_items -= tracked->readers_count;
     gf_free(GF_MEMORY_OTHER, tracked->readers);
     gf_free(GF_MEMORY_OTHER, tracked);
@@ -62,13 +62,13 @@ static void remember_key(struct gf_worker *worker, struct gf_bytes key, struct g
     const struct gf_server *server = worker->server;
     struct gf_partition *partition = worker->partitions[gf_router_partition(&server->router, key)];
     uint64_t hash = gf_keyspace_hash(server->hash_seed, key);
-    struct gf_keyed *found;
+    struct gf_key_node *found;
 
     gf_core_assert_here(partition->owner);
-    found = gf_keyed_find(&partition->tracked, 0, hash, key);
+    found = gf_key_table_find(&partition->tracked, 0, hash, key);
     if (!found) {
         found = &tracked_create(hash, key)->keyed;
-        gf_keyed_add(&partition->tracked, found);
+        gf_key_table_add(&partition->tracked, found);
     }
     tracked_add(partition, gf_container(found, struct gf_tracked, keyed), reader);
 }
@@ -198,7 +198,7 @@ static void tracking_take(struct gf_event_sink *sink, const struct gf_event *eve
         worker->partitions[gf_router_partition(&server->router, event->key)];
 
     if (partition->tracked.count > 0) {
-        struct gf_keyed *found = gf_keyed_find(
+        struct gf_key_node *found = gf_key_table_find(
             &partition->tracked, 0, gf_keyspace_hash(server->hash_seed, event->key), event->key);
 
         if (found)
@@ -291,7 +291,7 @@ static void evict(struct gf_worker *worker, uint64_t excess)
         if (partition->owner != worker->core->id)
             continue;
         for (uint32_t bucket = 0; partition->tracked.count > 0 && excess > 0; bucket++) {
-            struct gf_keyed *first = partition->tracked.buckets[bucket];
+            struct gf_key_node *first = partition->tracked.buckets[bucket];
 
             if (!first)
                 continue;

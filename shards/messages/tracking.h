@@ -33,8 +33,8 @@
 #include "core/bytes.h"
 #include "core/list.h"
 #include "shards/map/events.h"
-#include "shards/map/keyed.h"
-#include "shards/messages/names.h"
+#include "shards/map/key_table.h"
+#include "shards/messages/name_table.h"
 
 struct gf_command;
 struct gf_conn;
@@ -52,7 +52,7 @@ struct gf_reader {
 /* A key of a partition that somebody may have a copy of; the partition's. As in Redis, the number
  * of the database does not count: node.db is 0. */
 struct gf_tracked {
-    struct gf_keyed keyed;     /* first */
+    struct gf_key_node keyed;  /* first */
     struct gf_reader *readers; /* owned */
     uint32_t readers_count;
     uint32_t readers_capacity;
@@ -99,9 +99,9 @@ struct gf_tracking_flushing {
 struct gf_trackings {
     struct gf_event_sink sink;
     struct gf_worker *worker;
-    struct gf_names clients;        /* gf_tracking of this core's connections */
+    struct gf_name_table clients;   /* gf_tracking of this core's connections */
     struct gf_list list;            /* the same                               */
-    struct gf_names targets;        /* gf_redirect_target                     */
+    struct gf_name_table targets;   /* gf_redirect_target                     */
     uint64_t prefixes_count;        /* of them all                            */
     uint64_t flush_seed;            /* of the command whose flush was told    */
     uint64_t numbers;               /* given to commands over several cores   */

@@ -29,9 +29,9 @@ static uint64_t id_hash(uint64_t id)
 
 static struct gf_tracking *client_find(struct gf_worker *worker, uint64_t id)
 {
-    struct gf_named *named = gf_names_find(&worker->tracking.clients, id_hash(id));
+    struct gf_named *named = gf_name_table_find(&worker->tracking.clients, id_hash(id));
 
-    for (; named; named = gf_names_next(named)) {
+    for (; named; named = gf_name_table_next(named)) {
         struct gf_tracking *tracking = gf_container(named, struct gf_tracking, named);
 
         if (tracking->conn->session.id == id)
@@ -42,9 +42,9 @@ static struct gf_tracking *client_find(struct gf_worker *worker, uint64_t id)
 
 static struct gf_conn *target_find(struct gf_worker *worker, uint64_t id)
 {
-    struct gf_named *named = gf_names_find(&worker->tracking.targets, id_hash(id));
+    struct gf_named *named = gf_name_table_find(&worker->tracking.targets, id_hash(id));
 
-    for (; named; named = gf_names_next(named)) {
+    for (; named; named = gf_name_table_next(named)) {
         struct gf_conn *conn = gf_container(named, struct gf_redirect_target, named)->conn;
 
         if (conn->session.id == id)
@@ -359,7 +359,7 @@ void gf_tracking_on(struct gf_conn *conn, const struct gf_tracking *options)
         tracking = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*tracking));
         tracking->conn = conn;
         tracking->bcast = options->bcast;
-        gf_names_add(&worker->tracking.clients, &tracking->named, id_hash(conn->session.id));
+        gf_name_table_add(&worker->tracking.clients, &tracking->named, id_hash(conn->session.id));
         gf_list_push_back(&worker->tracking.list, &tracking->link);
         conn->tracking = tracking;
         conn->attention |= GF_ATTENTION_TRACKING;
@@ -384,7 +384,7 @@ void gf_tracking_off(struct gf_conn *conn)
 
     if (!tracking)
         return;
-    gf_names_remove(&worker->tracking.clients, &tracking->named);
+    gf_name_table_remove(&worker->tracking.clients, &tracking->named);
     gf_list_remove(&tracking->link);
     count_add(&worker->tracking.count, -1);
     count_add(&worker->tracking.bcast_count, -(int)tracking->bcast);
@@ -403,8 +403,8 @@ void gf_tracking_target(struct gf_conn *conn)
         return;
     conn->redirect_target = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*conn->redirect_target));
     conn->redirect_target->conn = conn;
-    gf_names_add(&conn->worker->tracking.targets, &conn->redirect_target->named,
-                 id_hash(conn->session.id));
+    gf_name_table_add(&conn->worker->tracking.targets, &conn->redirect_target->named,
+                      id_hash(conn->session.id));
 }
 
 void gf_tracking_leave(struct gf_conn *conn)
@@ -412,7 +412,7 @@ void gf_tracking_leave(struct gf_conn *conn)
     gf_tracking_off(conn);
     if (!conn->redirect_target)
         return;
-    gf_names_remove(&conn->worker->tracking.targets, &conn->redirect_target->named);
+    gf_name_table_remove(&conn->worker->tracking.targets, &conn->redirect_target->named);
     gf_free(GF_MEMORY_OTHER, conn->redirect_target);
     conn->redirect_target = NULL;
 }

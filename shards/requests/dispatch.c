@@ -11,10 +11,10 @@
 #include "modules/registry.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
-#include "shards/figures/notice.h"
+#include "shards/figures/slow_event.h"
 #include "shards/figures/stats.h"
 #include "shards/figures/timing.h"
-#include "shards/map/parcel.h"
+#include "shards/map/outbox.h"
 #include "shards/memory/background.h"
 #include "shards/messages/tracking.h"
 #include "shards/requests/handover.h"
@@ -473,7 +473,7 @@ void gf_dispatch_here(struct gf_conn *conn, const struct gf_ahead *ahead,
         .part = false,
         .wait = NULL,
         .trip = NULL,
-        .sheets = NULL,
+        .staged = NULL,
         .own_log = false,
         .position = 0,
         .slice = NULL,
@@ -500,7 +500,7 @@ void gf_dispatch_here(struct gf_conn *conn, const struct gf_ahead *ahead,
     if (GF_UNLIKELY(run.postponed))
         run_in_slices(conn, ahead, words);
     else if (GF_UNLIKELY(run.duration_ns >= worker->notable_ns))
-        gf_notice_slow(conn, run.command, words, run.words_count, run.duration_ns);
+        gf_slow_event_add(conn, run.command, words, run.words_count, run.duration_ns);
     conn->away_count = 0;
     worker->counters.commands_local++;
     gf_waiters_after(worker);
@@ -535,7 +535,7 @@ static bool run_elsewhere(struct gf_conn *conn, const struct gf_ahead *ahead,
 
     if (size > GF_REQUEST_LARGE)
         (void)gf_worker_has_room(worker, size); /* for the copy; its owner may refuse it */
-    if (owner != worker->core->id && !gf_parcel_room_for_request(worker, owner))
+    if (owner != worker->core->id && !gf_outbox_room_for_request(worker, owner))
         return false;
     request = request_make(conn, ahead, words, owner);
     if (owner == worker->core->id) {
@@ -677,9 +677,9 @@ static inline void notice_batch(struct gf_conn *conn, uint32_t ran, uint64_t dur
     const struct gf_ahead *ahead = &worker->ahead[0];
 
     if (GF_UNLIKELY(duration_ns >= worker->notable_ns && ran == 1 && conn->session.last_command))
-        gf_notice_slow(conn, conn->session.last_command,
-                       &worker->words.items[ahead->parsed.words_first], ahead->parsed.words_count,
-                       duration_ns);
+        gf_slow_event_add(conn, conn->session.last_command,
+                          &worker->words.items[ahead->parsed.words_first],
+                          ahead->parsed.words_count, duration_ns);
 }
 
 size_t gf_dispatch(struct gf_conn *conn, const char *data, size_t size)

@@ -82,9 +82,9 @@ void gf_handover_try(struct gf_conn *conn)
         return; /* when its answers are sent */
     gf_conn_log(conn, GF_INCIDENT_CONNECTION, "moves to core %u", conn->away_core);
     handover = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*handover));
-    handover->parcel.message =
+    handover->outgoing.message =
         (struct gf_message){.home = worker->core->id, .kind = GF_MESSAGE_HANDOVER};
-    handover->parcel.to = conn->away_core;
+    handover->outgoing.to = conn->away_core;
     handover->handle = conn->handle;
     handover->session = conn->session;
     handover->in = conn->in;
@@ -93,14 +93,14 @@ void gf_handover_try(struct gf_conn *conn)
     worker->counters.handovers++;
     worker->handovers_live++;
     gf_conn_forget(conn);
-    gf_parcel_post(worker, &handover->parcel);
+    gf_outbox_post(worker, &handover->outgoing);
 }
 
 void gf_handover_arrive(struct gf_worker *worker, struct gf_handover *handover)
 {
     gf_shutdown_more(worker);
     gf_conn_adopt(worker, handover->handle, &handover->session, &handover->in);
-    gf_mesh_return(worker->core, &handover->parcel.message);
+    gf_mesh_return(worker->core, &handover->outgoing.message);
 }
 
 void gf_handover_home(struct gf_worker *worker, struct gf_handover *handover)

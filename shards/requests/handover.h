@@ -7,19 +7,19 @@
  *
  * A connection that is subscribed to anything stays, too: its subscriptions are its core's.
  *
- * Nothing moves while an ask must meet every connection (ask.h), nor while anybody monitors: lines
- * of the old core could arrive behind those of the new one.
+ * Nothing moves while an ask must meet every connection (fanout_command.h), nor while anybody
+ * monitors: lines of the old core could arrive behind those of the new one.
  */
 #pragma once
 
 #include "core/buf.h"
 #include "shards/clients/conn.h"
-#include "shards/map/parcel.h"
+#include "shards/map/outbox.h"
 
 #define GF_HANDOVER_AFTER 64 /* commands in a row for one other core: no accident */
 
 struct gf_handover {
-    struct gf_parcel parcel; /* first */
+    struct gf_outgoing outgoing; /* first */
     int handle;
     struct gf_session session;
     struct gf_buf in;

@@ -25,13 +25,13 @@ static void multi_end(struct gf_worker *worker, struct gf_multi *multi);
 static void part_send(struct gf_worker *worker, struct gf_part *part, enum gf_part_step step)
 {
     part->step = step;
-    part->parcel.locks = step == GF_PART_LOCK || step == GF_PART_TRY || step == GF_PART_KEYS ||
-                         step == GF_PART_LOCK_RUN || step == GF_PART_TAKE;
-    part->parcel.takes = step == GF_PART_TAKE;
+    part->outgoing.locks = step == GF_PART_LOCK || step == GF_PART_TRY || step == GF_PART_KEYS ||
+                           step == GF_PART_LOCK_RUN || step == GF_PART_TAKE;
+    part->outgoing.takes = step == GF_PART_TAKE;
     if (part->core == worker->core->id)
         gf_part_arrive(worker, part);
     else
-        gf_parcel_post(worker, &part->parcel);
+        gf_outbox_post(worker, &part->outgoing);
 }
 
 void gf_multi_lock_next(struct gf_worker *worker, struct gf_multi *multi)
@@ -260,17 +260,17 @@ static int keep_step(const struct gf_worker *worker, const struct gf_multi *mult
 
     switch (multi->keeping) {
     case GF_KEEPING_SEEN:
-        return sync && !part->sheets ? GF_PART_KEEP : NO_STEP;
-    case GF_KEEPING_SHEETS:
+        return sync && !part->staged ? GF_PART_KEEP : NO_STEP;
+    case GF_KEEPING_STAGED:
         if (alone)
             return NO_STEP;
-        if (part->sheets)
+        if (part->staged)
             return GF_PART_KEEP;
         return sync ? NO_STEP : GF_PART_UNLOCK;
     case GF_KEEPING_LOCKS:
         if (alone)
             return GF_PART_KEEP_UNLOCK;
-        return sync || part->sheets ? GF_PART_UNLOCK : NO_STEP;
+        return sync || part->staged ? GF_PART_UNLOCK : NO_STEP;
     case GF_KEEPING_NOTHING:
         break;
     }
@@ -319,7 +319,7 @@ static void multi_entered(struct gf_worker *worker, struct gf_epoch_guest *guest
     multi_keep_next(worker, multi);
 }
 
-/* Its sheets are written in one epoch; that may have to be the next one. */
+/* Its staged entries are written in one epoch; that may have to be the next one. */
 static void multi_keep_begin(struct gf_worker *worker, struct gf_multi *multi)
 {
     bool tied = multi->joint.cores_count > 1 && gf_epochs_are_on(worker);
@@ -354,9 +354,9 @@ static void multi_continue(struct gf_worker *worker, struct gf_multi *multi)
         multi_send(worker, multi, multi->parts_count, GF_PART_UNLOCK);
 }
 
-struct gf_sheet **gf_multi_sheets(struct gf_multi *multi)
+struct gf_staged_entry **gf_multi_staged(struct gf_multi *multi)
 {
-    return multi->kept ? &multi->joint.sheets : NULL;
+    return multi->kept ? &multi->joint.staged : NULL;
 }
 
 /* All of it is over. */
@@ -367,7 +367,7 @@ static void multi_end(struct gf_worker *worker, struct gf_multi *multi)
     if (multi->joint.epoch != 0)
         gf_epoch_leave(worker);
     for (uint32_t i = 0; i < multi->parts_count; i++)
-        gf_sheets_free(multi->parts[i].sheets);
+        gf_staged_entries_free(multi->parts[i].staged);
     gf_joint_deinit(&multi->joint);
     gf_multi_free(multi);
     worker->multis_live--;

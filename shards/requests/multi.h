@@ -25,7 +25,7 @@
  *   RUNNING -> done     [part_home]      when `parts_out` is 0
  *
  * What changes something, where there is a log, keeps its locks until the log of every core has its
- * part (joint.h):
+ * part (joint_commit.h):
  *
  *   RUNNING -> KEEPING -> (on all disks) -> UNLOCK -> answered
  *
@@ -47,9 +47,9 @@
 #include "core/buf.h"
 #include "protocol/messages.h"
 #include "shards/log/durable.h"
-#include "shards/log/joint.h"
+#include "shards/log/joint_commit.h"
 #include "shards/map/lock.h"
-#include "shards/map/parcel.h"
+#include "shards/map/outbox.h"
 #include "shards/messages/tracking.h"
 
 struct gf_ahead;
@@ -57,7 +57,7 @@ struct gf_conn;
 struct gf_multi;
 struct gf_plan;
 struct gf_request;
-struct gf_sheet;
+struct gf_staged_entry;
 struct gf_slice;
 struct gf_worker;
 
@@ -76,7 +76,7 @@ enum gf_part_step {
 
 /* What one core contributes. Allocated by the home core with its gf_multi. */
 struct gf_part {
-    struct gf_parcel parcel; /* first */
+    struct gf_outgoing outgoing; /* first */
     enum gf_part_step step;
     bool lend;
     bool refused;                     /* TRY: somebody is there                              */
@@ -98,18 +98,18 @@ struct gf_part {
     uint64_t *key_hashes;     /* of its keys, in the block; NULL: it has none        */
     uint16_t *key_partitions; /* ... where they are                                  */
     uint32_t keys_count;
-    struct gf_claim claim;        /* on `core`; of a split command with keys: those      */
-    struct gf_claim keys;         /* on `core`: what a command in slices keeps (keys, or
+    struct gf_claim claim;          /* on `core`; of a split command with keys: those      */
+    struct gf_claim keys;           /* on `core`: what a command in slices keeps (keys, or
                                   `reads`); of a split one: until its partitions are here */
-    struct gf_buf changed;        /* of a split part: keys for gf_tracking_broadcast     */
-    struct gf_chain reply;        /* of a split part                                     */
-    bool kept;                    /* what it changes goes to the log: a split one keeps its locks
+    struct gf_buf changed;          /* of a split part: keys for gf_tracking_broadcast     */
+    struct gf_chain reply;          /* of a split part                                     */
+    bool kept;                      /* what it changes goes to the log: a split one keeps its locks
                                   until that is on the disk                           */
-    struct gf_sheet *sheets;      /* that log's; owned                                   */
-    const struct gf_joint *joint; /* with a log; the multi's                          */
-    struct gf_settle settle;      /* KEEP: until it is on the disk                       */
-    uint64_t duration_ns;         /* of a split part that was timed on its own           */
-    enum gf_message_id failure;   /* of a split part: the error it answered             */
+    struct gf_staged_entry *staged; /* that log's; owned                                   */
+    const struct gf_joint *joint;   /* with a log; the multi's                          */
+    struct gf_settle settle;        /* KEEP: until it is on the disk                       */
+    uint64_t duration_ns;           /* of a split part that was timed on its own           */
+    enum gf_message_id failure;     /* of a split part: the error it answered             */
 };
 
 /* gf_multi_dispatch - run a command that has several keys, all keys, or a cursor.
@@ -130,8 +130,8 @@ void gf_multi_depart(struct gf_conn *conn);
  * The connection is held by the caller, and released in the end. */
 void gf_multi_start(struct gf_worker *worker, struct gf_request *request, struct gf_plan *plan);
 
-/* gf_multi_sheets - where its request writes what it changes; NULL: there is no log. */
-struct gf_sheet **gf_multi_sheets(struct gf_multi *multi);
+/* gf_multi_staged - where its request writes what it changes; NULL: there is no log. */
+struct gf_staged_entry **gf_multi_staged(struct gf_multi *multi);
 
 /* gf_multi_ran - its request, which was not done at once, is done. */
 void gf_multi_ran(struct gf_worker *worker, struct gf_multi *multi);

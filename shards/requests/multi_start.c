@@ -9,8 +9,8 @@
 #include "shards/requests/multi_state.h"
 #include "shards/requests/plan.h"
 #include "shards/requests/request.h"
+#include "shards/requests/scan_relay.h"
 #include "shards/requests/slice.h"
-#include "shards/requests/trip.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -163,9 +163,9 @@ static void multi_go(struct gf_worker *worker, struct gf_multi *multi)
         part->lend = multi->lend;
         part->kept = multi->kept;
         part->joint = &multi->joint;
-        part->parcel.message =
+        part->outgoing.message =
             (struct gf_message){.home = worker->core->id, .kind = GF_MESSAGE_PART};
-        part->parcel.to = part->core;
+        part->outgoing.to = part->core;
     }
     gf_multi_lock_next(worker, multi);
 }
@@ -269,7 +269,7 @@ static bool start_on_one_core(struct gf_conn *conn, const struct gf_ahead *ahead
         gf_dispatch_here(conn, &one, words);
         return true;
     }
-    if (plan->core != worker->core->id && !gf_parcel_room_for_request(worker, plan->core))
+    if (plan->core != worker->core->id && !gf_outbox_room_for_request(worker, plan->core))
         return false;
     request = request_make(conn, ahead, words);
     request->owner = plan->core;
@@ -278,7 +278,7 @@ static bool start_on_one_core(struct gf_conn *conn, const struct gf_ahead *ahead
     gf_request_set_partitions(request, plan->partitions, gf_plan_hashes(plan),
                               plan->partitions_count);
     if (trip) /* it walks on: what follows must not overtake it */
-        gf_trip_begin(conn, request);
+        gf_scan_relay_begin(conn, request);
     gf_request_start(worker, request);
     if (names && conn->requests_count > 0 && !conn->held)
         gf_conn_hold(conn); /* it has not been answered yet, and may wait: others pass it */

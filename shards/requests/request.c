@@ -7,14 +7,14 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/clients/conn.h"
-#include "shards/figures/notice.h"
+#include "shards/figures/slow_event.h"
 #include "shards/figures/timing.h"
+#include "shards/requests/detached.h"
 #include "shards/requests/dispatch.h"
 #include "shards/requests/multi.h"
 #include "shards/requests/plan.h"
+#include "shards/requests/scan_relay.h"
 #include "shards/requests/slice.h"
-#include "shards/requests/stay.h"
-#include "shards/requests/trip.h"
 #include "shards/requests/waiter.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -35,7 +35,7 @@ static void reply_start(struct gf_request *request)
 static void request_clear(struct gf_request *request)
 {
     request->state = GF_REQUEST_IDLE;
-    request->trip = NULL;
+    request->relay = NULL;
     request->errand = NULL;
     request->waiter = NULL;
     request->claim = (struct gf_claim){0};
@@ -222,8 +222,8 @@ void gf_request_release(struct gf_worker *worker, struct gf_request *request)
     /* Taken already: it is as it was, and its lines need not be written again. */
     if (request->reply.cursor != gf_request_reply_chunk(request)->data)
         gf_request_drop_reply(request);
-    if (GF_UNLIKELY(request->trip != NULL))
-        gf_trip_end(request);
+    if (GF_UNLIKELY(request->relay != NULL))
+        gf_scan_relay_end(request);
     if (request->block) {
         if (GF_UNLIKELY(worker->keeper == request))
             worker->keeper = NULL; /* the block is still its connection's */
@@ -276,7 +276,7 @@ static uint16_t client_core(const struct gf_request *request)
 void gf_request_make_run(struct gf_worker *worker, struct gf_request *request,
                          struct gf_reply *reply, struct gf_run *ret_run)
 {
-    struct gf_scan_trip *trip = request->trip ? &request->trip->scan : NULL;
+    struct gf_scan_trip *trip = request->relay ? &request->relay->scan : NULL;
 
     *ret_run = (struct gf_run){
         .command = request->command,
@@ -292,7 +292,7 @@ void gf_request_make_run(struct gf_worker *worker, struct gf_request *request,
         .tracker = request->tracks ? client_core(request) + 1u : 0,
         .one_core = request->one_core,
         .part = trip && trip->begun, /* counted at its first stop */
-        .sheets = request->multi ? gf_multi_sheets(request->multi) : NULL,
+        .staged = request->multi ? gf_multi_staged(request->multi) : NULL,
         .trip = trip,
     };
     gf_reply_init(reply, &request->reply, request->resp);
@@ -392,14 +392,14 @@ static void request_return(struct gf_worker *worker, struct gf_request *request)
     if (request->message.home == worker->core->id)
         gf_request_home(worker, request);
     else
-        gf_stay_return(worker, &request->message, GF_MESSAGE_REQUEST);
+        gf_detached_return(worker, &request->message, GF_MESSAGE_REQUEST);
 }
 
 static void request_settled(struct gf_worker *worker, struct gf_settle *settle)
 {
     struct gf_request *request = gf_container(settle, struct gf_request, settle);
 
-    gf_stay_end(worker, &request->message);
+    gf_detached_end(worker, &request->message);
     request_return(worker, request);
 }
 
@@ -413,7 +413,7 @@ static void request_finish(struct gf_worker *worker, struct gf_request *request)
     request->settle.position = request->position;
     request->settle.done = request_settled;
     if (gf_durable_wait(worker, &request->settle))
-        gf_stay_begin(worker, &request->message);
+        gf_detached_begin(worker, &request->message);
     else
         request_return(worker, request);
 }
@@ -431,7 +431,7 @@ void gf_request_run_here(struct gf_worker *worker, struct gf_request *request)
     if (gf_request_run(worker, request))
         request_ran(worker, request);
     else if (request->holds) /* in slices */
-        gf_stay_begin(worker, &request->message);
+        gf_detached_begin(worker, &request->message);
 }
 
 static void request_granted(struct gf_claim *claim)
@@ -440,7 +440,7 @@ static void request_granted(struct gf_claim *claim)
     struct gf_worker *worker = gf_worker_of(gf_core_here());
 
     GF_ASSERT(request->state == GF_REQUEST_WAITING);
-    gf_stay_end(worker, &request->message);
+    gf_detached_end(worker, &request->message);
     gf_request_run_here(worker, request);
 }
 
@@ -450,7 +450,7 @@ void gf_request_ran(struct gf_worker *worker, struct gf_request *request)
     if (request->multi) {
         gf_multi_ran(worker, request->multi);
     } else {
-        gf_stay_end(worker, &request->message);
+        gf_detached_end(worker, &request->message);
         request_ran(worker, request);
     }
 }
@@ -507,7 +507,7 @@ void gf_request_arrive(struct gf_worker *worker, struct gf_request *request)
     if (request_claims(worker, request) && request->partitions_count > 0 &&
         !request_claim(worker, request)) {
         request->state = GF_REQUEST_WAITING;
-        gf_stay_begin(worker, &request->message);
+        gf_detached_begin(worker, &request->message);
         return;
     }
     gf_request_run_here(worker, request);
@@ -517,7 +517,7 @@ void gf_request_arrive(struct gf_worker *worker, struct gf_request *request)
 static struct gf_conn *request_holds(const struct gf_request *request)
 {
     struct gf_conn *conn = request->conn;
-    bool holds = request->trip || (request->errand && !request->multi);
+    bool holds = request->relay || (request->errand && !request->multi);
 
     if (!conn)
         return NULL;
@@ -533,14 +533,14 @@ void gf_request_home(struct gf_worker *worker, struct gf_request *request)
 
     GF_ASSERT(request->state == GF_REQUEST_DONE);
     GF_ASSERT(!request->answered);
-    if (GF_UNLIKELY(request->trip != NULL) && gf_trip_goes_on(worker, request))
+    if (GF_UNLIKELY(request->relay != NULL) && gf_scan_relay_goes_on(worker, request))
         return;
     held = request_holds(request);
     request->errand = NULL;
     request->answered = true;
     if (GF_UNLIKELY(request->duration_ns >= worker->notable_ns && request->conn))
-        gf_notice_slow(request->conn, request->command, request->words, request->words_count,
-                       request->duration_ns);
+        gf_slow_event_add(request->conn, request->command, request->words, request->words_count,
+                          request->duration_ns);
     if (request->conn) {
         gf_conn_complete(request->conn, request);
     } else {
@@ -563,5 +563,5 @@ void gf_request_start(struct gf_worker *worker, struct gf_request *request)
     worker->counters.commands_remote++;
     bool posted = gf_mesh_post(worker->core, request->owner, &request->message);
 
-    GF_ASSERT(posted); /* the caller asked gf_parcel_room_for_request */
+    GF_ASSERT(posted); /* the caller asked gf_outbox_room_for_request */
 }

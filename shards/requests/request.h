@@ -38,7 +38,7 @@ struct gf_multi;
 struct gf_reply;
 struct gf_request;
 struct gf_run;
-struct gf_trip;
+struct gf_scan_relay;
 struct gf_waiter;
 struct gf_worker;
 
@@ -47,17 +47,17 @@ struct gf_worker;
 #define GF_REQUEST_REPLY 168   /* bytes of reply kept inside */
 
 enum gf_message_kind {
-    GF_MESSAGE_REQUEST,  /* struct gf_request           */
-    GF_MESSAGE_PART,     /* struct gf_part (multi.h)    */
-    GF_MESSAGE_CALL,     /* struct gf_call_leg (call.h) */
-    GF_MESSAGE_HANDOVER, /* struct gf_handover          */
-    GF_MESSAGE_PRESSURE, /* struct gf_pressure          */
-    GF_MESSAGE_MONITOR,  /* struct gf_monitor_batch     */
-    GF_MESSAGE_VISIT,    /* struct gf_visit             */
-    GF_MESSAGE_PUBLISH,  /* struct gf_publish_leg       */
-    GF_MESSAGE_WAIT,     /* a step of a waiter          */
-    GF_MESSAGE_STAYS,    /* any: it waits over there (stay.h) */
-    GF_MESSAGE_STAY,     /* struct gf_stay              */
+    GF_MESSAGE_REQUEST,        /* struct gf_request           */
+    GF_MESSAGE_PART,           /* struct gf_part (multi.h)    */
+    GF_MESSAGE_FANOUT,         /* struct gf_fanout_leg (fanout.h) */
+    GF_MESSAGE_HANDOVER,       /* struct gf_handover          */
+    GF_MESSAGE_PRESSURE,       /* struct gf_pressure          */
+    GF_MESSAGE_MONITOR,        /* struct gf_monitor_batch     */
+    GF_MESSAGE_PARTITION_TASK, /* struct gf_partition_task             */
+    GF_MESSAGE_PUBLISH,        /* struct gf_publish_leg       */
+    GF_MESSAGE_WAIT,           /* a step of a waiter          */
+    GF_MESSAGE_DETACHED,       /* any: it waits over there (detached.h) */
+    GF_MESSAGE_REATTACH,       /* struct gf_reattach              */
 };
 
 enum gf_request_state {
@@ -97,10 +97,10 @@ struct gf_request {
     uint64_t key_hash; /* of the first key                                   */
     uint32_t words_count;
     uint32_t partitions_count;
-    struct gf_bytes *words;     /* inside, or in `block`                              */
-    const uint16_t *partitions; /* of all keys: &partition, or partitions_block       */
-    const uint64_t *hashes;     /* of the keys in them; NULL: of all keys             */
-    struct gf_trip *trip;       /* SCAN over several cores (trip.h); owned            */
+    struct gf_bytes *words;      /* inside, or in `block`                              */
+    const uint16_t *partitions;  /* of all keys: &partition, or partitions_block       */
+    const uint64_t *hashes;      /* of the keys in them; NULL: of all keys             */
+    struct gf_scan_relay *relay; /* SCAN over several cores (scan_relay.h); owned            */
     _Alignas(GF_CACHE_LINE) uint64_t client; /* CLIENT ID                                  */
     struct gf_errand *errand;       /* what to do instead; or NULL                        */
     char inside[GF_REQUEST_INSIDE]; /* words, and then their bytes                        */
@@ -184,7 +184,7 @@ void gf_request_move_reply(struct gf_request *request, struct gf_chain *chain);
 void gf_request_drop_reply(struct gf_request *request);
 
 /* gf_request_start - on the home core, complete and queued at its connection: to its owner, which
- * may be this core. The caller has asked gf_parcel_room_for_request. */
+ * may be this core. The caller has asked gf_outbox_room_for_request. */
 void gf_request_start(struct gf_worker *worker, struct gf_request *request);
 
 /* gf_request_arrive - on the owner: run it, or let it wait behind a lock. */

@@ -10,7 +10,7 @@
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
 #include "shards/clients/pause.h"
-#include "shards/figures/notice.h"
+#include "shards/figures/slow_event.h"
 #include "shards/figures/stats.h"
 #include "shards/figures/timing.h"
 #include "shards/messages/monitor.h"
@@ -311,7 +311,7 @@ static void book(const struct admission *a, uint64_t duration_ns)
 {
     gf_timing_book(a->worker, a->command, duration_ns);
     if (GF_UNLIKELY(duration_ns >= a->worker->notable_ns))
-        gf_notice_slow(a->conn, a->command, a->words, a->words_count, duration_ns);
+        gf_slow_event_add(a->conn, a->command, a->words, a->words_count, duration_ns);
 }
 
 static void run_with_session(struct gf_conn *conn, const struct admission *a,

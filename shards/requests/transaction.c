@@ -9,10 +9,10 @@
 #include "core/core.h"
 #include "modules/registry.h"
 #include "shards/clients/conn.h"
-#include "shards/figures/notice.h"
+#include "shards/figures/slow_event.h"
 #include "shards/figures/stats.h"
 #include "shards/figures/timing.h"
-#include "shards/map/parcel.h"
+#include "shards/map/outbox.h"
 #include "shards/messages/monitor.h"
 #include "shards/messages/tracking.h"
 #include "shards/requests/dispatch.h"
@@ -165,23 +165,24 @@ static void show(struct gf_conn *conn, const struct gf_command *command,
 
 /* Where its commands write down what they change; NULL: the log. Of what runs in slices, the log is
  * to have all or nothing. */
-static struct gf_sheet **sheets_of(const struct gf_worker *worker, const struct gf_request *request)
+static struct gf_staged_entry **staged_of(const struct gf_worker *worker,
+                                          const struct gf_request *request)
 {
     if (request->multi)
-        return gf_multi_sheets(request->multi);
-    return worker->slicing.running && worker->record.on ? &transaction_of(request->errand)->sheets
+        return gf_multi_staged(request->multi);
+    return worker->slicing.running && worker->record.on ? &transaction_of(request->errand)->staged
                                                         : NULL;
 }
 
-/* The sheets go to the log, in one batch. */
+/* The staged entries go to the log, in one batch. */
 static void transaction_keep(struct gf_worker *worker, struct gf_request *request)
 {
     struct gf_transaction *transaction = transaction_of(request->errand);
 
-    for (const struct gf_sheet *sheet = transaction->sheets; sheet; sheet = sheet->next)
-        gf_record_sheet(worker, sheet, &(struct gf_joint){0});
-    gf_sheets_free(transaction->sheets);
-    transaction->sheets = NULL;
+    for (const struct gf_staged_entry *stage = transaction->staged; stage; stage = stage->next)
+        gf_record_staged(worker, stage, &(struct gf_joint){0});
+    gf_staged_entries_free(transaction->staged);
+    transaction->staged = NULL;
     if (!worker->durable.sync)
         return;
     for (uint32_t i = 0; i < request->partitions_count; i++)
@@ -209,7 +210,7 @@ static void run_on_keys(struct gf_worker *worker, struct gf_request *request,
         .no_touch = request->no_touch,
         .tracker = request->tracks ? request->message.home + 1u : 0,
         .one_core = request->one_core,
-        .sheets = sheets_of(worker, request),
+        .staged = staged_of(worker, request),
         .own_log = !request->multi,
         .slice = worker->slicing.running,
         .admitted = true,
@@ -230,8 +231,8 @@ static void run_on_keys(struct gf_worker *worker, struct gf_request *request,
     else
         queued->away_ns = run.duration_ns;
     if (run.duration_ns >= worker->notable_ns && request->message.home == worker->core->id)
-        gf_notice_slow(transaction->conn, queued->command, queued->words, queued->words_count,
-                       run.duration_ns);
+        gf_slow_event_add(transaction->conn, queued->command, queued->words, queued->words_count,
+                          run.duration_ns);
     gf_plan_deinit(&plan);
 }
 
@@ -309,7 +310,7 @@ static bool commands_run(struct gf_worker *worker, struct gf_request *request)
         else if (!run_with_conn(request, queued))
             return false;
     }
-    if (transaction->sheets)
+    if (transaction->staged)
         transaction_keep(worker, request);
     return true;
 }
@@ -383,11 +384,11 @@ static void transaction_book(struct gf_worker *worker, const struct gf_transacti
         const struct gf_queued *queued = &transaction->commands[i];
 
         if (queued->away_ns >= worker->notable_ns)
-            gf_notice_slow(transaction->conn, queued->command, queued->words, queued->words_count,
-                           queued->away_ns);
+            gf_slow_event_add(transaction->conn, queued->command, queued->words,
+                              queued->words_count, queued->away_ns);
     }
-    gf_notice_slow(transaction->conn, transaction->exec, transaction->exec_word, 1,
-                   transaction->duration_ns);
+    gf_slow_event_add(transaction->conn, transaction->exec, transaction->exec_word, 1,
+                      transaction->duration_ns);
 }
 
 static void transaction_done(struct gf_worker *worker, struct gf_errand *errand)
@@ -609,7 +610,7 @@ bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec, st
         gf_list_push_back(&transaction->watches, link);
     transaction_plan(conn, exec, &plan);
     if (plan.cores_count == 1 && !runs_at_home(conn, transaction) &&
-        plan.core != worker->core->id && !gf_parcel_room_for_request(worker, plan.core))
+        plan.core != worker->core->id && !gf_outbox_room_for_request(worker, plan.core))
         started = false;
     else
         exec_start(conn, exec, &plan);

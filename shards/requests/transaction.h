@@ -4,7 +4,7 @@
  *   (none) ----------> QUEUEING ----------------------------> RUNNING ----------------> (none)
  *                       |     |                                 ^  |
  *                       |     +-- DISCARD, RESET, close --+     |  | a command of the connection
- *                       |         EXEC of a broken one    |     |  | asks other cores (ask.h)
+ *                       |         EXEC of a broken one    |     |  | asks other cores
  *                       +-> broken: a command was refused |     |  v
  *                                                         v   SUSPENDED
  *                                                       (none)
@@ -40,7 +40,7 @@
 struct gf_ahead;
 struct gf_command;
 struct gf_conn;
-struct gf_sheet;
+struct gf_staged_entry;
 struct gf_worker;
 
 /* One command that waits for EXEC. */
@@ -71,9 +71,9 @@ struct gf_transaction {
     bool begun;
     uint32_t db; /* as selected by the commands so far                     */
     uint8_t resp;
-    struct gf_sheet *sheets; /* of one core, in slices: go to the log in the end; owned */
-    uint16_t *all;           /* every partition, for commands over all; or NULL; owned */
-    struct gf_op resume;     /* goes on after a command that asked other cores         */
+    struct gf_staged_entry *staged; /* of one core, in slices: go to the log in the end; owned */
+    uint16_t *all;                  /* every partition, for commands over all; or NULL; owned */
+    struct gf_op resume;            /* goes on after a command that asked other cores         */
 };
 
 /* gf_transaction_begin - MULTI. */

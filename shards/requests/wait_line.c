@@ -9,7 +9,7 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-static struct gf_wait_line *line_of(struct gf_keyed *node)
+static struct gf_wait_line *line_of(struct gf_key_node *node)
 {
     return node ? gf_container(node, struct gf_wait_line, keyed) : NULL;
 }
@@ -65,8 +65,8 @@ static struct gf_wait_line *line_find(const struct gf_worker *worker,
     gf_core_assert_here(partition->owner);
     if (partition->waited.count == 0)
         return NULL;
-    return line_of(gf_keyed_find(&partition->waited, place->waiter->caller.db, place->hash,
-                                 gf_wait_place_key(place)));
+    return line_of(gf_key_table_find(&partition->waited, place->waiter->caller.db, place->hash,
+                                     gf_wait_place_key(place)));
 }
 
 static struct gf_wait_line *line_create(struct gf_worker *worker, const struct gf_wait_place *place)
@@ -77,10 +77,10 @@ static struct gf_wait_line *line_create(struct gf_worker *worker, const struct g
 
     key.data = memcpy(line + 1, key.data, key.size);
     line->keyed =
-        (struct gf_keyed){.db = place->waiter->caller.db, .hash = place->hash, .key = key};
+        (struct gf_key_node){.db = place->waiter->caller.db, .hash = place->hash, .key = key};
     line->partition = place->partition;
     gf_list_init(&line->places);
-    gf_keyed_add(&partition->waited, &line->keyed);
+    gf_key_table_add(&partition->waited, &line->keyed);
     lines_count(worker, partition);
     return line;
 }
@@ -93,7 +93,7 @@ static void line_destroy(struct gf_worker *worker, struct gf_wait_line *line)
     GF_ASSERT(line->needs_key == 0);
     if (!gf_link_is_free(&line->ready_link))
         gf_list_remove(&line->ready_link);
-    gf_keyed_remove(&partition->waited, &line->keyed);
+    gf_key_table_remove(&partition->waited, &line->keyed);
     gf_free(GF_MEMORY_OTHER, line);
     lines_count(worker, partition);
 }
@@ -128,7 +128,7 @@ bool gf_wait_line_is_busy(const struct gf_worker *worker, const struct gf_wait_p
     return line && (line->stalled || !gf_link_is_free(&line->ready_link));
 }
 
-static void line_count_if_needed(void *context, struct gf_keyed *node)
+static void line_count_if_needed(void *context, struct gf_key_node *node)
 {
     *(uint64_t *)context += line_of(node)->needs_key > 0;
 }
@@ -137,7 +137,7 @@ uint64_t gf_waiters_needed_keys(const struct gf_partition *partition)
 {
     uint64_t count = 0;
 
-    gf_keyed_visit(&partition->waited, line_count_if_needed, &count);
+    gf_key_table_visit(&partition->waited, line_count_if_needed, &count);
     return count;
 }
 
@@ -332,13 +332,13 @@ static void waiting_take(struct gf_event_sink *sink, const struct gf_event *even
     struct gf_worker *worker = worker_of(sink);
     const struct gf_server *server = worker->server;
     const struct gf_partition *partition;
-    struct gf_keyed *found;
+    struct gf_key_node *found;
 
     partition = worker->partitions[gf_router_partition(&server->router, event->key)];
     if (partition->waited.count == 0)
         return;
-    found = gf_keyed_find(&partition->waited, event->db,
-                          gf_keyspace_hash(server->hash_seed, event->key), event->key);
+    found = gf_key_table_find(&partition->waited, event->db,
+                              gf_keyspace_hash(server->hash_seed, event->key), event->key);
     if (found)
         line_changed(worker, line_of(found), (event->classes & GF_EVENT_BARREN) != 0);
 }
@@ -350,7 +350,7 @@ struct exchange {
     uint32_t b;
 };
 
-static void line_exchange(void *context, struct gf_keyed *node)
+static void line_exchange(void *context, struct gf_key_node *node)
 {
     const struct exchange *exchange = context;
 
@@ -365,7 +365,7 @@ static void waiting_swapped(struct gf_event_sink *sink, struct gf_partition *par
 {
     struct exchange exchange = {.worker = worker_of(sink), .a = a, .b = b};
 
-    gf_keyed_visit(&partition->waited, line_exchange, &exchange);
+    gf_key_table_visit(&partition->waited, line_exchange, &exchange);
 }
 
 static void waiting_cleared(struct gf_event_sink *sink, struct gf_partition *partition, uint32_t db)
@@ -409,7 +409,7 @@ void gf_waiters_check(const struct gf_worker *worker)
         lines += partition->waited_known;
         if (partition->owner != worker->core->id)
             continue;
-        gf_keyed_check(&partition->waited);
+        gf_key_table_check(&partition->waited);
         GF_ASSERT(partition->waited_known == partition->waited.count);
     }
     GF_ASSERT(lines == worker->waiting.lines);
@@ -425,7 +425,7 @@ static bool line_is_neglected(const struct gf_worker *worker, const struct gf_wa
             gf_wait_place_is_served_by(first, gf_wait_place_value(worker, first)));
 }
 
-static void line_check_settled(void *context, struct gf_keyed *node)
+static void line_check_settled(void *context, struct gf_key_node *node)
 {
     const struct gf_worker *const *worker = context;
 
@@ -437,5 +437,6 @@ void gf_waiters_check_settled(const struct gf_worker *worker)
 {
     GF_ASSERT(gf_list_empty(&worker->waiting.ready));
     for (uint32_t i = 0; i < worker->owned_count; i++)
-        gf_keyed_visit(&worker->partitions[worker->owned[i]]->waited, line_check_settled, &worker);
+        gf_key_table_visit(&worker->partitions[worker->owned[i]]->waited, line_check_settled,
+                           &worker);
 }

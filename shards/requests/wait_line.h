@@ -6,11 +6,11 @@
  */
 #pragma once
 
-#include "shards/map/keyed.h"
+#include "shards/map/key_table.h"
 #include "shards/requests/waiter.h"
 
 struct gf_wait_line {
-    struct gf_keyed keyed; /* first                                                   */
+    struct gf_key_node keyed; /* first                                                   */
     uint16_t partition;
     _Atomic bool filled;           /* the key may hold a value that was not served at once    */
     bool swapped;                  /* SWAPDB changed it; other cores may not have swapped yet */

@@ -6,13 +6,13 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
-#include "shards/map/parcel.h"
+#include "shards/map/outbox.h"
 #include "shards/requests/wait_line.h"
 #include "shards/worker.h"
 
 struct step_message {
-    struct gf_parcel parcel;  /* first */
-    struct gf_waiter *waiter; /* a reference */
+    struct gf_outgoing outgoing; /* first */
+    struct gf_waiter *waiter;    /* a reference */
     enum gf_wait_step step;
     uint32_t index;
 };
@@ -71,12 +71,12 @@ void gf_wait_step(struct gf_worker *worker, struct gf_waiter *waiter, enum gf_wa
     }
     message = gf_alloc(GF_MEMORY_OTHER, sizeof(*message));
     *message = (struct step_message){
-        .parcel = {.message = {.home = worker->core->id, .kind = GF_MESSAGE_WAIT}, .to = core},
+        .outgoing = {.message = {.home = worker->core->id, .kind = GF_MESSAGE_WAIT}, .to = core},
         .waiter = gf_waiter_acquire(waiter),
         .step = step,
         .index = index,
     };
-    gf_parcel_post(worker, &message->parcel);
+    gf_outbox_post(worker, &message->outgoing);
 }
 
 void gf_wait_step_everywhere(struct gf_worker *worker, struct gf_waiter *waiter,

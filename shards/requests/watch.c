@@ -7,8 +7,8 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/clients/conn.h"
+#include "shards/requests/partition_task.h"
 #include "shards/requests/session.h"
-#include "shards/requests/visit.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -25,9 +25,9 @@ struct watch_job {
 
 /* Keys of one core, on their way to be watched or not to be. */
 struct watch_visit {
-    struct gf_visit visit;     /* first */
-    struct watch_job *job;     /* NULL: they are dropped */
-    struct gf_watch **watches; /* in this block, as partitions and hashes */
+    struct gf_partition_task visit; /* first */
+    struct watch_job *job;          /* NULL: they are dropped */
+    struct gf_watch **watches;      /* in this block, as partitions and hashes */
     uint32_t count;
 };
 
@@ -62,7 +62,7 @@ static struct gf_watched *watched_create(const struct gf_watch *watch)
 
     if (watch->key.size > 0)
         memcpy(key, watch->key.data, watch->key.size);
-    watched->keyed = (struct gf_keyed){
+    watched->keyed = (struct gf_key_node){
         .hash = watch->hash, .db = watch->db, .key = {.data = key, .size = watch->key.size}};
     return watched;
 }
@@ -70,13 +70,13 @@ static struct gf_watched *watched_create(const struct gf_watch *watch)
 static void partition_watch(struct gf_worker *worker, struct gf_watch *watch)
 {
     struct gf_partition *partition = worker->partitions[watch->partition];
-    struct gf_keyed *found;
+    struct gf_key_node *found;
 
     gf_core_assert_here(partition->owner);
-    found = gf_keyed_find(&partition->watched, watch->db, watch->hash, watch->key);
+    found = gf_key_table_find(&partition->watched, watch->db, watch->hash, watch->key);
     if (!found) {
         found = &watched_create(watch)->keyed;
-        gf_keyed_add(&partition->watched, found);
+        gf_key_table_add(&partition->watched, found);
         sink_count(worker, 1);
     }
     watch->watched = gf_container(found, struct gf_watched, keyed);
@@ -95,7 +95,7 @@ static void partition_unwatch(struct gf_worker *worker, struct gf_watch *watch)
     watch->watched = NULL;
     if (--watched->watchers > 0)
         return;
-    gf_keyed_remove(&partition->watched, &watched->keyed);
+    gf_key_table_remove(&partition->watched, &watched->keyed);
     gf_free(GF_MEMORY_OTHER, watched);
     sink_count(worker, -1);
 }
@@ -121,15 +121,15 @@ static void watch_take(struct gf_event_sink *sink, const struct gf_event *event)
     const struct gf_worker *worker = watch->worker;
     const struct gf_server *server = worker->server;
     const struct gf_partition *partition;
-    struct gf_keyed *found;
+    struct gf_key_node *found;
 
     if (!event->x)
         return; /* it went by itself: see the header */
     partition = worker->partitions[gf_router_partition(&server->router, event->key)];
     if (partition->watched.count == 0)
         return;
-    found = gf_keyed_find(&partition->watched, event->db,
-                          gf_keyspace_hash(server->hash_seed, event->key), event->key);
+    found = gf_key_table_find(&partition->watched, event->db,
+                              gf_keyspace_hash(server->hash_seed, event->key), event->key);
     if (found)
         gf_container(found, struct gf_watched, keyed)->version++;
 }
@@ -142,7 +142,7 @@ struct swap {
     uint64_t now_ms;
 };
 
-static void watched_swap(void *context, struct gf_keyed *node)
+static void watched_swap(void *context, struct gf_key_node *node)
 {
     const struct swap *swap = context;
     uint32_t dbs[] = {swap->a, swap->b};
@@ -166,7 +166,7 @@ static void watch_swapped(struct gf_event_sink *sink, struct gf_partition *parti
     struct swap swap = {
         .partition = partition, .a = a, .b = b, .now_ms = gf_core_now_ms(watch->worker->core)};
 
-    gf_keyed_visit(&partition->watched, watched_swap, &swap);
+    gf_key_table_visit(&partition->watched, watched_swap, &swap);
 }
 
 void gf_watch_init(struct gf_worker *worker)
@@ -186,7 +186,7 @@ void gf_watch_deinit(struct gf_worker *worker)
 
 /* ---- visits -------------------------------------------------------------------------------- */
 
-static void visit_run(struct gf_worker *worker, struct gf_visit *base)
+static void visit_run(struct gf_worker *worker, struct gf_partition_task *base)
 {
     struct watch_visit *visit = gf_container(base, struct watch_visit, visit);
 
@@ -224,7 +224,7 @@ static void job_done(struct watch_job *job)
     gf_conn_unpin(conn);
 }
 
-static void visit_done(struct gf_worker *worker, struct gf_visit *base)
+static void visit_done(struct gf_worker *worker, struct gf_partition_task *base)
 {
     struct watch_visit *visit = gf_container(base, struct watch_visit, visit);
     struct watch_job *job = visit->job;
@@ -289,7 +289,7 @@ static void visit_start(struct gf_worker *worker, struct gf_list *watches, uint1
     visit->visit.done = visit_done;
     if (job)
         job->waiting++;
-    gf_visit_start(worker, &visit->visit, core);
+    gf_partition_task_start(worker, &visit->visit, core);
 }
 
 void gf_watch_drop(struct gf_worker *worker, struct gf_list *watches)

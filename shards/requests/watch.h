@@ -22,7 +22,7 @@
 
 #include "core/list.h"
 #include "shards/map/events.h"
-#include "shards/map/keyed.h"
+#include "shards/map/key_table.h"
 
 struct gf_conn;
 struct gf_exec;
@@ -31,9 +31,9 @@ struct gf_worker;
 
 /* A key of a partition that somebody watches; the partition's. */
 struct gf_watched {
-    struct gf_keyed keyed; /* first */
+    struct gf_key_node keyed; /* first */
     uint32_t watchers;
-    uint64_t version;      /* changes since the first of them came */
+    uint64_t version; /* changes since the first of them came */
 };
 
 /* One key that a connection watches; home's, but where the header says otherwise. */

@@ -72,7 +72,7 @@ sim_plant(plants/out_of_order.c 30 "which cannot be|no reply|odd answer|an odd m
 sim_plant(plants/forgetful_handover.c 100
           "which cannot be|no reply|odd answer|waits|an odd member|twice")
 sim_plant(plants/stammering_monitor.c 60 "a monitor saw")
-sim_plant(plants/hasty_ask.c 400 "CLIENT LIST misses|CLIENT KILL" --kind operates)
+sim_plant(plants/hasty_fanout.c 400 "CLIENT LIST misses|CLIENT KILL" --kind operates)
 sim_plant(plants/forgetful_protocol.c 100 "this is no reply")
 sim_plant(plants/idle_evictor.c 60 "evicting: it does not come to an end")
 sim_plant(plants/runaway_clock.c 200 "which cannot be|a pause does not end" --kind sets-clock)

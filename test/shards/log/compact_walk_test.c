@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "core/alloc.h"
-#include "shards/log/joint.h"
+#include "shards/log/joint_commit.h"
 #include "support/folder.h"
 #include "support/pair_fixture.h"
 

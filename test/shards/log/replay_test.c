@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "modules/keyspace/keyspace.h"
-#include "shards/log/joint.h"
+#include "shards/log/joint_commit.h"
 #include "support/node_fixture.h"
 
 #define NUMBER 4711u /* of the command */

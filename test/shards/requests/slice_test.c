@@ -7,7 +7,7 @@
 
 #include "modules/registry.h"
 #include "shards/figures/stats.h"
-#include "shards/map/parcel.h"
+#include "shards/map/outbox.h"
 #include "support/node_fixture.h"
 #include "support/random.h"
 
@@ -565,7 +565,7 @@ Test(slice_spread, who_waits_for_its_keys_holds_keys_only, .timeout = 60)
     teardown();
 }
 
-#define CROWD (2 * GF_PARCEL_RESERVE)
+#define CROWD (2 * GF_OUTBOX_RESERVE)
 
 /* Whoever waits for its keys keeps a place in the ring: not those that it needs itself. */
 Test(slice_spread, goes_on_however_many_wait_for_its_keys, .timeout = 60)

@@ -10,10 +10,10 @@ void gf_publish_leg_arrive(struct gf_worker *worker, struct gf_publish_leg *leg)
 {
     static uint32_t arrived;
 
-    if (leg->parcel.message.home == worker->core->id || ++arrived % 50 != 0) {
+    if (leg->outgoing.message.home == worker->core->id || ++arrived % 50 != 0) {
         leg_arrive_honest(worker, leg);
         return;
     }
     leg->receivers = 0;
-    gf_mesh_return(worker->core, &leg->parcel.message);
+    gf_mesh_return(worker->core, &leg->outgoing.message);
 }

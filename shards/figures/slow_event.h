@@ -1,0 +1,34 @@
+/* Commands, and turns of a core, that took long enough for somebody to want to know: slow log and
+ * latency monitor.
+ *
+ * The cost of a command that did not is one comparison with worker->notable_ns, the lower of the
+ * two thresholds.
+ */
+#pragma once
+
+#include <stdint.h>
+
+struct gf_bytes;
+struct gf_command;
+struct gf_conn;
+struct gf_slowlog_entry;
+struct gf_worker;
+
+/* gf_slow_event_add - on the client's core: the command took `duration_ns`, at least notable_ns. */
+void gf_slow_event_add(struct gf_conn *conn, const struct gf_command *command,
+                       const struct gf_bytes *words, uint32_t words_count, uint64_t duration_ns);
+
+/* gf_slow_event_draft, gf_slow_event_drafted - the same in two steps, for a command that ends after
+ * its words are gone. The first keeps what the slow log would show of them. The second takes the
+ * draft, with any duration, and applies the thresholds that hold by then. */
+struct gf_slowlog_entry *gf_slow_event_draft(const struct gf_conn *conn,
+                                             const struct gf_command *command,
+                                             const struct gf_bytes *words, uint32_t words_count);
+void gf_slow_event_drafted(struct gf_conn *conn, const struct gf_command *command,
+                           struct gf_slowlog_entry *draft, uint64_t duration_ns);
+
+/* gf_slow_event_turns - now and then: was one of this core's turns long since the last time? */
+void gf_slow_event_turns(struct gf_worker *worker);
+
+/* gf_slow_event_settings - the thresholds may have changed. */
+void gf_slow_event_settings(struct gf_worker *worker);

@@ -1,0 +1,28 @@
+/* A planted fault: CLIENT LIST and KILL do not wait for connections that are between two cores. In
+ * the place of shards/commands/fanout_command.c, and of shards/requests/handover.c: connections
+ * move sooner, so that many do. */
+#include "shards/requests/handover.h"
+#undef GF_HANDOVER_AFTER
+#define GF_HANDOVER_AFTER 1
+#include "shards/requests/handover.c"
+
+#define gf_fanout_command_create ask_create_honest
+#include "shards/commands/fanout_command.c"
+#undef gf_fanout_command_create
+
+struct gf_fanout_command *gf_fanout_command_create(struct gf_exec *x,
+                                                   const struct gf_fanout_command_kind *kind);
+
+struct gf_fanout_command *gf_fanout_command_create(struct gf_exec *x,
+                                                   const struct gf_fanout_command_kind *kind)
+{
+    static struct gf_fanout_command_kind hasty[2]; /* of LIST, which has much to say, and of KILL */
+    struct gf_fanout_command_kind *own;
+
+    if (!kind->whole)
+        return ask_create_honest(x, kind);
+    own = kind->slot_size > 2 * sizeof(uint64_t) ? &hasty[0] : &hasty[1];
+    *own = *kind;
+    own->whole = false;
+    return ask_create_honest(x, own);
+}
