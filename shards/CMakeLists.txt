@@ -40,9 +40,7 @@ gf_library(shards
   messages/tracking.c
   messages/tracking_conn.c
 
-  requests/detached.c
   requests/dispatch.c
-  requests/fanout.c
   requests/handover.c
   requests/merge.c
   requests/multi.c
@@ -104,7 +102,9 @@ gf_library(shards
   figures/timing.c
 
   map/cluster.c
+  map/detached.c
   map/events.c
+  map/fanout.c
   map/key_table.c
   map/lock.c
   map/lock_check.c

@@ -3,7 +3,7 @@
 #include "core/core.h"
 #include "modules/keyspace/heap.h"
 #include "shards/messages/tracking.h"
-#include "shards/requests/detached.h"
+#include "shards/map/detached.h"
 #include "shards/requests/dispatch.h"
 #include "shards/requests/multi.h"
 #include "shards/requests/plan.h"

@@ -3,7 +3,7 @@
 
 #include "core/assert.h"
 #include "core/core.h"
-#include "shards/requests/detached.h"
+#include "shards/map/detached.h"
 #include "shards/requests/request.h"
 #include "shards/worker.h"
 

@@ -9,7 +9,7 @@
 #include "shards/clients/conn.h"
 #include "shards/figures/slow_event.h"
 #include "shards/figures/timing.h"
-#include "shards/requests/detached.h"
+#include "shards/map/detached.h"
 #include "shards/requests/dispatch.h"
 #include "shards/requests/multi.h"
 #include "shards/requests/plan.h"

@@ -1,5 +1,5 @@
 /* Giving places back while messages wait. */
-#include "shards/requests/detached.h"
+#include "shards/map/detached.h"
 
 #include "core/alloc.h"
 #include "core/assert.h"

@@ -1,5 +1,5 @@
 /* Calls to all cores. */
-#include "shards/requests/fanout.h"
+#include "shards/map/fanout.h"
 
 #include "core/alloc.h"
 #include "core/assert.h"
