@@ -335,7 +335,9 @@ static void multi_keep_begin(struct gf_worker *worker, struct gf_multi *multi)
  * wait for them, too. What he asks next comes behind this on every core. */
 static void multi_keep(struct gf_worker *worker, struct gf_multi *multi)
 {
-    struct gf_request *request = worker->durable.sync ? NULL : multi_finish(worker, multi);
+    /* The client of a stand-in is on another core, whose messages could overtake these. */
+    bool answers = !worker->durable.sync && !multi->first.request->waiter;
+    struct gf_request *request = answers ? multi_finish(worker, multi) : NULL;
 
     gf_joint_deal(worker, &multi->joint, multi->parts, multi->parts_count);
     multi->keeping = GF_KEEPING_NOTHING;

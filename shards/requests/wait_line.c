@@ -199,13 +199,20 @@ void gf_wait_line_leave_soon(struct gf_worker *worker, struct gf_wait_place *pla
     gf_list_push_back(&partition->waited_leaving, &place->leave_link);
 }
 
+void gf_wait_line_yield(struct gf_worker *worker, struct gf_wait_place *place)
+{
+    if (worker->partitions[place->partition]->owner == worker->core->id && place->line &&
+        (atomic_load(&place->waiter->ticket) & GF_TICKET_ASIDE))
+        place_end_turn(worker, place, place->behind);
+}
+
 /* ---- serving ------------------------------------------------------------------------------- */
 
 /* XREAD gets a turn when there is an entry more, and not after XGROUP: it would look at its other
  * keys, too, and might find one that has become a string. */
 static bool place_is_due(const struct gf_wait_place *place, const struct gf_object *value)
 {
-    if (atomic_load(&place->waiter->ticket) & GF_TICKET_SPENT)
+    if (atomic_load(&place->waiter->ticket) & (GF_TICKET_SPENT | GF_TICKET_ASIDE))
         return false;
     if (place->behind)
         return true;
@@ -223,8 +230,7 @@ static void place_begin_turn(struct gf_worker *worker, struct gf_wait_place *pla
     place->round = place->line->round;
     if (waiter->command->flags & GF_WRITE) /* a reader takes nothing from those behind it */
         place->line->stalled = place;
-    if (!place->behind)
-        atomic_fetch_or(&waiter->ticket, GF_TICKET_LATE);
+    atomic_fetch_or(&waiter->ticket, GF_TICKET_LATE);
     if (waiter->pops)
         gf_waiter_look(worker, place);
     else

@@ -25,7 +25,7 @@ struct gf_wait_line {
     struct gf_list places;         /* gf_wait_place.link, oldest first; never empty           */
 };
 
-/* All of these but the last are called by the core that has the partition now. */
+/* All of these but the last two are called by the core that has the partition now. */
 
 /* gf_wait_place_value - what the key holds; or NULL. */
 const struct gf_object *gf_wait_place_value(const struct gf_worker *worker,
@@ -48,3 +48,6 @@ void gf_wait_line_leave(struct gf_worker *worker, struct gf_wait_place *place);
 
 /* gf_wait_line_leave_soon - on the partition's own core: now, or when the partition is back. */
 void gf_wait_line_leave_soon(struct gf_worker *worker, struct gf_wait_place *place);
+
+/* gf_wait_line_yield - on the partition's own core: a waiter that is ASIDE gives up its turn. */
+void gf_wait_line_yield(struct gf_worker *worker, struct gf_wait_place *place);

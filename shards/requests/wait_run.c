@@ -28,10 +28,17 @@ static bool is_spent(const struct gf_waiter *waiter)
     return (atomic_load(&waiter->ticket) & GF_TICKET_SPENT) != 0;
 }
 
+/* A stand-in for this key would run at once. */
 static bool is_free_here(const struct gf_worker *worker, const struct gf_wait_place *place)
 {
-    return place->core == worker->core->id &&
-           gf_locks_free_key(&worker->locks, place->partition, place->hash);
+    const struct gf_claim claim = {
+        .partitions = &place->partition,
+        .hashes = &place->hash,
+        .count = 1,
+        .reads = (place->waiter->command->flags & GF_READ) != 0,
+    };
+
+    return place->core == worker->core->id && gf_locks_would(&worker->locks, &claim);
 }
 
 /* ---- stand-ins ----------------------------------------------------------------------------- */
@@ -170,8 +177,14 @@ static void key_claim(struct gf_worker *worker, struct gf_wait_place *place, enu
 
 void gf_waiter_await(struct gf_worker *worker, struct gf_wait_place *place)
 {
-    if (!(atomic_load(&place->waiter->ticket) & GF_TICKET_CLOSED))
-        key_claim(worker, place, GF_WAIT_AWAIT);
+    struct gf_waiter *waiter = place->waiter;
+
+    if (atomic_load(&waiter->ticket) & GF_TICKET_CLOSED)
+        return;
+    if (waiter->places_count > 1 && !is_free_here(worker, place) &&
+        !(atomic_fetch_or(&waiter->ticket, GF_TICKET_ASIDE) & GF_TICKET_ASIDE))
+        gf_wait_step_everywhere(worker, waiter, GF_WAIT_YIELD, waiter->places_count);
+    key_claim(worker, place, GF_WAIT_AWAIT);
 }
 
 static void await_run(const struct gf_worker *worker, struct gf_request *request)
@@ -332,6 +345,7 @@ static bool keys_walk(struct gf_worker *worker, struct gf_request *request,
     }
     if (place->line || overdue || !gf_wait_line_is_busy(worker, place))
         return one_run(worker, request, place);
+    atomic_fetch_or(&waiter->ticket, GF_TICKET_LATE);
     gf_wait_line_join(worker, place, true);
     return true;
 }
@@ -373,7 +387,7 @@ void gf_waiter_look(struct gf_worker *worker, struct gf_wait_place *place)
 /* A long command makes its key in one step, at its end. Until then the key is missing. */
 static bool is_locked_and_missing(const struct gf_worker *worker, const struct gf_wait_place *place)
 {
-    return place->looking && place->waiter->alone &&
+    return place->looking && (atomic_load(&place->waiter->ticket) & GF_TICKET_ALONE) &&
            gf_locks_free_names(&worker->locks, place->partition) &&
            !gf_wait_place_value(worker, place);
 }

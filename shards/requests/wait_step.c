@@ -44,6 +44,9 @@ static void step_do(struct gf_worker *worker, struct gf_waiter *waiter, enum gf_
     case GF_WAIT_HURRY:
         each_place_here(worker, waiter, gf_waiter_hurry);
         break;
+    case GF_WAIT_YIELD:
+        each_place_here(worker, waiter, gf_wait_line_yield);
+        break;
     case GF_WAIT_LEAVE:
         each_place_here(worker, waiter, gf_wait_line_leave_soon);
         break;

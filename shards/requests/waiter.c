@@ -75,7 +75,6 @@ struct gf_waiter *gf_waiter_create(struct gf_request *request, const uint32_t *k
     waiter->since_ns = conn->worker->core->now_ns;
     waiter->type = type_that_serves(request->command);
     waiter->needs_key = strcmp(request->command->name, "XREADGROUP") == 0;
-    waiter->alone = conn->requests_count == 1;
     waiter->request = request;
     waiter->places_count = count;
     places_init(waiter, key_words);
@@ -108,7 +107,8 @@ bool gf_waiter_take(struct gf_waiter *waiter, bool all_keys)
     uint32_t ticket = atomic_load(&waiter->ticket);
 
     while (!(ticket & barred)) {
-        uint32_t taken = (ticket | GF_TICKET_TAKEN) & ~(uint32_t)GF_TICKET_ALL_KEYS;
+        uint32_t taken =
+            (ticket | GF_TICKET_TAKEN) & ~(uint32_t)(GF_TICKET_ALL_KEYS | GF_TICKET_ASIDE);
 
         if (atomic_compare_exchange_weak(&waiter->ticket, &ticket, taken))
             return true;

@@ -28,16 +28,19 @@ enum gf_ticket {
     GF_TICKET_ALL_KEYS = 1u << 3, /* a run on all keys is under way: none on one key may begin */
     GF_TICKET_OVER = 1u << 4,     /* the timeout has passed                                    */
     GF_TICKET_LATE = 1u << 5,     /* it has waited: the client may have hung up since          */
+    GF_TICKET_ASIDE = 1u << 6,    /* ALL_KEYS waits for a long command: others may pass it     */
+    GF_TICKET_ALONE = 1u << 7,    /* OVER, and earlier requests of its connection are answered */
     GF_TICKET_SPENT = GF_TICKET_TAKEN | GF_TICKET_ENDING | GF_TICKET_CLOSED,
 };
 
-/* What a core is asked to do for a waiter. The first five concern the key at an index. */
+/* What a core is asked to do for a waiter. A step goes to the core of a key, or home. */
 enum gf_wait_step {
     GF_WAIT_NOTHING,
     GF_WAIT_LOOK,     /* a pop: take from this key, or line up and go on to the next     */
     GF_WAIT_AWAIT,    /* wait until this key is not locked; after the last one, RUN      */
     GF_WAIT_RUN,      /* run the command on all keys                                     */
     GF_WAIT_HURRY,    /* the timeout has passed: finish a LOOK that is held up here      */
+    GF_WAIT_YIELD,    /* lines of this core that stand still for the waiter go on        */
     GF_WAIT_LEAVE,    /* take the waiter out of this core's lines                        */
     GF_WAIT_BLOCKED,  /* home: it is in all its lines                                    */
     GF_WAIT_ANSWERED, /* home: the client's request has its reply                        */
@@ -92,7 +95,6 @@ struct gf_waiter {
     bool pops;         /* GF_POPS, and its words are valid                           */
     bool on_one_key;   /* ... and it has no destination                              */
     bool needs_key;    /* XREADGROUP: it fails when its key goes                     */
-    bool alone;        /* no earlier request of its connection was outstanding       */
 
     /* Of the core that has TAKEN the ticket. */
     struct gf_request *request; /* the client's; its reply and duration are written        */

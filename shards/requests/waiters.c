@@ -62,18 +62,20 @@ void gf_waiter_released(struct gf_waiter *waiter)
     gf_waiter_answered(waiter);
 }
 
-/* Every blocking command of Redis does. */
-static bool times_out_with_null(const struct gf_waiter *waiter)
+/* Redis's commands time out with null. But an XREAD that was woken in time reads its entry: a
+ * client that goes on with $ would miss it. */
+static bool needs_last_run(const struct gf_waiter *waiter)
 {
-    return (waiter->command->flags & GF_POPS) || waiter->needs_key ||
-           strcmp(waiter->command->name, "XREAD") == 0;
+    if (strcmp(waiter->command->name, "XREAD") == 0)
+        return (atomic_load(&waiter->ticket) & GF_TICKET_ALL_KEYS) != 0;
+    return !(waiter->command->flags & GF_POPS) && !waiter->needs_key;
 }
 
 /* Returns whether it was still waiting. It may be freed afterwards. */
 static bool waiter_end(struct gf_waiter *waiter, enum gf_wait_end end)
 {
     struct gf_worker *worker = waiter->home;
-    bool last_run = end == GF_WAIT_OVER && !times_out_with_null(waiter);
+    bool last_run = end == GF_WAIT_OVER && needs_last_run(waiter);
     uint32_t before =
         atomic_fetch_or(&waiter->ticket, last_run ? GF_TICKET_OVER : GF_TICKET_ENDING);
 
@@ -113,6 +115,7 @@ static void timer_fired(struct gf_timer *timer)
 {
     struct gf_waiter *waiter = gf_container(timer, struct gf_waiter, timer);
     struct gf_worker *worker = waiter->home;
+    const struct gf_request *request = waiter->request;
 
     if (waiter->blocked) {
         (void)waiter_end(waiter, GF_WAIT_OVER);
@@ -120,6 +123,8 @@ static void timer_fired(struct gf_timer *timer)
     }
     if (atomic_fetch_or(&waiter->ticket, GF_TICKET_OVER) & GF_TICKET_CLOSED)
         return;
+    if (request->conn && gf_list_peek_front(&request->conn->requests) == &request->link)
+        atomic_fetch_or(&waiter->ticket, GF_TICKET_ALONE);
     gf_timer_start(worker->core, timer, HURRY_EVERY_NS);
     gf_wait_step_everywhere(worker, waiter, GF_WAIT_HURRY, waiter->places_count);
 }

@@ -13,8 +13,9 @@
  *                 That is an ordinary request, over several cores if need be (multi.h).
  *
  * The timer, CLIENT UNBLOCK and a disconnect end the wait on the connection's core, whatever is
- * locked elsewhere. There are two exceptions for the timer. A command never times out before it has
- * seen its keys. The command of a loaded module gets a last run, in which it words its own answer.
+ * locked elsewhere. The timer has three exceptions. A command never times out before it has seen
+ * its keys. An XREAD that was woken in time still reads. The command of a loaded module gets a last
+ * run, in which it words its own answer.
  */
 #pragma once
 

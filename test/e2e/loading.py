@@ -15,8 +15,8 @@ from support.server import SANITIZED                     # noqa: E402
 KEYS = 200000 if SANITIZED else 1000000   # about a second
 AT_ONCE = 1000   # keys of an MSET; in the log each is a command of its own
 
-FIELDS = ("loading_start_time", "loading_total_bytes", "loading_loaded_bytes",
-          "loading_loaded_perc", "loading_eta_seconds", "loading_rdb_used_mem")
+FIELDS = ("loading_start_time", "loading_total_bytes", "loading_rdb_used_mem",
+          "loading_loaded_bytes", "loading_loaded_perc", "loading_eta_seconds")
 
 
 class Loading(durable.KeptCase, unittest.TestCase):

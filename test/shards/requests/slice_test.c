@@ -693,3 +693,61 @@ Test(slice, a_pop_that_it_held_back_takes_nothing_for_a_client_that_has_left)
     node_client_send(&other, "ZCARD queue\r\n");
     node_client_expect(&other, ":999\r\n");
 }
+
+Test(slice, a_move_that_waits_for_it_lets_the_next_in_line_pass)
+{
+    struct node_client mover, popper;
+
+    set_make("big");
+    node_client_open(&mover, &node, 0);
+    node_client_open(&popper, &node, 0);
+    node_client_send(&mover, "BLMOVE queue copy LEFT LEFT 0\r\n");
+    node_turn_all(&node, 2);
+    node_client_send(&popper, "BLPOP queue 0\r\n");
+    copy_begin("big", "copy");
+    node_client_send(&other, "RPUSH queue a\r\n");
+    node_client_expect(&popper, "*2\r\n$5\r\nqueue\r\n$1\r\na\r\n");
+    cr_assert(is_suspended());
+    node_client_close(&mover);
+    node_client_close(&popper);
+}
+
+/* A client that goes on with $ would never see the entry. */
+Test(slice, an_entry_that_came_in_time_is_read_after_the_timeout)
+{
+    struct node_client reader;
+
+    set_make("big");
+    node_client_open(&reader, &node, 0);
+    node_client_send(&reader, "XREAD BLOCK 0 STREAMS s none $ $\r\n");
+    node_turn_all(&node, 2);
+    node_client_send(&client, "SUNIONSTORE all big none\r\n");
+    node_turn_all(&node, 2);
+    node_client_send(&other, "XADD s 1-1 f v\r\n");
+    node_client_expect(&other, "$3\r\n1-1\r\n");
+    cr_assert(is_suspended());
+    (void)node_enter(&node, 0);
+    cr_assert(gf_waiters_unblock(reader.conn, GF_WAIT_OVER));
+    node_client_expect(&client, ":999\r\n");
+    node_client_expect(&reader, "*1\r\n*2\r\n$1\r\ns\r\n");
+    node_client_close(&reader);
+}
+
+/* Each key used to take a frame of the stack. */
+Test(slice, a_reader_of_very_many_streams_passes_a_sort)
+{
+    set_make("big");
+    node_client_send(&other, "*80002\r\n$5\r\nXREAD\r\n$7\r\nSTREAMS\r\n");
+    for (uint32_t i = 1; i < 80000; i++) {
+        node_client_send(&other, "$1\r\n0\r\n");
+        if (i % 100 == 0)
+            node_turn(&node, 0);
+    }
+    node_client_send(&client, "SORT big BY w* ALPHA LIMIT 0 0\r\n");
+    node_turn_all(&node, 2);
+    cr_assert(is_suspended());
+    node_client_send(&other, "$1\r\n0\r\n");
+    node_client_expect(&other, "*-1\r\n");
+    while (is_suspended())
+        node_turn(&node, 0);
+}
