@@ -109,6 +109,41 @@ static inline bool gf_command_arity_ok(const struct gf_command *row, uint32_t co
     return row->arity >= 0 ? count == (uint32_t)row->arity : count >= (uint32_t)-row->arity;
 }
 
+/* gf_command_has_keys - the command names keys, or works on all keys. */
+static inline bool gf_command_has_keys(const struct gf_command *command)
+{
+    return command->key_first > 0 || command->find_keys ||
+           (command->flags & (GF_ALL_KEYS | GF_CURSOR)) != 0;
+}
+
+/* gf_command_has_one_key - the command has one key, at a fixed position, and never blocks. */
+static inline bool gf_command_has_one_key(const struct gf_command *command)
+{
+    return command->key_first > 0 && command->key_last == command->key_first &&
+           !command->find_keys && !(command->flags & GF_BLOCKING);
+}
+
+/* gf_command_may_postpone - the command asks for slices itself, with gf_exec_is_long. */
+static inline bool gf_command_may_postpone(const struct gf_command *command)
+{
+    return (command->flags & GF_SLICED) != 0 &&
+           ((command->flags & GF_POSTPONES) != 0 || gf_command_has_one_key(command));
+}
+
+/* gf_command_sees_names - the command reads which keys exist, but not their values. */
+static inline bool gf_command_sees_names(const struct gf_command *command)
+{
+    return (command->flags & GF_CURSOR) != 0 ||
+           ((command->flags & (GF_ALL_KEYS | GF_READ)) == (GF_ALL_KEYS | GF_READ) &&
+            command->merge != GF_MERGE_XOR);
+}
+
+/* gf_command_is_sum - the command treats each key independently of the others: DEL, MSET. */
+static inline bool gf_command_is_sum(const struct gf_command *command)
+{
+    return command->merge != GF_MERGE_NONE && command->key_first > 0;
+}
+
 /* gf_type_memory - bytes that a key takes with its value; samples and pace as in gf_type.memory. */
 size_t gf_type_memory(const struct gf_type *type, const struct gf_object *object, uint64_t samples,
                       struct gf_pace *pace);

@@ -57,27 +57,6 @@ struct gf_run {
     enum gf_message_id failure; /* set: the error it answered, or GF_MSG_NONE                */
 };
 
-/* gf_command_has_keys - it finds keys in its words, or works on all. */
-static inline bool gf_command_has_keys(const struct gf_command *command)
-{
-    return command->key_first > 0 || command->find_keys ||
-           (command->flags & (GF_ALL_KEYS | GF_CURSOR)) != 0;
-}
-
-/* gf_command_has_one_key - it has exactly one, at a place that its row names. */
-static inline bool gf_command_has_one_key(const struct gf_command *command)
-{
-    return command->key_first > 0 && command->key_last == command->key_first &&
-           !command->find_keys && !(command->flags & GF_BLOCKING);
-}
-
-/* gf_command_may_postpone - it says itself when it is worth slices: gf_exec_is_long. */
-static inline bool gf_command_may_postpone(const struct gf_command *command)
-{
-    return (command->flags & GF_SLICED) != 0 &&
-           ((command->flags & GF_POSTPONES) != 0 || gf_command_has_one_key(command));
-}
-
 /* gf_run_command - run it here, now: its partitions belong to this core and are free (or lent to
  * it). Refuses with the OOM error what would grow memory over the limit. Counts, but takes no
  * time. */

@@ -64,21 +64,6 @@ const uint64_t *gf_plan_hashes(struct gf_plan *plan);
 /* gf_plan_is_free - on the only core: nothing of it is locked or waited for. */
 bool gf_plan_is_free(struct gf_plan *plan, const struct gf_locks *locks);
 
-/* gf_command_sees_names - it looks at which keys there are, and not at what they hold. */
-static inline bool gf_command_sees_names(const struct gf_command *command)
-{
-    return (command->flags & GF_CURSOR) != 0 ||
-           ((command->flags & (GF_ALL_KEYS | GF_READ)) == (GF_ALL_KEYS | GF_READ) &&
-            command->merge != GF_MERGE_XOR);
-}
-
-/* gf_command_is_sum - DEL, MSET: the sum of what it does with each key alone, whatever the others
- * are. */
-static inline bool gf_command_is_sum(const struct gf_command *command)
-{
-    return command->merge != GF_MERGE_NONE && command->key_first > 0;
-}
-
 /* gf_partition_is_new - its bit in `seen` (of GF_PARTITIONS_MAX) was not set; it is now. */
 static inline bool gf_partition_is_new(uint8_t *seen, uint16_t partition)
 {
