@@ -30,7 +30,7 @@ GOOD = {
 }
 
 
-def tidy(changes):
+def tidy(changes, *options):
     """What tidy prints about the good tree with these files changed (None removes one)."""
     with tempfile.TemporaryDirectory() as folder:
         for path, text in {**GOOD, **changes}.items():
@@ -38,8 +38,8 @@ def tidy(changes):
                 file = Path(folder) / path
                 file.parent.mkdir(parents=True, exist_ok=True)
                 file.write_text(text, encoding="utf-8")
-        run = subprocess.run([sys.executable, str(TIDY), "--root", folder], capture_output=True,
-                             text=True, timeout=60, check=False)
+        run = subprocess.run([sys.executable, str(TIDY), "--root", folder, *options],
+                             capture_output=True, text=True, timeout=60, check=False)
     return run.returncode, run.stdout
 
 
@@ -61,6 +61,41 @@ def thing(addition):
 def function(body):
     return thing("\nuint32_t other(void);\nuint32_t other(void)\n{\n" + body + "}\n")
 
+
+# Two rooms: log/ is above map/, and calls it. Only the picture is missing, which --fix draws.
+HOUSE = {
+    "shards/CMakeLists.txt": "gf_library(shards log/high.c map/low.c)\n",
+    "shards/README.md": "`worker.h`\n<!-- rooms -->\n<!-- /rooms -->\n",
+    "shards/worker.h": '#pragma once\n#include "shards/log/high.h"\n#include "shards/map/low.h"\n'
+                       "static inline void gf_worker_of(void)\n{\n}\n"
+                       "static inline void gf_worker_stop(void)\n{\n}\n",
+    "shards/log/README.md": "`high`\n",
+    "shards/log/high.h": "#define GF_HIGH(x) (x)\n",
+    "shards/log/high.c": '#include "shards/log/high.h"\nconst int gf_highs[2] = {1, 2};\n'
+                         "char *gf_high(int a,\n    void (*b)(int))\n{\n    gf_low();\n}\n",
+    "shards/map/README.md": "`low.h` `low.c`\n",
+    "shards/map/low.h": "struct gf_high; /* gf_high() */\n",
+    "shards/map/low.c": '#include "shards/worker.h"\nvoid gf_low(void)\n{\n    gf_worker_of();\n}\n',
+}
+
+
+def low(old, new):
+    return {"shards/map/low.c": HOUSE["shards/map/low.c"].replace(old, new)}
+
+
+# the one error -> the change to HOUSE that causes it
+BAD_ROOMS = {
+    "low.c:4: error: gf_high:": low("gf_worker_of", "gf_high"),
+    "low.c:4: error: GF_HIGH:": low("gf_worker_of", "GF_HIGH"),
+    "low.c:4: error: gf_highs:": low("of()", "of(gf_highs)"),
+    "low.c:4: error: gf_worker_stop:": low("gf_worker_of", "gf_worker_stop"),
+    "low.c:2: error: #include": low("void gf", '#include "shards/log/high.h"\nvoid gf'),
+    "low.h:1: error: #include": {"shards/map/low.h": '#include "shards/worker.h"\n'},
+    "does not name `low.c`": {"shards/map/README.md": "`low.h`\n"},
+    "there is no shards/map/README.md": {"shards/map/README.md": None},
+    "attic/ is not in the table": {"shards/attic/README.md": "An attic.\n"},
+    "no current picture": {"shards/README.md": "`worker.h`\n"},
+}
 
 # rule -> changes that must be reported as that rule, and nothing else
 BAD = {
@@ -96,6 +131,7 @@ BAD = {
     "layer": [
         {"core/thing_uring.c": "#include \"core/thing.h\"\n#include \"modules/module.h\"\n"},
     ],
+    "rooms": [HOUSE],
     "include": [
         {"core/thing_uring.c": "#include \"thing.h\"\n#include \"core/thing.h\"\n"},
         {"core/thing_uring.c": GOOD["core/thing_uring.c"] + "#include \"../core/thing.h\"\n"},
@@ -183,6 +219,22 @@ class TidyTest(unittest.TestCase):
                 result, errors = fixed(text)
                 self.assertEqual(errors, "")
                 self.assertEqual(result, wanted + GOOD["core/thing.h"])
+
+    def test_rooms_use_only_rooms_below(self):
+        self.assertEqual(tidy(HOUSE, "--fix"), (0, ""))
+        for error, changes in BAD_ROOMS.items():
+            with self.subTest(error=error):
+                code, output = tidy({**HOUSE, **changes}, "--fix")
+                self.assertEqual((code, len(output.splitlines())), (1, 1), output)
+                self.assertIn(error, output)
+
+    def test_calls_between_rooms_are_counted(self):
+        code, output = tidy(HOUSE, "--rooms")
+        self.assertEqual(code, 0)
+        self.assertRegex(output, r"(?s)log/[ .]+\\[ .]+1[ .]*\n.*upward: 0")
+        code, output = tidy({**HOUSE, **low("gf_worker_of", "gf_high")}, "--rooms")
+        self.assertEqual(code, 1)
+        self.assertIn("upward: 1\n  shards/map/low.c:4: gf_high (shards/log/high.c)", output)
 
     def test_every_rule_has_a_case(self):
         rules = subprocess.run([sys.executable, str(TIDY), "--rules"], capture_output=True,

@@ -1,0 +1,168 @@
+"""The rooms of shards/ and modules/, and the rule that a room uses only rooms below it.
+
+This is a part of tools/tidy. A room is a subfolder; the files of the folder itself are the top room.
+A use is a mention of a function, a function-like macro or a constant object. Such a name belongs to
+the room that defines it, wherever it is declared. A pointer that a higher room hands down is no use.
+"""
+import re
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from pathlib import PurePosixPath
+from typing import NamedTuple, Protocol
+
+# From the top down.
+ROOMS = {
+    "shards": {
+        "": "puts the server together",
+        "commands": "commands about the server, its connections and its figures",
+        "messages": "Pub/Sub, keyspace notifications, client-side caching, MONITOR",
+        "requests": "a command's way, on one core or several",
+        "log": "what is kept on disk, and how it is read back",
+        "clients": "listeners and connections",
+        "memory": "maxmemory, expiry, work in the background",
+        "figures": "counters, timings, the slow log",
+        "map": "which key is on which core, and who holds it",
+        "settings": "options",
+    },
+    "modules": {
+        "": "the list of built-in modules",
+        "command": "COMMAND and ACL categories",
+        "keys": "commands on keys of any type",
+        "geo": "positions, stored in sorted sets",
+        "streams": "streams and consumer groups",
+        "zsets": "sorted sets",
+        "sets": "sets",
+        "lists": "lists",
+        "hashes": "hashes",
+        "strings": "strings, bitmaps, HyperLogLogs",
+        "keyspace": "one database: from a key to its value",
+        "shapes": "containers that several types are made of",
+    },
+}
+# These headers lay out the state of all rooms. Any .c may include them, and use the one function
+# that finds that state. A room's header may not include them.
+FLOOR_PLAN = {"shards/worker.h", "shards/server.h", "gf_worker_of"}
+
+NAME = r"(?:gf|GF)_\w+"
+DEFINITION = re.compile(rf"^(?:\w[^\n;={{]*?)?\b(gf_\w+)\([^;{{}}]*\)\n\{{"
+                        rf"|^#define ({NAME})\("
+                        rf"|^(?:static )?const [^\n;(=]*?\b(gf_\w+)(?:\[[^\]]*\])* =", re.M)
+MENTION = re.compile(rf"(?<!struct )(?<!union )(?<!enum )\b{NAME}")
+BEGIN, END = "<!-- rooms -->", "<!-- /rooms -->"
+PICTURE = re.compile(f"{BEGIN}.*?{END}", re.S)
+
+
+class File(Protocol):
+    """What this rule needs to know of a file."""
+
+    text: str
+    code: str  # C without comments and literals; empty for other files
+    includes: list[tuple[int, bool, str]]  # line, whether in <>, name
+
+
+class Use(NamedTuple):
+    """A file's first mention of a name or header that belongs to another room."""
+
+    path: str
+    line: int
+    name: str
+    home: str  # the path that defines it
+
+
+Finding = tuple[str, int, str]  # path, line, message
+
+
+def room_of(path: str) -> str:
+    parts = path.split("/")
+    return parts[1] if len(parts) > 2 else ""
+
+
+class Folder:
+    """One folder with rooms."""
+
+    def __init__(self, name: str, tree: Mapping[str, File]) -> None:
+        self.name = name
+        self.readme = f"{name}/README.md"
+        self.rooms = ROOMS[name]
+        self.depth = {room: depth for depth, room in enumerate(self.rooms)}
+        self.files = {path: file for path, file in tree.items() if path.startswith(name + "/")}
+        self.sources = {path: file for path, file in self.files.items()
+                        if file.code and room_of(path) in self.rooms}
+        self.calls = list(self._calls())
+        self.upward = [use for use in (*self.calls, *self._includes())
+                       if self.depth[room_of(use.home)] < self.depth[room_of(use.path)]]
+
+    def _calls(self) -> Iterator[Use]:
+        defined = {path: {"".join(names) for names in DEFINITION.findall(file.code)}
+                   for path, file in self.sources.items()}
+        homes = {name: path for path, names in defined.items() for name in names}
+        for path, file in self.sources.items():
+            seen = defined[path] | FLOOR_PLAN
+            for match in MENTION.finditer(file.code):
+                name = match.group()
+                if name not in seen and room_of(homes.get(name, path)) != room_of(path):
+                    yield Use(path, file.code.count("\n", 0, match.start()) + 1, name, homes[name])
+                seen.add(name)
+
+    def _includes(self) -> Iterator[Use]:
+        for path, file in self.sources.items():
+            for line, _, name in file.includes:
+                if name in self.sources and not (name in FLOOR_PLAN and path.endswith(".c")):
+                    yield Use(path, line, "#include", name)
+
+    def _label(self, room: str) -> str:
+        return f"{room or self.name}/"
+
+    def picture(self) -> str:
+        """The rooms as the floors of a house, with the markers that surround them in the README."""
+        rows = [f"{self._label(room):11} {about}" for room, about in self.rooms.items()]
+        width = max(map(len, rows))
+        wall = f"+-{'-' * width}-+"
+        arrow = ["calls", *["  |"] * (len(rows) - 2), "  v"]
+        floors = [f"| {row:{width}} |  {mark}" for row, mark in zip(rows, arrow)]
+        return "\n".join([BEGIN, "```", wall, *floors, wall, "```", END])
+
+    def redrawn(self) -> str:
+        """The text of the folder's README with an up-to-date picture."""
+        return PICTURE.sub(lambda _: self.picture(), self.files[self.readme].text)
+
+    def table(self) -> str:
+        """How many names each room uses of each other room, and every use that goes up."""
+        names = {(room_of(use.path), room_of(use.home), use.name) for use in self.calls}
+        counts = Counter((user, home) for user, home, _ in names)
+        lines = [f"{self.name}/: how many names of the column's room the row's room uses",
+                 " " * 14 + "".join(f"{depth:4}" for depth in self.depth.values())]
+        for user, depth in self.depth.items():
+            cells = ["\\" if home == user else counts[user, home] or "." for home in self.rooms]
+            lines.append(f"{depth:2} {self._label(user):11}" + "".join(f"{cell:>4}" for cell in cells))
+        lines.append(f"upward: {len(self.upward)}")
+        lines += [f"  {use.path}:{use.line}: {use.name} ({use.home})" for use in sorted(self.upward)]
+        return "\n".join(lines)
+
+    def findings(self) -> Iterator[Finding]:
+        for use in self.upward:
+            yield use.path, use.line, f"{use.name}: {use.home} is in a higher room"
+        if self.readme in self.files and self.picture() not in self.files[self.readme].text:
+            yield self.readme, 1, f"no current picture between {BEGIN} and {END}: tools/tidy --fix"
+        for room in {room_of(path) for path in self.files}:
+            yield from self._room_findings(room)
+
+    def _room_findings(self, room: str) -> Iterator[Finding]:
+        """A README names a file in backquotes: `ring.c`, or `ring` for both ring.h and ring.c."""
+        paths = [path for path in self.files if room_of(path) == room]
+        readme = str(PurePosixPath(self.name, room, "README.md"))
+        if room not in self.rooms:
+            yield paths[0], 1, f"{room}/ is not in the table of tools/rooms.py"
+        elif readme not in self.files:
+            yield paths[0], 1, f"there is no {readme}"
+        else:
+            named = set(re.findall(r"`([\w.]+)`", self.files[readme].text))
+            for file in (PurePosixPath(path) for path in paths if path in self.sources):
+                if not named & {file.name, file.stem}:
+                    yield readme, 1, f"does not name `{file.name}`"
+
+
+def folders(tree: Mapping[str, File]) -> list[Folder]:
+    """The folders of the table that have rooms in this tree."""
+    return [Folder(name, tree) for name in ROOMS
+            if any(path.startswith(name + "/") and room_of(path) for path in tree)]
