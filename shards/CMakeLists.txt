@@ -14,7 +14,6 @@ gf_library(shards
   commands/connection_command.c
   commands/debug_command.c
   commands/disk_command.c
-  commands/fanout_command.c
   commands/info_command.c
   commands/info_memory.c
   commands/info_node.c
@@ -30,7 +29,6 @@ gf_library(shards
   commands/transaction_command.c
 
   messages/monitor.c
-  messages/name_table.c
   messages/notify.c
   messages/publish.c
   messages/publish_deliver.c
@@ -41,6 +39,7 @@ gf_library(shards
   messages/tracking_conn.c
 
   requests/dispatch.c
+  requests/fanout_command.c
   requests/handover.c
   requests/merge.c
   requests/multi.c
@@ -49,10 +48,12 @@ gf_library(shards
   requests/partition_task.c
   requests/plan.c
   requests/prefetch.c
+  requests/readers.c
   requests/request.c
   requests/scan_relay.c
   requests/session.c
   requests/slice.c
+  requests/subscriber_mode.c
   requests/transaction.c
   requests/wait_line.c
   requests/wait_run.c
@@ -110,6 +111,7 @@ gf_library(shards
   map/lock_check.c
   map/lock_key.c
   map/lock_wait.c
+  map/name_table.c
   map/outbox.c
   map/partition.c
   map/plugin.c

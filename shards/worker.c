@@ -19,6 +19,13 @@
 #include "shards/requests/request.h"
 #include "shards/server.h"
 
+static const struct gf_request_hooks request_hooks = {
+    .monitor = gf_monitor_feed,
+    .publish_run = gf_publish_run,
+    .publish = gf_publish_dispatch,
+    .broadcast = gf_tracking_broadcast,
+};
+
 /* Longer words are refused whatever proto-max-bulk-len says: what a packed value can hold. */
 #define WORD_SIZE_MAX UINT32_MAX
 
@@ -268,6 +275,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     worker->cork_timer.fired = gf_conn_uncork_fired;
     gf_slowlog_init(&worker->slowlog);
     gf_listeners_init(worker, gf_handover_spread);
+    worker->request_hooks = &request_hooks;
     gf_monitors_init(worker);
     gf_pubsub_init(worker);
     gf_locks_init(&worker->locks, server->router.partitions_count);

@@ -43,6 +43,7 @@
 #include "shards/requests/watch.h"
 #include "shards/settings/output_limit.h"
 #include "shards/settings/settings.h"
+#include "shards/requests/hooks.h"
 #include "shards/shutdown.h"
 
 struct gf_server;
@@ -130,6 +131,8 @@ struct gf_worker {
     uint32_t partition_tasks_live; /* under way from here (partition_task.h)                    */
     uint32_t handovers_live;       /* connections on their way to other cores          */
     uint32_t handovers_stopped;    /* asks that must meet every connection (fanout_command.h)     */
+
+    const struct gf_request_hooks *request_hooks;
 };
 
 /* gf_worker_init - on the core's own thread (or the simulator), before its first turn. */

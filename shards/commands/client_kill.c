@@ -5,7 +5,7 @@
 #include "shards/clients/client_command.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
-#include "shards/commands/fanout_command.h"
+#include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/worker.h"
 

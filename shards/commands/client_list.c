@@ -13,7 +13,7 @@
 #include "modules/registry.h"
 #include "shards/clients/client_command.h"
 #include "shards/clients/conn.h"
-#include "shards/commands/fanout_command.h"
+#include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/requests/transaction.h"
 #include "shards/server.h"

@@ -3,7 +3,7 @@
 #include "core/core.h"
 #include "shards/clients/client_command.h"
 #include "shards/clients/conn.h"
-#include "shards/commands/fanout_command.h"
+#include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/worker.h"
 

@@ -7,7 +7,7 @@
 #include "core/buf.h"
 #include "core/core.h"
 #include "modules/keyspace/keyspace.h"
-#include "shards/commands/fanout_command.h"
+#include "shards/requests/fanout_command.h"
 #include "shards/map/partition.h"
 #include "shards/map/slot.h"
 #include "shards/requests/session.h"

@@ -21,7 +21,7 @@
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
 #include "shards/clients/ports.h"
-#include "shards/commands/fanout_command.h"
+#include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"

@@ -8,7 +8,7 @@
 #include "core/log.h"
 #include "modules/command/command.h"
 #include "shards/clients/conn.h"
-#include "shards/commands/fanout_command.h"
+#include "shards/requests/fanout_command.h"
 #include "shards/memory/background.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"

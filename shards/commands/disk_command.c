@@ -6,7 +6,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/clients/conn.h"
-#include "shards/commands/fanout_command.h"
+#include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"

@@ -8,7 +8,7 @@
 #include "core/histogram.h"
 #include "modules/command/command.h"
 #include "modules/registry.h"
-#include "shards/commands/fanout_command.h"
+#include "shards/requests/fanout_command.h"
 #include "shards/figures/latency.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"

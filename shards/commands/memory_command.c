@@ -7,7 +7,7 @@
 #include "core/assert.h"
 #include "core/buf.h"
 #include "modules/command/command.h"
-#include "shards/commands/fanout_command.h"
+#include "shards/requests/fanout_command.h"
 #include "shards/commands/report.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"

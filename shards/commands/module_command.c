@@ -24,7 +24,7 @@
 #include "modules/module.h"
 #include "shards/clients/auth.h"
 #include "shards/clients/conn.h"
-#include "shards/commands/fanout_command.h"
+#include "shards/requests/fanout_command.h"
 #include "shards/map/partition.h"
 #include "shards/map/plugin.h"
 #include "shards/modules.h"

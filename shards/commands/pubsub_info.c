@@ -6,7 +6,7 @@
 #include "core/core.h"
 #include "modules/command/command.h"
 #include "shards/clients/conn.h"
-#include "shards/commands/fanout_command.h"
+#include "shards/requests/fanout_command.h"
 #include "shards/messages/pubsub.h"
 #include "shards/requests/session.h"
 #include "shards/worker.h"

@@ -11,7 +11,7 @@
 #include "modules/keyspace/keyspace.h"
 #include "modules/registry.h"
 #include "shards/clients/conn.h"
-#include "shards/commands/fanout_command.h"
+#include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"

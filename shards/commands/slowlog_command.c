@@ -4,7 +4,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "modules/command/command.h"
-#include "shards/commands/fanout_command.h"
+#include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/worker.h"
 

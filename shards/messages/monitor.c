@@ -9,7 +9,7 @@
 #include "shards/clients/auth.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
-#include "shards/commands/fanout_command.h"
+#include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/worker.h"
 

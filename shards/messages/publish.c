@@ -8,7 +8,7 @@
 #include "core/core.h"
 #include "protocol/reply.h"
 #include "shards/clients/conn.h"
-#include "shards/commands/fanout_command.h"
+#include "shards/requests/fanout_command.h"
 #include "shards/messages/pubsub.h"
 #include "shards/messages/tracking.h"
 #include "shards/requests/dispatch.h"

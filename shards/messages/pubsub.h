@@ -19,7 +19,7 @@
 
 #include "core/bytes.h"
 #include "core/list.h"
-#include "shards/messages/name_table.h"
+#include "shards/map/name_table.h"
 #include "shards/messages/publish.h"
 
 struct gf_conn;

@@ -3,8 +3,6 @@
  * Each channel or pattern of a command is confirmed by an answer of its own, in RESP3 by a push.
  * That is no reply to the command: CLIENT REPLY OFF does not swallow it.
  */
-#include "shards/messages/pubsub_command.h"
-
 #include <string.h>
 
 #include "shards/clients/conn.h"
@@ -136,38 +134,6 @@ static void punsubscribe(struct gf_exec *x)
 static void sunsubscribe(struct gf_exec *x)
 {
     unsubscribe_from(x, GF_SUBSCRIPTION_SHARD);
-}
-
-/* ---- subscriber mode ----------------------------------------------------------------------- */
-
-bool gf_pubsub_is_mode(const struct gf_conn *conn)
-{
-    return conn->subscriber && conn->session.resp == 2;
-}
-
-bool gf_pubsub_allows(const struct gf_command *command)
-{
-    static const char *const names[] = {
-        "SUBSCRIBE",    "PSUBSCRIBE", "SSUBSCRIBE", "UNSUBSCRIBE", "PUNSUBSCRIBE",
-        "SUNSUBSCRIBE", "PING",       "QUIT",       "RESET",
-    };
-
-    for (size_t i = 0; i < GF_COUNT(names); i++) {
-        if (strcmp(command->name, names[i]) == 0)
-            return true;
-    }
-    return false;
-}
-
-void gf_pubsub_ping(struct gf_exec *x)
-{
-    if (x->args->count > 2) {
-        gf_reply_error_format(x->reply, GF_MSG_WRONG_ARITY, GF_BYTES("ping"), GF_BYTES(""));
-        return;
-    }
-    gf_reply_array(x->reply, 2);
-    gf_reply_bulk_text(x->reply, "pong");
-    gf_reply_bulk(x->reply, x->args->count == 2 ? x->args->words[1] : GF_BYTES(""));
 }
 
 /* ---- rows ---------------------------------------------------------------------------------- */

@@ -33,58 +33,17 @@
 #include "core/bytes.h"
 #include "core/list.h"
 #include "shards/map/events.h"
-#include "shards/map/key_table.h"
-#include "shards/messages/name_table.h"
+#include "shards/requests/readers.h"
+#include "shards/map/name_table.h"
 
-struct gf_command;
 struct gf_conn;
-struct gf_partition;
 struct gf_publication;
-struct gf_run;
 struct gf_worker;
-
-/* Who read a key: a connection and its core. */
-struct gf_reader {
-    uint64_t client;
-    uint16_t core;
-};
-
-/* A key of a partition that somebody may have a copy of; the partition's. As in Redis, the number
- * of the database does not count: node.db is 0. */
-struct gf_tracked {
-    struct gf_key_node keyed;  /* first */
-    struct gf_reader *readers; /* owned */
-    uint32_t readers_count;
-    uint32_t readers_capacity;
-};
-
-/* How a connection tracks. */
-struct gf_tracking {
-    struct gf_named named; /* first; worker->tracking.clients, by id */
-    struct gf_link link;   /* worker->tracking.list                  */
-    struct gf_conn *conn;
-    bool bcast;
-    bool optin;
-    bool optout;
-    bool noloop;
-    bool caching;      /* CLIENT CACHING: of the next command the other way round */
-    bool broken;       /* the connection of `redirect` is gone                    */
-    uint64_t redirect; /* CLIENT ID; 0 = none                                */
-    uint16_t redirect_core;
-    struct gf_bytes *prefixes; /* owned, with their bytes; an empty one: every key */
-    uint32_t prefixes_count;
-};
 
 /* A connection that others redirect to. */
 struct gf_redirect_target {
     struct gf_named named; /* first; worker->tracking.targets, by id */
     struct gf_conn *conn;
-};
-
-/* A command over several cores that flushes: which one, and how many cores tell of it. */
-struct gf_tracking_flush {
-    uint64_t command; /* of all cores; 0 = it runs on one */
-    uint32_t cores;
 };
 
 #define GF_TRACKING_BATCH 1024u /* keys in one push, at most */
@@ -128,23 +87,6 @@ void gf_tracking_expect(struct gf_worker *worker, int by);
 
 /* gf_tracking_target - others redirect to this connection from now on. */
 void gf_tracking_target(struct gf_conn *conn);
-
-/* gf_tracking_begin, gf_tracking_end - around the admission of a command of a connection that
- * tracks: is what it reads to be remembered? */
-void gf_tracking_begin(struct gf_conn *conn);
-void gf_tracking_end(struct gf_conn *conn, const struct gf_command *command, bool ran);
-
-/* gf_tracking_lend, gf_tracking_return - around a command that EXEC runs with its connection, which
- * may be CLIENT CACHING or CLIENT TRACKING. `tracks`: are reads of this transaction remembered?
- * Returns whether those behind the command are. */
-void gf_tracking_lend(struct gf_conn *conn, bool tracks);
-bool gf_tracking_return(struct gf_conn *conn);
-
-/* gf_tracking_remember - a command has run here for a client that caches what it reads. */
-void gf_tracking_remember(struct gf_worker *worker, const struct gf_run *run);
-
-/* gf_tracking_returned - partitions were on loan: what was remembered there has to be told here. */
-void gf_tracking_returned(struct gf_worker *worker, const struct gf_partition *partition);
 
 /* gf_tracking_deliver - a publication for connections of this core. Returns how many there were.
  * gf_tracking_lost - nobody was there to be redirected to. */

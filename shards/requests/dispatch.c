@@ -16,7 +16,7 @@
 #include "shards/figures/timing.h"
 #include "shards/map/outbox.h"
 #include "shards/memory/background.h"
-#include "shards/messages/tracking.h"
+#include "shards/requests/readers.h"
 #include "shards/requests/handover.h"
 #include "shards/requests/multi.h"
 #include "shards/requests/plan.h"
@@ -378,7 +378,7 @@ static inline __attribute__((always_inline)) void run_command(struct gf_worker *
     }
     worker->key_counts.changes += x.changed;
     if (GF_UNLIKELY(run->tracker != 0))
-        gf_tracking_remember(worker, run);
+        gf_readers_add(worker, run);
     if (GF_UNLIKELY(run->wait != NULL && run->wait->waits))
         return; /* nothing was answered */
     gf_reply_end(run->reply);

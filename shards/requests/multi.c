@@ -194,7 +194,7 @@ static void member_merge(struct gf_worker *worker, const struct gf_member *membe
 
         replies[i] = &member->parts[i].reply;
         if (GF_UNLIKELY(part->changed.size > 0))
-            gf_tracking_broadcast(worker, &member->parts[i].changed, request->client);
+            worker->request_hooks->broadcast(worker, &member->parts[i].changed, request->client);
         if (failure == GF_MSG_NONE)
             failure = part->failure;
         /* The slowest part: that is how long its client waited. */

@@ -50,7 +50,7 @@
 #include "shards/log/joint_commit.h"
 #include "shards/map/lock.h"
 #include "shards/map/outbox.h"
-#include "shards/messages/tracking.h"
+#include "shards/requests/readers.h"
 
 struct gf_ahead;
 struct gf_conn;

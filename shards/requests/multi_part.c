@@ -2,7 +2,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "modules/keyspace/heap.h"
-#include "shards/messages/tracking.h"
+#include "shards/requests/readers.h"
 #include "shards/map/detached.h"
 #include "shards/requests/dispatch.h"
 #include "shards/requests/multi.h"
@@ -18,7 +18,7 @@ static void part_set_owner(struct gf_worker *worker, const struct gf_part *part,
 
         partition->owner = owner;
         if (owner == worker->core->id)
-            gf_tracking_returned(worker, partition);
+            gf_readers_returned(worker, partition);
     }
 }
 

@@ -13,10 +13,8 @@
 #include "shards/figures/slow_event.h"
 #include "shards/figures/stats.h"
 #include "shards/figures/timing.h"
-#include "shards/messages/monitor.h"
-#include "shards/messages/publish.h"
-#include "shards/messages/pubsub_command.h"
-#include "shards/messages/tracking.h"
+#include "shards/requests/subscriber_mode.h"
+#include "shards/requests/readers.h"
 #include "shards/requests/dispatch.h"
 #include "shards/requests/transaction.h"
 #include "shards/server.h"
@@ -117,8 +115,8 @@ static enum admission_verdict check_subscribed(struct admission *a)
     char name[64];
     size_t size;
 
-    if (!(a->conn->attention & GF_ATTENTION_SUBSCRIBED) || !gf_pubsub_is_mode(a->conn) ||
-        gf_pubsub_allows(a->command))
+    if (!(a->conn->attention & GF_ATTENTION_SUBSCRIBED) || !gf_subscriber_mode_is_on(a->conn) ||
+        gf_subscriber_mode_allows(a->command))
         return ADMIT_GO;
     size = gf_registry_row_name(registry, gf_registry_row_id(registry, a->command), name);
     gf_reply_error_format(a->reply, GF_MSG_SUBSCRIBER_ONLY,
@@ -276,7 +274,7 @@ static void show_monitors(const struct admission *a)
 {
     if ((a->worker->attention & GF_ATTENTION_MONITOR) &&
         !(a->command->flags & (GF_ADMIN | GF_NO_MONITOR)))
-        gf_monitor_feed(a->conn, a->words, a->words_count);
+        a->worker->request_hooks->monitor(a->conn, a->words, a->words_count);
 }
 
 /* CLIENT REPLY SKIP swallows the answer of exactly one request: the next. */
@@ -355,7 +353,7 @@ static void run_with_session(struct gf_conn *conn, const struct admission *a,
 bool gf_session_is_subscribed_ping(const struct gf_conn *conn, const struct gf_command *command)
 {
     return GF_UNLIKELY((conn->attention & GF_ATTENTION_SUBSCRIBED) != 0) &&
-           gf_pubsub_is_mode(conn) && strcmp(command->name, "PING") == 0;
+           gf_subscriber_mode_is_on(conn) && strcmp(command->name, "PING") == 0;
 }
 
 void gf_session_run_queued(struct gf_conn *conn, const struct gf_command *command,
@@ -372,7 +370,8 @@ void gf_session_run_queued(struct gf_conn *conn, const struct gf_command *comman
     };
 
     run_with_session(conn, &a,
-                     gf_session_is_subscribed_ping(conn, command) ? gf_pubsub_ping : command->run);
+                     gf_session_is_subscribed_ping(conn, command) ? gf_subscriber_mode_ping
+                                                                  : command->run);
 }
 
 static void keep(const struct admission *a)
@@ -383,9 +382,9 @@ static void keep(const struct admission *a)
 }
 
 /* PUBLISH needs its connection only within a transaction; otherwise many may be under way. */
-static bool is_publish(const struct gf_command *command)
+static bool is_publish(const struct gf_worker *worker, const struct gf_command *command)
 {
-    return command->run == gf_publish_run;
+    return command->run == worker->request_hooks->publish_run;
 }
 
 static bool publish(const struct admission *a, const struct gf_ahead *ahead)
@@ -395,7 +394,7 @@ static bool publish(const struct admission *a, const struct gf_ahead *ahead)
 
     if (alone)
         gf_timing_begin(a->worker, &span);
-    if (!gf_publish_dispatch(a->conn, ahead, a->words))
+    if (!a->worker->request_hooks->publish(a->conn, ahead, a->words))
         return false;
     if (alone)
         book(a, gf_timing_measure(a->worker, &span));
@@ -408,7 +407,7 @@ static bool publish(const struct admission *a, const struct gf_ahead *ahead)
 /* It runs here, when all before it have been answered. */
 static bool must_drain(const struct gf_conn *conn, const struct gf_command *command)
 {
-    if (!command || is_publish(command))
+    if (!command || is_publish(conn->worker, command))
         return false;
     return (command->flags & GF_HOME) != 0 || gf_session_is_subscribed_ping(conn, command);
 }
@@ -456,7 +455,7 @@ bool gf_session_run(struct gf_conn *conn, const struct gf_ahead *ahead,
     if (conn->attention & GF_ATTENTION_REPLY)
         reply_mode_begin(conn);
     if (conn->tracking)
-        gf_tracking_begin(conn);
+        gf_readers_begin(conn);
     if (conn->requests_count > 0) {
         /* A refusal must not overtake what is outstanding. */
         parked = gf_dispatch_park(conn, &parked_reply);
@@ -481,10 +480,10 @@ bool gf_session_run(struct gf_conn *conn, const struct gf_ahead *ahead,
             keep(&a);
         else if (GF_UNLIKELY(conn->transaction != NULL) && gf_transaction_is_exec(a.command))
             ran = gf_transaction_exec(conn, a.command, words[0]);
-        else if (is_publish(a.command))
+        else if (is_publish(worker, a.command))
             ran = publish(&a, &admitted);
         else if (gf_session_is_subscribed_ping(conn, a.command))
-            run_with_session(conn, &a, gf_pubsub_ping);
+            run_with_session(conn, &a, gf_subscriber_mode_ping);
         else if (a.command->flags & GF_HOME)
             run_with_session(conn, &a, a.command->run);
         else if ((ran = gf_dispatch_route(conn, &admitted, words)))
@@ -496,6 +495,6 @@ bool gf_session_run(struct gf_conn *conn, const struct gf_ahead *ahead,
     if (ran && (conn->attention & GF_ATTENTION_REPLY))
         reply_mode_end(conn);
     if (conn->tracking)
-        gf_tracking_end(conn, ahead->command, ran);
+        gf_readers_end(conn, ahead->command, ran);
     return ran;
 }

@@ -13,8 +13,7 @@
 #include "shards/figures/stats.h"
 #include "shards/figures/timing.h"
 #include "shards/map/outbox.h"
-#include "shards/messages/monitor.h"
-#include "shards/messages/tracking.h"
+#include "shards/requests/readers.h"
 #include "shards/requests/dispatch.h"
 #include "shards/requests/multi.h"
 #include "shards/requests/plan.h"
@@ -160,7 +159,7 @@ static void show(struct gf_conn *conn, const struct gf_command *command,
 {
     if ((conn->worker->attention & GF_ATTENTION_MONITOR) && gf_conn_is_open(conn) &&
         !(command->flags & (GF_ADMIN | GF_NO_MONITOR)))
-        gf_monitor_feed(conn, words, count);
+        conn->worker->request_hooks->monitor(conn, words, count);
 }
 
 /* Where its commands write down what they change; NULL: the log. Of what runs in slices, the log is
@@ -245,7 +244,7 @@ static void conn_returned(struct gf_request *request)
     conn->reply.chain = &conn->out;
     transaction->db = conn->session.db;
     transaction->resp = conn->session.resp;
-    request->tracks = gf_tracking_return(conn);
+    request->tracks = gf_readers_end_queued(conn);
 }
 
 /* A command that runs with its connection, here at home. Returns false when it asks other cores:
@@ -259,7 +258,7 @@ static bool run_with_conn(struct gf_request *request, const struct gf_queued *qu
     GF_ASSERT(conn->held);
     conn->held = false;
     conn->reply.chain = &request->reply;
-    gf_tracking_lend(conn, request->tracks);
+    gf_readers_begin_queued(conn, request->tracks);
     gf_session_run_queued(conn, queued->command, queued->words, queued->words_count);
     if (conn->held) {
         conn->executing = request;

@@ -1,5 +1,5 @@
 /* A planted fault: CLIENT LIST and KILL do not wait for connections that are between two cores. In
- * the place of shards/commands/fanout_command.c, and of shards/requests/handover.c: connections
+ * the place of shards/requests/fanout_command.c, and of shards/requests/handover.c: connections
  * move sooner, so that many do. */
 #include "shards/requests/handover.h"
 #undef GF_HANDOVER_AFTER
@@ -7,7 +7,7 @@
 #include "shards/requests/handover.c"
 
 #define gf_fanout_command_create ask_create_honest
-#include "shards/commands/fanout_command.c"
+#include "shards/requests/fanout_command.c"
 #undef gf_fanout_command_create
 
 struct gf_fanout_command *gf_fanout_command_create(struct gf_exec *x,

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "core/random.h"
-#include "shards/messages/name_table.h"
+#include "shards/map/name_table.h"
 
 #define THINGS 2000
 

@@ -1,5 +1,5 @@
 /* Linear hashing over intrusive chains. */
-#include "shards/messages/name_table.h"
+#include "shards/map/name_table.h"
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* Asking every core on behalf of a connection. */
-#include "shards/commands/fanout_command.h"
+#include "shards/requests/fanout_command.h"
 
 #include "core/alloc.h"
 #include "core/assert.h"

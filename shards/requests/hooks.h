@@ -1,0 +1,27 @@
+/* What requests need from messages/, the room above. worker.c fills in the table.
+ *
+ * No hook is called on the hot path.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct gf_ahead;
+struct gf_buf;
+struct gf_bytes;
+struct gf_conn;
+struct gf_exec;
+struct gf_worker;
+
+struct gf_request_hooks {
+    /* Shows a command to the monitors. Called only while there are some. */
+    void (*monitor)(struct gf_conn *conn, const struct gf_bytes *words, uint32_t words_count);
+    /* The `run` of PUBLISH and SPUBLISH, by which their rows are recognised. */
+    void (*publish_run)(struct gf_exec *x);
+    /* Starts one of them outside a transaction. false: the request must be tried again later. */
+    bool (*publish)(struct gf_conn *conn, const struct gf_ahead *ahead,
+                    const struct gf_bytes *words);
+    /* Invalidates the keys that a part of a split command has changed, and frees `changed`. */
+    void (*broadcast)(struct gf_worker *worker, struct gf_buf *changed, uint64_t writer);
+};

@@ -1,0 +1,80 @@
+/* The clients that have read a key and may have cached it (CLIENT TRACKING).
+ *
+ * This is the half of client-side caching that runs with a command. It decides whether the reads of
+ * the command count, and records the client at the partition of each key. The other half sends the
+ * invalidations: messages/tracking.h.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/bytes.h"
+#include "core/list.h"
+#include "shards/map/key_table.h"
+#include "shards/map/name_table.h"
+
+struct gf_command;
+struct gf_conn;
+struct gf_partition;
+struct gf_run;
+struct gf_worker;
+
+/* Who read a key: a connection and its core. */
+struct gf_reader {
+    uint64_t client;
+    uint16_t core;
+};
+
+/* A key of a partition that somebody may have a copy of; the partition's. As in Redis, the number
+ * of the database does not count: node.db is 0. */
+struct gf_tracked {
+    struct gf_key_node keyed;  /* first */
+    struct gf_reader *readers; /* owned */
+    uint32_t readers_count;
+    uint32_t readers_capacity;
+};
+
+/* How a connection tracks. */
+struct gf_tracking {
+    struct gf_named named; /* first; worker->tracking.clients, by id */
+    struct gf_link link;   /* worker->tracking.list                  */
+    struct gf_conn *conn;
+    bool bcast;
+    bool optin;
+    bool optout;
+    bool noloop;
+    bool caching;      /* CLIENT CACHING: of the next command the other way round */
+    bool broken;       /* the connection of `redirect` is gone                    */
+    uint64_t redirect; /* CLIENT ID; 0 = none                                */
+    uint16_t redirect_core;
+    struct gf_bytes *prefixes; /* owned, with their bytes; an empty one: every key */
+    uint32_t prefixes_count;
+};
+
+/* A command over several cores that flushes: which one, and how many cores tell of it. */
+struct gf_tracking_flush {
+    uint64_t command; /* of all cores; 0 = it runs on one */
+    uint32_t cores;
+};
+
+/* gf_readers_begin, gf_readers_end - called around each command of a connection that tracks.
+ * Between them, conn->tracks says whether its reads are recorded. */
+void gf_readers_begin(struct gf_conn *conn);
+void gf_readers_end(struct gf_conn *conn, const struct gf_command *command, bool ran);
+
+/* gf_readers_begin_queued, gf_readers_end_queued - called around a session command that EXEC runs,
+ * which may be CLIENT CACHING or CLIENT TRACKING.
+ *
+ * tracks     whether the transaction's reads were recorded so far
+ * Returns    whether its further reads are recorded
+ */
+void gf_readers_begin_queued(struct gf_conn *conn, bool tracks);
+bool gf_readers_end_queued(struct gf_conn *conn);
+
+/* gf_readers_add - record the client of `run` at every key that the command has read. */
+void gf_readers_add(struct gf_worker *worker, const struct gf_run *run);
+
+/* gf_readers_returned - a lent partition is back. If it has readers, this core starts to listen
+ * for changes of keys. */
+void gf_readers_returned(struct gf_worker *worker, const struct gf_partition *partition);
