@@ -38,23 +38,32 @@ gf_library(shards
   messages/tracking.c
   messages/tracking_conn.c
 
+  requests/admission.c
+  requests/answer.c
   requests/dispatch.c
+  requests/execute.c
   requests/fanout_command.c
   requests/handover.c
   requests/merge.c
   requests/multi.c
+  requests/multi_commit.c
   requests/multi_part.c
+  requests/multi_route.c
   requests/multi_start.c
   requests/partition_task.c
   requests/plan.c
   requests/prefetch.c
   requests/readers.c
   requests/request.c
+  requests/request_pool.c
+  requests/route.c
   requests/scan_relay.c
   requests/session.c
   requests/slice.c
   requests/subscriber_mode.c
   requests/transaction.c
+  requests/transaction_run.c
+  requests/transaction_start.c
   requests/wait_line.c
   requests/wait_run.c
   requests/wait_step.c

@@ -9,7 +9,7 @@
 #include "core/log.h"
 #include "shards/log/compact.h"
 #include "shards/log/compact_room.h"
-#include "shards/requests/dispatch.h"
+#include "shards/requests/execute.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

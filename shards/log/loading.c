@@ -15,7 +15,6 @@
 #include "shards/log/progress.h"
 #include "shards/log/record.h"
 #include "shards/log/replay.h"
-#include "shards/requests/dispatch.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

@@ -3,7 +3,6 @@
 
 #include "modules/keyspace/keyspace.h"
 #include "modules/registry.h"
-#include "shards/requests/dispatch.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

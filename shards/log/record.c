@@ -12,7 +12,7 @@
 #include "shards/log/compact.h"
 #include "shards/log/epoch.h"
 #include "shards/log/joint_commit.h"
-#include "shards/requests/dispatch.h"
+#include "shards/requests/execute.h"
 #include "shards/requests/plan.h"
 #include "shards/server.h"
 #include "shards/worker.h"

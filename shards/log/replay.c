@@ -15,7 +15,6 @@
 #include "shards/log/joint_commit.h"
 #include "shards/log/record.h"
 #include "shards/memory/expiry.h"
-#include "shards/requests/dispatch.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

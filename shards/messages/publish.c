@@ -11,7 +11,6 @@
 #include "shards/requests/fanout_command.h"
 #include "shards/messages/pubsub.h"
 #include "shards/messages/tracking.h"
-#include "shards/requests/dispatch.h"
 #include "shards/requests/request.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"

@@ -5,7 +5,7 @@
 
 #include "protocol/reply.h"
 #include "shards/clients/conn.h"
-#include "shards/requests/dispatch.h"
+#include "shards/requests/answer.h"
 #include "shards/requests/request.h"
 #include "shards/requests/waiters.h"
 
@@ -17,7 +17,7 @@ struct gf_request *gf_push_begin(struct gf_conn *conn, struct gf_reply *ret_repl
         gf_reply_init(ret_reply, &conn->out, conn->session.resp);
         return NULL;
     }
-    request = gf_dispatch_park(conn, ret_reply);
+    request = gf_answer_park(conn, ret_reply);
     request->discard = false; /* CLIENT REPLY is about answers */
     return request;
 }
@@ -26,7 +26,7 @@ void gf_push_end(struct gf_conn *conn, struct gf_request *request, struct gf_rep
 {
     gf_reply_end(reply);
     if (request)
-        gf_dispatch_parked(conn, request);
+        gf_answer_parked(conn, request);
     else
         gf_conn_flush_later(conn);
     gf_waiters_let_pass(conn);

@@ -8,7 +8,6 @@
 #include "core/core.h"
 #include "modules/registry.h"
 #include "shards/messages/pubsub.h"
-#include "shards/requests/dispatch.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

@@ -9,7 +9,6 @@
 #include "shards/messages/pubsub.h"
 #include "shards/messages/push.h"
 #include "shards/messages/tracking.h"
-#include "shards/requests/dispatch.h"
 #include "shards/worker.h"
 
 static const char channel_name[] = "__redis__:invalidate";

@@ -4,7 +4,7 @@
 #include "modules/keyspace/heap.h"
 #include "shards/requests/readers.h"
 #include "shards/map/detached.h"
-#include "shards/requests/dispatch.h"
+#include "shards/requests/execute.h"
 #include "shards/requests/multi.h"
 #include "shards/requests/plan.h"
 #include "shards/requests/request.h"

@@ -1,5 +1,5 @@
-/* A command over several cores, or several that go together, at home. Private to the multis
- * (multi.h): multi_start.c makes it, multi.c does the rest. */
+/* The home core's state of a command over several cores, or of several commands that go together.
+ * Private to multi*.c. */
 #pragma once
 
 #include "shards/log/epoch.h"
@@ -8,7 +8,7 @@
 /* What is under way since it has run. */
 enum gf_keeping {
     GF_KEEPING_NOTHING,
-    GF_KEEPING_SEEN, /* parts without changes wait for the disk to have what was seen there    */
+    GF_KEEPING_SEEN,   /* parts without changes wait for the disk to have what was seen there    */
     GF_KEEPING_STAGED, /* the others write what it has changed, and wait for the disk to have it */
     GF_KEEPING_LOCKS,  /* what is still locked is given back                                     */
 };
@@ -46,7 +46,28 @@ struct gf_multi {
     void *block;                 /* of `parts`, if they were made of several; owned        */
 };
 
-/* gf_multi_lock_next - the next core, or the first. */
+/* gf_multi_create - a multi whose first member is `request`. */
+struct gf_multi *gf_multi_create(struct gf_worker *worker, struct gf_request *request,
+                                 struct gf_plan *plan);
+void gf_multi_free(struct gf_multi *multi);
+
+/* gf_multi_add - fill in `member`, which the caller has zeroed and linked behind the last one. */
+void gf_multi_add(struct gf_worker *worker, struct gf_multi *multi, struct gf_member *member,
+                  struct gf_request *request, struct gf_plan *plan);
+
+/* gf_multi_go - all members are there: begin to lock. */
+void gf_multi_go(struct gf_worker *worker, struct gf_multi *multi);
+
+/* gf_multi_lock_next - lock the first core that is not locked yet. */
 void gf_multi_lock_next(struct gf_worker *worker, struct gf_multi *multi);
 
-void gf_multi_free(struct gf_multi *multi);
+/* gf_part_send - have the part's core do `step`. gf_part_home follows, maybe at once. */
+void gf_part_send(struct gf_worker *worker, struct gf_part *part, enum gf_part_step step);
+
+/* gf_multi_keep - everything has run and is still locked: begin to write the logs.
+ * gf_multi_keep_next - all parts are back: go on to the next step of enum gf_keeping. */
+void gf_multi_keep(struct gf_worker *worker, struct gf_multi *multi);
+void gf_multi_keep_next(struct gf_worker *worker, struct gf_multi *multi);
+
+/* gf_multi_end - everything is unlocked: free the multi, and answer if that is still to do. */
+void gf_multi_end(struct gf_worker *worker, struct gf_multi *multi);

@@ -8,7 +8,7 @@
 #include "core/core.h"
 #include "modules/registry.h"
 #include "shards/clients/conn.h"
-#include "shards/requests/dispatch.h"
+#include "shards/requests/execute.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

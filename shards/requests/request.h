@@ -158,9 +158,6 @@ struct gf_request *gf_request_acquire(struct gf_worker *worker, struct gf_conn *
 /* gf_request_acquire_for - the same without a connection: it runs here, for any client. */
 struct gf_request *gf_request_acquire_for(struct gf_worker *worker, const struct gf_caller *caller);
 
-/* gf_words_copy - the words and their bytes in one block of gf_alloc(GF_MEMORY_BUFFERS). */
-struct gf_bytes *gf_words_copy(const struct gf_bytes *words, uint32_t count);
-
 /* gf_request_set_words - copy the words (views into a receive buffer) into the request. */
 void gf_request_set_words(struct gf_request *request, const struct gf_bytes *words, uint32_t count);
 

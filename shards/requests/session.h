@@ -31,7 +31,7 @@ static inline struct gf_session_exec *gf_session_of(struct gf_exec *x)
 }
 
 /* gf_session_run - a request that is not on the hot path: broken, unknown, of a connection or
- * server in an unusual state, or GF_HOME. Runs it, refuses it, or hands it to gf_dispatch_route.
+ * server in an unusual state, or GF_HOME. Runs it, refuses it, or hands it to gf_route.
  *
  * Returns    false: not now (the connection is held, or will be); it must come again
  */

@@ -9,7 +9,7 @@
 #include "modules/keyspace/keyspace.h"
 #include "modules/registry.h"
 #include "shards/figures/timing.h"
-#include "shards/requests/dispatch.h"
+#include "shards/requests/execute.h"
 #include "shards/requests/multi.h"
 #include "shards/requests/plan.h"
 #include "shards/requests/request.h"

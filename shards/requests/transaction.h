@@ -83,6 +83,11 @@ void gf_transaction_begin(struct gf_conn *conn);
  * there is none. */
 void gf_transaction_end(struct gf_conn *conn);
 
+/* gf_transaction_detach - take the transaction and the watches away from the connection. The caller
+ * owns the result, and ends it with gf_transaction_free. */
+struct gf_transaction *gf_transaction_detach(struct gf_conn *conn);
+void gf_transaction_free(struct gf_worker *worker, struct gf_transaction *transaction);
+
 /* gf_transaction_takes - an admitted command of a connection in MULTI is kept for EXEC (others, as
  * EXEC itself, run at once). */
 bool gf_transaction_takes(const struct gf_conn *conn, const struct gf_command *command);

@@ -7,6 +7,7 @@
 #include "core/assert.h"
 #include "modules/keyspace/keyspace.h"
 #include "shards/server.h"
+#include "shards/requests/words.h"
 #include "shards/worker.h"
 
 static bool key_is_source(const struct gf_command *command, uint32_t index)

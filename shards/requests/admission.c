@@ -1,0 +1,242 @@
+/* Admission as a list of small checks. The first check that objects decides. */
+#include "shards/requests/admission.h"
+
+#include <string.h>
+
+#include "core/assert.h"
+#include "modules/registry.h"
+#include "shards/clients/auth.h"
+#include "shards/clients/conn_log.h"
+#include "shards/clients/pause.h"
+#include "shards/requests/subscriber_mode.h"
+#include "shards/requests/transaction.h"
+#include "shards/worker.h"
+
+static enum gf_admission_verdict check_known(struct gf_admission *a)
+{
+    if (a->command)
+        return GF_ADMIT_GO;
+    if (a->container) {
+        char name[64];
+        const struct gf_registry *registry = a->worker->plugins->registry;
+        uint32_t id = gf_registry_row_id(registry, a->container);
+
+        /* Redis says the container's name in upper case here. */
+        size_t size = gf_registry_row_name(registry, id, name);
+
+        for (size_t i = 0; i < size; i++)
+            name[i] = (char)(name[i] >= 'a' && name[i] <= 'z' ? name[i] - 32 : name[i]);
+        gf_reply_error_format(a->reply, GF_MSG_UNKNOWN_SUBCOMMAND, a->words[1],
+                              (struct gf_bytes){.data = name, .size = size});
+    } else if (gf_bytes_is(a->words[0], "POST") || gf_bytes_is(a->words[0], "Host:")) {
+        /* A browser was made to send an HTTP request here; its body may hold commands. */
+        gf_conn_cut_off(a->conn, GF_INCIDENT_CUT_OFF, "it sent an HTTP request");
+        return GF_ADMIT_LATER;
+    } else {
+        gf_reply_error_unknown(a->reply, a->words, a->words_count);
+    }
+    return GF_ADMIT_REFUSE;
+}
+
+static enum gf_admission_verdict check_arity(struct gf_admission *a)
+{
+    char name[64];
+    const struct gf_registry *registry = a->worker->plugins->registry;
+    size_t size;
+
+    if (gf_command_arity_ok(a->command, a->words_count))
+        return GF_ADMIT_GO;
+    size = gf_registry_row_name(registry, gf_registry_row_id(registry, a->command), name);
+    gf_reply_error_format(a->reply, GF_MSG_WRONG_ARITY,
+                          (struct gf_bytes){.data = name, .size = size}, GF_BYTES(""));
+    return GF_ADMIT_REFUSE;
+}
+
+static enum gf_admission_verdict check_authenticated(struct gf_admission *a)
+{
+    if (a->conn->session.authenticated || (a->command->flags & GF_NO_AUTH))
+        return GF_ADMIT_GO;
+    gf_reply_error(a->reply, GF_MSG_NOAUTH);
+    return GF_ADMIT_REFUSE;
+}
+
+/* DEBUG is for who was given it: its subcommands can stop the server. Others do not learn what it
+ * can do: this comes before the look at the subcommand. */
+static enum gf_admission_verdict check_debug(struct gf_admission *a)
+{
+    if (a->words_count < 2 || !gf_bytes_is(a->words[0], "DEBUG") ||
+        gf_auth_allows(a->conn, a->conn->worker->settings.enable_debug_command))
+        return GF_ADMIT_GO;
+    gf_reply_error(a->reply, GF_MSG_DEBUG_NOT_ALLOWED);
+    return GF_ADMIT_REFUSE;
+}
+
+/* Some clients take whoever answers CLUSTER NODES for a cluster, and use one database only. */
+static enum gf_admission_verdict check_cluster(struct gf_admission *a)
+{
+    const char *group = a->command->group; /* a module's command may have none */
+
+    if (GF_LIKELY(a->worker->settings.cluster_enabled) || !group || strcmp(group, "cluster") != 0)
+        return GF_ADMIT_GO;
+    gf_reply_error(a->reply, GF_MSG_CLUSTER_OFF);
+    return GF_ADMIT_REFUSE;
+}
+
+/* A subscriber's answers and messages look alike in RESP2: it may do little else. */
+static enum gf_admission_verdict check_subscribed(struct gf_admission *a)
+{
+    const struct gf_registry *registry = a->worker->plugins->registry;
+    char name[64];
+    size_t size;
+
+    if (!(a->conn->attention & GF_ATTENTION_SUBSCRIBED) || !gf_subscriber_mode_is_on(a->conn) ||
+        gf_subscriber_mode_allows(a->command))
+        return GF_ADMIT_GO;
+    size = gf_registry_row_name(registry, gf_registry_row_id(registry, a->command), name);
+    gf_reply_error_format(a->reply, GF_MSG_SUBSCRIBER_ONLY,
+                          (struct gf_bytes){.data = name, .size = size}, GF_BYTES(""));
+    return GF_ADMIT_REFUSE;
+}
+
+/* What is kept is not all here yet. A transaction may be about any keys when it runs. */
+static enum gf_admission_verdict check_loading(struct gf_admission *a)
+{
+    if (!(a->worker->attention & GF_ATTENTION_LOADING))
+        return GF_ADMIT_GO;
+    if (!gf_loading_is_on(a->worker)) {
+        a->worker->attention &= ~(uint32_t)GF_ATTENTION_LOADING;
+        return GF_ADMIT_GO;
+    }
+    if ((a->command->flags & GF_LOADING_OK) ||
+        (!a->conn->transaction && gf_loading_admits(a->worker, a->command, a->words)))
+        return GF_ADMIT_GO;
+    gf_reply_error(a->reply, GF_MSG_LOADING);
+    return GF_ADMIT_REFUSE;
+}
+
+/* What it may do: an EXEC, what is kept for it. */
+static uint32_t flags_of(const struct gf_admission *a)
+{
+    if (a->conn->transaction && gf_transaction_is_exec(a->command))
+        return a->command->flags | a->conn->transaction->flags;
+    return a->command->flags;
+}
+
+/* CLIENT PAUSE: the request waits; what pauses and what does not is pause.h's. */
+static enum gf_admission_verdict check_paused(struct gf_admission *a)
+{
+    if (!(a->worker->attention & GF_ATTENTION_PAUSE))
+        return GF_ADMIT_GO;
+    if (!gf_pause_applies(a->worker, a->command, flags_of(a)))
+        return GF_ADMIT_GO;
+    gf_pause_hold(a->conn);
+    return GF_ADMIT_LATER;
+}
+
+/* Far over maxmemory: a write is tried again after the background has evicted some more. */
+static enum gf_admission_verdict check_memory(struct gf_admission *a)
+{
+    bool waits = (a->worker->attention & GF_ATTENTION_MEMORY) && (a->command->flags & GF_GROWS) &&
+                 gf_maxmemory_delays(a->worker, a->conn->requests_count > 0);
+
+    return waits ? GF_ADMIT_LATER : GF_ADMIT_GO;
+}
+
+/* The log must have room for what a write changes. */
+static enum gf_admission_verdict check_disk(struct gf_admission *a)
+{
+    if (!(a->worker->attention & GF_ATTENTION_DISK))
+        return GF_ADMIT_GO;
+    switch (gf_durable_admits(a->worker, flags_of(a))) {
+    case GF_DURABLE_GO:
+        return GF_ADMIT_GO;
+    case GF_DURABLE_LATER:
+        return GF_ADMIT_LATER;
+    case GF_DURABLE_FULL:
+        break;
+    }
+    gf_reply_error(a->reply, GF_MSG_DISK_FULL);
+    return GF_ADMIT_REFUSE;
+}
+
+/* A monitor only watches: it may not use keys. */
+static enum gf_admission_verdict check_monitoring(struct gf_admission *a)
+{
+    if (!(a->conn->attention & GF_ATTENTION_MONITORING) ||
+        !(a->command->flags & (GF_READ | GF_WRITE)))
+        return GF_ADMIT_GO;
+    gf_reply_error(a->reply, GF_MSG_MONITOR_KEYS);
+    return GF_ADMIT_REFUSE;
+}
+
+/* What is kept for EXEC may not be as much as the client likes; and some commands may not. */
+static enum gf_admission_verdict check_transaction(struct gf_admission *a)
+{
+    size_t size = 0;
+
+    if (!a->conn->transaction)
+        return GF_ADMIT_GO;
+    if (a->command->flags & GF_NO_MULTI) {
+        gf_reply_error(a->reply, GF_MSG_NOT_IN_MULTI);
+        return GF_ADMIT_REFUSE;
+    }
+    if (gf_transaction_ends(a->command))
+        return GF_ADMIT_GO;
+    for (uint32_t i = 0; i < a->words_count; i++)
+        size += a->words[i].size;
+    if (gf_worker_has_room_to_queue(a->worker, size))
+        return GF_ADMIT_GO;
+    gf_reply_error(a->reply, GF_MSG_OOM);
+    return GF_ADMIT_REFUSE;
+}
+
+static enum gf_admission_verdict checks_run(struct gf_admission *a)
+{
+    static enum gf_admission_verdict (*const checks[])(struct gf_admission *) = {
+        check_debug,   check_known,   check_arity,      check_authenticated,
+        check_cluster, check_loading, check_subscribed, check_transaction,
+        check_disk,    check_paused,  check_memory,     check_monitoring,
+    };
+
+    for (size_t i = 0; i < GF_COUNT(checks); i++) {
+        enum gf_admission_verdict verdict = checks[i](a);
+
+        if (verdict != GF_ADMIT_GO)
+            return verdict;
+    }
+    return GF_ADMIT_GO;
+}
+
+/* What is wrong with an EXEC is said as the reason why there is no transaction. */
+static enum gf_admission_verdict admit_exec(struct gf_admission *a)
+{
+    struct gf_reply *reply = a->reply;
+    struct gf_chain said = {0};
+    struct gf_reply aside;
+    enum gf_admission_verdict verdict;
+
+    gf_reply_init(&aside, &said, reply->resp);
+    a->reply = &aside;
+    verdict = checks_run(a);
+    a->reply = reply;
+    if (verdict == GF_ADMIT_REFUSE) {
+        char text[256];
+        size_t skip;
+
+        gf_chain_seal(&said);
+        skip = memcmp(said.first->data, "-ERR ", 5) == 0 ? 5 : 1;
+        GF_ASSERT(said.first->used > skip + 2 && said.first->used < sizeof(text));
+        memcpy(text, said.first->data + skip, said.first->used - skip - 2);
+        text[said.first->used - skip - 2] = '\0';
+        gf_reply_error_explain(reply, GF_MSG_EXEC_ABORTED_FOR, text, "");
+    }
+    gf_chain_clear(&said);
+    return verdict;
+}
+
+enum gf_admission_verdict gf_admit(struct gf_admission *a)
+{
+    if (GF_UNLIKELY(a->command && gf_transaction_is_exec(a->command)))
+        return admit_exec(a);
+    return checks_run(a);
+}

@@ -1,0 +1,19 @@
+/* Answers that are ready while earlier requests of the connection are still outstanding.
+ *
+ * Such an answer is parked: it is written into a request of its own, at the end of conn->requests.
+ */
+#pragma once
+
+#include "protocol/messages.h"
+
+struct gf_conn;
+struct gf_reply;
+struct gf_request;
+
+/* gf_answer_park - begin a parked answer. Write it to `ret_reply`, then pass the returned request
+ * to gf_answer_parked, or drop it with gf_request_release. */
+struct gf_request *gf_answer_park(struct gf_conn *conn, struct gf_reply *ret_reply);
+void gf_answer_parked(struct gf_conn *conn, struct gf_request *request);
+
+/* gf_answer_error - answer with an error and count it. It is parked if necessary. */
+void gf_answer_error(struct gf_conn *conn, enum gf_message_id message);

@@ -1,0 +1,212 @@
+/* Routing a command that has several keys, all keys or a cursor. Neighbours in a pipeline are
+ * gathered here, so that they lock once. See multi.h. */
+#include "core/alloc.h"
+#include "core/assert.h"
+#include "core/core.h"
+#include "modules/registry.h"
+#include "shards/clients/conn.h"
+#include "shards/map/outbox.h"
+#include "shards/requests/answer.h"
+#include "shards/requests/execute.h"
+#include "shards/requests/multi.h"
+#include "shards/requests/multi_state.h"
+#include "shards/requests/plan.h"
+#include "shards/requests/request.h"
+#include "shards/requests/scan_relay.h"
+#include "shards/requests/slice.h"
+#include "shards/worker.h"
+
+/* Of commands that go together: what they lock, they lock for all. With `--durability async` others
+ * run while the disk works, but not with these keys: so they are fewer. MSETs of 10 of 30000 keys,
+ * 50 connections, 16 deep: 48000 a second with 1000 keys, 60000 with 40, and 71000 with 16; with a
+ * million keys 94000, 94000, and 81000. */
+#define MEMBERS_MAX 64
+#define KEYS_MAX 1000
+#define KEYS_MAX_ASYNC 32
+#define SIZE_MAX_TOGETHER (256u << 10) /* bytes, and what is added last: there is a copy of them */
+
+static struct gf_request *request_make(struct gf_conn *conn, const struct gf_ahead *ahead,
+                                       const struct gf_bytes *words)
+{
+    struct gf_request *request = gf_request_acquire(conn->worker, conn);
+
+    request->command = ahead->command;
+    request->db = conn->session.db;
+    request->resp = conn->session.resp;
+    request->owner = conn->worker->core->id;
+    gf_request_keep_words(request, words, ahead->parsed.words_count);
+    gf_list_push_back(&conn->requests, &request->link);
+    conn->requests_count++;
+    return request;
+}
+
+/* It is here, can pause, and has large values before it. (Or it says so itself when it runs.) */
+static bool is_worth_slices(struct gf_conn *conn, const struct gf_ahead *ahead,
+                            const struct gf_bytes *words, struct gf_plan *plan)
+{
+    const struct gf_command *command = ahead->command;
+
+    if (GF_LIKELY((command->flags & (GF_SLICED | GF_POSTPONES)) != GF_SLICED))
+        return false;
+    if (plan->keys_count == 0) /* SORT with BY; what it names is large */
+        return gf_slice_is_worth(conn->worker, command, conn->session.db, words,
+                                 ahead->parsed.words_count);
+    return gf_slice_plan_is_worth(conn->worker, plan, conn->session.db);
+}
+
+/* Returns false: not now. Its way from core to core must not overtake earlier requests. */
+static bool start_blocking(struct gf_conn *conn, const struct gf_ahead *ahead,
+                           const struct gf_bytes *words, const struct gf_plan *plan)
+{
+    uint32_t count = ahead->parsed.words_count;
+    uint32_t *key_words;
+
+    if (plan->cores_count > 1 && conn->requests_count > 0) {
+        gf_conn_drain(conn);
+        return false;
+    }
+    key_words = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*key_words));
+    count = gf_command_keys(ahead->command, words, count, key_words, count);
+    gf_waiters_start(request_make(conn, ahead, words), key_words, count);
+    gf_free(GF_MEMORY_OTHER, key_words);
+    return true;
+}
+
+/* The parts of a split command cannot wait. */
+static bool may_block(const struct gf_command *command, const struct gf_plan *plan)
+{
+    return (command->flags & (GF_BLOCKING | GF_ALL_KEYS | GF_CURSOR)) == GF_BLOCKING &&
+           (plan->cores_count == 1 || command->merge == GF_MERGE_NONE);
+}
+
+/* Everything is on one core: this one, where it may have to wait behind a lock, or another. */
+static bool start_on_one_core(struct gf_conn *conn, const struct gf_ahead *ahead,
+                              const struct gf_bytes *words, struct gf_plan *plan)
+{
+    struct gf_worker *worker = conn->worker;
+    bool trip = (ahead->command->flags & GF_CURSOR) != 0;
+    bool names = gf_command_sees_names(ahead->command);
+    struct gf_request *request;
+
+    if (!trip && plan->core == worker->core->id && gf_plan_is_free(plan, &worker->locks) &&
+        !is_worth_slices(conn, ahead, words, plan)) {
+        struct gf_ahead one = *ahead;
+
+        one.partition = plan->first_partition;
+        one.key_hash = plan->first_hash;
+        one.located = true;
+        gf_execute_here(conn, &one, words);
+        return true;
+    }
+    if (plan->core != worker->core->id && !gf_outbox_room_for_request(worker, plan->core))
+        return false;
+    request = request_make(conn, ahead, words);
+    request->owner = plan->core;
+    request->partition = plan->first_partition;
+    request->key_hash = plan->first_hash;
+    gf_request_set_partitions(request, plan->partitions, gf_plan_hashes(plan),
+                              plan->partitions_count);
+    if (trip) /* it walks on: what follows must not overtake it */
+        gf_scan_relay_begin(conn, request);
+    gf_request_start(worker, request);
+    if (names && conn->requests_count > 0 && !conn->held)
+        gf_conn_hold(conn); /* it has not been answered yet, and may wait: others pass it */
+    return true;
+}
+
+/* Nothing about its client is out of the ordinary, and it can go with others of its kind. */
+static bool is_gathered(const struct gf_conn *conn, const struct gf_command *command)
+{
+    return (conn->worker->attention | conn->attention) == 0 && gf_command_is_sum(command) &&
+           !(command->flags & (GF_HOME | GF_DISABLED));
+}
+
+static void start_on_several(struct gf_conn *conn, const struct gf_ahead *ahead,
+                             const struct gf_bytes *words, struct gf_plan *plan)
+{
+    struct gf_request *request = request_make(conn, ahead, words);
+
+    if (is_gathered(conn, ahead->command)) {
+        conn->gathered = gf_multi_create(conn->worker, request, plan);
+        conn->gathered->size = ahead->parsed.size;
+        return;
+    }
+    gf_conn_hold(conn);
+    gf_multi_start(conn->worker, request, plan);
+}
+
+static bool is_full(const struct gf_worker *worker, const struct gf_multi *multi)
+{
+    bool async = multi->kept && !worker->durable.sync && !gf_epochs_are_on(worker);
+
+    return multi->members_count == MEMBERS_MAX || multi->size >= SIZE_MAX_TOGETHER ||
+           multi->keys_count >= (async ? KEYS_MAX_ASYNC : KEYS_MAX);
+}
+
+bool gf_multi_gather(struct gf_conn *conn, const struct gf_ahead *ahead,
+                     const struct gf_bytes *words)
+{
+    struct gf_worker *worker = conn->worker;
+    const struct gf_command *command = ahead->command;
+    struct gf_multi *multi = conn->gathered;
+    struct gf_plan plan;
+    bool joins;
+
+    if (!command || !is_gathered(conn, command) || is_full(worker, multi) ||
+        conn->requests_count >= GF_CONN_REQUESTS_MAX ||
+        !gf_command_arity_ok(command, ahead->parsed.words_count) ||
+        ((command->flags & GF_GROWS) && !gf_worker_has_room(worker, 0)))
+        return false;
+    gf_plan_init(&plan, worker, command);
+    plan.one_core = gf_conn_sees_one_core(conn);
+    joins = gf_plan_keys(&plan, words, ahead->parsed.words_count);
+    if (joins) {
+        multi->last->next = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*multi->last));
+        gf_multi_add(worker, multi, multi->last->next, request_make(conn, ahead, words), &plan);
+        multi->size += ahead->parsed.size;
+        conn->session.last_command = command;
+    }
+    gf_plan_deinit(&plan);
+    return joins;
+}
+
+void gf_multi_depart(struct gf_conn *conn)
+{
+    struct gf_multi *multi = conn->gathered;
+
+    conn->gathered = NULL;
+    if (!conn->held)
+        gf_conn_hold(conn);
+    gf_multi_go(conn->worker, multi);
+}
+
+bool gf_multi_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
+                       const struct gf_bytes *words)
+{
+    struct gf_worker *worker = conn->worker;
+    struct gf_plan plan;
+    bool started = true;
+
+    /* It may pass who waits for a key: not those of its own connection. */
+    if (conn->requests_count > 0 && gf_command_sees_names(ahead->command)) {
+        gf_conn_drain(conn);
+        return false;
+    }
+    gf_plan_init(&plan, worker, ahead->command);
+    plan.one_core = gf_conn_sees_one_core(conn);
+    if (!gf_plan_keys(&plan, words, ahead->parsed.words_count)) {
+        /* No keys where its row looks for them: the command itself says what is wrong. */
+        gf_execute_here(conn, ahead, words);
+    } else if (may_block(ahead->command, &plan)) {
+        started = start_blocking(conn, ahead, words, &plan);
+    } else if (plan.cores_count == 1) {
+        started = start_on_one_core(conn, ahead, words, &plan);
+    } else if ((ahead->command->flags & GF_GROWS) && !gf_worker_has_room(worker, 0)) {
+        gf_answer_error(conn, GF_MSG_OOM); /* before any part of it ran */
+        gf_worker_stats_of(worker, ahead->command)->rejected++;
+    } else {
+        start_on_several(conn, ahead, words, &plan);
+    }
+    gf_plan_deinit(&plan);
+    return started;
+}

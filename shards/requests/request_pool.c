@@ -1,0 +1,231 @@
+/* The memory of requests: the pool, and each request's words, partitions and reply. */
+#include <string.h>
+
+#include "core/alloc.h"
+#include "core/assert.h"
+#include "core/core.h"
+#include "shards/clients/conn.h"
+#include "shards/requests/request.h"
+#include "shards/requests/scan_relay.h"
+#include "shards/requests/waiter.h"
+#include "shards/requests/words.h"
+#include "shards/worker.h"
+
+/* Requests kept for reuse: a deep pipeline of every connection of a benchmark; more go back to
+ * the allocator. */
+#define REQUESTS_POOL_MAX 8192
+#define REQUESTS_TRIM_MAX 512 /* freed by one call of gf_requests_trim */
+
+#define WORDS_KEPT_MIN 131072u /* bytes of a buffer that is worth more than a copy of its words */
+
+static void reply_start(struct gf_request *request)
+{
+    gf_chain_init_inside(&request->reply, gf_request_reply_chunk(request), GF_REQUEST_REPLY);
+}
+
+/* As a release leaves it. */
+static void request_clear(struct gf_request *request)
+{
+    request->state = GF_REQUEST_IDLE;
+    request->relay = NULL;
+    request->errand = NULL;
+    request->waiter = NULL;
+    request->claim = (struct gf_claim){0};
+    request->link = (struct gf_link){0};
+    request->conn = NULL;
+    request->block = NULL;
+    request->partitions_block = NULL;
+    request->holds = false;
+    request->settle = (struct gf_settle){0};
+    reply_start(request);
+}
+
+static inline struct gf_request *pool_acquire(struct gf_worker *worker)
+{
+    struct gf_link *link = gf_list_pop_front(&worker->requests_free);
+    struct gf_request *request;
+
+    if (link) {
+        request = gf_container(link, struct gf_request, link);
+        worker->requests_free_count--;
+    } else {
+        request = gf_alloc_aligned(GF_MEMORY_OTHER, sizeof(*request), GF_CACHE_LINE);
+        request_clear(request);
+    }
+    worker->requests_live++;
+    request->message = (struct gf_message){.home = worker->core->id, .kind = GF_MESSAGE_REQUEST};
+    request->state = GF_REQUEST_QUEUED;
+    request->duration_ns = 0;
+    request->position = 0;
+    request->answered = false;
+    request->words_count = 0;
+    request->partitions_count = 0;
+    request->hashes = NULL;
+    request->multi = NULL;
+    return request;
+}
+
+struct gf_request *gf_request_acquire(struct gf_worker *worker, struct gf_conn *conn)
+{
+    struct gf_request *request = pool_acquire(worker);
+
+    request->no_touch = conn->session.no_touch;
+    request->hasty = conn->session.hasty;
+    request->tracks = conn->tracks;
+    request->one_core = gf_conn_sees_one_core(conn);
+    request->discard = conn->reply.discard;
+    request->client = conn->session.id;
+    request->conn = conn;
+    return request;
+}
+
+struct gf_request *gf_request_acquire_for(struct gf_worker *worker, const struct gf_caller *caller)
+{
+    struct gf_request *request = pool_acquire(worker);
+
+    request->owner = worker->core->id;
+    request->db = caller->db;
+    request->resp = caller->resp;
+    request->no_touch = caller->no_touch;
+    request->hasty = caller->hasty;
+    request->tracks = caller->tracks;
+    request->one_core = false;
+    request->discard = false;
+    request->client = caller->client;
+    return request;
+}
+
+/* The words end where the buffer does: nothing behind them needs it. */
+static bool words_end(const struct gf_buf *in, const struct gf_bytes *words, uint32_t count)
+{
+    const struct gf_bytes *last = &words[count - 1];
+
+    return in->size >= WORDS_KEPT_MIN && count * sizeof(*words) <= GF_REQUEST_INSIDE &&
+           last->data + last->size + strlen("\r\n") == in->data + in->size;
+}
+
+void gf_request_keep_words(struct gf_request *request, const struct gf_bytes *words, uint32_t count)
+{
+    struct gf_worker *worker = request->conn->worker;
+    struct gf_buf *in = &request->conn->in;
+
+    GF_ASSERT(!worker->keeper);
+    if (!words_end(in, words, count)) {
+        gf_request_set_words(request, words, count);
+        return;
+    }
+    request->words = memcpy(request->inside, words, count * sizeof(*words));
+    request->words_count = count;
+    request->block = in->data;
+    worker->keeper = request;
+}
+
+void gf_request_set_words(struct gf_request *request, const struct gf_bytes *words, uint32_t count)
+{
+    struct gf_bytes *copies = (struct gf_bytes *)(void *)request->inside;
+    size_t size = gf_words_copy_size(words, count);
+
+    if (size > GF_REQUEST_INSIDE) {
+        GF_ASSERT(!request->block);
+        request->block = gf_alloc(GF_MEMORY_BUFFERS, size);
+        copies = request->block;
+    }
+    gf_words_copy_to(words, count, copies);
+    request->words = copies;
+    request->words_count = count;
+}
+
+void gf_request_set_partitions(struct gf_request *request, const uint16_t *partitions,
+                               const uint64_t *hashes, uint32_t count)
+{
+    size_t hashes_size = hashes ? count * sizeof(*hashes) : 0;
+    char *block = gf_alloc(GF_MEMORY_OTHER, hashes_size + count * sizeof(*partitions));
+
+    GF_ASSERT(!request->partitions_block);
+    if (hashes) {
+        memcpy(block, hashes, hashes_size);
+        request->hashes = (uint64_t *)(void *)block;
+    }
+    memcpy(block + hashes_size, partitions, count * sizeof(*partitions));
+    request->partitions_block = block;
+    request->partitions = (uint16_t *)(void *)(block + hashes_size);
+    request->partitions_count = count;
+}
+
+void gf_request_move_reply(struct gf_request *request, struct gf_chain *chain)
+{
+    struct gf_chunk *inside = gf_request_reply_chunk(request);
+    struct gf_chain *reply = &request->reply;
+
+    if (!request->discard) {
+        gf_chain_seal(reply);
+        if (reply->first == inside) {
+            gf_chain_append(chain, (struct gf_bytes){.data = inside->data, .size = inside->used});
+            if (inside->used > 0)
+                gf_chain_consume(reply, inside->used);
+        }
+        if (!gf_chain_empty(reply))
+            gf_chain_splice(chain, reply);
+    }
+    gf_request_drop_reply(request);
+}
+
+void gf_request_drop_reply(struct gf_request *request)
+{
+    gf_chain_clear(&request->reply);
+    reply_start(request);
+}
+
+void gf_request_release(struct gf_worker *worker, struct gf_request *request)
+{
+    GF_ASSERT(request->message.home == worker->core->id);
+    GF_ASSERT(gf_link_is_free(&request->link));
+
+    /* Taken already: it is as it was, and its lines need not be written again. */
+    if (request->reply.cursor != gf_request_reply_chunk(request)->data)
+        gf_request_drop_reply(request);
+    if (GF_UNLIKELY(request->relay != NULL))
+        gf_scan_relay_end(request);
+    if (request->block) {
+        if (GF_UNLIKELY(worker->keeper == request))
+            worker->keeper = NULL; /* the block is still its connection's */
+        else
+            gf_free(GF_MEMORY_BUFFERS, request->block);
+        request->block = NULL;
+    }
+    if (request->partitions_block) {
+        gf_free(GF_MEMORY_OTHER, request->partitions_block);
+        request->partitions_block = NULL;
+    }
+    request->state = GF_REQUEST_IDLE;
+    request->conn = NULL;
+    worker->requests_live--;
+    if (worker->requests_free_count >= REQUESTS_POOL_MAX) {
+        gf_free(GF_MEMORY_OTHER, request);
+        return;
+    }
+    /* Front: the one used last is still in the cache. */
+    gf_list_push_front(&worker->requests_free, &request->link);
+    worker->requests_free_count++;
+}
+
+void gf_requests_trim(struct gf_worker *worker, size_t size)
+{
+    size_t count_max = size / sizeof(struct gf_request);
+
+    for (uint32_t i = 0; i < REQUESTS_TRIM_MAX && worker->requests_free_count > count_max; i++) {
+        struct gf_link *link = gf_list_pop_front(&worker->requests_free);
+
+        worker->requests_free_count--;
+        gf_free(GF_MEMORY_OTHER, gf_container(link, struct gf_request, link));
+    }
+}
+
+void gf_requests_deinit(struct gf_worker *worker)
+{
+    struct gf_link *link;
+
+    GF_ASSERT(worker->requests_live == 0);
+    while ((link = gf_list_pop_front(&worker->requests_free)))
+        gf_free(GF_MEMORY_OTHER, gf_container(link, struct gf_request, link));
+}

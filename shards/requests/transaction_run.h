@@ -1,0 +1,18 @@
+/* Running a transaction as the errand of a request. Private to transaction*.c. */
+#pragma once
+
+#include <stdint.h>
+
+#include "shards/requests/transaction.h"
+
+static inline struct gf_transaction *gf_transaction_of(struct gf_errand *errand)
+{
+    return gf_container(errand, struct gf_transaction, errand);
+}
+
+/* gf_transaction_errand - runs the commands, then counts EXEC and frees the transaction. */
+struct gf_errand gf_transaction_errand(void);
+
+/* gf_transaction_show - show a command to the monitors, if there are any. On the home core. */
+void gf_transaction_show(struct gf_conn *conn, const struct gf_command *command,
+                         const struct gf_bytes *words, uint32_t count);

@@ -1,0 +1,230 @@
+/* The start of EXEC: find what the transaction must lock, and make it one request. */
+#include "core/alloc.h"
+#include "core/core.h"
+#include "modules/registry.h"
+#include "shards/clients/conn.h"
+#include "shards/figures/timing.h"
+#include "shards/map/outbox.h"
+#include "shards/requests/multi.h"
+#include "shards/requests/plan.h"
+#include "shards/requests/request.h"
+#include "shards/requests/session.h"
+#include "shards/requests/transaction.h"
+#include "shards/requests/transaction_run.h"
+#include "shards/requests/watch.h"
+#include "shards/requests/words.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+/* Adds what one command needs to the union: partitions of `plan`, each once. */
+static void union_add(struct gf_plan *all, const struct gf_plan *plan, uint8_t *seen)
+{
+    for (uint32_t i = 0; i < plan->partitions_count; i++)
+        gf_plan_add_once(all, plan->partitions[i], seen);
+}
+
+/* The partitions of all commands and of the watched keys. */
+static void union_find(struct gf_plan *all, const struct gf_transaction *transaction)
+{
+    uint8_t seen[GF_PARTITIONS_MAX / 8] = {0};
+
+    gf_plan_reserve(all, all->worker->server->router.partitions_count);
+    for (uint32_t i = 0; i < transaction->commands_count; i++) {
+        const struct gf_queued *queued = &transaction->commands[i];
+        struct gf_plan plan;
+
+        if (!gf_command_has_keys(queued->command))
+            continue;
+        gf_plan_init(&plan, all->worker, queued->command);
+        plan.one_core = all->one_core;
+        if (gf_plan_keys(&plan, queued->words, queued->words_count))
+            union_add(all, &plan, seen);
+        gf_plan_deinit(&plan);
+    }
+    for (struct gf_link *link = gf_list_peek_front(&transaction->watches); link;
+         link = gf_list_next(&transaction->watches, link))
+        gf_plan_add_once(all, gf_container(link, struct gf_watch, link)->partition, seen);
+}
+
+/* Keys of one command. false: it needs whole partitions. */
+static bool keys_add(struct gf_plan *all, const struct gf_queued *queued)
+{
+    const uint64_t *hashes;
+    struct gf_plan plan;
+    bool has_keys = true;
+
+    gf_plan_init(&plan, all->worker, queued->command);
+    if (gf_plan_keys(&plan, queued->words, queued->words_count)) {
+        hashes = gf_plan_hashes(&plan);
+        for (uint32_t i = 0; hashes && i < plan.keys_count; i++)
+            gf_plan_add_key(all, plan.partitions[i], hashes[i]);
+        has_keys = hashes != NULL;
+    }
+    gf_plan_deinit(&plan);
+    return has_keys;
+}
+
+/* The keys of all commands, and the watched ones. false: keys are not enough. */
+static bool keys_find(struct gf_plan *all, const struct gf_transaction *transaction)
+{
+    const struct gf_list *watches = &transaction->watches;
+    uint32_t count = 0;
+
+    if (transaction->flags & (GF_ALL_KEYS | GF_CURSOR))
+        return false;
+    for (uint32_t i = 0; i < transaction->commands_count; i++)
+        count += transaction->commands[i].words_count;
+    for (struct gf_link *link = gf_list_peek_front(watches); link;
+         link = gf_list_next(watches, link))
+        count++;
+    gf_plan_reserve_keys(all, count);
+    for (uint32_t i = 0; i < transaction->commands_count; i++) {
+        const struct gf_queued *queued = &transaction->commands[i];
+
+        if (gf_command_has_keys(queued->command) && !keys_add(all, queued))
+            return false;
+    }
+    for (struct gf_link *link = gf_list_peek_front(watches); link;
+         link = gf_list_next(watches, link)) {
+        const struct gf_watch *watch = gf_container(link, struct gf_watch, link);
+
+        gf_plan_add_key(all, watch->partition, watch->hash);
+    }
+    return true;
+}
+
+/* What EXEC locks: keys if they are all there is, partitions otherwise. */
+static void transaction_plan(struct gf_conn *conn, const struct gf_command *exec,
+                             struct gf_plan *ret_plan)
+{
+    gf_plan_init(ret_plan, conn->worker, exec);
+    ret_plan->one_core = gf_conn_sees_one_core(conn);
+    if (keys_find(ret_plan, conn->transaction))
+        return;
+    gf_plan_deinit(ret_plan);
+    gf_plan_init(ret_plan, conn->worker, exec);
+    ret_plan->one_core = gf_conn_sees_one_core(conn);
+    union_find(ret_plan, conn->transaction);
+}
+
+static struct gf_request *request_make(struct gf_conn *conn, const struct gf_command *exec,
+                                       struct gf_transaction *transaction)
+{
+    struct gf_request *request = gf_request_acquire(conn->worker, conn);
+    struct gf_bytes word = GF_BYTES("EXEC");
+
+    request->command = exec;
+    request->db = conn->session.db;
+    request->resp = conn->session.resp;
+    request->owner = conn->worker->core->id;
+    request->errand = &transaction->errand;
+    gf_request_set_words(request, &word, 1);
+    gf_list_push_back(&conn->requests, &request->link);
+    conn->requests_count++;
+    transaction->errand = gf_transaction_errand();
+    transaction->conn = conn;
+    transaction->exec = exec;
+    transaction->db = request->db;
+    transaction->resp = request->resp;
+    gf_conn_pin(conn);
+    return request;
+}
+
+/* Everything on one core, or nowhere: as one request. */
+static void start_on_one_core(struct gf_conn *conn, struct gf_request *request,
+                              struct gf_plan *plan)
+{
+    struct gf_worker *worker = conn->worker;
+    bool with_conn = gf_transaction_of(request->errand)->flags & GF_HOME;
+
+    if (plan->partitions_count > 0) {
+        request->owner = plan->core;
+        gf_request_set_partitions(request, plan->partitions, gf_plan_hashes(plan),
+                                  plan->partitions_count);
+    }
+    if (with_conn)
+        gf_conn_hold(conn);
+    gf_request_start(worker, request);
+    if (conn->requests_count > 0 && !conn->held)
+        gf_conn_hold(conn);
+}
+
+static void start_on_several(struct gf_conn *conn, struct gf_request *request, struct gf_plan *plan)
+{
+    struct gf_transaction *transaction = gf_transaction_of(request->errand);
+    uint32_t count = conn->worker->server->router.partitions_count;
+
+    if (transaction->flags & GF_ALL_KEYS) {
+        transaction->all = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*transaction->all));
+        for (uint32_t i = 0; i < count; i++)
+            transaction->all[i] = (uint16_t)i;
+    }
+    gf_conn_hold(conn);
+    gf_multi_start(conn->worker, request, plan);
+}
+
+static void answer_error(struct gf_conn *conn, const struct gf_command *exec,
+                         enum gf_message_id message)
+{
+    if (message == GF_MSG_EXEC_ABORTED_FOR)
+        gf_reply_error_explain(&conn->reply, message,
+                               "OOM command not allowed when used memory > 'maxmemory'.", "");
+    else
+        gf_reply_error(&conn->reply, message);
+    gf_session_end_reply(conn, exec);
+    gf_timing_book(conn->worker, exec, 0);
+    gf_transaction_show(conn, exec, conn->transaction->exec_word, 1);
+    gf_transaction_end(conn);
+}
+
+/* Wherever its keys are: it needs the connection, or is shown to monitors. */
+static bool runs_at_home(const struct gf_conn *conn, const struct gf_transaction *transaction)
+{
+    return (transaction->flags & GF_HOME) || (conn->worker->attention & GF_ATTENTION_MONITOR);
+}
+
+static void exec_start(struct gf_conn *conn, const struct gf_command *exec, struct gf_plan *plan)
+{
+    bool at_home = runs_at_home(conn, conn->transaction);
+    struct gf_transaction *transaction = gf_transaction_detach(conn);
+    struct gf_request *request = request_make(conn, exec, transaction);
+
+    if (plan->partitions_count > 0) {
+        request->partition = plan->partitions[0];
+        plan->first_partition = plan->partitions[0];
+    }
+    if (plan->partitions_count > 0 && (plan->cores_count > 1 || at_home))
+        start_on_several(conn, request, plan);
+    else
+        start_on_one_core(conn, request, plan);
+}
+
+bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec, struct gf_bytes word)
+{
+    struct gf_worker *worker = conn->worker;
+    struct gf_transaction *transaction = conn->transaction;
+    bool started = true;
+    struct gf_plan plan;
+    struct gf_link *link;
+
+    if (!transaction->exec_word)
+        transaction->exec_word = gf_words_copy(&word, 1);
+    if (transaction->broken) {
+        answer_error(conn, exec, GF_MSG_EXEC_ABORTED);
+        return true;
+    }
+    if ((transaction->flags & GF_GROWS) && !gf_worker_has_room(worker, transaction->size)) {
+        answer_error(conn, exec, GF_MSG_EXEC_ABORTED_FOR);
+        return true;
+    }
+    while ((link = gf_list_pop_front(&conn->watches)))
+        gf_list_push_back(&transaction->watches, link);
+    transaction_plan(conn, exec, &plan);
+    if (plan.cores_count == 1 && !runs_at_home(conn, transaction) &&
+        plan.core != worker->core->id && !gf_outbox_room_for_request(worker, plan.core))
+        started = false;
+    else
+        exec_start(conn, exec, &plan);
+    gf_plan_deinit(&plan);
+    return started;
+}
