@@ -30,7 +30,7 @@ static uint32_t string_dump(const struct gf_object *object, struct gf_chain *cha
 
 static uint32_t list_dump(struct gf_object *object, struct gf_rdb_collection *out)
 {
-    struct gf_list list;
+    struct gf_list_value list;
     struct gf_element element;
 
     gf_list_open((struct gf_place){0}, object, &list);

@@ -20,7 +20,7 @@ struct build {
     struct gf_place place; /* in that keyspace */
     bool has_expired_fields;
     union {
-        struct gf_list list;
+        struct gf_list_value list;
         struct gf_set set;
         struct gf_zset zset;
         struct gf_hash hash;

@@ -110,7 +110,7 @@ static void answer(struct gf_exec *x, const struct sort *sort)
     }
 }
 
-static bool push(struct gf_exec *x, struct gf_list *list, struct gf_bytes text)
+static bool push(struct gf_exec *x, struct gf_list_value *list, struct gf_bytes text)
 {
     gf_list_grows(x, list, text.size, 1);
     return gf_list_push(list, text, false);
@@ -118,7 +118,7 @@ static bool push(struct gf_exec *x, struct gf_list *list, struct gf_bytes text)
 
 /* Pushes what is answered for one element; false when there is no memory. */
 static bool push_gets(struct gf_exec *x, const struct sort *sort, struct gf_bytes element,
-                      struct gf_list *list)
+                      struct gf_list_value *list)
 {
     struct gf_sort_value value;
 
@@ -130,7 +130,7 @@ static bool push_gets(struct gf_exec *x, const struct sort *sort, struct gf_byte
     return true;
 }
 
-static bool push_all(struct gf_exec *x, const struct sort *sort, struct gf_list *list)
+static bool push_all(struct gf_exec *x, const struct sort *sort, struct gf_list_value *list)
 {
     for (uint64_t i = sort->first; i < sort->first + sort->count; i++) {
         struct gf_bytes element = gf_sort_text(&sort->items, i);
@@ -156,7 +156,7 @@ static void store_nothing(struct gf_exec *x, const struct gf_place *place)
 
 static void store(struct gf_exec *x, const struct sort *sort)
 {
-    struct gf_list list = {.place = gf_place_of(x, x->db, sort->to)};
+    struct gf_list_value list = {.place = gf_place_of(x, x->db, sort->to)};
 
     if (sort->count == 0) {
         store_nothing(x, &list.place);
@@ -220,8 +220,7 @@ static enum gf_sort_result load_and_sort(struct gf_exec *x, struct sort *sort,
     if (!gf_sort_items_load(x, object, &sort->order, &sort->items, &sort->first, &sort->count) ||
         !gf_sort_value_room(&sort->items, longest_pattern(sort)))
         return GF_SORT_NO_MEMORY;
-    return sort->order.unsorted ? GF_SORT_OK
-                                : gf_sort_items_sort(x, &sort->items, &sort->order);
+    return sort->order.unsorted ? GF_SORT_OK : gf_sort_items_sort(x, &sort->items, &sort->order);
 }
 
 static void run(struct gf_exec *x, struct sort *sort, bool may_store)
@@ -307,10 +306,10 @@ static bool sort_finds_more(const struct gf_bytes *words, uint32_t count)
 
 static const struct gf_key_spec sort_key_specs[] = {
     {.flags = GF_KEY_RO | GF_KEY_ACCESS, .begin_index = 1, .step = 1},
-    {.flags = GF_KEY_RO | GF_KEY_ACCESS, .unknown = true,
+    {.flags = GF_KEY_RO | GF_KEY_ACCESS,
+     .unknown = true,
      .notes = "BY and GET: which keys they name depends on the elements of the key"},
-    {.flags = GF_KEY_OW | GF_KEY_UPDATE, .unknown = true,
-     .notes = "STORE: it may stand anywhere"},
+    {.flags = GF_KEY_OW | GF_KEY_UPDATE, .unknown = true, .notes = "STORE: it may stand anywhere"},
 };
 
 /* clang-format off */

@@ -119,7 +119,7 @@ struct collection {
     struct gf_object *object; /* or NULL: nothing, as a set */
     enum gf_type_id type;
     uint64_t count;
-    struct gf_list list; /* of a list */
+    struct gf_list_value list; /* of a list */
 };
 
 /* Elements of one run from the first-th on. */
@@ -137,7 +137,7 @@ static bool load_run(const struct gf_run *run, uint64_t first, uint64_t count,
     return true;
 }
 
-static bool load_list(const struct gf_list *list, uint64_t first, uint64_t count,
+static bool load_list(const struct gf_list_value *list, uint64_t first, uint64_t count,
                       struct gf_sort_items *items)
 {
     for (uint32_t number = 0; count > 0 && number < gf_list_runs(list); number++) {

@@ -115,7 +115,7 @@ static void list_save(const struct gf_object *object, struct gf_saver *saver)
 }
 
 /* loaded_small - the value of a small list: its bytes in a block of their own. */
-static bool loaded_small(const struct gf_list *list, struct gf_value *ret_value)
+static bool loaded_small(const struct gf_list_value *list, struct gf_value *ret_value)
 {
     size_t size = GF_LIST_HEADER_SIZE + list->run.end;
     char *block = gf_alloc_try(GF_MEMORY_DATA, size);
@@ -134,7 +134,7 @@ static bool loaded_small(const struct gf_list *list, struct gf_value *ret_value)
 
 static bool list_load(struct gf_loader *loader, struct gf_value *ret_value)
 {
-    struct gf_list list = {.quick = false};
+    struct gf_list_value list = {.quick = false};
     uint64_t encoding = gf_load_u64(loader);
     uint64_t count = gf_load_count(loader, 1);
     bool fits = encoding <= GF_LIST_QUICKLIST && count > 0;

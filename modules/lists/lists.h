@@ -36,7 +36,7 @@ enum gf_list_encoding {
 };
 
 /* A list that a command works on. Small ones are changed in `scratch` and stored at the end. */
-struct gf_list {
+struct gf_list_value {
     struct gf_place place;
     struct gf_object *object; /* NULL: there is none (yet) */
     struct gf_deque *deque;   /* NULL: the list is small */
@@ -51,24 +51,24 @@ struct gf_list {
  * ret_list   object NULL and empty when there is none
  * Returns    false when the key holds another type: the error is answered then
  */
-bool gf_list_find(struct gf_exec *x, struct gf_place place, struct gf_list *ret_list);
+bool gf_list_find(struct gf_exec *x, struct gf_place place, struct gf_list_value *ret_list);
 /* gf_list_find_next - the same of the next word. */
-bool gf_list_find_next(struct gf_exec *x, struct gf_list *ret_list);
+bool gf_list_find_next(struct gf_exec *x, struct gf_list_value *ret_list);
 
 /* gf_list_open - the same of an object that is known to be a list, or NULL. */
-void gf_list_open(struct gf_place place, struct gf_object *object, struct gf_list *ret_list);
+void gf_list_open(struct gf_place place, struct gf_object *object, struct gf_list_value *ret_list);
 
-static inline uint64_t gf_list_count(const struct gf_list *list)
+static inline uint64_t gf_list_count(const struct gf_list_value *list)
 {
     return list->deque != NULL ? list->deque->count : list->run.count;
 }
 
 /* gf_list_runs, gf_list_run - a list as a row of runs, for reading. */
-static inline uint32_t gf_list_runs(const struct gf_list *list)
+static inline uint32_t gf_list_runs(const struct gf_list_value *list)
 {
     return list->deque != NULL ? list->deque->used : 1;
 }
-static inline const struct gf_run *gf_list_run(const struct gf_list *list, uint32_t number)
+static inline const struct gf_run *gf_list_run(const struct gf_list_value *list, uint32_t number)
 {
     return list->deque != NULL ? gf_deque_run(list->deque, number) : &list->run;
 }
@@ -83,27 +83,27 @@ static inline uint32_t gf_list_run_steps(const struct gf_run *run)
  *
  * size       bytes of them, as the client sent them
  */
-void gf_list_grows(struct gf_exec *x, struct gf_list *list, size_t size, uint64_t count);
+void gf_list_grows(struct gf_exec *x, struct gf_list_value *list, size_t size, uint64_t count);
 
 /* gf_list_push - false when there is no memory. */
-bool gf_list_push(struct gf_list *list, struct gf_bytes text, bool front);
+bool gf_list_push(struct gf_list_value *list, struct gf_bytes text, bool front);
 /* gf_list_peek - the first or last element of a list that is not empty. */
-void gf_list_peek(struct gf_list *list, bool front, struct gf_element *ret_element);
+void gf_list_peek(struct gf_list_value *list, bool front, struct gf_element *ret_element);
 /* gf_list_pop - remove the element that gf_list_peek just gave. The element's views may be of no
  * use any more. */
-void gf_list_pop(struct gf_list *list, bool front, struct gf_element *element);
+void gf_list_pop(struct gf_list_value *list, bool front, struct gf_element *element);
 /* gf_list_drop - remove the first (or last) `count`. May pause, but not when nothing is left. */
-void gf_list_drop(struct gf_list *list, uint64_t count, bool front, struct gf_pace *pace);
+void gf_list_drop(struct gf_list_value *list, uint64_t count, bool front, struct gf_pace *pace);
 #define GF_LIST_DROPPED_AT_ONCE 16u /* elements, about, that go as fast as one is read */
-/* gf_list_remove - all of it: the key goes. */
-void gf_list_remove(struct gf_list *list);
+/* gf_list_delete - remove the whole list, with its key. */
+void gf_list_delete(struct gf_list_value *list);
 /* gf_list_insert, gf_list_replace - put an element in front of, or in the place of, number `index`.
  * False when there is no memory; nothing has changed then. */
-bool gf_list_insert(struct gf_list *list, uint64_t index, struct gf_bytes text);
-bool gf_list_replace(struct gf_list *list, uint64_t index, struct gf_bytes text);
+bool gf_list_insert(struct gf_list_value *list, uint64_t index, struct gf_bytes text);
+bool gf_list_replace(struct gf_list_value *list, uint64_t index, struct gf_bytes text);
 /* gf_list_remove_marked, gf_list_settle - see gf_deque_remove_marked, gf_deque_settle. */
-void gf_list_remove_marked(struct gf_list *list, uint32_t number, const uint64_t *marks);
-void gf_list_settle(struct gf_list *list, struct gf_pace *pace);
+void gf_list_remove_marked(struct gf_list_value *list, uint32_t number, const uint64_t *marks);
+void gf_list_settle(struct gf_list_value *list, struct gf_pace *pace);
 
 /* gf_list_store - what was changed is stored under the key; an empty list leaves none.
  *
@@ -111,9 +111,9 @@ void gf_list_settle(struct gf_list *list, struct gf_pace *pace);
  * Returns    false when there is no memory: a list that was not there is forgotten then, others
  *            keep what they had
  */
-bool gf_list_store(struct gf_exec *x, struct gf_list *list, bool shrinks);
+bool gf_list_store(struct gf_exec *x, struct gf_list_value *list, bool shrinks);
 /* gf_list_forget - nothing is stored: frees what a list that was not stored holds. */
-void gf_list_forget(struct gf_list *list);
+void gf_list_forget(struct gf_list_value *list);
 
 /* gf_list_reply - one element as a bulk string. */
 static inline void gf_list_reply(struct gf_reply *reply, const struct gf_element *element)
@@ -139,9 +139,9 @@ static inline bool gf_list_element_is(const struct gf_element *element, const st
 }
 
 /* gf_list_pop_reply - answer so many elements from one end, one by one, and remove them. */
-void gf_list_pop_reply(struct gf_exec *x, struct gf_list *list, uint64_t count, bool front);
+void gf_list_pop_reply(struct gf_exec *x, struct gf_list_value *list, uint64_t count, bool front);
 /* gf_list_popped - store a list that `count` elements were popped from, and tell of it. */
-void gf_list_popped(struct gf_exec *x, struct gf_list *list, uint64_t count, bool front);
+void gf_list_popped(struct gf_exec *x, struct gf_list_value *list, uint64_t count, bool front);
 
 /* gf_list_next_end - the next word as LEFT or RIGHT. */
 bool gf_list_next_end(struct gf_args *args, bool *ret_front);

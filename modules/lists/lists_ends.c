@@ -14,7 +14,7 @@ static size_t words_size(const struct gf_args *args)
 }
 
 /* push_all - the words left, one after the other; none of them when there is no memory. */
-static bool push_all(struct gf_exec *x, struct gf_list *list, bool front)
+static bool push_all(struct gf_exec *x, struct gf_list_value *list, bool front)
 {
     uint64_t before = gf_list_count(list);
 
@@ -37,7 +37,7 @@ static bool push_all(struct gf_exec *x, struct gf_list *list, bool front)
  */
 static void push_run(struct gf_exec *x, bool front, bool make)
 {
-    struct gf_list list;
+    struct gf_list_value list;
 
     if (!gf_list_find_next(x, &list))
         return;
@@ -75,7 +75,7 @@ static void rpushx(struct gf_exec *x)
 
 /* Popping. */
 
-void gf_list_popped(struct gf_exec *x, struct gf_list *list, uint64_t count, bool front)
+void gf_list_popped(struct gf_exec *x, struct gf_list_value *list, uint64_t count, bool front)
 {
     char text[GF_I64_TEXT_MAX];
     bool empty = gf_list_count(list) == 0;
@@ -90,7 +90,7 @@ void gf_list_popped(struct gf_exec *x, struct gf_list *list, uint64_t count, boo
         gf_exec_event(x, x->db, list->place.key, GF_EVENT_GENERIC, "del");
 }
 
-void gf_list_pop_reply(struct gf_exec *x, struct gf_list *list, uint64_t count, bool front)
+void gf_list_pop_reply(struct gf_exec *x, struct gf_list_value *list, uint64_t count, bool front)
 {
     struct gf_element element;
     uint32_t steps;
@@ -109,7 +109,7 @@ void gf_list_pop_reply(struct gf_exec *x, struct gf_list *list, uint64_t count, 
 /* pop_one - LPOP and RPOP without a count. */
 static void pop_one(struct gf_exec *x, bool front)
 {
-    struct gf_list list;
+    struct gf_list_value list;
 
     if (!gf_list_find_next(x, &list))
         return;
@@ -126,7 +126,7 @@ static void pop_many(struct gf_exec *x, bool front)
 {
     struct gf_place place = gf_place_next(x);
     uint64_t count = (uint64_t)gf_args_next_within(x->args, 0, INT64_MAX, GF_MSG_MUST_BE_POSITIVE);
-    struct gf_list list;
+    struct gf_list_value list;
 
     if (!gf_args_ok(x->args, x->reply) || !gf_list_find(x, place, &list))
         return;
@@ -168,7 +168,7 @@ static void rpop(struct gf_exec *x)
 
 static void llen(struct gf_exec *x)
 {
-    struct gf_list list;
+    struct gf_list_value list;
 
     if (gf_list_find_next(x, &list))
         gf_reply_int(x->reply, (int64_t)gf_list_count(&list));

@@ -27,12 +27,12 @@ static uint64_t count_limit(int64_t setting)
 
 #define LISTPACK_FRAME 7u /* bytes of a listpack without elements */
 
-static uint64_t list_weight(const struct gf_list *list)
+static uint64_t list_weight(const struct gf_list_value *list)
 {
     return LISTPACK_FRAME + (list->deque != NULL ? list->deque->weight : list->run.weight);
 }
 
-void gf_list_grows(struct gf_exec *x, struct gf_list *list, size_t size, uint64_t count)
+void gf_list_grows(struct gf_exec *x, struct gf_list_value *list, size_t size, uint64_t count)
 {
     int64_t setting = x->limits->list_max_listpack_size;
     uint64_t weight;
@@ -47,7 +47,7 @@ void gf_list_grows(struct gf_exec *x, struct gf_list *list, size_t size, uint64_
 }
 
 /* list_shrinks - half of the limit is where a quicklist becomes a listpack again. */
-static void list_shrinks(struct gf_exec *x, struct gf_list *list)
+static void list_shrinks(struct gf_exec *x, struct gf_list_value *list)
 {
     int64_t setting = x->limits->list_max_listpack_size;
 
@@ -96,7 +96,7 @@ void gf_list_write_header(const struct gf_run *run, char *place)
     place[6] = (char)run->shape.alphabet;
 }
 
-void gf_list_open(struct gf_place place, struct gf_object *object, struct gf_list *ret_list)
+void gf_list_open(struct gf_place place, struct gf_object *object, struct gf_list_value *ret_list)
 {
     ret_list->place = place;
     ret_list->object = object;
@@ -115,7 +115,7 @@ void gf_list_open(struct gf_place place, struct gf_object *object, struct gf_lis
     }
 }
 
-bool gf_list_find(struct gf_exec *x, struct gf_place place, struct gf_list *ret_list)
+bool gf_list_find(struct gf_exec *x, struct gf_place place, struct gf_list_value *ret_list)
 {
     struct gf_object *object = gf_place_find(x, &place);
 
@@ -127,7 +127,7 @@ bool gf_list_find(struct gf_exec *x, struct gf_place place, struct gf_list *ret_
     return true;
 }
 
-bool gf_list_find_next(struct gf_exec *x, struct gf_list *ret_list)
+bool gf_list_find_next(struct gf_exec *x, struct gf_list_value *ret_list)
 {
     return gf_list_find(x, gf_place_next(x), ret_list);
 }
@@ -135,18 +135,18 @@ bool gf_list_find_next(struct gf_exec *x, struct gf_list *ret_list)
 /* Small lists, changed in scratch. */
 
 /* scratch_data - where a run's data is in one half of the scratch: behind room for the header. */
-static char *scratch_data(struct gf_list *list, uint8_t half)
+static char *scratch_data(struct gf_list_value *list, uint8_t half)
 {
     return list->scratch[half] + GF_LIST_HEADER_SIZE;
 }
 
-static bool small_is_in_scratch(struct gf_list *list)
+static bool small_is_in_scratch(struct gf_list_value *list)
 {
     return list->run.data == scratch_data(list, list->scratch_at);
 }
 
 /* small_edit - the run is in scratch from now on. */
-static void small_edit(struct gf_list *list)
+static void small_edit(struct gf_list_value *list)
 {
     if (small_is_in_scratch(list))
         return;
@@ -169,7 +169,7 @@ static void small_settle(struct gf_run *run)
 }
 
 /* small_reshape - the run takes the item from now on; false when it cannot be in a small list. */
-static bool small_reshape(struct gf_list *list, const struct gf_item *item)
+static bool small_reshape(struct gf_list_value *list, const struct gf_item *item)
 {
     struct gf_run_shape shape = gf_run_shape_with(&list->run, item);
     struct gf_run to = {.data = scratch_data(list, list->scratch_at ^ 1),
@@ -187,7 +187,7 @@ static bool small_reshape(struct gf_list *list, const struct gf_item *item)
 
 /* small_insert - false when the list would not be small any more; nothing has changed then but the
  * shape. */
-static bool small_insert(struct gf_list *list, uint32_t index, const struct gf_item *item)
+static bool small_insert(struct gf_list_value *list, uint32_t index, const struct gf_item *item)
 {
     struct gf_run *run = &list->run;
 
@@ -210,7 +210,7 @@ static bool small_insert(struct gf_list *list, uint32_t index, const struct gf_i
 }
 
 /* list_become_big - false when there is no memory. */
-static bool list_become_big(struct gf_list *list)
+static bool list_become_big(struct gf_list_value *list)
 {
     struct gf_deque *deque = gf_deque_create();
     uint32_t offset = list->run.begin;
@@ -231,9 +231,9 @@ static bool list_become_big(struct gf_list *list)
 }
 
 /* list_become_small - a big list that has become short; it stays as it is when it is too large. */
-static void list_become_small(struct gf_list *list)
+static void list_become_small(struct gf_list_value *list)
 {
-    struct gf_list small = {.quick = list->quick};
+    struct gf_list_value small = {.quick = list->quick};
     struct gf_deque_cursor cursor = gf_deque_seek(list->deque, 0);
     struct gf_element element;
 
@@ -252,7 +252,7 @@ static void list_become_small(struct gf_list *list)
 
 /* Reading and changing. */
 
-bool gf_list_push(struct gf_list *list, struct gf_bytes text, bool front)
+bool gf_list_push(struct gf_list_value *list, struct gf_bytes text, bool front)
 {
     struct gf_item item = gf_item_of(text);
 
@@ -265,7 +265,7 @@ bool gf_list_push(struct gf_list *list, struct gf_bytes text, bool front)
     return gf_deque_push(list->deque, &item, front);
 }
 
-void gf_list_peek(struct gf_list *list, bool front, struct gf_element *ret_element)
+void gf_list_peek(struct gf_list_value *list, bool front, struct gf_element *ret_element)
 {
     const struct gf_run *run = &list->run;
 
@@ -275,7 +275,7 @@ void gf_list_peek(struct gf_list *list, bool front, struct gf_element *ret_eleme
         (void)gf_run_get(run, front ? run->begin : gf_run_last(run), ret_element);
 }
 
-void gf_list_pop(struct gf_list *list, bool front, struct gf_element *element)
+void gf_list_pop(struct gf_list_value *list, bool front, struct gf_element *element)
 {
     if (list->deque != NULL) {
         gf_deque_pop(list->deque, front, element);
@@ -285,7 +285,7 @@ void gf_list_pop(struct gf_list *list, bool front, struct gf_element *element)
     gf_run_pop(&list->run, element, front);
 }
 
-void gf_list_drop(struct gf_list *list, uint64_t count, bool front, struct gf_pace *pace)
+void gf_list_drop(struct gf_list_value *list, uint64_t count, bool front, struct gf_pace *pace)
 {
     if (list->deque != NULL) {
         gf_deque_drop(list->deque, count, front, pace);
@@ -295,7 +295,7 @@ void gf_list_drop(struct gf_list *list, uint64_t count, bool front, struct gf_pa
     gf_run_drop(&list->run, (uint32_t)count, front);
 }
 
-bool gf_list_insert(struct gf_list *list, uint64_t index, struct gf_bytes text)
+bool gf_list_insert(struct gf_list_value *list, uint64_t index, struct gf_bytes text)
 {
     struct gf_item item = gf_item_of(text);
 
@@ -309,7 +309,7 @@ bool gf_list_insert(struct gf_list *list, uint64_t index, struct gf_bytes text)
     return gf_deque_insert(list->deque, index, &item);
 }
 
-bool gf_list_replace(struct gf_list *list, uint64_t index, struct gf_bytes text)
+bool gf_list_replace(struct gf_list_value *list, uint64_t index, struct gf_bytes text)
 {
     struct gf_item item = gf_item_of(text);
 
@@ -325,7 +325,7 @@ bool gf_list_replace(struct gf_list *list, uint64_t index, struct gf_bytes text)
     return gf_deque_replace(list->deque, index, &item);
 }
 
-void gf_list_remove_marked(struct gf_list *list, uint32_t number, const uint64_t *marks)
+void gf_list_remove_marked(struct gf_list_value *list, uint32_t number, const uint64_t *marks)
 {
     if (list->deque != NULL) {
         gf_deque_remove_marked(list->deque, number, marks);
@@ -335,7 +335,7 @@ void gf_list_remove_marked(struct gf_list *list, uint32_t number, const uint64_t
     gf_run_remove_marked(&list->run, marks);
 }
 
-void gf_list_settle(struct gf_list *list, struct gf_pace *pace)
+void gf_list_settle(struct gf_list_value *list, struct gf_pace *pace)
 {
     if (list->deque != NULL)
         gf_deque_settle(list->deque, pace);
@@ -344,19 +344,19 @@ void gf_list_settle(struct gf_list *list, struct gf_pace *pace)
 /* Storing. */
 
 /* list_is_stored - the object has the deque already. */
-static bool deque_is_stored(const struct gf_list *list)
+static bool deque_is_stored(const struct gf_list_value *list)
 {
     return list->object != NULL && list->object->flags & GF_OBJECT_POINTER;
 }
 
-void gf_list_forget(struct gf_list *list)
+void gf_list_forget(struct gf_list_value *list)
 {
     if (list->deque != NULL && !deque_is_stored(list))
         gf_deque_destroy(list->deque);
     list->deque = NULL;
 }
 
-static bool list_put(struct gf_exec *x, struct gf_list *list, const struct gf_value *value)
+static bool list_put(struct gf_exec *x, struct gf_list_value *list, const struct gf_value *value)
 {
     const struct gf_place *place = &list->place;
     uint64_t expire_ms = list->object != NULL ? GF_KEEP_EXPIRE : 0;
@@ -366,7 +366,7 @@ static bool list_put(struct gf_exec *x, struct gf_list *list, const struct gf_va
     return list->object != NULL;
 }
 
-static bool small_store(struct gf_exec *x, struct gf_list *list)
+static bool small_store(struct gf_exec *x, struct gf_list_value *list)
 {
     struct gf_run *run = &list->run;
     struct gf_value value = {
@@ -382,7 +382,7 @@ static bool small_store(struct gf_exec *x, struct gf_list *list)
     return list_put(x, list, &value);
 }
 
-static bool big_store(struct gf_exec *x, struct gf_list *list)
+static bool big_store(struct gf_exec *x, struct gf_list_value *list)
 {
     list->deque->mark = list->quick;
     if (deque_is_stored(list) ||
@@ -392,7 +392,7 @@ static bool big_store(struct gf_exec *x, struct gf_list *list)
     return false;
 }
 
-void gf_list_remove(struct gf_list *list)
+void gf_list_delete(struct gf_list_value *list)
 {
     gf_list_forget(list); /* while the object can still say whether it has the deque */
     if (list->object != NULL)
@@ -401,10 +401,10 @@ void gf_list_remove(struct gf_list *list)
     list->run = (struct gf_run){0};
 }
 
-bool gf_list_store(struct gf_exec *x, struct gf_list *list, bool shrinks)
+bool gf_list_store(struct gf_exec *x, struct gf_list_value *list, bool shrinks)
 {
     if (gf_list_count(list) == 0) {
-        gf_list_remove(list);
+        gf_list_delete(list);
         return true;
     }
     if (shrinks)

@@ -5,7 +5,7 @@
 /* A key that is not there is answered before the index is looked at. */
 static void lset(struct gf_exec *x)
 {
-    struct gf_list list;
+    struct gf_list_value list;
     struct gf_bytes text;
     int64_t count;
     int64_t index;
@@ -38,8 +38,8 @@ static void lset(struct gf_exec *x)
 }
 
 /* list_find_text - the place of the first element with this text; false when there is none. */
-static bool list_find_text(struct gf_exec *x, const struct gf_list *list, struct gf_bytes text,
-                           uint64_t *ret_place)
+static bool list_find_text(struct gf_exec *x, const struct gf_list_value *list,
+                           struct gf_bytes text, uint64_t *ret_place)
 {
     struct gf_item item = gf_item_of(text);
     struct gf_element element;
@@ -66,7 +66,7 @@ static void linsert(struct gf_exec *x)
     struct gf_place place = gf_place_next(x);
     bool before = gf_args_skip_if(x->args, "BEFORE");
     bool known = before || gf_args_skip_if(x->args, "AFTER");
-    struct gf_list list;
+    struct gf_list_value list;
     struct gf_bytes pivot;
     struct gf_bytes text;
     uint64_t index;
@@ -135,7 +135,7 @@ static uint32_t run_mark(const struct gf_run *run, const struct removal *removal
 
 /* list_remove_text - run by run. Removing changes how many runs there are, but none that is still
  * to come: counted from the end that is yet to be reached. */
-static void list_remove_text(struct gf_exec *x, struct gf_list *list, struct removal *removal)
+static void list_remove_text(struct gf_exec *x, struct gf_list_value *list, struct removal *removal)
 {
     uint64_t marks[GF_RUN_COUNT_MAX / 64 + 1];
     uint32_t left = gf_list_runs(list);
@@ -161,7 +161,7 @@ static void lrem(struct gf_exec *x)
     struct gf_place place = gf_place_next(x);
     int64_t count = gf_args_next_i64(x->args);
     struct removal removal = {.item = gf_item_of(gf_args_next(x->args)), .back = count < 0};
-    struct gf_list list;
+    struct gf_list_value list;
     bool stored;
 
     if (!gf_args_ok(x->args, x->reply) || !gf_list_find(x, place, &list))

@@ -51,7 +51,7 @@ static void move_tell_pushed(struct gf_exec *x, const struct move *move)
 
 /* rotate - the element at one end of the list goes to the other. False when there is no memory;
  * nothing has changed then. */
-static bool rotate(const struct move *move, struct gf_list *list, struct gf_bytes text)
+static bool rotate(const struct move *move, struct gf_list_value *list, struct gf_bytes text)
 {
     struct gf_element element;
 
@@ -63,7 +63,7 @@ static bool rotate(const struct move *move, struct gf_list *list, struct gf_byte
 }
 
 /* move_within - from one end of a list to the other end, or the same, of that list. */
-static void move_within(struct gf_exec *x, const struct move *move, struct gf_list *list)
+static void move_within(struct gf_exec *x, const struct move *move, struct gf_list_value *list)
 {
     char inside[GF_RUN_SHORT_MAX];
     struct gf_element element;
@@ -99,11 +99,11 @@ static void move_within(struct gf_exec *x, const struct move *move, struct gf_li
 
 /* move_between - push, store, and only then pop: nothing is lost when there is no memory. Storing
  * may move objects, so what is popped is looked for again. */
-static void move_between(struct gf_exec *x, const struct move *move, struct gf_list *from)
+static void move_between(struct gf_exec *x, const struct move *move, struct gf_list_value *from)
 {
     struct gf_element element;
     struct gf_bytes text;
-    struct gf_list to;
+    struct gf_list_value to;
     bool found;
 
     if (!gf_list_find(x, move->to, &to))
@@ -125,7 +125,7 @@ static void move_between(struct gf_exec *x, const struct move *move, struct gf_l
 }
 
 /* move_do - move from a list that is not empty. */
-static void move_do(struct gf_exec *x, const struct move *move, struct gf_list *from)
+static void move_do(struct gf_exec *x, const struct move *move, struct gf_list_value *from)
 {
     if (gf_bytes_equal(move->from.key, move->to.key))
         move_within(x, move, from);
@@ -135,7 +135,7 @@ static void move_do(struct gf_exec *x, const struct move *move, struct gf_list *
 
 static void move_run(struct gf_exec *x, const struct move *move)
 {
-    struct gf_list from;
+    struct gf_list_value from;
 
     if (!gf_args_ok(x->args, x->reply) || !gf_list_find(x, move->from, &from))
         return;
@@ -163,7 +163,7 @@ static void rpoplpush(struct gf_exec *x)
  * after a wait in vain. */
 static void move_or_wait(struct gf_exec *x, const struct move *move)
 {
-    struct gf_list from;
+    struct gf_list_value from;
     uint64_t timeout_ms;
 
     if (!gf_timeout_next(x, &timeout_ms) || !gf_list_find(x, move->from, &from))

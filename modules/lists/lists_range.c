@@ -25,7 +25,7 @@ static struct range range_cut(int64_t start, int64_t stop, uint64_t count)
 }
 
 /* run_seek - the run in which element `first` is; *first becomes its number there. */
-static uint32_t run_seek(const struct gf_list *list, uint64_t *first)
+static uint32_t run_seek(const struct gf_list_value *list, uint64_t *first)
 {
     struct gf_deque_cursor cursor;
 
@@ -37,7 +37,7 @@ static uint32_t run_seek(const struct gf_list *list, uint64_t *first)
 }
 
 /* range_reply - the elements of a range that is not empty, straight from the runs. */
-static void range_reply(struct gf_exec *x, const struct gf_list *list, struct range range)
+static void range_reply(struct gf_exec *x, const struct gf_list_value *list, struct range range)
 {
     uint64_t index = range.first;
     uint32_t number = run_seek(list, &index);
@@ -62,7 +62,7 @@ static void lrange(struct gf_exec *x)
     struct gf_place place = gf_place_next(x);
     int64_t start = gf_args_next_i64(x->args);
     int64_t stop = gf_args_next_i64(x->args);
-    struct gf_list list;
+    struct gf_list_value list;
     struct range range;
 
     if (!gf_args_ok(x->args, x->reply) || !gf_list_find(x, place, &list))
@@ -78,7 +78,7 @@ static void lrange(struct gf_exec *x)
 /* A key that is not there is answered before the index is looked at. */
 static void lindex(struct gf_exec *x)
 {
-    struct gf_list list;
+    struct gf_list_value list;
     uint64_t count;
     int64_t index;
 
@@ -101,12 +101,12 @@ static void lindex(struct gf_exec *x)
 }
 
 /* list_trim - what is outside of a range goes; when all does, at once. */
-static void list_trim(struct gf_exec *x, struct gf_list *list, struct range range)
+static void list_trim(struct gf_exec *x, struct gf_list_value *list, struct range range)
 {
     uint64_t behind = gf_list_count(list) - range.first - range.count;
 
     if (range.count == 0) {
-        gf_list_remove(list);
+        gf_list_delete(list);
     } else {
         bool stored;
 
@@ -125,7 +125,7 @@ static void ltrim(struct gf_exec *x)
     struct gf_place place = gf_place_next(x);
     int64_t start = gf_args_next_i64(x->args);
     int64_t stop = gf_args_next_i64(x->args);
-    struct gf_list list;
+    struct gf_list_value list;
     struct range range;
 
     if (!gf_args_ok(x->args, x->reply) || !gf_list_find(x, place, &list))
@@ -193,7 +193,8 @@ static bool search_see(struct search *search, struct gf_reply *reply, bool match
     return search->looked == search->length_max;
 }
 
-static void search_forward(struct gf_exec *x, struct search *search, const struct gf_list *list)
+static void search_forward(struct gf_exec *x, struct search *search,
+                           const struct gf_list_value *list)
 {
     struct gf_element element;
     uint64_t place = 0;
@@ -211,7 +212,8 @@ static void search_forward(struct gf_exec *x, struct search *search, const struc
     }
 }
 
-static void search_backward(struct gf_exec *x, struct search *search, const struct gf_list *list)
+static void search_backward(struct gf_exec *x, struct search *search,
+                            const struct gf_list_value *list)
 {
     uint64_t place = gf_list_count(list);
     uint32_t offsets[GF_RUN_COUNT_MAX];
@@ -230,7 +232,7 @@ static void search_backward(struct gf_exec *x, struct search *search, const stru
     }
 }
 
-static void search_run(struct gf_exec *x, struct search *search, const struct gf_list *list)
+static void search_run(struct gf_exec *x, struct search *search, const struct gf_list_value *list)
 {
     bool back = search->rank < 0;
 
@@ -242,7 +244,7 @@ static void search_run(struct gf_exec *x, struct search *search, const struct gf
 }
 
 /* search_length - elements that may have to be looked at. */
-static uint64_t search_length(const struct search *search, const struct gf_list *list)
+static uint64_t search_length(const struct search *search, const struct gf_list_value *list)
 {
     uint64_t count = gf_list_count(list);
 
@@ -254,7 +256,7 @@ static void lpos(struct gf_exec *x)
     struct gf_place place = gf_place_next(x);
     struct search search = search_read(x->args);
     struct gf_reply_open open;
-    struct gf_list list;
+    struct gf_list_value list;
 
     if (!gf_args_ok(x->args, x->reply) || !gf_list_find(x, place, &list) ||
         gf_exec_is_long(x, search_length(&search, &list)))

@@ -8,7 +8,7 @@
  * Returns    false when one that comes first is no list: the error is answered then. object NULL:
  *            there is none.
  */
-static bool first_found(struct gf_exec *x, uint64_t keys, struct gf_list *ret_list)
+static bool first_found(struct gf_exec *x, uint64_t keys, struct gf_list_value *ret_list)
 {
     ret_list->object = NULL;
     for (; keys > 0; keys--) {
@@ -24,7 +24,7 @@ static bool first_found(struct gf_exec *x, uint64_t keys, struct gf_list *ret_li
 static void pop_or_wait(struct gf_exec *x, bool front)
 {
     uint64_t timeout_ms = gf_timeout_read(x, x->args->words[x->args->count - 1]);
-    struct gf_list list;
+    struct gf_list_value list;
 
     if (!gf_args_ok(x->args, x->reply) || !first_found(x, x->args->count - 2, &list))
         return;
@@ -81,7 +81,7 @@ static struct many many_read(struct gf_args *args)
 static bool many_pop(struct gf_exec *x, const struct many *many)
 {
     uint64_t count = many->count;
-    struct gf_list list;
+    struct gf_list_value list;
 
     x->args->index = many->keys_index;
     if (!first_found(x, many->keys, &list))
