@@ -81,9 +81,9 @@ set(GF_MODULE_HEADERS
   core/alloc.h core/assert.h core/buf.h core/bytes.h core/error.h core/hash.h core/pace.h
   core/random.h
   protocol/args.h protocol/messages.def protocol/messages.h protocol/reply.h
-  modules/exec.h modules/module.h modules/keys/expire.h
-  modules/keyspace/dump.h modules/keyspace/keyspace.h modules/keyspace/lookups.h
-  modules/keyspace/object.h modules/keyspace/place.h modules/keyspace/table.h
+  modules/exec.h modules/lookups.h modules/module.h modules/place.h modules/arguments/expire.h
+  modules/keyspace/dump.h modules/keyspace/event_class.h modules/keyspace/keyspace.h
+  modules/keyspace/object.h modules/keyspace/table.h modules/keyspace/type.h
 )
 # Installed paths name no room, so that a header can move without breaking anybody's module.
 foreach(header IN LISTS GF_MODULE_HEADERS)

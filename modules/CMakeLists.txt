@@ -1,15 +1,5 @@
 gf_library(modules
-  exec.c
-  registry.c
-  registry_change.c
-  registry_check.c
-  registry_rename.c
-
-  command/category.c
-  command/command.c
-  command/command_docs.c
-  command/command_help.c
-  command/command_info.c
+  builtin/builtin.c
 
   keys/database.c
   keys/debug_keys.c
@@ -109,19 +99,15 @@ gf_library(modules
   strings/strings_range.c
   strings/strings_type.c
 
-  keyspace/access.c
-  keyspace/dump.c
-  keyspace/evict.c
-  keyspace/heap.c
-  keyspace/keyspace.c
-  keyspace/object.c
-  keyspace/payload.c
-  keyspace/purge.c
-  keyspace/table.c
-  keyspace/table_size.c
-  keyspace/table_walk.c
-  keyspace/timeout.c
-  keyspace/walk.c
+  command/category.c
+  command/command.c
+  command/command_docs.c
+  command/command_help.c
+  command/command_info.c
+
+  arguments/expire.c
+  arguments/scan.c
+  arguments/timeout.c
 
   shapes/block.c
   shapes/column.c
@@ -133,4 +119,25 @@ gf_library(modules
   shapes/ints.c
   shapes/packed.c
   shapes/rows.c
+
+  exec.c
+  registry.c
+  registry_change.c
+  registry_check.c
+  registry_rename.c
+  row.c
+
+  keyspace/access.c
+  keyspace/dump.c
+  keyspace/evict.c
+  keyspace/heap.c
+  keyspace/keyspace.c
+  keyspace/object.c
+  keyspace/payload.c
+  keyspace/purge.c
+  keyspace/table.c
+  keyspace/table_size.c
+  keyspace/table_walk.c
+  keyspace/type.c
+  keyspace/walk.c
 )

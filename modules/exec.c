@@ -1,10 +1,7 @@
-/* What happens to keys, told to who listens; and long commands, put off: the halves of it
- * that are rarely needed. */
+/* The rarely used halves of exec.h: events for listeners, and postponing a long command. */
 #include "modules/exec.h"
 
-#include "modules/keyspace/place.h"
-
-#define BLOCK_STEPS 64u /* of a value whose length is in blocks */
+#include "modules/place.h"
 
 /* A change that made its key: say so before the change itself. */
 static void emit_made(struct gf_exec *x, uint32_t db, struct gf_bytes key)
@@ -32,14 +29,4 @@ bool gf_exec_postpone(struct gf_exec *x)
 {
     x->postponed = x->may_postpone;
     return x->postponed;
-}
-
-uint64_t gf_type_steps(const struct gf_type *type, const struct gf_object *object)
-{
-    if (!(object->flags & GF_OBJECT_POINTER))
-        return gf_object_bytes(object).size / GF_PACE_STEP_SIZE;
-    if (!type->length)
-        return 0;
-    return type->length(gf_object_pointer(object)) *
-           (type->id == GF_TYPE_LIST || type->id == GF_TYPE_STREAM ? BLOCK_STEPS : 1);
 }

@@ -12,30 +12,13 @@
 #include "core/bytes.h"
 #include "core/pace.h"
 #include "core/random.h"
+#include "modules/keyspace/event_class.h"
 #include "protocol/args.h"
 #include "protocol/reply.h"
 
 struct gf_keyspace;
 struct gf_exec;
 struct gf_scan_trip;
-
-/* Kinds of changes that somebody may listen to; the letters are notify-keyspace-events'. */
-enum gf_event_class {
-    GF_EVENT_GENERIC = 1u << 0,  /* g: DEL, EXPIRE, RENAME …            */
-    GF_EVENT_STRING = 1u << 1,   /* $: SET, APPEND, INCR …              */
-    GF_EVENT_LIST = 1u << 2,     /* l                                   */
-    GF_EVENT_SET = 1u << 3,      /* s                                   */
-    GF_EVENT_HASH = 1u << 4,     /* h                                   */
-    GF_EVENT_ZSET = 1u << 5,     /* z                                   */
-    GF_EVENT_STREAM = 1u << 6,   /* t                                   */
-    GF_EVENT_EXPIRED = 1u << 7,  /* x                                   */
-    GF_EVENT_EVICTED = 1u << 8,  /* e                                   */
-    GF_EVENT_KEY_MISS = 1u << 9, /* m                                   */
-    GF_EVENT_NEW = 1u << 10,     /* n                                   */
-    GF_EVENT_MODULE = 1u << 11,  /* d: types from outside the tree      */
-    GF_EVENT_CHANGED = 1u << 12, /* no letter: the key is not what it was; for who watches keys */
-    GF_EVENT_BARREN = 1u << 13,  /* besides CHANGED: it has nothing new for who waits for the key */
-};
 
 /* Who listens. Made by whoever runs the command; never NULL in an exec. */
 struct gf_events {
@@ -98,14 +81,14 @@ struct gf_exec {
     const struct gf_limits *limits;     /* options that commands obey */
     const struct gf_registry *registry; /* every command's row, for COMMAND */
     struct gf_lookups *lookups;         /* counts what is found and what is not; or NULL */
-    struct gf_scan_trip *trip;          /* SCAN over several cores (modules/keys/scan.h); or NULL */
-    struct gf_events *events;           /* who listens to changes */
-    struct gf_wait *wait;               /* a blocking command may wait; NULL: it may not (EXEC) */
-    struct gf_pace pace;                /* zero: it runs in one go */
-    uint32_t at_once;                   /* more elements than these are many: gf_exec_is_long */
-    bool may_postpone;                  /* ... and then it can be run again, so that it can pause */
-    bool postponed;                     /* set: it has to be */
-    bool changed;                       /* set by gf_exec_changed */
+    struct gf_scan_trip *trip; /* SCAN over several cores (modules/arguments/scan.h); or NULL */
+    struct gf_events *events;  /* who listens to changes */
+    struct gf_wait *wait;      /* a blocking command may wait; NULL: it may not (EXEC) */
+    struct gf_pace pace;       /* zero: it runs in one go */
+    uint32_t at_once;          /* more elements than these are many: gf_exec_is_long */
+    bool may_postpone;         /* ... and then it can be run again, so that it can pause */
+    bool postponed;            /* set: it has to be */
+    bool changed;              /* set by gf_exec_changed */
 };
 
 /* Options that commands obey, the same on every replica. */

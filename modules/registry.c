@@ -1,4 +1,4 @@
-/* The one list of built-in modules, and the perfect hash over the names of their commands.
+/* The rows of all commands, and the perfect hash over their names.
  *
  * The registry copies every row into one array, subcommands behind all top-level rows, so that a
  * row's number is its place in the array and needs no lookup.
@@ -17,34 +17,6 @@
 #include "modules/keyspace/object.h"
 #include "modules/registry_check.h"
 #include "modules/registry_parts.h"
-
-/* Every module that is built in; its rows are in gf_<name>_module. */
-/* clang-format off */
-#define MODULES(X)                                                                          \
-    X(strings) X(string_many) X(string_range) X(string_number) X(string_lcs)                \
-    X(bitmaps) X(bitmap_range) X(bitmap_op) X(bitmap_field)                                 \
-    X(lists) X(list_ends) X(list_range) X(list_middle) X(list_move) X(list_wait)            \
-    X(sets) X(set_member) X(set_random) X(set_combine)                                      \
-    X(hashes) X(hash_field) X(hash_all) X(hash_expire) X(hash_ex)                           \
-    X(zsets) X(zset_range) X(zset_rank) X(zset_pop) X(zset_combine) X(zset_random)          \
-    X(streams) X(streams_write) X(streams_range) X(streams_read) X(streams_pending)         \
-        X(streams_claim) X(streams_group) X(streams_info)                                   \
-    X(geo) X(geo_query)                                                                     \
-    X(hyperloglog)                                                                          \
-    X(generic) X(rename) X(expire) X(scan) X(sort) X(dump) X(object) X(memory) X(database)  \
-    X(command) X(debug_keys)
-/* clang-format on */
-
-#define MODULE(name) extern const struct gf_module gf_##name##_module;
-MODULES(MODULE)
-#undef MODULE
-
-#define MODULE(name) &gf_##name##_module,
-static const struct gf_module *const built_in[] = {MODULES(MODULE)};
-#undef MODULE
-
-_Static_assert(GF_COUNT(built_in) + GF_MODULES_EXTRA_MAX <= GF_REGISTRY_MODULES_MAX,
-               "a registry has room for all modules");
 
 #define SLOT_BITS_MIN 6
 #define SLOTS_PER_NAME 16    /* sparse enough that a few thousand seeds suffice for 250 names */
@@ -284,25 +256,18 @@ struct gf_registry *gf_registry_finish(struct gf_registry *registry)
     return registry;
 }
 
-int gf_registry_create(const struct gf_module *const *extra, uint32_t extra_count,
-                       struct gf_registry **ret_registry, char *ret_why, size_t why_size)
+int gf_registry_build(const struct gf_module_list *list, struct gf_registry **ret_registry,
+                      char *ret_why, size_t why_size)
 {
-    const struct gf_module *modules[GF_REGISTRY_MODULES_MAX];
-    struct gf_module_list list = {.modules = modules, .count = GF_COUNT(built_in)};
     struct gf_registry *registry;
-    int error;
+    int error = gf_registry_check_modules(list, ret_why, why_size);
 
-    GF_ASSERT(extra_count <= GF_MODULES_EXTRA_MAX);
-    memcpy(modules, built_in, sizeof(built_in));
-    for (uint32_t i = 0; i < extra_count; i++)
-        modules[list.count++] = extra[i];
-    error = gf_registry_check_modules(&list, ret_why, why_size);
     if (error != GF_OK)
         return error;
 
-    registry = gf_registry_begin(rows_create(&list), &list);
-    for (uint32_t i = 0; i < list.count; i++)
-        gf_registry_copy_rows(registry, modules[i]);
+    registry = gf_registry_begin(rows_create(list), list);
+    for (uint32_t i = 0; i < list->count; i++)
+        gf_registry_copy_rows(registry, list->modules[i]);
     for (uint32_t i = 0; i < registry->count; i++)
         gf_registry_copy_subcommands(registry, registry->tops[i]);
     GF_ASSERT(registry->shared->count <= registry->shared->capacity);
@@ -430,49 +395,4 @@ bool gf_registry_has_type(const struct gf_registry *registry, uint8_t id)
             return true;
     }
     return false;
-}
-
-uint32_t gf_command_keys(const struct gf_command *row, const struct gf_bytes *words, uint32_t count,
-                         uint32_t *ret_indexes, uint32_t max)
-{
-    uint32_t found = 0;
-    int64_t last;
-
-    if (row->find_keys != NULL)
-        return row->find_keys(words, count, ret_indexes, max);
-    if (row->key_first == 0)
-        return 0;
-
-    last = row->key_last >= 0 ? row->key_last : (int64_t)count + row->key_last;
-    if (last >= (int64_t)count || (last - row->key_first + 1) % row->key_step != 0)
-        return 0; /* too few words, or the last key lacks what belongs to it */
-    for (int64_t index = row->key_first; index <= last; index += row->key_step) {
-        if (found < max)
-            ret_indexes[found] = (uint32_t)index;
-        found++;
-    }
-    return found;
-}
-
-uint32_t gf_command_counted_keys(const struct gf_bytes *words, uint32_t count, uint32_t at,
-                                 uint32_t *ret_indexes, uint32_t max)
-{
-    int64_t keys;
-
-    if (at >= count || !gf_bytes_parse_i64(words[at], &keys) || keys < 1 ||
-        keys > (int64_t)(count - at - 1))
-        return 0;
-    for (uint32_t i = 0; i < keys && i < max; i++)
-        ret_indexes[i] = at + 1 + i;
-    return (uint32_t)keys;
-}
-
-size_t gf_type_memory(const struct gf_type *type, const struct gf_object *object, uint64_t samples,
-                      struct gf_pace *pace)
-{
-    size_t size = gf_object_memory(object);
-
-    if (object->flags & GF_OBJECT_POINTER)
-        size += type->memory(gf_object_pointer(object), samples, pace);
-    return size;
 }

@@ -1,4 +1,4 @@
-/* The list of modules, and the way from a command's name to its row.
+/* The registry: it finds a command's row by its name.
  *
  * A registry checks itself when it is built and is read-only afterwards: cores use the same one. A
  * module that is loaded later makes another. Names are found by a perfect hash, whose seed is
@@ -11,17 +11,19 @@
 
 #include "core/bytes.h"
 #include "modules/module.h"
+#include "modules/row.h"
 
+struct gf_module_list;
 struct gf_registry;
 
-/* gf_registry_create - the built-in modules and `extra` ones (the server's own commands).
+/* gf_registry_build - a registry of exactly these modules.
  *
  * ret_why    on failure: which row is wrong and how, for people; at least 200 bytes
  * Returns    GF_OK, or GF_EINVAL when the self-check fails: names unique, keys within arity, flags
  *            not contradictory, docs complete, type ids unique, ABI equal.
  */
-int gf_registry_create(const struct gf_module *const *extra, uint32_t extra_count,
-                       struct gf_registry **ret_registry, char *ret_why, size_t why_size);
+int gf_registry_build(const struct gf_module_list *list, struct gf_registry **ret_registry,
+                      char *ret_why, size_t why_size);
 void gf_registry_destroy(struct gf_registry *registry);
 
 /* gf_registry_add, gf_registry_remove - another registry with one module more, or less. Both stay
@@ -90,63 +92,6 @@ const struct gf_module *gf_registry_module_of(const struct gf_registry *registry
  * modules that were unloaded. gf_registry_has_type - its module is loaded. */
 const struct gf_type *const *gf_registry_types(const struct gf_registry *registry);
 bool gf_registry_has_type(const struct gf_registry *registry, uint8_t id);
-
-/* gf_command_keys - word indexes of the keys of a request.
- *
- * Returns    how many there are (at most `max` are written); 0 when it has none or is broken.
- */
-uint32_t gf_command_keys(const struct gf_command *row, const struct gf_bytes *words, uint32_t count,
-                         uint32_t *ret_indexes, uint32_t max);
-
-/* gf_command_counted_keys - for find_keys of commands in which words[at] says how many keys follow
- * it (SINTERCARD, ZUNION, LMPOP). Returns 0 when it is no number or there are not so many words. */
-uint32_t gf_command_counted_keys(const struct gf_bytes *words, uint32_t count, uint32_t at,
-                                 uint32_t *ret_indexes, uint32_t max);
-
-/* gf_command_arity_ok - `count` words are enough and not too many. */
-static inline bool gf_command_arity_ok(const struct gf_command *row, uint32_t count)
-{
-    return row->arity >= 0 ? count == (uint32_t)row->arity : count >= (uint32_t)-row->arity;
-}
-
-/* gf_command_has_keys - the command names keys, or works on all keys. */
-static inline bool gf_command_has_keys(const struct gf_command *command)
-{
-    return command->key_first > 0 || command->find_keys ||
-           (command->flags & (GF_ALL_KEYS | GF_CURSOR)) != 0;
-}
-
-/* gf_command_has_one_key - the command has one key, at a fixed position, and never blocks. */
-static inline bool gf_command_has_one_key(const struct gf_command *command)
-{
-    return command->key_first > 0 && command->key_last == command->key_first &&
-           !command->find_keys && !(command->flags & GF_BLOCKING);
-}
-
-/* gf_command_may_postpone - the command asks for slices itself, with gf_exec_is_long. */
-static inline bool gf_command_may_postpone(const struct gf_command *command)
-{
-    return (command->flags & GF_SLICED) != 0 &&
-           ((command->flags & GF_POSTPONES) != 0 || gf_command_has_one_key(command));
-}
-
-/* gf_command_sees_names - the command reads which keys exist, but not their values. */
-static inline bool gf_command_sees_names(const struct gf_command *command)
-{
-    return (command->flags & GF_CURSOR) != 0 ||
-           ((command->flags & (GF_ALL_KEYS | GF_READ)) == (GF_ALL_KEYS | GF_READ) &&
-            command->merge != GF_MERGE_XOR);
-}
-
-/* gf_command_is_sum - the command treats each key independently of the others: DEL, MSET. */
-static inline bool gf_command_is_sum(const struct gf_command *command)
-{
-    return command->merge != GF_MERGE_NONE && command->key_first > 0;
-}
-
-/* gf_type_memory - bytes that a key takes with its value; samples and pace as in gf_type.memory. */
-size_t gf_type_memory(const struct gf_type *type, const struct gf_object *object, uint64_t samples,
-                      struct gf_pace *pace);
 
 /* gf_module_abi_fits - can a module that was compiled with this GF_MODULE_ABI run here? It may know
  * fewer messages than the server. */

@@ -1,4 +1,4 @@
-/* A registry with one module more, or less. */
+/* Loading and unloading: a new registry with one module added or removed. */
 #include <stdio.h>
 #include <string.h>
 

@@ -6,7 +6,6 @@
 #include "modules/registry.h"
 #include "modules/registry_check.h"
 
-#define GF_REGISTRY_MODULES_MAX 128
 #define GF_ROW_NONE UINT32_MAX
 
 /* A name as the hash sees it. Equal for equal names of up to 16 bytes, and only for those. */

@@ -10,7 +10,7 @@
 
 #include "core/core.h"
 #include "core/list.h"
-#include "modules/keyspace/key_counts.h"
+#include "modules/key_counts.h"
 #include "protocol/parser.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/listener.h"
@@ -38,12 +38,12 @@
 #include "shards/messages/notify.h"
 #include "shards/messages/pubsub.h"
 #include "shards/messages/tracking.h"
+#include "shards/requests/hooks.h"
 #include "shards/requests/slice.h"
 #include "shards/requests/waiters.h"
 #include "shards/requests/watch.h"
 #include "shards/settings/output_limit.h"
 #include "shards/settings/settings.h"
-#include "shards/requests/hooks.h"
 #include "shards/shutdown.h"
 
 struct gf_server;

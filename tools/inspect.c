@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "core/error.h"
+#include "modules/builtin/builtin.h"
 #include "modules/registry.h"
 #include "raft/journal.h"
 #include "shards/log/datadir.h"

@@ -12,6 +12,7 @@
 
 #include "core/assert.h"
 #include "core/error.h"
+#include "modules/builtin/builtin.h"
 #include "modules/command/command.h"
 #include "modules/registry.h"
 #include "shards/modules.h"

@@ -1,9 +1,9 @@
 /* Writes all databases of a running go-fish to an RDB file, which Redis 7.0 and later load.
  *
- * Keys come from SCAN, which gives each of go-fish's keys once (modules/keys/scan.h). A value is
- * read by DUMP, and again when its type or expiry has changed around that command. So every key is
- * as it was at one moment, but not all at the same one: what is written meanwhile is in the file or
- * not. A transaction would do, too, but a server that is full takes none.
+ * Keys come from SCAN, which gives each of go-fish's keys once (modules/arguments/scan.h). A value
+ * is read by DUMP, and again when its type or expiry has changed around that command. So every key
+ * is as it was at one moment, but not all at the same one: what is written meanwhile is in the file
+ * or not. A transaction would do, too, but a server that is full takes none.
  */
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 """The rooms of shards/ and modules/, and the rule that a room uses only rooms below it.
 
-This is a part of tools/tidy. A room is a subfolder; the files of the folder itself are the top room.
+This is a part of tools/tidy. A room is a subfolder; the files of the folder itself are the room "".
 A use is a mention of a function, a function-like macro or a constant object. Such a name belongs to
 the room that defines it, wherever it is declared. A pointer that a higher room hands down is no use.
 """
@@ -25,8 +25,7 @@ ROOMS = {
         "settings": "options",
     },
     "modules": {
-        "": "the list of built-in modules",
-        "command": "COMMAND and ACL categories",
+        "builtin": "the list of built-in modules",
         "keys": "commands on keys of any type",
         "geo": "positions, stored in sorted sets",
         "streams": "streams and consumer groups",
@@ -35,8 +34,11 @@ ROOMS = {
         "lists": "lists",
         "hashes": "hashes",
         "strings": "strings, bitmaps, HyperLogLogs",
-        "keyspace": "one database: from a key to its value",
+        "command": "COMMAND, the HELP of every command, ACL categories",
+        "arguments": "expiry times, timeouts and cursors as clients write them",
         "shapes": "containers that several types are made of",
+        "": "the contract between commands and the server; the registry",
+        "keyspace": "one database: from a key to its value",
     },
 }
 # These headers lay out the state of all rooms. Any .c may include them, and use the one function

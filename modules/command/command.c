@@ -1,4 +1,4 @@
-/* COMMAND: the table of commands, answered to clients. The rows, and what is not a row printed. */
+/* COMMAND: its rows, and the subcommands COUNT, LIST, GETKEYS and GETKEYSANDFLAGS. */
 #include "modules/command/command.h"
 
 #include "core/alloc.h"

@@ -1,10 +1,4 @@
-/* What the files of COMMAND share: the table of commands, answered to clients.
- *
- *   command.c        the rows; COUNT, LIST, GETKEYS, GETKEYSANDFLAGS
- *   command_info.c   COMMAND and COMMAND INFO: one row as an array of ten
- *   command_docs.c   COMMAND DOCS: one row as a map
- *   command_help.c   HELP of every container, from its rows
- */
+/* What the files of COMMAND share: the table of commands, answered to clients. */
 #pragma once
 
 #include <stdint.h>

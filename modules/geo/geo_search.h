@@ -1,4 +1,4 @@
-/* Looking for places inside an area, and what the geo commands read and answer alike. */
+/* The search for places inside an area, and the arguments and replies that geo commands share. */
 #pragma once
 
 #include <stdbool.h>
@@ -33,8 +33,8 @@ struct gf_geo_search {
     struct gf_geo_area area;
     double unit; /* metres of what distances are told in */
     enum gf_geo_order order;
-    uint64_t count; /* 0 = all */
-    bool any;       /* any `count` of them, not the nearest */
+    uint64_t count;                                /* 0 = all */
+    bool any;                                      /* any `count` of them, not the nearest */
     struct gf_geo_stretch stretches[GF_GEO_CELLS]; /* where to look: gf_geo_search_begin */
     uint32_t stretches_count;
 };

@@ -1,13 +1,5 @@
 /* What the files of the hashes share: one hash as its commands see it, whatever its form.
  *
- *   hashes.c         the type: hashes as a whole, copied, freed, saved, loaded
- *   hashes_form.c    one hash: its two forms, and when it changes from one to the other
- *   hashes_packed.c  the small form; hashes_columns.c of fields that are alike
- *   hashes_field.c   commands on named fields
- *   hashes_all.c     commands on all fields, or any
- *   hashes_expire.c  commands about when fields expire
- *   hashes_ex.c      commands that read or set fields and their expiry at once
- *
  * The form is ours: packed while it is small, a dict (modules/shapes/dict.h) when it is big. The
  * name is Redis's: "listpack" up to hash-max-listpack-entries and -value, then and for ever
  * "hashtable".

@@ -1,9 +1,9 @@
-/* Commands on all fields of a hash, or on any: HGETALL, HKEYS, HVALS, HSCAN, HRANDFIELD. */
+/* Commands that name no field: HGETALL, HKEYS, HVALS, HSCAN, HRANDFIELD. */
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/random.h"
+#include "modules/arguments/scan.h"
 #include "modules/hashes/hashes.h"
-#include "modules/keys/scan.h"
 
 #define SCAN_COUNT_DEFAULT 10
 

@@ -1,4 +1,4 @@
-/* Into columns and out of them: both write all of a hash anew, from a copy. */
+/* Converting a small hash to columns and back. Both directions rewrite the hash from a copy. */
 #include "modules/hashes/hashes_columns.h"
 
 #include "core/alloc.h"

@@ -1,6 +1,6 @@
-/* A small hash whose fields are all of one kind, and its values too: that of names of the same
- * length, of numbers, of digits. The heads of all of them stand once, which saves two to four bytes
- * a field, and a field is found at equal steps.
+/* A small hash stored as columns. All field names must be of one kind (equal length, numbers or
+ * digits), and so must all values. Each kind is stored once, which saves two to four bytes per
+ * field and gives all fields the same size.
  *
  *   0           2             4             6       8
  *   +-----------+-------------+-------------+-------+-------+-------+-------+-------+-----

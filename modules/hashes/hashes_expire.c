@@ -4,8 +4,8 @@
  */
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "modules/arguments/expire.h"
 #include "modules/hashes/hashes.h"
-#include "modules/keys/expire.h"
 
 #define EXPIRE_MS_MAX ((INT64_C(1) << 46) - 1) /* Redis keeps two of its 48 bits for later */
 

@@ -4,7 +4,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "modules/hashes/hashes.h"
-#include "modules/keyspace/lookups.h"
+#include "modules/lookups.h"
 
 /* A hash that is no "listpack" any more still is one block up to here: most are small, but have a
  * long value. */

@@ -1,4 +1,4 @@
-/* Fields in one block. */
+/* Finding and changing the fields of a small hash. */
 #include "modules/hashes/hashes_packed.h"
 
 #include <string.h>

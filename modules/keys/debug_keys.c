@@ -10,7 +10,7 @@
 #include "core/hash.h"
 #include "modules/hashes/hashes.h"
 #include "modules/keyspace/keyspace.h"
-#include "modules/keyspace/place.h"
+#include "modules/place.h"
 #include "modules/registry.h"
 
 #define DIGEST_WORDS 3      /* 64 bits each; half of the last is shown */

@@ -1,10 +1,10 @@
-/* DUMP and RESTORE: a value on its own, given away and taken back. */
+/* DUMP and RESTORE: a value is serialized for a client, or created from such bytes. */
 #include "core/assert.h"
 #include "modules/keys/rdb_dump.h"
 #include "modules/keys/rdb_restore.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/keyspace/payload.h"
-#include "modules/keyspace/place.h"
+#include "modules/place.h"
 #include "modules/registry.h"
 #include "modules/strings/strings.h"
 

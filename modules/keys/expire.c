@@ -4,12 +4,10 @@
  * setters differ in unit and in what they count from; the four getters in unit and in what they
  * subtract. All of it is arithmetic on exec.now_ms: there is no other clock here.
  */
-#include "modules/keys/expire.h"
-
 #include "core/assert.h"
+#include "modules/arguments/expire.h"
 #include "modules/keyspace/keyspace.h"
-#include "modules/keyspace/place.h"
-#include "modules/registry.h"
+#include "modules/place.h"
 
 /* The condition of EXPIRE: bits, because some may be given together. */
 enum expire_condition {
@@ -65,30 +63,6 @@ static bool conditions_hold(uint32_t conditions, uint64_t current_ms, int64_t wh
     if ((conditions & EXPIRE_GT) != 0 && !later)
         return false;
     return (conditions & EXPIRE_LT) == 0 || earlier;
-}
-
-bool gf_expire_when(int64_t time, int64_t unit_ms, uint64_t base_ms, int64_t *ret_when_ms)
-{
-    int64_t when_ms;
-
-    if (__builtin_mul_overflow(time, unit_ms, &when_ms))
-        return false;
-    if (__builtin_add_overflow(when_ms, (int64_t)base_ms, &when_ms))
-        return false;
-    *ret_when_ms = when_ms;
-    return true;
-}
-
-void gf_expire_reply_invalid(struct gf_exec *x)
-{
-    char text[64];
-    uint32_t row_id = gf_registry_row_id(x->registry, x->command);
-    struct gf_bytes name = {
-        .data = text,
-        .size = gf_registry_row_name(x->registry, row_id, text),
-    };
-
-    gf_reply_error_format(x->reply, GF_MSG_INVALID_EXPIRE, name, GF_BYTES(""));
 }
 
 /* EXPIRE and its relatives. A time that is not in the future removes the key. */

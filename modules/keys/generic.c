@@ -5,10 +5,10 @@
  * first time took it away.
  */
 #include "core/assert.h"
-#include "modules/keyspace/key_counts.h"
+#include "modules/key_counts.h"
 #include "modules/keyspace/keyspace.h"
-#include "modules/keyspace/place.h"
 #include "modules/module.h"
+#include "modules/place.h"
 
 /* DEL and UNLINK are one: big structures are freed in slices either way. */
 static void del(struct gf_exec *x)

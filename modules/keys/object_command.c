@@ -5,8 +5,8 @@
 #include "core/assert.h"
 #include "modules/command/command.h"
 #include "modules/keyspace/keyspace.h"
-#include "modules/keyspace/place.h"
 #include "modules/module.h"
+#include "modules/place.h"
 #include "modules/registry.h"
 
 #define SAMPLES_DEFAULT 5 /* elements of a collection that MEMORY USAGE looks at */

@@ -7,8 +7,8 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "modules/keyspace/keyspace.h"
-#include "modules/keyspace/place.h"
 #include "modules/module.h"
+#include "modules/place.h"
 
 /* False when there is no memory; nothing has changed then, and the value is still the caller's. */
 static bool place_give(struct gf_exec *x, const struct gf_place *to, struct gf_value *value,

@@ -5,11 +5,10 @@
  * of other cores, until it has seen enough keys: a small database does not need a call per
  * partition.
  */
-#include "modules/keys/scan.h"
-
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/random.h"
+#include "modules/arguments/scan.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/module.h"
 #include "modules/registry.h"
@@ -18,25 +17,6 @@
 #define SCAN_ROUNDS_PER_COUNT 10 /* calls of gf_keyspace_scan that may find nothing, per COUNT */
 #define SCAN_FOUND_INLINE 64     /* keys found that need no memory of their own */
 #define RANDOM_TRIES 100         /* as many as Redis before it settles for any key */
-
-bool gf_scan_cursor_parse(struct gf_bytes text, uint64_t *ret_cursor)
-{
-    bool negative = text.size > 0 && text.data[0] == '-';
-    size_t digits = negative || (text.size > 0 && text.data[0] == '+') ? 1 : 0;
-    uint64_t cursor = 0;
-
-    if (digits == 1 && text.size == 1)
-        return false;
-    for (size_t i = digits; i < text.size; i++) {
-        uint64_t digit = (uint64_t)(uint8_t)text.data[i] - '0';
-
-        if (digit > 9 || __builtin_mul_overflow(cursor, 10, &cursor) ||
-            __builtin_add_overflow(cursor, digit, &cursor))
-            return false;
-    }
-    *ret_cursor = negative ? -cursor : cursor;
-    return true;
-}
 
 /* Which keys are wanted. */
 struct key_filter {

@@ -1,10 +1,10 @@
-/* SORT and SORT_RO: elements of a list, set or sorted set in the order of numbers or texts, their
- * own or others'; answered, or stored as a list. */
+/* SORT and SORT_RO. They order the elements of a list, set or sorted set, by themselves or by
+ * the values of other keys. The result is answered, or stored as a list. */
 #include "modules/keys/sort.h"
 
 #include "core/alloc.h"
-#include "modules/keyspace/place.h"
 #include "modules/lists/lists.h"
+#include "modules/place.h"
 
 /* A request as it was read. */
 struct sort {

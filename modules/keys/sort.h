@@ -1,9 +1,5 @@
 /* What the files of SORT share.
  *
- *   sort.c          the rows; what is asked for; the answer
- *   sort_items.c    elements and their weights, in order
- *   sort_pattern.c  values that BY and GET name by patterns
- *
  * Nothing is changed until the order is known. Elements are copied first, so that all of this does
  * not depend on how a list, a set or a sorted set keeps them.
  */
@@ -21,12 +17,12 @@
 
 /* What a request asks for. */
 struct gf_sort_order {
-    struct gf_bytes by;    /* pattern; size 0: elements are their own weights */
-    bool unsorted;         /* BY without a star */
+    struct gf_bytes by; /* pattern; size 0: elements are their own weights */
+    bool unsorted;      /* BY without a star */
     bool descending;
     bool alpha;
     int64_t limit_start;
-    int64_t limit_count;   /* negative: to the end */
+    int64_t limit_count; /* negative: to the end */
 };
 
 /* One element. Texts are in gf_sort_items.texts. */
@@ -41,10 +37,10 @@ struct gf_sort_item {
 struct gf_sort_text;
 
 struct gf_sort_items {
-    struct gf_rows rows; /* of struct gf_sort_item; owned */
+    struct gf_rows rows;        /* of struct gf_sort_item; owned */
     struct gf_sort_text *texts; /* chunks of them, the one that is being filled first; owned */
-    size_t longest; /* bytes of an element */
-    char *room;     /* for the name of a key that a pattern makes of an element; owned */
+    size_t longest;             /* bytes of an element */
+    char *room;           /* for the name of a key that a pattern makes of an element; owned */
     struct gf_pace *pace; /* borrowed; or NULL */
 };
 

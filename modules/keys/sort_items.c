@@ -1,4 +1,4 @@
-/* Elements and their weights, in order. */
+/* SORT's items: the elements are copied, given weights and sorted. */
 #include <ctype.h>
 #include <string.h>
 

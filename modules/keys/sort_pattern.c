@@ -4,7 +4,7 @@
 #include "core/alloc.h"
 #include "modules/hashes/hashes.h"
 #include "modules/keys/sort.h"
-#include "modules/keyspace/place.h"
+#include "modules/place.h"
 #include "modules/strings/strings.h"
 
 /* A pattern in its parts: before and behind the star, and the field of a hash. */
@@ -58,8 +58,7 @@ static void value_of_key(struct gf_exec *x, struct gf_bytes key, const struct pa
                          struct gf_sort_value *value)
 {
     struct gf_place place = gf_place_of(x, x->db, key);
-    struct gf_object *object =
-        gf_keyspace_find(place.keyspace, place.hash, place.key, x->now_ms);
+    struct gf_object *object = gf_keyspace_find(place.keyspace, place.hash, place.key, x->now_ms);
 
     gf_exec_answered(x, key, object != NULL);
     if (object == NULL)

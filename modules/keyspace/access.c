@@ -1,4 +1,4 @@
-/* Who was used when, and who should go first.
+/* Access times and frequencies of keys, which rank them for eviction.
  *
  * LRU: the access field holds the time of the last use in ticks of 64 ms (28 bits: it comes round
  * after 198 days, as Redis's does at seconds in 24 bits; the finer tick tells keys apart that are
@@ -13,7 +13,7 @@
  */
 #include "core/assert.h"
 #include "core/random.h"
-#include "modules/exec.h"
+#include "modules/keyspace/event_class.h"
 #include "modules/keyspace/keyspace_parts.h"
 
 #define LFU_INIT 5u /* a new key's counter: not the first to go */

@@ -1,10 +1,10 @@
-/* The bytes under a saved value: numbers and byte strings. */
+/* The encoding of numbers and byte strings in a saved value. */
 #include "modules/keyspace/dump.h"
 
 #include <string.h>
 
 #include "core/assert.h"
-#include "modules/exec.h"
+#include "core/pace.h"
 
 #define U64_SIZE_MAX 10 /* bytes of LEB128 that 64 bits take */
 

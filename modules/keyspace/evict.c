@@ -1,5 +1,6 @@
-/* The pool, and how keyspaces are chosen: at random, and then by lot with a chance proportional to
- * their keys, so that every key of the core has the same chance to be looked at.
+/* The pool of candidates for eviction. A keyspace is drawn at random, and accepted with a
+ * probability proportional to its keys. So every key of the core is equally likely to be
+ * sampled.
  */
 #include "modules/keyspace/evict.h"
 

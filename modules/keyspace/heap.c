@@ -1,5 +1,5 @@
-/* Evacuation: an object is referred to from one bucket only, and its key says from which. So any
- * object can be moved. */
+/* The heap, and how it moves objects. Only one bucket points to an object, and the object's key
+ * leads to that bucket. So any object can be moved. */
 #include "modules/keyspace/heap.h"
 
 #include <string.h>
@@ -7,7 +7,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "modules/keyspace/keyspace_parts.h"
-#include "modules/module.h"
+#include "modules/keyspace/type.h"
 
 #define FREE_STEP 16u /* elements of one call of gf_type.free_slice */
 

@@ -8,7 +8,7 @@
 #include "core/extent.h"
 #include "core/hash.h"
 #include "modules/keyspace/keyspace_parts.h"
-#include "modules/module.h"
+#include "modules/keyspace/type.h"
 
 #define FREE_AT_ONCE_MAX 64u        /* elements; larger structures are freed in slices */
 #define SLACK_MAX ((size_t)1 << 20) /* bytes */

@@ -5,6 +5,7 @@
 
 #include "core/assert.h"
 #include "core/hash.h"
+#include "core/pace.h"
 #include "modules/keyspace/object.h"
 
 #define PAGE_SIZE 4096

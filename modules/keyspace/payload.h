@@ -21,7 +21,7 @@
 #include "core/bytes.h"
 #include "modules/keyspace/dump.h"
 #include "modules/keyspace/keyspace.h"
-#include "modules/module.h"
+#include "modules/keyspace/type.h"
 
 #define GF_PAYLOAD_VERSION 0x4701u /* its high byte is no version of Redis's */
 #define GF_PAYLOAD_FOOTER_SIZE 10

@@ -1,5 +1,5 @@
-/* Parts of values that go by themselves while the key stays: fields of hashes whose time has come.
- * Commands do not see them any more; here they leave memory.
+/* Freeing the expired parts of values, such as fields of hashes. Commands have already stopped
+ * seeing them.
  *
  * A slice goes on where the last one ended, round the table. Each value gets a small share of it,
  * then it is the next one's turn: a hash with millions of fields to remove does not keep the others
@@ -7,7 +7,7 @@
  */
 #include "core/assert.h"
 #include "modules/keyspace/keyspace_parts.h"
-#include "modules/module.h"
+#include "modules/keyspace/type.h"
 
 #define PURGE_SHARE 16u /* steps for one value in one slice */
 #define PURGE_STEPS 64u /* of a slice; the last value's share may go beyond */

@@ -1,5 +1,5 @@
-/* All of a table: its buckets one by one, its objects in the order of their hashes, its memory, and
- * what must be true of it. */
+/* Operations on a whole table: iterating over buckets or in hash order, measuring its memory,
+ * checking its invariants. */
 #include "core/alloc.h"
 #include "core/pages.h"
 #include "modules/keyspace/table_parts.h"

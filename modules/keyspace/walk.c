@@ -2,8 +2,9 @@
 #include "core/assert.h"
 #include "core/random.h"
 #include "modules/keyspace/cursor.h"
+#include "modules/keyspace/event_class.h"
 #include "modules/keyspace/keyspace_parts.h"
-#include "modules/module.h"
+#include "modules/keyspace/type.h"
 
 #define HASH_END (UINT64_C(1) << 32) /* one behind the last upper half of a hash */
 #define SCAN_BUCKETS_PER_KEY 10u     /* a scan looks at so many buckets for each key wanted… */

@@ -1,13 +1,5 @@
 /* What the files of the lists share: a list in either of its forms.
  *
- *   lists.c           the type: saved, loaded, measured
- *   lists_form.c      a list: found, read, pushed to, popped from, stored
- *   lists_ends.c      LPUSH, LPOP and their relatives
- *   lists_range.c     LRANGE, LTRIM, LINDEX, LPOS: by place
- *   lists_middle.c    LSET, LINSERT, LREM
- *   lists_move.c      from one list to another
- *   lists_wait.c      the first of several lists that has something: LMPOP, BLPOP …
- *
  * A small list is a run (modules/lists/run.h) in the bytes of its object:
  *
  *   OFFSET  SIZE  MEANING
@@ -24,8 +16,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "modules/keyspace/place.h"
 #include "modules/lists/deque.h"
+#include "modules/place.h"
 
 #define GF_LIST_SMALL_MAX 1000u        /* bytes of a small list */
 #define GF_LIST_SMALL_WEIGHT_MAX 4000u /* its weight; bounds what is moved about and walked over */

@@ -1,7 +1,7 @@
-/* From one list to another: LMOVE, RPOPLPUSH, and the two that wait for something to move. */
+/* Moving an element between lists: LMOVE, RPOPLPUSH, BLMOVE, BRPOPLPUSH. */
 #include "core/alloc.h"
 #include "core/assert.h"
-#include "modules/keyspace/timeout.h"
+#include "modules/arguments/timeout.h"
 #include "modules/lists/lists.h"
 
 /* A move as the command line says it. */

@@ -1,5 +1,5 @@
-/* The first of several lists that has something: LMPOP, and BLPOP, BRPOP, BLMPOP, which wait. */
-#include "modules/keyspace/timeout.h"
+/* Popping from the first list that is not empty: LMPOP, and the blocking BLPOP, BRPOP, BLMPOP. */
+#include "modules/arguments/timeout.h"
 #include "modules/lists/lists.h"
 #include "modules/registry.h"
 

@@ -1,4 +1,4 @@
-/* Entries of a run: how large, written, read, moved. */
+/* Measuring, writing, reading and moving the entries of a run. */
 #include "modules/lists/run.h"
 
 #include "core/assert.h"

@@ -1,4 +1,4 @@
-/* How a run is laid out: what a shape takes, and from one shape to another. */
+/* The layouts (shapes) of a run: how many bytes each needs, and conversion between them. */
 #include "core/assert.h"
 #include "modules/lists/run.h"
 #include "modules/lists/run_parts.h"

@@ -1,12 +1,5 @@
 /* What the files of sets share: how a set is stored, found and changed.
  *
- *   sets.c          the type
- *   sets_value.c    the three forms of a set, and the ways from one to the next
- *   sets_member.c   members that are named: SADD, SREM, SISMEMBER, SMOVE … SSCAN
- *   sets_random.c   members that are not: SPOP, SRANDMEMBER
- *   sets_combine.c  several sets: SINTER, SUNION, SDIFF and what stores them
- *   sets_store.c    whole sets: results in their smallest form, sets as bytes
- *
  *   GF_SET_INTS    modules/shapes/ints.h                          few members, all integers
  *   GF_SET_PACKED  count (2 bytes, low first), then a run  few members, all short
  *                  of modules/shapes/packed.h
@@ -21,8 +14,8 @@
 
 #include "core/bytes.h"
 #include "modules/keyspace/object.h"
-#include "modules/keyspace/place.h"
 #include "modules/module.h"
+#include "modules/place.h"
 #include "modules/shapes/dict.h"
 #include "modules/shapes/ints.h"
 #include "modules/shapes/packed.h"

@@ -1,5 +1,5 @@
 /* Members that are named: SADD SREM SISMEMBER SMISMEMBER SCARD SMEMBERS SMOVE, and SSCAN. */
-#include "modules/keys/scan.h"
+#include "modules/arguments/scan.h"
 #include "modules/sets/sets.h"
 
 #define SCAN_COUNT_DEFAULT 10

@@ -1,4 +1,4 @@
-/* Members that chance chooses: SPOP and SRANDMEMBER. All chance comes from the command's seed. */
+/* Random members: SPOP and SRANDMEMBER. All randomness comes from the command's seed. */
 #include "core/alloc.h"
 #include "core/random.h"
 #include "modules/sets/sets.h"

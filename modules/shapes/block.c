@@ -1,4 +1,4 @@
-/* Making room in the middle of bytes, and closing it. */
+/* Inserting and removing bytes in the middle of a block. */
 #include "modules/shapes/block.h"
 
 #include <string.h>

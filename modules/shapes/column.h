@@ -1,5 +1,5 @@
-/* Packed values of one kind without their heads (modules/shapes/packed.h): what each would say of
- * itself is said once.
+/* A column: packed values (modules/shapes/packed.h) of one kind. They would all have the same
+ * head, so it is stored once.
  *
  *   first        size               what
  *   00 .. 7f     the same           bytes

@@ -1,5 +1,5 @@
-/* When entries go: per bucket the time of the first one, and per segment and dict a time that none
- * comes before, so that the few whose time has come are found without looking at the others. */
+/* Expiry of entries. Each bucket stores its earliest time; each segment and the dict store a
+ * lower bound. So expired entries are found without reading the others. */
 #include "core/alloc.h"
 #include "modules/shapes/dict_parts.h"
 

@@ -1,5 +1,5 @@
-/* Texts of hexadecimal digits, two digits to a byte: identifiers, checksums, numbers with zeroes in
- * front. Digits are 0-9 and a-f; capitals are none, or there would be no way back.
+/* Hexadecimal text, packed two digits to a byte: identifiers, checksums, numbers with leading
+ * zeroes. Only 0-9 and a-f count as digits, because unpacking could not restore capitals.
  */
 #pragma once
 

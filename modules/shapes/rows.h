@@ -1,4 +1,4 @@
-/* Rows of one size, as many as there come to be, and putting them in order.
+/* A growing array of rows of one size, which can be sorted.
  *
  * They stand in chunks: to make one large block larger, or to free it, would take long. Whatever
  * goes through all of them may pause.

@@ -1,4 +1,4 @@
-/* Records that go out of a B+ tree: small nodes join a neighbour, empty ones go. */
+/* Removing records from the B+ tree. Small nodes merge with a neighbour; empty ones are freed. */
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "modules/streams/id_tree_parts.h"

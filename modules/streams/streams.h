@@ -19,8 +19,8 @@
 #include "core/bytes.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/keyspace/object.h"
-#include "modules/keyspace/place.h"
 #include "modules/module.h"
+#include "modules/place.h"
 #include "modules/streams/stream.h"
 #include "modules/streams/stream_group.h"
 

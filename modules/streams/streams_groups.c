@@ -1,4 +1,4 @@
-/* XGROUP: groups and their consumers come and go. */
+/* XGROUP: creating, changing and deleting groups and consumers. */
 #include "modules/command/command.h"
 #include "modules/streams/streams.h"
 

@@ -1,4 +1,4 @@
-/* XREAD and XREADGROUP: what is new in several streams, at once or when it comes.
+/* XREAD and XREADGROUP: reading new entries of several streams, with or without blocking.
  *
  *   read the words -> where each stream is to be read from -> anything there?  yes: answer it
  *                                                                               no: wait, or null

@@ -1,4 +1,4 @@
-/* Entries come and go: XADD, XTRIM, XDEL, XSETID. */
+/* Adding and deleting entries: XADD, XTRIM, XDEL, XSETID. */
 #include "core/alloc.h"
 #include "modules/streams/streams.h"
 

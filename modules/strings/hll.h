@@ -1,4 +1,5 @@
-/* HyperLogLogs: how many different things were seen, in 12 KiB at most, 0.81 % off.
+/* HyperLogLogs: an estimate of the number of distinct elements, in at most 12 KiB, with a
+ * standard error of 0.81 %.
  *
  * The bytes are Redis's, so that values go back and forth:
  *

@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 #include "core/alloc.h"
-#include "modules/keyspace/place.h"
+#include "modules/place.h"
 #include "modules/strings/hll.h"
 #include "modules/strings/strings.h"
 

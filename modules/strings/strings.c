@@ -6,7 +6,7 @@
 #include "modules/strings/strings.h"
 
 #include "core/alloc.h"
-#include "modules/keys/expire.h"
+#include "modules/arguments/expire.h"
 
 void gf_string_answer_long(struct gf_exec *x, struct gf_bytes bytes)
 {

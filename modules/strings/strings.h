@@ -1,19 +1,11 @@
-/* What the files of the strings module share: how a string is found, answered and stored.
- *
- *   strings.c         one string value: GET, SET and their relatives
- *   strings_type.c    the type
- *   strings_many.c    several keys at once
- *   strings_range.c   parts of a string: APPEND, GETRANGE, SETRANGE
- *   strings_number.c  strings as numbers: INCR and its relatives
- *   strings_lcs.c     the longest common subsequence of two strings
- */
+/* What the files of the strings module share: how a string is found, answered and stored. */
 #pragma once
 
 #include "core/assert.h"
 #include "core/bytes.h"
 #include "modules/keyspace/keyspace.h"
-#include "modules/keyspace/lookups.h"
 #include "modules/keyspace/object.h"
+#include "modules/lookups.h"
 #include "modules/module.h"
 
 #define GF_STRING_EMBSTR_MAX 44 /* bytes; the limit OBJECT ENCODING of Redis shows */

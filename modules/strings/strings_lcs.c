@@ -7,7 +7,7 @@
  * so that both refuse the same strings.
  */
 #include "core/alloc.h"
-#include "modules/keyspace/place.h"
+#include "modules/place.h"
 #include "modules/strings/strings.h"
 
 #define LCS_SIZE_MAX (UINT32_MAX - 2) /* bytes of one string */

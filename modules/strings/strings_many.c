@@ -3,8 +3,8 @@
  * Keys are worked on in batches: first every bucket of a batch is fetched ahead, then every object,
  * then the work is done, so that the cache misses of a batch overlap.
  */
-#include "modules/keyspace/key_counts.h"
-#include "modules/keyspace/place.h"
+#include "modules/key_counts.h"
+#include "modules/place.h"
 #include "modules/strings/strings.h"
 
 #define BATCH_SIZE 16 /* about as many misses as a core has in flight, with room */

@@ -1,4 +1,4 @@
-/* The tree over the leaves of an ordered index: what goes down and up along its paths.
+/* The tree of an ordered index: searches go down a path, and changes propagate up.
  *
  * A change goes down from the root along a path, changes the leaf, and comes back up along the path
  * to bring the entries of the nodes up to date: counts, first pairs, addresses of leaves that

@@ -1,18 +1,5 @@
 /* What the files of the sorted sets share: how one is stored, found, read and changed.
  *
- *   zsets.c           the type; scores: ZADD, ZINCRBY, ZREM, ZSCORE, ZMSCORE, ZCARD
- *   zsets_value.c     the small form, and changes of either form
- *   zsets_store.c     sorted sets in the making, and under their key
- *   zsets_big.c       the big form
- *   zsets_walk.c      reading pairs in order
- *   zsets_type.c      copies, saves, digests
- *   zsets_range.c     ZRANGE and its relatives, ZRANGESTORE
- *   zsets_rank.c      ranks and counts; ZREMRANGEBY…
- *   zsets_pop.c       the lowest and highest, waited for or not
- *   zsets_combine.c   ZUNION, ZINTER, ZDIFF and what stores them; zsets_operation.c does it
- *   zsets_random.c    ZRANDMEMBER, ZSCAN
- *   geo*.c            places: sorted sets whose scores are positions
- *
  *   GF_ZSET_PACKED  count (2 bytes, low first), then a run of     few members, all short
  *                   modules/shapes/packed.h: member, score, member, …
  *                   in order. A score that is an integer is kept
@@ -28,8 +15,8 @@
 
 #include "core/bytes.h"
 #include "modules/keyspace/object.h"
-#include "modules/keyspace/place.h"
 #include "modules/module.h"
+#include "modules/place.h"
 #include "modules/shapes/block.h"
 #include "modules/shapes/dict.h"
 #include "modules/zsets/order.h"

@@ -1,4 +1,4 @@
-/* Members of several sets, gathered with what becomes of their scores. */
+/* Collecting the members of several sets and aggregating their scores. */
 #include "modules/zsets/zsets_operation.h"
 
 #include "core/assert.h"

@@ -4,7 +4,7 @@
  * again when there is a sorted set under one of their keys (modules/exec.h).
  */
 #include "core/assert.h"
-#include "modules/keyspace/timeout.h"
+#include "modules/arguments/timeout.h"
 #include "modules/registry.h"
 #include "modules/zsets/zsets.h"
 

@@ -1,7 +1,7 @@
 /* Members in no particular order: ZRANDMEMBER, ZSCAN. */
 #include "core/assert.h"
 #include "core/random.h"
-#include "modules/keys/scan.h"
+#include "modules/arguments/scan.h"
 #include "modules/zsets/zsets.h"
 
 #define SCAN_COUNT_DEFAULT 10

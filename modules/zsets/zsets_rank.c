@@ -1,5 +1,5 @@
-/* How many members are below, in a range; and ranges removed. ZRANK ZREVRANK ZCOUNT ZLEXCOUNT
- * ZREMRANGEBYRANK ZREMRANGEBYSCORE ZREMRANGEBYLEX.
+/* Ranks, counts and the removal of ranges: ZRANK ZREVRANK ZCOUNT ZLEXCOUNT ZREMRANGEBYRANK
+ * ZREMRANGEBYSCORE ZREMRANGEBYLEX.
  */
 #include "core/assert.h"
 #include "modules/zsets/zsets.h"

@@ -1,4 +1,4 @@
-/* Sorted sets in the making: filled, put under a key, or gone when they are empty. */
+/* Building a new sorted set and storing it under a key. An empty one is not kept. */
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "modules/zsets/zsets.h"

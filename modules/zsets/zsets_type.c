@@ -1,4 +1,4 @@
-/* The type of sorted sets: how they live, die and are saved. */
+/* The type of sorted sets: freeing, copying, measuring, saving and loading. */
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/hash.h"

@@ -8,6 +8,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/error.h"
+#include "modules/builtin/builtin.h"
 #include "shards/modules.h"
 
 int gf_plugin_open(const char *path, const struct gf_module **ret_module, char *ret_why,

@@ -5,7 +5,7 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
-#include "modules/keys/scan.h"
+#include "modules/arguments/scan.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/registry.h"
 #include "shards/requests/multi.h"

@@ -19,7 +19,7 @@
 
 #include "core/buf.h"
 #include "core/driver.h"
-#include "modules/keys/scan.h"
+#include "modules/arguments/scan.h"
 
 struct gf_conn;
 struct gf_request;

@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 
+#include "modules/builtin/builtin.h"
 #include "modules/registry.h"
 #include "raft/group.h"
 #include "shards/modules.h"

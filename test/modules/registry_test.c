@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "core/error.h"
+#include "modules/builtin/builtin.h"
 #include "modules/keyspace/object.h"
 
 static void run_nothing(struct gf_exec *x)

@@ -6,6 +6,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/error.h"
+#include "modules/builtin/builtin.h"
 #include "protocol/args.h"
 #include "protocol/reply.h"
 

@@ -4,7 +4,7 @@
 #include <stddef.h>
 #include <stdio.h>
 
-#include "modules/keys/scan.h"
+#include "modules/arguments/scan.h"
 
 #define KEYS_MAX 4000
 

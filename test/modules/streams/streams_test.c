@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "core/alloc.h"
-#include "modules/keyspace/place.h"
+#include "modules/place.h"
 #include "support/exec_steps.h"
 
 #define BAD_ID "-ERR Invalid stream ID specified as stream command argument"

@@ -1,4 +1,4 @@
-/* When keys expire, as clients say it: what every command that sets an expiry shares. */
+/* Expiry times in arguments, for every command that sets one. */
 #pragma once
 
 #include <stdbool.h>

@@ -1,4 +1,4 @@
-/* Keys that commands looked for, found and not found. */
+/* Counting the hits and misses of key lookups. */
 #pragma once
 
 #include <stdbool.h>

@@ -1,5 +1,5 @@
 /* Seconds with a fraction, as BLPOP and its relatives are given them. */
-#include "modules/keyspace/timeout.h"
+#include "modules/arguments/timeout.h"
 
 #include <math.h>
 

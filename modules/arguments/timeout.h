@@ -1,4 +1,4 @@
-/* How long a blocking command waits: the word that says it. */
+/* The timeout argument of blocking commands. */
 #pragma once
 
 #include <stdbool.h>

@@ -4,7 +4,7 @@
 #include <stdint.h>
 
 #include "core/list.h"
-#include "modules/keyspace/lookups.h"
+#include "modules/lookups.h"
 
 /* gf_exec.lookups points into one of these. */
 struct gf_key_counts {

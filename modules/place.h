@@ -10,7 +10,7 @@
 
 #include "core/bytes.h"
 #include "modules/keyspace/keyspace.h"
-#include "modules/keyspace/lookups.h"
+#include "modules/lookups.h"
 #include "modules/module.h"
 
 struct gf_place {

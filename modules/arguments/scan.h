@@ -1,4 +1,5 @@
-/* SCAN's cursor: where to go on, and in which partition. SCAN on its way from core to core.
+/* The cursor of SCAN and its relatives, and the state of one SCAN call that visits several
+ * cores.
  *
  *     63              14 13          0
  *    +------------------+------------+

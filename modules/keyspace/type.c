@@ -1,0 +1,27 @@
+/* The size of a value of any type, in steps of work and in bytes. */
+#include "modules/keyspace/type.h"
+
+#include "core/pace.h"
+#include "modules/keyspace/object.h"
+
+#define BLOCK_STEPS 64u /* of a value whose length is in blocks */
+
+uint64_t gf_type_steps(const struct gf_type *type, const struct gf_object *object)
+{
+    if (!(object->flags & GF_OBJECT_POINTER))
+        return gf_object_bytes(object).size / GF_PACE_STEP_SIZE;
+    if (!type->length)
+        return 0;
+    return type->length(gf_object_pointer(object)) *
+           (type->id == GF_TYPE_LIST || type->id == GF_TYPE_STREAM ? BLOCK_STEPS : 1);
+}
+
+size_t gf_type_memory(const struct gf_type *type, const struct gf_object *object, uint64_t samples,
+                      struct gf_pace *pace)
+{
+    size_t size = gf_object_memory(object);
+
+    if (object->flags & GF_OBJECT_POINTER)
+        size += type->memory(gf_object_pointer(object), samples, pace);
+    return size;
+}
