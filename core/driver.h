@@ -221,12 +221,17 @@ struct gf_driver {
     uint64_t coalesce_ns;
 };
 
-/* gf_driver_uring_create - the default. Called on the core's own thread (single issuer).
+/* The drivers, best first: constant, value of --io-driver, constructor. */
+#define GF_DRIVERS(X)                                                                              \
+    X(GF_IO_URING, "io_uring", gf_driver_uring_create)                                             \
+    X(GF_IO_EPOLL, "epoll", gf_driver_epoll_create)
+
+/* The constructors. Called on the core's own thread (single issuer).
  *
- * Returns    GF_OK, GF_EUNSUPPORTED where the kernel or a seccomp profile refuses io_uring, or
+ * Returns    GF_OK, GF_EUNSUPPORTED where the kernel or a seccomp profile refuses the driver, or
  *            another error.
  */
-int gf_driver_uring_create(const struct gf_driver_options *options, struct gf_driver **ret_driver);
-
-/* gf_driver_epoll_create - the same contract where io_uring is refused. */
-int gf_driver_epoll_create(const struct gf_driver_options *options, struct gf_driver **ret_driver);
+#define GF_DRIVER_CREATE(id, text, create)                                                         \
+    int create(const struct gf_driver_options *options, struct gf_driver **ret_driver);
+GF_DRIVERS(GF_DRIVER_CREATE)
+#undef GF_DRIVER_CREATE

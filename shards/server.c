@@ -289,7 +289,17 @@ void gf_server_deinit(struct gf_server *server)
     *server = (struct gf_server){0};
 }
 
-/* The driver that the options ask for, or the better one that works here. */
+/* By enum gf_io_driver. */
+static const struct {
+    const char *name;
+    int (*create)(const struct gf_driver_options *options, struct gf_driver **ret_driver);
+} drivers[] = {
+#define DRIVER(id, text, function) [id] = {.name = (text), .create = (function)},
+    GF_DRIVERS(DRIVER)
+#undef DRIVER
+};
+
+/* The driver that the options ask for, or the best one that works here. */
 static int server_make_driver(struct gf_server *server, struct gf_driver **ret_driver)
 {
     const struct gf_settings *settings = &server->settings;
@@ -300,16 +310,17 @@ static int server_make_driver(struct gf_server *server, struct gf_driver **ret_d
         .tcp_keepalive_s = (uint32_t)settings->tcp_keepalive,
         .backlog = (uint32_t)settings->tcp_backlog,
     };
-    int error = GF_EUNSUPPORTED;
 
-    if (settings->io_driver != GF_IO_EPOLL)
-        error = gf_driver_uring_create(&options, ret_driver);
-    if (error == GF_OK || settings->io_driver == GF_IO_URING)
-        return error;
-    if (settings->io_driver == GF_IO_AUTO)
-        gf_log_line(GF_LOG_NOTICE, "io_uring is not to be had here (%s); using epoll",
-                    gf_error_text(error));
-    return gf_driver_epoll_create(&options, ret_driver);
+    if (settings->io_driver != GF_IO_AUTO)
+        return drivers[settings->io_driver].create(&options, ret_driver);
+    for (size_t i = GF_IO_AUTO + 1;; i++) {
+        int error = drivers[i].create(&options, ret_driver);
+
+        if (error == GF_OK || i + 1 == GF_COUNT(drivers))
+            return error;
+        gf_log_line(GF_LOG_NOTICE, "%s is not to be had here (%s); using %s", drivers[i].name,
+                    gf_error_text(error), drivers[i + 1].name);
+    }
 }
 
 /* First thing on a core's thread. */

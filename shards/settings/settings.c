@@ -34,12 +34,15 @@ static const struct gf_option_value gf_appendfsync_values[] = {
     {.name = NULL},
 };
 
+/* clang-format off */
 static const struct gf_option_value gf_io_driver_values[] = {
     {.name = "auto", .value = GF_IO_AUTO},
-    {.name = "io_uring", .value = GF_IO_URING},
-    {.name = "epoll", .value = GF_IO_EPOLL},
+#define DRIVER(id, text, create) {.name = (text), .value = (id)},
+    GF_DRIVERS(DRIVER)
+#undef DRIVER
     {.name = NULL},
 };
+/* clang-format on */
 
 static const struct gf_option_value gf_endpoint_values[] = {
     {.name = "ip", .value = GF_ENDPOINT_IP},

@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "core/driver.h"
 #include "core/log.h"
 #include "core/option.h"
 #include "core/options.def"
@@ -30,7 +31,9 @@ enum gf_append {
     GF_APPEND_EVERYSEC,
     GF_APPEND_ALWAYS
 };
-enum gf_io_driver { GF_IO_AUTO, GF_IO_URING, GF_IO_EPOLL };
+#define GF_DRIVER_ID(id, text, create) id,
+enum gf_io_driver { GF_IO_AUTO, GF_DRIVERS(GF_DRIVER_ID) };
+#undef GF_DRIVER_ID
 enum gf_endpoint { GF_ENDPOINT_IP, GF_ENDPOINT_HOSTNAME, GF_ENDPOINT_UNKNOWN };
 enum gf_debug_access { GF_DEBUG_NO, GF_DEBUG_YES, GF_DEBUG_LOCAL };
 
