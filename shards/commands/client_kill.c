@@ -19,8 +19,8 @@ struct kill_filter {
     bool spare_self;
 };
 
-struct kill_ask {
-    struct gf_fanout_command ask; /* first */
+struct kill_fanout {
+    struct gf_fanout_command fanout; /* first */
     struct kill_filter filter;
     bool old_form; /* CLIENT KILL address: answers OK or an error, not a number */
 };
@@ -30,13 +30,13 @@ struct kill_slot {
     bool self; /* the connection that asked is among them: it hears the answer first */
 };
 
-static bool kill_wants(const struct kill_ask *kill, struct gf_conn *conn)
+static bool kill_wants(const struct kill_fanout *kill, struct gf_conn *conn)
 {
     const struct kill_filter *filter = &kill->filter;
 
     if (conn->state != GF_CONN_OPEN && conn->state != GF_CONN_DRAINING)
         return false;
-    if (conn == kill->ask.conn && filter->spare_self)
+    if (conn == kill->fanout.conn && filter->spare_self)
         return false;
     if (filter->id != 0 && filter->id != conn->session.id)
         return false;
@@ -47,10 +47,10 @@ static bool kill_wants(const struct kill_ask *kill, struct gf_conn *conn)
     return !filter->local || strcmp(filter->local, gf_conn_local(conn)) == 0;
 }
 
-static void kill_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
+static void kill_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    struct kill_ask *kill = gf_container(ask, struct kill_ask, ask);
-    struct kill_slot *slot = gf_fanout_command_slot(ask, worker->core->id);
+    struct kill_fanout *kill = gf_container(fanout, struct kill_fanout, fanout);
+    struct kill_slot *slot = gf_fanout_command_slot(fanout, worker->core->id);
     struct gf_link *link = gf_list_peek_front(&worker->conns);
 
     while (link) {
@@ -60,23 +60,23 @@ static void kill_on_core(struct gf_worker *worker, struct gf_fanout_command *ask
         if (!kill_wants(kill, conn))
             continue;
         slot->killed++;
-        if (conn == ask->conn)
+        if (conn == fanout->conn)
             slot->self = true;
         else
             gf_conn_cut_off(conn, GF_INCIDENT_CLOSED, "CLIENT KILL");
     }
 }
 
-static void kill_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
+static void kill_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
-    const struct kill_ask *kill = gf_container(ask, struct kill_ask, ask);
+    const struct kill_fanout *kill = gf_container(fanout, struct kill_fanout, fanout);
     uint64_t killed = 0;
 
-    for (uint32_t core = 0; core < ask->cores_count; core++) {
-        const struct kill_slot *slot = gf_fanout_command_slot(ask, core);
+    for (uint32_t core = 0; core < fanout->cores_count; core++) {
+        const struct kill_slot *slot = gf_fanout_command_slot(fanout, core);
 
         killed += slot->killed;
-        ask->close |= slot->self;
+        fanout->close |= slot->self;
     }
     if (!kill->old_form)
         gf_reply_int(reply, (int64_t)killed);
@@ -92,13 +92,13 @@ static void filter_deinit(struct kill_filter *filter)
     gf_free(GF_MEMORY_OTHER, filter->local);
 }
 
-static void kill_deinit(struct gf_fanout_command *ask)
+static void kill_deinit(struct gf_fanout_command *fanout)
 {
-    filter_deinit(&gf_container(ask, struct kill_ask, ask)->filter);
+    filter_deinit(&gf_container(fanout, struct kill_fanout, fanout)->filter);
 }
 
 static const struct gf_fanout_command_kind kill_kind = {
-    .size = sizeof(struct kill_ask),
+    .size = sizeof(struct kill_fanout),
     .slot_size = sizeof(struct kill_slot),
     .whole = true,
     .on_core = kill_on_core,
@@ -177,7 +177,7 @@ static void client_kill(struct gf_exec *x)
 {
     bool old_form = x->args->count == 3;
     struct kill_filter filter = {.spare_self = !old_form};
-    struct kill_ask *kill;
+    struct kill_fanout *kill;
 
     if (old_form && !address_set(&filter.peer, x->args->words[2])) {
         gf_reply_error(x->reply, GF_MSG_OOM);
@@ -187,10 +187,10 @@ static void client_kill(struct gf_exec *x)
         filter_deinit(&filter);
         return;
     }
-    kill = gf_container(gf_fanout_command_create(x, &kill_kind), struct kill_ask, ask);
+    kill = gf_container(gf_fanout_command_create(x, &kill_kind), struct kill_fanout, fanout);
     kill->filter = filter;
     kill->old_form = old_form;
-    gf_fanout_command_start(&kill->ask);
+    gf_fanout_command_start(&kill->fanout);
 }
 
 static const struct gf_history kill_history[] = {

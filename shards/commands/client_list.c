@@ -166,8 +166,8 @@ struct list_slot {
     uint32_t rows_count;
 };
 
-struct list_ask {
-    struct gf_fanout_command ask; /* first */
+struct list_fanout {
+    struct gf_fanout_command fanout; /* first */
     enum gf_client_type type;
     uint64_t *ids; /* owned; only these, when ids_count > 0; ascending */
     uint32_t ids_count;
@@ -181,7 +181,7 @@ static int id_compare(const void *a, const void *b)
     return left < right ? -1 : left > right;
 }
 
-static bool list_wants(const struct list_ask *list, const struct gf_conn *conn)
+static bool list_wants(const struct list_fanout *list, const struct gf_conn *conn)
 {
     if (conn->state != GF_CONN_OPEN && conn->state != GF_CONN_DRAINING)
         return false;
@@ -191,10 +191,10 @@ static bool list_wants(const struct list_ask *list, const struct gf_conn *conn)
                                            sizeof(*list->ids), id_compare) != NULL;
 }
 
-static void list_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
+static void list_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    struct list_ask *list = gf_container(ask, struct list_ask, ask);
-    struct list_slot *slot = gf_fanout_command_slot(ask, worker->core->id);
+    struct list_fanout *list = gf_container(fanout, struct list_fanout, fanout);
+    struct list_slot *slot = gf_fanout_command_slot(fanout, worker->core->id);
     struct gf_link *link = gf_list_peek_front(&worker->conns);
     uint32_t conns_count = atomic_load_explicit(&worker->conns_count, memory_order_relaxed);
 
@@ -217,18 +217,18 @@ static int row_compare(const void *a, const void *b)
     return id_compare(&((const struct list_row *)a)->id, &((const struct list_row *)b)->id);
 }
 
-static void list_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
+static void list_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
     struct gf_buf text = {0};
     struct list_row *rows;
     uint32_t count = 0;
     uint32_t row = 0;
 
-    for (uint32_t core = 0; core < ask->cores_count; core++)
-        count += ((struct list_slot *)gf_fanout_command_slot(ask, core))->rows_count;
+    for (uint32_t core = 0; core < fanout->cores_count; core++)
+        count += ((struct list_slot *)gf_fanout_command_slot(fanout, core))->rows_count;
     rows = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*rows));
-    for (uint32_t core = 0; core < ask->cores_count; core++) {
-        struct list_slot *slot = gf_fanout_command_slot(ask, core);
+    for (uint32_t core = 0; core < fanout->cores_count; core++) {
+        struct list_slot *slot = gf_fanout_command_slot(fanout, core);
         const char *line = slot->text.data;
 
         for (uint32_t i = 0; i < slot->rows_count; i++) {
@@ -247,12 +247,12 @@ static void list_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
     gf_buf_deinit(&text);
 }
 
-static void list_deinit(struct gf_fanout_command *ask)
+static void list_deinit(struct gf_fanout_command *fanout)
 {
-    struct list_ask *list = gf_container(ask, struct list_ask, ask);
+    struct list_fanout *list = gf_container(fanout, struct list_fanout, fanout);
 
-    for (uint32_t core = 0; core < ask->cores_count; core++) {
-        struct list_slot *slot = gf_fanout_command_slot(ask, core);
+    for (uint32_t core = 0; core < fanout->cores_count; core++) {
+        struct list_slot *slot = gf_fanout_command_slot(fanout, core);
 
         gf_buf_deinit(&slot->text);
         gf_free(GF_MEMORY_OTHER, slot->rows);
@@ -261,7 +261,7 @@ static void list_deinit(struct gf_fanout_command *ask)
 }
 
 static const struct gf_fanout_command_kind list_kind = {
-    .size = sizeof(struct list_ask),
+    .size = sizeof(struct list_fanout),
     .slot_size = sizeof(struct list_slot),
     .whole = true,
     .on_core = list_on_core,
@@ -293,7 +293,7 @@ static void client_list(struct gf_exec *x)
     bool by_id = count > 3 && gf_bytes_is(words[2], "ID");
     enum gf_client_type type = GF_CLIENT_ANY;
     uint64_t *ids = NULL;
-    struct list_ask *list;
+    struct list_fanout *list;
 
     if (count > 2 && !by_type && !by_id) {
         gf_reply_error(x->reply, GF_MSG_SYNTAX);
@@ -310,11 +310,11 @@ static void client_list(struct gf_exec *x)
             return;
         }
     }
-    list = gf_container(gf_fanout_command_create(x, &list_kind), struct list_ask, ask);
+    list = gf_container(gf_fanout_command_create(x, &list_kind), struct list_fanout, fanout);
     list->type = type;
     list->ids = ids;
     list->ids_count = by_id ? count - 3 : 0;
-    gf_fanout_command_start(&list->ask);
+    gf_fanout_command_start(&list->fanout);
 }
 
 static const struct gf_history list_history[] = {

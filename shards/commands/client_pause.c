@@ -9,16 +9,16 @@
 
 #define PAUSE_MAX_MS UINT64_C(3153600000000) /* a hundred years: as good as for ever */
 
-struct pause_ask {
-    struct gf_fanout_command ask; /* first */
+struct pause_fanout {
+    struct gf_fanout_command fanout; /* first */
     bool ends;
     bool writes_only;
     uint64_t timeout_ms; /* from when a core hears of it: its clock may differ from this one's */
 };
 
-static void pause_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
+static void pause_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    const struct pause_ask *pause = gf_container(ask, struct pause_ask, ask);
+    const struct pause_fanout *pause = gf_container(fanout, struct pause_fanout, fanout);
 
     if (pause->ends)
         gf_pause_end(worker);
@@ -28,7 +28,7 @@ static void pause_on_core(struct gf_worker *worker, struct gf_fanout_command *as
 }
 
 static const struct gf_fanout_command_kind pause_kind = {
-    .size = sizeof(struct pause_ask),
+    .size = sizeof(struct pause_fanout),
     .on_core = pause_on_core,
 };
 
@@ -36,7 +36,7 @@ static void client_pause(struct gf_exec *x)
 {
     const struct gf_bytes *words = x->args->words;
     bool writes_only = false;
-    struct pause_ask *pause;
+    struct pause_fanout *pause;
     int64_t timeout_ms;
 
     if (x->args->count > 4) {
@@ -60,31 +60,31 @@ static void client_pause(struct gf_exec *x)
     }
     if ((uint64_t)timeout_ms > PAUSE_MAX_MS)
         timeout_ms = (int64_t)PAUSE_MAX_MS;
-    pause = gf_container(gf_fanout_command_create(x, &pause_kind), struct pause_ask, ask);
+    pause = gf_container(gf_fanout_command_create(x, &pause_kind), struct pause_fanout, fanout);
     pause->timeout_ms = (uint64_t)timeout_ms;
     pause->writes_only = writes_only;
-    gf_fanout_command_start(&pause->ask);
+    gf_fanout_command_start(&pause->fanout);
 }
 
 static void client_unpause(struct gf_exec *x)
 {
-    struct pause_ask *pause =
-        gf_container(gf_fanout_command_create(x, &pause_kind), struct pause_ask, ask);
+    struct pause_fanout *pause =
+        gf_container(gf_fanout_command_create(x, &pause_kind), struct pause_fanout, fanout);
 
     pause->ends = true;
-    gf_fanout_command_start(&pause->ask);
+    gf_fanout_command_start(&pause->fanout);
 }
 
-struct unblock_ask {
-    struct gf_fanout_command ask; /* first */
+struct unblock_fanout {
+    struct gf_fanout_command fanout; /* first */
     uint64_t id;
     enum gf_wait_end end;
 };
 
-static void unblock_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
+static void unblock_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    const struct unblock_ask *unblock = gf_container(ask, struct unblock_ask, ask);
-    uint64_t *unblocked = gf_fanout_command_slot(ask, worker->core->id);
+    const struct unblock_fanout *unblock = gf_container(fanout, struct unblock_fanout, fanout);
+    uint64_t *unblocked = gf_fanout_command_slot(fanout, worker->core->id);
     struct gf_link *link = gf_list_peek_front(&worker->conns);
 
     for (; link; link = gf_list_next(&worker->conns, link)) {
@@ -97,17 +97,17 @@ static void unblock_on_core(struct gf_worker *worker, struct gf_fanout_command *
     }
 }
 
-static void unblock_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
+static void unblock_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
     uint64_t unblocked = 0;
 
-    for (uint32_t core = 0; core < ask->cores_count; core++)
-        unblocked += *(const uint64_t *)gf_fanout_command_slot(ask, core);
+    for (uint32_t core = 0; core < fanout->cores_count; core++)
+        unblocked += *(const uint64_t *)gf_fanout_command_slot(fanout, core);
     gf_reply_int(reply, (int64_t)unblocked);
 }
 
 static const struct gf_fanout_command_kind unblock_kind = {
-    .size = sizeof(struct unblock_ask),
+    .size = sizeof(struct unblock_fanout),
     .slot_size = sizeof(uint64_t),
     .on_core = unblock_on_core,
     .answer = unblock_answer,
@@ -115,12 +115,12 @@ static const struct gf_fanout_command_kind unblock_kind = {
 
 static void unblock_start(struct gf_exec *x, uint64_t id, enum gf_wait_end end)
 {
-    struct unblock_ask *unblock =
-        gf_container(gf_fanout_command_create(x, &unblock_kind), struct unblock_ask, ask);
+    struct unblock_fanout *unblock =
+        gf_container(gf_fanout_command_create(x, &unblock_kind), struct unblock_fanout, fanout);
 
     unblock->id = id;
     unblock->end = end;
-    gf_fanout_command_start(&unblock->ask);
+    gf_fanout_command_start(&unblock->fanout);
 }
 
 /* A client that waits is on one core and stays there: no hand-over can hide it. */

@@ -14,10 +14,10 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-#define SLICE_KEYS 1024 /* of one visit: their slots take about 50 microseconds */
+#define SLICE_KEYS 1024 /* of one round: their slots take about 50 microseconds */
 
-struct slot_ask {
-    struct gf_fanout_command ask; /* first */
+struct slot_fanout {
+    struct gf_fanout_command fanout; /* first */
     uint16_t slot;
     uint32_t partition;
     uint32_t db;
@@ -33,7 +33,7 @@ struct slot_ask {
 
 static void slot_visit(void *context, struct gf_object *object)
 {
-    struct slot_ask *walk = context;
+    struct slot_fanout *walk = context;
     struct gf_bytes key = gf_object_key(object);
     uint32_t size = (uint32_t)key.size;
 
@@ -51,15 +51,15 @@ static void slot_visit(void *context, struct gf_object *object)
     walk->found++;
 }
 
-static void slot_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
+static void slot_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    struct slot_ask *walk = gf_container(ask, struct slot_ask, ask);
+    struct slot_fanout *walk = gf_container(fanout, struct slot_fanout, fanout);
     struct gf_keyspace *keyspace;
 
     if (worker->server->router.owners[walk->partition] != worker->core->id)
         return;
     if (gf_locks_is_away(&worker->locks, walk->partition))
-        return; /* lent to another core: the next visit finds it back */
+        return; /* lent to another core: the next round finds it back */
     keyspace = worker->partitions[walk->partition]->databases[walk->db];
     if (keyspace)
         walk->cursor = gf_keyspace_scan(keyspace, walk->cursor, SLICE_KEYS,
@@ -68,14 +68,14 @@ static void slot_on_core(struct gf_worker *worker, struct gf_fanout_command *ask
         !keyspace || walk->cursor == 0 || walk->found == walk->wanted || walk->no_memory;
 }
 
-static bool slot_again(struct gf_fanout_command *ask)
+static bool slot_again(struct gf_fanout_command *fanout)
 {
-    return !gf_container(ask, struct slot_ask, ask)->finished;
+    return !gf_container(fanout, struct slot_fanout, fanout)->finished;
 }
 
-static void slot_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
+static void slot_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
-    const struct slot_ask *walk = gf_container(ask, struct slot_ask, ask);
+    const struct slot_fanout *walk = gf_container(fanout, struct slot_fanout, fanout);
     const char *next = walk->keys.data;
 
     if (walk->no_memory) {
@@ -96,23 +96,23 @@ static void slot_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
     }
 }
 
-static void slot_deinit(struct gf_fanout_command *ask)
+static void slot_deinit(struct gf_fanout_command *fanout)
 {
-    gf_buf_deinit(&gf_container(ask, struct slot_ask, ask)->keys);
+    gf_buf_deinit(&gf_container(fanout, struct slot_fanout, fanout)->keys);
 }
 
 static const struct gf_fanout_command_kind slot_kind = {
-    .size = sizeof(struct slot_ask),
+    .size = sizeof(struct slot_fanout),
     .on_core = slot_on_core,
     .again = slot_again,
     .answer = slot_answer,
     .deinit = slot_deinit,
 };
 
-static struct slot_ask *slot_ask_create(struct gf_exec *x, uint16_t slot)
+static struct slot_fanout *slot_fanout_create(struct gf_exec *x, uint16_t slot)
 {
-    struct slot_ask *walk =
-        gf_container(gf_fanout_command_create(x, &slot_kind), struct slot_ask, ask);
+    struct slot_fanout *walk =
+        gf_container(gf_fanout_command_create(x, &slot_kind), struct slot_fanout, fanout);
 
     walk->slot = slot;
     walk->partition = slot >> gf_session_of(x)->worker->server->router.slot_shift;
@@ -130,12 +130,12 @@ static void cluster_countkeysinslot(struct gf_exec *x)
     else if (slot < 0 || slot >= GF_SLOTS)
         gf_reply_error(x->reply, GF_MSG_CLUSTER_SLOT);
     else
-        gf_fanout_command_start(&slot_ask_create(x, (uint16_t)slot)->ask);
+        gf_fanout_command_start(&slot_fanout_create(x, (uint16_t)slot)->fanout);
 }
 
 static void cluster_getkeysinslot(struct gf_exec *x)
 {
-    struct slot_ask *walk;
+    struct slot_fanout *walk;
     int64_t slot;
     int64_t count;
 
@@ -148,10 +148,10 @@ static void cluster_getkeysinslot(struct gf_exec *x)
         gf_reply_error(x->reply, GF_MSG_CLUSTER_SLOT_OR_COUNT);
         return;
     }
-    walk = slot_ask_create(x, (uint16_t)slot);
+    walk = slot_fanout_create(x, (uint16_t)slot);
     walk->with_keys = true;
     walk->wanted = (uint64_t)count;
-    gf_fanout_command_start(&walk->ask);
+    gf_fanout_command_start(&walk->fanout);
 }
 
 /* clang-format off */

@@ -126,7 +126,7 @@ static void config_get(struct gf_exec *x)
 /* One "name value" of a CONFIG SET. */
 struct config_pair {
     const struct gf_option *row;
-    struct gf_bytes value; /* owned by the ask */
+    struct gf_bytes value; /* owned by the fanout */
 };
 
 /* What a CONFIG SET does to the listening sockets. */
@@ -135,10 +135,10 @@ struct rebind {
     struct gf_ports *ports; /* by core; owned; NULL: the sockets stay */
 };
 
-struct config_set_ask {
-    struct gf_fanout_command ask; /* first */
-    uint64_t version;             /* of this CONFIG SET */
-    struct config_pair *pairs;    /* owned */
+struct config_set_fanout {
+    struct gf_fanout_command fanout; /* first */
+    uint64_t version;                /* of this CONFIG SET */
+    struct config_pair *pairs;       /* owned */
     uint32_t pairs_count;
     struct rebind rebind;
     bool applied; /* by all cores */
@@ -158,7 +158,7 @@ static void admit_everybody(struct gf_worker *worker)
     }
 }
 
-static void config_set_apply(struct gf_worker *worker, const struct config_set_ask *set)
+static void config_set_apply(struct gf_worker *worker, const struct config_set_fanout *set)
 {
     size_t rows_count;
     const struct gf_option *rows = gf_settings_rows(&rows_count);
@@ -184,21 +184,21 @@ static void config_set_apply(struct gf_worker *worker, const struct config_set_a
         gf_log_level_set(worker->server->log, (enum gf_log_level)worker->settings.loglevel);
 }
 
-static void config_set_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
+static void config_set_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    struct config_set_ask *set = gf_container(ask, struct config_set_ask, ask);
-    bool *is_closing = gf_fanout_command_slot(ask, worker->core->id);
+    struct config_set_fanout *set = gf_container(fanout, struct config_set_fanout, fanout);
+    bool *is_closing = gf_fanout_command_slot(fanout, worker->core->id);
 
     if (!set->applied)
         config_set_apply(worker, set);
     *is_closing = worker->listeners.closing_count > 0;
 }
 
-static bool config_set_again(struct gf_fanout_command *ask)
+static bool config_set_again(struct gf_fanout_command *fanout)
 {
-    gf_container(ask, struct config_set_ask, ask)->applied = true;
-    for (uint32_t core = 0; core < ask->cores_count; core++) {
-        if (*(const bool *)gf_fanout_command_slot(ask, core))
+    gf_container(fanout, struct config_set_fanout, fanout)->applied = true;
+    for (uint32_t core = 0; core < fanout->cores_count; core++) {
+        if (*(const bool *)gf_fanout_command_slot(fanout, core))
             return true;
     }
     return false;
@@ -213,24 +213,25 @@ static void rebind_end(struct rebind *rebind, struct gf_server *server)
 }
 
 /* The next command of a transaction may run before deinit, and may change the port again. */
-static void config_set_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
+static void config_set_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
-    rebind_end(&gf_container(ask, struct config_set_ask, ask)->rebind, ask->worker->server);
+    rebind_end(&gf_container(fanout, struct config_set_fanout, fanout)->rebind,
+               fanout->worker->server);
     gf_reply_ok(reply);
 }
 
-static void config_set_deinit(struct gf_fanout_command *ask)
+static void config_set_deinit(struct gf_fanout_command *fanout)
 {
-    struct config_set_ask *set = gf_container(ask, struct config_set_ask, ask);
+    struct config_set_fanout *set = gf_container(fanout, struct config_set_fanout, fanout);
 
     for (uint32_t i = 0; i < set->pairs_count; i++)
         gf_free(GF_MEMORY_BUFFERS, (void *)set->pairs[i].value.data);
     gf_free(GF_MEMORY_OTHER, set->pairs);
-    rebind_end(&set->rebind, ask->worker->server);
+    rebind_end(&set->rebind, fanout->worker->server);
 }
 
 static const struct gf_fanout_command_kind config_set_kind = {
-    .size = sizeof(struct config_set_ask),
+    .size = sizeof(struct config_set_fanout),
     .slot_size = sizeof(bool),
     .on_core = config_set_on_core,
     .again = config_set_again,
@@ -371,8 +372,8 @@ static void config_set(struct gf_exec *x)
     if (!names_are_good(x) || !values_are_good(x, &rebind))
         return;
 
-    struct gf_fanout_command *ask = gf_fanout_command_create(x, &config_set_kind);
-    struct config_set_ask *set = gf_container(ask, struct config_set_ask, ask);
+    struct gf_fanout_command *fanout = gf_fanout_command_create(x, &config_set_kind);
+    struct config_set_fanout *set = gf_container(fanout, struct config_set_fanout, fanout);
 
     set->version = atomic_fetch_add(&server->next_setting, 1) + 1;
     set->rebind = rebind;
@@ -383,16 +384,16 @@ static void config_set(struct gf_exec *x)
             .row = option_of(x->args->words[2 + 2 * i]),
             .value = bytes_copy(x->args->words[3 + 2 * i]),
         };
-        log_pair(ask->conn, &set->pairs[i]);
+        log_pair(fanout->conn, &set->pairs[i]);
     }
-    gf_fanout_command_start(ask);
+    gf_fanout_command_start(fanout);
 }
 
 /* ---- CONFIG RESETSTAT, CONFIG REWRITE ------------------------------------------------------ */
 
-static void resetstat_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
+static void resetstat_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    (void)ask;
+    (void)fanout;
     gf_stats_reset(worker);
 }
 

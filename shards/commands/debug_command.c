@@ -34,33 +34,33 @@ static void debug_sleep(struct gf_exec *x)
     gf_reply_ok(x->reply);
 }
 
-struct expire_ask {
-    struct gf_fanout_command ask; /* first */
+struct expire_fanout {
+    struct gf_fanout_command fanout; /* first */
     bool paused;
 };
 
-static void expire_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
+static void expire_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    worker->background->expire_paused = gf_container(ask, struct expire_ask, ask)->paused;
+    worker->background->expire_paused = gf_container(fanout, struct expire_fanout, fanout)->paused;
 }
 
 static const struct gf_fanout_command_kind expire_kind = {
-    .size = sizeof(struct expire_ask),
+    .size = sizeof(struct expire_fanout),
     .on_core = expire_on_core,
 };
 
 static void debug_set_active_expire(struct gf_exec *x)
 {
     int64_t active;
-    struct gf_fanout_command *ask;
+    struct gf_fanout_command *fanout;
 
     x->args->index = 2;
     active = gf_args_next_i64(x->args);
     if (!gf_args_finish(x->args, x->reply))
         return;
-    ask = gf_fanout_command_create(x, &expire_kind);
-    gf_container(ask, struct expire_ask, ask)->paused = active == 0;
-    gf_fanout_command_start(ask);
+    fanout = gf_fanout_command_create(x, &expire_kind);
+    gf_container(fanout, struct expire_fanout, fanout)->paused = active == 0;
+    gf_fanout_command_start(fanout);
 }
 
 static void debug_log(struct gf_exec *x)

@@ -29,15 +29,15 @@ static void last_save(struct gf_exec *x)
 
 /* ---- SAVE ---------------------------------------------------------------------------------- */
 
-static void save_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
+static void save_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    (void)ask;
+    (void)fanout;
     gf_stats_saved(worker);
 }
 
-static void save_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
+static void save_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
-    gf_durable_saved(ask->worker);
+    gf_durable_saved(fanout->worker);
     gf_reply_ok(reply);
 }
 
@@ -54,21 +54,21 @@ static void save(struct gf_exec *x)
 
 /* ---- BGSAVE, BGREWRITEAOF ------------------------------------------------------------------ */
 
-static void compact_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
+static void compact_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    (void)ask;
+    (void)fanout;
     gf_compact_now(worker);
 }
 
-static void save_started(struct gf_fanout_command *ask, struct gf_reply *reply)
+static void save_started(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
-    (void)ask;
+    (void)fanout;
     gf_reply_status(reply, (struct gf_bytes)GF_BYTES("Background saving started"));
 }
 
-static void rewrite_started(struct gf_fanout_command *ask, struct gf_reply *reply)
+static void rewrite_started(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
-    (void)ask;
+    (void)fanout;
     gf_reply_status(reply,
                     (struct gf_bytes)GF_BYTES("Background append only file rewriting started"));
 }
@@ -124,33 +124,33 @@ static void disks_reply(struct gf_reply *reply, int64_t local)
     gf_reply_int(reply, 0);
 }
 
-static void ignore(struct gf_worker *worker, struct gf_fanout_command *ask)
+static void ignore(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
     (void)worker;
-    (void)ask;
+    (void)fanout;
 }
 
-struct wait_ask {
-    struct gf_fanout_command ask; /* first */
+struct wait_fanout {
+    struct gf_fanout_command fanout; /* first */
     struct gf_timer timer;
 };
 
 static void wait_over(struct gf_timer *timer)
 {
-    gf_fanout_command_answer(&gf_container(timer, struct wait_ask, timer)->ask);
+    gf_fanout_command_answer(&gf_container(timer, struct wait_fanout, timer)->fanout);
 }
 
-static void wait_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
+static void wait_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
-    disks_reply(reply, !ask->ahead);
+    disks_reply(reply, !fanout->answered);
 }
 
-static void wait_deinit(struct gf_fanout_command *ask)
+static void wait_deinit(struct gf_fanout_command *fanout)
 {
-    gf_timer_stop(ask->worker->core, &gf_container(ask, struct wait_ask, ask)->timer);
+    gf_timer_stop(fanout->worker->core, &gf_container(fanout, struct wait_fanout, fanout)->timer);
 }
 
-static const struct gf_fanout_command_kind wait_kind = {.size = sizeof(struct wait_ask),
+static const struct gf_fanout_command_kind wait_kind = {.size = sizeof(struct wait_fanout),
                                                         .settled = true,
                                                         .on_core = ignore,
                                                         .answer = wait_answer,
@@ -159,15 +159,15 @@ static const struct gf_fanout_command_kind wait_kind = {.size = sizeof(struct wa
 /* Who waits for no disk is told in a moment whether it has everything already. */
 static void wait_start(struct gf_exec *x, bool needs_disk, int64_t timeout_ms)
 {
-    struct gf_fanout_command *ask = gf_fanout_command_create(x, &wait_kind);
-    struct wait_ask *wait = gf_container(ask, struct wait_ask, ask);
+    struct gf_fanout_command *fanout = gf_fanout_command_create(x, &wait_kind);
+    struct wait_fanout *wait = gf_container(fanout, struct wait_fanout, fanout);
 
     if (!needs_disk)
         timeout_ms = 1;
     wait->timer.fired = wait_over;
     if (timeout_ms > 0 && timeout_ms < GF_TIMER_MAX_MS)
-        gf_timer_start(ask->worker->core, &wait->timer, (uint64_t)timeout_ms * 1000000u);
-    gf_fanout_command_start(ask);
+        gf_timer_start(fanout->worker->core, &wait->timer, (uint64_t)timeout_ms * 1000000u);
+    gf_fanout_command_start(fanout);
 }
 
 static void wait_disks(struct gf_exec *x)

@@ -148,7 +148,7 @@ static void info(struct gf_exec *x)
 
     for (uint32_t i = 1; i < x->args->count; i++)
         set |= sections_of(x->args->words[i]);
-    gf_report_ask(x, set, info_write);
+    gf_report_gather(x, set, info_write);
 }
 
 static const struct gf_history info_history[] = {

@@ -19,34 +19,34 @@
 
 /* ---- what the samples of all cores are asked for ------------------------------------------- */
 
-struct samples_ask {
-    struct gf_fanout_command ask; /* first */
-    uint64_t now_s;               /* Unix time, for the graph's axis and the report */
+struct samples_fanout {
+    struct gf_fanout_command fanout; /* first */
+    uint64_t now_s;                  /* Unix time, for the graph's axis and the report */
     uint64_t threshold_ms;
     enum gf_latency_event event; /* of HISTORY and GRAPH */
     bool known;                  /* HISTORY and GRAPH: there is such an event */
     char name[NAME_SHOWN + 1];   /* as the client gave it, cut */
-    void (*write)(const struct samples_ask *samples, const struct gf_latency *latency,
+    void (*write)(const struct samples_fanout *samples, const struct gf_latency *latency,
                   struct gf_reply *reply);
 };
 
-static void samples_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
+static void samples_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    *(struct gf_latency *)gf_fanout_command_slot(ask, worker->core->id) = worker->latency;
+    *(struct gf_latency *)gf_fanout_command_slot(fanout, worker->core->id) = worker->latency;
 }
 
-static void samples_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
+static void samples_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
-    const struct samples_ask *samples = gf_container(ask, struct samples_ask, ask);
+    const struct samples_fanout *samples = gf_container(fanout, struct samples_fanout, fanout);
     struct gf_latency sum = {0};
 
-    for (uint32_t core = 0; core < ask->cores_count; core++)
-        gf_latency_merge(&sum, gf_fanout_command_slot(ask, core));
+    for (uint32_t core = 0; core < fanout->cores_count; core++)
+        gf_latency_merge(&sum, gf_fanout_command_slot(fanout, core));
     samples->write(samples, &sum, reply);
 }
 
 static const struct gf_fanout_command_kind samples_kind = {
-    .size = sizeof(struct samples_ask),
+    .size = sizeof(struct samples_fanout),
     .slot_size = sizeof(struct gf_latency),
     .on_core = samples_on_core,
     .answer = samples_answer,
@@ -63,12 +63,12 @@ static enum gf_latency_event event_of(struct gf_bytes name)
     return (enum gf_latency_event)event;
 }
 
-static void samples_ask(struct gf_exec *x,
-                        void (*write)(const struct samples_ask *samples,
-                                      const struct gf_latency *latency, struct gf_reply *reply))
+static void samples_fanout(struct gf_exec *x,
+                           void (*write)(const struct samples_fanout *samples,
+                                         const struct gf_latency *latency, struct gf_reply *reply))
 {
-    struct gf_fanout_command *ask = gf_fanout_command_create(x, &samples_kind);
-    struct samples_ask *samples = gf_container(ask, struct samples_ask, ask);
+    struct gf_fanout_command *fanout = gf_fanout_command_create(x, &samples_kind);
+    struct samples_fanout *samples = gf_container(fanout, struct samples_fanout, fanout);
 
     samples->write = write;
     samples->now_s = x->now_ms / 1000;
@@ -81,10 +81,10 @@ static void samples_ask(struct gf_exec *x,
         snprintf(samples->name, sizeof(samples->name), "%.*s",
                  (int)(name.size < NAME_SHOWN ? name.size : NAME_SHOWN), name.data);
     }
-    gf_fanout_command_start(ask);
+    gf_fanout_command_start(fanout);
 }
 
-static void write_latest(const struct samples_ask *samples, const struct gf_latency *latency,
+static void write_latest(const struct samples_fanout *samples, const struct gf_latency *latency,
                          struct gf_reply *reply)
 {
     struct gf_reply_open list = gf_reply_array_open(reply);
@@ -106,7 +106,7 @@ static void write_latest(const struct samples_ask *samples, const struct gf_late
     gf_reply_close(reply, list, count);
 }
 
-static void write_history(const struct samples_ask *samples, const struct gf_latency *latency,
+static void write_history(const struct samples_fanout *samples, const struct gf_latency *latency,
                           struct gf_reply *reply)
 {
     const struct gf_latency_series *series =
@@ -147,7 +147,7 @@ static void series_bounds(const struct gf_latency_series *series, uint32_t count
 }
 
 /* One column for each of the newest samples, as high as it is of the highest. */
-static void write_graph(const struct samples_ask *samples, const struct gf_latency *latency,
+static void write_graph(const struct samples_fanout *samples, const struct gf_latency *latency,
                         struct gf_reply *reply)
 {
     const struct gf_latency_series *series =
@@ -201,7 +201,7 @@ static void doctor_event(struct gf_buf *text, enum gf_latency_event event,
     gf_buf_add_text(text, line);
 }
 
-static void write_doctor(const struct samples_ask *samples, const struct gf_latency *latency,
+static void write_doctor(const struct samples_fanout *samples, const struct gf_latency *latency,
                          struct gf_reply *reply)
 {
     struct gf_buf text = {0};
@@ -235,35 +235,35 @@ static void write_doctor(const struct samples_ask *samples, const struct gf_late
 
 static void latency_latest(struct gf_exec *x)
 {
-    samples_ask(x, write_latest);
+    samples_fanout(x, write_latest);
 }
 
 static void latency_history(struct gf_exec *x)
 {
-    samples_ask(x, write_history);
+    samples_fanout(x, write_history);
 }
 
 static void latency_graph(struct gf_exec *x)
 {
-    samples_ask(x, write_graph);
+    samples_fanout(x, write_graph);
 }
 
 static void latency_doctor(struct gf_exec *x)
 {
-    samples_ask(x, write_doctor);
+    samples_fanout(x, write_doctor);
 }
 
 /* ---- LATENCY RESET ------------------------------------------------------------------------- */
 
-struct reset_ask {
-    struct gf_fanout_command ask; /* first */
-    uint32_t events;              /* a bit for each to be forgotten */
+struct reset_fanout {
+    struct gf_fanout_command fanout; /* first */
+    uint32_t events;                 /* a bit for each to be forgotten */
 };
 
-static void reset_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
+static void reset_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    uint32_t events = gf_container(ask, struct reset_ask, ask)->events;
-    uint32_t *forgotten = gf_fanout_command_slot(ask, worker->core->id);
+    uint32_t events = gf_container(fanout, struct reset_fanout, fanout)->events;
+    uint32_t *forgotten = gf_fanout_command_slot(fanout, worker->core->id);
 
     for (int event = 0; event < GF_LATENCY_EVENTS_COUNT; event++) {
         if ((events & 1u << event) != 0 &&
@@ -273,17 +273,17 @@ static void reset_on_core(struct gf_worker *worker, struct gf_fanout_command *as
 }
 
 /* An event that several cores had counts once. */
-static void reset_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
+static void reset_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
     uint32_t forgotten = 0;
 
-    for (uint32_t core = 0; core < ask->cores_count; core++)
-        forgotten |= *(const uint32_t *)gf_fanout_command_slot(ask, core);
+    for (uint32_t core = 0; core < fanout->cores_count; core++)
+        forgotten |= *(const uint32_t *)gf_fanout_command_slot(fanout, core);
     gf_reply_int(reply, __builtin_popcount(forgotten));
 }
 
 static const struct gf_fanout_command_kind reset_kind = {
-    .size = sizeof(struct reset_ask),
+    .size = sizeof(struct reset_fanout),
     .slot_size = sizeof(uint32_t),
     .on_core = reset_on_core,
     .answer = reset_answer,
@@ -291,8 +291,8 @@ static const struct gf_fanout_command_kind reset_kind = {
 
 static void latency_reset(struct gf_exec *x)
 {
-    struct gf_fanout_command *ask = gf_fanout_command_create(x, &reset_kind);
-    uint32_t *events = &gf_container(ask, struct reset_ask, ask)->events;
+    struct gf_fanout_command *fanout = gf_fanout_command_create(x, &reset_kind);
+    uint32_t *events = &gf_container(fanout, struct reset_fanout, fanout)->events;
 
     if (x->args->count == 2)
         *events = (1u << GF_LATENCY_EVENTS_COUNT) - 1;
@@ -302,14 +302,14 @@ static void latency_reset(struct gf_exec *x)
         if (event < GF_LATENCY_EVENTS_COUNT)
             *events |= 1u << event;
     }
-    gf_fanout_command_start(ask);
+    gf_fanout_command_start(fanout);
 }
 
 /* ---- LATENCY HISTOGRAM --------------------------------------------------------------------- */
 
-struct histogram_ask {
-    struct gf_fanout_command ask; /* first */
-    bool *wanted;                 /* by row id; owned */
+struct histogram_fanout {
+    struct gf_fanout_command fanout; /* first */
+    bool *wanted;                    /* by row id; owned */
 };
 
 /* One core's figures of every row. */
@@ -317,9 +317,9 @@ struct histogram_slot {
     struct gf_command_stats *stats; /* owned; the histograms stay the core's, readable by all */
 };
 
-static void histogram_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
+static void histogram_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    struct histogram_slot *slot = gf_fanout_command_slot(ask, worker->core->id);
+    struct histogram_slot *slot = gf_fanout_command_slot(fanout, worker->core->id);
     size_t size = gf_registry_rows_max(worker->plugins->registry) * sizeof(*slot->stats);
 
     gf_timing_batch(worker); /* counts what ran just now */
@@ -327,12 +327,12 @@ static void histogram_on_core(struct gf_worker *worker, struct gf_fanout_command
 }
 
 /* The histogram of a row over all cores. Returns how often it was called. */
-static uint64_t histogram_sum(const struct gf_fanout_command *ask, uint32_t row,
+static uint64_t histogram_sum(const struct gf_fanout_command *fanout, uint32_t row,
                               struct gf_histogram *ret_sum)
 {
     memset(ret_sum, 0, sizeof(*ret_sum));
-    for (uint32_t core = 0; core < ask->cores_count; core++) {
-        const struct histogram_slot *slot = gf_fanout_command_slot(ask, core);
+    for (uint32_t core = 0; core < fanout->cores_count; core++) {
+        const struct histogram_slot *slot = gf_fanout_command_slot(fanout, core);
 
         if (slot->stats[row].histogram)
             gf_histogram_merge(ret_sum, slot->stats[row].histogram);
@@ -357,16 +357,17 @@ static void reply_histogram(struct gf_reply *reply, const struct gf_histogram *h
     }
 }
 
-static void histogram_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
+static void histogram_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
-    const struct histogram_ask *histogram = gf_container(ask, struct histogram_ask, ask);
-    const struct gf_registry *registry = ask->worker->plugins->registry;
+    const struct histogram_fanout *histogram =
+        gf_container(fanout, struct histogram_fanout, fanout);
+    const struct gf_registry *registry = fanout->worker->plugins->registry;
     struct gf_histogram *sum = gf_alloc(GF_MEMORY_OTHER, sizeof(*sum));
     struct gf_reply_open map = gf_reply_map_open(reply);
     uint64_t count = 0;
 
     for (uint32_t row = 0; row < gf_registry_rows(registry); row++) {
-        uint64_t calls = histogram->wanted[row] ? histogram_sum(ask, row, sum) : 0;
+        uint64_t calls = histogram->wanted[row] ? histogram_sum(fanout, row, sum) : 0;
         char name[64];
 
         if (calls == 0)
@@ -380,16 +381,16 @@ static void histogram_answer(struct gf_fanout_command *ask, struct gf_reply *rep
     gf_free(GF_MEMORY_OTHER, sum);
 }
 
-static void histogram_deinit(struct gf_fanout_command *ask)
+static void histogram_deinit(struct gf_fanout_command *fanout)
 {
-    for (uint32_t core = 0; core < ask->cores_count; core++)
+    for (uint32_t core = 0; core < fanout->cores_count; core++)
         gf_free(GF_MEMORY_OTHER,
-                ((struct histogram_slot *)gf_fanout_command_slot(ask, core))->stats);
-    gf_free(GF_MEMORY_OTHER, gf_container(ask, struct histogram_ask, ask)->wanted);
+                ((struct histogram_slot *)gf_fanout_command_slot(fanout, core))->stats);
+    gf_free(GF_MEMORY_OTHER, gf_container(fanout, struct histogram_fanout, fanout)->wanted);
 }
 
 static const struct gf_fanout_command_kind histogram_kind = {
-    .size = sizeof(struct histogram_ask),
+    .size = sizeof(struct histogram_fanout),
     .slot_size = sizeof(struct histogram_slot),
     .on_core = histogram_on_core,
     .answer = histogram_answer,
@@ -410,16 +411,16 @@ static void want_command(const struct gf_registry *registry, struct gf_bytes nam
 
 static void latency_histogram(struct gf_exec *x)
 {
-    struct gf_fanout_command *ask = gf_fanout_command_create(x, &histogram_kind);
+    struct gf_fanout_command *fanout = gf_fanout_command_create(x, &histogram_kind);
     uint32_t rows = gf_registry_rows_max(x->registry);
     bool *wanted = gf_alloc_zero(GF_MEMORY_OTHER, rows * sizeof(*wanted));
 
-    gf_container(ask, struct histogram_ask, ask)->wanted = wanted;
+    gf_container(fanout, struct histogram_fanout, fanout)->wanted = wanted;
     if (x->args->count == 2)
         memset(wanted, 1, rows * sizeof(*wanted));
     for (uint32_t i = 2; i < x->args->count; i++)
         want_command(x->registry, x->args->words[i], wanted);
-    gf_fanout_command_start(ask);
+    gf_fanout_command_start(fanout);
 }
 
 /* ---- rows ---------------------------------------------------------------------------------- */

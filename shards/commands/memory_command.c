@@ -94,7 +94,7 @@ static void stats_write(const struct gf_report *report, uint64_t options, struct
 
 static void memory_stats(struct gf_exec *x)
 {
-    gf_report_ask(x, 0, stats_write);
+    gf_report_gather(x, 0, stats_write);
 }
 
 static void doctor_write(const struct gf_report *report, uint64_t options, struct gf_reply *reply)
@@ -127,7 +127,7 @@ static void doctor_write(const struct gf_report *report, uint64_t options, struc
 
 static void memory_doctor(struct gf_exec *x)
 {
-    gf_report_ask(x, 0, doctor_write);
+    gf_report_gather(x, 0, doctor_write);
 }
 
 static void memory_malloc_stats(struct gf_exec *x)
@@ -136,10 +136,10 @@ static void memory_malloc_stats(struct gf_exec *x)
                                  "INFO memory and INFO cores show what every core accounts.");
 }
 
-static void purge_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
+static void purge_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
     (void)worker;
-    (void)ask;
+    (void)fanout;
     gf_memory_purge();
 }
 

@@ -39,8 +39,8 @@
 static const char busy[] = "the server is busy, try again";
 
 /* A change of what is loaded. */
-struct module_ask {
-    struct gf_fanout_command ask; /* first */
+struct module_fanout {
+    struct gf_fanout_command fanout; /* first */
     struct gf_server *server;
     const struct gf_module *unloaded; /* NULL: something is loaded */
     uint32_t rounds;                  /* UNLOAD: in which values were counted ... */
@@ -96,13 +96,13 @@ static void count_on_core(struct gf_worker *worker, struct module_slot *slot, ui
     }
 }
 
-static void module_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
+static void module_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    struct module_ask *change = gf_container(ask, struct module_ask, ask);
+    struct module_fanout *change = gf_container(fanout, struct module_fanout, fanout);
 
     if (change->unloaded != NULL && !change->counted) {
         if (change->unloaded->type != NULL)
-            count_on_core(worker, gf_fanout_command_slot(ask, worker->core->id),
+            count_on_core(worker, gf_fanout_command_slot(fanout, worker->core->id),
                           change->unloaded->type->id);
         return;
     }
@@ -111,12 +111,12 @@ static void module_on_core(struct gf_worker *worker, struct gf_fanout_command *a
 }
 
 /* Why the module cannot go; NULL: nothing is in the way. */
-static const char *hindrance(const struct gf_fanout_command *ask)
+static const char *hindrance(const struct gf_fanout_command *fanout)
 {
     const char *why = NULL;
 
-    for (uint32_t core = 0; core < ask->cores_count; core++) {
-        const struct module_slot *slot = gf_fanout_command_slot(ask, core);
+    for (uint32_t core = 0; core < fanout->cores_count; core++) {
+        const struct module_slot *slot = gf_fanout_command_slot(fanout, core);
 
         if (slot->values > 0)
             return "there are values of its type";
@@ -128,15 +128,15 @@ static const char *hindrance(const struct gf_fanout_command *ask)
 
 /* After a round of an UNLOAD: is there another one? Commands that were answered may keep their keys
  * until the disk has them, which each round waits for. */
-static bool module_again(struct gf_fanout_command *ask)
+static bool module_again(struct gf_fanout_command *fanout)
 {
-    struct module_ask *change = gf_container(ask, struct module_ask, ask);
+    struct module_fanout *change = gf_container(fanout, struct module_fanout, fanout);
     struct gf_plugin_set **newest = &change->server->plugins_newest;
     int index;
 
     if (change->unloaded == NULL || change->counted)
         return false;
-    change->why = hindrance(ask);
+    change->why = hindrance(fanout);
     if (change->why == busy && ++change->rounds < ROUNDS_MAX)
         return true;
     change->counted = true;
@@ -150,9 +150,9 @@ static bool module_again(struct gf_fanout_command *ask)
     return true;
 }
 
-static void module_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
+static void module_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
-    const struct module_ask *change = gf_container(ask, struct module_ask, ask);
+    const struct module_fanout *change = gf_container(fanout, struct module_fanout, fanout);
 
     if (change->error == GF_MSG_NONE)
         gf_reply_ok(reply);
@@ -160,15 +160,15 @@ static void module_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
         gf_reply_error_explain(reply, change->error, change->why, "");
 }
 
-static void module_deinit(struct gf_fanout_command *ask)
+static void module_deinit(struct gf_fanout_command *fanout)
 {
-    struct module_ask *change = gf_container(ask, struct module_ask, ask);
+    struct module_fanout *change = gf_container(fanout, struct module_fanout, fanout);
 
     atomic_store(&change->server->plugins_busy, 0);
 }
 
 static const struct gf_fanout_command_kind module_kind = {
-    .size = sizeof(struct module_ask),
+    .size = sizeof(struct module_fanout),
     .slot_size = sizeof(struct module_slot),
     .settled = true,
     .on_core = module_on_core,
@@ -196,12 +196,12 @@ static bool change_begin(struct gf_exec *x, enum gf_message_id error)
 
 static void change_start(struct gf_exec *x, const struct gf_module *unloaded)
 {
-    struct gf_fanout_command *ask = gf_fanout_command_create(x, &module_kind);
-    struct module_ask *change = gf_container(ask, struct module_ask, ask);
+    struct gf_fanout_command *fanout = gf_fanout_command_create(x, &module_kind);
+    struct module_fanout *change = gf_container(fanout, struct module_fanout, fanout);
 
-    change->server = ask->worker->server;
+    change->server = fanout->worker->server;
     change->unloaded = unloaded;
-    gf_fanout_command_start(ask);
+    gf_fanout_command_start(fanout);
 }
 
 /* Opens and adds; false when that failed, for the reason given. */

@@ -12,9 +12,9 @@
 #include "shards/worker.h"
 
 /* Whether the subscribers of a core belong in the answer. Called on the home core. */
-static bool core_is_shown(const struct gf_fanout_command *ask, uint32_t core)
+static bool core_is_shown(const struct gf_fanout_command *fanout, uint32_t core)
 {
-    return !gf_conn_sees_one_core(ask->conn) || core == ask->worker->core->id;
+    return !gf_conn_sees_one_core(fanout->conn) || core == fanout->worker->core->id;
 }
 
 /* ---- which channels there are -------------------------------------------------------------- */
@@ -25,18 +25,18 @@ struct names_slot {
     uint64_t count;
 };
 
-struct names_ask {
-    struct gf_fanout_command ask; /* first */
+struct names_fanout {
+    struct gf_fanout_command fanout; /* first */
     enum gf_subscription_kind kind;
     bool any;                /* every name; else those that match */
     struct gf_bytes pattern; /* owned */
     bool count_only;         /* NUMPAT: how many different ones */
 };
 
-static void names_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
+static void names_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    const struct names_ask *names = gf_container(ask, struct names_ask, ask);
-    struct names_slot *slot = gf_fanout_command_slot(ask, worker->core->id);
+    const struct names_fanout *names = gf_container(fanout, struct names_fanout, fanout);
+    struct names_slot *slot = gf_fanout_command_slot(fanout, worker->core->id);
     const struct gf_list *list = &worker->pubsub.channels[names->kind];
 
     for (struct gf_link *link = gf_list_peek_front(list); link; link = gf_list_next(list, link)) {
@@ -64,21 +64,21 @@ static int name_compare(const void *a, const void *b)
 }
 
 /* The names of all cores in order, each once. gf_alloc'd. */
-static struct gf_bytes *names_merge(const struct gf_fanout_command *ask, uint64_t *ret_count)
+static struct gf_bytes *names_merge(const struct gf_fanout_command *fanout, uint64_t *ret_count)
 {
     struct gf_bytes *names;
     uint64_t count = 0;
     uint64_t kept = 0;
 
-    for (uint32_t core = 0; core < ask->cores_count; core++)
-        count += ((const struct names_slot *)gf_fanout_command_slot(ask, core))->count;
+    for (uint32_t core = 0; core < fanout->cores_count; core++)
+        count += ((const struct names_slot *)gf_fanout_command_slot(fanout, core))->count;
     names = gf_alloc(GF_MEMORY_OTHER, (count + 1) * sizeof(*names));
     count = 0;
-    for (uint32_t core = 0; core < ask->cores_count; core++) {
-        const struct names_slot *slot = gf_fanout_command_slot(ask, core);
+    for (uint32_t core = 0; core < fanout->cores_count; core++) {
+        const struct names_slot *slot = gf_fanout_command_slot(fanout, core);
         const char *at = slot->text.data;
 
-        if (!core_is_shown(ask, core))
+        if (!core_is_shown(fanout, core))
             continue;
         for (uint64_t i = 0; i < slot->count; i++) {
             struct gf_bytes *name = &names[count++];
@@ -97,11 +97,11 @@ static struct gf_bytes *names_merge(const struct gf_fanout_command *ask, uint64_
     return names;
 }
 
-static void names_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
+static void names_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
-    const struct names_ask *asked = gf_container(ask, struct names_ask, ask);
+    const struct names_fanout *asked = gf_container(fanout, struct names_fanout, fanout);
     uint64_t count;
-    struct gf_bytes *names = names_merge(ask, &count);
+    struct gf_bytes *names = names_merge(fanout, &count);
 
     if (asked->count_only) {
         gf_reply_int(reply, (int64_t)count);
@@ -113,17 +113,17 @@ static void names_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
     gf_free(GF_MEMORY_OTHER, names);
 }
 
-static void names_deinit(struct gf_fanout_command *ask)
+static void names_deinit(struct gf_fanout_command *fanout)
 {
-    struct names_ask *names = gf_container(ask, struct names_ask, ask);
+    struct names_fanout *names = gf_container(fanout, struct names_fanout, fanout);
 
-    for (uint32_t core = 0; core < ask->cores_count; core++)
-        gf_buf_deinit(&((struct names_slot *)gf_fanout_command_slot(ask, core))->text);
+    for (uint32_t core = 0; core < fanout->cores_count; core++)
+        gf_buf_deinit(&((struct names_slot *)gf_fanout_command_slot(fanout, core))->text);
     gf_free(GF_MEMORY_OTHER, (void *)(uintptr_t)names->pattern.data);
 }
 
 static const struct gf_fanout_command_kind names_kind = {
-    .size = sizeof(struct names_ask),
+    .size = sizeof(struct names_fanout),
     .slot_size = sizeof(struct names_slot),
     .on_core = names_on_core,
     .answer = names_answer,
@@ -139,53 +139,53 @@ static struct gf_bytes bytes_copy(struct gf_bytes bytes)
     return (struct gf_bytes){.data = copy, .size = bytes.size};
 }
 
-static void ask_names(struct gf_exec *x, enum gf_subscription_kind kind, bool count_only)
+static void gather_names(struct gf_exec *x, enum gf_subscription_kind kind, bool count_only)
 {
-    struct names_ask *names;
+    struct names_fanout *names;
 
     if (x->args->count > 3) {
         gf_reply_error_format(x->reply, GF_MSG_SUBCOMMAND_WORDS, x->args->words[1],
                               GF_BYTES("PUBSUB"));
         return;
     }
-    names = gf_container(gf_fanout_command_create(x, &names_kind), struct names_ask, ask);
+    names = gf_container(gf_fanout_command_create(x, &names_kind), struct names_fanout, fanout);
     names->kind = kind;
     names->count_only = count_only;
     names->any = x->args->count < 3;
     if (!names->any)
         names->pattern = bytes_copy(x->args->words[2]);
-    gf_fanout_command_start(&names->ask);
+    gf_fanout_command_start(&names->fanout);
 }
 
 static void pubsub_channels(struct gf_exec *x)
 {
-    ask_names(x, GF_SUBSCRIPTION_CHANNEL, false);
+    gather_names(x, GF_SUBSCRIPTION_CHANNEL, false);
 }
 
 static void pubsub_shardchannels(struct gf_exec *x)
 {
-    ask_names(x, GF_SUBSCRIPTION_SHARD, false);
+    gather_names(x, GF_SUBSCRIPTION_SHARD, false);
 }
 
 static void pubsub_numpat(struct gf_exec *x)
 {
-    ask_names(x, GF_SUBSCRIPTION_PATTERN, true);
+    gather_names(x, GF_SUBSCRIPTION_PATTERN, true);
 }
 
 /* ---- how many listen ----------------------------------------------------------------------- */
 
 /* How many subscribers each of some channels has. */
-struct counts_ask {
-    struct gf_fanout_command ask; /* first */
+struct counts_fanout {
+    struct gf_fanout_command fanout; /* first */
     enum gf_subscription_kind kind;
     struct gf_bytes *names; /* owned, with their bytes */
     uint32_t names_count;
     uint64_t **counts; /* by core, then name; owned; each written by its core */
 };
 
-static void counts_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
+static void counts_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    const struct counts_ask *asked = gf_container(ask, struct counts_ask, ask);
+    const struct counts_fanout *asked = gf_container(fanout, struct counts_fanout, fanout);
     uint64_t *counts = asked->counts[worker->core->id];
 
     for (uint32_t i = 0; i < asked->names_count; i++) {
@@ -195,26 +195,26 @@ static void counts_on_core(struct gf_worker *worker, struct gf_fanout_command *a
     }
 }
 
-static void counts_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
+static void counts_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
-    const struct counts_ask *asked = gf_container(ask, struct counts_ask, ask);
+    const struct counts_fanout *asked = gf_container(fanout, struct counts_fanout, fanout);
 
     gf_reply_array(reply, 2 * (uint64_t)asked->names_count);
     for (uint32_t i = 0; i < asked->names_count; i++) {
         uint64_t count = 0;
 
-        for (uint32_t core = 0; core < ask->cores_count; core++)
-            count += core_is_shown(ask, core) ? asked->counts[core][i] : 0;
+        for (uint32_t core = 0; core < fanout->cores_count; core++)
+            count += core_is_shown(fanout, core) ? asked->counts[core][i] : 0;
         gf_reply_bulk(reply, asked->names[i]);
         gf_reply_int(reply, (int64_t)count);
     }
 }
 
-static void counts_deinit(struct gf_fanout_command *ask)
+static void counts_deinit(struct gf_fanout_command *fanout)
 {
-    struct counts_ask *asked = gf_container(ask, struct counts_ask, ask);
+    struct counts_fanout *asked = gf_container(fanout, struct counts_fanout, fanout);
 
-    for (uint32_t core = 0; core < ask->cores_count; core++)
+    for (uint32_t core = 0; core < fanout->cores_count; core++)
         gf_free(GF_MEMORY_OTHER, asked->counts[core]);
     for (uint32_t i = 0; i < asked->names_count; i++)
         gf_free(GF_MEMORY_OTHER, (void *)(uintptr_t)asked->names[i].data);
@@ -223,16 +223,16 @@ static void counts_deinit(struct gf_fanout_command *ask)
 }
 
 static const struct gf_fanout_command_kind counts_kind = {
-    .size = sizeof(struct counts_ask),
+    .size = sizeof(struct counts_fanout),
     .on_core = counts_on_core,
     .answer = counts_answer,
     .deinit = counts_deinit,
 };
 
-static void ask_counts(struct gf_exec *x, enum gf_subscription_kind kind)
+static void gather_counts(struct gf_exec *x, enum gf_subscription_kind kind)
 {
-    struct counts_ask *asked =
-        gf_container(gf_fanout_command_create(x, &counts_kind), struct counts_ask, ask);
+    struct counts_fanout *asked =
+        gf_container(gf_fanout_command_create(x, &counts_kind), struct counts_fanout, fanout);
     uint32_t count = x->args->count - 2;
 
     asked->kind = kind;
@@ -240,20 +240,20 @@ static void ask_counts(struct gf_exec *x, enum gf_subscription_kind kind)
     asked->names = gf_alloc(GF_MEMORY_OTHER, (count + 1) * sizeof(*asked->names));
     for (uint32_t i = 0; i < count; i++)
         asked->names[i] = bytes_copy(x->args->words[i + 2]);
-    asked->counts = gf_alloc(GF_MEMORY_OTHER, asked->ask.cores_count * sizeof(*asked->counts));
-    for (uint32_t core = 0; core < asked->ask.cores_count; core++)
+    asked->counts = gf_alloc(GF_MEMORY_OTHER, asked->fanout.cores_count * sizeof(*asked->counts));
+    for (uint32_t core = 0; core < asked->fanout.cores_count; core++)
         asked->counts[core] = gf_alloc_zero(GF_MEMORY_OTHER, (count + 1) * sizeof(uint64_t));
-    gf_fanout_command_start(&asked->ask);
+    gf_fanout_command_start(&asked->fanout);
 }
 
 static void pubsub_numsub(struct gf_exec *x)
 {
-    ask_counts(x, GF_SUBSCRIPTION_CHANNEL);
+    gather_counts(x, GF_SUBSCRIPTION_CHANNEL);
 }
 
 static void pubsub_shardnumsub(struct gf_exec *x)
 {
-    ask_counts(x, GF_SUBSCRIPTION_SHARD);
+    gather_counts(x, GF_SUBSCRIPTION_SHARD);
 }
 
 /* ---- rows ---------------------------------------------------------------------------------- */

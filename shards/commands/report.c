@@ -16,8 +16,8 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-struct report_ask {
-    struct gf_fanout_command ask; /* first */
+struct report_fanout {
+    struct gf_fanout_command fanout; /* first */
     uint64_t options;
     void (*write)(const struct gf_report *report, uint64_t options, struct gf_reply *reply);
 };
@@ -150,9 +150,9 @@ static uint64_t channels_of_all(const struct gf_report *report, int kind)
     return different;
 }
 
-static void report_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
+static void report_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    struct gf_report_core *core = gf_fanout_command_slot(ask, worker->core->id);
+    struct gf_report_core *core = gf_fanout_command_slot(fanout, worker->core->id);
     size_t commands_size =
         gf_registry_rows_max(worker->plugins->registry) * sizeof(*core->commands);
 
@@ -218,16 +218,16 @@ static void add_core(const struct gf_report *report, struct gf_report_core *sum,
                  gf_registry_rows(report->worker->plugins->registry));
 }
 
-static void report_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
+static void report_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
-    const struct report_ask *asked = gf_container(ask, struct report_ask, ask);
-    struct gf_worker *worker = ask->worker;
+    const struct report_fanout *asked = gf_container(fanout, struct report_fanout, fanout);
+    struct gf_worker *worker = fanout->worker;
     struct gf_report_core *cores[GF_CORES_MAX];
     struct gf_report report = {
         .worker = worker,
         .settings = &worker->settings,
         .now_ms = gf_core_now_ms(worker->core),
-        .cores_count = ask->cores_count,
+        .cores_count = fanout->cores_count,
         .cores = cores,
     };
     struct gf_report_core *sum = &report.sum;
@@ -236,22 +236,22 @@ static void report_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
         gf_alloc_zero(GF_MEMORY_OTHER, worker->settings.databases * sizeof(*sum->databases));
     sum->commands = gf_alloc_zero(GF_MEMORY_OTHER, gf_registry_rows_max(worker->plugins->registry) *
                                                        sizeof(*sum->commands));
-    for (uint32_t core = 0; core < ask->cores_count; core++) {
-        cores[core] = gf_fanout_command_slot(ask, core);
+    for (uint32_t core = 0; core < fanout->cores_count; core++) {
+        cores[core] = gf_fanout_command_slot(fanout, core);
         add_core(&report, sum, cores[core]);
     }
     for (int kind = 0; kind < GF_SUBSCRIPTION_KINDS; kind++)
         sum->channels[kind] = channels_of_all(&report, kind);
-    report.shown = gf_conn_sees_one_core(ask->conn) ? cores[worker->core->id] : sum;
+    report.shown = gf_conn_sees_one_core(fanout->conn) ? cores[worker->core->id] : sum;
     asked->write(&report, asked->options, reply);
     gf_free(GF_MEMORY_OTHER, sum->databases);
     gf_free(GF_MEMORY_OTHER, sum->commands);
 }
 
-static void report_deinit(struct gf_fanout_command *ask)
+static void report_deinit(struct gf_fanout_command *fanout)
 {
-    for (uint32_t core = 0; core < ask->cores_count; core++) {
-        struct gf_report_core *slot = gf_fanout_command_slot(ask, core);
+    for (uint32_t core = 0; core < fanout->cores_count; core++) {
+        struct gf_report_core *slot = gf_fanout_command_slot(fanout, core);
 
         gf_free(GF_MEMORY_OTHER, slot->databases);
         gf_free(GF_MEMORY_OTHER, slot->commands);
@@ -261,23 +261,23 @@ static void report_deinit(struct gf_fanout_command *ask)
 }
 
 static const struct gf_fanout_command_kind report_kind = {
-    .size = sizeof(struct report_ask),
+    .size = sizeof(struct report_fanout),
     .slot_size = sizeof(struct gf_report_core),
     .on_core = report_on_core,
     .answer = report_answer,
     .deinit = report_deinit,
 };
 
-void gf_report_ask(struct gf_exec *x, uint64_t options,
-                   void (*write)(const struct gf_report *report, uint64_t options,
-                                 struct gf_reply *reply))
+void gf_report_gather(struct gf_exec *x, uint64_t options,
+                      void (*write)(const struct gf_report *report, uint64_t options,
+                                    struct gf_reply *reply))
 {
-    struct gf_fanout_command *ask = gf_fanout_command_create(x, &report_kind);
-    struct report_ask *asked = gf_container(ask, struct report_ask, ask);
+    struct gf_fanout_command *fanout = gf_fanout_command_create(x, &report_kind);
+    struct report_fanout *asked = gf_container(fanout, struct report_fanout, fanout);
 
     asked->options = options;
     asked->write = write;
-    gf_fanout_command_start(ask);
+    gf_fanout_command_start(fanout);
 }
 
 static int64_t at_least(int64_t size, int64_t limit)

@@ -49,11 +49,11 @@ struct gf_report {
     const struct gf_report_core *shown; /* whose keys the client sees: `sum`, or its core's */
 };
 
-/* gf_report_ask - gather a report, then `write` it; `options` is given to it, too. Called by a
+/* gf_report_gather - gather a report, then `write` it; `options` is given to it, too. Called by a
  * GF_HOME command, which then returns without an answer. */
-void gf_report_ask(struct gf_exec *x, uint64_t options,
-                   void (*write)(const struct gf_report *report, uint64_t options,
-                                 struct gf_reply *reply));
+void gf_report_gather(struct gf_exec *x, uint64_t options,
+                      void (*write)(const struct gf_report *report, uint64_t options,
+                                    struct gf_reply *reply));
 
 /* The memory of the node, in bytes; never negative. */
 struct gf_report_memory {

@@ -12,9 +12,9 @@
 
 /* ---- SLOWLOG GET --------------------------------------------------------------------------- */
 
-struct get_ask {
-    struct gf_fanout_command ask; /* first */
-    uint64_t count;               /* entries wanted */
+struct get_fanout {
+    struct gf_fanout_command fanout; /* first */
+    uint64_t count;                  /* entries wanted */
 };
 
 /* Copies of one core's newest entries. */
@@ -23,11 +23,11 @@ struct get_slot {
     uint32_t count;
 };
 
-static void get_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
+static void get_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    const struct get_ask *get = gf_container(ask, struct get_ask, ask);
+    const struct get_fanout *get = gf_container(fanout, struct get_fanout, fanout);
     const struct gf_slowlog *log = &worker->slowlog;
-    struct get_slot *slot = gf_fanout_command_slot(ask, worker->core->id);
+    struct get_slot *slot = gf_fanout_command_slot(fanout, worker->core->id);
     struct gf_link *link = gf_list_peek_front(&log->entries);
 
     slot->entries = gf_alloc(GF_MEMORY_OTHER, log->count * sizeof(struct gf_slowlog_entry *));
@@ -60,13 +60,13 @@ static int newer_first(const void *a, const void *b)
     return (*x)->id < (*y)->id ? 1 : -1;
 }
 
-static uint32_t entries_of_all(const struct gf_fanout_command *ask,
+static uint32_t entries_of_all(const struct gf_fanout_command *fanout,
                                const struct gf_slowlog_entry **ret_all)
 {
     uint32_t count = 0;
 
-    for (uint32_t core = 0; core < ask->cores_count; core++) {
-        const struct get_slot *slot = gf_fanout_command_slot(ask, core);
+    for (uint32_t core = 0; core < fanout->cores_count; core++) {
+        const struct get_slot *slot = gf_fanout_command_slot(fanout, core);
 
         for (uint32_t i = 0; ret_all && i < slot->count; i++)
             ret_all[count + i] = slot->entries[i];
@@ -75,13 +75,13 @@ static uint32_t entries_of_all(const struct gf_fanout_command *ask,
     return count;
 }
 
-static void get_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
+static void get_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
-    const struct get_ask *get = gf_container(ask, struct get_ask, ask);
-    uint32_t count = entries_of_all(ask, NULL);
+    const struct get_fanout *get = gf_container(fanout, struct get_fanout, fanout);
+    uint32_t count = entries_of_all(fanout, NULL);
     const struct gf_slowlog_entry **all = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*all));
 
-    (void)entries_of_all(ask, all);
+    (void)entries_of_all(fanout, all);
     if (count > 1)
         qsort(all, count, sizeof(*all), newer_first);
     if (count > get->count)
@@ -92,10 +92,10 @@ static void get_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
     gf_free(GF_MEMORY_OTHER, all);
 }
 
-static void get_deinit(struct gf_fanout_command *ask)
+static void get_deinit(struct gf_fanout_command *fanout)
 {
-    for (uint32_t core = 0; core < ask->cores_count; core++) {
-        struct get_slot *slot = gf_fanout_command_slot(ask, core);
+    for (uint32_t core = 0; core < fanout->cores_count; core++) {
+        struct get_slot *slot = gf_fanout_command_slot(fanout, core);
 
         for (uint32_t i = 0; i < slot->count; i++)
             gf_free(GF_MEMORY_OTHER, slot->entries[i]);
@@ -104,7 +104,7 @@ static void get_deinit(struct gf_fanout_command *ask)
 }
 
 static const struct gf_fanout_command_kind get_kind = {
-    .size = sizeof(struct get_ask),
+    .size = sizeof(struct get_fanout),
     .slot_size = sizeof(struct get_slot),
     .on_core = get_on_core,
     .answer = get_answer,
@@ -115,7 +115,7 @@ static void slowlog_get(struct gf_exec *x)
 {
     uint64_t kept = gf_session_of(x)->worker->settings.slowlog_max_len;
     int64_t count = COUNT_DEFAULT;
-    struct gf_fanout_command *ask;
+    struct gf_fanout_command *fanout;
 
     x->args->index = 2;
     if (x->args->count > 3) {
@@ -130,36 +130,36 @@ static void slowlog_get(struct gf_exec *x)
     if (!gf_args_finish(x->args, x->reply))
         return;
 
-    ask = gf_fanout_command_create(x, &get_kind);
-    gf_container(ask, struct get_ask, ask)->count =
+    fanout = gf_fanout_command_create(x, &get_kind);
+    gf_container(fanout, struct get_fanout, fanout)->count =
         count < 0 || (uint64_t)count > kept ? kept : (uint64_t)count;
-    gf_fanout_command_start(ask);
+    gf_fanout_command_start(fanout);
 }
 
 /* ---- SLOWLOG LEN, SLOWLOG RESET ------------------------------------------------------------ */
 
-struct len_ask {
-    struct gf_fanout_command ask; /* first */
+struct len_fanout {
+    struct gf_fanout_command fanout; /* first */
     uint64_t kept; /* slowlog-max-len: every core keeps as many, together they show no more */
 };
 
-static void len_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
+static void len_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    *(uint64_t *)gf_fanout_command_slot(ask, worker->core->id) = worker->slowlog.count;
+    *(uint64_t *)gf_fanout_command_slot(fanout, worker->core->id) = worker->slowlog.count;
 }
 
-static void len_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
+static void len_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
-    uint64_t kept = gf_container(ask, struct len_ask, ask)->kept;
+    uint64_t kept = gf_container(fanout, struct len_fanout, fanout)->kept;
     uint64_t sum = 0;
 
-    for (uint32_t core = 0; core < ask->cores_count; core++)
-        sum += *(const uint64_t *)gf_fanout_command_slot(ask, core);
+    for (uint32_t core = 0; core < fanout->cores_count; core++)
+        sum += *(const uint64_t *)gf_fanout_command_slot(fanout, core);
     gf_reply_int(reply, (int64_t)(sum < kept ? sum : kept));
 }
 
 static const struct gf_fanout_command_kind len_kind = {
-    .size = sizeof(struct len_ask),
+    .size = sizeof(struct len_fanout),
     .slot_size = sizeof(uint64_t),
     .on_core = len_on_core,
     .answer = len_answer,
@@ -167,16 +167,16 @@ static const struct gf_fanout_command_kind len_kind = {
 
 static void slowlog_len(struct gf_exec *x)
 {
-    struct gf_fanout_command *ask = gf_fanout_command_create(x, &len_kind);
+    struct gf_fanout_command *fanout = gf_fanout_command_create(x, &len_kind);
 
-    gf_container(ask, struct len_ask, ask)->kept =
+    gf_container(fanout, struct len_fanout, fanout)->kept =
         gf_session_of(x)->worker->settings.slowlog_max_len;
-    gf_fanout_command_start(ask);
+    gf_fanout_command_start(fanout);
 }
 
-static void reset_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
+static void reset_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    (void)ask;
+    (void)fanout;
     gf_slowlog_clear(&worker->slowlog);
 }
 

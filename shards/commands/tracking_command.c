@@ -12,9 +12,9 @@
 #include "shards/worker.h"
 
 /* What CLIENT TRACKING ON asks for. The prefixes are views of the words until they are copied. */
-struct tracking_ask {
-    struct gf_fanout_command ask; /* first */
-    struct gf_tracking options;   /* its prefixes: owned */
+struct tracking_fanout {
+    struct gf_fanout_command fanout; /* first */
+    struct gf_tracking options;      /* its prefixes: owned */
 };
 
 struct tracking_slot {
@@ -132,10 +132,11 @@ static bool prefixes_are_good(struct gf_exec *x, const struct gf_tracking *optio
 
 /* ---- CLIENT TRACKING ----------------------------------------------------------------------- */
 
-static void tracking_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
+static void tracking_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    const struct gf_tracking *options = &gf_container(ask, struct tracking_ask, ask)->options;
-    struct tracking_slot *slot = gf_fanout_command_slot(ask, worker->core->id);
+    const struct gf_tracking *options =
+        &gf_container(fanout, struct tracking_fanout, fanout)->options;
+    struct tracking_slot *slot = gf_fanout_command_slot(fanout, worker->core->id);
     struct gf_link *link = gf_list_peek_front(&worker->conns);
 
     if (options->bcast)
@@ -151,13 +152,13 @@ static void tracking_on_core(struct gf_worker *worker, struct gf_fanout_command 
 }
 
 /* The other cores tell of every change from now on, so that nothing is missed behind the OK. */
-static void tracking_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
+static void tracking_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
-    struct gf_tracking *options = &gf_container(ask, struct tracking_ask, ask)->options;
+    struct gf_tracking *options = &gf_container(fanout, struct tracking_fanout, fanout)->options;
     bool found = options->redirect == 0;
 
-    for (uint32_t core = 0; core < ask->cores_count; core++) {
-        if (((const struct tracking_slot *)gf_fanout_command_slot(ask, core))->found) {
+    for (uint32_t core = 0; core < fanout->cores_count; core++) {
+        if (((const struct tracking_slot *)gf_fanout_command_slot(fanout, core))->found) {
             options->redirect_core = (uint16_t)core;
             found = true;
         }
@@ -166,21 +167,21 @@ static void tracking_answer(struct gf_fanout_command *ask, struct gf_reply *repl
         gf_reply_error(reply, GF_MSG_TRACKING_NO_CLIENT);
         return;
     }
-    if (gf_conn_is_open(ask->conn))
-        gf_tracking_on(ask->conn, options);
+    if (gf_conn_is_open(fanout->conn))
+        gf_tracking_on(fanout->conn, options);
     gf_reply_ok(reply);
 }
 
-static void tracking_deinit(struct gf_fanout_command *ask)
+static void tracking_deinit(struct gf_fanout_command *fanout)
 {
-    struct tracking_ask *tracking = gf_container(ask, struct tracking_ask, ask);
+    struct tracking_fanout *tracking = gf_container(fanout, struct tracking_fanout, fanout);
 
-    gf_tracking_expect(ask->worker, -(int)tracking->options.bcast);
+    gf_tracking_expect(fanout->worker, -(int)tracking->options.bcast);
     prefixes_deinit(&tracking->options);
 }
 
 static const struct gf_fanout_command_kind tracking_kind = {
-    .size = sizeof(struct tracking_ask),
+    .size = sizeof(struct tracking_fanout),
     .slot_size = sizeof(struct tracking_slot),
     .whole = true,
     .on_core = tracking_on_core,
@@ -188,13 +189,13 @@ static const struct gf_fanout_command_kind tracking_kind = {
     .deinit = tracking_deinit,
 };
 
-static void tracking_ask_start(struct gf_exec *x, const struct gf_tracking *options)
+static void tracking_fanout_start(struct gf_exec *x, const struct gf_tracking *options)
 {
-    struct tracking_ask *ask =
-        gf_container(gf_fanout_command_create(x, &tracking_kind), struct tracking_ask, ask);
+    struct tracking_fanout *fanout =
+        gf_container(gf_fanout_command_create(x, &tracking_kind), struct tracking_fanout, fanout);
 
-    ask->options = *options;
-    ask->options.prefixes =
+    fanout->options = *options;
+    fanout->options.prefixes =
         gf_alloc(GF_MEMORY_OTHER, (options->prefixes_count + 1) * sizeof(*options->prefixes));
     for (uint32_t i = 0; i < options->prefixes_count; i++) {
         struct gf_bytes from = options->prefixes[i];
@@ -202,10 +203,10 @@ static void tracking_ask_start(struct gf_exec *x, const struct gf_tracking *opti
 
         if (from.size > 0)
             memcpy(copy, from.data, from.size);
-        ask->options.prefixes[i] = (struct gf_bytes){.data = copy, .size = from.size};
+        fanout->options.prefixes[i] = (struct gf_bytes){.data = copy, .size = from.size};
     }
     gf_tracking_expect(gf_session_of(x)->worker, options->bcast);
-    gf_fanout_command_start(&ask->ask);
+    gf_fanout_command_start(&fanout->fanout);
 }
 
 /* Whether one of its prefixes is that of every key. */
@@ -233,7 +234,7 @@ static void turn_on(struct gf_exec *x, struct gf_tracking *options)
     if (options->bcast && options->prefixes_count == 0 && !takes_all(conn->tracking))
         options->prefixes[options->prefixes_count++] = GF_BYTES("");
     if (options->bcast || options->redirect != 0) {
-        tracking_ask_start(x, options);
+        tracking_fanout_start(x, options);
         return;
     }
     gf_tracking_on(conn, options);

@@ -34,26 +34,26 @@ static void monitors_count(struct gf_worker *worker, uint16_t core, int by)
         worker->attention &= ~(uint32_t)GF_ATTENTION_MONITOR;
 }
 
-static void gone_on_core(struct gf_worker *worker, struct gf_fanout *call)
+static void gone_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
 {
-    monitors_count(worker, call->home->core->id, -1);
+    monitors_count(worker, fanout->home->core->id, -1);
 }
 
-static void gone_done(struct gf_worker *worker, struct gf_fanout *call)
+static void gone_done(struct gf_worker *worker, struct gf_fanout *fanout)
 {
-    worker->monitors.calls--;
-    gf_free(GF_MEMORY_OTHER, call);
+    worker->monitors.fanouts_live--;
+    gf_free(GF_MEMORY_OTHER, fanout);
 }
 
 /* One monitor of this core less: tell everybody. */
 static void monitors_announce_gone(struct gf_worker *worker)
 {
-    struct gf_fanout *call = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*call));
+    struct gf_fanout *fanout = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*fanout));
 
-    call->on_core = gone_on_core;
-    call->done = gone_done;
-    worker->monitors.calls++;
-    gf_fanout_start(worker, call);
+    fanout->on_core = gone_on_core;
+    fanout->done = gone_done;
+    worker->monitors.fanouts_live++;
+    gf_fanout_start(worker, fanout);
 }
 
 void gf_monitor_remove(struct gf_conn *conn)
@@ -66,28 +66,28 @@ void gf_monitor_remove(struct gf_conn *conn)
     monitors_announce_gone(conn->worker);
 }
 
-static void monitor_on_core(struct gf_worker *worker, struct gf_fanout_command *ask)
+static void monitor_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    monitors_count(worker, ask->worker->core->id, 1);
+    monitors_count(worker, fanout->worker->core->id, 1);
 }
 
 /* All cores write lines for it from now on; it is told so before the first. */
-static void monitor_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
+static void monitor_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
-    struct gf_conn *conn = ask->conn;
+    struct gf_conn *conn = fanout->conn;
 
     gf_reply_ok(reply);
     if (!gf_conn_is_open(conn))
         return;
     conn->session.monitor = true;
     conn->attention |= GF_ATTENTION_MONITORING;
-    gf_list_push_back(&ask->worker->monitors.conns, &conn->monitor_link);
+    gf_list_push_back(&fanout->worker->monitors.conns, &conn->monitor_link);
 }
 
-static void monitor_deinit(struct gf_fanout_command *ask)
+static void monitor_deinit(struct gf_fanout_command *fanout)
 {
-    if (!ask->conn->session.monitor)
-        monitors_announce_gone(ask->worker); /* hung up before it began */
+    if (!fanout->conn->session.monitor)
+        monitors_announce_gone(fanout->worker); /* hung up before it began */
 }
 
 static const struct gf_fanout_command_kind monitor_kind = {
@@ -286,7 +286,7 @@ bool gf_monitors_quiet(const struct gf_worker *worker)
 {
     const struct gf_monitors *monitors = &worker->monitors;
 
-    return monitors->calls == 0 && monitors->batches_away == 0 &&
+    return monitors->fanouts_live == 0 && monitors->batches_away == 0 &&
            !gf_op_is_deferred(&monitors->flush);
 }
 

@@ -48,9 +48,9 @@ struct gf_monitor_batch {
 };
 
 struct gf_monitors {
-    struct gf_list conns; /* gf_conn.monitor_link: this core's; borrowed */
-    uint32_t total;       /* monitors of all cores, as far as known here */
-    uint32_t calls;       /* news of this core's monitors under way      */
+    struct gf_list conns;  /* gf_conn.monitor_link: this core's; borrowed */
+    uint32_t total;        /* monitors of all cores, as far as known here */
+    uint32_t fanouts_live; /* news of this core's monitors under way      */
     uint32_t batches_away;
     uint32_t *counts;                 /* monitors by core; owned                     */
     struct gf_monitor_batch *batches; /* by core; owned; NULL until needed           */

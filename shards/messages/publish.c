@@ -19,8 +19,8 @@
 #define SECOND_NS 1000000000u
 
 /* A PUBLISH within a transaction, which waits for its answer. */
-struct gf_publish_ask {
-    struct gf_fanout_command ask; /* first */
+struct gf_publish_fanout {
+    struct gf_fanout_command fanout; /* first */
     uint64_t receivers;
 };
 
@@ -57,9 +57,9 @@ void gf_publish_leg_home(struct gf_worker *worker, struct gf_publish_leg *leg)
         gf_tracking_lost(worker, publication);
     if (publication->request)
         request_answer(worker, publication->request, publication->receivers);
-    if (publication->asked) {
-        publication->asked->receivers = publication->receivers;
-        gf_fanout_command_finish(&publication->asked->ask);
+    if (publication->queued) {
+        publication->queued->receivers = publication->receivers;
+        gf_fanout_command_finish(&publication->queued->fanout);
     }
     gf_free(GF_MEMORY_BUFFERS, publication);
 }
@@ -260,13 +260,13 @@ bool gf_publish_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
     return true;
 }
 
-static void receivers_answer(struct gf_fanout_command *ask, struct gf_reply *reply)
+static void receivers_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
-    gf_reply_int(reply, (int64_t)gf_container(ask, struct gf_publish_ask, ask)->receivers);
+    gf_reply_int(reply, (int64_t)gf_container(fanout, struct gf_publish_fanout, fanout)->receivers);
 }
 
 static const struct gf_fanout_command_kind receivers_kind = {
-    .size = sizeof(struct gf_publish_ask),
+    .size = sizeof(struct gf_publish_fanout),
     .answer = receivers_answer,
 };
 
@@ -287,8 +287,8 @@ void gf_publish_run(struct gf_exec *x)
     publication = publication_create(worker, kind, fenced ? GF_EVERY_CORE : worker->core->id,
                                      channel.size + message.size);
     publication_fill(publication, channel, message);
-    publication->asked =
-        gf_container(gf_fanout_command_create(x, &receivers_kind), struct gf_publish_ask, ask);
-    gf_fanout_command_hold(&publication->asked->ask);
+    publication->queued = gf_container(gf_fanout_command_create(x, &receivers_kind),
+                                       struct gf_publish_fanout, fanout);
+    gf_fanout_command_hold(&publication->queued->fanout);
     gf_publication_start(worker, publication);
 }

@@ -40,7 +40,7 @@ struct gf_channel;
 struct gf_conn;
 struct gf_exec;
 struct gf_publication;
-struct gf_publish_ask;
+struct gf_publish_fanout;
 struct gf_request;
 struct gf_subscription;
 struct gf_worker;
@@ -85,7 +85,7 @@ struct gf_publication {
     uint64_t target;                /* REDIRECT: CLIENT ID                                   */
     struct gf_tracking_flush tells; /* FLUSH: of which command                           */
     struct gf_request *request;     /* PUBLISH's, which holds the words; NULL: nobody waits  */
-    struct gf_publish_ask *asked;   /* instead of `request`, within a transaction          */
+    struct gf_publish_fanout *queued; /* instead of `request`, within a transaction          */
     struct gf_bytes channel;
     struct gf_bytes message;
     char *bytes; /* room for both, `size` of it                           */

@@ -15,7 +15,7 @@
 
 static void tracked_free(struct gf_partition *partition, struct gf_tracked *tracked)
 {
-    gf_key_table_remove(&partition->tracked, &tracked->keyed);
+    gf_key_table_remove(&partition->tracked, &tracked->node);
     partition->tracked_items -= tracked->readers_count;
     gf_free(GF_MEMORY_OTHER, tracked->readers);
     gf_free(GF_MEMORY_OTHER, tracked);
@@ -27,7 +27,7 @@ static void tracked_free(struct gf_partition *partition, struct gf_tracked *trac
 static void invalidate_on_core(struct gf_worker *worker, const struct gf_tracked *tracked,
                                uint16_t core, uint64_t writer)
 {
-    struct gf_bytes key = tracked->keyed.key;
+    struct gf_bytes key = tracked->node.key;
     struct gf_publication *publication;
     uint64_t *clients;
     uint32_t count = 0;
@@ -123,7 +123,7 @@ static void tracking_take(struct gf_event_sink *sink, const struct gf_event *eve
             &partition->tracked, 0, gf_keyspace_hash(server->hash_seed, event->key), event->key);
 
         if (found)
-            invalidate(worker, partition, gf_container(found, struct gf_tracked, keyed),
+            invalidate(worker, partition, gf_container(found, struct gf_tracked, node),
                        event->client);
     }
     if (!any_core_has(worker, true))
@@ -141,7 +141,7 @@ static void forget_first(struct gf_partition *partition)
     while (!partition->tracked.buckets[bucket])
         bucket++;
     tracked_free(partition,
-                 gf_container(partition->tracked.buckets[bucket], struct gf_tracked, keyed));
+                 gf_container(partition->tracked.buckets[bucket], struct gf_tracked, node));
 }
 
 /* Told for every partition and database of a command; one null is enough for all of them. */
@@ -216,7 +216,7 @@ static void evict(struct gf_worker *worker, uint64_t excess)
 
             if (!first)
                 continue;
-            invalidate(worker, partition, gf_container(first, struct gf_tracked, keyed), 0);
+            invalidate(worker, partition, gf_container(first, struct gf_tracked, node), 0);
             excess--;
             bucket = UINT32_MAX; /* the table may be another now: from its start */
         }

@@ -13,58 +13,59 @@ struct gf_fanout_command *gf_fanout_command_create(struct gf_exec *x,
                                                    const struct gf_fanout_command_kind *kind)
 {
     struct gf_session_exec *session = gf_session_of(x);
-    struct gf_fanout_command *ask = gf_alloc_zero(GF_MEMORY_OTHER, kind->size);
+    struct gf_fanout_command *fanout = gf_alloc_zero(GF_MEMORY_OTHER, kind->size);
     size_t slot_size = kind->slot_size + kind->whole;
     size_t stride = (slot_size + GF_CACHE_LINE - 1) / GF_CACHE_LINE * GF_CACHE_LINE;
 
-    GF_ASSERT(kind->size >= sizeof(*ask));
+    GF_ASSERT(kind->size >= sizeof(*fanout));
     GF_ASSERT(!kind->whole || !kind->again); /* hand-overs stop for one round only */
-    ask->kind = kind;
-    ask->worker = session->worker;
-    ask->conn = session->conn;
-    ask->command = x->command;
-    ask->draft = gf_slow_event_draft(session->conn, x->command, x->args->words, x->args->count);
-    ask->duration_ns = gf_timing_measure(session->worker, &session->span);
+    fanout->kind = kind;
+    fanout->worker = session->worker;
+    fanout->conn = session->conn;
+    fanout->command = x->command;
+    fanout->draft = gf_slow_event_draft(session->conn, x->command, x->args->words, x->args->count);
+    fanout->duration_ns = gf_timing_measure(session->worker, &session->span);
     session->books_itself = true;
-    ask->cores_count = session->worker->core->count;
-    ask->discard = session->conn->reply.discard;
-    ask->step = kind->whole ? GF_FANOUT_COMMAND_STOP : GF_FANOUT_COMMAND_RUN;
-    ask->slot_stride = stride;
+    fanout->cores_count = session->worker->core->count;
+    fanout->discard = session->conn->reply.discard;
+    fanout->step = kind->whole ? GF_FANOUT_COMMAND_STOP : GF_FANOUT_COMMAND_RUN;
+    fanout->slot_stride = stride;
     if (stride > 0) {
-        ask->slots = gf_alloc_aligned(GF_MEMORY_OTHER, ask->cores_count * stride, GF_CACHE_LINE);
-        memset(ask->slots, 0, ask->cores_count * stride);
+        fanout->slots =
+            gf_alloc_aligned(GF_MEMORY_OTHER, fanout->cores_count * stride, GF_CACHE_LINE);
+        memset(fanout->slots, 0, fanout->cores_count * stride);
     }
-    return ask;
+    return fanout;
 }
 
-static char *ask_unsettled(const struct gf_fanout_command *ask, uint32_t core)
+static char *fanout_unsettled(const struct gf_fanout_command *fanout, uint32_t core)
 {
-    return (char *)gf_fanout_command_slot(ask, core) + ask->slot_stride - 1;
+    return (char *)gf_fanout_command_slot(fanout, core) + fanout->slot_stride - 1;
 }
 
-static void ask_run(struct gf_worker *worker, struct gf_fanout_command *ask)
+static void fanout_run(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
     struct gf_timing_span span;
 
     gf_timing_begin(worker, &span);
-    ask->kind->on_core(worker, ask);
-    ask->duration_ns += gf_timing_measure(worker, &span);
+    fanout->kind->on_core(worker, fanout);
+    fanout->duration_ns += gf_timing_measure(worker, &span);
 }
 
-static void ask_on_core(struct gf_worker *worker, struct gf_fanout *call)
+static void fanout_on_core(struct gf_worker *worker, struct gf_fanout *round)
 {
-    struct gf_fanout_command *ask = gf_container(call, struct gf_fanout_command, call);
+    struct gf_fanout_command *fanout = gf_container(round, struct gf_fanout_command, round);
 
-    switch (ask->step) {
+    switch (fanout->step) {
     case GF_FANOUT_COMMAND_STOP:
         worker->handovers_stopped++;
         break;
     case GF_FANOUT_COMMAND_SETTLE:
-        *ask_unsettled(ask, worker->core->id) = worker->handovers_live > 0;
+        *fanout_unsettled(fanout, worker->core->id) = worker->handovers_live > 0;
         break;
     case GF_FANOUT_COMMAND_RUN:
-        ask_run(worker, ask);
-        if (ask->kind->whole) {
+        fanout_run(worker, fanout);
+        if (fanout->kind->whole) {
             GF_ASSERT(worker->handovers_stopped > 0);
             worker->handovers_stopped--;
         }
@@ -74,103 +75,104 @@ static void ask_on_core(struct gf_worker *worker, struct gf_fanout *call)
 
 /* Whether another step must come before the answer; whether the client still waits for it or
  * not, what has begun goes on to its end. */
-static bool ask_steps_on(struct gf_fanout_command *ask)
+static bool fanout_steps_on(struct gf_fanout_command *fanout)
 {
-    if (ask->step == GF_FANOUT_COMMAND_RUN)
+    if (fanout->step == GF_FANOUT_COMMAND_RUN)
         return false;
-    if (ask->step == GF_FANOUT_COMMAND_STOP) {
-        ask->step = GF_FANOUT_COMMAND_SETTLE;
+    if (fanout->step == GF_FANOUT_COMMAND_STOP) {
+        fanout->step = GF_FANOUT_COMMAND_SETTLE;
         return true;
     }
-    for (uint32_t core = 0; core < ask->cores_count; core++) {
-        if (*ask_unsettled(ask, core))
+    for (uint32_t core = 0; core < fanout->cores_count; core++) {
+        if (*fanout_unsettled(fanout, core))
             return true;
     }
-    ask->step = GF_FANOUT_COMMAND_RUN;
+    fanout->step = GF_FANOUT_COMMAND_RUN;
     return true;
 }
 
-static void ask_reply(struct gf_fanout_command *ask)
+static void fanout_reply(struct gf_fanout_command *fanout)
 {
-    struct gf_conn *conn = ask->conn;
+    struct gf_conn *conn = fanout->conn;
     struct gf_reply *reply = &conn->reply;
     bool discard = reply->discard;
 
     /* Whether this answer is wanted was decided when the command came. */
-    reply->discard = ask->discard;
-    if (ask->kind->answer)
-        ask->kind->answer(ask, reply);
+    reply->discard = fanout->discard;
+    if (fanout->kind->answer)
+        fanout->kind->answer(fanout, reply);
     else
         gf_reply_ok(reply);
-    gf_session_end_reply(conn, ask->command);
+    gf_session_end_reply(conn, fanout->command);
     reply->discard = discard;
     gf_conn_flush_later(conn);
 }
 
 /* A client that will send nothing more (DRAINING) still reads what it asked for. */
-static bool ask_is_read(const struct gf_fanout_command *ask)
+static bool fanout_is_read(const struct gf_fanout_command *fanout)
 {
-    return ask->conn->state == GF_CONN_OPEN || ask->conn->state == GF_CONN_DRAINING;
+    return fanout->conn->state == GF_CONN_OPEN || fanout->conn->state == GF_CONN_DRAINING;
 }
 
-static void ask_end(struct gf_fanout_command *ask)
+static void fanout_end(struct gf_fanout_command *fanout)
 {
     struct gf_timing_span span;
     uint64_t duration_ns;
 
-    gf_timing_begin(ask->worker, &span);
-    if (ask_is_read(ask))
-        ask_reply(ask);
-    duration_ns = ask->duration_ns + gf_timing_measure(ask->worker, &span);
-    gf_timing_book(ask->worker, ask->command, duration_ns);
-    gf_slow_event_drafted(ask->conn, ask->command, ask->draft, duration_ns);
-    gf_conn_release(ask->conn);
-    if (ask->close)
-        gf_conn_close(ask->conn, true);
+    gf_timing_begin(fanout->worker, &span);
+    if (fanout_is_read(fanout))
+        fanout_reply(fanout);
+    duration_ns = fanout->duration_ns + gf_timing_measure(fanout->worker, &span);
+    gf_timing_book(fanout->worker, fanout->command, duration_ns);
+    gf_slow_event_drafted(fanout->conn, fanout->command, fanout->draft, duration_ns);
+    gf_conn_release(fanout->conn);
+    if (fanout->close)
+        gf_conn_close(fanout->conn, true);
 }
 
-void gf_fanout_command_answer(struct gf_fanout_command *ask)
+void gf_fanout_command_answer(struct gf_fanout_command *fanout)
 {
-    GF_ASSERT(!ask->ahead);
-    ask->ahead = true;
-    ask_end(ask);
+    GF_ASSERT(!fanout->answered);
+    fanout->answered = true;
+    fanout_end(fanout);
 }
 
-void gf_fanout_command_hold(struct gf_fanout_command *ask)
+void gf_fanout_command_hold(struct gf_fanout_command *fanout)
 {
-    gf_conn_pin(ask->conn);
-    gf_conn_hold(ask->conn);
+    gf_conn_pin(fanout->conn);
+    gf_conn_hold(fanout->conn);
 }
 
-void gf_fanout_command_finish(struct gf_fanout_command *ask)
+void gf_fanout_command_finish(struct gf_fanout_command *fanout)
 {
-    struct gf_conn *conn = ask->conn;
+    struct gf_conn *conn = fanout->conn;
 
-    if (!ask->ahead)
-        ask_end(ask);
-    if (ask->kind->deinit)
-        ask->kind->deinit(ask);
-    gf_free(GF_MEMORY_OTHER, ask->slots);
-    gf_free(GF_MEMORY_OTHER, ask);
+    if (!fanout->answered)
+        fanout_end(fanout);
+    if (fanout->kind->deinit)
+        fanout->kind->deinit(fanout);
+    gf_free(GF_MEMORY_OTHER, fanout->slots);
+    gf_free(GF_MEMORY_OTHER, fanout);
     gf_conn_unpin(conn);
 }
 
-static void ask_done(struct gf_worker *worker, struct gf_fanout *call)
+static void fanout_done(struct gf_worker *worker, struct gf_fanout *round)
 {
-    struct gf_fanout_command *ask = gf_container(call, struct gf_fanout_command, call);
+    struct gf_fanout_command *fanout = gf_container(round, struct gf_fanout_command, round);
 
-    if (ask_steps_on(ask) || (ask_is_read(ask) && ask->kind->again && ask->kind->again(ask))) {
-        gf_fanout_start(worker, call);
+    if (fanout_steps_on(fanout) ||
+        (fanout_is_read(fanout) && fanout->kind->again && fanout->kind->again(fanout))) {
+        gf_fanout_start(worker, round);
         return;
     }
-    gf_fanout_command_finish(ask);
+    gf_fanout_command_finish(fanout);
 }
 
-void gf_fanout_command_start(struct gf_fanout_command *ask)
+void gf_fanout_command_start(struct gf_fanout_command *fanout)
 {
-    ask->call.settled = ask->kind->settled;
-    ask->call.on_core = ask_on_core;
-    ask->call.done = ask_done;
-    gf_fanout_command_hold(ask);
-    gf_fanout_start(ask->worker, &ask->call);
+    fanout->round.settled = fanout->kind->settled;
+    fanout->round.on_core = fanout_on_core;
+    fanout->round.done = fanout_done;
+    gf_fanout_command_hold(fanout);
+    gf_fanout_start(fanout->worker, &fanout->round);
 }

@@ -50,16 +50,16 @@ struct gf_fanout_command_kind {
     size_t slot_size; /* what each core writes */
     bool settled;     /* the answer comes when everything written until then is on the disk */
     bool whole;       /* no connection may be missed because it is between two cores */
-    void (*on_core)(struct gf_worker *worker, struct gf_fanout_command *ask);
-    bool (*again)(struct gf_fanout_command *ask); /* or NULL: once is enough */
+    void (*on_core)(struct gf_worker *worker, struct gf_fanout_command *fanout);
+    bool (*again)(struct gf_fanout_command *fanout); /* or NULL: once is enough */
     /* Writes exactly one reply. NULL: the answer is OK. */
-    void (*answer)(struct gf_fanout_command *ask, struct gf_reply *reply);
+    void (*answer)(struct gf_fanout_command *fanout, struct gf_reply *reply);
     /* Frees what the ask and its slots own, after the answer; answered or not. Or NULL. */
-    void (*deinit)(struct gf_fanout_command *ask);
+    void (*deinit)(struct gf_fanout_command *fanout);
 };
 
 struct gf_fanout_command {
-    struct gf_fanout call;
+    struct gf_fanout round;
     const struct gf_fanout_command_kind *kind;
     struct gf_worker *worker; /* home */
     struct gf_conn *conn;     /* pinned and held until the answer */
@@ -68,10 +68,10 @@ struct gf_fanout_command {
     _Atomic uint64_t duration_ns;   /* of the work so far; every core adds its own */
     uint32_t cores_count;
     enum gf_fanout_command_step step;
-    bool discard; /* CLIENT REPLY says: nobody wants the answer */
-    bool close;   /* set by answer: hang up when the answer is sent */
-    bool ahead;   /* it was answered before all cores have: gf_fanout_command_answer */
-    char *slots;  /* of all cores, each on cache lines of its own; owned, zeroed. The last byte
+    bool discard;  /* CLIENT REPLY says: nobody wants the answer */
+    bool close;    /* set by answer: hang up when the answer is sent */
+    bool answered; /* it was answered before all cores have: gf_fanout_command_answer */
+    char *slots;   /* of all cores, each on cache lines of its own; owned, zeroed. The last byte
                      of each: hand-overs are under way from there */
     size_t slot_stride;
 };
@@ -82,20 +82,20 @@ struct gf_fanout_command *gf_fanout_command_create(struct gf_exec *x,
 
 /* gf_fanout_command_start - go. The command returns without a reply; the ask frees itself in the
  * end. */
-void gf_fanout_command_start(struct gf_fanout_command *ask);
+void gf_fanout_command_start(struct gf_fanout_command *fanout);
 
 /* gf_fanout_command_hold, gf_fanout_command_finish - in place of gf_fanout_command_start, for a
  * command that reaches the cores by messages of its own. The first holds the connection; the second
  * answers, and frees the ask. */
-void gf_fanout_command_hold(struct gf_fanout_command *ask);
-void gf_fanout_command_finish(struct gf_fanout_command *ask);
+void gf_fanout_command_hold(struct gf_fanout_command *fanout);
+void gf_fanout_command_finish(struct gf_fanout_command *fanout);
 
 /* gf_fanout_command_answer - at home: its client waits no longer; what is under way ends without
  * it. */
-void gf_fanout_command_answer(struct gf_fanout_command *ask);
+void gf_fanout_command_answer(struct gf_fanout_command *fanout);
 
 /* gf_fanout_command_slot - the slot of a core. */
-static inline void *gf_fanout_command_slot(const struct gf_fanout_command *ask, uint32_t core)
+static inline void *gf_fanout_command_slot(const struct gf_fanout_command *fanout, uint32_t core)
 {
-    return ask->slots + core * ask->slot_stride;
+    return fanout->slots + core * fanout->slot_stride;
 }

@@ -189,16 +189,16 @@ static void part_try(struct gf_worker *worker, struct gf_part *part)
 /* A split command with keys holds those, what is lent are partitions. */
 static void part_lock(struct gf_worker *worker, struct gf_part *part)
 {
-    bool keyed = !part->lend && part->keys_count > 0;
+    bool by_key = !part->lend && part->keys_count > 0;
 
     part->claim = (struct gf_claim){
-        .partitions = keyed ? part->key_partitions : part->partitions,
-        .hashes = keyed ? part->key_hashes : NULL,
-        .count = keyed ? part->keys_count : part->partitions_count,
+        .partitions = by_key ? part->key_partitions : part->partitions,
+        .hashes = by_key ? part->key_hashes : NULL,
+        .count = by_key ? part->keys_count : part->partitions_count,
         .holds = true,
         .names = !part->lend && gf_command_sees_names(part->request->command),
-        .changes = keyed && part->changes,
-        .reads = keyed && part->reads,
+        .changes = by_key && part->changes,
+        .reads = by_key && part->reads,
         .granted = part_granted,
     };
     part_claim(worker, part);
@@ -232,15 +232,15 @@ static void part_run_when_here(struct gf_worker *worker, struct gf_part *part)
 /* What it keeps while its partitions are back; without keys: that nobody changes anything. */
 static struct gf_claim keys_of(const struct gf_part *part)
 {
-    bool keyed = part->keys_count > 0;
+    bool by_key = part->keys_count > 0;
 
     return (struct gf_claim){
-        .partitions = keyed ? part->key_partitions : part->partitions,
-        .hashes = keyed ? part->key_hashes : NULL,
-        .count = keyed ? part->keys_count : part->partitions_count,
+        .partitions = by_key ? part->key_partitions : part->partitions,
+        .hashes = by_key ? part->key_hashes : NULL,
+        .count = by_key ? part->keys_count : part->partitions_count,
         .holds = true,
-        .changes = keyed && part->changes,
-        .reads = !keyed || part->reads,
+        .changes = by_key && part->changes,
+        .reads = !by_key || part->reads,
     };
 }
 

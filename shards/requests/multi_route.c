@@ -84,11 +84,11 @@ static bool start_on_one_core(struct gf_conn *conn, const struct gf_ahead *ahead
                               const struct gf_bytes *words, struct gf_plan *plan)
 {
     struct gf_worker *worker = conn->worker;
-    bool trip = (ahead->command->flags & GF_CURSOR) != 0;
+    bool is_scan = (ahead->command->flags & GF_CURSOR) != 0;
     bool names = gf_command_sees_names(ahead->command);
     struct gf_request *request;
 
-    if (!trip && plan->core == worker->core->id && gf_plan_is_free(plan, &worker->locks) &&
+    if (!is_scan && plan->core == worker->core->id && gf_plan_is_free(plan, &worker->locks) &&
         !is_worth_slices(conn, ahead, words, plan)) {
         struct gf_ahead one = *ahead;
 
@@ -106,7 +106,7 @@ static bool start_on_one_core(struct gf_conn *conn, const struct gf_ahead *ahead
     request->key_hash = plan->first_hash;
     gf_request_set_partitions(request, plan->partitions, gf_plan_hashes(plan),
                               plan->partitions_count);
-    if (trip) /* it walks on: what follows must not overtake it */
+    if (is_scan) /* it walks on: what follows must not overtake it */
         gf_scan_relay_begin(conn, request);
     gf_request_start(worker, request);
     if (names && conn->requests_count > 0 && !conn->held)

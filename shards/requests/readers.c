@@ -66,7 +66,7 @@ static struct gf_tracked *tracked_create(uint64_t hash, struct gf_bytes key)
 
     if (key.size > 0)
         memcpy(bytes, key.data, key.size);
-    tracked->keyed = (struct gf_key_node){.hash = hash, .key = {.data = bytes, .size = key.size}};
+    tracked->node = (struct gf_key_node){.hash = hash, .key = {.data = bytes, .size = key.size}};
     return tracked;
 }
 
@@ -101,10 +101,10 @@ static void remember_key(struct gf_worker *worker, struct gf_bytes key, struct g
     gf_core_assert_here(partition->owner);
     found = gf_key_table_find(&partition->tracked, 0, hash, key);
     if (!found) {
-        found = &tracked_create(hash, key)->keyed;
+        found = &tracked_create(hash, key)->node;
         gf_key_table_add(&partition->tracked, found);
     }
-    tracked_add(partition, gf_container(found, struct gf_tracked, keyed), reader);
+    tracked_add(partition, gf_container(found, struct gf_tracked, node), reader);
 }
 
 void gf_readers_add(struct gf_worker *worker, const struct gf_run *run)

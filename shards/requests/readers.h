@@ -29,7 +29,7 @@ struct gf_reader {
 /* A key of a partition that somebody may have a copy of; the partition's. As in Redis, the number
  * of the database does not count: node.db is 0. */
 struct gf_tracked {
-    struct gf_key_node keyed;  /* first */
+    struct gf_key_node node;   /* first */
     struct gf_reader *readers; /* owned */
     uint32_t readers_count;
     uint32_t readers_capacity;

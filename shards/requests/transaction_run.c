@@ -64,8 +64,8 @@ static void transaction_keep(struct gf_worker *worker, struct gf_request *reques
 {
     struct gf_transaction *transaction = gf_transaction_of(request->errand);
 
-    for (const struct gf_staged_entry *stage = transaction->staged; stage; stage = stage->next)
-        gf_record_staged(worker, stage, &(struct gf_joint){0});
+    for (const struct gf_staged_entry *entry = transaction->staged; entry; entry = entry->next)
+        gf_record_staged(worker, entry, &(struct gf_joint){0});
     gf_staged_entries_free(transaction->staged);
     transaction->staged = NULL;
     if (!worker->durable.sync)

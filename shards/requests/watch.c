@@ -17,17 +17,17 @@ struct watch_job {
     struct gf_worker *worker;
     struct gf_conn *conn; /* pinned */
     const struct gf_command *command;
-    uint32_t waiting;     /* visits, and one while they are being started */
+    uint32_t waiting;     /* tasks, and one while they are being started */
     bool held;            /* the connection is, for this */
     bool discard;         /* CLIENT REPLY says: nobody wants the answer */
     struct gf_list added; /* gf_watch.link */
 };
 
 /* Keys of one core, on their way to be watched or not to be. */
-struct watch_visit {
-    struct gf_partition_task visit; /* first */
-    struct watch_job *job;          /* NULL: they are dropped */
-    struct gf_watch **watches;      /* in this block, as partitions and hashes */
+struct watch_task {
+    struct gf_partition_task base; /* first */
+    struct watch_job *job;         /* NULL: they are dropped */
+    struct gf_watch **watches;     /* in this block, as partitions and hashes */
     uint32_t count;
 };
 
@@ -62,7 +62,7 @@ static struct gf_watched *watched_create(const struct gf_watch *watch)
 
     if (watch->key.size > 0)
         memcpy(key, watch->key.data, watch->key.size);
-    watched->keyed = (struct gf_key_node){
+    watched->node = (struct gf_key_node){
         .hash = watch->hash, .db = watch->db, .key = {.data = key, .size = watch->key.size}};
     return watched;
 }
@@ -75,11 +75,11 @@ static void partition_watch(struct gf_worker *worker, struct gf_watch *watch)
     gf_core_assert_here(partition->owner);
     found = gf_key_table_find(&partition->watched, watch->db, watch->hash, watch->key);
     if (!found) {
-        found = &watched_create(watch)->keyed;
+        found = &watched_create(watch)->node;
         gf_key_table_add(&partition->watched, found);
         sink_count(worker, 1);
     }
-    watch->watched = gf_container(found, struct gf_watched, keyed);
+    watch->watched = gf_container(found, struct gf_watched, node);
     watch->watched->watchers++;
     watch->version = watch->watched->version;
     watch->present = key_is_there(worker, partition, watch);
@@ -95,7 +95,7 @@ static void partition_unwatch(struct gf_worker *worker, struct gf_watch *watch)
     watch->watched = NULL;
     if (--watched->watchers > 0)
         return;
-    gf_key_table_remove(&partition->watched, &watched->keyed);
+    gf_key_table_remove(&partition->watched, &watched->node);
     gf_free(GF_MEMORY_OTHER, watched);
     sink_count(worker, -1);
 }
@@ -131,10 +131,10 @@ static void watch_take(struct gf_event_sink *sink, const struct gf_event *event)
     found = gf_key_table_find(&partition->watched, event->db,
                               gf_keyspace_hash(server->hash_seed, event->key), event->key);
     if (found)
-        gf_container(found, struct gf_watched, keyed)->version++;
+        gf_container(found, struct gf_watched, node)->version++;
 }
 
-/* What a visit to the watched keys of a partition needs to know. */
+/* What a walk over the watched keys of a partition needs to know. */
 struct swap {
     const struct gf_partition *partition;
     uint32_t a;
@@ -153,7 +153,7 @@ static void watched_swap(void *context, struct gf_key_node *node)
         const struct gf_keyspace *keyspace = swap->partition->databases[dbs[i]];
 
         if (keyspace && gf_keyspace_peek(keyspace, node->hash, node->key, swap->now_ms)) {
-            gf_container(node, struct gf_watched, keyed)->version++;
+            gf_container(node, struct gf_watched, node)->version++;
             return;
         }
     }
@@ -184,17 +184,17 @@ void gf_watch_deinit(struct gf_worker *worker)
     gf_events_remove(&worker->events, &worker->watch.sink);
 }
 
-/* ---- visits -------------------------------------------------------------------------------- */
+/* ---- tasks --------------------------------------------------------------------------------- */
 
-static void visit_run(struct gf_worker *worker, struct gf_partition_task *base)
+static void task_run(struct gf_worker *worker, struct gf_partition_task *base)
 {
-    struct watch_visit *visit = gf_container(base, struct watch_visit, visit);
+    struct watch_task *task = gf_container(base, struct watch_task, base);
 
-    for (uint32_t i = 0; i < visit->count; i++) {
-        if (visit->job)
-            partition_watch(worker, visit->watches[i]);
+    for (uint32_t i = 0; i < task->count; i++) {
+        if (task->job)
+            partition_watch(worker, task->watches[i]);
         else
-            partition_unwatch(worker, visit->watches[i]);
+            partition_unwatch(worker, task->watches[i]);
     }
 }
 
@@ -224,15 +224,15 @@ static void job_done(struct watch_job *job)
     gf_conn_unpin(conn);
 }
 
-static void visit_done(struct gf_worker *worker, struct gf_partition_task *base)
+static void task_done(struct gf_worker *worker, struct gf_partition_task *base)
 {
-    struct watch_visit *visit = gf_container(base, struct watch_visit, visit);
-    struct watch_job *job = visit->job;
+    struct watch_task *task = gf_container(base, struct watch_task, base);
+    struct watch_job *job = task->job;
 
     (void)worker;
-    for (uint32_t i = 0; !job && i < visit->count; i++)
-        gf_free(GF_MEMORY_OTHER, visit->watches[i]);
-    gf_free(GF_MEMORY_OTHER, visit);
+    for (uint32_t i = 0; !job && i < task->count; i++)
+        gf_free(GF_MEMORY_OTHER, task->watches[i]);
+    gf_free(GF_MEMORY_OTHER, task);
     if (job && --job->waiting == 0)
         job_done(job);
 }
@@ -249,27 +249,27 @@ static uint32_t count_of_core(const struct gf_worker *worker, const struct gf_li
     return count;
 }
 
-/* One visit with all of the list's watches of one core. They stay in the list of a job; others are
+/* One task with all of the list's watches of one core. They stay in the list of a job; others are
  * taken out. */
-static void visit_start(struct gf_worker *worker, struct gf_list *watches, uint16_t core,
-                        struct watch_job *job)
+static void task_start(struct gf_worker *worker, struct gf_list *watches, uint16_t core,
+                       struct watch_job *job)
 {
     const uint16_t *owners = worker->server->router.owners;
     uint32_t count = count_of_core(worker, watches, core);
     struct gf_link *link = gf_list_peek_front(watches);
-    struct watch_visit *visit;
+    struct watch_task *task;
     uint16_t *partitions;
     uint64_t *hashes;
 
     if (count == 0)
         return;
-    visit =
-        gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*visit) + count * sizeof(*visit->watches) +
+    task =
+        gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*task) + count * sizeof(*task->watches) +
                                            count * sizeof(*hashes) + count * sizeof(*partitions));
-    visit->watches = (struct gf_watch **)(void *)(visit + 1);
-    hashes = (uint64_t *)(void *)(visit->watches + count);
+    task->watches = (struct gf_watch **)(void *)(task + 1);
+    hashes = (uint64_t *)(void *)(task->watches + count);
     partitions = (uint16_t *)(void *)(hashes + count);
-    visit->job = job;
+    task->job = job;
     while (link) {
         struct gf_watch *watch = watch_of(link);
 
@@ -278,24 +278,24 @@ static void visit_start(struct gf_worker *worker, struct gf_list *watches, uint1
             continue;
         if (!job)
             gf_list_remove(&watch->link);
-        partitions[visit->count] = watch->partition;
-        hashes[visit->count] = watch->hash;
-        visit->watches[visit->count++] = watch;
+        partitions[task->count] = watch->partition;
+        hashes[task->count] = watch->hash;
+        task->watches[task->count++] = watch;
     }
-    visit->visit.partitions = partitions;
-    visit->visit.hashes = hashes;
-    visit->visit.partitions_count = count;
-    visit->visit.run = visit_run;
-    visit->visit.done = visit_done;
+    task->base.partitions = partitions;
+    task->base.hashes = hashes;
+    task->base.partitions_count = count;
+    task->base.run = task_run;
+    task->base.done = task_done;
     if (job)
         job->waiting++;
-    gf_partition_task_start(worker, &visit->visit, core);
+    gf_partition_task_start(worker, &task->base, core);
 }
 
 void gf_watch_drop(struct gf_worker *worker, struct gf_list *watches)
 {
     for (uint16_t core = 0; core < worker->core->count && !gf_list_empty(watches); core++)
-        visit_start(worker, watches, core, NULL);
+        task_start(worker, watches, core, NULL);
     GF_ASSERT(gf_list_empty(watches));
 }
 
@@ -358,7 +358,7 @@ void gf_watch_add(struct gf_exec *x)
     }
     gf_conn_pin(conn);
     for (uint16_t core = 0; core < worker->core->count; core++)
-        visit_start(worker, &job->added, core, job);
+        task_start(worker, &job->added, core, job);
     if (--job->waiting == 0) {
         job_done(job);
         return;

@@ -31,7 +31,7 @@ struct gf_worker;
 
 /* A key of a partition that somebody watches; the partition's. */
 struct gf_watched {
-    struct gf_key_node keyed; /* first */
+    struct gf_key_node node; /* first */
     uint32_t watchers;
     uint64_t version; /* changes since the first of them came */
 };

@@ -6,7 +6,7 @@
 #define GF_HANDOVER_AFTER 1
 #include "shards/requests/handover.c"
 
-#define gf_fanout_command_create ask_create_honest
+#define gf_fanout_command_create fanout_create_honest
 #include "shards/requests/fanout_command.c"
 #undef gf_fanout_command_create
 
@@ -20,9 +20,9 @@ struct gf_fanout_command *gf_fanout_command_create(struct gf_exec *x,
     struct gf_fanout_command_kind *own;
 
     if (!kind->whole)
-        return ask_create_honest(x, kind);
+        return fanout_create_honest(x, kind);
     own = kind->slot_size > 2 * sizeof(uint64_t) ? &hasty[0] : &hasty[1];
     *own = *kind;
     own->whole = false;
-    return ask_create_honest(x, own);
+    return fanout_create_honest(x, own);
 }
