@@ -1,8 +1,8 @@
-/* ACL, as far as there is one user, who may do everything.
+/* ACL, for a server with one user who may do everything.
  *
- * Whoever asks about users gets the truth about that one. Whoever wants another, or wants this one
- * to be less, is refused: a rule that was accepted and not kept would be a hole. The password is
- * the option requirepass; it is not shown, not even as a hash.
+ * Queries describe that user. Adding a user or restricting this one is refused, because a rule that
+ * is accepted but not enforced would be a security hole. The password is the option requirepass. It
+ * is never shown, not even as a hash.
  */
 #include "core/assert.h"
 #include "core/core.h"

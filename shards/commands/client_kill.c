@@ -1,4 +1,4 @@
-/* CLIENT KILL: every core closes those of its connections that the filters let through. */
+/* CLIENT KILL: every core closes its connections that match the filters. */
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"

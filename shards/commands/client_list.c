@@ -1,7 +1,7 @@
 /* CLIENT LIST and CLIENT INFO: one line per connection.
  *
- * Each core writes the lines of its connections; they are put in the order of the ids here. One
- * that moved between two cores' looks has two lines, of which one is left out.
+ * Each core writes the lines of its own connections, and the home core sorts them by id. A
+ * connection that moved meanwhile may have two lines; one of them is dropped.
  */
 #include <stdio.h>
 #include <stdlib.h>

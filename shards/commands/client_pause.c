@@ -1,4 +1,4 @@
-/* CLIENT PAUSE, UNPAUSE and UNBLOCK: who may go on, on every core. */
+/* CLIENT PAUSE, UNPAUSE and UNBLOCK. Each takes effect on every core. */
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/clients/client_command.h"

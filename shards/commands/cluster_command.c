@@ -1,7 +1,6 @@
-/* CLUSTER: who has which slots; and what clients of a cluster say to a node: READONLY READWRITE
- * ASKING.
+/* CLUSTER, READONLY, READWRITE and ASKING: the slot map as cluster clients see it.
  *
- * Everything here is known on every core. The keys of a slot are cluster_slot.c's.
+ * Any core can answer these alone. The subcommands about the keys of a slot are in cluster_slot.c.
  */
 #include <stdio.h>
 

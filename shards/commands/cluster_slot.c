@@ -1,6 +1,7 @@
-/* CLUSTER COUNTKEYSINSLOT and GETKEYSINSLOT: a walk through the partition that the slot is part
- * of, on the core that owns it, so many keys at a time; what happens meanwhile may or may not be
- * seen, as with SCAN.
+/* CLUSTER COUNTKEYSINSLOT and GETKEYSINSLOT.
+ *
+ * The owner walks the slot's partition, a bounded number of keys in each round. As with SCAN, keys
+ * that are added or deleted meanwhile may or may not be seen.
  */
 #include "core/alloc.h"
 #include "core/assert.h"

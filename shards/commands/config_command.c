@@ -1,4 +1,4 @@
-/* CONFIG: what the server is set to, and changing it while it runs.
+/* CONFIG: reading and changing the options of a running server.
  *
  * Every core has its own copy of the settings. CONFIG SET tries all its pairs on a copy first, then
  * every core takes them over. Two CONFIG SETs from different cores may arrive at a third in either

@@ -1,5 +1,4 @@
-/* What a client says to see that somebody is there, and to choose how its connection is: PING ECHO
- * SELECT RESET QUIT. */
+/* The basic commands of a connection: PING, ECHO, SELECT, RESET, QUIT. */
 #include "core/assert.h"
 #include "shards/clients/auth.h"
 #include "shards/clients/client_command.h"

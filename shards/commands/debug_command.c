@@ -1,6 +1,5 @@
-/* DEBUG, as far as it is about the server: SLEEP, SET-ACTIVE-EXPIRE, LOG, RELOAD. What looks at
- * keys is in modules/keys/debug_keys.c.
- */
+/* The DEBUG subcommands about the server: SLEEP, SET-ACTIVE-EXPIRE, LOG, RELOAD. Those about keys
+ * are in modules/keys/debug_keys.c. */
 #include <stdio.h>
 
 #include "core/assert.h"

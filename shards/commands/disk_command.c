@@ -1,7 +1,7 @@
-/* Commands about what is on the disk: LASTSAVE SAVE BGSAVE BGREWRITEAOF WAIT WAITAOF.
+/* Commands about persistence: LASTSAVE, SAVE, BGSAVE, BGREWRITEAOF, WAIT, WAITAOF.
  *
- * Redis's words for a log that is always written: SAVE answers when everything that clients were
- * told is on the disk; BGSAVE and BGREWRITEAOF write the log anew (compact.h).
+ * They all act on the log. SAVE answers when every acknowledged change is on the disk. BGSAVE and
+ * BGREWRITEAOF compact the log (compact.h).
  */
 #include "core/assert.h"
 #include "core/core.h"

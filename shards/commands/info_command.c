@@ -1,4 +1,4 @@
-/* INFO: sections of lines, from what all cores say. */
+/* INFO: the list of sections, and which of them a request selects. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,5 @@
-/* MEMORY, as far as it is about the whole node: STATS, DOCTOR, MALLOC-STATS, PURGE. The rest of the
- * container (USAGE, HELP) is modules/keys/object_command.c's.
- */
+/* The MEMORY subcommands about the whole node: STATS, DOCTOR, MALLOC-STATS, PURGE. USAGE and HELP
+ * are in modules/keys/object_command.c. */
 #include <stdio.h>
 
 #include "core/alloc.h"

@@ -1,15 +1,15 @@
 /* MODULE LIST, LOAD, UNLOAD: data types and commands from outside the tree.
  *
- * LOAD runs the shared object's constructors and maps it here, makes a set of modules with it, and
- * every core takes that set over. From then on the commands have names. What a core does not know
- * yet it can run all the same: a request carries its row, types are found in one table.
+ * LOAD opens the shared object on the home core, and builds a new set of modules. Then every core
+ * switches to that set. A core that has not switched yet can already run the new commands, because
+ * a request carries its row and all cores share one table of types.
  *
- * UNLOAD asks every core first whether it has values of the module's type: all keys are looked at,
- * which takes its time. Only then the names go. The code stays in memory: a request under way may
- * still need it. (A value made between the two questions stays, and can be read and deleted by
- * commands for any key.)
+ * UNLOAD first has every core search all its keys for values of the module's type. If there are
+ * none, the module's commands are removed. Its code stays in memory for requests that are under
+ * way. A value that was created between the two steps remains, and generic commands can read and
+ * delete it.
  *
- * Failure: one change at a time; another client's meanwhile is refused.
+ * Only one LOAD or UNLOAD runs at a time. A second one is refused.
  */
 #include <stdio.h>
 

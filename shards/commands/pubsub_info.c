@@ -1,4 +1,4 @@
-/* PUBSUB: what somebody is subscribed to on any core; on a core's port, on that core. */
+/* PUBSUB: the channels and subscribers of all cores. A core's own port shows only that core's. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -23,7 +23,7 @@ struct gf_report_db {
     double ttl_sum_ms;   /* of the times to live of all of them, about */
 };
 
-/* One core's, as it says itself; or the sum of all, the highest where a sum makes no sense. */
+/* The figures of one core, or their sum. Where a sum makes no sense, it is the maximum. */
 struct gf_report_core {
     struct gf_counters counters;
 #define GF_GAUGE_FIELD(name, section, how, value) uint64_t name;

@@ -1,6 +1,5 @@
-/* Commands to the server as a whole: TIME, LOLWUT, SHUTDOWN, ROLE, and what is honest to say about
- * replicas while there are none.
- */
+/* Commands for the whole server: TIME, LOLWUT, SHUTDOWN, and ROLE and the other replication
+ * commands of a node without replicas. */
 #include <stdio.h>
 
 #include "core/assert.h"

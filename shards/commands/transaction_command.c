@@ -1,4 +1,4 @@
-/* MULTI EXEC DISCARD WATCH UNWATCH: what a connection says about its transaction. */
+/* MULTI, EXEC, DISCARD, WATCH, UNWATCH. The work is done by requests/transaction.h and watch.h. */
 #include "core/assert.h"
 #include "shards/clients/conn.h"
 #include "shards/requests/session.h"

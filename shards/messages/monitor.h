@@ -1,9 +1,9 @@
-/* MONITOR: connections that are told of every command, on whatever core it came in.
+/* MONITOR: connections that are shown every command of every core.
  *
- * Every core counts the monitors of every core. A core without any anywhere has no attention bit
- * set and looks at nothing. Otherwise it writes one line per command: straight to its own
- * monitors, and into one batch for each other core that has some. A batch is lent to that core,
- * one at a time; what comes up meanwhile collects in the next one.
+ * Each core knows how many monitors every core has. While there are none, commands pay nothing.
+ * Otherwise the core writes one line per command: directly to its own monitors, and into a batch
+ * for each other core that has some. One batch per core is under way at a time, and new lines
+ * collect in the next.
  *
  *   core A   line -> out of A's monitors
  *            line -> batches[B].lines  --lent-->  core B: out of B's monitors  --back-->  core A
@@ -12,14 +12,11 @@
  * is so far behind that its next batch would exceed GF_MONITOR_BATCH_MAX, lines are lost; its
  * monitors are closed rather than left with a gap.
  *
- * Order: what one connection does is shown in its order, because connections stay on their cores
- * while anybody monitors (handover.h).
+ * Order: a connection's commands are shown in order, because no connection moves to another core
+ * while there is a monitor (handover.h). If there were monitors already, a new one may see commands
+ * from just before its OK.
  *
- * A new monitor may begin with commands from just before its OK, when others monitored already:
- * their lines were on the way to its core.
- *
- * On close (or RESET): the monitor is off its core's list at once; the others stop counting it when
- * they hear of it.
+ * On close or RESET: the monitor leaves its core's list at once. A fanout tells the other cores.
  */
 #pragma once
 
@@ -50,7 +47,7 @@ struct gf_monitor_batch {
 struct gf_monitors {
     struct gf_list conns;  /* gf_conn.monitor_link: this core's; borrowed */
     uint32_t total;        /* monitors of all cores, as far as known here */
-    uint32_t fanouts_live; /* news of this core's monitors under way      */
+    uint32_t fanouts_live; /* announcements that a monitor has left */
     uint32_t batches_away;
     uint32_t *counts;                 /* monitors by core; owned                     */
     struct gf_monitor_batch *batches; /* by core; owned; NULL until needed           */
@@ -61,10 +58,10 @@ struct gf_monitors {
 void gf_monitors_init(struct gf_worker *worker);
 void gf_monitors_deinit(struct gf_worker *worker);
 
-/* gf_monitors_quiet - nothing of this core's is on its way. */
+/* gf_monitors_quiet - whether this core has no batch or announcement under way. */
 bool gf_monitors_quiet(const struct gf_worker *worker);
 
-/* gf_monitor_remove - it does not monitor (any more); not a monitor is fine. */
+/* gf_monitor_remove - end MONITOR for the connection. Does nothing if it is no monitor. */
 void gf_monitor_remove(struct gf_conn *conn);
 
 /* gf_monitor_feed - a command of `conn` is shown to the monitors of all cores. */

@@ -1,11 +1,11 @@
-/* Keyspace notifications: what happens to keys, published to whoever is subscribed.
+/* Keyspace notifications: changes of keys, published as messages.
  *
  *   SET k v in database 0, with notify-keyspace-events KE$:
  *       __keyspace@0__:k    "set"
  *       __keyevent@0__:set  "k"
  *
- * Published by the core where the change was made, behind the answer to the command, in the order
- * of the changes. Nothing is made up when nobody is subscribed to anything.
+ * The core that made the changes publishes them in order, after the command's answer. No message is
+ * built while the server has no subscribers.
  */
 #pragma once
 

@@ -1,4 +1,4 @@
-/* Messages at home: a publication, with a leg for each core with subscribers. */
+/* The publisher's side: creating a publication, sending its legs, and answering PUBLISH. */
 #include "shards/messages/publish.h"
 
 #include <string.h>

@@ -1,4 +1,4 @@
-/* A message's way from who publishes it to every subscriber, on every core.
+/* A message's way from its publisher to the subscribers on all cores.
  *
  *   PUBLISH            keyspace notification
  *      |                     |
@@ -8,19 +8,19 @@
  *   core A: queue -> [leg][leg] -> out of A's subscribers -> home: one leg less, so many receivers
  *   core B: queue -> [leg] ------> out of B's subscribers -> home     (lent over the ring)
  *
- * Order: each core has one queue, taken in order; legs travel in order. So two messages of one
- * publisher arrive at a subscriber as they were published. A subscription counts from the message
- * after it. Nothing is delivered while a command runs: an answer is never cut in two.
+ * Order: legs travel in order, and each core delivers from one queue. So a subscriber gets the
+ * messages of one publisher in order. A subscription gets the messages that are queued after it was
+ * made. Nothing is delivered while a command runs, so no message lands inside an answer.
  *
  * Clients send SUBSCRIBE on one connection and PUBLISH on another without waiting in between. The
  * SUBSCRIBE may then lie unread in a socket of any core. So a PUBLISH is *fenced*: every core gets
  * a leg, and reads its sockets before it queues that leg. A server without subscribers fences only
  * GF_IDLE_FENCES_MAX messages a second on each core, and answers the others at once.
  *
- * Bounded: a turn delivers GF_DELIVERY_BUDGET messages to subscribers, then others have theirs. A
- * PUBLISH that finds the ring to another core full comes again. What is published by the server
- * itself cannot wait; above GF_PUBLISH_WAITING_MAX bytes for other cores it is lost, and the
- * subscribers of those cores are closed rather than left with a gap.
+ * Bounded: one turn makes at most GF_DELIVERY_BUDGET deliveries. A PUBLISH that finds a ring full
+ * is tried again later. The server's own messages cannot wait. When more than
+ * GF_PUBLISH_WAITING_MAX bytes of them are under way, further ones are dropped, and the subscribers
+ * that would miss them are disconnected.
  */
 #pragma once
 
@@ -49,7 +49,8 @@ struct gf_worker;
 #define GF_IDLE_FENCES_MAX 32u   /* 30 us each; a millisecond where CPUs are shared */
 #define GF_DELIVERY_BUDGET 2048u /* copies into outputs in a turn: about 200 us */
 
-/* What else travels as a message does: tracking.h. They follow the kinds of subscriptions. */
+/* Invalidations (tracking.h) travel like messages. These values follow enum gf_subscription_kind.
+ */
 enum gf_publication_kind {
     GF_PUBLICATION_INVALIDATE = 8, /* channel: the key; message: ids of those who read it     */
     GF_PUBLICATION_BCAST,          /* channel: the key; to all who broadcast                  */
@@ -74,17 +75,17 @@ struct gf_publish_leg {
 /* One message. Made and freed by its home core; others read it while they have a leg of it. */
 struct gf_publication {
     uint8_t kind;        /* enum gf_subscription_kind or gf_publication_kind      */
-    bool gap;            /* no message: some were lost, close who would miss them */
+    bool gap;            /* messages were lost: disconnect their subscribers */
     bool fenced;         /* each core reads its sockets first                     */
-    uint8_t resp;        /* REDIRECT: of who caches                               */
+    uint8_t resp;        /* REDIRECT: protocol of the caching client */
     uint16_t key_owner;  /* of a keyspace notification; else GF_ALL_CORES */
     uint32_t keys_count; /* REDIRECT: 0 = a flush */
     uint32_t legs_out;
     uint64_t receivers;
-    uint64_t writer;                /* CLIENT ID of who changed the key; REDIRECT: of who caches */
-    uint64_t target;                /* REDIRECT: CLIENT ID                                   */
-    struct gf_tracking_flush tells; /* FLUSH: of which command                           */
-    struct gf_request *request;     /* PUBLISH's, which holds the words; NULL: nobody waits  */
+    uint64_t writer;                  /* CLIENT ID of the writer; REDIRECT: of the caching client */
+    uint64_t target;                  /* REDIRECT: CLIENT ID                                   */
+    struct gf_tracking_flush tells;   /* FLUSH: of which command                           */
+    struct gf_request *request;       /* PUBLISH's, which holds the words; NULL: nobody waits  */
     struct gf_publish_fanout *queued; /* instead of `request`, within a transaction          */
     struct gf_bytes channel;
     struct gf_bytes message;
@@ -110,8 +111,9 @@ struct gf_deliveries {
     struct gf_chain encoded[2];           /* the message to that channel, RESP2 and 3 */
 };
 
-/* gf_publication_create - for `core`, or all that have somebody; NULL: too much is under way, and
- * who would miss it is closed. gf_publication_start - sends it off. */
+/* gf_publication_create - a message of `size` bytes for `core`, or for GF_ALL_CORES. Fill it in,
+ * then send it with gf_publication_start. NULL: too much is under way, and the clients that would
+ * miss it are disconnected. */
 struct gf_publication *gf_publication_create(struct gf_worker *worker, int kind, uint16_t core,
                                              size_t size);
 void gf_publication_start(struct gf_worker *worker, struct gf_publication *publication);
@@ -140,7 +142,8 @@ void gf_publish_run(struct gf_exec *x);
 void gf_publish_leg_arrive(struct gf_worker *worker, struct gf_publish_leg *leg);
 void gf_publish_leg_home(struct gf_worker *worker, struct gf_publish_leg *leg);
 
-/* Of pubsub.c: the queue must not hold on to what goes. */
+/* Called by pubsub.c. The two `pass` functions move a delivery in progress past a subscription or
+ * channel that is about to be freed. */
 void gf_deliveries_init(struct gf_worker *worker);
 void gf_deliveries_deinit(struct gf_worker *worker);
 void gf_deliveries_pass(struct gf_worker *worker, const struct gf_subscription *subscription);

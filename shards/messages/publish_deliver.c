@@ -1,4 +1,4 @@
-/* Messages at the core of subscribers: a queue of legs, delivered in bounded pieces. */
+/* The subscribers' side: each core's queue of messages, of which a turn delivers a bounded part. */
 #include "core/assert.h"
 #include "core/core.h"
 #include "protocol/reply.h"

@@ -1,15 +1,13 @@
-/* Who on this core is subscribed to what.
+/* The subscriptions of one core's connections.
  *
- * A core knows the subscriptions of its own connections, and of the other cores only whether they
- * have any (`interest`, the one number of it that others read): a message goes to each core that
- * does (publish.h), which finds its subscribers here.
+ * Other cores read only `interest`, which says whether this core has any. They send their messages
+ * to each core that has (publish.h), and that core looks up its subscribers here.
  *
  *     conn->subscriber -- subscriptions, per kind, in the order in which they were made
  *                              |
  *     channels (by name) --- gf_channel -- the same subscriptions, by channel
  *
- * A connection with subscriptions stays on its core. Its subscriptions end with it, at once: a
- * connection that is being closed is told nothing more.
+ * A connection with subscriptions stays on its core. They end as soon as it begins to close.
  */
 #pragma once
 
@@ -81,7 +79,7 @@ bool gf_pubsub_subscribe(struct gf_conn *conn, enum gf_subscription_kind kind,
 bool gf_pubsub_unsubscribe(struct gf_conn *conn, enum gf_subscription_kind kind,
                            struct gf_bytes name);
 
-/* gf_pubsub_leave - of everything; of nothing is fine. */
+/* gf_pubsub_leave - end all subscriptions of the connection, if it has any. */
 void gf_pubsub_leave(struct gf_conn *conn);
 
 /* gf_pubsub_first - the connection's oldest subscription of a kind, or NULL. */

@@ -1,7 +1,7 @@
-/* What a client is told without having asked: messages, and keys that its cache is to forget.
+/* Pushes: messages and invalidations, which a client gets without a request.
  *
- * It comes behind the answers that are outstanding, also behind that of its own PUBLISH, as in
- * Redis 7.2. Who waits for keys (BLPOP) is told at once.
+ * A push goes behind the connection's outstanding answers. That includes the answer to its own
+ * PUBLISH, as in Redis 7.2. A blocked client (BLPOP) gets pushes at once.
  */
 #pragma once
 
@@ -9,7 +9,7 @@ struct gf_conn;
 struct gf_reply;
 struct gf_request;
 
-/* gf_push_begin, gf_push_end - around what is written to ret_reply. On the
- * connection's core. Returns what gf_push_end wants to have. */
+/* gf_push_begin, gf_push_end - write one push to `ret_reply` between the two, on the connection's
+ * core. Pass the result of the first, which may be NULL, to the second. */
 struct gf_request *gf_push_begin(struct gf_conn *conn, struct gf_reply *ret_reply);
 void gf_push_end(struct gf_conn *conn, struct gf_request *request, struct gf_reply *reply);

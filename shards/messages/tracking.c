@@ -1,4 +1,4 @@
-/* Client-side caching where the keys are: who read them, and telling their cores. */
+/* Client-side caching on the key's core: a change sends invalidations to the readers' cores. */
 #include "shards/messages/tracking.h"
 
 #include <string.h>

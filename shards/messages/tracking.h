@@ -1,28 +1,29 @@
-/* Client-side caching: connections that are told when what they read has changed.
+/* Client-side caching: telling clients that a key which they have read has changed.
  *
- * Default mode. The partition remembers who read its keys (gf_tracked); who changes one tells the
- * cores of those readers, and forgets them.
+ * Default mode. Each partition records the readers of its keys (requests/readers.h). The core that
+ * changes a key tells the cores of its readers, and forgets them.
  *
  *   core B: GET k, for a client of core A --> partition.tracked: k: {client, A} --> answer
  *   core B: SET k, for anybody            --> publication to A: {k, its clients} --> core A: push
  *
- * Both the answer and the invalidation travel in the ring from B to A, in that order; at A the push
- * is put behind the answers that are still outstanding. So a client never hears first that what it
- * is about to read is no longer so.
+ * The answer and the invalidation travel from B to A in that order, and A puts the push behind the
+ * outstanding answers. So an invalidation never arrives before the value that it is about.
  *
  * Broadcasting mode. Nothing is remembered: every change goes to the cores that have such clients,
  * and is compared with their prefixes there. Keys that arrive together go out as one push per
  * prefix. The parts of a split command (multi.h) bring their changed keys to its home core, which
  * sends them together.
  *
- * Redirection. The message goes to another connection instead, a subscriber's if that speaks RESP2.
- * It stays on its core from then on.
+ * Redirection. The invalidation goes to another connection, which must be a subscriber if it speaks
+ * RESP2.
  *
- * The table is bounded: at every tick a core with more keys than its share of tracking-table-max-
- * keys invalidates some as if they had changed. A database that is flushed is told with one null:
- * each core tells, behind the answers that it has sent, and the null goes out when all have.
+ * Bounded: at every tick, a core that has more than its share of tracking-table-max-keys
+ * invalidates some keys.
  *
- * A connection that tracks stays on its core.
+ * A flush is announced with one null. Each core reports the flush after the answers that it has
+ * sent, and the null goes out when all cores have reported.
+ *
+ * A connection that tracks, or is the target of a redirection, stays on its core.
  */
 #pragma once
 
@@ -49,7 +50,7 @@ struct gf_redirect_target {
 #define GF_TRACKING_BATCH 1024u /* keys in one push, at most */
 #define GF_TRACKING_FLUSHES 8   /* that a core waits for; of more, each core is passed on */
 
-/* One that some cores have told of. */
+/* A flush that some cores have reported, but not all. */
 struct gf_tracking_flushing {
     struct gf_tracking_flush flush; /* cores: that have not told yet; 0: this is free */
     bool old;                       /* since before the last tick                     */
@@ -74,15 +75,14 @@ struct gf_trackings {
 void gf_tracking_init(struct gf_worker *worker);
 void gf_tracking_deinit(struct gf_worker *worker);
 
-/* gf_tracking_on - as `options` says (its flags, redirect, prefixes; the texts are copied). Already
- * on is fine. gf_tracking_off - off, also when the connection ends; and nobody's target any
- * more. */
+/* gf_tracking_on - start tracking or change its options. The prefixes are copied. gf_tracking_off
+ * stops it. gf_tracking_leave is for a connection that closes, and also ends redirections to it. */
 void gf_tracking_on(struct gf_conn *conn, const struct gf_tracking *options);
 void gf_tracking_off(struct gf_conn *conn);
 void gf_tracking_leave(struct gf_conn *conn);
 
-/* gf_tracking_expect - one more client in BCAST mode, soon (1), or not any more (-1): the cores go
- * on telling of changes meanwhile. */
+/* gf_tracking_expect - count a client that is about to enter BCAST mode (1), or stop counting it
+ * (-1). The cores broadcast changes while the count is above 0. */
 void gf_tracking_expect(struct gf_worker *worker, int by);
 
 /* gf_tracking_target - others redirect to this connection from now on. */
@@ -101,8 +101,8 @@ void gf_tracking_broadcast(struct gf_worker *worker, struct gf_buf *changed, uin
 void gf_tracking_deliver_batch(struct gf_worker *worker, const struct gf_publication **batch,
                                uint32_t count);
 
-/* gf_tracking_settle - at every tick: a core may have had nothing to tell of a flush (nobody
- * tracked anywhere when it came there). Nobody waits for it any longer. */
+/* gf_tracking_settle - at every tick: stop waiting for overdue reports of a flush. A core sends
+ * none if no client was tracking when it flushed. */
 void gf_tracking_settle(struct gf_worker *worker);
 
 /* gf_tracking_tick - keep the tables within their limit. */

@@ -1,4 +1,4 @@
-/* Client-side caching at the core of who caches: connections that track, and what they are sent. */
+/* Client-side caching on the client's core: the connections that track, and their pushes. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -60,8 +60,8 @@ static enum gf_admission_verdict check_authenticated(struct gf_admission *a)
     return GF_ADMIT_REFUSE;
 }
 
-/* DEBUG is for who was given it: its subcommands can stop the server. Others do not learn what it
- * can do: this comes before the look at the subcommand. */
+/* DEBUG must be enabled, because it can stop the server. This check comes first, so that other
+ * clients cannot find out which subcommands exist. */
 static enum gf_admission_verdict check_debug(struct gf_admission *a)
 {
     if (a->words_count < 2 || !gf_bytes_is(a->words[0], "DEBUG") ||
@@ -98,7 +98,7 @@ static enum gf_admission_verdict check_subscribed(struct gf_admission *a)
     return GF_ADMIT_REFUSE;
 }
 
-/* What is kept is not all here yet. A transaction may be about any keys when it runs. */
+/* The log is still being read. Transactions are refused, because they may use any key. */
 static enum gf_admission_verdict check_loading(struct gf_admission *a)
 {
     if (!(a->worker->attention & GF_ATTENTION_LOADING))
@@ -114,7 +114,7 @@ static enum gf_admission_verdict check_loading(struct gf_admission *a)
     return GF_ADMIT_REFUSE;
 }
 
-/* What it may do: an EXEC, what is kept for it. */
+/* The command's flags. For EXEC, they include the flags of the queued commands. */
 static uint32_t flags_of(const struct gf_admission *a)
 {
     if (a->conn->transaction && gf_transaction_is_exec(a->command))
@@ -169,7 +169,7 @@ static enum gf_admission_verdict check_monitoring(struct gf_admission *a)
     return GF_ADMIT_REFUSE;
 }
 
-/* What is kept for EXEC may not be as much as the client likes; and some commands may not. */
+/* Some commands are not allowed in a transaction, and the queue must fit under maxmemory. */
 static enum gf_admission_verdict check_transaction(struct gf_admission *a)
 {
     size_t size = 0;
@@ -207,7 +207,7 @@ static enum gf_admission_verdict checks_run(struct gf_admission *a)
     return GF_ADMIT_GO;
 }
 
-/* What is wrong with an EXEC is said as the reason why there is no transaction. */
+/* A refused EXEC answers EXECABORT, with the original error as the reason. */
 static enum gf_admission_verdict admit_exec(struct gf_admission *a)
 {
     struct gf_reply *reply = a->reply;

@@ -48,7 +48,7 @@ static inline bool run_lacks_room(struct gf_worker *worker, const struct gf_run 
            !gf_worker_has_room(worker, gf_words_size(run->words, run->words_count));
 }
 
-/* Its client's core has asked, too, but it may not know yet that this one's log is full. */
+/* The home core has checked too, but it may not know yet that this core's disk is full. */
 static inline bool run_lacks_disk(struct gf_worker *worker, const struct gf_run *run)
 {
     return GF_UNLIKELY((worker->attention & GF_ATTENTION_DISK) != 0) && !run->part &&
@@ -157,7 +157,7 @@ static void run_recorded(struct gf_worker *worker, struct gf_run *run, struct gf
     run->position = worker->durable.sync ? gf_durable_answers(worker, run, x->changed) : 0;
 }
 
-/* What writes must say so in its row: its seed goes to the log. */
+/* A write gets a random seed only if its row says GF_SEEDED, because the seed must be logged. */
 static inline bool takes_chances(const struct gf_command *command)
 {
     return (command->flags & (GF_WRITE | GF_SEEDED)) != GF_WRITE;
@@ -208,7 +208,7 @@ static __attribute__((noinline)) void ran_on_all_keys(struct gf_worker *worker,
                         (unsigned long long)run->client, run->db, name);
 }
 
-/* Inlined where runs begin: most of what a run may need is known not to be there in the hot one. */
+/* Always inlined: in gf_execute_here, most fields of `run` are constants. */
 static inline __attribute__((always_inline)) void run_command(struct gf_worker *worker,
                                                               struct gf_run *run)
 {

@@ -45,15 +45,15 @@ struct gf_run {
     enum gf_message_id failure; /* set: the error it answered, or GF_MSG_NONE                */
 };
 
-/* gf_run_command - run it here, now: its partitions belong to this core and are free (or lent to
- * it). Refuses with the OOM error what would grow memory over the limit. Counts, but takes no
- * time. */
+/* gf_run_command - run the command now. Its partitions are free and belong to this core, or are
+ * lent to it. The command is refused if memory or disk has no room for it. */
 void gf_run_command(struct gf_worker *worker, struct gf_run *run);
 
-/* gf_run_set_untouched - while a command of a client with CLIENT NO-TOUCH runs. */
+/* gf_run_set_untouched - while `untouched` is set, the keys that `run` may use keep their access
+ * times and counts (CLIENT NO-TOUCH). */
 void gf_run_set_untouched(struct gf_worker *worker, const struct gf_run *run, bool untouched);
 
-/* gf_execute_here - run an admitted request on its connection's core, its answer in order. Its
- * partitions are this core's and free. `ahead->located` false: without a first keyspace. */
+/* gf_execute_here - run an admitted request on its connection's core, and answer in order. Its
+ * partitions are on this core and free. Without `ahead->located`, gf_exec.keyspace is NULL. */
 void gf_execute_here(struct gf_conn *conn, const struct gf_ahead *ahead,
                      const struct gf_bytes *words);

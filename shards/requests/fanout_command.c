@@ -1,4 +1,4 @@
-/* Asking every core on behalf of a connection. */
+/* The rounds and the answer of a command that runs on every core. See fanout_command.h. */
 #include "shards/requests/fanout_command.h"
 
 #include "core/alloc.h"

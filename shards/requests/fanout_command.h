@@ -1,24 +1,24 @@
-/* A command that asks every core before it answers: CLIENT LIST, CLIENT KILL, INFO, ...
+/* A session command that runs on every core before it answers: CLIENT LIST, INFO, CONFIG SET.
  *
- *   run       [create, start]   the connection is held: what follows waits
- *   on_core   once on every core, this one included; writes its own slot and nothing else
- *   again     here: true = everybody once more (work in slices)
- *   whole     on_core meets every connection of the node: hand-overs stop, those under way arrive,
- *             then on_core runs; after it each core lets its connections go again (so one that has
- *             been met may be met a second time, on another core)
- *   answer    here, once all have answered: merges the slots into one reply
+ *   create, start   The connection is held until the answer.
+ *   on_core         Runs once on every core, this one included, and writes only to its own slot.
+ *   again           Runs at home. true starts another round, for work that is done in slices.
+ *   answer          Runs at home, and merges the slots into one reply.
+ *
+ * With `whole`, on_core sees every connection of the node. Hand-overs stop first, and those under
+ * way arrive. Each core allows them again after its on_core, so a connection may be seen twice.
  *
  * The command enters commandstats and the slow log after its answer, with the time that all cores
  * worked on it. So CONFIG RESETSTAT and SLOWLOG RESET are the first entry after the reset.
  *
- * Failure: a client that hangs up meanwhile is not answered; everything else happens all the same.
+ * Failure: a client that disconnects gets no answer, but the command still takes effect.
  *
- *     struct count_ask {
- *         struct gf_fanout_command ask;     // first
- *         uint64_t least;        // what the cores need to know, copied: the words are gone by then
+ *     struct count_fanout {
+ *         struct gf_fanout_command fanout; // first
+ *         uint64_t least;                  // arguments are copied: the words do not last
  *     };
  *     static const struct gf_fanout_command_kind count_kind = {
- *         .size = sizeof(struct count_ask), .slot_size = sizeof(uint64_t),
+ *         .size = sizeof(struct count_fanout), .slot_size = sizeof(uint64_t),
  *         .on_core = count_on_core, .answer = count_answer,
  *     };
  */
@@ -37,14 +37,14 @@ struct gf_exec;
 struct gf_reply;
 struct gf_slowlog_entry;
 
-/* Where a `whole` ask is; others are at GF_FANOUT_COMMAND_RUN from the beginning. */
+/* The steps of a `whole` command. Others begin at GF_FANOUT_COMMAND_RUN. */
 enum gf_fanout_command_step {
     GF_FANOUT_COMMAND_STOP,   /* every core stops handing over                    */
     GF_FANOUT_COMMAND_SETTLE, /* again and again until nothing is under way       */
     GF_FANOUT_COMMAND_RUN,    /* on_core                                          */
 };
 
-/* What is the same for all asks of a command. */
+/* The constant description of one such command. */
 struct gf_fanout_command_kind {
     size_t size;      /* of the struct that begins with the gf_fanout_command */
     size_t slot_size; /* what each core writes */
@@ -54,7 +54,7 @@ struct gf_fanout_command_kind {
     bool (*again)(struct gf_fanout_command *fanout); /* or NULL: once is enough */
     /* Writes exactly one reply. NULL: the answer is OK. */
     void (*answer)(struct gf_fanout_command *fanout, struct gf_reply *reply);
-    /* Frees what the ask and its slots own, after the answer; answered or not. Or NULL. */
+    /* Frees what `fanout` and its slots own, after the answer; answered or not. Or NULL. */
     void (*deinit)(struct gf_fanout_command *fanout);
 };
 
@@ -70,28 +70,29 @@ struct gf_fanout_command {
     enum gf_fanout_command_step step;
     bool discard;  /* CLIENT REPLY says: nobody wants the answer */
     bool close;    /* set by answer: hang up when the answer is sent */
-    bool answered; /* it was answered before all cores have: gf_fanout_command_answer */
+    bool answered; /* early, by gf_fanout_command_answer */
     char *slots;   /* of all cores, each on cache lines of its own; owned, zeroed. The last byte
                      of each: hand-overs are under way from there */
     size_t slot_stride;
 };
 
-/* gf_fanout_command_create - zeroed but for what is above. Ask of a GF_HOME command's exec. */
+/* gf_fanout_command_create - allocate kind->size bytes; the caller's fields are zero. `x` belongs
+ * to a session command. */
 struct gf_fanout_command *gf_fanout_command_create(struct gf_exec *x,
                                                    const struct gf_fanout_command_kind *kind);
 
-/* gf_fanout_command_start - go. The command returns without a reply; the ask frees itself in the
- * end. */
+/* gf_fanout_command_start - begin the first round. The command returns without a reply. `fanout` is
+ * freed after the answer. */
 void gf_fanout_command_start(struct gf_fanout_command *fanout);
 
 /* gf_fanout_command_hold, gf_fanout_command_finish - in place of gf_fanout_command_start, for a
- * command that reaches the cores by messages of its own. The first holds the connection; the second
- * answers, and frees the ask. */
+ * command that sends messages of its own. The first holds the connection. The second answers, and
+ * frees `fanout`. */
 void gf_fanout_command_hold(struct gf_fanout_command *fanout);
 void gf_fanout_command_finish(struct gf_fanout_command *fanout);
 
-/* gf_fanout_command_answer - at home: its client waits no longer; what is under way ends without
- * it. */
+/* gf_fanout_command_answer - answer now, on the home core. The current round still runs to its end.
+ */
 void gf_fanout_command_answer(struct gf_fanout_command *fanout);
 
 /* gf_fanout_command_slot - the slot of a core. */

@@ -1,14 +1,13 @@
-/* A connection finds its core.
+/* Moving a connection to the core that owns its keys.
  *
- * A connection whose commands keep going to one other core is handed to that core when it has
- * nothing in flight. redis-benchmark without -r uses one key: all its connections end up on that
- * key's owner, and from then on no command leaves its core. One that came in on a core's own port
- * stays on that core: its client has chosen.
+ * When a connection's commands keep going to one other core, it moves there as soon as it has
+ * nothing in flight. For example, redis-benchmark without -r uses one key. All its connections end
+ * up on that key's owner, and then no command crosses cores.
  *
- * A connection that is subscribed to anything stays, too: its subscriptions are its core's.
+ * A connection does not move if it came in on a core's own port, or if it has subscriptions.
  *
- * Nothing moves while an ask must meet every connection (fanout_command.h), nor while anybody
- * monitors: lines of the old core could arrive behind those of the new one.
+ * No connection moves while a command must see all of them (fanout_command.h). None moves while a
+ * client monitors, because lines from the old core could arrive after those from the new one.
  */
 #pragma once
 
@@ -31,8 +30,8 @@ void gf_handover_consider(struct gf_conn *conn);
 /* gf_handover_spread - moves new connections to each core in turn. */
 void gf_handover_spread(struct gf_conn *conn);
 
-/* gf_handover_try - it is being moved and has stopped receiving: let it go if nothing is in
- * flight. If nothing may move now, it stays and goes on here. */
+/* gf_handover_try - called when a moving connection has stopped receiving. Sends it off if it has
+ * nothing in flight. If hand-overs are stopped, the connection continues on this core. */
 void gf_handover_try(struct gf_conn *conn);
 
 /* gf_handover_arrive - on the new core. */

@@ -1,43 +1,42 @@
-/* Commands whose keys live on several partitions, and on several cores.
+/* Commands whose keys live on several cores. (MULTI, the command, is in transaction.h.)
  *
- * All on this core, or all on one other core: an ordinary run or request. On several cores: the
- * partitions are locked core by core in ascending order of core ids, then
+ * The home core locks the other cores one after the other, in ascending order. The share of one
+ * core is a *part*. Then the command runs in one of two ways:
  *
- *   split   the command is a sum of single-key parts (its row's `merge` says how the answers add
- *           up): each core runs its part, and gives its locks back as soon as it has
- *   lend    everything else: the partitions are lent to this core, the command runs here once, over
- *           all of them, and they go back
+ *   split   MSET, DEL: the command treats each key on its own. Each core runs its part and
+ *           unlocks. The row's `merge` says how the answers are combined.
+ *   lend    All other commands. The cores lend their partitions to the home core, which runs the
+ *           command once and gives them back.
  *
  *     LOCKING -> (all locked) -> RUNNING -> (all parts back) -> answered
  *                                 |   ^
  *            (its slice is over)  v   |  (all are here again)
  *                     keys only: HOLDING -> TAKING, in ascending order
  *
- * A split command locks its keys, a lent one the partitions: at once, where all of them are free.
- * Where they are not, it does not hold partitions and wait: it locks its keys, core by core, and
- * then takes the partitions for as long as it runs. One that runs in slices (slice.h) gives them
- * back after each, and keeps its keys; whoever waits for other keys goes on meanwhile.
+ * A split command locks its keys. A lent one locks whole partitions if they are all free. Otherwise
+ * it first locks only its keys, so that it holds no partition while it waits, and then takes the
+ * partitions. A command in slices (slice.h) returns the partitions after each slice, and keeps its
+ * keys.
  *
  *   LOCKING -> (refused) -> HOLDING the keys of what was locked -> LOCKING keys -> TAKING
  *
- *   LOCKING -> LOCKING  [part_home]      the next core; the last one of a split runs at once
- *   LOCKING -> RUNNING  [multi_locked]     an errand that is not done at once: gf_multi_ran follows
- *   RUNNING -> done     [part_home]      when `parts_out` is 0
+ *   LOCKING -> LOCKING  [gf_part_home]   the next core; the last part of a split runs at once
+ *   LOCKING -> RUNNING  [multi_locked]   if it is not done at once, gf_multi_ran follows
+ *   RUNNING -> done     [gf_part_home]   when `parts_out` is 0
  *
- * What changes something, where there is a log, keeps its locks until the log of every core has its
- * part (joint_commit.h):
+ * With a log, a write keeps its keys locked until every core has logged its part (joint_commit.h).
+ * Lent partitions go back before that.
  *
  *   RUNNING -> KEEPING -> (on all disks) -> UNLOCK -> answered
  *
- * Partitions that were lent go back before that: only its keys stay locked. With `--durability
- * async` it is answered when it has run, and all is unlocked at once (epoch.h).
+ * With `--durability async`, the write is answered and unlocked as soon as it has run (epoch.h).
  *
- * No lock is taken after the first was given back (two-phase locking), so the commands are serial;
- * and no two wait for each other, because all go through the cores in the same order.
+ * No lock is taken after the first was released (two-phase locking), so commands are serialisable.
+ * They cannot deadlock, because all of them lock the cores in the same order.
  *
- * The connection is held meanwhile: what follows in its pipeline sees the command's effect. But
- * split commands that follow each other there go together, as one: each core locks the keys of all,
- * and runs their parts in the order of the pipeline.
+ * The connection is held meanwhile, so the rest of its pipeline sees the command's effect. Split
+ * commands that follow each other in a pipeline are *gathered*: each core locks the keys of all of
+ * them, and runs their parts in order.
  */
 #pragma once
 
@@ -62,16 +61,16 @@ struct gf_slice;
 struct gf_worker;
 
 enum gf_part_step {
-    GF_PART_LOCK,        /* lock and come back; lend: as the home core's property */
-    GF_PART_TRY,         /* the same of what is lent, if it is free now; or come back refused */
-    GF_PART_KEYS,        /* lock its keys, and come back */
-    GF_PART_LOCK_RUN,    /* lock, run and come back; unlocked, unless kept: the last of a split */
-    GF_PART_RUN,         /* locked before: run when it is here, unlock and come back */
-    GF_PART_UNLOCK,      /* take back what was lent and come back */
-    GF_PART_HOLD,        /* the same, but the command keeps its keys */
-    GF_PART_KEEP,        /* write down what it changed; when that is on the disk, come back */
-    GF_PART_KEEP_UNLOCK, /* both, and nobody waits for the disk */
-    GF_PART_TAKE,        /* wait until the partitions are here, lend them and come back */
+    GF_PART_LOCK,        /* lock; with `lend`, also lend the partitions */
+    GF_PART_TRY,         /* lock and lend if the partitions are free now; else `refused` */
+    GF_PART_KEYS,        /* lock only the keys */
+    GF_PART_LOCK_RUN,    /* LOCK and RUN in one: the last part of a split */
+    GF_PART_RUN,         /* run once the partitions are here; unlock unless `kept` */
+    GF_PART_UNLOCK,      /* take lent partitions back, and unlock */
+    GF_PART_HOLD,        /* take lent partitions back; the keys stay locked */
+    GF_PART_KEEP,        /* log the changes, and wait for the disk */
+    GF_PART_KEEP_UNLOCK, /* log the changes and unlock, without waiting */
+    GF_PART_TAKE,        /* wait until the partitions are here, then lend them */
 };
 
 /* What one core contributes. Allocated by the home core with its gf_multi. */
@@ -79,19 +78,19 @@ struct gf_part {
     struct gf_outgoing outgoing; /* first */
     enum gf_part_step step;
     bool lend;
-    bool refused;                     /* TRY: somebody is there                              */
+    bool refused;                     /* TRY: the partitions were not free */
     bool away;                        /* lend: the home core has its partitions              */
     bool keeps;                       /* `keys` is granted, besides `claim`, or instead of it */
     uint64_t lent_us;                 /* the clock of `core` when it last lent them          */
     struct gf_multi *multi;           /* home core only                                      */
     struct gf_tracking_flush flush;   /* which command this is, should it flush        */
     const struct gf_request *request; /* command, db, resp: read only; until it has run */
-    bool reads;                       /* its keys, and does not change them                  */
-    bool changes; /* one core after the other: who looks at names would see half */
+    bool reads;                       /* it only reads its keys */
+    bool changes; /* it writes core by core, so KEYS or SCAN could see half of it */
     uint16_t core;
     uint16_t *partitions; /* ascending, each once; in the multi's block          */
     uint32_t partitions_count;
-    struct gf_part *runs;   /* of several commands: what each does here; NULL: itself */
+    struct gf_part *runs;   /* gathered commands: their parts on this core; else NULL */
     struct gf_part *behind; /* ... the next of them                                */
     struct gf_bytes *words; /* the command's words for this core; in the block     */
     uint32_t words_count;
@@ -119,9 +118,11 @@ struct gf_part {
 bool gf_multi_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
                        const struct gf_bytes *words);
 
-/* gf_multi_gather - the next request of its pipeline, while conn->gathered is one. true: it goes
- * with those; false: it comes again when they have been answered.
- * gf_multi_depart - all that go together are there: they start, and the connection is held. */
+/* gf_multi_gather - offer the next request of the pipeline to conn->gathered. false: it cannot
+ * join, and must be tried again when the gathered commands were answered.
+ *
+ * gf_multi_depart - start the gathered commands, and hold the connection.
+ */
 bool gf_multi_gather(struct gf_conn *conn, const struct gf_ahead *ahead,
                      const struct gf_bytes *words);
 void gf_multi_depart(struct gf_conn *conn);
@@ -133,7 +134,7 @@ void gf_multi_start(struct gf_worker *worker, struct gf_request *request, struct
 /* gf_multi_staged - where its request writes what it changes; NULL: there is no log. */
 struct gf_staged_entry **gf_multi_staged(struct gf_multi *multi);
 
-/* gf_multi_ran - its request, which was not done at once, is done. */
+/* gf_multi_ran - the request has finished, after slices or after waiting for other cores. */
 void gf_multi_ran(struct gf_worker *worker, struct gf_multi *multi);
 
 /* gf_multi_has_keys - it is about keys, not whole partitions. */

@@ -68,7 +68,7 @@ static struct gf_request *multi_finish(struct gf_worker *worker, struct gf_multi
     return multi->first.request;
 }
 
-/* It, and those that went with it: of one connection, as it is. */
+/* Answers `first` and the requests that were gathered with it, and releases their connection. */
 static void requests_answer(struct gf_worker *worker, struct gf_request *first)
 {
     struct gf_conn *conn = first->conn;
@@ -163,8 +163,8 @@ static void multi_keep_begin(struct gf_worker *worker, struct gf_multi *multi)
         multi_entered(worker, &multi->guest);
 }
 
-/* Everything has run, and is still locked: to the disks with it. Only with `sync` does the client
- * wait for them, too. What he asks next comes behind this on every core. */
+/* The client waits for the disks only with `sync`. Otherwise it is answered now: its next command
+ * reaches every core after these messages. */
 void gf_multi_keep(struct gf_worker *worker, struct gf_multi *multi)
 {
     /* The client of a stand-in is on another core, whose messages could overtake these. */

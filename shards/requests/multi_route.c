@@ -40,7 +40,7 @@ static struct gf_request *request_make(struct gf_conn *conn, const struct gf_ahe
     return request;
 }
 
-/* It is here, can pause, and has large values before it. (Or it says so itself when it runs.) */
+/* Whether a local command has values large enough for slices. GF_POSTPONES decides for itself. */
 static bool is_worth_slices(struct gf_conn *conn, const struct gf_ahead *ahead,
                             const struct gf_bytes *words, struct gf_plan *plan)
 {
@@ -114,7 +114,7 @@ static bool start_on_one_core(struct gf_conn *conn, const struct gf_ahead *ahead
     return true;
 }
 
-/* Nothing about its client is out of the ordinary, and it can go with others of its kind. */
+/* Whether the command may be gathered with its neighbours in the pipeline. */
 static bool is_gathered(const struct gf_conn *conn, const struct gf_command *command)
 {
     return (conn->worker->attention | conn->attention) == 0 && gf_command_is_sum(command) &&

@@ -5,12 +5,12 @@
 #include "shards/log/epoch.h"
 #include "shards/requests/multi.h"
 
-/* What is under way since it has run. */
+/* The steps between running and the end, when there is a log. */
 enum gf_keeping {
     GF_KEEPING_NOTHING,
-    GF_KEEPING_SEEN,   /* parts without changes wait for the disk to have what was seen there    */
-    GF_KEEPING_STAGED, /* the others write what it has changed, and wait for the disk to have it */
-    GF_KEEPING_LOCKS,  /* what is still locked is given back                                     */
+    GF_KEEPING_SEEN,   /* parts without changes wait until what they read is on the disk */
+    GF_KEEPING_STAGED, /* parts with changes log them, and wait for the disk */
+    GF_KEEPING_LOCKS,  /* the remaining locks are released */
 };
 
 /* One command, and what each core does for it. */

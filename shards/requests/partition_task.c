@@ -1,4 +1,4 @@
-/* Visits to partitions. */
+/* A task's way to the owner of its partitions and back. See partition_task.h. */
 #include "shards/requests/partition_task.h"
 
 #include "core/assert.h"

@@ -1,13 +1,12 @@
-/* Something to be done with partitions of one core, on that core, when they are free.
+/* A function that runs on the owner of some partitions, as soon as they are free.
  *
- *   home: gf_partition_task_start --> ring --> core: partitions (keys) free? -- no: waits in
- *   gf_locks
- *                                       | yes                       |
- *                                       v                           v
- *   home: done   <------ ring <------ run <-------------------------+
+ *   home: start --> ring --> owner: partitions (or keys) free? -- no --> waits in gf_locks
+ *                              | yes                                       |
+ *                              v                                           |
+ *   home: done  <-- ring <--- run <----------------------------------------+
  *
- * Takes no lock: `run` is one step, like a command. When the core is the home core and the
- * partitions are free, all of it happens inside gf_partition_task_start.
+ * A task holds no lock: `run` is one step, like a command. If the owner is the home core and the
+ * partitions are free, everything happens inside gf_partition_task_start.
  */
 #pragma once
 
@@ -18,8 +17,8 @@
 
 struct gf_worker;
 
-/* Embedded in what is visited for; allocated by the home core, which frees it in or after `done`.
- * Between start and done, the home core touches nothing of it. */
+/* Embedded in the caller's struct. The home core allocates it, and frees it in or after `done`. It
+ * must not touch the task in between. */
 struct gf_partition_task {
     struct gf_outgoing outgoing; /* first */
     const uint16_t *partitions;  /* of the core; borrowed */
@@ -30,7 +29,8 @@ struct gf_partition_task {
     struct gf_claim claim; /* the core's */
 };
 
-/* gf_partition_task_start - partitions, run and done are set. */
+/* gf_partition_task_start - send the task to `core`. The caller has set partitions, run and done.
+ */
 void gf_partition_task_start(struct gf_worker *worker, struct gf_partition_task *task,
                              uint16_t core);
 

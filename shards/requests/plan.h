@@ -20,20 +20,20 @@ struct gf_worker;
 struct gf_plan {
     const struct gf_worker *worker;
     const struct gf_command *command;
-    bool one_core;               /* its client reads this core's keys only (cluster.h)    */
-    uint32_t cores_count;       /* cores that own a partition of it; 1 or more            */
-    uint16_t core;              /* the only one, when cores_count is 1                    */
-    uint16_t first_partition;   /* of the first key, or of the cursor                     */
-    uint64_t first_hash;        /* of the first key                                       */
-    uint32_t keys_count;        /* 0 for commands over all keys                           */
-    uint32_t *key_words;        /* word index of each key; inside or owned                */
-    uint16_t *partitions;       /* of each key, repeats included; or all of them; inside
+    bool one_core;            /* its client reads this core's keys only (cluster.h)    */
+    uint32_t cores_count;     /* cores that own a partition of it; 1 or more            */
+    uint16_t core;            /* the only one, when cores_count is 1                    */
+    uint16_t first_partition; /* of the first key, or of the cursor                     */
+    uint64_t first_hash;      /* of the first key                                       */
+    uint32_t keys_count;      /* 0 for commands over all keys                           */
+    uint32_t *key_words;      /* word index of each key; inside or owned                */
+    uint16_t *partitions;     /* of each key, repeats included; or all of them; inside
                                    or owned                                               */
     uint32_t partitions_count;
-    uint64_t *hashes;           /* of each key, when they were asked for; inside or owned */
-    bool hashed;                /* ... they were                                          */
+    uint64_t *hashes;             /* of each key, when they were asked for; inside or owned */
+    bool hashed;                  /* ... they were                                          */
     const struct gf_bytes *words; /* of the request; borrowed                             */
-    uint8_t cores[GF_CORES_MAX]; /* 1 = has a part in it                                  */
+    uint8_t cores[GF_CORES_MAX];  /* 1 = has a part in it                                  */
     uint32_t key_words_inside[GF_PLAN_KEYS_INSIDE];
     uint16_t partitions_inside[GF_PLAN_KEYS_INSIDE];
     uint64_t hashes_inside[GF_PLAN_KEYS_INSIDE];
@@ -43,8 +43,8 @@ void gf_plan_init(struct gf_plan *plan, const struct gf_worker *worker,
                   const struct gf_command *command);
 void gf_plan_deinit(struct gf_plan *plan);
 
-/* gf_plan_keys - find them. false: there are none where the row looks for them, or (of a command
- * that could be split) not in whole steps: the request is broken. */
+/* gf_plan_keys - find the keys and their partitions. false: the request is malformed. It has no
+ * keys where the row expects them, or it is a split command with an incomplete pair. */
 bool gf_plan_keys(struct gf_plan *plan, const struct gf_bytes *words, uint32_t count);
 
 /* gf_plan_reserve - room for `count` partitions, before the first is added.
@@ -81,5 +81,5 @@ static inline bool gf_partition_is_new(uint8_t *seen, uint16_t partition)
  * ret_key_parts  part of the i-th key; in the block, too
  * Returns        the block they live in, gf_alloc'd (OTHER); the caller owns it
  */
-void *gf_plan_parts(struct gf_plan *plan, const struct gf_request *request,
-                    struct gf_part *parts, uint32_t **ret_key_parts);
+void *gf_plan_parts(struct gf_plan *plan, const struct gf_request *request, struct gf_part *parts,
+                    uint32_t **ret_key_parts);

@@ -1,9 +1,10 @@
-/* Hiding cache misses: many commands are known before the first of them runs, be it a pipeline or
- * what another core has sent. What they will touch is fetched in rounds over all of them: buckets
- * of keyspaces, objects, and of those that name an element of a big value, what leads to that. By
- * the time a command runs, its lines are on their way or here.
+/* Prefetching for a batch of commands, from a pipeline or from other cores.
  *
- * Nothing is fetched of partitions that may be away: while anything is locked, nothing at all.
+ * The whole batch is known before its first command runs, so its cache misses can overlap. Each
+ * round goes over all commands: first the keys' buckets, then their objects, then the way to the
+ * element that a command names in a large value.
+ *
+ * Nothing is prefetched while anything is locked, because a partition may be lent to another core.
  */
 #pragma once
 

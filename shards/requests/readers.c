@@ -39,8 +39,8 @@ void gf_readers_end(struct gf_conn *conn, const struct gf_command *command, bool
         conn->tracking->caching = false;
 }
 
-/* What CLIENT CACHING has said is over for the connection as soon as EXEC is admitted, which may be
- * before the transaction runs. The transaction knows it. */
+/* The connection forgets CLIENT CACHING when EXEC is admitted, which may be before the transaction
+ * runs. This restores it from `tracks`. */
 void gf_readers_begin_queued(struct gf_conn *conn, bool tracks)
 {
     struct gf_tracking *tracking = conn->tracking;

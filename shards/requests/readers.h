@@ -20,14 +20,14 @@ struct gf_partition;
 struct gf_run;
 struct gf_worker;
 
-/* Who read a key: a connection and its core. */
+/* A client that has read a key, and the core of its connection. */
 struct gf_reader {
     uint64_t client;
     uint16_t core;
 };
 
-/* A key of a partition that somebody may have a copy of; the partition's. As in Redis, the number
- * of the database does not count: node.db is 0. */
+/* A key that clients may have cached. Its partition owns this. As in Redis, the number of the
+ * database is ignored: node.db is 0. */
 struct gf_tracked {
     struct gf_key_node node;   /* first */
     struct gf_reader *readers; /* owned */
@@ -35,7 +35,7 @@ struct gf_tracked {
     uint32_t readers_capacity;
 };
 
-/* How a connection tracks. */
+/* A connection's options of CLIENT TRACKING. */
 struct gf_tracking {
     struct gf_named named; /* first; worker->tracking.clients, by id */
     struct gf_link link;   /* worker->tracking.list                  */
@@ -44,7 +44,7 @@ struct gf_tracking {
     bool optin;
     bool optout;
     bool noloop;
-    bool caching;      /* CLIENT CACHING: of the next command the other way round */
+    bool caching;      /* CLIENT CACHING: the next command is an exception */
     bool broken;       /* the connection of `redirect` is gone                    */
     uint64_t redirect; /* CLIENT ID; 0 = none                                */
     uint16_t redirect_core;
@@ -52,7 +52,7 @@ struct gf_tracking {
     uint32_t prefixes_count;
 };
 
-/* A command over several cores that flushes: which one, and how many cores tell of it. */
+/* Identifies a flush over several cores, so that clients are told of it once. */
 struct gf_tracking_flush {
     uint64_t command; /* of all cores; 0 = it runs on one */
     uint32_t cores;

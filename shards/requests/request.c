@@ -208,9 +208,9 @@ void gf_request_slice(struct gf_worker *worker, struct gf_request *request)
         request_ran(worker, request);
 }
 
-/* Whether its partitions, or keys, are free: false, and it waits. What may pause keeps its keys, if
- * it is worth it; where that is not known yet and others wait, it does, too. What may wait for its
- * keys keeps them when it knows that it does not. */
+/* Claims the request's keys or partitions. false: it must wait. A command that can pause keeps the
+ * lock if it is long, or if that cannot be told yet because of other locks. A blocking command
+ * takes its lock later, when it has found something. */
 static bool request_claim(struct gf_worker *worker, struct gf_request *request)
 {
     bool sliced = (request->command->flags & (GF_SLICED | GF_BLOCKING)) == GF_SLICED &&
@@ -234,7 +234,7 @@ static bool request_claim(struct gf_worker *worker, struct gf_request *request)
     return gf_locks_claim(&worker->locks, &request->claim);
 }
 
-/* Others hold what it may need, or it may have to hold its keys. Some say so later. */
+/* Whether a claim is needed: something is locked, or the command may run in slices. */
 static inline bool request_claims(const struct gf_worker *worker, const struct gf_request *request)
 {
     if (GF_UNLIKELY(!gf_locks_idle(&worker->locks)))
@@ -259,7 +259,7 @@ void gf_request_arrive(struct gf_worker *worker, struct gf_request *request)
     gf_request_run_here(worker, request);
 }
 
-/* Whoever was held until this request is home. */
+/* The connection, if it was held until this request came back; otherwise NULL. */
 static struct gf_conn *request_holds(const struct gf_request *request)
 {
     struct gf_conn *conn = request->conn;

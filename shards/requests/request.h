@@ -68,7 +68,7 @@ enum gf_request_state {
     GF_REQUEST_DONE,
 };
 
-/* What a request does where its partitions are, instead of running its command: EXEC. */
+/* Work that a request does instead of running its command. EXEC is an errand. */
 struct gf_errand {
     /* On the owner, or on the core that its partitions are lent to. Returns false when it is not
      * done: then it calls gf_request_ran later. Only with its partitions locked. */
@@ -79,8 +79,8 @@ struct gf_errand {
     void (*done)(struct gf_worker *worker, struct gf_errand *errand);
 };
 
-/* Lies in cache lines by who writes them while it is under way: a small command moves two or three
- * that its home wrote, and on its way back two that its owner wrote. The rest stays at home. */
+/* The fields are grouped in cache lines by the core that writes them. A small command moves two or
+ * three lines to the owner, and two back. The other lines never leave the home core. */
 struct gf_request {
     /* Written at home before it goes, and read by the owner. */
     _Alignas(GF_CACHE_LINE) struct gf_message message; /* first                            */
@@ -111,14 +111,14 @@ struct gf_request {
     bool answered;               /* back, its reply may be taken                       */
     void *block;                 /* words too big for inside; owned                    */
     void *partitions_block;      /* owned                                              */
-    struct gf_multi *multi;      /* that has locked its partitions; or NULL            */
-    struct gf_request *together; /* the next one of it: they are answered together     */
+    struct gf_multi *multi;      /* the multi that locks for it; or NULL */
+    struct gf_request *together; /* the next request of the same multi */
 
     /* Written by the owner while it has it, and read at home. */
     _Alignas(GF_CACHE_LINE) enum gf_request_state state;
     bool holds;            /* its claim keeps its keys until it is done          */
     uint64_t duration_ns;  /* when it was timed on its own; 0 otherwise          */
-    uint64_t position;     /* of its owner's log: its answer waits for it        */
+    uint64_t position;     /* the answer waits for this log position */
     struct gf_chain reply; /* first chunk inside, the rest from gf_alloc         */
     /* The first chunk: a struct that ends without a size must not stand inside another. */
     _Alignas(GF_CACHE_LINE) char reply_inside[sizeof(struct gf_chunk) + GF_REQUEST_REPLY];
@@ -137,8 +137,8 @@ static inline struct gf_chunk *gf_request_reply_chunk(struct gf_request *request
     return (struct gf_chunk *)(void *)request->reply_inside;
 }
 
-/* gf_request_prefetch - what the owner is going to touch, or, when it is home again, what its home
- * is. Reads the first line only. */
+/* gf_request_prefetch - fetch the cache lines that the owner will touch, or with `home` those that
+ * the home core will. Reads only the first line. */
 static inline void gf_request_prefetch(const struct gf_request *request, bool home)
 {
     __builtin_prefetch(&request->state, 1);
@@ -161,9 +161,9 @@ struct gf_request *gf_request_acquire_for(struct gf_worker *worker, const struct
 /* gf_request_set_words - copy the words (views into a receive buffer) into the request. */
 void gf_request_set_words(struct gf_request *request, const struct gf_bytes *words, uint32_t count);
 
-/* gf_request_keep_words - the same for a request of the connection that is being dispatched: where
- * they are long, and the last in its buffer, the request keeps the buffer. That stays the
- * connection's until everything in it was run (gf_worker.keeper). */
+/* gf_request_keep_words - the same, while the connection is being dispatched. Long words at the end
+ * of the receive buffer are not copied: the request takes the buffer over, as soon as all requests
+ * in it have been dispatched (gf_worker.keeper). */
 void gf_request_keep_words(struct gf_request *request, const struct gf_bytes *words,
                            uint32_t count);
 
@@ -180,8 +180,8 @@ void gf_request_move_reply(struct gf_request *request, struct gf_chain *chain);
 /* gf_request_drop_reply - forget what was answered. */
 void gf_request_drop_reply(struct gf_request *request);
 
-/* gf_request_start - on the home core, complete and queued at its connection: to its owner, which
- * may be this core. The caller has asked gf_outbox_room_for_request. */
+/* gf_request_start - send a filled-in request of conn->requests to its owner, which may be this
+ * core. Called on the home core, after gf_outbox_room_for_request. */
 void gf_request_start(struct gf_worker *worker, struct gf_request *request);
 
 /* gf_request_arrive - on the owner: run it, or let it wait behind a lock. */
@@ -190,17 +190,16 @@ void gf_request_arrive(struct gf_worker *worker, struct gf_request *request);
 /* gf_request_run_here - gf_request_arrive without a look at the locks. */
 void gf_request_run_here(struct gf_worker *worker, struct gf_request *request);
 
-/* gf_request_run - where its partitions are and are free, on the owner or on the core they are lent
- * to: run its command, or do its errand, into its reply. DONE afterwards; false: it is not done
- * yet, and gf_request_ran follows. */
+/* gf_request_run - run the command or the errand. Its partitions are free and on this core, as
+ * their owner or on loan. true: the request is DONE. false: gf_request_ran follows later. */
 bool gf_request_run(struct gf_worker *worker, struct gf_request *request);
 
-/* gf_request_run_again - it has been run and has asked for slices (gf_run.postponed). It keeps its
- * keys, which are free, until it is done. Returns as gf_request_run. */
+/* gf_request_run_again - the command has asked for slices (gf_run.postponed). Locks its keys, which
+ * must be free, and runs it again. Returns as gf_request_run. */
 bool gf_request_run_again(struct gf_worker *worker, struct gf_request *request);
 
-/* gf_request_slice - on its home core, which is its owner, complete and queued at its connection:
- * it has been run and has asked for slices; its key is free. */
+/* gf_request_slice - in place of gf_request_start, for a command that has run on its home core and
+ * asked for slices. Its keys must be free. */
 void gf_request_slice(struct gf_worker *worker, struct gf_request *request);
 
 /* gf_request_make_run - what a run of its command needs, and the start of its reply. */
@@ -213,27 +212,27 @@ static inline bool gf_request_writes(const struct gf_request *request)
     return request->errand != NULL || (request->command->flags & GF_WRITE) != 0;
 }
 
-/* gf_request_wait_for - its answer speaks of what is in the log up to there. */
+/* gf_request_wait_for - the answer must wait until the disk has the log up to `position`. */
 static inline void gf_request_wait_for(struct gf_request *request, uint64_t position)
 {
     if (GF_UNLIKELY(position > request->position) && !request->hasty)
         request->position = position;
 }
 
-/* gf_request_ran - where it ran: what was not done at once is. */
+/* gf_request_ran - a request for which gf_request_run returned false is done. On the same core. */
 void gf_request_ran(struct gf_worker *worker, struct gf_request *request);
 
-/* gf_request_has_keys - it has locked keys, not whole partitions, or will. */
+/* gf_request_has_keys - whether it locks single keys rather than whole partitions. */
 bool gf_request_has_keys(const struct gf_request *request);
 
-/* gf_request_only_reads - it has, or will have, whole partitions, and changes nothing there. */
+/* gf_request_only_reads - whether it locks whole partitions and changes nothing in them. */
 bool gf_request_only_reads(const struct gf_request *request);
 
-/* gf_request_let_others_read - between its slices: what it holds are whole partitions, in which
- * others may read then, if it does not change anything itself. */
+/* gf_request_let_others_read - called between slices. If gf_request_only_reads, other commands may
+ * read in its partitions from now on. */
 void gf_request_let_others_read(struct gf_worker *worker, struct gf_request *request);
 
-/* gf_request_let_go - others may have the keys that it has kept, if any. */
+/* gf_request_let_go - unlock the keys that it holds, if any. */
 void gf_request_let_go(struct gf_worker *worker, struct gf_request *request);
 
 /* gf_request_home - on the home core, done: its connection takes the reply. */

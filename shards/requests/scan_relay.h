@@ -1,16 +1,15 @@
-/* SCAN's way over the cores, when the keys of one core are not enough for its COUNT, or so many
- * that others are to have their turn in between.
+/* One SCAN in several stops. It moves on when a core has too few keys for COUNT, and pauses when a
+ * core has too many for one turn.
  *
  *     home: start --> owner of the cursor: keys, next cursor --> home: enough? -- yes --> answer
  *                      ^                                          |
  *                      +---- owner of the next partition <-- no --+
  *
- * Each stop is an ordinary run of SCAN, and its answer is whole: home takes the keys out of it. The
- * partitions are walked core by core (router.h), so a call has one stop on each core for every
- * 2000 keys or so, and a few more where it waited behind a lock; then it answers what it has, and
- * so it does when a ring is full: the cursor says where the next call goes on.
+ * Each stop is an ordinary run of SCAN. The home core collects the keys from its answer. Partitions
+ * are walked core by core (router.h), with one stop for about 2000 keys, and a few extra stops
+ * behind locks. When those are used up, or a ring is full, SCAN answers with the keys found so far.
  *
- * The connection is held meanwhile: what follows in its pipeline must not overtake a later stop.
+ * The connection is held meanwhile, so that the rest of its pipeline cannot overtake a later stop.
  */
 #pragma once
 
@@ -26,22 +25,22 @@ struct gf_request;
 struct gf_worker;
 
 struct gf_scan_relay {
-    struct gf_scan_trip scan; /* home's and the owner's in turns, as the request     */
+    struct gf_scan_trip scan; /* travels with the request */
     struct gf_request *request;
     struct gf_op next;    /* deferred until the next turn: a stop on this core   */
-    uint32_t stops;       /* that ended before the one under way, but for pauses */
-    bool several;         /* any has answered before the one under way           */
+    uint32_t stops;       /* finished so far, not counting pauses */
+    bool several;         /* an earlier stop has answered */
     struct gf_chain keys; /* what they found                                     */
     uint64_t found;       /* keys in it                                          */
 };
 
-/* gf_scan_relay_begin - of a request of a GF_CURSOR command, before its start. Holds the
- * connection. */
+/* gf_scan_relay_begin - give the request of a GF_CURSOR command a relay, and hold the connection.
+ * Called before gf_request_start. */
 void gf_scan_relay_begin(struct gf_conn *conn, struct gf_request *request);
 
 /* gf_scan_relay_goes_on - on the home core: a stop has answered. false: that was the last one, the
  * request's reply is complete. */
 bool gf_scan_relay_goes_on(struct gf_worker *worker, struct gf_request *request);
 
-/* gf_scan_relay_end - frees the request's trip, if it has one. */
+/* gf_scan_relay_end - frees the request's relay, if it has one. */
 void gf_scan_relay_end(struct gf_request *request);

@@ -1,7 +1,8 @@
-/* What a connection-level command may see, and the slow half of admission.
+/* Session commands, and the slow path of a request.
  *
- * Commands with GF_HOME run on the connection's core with nothing of the connection outstanding.
- * They are ordinary rows; their exec is the first member of a gf_session_exec.
+ * A session command (GF_HOME) may use its connection. It runs on the connection's core, after all
+ * earlier requests of the connection were answered. Its row is an ordinary one, but its gf_exec is
+ * the first member of a gf_session_exec.
  */
 #pragma once
 
@@ -30,20 +31,20 @@ static inline struct gf_session_exec *gf_session_of(struct gf_exec *x)
     return gf_container(x, struct gf_session_exec, exec);
 }
 
-/* gf_session_run - a request that is not on the hot path: broken, unknown, of a connection or
- * server in an unusual state, or GF_HOME. Runs it, refuses it, or hands it to gf_route.
+/* gf_session_run - admit a request that is not on the hot path. Then refuse it, queue it for EXEC,
+ * run it, or hand it to gf_route.
  *
- * Returns    false: not now (the connection is held, or will be); it must come again
+ * Returns    false: nothing was done, and the request must be tried again later
  */
 bool gf_session_run(struct gf_conn *conn, const struct gf_ahead *ahead,
                     const struct gf_bytes *words);
 
-/* gf_session_is_subscribed_ping - the one command that answers differently in a subscriber's mode:
- * it runs with its connection then. */
+/* gf_session_is_subscribed_ping - whether this is PING in subscriber mode, which runs as a session
+ * command. */
 bool gf_session_is_subscribed_ping(const struct gf_conn *conn, const struct gf_command *command);
 
-/* gf_session_run_queued - a GF_HOME command of a transaction (or such a PING) that runs now, with
- * the connection not held; answers to conn->reply. It may hold the connection and answer later. */
+/* gf_session_run_queued - run a session command for EXEC. The connection must not be held. The
+ * answer goes to conn->reply; the command may hold the connection and answer later. */
 void gf_session_run_queued(struct gf_conn *conn, const struct gf_command *command,
                            const struct gf_bytes *words, uint32_t words_count);
 

@@ -1,4 +1,4 @@
-/* One slice a turn, of whoever waits longest. */
+/* The scheduler of long commands: each turn, the one that has waited longest gets a slice. */
 #include "shards/requests/slice.h"
 
 #include "core/alloc.h"

@@ -9,23 +9,20 @@
  *                                                         v   SUSPENDED
  *                                                       (none)
  *
- * Between MULTI and EXEC commands are admitted like any others, then kept; one that is refused
- * breaks the transaction. EXEC locks their keys and the watched ones; or partitions, if a command
- * is about more than keys that it names (FLUSHALL, SCAN, SORT with BY). They are
+ * Between MULTI and EXEC, commands are admitted as usual and then queued. A refused command breaks
+ * the transaction. EXEC locks the commands' keys and the watched keys. It locks whole partitions if
+ * a command uses keys that it does not name (FLUSHALL, SCAN, SORT with BY).
  *
- *   none, or all on one core   an ordinary request to that core
- *   on several cores           locked and lent to this core, core by core, as for a command over
- *                              several cores (multi.h)
- *   a command that runs with its connection is among them (SELECT, CLIENT, CONFIG ...)
- *                              locked and lent to this core, wherever they are; if such a command
- *                              asks other cores, the partitions stay locked until they answered;
- *                              also while somebody monitors
+ * If everything is on one core, EXEC is an ordinary request to that core. Otherwise the partitions
+ * are lent to the home core (multi.h). They are also lent while a client monitors, or if the queue
+ * has a session command (SELECT, CLIENT, CONFIG). They stay locked while such a command waits for
+ * other cores.
  *
- * It runs in one go, or in slices if there are large values before one of its commands (slice.h).
+ * EXEC runs in slices if one of its commands meets large values (slice.h). Blocking commands do not
+ * block in it. The answers form one array in the request's reply.
  *
- * The answers are one array, in the request's reply. A command that waits for keys does not wait
- * here. Once it has begun, a transaction runs to its end, whether its client is there or not; only
- * commands of the connection are left out then.
+ * A transaction that has begun runs to its end. If the client disconnects, only the session
+ * commands are skipped.
  */
 #pragma once
 
@@ -51,8 +48,7 @@ struct gf_queued {
     uint64_t away_ns; /* how long it ran on another core, if it was timed on its own */
 };
 
-/* The connection's until EXEC, then its request's; made and freed on the home core, run where the
- * partitions are. */
+/* Owned by the connection until EXEC, then by the request. The home core creates and frees it. */
 struct gf_transaction {
     struct gf_errand errand;    /* first                                                  */
     struct gf_queued *commands; /* owned                                                  */
@@ -79,8 +75,8 @@ struct gf_transaction {
 /* gf_transaction_begin - MULTI. */
 void gf_transaction_begin(struct gf_conn *conn);
 
-/* gf_transaction_end - DISCARD, and wherever else it ends without EXEC; watches included. Fine when
- * there is none. */
+/* gf_transaction_end - drop the connection's transaction and its watches without running it, as
+ * DISCARD does. Does nothing outside MULTI. */
 void gf_transaction_end(struct gf_conn *conn);
 
 /* gf_transaction_detach - take the transaction and the watches away from the connection. The caller
@@ -88,20 +84,20 @@ void gf_transaction_end(struct gf_conn *conn);
 struct gf_transaction *gf_transaction_detach(struct gf_conn *conn);
 void gf_transaction_free(struct gf_worker *worker, struct gf_transaction *transaction);
 
-/* gf_transaction_takes - an admitted command of a connection in MULTI is kept for EXEC (others, as
- * EXEC itself, run at once). */
+/* gf_transaction_takes - whether the command is to be queued. EXEC, DISCARD and a few others run at
+ * once. */
 bool gf_transaction_takes(const struct gf_conn *conn, const struct gf_command *command);
 
-/* gf_transaction_add - keep it. The caller answers. */
+/* gf_transaction_add - queue a copy of the command. The caller answers. */
 void gf_transaction_add(struct gf_conn *conn, const struct gf_command *command,
                         const struct gf_bytes *words, uint32_t count);
 
-/* gf_transaction_ends - with the command that comes next, or is run by it: however much is kept, it
- * may run. */
+/* gf_transaction_ends - whether the command ends a transaction. It then needs no room in the queue.
+ */
 bool gf_transaction_ends(const struct gf_command *command);
 
-/* gf_transaction_refused - an error was answered instead of running the command, or keeping it.
- * Fine outside of MULTI. */
+/* gf_transaction_refused - the command was not admitted. That breaks the transaction, or ends it if
+ * the command was EXEC. Does nothing outside MULTI. */
 void gf_transaction_refused(struct gf_conn *conn, const struct gf_command *command);
 
 /* gf_transaction_is_exec - the command is EXEC. */
@@ -114,5 +110,5 @@ bool gf_transaction_is_exec(const struct gf_command *command);
  */
 bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec, struct gf_bytes word);
 
-/* gf_transaction_resume - the connection's command that asked other cores has been answered. */
+/* gf_transaction_resume - go on after a session command that waited for other cores. */
 void gf_transaction_resume(struct gf_conn *conn);

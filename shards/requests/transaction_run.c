@@ -163,7 +163,8 @@ static void transaction_header(struct gf_request *request, uint32_t count)
     gf_chain_append(&request->reply, (struct gf_bytes){.data = text, .size = (size_t)size});
 }
 
-/* Whether it runs with its connection; of a transaction that does not, that is not here. */
+/* Whether it runs as a session command. A transaction without GF_HOME may be on another core, where
+ * its connection must not be read. */
 static bool needs_conn(const struct gf_transaction *transaction, const struct gf_command *command)
 {
     return (command->flags & GF_HOME) ||
@@ -216,8 +217,8 @@ static bool transaction_run(struct gf_worker *worker, struct gf_request *request
     return is_done;
 }
 
-/* Worth slices as soon as one of its commands is. The connection's own run on the core's stack; and
- * nobody is to wait long for partitions that it has as a whole. */
+/* A transaction is long if one of its commands is. It never runs in slices with a session command,
+ * which needs the core's stack, nor with whole partitions, for which everybody would wait. */
 static bool transaction_is_long(struct gf_worker *worker, const struct gf_request *request)
 {
     const struct gf_transaction *transaction = gf_transaction_of(request->errand);

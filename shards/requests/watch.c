@@ -1,4 +1,4 @@
-/* Watched keys: registered at their partitions by visits, compared by EXEC. */
+/* Watched keys: partition tasks register them, and EXEC compares them. See watch.h. */
 #include "shards/requests/watch.h"
 
 #include <string.h>

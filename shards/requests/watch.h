@@ -1,17 +1,16 @@
 /* WATCH: keys that a transaction depends on.
  *
- * Every partition knows which of its keys are watched, and counts their changes (gf_watched): it is
- * told by gf_exec_changed, through a sink that wants nothing while nobody watches. A connection
- * remembers of each key the count it saw, and whether the key was there (gf_watch).
+ * Each partition counts the changes of its watched keys (gf_watched). It hears of them through an
+ * event sink, which is switched off while no key is watched. For each key, a connection remembers
+ * the count that it saw and whether the key existed (gf_watch).
  *
- *   home:  WATCH -- visit to each core --> partition: watched, version, present --> OK
- *          EXEC  -- over the partitions of the watched keys, too --> gf_watch_holds, and only then
- *                                                                    the commands
- *          EXEC, DISCARD, UNWATCH, RESET, close -- visit --> partition: one watcher less
+ *   WATCH                                  a task on each owner registers the keys; then OK
+ *   EXEC                                   locks the watched keys too, and checks gf_watch_holds
+ *   EXEC, DISCARD, UNWATCH, RESET, close   a task on each owner unregisters the keys
  *
- * Keys that go without a command (expired, evicted, flushed) need not be told of: one that was
- * there and is not, or the other way round, is not what it was. One that had expired already when
- * it was watched was not there. SWAPDB changes what either database had.
+ * Expiry, eviction and flushes need no event, because EXEC also compares whether the key exists. A
+ * key that had already expired at WATCH counts as missing. SWAPDB changes every key that either
+ * database had.
  *
  * A connection that watches stays on its core.
  */
@@ -29,14 +28,14 @@ struct gf_exec;
 struct gf_partition;
 struct gf_worker;
 
-/* A key of a partition that somebody watches; the partition's. */
+/* A watched key. Its partition owns this. */
 struct gf_watched {
     struct gf_key_node node; /* first */
     uint32_t watchers;
     uint64_t version; /* changes since the first of them came */
 };
 
-/* One key that a connection watches; home's, but where the header says otherwise. */
+/* One key that a connection watches. The home core owns this, and lends it to tasks and to EXEC. */
 struct gf_watch {
     struct gf_link link;
     uint64_t hash;
@@ -58,8 +57,7 @@ struct gf_watch_sink {
 void gf_watch_init(struct gf_worker *worker);
 void gf_watch_deinit(struct gf_worker *worker);
 
-/* gf_watch_add - the keys from word 1 on, then OK to the connection, which is held meanwhile. Of a
- * GF_HOME command's exec. */
+/* gf_watch_add - run WATCH: watch the keys from word 1 on. The connection is held until the OK. */
 void gf_watch_add(struct gf_exec *x);
 
 /* gf_watch_forget - the connection watches nothing any more (it may be closing). */
@@ -69,6 +67,6 @@ void gf_watch_forget(struct gf_conn *conn);
  * what is in it. */
 void gf_watch_drop(struct gf_worker *worker, struct gf_list *watches);
 
-/* gf_watch_holds - all keys of the list are what they were. Called where all their partitions
- * are. */
+/* gf_watch_holds - whether all keys of the list are unchanged. Their partitions must be on this
+ * core. */
 bool gf_watch_holds(struct gf_worker *worker, const struct gf_list *watches);
