@@ -51,7 +51,7 @@ class Docs(unittest.TestCase):
 
     def test_the_options_page_has_a_row_for_a_live_and_a_fixed_option(self):
         page = (self.folder / "options.md").read_text("utf-8")
-        self.assertIn("| `port` | number | `6379` | 1 to 65535 | no |", page)
+        self.assertIn("| `cores` | number | `0` | 0 to 256 | no |", page)
         self.assertIn("| `maxmemory` | size | `0` | 0 and more | yes |", page)
         self.assertIn("| `proto-max-bulk-len` | size | `512mb` | 1mb and more | yes |", page)
 
