@@ -25,7 +25,7 @@
     "|---|---|---|---|---|---|\n"
 
 static const char made_by[] =
-    "Made by `tools/docs` from the tables of the program: change those.\n";
+    "`tools/docs` generates this page from the server's tables. Do not edit it by hand.\n";
 
 /* ---- options ------------------------------------------------------------------------------- */
 
@@ -144,21 +144,20 @@ static void print_options(void)
     for (size_t i = 0; i < count; i++)
         sorted[i] = &rows[i];
     qsort(sorted, count, sizeof(*sorted), option_order);
-    printf(
-        "# Options\n\n%s\n"
-        "An option is set by the command line (`--maxmemory 1gb`), by a variable of the "
-        "environment\n(`GOFISH_MAXMEMORY=1gb`), or by a line of the file that `--config` names "
-        "(`maxmemory 1gb`). The command\nline wins over the environment, and that over the file. "
-        "What has a *yes* under CONFIG SET can also be\nchanged while the server runs. "
-        "`-` and `_` are the same in a name, and a size may end in `kb`, `mb`\nor `gb` (powers "
-        "of 1024) or in `k`, `m` or `g` (powers of 1000).\n\n" OPTIONS_HEAD,
-        made_by);
+    printf("# Options\n\n%s\n"
+           "Set an option with a flag (`--maxmemory 1gb`), a variable (`GOFISH_MAXMEMORY=1gb`)\n"
+           "or a line in the [config file](configuration.md) (`maxmemory 1gb`). A flag overrides\n"
+           "a variable, and a variable overrides the file. Options with *yes* under CONFIG SET\n"
+           "can also be changed while the server runs.\n\n"
+           "In a name, `-` and `_` are interchangeable. A size may end in `kb`, `mb` or `gb`\n"
+           "(powers of 1024), or in `k`, `m` or `g` (powers of 1000).\n\n" OPTIONS_HEAD,
+           made_by);
     print_rows(sorted, count, true, &defaults);
-    printf(
-        "\n## Known from Redis, and without effect\n\n"
-        "Tools and configuration files for Redis name these; nothing depends on them here. Where "
-        "the range is\none value, another one would promise what this build does not do, and is "
-        "refused.\n\n" OPTIONS_HEAD);
+    printf("\n## Accepted for compatibility with Redis\n\n"
+           "go-fish knows these options so that tools and config files for Redis work. They have\n"
+           "no effect unless their row says so. Some rows allow a single value. The server\n"
+           "refuses any other, because it would ask for a feature that go-fish "
+           "lacks.\n\n" OPTIONS_HEAD);
     print_rows(sorted, count, false, &defaults);
     gf_settings_deinit(&defaults);
     free(sorted);
@@ -309,11 +308,10 @@ static int print_commands(void)
     }
     groups_count = list_groups(registry, groups);
     printf("# Commands\n\n%s\n"
-           "`<word>` stands for a word of yours, `[…]` may be left out, `a|b` is one of both, and "
-           "what `...` follows\nmay be repeated. *Since* names the first version of Redis with the "
-           "command (of "
-           "Redis or Valkey from 8.0.0\non). Behind it: how its time grows, and the flags that "
-           "COMMAND INFO answers.\n\n",
+           "`<word>` is an argument, `[…]` is optional, `a|b` is a choice, and `...` repeats\n"
+           "the item before it. *Since* is the first version of Redis that has the command\n"
+           "(from 8.0.0 on, of Redis or Valkey). The time complexity and the flags of\n"
+           "COMMAND INFO follow it.\n\n",
            made_by);
     print_index(registry, groups, groups_count);
     for (uint32_t g = 0; g < groups_count; g++) {
