@@ -401,7 +401,8 @@ class WrongUse(unittest.TestCase):
         with self.start() as server, tempfile.TemporaryDirectory() as directory:
             exit_status, output, errors = shell(
                 [binary(), "--port", free_port(), "--bind", "127.0.0.1", "--cores", 2,
-                 "--core-port-base", server.port - 1, "--durability", "async", "--dir", directory],
+                 "--cluster-enabled", "yes", "--core-port-base", server.port - 1,
+                 "--durability", "async", "--dir", directory],
                 timeout=10)
             self.assertIn(exit_status, (1, 2), errors)
             self.assertEqual(output, "")

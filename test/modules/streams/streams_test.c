@@ -299,8 +299,8 @@ Test(streams, dollar_is_an_id_from_the_first_run_on)
     exec_fixture_deinit(&fixture);
 }
 
-/* A consumer that waits has left no trace; it is there when its time is over. */
-Test(streams, waiting_changes_nothing)
+/* As in Redis 7.2. Later runs that find nothing leave no trace. */
+Test(streams, the_first_wait_makes_the_consumer)
 {
     const struct gf_bytes words[] = {GF_BYTES("XREADGROUP"), GF_BYTES("GROUP"), GF_BYTES("g"),
                                      GF_BYTES("alice"),      GF_BYTES("BLOCK"), GF_BYTES("9"),
@@ -313,9 +313,10 @@ Test(streams, waiting_changes_nothing)
     read_waiting(&fixture, &wait, words, GF_COUNT(words));
     cr_assert(wait.waits);
     cr_expect(wait.words == NULL);
-    EXEC_EXPECT(&fixture, "XINFO CONSUMERS x g", "*0\r\n");
-    wait = (struct gf_wait){.over = true};
-    read_waiting(&fixture, &wait, words, GF_COUNT(words));
     EXEC_EXPECT(&fixture, "XGROUP CREATECONSUMER x g alice", ":0\r\n");
+    exec_run(&fixture, "XGROUP DELCONSUMER x g alice");
+    wait = (struct gf_wait){.again = true};
+    read_waiting(&fixture, &wait, words, GF_COUNT(words));
+    EXEC_EXPECT(&fixture, "XINFO CONSUMERS x g", "*0\r\n");
     exec_fixture_deinit(&fixture);
 }
