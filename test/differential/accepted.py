@@ -25,6 +25,8 @@ def _new_in_7_2(pair):
     if (pair.name, pair.sub) == (b"command", b"list") and pair.left.kind == pair.right.kind == "*":
         more = {item.value for item in set(pair.right.value) - set(pair.left.value)}
         return {name for name in more if not name.startswith(b"debug|")} <= new
+    if (pair.name, pair.sub) == (b"config", b"set") and pair.left.is_error():
+        return pair.right.value == pair.left.value + b", nothing"   # a loglevel
     return pair.name + b"|" + pair.sub in new
 
 
