@@ -9,12 +9,16 @@ function(gf_bench folder)
     return()
   endif()
   string(REGEX REPLACE /.* "" library ${folder})
+  set(builds debug asan)
+  if(folder STREQUAL core) # only these start threads
+    list(APPEND builds tsan)
+  endif()
   foreach(source IN LISTS sources)
     get_filename_component(name ${source} NAME_WE)
     add_executable(${name} ${source} ${ARGN})
     target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR}/test)
     target_link_libraries(${name} PRIVATE gf_${library})
-    add_test(NAME ${name} COMMAND ${name} --short)
+    gf_add_test(${name} BUILDS ${builds} LIMIT 120 COMMAND ${name} --short)
   endforeach()
 endfunction()
 
@@ -26,21 +30,15 @@ gf_bench(modules)
 
 # Whole servers. bench/compare needs gofish, redis-server and valkey-server; at toy size it is a test.
 add_subdirectory(load)
-if(TARGET gofish)
-  add_test(NAME bench_compare COMMAND ${CMAKE_SOURCE_DIR}/bench/compare --short
-                                      --gofish $<TARGET_FILE:gofish>
-                                      --load $<TARGET_FILE:load>)
-  add_test(NAME bench_compare_load COMMAND ${CMAKE_SOURCE_DIR}/bench/compare --short --client load
-                                           --gofish $<TARGET_FILE:gofish>
-                                           --load $<TARGET_FILE:load>)
-  set_tests_properties(bench_compare bench_compare_load PROPERTIES LABELS once TIMEOUT 120)
-  add_test(NAME bench_beside COMMAND ${CMAKE_SOURCE_DIR}/bench/beside --short
-                                     --gofish $<TARGET_FILE:gofish> --load $<TARGET_FILE:load>)
-  set_tests_properties(bench_beside PROPERTIES LABELS once TIMEOUT 120)
-  foreach(cores 1 2)
-    add_test(NAME bench_hit_ratio_${cores}
-             COMMAND ${CMAKE_SOURCE_DIR}/bench/hit_ratio --short --cores ${cores}
-                     --gofish $<TARGET_FILE:gofish>)
-    set_tests_properties(bench_hit_ratio_${cores} PROPERTIES LABELS once TIMEOUT 300)
-  endforeach()
-endif()
+
+# gf_server_bench(<name> <limit> <script> <argument>...)
+function(gf_server_bench name limit script)
+  gf_add_test(${name} BUILDS release LIMIT ${limit}
+              COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${script} --short --gofish $<TARGET_FILE:gofish> ${ARGN})
+endfunction()
+
+gf_server_bench(bench_compare      120 compare --load $<TARGET_FILE:load>)
+gf_server_bench(bench_compare_load 120 compare --load $<TARGET_FILE:load> --client load)
+gf_server_bench(bench_beside       120 beside --load $<TARGET_FILE:load>)
+gf_server_bench(bench_hit_ratio_1  300 hit_ratio --cores 1)
+gf_server_bench(bench_hit_ratio_2  300 hit_ratio --cores 2)

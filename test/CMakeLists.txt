@@ -1,16 +1,8 @@
 # One test program per folder; a new file needs no registration.
-find_path(CRITERION_INCLUDE criterion/criterion.h REQUIRED)
-find_library(CRITERION_LIBRARY criterion REQUIRED)
 
-# With several jobs Criterion itself leaks, and LeakSanitizer counts that.
-set(GF_TEST_JOBS 2)
-if(GF_SYSTEM_ALLOC)
-  set(GF_TEST_JOBS 1)
-endif()
-
-# gf_test(<folder>) - test_<folder> links only the library under test and what that may use: a hidden
-# upward call fails at link. Further arguments are the fixtures it uses (test/support). A folder in a
-# folder, raft/journal, is a program of its own, test_raft_journal.
+# gf_test(<folder> <fixture>...) - the program test_<folder>. It links only the library under
+# test and what that may use, so a hidden upward call fails at link. A folder in a folder, such as
+# raft/journal, is a program of its own: test_raft_journal.
 function(gf_test path)
   file(GLOB sources CONFIGURE_DEPENDS ${path}/*_test.c)
   if(path IN_LIST GF_FOLDERS_WITH_ROOMS)
@@ -18,18 +10,7 @@ function(gf_test path)
   endif()
   string(REPLACE / _ name ${path})
   string(REGEX REPLACE /.* "" folder ${path})
-  if(NOT sources)
-    return()
-  endif()
-  add_executable(test_${name} ${sources} ${ARGN} ${GF_TEST_MAIN})
-  target_include_directories(test_${name} PRIVATE ${CRITERION_INCLUDE} ${CMAKE_SOURCE_DIR}/test)
-  target_link_libraries(test_${name} PRIVATE gf_${folder} ${CRITERION_LIBRARY})
-  add_test(NAME unit_${name} COMMAND test_${name} --jobs ${GF_TEST_JOBS})
-  # A leak is reported when a test's process ends, too late for Criterion to count it.
-  set_tests_properties(unit_${name} PROPERTIES FAIL_REGULAR_EXPRESSION "LeakSanitizer")
-  if(GF_SYSTEM_ALLOC)
-    set_tests_properties(unit_${name} PROPERTIES TIMEOUT 1500)
-  endif()
+  gf_unit_program(test_${name} gf_${folder} ${sources} ${ARGN})
 endfunction()
 
 # A log on the simulator's disk, with nothing else of the simulator.

@@ -15,31 +15,29 @@ if(NOT GF_TESTS)
   return()
 endif()
 
-# The house rules as tests. They look at the source, not at a build: label `once`.
-set(GF_PYTHON /usr/bin/python3) # Debian's, which has the modules the tests need
-
-add_test(NAME tidy COMMAND ${GF_PYTHON} ${CMAKE_SOURCE_DIR}/tools/tidy)
-add_test(NAME tidy_finds_mistakes COMMAND ${GF_PYTHON} ${CMAKE_SOURCE_DIR}/test/tools/tidy_test.py)
-set_tests_properties(tidy tidy_finds_mistakes PROPERTIES LABELS once TIMEOUT 120)
-
 add_custom_target(tidy COMMAND ${GF_PYTHON} ${CMAKE_SOURCE_DIR}/tools/tidy USES_TERMINAL)
 
 # The reference pages in docs/, printed from the tables of the server.
 add_executable(pages pages.c)
 target_link_libraries(pages PRIVATE gf_shards)
-add_test(NAME docs_are_fresh COMMAND ${GF_PYTHON} ${CMAKE_SOURCE_DIR}/tools/docs --check
-                                     --program $<TARGET_FILE:pages>)
-add_test(NAME docs_finds_stale_pages COMMAND ${GF_PYTHON} ${CMAKE_SOURCE_DIR}/test/tools/docs_test.py
-                                             $<TARGET_FILE:pages>)
-set_tests_properties(docs_are_fresh docs_finds_stale_pages PROPERTIES LABELS once TIMEOUT 60)
 
-# A soak of what is quick, whose seeds are always the same; and its own tests.
-add_test(NAME soak COMMAND ${GF_PYTHON} ${CMAKE_SOURCE_DIR}/tools/soak --build ${CMAKE_BINARY_DIR}
-                           --minutes 0 --first 100001 "^parser_fuzz" "^settings_fuzz")
-add_test(NAME soak_tells_failures COMMAND ${GF_PYTHON} ${CMAKE_SOURCE_DIR}/test/tools/soak_test.py
-                                          ${CMAKE_BINARY_DIR})
-set_tests_properties(soak soak_tells_failures PROPERTIES LABELS once TIMEOUT 120)
+# tool_test(<name> <build> <script> <argument>...) - the arguments may end with NEEDS ...
+function(tool_test name build script)
+  gf_add_test(${name} BUILDS ${build} LIMIT 120
+              COMMAND ${GF_PYTHON} ${CMAKE_SOURCE_DIR}/${script} ${ARGN})
+endfunction()
 
-add_test(NAME build_and_install COMMAND ${GF_PYTHON} ${CMAKE_SOURCE_DIR}/test/tools/build_test.py
-                                        ${CMAKE_BINARY_DIR})
-set_tests_properties(build_and_install PROPERTIES LABELS once TIMEOUT 120)
+tool_test(tidy debug tools/tidy)
+tool_test(tidy_finds_mistakes debug test/tools/tidy_test.py)
+tool_test(docs_are_fresh debug tools/docs --check --program $<TARGET_FILE:pages>)
+tool_test(docs_finds_stale_pages debug test/tools/docs_test.py $<TARGET_FILE:pages>)
+tool_test(soak debug tools/soak --build ${CMAKE_BINARY_DIR} --minutes 0 --first 100001
+          ^parser_fuzz ^settings_fuzz NEEDS parser_fuzz settings_fuzz)
+tool_test(soak_tells_failures debug test/tools/soak_test.py ${CMAKE_BINARY_DIR} NEEDS parser_fuzz)
+tool_test(build_and_install release test/tools/build_test.py ${CMAKE_BINARY_DIR}
+          NEEDS gofish rdb_import rdb_export inspect)
+tool_test(runner debug test/tools/runner_test.py)
+if(NOT GF_SYSTEM_ALLOC)
+  get_property(programs GLOBAL PROPERTY GF_UNIT_PROGRAMS)
+  tool_test(suites_are_registered debug test/tools/suites_test.py ${CMAKE_BINARY_DIR} ${programs})
+endif()

@@ -15,11 +15,24 @@ if(CMAKE_C_FLAGS_DEBUG MATCHES "sanitize=thread")
   set(GF_TOGETHER_SCHEDULES 50)
 endif()
 
+set(here ${CMAKE_CURRENT_SOURCE_DIR})
+
+# One core runs in the release build, two cores in the asan build. The tests that are about the work
+# between cores run on two cores in these builds as well.
+set(also_differential        tsan release)
+set(also_differential_sliced tsan)
+set(also_restart             tsan)
+set(also_together            tsan release)
+
 # seeded_test(<name> <limit> <program> <cores> <streams of each seed> <seeds> <arguments...>)
 function(seeded_test name limit program cores streams seeds)
-  e2e_test(${name}_${cores} ${limit} differential/${program} --cores ${cores}
-           --streams ${streams} --seeds ${seeds} ${ARGN})
-  set_tests_properties(${name}_${cores} PROPERTIES LABELS "differential;soak")
+  set(builds release)
+  if(cores GREATER 1)
+    set(builds asan ${also_${name}})
+  endif()
+  gf_add_test(${name}_${cores} BUILDS ${builds} LIMIT ${limit} LABELS differential soak
+              COMMAND ${GF_PYTHON} ${here}/${program} --server $<TARGET_FILE:gofish> --cores ${cores}
+                      --streams ${streams} --seeds ${seeds} ${ARGN})
 endfunction()
 
 foreach(cores 1 2)
@@ -39,29 +52,19 @@ foreach(cores 1 2)
               ${cores}51..${cores}53 --reference valkey-server)
 endforeach()
 
-add_test(NAME differential_is_documented
-         COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/accepted.py
-                 ${CMAKE_SOURCE_DIR}/test/README.md)
+gf_add_test(differential_is_documented BUILDS debug LIMIT 60
+            COMMAND ${GF_PYTHON} ${here}/accepted.py ${CMAKE_SOURCE_DIR}/test/README.md)
 
-# The test's own tests: it finds every planted fault, and nothing between two equal servers. They
-# are about no build of ours, so one preset is enough.
-if(CMAKE_BUILD_TYPE STREQUAL Release)
-  add_test(NAME differential_finds_faults
-           COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/differential.py --server redis-server
-                   --plant all --seeds 1 --streams 300
-                   --families strings,generic,server) # where the faults are
-  add_test(NAME differential_accepts_redis
-           COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/differential.py --server redis-server
-                   --seeds 1..2 --streams 50)
-  add_test(NAME restart_accepts_redis
-           COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/restart.py --server redis-server
-                   --seeds 1..2 --streams 25)
-  add_test(NAME restart_finds_loss # by a server that writes nothing down
-           COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/restart.py --server redis-server
-                   --seeds 1 --streams 5 --option=--appendonly --option=no)
-  set_tests_properties(restart_finds_loss PROPERTIES PASS_REGULAR_EXPRESSION "after:  None")
-  set_tests_properties(differential_finds_faults differential_accepts_redis
-                       restart_accepts_redis restart_finds_loss
-                       PROPERTIES TIMEOUT 300 LABELS differential
-                       ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1")
-endif()
+# self_test(<name> <program> <argument>...) - a test of the comparison itself, on redis-server alone.
+# It must find every planted fault, and no difference between two equal servers.
+function(self_test name program)
+  gf_add_test(${name} BUILDS release LIMIT 300 LABELS differential
+              COMMAND ${GF_PYTHON} ${here}/${program} --server redis-server ${ARGN})
+endfunction()
+
+self_test(differential_finds_faults differential.py --plant all --seeds 1 --streams 300
+          --families strings,generic,server) # where the faults are
+self_test(differential_accepts_redis differential.py --seeds 1..2 --streams 50)
+self_test(restart_accepts_redis restart.py --seeds 1..2 --streams 25)
+self_test(restart_finds_loss restart.py --seeds 1 --streams 5 --option=--appendonly --option=no)
+set_tests_properties(restart_finds_loss PROPERTIES PASS_REGULAR_EXPRESSION "after:  None")

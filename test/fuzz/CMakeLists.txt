@@ -13,8 +13,8 @@ function(gf_fuzz file library rounds)
     target_link_options(${target} PRIVATE -fsanitize=fuzzer)
   else()
     target_sources(${target} PRIVATE main.c)
-    add_test(NAME ${target} COMMAND ${target} --seeds 1..${rounds})
-    set_tests_properties(${target} PROPERTIES LABELS "fuzz;soak" TIMEOUT 300)
+    gf_add_test(${target} BUILDS debug asan LIMIT 300 LABELS fuzz soak
+                COMMAND ${target} --seeds 1..${rounds})
   endif()
 endfunction()
 

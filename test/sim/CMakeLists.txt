@@ -17,36 +17,26 @@ add_executable(sim main.c)
 target_link_libraries(sim PRIVATE sim_world)
 set_target_properties(sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 
-# Tens of times slower with sanitizers.
-if(GF_SYSTEM_ALLOC)
-  add_test(NAME sim_fixed COMMAND sim --seeds 1..6)
-  add_test(NAME sim_seeds COMMAND sim --seeds 101..108)
-  add_test(NAME sim_waits COMMAND sim --seeds 101..106 --kind waits) # no other seed does
-  add_test(NAME sim_crashes COMMAND sim --seeds 101..108 --kind crashes)
-  add_test(NAME sim_crashes_late COMMAND sim --seeds 101..106 --kind crashes --kind late)
-  add_test(NAME sim_fills COMMAND sim --seeds 101..106 --kind fills --kind crashes)
-  add_test(NAME sim_rewrites COMMAND sim --seeds 101..103 --kind rewrites)
-  add_test(NAME sim_rewrites_late COMMAND sim --seeds 104..106 --kind rewrites --kind late)
-else()
-  add_test(NAME sim_fixed COMMAND sim --seeds 1..20 --twice)
-  add_test(NAME sim_seeds COMMAND sim --seeds 101..150)
-  add_test(NAME sim_waits COMMAND sim --seeds 101..120 --kind waits)
-  add_test(NAME sim_crashes COMMAND sim --seeds 101..125 --kind crashes)
-  add_test(NAME sim_crashes_late COMMAND sim --seeds 101..130 --kind crashes --kind late)
-  add_test(NAME sim_fills COMMAND sim --seeds 101..125 --kind fills --kind crashes)
-  add_test(NAME sim_rewrites COMMAND sim --seeds 101..115 --kind rewrites)
-  add_test(NAME sim_rewrites_late COMMAND sim --seeds 116..130 --kind rewrites --kind late)
-endif()
-set_tests_properties(sim_fixed PROPERTIES LABELS sim TIMEOUT 900)
-set_tests_properties(sim_seeds sim_waits sim_crashes sim_crashes_late sim_fills sim_rewrites
-                     sim_rewrites_late PROPERTIES LABELS "sim;soak" TIMEOUT 900)
+# sim_test(<name> <seeds> <seeds with sanitizers> <argument>...) - sanitizers are tens of times slower.
+function(sim_test name seeds few_seeds)
+  if(GF_SYSTEM_ALLOC)
+    set(seeds ${few_seeds})
+  endif()
+  gf_add_test(${name} BUILDS debug asan LIMIT 900 LABELS sim soak
+              COMMAND sim --seeds ${seeds} ${ARGN})
+endfunction()
 
-# Ten minutes of seeds that nobody has played: the one that fails is printed, with its command. COST:
-# it begins first.
-if(NOT GF_VERIFY)
-  add_test(NAME sim_fresh COMMAND ${CMAKE_SOURCE_DIR}/tools/soak --build ${CMAKE_BINARY_DIR} ^sim_)
-  set_tests_properties(sim_fresh PROPERTIES LABELS "sim;once" TIMEOUT 1500 COST 1000)
+if(NOT GF_SYSTEM_ALLOC)
+  set(twice --twice)
 endif()
+sim_test(sim_fixed         1..20    1..6     ${twice})
+sim_test(sim_seeds         101..150 101..108)
+sim_test(sim_waits         101..120 101..106 --kind waits)
+sim_test(sim_crashes       101..125 101..108 --kind crashes)
+sim_test(sim_crashes_late  101..130 101..106 --kind crashes --kind late)
+sim_test(sim_fills         101..125 101..106 --kind fills --kind crashes)
+sim_test(sim_rewrites      101..115 101..103 --kind rewrites)
+sim_test(sim_rewrites_late 116..130 104..106 --kind rewrites --kind late)
 
 # The planted faults say something about the checker, not about a build; this one is quick to link.
 if(NOT GF_VERIFY OR GF_SYSTEM_ALLOC)
@@ -60,9 +50,8 @@ function(sim_plant file seeds reason)
   get_filename_component(fault ${file} NAME_WE)
   add_executable(sim_${fault} main.c ${file})
   target_link_libraries(sim_${fault} PRIVATE sim_world)
-  add_test(NAME sim_finds_${fault} COMMAND ${sim_script} finds $<TARGET_FILE:sim_${fault}> ${seeds}
-           ${reason} ${ARGN})
-  set_tests_properties(sim_finds_${fault} PROPERTIES LABELS sim TIMEOUT 900)
+  gf_add_test(sim_finds_${fault} BUILDS debug LIMIT 900 LABELS sim
+              COMMAND ${sim_script} finds $<TARGET_FILE:sim_${fault}> ${seeds} ${reason} ${ARGN})
 endfunction()
 
 sim_plant(plants/no_locks.c 30 "gf_core_here|space->core|torn|which cannot be")
@@ -105,9 +94,8 @@ sim_plant(plants/sulking_disk.c 60 "but the disk has room" --kind fills)
 
 # sim_fault(<fault> <reason>) - one of the simulator's own.
 function(sim_fault fault reason)
-  add_test(NAME sim_finds_${fault}
-           COMMAND ${sim_script} finds $<TARGET_FILE:sim> 30 ${reason} --plant ${fault})
-  set_tests_properties(sim_finds_${fault} PROPERTIES LABELS sim TIMEOUT 900)
+  gf_add_test(sim_finds_${fault} BUILDS debug LIMIT 900 LABELS sim
+              COMMAND ${sim_script} finds $<TARGET_FILE:sim> 30 ${reason} --plant ${fault})
 endfunction()
 
 sim_fault(lost-wakes "all is quiet, but client")

@@ -1,0 +1,77 @@
+# How a test is registered with ctest. tools/test reads the properties that are set here.
+set(GF_PYTHON /usr/bin/python3) # Debian's, which has the modules that the tests need
+find_path(CRITERION_INCLUDE criterion/criterion.h REQUIRED)
+find_library(CRITERION_LIBRARY criterion REQUIRED)
+
+# gf_add_test(<name> BUILDS <preset>... LIMIT <seconds> [LABELS <label>...] [NEEDS <target>...]
+#             COMMAND <word>...)
+#
+# BUILDS   where CI runs the test (test/README.md says how to choose). They become labels.
+# LIMIT    the time limit without sanitizers. Tests with a high limit start first.
+# NEEDS    what to build first, besides the program and each $<TARGET_FILE:...> in the command.
+function(gf_add_test name)
+  cmake_parse_arguments(PARSE_ARGV 1 test "" LIMIT "BUILDS;LABELS;NEEDS;COMMAND")
+  add_test(NAME ${name} COMMAND ${test_COMMAND})
+
+  list(GET test_COMMAND 0 program)
+  if(TARGET ${program})
+    list(APPEND test_NEEDS ${program})
+  endif()
+  string(REGEX MATCHALL "\\$<TARGET_FILE:[^>]+>" files "${test_COMMAND}")
+  foreach(target IN LISTS test_NEEDS)
+    list(APPEND files $<TARGET_FILE:${target}>)
+  endforeach()
+
+  set(limit ${test_LIMIT})
+  set(environment PYTHONDONTWRITEBYTECODE=1)
+  # Sanitizers are slow. The Python programs multiply their own limits by GF_PATIENCE.
+  if(GF_SYSTEM_ALLOC)
+    set(limit 900)
+    list(APPEND environment GF_PATIENCE=4 GF_SANITIZED=1)
+  endif()
+  list(APPEND test_LABELS ${test_BUILDS})
+  set_tests_properties(${name} PROPERTIES TIMEOUT ${limit} COST ${test_LIMIT}
+                       LABELS "${test_LABELS}" REQUIRED_FILES "${files}"
+                       ENVIRONMENT "${environment};GF_TIMEOUT_S=${limit}")
+endfunction()
+
+# gf_unit_suites(<program> <source>) - one test for each Criterion suite in <source>. The suite `ring`
+# in test/core/ is the test unit_core_ring. A file that may start threads also runs in the tsan build.
+function(gf_unit_suites program source)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${source})
+  file(RELATIVE_PATH path ${CMAKE_SOURCE_DIR}/test ${source})
+  get_filename_component(folder ${path} DIRECTORY)
+  file(READ ${source} text)
+  set(builds debug asan)
+  # A test with real files has threads too: the epoll driver does file I/O on them.
+  if(folder STREQUAL core OR text MATCHES "pthread_create|/thread\\.h|/folder\\.h|mk[ds]temp")
+    list(APPEND builds tsan)
+  endif()
+
+  string(REGEX MATCHALL "(Test|TEST_ON_DRIVERS)\\([a-z0-9_]+" suites "${text}")
+  list(TRANSFORM suites REPLACE ".*\\(" "")
+  list(REMOVE_DUPLICATES suites)
+  foreach(suite IN LISTS suites)
+    string(REPLACE / _ name unit/${folder}/${suite})
+    if(TEST ${name}) # the suite began in another file
+      set_property(TEST ${name} APPEND PROPERTY LABELS ${builds})
+      continue()
+    endif()
+    # With several jobs Criterion itself leaks, and LeakSanitizer counts that.
+    gf_add_test(${name} BUILDS ${builds} LIMIT 300 COMMAND ${program} --jobs 1 --filter ${suite}/*)
+    # A leak is reported when a test's process ends, too late for Criterion to count it.
+    set_tests_properties(${name} PROPERTIES FAIL_REGULAR_EXPRESSION LeakSanitizer)
+  endforeach()
+endfunction()
+
+# gf_unit_program(<program> <library> <source>...) - a program of Criterion tests, and its suites.
+function(gf_unit_program program library)
+  add_executable(${program} ${ARGN} ${GF_TEST_MAIN})
+  target_include_directories(${program} PRIVATE ${CRITERION_INCLUDE} ${CMAKE_SOURCE_DIR}/test)
+  target_link_libraries(${program} PRIVATE ${library} ${CRITERION_LIBRARY})
+  set_property(GLOBAL APPEND PROPERTY GF_UNIT_PROGRAMS $<TARGET_FILE:${program}>)
+  list(FILTER ARGN INCLUDE REGEX "_test\\.c$")
+  foreach(source IN LISTS ARGN)
+    gf_unit_suites(${program} ${source})
+  endforeach()
+endfunction()

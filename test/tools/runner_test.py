@@ -1,0 +1,77 @@
+#!/usr/bin/python3
+"""tools/test and test/register.cmake, checked on a small project."""
+import shutil
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+
+PROJECT = f"""
+cmake_minimum_required(VERSION 3.25)
+project(small C)
+enable_testing()
+include("{ROOT}/test/register.cmake")
+add_executable(good good.c)
+add_executable(broken broken.c)
+gf_add_test(strings BUILDS asan tsan LIMIT 60 COMMAND true)
+gf_add_test(core_ring BUILDS debug LIMIT 90 COMMAND good)
+if(NOT GF_VERIFY)
+  gf_add_test(machine BUILDS release LIMIT 60 LABELS e2e COMMAND env $<TARGET_FILE:good>)
+endif()
+"""
+BROKEN = "gf_add_test(unbuilt BUILDS debug LIMIT 60 NEEDS broken COMMAND true)\n"
+
+
+class Runner(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.folder = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        shutil.copytree(ROOT / "tools", cls.folder / "tools", symlinks=True)
+        shutil.copy(ROOT / "CMakePresets.json", cls.folder)
+        (cls.folder / "tools/setup").write_text("#!/bin/sh\n")
+        (cls.folder / "good.c").write_text("int main(void) { return 0; }\n")
+        (cls.folder / "broken.c").write_text("#error a mistake\n")
+
+    def expect(self, status, end, *options, more="", lint="true"):
+        (self.folder / "CMakeLists.txt").write_text(PROJECT + more)
+        (self.folder / "tools/lint").write_text(f"#!/bin/sh\n{lint}\n")
+        done = subprocess.run([self.folder / "tools/test", *options], stdout=subprocess.PIPE,
+                              text=True, check=False)
+        self.assertEqual((done.returncode, done.stdout[-len(end):]), (status, end), done.stdout)
+        return done.stdout
+
+    def test_ci_runs_lint_and_each_test_in_its_builds(self):
+        said = self.expect(0, "total\n5 passed, 0 failed\n")
+        for name in ("strings (asan)", "strings (tsan)", "core_ring (debug)", "machine (release)"):
+            self.assertIn(name, said)
+
+    def test_each_kind_of_failure_counts_and_stops_nothing_else(self):
+        more = (BROKEN + "gf_add_test(wrong BUILDS asan LIMIT 60 COMMAND false)\n"
+                "gf_add_test(absent BUILDS asan LIMIT 60 COMMAND ./absent)\n")
+        self.assertIn("a mistake", self.expect(1, "\n3 passed, 4 failed\n", more=more, lint="false"))
+
+    def test_a_test_without_a_build_is_an_error(self):
+        said = self.expect(1, "\n0 passed, 1 failed\n", more="add_test(forgotten true)\n")
+        self.assertIn("no build runs forgotten", said)
+
+    def test_a_pattern_matches_words_and_builds_only_what_they_need(self):
+        self.assertIn("core_ring", self.expect(0, "\n1 passed, 0 failed\n", "ring", more=BROKEN))
+
+    def test_a_label_finds_a_test_that_only_the_release_has(self):
+        self.assertIn("machine (release)", self.expect(0, "\n1 passed, 0 failed\n", "e2e"))
+
+    def test_no_match_is_an_error(self):
+        self.assertIn("no test matches", self.expect(1, "\n0 passed, 1 failed\n", "nothing"))
+
+    def test_a_preset_runs_all_that_it_has(self):
+        self.expect(0, "\n3 passed, 0 failed\n", "--preset", "release")
+
+    def test_the_list_builds_nothing(self):
+        self.expect(0, "core_ring debug\nmachine   release\nstrings   asan tsan\nunbuilt   debug\n",
+                    "--list", more=BROKEN)
+
+
+if __name__ == "__main__":
+    unittest.main()
