@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """tools/soak, checked with a folder of tests that are shell lines."""
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -28,9 +29,9 @@ class Soak(unittest.TestCase):
         (self.folder / "CTestTestfile.cmake").write_text(TESTS, "utf-8")
         (self.folder / "CMakeCache.txt").write_text("", "utf-8")
 
-    def soak(self, *options):
+    def soak(self, *options, program=SOAK):
         """Exit status and what was said."""
-        done = subprocess.run([SOAK, "--build", self.folder, "--minutes", "0", *options],
+        done = subprocess.run([program, "--build", self.folder, "--minutes", "0", *options],
                               stdout=subprocess.PIPE, text=True, timeout=60, check=False)
         return done.returncode, done.stdout
 
@@ -62,6 +63,15 @@ class Soak(unittest.TestCase):
     def test_only_tests_with_the_label_are_there(self):
         self.assertEqual(self.soak("--list"), (0, "good\nbad\nendless\n"))
         self.assertEqual(self.soak("without")[0], 1)
+
+    def test_a_full_soak_runs_every_build_and_the_analyzer(self):
+        tools = shutil.copytree(SOAK.parent, self.folder / "tools", symlinks=True)
+        for name in ("test", "lint"):
+            (tools / name).write_text('#!/bin/sh\necho "$@"; [ "$2" != asan ]\n')
+        status, said = self.soak("--full", "good", program=tools / "soak")
+        self.assertEqual(status, 1)
+        self.assertIn("--preset tsan\n--analyze\nFAILED: tools/test --preset asan\n", said)
+        self.assertTrue(said.endswith("\n1 runs, 4 seeds, 1 failed\n"))
 
     def test_a_build_has_them(self):
         done = subprocess.run([SOAK, "--build", BUILD, "--list"], stdout=subprocess.PIPE, text=True,
