@@ -4,6 +4,7 @@ A test is a command line for redis-benchmark (its own test where it has one), wh
 before it, and what must be there after it, or the numbers mean nothing.
 """
 import hashlib
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
 VALUE_SIZE = 32  # bytes
@@ -13,72 +14,77 @@ LRANGE_SOURCE = 1000  # elements of the list that LRANGE reads the head of
 ZRANGE_SOURCE = 10_000
 HASH_FIELDS = 20
 
+Command = tuple[str | bytes, ...]
+Question = tuple[tuple[str, ...], str | None]  # a command and its wanted answer; None: 2 or more
+Check = Callable[[str, int], Question | None]  # takes the kind of keys and the count of requests
+Content = Callable[[int], str | bytes]         # takes the number of an element
+
 
 @dataclass(frozen=True)
 class Test:
     """One row of the table."""
     name: str
-    words: tuple = ()       # the command line; empty: redis-benchmark's own test of this name
-    keys: tuple = ("one", "random")  # "random": redis-benchmark's -r changes something
-    share: int = 1          # its requests are so many times fewer: each takes as much longer
-    key: str = ""           # a collection: made anew before each measurement
-    needs: tuple = ()       # commands beside its own without which it cannot be measured
-    fill: object = None     # count -> command lines that make `key`
-    check: object = None    # keys, count -> command line and its wanted answer; None = any but 0
+    words: tuple[str, ...] = ()  # the command line; empty: redis-benchmark's own test of this name
+    keys: tuple[str, ...] = ("one", "random")  # "random": redis-benchmark's -r changes something
+    share: int = 1               # its requests are so many times fewer: each takes as much longer
+    key: str = ""                # a collection: made anew before each measurement
+    needs: tuple[str, ...] = ()  # commands beside its own without which it cannot be measured
+    fill: Callable[[int], Iterable[Command]] | None = None  # makes `key` for so many requests
+    check: Check | None = None
 
     @property
-    def commands(self):
+    def commands(self) -> tuple[str, ...]:
         return (self.words[0] if self.words else self.name, *self.needs)
 
 
-def element(index):
+def element(index: int) -> str:
     """As redis-benchmark names them with -r."""
     return f"element:{index:012}"
 
 
-def chunks(count):
+def chunks(count: int) -> Iterable[range]:
     return (range(start, min(start + CHUNK, count)) for start in range(0, count, CHUNK))
 
 
-def fill_list(count):
+def fill_list(count: int) -> Iterable[Command]:
     return (("RPUSH", "mylist", *[VALUE] * len(part)) for part in chunks(count))
 
 
-def fill_set(count):
+def fill_set(count: int) -> Iterable[Command]:
     return (("SADD", "myset", *map(element, part)) for part in chunks(count))
 
 
-def fill_zset(count):
+def fill_zset(count: int) -> Iterable[Command]:
     return (("ZADD", "myzset", *(word for i in part for word in (str(i), element(i))))
             for part in chunks(count))
 
 
-def fill_hash(_):
+def fill_hash(_: int) -> Iterable[Command]:
     return [("HSET", "myhash", *(word for i in range(HASH_FIELDS)
                                  for word in (f"field:{i:010}", VALUE)))]
 
 
-def is_key_set(name, size):
+def is_key_set(name: str, size: int) -> Check:
     """SET and MSET: one of the keys has a value of the right size."""
-    def check(keys, _):
+    def check(keys: str, _: int) -> Question:
         return (name, "key:__rand_int__" if keys == "one" else "key:000000000007"), str(size)
     return check
 
 
-def is_counted(keys, count):
+def is_counted(keys: str, count: int) -> Question | None:
     return (("GET", "counter:__rand_int__"), str(count)) if keys == "one" else None
 
 
-def has_all(*words):
+def has_all(*words: str) -> Check:
     return lambda keys, count: (words, str(count))
 
 
-def has_some(*words):
+def has_some(*words: str) -> Check:
     """With one name for all elements there is one; with random names, more than one."""
     return lambda keys, count: (words, "1" if keys == "one" else None)
 
 
-def has(wanted, *words):
+def has(wanted: int, *words: str) -> Check:
     return lambda keys, count: (words, str(wanted))
 
 
@@ -138,34 +144,34 @@ class Layout:
     elements: int  # of each key
 
     @property
-    def total(self):
+    def total(self) -> int:
         return self.keys * self.elements
 
 
-def scrambled(index):
+def scrambled(index: int) -> str:
     """16 hex digits that look random: neighbours share nothing."""
     mixed = (index + 1) * 0x9E3779B97F4A7C15 & (1 << 64) - 1
     return f"{(mixed ^ mixed >> 29) * 0xBF58476D1CE4E5B9 & (1 << 64) - 1:016x}"
 
 
-def scattered(index):
+def scattered(index: int) -> bytes:
     """16 bytes of any value, which no encoding makes less of."""
     return hashlib.blake2b(b"%d" % index, digest_size=16).digest()
 
 
-def integer(index):
+def integer(index: int) -> str:
     return str(index * 7919 % 1_000_003)
 
 
 # What elements are: what is made of its number, and of hashes and streams the value behind it.
-CONTENTS = {
+CONTENTS: dict[str, tuple[Content, Content]] = {
     "hex": (scrambled, lambda i: VALUE),
     "ints": (integer, integer),
     "bytes": (scattered, lambda i: scattered(-i) + scattered(i + (1 << 40))),
 }
 
 # How the elements `part` (numbers, unique over all keys) get into a key.
-ADDING = {
+ADDING: dict[str, tuple[str, Callable[[int, Content, Content], Command]]] = {
     "hash": ("HSET", lambda i, element, value: (element(i), value(i))),
     "list": ("RPUSH", lambda i, element, value: (element(i),)),
     "set": ("SADD", lambda i, element, value: (element(i),)),
@@ -175,7 +181,7 @@ ADDING = {
 COUNTING = {"hash": "HLEN", "list": "LLEN", "set": "SCARD", "zset": "ZCARD", "stream": "XLEN"}
 
 
-def layouts(total):
+def layouts(total: int) -> list[Layout]:
     """`total` elements per measurement: 50 per key, and in ten keys."""
     big = min(10, max(1, total // 100))
     return [layout for kind in ADDING for content in CONTENTS
@@ -183,11 +189,11 @@ def layouts(total):
                            Layout(kind, content, "big", big, total // big))]
 
 
-def layout_key(layout, number):
+def layout_key(layout: Layout, number: int) -> str:
     return f"{layout.kind}:{number:08}"
 
 
-def fill_layout(layout):
+def fill_layout(layout: Layout) -> Iterable[Command]:
     """Keys grow in turns, as they would in use, not one after the other."""
     command, words = ADDING[layout.kind]
     element, value = CONTENTS[layout.content]
@@ -200,6 +206,6 @@ def fill_layout(layout):
                    *(word for i in part for word in words(i, element, value)))
 
 
-def warm_up():
+def warm_up() -> Iterable[Command]:
     """16 MiB that leave nothing behind: buffers have their memory before elements come."""
     return (("EXISTS", "x" * 4096) for _ in range(4096))
