@@ -372,7 +372,7 @@ class Cluster(ServerCase):
         """Cluster clients ask all nodes and add up: nothing may be missing or counted twice."""
         keys = {b"key%d" % index for index in range(2000)}
         self.client.pipeline([("SET", key, "v") for key in keys])
-        sizes, listed, scanned = [], [], []
+        sizes, listed = [], []
         for client in self.nodes():
             own = plain(client.call("KEYS", "*"))
             sizes.append(client.call("DBSIZE").value)

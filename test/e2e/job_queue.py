@@ -12,7 +12,6 @@ transaction, so a job that two workers have got counts once.
 
 import os
 import sys
-import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 

@@ -2,7 +2,6 @@
 """A start that takes a while: what clients are told meanwhile, and INFO and the log say of it."""
 
 import os
-import re
 import sys
 import unittest
 
