@@ -29,6 +29,8 @@ endfunction()
 
 tool_test(tidy debug tools/tidy)
 tool_test(tidy_finds_mistakes debug test/tools/tidy_test.py)
+tool_test(lint_finds_mistakes debug test/tools/lint_test.py)
+tool_test(format_takes_changes debug test/tools/format_test.py)
 tool_test(docs_are_fresh debug tools/docs --check --program $<TARGET_FILE:pages>)
 tool_test(docs_finds_stale_pages debug test/tools/docs_test.py $<TARGET_FILE:pages>)
 tool_test(soak debug tools/soak --build ${CMAKE_BINARY_DIR} --minutes 0 --first 100001
