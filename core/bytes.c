@@ -14,9 +14,9 @@
 
 #include "core/assert.h"
 
-#define GLOB_STARS_MAX 1000 /* Redis's depth limit: a pattern with more stars matches nothing */
-#define DOUBLE_DIGITS_MAX 16u   /* digits and sign of an integer that surely is a double */
-#define DIGITS_PER_WORD 8u  /* characters that are read at once */
+#define GLOB_STARS_MAX 1000   /* Redis's depth limit: a pattern with more stars matches nothing */
+#define DOUBLE_DIGITS_MAX 16u /* digits and sign of an integer that surely is a double */
+#define DIGITS_PER_WORD 8u    /* characters that are read at once */
 
 static unsigned char byte_fold(char byte)
 {
@@ -66,8 +66,8 @@ static bool glob_match_class(struct gf_bytes pattern, size_t *index, char byte, 
             p++;
             found = found || *p == byte; /* exact, even when case is folded */
         } else if (end - p >= 3 && p[1] == '-') {
-            int low = *(const signed char *)p;
-            int high = *(const signed char *)(p + 2);
+            signed char low = *(const signed char *)p;
+            signed char high = *(const signed char *)(p + 2);
             char first = low < high ? p[0] : p[2];
             char last = low < high ? p[2] : p[0];
             int rank = glob_rank(byte, nocase);

@@ -28,5 +28,5 @@ struct gf_sweep {
  *
  * restart    called for each receive (gf_posix_handle.reader) that has something to collect.
  */
-void gf_sweep_if_due(struct gf_sweep *sweep, struct gf_posix_driver *posix, bool idle,
+void gf_sweep_if_due(struct gf_sweep *state, struct gf_posix_driver *posix, bool idle,
                      void (*restart)(struct gf_posix_driver *posix, struct gf_op *reader));

@@ -148,8 +148,7 @@ static int64_t class_overhead(uint32_t class)
 {
     uint32_t size = class_page_size(class);
 
-    return (int64_t)(size - class_blocks(class) * class_size(class) +
-                     size / GF_PAGE_SIZE * GF_PAGE_NOTE_SIZE);
+    return size - class_blocks(class) * class_size(class) + size / GF_PAGE_SIZE * GF_PAGE_NOTE_SIZE;
 }
 
 /* The note that speaks for the page or run of a block. */

@@ -69,10 +69,10 @@ void gf_journal_progress(const struct gf_journal *journal, uint64_t *ret_read, u
 /* gf_journal_begin - the open entry of a group: the caller appends at least a byte to it, or makes
  * what he appended last smaller, before he calls anything else here. What several callers appended
  * until it is written is one entry, and is applied as one. */
-struct gf_buf *gf_journal_begin(struct gf_journal *journal, uint16_t group);
+struct gf_buf *gf_journal_begin(struct gf_journal *journal, uint16_t group_id);
 
 /* gf_journal_prefetch - somebody will soon append to the open entry of a group. */
-void gf_journal_prefetch(const struct gf_journal *journal, uint16_t group);
+void gf_journal_prefetch(const struct gf_journal *journal, uint16_t group_id);
 
 /* gf_journal_position - of everything appended until now. */
 uint64_t gf_journal_position(const struct gf_journal *journal);
@@ -86,8 +86,8 @@ void gf_journal_flush(struct gf_journal *journal);
 /* gf_journal_begin_anew - all that this group needs will be written from now on. Returns where that
  * begins, for gf_journal_release: it has been written, nothing before `mark` is needed any more.
  * gf_journal_trim - the disk gets back what no group needs. */
-uint64_t gf_journal_begin_anew(struct gf_journal *journal, uint16_t group);
-void gf_journal_release(struct gf_journal *journal, uint16_t group, uint64_t mark);
+uint64_t gf_journal_begin_anew(struct gf_journal *journal, uint16_t group_id);
+void gf_journal_release(struct gf_journal *journal, uint16_t group_id, uint64_t mark);
 void gf_journal_trim(struct gf_journal *journal);
 /* gf_journal_before - bytes of the files that go when no group needs what lies before `mark`. */
 uint64_t gf_journal_before(const struct gf_journal *journal, uint64_t mark);

@@ -144,24 +144,27 @@ static void kinds_print(uint32_t writes)
         for (uint32_t j = 0; j < quiet; j++)
             sum_ns += samples_ns[rounds[j].index];
         qsort(samples_ns, writes, sizeof(samples_ns[0]), number_compare);
+        uint64_t p50_ns = samples_ns[writes / 2];
+        uint64_t p99_ns = samples_ns[writes * 99 / 100];
+
         printf("%-24s %8.0f %8.0f %8.0f\n", kinds[i].name, (double)sum_ns / quiet / 1000,
-               (double)samples_ns[writes / 2] / 1000, (double)samples_ns[writes * 99 / 100] / 1000);
+               (double)p50_ns / 1000, (double)p99_ns / 1000);
     }
 }
 
 /* One write of each kind, in an order by chance: one may leave work to the next. */
 static bool kinds_write(struct bench *bench, uint32_t index)
 {
-    uint8_t order[GF_COUNT(kinds)];
+    uint8_t order[GF_COUNT(kinds)] = {0};
     uint8_t chances[GF_COUNT(kinds)];
     bool good = true;
 
     bench->driver->ops->random(bench->driver, chances, sizeof(chances));
-    for (uint8_t i = 0; i < GF_COUNT(kinds); i++) {
+    for (size_t i = 0; i < GF_COUNT(kinds); i++) {
         uint8_t place = chances[i] % (i + 1);
 
         order[i] = order[place];
-        order[place] = i;
+        order[place] = (uint8_t)i;
     }
     for (size_t i = 0; i < GF_COUNT(kinds); i++)
         good = kind_write(&kinds[order[i]], bench, index) && good;

@@ -115,9 +115,9 @@ bool gf_alphabet_takes(uint8_t alphabet, struct gf_bytes text)
     return alphabet == GF_ALPHABET_BYTES || (gf_alphabets_of(text) >> alphabet & 1) != 0;
 }
 
-uint8_t gf_alphabet_best(uint32_t found)
+uint8_t gf_alphabet_best(uint32_t set)
 {
-    uint32_t packed = found & ~(1u << GF_ALPHABET_BYTES);
+    uint32_t packed = set & ~(1u << GF_ALPHABET_BYTES);
 
     return packed == 0 ? GF_ALPHABET_BYTES : (uint8_t)__builtin_ctz(packed);
 }

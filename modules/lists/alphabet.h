@@ -29,7 +29,7 @@ uint32_t gf_alphabets_of(struct gf_bytes text);
 /* gf_alphabet_takes - can this one write the text? */
 bool gf_alphabet_takes(uint8_t alphabet, struct gf_bytes text);
 /* gf_alphabet_best - of a set, the one with the fewest bits. */
-uint8_t gf_alphabet_best(uint32_t alphabets);
+uint8_t gf_alphabet_best(uint32_t set);
 /* gf_alphabet_bits - 4 … 8. */
 uint32_t gf_alphabet_bits(uint8_t alphabet);
 

@@ -149,7 +149,7 @@ static inline bool gf_locks_let_tidy(const struct gf_locks *locks, uint32_t part
 
 /* gf_locks_held_since - no command that holds a key of this partition began before this time;
  * now_ms if there is none. */
-uint64_t gf_locks_held_since(const struct gf_locks *locks, uint32_t partition, uint64_t now_ms);
+uint64_t gf_locks_held_since(const struct gf_locks *locks, uint32_t partition_id, uint64_t now_ms);
 
 /* gf_locks_free_key - any request for this key may run now: the slow half of gf_locks_free. */
 bool gf_locks_free_key(const struct gf_locks *locks, uint32_t partition, uint64_t hash);

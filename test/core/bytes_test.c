@@ -436,6 +436,7 @@ Test(bytes, doubles_survive_a_round_trip)
             continue;
         struct gf_bytes view = {.data = text, .size = gf_double_format(text, value)};
         cr_assert(gf_bytes_parse_double(view, &parsed));
+        /* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison): every bit must come back */
         cr_assert(memcmp(&parsed, &value, sizeof(value)) == 0, "%a", value);
     }
 }

@@ -149,6 +149,7 @@ Test(histogram, merge_is_the_same_as_recording_in_one)
         gf_histogram_record(&both, value);
     }
     gf_histogram_merge(&histogram, &other);
+    /* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison): only counters, no padding */
     cr_expect(memcmp(&histogram, &both, sizeof(both)) == 0);
     gf_histogram_reset(&histogram);
     cr_expect(eq(u64, gf_histogram_count(&histogram), 0));

@@ -87,12 +87,14 @@ static void expect_taken(const char *name, const char *text, const char *shown)
 /* The value is refused for that reason, and the field stays as it was. */
 static void expect_refused(const char *name, struct gf_bytes text, const char *reason)
 {
-    struct settings before = settings;
+    struct settings before;
     char why[160] = "";
 
+    memcpy(&before, &settings, sizeof(before));
     cr_expect(eq(int, gf_option_parse(row_of(name), &settings, text, why, 160), GF_EINVAL), "%s %s",
               name, text.data);
     cr_expect(eq(str, why, (char *)reason));
+    /* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison): the padding was copied too */
     cr_expect(memcmp(&before, &settings, sizeof(settings)) == 0);
 }
 

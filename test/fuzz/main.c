@@ -31,6 +31,7 @@ static uint64_t random_next(uint64_t *seed)
 static void on_signal(int number)
 {
     char text[64];
+    /* NOLINTNEXTLINE(bugprone-signal-handler): glibc formats a number without locks or malloc */
     int size = snprintf(text, sizeof(text), "fuzz: failed, repeat with --seeds %llu\n",
                         (unsigned long long)round_seed);
 

@@ -19,5 +19,5 @@ struct gf_driver *sim_driver_create(struct sim_machine *machine, struct sim_task
 
 /* sim_driver_drop - its process is gone, whatever it was doing; NULL is fine. sim_driver_hang_up -
  * so are its connections: all that the machine has. */
-void sim_driver_drop(struct gf_driver *driver);
+void sim_driver_drop(struct gf_driver *base);
 void sim_driver_hang_up(struct sim_machine *machine);

@@ -49,8 +49,8 @@ static const char *const values[] = {
     "0-0",
     "9999999",
     "10000000000",
-    "an element of more than a few bytes, which some packed block "
-    "does not like so much as the others",
+    ("an element of more than a few bytes, which some packed block "
+     "does not like so much as the others"),
 };
 
 static uint64_t draw(struct exec_words *words, uint64_t below)
@@ -74,8 +74,7 @@ static void number_add(struct exec_words *words, int64_t low, int64_t high)
 {
     char text[32];
 
-    snprintf(text, sizeof(text), "%lld",
-             (long long)(low + (int64_t)draw(words, (uint64_t)(high - low + 1))));
+    snprintf(text, sizeof(text), "%lld", low + (long long)draw(words, (uint64_t)(high - low + 1)));
     word_add(words, text);
 }
 

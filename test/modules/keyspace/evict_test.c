@@ -150,7 +150,7 @@ static double model_run(double s, uint32_t (*choose)(struct model *), uint32_t a
     }
     free(zipf.sums);
     free(m);
-    return (double)hits / (accesses - accesses / 3);
+    return (double)hits / (uint32_t)(accesses - accesses / 3);
 }
 
 struct cache {
@@ -271,7 +271,7 @@ static double cache_run(enum gf_eviction_policy policy, double s, uint64_t us_pe
         gf_keyspace_check(cache.keyspaces[i]);
     cache_close(&cache);
     free(zipf.sums);
-    return (double)hits / (ACCESSES - WARM);
+    return (double)hits / (uint32_t)(ACCESSES - WARM);
 }
 
 Test(evict, lru_hits_at_least_as_often_as_redis)

@@ -392,11 +392,11 @@ Test(slice_spread, who_looks_at_names_has_his_turn_between_slices, .timeout = 60
     char from[COMMANDS][16], to[16];
 
     start(2);
-    for (uint16_t i = 0; i < COMMANDS; i++) {
+    for (unsigned i = 0; i < COMMANDS; i++) {
         node_key(&node, i % 2, i, from[i]);
         set_make(from[i]);
     }
-    for (uint16_t i = 0; i < COMMANDS; i++) {
+    for (unsigned i = 0; i < COMMANDS; i++) {
         node_key(&node, 1 - i % 2, i + 20, to);
         node_client_open(&clients[i], &node, i / 2 % 2);
         node_client_format(&clients[i], "COPY %s %s\r\n", from[i], to);
@@ -406,9 +406,9 @@ Test(slice_spread, who_looks_at_names_has_his_turn_between_slices, .timeout = 60
         node_client_send(&other, "DBSIZE\r\n");
         node_client_expect(&other, ":8\r\n");
     }
-    for (uint16_t i = 0; i < COMMANDS; i++)
+    for (unsigned i = 0; i < COMMANDS; i++)
         expect_nothing(&clients[i]);
-    for (uint16_t i = 0; i < COMMANDS; i++) {
+    for (unsigned i = 0; i < COMMANDS; i++) {
         node_client_expect(&clients[i], ":1\r\n");
         node_client_close(&clients[i]);
     }
