@@ -144,7 +144,7 @@ static int run(const struct gf_settings *settings, const char *config_path,
             gf_server_deinit(&server);
     }
     if (error == GF_OK) {
-        if (settings->durability == GF_DURABILITY_NONE)
+        if (server.settings.durability == GF_DURABILITY_NONE)
             gf_log_line(GF_LOG_NOTICE, "durability is none: no data is read from or kept on disk");
         server.config_path = config_path;
         server.executable = executable_path(executable, sizeof(executable));

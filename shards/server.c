@@ -148,7 +148,8 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
     gf_settings_copy(&server->settings, settings);
     server->cores_count = cores;
     server->make_driver = server_make_driver;
-    error = server_check(settings, driver, cores, ret_why, why_size);
+    gf_datadir_choose_durability(&server->settings, driver);
+    error = server_check(&server->settings, driver, cores, ret_why, why_size);
     if (error == GF_OK)
         error = server_open_data(server, driver, ret_why, why_size);
     if (error != GF_OK) {

@@ -10,6 +10,7 @@
 #include "core/error.h"
 #include "raft/journal.h"
 #include "shards/settings/settings.h"
+#include "core/log.h"
 
 #define VERSION 1u
 #define LOG_SIZE 100 /* of a log, and of a file in it, within the directory */
@@ -289,6 +290,21 @@ int gf_datadir_read(struct gf_driver *driver, const char *dir, struct gf_datadir
     error = datadir_parse((struct gf_bytes){.data = text, .size = size}, ret_datadir);
     gf_free(GF_MEMORY_OTHER, text);
     return error;
+}
+
+void gf_datadir_choose_durability(struct gf_settings *settings, struct gf_driver *driver)
+{
+    struct gf_datadir datadir;
+
+    if (settings->durability != GF_DURABILITY_NONE || !settings->durability_is_implied)
+        return;
+    if (gf_datadir_read(driver, settings->dir, &datadir) != GF_OK || datadir.is_standalone)
+        return;
+    settings->durability = GF_DURABILITY_ASYNC;
+    gf_log_line(GF_LOG_NOTICE,
+                "durability: async, because an earlier version stored data in %s; to keep nothing, "
+                "start with --durability none",
+                settings->dir);
 }
 
 int gf_datadir_open(const struct gf_settings *settings, uint16_t cores, struct gf_driver *driver,

@@ -52,6 +52,10 @@ struct gf_datadir {
  */
 int gf_datadir_read(struct gf_driver *driver, const char *dir, struct gf_datadir *ret_datadir);
 
+/* gf_datadir_choose_durability - earlier versions stored data in spite of `appendonly no` and
+ * `save ""`. On a directory that one of them made, an implied durability none becomes async. */
+void gf_datadir_choose_durability(struct gf_settings *settings, struct gf_driver *driver);
+
 /* gf_datadir_open - make the directory, or take what is there. Blocks: at the start only.
  *
  * cores      of this start; the data's may be others

@@ -219,6 +219,7 @@ void gf_settings_derive_durability(struct gf_settings *settings, bool saves_noth
     bool keeps_nothing = settings->appendonly == GF_APPEND_NO && saves_nothing;
 
     settings->durability = keeps_nothing ? GF_DURABILITY_NONE : GF_DURABILITY_ASYNC;
+    settings->durability_is_implied = true;
     gf_settings_take_redis_words(settings);
 }
 

@@ -6,6 +6,7 @@ import os
 import re
 import stat
 import sys
+import tarfile
 import tempfile
 import unittest
 from pathlib import Path
@@ -18,6 +19,7 @@ from support.fixture import binary, eventually, run, shell, start_server    # no
 from support.server import PATIENCE, free_port                              # noqa: E402
 
 SAMPLES = Path(__file__).resolve().parent / "data" / "conf"
+RELEASED = SAMPLES.parent / "4e293eb-log-2.tar.xz"
 DRIVERS = ("auto", "epoll")
 
 
@@ -265,6 +267,33 @@ class AtRunTime(unittest.TestCase):
                 with server.client() as client:
                     self.assertTrue(eventually(
                         lambda: seconds / 2 <= probe_in_s(client) <= seconds * 2))
+
+
+class ImpliedDurability(unittest.TestCase):
+    def setUp(self):
+        self.server = start_server("--durability", "none", cores=2)
+        self.addCleanup(self.server.stop)
+        self.config = Path(self.server.directory, "redis.conf")
+        self.config.write_text('appendonly no\nsave ""\n')
+
+    def restart(self, *options):
+        """Returns the durability, and whether there are keys."""
+        self.server.end()
+        self.server.restart("--config", self.config, *options)
+        with self.server.client() as client:
+            return setting(client, "durability"), client.call("DBSIZE").value > 0
+
+    def test_data_of_an_earlier_version_still_opens(self):
+        with tarfile.open(RELEASED) as archive:
+            archive.extractall(self.server.directory)
+        self.assertEqual(self.restart(), ("async", True))
+        self.assertEqual(self.restart("--durability", "none"), ("none", False))
+        self.assertEqual(self.restart(), ("async", True))
+        self.assertEqual(self.server.stderr().count("async, because an earlier version"), 2)
+
+    def test_a_directory_of_this_version_changes_nothing(self):
+        self.assertEqual(self.restart("--durability", "async"), ("async", False))
+        self.assertEqual(self.restart(), ("none", False))
 
 
 if __name__ == "__main__":
