@@ -1,15 +1,20 @@
 gf_library(shards
+  inbox.c
   modules.c
   server.c
   shutdown.c
+  tick.c
   worker.c
 
   commands/acl_command.c
+  commands/auth_command.c
+  commands/client_command.c
   commands/client_kill.c
   commands/client_list.c
   commands/client_pause.c
   commands/cluster_command.c
   commands/cluster_slot.c
+  commands/config_apply.c
   commands/config_command.c
   commands/connection_command.c
   commands/debug_command.c
@@ -44,6 +49,7 @@ gf_library(shards
   requests/execute.c
   requests/fanout_command.c
   requests/handover.c
+  requests/joint_parts.c
   requests/merge.c
   requests/multi.c
   requests/multi_commit.c
@@ -51,9 +57,11 @@ gf_library(shards
   requests/multi_route.c
   requests/multi_start.c
   requests/partition_task.c
+  requests/pipeline.c
   requests/plan.c
   requests/prefetch.c
   requests/readers.c
+  requests/receive.c
   requests/request.c
   requests/request_pool.c
   requests/route.c
@@ -79,6 +87,7 @@ gf_library(shards
   log/effects.c
   log/entry.c
   log/epoch.c
+  log/fanout.c
   log/joint_commit.c
   log/loading.c
   log/progress.c
@@ -87,13 +96,17 @@ gf_library(shards
   log/replay.c
 
   clients/auth.c
-  clients/client_command.c
+  clients/cluster.c
   clients/conn.c
+  clients/conn_close.c
+  clients/conn_info.c
   clients/conn_log.c
   clients/conn_send.c
+  clients/conn_timeout.c
   clients/listener.c
   clients/pause.c
   clients/ports.c
+  clients/slow_event.c
 
   memory/background.c
   memory/eviction.c
@@ -106,16 +119,14 @@ gf_library(shards
   figures/clock_watch.c
   figures/incident.c
   figures/latency.c
-  figures/slow_event.c
   figures/slowlog.c
   figures/stats.c
   figures/timing.c
 
-  map/cluster.c
   map/detached.c
   map/events.c
-  map/fanout.c
   map/key_table.c
+  map/lifecycle.c
   map/lock.c
   map/lock_check.c
   map/lock_key.c
@@ -125,9 +136,12 @@ gf_library(shards
   map/partition.c
   map/plugin.c
   map/router.c
+  map/scan_space.c
   map/slot.c
 
+  settings/notify_flags.c
   settings/output_limit.c
+  settings/secret.c
   settings/settings.c
   settings/settings_load.c
   settings/settings_text.c

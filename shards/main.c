@@ -11,7 +11,7 @@
 #include "core/driver.h"
 #include "core/log.h"
 #include "core/thread.h"
-#include "shards/build.h"
+#include "shards/figures/build.h"
 #include "shards/map/plugin.h"
 #include "shards/server.h"
 

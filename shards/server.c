@@ -12,7 +12,7 @@
 #include "core/thread.h"
 #include "shards/clients/listener.h"
 #include "shards/clients/ports.h"
-#include "shards/map/cluster.h"
+#include "shards/clients/cluster.h"
 #include "shards/memory/footprint.h"
 #include "shards/modules.h"
 #include "shards/shutdown.h"
@@ -156,7 +156,8 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
         gf_settings_deinit(&server->settings);
         return error;
     }
-    error = gf_plugin_set_create(&server->plugins, ret_why, why_size);
+    error = gf_plugin_set_create(gf_server_modules, gf_server_modules_count, &server->plugins,
+                                 ret_why, why_size);
     server->plugins_newest = server->plugins;
     if (error != GF_OK) {
         gf_settings_deinit(&server->settings);
@@ -384,15 +385,6 @@ struct gf_thread gf_server_thread(struct gf_server *server, uint16_t core)
         .context = server,
         .pin = server->settings.pin_cores,
     };
-}
-
-void gf_server_say_ready(const struct gf_server *server)
-{
-    gf_log_line(
-        GF_LOG_NOTICE, "gofish " GOFISH_VERSION " ready on port %u: %u core%s, %u partitions, %s",
-        (unsigned)server->settings.port, server->cores_count, server->cores_count == 1 ? "" : "s",
-        server->router.partitions_count, server->driver_name ? server->driver_name : "");
-    gf_daemon_serving(server->daemon);
 }
 
 /* Servers that share CPUs would all choose the first ones, and leave the others idle. */

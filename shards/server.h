@@ -112,10 +112,6 @@ void gf_server_deinit(struct gf_server *server);
  * goes through the same steps without threads. */
 struct gf_thread gf_server_thread(struct gf_server *server, uint16_t core);
 
-/* gf_server_say_ready - every core serves. Said once: where data is kept, by the last core that has
- * read its log (loading.h). */
-void gf_server_say_ready(const struct gf_server *server);
-
 /* gf_server_run - start the cores, serve until told to stop. Returns GF_OK, or why it did not start
  * (said in the log). */
 int gf_server_run(struct gf_server *server);

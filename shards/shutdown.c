@@ -15,12 +15,6 @@
 
 #define LOG_FOLLOW_MS 500 /* between two checks whether the log file was moved */
 
-void gf_shutdown_begin(struct gf_server *server)
-{
-    if (atomic_exchange(&server->stopping, 1) == 0)
-        gf_signals_raise();
-}
-
 void gf_shutdown_wait(struct gf_server *server)
 {
     int signal_number;
@@ -102,18 +96,6 @@ void gf_shutdown_poll(struct gf_worker *worker)
     if (atomic_load(&server->quiet_count) == server->cores_count &&
         gf_epochs_are_safe(worker, gf_epochs_last(worker)))
         gf_core_stop(worker->core);
-}
-
-void gf_shutdown_more(struct gf_worker *worker)
-{
-    uint32_t before;
-
-    if (GF_LIKELY(!worker->shutdown.quiet))
-        return;
-    worker->shutdown.quiet = false;
-    before = atomic_fetch_sub(&worker->server->quiet_count, 1);
-    GF_ASSERT(before > 0);
-    GF_ASSERT(before < worker->server->cores_count);
 }
 
 void gf_shutdown_now(struct gf_worker *worker)

@@ -25,15 +25,6 @@ struct gf_worker;
 
 #define GF_SHUTDOWN_GRACE_MS 2000
 
-struct gf_shutdown {
-    uint64_t since_ms; /* of the core's clock; 0 = not stopping */
-    bool quiet;        /* this core has said that it is done    */
-    bool written;      /* ... that its log is, as far as it can be */
-};
-
-/* gf_shutdown_begin - any core, or the main thread. */
-void gf_shutdown_begin(struct gf_server *server);
-
 /* gf_shutdown_wait - on the main thread: until a signal or SHUTDOWN. */
 void gf_shutdown_wait(struct gf_server *server);
 
@@ -42,9 +33,6 @@ void gf_shutdown_poll(struct gf_worker *worker);
 
 /* gf_shutdown_is_quiet - nobody is connected to this core, and nothing of its own is under way. */
 bool gf_shutdown_is_quiet(const struct gf_worker *worker);
-
-/* gf_shutdown_more - this core has something to do again. */
-void gf_shutdown_more(struct gf_worker *worker);
 
 /* gf_shutdown_now - on a core that never served, because another could not start: turns it until
  * nothing is open any more. A core that stopped in order has nothing open. */

@@ -8,16 +8,16 @@
 #include "core/assert.h"
 #include "modules/registry.h"
 #include "shards/clients/listener.h"
-#include "shards/figures/slow_event.h"
 #include "shards/memory/background.h"
-#include "shards/map/detached.h"
-#include "shards/map/fanout.h"
 #include "shards/requests/handover.h"
-#include "shards/requests/multi.h"
-#include "shards/requests/partition_task.h"
-#include "shards/requests/prefetch.h"
 #include "shards/requests/request.h"
 #include "shards/server.h"
+#include "shards/commands/config_apply.h"
+#include "shards/inbox.h"
+#include "shards/tick.h"
+#include "shards/requests/pipeline.h"
+#include "shards/requests/receive.h"
+#include "shards/requests/transaction.h"
 
 static const struct gf_request_hooks request_hooks = {
     .monitor = gf_monitor_feed,
@@ -26,150 +26,38 @@ static const struct gf_request_hooks request_hooks = {
     .broadcast = gf_tracking_broadcast,
 };
 
-/* Longer words are refused whatever proto-max-bulk-len says: what a packed value can hold. */
-#define WORD_SIZE_MAX UINT32_MAX
+/* Everything that keeps state for a connection. */
+/* clang-format off */
+static void (*const conn_leave[])(struct gf_conn *conn) = {
+    gf_waiters_leave,
+    gf_pipeline_leave,
+    gf_transaction_end,
+    gf_watch_forget,
+    gf_pubsub_leave,
+    gf_tracking_leave,
+    gf_monitor_remove,
+};
+/* clang-format on */
 
-struct gf_command_stats *gf_worker_stats_of(struct gf_worker *worker,
-                                            const struct gf_command *command)
+static const struct gf_conn_hooks conn_hooks = {
+    .received = gf_receive_done,
+    .resumed = gf_receive_resume,
+    .sent = gf_pipeline_sent,
+    .resume_exec = gf_transaction_resume,
+    .check = gf_pipeline_check,
+    .leave = conn_leave,
+    .leave_count = GF_COUNT(conn_leave),
+};
+
+static void serve_waiters(struct gf_worker *worker)
 {
-    return &worker->commands[gf_registry_row_id(worker->plugins->registry, command)];
+    gf_waiters_after(worker);
 }
 
-static void receive_one(struct gf_worker *worker, struct gf_message *message);
-
-/* What is said of requests that wait for keys, and messages that wait for anything. */
-static void receive_of_waiting(struct gf_worker *worker, struct gf_message *message, bool home)
-{
-    if (message->kind == GF_MESSAGE_WAIT && home)
-        gf_wait_step_home(worker, message);
-    else if (message->kind == GF_MESSAGE_WAIT)
-        gf_wait_step_arrive(worker, message);
-    else if (message->kind == GF_MESSAGE_REATTACH && home)
-        gf_reattach_home(worker, (struct gf_reattach *)message);
-    else if (message->kind == GF_MESSAGE_REATTACH)
-        receive_one(worker, gf_reattach_arrive(worker, (struct gf_reattach *)message));
-}
-
-static void receive_one(struct gf_worker *worker, struct gf_message *message)
-{
-    bool home = message->home == worker->core->id;
-
-    switch ((enum gf_message_kind)message->kind) {
-    case GF_MESSAGE_REQUEST:
-        if (home)
-            gf_request_home(worker, (struct gf_request *)message);
-        else
-            gf_request_arrive(worker, (struct gf_request *)message);
-        return;
-    case GF_MESSAGE_PART:
-        if (home)
-            gf_part_home(worker, (struct gf_part *)message);
-        else
-            gf_part_arrive(worker, (struct gf_part *)message);
-        return;
-    case GF_MESSAGE_FANOUT:
-        if (home)
-            gf_fanout_home((struct gf_fanout_leg *)message);
-        else
-            gf_fanout_arrive(worker, (struct gf_fanout_leg *)message);
-        return;
-    case GF_MESSAGE_HANDOVER:
-        if (home)
-            gf_handover_home(worker, (struct gf_handover *)message);
-        else
-            gf_handover_arrive(worker, (struct gf_handover *)message);
-        return;
-    case GF_MESSAGE_PRESSURE:
-        if (home)
-            gf_pressure_home(worker, (struct gf_pressure *)message);
-        else
-            gf_pressure_arrive(worker, (struct gf_pressure *)message);
-        return;
-    case GF_MESSAGE_MONITOR:
-        if (home)
-            gf_monitor_batch_home(worker, (struct gf_monitor_batch *)message);
-        else
-            gf_monitor_batch_arrive(worker, (struct gf_monitor_batch *)message);
-        return;
-    case GF_MESSAGE_PARTITION_TASK:
-        if (home)
-            gf_partition_task_home(worker, (struct gf_partition_task *)message);
-        else
-            gf_partition_task_arrive(worker, (struct gf_partition_task *)message);
-        return;
-    case GF_MESSAGE_PUBLISH:
-        if (home)
-            gf_publish_leg_home(worker, (struct gf_publish_leg *)message);
-        else
-            gf_publish_leg_arrive(worker, (struct gf_publish_leg *)message);
-        return;
-    case GF_MESSAGE_WAIT:
-    case GF_MESSAGE_DETACHED:
-    case GF_MESSAGE_REATTACH:
-        receive_of_waiting(worker, message, home);
-        return;
-    }
-    GF_ASSERT(message->kind <= GF_MESSAGE_REATTACH);
-}
-
-static void worker_receive(struct gf_core *core, struct gf_message **messages, uint32_t count)
-{
-    struct gf_worker *worker = gf_worker_of(core);
-
-    gf_timing_turn(worker);
-    gf_prefetch_requests(worker, messages, count);
-    for (uint32_t i = 0; i < count; i++)
-        receive_one(worker, messages[i]);
-    gf_timing_batch(worker);
-}
-
-/* How accesses are noted follows from the eviction policy. */
-static void worker_set_access(const struct gf_worker *worker, struct gf_keyspace_context *context)
-{
-    int policy = worker->settings.maxmemory_policy;
-
-    context->lfu = policy == GF_ALLKEYS_LFU || policy == GF_VOLATILE_LFU;
-    context->lfu_log_factor = (uint32_t)worker->settings.lfu_log_factor;
-    context->lfu_decay_min = (uint32_t)worker->settings.lfu_decay_time;
-}
-
-void gf_worker_apply_settings(struct gf_worker *worker)
-{
-    const struct gf_settings *settings = &worker->settings;
-    int64_t slow_us = settings->slowlog_log_slower_than;
-    uint64_t size_max = settings->proto_max_bulk_len;
-
-    if (size_max > WORD_SIZE_MAX)
-        size_max = WORD_SIZE_MAX;
-    worker->parser_limits = (struct gf_parser_limits)GF_PARSER_LIMITS_DEFAULT;
-    worker->parser_limits.bulk_size_max = size_max;
-    worker->limits = (struct gf_limits){
-        .bulk_size_max = size_max,
-        .hash_max_listpack_entries = settings->hash_max_listpack_entries,
-        .hash_max_listpack_value = settings->hash_max_listpack_value,
-        .list_max_listpack_size = settings->list_max_listpack_size,
-        .set_max_intset_entries = settings->set_max_intset_entries,
-        .set_max_listpack_entries = settings->set_max_listpack_entries,
-        .set_max_listpack_value = settings->set_max_listpack_value,
-        .zset_max_listpack_entries = settings->zset_max_listpack_entries,
-        .zset_max_listpack_value = settings->zset_max_listpack_value,
-        .hll_sparse_max_bytes = settings->hll_sparse_max_bytes,
-        .stream_node_max_bytes = settings->stream_node_max_bytes,
-        .stream_node_max_entries = settings->stream_node_max_entries,
-    };
-    worker->at_once = settings->command_slice_elements > 0 ? 0 : GF_SLICE_ELEMENTS;
-    worker->record.limits++; /* the logs have to say so */
-    (void)gf_output_limit_parse(settings->client_output_buffer_limit, worker->output_limits);
-    worker->attention &= ~(uint32_t)GF_ATTENTION_TIMING;
-    if (slow_us >= 0 && slow_us < 1000)
-        worker->attention |= GF_ATTENTION_TIMING;
-    for (uint32_t i = 0; i < worker->owned_count; i++)
-        worker_set_access(worker, &worker->partitions[worker->owned[i]]->context);
-    gf_listeners_apply_settings(worker);
-    gf_notify_apply(worker);
-    gf_slow_event_settings(worker);
-    gf_maxmemory_apply(worker);
-}
+static const struct gf_background_hooks background_hooks = {
+    .expired = gf_record_expired,
+    .slice_done = serve_waiters,
+};
 
 /* Where the heap looks for an object's keyspace when it moves the object. */
 static struct gf_keyspace *heap_route(void *context, struct gf_bytes key, uint32_t index)
@@ -242,7 +130,6 @@ static void worker_take_partitions(struct gf_worker *worker)
     worker->heap = gf_heap_create(server->pages);
     gf_heap_set_route(worker->heap, heap_route, worker);
     context.heap = worker->heap;
-    worker_set_access(worker, &context);
     worker->owned =
         gf_alloc(GF_MEMORY_OTHER, server->router.partitions_count * sizeof(*worker->owned));
     for (uint32_t p = 0; p < server->router.partitions_count; p++) {
@@ -265,7 +152,8 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_core_assert_here(core->id);
     *worker = (struct gf_worker){.core = core, .server = server, .plugins = server->plugins};
     core->owner = worker;
-    core->receive = worker_receive;
+    core->receive = gf_inbox_receive;
+    worker->conn_hooks = &conn_hooks;
     gf_settings_copy(&worker->settings, &server->settings);
     gf_list_init(&worker->conns);
     gf_list_init(&worker->requests_free);
@@ -293,7 +181,9 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     worker_take_partitions(worker);
     gf_waiters_init(worker);
     gf_maxmemory_init(worker);
-    worker->background = gf_background_create(worker);
+    worker->background = gf_background_create(worker, &background_hooks);
+    worker->loading.accept_clients = gf_listeners_accept;
+    gf_tick_start(worker);
     gf_worker_apply_settings(worker);
     gf_stats_init(worker);
     return GF_OK;
@@ -318,6 +208,7 @@ void gf_worker_deinit(struct gf_worker *worker)
     GF_ASSERT(gf_list_empty(&worker->conns));
     gf_incidents_stop(worker);
     gf_durable_stop(worker);
+    gf_tick_stop(worker);
     gf_background_destroy(worker->background);
     gf_monitors_deinit(worker);
     gf_tracking_deinit(worker);
@@ -341,21 +232,4 @@ void gf_worker_deinit(struct gf_worker *worker)
     gf_words_deinit(&worker->words);
     gf_settings_deinit(&worker->settings);
     worker->core = NULL; /* the rest stays: cores that still run read the shared figures */
-}
-
-void gf_worker_space_from(const struct gf_worker *worker, uint32_t partition,
-                          struct gf_partition_space *ret_space)
-{
-    uint32_t first = 0;
-    uint32_t count = 1;
-
-    *ret_space = worker->space;
-    while (first < worker->owned_count && worker->owned[first] != partition)
-        first++;
-    GF_ASSERT(first < worker->owned_count);
-    while (first + count < worker->owned_count &&
-           gf_locks_free_names(&worker->locks, worker->owned[first + count]))
-        count++;
-    ret_space->given = worker->owned + first;
-    ret_space->given_count = count;
 }

@@ -28,10 +28,13 @@
 #include "shards/log/progress.h"
 #include "shards/log/record.h"
 #include "shards/log/replay.h"
+#include "shards/map/command_run.h"
 #include "shards/map/events.h"
+#include "shards/map/lifecycle.h"
 #include "shards/map/lock.h"
 #include "shards/map/partition.h"
 #include "shards/map/plugin.h"
+#include "shards/map/scan_space.h"
 #include "shards/memory/maxmemory.h"
 #include "shards/memory/pressure.h"
 #include "shards/messages/monitor.h"
@@ -39,12 +42,12 @@
 #include "shards/messages/pubsub.h"
 #include "shards/messages/tracking.h"
 #include "shards/requests/hooks.h"
+#include "shards/requests/request.h"
 #include "shards/requests/slice.h"
 #include "shards/requests/waiters.h"
 #include "shards/requests/watch.h"
 #include "shards/settings/output_limit.h"
 #include "shards/settings/settings.h"
-#include "shards/shutdown.h"
 
 struct gf_server;
 
@@ -108,6 +111,8 @@ struct gf_worker {
     struct gf_notify notify;      /* keyspace notifications                           */
     struct gf_pubsub pubsub;      /* subscriptions, and messages for them             */
     struct gf_shutdown shutdown;
+    struct gf_timer tick;
+    const struct gf_conn_hooks *conn_hooks;
     struct gf_incident_period incidents[GF_INCIDENTS_COUNT];
     struct gf_list corked;      /* gf_conn.cork_link: wait for answers of other cores */
     struct gf_timer cork_timer; /* ... until then                                   */
@@ -140,39 +145,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
 /* gf_worker_deinit - on the core, after its last turn. */
 void gf_worker_deinit(struct gf_worker *worker);
 
-/* gf_worker_stats_of - this core's figures of a command row. */
-struct gf_command_stats *gf_worker_stats_of(struct gf_worker *worker,
-                                            const struct gf_command *command);
-
-/* gf_worker_apply_settings - derive what the hot path reads after `settings` changed. */
-void gf_worker_apply_settings(struct gf_worker *worker);
-
-/* gf_worker_space_from - what a command with a cursor may walk: this core's partitions from
- * `partition` on, up to the first behind it that is locked or that others wait for. */
-void gf_worker_space_from(const struct gf_worker *worker, uint32_t partition,
-                          struct gf_partition_space *ret_space);
-
-/* gf_worker_has_room - a GROWS command with `size` bytes of words may run; evicts a little when it
- * may not yet. */
-bool gf_worker_has_room(struct gf_worker *worker, size_t size);
-/* gf_worker_has_room_to_queue - the same for words that are kept for EXEC and cannot be evicted. */
-bool gf_worker_has_room_to_queue(struct gf_worker *worker, size_t size);
-
 static inline struct gf_worker *gf_worker_of(struct gf_core *core)
 {
     return core->owner;
-}
-
-/* gf_worker_count_conns - one more (1) or one less (-1). */
-static inline void gf_worker_count_conns(struct gf_worker *worker, int by)
-{
-    uint32_t count = atomic_load_explicit(&worker->conns_count, memory_order_relaxed);
-
-    atomic_store_explicit(&worker->conns_count, count + (uint32_t)by, memory_order_relaxed);
-}
-
-/* gf_worker_seed - the next exec seed of this core. */
-static inline uint64_t gf_worker_seed(struct gf_worker *worker)
-{
-    return gf_random_next(&worker->seed);
 }

@@ -34,13 +34,17 @@
 #include "protocol/parser.h"
 #include "protocol/reply.h"
 #include "shards/log/durable.h"
-#include "shards/requests/request.h"
+#include "shards/map/attention.h"
+#include "shards/clients/conn_hooks.h"
 
+struct gf_multi;
+struct gf_request;
 struct gf_timer;
 struct gf_transaction;
 struct gf_redirect_target;
 struct gf_subscriber;
 struct gf_tracking;
+struct gf_waiter;
 struct gf_worker;
 
 #define GF_CONN_AHEAD 16             /* requests parsed ahead of the one that runs */
@@ -54,23 +58,6 @@ enum gf_conn_state {
     GF_CONN_DRAINING, /* no more requests; closes when `out` is sent */
     GF_CONN_CLOSING,  /* the driver's close is in flight */
     GF_CONN_CLOSED,   /* the handle is gone; waits for requests on other cores */
-};
-
-/* Why the fast path must look closer. Bits of gf_conn.attention and gf_worker.attention. */
-enum gf_attention {
-    GF_ATTENTION_AUTH = 1u << 0,       /* conn: not authenticated yet                     */
-    GF_ATTENTION_REPLY = 1u << 1,      /* conn: CLIENT REPLY OFF or SKIP                  */
-    GF_ATTENTION_MONITOR = 1u << 2,    /* worker: somebody monitors                       */
-    GF_ATTENTION_PAUSE = 1u << 3,      /* worker: CLIENT PAUSE is on                      */
-    GF_ATTENTION_TIMING = 1u << 4,     /* worker: every command is timed on its own       */
-    GF_ATTENTION_MEMORY = 1u << 5,     /* worker: far over maxmemory: writes wait         */
-    GF_ATTENTION_MONITORING = 1u << 6, /* conn: it is a monitor                           */
-    GF_ATTENTION_NO_TOUCH = 1u << 7,   /* conn: CLIENT NO-TOUCH                           */
-    GF_ATTENTION_MULTI = 1u << 8,      /* conn: between MULTI and EXEC                    */
-    GF_ATTENTION_SUBSCRIBED = 1u << 9, /* conn: subscribed to something                   */
-    GF_ATTENTION_TRACKING = 1u << 10,  /* conn: caches what it reads                      */
-    GF_ATTENTION_LOADING = 1u << 11,   /* worker: a core may still read its log           */
-    GF_ATTENTION_DISK = 1u << 12,      /* worker: the disk is full, or far behind          */
 };
 
 enum gf_reply_mode { GF_REPLY_ON, GF_REPLY_OFF, GF_REPLY_SKIP, GF_REPLY_SKIP_NEXT };
@@ -199,10 +186,6 @@ static inline bool gf_conn_sees_one_core(const struct gf_conn *conn)
     return conn->session.on_core_port;
 }
 
-/* gf_conn_complete - a request of this connection is done: its answer and those behind it that
- * waited for it move to `out`. */
-void gf_conn_complete(struct gf_conn *conn, struct gf_request *request);
-
 /* gf_conn_set_resp - 2 or 3, from now on. */
 void gf_conn_set_resp(struct gf_conn *conn, uint8_t resp);
 
@@ -224,9 +207,8 @@ void gf_conn_forget(struct gf_conn *conn);
 /* gf_conn_limit_output - close it if more output waits than it may have. Returns whether it did. */
 bool gf_conn_limit_output(struct gf_conn *conn);
 
-/* gf_conn_stalled - no progress for so long: of the request it has begun to send, or of the answers
- * that it should take before it is closed. Called now and then: it remembers what it saw. */
-bool gf_conn_stalled(struct gf_conn *conn, uint64_t timeout_ns);
+/* gf_conns_tick - checks a bounded number of this core's connections for timeouts. */
+void gf_conns_tick(struct gf_worker *worker);
 
 /* gf_conn_uncork - its answers wait for no others any more. */
 void gf_conn_uncork(struct gf_conn *conn);
@@ -234,7 +216,12 @@ void gf_conn_uncork(struct gf_conn *conn);
 /* Continuations of conn_send.c. */
 void gf_conn_uncork_fired(struct gf_timer *timer);
 void gf_conn_flush_done(struct gf_op *op, int result);
-void gf_conn_send_done(struct gf_op *op, int result);
+
+/* gf_conn_send_done - a send has completed. Returns whether it is open and has no output left. */
+bool gf_conn_send_done(struct gf_conn *conn, int result);
+
+/* gf_conn_start_receiving - reads the socket again after receiving was stopped. */
+void gf_conn_start_receiving(struct gf_conn *conn);
 
 /* gf_conn_output_size - bytes of answers not yet taken by the kernel. */
 size_t gf_conn_output_size(const struct gf_conn *conn);

@@ -18,7 +18,6 @@
 #include "core/core.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
-#include "shards/requests/handover.h"
 #include "shards/worker.h"
 
 #define CORK_NS 200000      /* some ten trips to another core and back */
@@ -142,17 +141,16 @@ void gf_conn_flush_done(struct gf_op *op, int result)
     gf_conn_close_if_drained(conn);
 }
 
-void gf_conn_send_done(struct gf_op *op, int result)
+bool gf_conn_send_done(struct gf_conn *conn, int result)
 {
-    struct gf_send_op *send = gf_container(op, struct gf_send_op, op);
-    struct gf_conn *conn = gf_container(send, struct gf_conn, send);
+    const struct gf_send_op *send = &conn->send;
 
     GF_ASSERT(conn->sending);
     conn->sending = false;
     if (result <= 0 || conn->state == GF_CONN_CLOSING) {
         gf_chain_clear(&conn->leaving);
         gf_conn_close(conn, false);
-        return;
+        return false;
     }
     /* Not `result`: it is an int, and several big answers can be more. */
     conn->session.bytes_out += send->sent;
@@ -166,7 +164,8 @@ void gf_conn_send_done(struct gf_op *op, int result)
     else if (conn->state == GF_CONN_DRAINING)
         gf_conn_close_if_drained(conn);
     else
-        gf_handover_consider(conn);
+        return true;
+    return false;
 }
 
 void gf_conn_flush_later(struct gf_conn *conn)
@@ -175,20 +174,4 @@ void gf_conn_flush_later(struct gf_conn *conn)
         return;
     if (!gf_op_is_deferred(&conn->flush))
         gf_core_defer(conn->worker->core, GF_PHASE_SEND, &conn->flush);
-}
-
-bool gf_conn_stalled(struct gf_conn *conn, uint64_t timeout_ns)
-{
-    uint64_t now_ns = conn->worker->core->now_ns;
-
-    if (conn->state == GF_CONN_DRAINING) {
-        size_t size = gf_conn_output_size(conn);
-
-        if (size != conn->draining_size)
-            conn->in_since_ns = now_ns;
-        conn->draining_size = size;
-    } else if (conn->held || conn->in.size == 0) {
-        return false;
-    }
-    return now_ns - conn->in_since_ns > timeout_ns;
 }

@@ -2,7 +2,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
-#include "shards/clients/client_command.h"
+#include "shards/commands/client_command.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
 #include "shards/requests/fanout_command.h"

@@ -11,7 +11,7 @@
 #include "core/buf.h"
 #include "core/core.h"
 #include "modules/registry.h"
-#include "shards/clients/client_command.h"
+#include "shards/commands/client_command.h"
 #include "shards/clients/conn.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"

@@ -8,7 +8,7 @@
 #include "core/buf.h"
 #include "modules/command/command.h"
 #include "shards/clients/conn.h"
-#include "shards/map/cluster.h"
+#include "shards/clients/cluster.h"
 #include "shards/map/slot.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"

@@ -8,7 +8,7 @@
  * A new port or bind can fail, so the home core opens the sockets of all cores before anything
  * changes. Only one such change runs at a time. It is answered when the old sockets are closed.
  */
-#include "shards/settings/config.h"
+#include "shards/settings/secret.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -25,11 +25,7 @@
 #include "shards/requests/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
-
-/* What others must not see, whether it can be set here or not. */
-static const char *const secrets[] = {
-    "requirepass", "masterauth", "masteruser", "tls-key-file-pass", "tls-client-key-file-pass",
-};
+#include "shards/commands/config_apply.h"
 
 /* By the name that clients use: '_' is for the command line and for variables. */
 static const struct gf_option *option_of(struct gf_bytes name)
@@ -37,23 +33,6 @@ static const struct gf_option *option_of(struct gf_bytes name)
     if (name.size > 0 && memchr(name.data, '_', name.size))
         return NULL;
     return gf_settings_find(name);
-}
-
-static bool option_is_secret(const struct gf_option *row)
-{
-    for (size_t i = 0; i < GF_COUNT(secrets); i++) {
-        if (row == gf_settings_find(gf_bytes_of(secrets[i])))
-            return true;
-    }
-    return false;
-}
-
-bool gf_config_is_secret(const struct gf_command *command, const struct gf_bytes *words,
-                         uint32_t index)
-{
-    if (index < 3 || strcmp(command->name, "SET") != 0 || !gf_bytes_is(words[0], "CONFIG"))
-        return false;
-    return option_is_secret(gf_settings_find(words[index - 1]));
 }
 
 /* ---- CONFIG GET ---------------------------------------------------------------------------- */
@@ -351,7 +330,7 @@ static struct gf_bytes bytes_copy(struct gf_bytes bytes)
 
 static void log_pair(struct gf_conn *conn, const struct config_pair *pair)
 {
-    struct gf_bytes value = option_is_secret(pair->row) ? GF_BYTES("(redacted)") : pair->value;
+    struct gf_bytes value = gf_settings_is_secret(pair->row) ? GF_BYTES("(redacted)") : pair->value;
     int size = value.size < GF_LOG_LINE_MAX ? (int)value.size : GF_LOG_LINE_MAX;
     char name[64];
 

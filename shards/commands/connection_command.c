@@ -1,7 +1,7 @@
 /* The basic commands of a connection: PING, ECHO, SELECT, RESET, QUIT. */
 #include "core/assert.h"
 #include "shards/clients/auth.h"
-#include "shards/clients/client_command.h"
+#include "shards/commands/client_command.h"
 #include "shards/clients/conn.h"
 #include "shards/messages/monitor.h"
 #include "shards/messages/pubsub.h"

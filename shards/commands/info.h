@@ -5,7 +5,7 @@
  *   info_memory.c    memory
  *   info_stats.c     stats, commandstats, errorstats, latencystats, keyspace, cores
  *
- * Figures that are simply added up over the cores are rows of metrics.def and need no code here.
+ * Figures that are simply added up over the cores are rows of gauges.def and need no code here.
  * Every field of Redis 7.2 is there; docs/info.md says where the meaning differs.
  */
 #pragma once
@@ -35,7 +35,7 @@ void gf_info_size(struct gf_buf *text, const char *name, uint64_t size);
 void gf_info_option(const struct gf_report *report, const char *label, const char *name,
                     struct gf_buf *text);
 
-/* gf_info_gauges - a line for each row of metrics.def that names this section. */
+/* gf_info_gauges - a line for each row of gauges.def that names this section. */
 void gf_info_gauges(const struct gf_report *report, const char *section, struct gf_buf *text);
 
 /*          section        title            shown by */

@@ -4,7 +4,7 @@
 
 #include "core/core.h"
 #include "core/daemon.h"
-#include "shards/build.h"
+#include "shards/figures/build.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/listener.h"
 #include "shards/commands/info.h"

@@ -11,6 +11,8 @@
  *
  * Only one LOAD or UNLOAD runs at a time. A second one is refused.
  */
+#include "shards/commands/module_command.h"
+
 #include <stdio.h>
 
 #include "core/alloc.h"
@@ -27,7 +29,6 @@
 #include "shards/requests/fanout_command.h"
 #include "shards/map/partition.h"
 #include "shards/map/plugin.h"
-#include "shards/modules.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"

@@ -5,6 +5,7 @@
 
 #include "core/alloc.h"
 #include "protocol/messages.h"
+#include "shards/commands/gauges.def"
 #include "shards/figures/stats.h"
 #include "shards/messages/pubsub.h"
 

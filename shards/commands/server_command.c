@@ -9,8 +9,8 @@
 #include "shards/clients/conn.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"
-#include "shards/shutdown.h"
 #include "shards/worker.h"
+#include "shards/map/lifecycle.h"
 
 #define US_PER_S 1000000u
 

@@ -4,7 +4,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
-#include "shards/clients/client_command.h"
+#include "shards/commands/client_command.h"
 #include "shards/clients/conn.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/messages/tracking.h"

@@ -156,3 +156,9 @@ void gf_stats_reset(struct gf_worker *worker)
         worker->commands[row] = (struct gf_command_stats){.histogram = histogram};
     }
 }
+
+struct gf_command_stats *gf_worker_stats_of(struct gf_worker *worker,
+                                            const struct gf_command *command)
+{
+    return &worker->commands[gf_registry_row_id(worker->plugins->registry, command)];
+}

@@ -7,6 +7,7 @@
 #include "shards/figures/metrics.def"
 #include "shards/map/events.h"
 
+struct gf_command;
 struct gf_histogram;
 struct gf_worker;
 
@@ -42,7 +43,7 @@ struct gf_stopwatch {
     uint64_t total_ns;
 };
 
-/* The state behind those gauges of metrics.def that nothing but INFO needs. */
+/* The state behind those gauges of gauges.def that nothing but INFO needs. */
 struct gf_stats {
     struct gf_event_sink sink;      /* counts the changes of FLUSHDB, FLUSHALL and SWAPDB */
     struct gf_stopwatch over_limit; /* memory is above maxmemory */
@@ -69,6 +70,10 @@ struct gf_command_stats {
 
 /* gf_stats_init - as the last step of making a worker. */
 void gf_stats_init(struct gf_worker *worker);
+
+/* gf_worker_stats_of - this core's figures of a command row. */
+struct gf_command_stats *gf_worker_stats_of(struct gf_worker *worker,
+                                            const struct gf_command *command);
 
 /* gf_stats_count_error - a client was answered this error; GF_MSG_NONE: it is not known which. */
 void gf_stats_count_error(struct gf_worker *worker, enum gf_message_id failure);

@@ -31,7 +31,7 @@
 #include <stdint.h>
 
 #include "core/list.h"
-#include "shards/map/fanout.h"
+#include "shards/log/fanout.h"
 
 struct gf_server;
 struct gf_worker;

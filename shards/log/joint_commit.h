@@ -25,9 +25,7 @@
 
 #include "core/buf.h"
 
-struct gf_part;
 struct gf_staged_entry;
-struct gf_worker;
 
 /* What is to be kept of one command; of its home core. */
 struct gf_joint {
@@ -39,9 +37,6 @@ struct gf_joint {
     uint32_t partitions_count;
 };
 
-/* gf_joint_deal - everything has run: give each part the staged entries of its core. */
-void gf_joint_deal(struct gf_worker *worker, struct gf_joint *joint, struct gf_part *parts,
-                   uint32_t parts_count);
 void gf_joint_deinit(struct gf_joint *joint);
 
 /* Joints that are known to count, the latest ones: numbers, one by one. */
@@ -49,9 +44,3 @@ void gf_joint_deinit(struct gf_joint *joint);
 
 /* gf_joints_add - one more; a very old one may be forgotten for it. */
 void gf_joints_add(struct gf_buf *joints, uint64_t number);
-
-/* gf_joint_keep - on the part's core: write its staged entries. Returns the position to wait
- * for. */
-uint64_t gf_joint_keep(struct gf_worker *worker, struct gf_part *part);
-/* gf_joint_done - on the part's core: it counts. */
-void gf_joint_done(struct gf_worker *worker, struct gf_part *part);

@@ -9,7 +9,6 @@
 #include "core/error.h"
 #include "core/log.h"
 #include "raft/journal.h"
-#include "shards/clients/listener.h"
 #include "shards/log/compact.h"
 #include "shards/log/datadir.h"
 #include "shards/log/progress.h"
@@ -235,7 +234,7 @@ static void loading_meet(struct gf_timer *timer)
     if (worker->durable.open && !gf_loading_is_on(worker)) {
         gf_replay_deinit(&worker->replay);
         gf_progress_stop(worker);
-        gf_listeners_accept(worker);
+        loading->accept_clients(worker);
     } else {
         gf_timer_start(worker->core, timer, MEET_NS);
     }
@@ -277,11 +276,6 @@ static void loading_opened(struct gf_journal_owner *owner, int error, const char
 
 /* ---- start and end ------------------------------------------------------------------------- */
 
-bool gf_loading_is_on(const struct gf_worker *worker)
-{
-    return atomic_load_explicit(&worker->server->loading, memory_order_acquire) > 0;
-}
-
 bool gf_loading_admits(const struct gf_worker *worker, const struct gf_command *command,
                        const struct gf_bytes *words)
 {
@@ -305,7 +299,7 @@ void gf_loading_start(struct gf_worker *worker)
     loading->next.done = loading_next;
     loading->meet.fired = loading_meet;
     if (!worker->server->datadir.is_new)
-        gf_listeners_accept(worker);
+        loading->accept_clients(worker);
     gf_replay_init(&worker->replay, worker);
     log_open(worker);
     gf_progress_start(worker);

@@ -38,6 +38,8 @@ struct gf_worker;
 
 /* Of one core. */
 struct gf_loading {
+    /* Lets clients in; may be called twice. Set when the worker is made. */
+    void (*accept_clients)(struct gf_worker *worker);
     uint16_t former;      /* the former core whose log is read; all of them: the own one */
     bool told;            /* the journal has said that it was opened, or could not be    */
     bool left;            /* the server stops: it will not be open any more              */
@@ -56,9 +58,6 @@ void gf_loading_stop(struct gf_worker *worker);
  * gf_loading_has_left - nor is it being read any more. */
 void gf_loading_leave(struct gf_worker *worker);
 bool gf_loading_has_left(const struct gf_worker *worker);
-
-/* gf_loading_is_on - some core does not serve yet. */
-bool gf_loading_is_on(const struct gf_worker *worker);
 
 /* gf_loading_admits - meanwhile: this command, whose words are as many as it wants, has one key,
  * and the core that owns it serves. */

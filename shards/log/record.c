@@ -12,10 +12,9 @@
 #include "shards/log/compact.h"
 #include "shards/log/epoch.h"
 #include "shards/log/joint_commit.h"
-#include "shards/requests/execute.h"
-#include "shards/requests/plan.h"
 #include "shards/server.h"
 #include "shards/worker.h"
+#include "shards/map/command_run.h"
 
 #define KEYS_INSIDE 64
 #define VALUE_INSIDE 1024               /* bytes */

@@ -4,8 +4,8 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
-#include "shards/requests/request.h"
 #include "shards/worker.h"
+#include "shards/map/message.h"
 
 void gf_detached_begin(struct gf_worker *worker, struct gf_message *message)
 {

@@ -9,7 +9,6 @@
 #include "core/assert.h"
 #include "core/error.h"
 #include "modules/builtin/builtin.h"
-#include "shards/modules.h"
 
 int gf_plugin_open(const char *path, const struct gf_module **ret_module, char *ret_why,
                    size_t why_size)
@@ -43,11 +42,11 @@ int gf_plugin_open(const char *path, const struct gf_module **ret_module, char *
     return GF_OK;
 }
 
-int gf_plugin_set_create(struct gf_plugin_set **ret_set, char *ret_why, size_t why_size)
+int gf_plugin_set_create(const struct gf_module *const *modules, uint32_t modules_count,
+                         struct gf_plugin_set **ret_set, char *ret_why, size_t why_size)
 {
     struct gf_registry *registry;
-    int error = gf_registry_create(gf_server_modules, gf_server_modules_count, &registry, ret_why,
-                                   why_size);
+    int error = gf_registry_create(modules, modules_count, &registry, ret_why, why_size);
 
     if (error != GF_OK)
         return error;

@@ -40,7 +40,8 @@ int gf_plugin_open(const char *path, const struct gf_module **ret_module, char *
                    size_t why_size);
 
 /* gf_plugin_set_create - the server's own modules. The arguments as of gf_registry_create. */
-int gf_plugin_set_create(struct gf_plugin_set **ret_set, char *ret_why, size_t why_size);
+int gf_plugin_set_create(const struct gf_module *const *modules, uint32_t modules_count,
+                         struct gf_plugin_set **ret_set, char *ret_why, size_t why_size);
 void gf_plugin_set_destroy(struct gf_plugin_set *set);
 
 /* gf_plugin_set_add - a set with one more, on top of `*set`, which it replaces; GF_OK or GF_EINVAL,

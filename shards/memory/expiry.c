@@ -5,8 +5,8 @@
 #include "modules/keyspace/cursor.h"
 #include "modules/keyspace/heap.h"
 #include "modules/keyspace/keyspace.h"
-#include "shards/log/record.h"
 #include "shards/worker.h"
+#include "shards/memory/background.h"
 
 #define SLICE_BUCKETS 256u /* looked at in one database and slice */
 #define BUCKETS_PER_KEY 4u /* a search goes on while it finds a key in so many */
@@ -56,7 +56,7 @@ static bool partition_search(struct gf_worker *worker, struct gf_partition *part
     worker->counters.keys_expired += removed;
     worker->stats.expiry_removed += removed;
     if (worker->record.on && (removed > 0 || worker->counters.fields_expired != fields_before))
-        gf_record_expired(worker, partition->id, until_ms);
+        worker->background->hooks->expired(worker, partition->id, until_ms);
     return more || removed > SLICE_BUCKETS / BUCKETS_PER_KEY;
 }
 

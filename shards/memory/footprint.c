@@ -7,7 +7,6 @@
 
 #include "core/core.h"
 #include "raft/journal.h"
-#include "shards/requests/request.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -123,6 +122,10 @@ void gf_footprint_apply(struct gf_worker *worker)
         driver->ops->recv_limit(driver, turn_share_of(worker, RECEIVE_PART));
     if (worker->durable.open)
         gf_journal_limit_memory(worker->durable.journal, share_of(worker, LOG_PART));
-    gf_requests_trim(worker, share_of(worker, REQUESTS_PART));
     gf_footprint_limit_allocator(worker);
+}
+
+size_t gf_footprint_requests_size(const struct gf_worker *worker)
+{
+    return share_of(worker, REQUESTS_PART);
 }

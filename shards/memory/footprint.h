@@ -26,3 +26,6 @@ void gf_footprint_apply(struct gf_worker *worker);
 
 /* gf_footprint_limit_allocator - the part of that which depends on gf_maxmemory.outside. */
 void gf_footprint_limit_allocator(struct gf_worker *worker);
+
+/* gf_footprint_requests_size - bytes that this core's pool of free requests may keep. */
+size_t gf_footprint_requests_size(const struct gf_worker *worker);

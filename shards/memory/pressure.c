@@ -4,9 +4,9 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/memory/maxmemory.h"
-#include "shards/requests/request.h"
 #include "shards/server.h"
 #include "shards/worker.h"
+#include "shards/map/message.h"
 
 /* A core within this part of the mean evicts, too: even cores work side by side, not in turns. */
 #define EVEN_PART 64

@@ -15,12 +15,9 @@
 
 #include "core/buf.h"
 #include "shards/map/events.h"
+#include "shards/settings/notify_flags.h"
 
 struct gf_worker;
-
-#define GF_NOTIFY_KEYSPACE (1u << 30) /* K; the other bits are enum gf_event_class */
-#define GF_NOTIFY_KEYEVENT (1u << 31) /* E */
-#define GF_NOTIFY_TEXT_MAX 32
 
 struct gf_notify {
     struct gf_event_sink sink;
@@ -28,11 +25,6 @@ struct gf_notify {
     uint32_t flags;
     struct gf_buf channel; /* scratch: a channel's name */
 };
-
-/* gf_notify_parse - Redis's letters; false when one is none of them.
- * gf_notify_format - in Redis's order; at most GF_NOTIFY_TEXT_MAX bytes, terminated. */
-bool gf_notify_parse(const char *text, uint32_t *ret_flags);
-void gf_notify_format(uint32_t flags, char *text);
 
 void gf_notify_init(struct gf_worker *worker);
 void gf_notify_deinit(struct gf_worker *worker);

@@ -11,6 +11,7 @@
 #include "shards/requests/subscriber_mode.h"
 #include "shards/requests/transaction.h"
 #include "shards/worker.h"
+#include "shards/requests/execute.h"
 
 static enum gf_admission_verdict check_known(struct gf_admission *a)
 {

@@ -12,7 +12,7 @@
 #include "modules/registry.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
-#include "shards/figures/slow_event.h"
+#include "shards/clients/slow_event.h"
 #include "shards/figures/stats.h"
 #include "shards/figures/timing.h"
 #include "shards/requests/answer.h"

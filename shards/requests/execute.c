@@ -11,7 +11,7 @@
 #include "core/core.h"
 #include "modules/registry.h"
 #include "shards/clients/conn.h"
-#include "shards/figures/slow_event.h"
+#include "shards/clients/slow_event.h"
 #include "shards/figures/stats.h"
 #include "shards/figures/timing.h"
 #include "shards/memory/background.h"

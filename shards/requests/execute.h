@@ -6,44 +6,11 @@
 #include <stdint.h>
 
 #include "modules/module.h"
+#include "shards/map/command_run.h"
 
 struct gf_ahead;
 struct gf_conn;
-struct gf_slice;
-struct gf_staged_entry;
 struct gf_worker;
-
-#define GF_NO_PARTITION UINT32_MAX
-
-/* What one run of a command needs, wherever it runs. */
-struct gf_run {
-    const struct gf_command *command;
-    const struct gf_bytes *words;
-    uint32_t words_count;
-    uint32_t db;
-    uint32_t partition;     /* of the first key; GF_NO_PARTITION without */
-    uint64_t key_hash;      /* of the first key; ignored without keys   */
-    struct gf_space *space; /* where it finds its keys                  */
-    struct gf_reply *reply;
-    uint64_t client;           /* CLIENT ID of who asked for it            */
-    bool no_touch;             /* CLIENT NO-TOUCH: keys' access times and counts stay */
-    uint32_t tracker;          /* 1 + core of a client that caches what it reads; 0 = not     */
-    bool one_core;             /* a walk over all keys goes through this core's only          */
-    bool admitted;             /* of a transaction: memory was checked for               */
-    bool part;                 /* of a split command: its coordinator checked memory and counts */
-    struct gf_wait *wait;      /* a blocking command may wait; NULL: it may not                 */
-    struct gf_scan_trip *trip; /* of SCAN over several cores; NULL otherwise               */
-    struct gf_staged_entry *
-        *staged;                /* what it changes is written there, not to the logs; or NULL  */
-    bool own_log;               /* ... all that is there goes to this core's log in the end   */
-    uint64_t position;          /* set: of the log, that its answer waits for; 0 = it waits not */
-    struct gf_slice *slice;     /* it runs on a fiber and may pause; or NULL                  */
-    bool may_postpone;          /* it can be run again, in slices                             */
-    bool postponed;             /* in: it has been run, and has asked for slices; set: it asks for
-                              * slices, and has neither answered nor changed anything      */
-    uint64_t duration_ns;       /* set when it was timed on its own; 0 otherwise                 */
-    enum gf_message_id failure; /* set: the error it answered, or GF_MSG_NONE                */
-};
 
 /* gf_run_command - run the command now. Its partitions are free and belong to this core, or are
  * lent to it. The command is refused if memory or disk has no room for it. */
@@ -57,3 +24,10 @@ void gf_run_set_untouched(struct gf_worker *worker, const struct gf_run *run, bo
  * partitions are on this core and free. Without `ahead->located`, gf_exec.keyspace is NULL. */
 void gf_execute_here(struct gf_conn *conn, const struct gf_ahead *ahead,
                      const struct gf_bytes *words);
+
+/* gf_worker_has_room - a GROWS command with `size` bytes of words may run; evicts a little when it
+ * may not yet. */
+bool gf_worker_has_room(struct gf_worker *worker, size_t size);
+
+/* gf_worker_has_room_to_queue - the same for words that are kept for EXEC and cannot be evicted. */
+bool gf_worker_has_room_to_queue(struct gf_worker *worker, size_t size);

@@ -5,7 +5,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/clients/conn.h"
-#include "shards/figures/slow_event.h"
+#include "shards/clients/slow_event.h"
 #include "shards/requests/session.h"
 #include "shards/worker.h"
 

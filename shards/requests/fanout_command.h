@@ -28,7 +28,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "shards/map/fanout.h"
+#include "shards/log/fanout.h"
 
 struct gf_fanout_command;
 struct gf_command;

@@ -10,6 +10,7 @@
 #include "shards/requests/multi_state.h"
 #include "shards/requests/request.h"
 #include "shards/worker.h"
+#include "shards/requests/joint_parts.h"
 
 #define NO_STEP (-1)
 

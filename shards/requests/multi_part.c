@@ -10,6 +10,7 @@
 #include "shards/requests/request.h"
 #include "shards/server.h"
 #include "shards/worker.h"
+#include "shards/requests/joint_parts.h"
 
 static void part_set_owner(struct gf_worker *worker, const struct gf_part *part, uint16_t owner)
 {

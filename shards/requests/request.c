@@ -5,7 +5,7 @@
 #include "core/core.h"
 #include "modules/registry.h"
 #include "shards/clients/conn.h"
-#include "shards/figures/slow_event.h"
+#include "shards/clients/slow_event.h"
 #include "shards/map/detached.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/multi.h"
@@ -13,6 +13,7 @@
 #include "shards/requests/slice.h"
 #include "shards/requests/waiter.h"
 #include "shards/worker.h"
+#include "shards/requests/pipeline.h"
 
 static uint16_t client_core(const struct gf_request *request)
 {

@@ -31,6 +31,7 @@
 #include "modules/module.h"
 #include "shards/log/durable.h"
 #include "shards/map/lock.h"
+#include "shards/map/message.h"
 
 struct gf_caller;
 struct gf_conn;
@@ -45,20 +46,6 @@ struct gf_worker;
 #define GF_REQUEST_INSIDE 304  /* words and their bytes, kept inside: all of most commands */
 #define GF_REQUEST_LARGE 16384 /* bytes of words that memory is made for before they are copied */
 #define GF_REQUEST_REPLY 168   /* bytes of reply kept inside */
-
-enum gf_message_kind {
-    GF_MESSAGE_REQUEST,        /* struct gf_request           */
-    GF_MESSAGE_PART,           /* struct gf_part (multi.h)    */
-    GF_MESSAGE_FANOUT,         /* struct gf_fanout_leg (fanout.h) */
-    GF_MESSAGE_HANDOVER,       /* struct gf_handover          */
-    GF_MESSAGE_PRESSURE,       /* struct gf_pressure          */
-    GF_MESSAGE_MONITOR,        /* struct gf_monitor_batch     */
-    GF_MESSAGE_PARTITION_TASK, /* struct gf_partition_task             */
-    GF_MESSAGE_PUBLISH,        /* struct gf_publish_leg       */
-    GF_MESSAGE_WAIT,           /* a step of a waiter          */
-    GF_MESSAGE_DETACHED,       /* any: it waits over there (detached.h) */
-    GF_MESSAGE_REATTACH,       /* struct gf_reattach              */
-};
 
 enum gf_request_state {
     GF_REQUEST_IDLE,

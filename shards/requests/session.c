@@ -8,7 +8,7 @@
 #include "core/core.h"
 #include "modules/registry.h"
 #include "shards/clients/conn.h"
-#include "shards/figures/slow_event.h"
+#include "shards/clients/slow_event.h"
 #include "shards/figures/stats.h"
 #include "shards/figures/timing.h"
 #include "shards/requests/admission.h"

@@ -6,7 +6,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/clients/conn.h"
-#include "shards/figures/slow_event.h"
+#include "shards/clients/slow_event.h"
 #include "shards/figures/timing.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/multi.h"

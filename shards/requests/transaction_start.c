@@ -15,6 +15,7 @@
 #include "shards/requests/words.h"
 #include "shards/server.h"
 #include "shards/worker.h"
+#include "shards/requests/execute.h"
 
 /* Adds what one command needs to the union: partitions of `plan`, each once. */
 static void union_add(struct gf_plan *all, const struct gf_plan *plan, uint8_t *seen)

@@ -33,9 +33,9 @@ static void set_value(struct node_client *client)
 /* What every core does ten times a second. */
 static void tick(uint16_t core)
 {
-    struct gf_background *background = node_enter(&node, core)->background;
+    struct gf_worker *worker = node_enter(&node, core);
 
-    background->tick.fired(&background->tick);
+    worker->tick.fired(&worker->tick);
 }
 
 Test(conn_limits, are_read_from_the_option)

@@ -314,7 +314,7 @@ static void start_without_room(void)
     start(GF_DURABILITY_SYNC);
     slow.file_allocate = no_room;
     for (uint16_t id = 0; id < 2; id++)
-        gf_timer_stop(node_enter(&node, id)->core, &node_worker(&node, id)->background->tick);
+        gf_timer_stop(node_enter(&node, id)->core, &node_worker(&node, id)->tick);
 }
 
 /* Writes to the other core's log: a segment has room for a few hundred. Returns whether that was
@@ -414,7 +414,7 @@ Test(durable, the_disk_works_before_writes_have_to_wait_for_it)
     start(GF_DURABILITY_ASYNC);
     node_worker(&node, 0)->durable.waiting_max = 1000;
     node_worker(&node, 0)->durable.waiting_alarm = 0;
-    gf_timer_stop(node_enter(&node, 0)->core, &node_worker(&node, 0)->background->tick);
+    gf_timer_stop(node_enter(&node, 0)->core, &node_worker(&node, 0)->tick);
     holds_back = true;
     node_client_format(&client, "SET %s %0600d\r\n", near, 0);
     node_client_expect(&client, "+OK\r\n");

@@ -1,7 +1,7 @@
 /* A planted fault: what a command over several cores did is said to count before all of them have
- * it on the disk. In the place of shards/log/joint_commit.c. */
+ * it on the disk. In the place of shards/requests/joint_parts.c. */
 #define gf_joint_keep joint_keep_honest
-#include "shards/log/joint_commit.c"
+#include "shards/requests/joint_parts.c"
 #undef gf_joint_keep
 
 uint64_t gf_joint_keep(struct gf_worker *worker, struct gf_part *part);

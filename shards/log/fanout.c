@@ -1,12 +1,12 @@
 /* Calls to all cores. */
-#include "shards/map/fanout.h"
+#include "shards/log/fanout.h"
 
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/log/epoch.h"
-#include "shards/requests/request.h"
 #include "shards/worker.h"
+#include "shards/map/message.h"
 
 #define EPOCH_LOOK_NS 1000000u /* between two looks at whether an epoch is safe */
 
@@ -97,14 +97,15 @@ static void leg_settled(struct gf_worker *worker, struct gf_settle *settle)
                    &gf_container(settle, struct gf_fanout_leg, settle)->outgoing.message);
 }
 
-void gf_fanout_arrive(struct gf_worker *worker, struct gf_fanout_leg *leg)
+void gf_fanout_leg_arrive(struct gf_worker *worker, struct gf_fanout_leg *leg)
 {
     leg->fanout->on_core(worker, leg->fanout);
     if (!fanout_waits(worker, leg->fanout, &leg->settle, leg_settled))
         gf_mesh_return(worker->core, &leg->outgoing.message);
 }
 
-void gf_fanout_home(struct gf_fanout_leg *leg)
+void gf_fanout_leg_home(struct gf_worker *worker, struct gf_fanout_leg *leg)
 {
+    GF_ASSERT(worker == leg->fanout->home);
     fanout_answered(leg->fanout);
 }

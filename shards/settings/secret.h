@@ -1,4 +1,4 @@
-/* Settings while the server runs: CONFIG. See config_command.c. */
+/* Options whose values must not appear in any log. */
 #pragma once
 
 #include <stdbool.h>
@@ -6,6 +6,9 @@
 
 struct gf_bytes;
 struct gf_command;
+struct gf_option;
+
+bool gf_settings_is_secret(const struct gf_option *row);
 
 /* gf_config_is_secret - the index-th word of a request must not be shown to anybody: a password
  * that CONFIG SET sets. */

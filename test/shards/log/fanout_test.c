@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "shards/map/outbox.h"
-#include "shards/map/fanout.h"
+#include "shards/log/fanout.h"
 #include "support/node_fixture.h"
 
 #define CORES 3

@@ -41,6 +41,6 @@ struct gf_fanout {
  * done never runs inside this call. */
 void gf_fanout_start(struct gf_worker *worker, struct gf_fanout *fanout);
 
-/* gf_fanout_arrive - on another core; gf_fanout_home - back on the calling core. */
-void gf_fanout_arrive(struct gf_worker *worker, struct gf_fanout_leg *leg);
-void gf_fanout_home(struct gf_fanout_leg *leg);
+/* gf_fanout_leg_arrive - on another core; gf_fanout_leg_home - back on the calling core. */
+void gf_fanout_leg_arrive(struct gf_worker *worker, struct gf_fanout_leg *leg);
+void gf_fanout_leg_home(struct gf_worker *worker, struct gf_fanout_leg *leg);

@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "shards/clients/auth.h"
-#include "shards/map/cluster.h"
+#include "shards/clients/cluster.h"
 #include "shards/map/slot.h"
 #include "support/node_fixture.h"
 

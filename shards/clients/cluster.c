@@ -1,5 +1,5 @@
 /* The nodes that cluster clients see: whether there are any, their addresses, their slots. */
-#include "shards/map/cluster.h"
+#include "shards/clients/cluster.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* CLIENT: what a connection says about itself, and how it wants to be treated. */
-#include "shards/clients/client_command.h"
+#include "shards/commands/client_command.h"
 
 #include "core/alloc.h"
 #include "core/assert.h"

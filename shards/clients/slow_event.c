@@ -1,5 +1,5 @@
 /* Writing down what was slow. */
-#include "shards/figures/slow_event.h"
+#include "shards/clients/slow_event.h"
 
 #include "core/assert.h"
 #include "core/core.h"
@@ -7,7 +7,7 @@
 #include "shards/clients/auth.h"
 #include "shards/clients/conn.h"
 #include "shards/server.h"
-#include "shards/settings/config.h"
+#include "shards/settings/secret.h"
 #include "shards/worker.h"
 
 #define NS_PER_US 1000u

@@ -1,0 +1,24 @@
+/* What a connection needs from the rooms above it. shards/worker.c fills it in. */
+#pragma once
+
+#include <stddef.h>
+
+struct gf_conn;
+struct gf_op;
+
+struct gf_conn_hooks {
+    /* Completions of gf_conn.recv, .resume and .send. */
+    void (*received)(struct gf_op *op, int result);
+    void (*resumed)(struct gf_op *op, int result);
+    void (*sent)(struct gf_op *op, int result);
+
+    /* gf_conn_release was called for a command inside EXEC. */
+    void (*resume_exec)(struct gf_conn *conn);
+
+    /* Part of gf_conn_check. */
+    void (*check)(const struct gf_conn *conn);
+
+    /* Called in order when the connection starts draining, and again when it starts closing. */
+    void (*const *leave)(struct gf_conn *conn);
+    size_t leave_count;
+};

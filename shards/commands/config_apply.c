@@ -1,0 +1,60 @@
+/* Passes the settings on to every room that keeps something derived from them. */
+#include "shards/commands/config_apply.h"
+
+#include "shards/clients/listener.h"
+#include "shards/clients/slow_event.h"
+#include "shards/memory/footprint.h"
+#include "shards/requests/request.h"
+#include "shards/worker.h"
+
+/* Longer words are refused whatever proto-max-bulk-len says: what a packed value can hold. */
+#define WORD_SIZE_MAX UINT32_MAX
+
+/* How accesses are noted follows from the eviction policy. */
+static void worker_set_access(const struct gf_worker *worker, struct gf_keyspace_context *context)
+{
+    int policy = worker->settings.maxmemory_policy;
+
+    context->lfu = policy == GF_ALLKEYS_LFU || policy == GF_VOLATILE_LFU;
+    context->lfu_log_factor = (uint32_t)worker->settings.lfu_log_factor;
+    context->lfu_decay_min = (uint32_t)worker->settings.lfu_decay_time;
+}
+
+void gf_worker_apply_settings(struct gf_worker *worker)
+{
+    const struct gf_settings *settings = &worker->settings;
+    int64_t slow_us = settings->slowlog_log_slower_than;
+    uint64_t size_max = settings->proto_max_bulk_len;
+
+    if (size_max > WORD_SIZE_MAX)
+        size_max = WORD_SIZE_MAX;
+    worker->parser_limits = (struct gf_parser_limits)GF_PARSER_LIMITS_DEFAULT;
+    worker->parser_limits.bulk_size_max = size_max;
+    worker->limits = (struct gf_limits){
+        .bulk_size_max = size_max,
+        .hash_max_listpack_entries = settings->hash_max_listpack_entries,
+        .hash_max_listpack_value = settings->hash_max_listpack_value,
+        .list_max_listpack_size = settings->list_max_listpack_size,
+        .set_max_intset_entries = settings->set_max_intset_entries,
+        .set_max_listpack_entries = settings->set_max_listpack_entries,
+        .set_max_listpack_value = settings->set_max_listpack_value,
+        .zset_max_listpack_entries = settings->zset_max_listpack_entries,
+        .zset_max_listpack_value = settings->zset_max_listpack_value,
+        .hll_sparse_max_bytes = settings->hll_sparse_max_bytes,
+        .stream_node_max_bytes = settings->stream_node_max_bytes,
+        .stream_node_max_entries = settings->stream_node_max_entries,
+    };
+    worker->at_once = settings->command_slice_elements > 0 ? 0 : GF_SLICE_ELEMENTS;
+    worker->record.limits++; /* the logs have to say so */
+    (void)gf_output_limit_parse(settings->client_output_buffer_limit, worker->output_limits);
+    worker->attention &= ~(uint32_t)GF_ATTENTION_TIMING;
+    if (slow_us >= 0 && slow_us < 1000)
+        worker->attention |= GF_ATTENTION_TIMING;
+    for (uint32_t i = 0; i < worker->owned_count; i++)
+        worker_set_access(worker, &worker->partitions[worker->owned[i]]->context);
+    gf_listeners_apply_settings(worker);
+    gf_notify_apply(worker);
+    gf_slow_event_settings(worker);
+    gf_requests_trim(worker, gf_footprint_requests_size(worker));
+    gf_maxmemory_apply(worker);
+}

@@ -1,0 +1,22 @@
+/* Reasons for a request to leave the fast path.
+ *
+ * The fast path tests all bits at once. So a feature that is off costs a command nothing.
+ */
+#pragma once
+
+/* Bits of gf_conn.attention and gf_worker.attention. */
+enum gf_attention {
+    GF_ATTENTION_AUTH = 1u << 0,       /* conn: not authenticated yet                     */
+    GF_ATTENTION_REPLY = 1u << 1,      /* conn: CLIENT REPLY OFF or SKIP                  */
+    GF_ATTENTION_MONITOR = 1u << 2,    /* worker: somebody monitors                       */
+    GF_ATTENTION_PAUSE = 1u << 3,      /* worker: CLIENT PAUSE is on                      */
+    GF_ATTENTION_TIMING = 1u << 4,     /* worker: every command is timed on its own       */
+    GF_ATTENTION_MEMORY = 1u << 5,     /* worker: far over maxmemory: writes wait         */
+    GF_ATTENTION_MONITORING = 1u << 6, /* conn: it is a monitor                           */
+    GF_ATTENTION_NO_TOUCH = 1u << 7,   /* conn: CLIENT NO-TOUCH                           */
+    GF_ATTENTION_MULTI = 1u << 8,      /* conn: between MULTI and EXEC                    */
+    GF_ATTENTION_SUBSCRIBED = 1u << 9, /* conn: subscribed to something                   */
+    GF_ATTENTION_TRACKING = 1u << 10,  /* conn: caches what it reads                      */
+    GF_ATTENTION_LOADING = 1u << 11,   /* worker: a core may still read its log           */
+    GF_ATTENTION_DISK = 1u << 12,      /* worker: the disk is full, or far behind          */
+};

@@ -1,0 +1,76 @@
+/* Deals staged entries to the parts, and appends them on their cores. */
+#include "shards/requests/joint_parts.h"
+
+#include "core/alloc.h"
+#include "core/assert.h"
+#include "shards/log/joint_commit.h"
+#include "shards/log/record.h"
+#include "shards/requests/multi.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+static struct gf_part *part_of(const struct gf_worker *worker, struct gf_part *parts,
+                               uint32_t count, uint16_t partition)
+{
+    uint16_t core = worker->server->router.owners[partition];
+    uint32_t i = 0;
+
+    while (i < count && parts[i].core != core)
+        i++;
+    GF_ASSERT(i < count); /* what a command changes, it had locked */
+    return &parts[i];
+}
+
+/* With a number, the parts have to know of each other. */
+static void joint_name(struct gf_worker *worker, struct gf_joint *joint,
+                       const struct gf_part *parts, uint32_t count)
+{
+    uint32_t place = 0;
+
+    while (joint->number == 0)
+        joint->number = gf_worker_seed(worker);
+    for (uint32_t i = 0; i < count; i++) {
+        for (const struct gf_staged_entry *entry = parts[i].staged; entry; entry = entry->next)
+            joint->partitions_count++;
+    }
+    joint->partitions =
+        gf_alloc(GF_MEMORY_LOG, joint->partitions_count * sizeof(*joint->partitions));
+    for (uint32_t i = 0; i < count; i++) {
+        for (const struct gf_staged_entry *entry = parts[i].staged; entry; entry = entry->next)
+            joint->partitions[place++] = entry->partition;
+    }
+}
+
+void gf_joint_deal(struct gf_worker *worker, struct gf_joint *joint, struct gf_part *parts,
+                   uint32_t parts_count)
+{
+    while (joint->staged) {
+        struct gf_staged_entry *entry = joint->staged;
+        struct gf_part *part = part_of(worker, parts, parts_count, entry->partition);
+
+        joint->staged = entry->next;
+        entry->next = part->staged;
+        part->staged = entry;
+    }
+    for (uint32_t i = 0; i < parts_count; i++)
+        joint->cores_count += parts[i].staged != NULL;
+    if (joint->cores_count > 1 && !gf_epochs_are_on(worker))
+        joint_name(worker, joint, parts, parts_count);
+}
+
+uint64_t gf_joint_keep(struct gf_worker *worker, struct gf_part *part)
+{
+    gf_epoch_join(worker, part->joint->epoch);
+    for (const struct gf_staged_entry *entry = part->staged; entry; entry = entry->next)
+        gf_record_staged(worker, entry, part->joint);
+    gf_durable_watch(worker);
+    return gf_journal_position(worker->durable.journal);
+}
+
+void gf_joint_done(struct gf_worker *worker, struct gf_part *part)
+{
+    if (part->joint->number == 0)
+        return;
+    for (const struct gf_staged_entry *entry = part->staged; entry; entry = entry->next)
+        gf_record_done(worker, entry->partition, part->joint->number);
+}

@@ -1,0 +1,76 @@
+/* Puts the answers of a connection in order. See pipeline.h. */
+#include "shards/requests/pipeline.h"
+
+#include "core/assert.h"
+#include "shards/clients/conn.h"
+#include "shards/requests/handover.h"
+#include "shards/requests/request.h"
+
+void gf_conn_complete(struct gf_conn *conn, struct gf_request *request)
+{
+    struct gf_link *link;
+
+    GF_ASSERT(request->answered);
+    while ((link = gf_list_peek_front(&conn->requests))) {
+        struct gf_request *first = gf_container(link, struct gf_request, link);
+
+        if (!first->answered)
+            break;
+        gf_list_remove(link);
+        conn->requests_count--;
+        gf_request_move_reply(first, &conn->out);
+        gf_request_release(conn->worker, first);
+    }
+    gf_conn_flush_later(conn);
+    if (conn->full && conn->requests_count <= GF_CONN_REQUESTS_MAX / 2) {
+        conn->full = false;
+        gf_conn_release(conn);
+    }
+    if (conn->draining && conn->requests_count == 0) {
+        conn->draining = false;
+        gf_conn_release(conn);
+    }
+}
+
+void gf_pipeline_sent(struct gf_op *op, int result)
+{
+    struct gf_send_op *send = gf_container(op, struct gf_send_op, op);
+    struct gf_conn *conn = gf_container(send, struct gf_conn, send);
+
+    if (gf_conn_send_done(conn, result))
+        gf_handover_consider(conn);
+}
+
+/* Requests on other cores come back to nobody: they are dropped then. */
+void gf_pipeline_leave(struct gf_conn *conn)
+{
+    struct gf_link *link;
+
+    if (conn->state == GF_CONN_DRAINING)
+        return;
+    while ((link = gf_list_pop_front(&conn->requests))) {
+        struct gf_request *request = gf_container(link, struct gf_request, link);
+
+        if (request->answered) {
+            gf_request_release(conn->worker, request);
+            continue;
+        }
+        request->conn = NULL;
+    }
+    conn->requests_count = 0;
+}
+
+void gf_pipeline_check(const struct gf_conn *conn)
+{
+    uint32_t count = 0;
+
+    for (struct gf_link *link = gf_list_peek_front(&conn->requests); link;
+         link = gf_list_next(&conn->requests, link)) {
+        const struct gf_request *request = gf_container(link, struct gf_request, link);
+
+        GF_ASSERT(request->conn == conn);
+        GF_ASSERT(count > 0 || !request->answered);
+        count++;
+    }
+    GF_ASSERT(count == conn->requests_count);
+}

@@ -1,0 +1,81 @@
+/* The list of jobs that run at every tick. */
+#include "shards/tick.h"
+
+#include "core/assert.h"
+#include "core/log.h"
+#include "shards/clients/slow_event.h"
+#include "shards/memory/background.h"
+#include "shards/memory/footprint.h"
+#include "shards/requests/request.h"
+#include "shards/server.h"
+#include "shards/shutdown.h"
+#include "shards/worker.h"
+
+static void tell_locks_time(struct gf_worker *worker)
+{
+    worker->locks.now_ms = gf_core_now_ms(worker->core);
+}
+
+static void trim_requests(struct gf_worker *worker)
+{
+    gf_requests_trim(worker, gf_footprint_requests_size(worker));
+}
+
+/* The main thread has no clock of its own for its lines. */
+static void tell_log_time(struct gf_worker *worker)
+{
+    struct gf_log *log = worker->server->log;
+
+    if (log && worker->core->id == 0)
+        atomic_store_explicit(&log->wall_us, worker->core->wall_us, memory_order_relaxed);
+}
+
+static void log_status(struct gf_worker *worker)
+{
+    if (gf_incident_is_enabled(GF_INCIDENT_STATUS))
+        gf_incident_log(worker, GF_INCIDENT_STATUS,
+                        "status: %u clients and %llu commands on this core, %lld bytes on all",
+                        atomic_load_explicit(&worker->conns_count, memory_order_relaxed),
+                        (unsigned long long)worker->counters.commands_processed,
+                        (long long)gf_server_memory(worker->server));
+}
+
+/* clang-format off */
+static void (*const jobs[])(struct gf_worker *worker) = {
+    tell_locks_time,
+    trim_requests,
+    gf_maxmemory_tick,
+    gf_tracking_tick,
+    gf_durable_tick,
+    gf_tracking_settle,
+    gf_stats_sample,
+    gf_slow_event_turns,
+    tell_log_time,
+    gf_incidents_tick,
+    log_status,
+    gf_clock_watch_tick,
+    gf_shutdown_poll,
+    gf_conns_tick,
+    gf_background_tick,
+};
+/* clang-format on */
+
+static void tick_fired(struct gf_timer *timer)
+{
+    struct gf_worker *worker = gf_container(timer, struct gf_worker, tick);
+
+    for (size_t i = 0; i < GF_COUNT(jobs); i++)
+        jobs[i](worker);
+    gf_tick_start(worker);
+}
+
+void gf_tick_start(struct gf_worker *worker)
+{
+    worker->tick.fired = tick_fired;
+    gf_timer_start(worker->core, &worker->tick, GF_BACKGROUND_TICK_NS);
+}
+
+void gf_tick_stop(struct gf_worker *worker)
+{
+    gf_timer_stop(worker->core, &worker->tick);
+}
