@@ -94,6 +94,9 @@ gf_library(shards
   log/read_ahead.c
   log/record.c
   log/replay.c
+  log/replay_command.c
+  log/replay_joint.c
+  log/replay_steps.c
 
   clients/auth.c
   clients/cluster.c

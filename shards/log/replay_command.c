@@ -1,0 +1,163 @@
+/* Replays one command or one value. */
+#include "shards/log/replay_command.h"
+
+#include <stdio.h>
+
+#include "core/core.h"
+#include "modules/keyspace/cursor.h"
+#include "modules/keyspace/keyspace.h"
+#include "modules/keyspace/payload.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+/* Returns whether it did what it had done: no error. */
+static bool command_run(struct gf_worker *worker, const struct gf_entry_reader *reader,
+                        const struct gf_command *command, struct gf_partition_space *space)
+{
+    struct gf_events nobody = {0};
+    struct gf_chain nowhere = {0};
+    struct gf_reply reply;
+    struct gf_args args;
+    struct gf_exec x = {
+        .args = &args,
+        .reply = &reply,
+        .now_ms = reader->seen.now_ms,
+        .seed = reader->seen.seed,
+        .db = reader->seen.db,
+        .space = &space->space,
+        .command = command,
+        .limits = reader->limits,
+        .registry = worker->plugins->registry,
+        .events = &nobody,
+        .at_once = UINT32_MAX,
+    };
+    uint32_t first;
+
+    if (gf_command_keys(command, reader->words, reader->words_count, &first, 1) > 0) {
+        struct gf_bytes key = reader->words[first];
+
+        x.keyspace = gf_partition_keyspace(worker->partitions[*space->given], x.db);
+        x.key_hash = gf_keyspace_hash(worker->server->hash_seed, key);
+    }
+    gf_args_init(&args, reader->words, reader->words_count);
+    gf_reply_init(&reply, &nowhere, 2);
+    reply.discard = true;
+    command->run(&x);
+    gf_reply_end(&reply);
+    if (!reply.failed)
+        return true;
+    snprintf(worker->replay.refused, sizeof(worker->replay.refused), "%s answers: %s",
+             command->name, gf_message_text(reply.failure));
+    return false;
+}
+
+/* The key has been written since the log was begun anew. */
+static bool was_written(const struct gf_worker *worker, const struct gf_entry_walk *walk,
+                        uint32_t db, struct gf_bytes key)
+{
+    uint64_t hash = gf_keyspace_hash(worker->server->hash_seed, key);
+
+    return db < walk->db || (db == walk->db && gf_cursor_of(hash) < walk->cursor);
+}
+
+/* Whether everything that is looked at is there. In a partition that is written anew, all commands
+ * have one key, or are about databases (record.h). */
+static bool counts(const struct gf_worker *worker, const struct gf_replay_log *log, uint32_t db,
+                   const struct gf_bytes *key)
+{
+    if (log->state == GF_REPLAY_WHOLE)
+        return true;
+    if (log->state == GF_REPLAY_CUT)
+        return false;
+    return !key || was_written(worker, &log->walk, db, *key);
+}
+
+/* Why the log cannot go on: it names what there is not. */
+static void refuse(struct gf_worker *worker, struct gf_bytes what, uint32_t db)
+{
+    snprintf(worker->replay.refused, sizeof(worker->replay.refused),
+             "%.*s in database %u is not known here; start with the --load-module and --databases "
+             "of before, and call BGREWRITEAOF to forget what was deleted",
+             (int)(what.size < 32 ? what.size : 32), what.data, db);
+}
+
+bool gf_replay_value(struct gf_worker *worker, const struct gf_entry_reader *reader,
+                     uint16_t partition)
+{
+    const struct gf_entry_value *entry = &reader->value;
+    const struct gf_replay_log *log = &worker->replay.logs[partition];
+    uint64_t hash = gf_keyspace_hash(worker->server->hash_seed, entry->key);
+    struct gf_keyspace *keyspace;
+    struct gf_value value;
+
+    if (reader->seen.db >= worker->partitions[partition]->databases_count) {
+        refuse(worker, (struct gf_bytes)GF_BYTES("a key"), reader->seen.db);
+        return false;
+    }
+    if (entry->anew ? log->state == GF_REPLAY_CUT
+                    : !counts(worker, log, reader->seen.db, &entry->key))
+        return true;
+    worker->replay.commands++;
+    gf_clock_watch_logged(&worker->clock_watch, reader->seen.now_ms);
+    keyspace = gf_partition_keyspace(worker->partitions[partition], reader->seen.db);
+    if (!gf_payload_read(gf_keyspace_context_of(keyspace), entry->bytes, NULL, &value)) {
+        refuse(worker, (struct gf_bytes)GF_BYTES("a value"), reader->seen.db);
+        return false;
+    }
+    if (gf_keyspace_give(keyspace, hash, entry->key, &value, entry->expire_ms, reader->seen.now_ms))
+        return true;
+    gf_value_deinit(&value, gf_keyspace_context_of(keyspace));
+    return false;
+}
+
+static bool command_counts(const struct gf_worker *worker, const struct gf_entry_reader *reader,
+                           const struct gf_command *command, uint16_t partition)
+{
+    uint32_t first;
+    bool has_key = gf_command_keys(command, reader->words, reader->words_count, &first, 1) > 0;
+
+    return counts(worker, &worker->replay.logs[partition], reader->seen.db,
+                  has_key ? &reader->words[first] : NULL);
+}
+
+bool gf_replay_command(struct gf_worker *worker, const struct gf_entry_reader *reader,
+                       struct gf_partition_space *space)
+{
+    const struct gf_partition *partition = worker->partitions[*space->given];
+    const struct gf_command *container;
+    const struct gf_command *command = gf_registry_find_words(
+        worker->plugins->registry, reader->words, reader->words_count, &container);
+
+    if (!command || !(command->flags & GF_WRITE) ||
+        !gf_command_arity_ok(command, reader->words_count) ||
+        reader->seen.db >= partition->databases_count) {
+        refuse(worker, reader->words[0], reader->seen.db);
+        return false;
+    }
+    if (!command_counts(worker, reader, command, *space->given))
+        return true;
+    worker->replay.commands++;
+    gf_clock_watch_logged(&worker->clock_watch, reader->seen.now_ms);
+    return command_run(worker, reader, command, space);
+}
+
+/* SWAPDB: the walk no longer says which keys are there. The rewrite begins again, but only behind
+ * the rest of the transaction. */
+static void space_swap(struct gf_space *space, uint32_t a, uint32_t b)
+{
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
+
+    worker->space.space.swap(space, a, b);
+    worker->replay.logs[worker->replay.partition].walk = (struct gf_entry_walk){0};
+}
+
+void gf_replay_space_init(struct gf_worker *worker, uint16_t partition,
+                          struct gf_partition_space *ret_space)
+{
+    worker->replay.partition = partition;
+    *ret_space = worker->space;
+    ret_space->space.swap = space_swap;
+    ret_space->given = &worker->replay.partition;
+    ret_space->given_count = 1;
+    ret_space->events = NULL;
+}

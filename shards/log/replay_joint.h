@@ -1,0 +1,27 @@
+/* Replays the parts of commands over several cores: all of them, or none. Private to the replay
+ * (replay.h).
+ *
+ * A function returns false when the log cannot be replayed; gf_replay.refused may say why.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "shards/log/replay.h"
+
+/* gf_replay_joint_add - sets a part aside until it is known to count. */
+void gf_replay_joint_add(struct gf_replay *replay, uint16_t partition,
+                         const struct gf_entry_joint *joint);
+
+/* gf_replay_joint_done - the log says that a part counts: runs it. */
+bool gf_replay_joint_done(struct gf_worker *worker, uint16_t partition, uint64_t number);
+
+/* gf_replay_joints_finish - after all logs were read: runs the remaining parts that count. */
+bool gf_replay_joints_finish(struct gf_worker *worker);
+
+/* gf_replay_joints_conclude - writes DONE for those parts to the log. */
+void gf_replay_joints_conclude(struct gf_worker *worker);
+
+/* gf_replay_joints_deinit - frees the parts that were set aside. */
+void gf_replay_joints_deinit(struct gf_replay *replay);

@@ -1,0 +1,116 @@
+/* Replays the steps of one entry. */
+#include "shards/log/replay_steps.h"
+
+#include "core/extent.h"
+#include "shards/log/replay_command.h"
+#include "shards/log/replay_joint.h"
+#include "shards/memory/expiry.h"
+#include "shards/worker.h"
+
+#define TIDY_BUDGET 1024u /* of gf_partition_work */
+
+void gf_replay_reset(struct gf_worker *worker, uint16_t partition, enum gf_replay_state state)
+{
+    struct gf_replay_log *log = &worker->replay.logs[partition];
+
+    if (log->state == GF_REPLAY_WHOLE)
+        return;
+    log->state = state;
+    log->walk = (struct gf_entry_walk){0};
+    for (uint32_t db = 0; db < worker->partitions[partition]->databases_count; db++)
+        gf_partition_clear(worker->partitions[partition], db);
+}
+
+void gf_replay_note_epoch(struct gf_replay *replay, enum gf_entry_result what, uint64_t epoch)
+{
+    if (what == GF_ENTRY_EPOCH && epoch > replay->seen)
+        replay->seen = epoch;
+    if ((what == GF_ENTRY_SAFE || what == GF_ENTRY_VOID) && epoch > replay->safe)
+        replay->safe = epoch;
+}
+
+/* Does what was read last. */
+static bool step_run(struct gf_worker *worker, struct gf_partition_space *space,
+                     enum gf_entry_result what)
+{
+    struct gf_replay *replay = &worker->replay;
+    const struct gf_entry_reader *reader = &replay->reader;
+    uint16_t partition = *space->given;
+
+    switch (what) {
+    case GF_ENTRY_RAN:
+        return gf_replay_command(worker, reader, space);
+    case GF_ENTRY_VALUE:
+        return gf_replay_value(worker, reader, partition);
+    case GF_ENTRY_EXPIRED:
+        gf_clock_watch_logged(&worker->clock_watch, reader->seen.now_ms);
+        worker->stats.expired_at_start += gf_expiry_replay(
+            worker->partitions[partition], reader->seen.now_ms, replay->logs[partition].read_size);
+        replay->logs[partition].read_size = 0;
+        return true;
+    case GF_ENTRY_JOINT:
+        gf_replay_joint_add(replay, partition, &reader->joint);
+        return true;
+    case GF_ENTRY_DONE:
+        return gf_replay_joint_done(worker, partition, reader->joint.number);
+    case GF_ENTRY_ANEW:
+        gf_replay_reset(worker, partition, GF_REPLAY_ANEW);
+        return true;
+    case GF_ENTRY_WALKED:
+        replay->logs[partition].walk = reader->walk;
+        return true;
+    case GF_ENTRY_WRITTEN:
+        /* Unless the file with its ANEW is gone: then there is another one further on. */
+        if (replay->logs[partition].state == GF_REPLAY_ANEW)
+            replay->logs[partition].state = GF_REPLAY_WHOLE;
+        return true;
+    case GF_ENTRY_EPOCH:
+    case GF_ENTRY_SAFE:
+    case GF_ENTRY_VOID:
+        gf_replay_note_epoch(replay, what, reader->epoch);
+        return true;
+    case GF_ENTRY_END:
+    case GF_ENTRY_DAMAGED:
+        break;
+    }
+    return false;
+}
+
+/* Frees what was flushed, deleted or overwritten. The run had time for that between its commands;
+ * a start would outrun any background work. */
+static void partition_tidy(struct gf_partition *partition)
+{
+    while (gf_partition_work(partition, TIDY_BUDGET) || gf_extent_settle())
+        continue;
+}
+
+enum gf_replay_result gf_replay_steps(struct gf_worker *worker, uint16_t partition,
+                                      struct gf_bytes entry, uint32_t *steps)
+{
+    struct gf_replay *replay = &worker->replay;
+    struct gf_replay_log *log = &replay->logs[partition];
+    struct gf_entry_reader *reader = &replay->reader;
+    struct gf_partition_space space;
+
+    gf_replay_space_init(worker, partition, &space);
+    gf_entry_read(reader, entry, &log->limits);
+    gf_read_ahead_begin(worker, partition, entry);
+    for (uint32_t step = 0;; step++) {
+        enum gf_entry_result what;
+
+        gf_read_ahead_next(worker);
+        what = gf_entry_next(reader);
+        if (what == GF_ENTRY_END) {
+            log->read_size += entry.size;
+            partition_tidy(worker->partitions[partition]);
+            return GF_REPLAY_DONE;
+        }
+        if (what == GF_ENTRY_EPOCH && reader->epoch > replay->safe) {
+            log->epoch = reader->epoch;
+            *steps = step;
+            return GF_REPLAY_HELD;
+        }
+        if (what == GF_ENTRY_DAMAGED || (step >= *steps && !step_run(worker, &space, what)))
+            return GF_REPLAY_DAMAGED;
+    }
+}
