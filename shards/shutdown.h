@@ -5,15 +5,14 @@
  *      GF_SHUTDOWN_GRACE_MS they are closed as they are
  *   3  a core with nothing left says so; when all have, they leave their loops
  *
- * What waits for room on a full disk is not waited for any longer than that: when all that can be
- * written is on the disk, the process ends with a line that says what is lost.
+ * A full disk gets the same grace period. Then the process writes what fits, logs what is lost, and
+ * ends.
  *
  * A core that is busy with one long command makes everybody wait for it; SIGINT, once the server is
  * stopping, ends the process at once.
  *
- * A core that has said so takes it back when a connection arrives from one that has not noticed
- * yet. The sender is not done before its message is home again, so they cannot all have said so
- * meanwhile.
+ * A core that is done becomes busy again when another core hands it a connection. The sender is not
+ * done until its message is home, so the node cannot stop in between.
  */
 #pragma once
 

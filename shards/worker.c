@@ -1,4 +1,4 @@
-/* One core's share of the server: made, wired to the core's door, taken down. */
+/* Builds the rooms of one core, wires them together, and takes them down. */
 #include "shards/worker.h"
 
 #include <stdio.h>
@@ -8,16 +8,16 @@
 #include "core/assert.h"
 #include "modules/registry.h"
 #include "shards/clients/listener.h"
-#include "shards/memory/background.h"
-#include "shards/requests/handover.h"
-#include "shards/requests/request.h"
-#include "shards/server.h"
 #include "shards/commands/config_apply.h"
 #include "shards/inbox.h"
-#include "shards/tick.h"
+#include "shards/memory/background.h"
+#include "shards/requests/handover.h"
 #include "shards/requests/pipeline.h"
 #include "shards/requests/receive.h"
+#include "shards/requests/request.h"
 #include "shards/requests/transaction.h"
+#include "shards/server.h"
+#include "shards/tick.h"
 
 static const struct gf_request_hooks request_hooks = {
     .monitor = gf_monitor_feed,

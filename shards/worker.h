@@ -1,7 +1,7 @@
 /* What the server keeps on one core: connections, partitions it owns, locks, counters.
  *
  * Made, used and freed on its core. Other cores reach it only by messages: requests (request.h),
- * parts of commands over several cores (multi.h), calls (fanout.h), and connections handed over.
+ * parts of commands over several cores (multi.h), fanouts (fanout.h), and connections handed over.
  */
 #pragma once
 
@@ -135,7 +135,7 @@ struct gf_worker {
     uint32_t multis_live;               /* over several cores, begun here (multi.h)         */
     uint32_t partition_tasks_live; /* under way from here (partition_task.h)                    */
     uint32_t handovers_live;       /* connections on their way to other cores          */
-    uint32_t handovers_stopped;    /* asks that must meet every connection (fanout_command.h)     */
+    uint32_t handovers_stopped;    /* fanouts that must see every connection */
 
     const struct gf_request_hooks *request_hooks;
 };

@@ -1,5 +1,5 @@
-/* Who a connection is, and what only some may do. There is one user, "default"; its password is the
- * option `requirepass`, and without one everybody is authenticated from the start.
+/* Authentication, and access to restricted commands. There is one user, "default". Its password is
+ * the option `requirepass`. Without a password, every client starts authenticated.
  */
 #pragma once
 

@@ -33,9 +33,9 @@
 #include "core/list.h"
 #include "protocol/parser.h"
 #include "protocol/reply.h"
+#include "shards/clients/conn_hooks.h"
 #include "shards/log/durable.h"
 #include "shards/map/attention.h"
-#include "shards/clients/conn_hooks.h"
 
 struct gf_multi;
 struct gf_request;
@@ -115,7 +115,7 @@ struct gf_conn {
     bool moving;        /* being handed to another core                         */
     bool uncorked;      /* `out` has waited long enough                         */
     bool ended;         /* the client has sent all it will; closes when `in` ran */
-    uint32_t pins;      /* calls to other cores that will come back to it       */
+    uint32_t pins;      /* fanouts that will come back to it       */
     struct gf_session session;
     struct gf_parser parser;
     struct gf_buf in;        /* bytes of an unfinished request, or of a stopped conn */
@@ -170,7 +170,7 @@ void gf_conn_release(struct gf_conn *conn);
 /* gf_conn_drain - hold it until everything outstanding has been answered. */
 void gf_conn_drain(struct gf_conn *conn);
 
-/* gf_conn_pin, gf_conn_unpin - keep the struct while a call to other cores is under way; after the
+/* gf_conn_pin, gf_conn_unpin - keep the struct while a fanout is under way; after the
  * unpin it may be gone. A closed connection must not be answered: see gf_conn_is_open. */
 void gf_conn_pin(struct gf_conn *conn);
 void gf_conn_unpin(struct gf_conn *conn);

@@ -6,9 +6,8 @@
  * With `--durability sync`, `leaving` is sent when the log is on the disk up to the position that
  * its answers speak of. What comes meanwhile collects in `out`, with a position of its own.
  *
- * Corked: behind answers that are there, others of the same pipeline are still on other cores. They
- * will be back before a send were worth its while, so `out` waits for them, CORK_NS at most: half
- * the sends, half the wake-ups of the client.
+ * Corked: later requests of the same pipeline are still on other cores. `out` waits for their
+ * answers, for at most CORK_NS. That halves the sends and the client's wake-ups.
  *
  * Failure: a send that fails closes the connection. Too much output does, too: more than the hard
  * limit at once, or more than the soft limit for its number of seconds. That is looked at when

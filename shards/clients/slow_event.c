@@ -1,4 +1,4 @@
-/* Writing down what was slow. */
+/* Adds slow commands to the slow log and the latency monitor, without passwords. */
 #include "shards/clients/slow_event.h"
 
 #include "core/assert.h"
@@ -74,8 +74,7 @@ struct gf_slowlog_entry *gf_slow_event_draft(const struct gf_conn *conn,
     return gf_slowlog_entry_create(&event);
 }
 
-static void slowlog_notice(struct gf_conn *conn, struct gf_slowlog_entry *entry,
-                           uint64_t duration_ns)
+static void slowlog_keep(struct gf_conn *conn, struct gf_slowlog_entry *entry, uint64_t duration_ns)
 {
     struct gf_worker *worker = conn->worker;
     struct gf_driver *driver = worker->core->driver;
@@ -99,7 +98,7 @@ void gf_slow_event_drafted(struct gf_conn *conn, const struct gf_command *comman
     if (settings->slowlog_log_slower_than >= 0 &&
         duration_ns >= to_ns((uint64_t)settings->slowlog_log_slower_than, NS_PER_US) &&
         settings->slowlog_max_len > 0 && !(command->flags & GF_NO_SLOWLOG))
-        slowlog_notice(conn, draft, duration_ns);
+        slowlog_keep(conn, draft, duration_ns);
     else
         gf_free(GF_MEMORY_OTHER, draft);
     if (settings->latency_monitor_threshold > 0 &&

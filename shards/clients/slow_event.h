@@ -1,8 +1,6 @@
-/* Commands, and turns of a core, that took long enough for somebody to want to know: slow log and
- * latency monitor.
+/* Reports slow commands and slow turns of a core to the slow log and the latency monitor.
  *
- * The cost of a command that did not is one comparison with worker->notable_ns, the lower of the
- * two thresholds.
+ * A fast command costs one comparison with worker->notable_ns, the lower of the two thresholds.
  */
 #pragma once
 

@@ -1,8 +1,8 @@
 /* CLIENT PAUSE, UNPAUSE and UNBLOCK. Each takes effect on every core. */
 #include "core/assert.h"
 #include "core/core.h"
-#include "shards/commands/client_command.h"
 #include "shards/clients/conn.h"
+#include "shards/commands/client_command.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/worker.h"

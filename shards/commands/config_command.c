@@ -21,11 +21,11 @@
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
 #include "shards/clients/ports.h"
+#include "shards/commands/config_apply.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
-#include "shards/commands/config_apply.h"
 
 /* By the name that clients use: '_' is for the command line and for variables. */
 static const struct gf_option *option_of(struct gf_bytes name)

@@ -1,8 +1,8 @@
 /* The basic commands of a connection: PING, ECHO, SELECT, RESET, QUIT. */
 #include "core/assert.h"
 #include "shards/clients/auth.h"
-#include "shards/commands/client_command.h"
 #include "shards/clients/conn.h"
+#include "shards/commands/client_command.h"
 #include "shards/messages/monitor.h"
 #include "shards/messages/pubsub.h"
 #include "shards/messages/tracking.h"

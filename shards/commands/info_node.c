@@ -4,10 +4,10 @@
 
 #include "core/core.h"
 #include "core/daemon.h"
-#include "shards/figures/build.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/listener.h"
 #include "shards/commands/info.h"
+#include "shards/figures/build.h"
 #include "shards/memory/background.h"
 #include "shards/server.h"
 #include "shards/worker.h"

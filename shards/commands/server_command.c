@@ -7,10 +7,10 @@
 #include "core/log.h"
 #include "modules/command/command.h"
 #include "shards/clients/conn.h"
+#include "shards/map/lifecycle.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
-#include "shards/map/lifecycle.h"
 
 #define US_PER_S 1000000u
 

@@ -4,10 +4,10 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
-#include "shards/commands/client_command.h"
 #include "shards/clients/conn.h"
-#include "shards/requests/fanout_command.h"
+#include "shards/commands/client_command.h"
 #include "shards/messages/tracking.h"
+#include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/worker.h"
 

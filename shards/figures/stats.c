@@ -1,4 +1,4 @@
-/* Counting what happens on a core, and how fast. */
+/* The counters and rates of one core. See stats.h. */
 #include "shards/figures/stats.h"
 
 #include <string.h>

@@ -1,4 +1,4 @@
-/* The clock, looked at once per batch. */
+/* Times commands with one clock reading per batch. See timing.h. */
 #include "shards/figures/timing.h"
 
 #include "core/alloc.h"

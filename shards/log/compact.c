@@ -1,4 +1,4 @@
-/* Slices, and rests between them. See compact.h. */
+/* Rewrites partitions in slices, with rests between them. See compact.h. */
 #include "shards/log/compact.h"
 
 #include "core/alloc.h"

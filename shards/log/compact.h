@@ -1,9 +1,9 @@
-/* The log written anew, partition by partition, while everybody goes on.
+/* Rewrites the log, partition by partition, while commands go on.
  *
- * A log that only grows would fill the disk, and take ever longer to read. So when it has become
- * much larger than the data, what a partition holds now is written to its log, key by key in the
- * order of their hashes, in slices, among the commands that go on; then everything before the
- * beginning is superfluous. The partition whose beginning is the oldest is next.
+ * A log that only grows fills the disk and slows the start. When it is much larger than the data,
+ * the current keys of a partition are appended in the order of their hashes, between the running
+ * commands. After that, the partition's older entries are not needed. The partition with the oldest
+ * rewrite is next.
  *
  *     … old entries …   ANEW  keys  WALKED  INCR k  keys  WALKED  SET l  keys  WRITTEN
  *     '--- may go ----'                        |
@@ -17,10 +17,9 @@
  * A locked key may have changes that are not in the log yet, or may not count. The walk stops in
  * front of it and queues for that key like a command; all other keys stay free meanwhile.
  *
- * What BGSAVE asks for begins a new file of the log: in the end nothing from before is left.
+ * BGSAVE starts a new log file, so that all older files can be removed.
  *
- * That needs room on the disk for all that there is once more: compact_room.h says when it is
- * begun, and who waits for it.
+ * A rewrite needs disk space for a second copy of the data: see compact_room.h.
  *
  * A command over several keys reads some that may not have been written yet: of the partition that
  * is being written, changed keys go to the log with their values then (record.h).

@@ -1,4 +1,4 @@
-/* When a log is written anew (compact.h), and the room on the disk for that.
+/* Decides when a log is rewritten (compact.h), and reserves the disk space for it.
  *
  * A round writes all keys once; only when it has ended do the old segments go. So the disk must
  * have room for the data once more, and a log that has taken that room can never be made shorter
@@ -10,10 +10,10 @@
  *     | old entries | data | to spare | what a round needs |
  *     '--- gain ---'        '-- room on the disk ---------'
  *
- * and once it has begun, whoever writes waits rather than take its room. Where that may soon happen
- * the disk is scarce, and every write is asked for (durable.h); elsewhere nobody is.
+ * During a round, writes wait if they would take its space. When that may happen soon, the disk is
+ * called scarce, and only then is every write checked (durable.h).
  *
- * What does not fit is not begun: the last room is for those who delete.
+ * A round that cannot fit does not start. The last space is kept for commands that delete.
  */
 #pragma once
 

@@ -1,4 +1,4 @@
-/* The only file that knows the library. */
+/* The only file that uses the LZ4 library. */
 #include "shards/log/compress.h"
 
 #include <lz4.h>

@@ -1,4 +1,4 @@
-/* Bytes made smaller, and back: blocks of LZ4. */
+/* LZ4 block compression. */
 #pragma once
 
 #include <stdbool.h>

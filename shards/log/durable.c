@@ -9,9 +9,9 @@
 #include "core/log.h"
 #include "shards/log/compact.h"
 #include "shards/log/compact_room.h"
+#include "shards/map/command_run.h"
 #include "shards/server.h"
 #include "shards/worker.h"
-#include "shards/map/command_run.h"
 
 #define MARKS_COUNT 16384u /* a power of two: 128 KiB, of which a busy sync fills a part */
 #define WAITING_SIZE_MAX (64u << 20) /* bytes for the disk of one core: then writes wait ... */

@@ -1,4 +1,4 @@
-/* A core's share of what is kept on the disk: its log, and who waits for it.
+/* The log of one core, and the answers that wait until it is on the disk.
  *
  * Happy path: at the start the log is read (loading.h); until all cores are through, clients are
  * told LOADING. From then on every change is written to the log (record.h).
@@ -51,10 +51,10 @@ struct gf_written {
 /* What may be the matter with the disk, as a core's log sees it. A write may end in any core's log:
  * what one of them says counts for all. */
 enum gf_disk_state {
-    GF_DISK_SCARCE, /* a log may soon need all of its room (compact_room.h): writes are asked for */
-    GF_DISK_BEHIND, /* too much waits for it, or needs its last room    */
-    GF_DISK_FULL,   /* no place for another segment                     */
-    GF_DISK_SHORT,  /* ... and hardly any left in this one              */
+    GF_DISK_SCARCE,  /* a log may soon need all of its room (compact_room.h): writes are checked */
+    GF_DISK_BEHIND,  /* too much waits for it, or needs its last room    */
+    GF_DISK_FULL,    /* no place for another segment                     */
+    GF_DISK_SHORT,   /* ... and hardly any left in this one              */
     GF_DISK_BLOCKED, /* ... or it takes no write at all                 */
     GF_DISK_STATES
 };

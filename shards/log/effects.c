@@ -1,4 +1,4 @@
-/* Changes and what was said about them, as bytes. */
+/* Stores the effects of a command in a buffer. See effects.h. */
 #include "shards/log/effects.h"
 
 #include <string.h>

@@ -4,9 +4,9 @@
  *   gf_exec_changed   l                  gf_effects_change   so it is what was done to `l`
  *   gf_exec_changed   m                  gf_effects_change   nobody has said what was done to `m`
  *
- * Either each change was said, and whoever runs their words one after the other has the same data;
- * or only values tell what the keys are now, of those as well of which it was said: a value holds
- * the changes before it and those behind it, and nothing may be done twice.
+ * If the command described every change, the log gets those words. Otherwise it gets the final
+ * values of all changed keys. The two are never mixed: a value already includes the described
+ * changes, which must not be applied twice.
  */
 #pragma once
 

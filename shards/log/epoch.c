@@ -118,11 +118,11 @@ bool gf_epochs_need_old_files(const struct gf_worker *worker)
 /* ---- the end of one ------------------------------------------------------------------------ */
 
 /* The next one has begun. When this core answers, its disk has all of the one before. */
-static void begin_on_core(struct gf_worker *worker, struct gf_fanout *call)
+static void begin_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
 {
     struct gf_link *link;
 
-    (void)call;
+    (void)fanout;
     worker->epoch.begin = gf_journal_appended(worker->durable.journal);
     gf_epoch_join(worker, atomic_load(&worker->server->epochs.current));
     while ((link = gf_list_pop_front(&worker->epoch.waiting))) {
@@ -135,16 +135,16 @@ static void begin_on_core(struct gf_worker *worker, struct gf_fanout *call)
 }
 
 /* One log would be enough; but not every core has a partition. */
-static void tell_on_core(struct gf_worker *worker, struct gf_fanout *call)
+static void tell_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
 {
-    (void)call;
+    (void)fanout;
     if (worker->owned_count > 0)
         gf_record_safe(worker, worker->owned[0]);
 }
 
-static void epochs_written(struct gf_worker *worker, struct gf_fanout *call)
+static void epochs_written(struct gf_worker *worker, struct gf_fanout *fanout)
 {
-    struct gf_epochs *epochs = gf_container(call, struct gf_epochs, call);
+    struct gf_epochs *epochs = gf_container(fanout, struct gf_epochs, fanout);
     uint64_t ended = atomic_load(&epochs->current) - 1;
 
     if (epochs->step == GF_EPOCHS_TELLING) {
@@ -155,8 +155,8 @@ static void epochs_written(struct gf_worker *worker, struct gf_fanout *call)
     GF_ASSERT(epochs->step == GF_EPOCHS_WRITING);
     epochs->step = GF_EPOCHS_TELLING;
     atomic_store(&epochs->known, ended);
-    call->on_core = tell_on_core;
-    gf_fanout_start(worker, call);
+    fanout->on_core = tell_on_core;
+    gf_fanout_start(worker, fanout);
 }
 
 static void epochs_look(struct gf_op *op, int result)
@@ -176,9 +176,9 @@ static void epochs_look(struct gf_op *op, int result)
     epochs->step = GF_EPOCHS_WRITING;
     atomic_store(&epochs->current, atomic_load(&epochs->current) + 1);
     atomic_store(&epochs->closing, false);
-    epochs->call = (struct gf_fanout){
+    epochs->fanout = (struct gf_fanout){
         .on_core = begin_on_core, .done = epochs_written, .settled = true, .ends_epoch = true};
-    gf_fanout_start(worker, &epochs->call);
+    gf_fanout_start(worker, &epochs->fanout);
 }
 
 static bool needs_closing(const struct gf_worker *worker)

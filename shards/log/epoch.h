@@ -1,11 +1,11 @@
-/* Time in pieces, for all logs of a node: with `--durability async` on several cores, what belongs
- * together is kept together, and no lock waits for a disk.
+/* Epochs keep changes over several cores atomic with `--durability async`, without holding a lock
+ * while the disk writes.
  *
- * After a crash each log ends where its disk was. A command that has changed several partitions may
- * stand in one log and not in the other, and somebody may have gone on with what it did. So the
- * logs say of such a change in which epoch it was made (record.h), and of an epoch, later, that
- * every disk has all of it. Where no log says that, what a partition has from that epoch on does
- * not count (replay.h): a part of the last tenths of a second.
+ * After a crash, each log ends at a different moment. A command may be in one log and missing from
+ * another, and later commands may depend on it. So such a command is logged with its epoch
+ * (record.h). Once all logs have an epoch on disk, a SAFE step says so. A start discards a
+ * partition's log from the first epoch that is not safe (replay.h). That loses at most the last
+ * tenths of a second.
  *
  *     log of core 0   SET a   EPOCH 7  MSET a..   SET a   SAFE 7   EPOCH 8  LMOVE a b ..
  *     log of core 1   EPOCH 7  MSET ..b   INCR c  SAFE 7  EPOCH 8  LMOVE a b   SET b     power off
@@ -54,7 +54,7 @@ struct gf_epochs {
     _Atomic bool closing;     /* who would begin waits for the next one                       */
     _Atomic enum gf_epochs_step step;
     /* Of the core that has left GF_EPOCHS_REST: */
-    struct gf_fanout call;
+    struct gf_fanout fanout;
     struct gf_op look;
 };
 

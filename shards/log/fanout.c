@@ -1,12 +1,12 @@
-/* Calls to all cores. */
+/* Runs a function on every core. See fanout.h. */
 #include "shards/log/fanout.h"
 
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/log/epoch.h"
-#include "shards/worker.h"
 #include "shards/map/message.h"
+#include "shards/worker.h"
 
 #define EPOCH_LOOK_NS 1000000u /* between two looks at whether an epoch is safe */
 

@@ -1,4 +1,4 @@
-/* Ask every core, then go on: the way to anything that is not on this core.
+/* Runs a function on every core, and can wait until each core's log is on the disk.
  *
  * `on_core` runs once on each core, this one included, all at about the same time; it may touch
  * only its worker and its own slot of the context. When all have run, `done` runs here.
@@ -18,16 +18,16 @@ struct gf_worker;
 struct gf_fanout_leg {
     struct gf_outgoing outgoing; /* first */
     struct gf_fanout *fanout;
-    struct gf_settle settle; /* of a `settled` call */
+    struct gf_settle settle; /* of a `settled` fanout */
 };
 
 struct gf_fanout {
     void (*on_core)(struct gf_worker *worker, struct gf_fanout *fanout);
-    void (*done)(struct gf_worker *worker, struct gf_fanout *fanout); /* may free the call */
+    void (*done)(struct gf_worker *worker, struct gf_fanout *fanout); /* may free the fanout */
     bool settled;            /* a core answers when all that its log holds by then is on the
                                   disk; at once where there is no log. And `done` comes when
                                   nothing of it can be lost any more (epoch.h) ... */
-    bool ends_epoch;         /* ... but for who sees to that */
+    bool ends_epoch;         /* it makes an epoch safe, so it waits for none */
     uint64_t epoch;          /* the last one of what had been written */
     struct gf_timer timer;   /* while that is not safe */
     struct gf_settle settle; /* ... of this core */
@@ -37,7 +37,7 @@ struct gf_fanout {
     struct gf_fanout_leg *legs; /* one per other core; owned */
 };
 
-/* gf_fanout_start - on_core and done are set by the caller; `call` stays until done.
+/* gf_fanout_start - on_core and done are set by the caller; `fanout` stays until done.
  * done never runs inside this call. */
 void gf_fanout_start(struct gf_worker *worker, struct gf_fanout *fanout);
 

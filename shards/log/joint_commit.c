@@ -1,4 +1,4 @@
-/* Staged entries of several cores. See joint_commit.h. */
+/* Frees a joint commit, and remembers those that are complete. See joint_commit.h. */
 #include "shards/log/joint_commit.h"
 
 #include "core/alloc.h"

@@ -1,4 +1,4 @@
-/* Commands over several cores and the logs: all of it is kept, or nothing, whenever the power goes.
+/* Two-phase commit over the logs of several cores: a crash keeps all of a command, or none.
  *
  * Such a command runs while its keys or partitions are locked (multi.h). What it changed is written
  * on staged entries, one for each partition (record.h), and then:

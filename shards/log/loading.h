@@ -4,16 +4,16 @@
  *     wait until every core has; run what counts of commands over several cores
  *     from now on, changes are written; wait until every core is that far: the node serves
  *
- * A core need not wait when its log leaves nothing undecided: whether a command over several cores
- * counts is then known, or none of its business. It serves commands with one key that is its own,
- * while the others read: nobody else can change what it has, and what it tells them of its log
- * stays as it was read. All other commands are answered LOADING until the node serves.
+ * A core whose log leaves no command over several cores undecided does not wait. It serves
+ * single-key commands for its own keys while the others still read. That is safe: no other log can
+ * change its data, and the replay state that other cores inspect stays unchanged. All other
+ * commands are answered LOADING until the node serves.
  *
- * Clients that come meanwhile are told LOADING; but not at the first start, when there is nothing
- * to read: they are let in when all is ready, milliseconds later.
+ * The first start has nothing to read. It accepts clients only when it is ready, milliseconds
+ * later, so they never see LOADING.
  *
- * If it was written by another number of cores, the logs are not those of this node's cores. They
- * stay as they are until there are new ones:
+ * If the number of cores has changed, the data moves to new logs. The old logs stay until the new
+ * ones are complete:
  *
  *     read the logs of all former cores, run the entries of the own partitions
  *     wait, as above

@@ -1,4 +1,4 @@
-/* Looking at the start of all cores. See progress.h. */
+/* Adds up the loading progress of all cores. See progress.h. */
 #include "shards/log/progress.h"
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* How far the start of a node is that reads its logs, for INFO and for the log:
+/* The progress of loading, for INFO and for the server's log:
  *
  *     loading: 37 % of 2.1 GiB, 12 s left
  *     loading: 10000000 keys from 2.1 GiB in 19.4 s
@@ -19,12 +19,12 @@ struct gf_worker;
 /* Of one core. Bytes are those of logs up to their ends, not of files. */
 struct gf_progress {
     _Atomic uint64_t read;
-    _Atomic uint64_t total;  /* as far as it is known                              */
-    _Atomic uint64_t moved;  /* partitions that are in the new log: other cores    */
-    _Atomic uint64_t keys;   /* that there were at the end                         */
-    uint64_t before;         /* bytes of the logs that were read before this one   */
-    uint64_t said_ns;        /* when the last line was written; the first core's   */
-    uint64_t said;           /* what had been read and moved then                  */
+    _Atomic uint64_t total; /* as far as it is known                              */
+    _Atomic uint64_t moved; /* partitions that are in the new log: other cores    */
+    _Atomic uint64_t keys;  /* that there were at the end                         */
+    uint64_t before;        /* bytes of the logs that were read before this one   */
+    uint64_t said_ns;       /* when the last line was written; the first core's   */
+    uint64_t said;          /* what had been read and moved then                  */
     struct gf_timer timer;
 };
 

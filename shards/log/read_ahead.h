@@ -1,6 +1,5 @@
-/* Reads an entry of a log ahead of who runs it again (replay.h): the buckets and objects of the
- * keys that its next steps name are on their way to the cache by the time they run. Most of a start
- * would be waiting for memory otherwise.
+/* Reads ahead of the replay (replay.h), and prefetches the buckets and objects of the next keys.
+ * Without it, a start would mostly wait for memory.
  *
  *      runs                objects asked for          buckets asked for
  *       v                          v                          v

@@ -12,9 +12,9 @@
 #include "shards/log/compact.h"
 #include "shards/log/epoch.h"
 #include "shards/log/joint_commit.h"
+#include "shards/map/command_run.h"
 #include "shards/server.h"
 #include "shards/worker.h"
-#include "shards/map/command_run.h"
 
 #define KEYS_INSIDE 64
 #define VALUE_INSIDE 1024               /* bytes */
@@ -31,24 +31,24 @@ struct page {
 
 static struct gf_staged_entry *staged_of(struct gf_staged_entry **staged, uint16_t partition)
 {
-    struct gf_staged_entry *stage = *staged;
+    struct gf_staged_entry *staged_entry = *staged;
 
-    while (stage && stage->partition != partition)
-        stage = stage->next;
-    if (!stage) {
-        stage = gf_alloc_zero(GF_MEMORY_LOG, sizeof(*stage));
-        stage->partition = partition;
-        stage->next = *staged;
-        *staged = stage;
+    while (staged_entry && staged_entry->partition != partition)
+        staged_entry = staged_entry->next;
+    if (!staged_entry) {
+        staged_entry = gf_alloc_zero(GF_MEMORY_LOG, sizeof(*staged_entry));
+        staged_entry->partition = partition;
+        staged_entry->next = *staged;
+        *staged = staged_entry;
     }
-    return stage;
+    return staged_entry;
 }
 
 static struct page staged_page(struct gf_staged_entry **staged, uint16_t partition)
 {
-    struct gf_staged_entry *stage = staged_of(staged, partition);
+    struct gf_staged_entry *staged_entry = staged_of(staged, partition);
 
-    return (struct page){.entry = &stage->entry, .state = &stage->state};
+    return (struct page){.entry = &staged_entry->entry, .state = &staged_entry->state};
 }
 
 /* What its commands obey is said before them. */
@@ -121,23 +121,23 @@ static void page_add(const struct page *page, const struct gf_entry_seen *seen,
     gf_entry_add_words(page->entry, page->state, seen, words, count);
 }
 
-void gf_record_staged(struct gf_worker *worker, const struct gf_staged_entry *stage,
+void gf_record_staged(struct gf_worker *worker, const struct gf_staged_entry *staged_entry,
                       const struct gf_joint *joint)
 {
-    struct page page = log_page_tied(worker, stage->partition);
+    struct page page = log_page_tied(worker, staged_entry->partition);
     struct gf_entry_joint part = {
         .number = joint->number,
         .partitions = joint->partitions,
         .partitions_count = joint->partitions_count,
-        .entry = {.data = stage->entry.data, .size = stage->entry.size},
+        .entry = {.data = staged_entry->entry.data, .size = staged_entry->entry.size},
     };
 
     if (joint->number == 0)
         gf_entry_append(page.entry, page.state, part.entry);
     else
         gf_entry_add_joint(page.entry, page.state, &part);
-    if (stage->swapped)
-        gf_compact_swapped(worker, stage->partition);
+    if (staged_entry->swapped)
+        gf_compact_swapped(worker, staged_entry->partition);
 }
 
 void gf_record_done(struct gf_worker *worker, uint16_t partition, uint64_t joint)

@@ -9,14 +9,14 @@
  *   whole databases                     FLUSHDB, SWAPDB, to the log of each partition
  *   evicted keys                        DEL
  *
- * A command that changed nothing writes nothing. Nor does what has had its time: a key or a field
- * is gone from its millisecond on, wherever the log is replayed, and nobody can tell when its
- * memory was taken back. The log only says now and then that this may be done (expiry.h).
+ * A command that changed nothing writes nothing. Expired keys and fields are not logged either,
+ * because a replay hides them at the same millisecond. The log only notes now and then that their
+ * memory may be freed (expiry.h).
  *
  * Where there are epochs (epoch.h), what changes several partitions says in which one it was made.
  *
- * Of a command over several cores it is not the logs that are written, but staged entries: one for
- * each partition, which go to their cores (joint_commit.h).
+ * A command over several cores first writes a staged entry for each partition. These are then sent
+ * to the cores that own the logs (joint_commit.h).
  */
 #pragma once
 
@@ -106,7 +106,7 @@ void gf_record_void(struct gf_worker *worker, uint16_t partition, uint64_t epoch
 
 /* gf_record_staged - append a staged entry to the log of its partition, which lives here; if the
  * joint has a number, as a part of it. gf_record_done - that joint counts. */
-void gf_record_staged(struct gf_worker *worker, const struct gf_staged_entry *stage,
+void gf_record_staged(struct gf_worker *worker, const struct gf_staged_entry *staged_entry,
                       const struct gf_joint *joint);
 void gf_record_done(struct gf_worker *worker, uint16_t partition, uint64_t joint);
 void gf_staged_entries_free(struct gf_staged_entry *staged);

@@ -1,14 +1,12 @@
 /* Entries of a log, run again on the partition that they are about. See entry.h.
  *
- * What a command over several cores did counts when every partition that has a part in it has
- * written that down, or when its log says so afterwards. Until then the part stands aside; what
- * comes behind it in the log is about other keys, which were locked meanwhile (joint_commit.h).
- * What still stands aside when all cores have read their logs was under way when the server ended:
- * then the cores look at each other's.
+ * A command over several cores counts when every partition involved has logged its part, or when a
+ * DONE step follows. Until then the part is set aside. Later entries can still run, because its
+ * keys were locked (joint_commit.h). Parts that are left at the end were in flight when the server
+ * stopped. The cores decide them by comparing what they have read.
  *
- * Where there were epochs (epoch.h), it is the rest of a partition's log that is held, from the
- * first EPOCH on for which there was no SAFE yet. What is still held when all logs have been read,
- * and for which none of them has one, is forgotten.
+ * With epochs (epoch.h), a partition's entries are held back from the first EPOCH that has no SAFE
+ * yet. They are discarded if no log has that SAFE.
  *
  * A log whose first files are gone begins somewhere before a complete rewrite of each partition
  * (compact.h). Before that one there may be others that were given up:

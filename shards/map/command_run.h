@@ -4,8 +4,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "modules/module.h"
 #include "core/random.h"
+#include "modules/module.h"
 
 struct gf_slice;
 struct gf_staged_entry;

@@ -1,11 +1,11 @@
-/* Giving places back while messages wait. */
+/* Frees the ring places of waiting messages. See detached.h. */
 #include "shards/map/detached.h"
 
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
-#include "shards/worker.h"
 #include "shards/map/message.h"
+#include "shards/worker.h"
 
 void gf_detached_begin(struct gf_worker *worker, struct gf_message *message)
 {

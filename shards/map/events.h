@@ -1,14 +1,13 @@
-/* Who on this core is told of what happens to keys: a list of sinks.
+/* The key events of one core, and the list of sinks that receive them.
  *
  *   a command -- gf_exec_changed --> bus.events -- emit --> every sink that wants this class
  *   expiry, eviction ------------------- gf_events_gone ----^
  *   FLUSHDB, FLUSHALL, SWAPDB ---- gf_events_cleared, _swapped --> every sink that has the callback
  *
- * A sink is told on the core where the change is made, while it is made: that core owns the key's
- * partition, or has it on loan while a command over several cores runs (multi.h). So what a sink
- * knows of single keys belongs into their partition, which is lent with everything in it, and not
- * into the worker: a worker's own state is that of another core then. Sinks whose state is in
- * partitions say with `wanted_lent` what they want to hear of while partitions are on loan here.
+ * A sink is called during the change, on the core that makes it. That core owns the key's
+ * partition, or has borrowed it for a command over several cores (multi.h). So a sink must keep its
+ * state about single keys in the partition, not in the worker. Such a sink names in `wanted_lent`
+ * the events that it needs from borrowed partitions.
  *
  * When nobody wants anything, a command pays one test (modules/exec.h).
  */

@@ -1,4 +1,4 @@
-/* Things that are known by a key of a database: who watches it, who waits for it.
+/* A table of records about keys, such as the clients that watch a key or wait for it.
  *
  * A chained hash table of nodes that lie in their owners' structs. Made when the first is added,
  * freed with the last: a table of a partition costs nothing while nobody is interested. Nodes are

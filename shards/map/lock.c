@@ -1,4 +1,4 @@
-/* Locks: what is held, by partition and by key, and whether a claim may go. */
+/* The locks that are held, by partition and by key, and the rules for granting a claim. */
 #include "shards/map/lock.h"
 
 #include "core/alloc.h"

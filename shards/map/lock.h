@@ -16,25 +16,24 @@
  * told apart by their hashes: two with the same hash wait for each other, which is no harm; so do
  * keys of the same name in two databases.
  *
- * `names`: what only looks at which keys there are (SCAN, DBSIZE) does not wait for a command that
- * holds a few of them for a long time: that one changes what there is at once, when it ends. Nor
- * does anybody who wants keys wait for one that waits itself: it may be for all of a core.
+ * `names` is the claim of a command that only lists or counts keys (SCAN, DBSIZE). It does not wait
+ * for a long command that holds a few keys, because that command creates or deletes them in one
+ * step at its end. While a `names` claim waits, claims for keys pass it; otherwise it would stop
+ * the whole core.
  *
- * (1) `changes`: keys of a command that changes one core after the other, or several keys. Who
- * looks at names waits until it is over: he would see half of it. (2) Such claims could follow each
- * other without end, so after GF_LOCK_PASSES of them that came later names have their turn.
+ * (1) `changes` marks a command that changes several keys, or one core after the other. A `names`
+ * claim waits for it, so as not to see half of it. (2) Such commands could follow each other
+ * without end. So at most GF_LOCK_PASSES of them may pass a waiting `names` claim.
  *
- * `reads`: a command that has had whole partitions, and changes nothing in them, goes on with this
- * instead (gf_locks_keep_keys). Who only reads keys passes it, and so does who looks at names; who
- * wants to change anything waits.
+ * `reads` is what a read-only command keeps of its claim on whole partitions (gf_locks_keep_keys).
+ * Readers of keys and `names` claims pass it. Writers wait.
  *
- * Who holds keys and wants to use them on another core takes the partitions, too, for a short time
- * (`takes`): nobody else gets at anything in them meanwhile. Such a claim passes all who wait for a
- * key, for whole partitions, or behind who does: that may be one of its keys. And it passes who
- * holds `names`. It does not pass who is `due`: who waits for nothing but that partitions come
- * back, as itself. Those who take partitions go through the cores in ascending order, and wait for
- * no key then; so on the last core nobody waits for anything, and whoever is due has his turn, one
- * after the other, in the order in which they came.
+ * `takes` is the claim of a command that holds keys and needs them on another core. It takes their
+ * whole partitions for a short time. It passes claims that wait for a key or for whole partitions,
+ * and those behind them, because they may be waiting for its own keys. It also passes holders of
+ * `names`. It does not pass a claim that is `due`, which waits only for partitions to come back.
+ * This cannot deadlock: `takes` claims go through the cores in ascending order and wait for no key.
+ * So due claims are granted one by one, in order of arrival.
  *
  * Ordinary requests of this core take no lock: they ask gf_locks_free first and, when the answer is
  * no, wait their turn with a claim that does not hold.

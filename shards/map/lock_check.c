@@ -1,4 +1,4 @@
-/* Locks: whether they are what the claims say. */
+/* Asserts that the lock tables agree with the claims. */
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "shards/map/lock.h"
@@ -24,8 +24,8 @@ static bool claim_meets_held(const struct gf_locks *locks, const struct gf_claim
         if (claim->names)
             held += partition->held_changes;
         else if (claim->hashes)
-            held += held_of_key(locks, claim->hashes[i]) +
-                    (claim->reads ? 0 : partition->held_reads);
+            held +=
+                held_of_key(locks, claim->hashes[i]) + (claim->reads ? 0 : partition->held_reads);
         else if (!claim->takes)
             held += partition->held;
         if (held > 0)
@@ -170,8 +170,8 @@ void gf_locks_check(const struct gf_locks *locks)
         partition_check(partition, &expected[id]);
         busy += partition->held;
         keys_wanted += expected[id].keys;
-        keys_held += partition->held - partition->held_whole - partition->held_names -
-                     partition->held_reads;
+        keys_held +=
+            partition->held - partition->held_whole - partition->held_names - partition->held_reads;
     }
     GF_ASSERT(busy == locks->busy);
     keys_check(locks, keys_held, keys_wanted);

@@ -1,4 +1,4 @@
-/* Claims that wait: their queues, and who is looked at next. */
+/* The queues of waiting claims. See lock_wait.h. */
 #include "shards/map/lock_wait.h"
 
 #include "core/alloc.h"

@@ -1,17 +1,16 @@
-/* Claims that wait, and who of them is looked at when something is given back. Private to the locks
+/* Waiting claims, and which of them is examined when a lock is released. Private to the locks
  * (lock.h).
  *
- * A claim that waits has a place in one queue for each of its entries: of the key; or, in the
- * partition, of those who want all of it, or its names. Only the first of a queue may go, so when
- * somebody leaves it, or gives back what it is for, the first is looked at and nobody else. Who is
- * due has places in one more queue, `due` of the partition; who takes partitions is always due, and
- * has only those.
+ * Each entry of a waiting claim stands in one queue: that of a key, of a whole partition, or of a
+ * partition's names. Only the first of a queue can be granted, so a release examines only that one.
+ * A claim that is due also stands in the partition's `due` queue. A `takes` claim is always due,
+ * and stands only there.
  *
- * The first in the queue of a key may wait for something that is not about this key: an older claim
- * on all of the partition, somebody who has taken it, or looks at names. He sleeps there until that
- * is over. Of all who are ready to be looked at, the oldest is the next.
+ * The first claim for a key may be blocked by the partition: an older claim wants all of it, has
+ * taken it, or holds its names. The claim sleeps at the partition until that ends. Among ready
+ * claims, the oldest is examined first.
  *
- *     queues -> ready            [look_at]            he is the first, and something has changed
+ *     queues -> ready            [look_at]            it is the first, and something has changed
  *     asleep -> ready            [partition_wake]     the same, for all keys of the partition
  *     ready  -> granted          [gf_lock_wait_end]   nothing is in the way
  *     ready  -> queues, asleep   [gf_lock_wait_more]  something still is
@@ -33,11 +32,11 @@ struct gf_lock_place {
 /* One claim that waits. Lives from then until it is granted. */
 struct gf_lock_wait {
     struct gf_claim *claim;
-    uint64_t order;               /* of arrival                                        */
-    struct gf_lock_wait *child;   /* in a heap: the first of those that came later ... */
-    struct gf_lock_wait *sibling; /* ... and the next of them                          */
-    bool listed;                  /* it is ready, or sleeps                            */
-    uint32_t stuck;               /* index of the entry that it waits for              */
+    uint64_t order;                /* of arrival                                        */
+    struct gf_lock_wait *child;    /* in a heap: the first of those that came later ... */
+    struct gf_lock_wait *sibling;  /* ... and the next of them                          */
+    bool listed;                   /* it is ready, or sleeps                            */
+    uint32_t stuck;                /* index of the entry that it waits for              */
     struct gf_lock_place places[]; /* one for each entry of the claim                  */
 };
 

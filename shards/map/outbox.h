@@ -1,5 +1,4 @@
-/* Messages to another core that may have to wait for room in the ring, and who may use how much of
- * it.
+/* A queue for messages that find the ring full, and each kind's share of the ring.
  *
  * What waits behind a lock on the other core keeps its place in the ring until that core has said
  * otherwise (detached.h). If such messages could take every place, the message that gives the lock
@@ -9,10 +8,10 @@
  *     |<-------- requests -------->|<- asks for a lock ->|<- takes ->|<- everything else ->|
  *     0                                                                       GF_MESH_CREDITS
  *
- * Requests stop at two reserves, messages that ask for a lock at one. Those may wait for a command
- * that holds its keys between two slices, which must be able to take its partitions for the next
- * (multi.h): such messages wait for others of their kind only, and stop at half a reserve. What
- * never waits over there (giving locks back, calls, hand-overs) may use all of it.
+ * Requests leave two reserves free, and messages that ask for a lock leave one. Both may wait for a
+ * sliced command, which must be able to take its partitions for its next slice (multi.h). Those
+ * `takes` messages wait only for each other, and leave half a reserve free. Messages that never
+ * wait for a lock (unlocks, fanouts, handovers) may use every place.
  */
 #pragma once
 

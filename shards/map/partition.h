@@ -27,7 +27,7 @@ struct gf_partition {
     uint32_t garbage_count;
     uint32_t garbage_capacity;
     struct gf_key_table watched;    /* gf_watched.node (watch.h)                     */
-    struct gf_key_table waited;     /* gf_wait_line.keyed (waiters.h)                 */
+    struct gf_key_table waited;     /* struct gf_wait_line (waiters.h)                 */
     struct gf_list waited_ready;    /* gf_wait_line.ready_link, while it is on loan   */
     uint32_t waited_known;          /* lines, as its own core has counted them        */
     struct gf_list waited_leaving;  /* places that leave when it is back; not lent    */

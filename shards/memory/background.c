@@ -1,4 +1,4 @@
-/* Background work of a core: one slice per turn, one look around per tick. */
+/* Goes round a core's partitions, one slice per turn. See background.h. */
 #include "shards/memory/background.h"
 
 #include "core/alloc.h"

@@ -1,6 +1,5 @@
-/* Work of a core that no client asked for: expiry of keys and of fields, room ahead of writes,
- * growth of tables, freeing what was flushed, clients that stall. Every piece is bounded: a slice
- * of at most GF_BACKGROUND_SLICE_NS a turn.
+/* Work that no client asked for: expiry, eviction ahead of writes, growth of tables, and freeing
+ * flushed data. It takes at most GF_BACKGROUND_SLICE_NS per turn.
  */
 #pragma once
 

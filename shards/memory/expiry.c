@@ -5,8 +5,8 @@
 #include "modules/keyspace/cursor.h"
 #include "modules/keyspace/heap.h"
 #include "modules/keyspace/keyspace.h"
-#include "shards/worker.h"
 #include "shards/memory/background.h"
+#include "shards/worker.h"
 
 #define SLICE_BUCKETS 256u /* looked at in one database and slice */
 #define BUCKETS_PER_KEY 4u /* a search goes on while it finds a key in so many */

@@ -1,9 +1,8 @@
-/* Keys and fields whose time is over leave memory: while the server runs, and at the same places
- * when its log is read again.
+/* Frees expired keys and fields, both while the server runs and while it replays its log.
  *
- * Commands do not see them anyway. But a command that pauses, or runs on another core, keeps the
- * clock that it began with, and is logged when it ends. So nothing may go that such a command still
- * sees, and the times in a log do not tell what may go. The running server knows, and says it:
+ * Commands never see expired data. But a command that pauses, or runs on another core, keeps the
+ * clock of its start and is logged at its end. Data that it can still see must stay. The times in a
+ * log do not show when that ends, so the running server writes an EXPIRED step:
  *
  *     SET a PX 100   SET b PX 100   PERSIST b   EXPIRED 200   SET c ...
  *                                               '-- no later command has seen a time before 200

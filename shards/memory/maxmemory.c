@@ -1,4 +1,4 @@
-/* The limit: what is resident, what may go, who waits. */
+/* Measures memory against the limit, and decides whether a write runs, waits or is refused. */
 #include "shards/memory/maxmemory.h"
 
 #include "core/core.h"

@@ -1,12 +1,11 @@
 /* Keeping the node under maxmemory.
  *
- * What counts is what is resident, as far as it can be known: what the accounts of all cores say,
- * what pools and pages hold free, and what the process holds beyond those. Each core looks at the
- * sum and at its own part of the room that is left (gf_worker.memory_ceiling); only a write that
- * comes to the end of that part asks what is to be done. Room is made ahead of the writes, in the
- * background, and by a write itself for a bounded time only; while the node is far over, writes
- * wait. What costs no key goes first (reclaim.h): while any core has garbage, no key is evicted and
- * no write refused.
+ * The limit applies to resident memory: the accounts of all cores, free space in pools and pages,
+ * and the rest of the process. Each core gets a share of the remaining room
+ * (gf_worker.memory_ceiling). Only a write that exhausts this share takes the slow path. Background
+ * work makes room ahead of writes, and a write itself evicts for a bounded time. Writes wait while
+ * the node is far over the limit. Garbage is freed first (reclaim.h): while any core has some, no
+ * key is evicted and no write is refused.
  *
  * A limit that is set below what the node holds leaves an excess. The background evicts it, and
  * writes are held to the limit plus the excess, which only falls. So a write makes room for itself,

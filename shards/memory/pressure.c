@@ -3,10 +3,10 @@
 
 #include "core/assert.h"
 #include "core/core.h"
+#include "shards/map/message.h"
 #include "shards/memory/maxmemory.h"
 #include "shards/server.h"
 #include "shards/worker.h"
-#include "shards/map/message.h"
 
 /* A core within this part of the mean evicts, too: even cores work side by side, not in turns. */
 #define EVEN_PART 64

@@ -1,12 +1,11 @@
-/* Who must evict when the node is over maxmemory.
+/* Chooses the core that evicts when the node is over maxmemory.
  *
- * Cores do not fill up evenly, and the core that wants to write is often not the one that holds the
- * data: so the cores that hold more keys than the mean evict, and a core below the mean asks the
- * one with the most to, once at a time, and writes on meanwhile. What it may be over by is one
- * round trip's worth.
+ * Cores fill up unevenly. A core with more keys than the mean evicts its own. Any other core asks
+ * the fullest one, with one message at a time, and keeps writing meanwhile. So the node can exceed
+ * the limit by the writes of one round trip.
  *
- * Keys that may be evicted are what counts, as for who picks any at random. Not bytes: those are
- * known for the node, but what commands over several cores have moved is booked where they ran.
+ * Cores are compared by their evictable keys. Bytes would mislead, because a command over several
+ * cores books them on the core where it ran.
  */
 #pragma once
 

@@ -8,10 +8,10 @@
 #include "shards/clients/auth.h"
 #include "shards/clients/conn_log.h"
 #include "shards/clients/pause.h"
+#include "shards/requests/execute.h"
 #include "shards/requests/subscriber_mode.h"
 #include "shards/requests/transaction.h"
 #include "shards/worker.h"
-#include "shards/requests/execute.h"
 
 static enum gf_admission_verdict check_known(struct gf_admission *a)
 {

@@ -5,8 +5,8 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/clients/conn_log.h"
-#include "shards/worker.h"
 #include "shards/map/lifecycle.h"
+#include "shards/worker.h"
 
 /* Something of it is its core's. */
 static bool conn_must_stay(const struct gf_conn *conn)

@@ -5,12 +5,12 @@
 #include "shards/clients/conn.h"
 #include "shards/figures/stats.h"
 #include "shards/figures/timing.h"
+#include "shards/requests/joint_parts.h"
 #include "shards/requests/merge.h"
 #include "shards/requests/multi.h"
 #include "shards/requests/multi_state.h"
 #include "shards/requests/request.h"
 #include "shards/worker.h"
-#include "shards/requests/joint_parts.h"
 
 #define NO_STEP (-1)
 

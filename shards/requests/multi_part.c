@@ -2,15 +2,15 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "modules/keyspace/heap.h"
-#include "shards/requests/readers.h"
 #include "shards/map/detached.h"
 #include "shards/requests/execute.h"
+#include "shards/requests/joint_parts.h"
 #include "shards/requests/multi.h"
 #include "shards/requests/plan.h"
+#include "shards/requests/readers.h"
 #include "shards/requests/request.h"
 #include "shards/server.h"
 #include "shards/worker.h"
-#include "shards/requests/joint_parts.h"
 
 static void part_set_owner(struct gf_worker *worker, const struct gf_part *part, uint16_t owner)
 {

@@ -9,11 +9,11 @@
 #include "shards/map/detached.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/multi.h"
+#include "shards/requests/pipeline.h"
 #include "shards/requests/scan_relay.h"
 #include "shards/requests/slice.h"
 #include "shards/requests/waiter.h"
 #include "shards/worker.h"
-#include "shards/requests/pipeline.h"
 
 static uint16_t client_core(const struct gf_request *request)
 {

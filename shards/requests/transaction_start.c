@@ -5,6 +5,7 @@
 #include "shards/clients/conn.h"
 #include "shards/figures/timing.h"
 #include "shards/map/outbox.h"
+#include "shards/requests/execute.h"
 #include "shards/requests/multi.h"
 #include "shards/requests/plan.h"
 #include "shards/requests/request.h"
@@ -15,7 +16,6 @@
 #include "shards/requests/words.h"
 #include "shards/server.h"
 #include "shards/worker.h"
-#include "shards/requests/execute.h"
 
 /* Adds what one command needs to the union: partitions of `plan`, each once. */
 static void union_add(struct gf_plan *all, const struct gf_plan *plan, uint8_t *seen)

@@ -8,10 +8,10 @@
 #include "modules/keyspace/keyspace.h"
 #include "shards/clients/conn.h"
 #include "shards/figures/timing.h"
+#include "shards/requests/execute.h"
+#include "shards/requests/pipeline.h"
 #include "shards/requests/waiter.h"
 #include "shards/worker.h"
-#include "shards/requests/pipeline.h"
-#include "shards/requests/execute.h"
 
 #define NS_PER_MS 1000000u
 #define HURRY_EVERY_NS (5 * NS_PER_MS) /* while a pop is overdue and has not seen all its keys */

@@ -9,8 +9,8 @@
 #include "core/assert.h"
 #include "core/daemon.h"
 #include "core/error.h"
-#include "shards/settings/output_limit.h"
 #include "shards/settings/notify_flags.h"
+#include "shards/settings/output_limit.h"
 
 static const struct gf_option_value gf_durability_values[] = {
     {.name = "none", .value = GF_DURABILITY_NONE},

@@ -2,8 +2,8 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
-#include "shards/map/outbox.h"
 #include "shards/log/fanout.h"
+#include "shards/map/outbox.h"
 #include "support/node_fixture.h"
 
 #define CORES 3
@@ -23,22 +23,22 @@ static void teardown(void)
 TestSuite(fanout, .init = setup, .fini = teardown, .timeout = 60);
 
 struct counted {
-    struct gf_fanout call;
+    struct gf_fanout fanout;
     uint32_t ran[CORES];
     uint32_t done;
 };
 
-static void count_core(struct gf_worker *worker, struct gf_fanout *call)
+static void count_core(struct gf_worker *worker, struct gf_fanout *fanout)
 {
     gf_core_assert_here(worker->core->id);
-    gf_container(call, struct counted, call)->ran[worker->core->id]++;
+    gf_container(fanout, struct counted, fanout)->ran[worker->core->id]++;
 }
 
-static void count_done(struct gf_worker *worker, struct gf_fanout *call)
+static void count_done(struct gf_worker *worker, struct gf_fanout *fanout)
 {
-    struct counted *counted = gf_container(call, struct counted, call);
+    struct counted *counted = gf_container(fanout, struct counted, fanout);
 
-    cr_assert_eq(worker, call->home);
+    cr_assert_eq(worker, fanout->home);
     for (uint16_t core = 0; core < CORES; core++)
         cr_assert_eq(counted->ran[core], 1);
     counted->done++;
@@ -46,10 +46,10 @@ static void count_done(struct gf_worker *worker, struct gf_fanout *call)
 
 Test(fanout, runs_once_on_every_core_and_then_ends_at_home)
 {
-    struct counted counted = {.call = {.on_core = count_core, .done = count_done}};
+    struct counted counted = {.fanout = {.on_core = count_core, .done = count_done}};
 
-    gf_fanout_start(node_enter(&node, 1), &counted.call);
-    cr_assert_eq(counted.ran[1], 0, "nothing runs inside the call");
+    gf_fanout_start(node_enter(&node, 1), &counted.fanout);
+    cr_assert_eq(counted.ran[1], 0, "nothing runs inside the fanout");
     for (int i = 0; i < 3; i++)
         node_turn(&node, 1);
     cr_assert_eq(counted.ran[1], 1);
@@ -70,8 +70,8 @@ Test(fanout, waits_for_room)
     struct gf_worker *worker = node_enter(&node, 0);
 
     for (uint32_t i = 0; i < COUNT; i++) {
-        many[i].call = (struct gf_fanout){.on_core = count_core, .done = count_done};
-        gf_fanout_start(worker, &many[i].call);
+        many[i].fanout = (struct gf_fanout){.on_core = count_core, .done = count_done};
+        gf_fanout_start(worker, &many[i].fanout);
     }
     cr_assert_not(gf_list_empty(&worker->outbox));
     cr_assert_eq(gf_mesh_credits(worker->core, 1), 0);
@@ -91,8 +91,8 @@ Test(fanout, a_full_core_does_not_hold_up_another)
     struct gf_worker *worker = node_enter(&node, 0);
 
     for (uint32_t i = 0; i < COUNT; i++) {
-        many[i].call = (struct gf_fanout){.on_core = count_core, .done = count_done};
-        gf_fanout_start(worker, &many[i].call);
+        many[i].fanout = (struct gf_fanout){.on_core = count_core, .done = count_done};
+        gf_fanout_start(worker, &many[i].fanout);
     }
     for (int i = 0; i < 10; i++) {
         node_turn(&node, 0);
@@ -110,16 +110,16 @@ Test(fanout, room_is_shared_out)
     struct gf_worker *worker = node_enter(&node, 0);
     uint32_t count = GF_MESH_CREDITS - 2 * GF_OUTBOX_RESERVE;
     struct counted *many = calloc(count, sizeof(*many));
-    struct counted more = {.call = {.on_core = count_core, .done = count_done}};
+    struct counted more = {.fanout = {.on_core = count_core, .done = count_done}};
 
     cr_assert(gf_outbox_room_for_request(worker, 1));
     for (uint32_t i = 0; i < count; i++) {
-        many[i].call = (struct gf_fanout){.on_core = count_core, .done = count_done};
-        gf_fanout_start(worker, &many[i].call);
+        many[i].fanout = (struct gf_fanout){.on_core = count_core, .done = count_done};
+        gf_fanout_start(worker, &many[i].fanout);
     }
     cr_assert_not(gf_outbox_room_for_request(worker, 1));
-    gf_fanout_start(worker, &more.call);
-    cr_assert(gf_list_empty(&worker->outbox), "a call may use the reserve");
+    gf_fanout_start(worker, &more.fanout);
+    cr_assert(gf_list_empty(&worker->outbox), "a fanout may use the reserve");
     node_turn_all(&node, 5);
     cr_assert_eq(more.done, 1);
     cr_assert(gf_outbox_room_for_request(node_enter(&node, 0), 1));
