@@ -6,7 +6,7 @@
  *   home      owner          owner, behind        home
  *                            a lock
  *
- *   QUEUED  -> ARRIVED  [worker_receive]        on the owner, from the ring (or at once, when home)
+ *   QUEUED  -> ARRIVED  [gf_inbox_receive]      on the owner, from the ring (or at once, when home)
  *   ARRIVED -> WAITING  [gf_request_arrive]     another command has locked its partition, or key
  *   ARRIVED -> DONE     [gf_request_run]        posted back; the home core takes the reply
  *   WAITING -> DONE     [request_granted]       the same
