@@ -246,6 +246,7 @@ static void list_become_small(struct gf_list_value *list)
     list->run = small.run;
     list->run.data = scratch_data(list, 0);
     list->scratch_at = 0;
+    /* NOLINTNEXTLINE(clang-analyzer-core.NonNullParamChecker): the list is not empty */
     memcpy(list->run.data, small.run.data, small.run.end);
     list->deque = NULL;
 }

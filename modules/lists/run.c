@@ -91,12 +91,13 @@ struct gf_item gf_element_item(struct gf_element *element)
 /* element_weight - without making its text, where that is plainly no number. */
 static uint32_t element_weight(struct gf_element *element)
 {
-    size_t size = element->prefix.size + element->rest.size;
     struct gf_item item;
+    size_t size;
     char first;
 
     if (element->is_number)
         return number_weight(element->number);
+    size = element->prefix.size + element->rest.size;
     if (size - 1 >= GF_I64_TEXT_MAX)
         return text_weight(size);
     first = element->prefix.size > 0 ? element->prefix.data[0] : element->rest.data[0];

@@ -146,6 +146,7 @@ static void subtract(const struct sources *sources, struct result *result)
     struct gf_set_walk walk;
     bool more = true;
 
+    /* NOLINTNEXTLINE(clang-analyzer-core.CallAndMessage): there is at least one source */
     gf_set_walk_init(&walk, sources->objects[0]);
     while (more && gf_set_walk_next(&walk, &member)) {
         if (!any_has(sources, 1, sources->count, &member))

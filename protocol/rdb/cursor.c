@@ -161,6 +161,7 @@ struct gf_bytes gf_rdb_read_string(struct gf_rdb_cursor *cursor, struct gf_buf *
         return gf_rdb_read_raw(cursor, size);
     if (special == SPECIAL_LZF)
         return compressed_read(cursor, room);
+    /* NOLINTNEXTLINE(clang-analyzer-core.UndefinedBinaryOperatorResult): 1, 2 or 4 bytes */
     number = gf_rdb_read_number(cursor, number_size) << (64 - 8 * number_size);
     text = room_make(cursor, room, GF_I64_TEXT_MAX);
     if (text == NULL)

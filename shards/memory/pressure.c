@@ -22,6 +22,7 @@ static int64_t keys_mean(const struct gf_server *server)
 
     for (uint16_t core = 0; core < server->cores_count; core++)
         sum += keys_of(server, core);
+    /* NOLINTNEXTLINE(clang-analyzer-core.DivideZero): there is at least one core */
     return sum / server->cores_count;
 }
 

@@ -110,6 +110,7 @@ static void merge_keys(struct gf_reply *reply, const struct gf_merge_input *inpu
 static void merge_any(struct gf_reply *reply, const struct gf_bytes *parts, uint32_t count,
                       uint64_t seed)
 {
+    /* NOLINTNEXTLINE(clang-analyzer-core.DivideZero): there is at least one part */
     uint32_t first = (uint32_t)(gf_random_next(&seed) % count);
     uint32_t chosen = first;
 

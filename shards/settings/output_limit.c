@@ -19,6 +19,7 @@ static const char *const names[GF_OUTPUT_CLASSES] = {
  * end. */
 static struct gf_bytes next_word(const char **text)
 {
+    /* NOLINTNEXTLINE(clang-analyzer-core.NonNullParamChecker): the words have been counted */
     const char *end = strchrnul(*text, ' ');
     struct gf_bytes word = {.data = *text, .size = (size_t)(end - *text)};
 

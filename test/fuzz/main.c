@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "core/assert.h"
 #include "fuzz/fuzz.h"
 #include "support/seeds.h"
 
@@ -46,6 +47,7 @@ static struct gf_bytes seed_choose(uint64_t *seed)
 
     while (fuzz_seeds[count].size > 0)
         count++;
+    GF_ASSERT(count > 0);
     return fuzz_seeds[random_next(seed) % count];
 }
 

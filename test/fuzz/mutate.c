@@ -3,6 +3,7 @@
  */
 #include <string.h>
 
+#include "core/assert.h"
 #include "fuzz/fuzz.h"
 
 #define SEED_ONE_IN 20
@@ -20,6 +21,7 @@ size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t size_max, unsi
         return LLVMFuzzerMutate(data, size, size_max);
     while (fuzz_seeds[count].size > 0)
         count++;
+    GF_ASSERT(count > 0);
     random /= SEED_ONE_IN;
     seed = fuzz_seeds[random % count];
     /* In place of the input, or behind it. */

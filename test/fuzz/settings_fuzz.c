@@ -88,6 +88,7 @@ static int load(struct gf_settings_source *source, struct gf_bytes content,
 
     source->driver = &file.driver;
     error = gf_settings_load(settings, source, &action, &path, why, sizeof(why));
+    source->driver = NULL;
     GF_ASSERT(error == GF_OK || error == GF_EINVAL);
     GF_ASSERT((error == GF_OK) == (why[0] == '\0'));
     GF_ASSERT(strnlen(why, sizeof(why)) < sizeof(why));

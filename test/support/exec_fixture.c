@@ -152,6 +152,7 @@ static void answer_unknown(struct gf_reply *reply, const struct gf_command *cont
                            const struct gf_bytes *words)
 {
     if (container != NULL)
+        /* NOLINTNEXTLINE(clang-analyzer-core.CallAndMessage): then there is a second word */
         gf_reply_error_format(reply, GF_MSG_UNKNOWN_SUBCOMMAND, words[1], words[0]);
     else
         gf_reply_error_format(reply, GF_MSG_UNKNOWN_COMMAND, words[0], (struct gf_bytes){0});

@@ -2,6 +2,7 @@
 #include "support/exec_reload.h"
 
 #include <stdlib.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "core/alloc.h"
@@ -221,7 +222,7 @@ static void object_dump_and_restore(struct exec_fixture *fixture, struct gf_byte
     char before[64] = "";
 
     (void)exec_run_words(fixture, persist, GF_COUNT(persist), NULL);
-    strncat(before, exec_run_words(fixture, digest, GF_COUNT(digest), NULL), sizeof(before) - 1);
+    snprintf(before, sizeof(before), "%s", exec_run_words(fixture, digest, GF_COUNT(digest), NULL));
     GF_ASSERT(exec_dump(fixture, key, &payload));
     restore[3] = bytes_in(&payload);
     GF_ASSERT(exec_run_words(fixture, restore, GF_COUNT(restore), NULL)[0] == '+');

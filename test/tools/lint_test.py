@@ -51,9 +51,9 @@ class Lint(unittest.TestCase):
             self.assertRegex(report, rf"(?m)^{name}:\d+:.*{finding}")
 
     def test_the_analyzer_runs_only_on_request(self):
-        self.write("core/one.c", "int one(void) { int *none = 0; return *none; }\n")
+        self.write("core/one.c", "int one(void) { int zero = 0; return 1 / zero; }\n")
         self.lint(0, "core")
-        self.assertIn("NullDereference", self.lint(1, "--analyze", "core/one.c"))
+        self.assertIn("DivideZero", self.lint(1, "--analyze", "core/one.c"))
 
     def test_a_missing_file_is_an_error(self):
         self.assertIn("core/none.c", self.lint(2, "core/none.c"))

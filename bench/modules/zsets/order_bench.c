@@ -136,6 +136,7 @@ static uint64_t skip_rank(const struct skip_list *list, const struct pair *pair)
     uint64_t ranks[LEVELS_MAX];
 
     skip_path(list, pair, path, ranks);
+    /* NOLINTNEXTLINE(clang-analyzer-core.uninitialized.UndefReturn): there is always a level */
     return ranks[0];
 }
 
