@@ -1,6 +1,9 @@
 gf_library(modules
   builtin/builtin.c
 
+  lualibs/bit.c
+  lualibs/lualibs.c
+
   keys/database.c
   keys/debug_keys.c
   keys/dump_command.c
@@ -141,3 +144,10 @@ gf_library(modules
   keyspace/type.c
   keyspace/walk.c
 )
+
+# Lua is linked statically: calls into it are cheaper, and the linker can wrap its functions.
+find_path(LUA_INCLUDE lua5.1/lua.h REQUIRED)
+find_library(LUA_LIBRARY liblua5.1.a REQUIRED)
+find_library(LUA_BITOP_LIBRARY liblua5.1-bitop.a REQUIRED)
+target_include_directories(gf_modules SYSTEM PUBLIC ${LUA_INCLUDE})
+target_link_libraries(gf_modules PRIVATE ${LUA_BITOP_LIBRARY} ${LUA_LIBRARY} m)

@@ -26,6 +26,7 @@ ROOMS = {
     },
     "modules": {
         "builtin": "the list of built-in modules",
+        "lualibs": "the libraries that scripts use",
         "keys": "commands on keys of any type",
         "geo": "positions, stored in sorted sets",
         "streams": "streams and consumer groups",
