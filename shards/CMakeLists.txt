@@ -50,6 +50,7 @@ gf_library(shards
   requests/fanout_command.c
   requests/handover.c
   requests/joint_parts.c
+  requests/loan.c
   requests/merge.c
   requests/multi.c
   requests/multi_commit.c
@@ -133,6 +134,7 @@ gf_library(shards
   map/lock.c
   map/lock_check.c
   map/lock_key.c
+  map/lock_refuse.c
   map/lock_wait.c
   map/name_table.c
   map/outbox.c

@@ -13,6 +13,7 @@ void gf_locks_init(struct gf_locks *locks, uint32_t partitions_count)
     locks->partitions =
         gf_alloc_zero(GF_MEMORY_OTHER, partitions_count * sizeof(*locks->partitions));
     for (uint32_t id = 0; id < partitions_count; id++) {
+        gf_list_init(&locks->partitions[id].wants);
         gf_list_init(&locks->partitions[id].keys);
         gf_list_init(&locks->partitions[id].whole);
         gf_list_init(&locks->partitions[id].names);
@@ -39,7 +40,6 @@ enum verdict {
 /* A claim, and its place among those who wait: one that has just come is behind all of them. */
 struct turn {
     const struct gf_claim *claim;
-    const struct gf_lock_wait *wait; /* NULL: it has just come */
     uint64_t order;
 };
 
@@ -99,16 +99,6 @@ static bool is_behind_patience(const struct gf_locks *locks, const struct turn *
     return is_behind(turn, names) && (names->claim->due || locks->passes >= GF_LOCK_PASSES);
 }
 
-/* Whether anybody waits there who came before one who wants all of it, and who does not take it.
- * Those who came later are all still there: they wait for him. */
-static bool is_behind_any(const struct turn *turn, uint32_t i,
-                          const struct gf_lock_partition *partition)
-{
-    uint32_t later = turn->wait ? partition->came - turn->wait->places[i].came : 0;
-
-    return partition->wanted > later;
-}
-
 static bool key_is_free(const struct gf_locks *locks, const struct turn *turn, uint32_t i)
 {
     const struct gf_lock_key *key = gf_lock_key_find(locks, turn->claim->hashes[i]);
@@ -133,7 +123,7 @@ static enum verdict entry_verdict(const struct gf_locks *locks, const struct tur
     else if (claim->names)
         blocked |= partition->held_changes > 0 || is_behind(turn, gf_lock_first(&partition->names));
     else
-        blocked |= partition->held > 0 || is_behind_any(turn, i, partition);
+        blocked |= partition->held > 0 || is_behind(turn, gf_lock_first_want(partition));
     if (blocked)
         return BLOCKED;
     return partition->held_takes > 0 ? DUE : FREE;
@@ -194,7 +184,7 @@ static void claim_take(struct gf_locks *locks, const struct gf_claim *claim, uin
     for (uint32_t i = 0; i < claim->count; i++) {
         struct gf_lock_partition *partition = &locks->partitions[claim->partitions[i]];
 
-        GF_ASSERT(partition->held_whole == 0);
+        GF_ASSERT(partition->held_whole == (claim->hashes ? partition->held_takes : 0));
         partition->held++;
         if (claim->hashes)
             key_take(partition, gf_lock_key_use(locks, claim->hashes[i]), since_ms);
@@ -204,7 +194,7 @@ static void claim_take(struct gf_locks *locks, const struct gf_claim *claim, uin
             partition->held_reads++;
         else
             partition->held_whole++;
-        if (partition->held_whole > 0)
+        if (partition->held_whole > 0 && !claim->hashes)
             partition->whole_ms = since_ms;
         partition->held_takes += claim->takes;
         partition->held_changes += claim->changes;
@@ -274,7 +264,7 @@ static void locks_check_sometimes(struct gf_locks *locks)
 /* Grants, oldest first, what waits for nothing any more, as far as something has changed for it.
  * What runs when a claim is granted may itself release or claim: a release only adds to those that
  * are ready (so a long queue is a loop, not a recursion). */
-static void locks_grant(struct gf_locks *locks)
+void gf_lock_grant_ready(struct gf_locks *locks)
 {
     struct gf_lock_wait *wait;
 
@@ -282,7 +272,7 @@ static void locks_grant(struct gf_locks *locks)
         return;
     locks->granting = true;
     while ((wait = gf_lock_wait_next(locks))) {
-        struct turn turn = {.claim = wait->claim, .wait = wait, .order = wait->order};
+        struct turn turn = {.claim = wait->claim, .order = wait->order};
         enum verdict verdict = turn_verdict(locks, &turn, &wait->stuck);
 
         if (verdict == FREE)
@@ -336,7 +326,7 @@ void gf_locks_release(struct gf_locks *locks, struct gf_claim *claim)
 {
     GF_ASSERT(claim->holds);
     claim_drop(locks, claim);
-    locks_grant(locks);
+    gf_lock_grant_ready(locks);
 }
 
 void gf_locks_keep_keys(struct gf_locks *locks, struct gf_claim *whole, struct gf_claim *keys)
@@ -347,5 +337,5 @@ void gf_locks_keep_keys(struct gf_locks *locks, struct gf_claim *whole, struct g
     GF_ASSERT(keys->hashes || keys->reads);
     claim_drop(locks, whole);
     claim_take(locks, keys, locks->partitions[whole->partitions[0]].whole_ms);
-    locks_grant(locks);
+    gf_lock_grant_ready(locks);
 }

@@ -37,6 +37,9 @@
  *
  * Ordinary requests of this core take no lock: they ask gf_locks_free first and, when the answer is
  * no, wait their turn with a claim that does not hold.
+ *
+ * A script that has written may need one more key, out of order. It cannot give up, so the others
+ * must: a waiting claim with a `refused` callback can be turned away (lock_refuse.c).
  */
 #pragma once
 
@@ -44,11 +47,19 @@
 #include <stdint.h>
 
 #include "core/list.h"
+#include "protocol/messages.h"
 
 struct gf_lock_key;
 struct gf_lock_wait;
 
 #define GF_LOCK_PASSES 64 /* claims on keys that come before names which came before them */
+
+/* Why a waiting claim is turned away. */
+enum gf_claim_refusal {
+    GF_CLAIM_BACK_OFF,      /* its owner must release all its locks, and may then begin again */
+    GF_CLAIM_BUSY_SCRIPT,   /* it waits for a script that has run for too long */
+    GF_CLAIM_BUSY_FUNCTION, /* the same, for a function */
+};
 
 /* One party that wants partitions of this core. Embedded in its owner; zeroed = idle. */
 struct gf_claim {
@@ -64,7 +75,11 @@ struct gf_claim {
     bool takes;                              /* without hashes: of who holds keys there, or
                                                 (!holds) waits until nobody has taken them     */
     bool due;                                /* waits for taken partitions only; the lock's    */
+    bool holds_elsewhere;                    /* its owner holds other locks while it waits */
+    struct gf_lock_wait *wait;               /* while it waits; the lock's */
     void (*granted)(struct gf_claim *claim); /* called once, later, when it had to wait       */
+    /* Called instead of `granted`, after the claim was withdrawn. NULL: it is never refused. */
+    void (*refused)(struct gf_claim *claim, enum gf_claim_refusal why);
 };
 
 /* What is known of one partition. Who waits: see lock_wait.h. */
@@ -77,7 +92,7 @@ struct gf_lock_partition {
     uint32_t held_reads;   /* those of them that read all of it: 0 or 1              */
     uint32_t wanted;       /* entries of waiting claims, but of those that take it   */
     uint32_t wanted_names; /* those of them that look at names                       */
-    uint32_t came;         /* all there ever were of them; wraps                     */
+    struct gf_list wants;  /* gf_lock_place.want_link of all `wanted`, oldest first */
     struct gf_list keys;   /* gf_lock_key.held_link of the keys that are held, oldest first */
     uint64_t whole_ms;     /* gf_locks.now_ms when it was last locked as a whole     */
     struct gf_list whole;  /* gf_lock_place.link of who wants all of it, oldest first */
@@ -181,8 +196,23 @@ bool gf_locks_would(const struct gf_locks *locks, const struct gf_claim *claim);
  */
 bool gf_locks_claim(struct gf_locks *locks, struct gf_claim *claim);
 
-/* gf_locks_take - of who has just found free what he now wants to keep (holds): he takes it before
- * anybody else can, even who waits. */
+/* gf_locks_cancel - withdraw a waiting claim without a callback, and grant those behind it. */
+void gf_locks_cancel(struct gf_locks *locks, struct gf_claim *claim);
+
+/* gf_locks_back_off - refuse, with GF_CLAIM_BACK_OFF, every claim that waits now and has
+ * `holds_elsewhere`. */
+void gf_locks_back_off(struct gf_locks *locks);
+
+/* gf_locks_refuse - refuse every claim that waits now and conflicts with `held`, a granted claim.
+ * Claims that only wait behind those are not refused. `why` is one of the two BUSY reasons. */
+void gf_locks_refuse(struct gf_locks *locks, const struct gf_claim *held,
+                     enum gf_claim_refusal why);
+
+/* gf_claim_refusal_message - the BUSY error for a refusal other than GF_CLAIM_BACK_OFF. */
+enum gf_message_id gf_claim_refusal_message(enum gf_claim_refusal why);
+
+/* gf_locks_take - lock what the caller has just found not to be held, ahead of all waiting claims.
+ * Keys may be in partitions that the caller has taken. */
 void gf_locks_take(struct gf_locks *locks, const struct gf_claim *claim);
 
 /* gf_locks_release - give back what a granted claim with `holds` took; grants what waited for

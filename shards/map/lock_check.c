@@ -122,6 +122,7 @@ static void partition_check(const struct gf_lock_partition *partition,
                             const struct expected *expected)
 {
     GF_ASSERT(expected->keys + expected->names + expected->whole == partition->wanted);
+    GF_ASSERT(gf_list_empty(&partition->wants) == (partition->wanted == 0));
     GF_ASSERT(expected->names == partition->wanted_names);
     GF_ASSERT(expected->names == queue_check(&partition->names, false));
     GF_ASSERT(expected->whole == queue_check(&partition->whole, false));

@@ -7,6 +7,13 @@
 
 /* ---- oldest first: pairing heaps ----------------------------------------------------------- */
 
+static void heap_link(struct gf_lock_wait **from, struct gf_lock_wait *wait)
+{
+    *from = wait;
+    if (wait)
+        wait->from = from;
+}
+
 static struct gf_lock_wait *heap_join(struct gf_lock_wait *a, struct gf_lock_wait *b)
 {
     struct gf_lock_wait *older = a, *later = b;
@@ -17,8 +24,8 @@ static struct gf_lock_wait *heap_join(struct gf_lock_wait *a, struct gf_lock_wai
         older = b;
         later = a;
     }
-    later->sibling = older->child;
-    older->child = later;
+    heap_link(&later->sibling, older->child);
+    heap_link(&older->child, later);
     return older;
 }
 
@@ -26,14 +33,13 @@ static void heap_push(struct gf_lock_wait **heap, struct gf_lock_wait *wait)
 {
     GF_ASSERT(!wait->child);
     GF_ASSERT(!wait->sibling);
-    *heap = heap_join(*heap, wait);
+    heap_link(heap, heap_join(*heap, wait));
 }
 
-/* Joins those below the oldest in pairs, and then the pairs: that is what keeps it shallow. */
-static struct gf_lock_wait *heap_pop(struct gf_lock_wait **heap)
+/* Joins siblings in pairs, and then the pairs. That keeps the heap shallow. */
+static struct gf_lock_wait *heap_join_all(struct gf_lock_wait *rest)
 {
-    struct gf_lock_wait *oldest = *heap;
-    struct gf_lock_wait *rest = oldest->child, *pairs = NULL;
+    struct gf_lock_wait *pairs = NULL, *all = NULL;
 
     while (rest) {
         struct gf_lock_wait *one = rest, *other = rest->sibling;
@@ -46,15 +52,33 @@ static struct gf_lock_wait *heap_pop(struct gf_lock_wait **heap)
         one->sibling = pairs;
         pairs = one;
     }
-    *heap = NULL;
     while (pairs) {
         struct gf_lock_wait *pair = pairs;
 
         pairs = pair->sibling;
         pair->sibling = NULL;
-        *heap = heap_join(*heap, pair);
+        all = heap_join(all, pair);
     }
-    oldest->child = NULL;
+    return all;
+}
+
+/* The oldest of its children takes its place. */
+static void heap_remove(struct gf_lock_wait *wait)
+{
+    struct gf_lock_wait *heir = heap_join_all(wait->child);
+
+    if (heir)
+        heap_link(&heir->sibling, wait->sibling);
+    heap_link(wait->from, heir ? heir : wait->sibling);
+    wait->child = NULL;
+    wait->sibling = NULL;
+}
+
+static struct gf_lock_wait *heap_pop(struct gf_lock_wait **heap)
+{
+    struct gf_lock_wait *oldest = *heap;
+
+    heap_remove(oldest);
     return oldest;
 }
 
@@ -171,15 +195,13 @@ static void wait_enqueue(struct gf_locks *locks, struct gf_lock_wait *wait)
 {
     const struct gf_claim *claim = wait->claim;
 
-    for (uint32_t i = 0; i < claim->count; i++) {
+    for (uint32_t i = 0; i < claim->count; i++)
         wait->places[i].wait = wait;
-        wait->places[i].came = locks->partitions[claim->partitions[i]].came;
-    }
     for (uint32_t i = 0; i < claim->count && !claim->takes; i++) {
         struct gf_lock_partition *partition = &locks->partitions[claim->partitions[i]];
 
         gf_list_push_back(entry_queue(locks, claim, i), &wait->places[i].link);
-        partition->came++;
+        gf_list_push_back(&partition->wants, &wait->places[i].want_link);
         partition->wanted++;
         partition->wanted_names += claim->names;
     }
@@ -194,6 +216,7 @@ static void wait_dequeue(struct gf_locks *locks, struct gf_lock_wait *wait)
 
         GF_ASSERT(partition->wanted > 0);
         gf_list_remove(&wait->places[i].link);
+        gf_list_remove(&wait->places[i].want_link);
         partition->wanted--;
         partition->wanted_names -= claim->names;
         if (claim->hashes)
@@ -230,6 +253,7 @@ void gf_lock_wait_begin(struct gf_locks *locks, struct gf_claim *claim, uint32_t
     wait->claim = claim;
     wait->order = ++locks->arrivals;
     wait->stuck = stuck;
+    claim->wait = wait;
     claim->due = false;
     wait_enqueue(locks, wait);
     gf_list_push_back(&locks->waiting, &claim->link);
@@ -248,6 +272,15 @@ void gf_lock_wait_end(struct gf_locks *locks, struct gf_lock_wait *wait)
     if (claim->names)
         locks->passes = 0;
     gf_list_remove(&claim->link);
+    claim->wait = NULL;
     locks->busy--;
     gf_free(GF_MEMORY_OTHER, wait);
+}
+
+void gf_lock_wait_withdraw(struct gf_locks *locks, struct gf_lock_wait *wait)
+{
+    if (wait->listed)
+        heap_remove(wait);
+    wait->listed = true;
+    gf_lock_wait_end(locks, wait);
 }

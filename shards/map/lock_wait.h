@@ -25,16 +25,18 @@ struct gf_lock_key;
 struct gf_lock_place {
     struct gf_link link;       /* in the queue of its key, or of its kind in the partition */
     struct gf_link due_link;   /* in the partition's `due`                                 */
-    struct gf_lock_wait *wait; /* whose it is                                              */
-    uint32_t came;             /* the partition's, when it came itself                     */
+    struct gf_link want_link;  /* in the partition's `wants` */
+    struct gf_lock_wait *wait; /* whose it is */
 };
 
-/* One claim that waits. Lives from then until it is granted. */
+/* One claim that waits. Lives from then until it is granted or withdrawn. */
 struct gf_lock_wait {
     struct gf_claim *claim;
     uint64_t order;                /* of arrival                                        */
     struct gf_lock_wait *child;    /* in a heap: the first of those that came later ... */
     struct gf_lock_wait *sibling;  /* ... and the next of them                          */
+    struct gf_lock_wait **from;    /* ... and the pointer that leads to this one */
+    bool in_conflict;              /* marked by gf_locks_refuse */
     bool listed;                   /* it is ready, or sleeps                            */
     uint32_t stuck;                /* index of the entry that it waits for              */
     struct gf_lock_place places[]; /* one for each entry of the claim                  */
@@ -56,6 +58,14 @@ static inline struct gf_lock_wait *gf_lock_first_due(const struct gf_lock_partit
     return link ? gf_container(link, struct gf_lock_place, due_link)->wait : NULL;
 }
 
+/* gf_lock_first_want - the oldest claim that waits in a partition, `takes` aside; or NULL. */
+static inline struct gf_lock_wait *gf_lock_first_want(const struct gf_lock_partition *partition)
+{
+    struct gf_link *link = gf_list_peek_front(&partition->wants);
+
+    return link ? gf_container(link, struct gf_lock_place, want_link)->wait : NULL;
+}
+
 /* gf_lock_wait_begin - a claim must wait, because of its entry `stuck`. */
 void gf_lock_wait_begin(struct gf_locks *locks, struct gf_claim *claim, uint32_t stuck, bool due);
 
@@ -68,6 +78,12 @@ void gf_lock_wait_more(struct gf_locks *locks, struct gf_lock_wait *wait, bool d
 
 /* gf_lock_wait_end - it is granted, and has what it holds: it leaves its queues. */
 void gf_lock_wait_end(struct gf_locks *locks, struct gf_lock_wait *wait);
+
+/* gf_lock_wait_withdraw - it leaves its queues without a grant. gf_lock_grant_ready must follow. */
+void gf_lock_wait_withdraw(struct gf_locks *locks, struct gf_lock_wait *wait);
+
+/* gf_lock_grant_ready - examine the ready claims, and grant those that are free. */
+void gf_lock_grant_ready(struct gf_locks *locks);
 
 /* gf_lock_left - one entry less of `claim` holds something in the partition, or waits there. */
 void gf_lock_left(struct gf_locks *locks, struct gf_lock_partition *partition,

@@ -14,6 +14,7 @@ static void multi_locked(struct gf_worker *worker, struct gf_multi *multi);
 void gf_part_send(struct gf_worker *worker, struct gf_part *part, enum gf_part_step step)
 {
     part->step = step;
+    part->refused = false;
     part->outgoing.locks = step == GF_PART_LOCK || step == GF_PART_TRY || step == GF_PART_KEYS ||
                            step == GF_PART_LOCK_RUN || step == GF_PART_TAKE;
     part->outgoing.takes = step == GF_PART_TAKE;
@@ -35,6 +36,7 @@ void gf_multi_lock_next(struct gf_worker *worker, struct gf_multi *multi)
         step = GF_PART_LOCK_RUN;
     if (step == GF_PART_LOCK_RUN)
         multi->parts_out = 1;
+    part->holds_elsewhere = multi->parts_locked > 0;
     gf_part_send(worker, part, step);
 }
 
@@ -188,48 +190,76 @@ static void multi_held(struct gf_worker *worker, struct gf_multi *multi)
         gf_multi_lock_next(worker, multi);
 }
 
+/* A part was refused, and all parts before it are unlocked again. */
+static void multi_backed_off(struct gf_worker *worker, struct gf_multi *multi)
+{
+    enum gf_claim_refusal why = multi->parts[multi->parts_locked].refusal;
+
+    multi->parts_locked = 0;
+    if (why == GF_CLAIM_BACK_OFF || multi->first.request->waiter)
+        gf_multi_lock_next(worker, multi);
+    else
+        gf_multi_refuse(worker, multi, why);
+}
+
+static void multi_back_off(struct gf_worker *worker, struct gf_multi *multi)
+{
+    if (multi->parts_locked > 0)
+        multi_send(worker, multi, multi->parts_locked, GF_PART_BACK_OFF);
+    else
+        multi_backed_off(worker, multi);
+}
+
+/* A part that asked for a lock is back. */
+static void multi_asked(struct gf_worker *worker, struct gf_multi *multi,
+                        const struct gf_part *part)
+{
+    if (part->refused)
+        multi_back_off(worker, multi);
+    else if (++multi->parts_locked < multi->parts_count)
+        gf_multi_lock_next(worker, multi);
+    else if (part->step == GF_PART_KEYS)
+        multi_take(worker, multi);
+    else
+        multi_locked(worker, multi);
+}
+
+/* Counts one part that is back. Returns whether it was the last. */
+static bool multi_all_back(struct gf_multi *multi)
+{
+    GF_ASSERT(multi->parts_out > 0);
+    return --multi->parts_out == 0;
+}
+
 void gf_part_home(struct gf_worker *worker, struct gf_part *part)
 {
     struct gf_multi *multi = part->multi;
 
     switch (part->step) {
     case GF_PART_LOCK:
-        multi->parts_locked++;
-        if (multi->parts_locked < multi->parts_count)
-            gf_multi_lock_next(worker, multi);
-        else
-            multi_locked(worker, multi);
-        return;
     case GF_PART_LOCK_RUN:
-        multi->parts_locked++;
-        multi_locked(worker, multi);
+    case GF_PART_KEYS:
+        multi_asked(worker, multi, part);
         return;
     case GF_PART_TRY:
         multi_tried(worker, multi, part->refused);
-        return;
-    case GF_PART_KEYS:
-        multi->parts_locked++;
-        if (multi->parts_locked < multi->parts_count)
-            gf_multi_lock_next(worker, multi);
-        else
-            multi_take(worker, multi);
         return;
     case GF_PART_TAKE:
         multi_took(worker, multi);
         return;
     case GF_PART_HOLD:
-        GF_ASSERT(multi->parts_out > 0);
-        multi->parts_out--;
-        if (multi->parts_out == 0)
+        if (multi_all_back(multi))
             multi_held(worker, multi);
+        return;
+    case GF_PART_BACK_OFF:
+        if (multi_all_back(multi))
+            multi_backed_off(worker, multi);
         return;
     case GF_PART_RUN:
     case GF_PART_KEEP:
     case GF_PART_KEEP_UNLOCK:
     case GF_PART_UNLOCK:
-        GF_ASSERT(multi->parts_out > 0);
-        multi->parts_out--;
-        if (multi->parts_out > 0)
+        if (!multi_all_back(multi))
             return;
         if (!multi->kept)
             gf_multi_end(worker, multi);

@@ -34,6 +34,9 @@
  * No lock is taken after the first was released (two-phase locking), so commands are serialisable.
  * They cannot deadlock, because all of them lock the cores in the same order.
  *
+ * Scripts do not keep that order, so a part that waits for a lock can be refused (lock.h). Nothing
+ * has run by then. The command unlocks its other parts, and either begins again or answers BUSY.
+ *
  * The connection is held meanwhile, so the rest of its pipeline sees the command's effect. Split
  * commands that follow each other in a pipeline are *gathered*: each core locks the keys of all of
  * them, and runs their parts in order.
@@ -71,6 +74,7 @@ enum gf_part_step {
     GF_PART_KEEP,        /* log the changes, and wait for the disk */
     GF_PART_KEEP_UNLOCK, /* log the changes and unlock, without waiting */
     GF_PART_TAKE,        /* wait until the partitions are here, then lend them */
+    GF_PART_BACK_OFF,    /* unlock before anything has run: a later part was refused */
 };
 
 /* What one core contributes. Allocated by the home core with its gf_multi. */
@@ -78,7 +82,9 @@ struct gf_part {
     struct gf_outgoing outgoing; /* first */
     enum gf_part_step step;
     bool lend;
-    bool refused;                     /* TRY: the partitions were not free */
+    bool holds_elsewhere;             /* earlier parts are locked while this one waits */
+    bool refused;                     /* it got no lock. TRY: the partitions were not free */
+    enum gf_claim_refusal refusal;    /* ... other steps: why */
     bool away;                        /* lend: the home core has its partitions              */
     bool keeps;                       /* `keys` is granted, besides `claim`, or instead of it */
     uint64_t lent_us;                 /* the clock of `core` when it last lent them          */

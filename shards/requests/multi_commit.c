@@ -62,7 +62,7 @@ static struct gf_request *multi_finish(struct gf_worker *worker, struct gf_multi
         return NULL;
     multi->finished = true;
     for (struct gf_member *member = &multi->first; member; member = member->next) {
-        if (!multi->lend)
+        if (member->request->state != GF_REQUEST_DONE)
             member_merge(worker, member);
         member->request->together = member->next ? member->next->request : NULL;
     }
@@ -197,4 +197,11 @@ void gf_multi_end(struct gf_worker *worker, struct gf_multi *multi)
     worker->multis_live--;
     if (request)
         requests_answer(worker, request);
+}
+
+void gf_multi_refuse(struct gf_worker *worker, struct gf_multi *multi, enum gf_claim_refusal why)
+{
+    for (struct gf_member *member = &multi->first; member; member = member->next)
+        gf_request_refuse(worker, member->request, why);
+    gf_multi_end(worker, multi);
 }

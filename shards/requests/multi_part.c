@@ -5,23 +5,13 @@
 #include "shards/map/detached.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/joint_parts.h"
+#include "shards/requests/loan.h"
 #include "shards/requests/multi.h"
 #include "shards/requests/plan.h"
 #include "shards/requests/readers.h"
 #include "shards/requests/request.h"
 #include "shards/server.h"
 #include "shards/worker.h"
-
-static void part_set_owner(struct gf_worker *worker, const struct gf_part *part, uint16_t owner)
-{
-    for (uint32_t i = 0; i < part->partitions_count; i++) {
-        struct gf_partition *partition = worker->partitions[part->partitions[i]];
-
-        partition->owner = owner;
-        if (owner == worker->core->id)
-            gf_readers_returned(worker, partition);
-    }
-}
 
 static void part_finish(struct gf_worker *worker, struct gf_part *part)
 {
@@ -88,19 +78,16 @@ static uint64_t part_run(struct gf_worker *worker, struct gf_part *part)
 static void part_lend(struct gf_worker *worker, struct gf_part *part)
 {
     gf_heap_lend(worker->heap);
-    part_set_owner(worker, part, part->outgoing.message.home);
-    gf_waiters_lend(worker);
+    gf_loan_begin(worker, part->partitions, part->partitions_count, part->outgoing.message.home);
     part->away = true;
     part->lent_us = worker->core->wall_us;
 }
 
 static void part_return(struct gf_worker *worker, struct gf_part *part)
 {
-    part_set_owner(worker, part, part->core);
     part->away = false;
     gf_heap_return(worker->heap);
-    for (uint32_t i = 0; i < part->partitions_count; i++)
-        gf_waiters_returned(worker, worker->partitions[part->partitions[i]]);
+    gf_loan_end(worker, part->partitions, part->partitions_count);
 }
 
 static void part_settled(struct gf_worker *worker, struct gf_settle *settle)
@@ -162,6 +149,21 @@ static void part_granted(struct gf_claim *claim)
     part_go(worker, part);
 }
 
+static void part_refuse(struct gf_part *part, enum gf_claim_refusal why)
+{
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
+
+    part->refused = true;
+    part->refusal = why;
+    gf_detached_end(worker, &part->outgoing.message);
+    part_finish(worker, part);
+}
+
+static void part_refused(struct gf_claim *claim, enum gf_claim_refusal why)
+{
+    part_refuse(gf_container(claim, struct gf_part, claim), why);
+}
+
 static void part_claim(struct gf_worker *worker, struct gf_part *part)
 {
     if (gf_locks_claim(&worker->locks, &part->claim))
@@ -200,7 +202,9 @@ static void part_lock(struct gf_worker *worker, struct gf_part *part)
         .names = !part->lend && gf_command_sees_names(part->request->command),
         .changes = by_key && part->changes,
         .reads = by_key && part->reads,
+        .holds_elsewhere = part->holds_elsewhere,
         .granted = part_granted,
+        .refused = part_refused,
     };
     part_claim(worker, part);
 }
@@ -287,10 +291,18 @@ static void part_keys_granted(struct gf_claim *claim)
     part_keys_locked(worker, part);
 }
 
+static void part_keys_refused(struct gf_claim *claim, enum gf_claim_refusal why)
+{
+    part_refuse(gf_container(claim, struct gf_part, keys), why);
+}
+
 static void part_lock_keys(struct gf_worker *worker, struct gf_part *part)
 {
     part->keys = keys_of(part);
     part->keys.granted = part_keys_granted;
+    part->keys.holds_elsewhere = part->holds_elsewhere;
+    if (part->holds_elsewhere || !part->request->waiter) /* a stand-in only ever backs off */
+        part->keys.refused = part_keys_refused;
     if (gf_locks_claim(&worker->locks, &part->keys))
         part_keys_locked(worker, part);
     else
@@ -334,6 +346,15 @@ static void part_unlock(struct gf_worker *worker, struct gf_part *part)
         gf_locks_release(&worker->locks, &part->keys);
 }
 
+/* Nothing has run. Afterwards the part can be locked again. */
+static void part_back_off(struct gf_worker *worker, struct gf_part *part)
+{
+    if (part->keeps)
+        gf_heap_unpin(worker->heap);
+    part_unlock(worker, part);
+    part->keeps = false;
+}
+
 void gf_part_arrive(struct gf_worker *worker, struct gf_part *part)
 {
     GF_ASSERT(part->core == worker->core->id);
@@ -367,6 +388,9 @@ void gf_part_arrive(struct gf_worker *worker, struct gf_part *part)
         part_finish_after(worker, part, part_waits_for(part, gf_durable_seen(worker)));
         gf_waiters_after(worker);
         return;
+    case GF_PART_BACK_OFF:
+        part_back_off(worker, part);
+        break;
     case GF_PART_HOLD:
         part_hold(worker, part);
         break;

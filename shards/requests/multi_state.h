@@ -69,5 +69,8 @@ void gf_part_send(struct gf_worker *worker, struct gf_part *part, enum gf_part_s
 void gf_multi_keep(struct gf_worker *worker, struct gf_multi *multi);
 void gf_multi_keep_next(struct gf_worker *worker, struct gf_multi *multi);
 
+/* gf_multi_refuse - nothing has run and nothing is locked: answer BUSY, and free the multi. */
+void gf_multi_refuse(struct gf_worker *worker, struct gf_multi *multi, enum gf_claim_refusal why);
+
 /* gf_multi_end - everything is unlocked: free the multi, and answer if that is still to do. */
 void gf_multi_end(struct gf_worker *worker, struct gf_multi *multi);

@@ -6,12 +6,14 @@
 #include "modules/registry.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/slow_event.h"
+#include "shards/figures/stats.h"
 #include "shards/map/detached.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/multi.h"
 #include "shards/requests/pipeline.h"
 #include "shards/requests/scan_relay.h"
 #include "shards/requests/slice.h"
+#include "shards/requests/transaction.h"
 #include "shards/requests/waiter.h"
 #include "shards/worker.h"
 
@@ -191,6 +193,35 @@ static void request_granted(struct gf_claim *claim)
     gf_request_run_here(worker, request);
 }
 
+void gf_request_refuse(struct gf_worker *worker, struct gf_request *request,
+                       enum gf_claim_refusal why)
+{
+    enum gf_message_id busy = gf_claim_refusal_message(why);
+    struct gf_reply reply;
+
+    gf_reply_init(&reply, &request->reply, request->resp);
+    if (gf_transaction_is_exec(request->command))
+        gf_reply_error_explain(&reply, GF_MSG_EXEC_ABORTED_FOR, gf_message_text(busy), "");
+    else
+        gf_reply_error(&reply, busy);
+    gf_reply_end(&reply);
+    gf_stats_count_error(worker, reply.failure);
+    gf_worker_stats_of(worker, request->command)->rejected++;
+    request->state = GF_REQUEST_DONE;
+}
+
+static void request_refused(struct gf_claim *claim, enum gf_claim_refusal why)
+{
+    struct gf_request *request = gf_container(claim, struct gf_request, claim);
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
+
+    GF_ASSERT(request->state == GF_REQUEST_WAITING);
+    request->holds = false;
+    gf_detached_end(worker, &request->message);
+    gf_request_refuse(worker, request, why);
+    request_return(worker, request);
+}
+
 void gf_request_ran(struct gf_worker *worker, struct gf_request *request)
 {
     request->state = GF_REQUEST_DONE;
@@ -225,6 +256,7 @@ static bool request_claim(struct gf_worker *worker, struct gf_request *request)
         .names = gf_command_sees_names(request->command),
         .reads = request->hashes && (request->command->flags & GF_READ) != 0,
         .granted = request_granted,
+        .refused = request->waiter ? NULL : request_refused,
     };
     if (sliced && gf_locks_idle(&worker->locks) &&
         (gf_command_may_postpone(request->command) ||

@@ -35,6 +35,7 @@
 #include "sim/world.h"
 #include "support/seeds.h"
 
+#define BACK_OFF_ONE_IN 40 /* steps */
 #define STEPS_DEFAULT 60000
 #define KINDS_MAX 4 /* that are asked for */
 /* A run that needs more of both after its steps hangs. */
@@ -248,6 +249,8 @@ static void run_once(const struct options *options, uint64_t seed, struct run *r
         sim_outages_follow(&outages);
         if (world.kind.rewrites && !outages.down)
             sim_rewrites_follow(&node);
+        if (!outages.down && sim_one_in(&world, BACK_OFF_ONE_IN))
+            sim_node_back_off(&node);
         sim_fill_follow(&fill);
     }
     ret_run->crashes = outages.count;

@@ -354,3 +354,16 @@ uint64_t sim_node_handovers(const struct sim_node *node)
         sum += node->server.workers[core].counters.handovers;
     return sum;
 }
+
+void sim_node_back_off(struct sim_node *node)
+{
+    uint64_t core = sim_below(node->world, node->server.cores_count);
+    struct gf_locks *locks = &node->server.workers[core].locks;
+
+    if (node->tasks[core].state == SIM_TASK_ENDED || gf_locks_idle(locks))
+        return;
+    gf_core_enter(&node->server.cores[core]);
+    gf_locks_back_off(locks);
+    sim_task_wake(&node->tasks[core]);
+    gf_core_enter(NULL);
+}

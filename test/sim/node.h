@@ -69,6 +69,10 @@ void sim_node_check(struct sim_node *node);
 /* sim_node_keeps_limit - it holds less than maxmemory, or nothing that may be evicted. */
 bool sim_node_keeps_limit(struct sim_node *node);
 
+/* sim_node_back_off - on one core, commands that wait with locks elsewhere must begin again, as if
+ * a script needed their keys. No client may notice. */
+void sim_node_back_off(struct sim_node *node);
+
 /* sim_node_stop - as on SIGTERM: says so; the cores end after some steps. */
 void sim_node_stop(struct sim_node *node);
 bool sim_node_is_stopping(const struct sim_node *node);

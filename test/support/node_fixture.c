@@ -156,6 +156,33 @@ void node_key(const struct node *node, uint16_t core, uint32_t index, char key[1
     }
 }
 
+static void lock_granted(struct gf_claim *claim)
+{
+    gf_container(claim, struct node_lock, claim)->held = true;
+}
+
+void node_lock(struct node *node, struct node_lock *lock, const char *key)
+{
+    lock->hash = gf_keyspace_hash(node->server.hash_seed, gf_bytes_of(key));
+    lock->partition = (uint16_t)gf_router_partition(&node->server.router, gf_bytes_of(key));
+    lock->core = node->server.router.owners[lock->partition];
+    lock->claim = (struct gf_claim){
+        .partitions = &lock->partition,
+        .hashes = &lock->hash,
+        .count = 1,
+        .holds = true,
+        .changes = true,
+        .granted = lock_granted,
+    };
+    lock->held = gf_locks_claim(&node_enter(node, lock->core)->locks, &lock->claim);
+}
+
+void node_unlock(struct node *node, struct node_lock *lock)
+{
+    cr_assert(lock->held);
+    gf_locks_release(&node_enter(node, lock->core)->locks, &lock->claim);
+}
+
 void node_client_open(struct node_client *client, struct node *node, uint16_t core)
 {
     struct gf_worker *worker = node_enter(node, core);

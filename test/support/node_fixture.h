@@ -49,6 +49,19 @@ struct gf_worker *node_enter(struct node *node, uint16_t core);
 /* node_key - the index-th key of `core`: "k<number>". */
 void node_key(const struct node *node, uint16_t core, uint32_t index, char key[16]);
 
+/* A lock that the test holds on a key, as a long script would. */
+struct node_lock {
+    struct gf_claim claim;
+    uint64_t hash;
+    uint16_t partition;
+    uint16_t core;
+    bool held;
+};
+
+/* node_lock - claims the key; `held` is set now, or when it is granted. */
+void node_lock(struct node *node, struct node_lock *lock, const char *key);
+void node_unlock(struct node *node, struct node_lock *lock);
+
 void node_client_open(struct node_client *client, struct node *node, uint16_t core);
 void node_client_close(struct node_client *client);
 /* node_client_send - all of it, or the test fails. The server sees it when its core turns. */

@@ -10,7 +10,7 @@
 #define CLAIM_MAX 4 /* partitions of one claim */
 #define KEYS 3      /* of a partition */
 
-enum claim_state { IDLE, WAITING, HELD };
+enum claim_state { IDLE, WAITING, HELD, WITHDRAWN };
 
 /* One claim, as the test knows it. */
 struct party {
@@ -232,6 +232,16 @@ static void claim_granted(struct gf_claim *claim)
     party_granted(party);
 }
 
+static void claim_refused(struct gf_claim *claim, enum gf_claim_refusal why)
+{
+    struct party *party = gf_container(claim, struct party, claim);
+
+    cr_assert_eq(party->state, WITHDRAWN, "refused without a reason");
+    party->state = IDLE;
+    if (why == GF_CLAIM_BACK_OFF)
+        party_try(party);
+}
+
 /* A new claim of some partitions, each once; or of keys, which may be named twice. */
 static void party_try(struct party *party)
 {
@@ -254,6 +264,8 @@ static void party_try(struct party *party)
                                      .granted = claim_granted};
     party->claim.changes = what > 3 && party->claim.holds && test_random_below(&rng, 2);
     party->claim.reads = what > 3 && !party->claim.changes && test_random_below(&rng, 2);
+    party->claim.refused = test_random_below(&rng, 2) ? claim_refused : NULL;
+    party->claim.holds_elsewhere = test_random_below(&rng, 2);
     party->release_at_once = test_random_below(&rng, 2);
     party->claim_again = test_random_below(&rng, 8) == 0;
     party->arrived = ++clock_;
@@ -270,6 +282,7 @@ static void check_all(void)
 {
     gf_locks_check(&locks);
     for (uint32_t i = 0; i < CLAIMS; i++) {
+        cr_assert_neq(parties[i].state, WITHDRAWN, "a refusal was lost");
         if (parties[i].state == WAITING)
             cr_assert(may_wait(&parties[i]), "a grant was lost");
         if (parties[i].take_state == WAITING)
@@ -308,6 +321,58 @@ static void release_some(void)
             party_release(party);
         return;
     }
+}
+
+static bool is_refused_by(const struct party *party, const struct party *cause)
+{
+    if (party->state != WAITING || !party->claim.refused)
+        return false;
+    if (cause->state == IDLE)
+        return party->claim.holds_elsewhere;
+    return cause->take_state == HELD ? share_partition(party, cause) : overlap(party, cause);
+}
+
+/* A party that waits cancels. One that holds refuses others. An idle one makes others back off. */
+static void withdraw_some(struct party *party)
+{
+    if (party->take_state == WAITING) {
+        party->take_state = IDLE;
+        gf_locks_cancel(&locks, &party->take);
+        return;
+    }
+    if (party->state == WAITING) {
+        party->state = WITHDRAWN;
+        gf_locks_cancel(&locks, &party->claim);
+        party->state = IDLE;
+        return;
+    }
+    for (uint32_t i = 0; i < CLAIMS; i++) {
+        if (is_refused_by(&parties[i], party))
+            parties[i].state = WITHDRAWN;
+    }
+    if (party->state == IDLE)
+        gf_locks_back_off(&locks);
+    else
+        gf_locks_refuse(&locks, party->take_state == HELD ? &party->take : &party->claim,
+                        GF_CLAIM_BUSY_SCRIPT);
+}
+
+Test(lock, withdrawn_claims_leave_the_others_in_order)
+{
+    for (uint32_t step = 0; step < 20000; step++) {
+        struct party *party = &parties[test_random_below(&rng, CLAIMS)];
+
+        if (test_random_below(&rng, 5) == 0)
+            withdraw_some(party);
+        else if (party->state == IDLE)
+            party_try(party);
+        else if (test_random_below(&rng, 2))
+            release_some();
+        check_all();
+    }
+    for (uint32_t i = 0; i < 100 * CLAIMS && !gf_locks_idle(&locks); i++)
+        release_some();
+    cr_assert(gf_locks_idle(&locks), "somebody waits for ever");
 }
 
 Test(lock, grants_in_order_and_to_one_at_a_time)
@@ -703,4 +768,25 @@ Test(lock, who_takes_partitions_passes_who_waits_for_its_keys)
     cr_assert_eq(grants, 3);
     gf_locks_release(&locks, &names);
     cr_assert(gf_locks_idle(&locks));
+}
+
+/* A script finds out which keys it needs while it has their partition. */
+Test(lock, a_key_can_be_locked_in_a_taken_partition)
+{
+    static const uint16_t partition = 3;
+    static const uint64_t hash = 7;
+    struct gf_claim take = claim_of(&partition, NULL, true);
+    struct gf_claim key = claim_of(&partition, &hash, true);
+    struct gf_claim other = claim_of(&partition, &hash, false);
+
+    take.takes = true;
+    other.granted = count_grant;
+    cr_assert(gf_locks_claim(&locks, &take));
+    cr_assert_not(gf_locks_claim(&locks, &other));
+    gf_locks_take(&locks, &key);
+    gf_locks_release(&locks, &take);
+    cr_assert_eq(grants, 0);
+    cr_assert(gf_locks_would(&locks, &take), "the other claim is no longer due");
+    gf_locks_release(&locks, &key);
+    cr_assert_eq(grants, 1);
 }
