@@ -25,6 +25,9 @@ struct gf_fibers {
     struct gf_list free; /* kept for reuse, few */
     uint32_t free_count;
     uint32_t busy_count; /* started and not ended */
+    /* May be changed between gf_fibers_init and the first start. */
+    uint32_t free_max;
+    uint32_t stack_size; /* whole pages; 256 KB at first */
 };
 
 void gf_fibers_init(struct gf_fibers *fibers);
