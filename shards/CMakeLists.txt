@@ -69,6 +69,7 @@ gf_library(shards
   requests/scan_relay.c
   requests/session.c
   requests/slice.c
+  requests/slice_pace.c
   requests/subscriber_mode.c
   requests/transaction.c
   requests/transaction_run.c

@@ -43,7 +43,6 @@ static const struct gf_conn_hooks conn_hooks = {
     .received = gf_receive_done,
     .resumed = gf_receive_resume,
     .sent = gf_pipeline_sent,
-    .resume_exec = gf_transaction_resume,
     .check = gf_pipeline_check,
     .leave = conn_leave,
     .leave_count = GF_COUNT(conn_leave),

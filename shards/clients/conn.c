@@ -89,7 +89,7 @@ void gf_conn_release(struct gf_conn *conn)
 {
     GF_ASSERT(conn->held);
     if (GF_UNLIKELY(conn->executing != NULL)) {
-        conn->worker->conn_hooks->resume_exec(conn);
+        gf_core_defer(conn->worker->core, GF_PHASE_WORK, conn->executing);
         return;
     }
     conn->held = false;

@@ -135,8 +135,7 @@ struct gf_conn {
     struct gf_multi *gathered;          /* commands that go together; only while it is dispatched */
     struct gf_waiter *waiter;           /* a blocking command that is not answered yet; or NULL   */
     bool blocked;                       /* it waits for its keys                                 */
-    struct gf_request *executing;       /* EXEC that waits for a command of this connection;
-                                     gf_conn_release goes on with that; or NULL           */
+    struct gf_op *executing;            /* of an EXEC that gf_conn_release resumes; or NULL */
     uint16_t away_core;                 /* the other core its commands keep going to ...        */
     uint16_t away_count;                /* ... this many times in a row                         */
     struct gf_recv_op recv;

@@ -12,9 +12,6 @@ struct gf_conn_hooks {
     void (*resumed)(struct gf_op *op, int result);
     void (*sent)(struct gf_op *op, int result);
 
-    /* gf_conn_release was called for a command inside EXEC. */
-    void (*resume_exec)(struct gf_conn *conn);
-
     /* Part of gf_conn_check. */
     void (*check)(const struct gf_conn *conn);
 

@@ -53,11 +53,16 @@ bool gf_locks_free_key(const struct gf_locks *locks, uint32_t id, uint64_t hash)
            gf_list_empty(&partition->whole) && !gf_lock_key_find(locks, hash);
 }
 
-bool gf_locks_key_is_held(const struct gf_locks *locks, uint32_t id, uint64_t hash)
+bool gf_locks_has_holder(const struct gf_locks *locks, uint64_t hash)
 {
     const struct gf_lock_key *key = gf_locks_idle(locks) ? NULL : gf_lock_key_find(locks, hash);
 
-    return !gf_locks_let_tidy(locks, id) || (key && key->held > 0);
+    return key && key->held > 0;
+}
+
+bool gf_locks_key_is_held(const struct gf_locks *locks, uint32_t id, uint64_t hash)
+{
+    return !gf_locks_let_tidy(locks, id) || gf_locks_has_holder(locks, hash);
 }
 
 bool gf_locks_next_held(const struct gf_locks *locks, uint32_t id, uint64_t from,

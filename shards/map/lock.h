@@ -168,6 +168,15 @@ uint64_t gf_locks_held_since(const struct gf_locks *locks, uint32_t partition_id
 /* gf_locks_free_key - any request for this key may run now: the slow half of gf_locks_free. */
 bool gf_locks_free_key(const struct gf_locks *locks, uint32_t partition, uint64_t hash);
 
+/* gf_locks_held - the entries of granted claims in this partition. */
+static inline uint32_t gf_locks_held(const struct gf_locks *locks, uint32_t partition)
+{
+    return locks->partitions[partition].held;
+}
+
+/* gf_locks_has_holder - a command has locked this very key. */
+bool gf_locks_has_holder(const struct gf_locks *locks, uint64_t hash);
+
 /* gf_locks_key_is_held - a command has this key now, or all of its partition. */
 bool gf_locks_key_is_held(const struct gf_locks *locks, uint32_t partition, uint64_t hash);
 

@@ -72,12 +72,17 @@ static enum gf_admission_verdict check_debug(struct gf_admission *a)
     return GF_ADMIT_REFUSE;
 }
 
+bool gf_admit_lacks_cluster(const struct gf_worker *worker, const struct gf_command *command)
+{
+    const char *group = command->group; /* a module's command may have none */
+
+    return !worker->settings.cluster_enabled && group && strcmp(group, "cluster") == 0;
+}
+
 /* Some clients take whoever answers CLUSTER NODES for a cluster, and use one database only. */
 static enum gf_admission_verdict check_cluster(struct gf_admission *a)
 {
-    const char *group = a->command->group; /* a module's command may have none */
-
-    if (GF_LIKELY(a->worker->settings.cluster_enabled) || !group || strcmp(group, "cluster") != 0)
+    if (!gf_admit_lacks_cluster(a->worker, a->command))
         return GF_ADMIT_GO;
     gf_reply_error(a->reply, GF_MSG_CLUSTER_OFF);
     return GF_ADMIT_REFUSE;

@@ -30,3 +30,6 @@ enum gf_admission_verdict {
 };
 
 enum gf_admission_verdict gf_admit(struct gf_admission *a);
+
+/* gf_admit_lacks_cluster - the command is refused because of `cluster-enabled no`. */
+bool gf_admit_lacks_cluster(const struct gf_worker *worker, const struct gf_command *command);

@@ -34,6 +34,18 @@ static void handover_give_up(struct gf_conn *conn)
         gf_core_defer(conn->worker->core, GF_PHASE_WORK, &conn->resume);
 }
 
+void gf_handover_note(struct gf_conn *conn, uint16_t owner)
+{
+    if (owner == conn->worker->core->id) {
+        conn->away_count = 0;
+    } else if (owner == conn->away_core) {
+        conn->away_count += conn->away_count < UINT16_MAX;
+    } else {
+        conn->away_core = owner;
+        conn->away_count = 1;
+    }
+}
+
 void gf_handover_consider(struct gf_conn *conn)
 {
     struct gf_driver *driver = conn->worker->core->driver;

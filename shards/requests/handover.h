@@ -24,6 +24,9 @@ struct gf_handover {
     struct gf_buf in;
 };
 
+/* gf_handover_note - a request of the connection goes to the core `owner`. */
+void gf_handover_note(struct gf_conn *conn, uint16_t owner);
+
 /* gf_handover_consider - begin to move it if it should and can. */
 void gf_handover_consider(struct gf_conn *conn);
 

@@ -22,55 +22,73 @@ static struct gf_part *part_of(const struct gf_worker *worker, struct gf_part *p
 }
 
 /* With a number, the parts have to know of each other. */
-static void joint_name(struct gf_worker *worker, struct gf_joint *joint,
-                       const struct gf_part *parts, uint32_t count)
+static void joint_name(struct gf_worker *worker, struct gf_joint *joint)
 {
     uint32_t place = 0;
 
     while (joint->number == 0)
         joint->number = gf_worker_seed(worker);
-    for (uint32_t i = 0; i < count; i++) {
-        for (const struct gf_staged_entry *entry = parts[i].staged; entry; entry = entry->next)
-            joint->partitions_count++;
-    }
+    for (const struct gf_staged_entry *entry = joint->staged; entry; entry = entry->next)
+        joint->partitions_count++;
     joint->partitions =
         gf_alloc(GF_MEMORY_LOG, joint->partitions_count * sizeof(*joint->partitions));
-    for (uint32_t i = 0; i < count; i++) {
-        for (const struct gf_staged_entry *entry = parts[i].staged; entry; entry = entry->next)
-            joint->partitions[place++] = entry->partition;
+    for (const struct gf_staged_entry *entry = joint->staged; entry; entry = entry->next)
+        joint->partitions[place++] = entry->partition;
+}
+
+void gf_joint_prepare(struct gf_worker *worker, struct gf_joint *joint)
+{
+    bool seen[GF_CORES_MAX] = {0};
+
+    for (const struct gf_staged_entry *entry = joint->staged; entry; entry = entry->next) {
+        uint16_t core = worker->server->router.owners[entry->partition];
+
+        joint->cores_count += !seen[core];
+        seen[core] = true;
     }
+    if (joint->cores_count > 1 && !gf_epochs_are_on(worker))
+        joint_name(worker, joint);
+}
+
+void gf_staged_move_first(struct gf_staged_entry **from, struct gf_staged_entry **to)
+{
+    struct gf_staged_entry *entry = *from;
+
+    *from = entry->next;
+    entry->next = *to;
+    *to = entry;
 }
 
 void gf_joint_deal(struct gf_worker *worker, struct gf_joint *joint, struct gf_part *parts,
                    uint32_t parts_count)
 {
-    while (joint->staged) {
-        struct gf_staged_entry *entry = joint->staged;
-        struct gf_part *part = part_of(worker, parts, parts_count, entry->partition);
-
-        joint->staged = entry->next;
-        entry->next = part->staged;
-        part->staged = entry;
+    for (uint32_t i = 0; i < parts_count; i++) {
+        while (parts[i].staged)
+            gf_staged_move_first(&parts[i].staged, &joint->staged);
     }
-    for (uint32_t i = 0; i < parts_count; i++)
-        joint->cores_count += parts[i].staged != NULL;
-    if (joint->cores_count > 1 && !gf_epochs_are_on(worker))
-        joint_name(worker, joint, parts, parts_count);
+    gf_joint_prepare(worker, joint);
+    while (joint->staged) {
+        struct gf_part *part = part_of(worker, parts, parts_count, joint->staged->partition);
+
+        gf_staged_move_first(&joint->staged, &part->staged);
+    }
 }
 
-uint64_t gf_joint_keep(struct gf_worker *worker, struct gf_part *part)
+uint64_t gf_joint_keep(struct gf_worker *worker, const struct gf_joint *joint,
+                       const struct gf_staged_entry *staged)
 {
-    gf_epoch_join(worker, part->joint->epoch);
-    for (const struct gf_staged_entry *entry = part->staged; entry; entry = entry->next)
-        gf_record_staged(worker, entry, part->joint);
+    gf_epoch_join(worker, joint->epoch);
+    for (const struct gf_staged_entry *entry = staged; entry; entry = entry->next)
+        gf_record_staged(worker, entry, joint);
     gf_durable_watch(worker);
     return gf_journal_position(worker->durable.journal);
 }
 
-void gf_joint_done(struct gf_worker *worker, struct gf_part *part)
+void gf_joint_done(struct gf_worker *worker, const struct gf_joint *joint,
+                   const struct gf_staged_entry *staged)
 {
-    if (part->joint->number == 0)
+    if (joint->number == 0)
         return;
-    for (const struct gf_staged_entry *entry = part->staged; entry; entry = entry->next)
-        gf_record_done(worker, entry->partition, part->joint->number);
+    for (const struct gf_staged_entry *entry = staged; entry; entry = entry->next)
+        gf_record_done(worker, entry->partition, joint->number);
 }

@@ -153,7 +153,7 @@ bool gf_multi_has_keys(const struct gf_multi *multi)
     return multi->keys_count > 0;
 }
 
-void gf_multi_hold(struct gf_worker *worker, struct gf_multi *multi, struct gf_slice *slice)
+void gf_multi_hold(struct gf_worker *worker, struct gf_multi *multi, struct gf_sliced *slice)
 {
     GF_ASSERT(multi->lend);
     multi_end_lent(worker, multi);

@@ -60,7 +60,7 @@ struct gf_multi;
 struct gf_plan;
 struct gf_request;
 struct gf_staged_entry;
-struct gf_slice;
+struct gf_sliced;
 struct gf_worker;
 
 enum gf_part_step {
@@ -148,7 +148,7 @@ bool gf_multi_has_keys(const struct gf_multi *multi);
 
 /* gf_multi_hold - a slice of its request is over: the partitions go back, the keys stay locked.
  * gf_slice_held follows, maybe at once. */
-void gf_multi_hold(struct gf_worker *worker, struct gf_multi *multi, struct gf_slice *slice);
+void gf_multi_hold(struct gf_worker *worker, struct gf_multi *multi, struct gf_sliced *slice);
 
 /* gf_multi_take - the next slice is about to begin: gf_slice_go follows, when the partitions are
  * here again. */

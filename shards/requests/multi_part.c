@@ -325,7 +325,7 @@ static void part_take(struct gf_worker *worker, struct gf_part *part)
  * part without staged entries that waits first (multi.c). */
 static void part_keep_staged(struct gf_worker *worker, struct gf_part *part)
 {
-    uint64_t position = gf_joint_keep(worker, part);
+    uint64_t position = gf_joint_keep(worker, part->joint, part->staged);
 
     if (part->away && part->keys_count > 0)
         part_return_partitions(worker, part); /* while the disk works */
@@ -337,7 +337,7 @@ static void part_unlock(struct gf_worker *worker, struct gf_part *part)
     bool away = part->away;
 
     if (part->kept)
-        gf_joint_done(worker, part);
+        gf_joint_done(worker, part->joint, part->staged);
     if (away)
         part_return(worker, part);
     if (away || !part->lend)
@@ -380,7 +380,7 @@ void gf_part_arrive(struct gf_worker *worker, struct gf_part *part)
         gf_waiters_after(worker);
         return;
     case GF_PART_KEEP_UNLOCK:
-        (void)gf_joint_keep(worker, part);
+        (void)gf_joint_keep(worker, part->joint, part->staged);
         part_unlock(worker, part);
         break;
     case GF_PART_UNLOCK:

@@ -42,7 +42,7 @@ struct gf_multi {
     enum gf_keeping keeping;
     struct gf_joint joint;       /* ... what the log is to hold                            */
     struct gf_epoch_guest guest; /* ... in one epoch, which does not end before that    */
-    struct gf_slice *slice;      /* that waits until the parts are back; or NULL           */
+    struct gf_sliced *slice;     /* that waits until the parts are back; or NULL           */
     void *block;                 /* of `parts`, if they were made of several; owned        */
 };
 

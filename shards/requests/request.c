@@ -118,8 +118,9 @@ bool gf_request_run(struct gf_worker *worker, struct gf_request *request)
     struct gf_run run;
 
     if (GF_UNLIKELY(request->errand != NULL))
-        return request->errand->is_long(worker, request) ? gf_request_run_again(worker, request)
-                                                         : request_do_errand(worker, request);
+        return request->errand->is_long && request->errand->is_long(worker, request)
+                   ? gf_request_run_again(worker, request)
+                   : request_do_errand(worker, request);
     if (GF_UNLIKELY(request->command->flags & GF_BLOCKING) && request->waiter)
         return gf_waiters_run(worker, request);
     if (GF_UNLIKELY(request->holds || request->multi) && request_is_worth(worker, request))
@@ -296,7 +297,8 @@ void gf_request_arrive(struct gf_worker *worker, struct gf_request *request)
 static struct gf_conn *request_holds(const struct gf_request *request)
 {
     struct gf_conn *conn = request->conn;
-    bool holds = request->relay || (request->errand && !request->multi);
+    bool holds =
+        request->relay || (request->errand && !request->errand->pipelined && !request->multi);
 
     if (!conn)
         return NULL;

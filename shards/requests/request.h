@@ -64,6 +64,7 @@ struct gf_errand {
     bool (*is_long)(struct gf_worker *worker, const struct gf_request *request);
     /* At home, in the end; answered or not. The request is gone. */
     void (*done)(struct gf_worker *worker, struct gf_errand *errand);
+    bool pipelined; /* it does not hold its connection */
 };
 
 /* The fields are grouped in cache lines by the core that writes them. A small command moves two or

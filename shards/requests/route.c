@@ -8,6 +8,7 @@
 #include "shards/clients/conn.h"
 #include "shards/map/outbox.h"
 #include "shards/requests/execute.h"
+#include "shards/requests/handover.h"
 #include "shards/requests/multi.h"
 #include "shards/requests/plan.h"
 #include "shards/requests/request.h"
@@ -67,14 +68,7 @@ static bool run_elsewhere(struct gf_conn *conn, const struct gf_ahead *ahead,
     if (owner != worker->core->id && !gf_outbox_room_for_request(worker, owner))
         return false;
     request = request_make(conn, ahead, words, owner);
-    if (owner == worker->core->id) {
-        conn->away_count = 0; /* here, behind a lock */
-    } else if (owner == conn->away_core) {
-        conn->away_count += conn->away_count < UINT16_MAX;
-    } else {
-        conn->away_core = owner;
-        conn->away_count = 1;
-    }
+    gf_handover_note(conn, owner);
     gf_request_start(worker, request);
     return true;
 }

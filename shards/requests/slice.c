@@ -16,23 +16,18 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-#define LOOK_ELEMENTS 64u /* between two looks at the clock */
 #define KEYS_INSIDE 32
 
-struct gf_slice {
+/* A request that runs in slices. */
+struct gf_sliced {
+    struct gf_slice pace;
     struct gf_link link;
-    struct gf_worker *worker;
     struct gf_request *request;
     struct gf_fiber *fiber;
     struct gf_reply reply;
     struct gf_run run;
-    const struct gf_run *inner; /* `run`, or the command of EXEC that runs */
-    uint64_t now_ms;            /* when it began: its time stands still    */
-    struct gf_timing_span span; /* of the slice that runs              */
-    uint64_t end_ns;            /* ... which is over then              */
-    uint64_t duration_ns;       /* of those before                     */
-    bool gives_back;            /* its partitions, between two slices  */
-    struct gf_claim claim;      /* until they are here                 */
+    bool gives_back;       /* its partitions, between two slices  */
+    struct gf_claim claim; /* until they are here                 */
 };
 
 /* ---- worth it? ----------------------------------------------------------------------------- */
@@ -96,87 +91,26 @@ bool gf_slice_is_worth(const struct gf_worker *worker, const struct gf_command *
 
 /* ---- on the fiber -------------------------------------------------------------------------- */
 
-static void pace_wind(struct gf_worker *worker, struct gf_pace *pace)
+static void slice_yield(struct gf_slice *slice)
 {
-    uint64_t elements = worker->settings.command_slice_elements;
-
-    pace->left = LOOK_ELEMENTS;
-    if (GF_UNLIKELY(elements > 0))
-        pace->left = 1 + (uint32_t)(gf_worker_seed(worker) % elements);
-}
-
-static bool slice_is_over(const struct gf_slice *slice)
-{
-    const struct gf_worker *worker = slice->worker;
-
-    return worker->settings.command_slice_elements > 0 ||
-           gf_core_clock_ns(worker->core) >= slice->end_ns;
-}
-
-/* What is true of the worker while this command runs, and not while others do. */
-static void slice_pause(struct gf_pace *pace)
-{
-    struct gf_worker *worker = gf_worker_of(gf_core_here());
-    struct gf_slice *slice = worker->slicing.running;
-
-    if (slice_is_over(slice)) {
-        if (slice->run.no_touch)
-            gf_run_set_untouched(worker, slice->inner, false);
-        gf_fiber_leave(slice->fiber);
-        if (slice->run.no_touch)
-            gf_run_set_untouched(worker, slice->inner, true);
-        worker->events.client = slice->run.client;
-    }
-    pace_wind(worker, pace);
-}
-
-void gf_slice_begin_run(struct gf_worker *worker, const struct gf_run *run, struct gf_exec *x)
-{
-    GF_ASSERT(worker->slicing.running == run->slice);
-    run->slice->inner = run;
-    x->now_ms = run->slice->now_ms;
-    x->pace.pause = slice_pause;
-    pace_wind(worker, &x->pace);
-}
-
-uint64_t gf_slice_duration_ns(struct gf_worker *worker, struct gf_slice *slice)
-{
-    return slice->duration_ns + gf_timing_measure(worker, &slice->span);
+    gf_fiber_leave(gf_container(slice, struct gf_sliced, pace)->fiber);
 }
 
 static void slice_main(void *context)
 {
-    struct gf_slice *slice = context;
+    struct gf_sliced *slice = context;
     struct gf_request *request = slice->request;
 
     if (request->errand)
-        (void)request->errand->run(slice->worker, request); /* is_long: it is done then */
+        (void)request->errand->run(slice->pace.worker, request); /* is_long: it is done then */
     else
-        gf_run_command(slice->worker, &slice->run);
+        gf_run_command(slice->pace.worker, &slice->run);
 }
 
 /* ---- on the core's stack ------------------------------------------------------------------- */
 
-static void slice_begin(struct gf_slice *slice)
-{
-    struct gf_worker *worker = slice->worker;
-
-    GF_ASSERT(!worker->slicing.running);
-    worker->slicing.running = slice;
-    gf_timing_begin(worker, &slice->span);
-    slice->end_ns = slice->span.since_ns + GF_SLICE_NS;
-}
-
-static void slice_end(struct gf_slice *slice)
-{
-    struct gf_worker *worker = slice->worker;
-
-    slice->duration_ns += gf_timing_measure(worker, &slice->span);
-    worker->slicing.running = NULL;
-}
-
 /* Its turn comes. */
-void gf_slice_held(struct gf_worker *worker, struct gf_slice *slice)
+void gf_slice_held(struct gf_worker *worker, struct gf_sliced *slice)
 {
     gf_list_push_back(&worker->slicing.waiting, &slice->link);
     if (!gf_op_is_deferred(&worker->slicing.op))
@@ -184,7 +118,7 @@ void gf_slice_held(struct gf_worker *worker, struct gf_slice *slice)
 }
 
 /* It goes on later. */
-static void slice_wait(struct gf_worker *worker, struct gf_slice *slice)
+static void slice_wait(struct gf_worker *worker, struct gf_sliced *slice)
 {
     if (slice->gives_back) {
         gf_multi_hold(worker, slice->request->multi, slice);
@@ -194,34 +128,35 @@ static void slice_wait(struct gf_worker *worker, struct gf_slice *slice)
     gf_request_let_others_read(worker, slice->request);
 }
 
-static void slice_destroy(struct gf_slice *slice)
+static void slice_destroy(struct gf_sliced *slice)
 {
     struct gf_request *request = slice->request;
 
     request->duration_ns += slice->run.duration_ns;
     gf_request_wait_for(request, slice->run.position);
     request->state = GF_REQUEST_DONE;
-    gf_heap_unpin(slice->worker->heap);
+    gf_heap_unpin(slice->pace.worker->heap);
     gf_free(GF_MEMORY_OTHER, slice);
 }
 
 bool gf_slice_run(struct gf_worker *worker, struct gf_request *request)
 {
-    struct gf_slice *slice = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*slice));
+    struct gf_sliced *slice = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*slice));
     bool started;
 
-    slice->worker = worker;
+    slice->pace.worker = worker;
     slice->request = request;
     gf_request_make_run(worker, request, &slice->reply, &slice->run);
-    slice->run.slice = slice;
-    slice->now_ms = gf_core_now_ms(worker->core);
+    slice->run.slice = &slice->pace;
+    slice->pace.yield = slice_yield;
+    slice->pace.now_ms = gf_core_now_ms(worker->core);
     slice->run.postponed = gf_command_may_postpone(request->command);
     slice->gives_back =
         request->multi && (gf_multi_has_keys(request->multi) || gf_request_only_reads(request));
     gf_heap_pin(worker->heap);
-    slice_begin(slice);
+    gf_slice_begin(&slice->pace);
     started = gf_fiber_start(&worker->slicing.fibers, slice_main, slice, &slice->fiber);
-    slice_end(slice);
+    gf_slice_end(&slice->pace);
     if (!started) {
         slice->run.slice = NULL; /* in one go */
         slice_main(slice);
@@ -236,7 +171,7 @@ bool gf_slice_run(struct gf_worker *worker, struct gf_request *request)
 }
 
 /* It has its partitions between its slices, too: nobody else can have taken them. */
-static bool slice_has_whole(const struct gf_slice *slice)
+static bool slice_has_whole(const struct gf_sliced *slice)
 {
     const struct gf_claim *claim = &slice->request->claim;
 
@@ -247,7 +182,7 @@ static bool slice_has_whole(const struct gf_slice *slice)
 
 /* It holds keys of this core, or reads, in partitions that a command over several cores may have
  * taken for a slice of its own. */
-static bool slice_is_away(const struct gf_worker *worker, const struct gf_slice *slice)
+static bool slice_is_away(const struct gf_worker *worker, const struct gf_sliced *slice)
 {
     const struct gf_request *request = slice->request;
 
@@ -258,15 +193,15 @@ static bool slice_is_away(const struct gf_worker *worker, const struct gf_slice 
     return false;
 }
 
-void gf_slice_go(struct gf_worker *worker, struct gf_slice *slice)
+void gf_slice_go(struct gf_worker *worker, struct gf_sliced *slice)
 {
     struct gf_request *request = slice->request;
     bool ended;
 
     GF_ASSERT(slice->gives_back || slice_has_whole(slice) || !slice_is_away(worker, slice));
-    slice_begin(slice);
+    gf_slice_begin(&slice->pace);
     ended = gf_fiber_enter(&worker->slicing.fibers, slice->fiber);
-    slice_end(slice);
+    gf_slice_end(&slice->pace);
     if (!ended) {
         slice_wait(worker, slice);
         return;
@@ -278,11 +213,11 @@ void gf_slice_go(struct gf_worker *worker, struct gf_slice *slice)
 
 static void slice_granted(struct gf_claim *claim)
 {
-    gf_slice_go(gf_worker_of(gf_core_here()), gf_container(claim, struct gf_slice, claim));
+    gf_slice_go(gf_worker_of(gf_core_here()), gf_container(claim, struct gf_sliced, claim));
 }
 
 /* With keys of this core: as soon as their partitions are here. */
-static void slice_go_here(struct gf_worker *worker, struct gf_slice *slice)
+static void slice_go_here(struct gf_worker *worker, struct gf_sliced *slice)
 {
     const struct gf_request *request = slice->request;
 
@@ -302,7 +237,7 @@ static void slicing_done(struct gf_op *op, int result)
     struct gf_slicing *slicing = gf_container(op, struct gf_slicing, op);
     struct gf_worker *worker = gf_container(slicing, struct gf_worker, slicing);
     struct gf_link *link = gf_list_pop_front(&slicing->waiting);
-    struct gf_slice *slice = gf_container(link, struct gf_slice, link);
+    struct gf_sliced *slice = gf_container(link, struct gf_sliced, link);
 
     (void)result; /* always GF_OK */
     if (slice->gives_back)

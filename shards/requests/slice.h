@@ -35,21 +35,33 @@
 #include "core/fiber.h"
 #include "core/list.h"
 #include "modules/exec.h"
+#include "shards/figures/timing.h"
 
 struct gf_command;
 struct gf_plan;
 struct gf_request;
 struct gf_run;
-struct gf_slice;
+struct gf_sliced;
 struct gf_worker;
 
 #define GF_SLICE_NS 200000u     /* of one turn */
 #define GF_SLICE_ELEMENTS 2000u /* more are worth slices: they take about as long as one */
 
+/* The time of some work on a fiber: of a request in slices, or of scripts. */
+struct gf_slice {
+    struct gf_worker *worker;
+    void (*yield)(struct gf_slice *slice); /* on the fiber; returns when the next slice begins */
+    const struct gf_run *inner;            /* the command that runs                            */
+    uint64_t now_ms;                       /* ... and its time, which stands still             */
+    struct gf_timing_span span;            /* of the slice that runs                           */
+    uint64_t end_ns;                       /* ... which is over then                           */
+    uint64_t duration_ns;                  /* of those before                                  */
+};
+
 /* One core's commands in slices. */
 struct gf_slicing {
     struct gf_fibers fibers;
-    struct gf_list waiting;   /* gf_slice.link, whose turn is next first; owned */
+    struct gf_list waiting;   /* gf_sliced.link, whose turn is next first; owned */
     struct gf_slice *running; /* on the fiber that is entered; or NULL          */
     struct gf_op op;          /* deferred while anybody waits                   */
 };
@@ -71,8 +83,8 @@ bool gf_slice_run(struct gf_worker *worker, struct gf_request *request);
 
 /* gf_slice_held, gf_slice_go - of a command over several cores: its partitions have gone back after
  * a slice; they are here for the next. */
-void gf_slice_held(struct gf_worker *worker, struct gf_slice *slice);
-void gf_slice_go(struct gf_worker *worker, struct gf_slice *slice);
+void gf_slice_held(struct gf_worker *worker, struct gf_sliced *slice);
+void gf_slice_go(struct gf_worker *worker, struct gf_sliced *slice);
 
 /* Called on the fiber: */
 
@@ -83,3 +95,14 @@ uint64_t gf_slice_duration_ns(struct gf_worker *worker, struct gf_slice *slice);
 
 /* gf_slices_anywhere - a long command is under way on some core. A hint: it changes at any time. */
 bool gf_slices_anywhere(const struct gf_worker *worker);
+
+/* gf_slice_begin, gf_slice_end - on the core's stack, around each entry into the fiber. */
+void gf_slice_begin(struct gf_slice *slice);
+void gf_slice_end(struct gf_slice *slice);
+
+/* gf_slice_is_over - it is time to yield. gf_slice_extend - the slice lasts as if it began now. */
+bool gf_slice_is_over(const struct gf_slice *slice);
+void gf_slice_extend(struct gf_slice *slice);
+
+/* gf_slice_wind - set the number of steps until the next look at the clock. */
+void gf_slice_wind(struct gf_worker *worker, struct gf_pace *pace);

@@ -58,7 +58,8 @@ struct gf_transaction {
     uint32_t flags; /* enum gf_command_flag of any of them                    */
     bool broken;    /* a command was refused                                  */
     /* From EXEC on: */
-    struct gf_conn *conn;          /* pinned; used at home only                              */
+    struct gf_conn *conn; /* pinned; used at home only                              */
+    struct gf_request *request;
     const struct gf_command *exec; /* its row                                             */
     struct gf_bytes *exec_word;    /* as the client spelled it; owned                        */
     uint64_t duration_ns;          /* of its commands so far                                 */
@@ -109,6 +110,3 @@ bool gf_transaction_is_exec(const struct gf_command *command);
  * Returns    false: not now; it must come again
  */
 bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec, struct gf_bytes word);
-
-/* gf_transaction_resume - go on after a session command that waited for other cores. */
-void gf_transaction_resume(struct gf_conn *conn);

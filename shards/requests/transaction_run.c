@@ -1,8 +1,6 @@
 /* Running a transaction's commands, on the core that has all of its partitions. */
 #include "shards/requests/transaction_run.h"
 
-#include <stdio.h>
-
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/clients/conn.h"
@@ -133,8 +131,10 @@ static void conn_returned(struct gf_request *request)
     request->tracks = gf_readers_end_queued(conn);
 }
 
+static void resume_done(struct gf_op *op, int result);
+
 /* A command that runs with its connection, here at home. Returns false when it asks other cores:
- * gf_transaction_resume follows. */
+ * resume_done follows. */
 static bool run_with_conn(struct gf_request *request, const struct gf_queued *queued)
 {
     struct gf_conn *conn = gf_transaction_of(request->errand)->conn;
@@ -147,7 +147,8 @@ static bool run_with_conn(struct gf_request *request, const struct gf_queued *qu
     gf_readers_begin_queued(conn, request->tracks);
     gf_session_run_queued(conn, queued->command, queued->words, queued->words_count);
     if (conn->held) {
-        conn->executing = request;
+        conn->executing = &gf_transaction_of(request->errand)->resume;
+        conn->executing->done = resume_done;
         return false;
     }
     conn->held = true;
@@ -155,12 +156,18 @@ static bool run_with_conn(struct gf_request *request, const struct gf_queued *qu
     return true;
 }
 
-static void transaction_header(struct gf_request *request, uint32_t count)
+bool gf_transaction_open_reply(struct gf_worker *worker, const struct gf_transaction *transaction,
+                               struct gf_request *request)
 {
-    char text[16];
-    int size = snprintf(text, sizeof(text), "*%u\r\n", count);
+    bool holds = gf_watch_holds(worker, &transaction->watches);
+    struct gf_reply reply;
 
-    gf_chain_append(&request->reply, (struct gf_bytes){.data = text, .size = (size_t)size});
+    gf_reply_init(&reply, &request->reply, request->resp);
+    if (holds)
+        gf_reply_array(&reply, transaction->commands_count);
+    else
+        gf_reply_null_array(&reply);
+    return holds;
 }
 
 /* Whether it runs as a session command. A transaction without GF_HOME may be on another core, where
@@ -179,14 +186,8 @@ static bool commands_run(struct gf_worker *worker, struct gf_request *request)
 
     if (!transaction->begun) {
         transaction->begun = true;
-        if (!gf_watch_holds(worker, &transaction->watches)) {
-            struct gf_reply reply;
-
-            gf_reply_init(&reply, &request->reply, request->resp);
-            gf_reply_null_array(&reply);
+        if (!gf_transaction_open_reply(worker, transaction, request))
             return true;
-        }
-        transaction_header(request, transaction->commands_count);
     }
     while (transaction->next < transaction->commands_count) {
         struct gf_queued *queued = &transaction->commands[transaction->next++];
@@ -241,7 +242,7 @@ static void resume_done(struct gf_op *op, int result)
 {
     struct gf_transaction *transaction = gf_container(op, struct gf_transaction, resume);
     struct gf_conn *conn = transaction->conn;
-    struct gf_request *request = conn->executing;
+    struct gf_request *request = transaction->request;
 
     (void)result; /* always GF_OK */
     GF_ASSERT(request->errand == &transaction->errand);
@@ -249,14 +250,6 @@ static void resume_done(struct gf_op *op, int result)
     conn_returned(request);
     if (transaction_run(conn->worker, request))
         gf_request_ran(conn->worker, request);
-}
-
-void gf_transaction_resume(struct gf_conn *conn)
-{
-    struct gf_transaction *transaction = gf_transaction_of(conn->executing->errand);
-
-    transaction->resume.done = resume_done;
-    gf_core_defer(conn->worker->core, GF_PHASE_WORK, &transaction->resume);
 }
 
 /* EXEC is counted after its commands. Those that ran on another core reach the slow log only here,

@@ -1,4 +1,4 @@
-/* Running a transaction as the errand of a request. Private to transaction*.c. */
+/* Running a transaction as the errand of a request. For transaction*.c and scripts. */
 #pragma once
 
 #include <stdint.h>
@@ -16,3 +16,11 @@ struct gf_errand gf_transaction_errand(void);
 /* gf_transaction_show - show a command to the monitors, if there are any. On the home core. */
 void gf_transaction_show(struct gf_conn *conn, const struct gf_command *command,
                          const struct gf_bytes *words, uint32_t count);
+
+/* gf_transaction_keys_max - its commands and watches name no more keys than this. */
+uint32_t gf_transaction_keys_max(const struct gf_transaction *transaction);
+
+/* gf_transaction_open_reply - with the watched keys here: write the head of EXEC's array. false:
+ * one of them has changed, and the reply is complete. */
+bool gf_transaction_open_reply(struct gf_worker *worker, const struct gf_transaction *transaction,
+                               struct gf_request *request);

@@ -65,20 +65,27 @@ static bool keys_add(struct gf_plan *all, const struct gf_queued *queued)
     return has_keys;
 }
 
-/* The keys of all commands, and the watched ones. false: keys are not enough. */
-static bool keys_find(struct gf_plan *all, const struct gf_transaction *transaction)
+uint32_t gf_transaction_keys_max(const struct gf_transaction *transaction)
 {
     const struct gf_list *watches = &transaction->watches;
     uint32_t count = 0;
 
-    if (transaction->flags & (GF_ALL_KEYS | GF_CURSOR))
-        return false;
     for (uint32_t i = 0; i < transaction->commands_count; i++)
         count += transaction->commands[i].words_count;
     for (struct gf_link *link = gf_list_peek_front(watches); link;
          link = gf_list_next(watches, link))
         count++;
-    gf_plan_reserve_keys(all, count);
+    return count;
+}
+
+/* The keys of all commands, and the watched ones. false: keys are not enough. */
+static bool keys_find(struct gf_plan *all, const struct gf_transaction *transaction)
+{
+    const struct gf_list *watches = &transaction->watches;
+
+    if (transaction->flags & (GF_ALL_KEYS | GF_CURSOR))
+        return false;
+    gf_plan_reserve_keys(all, gf_transaction_keys_max(transaction));
     for (uint32_t i = 0; i < transaction->commands_count; i++) {
         const struct gf_queued *queued = &transaction->commands[i];
 
@@ -124,6 +131,7 @@ static struct gf_request *request_make(struct gf_conn *conn, const struct gf_com
     conn->requests_count++;
     transaction->errand = gf_transaction_errand();
     transaction->conn = conn;
+    transaction->request = request;
     transaction->exec = exec;
     transaction->db = request->db;
     transaction->resp = request->resp;

@@ -4,12 +4,14 @@
 #include "shards/requests/joint_parts.c"
 #undef gf_joint_keep
 
-uint64_t gf_joint_keep(struct gf_worker *worker, struct gf_part *part);
+uint64_t gf_joint_keep(struct gf_worker *worker, const struct gf_joint *joint,
+                       const struct gf_staged_entry *staged);
 
-uint64_t gf_joint_keep(struct gf_worker *worker, struct gf_part *part)
+uint64_t gf_joint_keep(struct gf_worker *worker, const struct gf_joint *joint,
+                       const struct gf_staged_entry *staged)
 {
-    uint64_t position = joint_keep_honest(worker, part);
+    uint64_t position = joint_keep_honest(worker, joint, staged);
 
-    gf_joint_done(worker, part);
+    gf_joint_done(worker, joint, staged);
     return position;
 }
