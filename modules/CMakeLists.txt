@@ -2,7 +2,22 @@ gf_library(modules
   builtin/builtin.c
 
   lualibs/bit.c
+  lualibs/builder.c
+  lualibs/json.c
+  lualibs/json_decode.c
+  lualibs/json_encode.c
+  lualibs/json_scan.c
   lualibs/lualibs.c
+  lualibs/meter.c
+  lualibs/msgpack.c
+  lualibs/msgpack_pack.c
+  lualibs/msgpack_unpack.c
+  lualibs/pattern.c
+  lualibs/string_copy.c
+  lualibs/string_format.c
+  lualibs/string_search.c
+  lualibs/struct.c
+  lualibs/tables.c
 
   keys/database.c
   keys/debug_keys.c

@@ -11,11 +11,11 @@
 
 #include "core/pace.h"
 
-#define GF_LUALIBS_SETTINGS_COUNT 10
+#define GF_LUALIBS_SETTINGS_COUNT 9
 
 /* What one run has set with cjson.encode_max_depth and its relatives. Zeroed: the defaults. */
 struct gf_lualibs_settings {
-    bool is_changed;
+    bool is_filled;
     int values[GF_LUALIBS_SETTINGS_COUNT];
 };
 
@@ -25,6 +25,14 @@ struct gf_lualibs_context {
     struct gf_pace *pace;                 /* NULL: never pause */
     struct gf_lualibs_settings *settings; /* NULL: settings last as long as the interpreter */
 };
+
+static inline struct gf_lualibs_context *gf_lualibs_context_of(lua_State *L)
+{
+    void *context;
+
+    lua_getallocf(L, &context);
+    return context;
+}
 
 /* gf_lualibs_open - add the libraries of Redis, and replace the unsafe standard functions.
  *

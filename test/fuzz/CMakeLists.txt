@@ -29,6 +29,10 @@ target_sources(command_fuzz PRIVATE ../sim/reply.c ../support/exec_fixture.c
 gf_fuzz(rdb_fuzz.c gf_modules 20000)
 target_sources(rdb_fuzz PRIVATE ../support/exec_fixture.c ../support/exec_reload.c
                                 ../support/exec_words.c)
+gf_fuzz(lua_pattern_fuzz.c gf_modules 2000)
+target_sources(lua_pattern_fuzz PRIVATE ../support/lualibs_fixture.c)
+gf_fuzz(lua_readers_fuzz.c gf_modules 2000)
+target_sources(lua_readers_fuzz PRIVATE ../support/lualibs_fixture.c)
 gf_fuzz(segment_fuzz.c gf_raft 3000)
 target_sources(segment_fuzz PRIVATE ${GF_WAL_FIXTURE})
 gf_fuzz(inspect_fuzz.c gf_shards 300)
