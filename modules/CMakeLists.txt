@@ -1,6 +1,22 @@
 gf_library(modules
   builtin/builtin.c
 
+  lua/api.c
+  lua/code.c
+  lua/coroutines.c
+  lua/errors.c
+  lua/from_resp.c
+  lua/internals.c
+  lua/library.c
+  lua/lua.c
+  lua/memory.c
+  lua/run.c
+  lua/sandbox.c
+  lua/sha.c
+  lua/shebang.c
+  lua/standard.c
+  lua/to_resp.c
+
   lualibs/bit.c
   lualibs/builder.c
   lualibs/json.c
@@ -166,3 +182,11 @@ find_library(LUA_LIBRARY liblua5.1.a REQUIRED)
 find_library(LUA_BITOP_LIBRARY liblua5.1-bitop.a REQUIRED)
 target_include_directories(gf_modules SYSTEM PUBLIC ${LUA_INCLUDE})
 target_link_libraries(gf_modules PRIVATE ${LUA_BITOP_LIBRARY} ${LUA_LIBRARY} m)
+
+# See lua/internals.c. Without --undefined, the linker may pass that file before Lua asks for it.
+foreach(function luaS_newlstr luaH_set luaH_setnum)
+  target_link_options(gf_modules INTERFACE LINKER:--wrap=${function},--undefined=__wrap_${function})
+endforeach()
+
+find_library(MD_LIBRARY libmd.a REQUIRED)
+target_link_libraries(gf_modules PRIVATE ${MD_LIBRARY})

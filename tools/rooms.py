@@ -26,6 +26,7 @@ ROOMS = {
     },
     "modules": {
         "builtin": "the list of built-in modules",
+        "lua": "the interpreter of scripts, and its sandbox",
         "lualibs": "the libraries that scripts use",
         "keys": "commands on keys of any type",
         "geo": "positions, stored in sorted sets",

@@ -1,5 +1,6 @@
 /* AUTH and HELLO. */
 #include "core/assert.h"
+#include "protocol/version.h"
 #include "shards/clients/auth.h"
 #include "shards/clients/conn.h"
 #include "shards/commands/client_command.h"

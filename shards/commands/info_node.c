@@ -4,6 +4,7 @@
 
 #include "core/core.h"
 #include "core/daemon.h"
+#include "protocol/version.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/listener.h"
 #include "shards/commands/info.h"

@@ -1,0 +1,231 @@
+/* The only file that knows the inside of Lua 5.1.5, which is the last release of its line.
+ *
+ * The library is the system's, unpatched. The linker's --wrap sends three of its internal calls
+ * here: one that interns strings, and two that assign to tables.
+ *
+ * The layouts and the interning follow Lua's source. Its licence is in NOTICE, beside this file.
+ */
+#include "modules/lua/internals.h"
+
+#include <limits.h>
+#include <stdint.h>
+#include <string.h>
+
+#include "core/assert.h"
+#include "core/bytes.h"
+#include "core/hash.h"
+
+#define MARK_WHITES 0x03u    /* the collector's two whites, which swap meanings every cycle */
+#define MARK_READ_ONLY 0x80u /* Lua neither uses nor clears this bit */
+#define COLLECTOR_AT_REST 0
+
+#define SHORT_SIZE_MAX 64 /* of a string that is hashed as in Redis */
+#define LONG_SIZE_MIN (64u << 10)
+#define HOOK_WORK_SIZE (64u << 20) /* bytes that instructions may touch between two hooks */
+#define HOOK_COUNT_MIN 4
+
+/* The first fields of Lua's GCheader, TString, global_State and lua_State. */
+struct object {
+    struct object *next;
+    uint8_t type, marks;
+};
+
+struct string {
+    struct string *next;
+    uint8_t type, marks, keyword;
+    uint32_t hash;
+    size_t size;
+    char data[];
+};
+
+struct global {
+    struct string **buckets;
+    uint32_t strings_count;
+    int buckets_count;
+    lua_Alloc allocate;
+    void *context;
+    uint8_t white, collector_state;
+};
+
+struct thread {
+    struct object object;
+    void *top, *base;
+    struct global *global;
+};
+
+void luaC_step(lua_State *L);
+_Noreturn void luaD_throw(lua_State *L, int status);
+_Noreturn void luaG_runerror(lua_State *L, const char *format, ...);
+void *luaM_realloc_(lua_State *L, void *block, size_t old_size, size_t size);
+void luaS_resize(lua_State *L, int buckets_count);
+
+#define WRAPS(name) __asm__("__wrap_" #name) __attribute__((used))
+#define REAL(name) __asm__("__real_" #name)
+
+struct string *gf_lua_intern(lua_State *L, const char *data, size_t size) WRAPS(luaS_newlstr);
+void *gf_lua_assign(lua_State *L, void *table, const void *key) WRAPS(luaH_set);
+void *gf_lua_assign_index(lua_State *L, void *table, int index) WRAPS(luaH_setnum);
+struct string *real_intern(lua_State *L, const char *data, size_t size) REAL(luaS_newlstr);
+void *real_assign(lua_State *L, void *table, const void *key) REAL(luaH_set);
+void *real_assign_index(lua_State *L, void *table, int index) REAL(luaH_setnum);
+
+static struct global *global_of(lua_State *L)
+{
+    return ((struct thread *)L)->global;
+}
+
+/* Strings. */
+
+/* Lua hashes at most 32 bytes of a string, so similar strings share a bucket. Here all bytes count.
+ * Short strings keep Lua's formula, because it decides the order of pairs() and of cjson.encode. */
+static uint32_t string_hash(struct gf_bytes bytes)
+{
+    uint32_t hash = (uint32_t)bytes.size;
+
+    if (bytes.size > SHORT_SIZE_MAX)
+        return (uint32_t)gf_hash64(bytes.data, bytes.size, 0);
+    for (size_t i = bytes.size; i > 0; i--)
+        hash ^= (hash << 5) + (hash >> 2) + (uint8_t)bytes.data[i - 1];
+    return hash;
+}
+
+static struct string **string_bucket(const struct global *global, uint32_t hash)
+{
+    return &global->buckets[hash & (uint32_t)(global->buckets_count - 1)];
+}
+
+static struct string *string_add(lua_State *L, struct gf_bytes bytes, uint32_t hash)
+{
+    struct global *global = global_of(L);
+    struct string *string = luaM_realloc_(L, NULL, 0, sizeof(*string) + bytes.size + 1);
+    struct string **bucket = string_bucket(global, hash);
+
+    *string = (struct string){
+        .next = *bucket,
+        .type = LUA_TSTRING,
+        .marks = global->white & MARK_WHITES,
+        .hash = hash,
+        .size = bytes.size,
+    };
+    if (bytes.size > 0)
+        memcpy(string->data, bytes.data, bytes.size);
+    string->data[bytes.size] = '\0';
+    *bucket = string;
+    global->strings_count++;
+    if (global->strings_count > (uint32_t)global->buckets_count &&
+        global->buckets_count <= INT_MAX / 2)
+        luaS_resize(L, global->buckets_count * 2);
+    return string;
+}
+
+struct string *gf_lua_intern(lua_State *L, const char *data, size_t size)
+{
+    const struct global *global = global_of(L);
+    struct gf_bytes bytes = {.data = data, .size = size};
+    uint32_t hash = string_hash(bytes);
+
+    /* From now on, a single instruction may copy or compare this many bytes. */
+    if (GF_UNLIKELY(size >= LONG_SIZE_MIN))
+        gf_lua_hook_within(L, HOOK_COUNT_MIN + (int)(HOOK_WORK_SIZE / size));
+
+    for (struct string *string = *string_bucket(global, hash); string; string = string->next) {
+        if (string->hash != hash ||
+            !gf_bytes_equal(bytes, (struct gf_bytes){.data = string->data, .size = string->size}))
+            continue;
+        /* A string with the other white is about to be swept, and must be rescued. */
+        if (string->marks & ~global->white & MARK_WHITES)
+            string->marks ^= MARK_WHITES;
+        return string;
+    }
+    return string_add(L, bytes, hash);
+}
+
+/* Read-only tables. Proxy tables would slow every read, and hide the fields from pairs(). */
+
+void gf_lua_set_read_only(const void *table, bool is_read_only)
+{
+    struct object *object = (struct object *)table;
+
+    GF_ASSERT(object->type == LUA_TTABLE);
+    object->marks = (object->marks & ~MARK_READ_ONLY) | (is_read_only ? MARK_READ_ONLY : 0);
+}
+
+bool gf_lua_is_read_only(const void *table)
+{
+    return ((const struct object *)table)->marks & MARK_READ_ONLY;
+}
+
+void *gf_lua_assign(lua_State *L, void *table, const void *key)
+{
+    if (GF_UNLIKELY(gf_lua_is_read_only(table)))
+        luaG_runerror(L, GF_LUA_READ_ONLY_ERROR);
+    return real_assign(L, table, key);
+}
+
+void *gf_lua_assign_index(lua_State *L, void *table, int index)
+{
+    if (GF_UNLIKELY(gf_lua_is_read_only(table)))
+        luaG_runerror(L, GF_LUA_READ_ONLY_ERROR);
+    return real_assign_index(L, table, index);
+}
+
+/* Control. */
+
+void gf_lua_throw(lua_State *L)
+{
+    luaD_throw(L, LUA_ERRMEM);
+}
+
+/* LUA_GCSTEP would work off the collector's whole debt, which can be a full cycle. */
+bool gf_lua_collector_step(lua_State *L)
+{
+    lua_gc(L, LUA_GCRESTART, 0); /* makes a step due, as luaC_step expects */
+    luaC_step(L);
+    return global_of(L)->collector_state == COLLECTOR_AT_REST;
+}
+
+void gf_lua_hook_within(lua_State *L, int count)
+{
+    if (count < lua_gethookcount(L))
+        lua_sethook(L, lua_gethook(L), LUA_MASKCOUNT, count);
+}
+
+/* The check at start. */
+
+static void check_string(lua_State *L, struct gf_bytes bytes)
+{
+    const struct string *string;
+
+    lua_pushlstring(L, bytes.data, bytes.size);
+    string = gf_lua_intern(L, bytes.data, bytes.size);
+    GF_ASSERT(lua_tostring(L, -1) == string->data);
+    GF_ASSERT(lua_objlen(L, -1) == bytes.size);
+    lua_pop(L, 1);
+}
+
+static int check_assignment(lua_State *L)
+{
+    lua_newtable(L);
+    gf_lua_set_read_only(lua_topointer(L, -1), true);
+    lua_gc(L, LUA_GCCOLLECT, 0);
+    lua_pushboolean(L, true);
+    lua_setfield(L, -2, "field");
+    return 0;
+}
+
+void gf_lua_internals_check(lua_State *L)
+{
+    void *context;
+    lua_Alloc allocate = lua_getallocf(L, &context);
+    const struct string *theirs = real_intern(L, "short", 5);
+    const struct string *ours = gf_lua_intern(L, "short", 5);
+    int status;
+
+    GF_ASSERT(global_of(L)->allocate == allocate);
+    GF_ASSERT(global_of(L)->context == context);
+    GF_ASSERT(ours == theirs);
+    check_string(L, GF_BYTES("a string of which Lua itself would hash only a part"));
+    status = lua_cpcall(L, check_assignment, NULL);
+    GF_ASSERT(status == LUA_ERRRUN);
+    lua_pop(L, 1);
+}

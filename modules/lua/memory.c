@@ -1,0 +1,139 @@
+/* The interpreter's memory.
+ *
+ * All runs share one limit. Beyond it lies a reserve, of which each run may take a little. So small
+ * scripts go on working while a greedy one is paused at the limit.
+ *
+ * Lua 5.1 cannot collect garbage when an allocation fails, and its collector falls behind a script
+ * that makes long strings. So runs stop to collect well before the limit, at `size_urgent`.
+ */
+#include "modules/lua/memory.h"
+
+#include "core/alloc.h"
+#include "modules/lua/internals.h"
+
+#define RESERVE_SIZE (16u << 20)
+#define RESERVE_RUN_SIZE (256u << 10)
+#define STEP_SIZE_MIN 512   /* a cycle takes less than one step for so many bytes */
+#define IDLE_STEPS_COUNT 32 /* about 0.1 ms */
+
+static bool reserve_take(struct gf_lua *lua, size_t size)
+{
+    struct gf_lua_run *run = lua->running;
+
+    if (run) {
+        if (size > RESERVE_RUN_SIZE - run->reserve_size) {
+            run->is_heavy = true;
+            lua->size_urgent = 0;
+            return false;
+        }
+        run->reserve_size += size;
+    }
+    return size <= RESERVE_SIZE && lua->size + size - lua->size_limit <= RESERVE_SIZE;
+}
+
+bool gf_lua_charge(struct gf_lua *lua, size_t size)
+{
+    bool fits = size <= lua->size_limit && lua->size <= lua->size_limit - size;
+
+    if (GF_UNLIKELY(!fits) && lua->is_limited && !reserve_take(lua, size))
+        return false;
+    lua->size += size;
+    return true;
+}
+
+void gf_lua_refund(struct gf_lua *lua, size_t size)
+{
+    GF_ASSERT(size <= lua->size);
+    lua->size -= size;
+}
+
+static void *block_grow(struct gf_lua *lua, void *block, size_t old_size, size_t size)
+{
+    if (!gf_lua_charge(lua, size - old_size))
+        return NULL;
+    block =
+        block ? gf_realloc_try(GF_MEMORY_OTHER, block, size) : gf_alloc_try(GF_MEMORY_OTHER, size);
+    if (!block)
+        gf_lua_refund(lua, size - old_size);
+    return block;
+}
+
+void *gf_lua_allocate(void *context, void *block, size_t old_size, size_t size)
+{
+    struct gf_lua *lua = context;
+    void *smaller;
+
+    if (size == old_size)
+        return block;
+    if (size > old_size)
+        return block_grow(lua, block, old_size, size);
+    gf_lua_refund(lua, old_size - size);
+    if (size == 0) {
+        gf_free(GF_MEMORY_OTHER, block);
+        return NULL;
+    }
+    smaller = gf_realloc_try(GF_MEMORY_OTHER, block, size);
+    return smaller ? smaller : block; /* Lua relies on shrinking never to fail */
+}
+
+size_t gf_lua_memory(const struct gf_lua *lua)
+{
+    return lua->size;
+}
+
+/* The next urgent collection comes when about a quarter of the remaining room is used. */
+static void urgent_schedule(struct gf_lua *lua)
+{
+    size_t room = lua->size < lua->size_limit ? lua->size_limit - lua->size : 0;
+
+    lua->size_urgent = lua->size + room / 4 + lua->size_limit / 32;
+}
+
+void gf_lua_set_limit(struct gf_lua *lua, size_t size)
+{
+    if (size == lua->size_limit)
+        return;
+    lua->size_limit = size;
+    urgent_schedule(lua);
+}
+
+/* Other runs may finish the cycle during a pause, again and again. So this takes no more steps than
+ * a whole cycle can need. */
+static void cycle_finish(struct gf_lua *lua, struct gf_pace *pace)
+{
+    for (size_t left = lua->size / STEP_SIZE_MIN; left > 0; left--) {
+        gf_pace_step(pace, GF_LUA_COLLECTOR_STEP_ELEMENTS);
+        if (gf_lua_collector_step(lua->main))
+            return;
+    }
+}
+
+void gf_lua_collect_all(struct gf_lua *lua, struct gf_pace *pace)
+{
+    size_t size_before;
+
+    GF_ASSERT(!lua->is_limited);
+    urgent_schedule(lua);    /* other runs need not stop as well */
+    cycle_finish(lua, pace); /* the cycle under way keeps what it has marked already */
+    /* A cycle only halves Lua's stacks, its string table and its buffer for concatenation. */
+    do {
+        size_before = lua->size;
+        cycle_finish(lua, pace);
+    } while (lua->size < size_before - size_before / 8);
+    urgent_schedule(lua);
+}
+
+void gf_lua_collect(struct gf_lua *lua)
+{
+    GF_ASSERT(!lua->is_limited);
+    if (lua->is_settled && lua->size == lua->size_collected)
+        return;
+    for (int i = 0; i < IDLE_STEPS_COUNT; i++) {
+        if (gf_lua_collector_step(lua->main)) {
+            lua->is_settled = lua->size == lua->size_collected;
+            lua->size_collected = lua->size;
+            urgent_schedule(lua);
+            return;
+        }
+    }
+}
