@@ -33,6 +33,7 @@ gf_library(modules
   lualibs/string_format.c
   lualibs/string_search.c
   lualibs/struct.c
+  lualibs/table_sort.c
   lualibs/tables.c
 
   keys/database.c

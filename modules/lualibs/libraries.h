@@ -11,6 +11,7 @@ void gf_lualibs_open_string_copy(lua_State *L);
 void gf_lualibs_open_string_format(lua_State *L);
 void gf_lualibs_open_string_search(lua_State *L);
 void gf_lualibs_open_struct(lua_State *L);
+void gf_lualibs_open_table_sort(lua_State *L);
 void gf_lualibs_open_tables(lua_State *L);
 
 /* gf_lualibs_guard - put `guard` in the place of a function of the table on top of the stack. The

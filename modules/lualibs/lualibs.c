@@ -15,6 +15,7 @@ void gf_lualibs_open(lua_State *L)
     gf_lualibs_open_string_format(L);
     gf_lualibs_open_string_search(L);
     gf_lualibs_open_struct(L);
+    gf_lualibs_open_table_sort(L);
     gf_lualibs_open_tables(L);
     lua_settop(L, top);
 }

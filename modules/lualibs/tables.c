@@ -1,4 +1,4 @@
-/* unpack and the library `table`, with loops that pause.
+/* unpack and the library `table` except sort, with loops that pause.
  *
  * The memory limit does not bound these loops. A table of 31 elements can have the length 2^30,
  * and table.insert accepts the position -2^31.
@@ -8,11 +8,7 @@
 #include "modules/lualibs/libraries.h"
 
 #define TABLE 1    /* the first argument of every function here */
-#define CALLBACK 2 /* the second argument of sort, foreach and foreachi */
-
-/* A sort within both limits is short enough to run without a pause. */
-#define SHORT_SORT_LENGTH 256
-#define SHORT_SORT_STRING_SIZE 128
+#define CALLBACK 2 /* the second argument of foreach and foreachi */
 
 static int check_length(lua_State *L)
 {
@@ -133,47 +129,6 @@ static int guard_callback(lua_State *L)
     return gf_lualibs_call_original(L);
 }
 
-static size_t string_size(lua_State *L, int index)
-{
-    return lua_type(L, index) == LUA_TSTRING ? lua_objlen(L, index) : 0;
-}
-
-static int less_counted(lua_State *L)
-{
-    gf_meter_flush(&(struct gf_meter){.L = L, .ticks = GF_METER_VALUE + string_size(L, 1)});
-    lua_pushboolean(L, lua_lessthan(L, 1, 2));
-    return 1;
-}
-
-static bool sort_is_short(lua_State *L, int length)
-{
-    bool is_short = length <= SHORT_SORT_LENGTH;
-
-    for (int i = 1; is_short && i <= length; i++) {
-        lua_rawgeti(L, TABLE, i);
-        is_short = string_size(L, -1) <= SHORT_SORT_STRING_SIZE;
-        lua_pop(L, 1);
-    }
-    return is_short;
-}
-
-/* Lua's own sort does the work, so equal elements end up in the same order as in Redis. */
-static int table_sort(lua_State *L)
-{
-    int length = check_length(L);
-
-    if (!lua_isnoneornil(L, CALLBACK))
-        return guard_callback(L);
-    if (sort_is_short(L, length)) {
-        /* There are about 8 comparisons for each element. */
-        gf_meter_add(&(struct gf_meter){.L = L}, 8 * GF_METER_VALUE * length);
-    } else {
-        lua_settop(L, TABLE);
-        lua_pushcfunction(L, less_counted);
-    }
-    return gf_lualibs_call_original(L);
-}
-
 void gf_lualibs_open_tables(lua_State *L)
 {
     static const luaL_Reg functions[] = {
@@ -186,7 +141,6 @@ void gf_lualibs_open_tables(lua_State *L)
 
     lua_register(L, "unpack", base_unpack);
     luaL_register(L, "table", functions);
-    gf_lualibs_guard(L, "sort", table_sort);
     gf_lualibs_guard(L, "foreach", guard_callback);
     gf_lualibs_guard(L, "foreachi", guard_callback);
 }

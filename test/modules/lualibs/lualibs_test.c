@@ -15,7 +15,7 @@ Test(lualibs, what_crashes_the_originals_has_an_answer)
 Test(lualibs, errors_of_a_guarded_function_name_it)
 {
     expect("bit.tohex({})", "bad argument #1 to 'tohex' (number expected, got table)");
-    expect("table.sort({}, 1)", "bad argument #2 to 'sort' (function expected, got number)");
+    expect("table.foreach({}, 1)", "bad argument #2 to 'foreach' (function expected, got number)");
 }
 
 Test(lualibs, any_arguments_give_the_same_as_in_lua)
@@ -62,4 +62,25 @@ Test(lualibs, a_long_sort_gives_the_same_as_in_lua)
 {
     run("local t = {} for i = 1, 1000 do t[i] = i * 7919 % 101 end "
         "agree('sort', t) agree('sort', t, math.max) t[500] = 'x' agree('sort', t)");
+}
+
+/* With ties, with an order that is not strict, and with one that contradicts itself. */
+Test(lualibs, sort_compares_the_same_pairs_as_lua)
+{
+    run("local function trace(sort, length, less) "
+        "  local t, seen = {}, {} "
+        "  for i = 1, length do t[i] = i * length * 7919 % 101 end "
+        "  local ok, why = pcall(sort, t, function(a, b) "
+        "    seen[#seen + 1] = show(a, b) "
+        "    return less(a or 0, b or 0, #seen) "
+        "  end) "
+        "  return show(ok, why, t, table.concat(seen, ',')) "
+        "end "
+        "for _, less in ipairs{function(a, b) return a % 7 < b % 7 end, "
+        "    function(a, b) return a % 3 <= b % 3 end, "
+        "    function(a, b, n) return (a + n * n) % 5 < 3 end} do "
+        "  for length = 0, 60 do "
+        "    assert(trace(table.sort, length, less) == trace(original.sort, length, less), length) "
+        "  end "
+        "end");
 }
