@@ -19,6 +19,7 @@
 #define GF_RDB_VERSION_DUMP 6          /* DUMP and RESTORE: Redis 2.6 */
 #define GF_RDB_VERSION_STREAM 9        /* GF_RDB_STREAM: Redis 5.0 */
 #define GF_RDB_VERSION_STREAM_2 10     /* GF_RDB_STREAM_2: Redis 7.0 */
+#define GF_RDB_VERSION_FUNCTION 10     /* GF_RDB_FUNCTION: Redis 7.0 */
 #define GF_RDB_VERSION_FIELD_EXPIRY 12 /* GF_RDB_HASH_EXPIRING: Redis 7.4 */
 #define GF_RDB_VERSION_VALKEY 80       /* Valkey's own magic and types: Valkey 9.0 */
 

@@ -18,8 +18,8 @@ void gf_rdb_payload_seal(struct gf_chain *chain, uint32_t version, struct gf_pac
     gf_rdb_write_number(chain, crc, GF_RDB_CHECKSUM_SIZE);
 }
 
-bool gf_rdb_payload_open(struct gf_rdb_reader *reader, struct gf_bytes payload,
-                         struct gf_pace *pace)
+bool gf_rdb_payload_verify(struct gf_rdb_reader *reader, struct gf_bytes payload,
+                           struct gf_pace *pace)
 {
     struct gf_rdb_cursor whole;
     struct gf_bytes value;
@@ -37,6 +37,14 @@ bool gf_rdb_payload_open(struct gf_rdb_reader *reader, struct gf_bytes payload,
         (struct gf_rdb_reader){.version = version, .is_valkey = version >= GF_RDB_VERSION_VALKEY};
     gf_rdb_cursor_init(&reader->cursor, value);
     reader->cursor.pace = pace;
+    return true;
+}
+
+bool gf_rdb_payload_open(struct gf_rdb_reader *reader, struct gf_bytes payload,
+                         struct gf_pace *pace)
+{
+    if (!gf_rdb_payload_verify(reader, payload, pace))
+        return false;
     reader->type = (enum gf_rdb_type)gf_rdb_read_number(&reader->cursor, 1);
     return true;
 }

@@ -25,3 +25,7 @@ void gf_rdb_payload_seal(struct gf_chain *chain, uint32_t version, struct gf_pac
  */
 bool gf_rdb_payload_open(struct gf_rdb_reader *reader, struct gf_bytes payload,
                          struct gf_pace *pace);
+
+/* gf_rdb_payload_verify - the same, but the reader stands in front of the first byte. */
+bool gf_rdb_payload_verify(struct gf_rdb_reader *reader, struct gf_bytes payload,
+                           struct gf_pace *pace);

@@ -181,7 +181,7 @@ static bool record_read(struct gf_rdb_reader *reader, uint64_t opcode, enum gf_r
         reader->database = gf_rdb_read_length(cursor);
         return false;
     case GF_RDB_FUNCTION:
-        gf_rdb_skip_string(cursor);
+        reader->library = gf_rdb_read_string(cursor, &reader->text_room);
         *ret_found = GF_RDB_FOUND_FUNCTION;
         return true;
     case GF_RDB_MODULE_AUX:

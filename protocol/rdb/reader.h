@@ -22,7 +22,7 @@
 
 enum gf_rdb_found {
     GF_RDB_FOUND_KEY,      /* its value is to be read next */
-    GF_RDB_FOUND_FUNCTION, /* a library of functions; it is passed over */
+    GF_RDB_FOUND_FUNCTION, /* a library of functions; its text is in `library` */
     GF_RDB_FOUND_MODULE,   /* what a module keeps besides keys; it is passed over */
     GF_RDB_FOUND_END,      /* of the file, whose checksum is right */
     GF_RDB_FOUND_DAMAGE,   /* cursor.problem says what, and cursor.problem_offset where */
@@ -33,6 +33,7 @@ struct gf_rdb_reader {
     uint32_t version;
     bool is_valkey;          /* types have the numbers of Valkey 9 */
     struct gf_bytes made_by; /* version of the server, as far as the file says */
+    struct gf_bytes library; /* text of a function library; valid until the next record */
     /* The last key. */
     uint64_t database;
     uint64_t key_offset; /* of its record */
