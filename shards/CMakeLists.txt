@@ -19,6 +19,8 @@ gf_library(shards
   commands/connection_command.c
   commands/debug_command.c
   commands/disk_command.c
+  commands/function_command.c
+  commands/function_list.c
   commands/info_command.c
   commands/info_memory.c
   commands/info_node.c
@@ -28,10 +30,23 @@ gf_library(shards
   commands/module_command.c
   commands/pubsub_info.c
   commands/report.c
+  commands/script_command.c
   commands/server_command.c
   commands/slowlog_command.c
   commands/tracking_command.c
   commands/transaction_command.c
+
+  catalog/catalog.c
+  catalog/change.c
+  catalog/library.c
+  catalog/library_change.c
+  catalog/library_load.c
+  catalog/library_record.c
+  catalog/library_set.c
+  catalog/program.c
+  catalog/script_cache.c
+  catalog/script_change.c
+  catalog/script_text.c
 
   messages/monitor.c
   messages/notify.c

@@ -6,6 +6,7 @@
 #include "shards/inbox.h"
 
 #include "core/assert.h"
+#include "shards/catalog/change.h"
 #include "shards/log/fanout.h"
 #include "shards/map/detached.h"
 #include "shards/map/message.h"
@@ -40,6 +41,7 @@ ADAPT(fanout_leg)
 ADAPT(handover)
 ADAPT(pressure)
 ADAPT(monitor_batch)
+ADAPT(change)
 ADAPT(partition_task)
 ADAPT(publish_leg)
 
@@ -69,6 +71,7 @@ static const struct handlers handlers[] = {
     [GF_MESSAGE_MONITOR] = {.arrive = monitor_batch_arrive, .home = monitor_batch_home},
     [GF_MESSAGE_PARTITION_TASK] = {.arrive = partition_task_arrive, .home = partition_task_home},
     [GF_MESSAGE_PUBLISH] = {.arrive = publish_leg_arrive, .home = publish_leg_home},
+    [GF_MESSAGE_CHANGE] = {.arrive = change_arrive, .home = change_home},
     [GF_MESSAGE_WAIT] = {.arrive = gf_wait_step_arrive, .home = gf_wait_step_home},
     [GF_MESSAGE_DETACHED] = {.home = detached_home},
     [GF_MESSAGE_REATTACH] = {.arrive = reattach_arrive, .home = reattach_home},

@@ -15,6 +15,8 @@ extern const struct gf_module gf_config_module;
 extern const struct gf_module gf_connection_module;
 extern const struct gf_module gf_debug_module;
 extern const struct gf_module gf_disk_module;
+extern const struct gf_module gf_function_list_module;
+extern const struct gf_module gf_function_module;
 extern const struct gf_module gf_info_module;
 extern const struct gf_module gf_latency_module;
 extern const struct gf_module gf_monitor_module;
@@ -22,6 +24,7 @@ extern const struct gf_module gf_node_memory_module;
 extern const struct gf_module gf_plugin_module;
 extern const struct gf_module gf_pubsub_info_module;
 extern const struct gf_module gf_pubsub_module;
+extern const struct gf_module gf_script_cache_module;
 extern const struct gf_module gf_server_module;
 extern const struct gf_module gf_slowlog_module;
 extern const struct gf_module gf_tracking_module;
@@ -37,6 +40,9 @@ const struct gf_module *const gf_server_modules[] = {
     &gf_client_pause_module,
     &gf_tracking_module,
     &gf_transaction_module,
+    &gf_script_cache_module,
+    &gf_function_module,
+    &gf_function_list_module,
     &gf_monitor_module,
     &gf_plugin_module,
     &gf_pubsub_module,

@@ -8,6 +8,7 @@
 #include "core/daemon.h"
 #include "core/log.h"
 #include "core/thread.h"
+#include "shards/catalog/catalog.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/listener.h"
 #include "shards/server.h"
@@ -48,7 +49,8 @@ bool gf_shutdown_is_quiet(const struct gf_worker *worker)
            worker->reattaches_live == 0 && worker->waiting.alive == 0 &&
            worker->handovers_live == 0 && !worker->pressure.out && gf_monitors_quiet(worker) &&
            gf_deliveries_quiet(worker) && gf_list_empty(&worker->outbox) &&
-           gf_locks_idle(&worker->locks) && gf_durable_is_quiet(worker);
+           gf_catalog_is_quiet(worker) && gf_locks_idle(&worker->locks) &&
+           gf_durable_is_quiet(worker);
 }
 
 /* Clients have had their time. A log that has no place on the disk may never get one. */

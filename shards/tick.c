@@ -3,6 +3,7 @@
 
 #include "core/assert.h"
 #include "core/log.h"
+#include "shards/catalog/catalog.h"
 #include "shards/clients/slow_event.h"
 #include "shards/memory/background.h"
 #include "shards/memory/footprint.h"
@@ -48,6 +49,7 @@ static void (*const jobs[])(struct gf_worker *worker) = {
     gf_tracking_tick,
     gf_durable_tick,
     gf_tracking_settle,
+    gf_catalog_tick,
     gf_stats_sample,
     gf_slow_event_turns,
     tell_log_time,

@@ -7,6 +7,9 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "modules/registry.h"
+#include "shards/catalog/catalog.h"
+#include "shards/catalog/library_change.h"
+#include "shards/catalog/library_record.h"
 #include "shards/clients/listener.h"
 #include "shards/commands/config_apply.h"
 #include "shards/inbox.h"
@@ -24,6 +27,13 @@ static const struct gf_request_hooks request_hooks = {
     .publish_run = gf_publish_run,
     .publish = gf_publish_dispatch,
     .broadcast = gf_tracking_broadcast,
+};
+
+static const struct gf_library_hooks library_hooks = {
+    .rewrite = gf_libraries_rewrite,
+    .replay = gf_library_record_replay,
+    .forget = gf_library_record_forget,
+    .replayed = gf_libraries_share,
 };
 
 /* Everything that keeps state for a connection. */
@@ -163,6 +173,8 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_slowlog_init(&worker->slowlog);
     gf_listeners_init(worker, gf_handover_spread);
     worker->request_hooks = &request_hooks;
+    worker->library_hooks = &library_hooks;
+    worker->catalog = gf_catalog_create(worker);
     gf_monitors_init(worker);
     gf_pubsub_init(worker);
     gf_locks_init(&worker->locks, server->router.partitions_count);
@@ -221,6 +233,7 @@ void gf_worker_deinit(struct gf_worker *worker)
     if (!worker->server->leaves_data)
         worker_free_data(worker);
     gf_requests_deinit(worker);
+    gf_catalog_destroy(worker->catalog);
     for (uint32_t i = 0; i < gf_registry_rows_max(worker->plugins->registry); i++)
         gf_free(GF_MEMORY_OTHER, worker->commands[i].histogram);
     gf_free(GF_MEMORY_OTHER, worker->commands);

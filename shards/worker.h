@@ -24,6 +24,7 @@
 #include "shards/log/compact.h"
 #include "shards/log/durable.h"
 #include "shards/log/epoch.h"
+#include "shards/log/hooks.h"
 #include "shards/log/loading.h"
 #include "shards/log/progress.h"
 #include "shards/log/record.h"
@@ -110,6 +111,7 @@ struct gf_worker {
     struct gf_trackings tracking; /* client-side caching                              */
     struct gf_notify notify;      /* keyspace notifications                           */
     struct gf_pubsub pubsub;      /* subscriptions, and messages for them             */
+    struct gf_catalog *catalog;   /* scripts, functions and the interpreter; owned    */
     struct gf_shutdown shutdown;
     struct gf_timer tick;
     const struct gf_conn_hooks *conn_hooks;
@@ -138,6 +140,7 @@ struct gf_worker {
     uint32_t handovers_stopped;    /* fanouts that must see every connection */
 
     const struct gf_request_hooks *request_hooks;
+    const struct gf_library_hooks *library_hooks;
 };
 
 /* gf_worker_init - on the core's own thread (or the simulator), before its first turn. */

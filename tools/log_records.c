@@ -62,7 +62,7 @@ static bool command_has_key(const struct printer *printer, const struct gf_entry
     for (uint32_t i = 0; i < count; i++)
         found |= gf_bytes_equal(reader->words[indexes[i]], printer->filter->key);
     gf_free(GF_MEMORY_OTHER, indexes);
-    return found || count == 0;
+    return found || (count == 0 && !(command->flags & GF_HOME)); /* FLUSHDB, but not FUNCTION */
 }
 
 static bool is_wanted(const struct printer *printer, const struct gf_entry_reader *reader,

@@ -1,6 +1,7 @@
 /* Passes the settings on to every room that keeps something derived from them. */
 #include "shards/commands/config_apply.h"
 
+#include "shards/catalog/catalog.h"
 #include "shards/clients/listener.h"
 #include "shards/clients/slow_event.h"
 #include "shards/memory/footprint.h"
@@ -53,6 +54,7 @@ void gf_worker_apply_settings(struct gf_worker *worker)
     for (uint32_t i = 0; i < worker->owned_count; i++)
         worker_set_access(worker, &worker->partitions[worker->owned[i]]->context);
     gf_listeners_apply_settings(worker);
+    gf_catalog_apply_settings(worker);
     gf_notify_apply(worker);
     gf_slow_event_settings(worker);
     gf_requests_trim(worker, gf_footprint_requests_size(worker));

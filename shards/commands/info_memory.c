@@ -45,15 +45,14 @@ static void info_allocator(const struct gf_report_memory *memory, struct gf_buf 
     info_excess(text, "mem_fragmentation", memory->resident, memory->used);
 }
 
-/* This build has no script engine. */
-static void info_scripts(struct gf_buf *text)
+/* Functions have no interpreter of their own: they run in that of EVAL. */
+static void info_scripts(const struct gf_report_core *sum, struct gf_buf *text)
 {
-    gf_info_size(text, "used_memory_lua", 0);
-    gf_info_size(text, "used_memory_vm_total", 0);
-    gf_info_size(text, "used_memory_scripts", 0);
-    GF_INFO_ZEROS(text, "used_memory_vm_eval", "used_memory_vm_functions",
-                  "used_memory_scripts_eval", "used_memory_functions", "number_of_cached_scripts",
-                  "number_of_functions", "number_of_libraries");
+    gf_info_size(text, "used_memory_lua", sum->used_memory_vm_eval);
+    gf_info_size(text, "used_memory_vm_total", sum->used_memory_vm_eval);
+    gf_info_size(text, "used_memory_scripts",
+                 sum->used_memory_scripts_eval + sum->used_memory_functions);
+    GF_INFO_ZEROS(text, "used_memory_vm_functions");
 }
 
 void gf_info_memory(const struct gf_report *report, struct gf_buf *text)
@@ -69,7 +68,7 @@ void gf_info_memory(const struct gf_report *report, struct gf_buf *text)
     gf_info_gauges(report, "memory", text);
     gf_info_number(text, "lazyfree_pending_objects",
                    report->sum.retired_values + report->sum.flushed_keys);
-    info_scripts(text);
+    info_scripts(&report->sum, text);
     GF_INFO_ZEROS(text, "mem_not_counted_for_evict", "mem_replication_backlog",
                   "mem_total_replication_buffers", "mem_clients_slaves", "mem_cluster_links");
 }

@@ -69,8 +69,8 @@ static void stats_write(const struct gf_report *report, uint64_t options, struct
     reply_pair(reply, "clients.normal", report->sum.memory[GF_MEMORY_BUFFERS]);
     reply_pair(reply, "cluster.links", 0);
     reply_pair(reply, "aof.buffer", report->sum.memory[GF_MEMORY_LOG]);
-    reply_pair(reply, "lua.caches", 0);
-    reply_pair(reply, "functions.caches", 0);
+    reply_pair(reply, "lua.caches", (int64_t)report->sum.used_memory_scripts_eval);
+    reply_pair(reply, "functions.caches", (int64_t)report->sum.used_memory_functions);
     reply_databases(report, reply);
     reply_pair(reply, "overhead.total", memory.used - memory.dataset);
     reply_pair(reply, "keys.count", keys);

@@ -10,6 +10,7 @@
 #include "modules/keyspace/cursor.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/registry.h"
+#include "shards/catalog/catalog.h"
 #include "shards/clients/conn.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"

@@ -90,6 +90,8 @@ static void partition_begin(struct gf_worker *worker, uint16_t partition)
         log_rewrite(worker, compact->asked ? "begins on request" : "begins");
     }
     gf_record_anew(worker, partition);
+    if (partition == GF_LIBRARIES_PARTITION)
+        worker->library_hooks->rewrite(worker);
 }
 
 static void partition_end(struct gf_worker *worker)

@@ -148,8 +148,8 @@ static void loading_begin(struct gf_worker *worker)
     gf_durable_started(worker);
     if (worker->loading.moves)
         gf_compact_now(worker);
-    else
-        serve(worker);
+    if (worker->server->router.owners[GF_LIBRARIES_PARTITION] == worker->core->id)
+        worker->library_hooks->replayed(worker);
 }
 
 /* The new logs are the data. The last core to serve is the first one. */
@@ -206,7 +206,6 @@ static void loading_move(struct gf_worker *worker)
         directory_change(worker);
     }
     worker->loading.moves = false;
-    serve(worker);
 }
 
 /* Nothing in this core's log waits for what others have read. */
@@ -231,6 +230,9 @@ static void loading_meet(struct gf_timer *timer)
     }
     if (loading->moves)
         loading_move(worker);
+    if (worker->durable.open && !loading->moves && !loading->shares &&
+        !atomic_load(&loading->serves))
+        serve(worker);
     if (worker->durable.open && !gf_loading_is_on(worker)) {
         gf_replay_deinit(&worker->replay);
         gf_progress_stop(worker);

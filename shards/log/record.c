@@ -483,6 +483,15 @@ void gf_record_end(struct gf_worker *worker, const struct gf_run *run, const str
     gf_durable_watch(worker);
 }
 
+struct gf_buf *gf_record_command(struct gf_worker *worker, uint16_t partition, uint32_t words_count)
+{
+    const struct gf_entry_seen seen = {.now_ms = gf_core_now_ms(worker->core)};
+    struct page page = log_page(worker, partition);
+
+    gf_entry_add(page.entry, page.state, &seen, words_count);
+    return page.entry;
+}
+
 void gf_record_evicted(struct gf_worker *worker, uint32_t db, struct gf_bytes key)
 {
     const struct gf_entry_seen seen = {.now_ms = gf_core_now_ms(worker->core), .db = db};

@@ -79,6 +79,11 @@ void gf_record_begin(struct gf_worker *worker, const struct gf_run *run, const s
 void gf_record_end(struct gf_worker *worker, const struct gf_run *run, const struct gf_exec *x,
                    struct gf_record_notes *notes);
 
+/* gf_record_command - begin a command without keys in the log of a partition that lives here; while
+ * `on`. The caller adds the words to the returned entry at once, with gf_entry_add_word. */
+struct gf_buf *gf_record_command(struct gf_worker *worker, uint16_t partition,
+                                 uint32_t words_count);
+
 /* gf_record_evicted - a key goes, because memory is short; while `on`. */
 void gf_record_evicted(struct gf_worker *worker, uint32_t db, struct gf_bytes key);
 

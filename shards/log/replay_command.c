@@ -138,6 +138,10 @@ bool gf_replay_command(struct gf_worker *worker, const struct gf_entry_reader *r
         return true;
     worker->replay.commands++;
     gf_clock_watch_logged(&worker->clock_watch, reader->seen.now_ms);
+    if (GF_UNLIKELY(command->flags &
+                    GF_HOME)) /* FUNCTION is the only such command that is logged */
+        return partition->id == GF_LIBRARIES_PARTITION &&
+               worker->library_hooks->replay(worker, reader->words, reader->words_count);
     return command_run(worker, reader, command, space);
 }
 

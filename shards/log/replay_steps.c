@@ -19,6 +19,8 @@ void gf_replay_reset(struct gf_worker *worker, uint16_t partition, enum gf_repla
     log->walk = (struct gf_entry_walk){0};
     for (uint32_t db = 0; db < worker->partitions[partition]->databases_count; db++)
         gf_partition_clear(worker->partitions[partition], db);
+    if (partition == GF_LIBRARIES_PARTITION)
+        worker->library_hooks->forget(worker);
 }
 
 void gf_replay_note_epoch(struct gf_replay *replay, enum gf_entry_result what, uint64_t epoch)

@@ -10,6 +10,7 @@ enum gf_message_kind {
     GF_MESSAGE_MONITOR,        /* struct gf_monitor_batch     */
     GF_MESSAGE_PARTITION_TASK, /* struct gf_partition_task             */
     GF_MESSAGE_PUBLISH,        /* struct gf_publish_leg       */
+    GF_MESSAGE_CHANGE,         /* struct gf_change (change.h) */
     GF_MESSAGE_WAIT,           /* a step of a waiter          */
     GF_MESSAGE_DETACHED,       /* any: it waits over there (detached.h) */
     GF_MESSAGE_REATTACH,       /* struct gf_reattach              */

@@ -52,6 +52,7 @@ e2e_once(info            180 "${everywhere}" --cores 2)
 e2e_once(configuration   180 "${everywhere}" --cores 2)
 e2e_once(server_log      180 "${everywhere}" --cores 2)
 e2e_once(dump_restore    180 "${everywhere}" --cores 2)
+e2e_once(catalog         180 "${everywhere}" --cores 2)
 e2e_once(atomicity       300 "${everywhere}")
 e2e_once(stored_data     180 release)
 

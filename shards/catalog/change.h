@@ -1,0 +1,36 @@
+/* The way of a change to the catalogs of all cores.
+ *
+ *     home core             keeper                       every other core
+ *     gf_change_start --->  decide
+ *                           gf_change_spread --------->  apply
+ *     done  <-------------  all have applied it  <-------'
+ *
+ * One core, the keeper, decides all changes and applies them first. It is the core whose log holds
+ * the libraries (log/hooks.h). Its messages reach each core in order, so all catalogs end the same,
+ * whichever cores the changes came from. A change takes no lock, so a transaction can wait for one.
+ *
+ * On close: a core is not quiet before its changes are done.
+ */
+#pragma once
+
+#include "shards/log/fanout.h"
+#include "shards/map/outbox.h"
+
+/* Embedded in its owner, who sets the callbacks and leaves it alone until `done`. */
+struct gf_change {
+    struct gf_outgoing outgoing; /* first */
+    struct gf_fanout round;
+    /* Changes the keeper's catalog and calls gf_change_spread, in one step: at once or later. */
+    void (*decide)(struct gf_worker *keeper, struct gf_change *change);
+    /* Runs on several cores at once, so it only reads the change. */
+    void (*apply)(struct gf_worker *worker, const struct gf_change *change);
+    /* May free the change. It never runs inside gf_change_start. */
+    void (*done)(struct gf_worker *home, struct gf_change *change);
+};
+
+void gf_change_start(struct gf_worker *home, struct gf_change *change);
+void gf_change_spread(struct gf_worker *keeper, struct gf_change *change);
+
+/* The handlers of its message. */
+void gf_change_arrive(struct gf_worker *keeper, struct gf_change *change);
+void gf_change_home(struct gf_worker *home, struct gf_change *change);

@@ -1,0 +1,136 @@
+/* The changes of the script caches. See change.h for their way. */
+#include "shards/catalog/script_change.h"
+
+#include "core/alloc.h"
+#include "core/hash.h"
+#include "shards/catalog/catalog.h"
+#include "shards/catalog/change.h"
+#include "shards/requests/fanout_command.h"
+#include "shards/worker.h"
+
+/* It has a reference to each of its scripts. A flush has none. */
+struct script_change {
+    struct gf_change change;           /* first */
+    struct gf_fanout_command *command; /* that waits for it; NULL for EVAL */
+    struct gf_script_text *offered;    /* by the home core */
+    struct gf_script_text *added;      /* `offered`, or an equal one that the keeper had before */
+    struct gf_script_text *evicted;    /* or NULL */
+};
+
+static void change_apply(struct gf_worker *worker, const struct gf_change *base)
+{
+    const struct script_change *change = (const struct script_change *)base;
+    struct gf_script_cache *cache = &worker->catalog->scripts;
+
+    if (!change->added) {
+        gf_script_cache_flush(cache);
+        gf_catalog_sweep(worker->catalog);
+        return;
+    }
+    gf_script_cache_add(cache, change->added, change->command != NULL);
+    if (change->evicted)
+        gf_script_cache_remove(cache, gf_script_cache_find(cache, change->evicted));
+}
+
+static void change_decide(struct gf_worker *keeper, struct gf_change *base)
+{
+    struct script_change *change = (struct script_change *)base;
+    struct gf_script_cache *cache = &keeper->catalog->scripts;
+    struct gf_cached_script *victim;
+
+    if (change->offered) {
+        const struct gf_cached_script *equal = gf_script_cache_find(cache, change->offered);
+
+        change->added = gf_script_text_acquire(equal ? equal->script : change->offered);
+    }
+    change_apply(keeper, base);
+    victim = gf_script_cache_victim(cache);
+    if (victim) {
+        change->evicted = gf_script_text_acquire(victim->script);
+        gf_script_cache_remove(cache, victim);
+        keeper->counters.scripts_evicted++;
+    }
+    gf_change_spread(keeper, base);
+}
+
+static void change_done(struct gf_worker *home, struct gf_change *base)
+{
+    struct script_change *change = (struct script_change *)base;
+
+    (void)home;
+    if (change->offered) {
+        atomic_store(&change->offered->program.everywhere, true);
+        atomic_store(&change->added->program.everywhere, true);
+    }
+    if (change->command)
+        gf_fanout_command_finish(change->command);
+    gf_script_text_release(change->offered);
+    gf_script_text_release(change->added);
+    gf_script_text_release(change->evicted);
+    gf_free(GF_MEMORY_OTHER, change);
+}
+
+/* Takes over the reference to `script`. */
+static void change_start(struct gf_worker *home, struct gf_script_text *script,
+                         struct gf_fanout_command *command)
+{
+    struct script_change *change = gf_alloc(GF_MEMORY_OTHER, sizeof(*change));
+
+    *change = (struct script_change){
+        .change = {.decide = change_decide, .apply = change_apply, .done = change_done},
+        .command = command,
+        .offered = script,
+    };
+    if (command)
+        gf_fanout_command_hold(command);
+    gf_change_start(home, &change->change);
+}
+
+static uint64_t text_hash(const struct gf_worker *worker, struct gf_bytes text)
+{
+    return gf_hash64(text.data, text.size, worker->catalog->scripts.seed);
+}
+
+struct gf_script_text *gf_script_change_add(struct gf_worker *worker, struct gf_bytes text,
+                                            struct gf_reply *reply)
+{
+    struct gf_script_cache *cache = &worker->catalog->scripts;
+    uint32_t flags;
+    struct gf_lua_code *code = gf_catalog_compile(worker, text, &flags, reply);
+    struct gf_script_text *script;
+
+    if (!code)
+        return NULL;
+    script = gf_script_text_create(text, text_hash(worker, text), flags);
+    gf_script_cache_keep_code(cache, gf_script_cache_add_pending(cache, script), code);
+    change_start(worker, script, NULL);
+    return script;
+}
+
+struct gf_script_text *gf_script_change_check(struct gf_worker *worker, struct gf_bytes text,
+                                              struct gf_reply *reply)
+{
+    uint64_t hash = text_hash(worker, text);
+    const struct gf_cached_script *cached =
+        gf_script_cache_find_text(&worker->catalog->scripts, text, hash);
+    struct gf_lua_code *code;
+    uint32_t flags;
+
+    if (cached)
+        return gf_script_text_acquire(cached->script);
+    code = gf_catalog_compile(worker, text, &flags, reply);
+    if (!code)
+        return NULL;
+    gf_lua_code_release(code);
+    return gf_script_text_create(text, hash, flags);
+}
+
+void gf_script_change_pin(struct gf_fanout_command *command, struct gf_script_text *script)
+{
+    change_start(command->worker, gf_script_text_acquire(script), command);
+}
+
+void gf_script_change_flush(struct gf_fanout_command *command)
+{
+    change_start(command->worker, NULL, command);
+}

@@ -1,0 +1,25 @@
+/* What the log needs from catalog/, a room above. worker.c fills in the table.
+ *
+ * Function libraries belong to no key. They are kept in the log of one partition, so they are
+ * rewritten with that partition and move with it to another core. Only its owner calls the hooks.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define GF_LIBRARIES_PARTITION 0
+
+struct gf_bytes;
+struct gf_worker;
+
+struct gf_library_hooks {
+    /* A rewrite of the partition begins: logs all libraries. */
+    void (*rewrite)(struct gf_worker *worker);
+    /* Replays a FUNCTION record. false: it is damaged. */
+    bool (*replay)(struct gf_worker *worker, const struct gf_bytes *words, uint32_t count);
+    /* The replay of the partition starts over. */
+    void (*forget)(struct gf_worker *worker);
+    /* The replay has ended. Sets gf_loading.shares until all cores have the libraries. */
+    void (*replayed)(struct gf_worker *worker);
+};

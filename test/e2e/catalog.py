@@ -1,0 +1,256 @@
+#!/usr/bin/python3
+"""SCRIPT and FUNCTION: which scripts and libraries the server knows, on all cores and after a crash.
+
+    test/e2e/catalog.py --server build/release/gofish --cores 2
+"""
+
+import hashlib
+import os
+import random
+import shutil
+import struct
+import sys
+import unittest
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+
+from support import rdb_old, resp
+from support.fixture import ServerCase, eventually, run, start_server
+from support.resp import OK, array, bulk, number
+from support.server import Server
+
+PORTS = ("--cluster-enabled", "yes")
+DESCRIBED = """#!lua name=described
+redis.register_function{function_name = 'told', callback = function() end, description = %s,
+    flags = {'no-cluster', 'allow-oom', 'no-writes', 'allow-stale', 'allow-cross-slot-keys'}}"""
+
+
+def library(name, *functions, result=1):
+    return f"#!lua name={name}\n" + "".join(
+        f"redis.register_function('{function}', function() return {result} end)\n"
+        for function in functions)
+
+
+def sha(text):
+    return hashlib.sha1(text.encode()).hexdigest()
+
+
+def sealed(body):
+    body += b"\x0a\x00"
+    return body + struct.pack("<Q", rdb_old.crc64(body))
+
+
+def dump(*texts):
+    return sealed(b"".join(b"\xf5" + rdb_old.string(text.encode()) for text in texts))
+
+
+def libraries(client):
+    """FUNCTION LIST, in an order that does not depend on the server."""
+    found = resp.plain(client.call("FUNCTION", "LIST", "WITHCODE"))
+    return {entry[1]: (sorted(entry[5]), entry[7]) for entry in found}
+
+
+def core_clients(test, server):
+    """A connection to each core."""
+    with server.client() as client:
+        ports = {slots[2][1] for slots in resp.plain(client.call("CLUSTER", "SLOTS"))}
+    return [test.enterContext(resp.Client(port, timeout=60)) for port in sorted(ports)]
+
+
+class CatalogCase(ServerCase):
+    def setUp(self):
+        super().setUp()
+        self.check(OK, "SCRIPT", "FLUSH")
+        self.check(OK, "FUNCTION", "FLUSH")
+
+
+class AsRedis(CatalogCase):
+    def compare(self, requests):
+        """The answers are the same, and so are the libraries after each; also in a transaction."""
+        with Server(shutil.which("redis-server")) as redis, redis.client() as other:
+            for words in requests:
+                self.check(other.call(*words), *words)
+                self.assertEqual(libraries(self.client), libraries(other), words)
+            third = self.connect(3)
+            other.call("HELLO", 3)
+            queue = [("MULTI",), ("FUNCTION", "FLUSH"), ("MSET", *"a1b2c3d4"), *requests, ("EXEC",)]
+            self.assertEqual(third.pipeline(queue), other.pipeline(queue))
+
+    def test_script(self):
+        exists = ("EXISTS", sha("return 1"), sha("return 1").upper(), sha(""), "x", "")
+        self.compare([("SCRIPT", *words) for words in (
+            exists, ("LOAD", "return 1"), ("LOAD", "return 1"), ("LOAD", ""), ("LOAD", "return +"),
+            ("LOAD", "#!lua flags=x\n"), exists, ("FLUSH", "x"), ("FLUSH", "SYNC", "ASYNC"), exists,
+            ("FLUSH", "async"), exists, ("FLUSH", "sync"))])
+
+    def test_load_list_and_delete(self):
+        self.compare([("FUNCTION", *words) for words in (
+            ("LOAD", library("a", "f", "g")), ("LOAD", library("a", "h")), ("LOAD", library("a")),
+            ("LOAD", library("b", "h", "F")), ("LOAD", library("A", "h")), ("LOAD", library("c")),
+            ("LOAD", "REPLACE", library("a", "h")), ("LOAD", "replace", library("a", "f")),
+            ("LOAD", "REPLACE", library("a") + "+"), ("LOAD", library("b", "g")), ("LOAD", ""),
+            ("LOAD", "x", "y"), ("LOAD", "REPLACE"), ("LOAD", DESCRIBED % "'text'"),
+            ("LIST", "LIBRARYNAME", "D*"), ("LIST", "withcode", "libraryname", "b"), ("LIST", "x"),
+            ("LIST", "LIBRARYNAME"), ("LIST", "LIBRARYNAME", ""), ("LIST", "WITHCODE", "WITHCODE"),
+            ("DELETE", "B"), ("DELETE", "b"), ("DELETE", "b"), ("FLUSH", "x"), ("FLUSH", "x", "y"),
+            ("FLUSH", "ASYNC"), ("LIST",), ("DUMP",))])
+
+    def test_restore(self):
+        two = dump(library("a", "f"), library("b", "g"))
+        self.compare([("FUNCTION", "RESTORE", *words) for words in (
+            (two,), (dump(library("c", "h"), library("a", "i")), "APPEND"),
+            (dump(library("a", "g"), library("b", "f")), "REPLACE"),
+            (dump(library("a", "f")), "REPLACE"), (dump(library("c", "h"), "x"), "FLUSH"),
+            (dump(library("c", "h"), library("c", "i")), "REPLACE"),
+            (dump(library("c", "h"), library("d", "h")),), (dump(library("c", "f")), "FLUSH"),
+            (two[:-1],), ("",), (sealed(b"\x00\x01a"),), (sealed(b"\xf5\x3fa"),), (two, "x"),
+            (two, "x", "y"), (dump(),), (dump(), "flush"))])
+
+    def test_dumps_go_both_ways(self):
+        self.check(OK, "FUNCTION", "RESTORE", dump(library("a", *"fghijk"), DESCRIBED % "''"))
+        expected = libraries(self.client)
+        for binary in ("redis-server", "valkey-server"):
+            with Server(shutil.which(binary)) as server, server.client() as other:
+                for origin, target in ((self.client, other), (other, self.client)):
+                    self.check(OK, "FUNCTION", "FLUSH", client=target)
+                    payload = origin.call("FUNCTION", "DUMP").value
+                    self.check(OK, "FUNCTION", "RESTORE", payload, client=target)
+                    self.assertEqual(libraries(target), expected)
+
+    def test_show_and_debug(self):
+        self.check_error("NOSCRIPT", "SCRIPT", "SHOW", sha("return 1"))
+        self.client.call("SCRIPT", "LOAD", "return 1")
+        self.check(bulk("return 1"), "SCRIPT", "SHOW", sha("return 1"))
+        self.check(OK, "SCRIPT", "DEBUG", "NO")
+        self.check_error("ERR SCRIPT DEBUG is not supported", "SCRIPT", "DEBUG", "YES")
+
+
+class Cores(CatalogCase):
+    cores = 3
+    options = PORTS
+
+    def setUp(self):
+        super().setUp()
+        self.each = core_clients(self, self.server)
+
+    def test_concurrent_changes_end_the_same_everywhere(self):
+        chance = random.Random(1)
+        scripts = [f"return {i}" for i in range(4)]
+
+        def change():
+            text = library(chance.choice("abc"), chance.choice("fghi"), result=chance.random())
+            return chance.choice([
+                ("FUNCTION", "LOAD", text), ("FUNCTION", "LOAD", "REPLACE", text),
+                ("FUNCTION", "DELETE", chance.choice("abc")), ("FCALL", chance.choice("fghi"), 0),
+                ("FUNCTION", "RESTORE", dump(text), "FLUSH"), ("SCRIPT", "FLUSH"),
+                ("SCRIPT", "LOAD", chance.choice(scripts)), ("EVAL", chance.choice(scripts), 0)])
+
+        for _ in range(40):
+            for client in self.each:
+                client.send_raw(b"".join(resp.encode(change()) for _ in range(4)))
+            for client in self.each * 4:
+                client.read()
+            views = [(libraries(client), client.call("SCRIPT", "EXISTS", *map(sha, scripts)))
+                     for client in self.each]
+            self.assertEqual(views, views[:1] * self.cores)
+
+    def test_cluster_clients_send_a_change_to_every_core(self):
+        for client in self.each:
+            self.check(bulk("a"), "FUNCTION", "LOAD", library("a", "f"), client=client)
+            self.check_error("ERR Library 'a' already exists", "FUNCTION", "LOAD", library("a", "g"),
+                             client=client)
+        for client in self.each:
+            self.check(OK, "FUNCTION", "DELETE", "a", client=client)
+        self.assertEqual(libraries(self.client), {})
+
+    def test_an_endless_library_fails_and_changes_nothing(self):
+        self.each[0].send("FUNCTION", "LOAD", "REPLACE", library("a", "f") + "while true do end")
+        self.check(bulk("a"), "FUNCTION", "LOAD", library("a", "g"))
+        self.assertEqual(self.each[0].read(),
+                         resp.error("ERR Error registering functions: ERR FUNCTION LOAD timeout"))
+        self.assertEqual(libraries(self.client)[b"a"][1].decode(), library("a", "g"))
+
+    def test_figures_follow_what_is_loaded(self):
+        names = ("number_of_cached_scripts", "number_of_libraries", "number_of_functions",
+                 "used_memory_scripts_eval", "used_memory_functions", "used_memory_scripts")
+        self.assertEqual([self.info()[name] for name in names], ["0"] * 6)
+        self.client.pipeline([("SCRIPT", "LOAD", f"return {i}" + " " * 100000) for i in range(3)])
+        self.client.call("FUNCTION", "LOAD", library("a", "f", "g") + " " * 100000)
+        figures = [int(self.info()[name]) for name in names]
+        self.assertEqual(figures[:3], [3, 1, 2])
+        self.assertEqual([size // 100000 for size in figures[3:]], [3, 1, 4])
+        stats = resp.plain(self.connect(3).call("MEMORY", "STATS"))
+        self.assertEqual([stats[b"lua.caches"], stats[b"functions.caches"]], figures[3:5])
+        self.assertGreater(int(self.info()["used_memory_lua"]), 10000)
+
+    def test_the_memory_of_lua_is_limited(self):
+        greedy = library("a", "f") + "local s = 'x' for i = 1, 23 do s = s .. s end"
+        for option, size in (("lua-memory-limit", "4mb"), ("maxmemory", "120mb")):
+            self.check(OK, "CONFIG", "SET", option, size)
+            reply = self.client.call("FUNCTION", "LOAD", greedy)
+            self.check(OK, "CONFIG", "SET", option, 0)
+            self.assertIn(b"memory", reply.value)
+        self.check(bulk("a"), "FUNCTION", "LOAD", greedy)
+
+
+class Kept(unittest.TestCase):
+    def start(self, *options):
+        self.options = (*PORTS, *options)
+        self.server = self.enterContext(start_server(*self.options))
+        self.client = self.enterContext(self.server.client())
+
+    def do(self, *requests):
+        for reply in self.client.pipeline(requests):
+            self.assertFalse(reply.is_error(), reply)
+
+    def rewrite(self):
+        self.do(("BGREWRITEAOF",))
+        self.assertTrue(eventually(
+            lambda: b"aof_rewrite_in_progress:0" in self.client.call("INFO").value, 30))
+
+    def crash(self, *options):
+        """After kill -9, every core has the libraries of before."""
+        expected = libraries(self.client)
+        self.server.kill()
+        self.server.restart(*self.options, *options)
+        self.client = self.enterContext(self.server.client())
+        for client in core_clients(self, self.server):
+            self.assertEqual(libraries(client), expected)
+        return sorted(expected)
+
+    def test_every_kind_of_change(self):
+        self.start("--durability", "sync")
+        self.do(("FUNCTION", "LOAD", library("gone", "f")), ("FUNCTION", "FLUSH"),
+                ("FUNCTION", "RESTORE", dump(library("a", "f"), library("b", "g"), library("c", "h"))),
+                ("FUNCTION", "RESTORE", dump(library("a", "g"), library("b", "f")), "REPLACE"),
+                ("FUNCTION", "DELETE", "c"), ("SCRIPT", "LOAD", "return 1"),
+                ("MULTI",), ("FUNCTION", "LOAD", DESCRIBED % "''"), ("FLUSHALL",), ("EXEC",))
+        self.assertEqual(self.crash(), [b"a", b"b", b"described"])
+        self.assertEqual(self.client.call("SCRIPT", "EXISTS", sha("return 1")), array(number(0)))
+        self.do(("FUNCTION", "RESTORE", dump(DESCRIBED % "'text'"), "FLUSH"))
+        self.assertEqual(self.crash(), [b"described"])
+
+    def test_rewrites_other_cores_and_the_older_format(self):
+        self.start("--durability", "async")
+        self.do(("FUNCTION", "RESTORE", dump(library("a", "f"), library("b", "g"))))
+        self.rewrite()
+        self.do(("FUNCTION", "DELETE", "b"), ("WAITAOF", 1, 0, 0))
+        self.crash("--cores", "1")
+        self.crash("--log-compression", "no")
+        self.rewrite()
+        self.assertEqual(self.crash(), [b"a"])
+
+    def test_changes_that_wait_for_the_disk_while_a_rewrite_begins(self):
+        self.start("--durability", "sync", "--partitions", "2")
+        writers = core_clients(self, self.server)
+        for core, writer in enumerate(writers):
+            writer.send_raw(b"".join(resp.encode(("FUNCTION", "LOAD", library(name, name)))
+                                     for name in (f"n{core}_{i}" for i in range(30))))
+        self.rewrite()
+        for writer in writers * 30:
+            writer.read()
+        self.assertEqual(len(self.crash()), 30 * len(writers))
+
+
+if __name__ == "__main__":
+    run()
