@@ -1,4 +1,5 @@
-/* Writes all databases of a running go-fish to an RDB file, which Redis 7.0 and later load.
+/* Writes the keys and function libraries of a running go-fish to an RDB file for Redis 7.0 or
+ * later.
  *
  * Keys come from SCAN, which gives each of go-fish's keys once (modules/arguments/scan.h). A value
  * is read by DUMP, and again when its type or expiry has changed around that command. So every key
@@ -13,6 +14,7 @@
 
 #include "core/assert.h"
 #include "core/error.h"
+#include "protocol/rdb/functions.h"
 #include "protocol/rdb/payload.h"
 #include "protocol/rdb/requests.h"
 #include "protocol/rdb/stream_reader.h"
@@ -57,6 +59,7 @@ struct export
     struct client client;
     struct gf_rdb_requests requests;
     uint64_t keys;
+    uint64_t libraries;
     uint64_t modules;
     uint64_t expiring_hashes; /* whose fields have lost their expiry */
     uint32_t page_keys;       /* wanted */
@@ -245,6 +248,32 @@ static void page_write(struct export *export, struct page *page)
     }
 }
 
+/* ---- function libraries -------------------------------------------------------------------- */
+
+static void libraries_write(struct export *export)
+{
+    struct client_element dump;
+    struct gf_rdb_reader reader;
+
+    request_add(export, "FUNCTION", GF_BYTES("DUMP"));
+    client_send(&export->client, &export->requests.chain);
+    dump = client_read(&export->client);
+    if (dump.type == '-' && gf_bytes_match(GF_BYTES("ERR unknown *"), dump.text, false)) {
+        if (!export->quiet)
+            fputs("no function libraries: the server does not know FUNCTION DUMP\n", stderr);
+        return;
+    }
+    if (dump.type != '$')
+        client_fail(CLIENT_FAILED, "FUNCTION DUMP: %.*s", (int)dump.text.size, dump.text.data);
+    if (!gf_rdb_payload_verify(&reader, dump.text, NULL))
+        client_fail(CLIENT_FAILED, "FUNCTION DUMP: the checksum is wrong");
+    for (; gf_rdb_functions_next(&reader); export->libraries++)
+        gf_rdb_function_write(&export->file.out, reader.library);
+    if (!gf_rdb_ok(&reader.cursor))
+        client_fail(CLIENT_FAILED, "FUNCTION DUMP: %s", reader.cursor.problem);
+    gf_rdb_reader_deinit(&reader);
+}
+
 /* ---- databases ----------------------------------------------------------------------------- */
 
 /* The keys that SCAN answers. */
@@ -336,11 +365,12 @@ static uint32_t databases_list(struct export *export, uint64_t databases[DATABAS
     return count;
 }
 
-static void databases_write(struct export *export)
+static void content_write(struct export *export)
 {
     uint64_t databases[DATABASES_MAX];
     uint32_t count = databases_list(export, databases);
 
+    libraries_write(export);
     for (uint32_t i = 0; i < count; i++) {
         char text[GF_I64_TEXT_MAX];
         struct client_element answer;
@@ -398,6 +428,8 @@ static void summary_show(const struct export *export)
     if (export->quiet)
         return;
     fprintf(summary, "%s: %" PRIu64 " keys\n", export->path, export->keys);
+    if (export->libraries > 0)
+        fprintf(summary, "%" PRIu64 " libraries of functions\n", export->libraries);
     if (export->modules > 0)
         fprintf(summary, "left out: %" PRIu64 " values of modules\n", export->modules);
     if (export->expiring_hashes > 0)
@@ -418,7 +450,7 @@ int main(int argc, char **argv)
     client_wait(&export.client, export.quiet);
     gf_rdb_requests_init(&export.requests, NULL);
     rdb_file_open(&export.file, export.path, export.version);
-    databases_write(&export);
+    content_write(&export);
     rdb_file_close(&export.file);
     client_close(&export.client);
     gf_rdb_requests_deinit(&export.requests);

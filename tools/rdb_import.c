@@ -37,7 +37,8 @@ static const char usage[] =
     "  --user NAME        and\n"
     "  --password TEXT    for AUTH; the variable REDISCLI_AUTH does the same, unseen by others\n"
     "  --db-map 0:3,1:4   what was in database 0 goes to 3, from 1 to 4; others keep theirs\n"
-    "  --replace          into databases that have keys; those in the file replace others\n"
+    "  --replace          into databases that have keys; the keys and function libraries\n"
+    "                     of the file replace those of the same name\n"
     "  --skip-modules     leave out what modules have stored\n"
     "  --check            only look whether the file is good; no server is needed\n"
     "  --quiet            say nothing but errors\n\n"
@@ -81,6 +82,7 @@ struct import {
     uint64_t keys_done;
     uint64_t modules;   /* values and data of modules */
     uint64_t functions; /* libraries of them */
+    uint64_t functions_done;
     uint64_t expired;
 
     struct gf_rdb_reader reader;
@@ -339,6 +341,29 @@ static void key_load(struct import *import)
     import->keys_done++;
 }
 
+/* A library that the server refuses is left out, so that keys can still go to a server without
+ * functions, or a second time to other databases. */
+static void library_load(struct import *import)
+{
+    struct gf_rdb_requests *requests = &import->requests;
+    struct client_element answer;
+
+    gf_rdb_request_begin(requests, "FUNCTION", GF_BYTES("LOAD"));
+    if (import->replace)
+        gf_rdb_request_add_text(requests, "REPLACE");
+    gf_rdb_request_add(requests, import->reader.library);
+    gf_rdb_request_end(requests);
+    client_send(&import->client, &requests->chain);
+    answers_read(import, 1);
+    answer = client_read(&import->client);
+    import->answered++;
+    if (answer.type == '-')
+        fprintf(stderr, "the server refused a library of functions: %.*s\n", (int)answer.text.size,
+                answer.text.data);
+    else
+        import->functions_done++;
+}
+
 /* The whole file again, for the server. */
 static void file_load(struct import *import)
 {
@@ -356,6 +381,8 @@ static void file_load(struct import *import)
     while ((found = gf_rdb_reader_next(&import->reader)) < GF_RDB_FOUND_END) {
         bool has_expired = reader->expire_ms > 0 && reader->expire_ms <= now_ms;
 
+        if (found == GF_RDB_FOUND_FUNCTION)
+            library_load(import);
         if (found != GF_RDB_FOUND_KEY)
             continue;
         import->expired += has_expired;
@@ -383,9 +410,11 @@ static void summary_show(const struct import *import, uint64_t took_ms)
         printf("%" PRIu64 " keys had expired\n", import->expired);
     if (import->modules > 0)
         printf("left out: %" PRIu64 " values of modules\n", import->modules);
-    if (import->functions > 0)
-        printf("left out: %" PRIu64 " libraries of functions; FUNCTION LOAD loads their source\n",
-               import->functions);
+    if (import->functions_done > 0)
+        printf("%" PRIu64 " libraries of functions loaded\n", import->functions_done);
+    if (import->functions > import->functions_done)
+        printf("left out: %" PRIu64 " libraries of functions\n",
+               import->functions - import->functions_done);
 }
 
 static bool flag_read(struct import *import, const char *name)

@@ -275,6 +275,24 @@ class Files(unittest.TestCase):
             self.write(old.record(7, b"a tree", data), version=11)
             self.assertIn("'a tree'", self.tool("rdb-import", server, status=1))
 
+    def test_function_libraries_there_and_back(self):
+        source = "#!lua name=mine\nredis.register_function('f', function() return 7 end)" + " " * 999
+        listing = ("FUNCTION", "LIST", "WITHCODE")
+        for binary in ("redis-server", "valkey-server"):
+            with self.load(binary) as origin, origin.client() as client:
+                expected = client.pipeline([("FUNCTION", "LOAD", source), ("SAVE",), listing])[-1]
+            with start_server() as server, server.client() as client:
+                self.assertIn("1 libraries of functions loaded", self.tool("rdb-import", server))
+                self.assertEqual(client.call(*listing), expected)
+                client.call("FUNCTION", "LOAD", "REPLACE", source.replace("7", "8"))
+                self.assertIn("'mine' already exists", self.tool("rdb-import", server, "--quiet"))
+                self.tool("rdb-import", server, "--replace")
+                os.remove(self.path)
+                self.tool("rdb-export", server)
+            with self.load(binary) as target, target.client() as client:
+                self.assertEqual(client.call("FCALL", "f", 0), resp.number(7))
+            os.remove(self.path)
+
     def test_databases_that_have_keys(self):
         """Nothing is mixed or replaced unless that is said."""
         self.write(old.record(old.LIST, b"list", old.texts([b"new"])),
