@@ -1,7 +1,7 @@
 /* The only file that knows the inside of Lua 5.1.5, which is the last release of its line.
  *
- * The library is the system's, unpatched. The linker's --wrap sends three of its internal calls
- * here: one that interns strings, and two that assign to tables.
+ * The library is the system's, unpatched. The linker's --wrap sends four of its internal calls
+ * here: one that interns strings, two that assign to tables, and one of the compiler.
  *
  * The layouts and the interning follow Lua's source. Its licence is in NOTICE, beside this file.
  */
@@ -65,9 +65,11 @@ void luaS_resize(lua_State *L, int buckets_count);
 struct string *gf_lua_intern(lua_State *L, const char *data, size_t size) WRAPS(luaS_newlstr);
 void *gf_lua_assign(lua_State *L, void *table, const void *key) WRAPS(luaH_set);
 void *gf_lua_assign_index(lua_State *L, void *table, int index) WRAPS(luaH_setnum);
+void gf_lua_join_jumps(void *function, int *list, int more) WRAPS(luaK_concat);
 struct string *real_intern(lua_State *L, const char *data, size_t size) REAL(luaS_newlstr);
 void *real_assign(lua_State *L, void *table, const void *key) REAL(luaH_set);
 void *real_assign_index(lua_State *L, void *table, int index) REAL(luaH_setnum);
+void real_join_jumps(void *function, int *list, int more) REAL(luaK_concat);
 
 static struct global *global_of(lua_State *L)
 {
@@ -167,6 +169,16 @@ void *gf_lua_assign_index(lua_State *L, void *table, int index)
     if (GF_UNLIKELY(gf_lua_is_read_only(table)))
         luaG_runerror(L, GF_LUA_READ_ONLY_ERROR);
     return real_assign_index(L, table, index);
+}
+
+/* The compiler. */
+
+/* For each `elseif` and `break`, Lua walks to the end of a list of jumps, so a megabyte of them
+ * takes seconds. The order of the list does not matter: here the new jumps go in front. */
+void gf_lua_join_jumps(void *function, int *list, int more)
+{
+    real_join_jumps(function, &more, *list);
+    *list = more;
 }
 
 /* Control. */

@@ -22,7 +22,6 @@ static bool reserve_take(struct gf_lua *lua, size_t size)
 
     if (run) {
         if (size > RESERVE_RUN_SIZE - run->reserve_size) {
-            run->is_heavy = true;
             lua->size_urgent = 0;
             return false;
         }
@@ -38,6 +37,8 @@ bool gf_lua_charge(struct gf_lua *lua, size_t size)
     if (GF_UNLIKELY(!fits) && lua->is_limited && !reserve_take(lua, size))
         return false;
     lua->size += size;
+    if (lua->running)
+        lua->running->allocated_size += size;
     return true;
 }
 

@@ -18,6 +18,7 @@
 #define PACE_ELEMENTS 256
 
 #define IDLE_COUNT_MAX 16
+#define HEAVY_SIZE_MIN (1u << 20)
 
 /* What always lies on the stack of a run's thread. */
 enum { STACK_HANDLER = 1, STACK_ENTRY };
@@ -132,14 +133,13 @@ static void run_pause(struct gf_pace *pace)
     struct gf_lua_run *run = gf_container(pace, struct gf_lua_run, pace);
 
     pace->left = PACE_ELEMENTS;
+    /* This comes before the pause, or the work would fall to another run. */
+    if (run->lua->size >= run->lua->size_urgent)
+        gf_lua_run_collect(run);
     gf_lua_run_leave(run);
     /* Instructions differ too much in cost to be counted as elements: the host's clock decides. */
     gf_pace_step(&run->host->pace, UINT32_MAX);
     gf_lua_run_enter(run);
-    if (run->lua->size >= run->lua->size_urgent) {
-        run->is_heavy = true;
-        gf_lua_run_collect(run);
-    }
 }
 
 static void run_hook(lua_State *L, lua_Debug *event)
@@ -224,9 +224,17 @@ struct gf_lua_run *gf_lua_run_acquire(struct gf_lua *lua, struct gf_lua_host *ho
     run->reserve_size = 0;
     run->resp = 2;
     run->is_script = false;
-    run->is_heavy = false;
+    run->allocated_size = 0;
     run->position[0] = '\0';
     return run;
+}
+
+/* A heavy run has allocated so much that a full collection adds little to its time. */
+static bool run_is_heavy(const struct gf_lua_run *run)
+{
+    size_t size = run->lua->size;
+
+    return size >= HEAVY_SIZE_MIN && run->allocated_size >= size / 2;
 }
 
 void gf_lua_run_release(struct gf_lua_run *run)
@@ -237,7 +245,7 @@ void gf_lua_run_release(struct gf_lua_run *run)
     lua_settop(run->thread, STACK_ENTRY);
     if (run->is_script)
         arguments_drop(run);
-    if (run->is_heavy || lua->size >= lua->size_urgent)
+    if (run_is_heavy(run) || lua->size >= lua->size_urgent)
         gf_lua_collect_all(lua, &run->host->pace);
     if (lua->idle_count == IDLE_COUNT_MAX) {
         run_destroy(run);

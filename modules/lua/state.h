@@ -71,10 +71,10 @@ struct gf_lua_run {
     struct gf_lua_library *library; /* the one that is being loaded, or NULL */
     int names_ref;                  /* the set of its function names */
     uint64_t random;
-    size_t reserve_size; /* bytes allocated beyond the limit */
-    uint8_t resp;        /* of the replies to redis.call */
+    size_t allocated_size; /* in total, including what was freed again */
+    size_t reserve_size;   /* bytes allocated beyond the limit */
+    uint8_t resp;          /* of the replies to redis.call */
     bool is_script;
-    bool is_heavy;      /* it has met a shortage of memory, and collects garbage when it ends */
     char position[256]; /* of its error: "@user_script:1", or empty */
 };
 

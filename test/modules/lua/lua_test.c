@@ -188,6 +188,14 @@ Test(lua, small_functions_answer_as_in_redis)
     cr_expect_eq(strlen(fake.log.data), 1 + 1024);
 }
 
+/* Lua's own hash would skip the one byte in which these keys differ. */
+Test(lua, similar_keys_come_in_the_order_of_redis)
+{
+    expect("local t, order = {}, '' for i = 1, 9 do t[('x'):rep(40) .. i .. 'y'] = i end "
+           "for _, i in pairs(t) do order = order .. i end return order",
+           "$9\r\n615478923\r\n");
+}
+
 Test(lua, random_numbers_follow_the_seed)
 {
     expect("math.randomseed(10) return {math.random(1000), math.random(5, 1000)}",
@@ -368,6 +376,24 @@ Test(lua, garbage_does_not_count_against_a_script)
     expect("collectgarbage('stop') local s = ('x'):rep(1e6) "
            "for i = 1, 100 do local copy = s .. i end return 1",
            ":1\r\n");
+}
+
+Test(lua, heavy_run_collects_its_garbage)
+{
+    expect("local t = {} for i = 1, 1e5 do t[i] = {} end", "$-1\r\n");
+    cr_expect_lt(gf_lua_memory(lua), 1u << 20);
+}
+
+/* The compiler keeps their jumps in another order than Lua's own. */
+Test(lua, long_chains_of_branches_compile)
+{
+    expect("local t = {} "
+           "for i = 1, 5000 do t[i] = ('elseif x == %d then y = x if x % 2 == 0 then break end ')"
+           "    :gsub('%%d', i) end "
+           "local f = assert(loadstring('local x, y = ..., 9 repeat if not x then ' .. "
+           "    table.concat(t) .. 'end y = -y until true return y')) "
+           "return {f(0), f(1), f(2), f(4999), f(5000)}",
+           "*5\r\n:-9\r\n:-1\r\n:2\r\n:-4999\r\n:5000\r\n");
 }
 
 Test(lua, long_strings_bring_pauses_closer)
