@@ -36,6 +36,21 @@ gf_library(shards
   commands/tracking_command.c
   commands/transaction_command.c
 
+  scripts/batch.c
+  scripts/call.c
+  scripts/eval.c
+  scripts/eval_command.c
+  scripts/eval_exec.c
+  scripts/eval_run.c
+  scripts/hold.c
+  scripts/hold_commit.c
+  scripts/hold_keys.c
+  scripts/hold_leg.c
+  scripts/hold_wait.c
+  scripts/job.c
+  scripts/kill_command.c
+  scripts/touched.c
+
   catalog/catalog.c
   catalog/change.c
   catalog/library.c

@@ -44,6 +44,7 @@ ADAPT(monitor_batch)
 ADAPT(change)
 ADAPT(partition_task)
 ADAPT(publish_leg)
+ADAPT(hold_leg)
 
 /* Only its place in the ring has come back. The other core still has the message. */
 static void detached_home(struct gf_worker *worker, struct gf_message *message)
@@ -73,6 +74,7 @@ static const struct handlers handlers[] = {
     [GF_MESSAGE_PUBLISH] = {.arrive = publish_leg_arrive, .home = publish_leg_home},
     [GF_MESSAGE_CHANGE] = {.arrive = change_arrive, .home = change_home},
     [GF_MESSAGE_WAIT] = {.arrive = gf_wait_step_arrive, .home = gf_wait_step_home},
+    [GF_MESSAGE_HOLD_LEG] = {.arrive = hold_leg_arrive, .home = hold_leg_home},
     [GF_MESSAGE_DETACHED] = {.home = detached_home},
     [GF_MESSAGE_REATTACH] = {.arrive = reattach_arrive, .home = reattach_home},
 };

@@ -15,6 +15,8 @@ extern const struct gf_module gf_config_module;
 extern const struct gf_module gf_connection_module;
 extern const struct gf_module gf_debug_module;
 extern const struct gf_module gf_disk_module;
+extern const struct gf_module gf_eval_module;
+extern const struct gf_module gf_script_kill_module;
 extern const struct gf_module gf_function_list_module;
 extern const struct gf_module gf_function_module;
 extern const struct gf_module gf_info_module;
@@ -58,6 +60,8 @@ const struct gf_module *const gf_server_modules[] = {
     &gf_node_memory_module,
     &gf_server_module,
     &gf_slowlog_module,
+    &gf_eval_module,
+    &gf_script_kill_module,
 };
 /* clang-format on */
 

@@ -19,6 +19,7 @@
 #include "shards/log/epoch.h"
 #include "shards/map/plugin.h"
 #include "shards/map/router.h"
+#include "shards/scripts/scripts.h"
 #include "shards/settings/settings.h"
 #include "shards/worker.h"
 
@@ -74,6 +75,7 @@ struct gf_server {
     _Atomic uint64_t next_setting;         /* last version of a setting given out              */
     _Atomic bool ports_busy;               /* a CONFIG SET of port or bind is under way        */
     _Atomic uint64_t memory_peak;          /* bytes; the most that was accounted at any tick   */
+    struct gf_holds_shared holds;          /* of scripts */
     _Atomic uint32_t slices_count;         /* commands that need more than one slice, all cores */
     _Atomic uint32_t garbage_count;        /* flushed keyspaces that wait to be freed, all cores */
     struct gf_epochs epochs;               /* of all logs                                      */

@@ -59,6 +59,7 @@ static void give_up_waiting(struct gf_worker *worker)
     struct gf_shutdown *shutdown = &worker->shutdown;
     struct gf_server *server = worker->server;
     bool has_no_place = gf_durable_has_no_place(worker);
+    bool has_endless_script = gf_scripts_stop(worker);
     bool written = has_no_place || gf_durable_is_quiet(worker);
 
     if (written && !shutdown->written)
@@ -66,6 +67,10 @@ static void give_up_waiting(struct gf_worker *worker)
     else if (!written && shutdown->written)
         atomic_fetch_sub(&server->written_count, 1);
     shutdown->written = written;
+    if (has_endless_script && atomic_load(&server->written_count) == server->cores_count &&
+        gf_epochs_are_safe(worker, gf_epochs_last(worker)))
+        gf_durable_give_up(worker,
+                           "stopping: a script does not end. Nothing is lost but its writes");
     if (has_no_place && atomic_load(&server->written_count) == server->cores_count)
         gf_durable_give_up(worker, worker->durable.sync
                                        ? "stopping: the disk is full. Nothing is lost but writes "

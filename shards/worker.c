@@ -27,6 +27,9 @@ static const struct gf_request_hooks request_hooks = {
     .publish_run = gf_publish_run,
     .publish = gf_publish_dispatch,
     .broadcast = gf_tracking_broadcast,
+    .script_run = gf_scripts_row_run,
+    .script = gf_scripts_dispatch,
+    .script_exec = gf_scripts_exec,
 };
 
 static const struct gf_library_hooks library_hooks = {
@@ -189,6 +192,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_tracking_init(worker);
     gf_watch_init(worker);
     gf_slicing_init(worker);
+    gf_scripts_init(worker);
     worker_take_partitions(worker);
     gf_waiters_init(worker);
     gf_maxmemory_init(worker);
@@ -227,6 +231,7 @@ void gf_worker_deinit(struct gf_worker *worker)
     gf_pubsub_deinit(worker);
     gf_waiters_deinit(worker);
     gf_slicing_deinit(worker);
+    gf_scripts_deinit(worker);
     gf_watch_deinit(worker);
     gf_core_defer_cancel(worker->core, &worker->outbox_op);
     gf_timer_stop(worker->core, &worker->cork_timer);

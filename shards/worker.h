@@ -47,6 +47,7 @@
 #include "shards/requests/slice.h"
 #include "shards/requests/waiters.h"
 #include "shards/requests/watch.h"
+#include "shards/scripts/scripts.h"
 #include "shards/settings/output_limit.h"
 #include "shards/settings/settings.h"
 
@@ -124,6 +125,7 @@ struct gf_worker {
     struct gf_watch_sink watch;         /* WATCH                                            */
     struct gf_waiting waiting;          /* who waits for keys                               */
     struct gf_slicing slicing;          /* commands that run in slices                      */
+    struct gf_scripts scripts;          /* EVAL and FCALL under way */
     struct gf_durable durable;          /* the log, and who waits for it                    */
     struct gf_epoch_core epoch;         /* ... what it writes together with others          */
     struct gf_loading loading;          /* the start: until it serves                       */

@@ -15,6 +15,7 @@ ROOMS = {
     "shards": {
         "": "puts the server together",
         "commands": "commands about the server, its connections and its figures",
+        "scripts": "EVAL and FCALL: the keys, slices and commit of a script",
         "catalog": "which scripts and function libraries there are",
         "messages": "Pub/Sub, keyspace notifications, client-side caching, MONITOR",
         "requests": "a command's way, on one core or several",

@@ -138,6 +138,9 @@ struct gf_conn {
     struct gf_op *executing;            /* of an EXEC that gf_conn_release resumes; or NULL */
     uint16_t away_core;                 /* the other core its commands keep going to ...        */
     uint16_t away_count;                /* ... this many times in a row                         */
+    uint16_t jobs_core;                 /* that runs its scripts (scripts/job.h) ... */
+    uint32_t jobs_count;                /* ... so many of which are under way */
+    struct gf_job *last_job;            /* of that core: the latest that has not run; or NULL */
     struct gf_recv_op recv;
     struct gf_send_op send;
     struct gf_bytes parts[GF_CONN_SEND_PARTS];

@@ -15,6 +15,7 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
+#define MISSES_MAX 200u
 #define SLICE_KEYS 1024 /* of one round: their slots take about 50 microseconds */
 
 struct slot_fanout {
@@ -27,6 +28,8 @@ struct slot_fanout {
     /* The owner's while it is asked, home's in between. */
     uint64_t cursor;
     uint64_t found;
+    bool queued; /* in a transaction or a script */
+    uint32_t misses;
     bool finished;
     bool no_memory;
     struct gf_buf keys; /* found: each its size and its bytes; owned */
@@ -59,8 +62,12 @@ static void slot_on_core(struct gf_worker *worker, struct gf_fanout_command *fan
 
     if (worker->server->router.owners[walk->partition] != worker->core->id)
         return;
-    if (gf_locks_is_away(&worker->locks, walk->partition))
-        return; /* lent to another core: the next round finds it back */
+    if (gf_locks_is_away(&worker->locks, walk->partition) &&
+        !(walk->queued && worker->partitions[walk->partition]->owner == worker->core->id)) {
+        /* A later round finds it back, unless the transaction that asks has borrowed it. */
+        walk->finished = walk->queued && ++walk->misses == MISSES_MAX;
+        return;
+    }
     keyspace = worker->partitions[walk->partition]->databases[walk->db];
     if (keyspace)
         walk->cursor = gf_keyspace_scan(keyspace, walk->cursor, SLICE_KEYS,
@@ -79,8 +86,8 @@ static void slot_answer(struct gf_fanout_command *fanout, struct gf_reply *reply
     const struct slot_fanout *walk = gf_container(fanout, struct slot_fanout, fanout);
     const char *next = walk->keys.data;
 
-    if (walk->no_memory) {
-        gf_reply_error(reply, GF_MSG_OOM);
+    if (walk->no_memory || walk->misses == MISSES_MAX) {
+        gf_reply_error(reply, walk->no_memory ? GF_MSG_OOM : GF_MSG_SLOT_IN_USE);
         return;
     }
     if (!walk->with_keys) {
@@ -117,6 +124,7 @@ static struct slot_fanout *slot_fanout_create(struct gf_exec *x, uint16_t slot)
 
     walk->slot = slot;
     walk->partition = slot >> gf_session_of(x)->worker->server->router.slot_shift;
+    walk->queued = gf_session_of(x)->queued;
     walk->db = x->db;
     walk->wanted = UINT64_MAX;
     return walk;

@@ -14,15 +14,21 @@
 #include "shards/clients/conn.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
+#include "shards/requests/plan.h"
+#include "shards/requests/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
+
+#define ROUNDS_MAX 200u /* a partition that is on loan in all of them is not counted */
 
 struct report_fanout {
     struct gf_fanout_command fanout; /* first */
     uint64_t options;
+    uint32_t rounds_left;
     void (*write)(const struct gf_report *report, uint64_t options, struct gf_reply *reply);
 };
 
+/* Partitions that are on loan are left for a later round. */
 static void count_keys(const struct gf_worker *worker, struct gf_report_core *core)
 {
     uint64_t now_ms = gf_core_now_ms(worker->core);
@@ -30,9 +36,11 @@ static void count_keys(const struct gf_worker *worker, struct gf_report_core *co
     for (uint32_t i = 0; i < worker->owned_count; i++) {
         const struct gf_partition *partition = worker->partitions[worker->owned[i]];
 
-        /* One that is lent at this moment is not this core's to look at. */
-        for (uint32_t db = 0;
-             partition->owner == worker->core->id && db < partition->databases_count; db++) {
+        if (partition->owner != worker->core->id ||
+            !gf_partition_is_new(core->counted, partition->id))
+            continue;
+        core->uncounted--;
+        for (uint32_t db = 0; db < partition->databases_count; db++) {
             const struct gf_keyspace *keyspace = partition->databases[db];
             struct gf_report_db *sum = &core->databases[db];
 
@@ -157,6 +165,11 @@ static void report_on_core(struct gf_worker *worker, struct gf_fanout_command *f
     size_t commands_size =
         gf_registry_rows_max(worker->plugins->registry) * sizeof(*core->commands);
 
+    if (core->databases) {
+        count_keys(worker, core);
+        return;
+    }
+    core->uncounted = worker->owned_count;
     gf_timing_batch(worker); /* counts what ran just now */
     core->counters = worker->counters;
     core->counters.fields_expired += worker->key_counts.lookups.fields_expired;
@@ -174,6 +187,16 @@ static void report_on_core(struct gf_worker *worker, struct gf_fanout_command *f
     read_gauges(worker, core);
     count_channels(worker, core);
     count_keys(worker, core);
+}
+
+static bool report_again(struct gf_fanout_command *fanout)
+{
+    struct report_fanout *asked = gf_container(fanout, struct report_fanout, fanout);
+    uint32_t uncounted = 0;
+
+    for (uint32_t core = 0; core < fanout->cores_count; core++)
+        uncounted += ((struct gf_report_core *)gf_fanout_command_slot(fanout, core))->uncounted;
+    return uncounted > 0 && asked->rounds_left-- > 0;
 }
 
 /* Both structs hold nothing but uint64_t. */
@@ -265,6 +288,7 @@ static const struct gf_fanout_command_kind report_kind = {
     .size = sizeof(struct report_fanout),
     .slot_size = sizeof(struct gf_report_core),
     .on_core = report_on_core,
+    .again = report_again,
     .answer = report_answer,
     .deinit = report_deinit,
 };
@@ -277,6 +301,7 @@ void gf_report_gather(struct gf_exec *x, uint64_t options,
     struct report_fanout *asked = gf_container(fanout, struct report_fanout, fanout);
 
     asked->options = options;
+    asked->rounds_left = gf_session_of(x)->queued ? 0 : ROUNDS_MAX; /* the loan may be its own */
     asked->write = write;
     gf_fanout_command_start(fanout);
 }

@@ -7,6 +7,7 @@
 #include "protocol/messages.h"
 #include "shards/commands/gauges.def"
 #include "shards/figures/stats.h"
+#include "shards/map/router.h"
 #include "shards/messages/pubsub.h"
 
 struct gf_exec;
@@ -36,6 +37,8 @@ struct gf_report_core {
     uint64_t *channel_hashes[GF_SUBSCRIPTION_KINDS]; /* of them; owned. Not of a sum */
     int64_t memory[GF_MEMORY_KINDS_COUNT];           /* of one core it can be negative */
     uint64_t errors[GF_MESSAGES_COUNT];
+    uint8_t counted[GF_PARTITIONS_MAX / 8]; /* a bit for each partition that is in `databases` */
+    uint32_t uncounted;
     struct gf_report_db *databases;    /* by number; owned by the report */
     struct gf_command_stats *commands; /* by row id; owned. Of a sum, without histograms */
 };

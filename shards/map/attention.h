@@ -19,4 +19,5 @@ enum gf_attention {
     GF_ATTENTION_TRACKING = 1u << 10,  /* conn: caches what it reads                      */
     GF_ATTENTION_LOADING = 1u << 11,   /* worker: a core may still read its log           */
     GF_ATTENTION_DISK = 1u << 12,      /* worker: the disk is full, or far behind          */
+    GF_ATTENTION_SCRIPTS = 1u << 13,   /* conn: it has scripts under way                  */
 };

@@ -33,6 +33,7 @@ struct gf_partition {
     struct gf_list waited_leaving;  /* places that leave when it is back; not lent    */
     struct gf_key_table tracked;    /* gf_tracked.node (tracking.h)                  */
     uint64_t tracked_items;         /* their readers                                  */
+    uint64_t evictable;             /* keys, as its own core last counted them */
     _Atomic uint32_t *node_garbage; /* counted with those of all partitions; borrowed */
 };
 

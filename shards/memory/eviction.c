@@ -37,7 +37,7 @@ static bool evict_is_used(void *context, uint32_t index, uint64_t hash)
     return !gf_locks_free_key(&worker->locks, worker->owned[index % worker->owned_count], hash);
 }
 
-/* A partition that is away is left out: another core may be making a database there. */
+/* A partition that is away counts as it did the last time: another core may be changing it. */
 void gf_eviction_count(struct gf_worker *worker)
 {
     const struct gf_evictor *evictor = &worker->maxmemory.evictor;
@@ -45,17 +45,21 @@ void gf_eviction_count(struct gf_worker *worker)
     uint64_t keys = 0;
 
     for (uint32_t i = 0; i < worker->owned_count; i++) {
-        const struct gf_partition *partition = worker->partitions[worker->owned[i]];
+        struct gf_partition *partition = worker->partitions[worker->owned[i]];
+        bool away = gf_locks_is_away(&worker->locks, worker->owned[i]);
 
-        if (gf_locks_is_away(&worker->locks, worker->owned[i]))
-            continue;
-        for (uint32_t db = 0; db < partition->databases_count; db++) {
+        if (!away)
+            partition->evictable = 0;
+        else if (used < worker->maxmemory.databases_used)
+            used = worker->maxmemory.databases_used;
+        for (uint32_t db = 0; db < partition->databases_count && !away; db++) {
             if (!partition->databases[db])
                 continue;
-            keys += gf_evictor_count(evictor, partition->databases[db]);
+            partition->evictable += gf_evictor_count(evictor, partition->databases[db]);
             if (db >= used)
                 used = db + 1;
         }
+        keys += partition->evictable;
     }
     worker->maxmemory.databases_used = used;
     atomic_store_explicit(&worker->maxmemory.keys, (int64_t)keys, memory_order_relaxed);

@@ -1,4 +1,4 @@
-/* What requests need from messages/, the room above. worker.c fills in the table.
+/* What requests need from messages/ and scripts/, rooms above. worker.c fills in the table.
  *
  * No hook is called on the hot path.
  */
@@ -10,8 +10,10 @@
 struct gf_ahead;
 struct gf_buf;
 struct gf_bytes;
+struct gf_command;
 struct gf_conn;
 struct gf_exec;
+struct gf_request;
 struct gf_worker;
 
 struct gf_request_hooks {
@@ -24,4 +26,11 @@ struct gf_request_hooks {
                     const struct gf_bytes *words);
     /* Invalidates the keys that a part of a split command has changed, and frees `changed`. */
     void (*broadcast)(struct gf_worker *worker, struct gf_buf *changed, uint64_t writer);
+    /* The `run` of EVAL, FCALL and their variants, by which their rows are recognised. */
+    void (*script_run)(struct gf_exec *x);
+    /* Starts one of them outside a transaction. false: the request must be tried again later. */
+    bool (*script)(struct gf_conn *conn, const struct gf_command *command,
+                   const struct gf_bytes *words, uint32_t count);
+    /* Starts an EXEC that has one of them among its commands. */
+    void (*script_exec)(struct gf_request *request);
 };

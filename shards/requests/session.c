@@ -157,10 +157,19 @@ static bool publish(const struct gf_admission *a, const struct gf_ahead *ahead)
     return true;
 }
 
+static bool is_script(const struct gf_worker *worker, const struct gf_command *command)
+{
+    return command->run == worker->request_hooks->script_run;
+}
+
 /* It runs here, when all before it have been answered. */
 static bool must_drain(const struct gf_conn *conn, const struct gf_command *command)
 {
-    if (!command || is_publish(conn->worker, command))
+    if (!command || is_script(conn->worker, command))
+        return false;
+    if (conn->attention & GF_ATTENTION_SCRIPTS) /* they may use any key */
+        return true;
+    if (is_publish(conn->worker, command))
         return false;
     return (command->flags & GF_HOME) != 0 || gf_session_is_subscribed_ping(conn, command);
 }
@@ -233,6 +242,8 @@ bool gf_session_run(struct gf_conn *conn, const struct gf_ahead *ahead,
             keep(&a);
         else if (GF_UNLIKELY(conn->transaction != NULL) && gf_transaction_is_exec(a.command))
             ran = gf_transaction_exec(conn, a.command, words[0]);
+        else if (is_script(worker, a.command))
+            ran = worker->request_hooks->script(conn, a.command, words, a.words_count);
         else if (is_publish(worker, a.command))
             ran = publish(&a, &admitted);
         else if (gf_session_is_subscribed_ping(conn, a.command))

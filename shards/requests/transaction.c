@@ -107,6 +107,7 @@ void gf_transaction_add(struct gf_conn *conn, const struct gf_command *command,
     *queued = (struct gf_queued){
         .command = command, .words = gf_words_copy(words, count), .words_count = count};
     transaction->flags |= command->flags;
+    transaction->has_scripts |= command->run == conn->worker->request_hooks->script_run;
     for (uint32_t i = 0; i < count; i++)
         transaction->size += words[i].size;
 }

@@ -45,7 +45,8 @@ struct gf_queued {
     const struct gf_command *command;
     struct gf_bytes *words; /* with their bytes in one block; owned */
     uint32_t words_count;
-    uint64_t away_ns; /* how long it ran on another core, if it was timed on its own */
+    uint32_t keys_index; /* with scripts: of its first key among those of all commands */
+    uint64_t away_ns;    /* how long it ran on another core, if it was timed on its own */
 };
 
 /* Owned by the connection until EXEC, then by the request. The home core creates and frees it. */
@@ -56,7 +57,8 @@ struct gf_transaction {
     uint32_t commands_capacity;
     size_t size;    /* bytes of their words                                   */
     uint32_t flags; /* enum gf_command_flag of any of them                    */
-    bool broken;    /* a command was refused                                  */
+    bool has_scripts;
+    bool broken; /* a command was refused                                  */
     /* From EXEC on: */
     struct gf_conn *conn; /* pinned; used at home only                              */
     struct gf_request *request;

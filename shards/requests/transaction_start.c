@@ -228,6 +228,10 @@ bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec, st
     }
     while ((link = gf_list_pop_front(&conn->watches)))
         gf_list_push_back(&transaction->watches, link);
+    if (transaction->has_scripts) {
+        worker->request_hooks->script_exec(request_make(conn, exec, gf_transaction_detach(conn)));
+        return true;
+    }
     transaction_plan(conn, exec, &plan);
     if (plan.cores_count == 1 && !runs_at_home(conn, transaction) &&
         plan.core != worker->core->id && !gf_outbox_room_for_request(worker, plan.core))

@@ -1,0 +1,252 @@
+/* Which job runs when, and with which others. See batch.h. */
+#include "shards/scripts/batch.h"
+
+#include "core/alloc.h"
+#include "core/assert.h"
+#include "core/core.h"
+#include "shards/scripts/call.h"
+#include "shards/scripts/job.h"
+#include "shards/worker.h"
+
+#define BATCH_NS (2 * (uint64_t)GF_SLICE_NS) /* no job joins after that */
+#define BATCH_JOBS_MAX 256u
+#define PATIENCE_NS 2000000u
+#define RESTART_NS 500000u /* the longest pause before the first restart */
+#define STARTS_MAX 32u     /* batches in one turn */
+#define STACKS_KEPT 64u
+
+static struct gf_job *job_of(struct gf_link *link)
+{
+    return link ? gf_container(link, struct gf_job, link) : NULL;
+}
+
+/* ---- the queue ----------------------------------------------------------------------------- */
+
+static void start_soon(struct gf_worker *worker)
+{
+    struct gf_scripts *scripts = &worker->scripts;
+    bool can = !gf_list_empty(&scripts->ready) || (scripts->queue_count > 0 && !scripts->collector);
+
+    if (can && !gf_op_is_deferred(&scripts->start))
+        gf_core_defer(worker->core, GF_PHASE_WORK, &scripts->start);
+}
+
+static void job_queue(struct gf_worker *worker, struct gf_job *job)
+{
+    struct gf_scripts *scripts = &worker->scripts;
+
+    if (!job)
+        return;
+    gf_list_push_back(job->shares ? &scripts->queue : &scripts->ready, &job->link);
+    scripts->queue_count += job->shares;
+    start_soon(worker);
+}
+
+static struct gf_job *queue_pop(struct gf_scripts *scripts)
+{
+    GF_ASSERT(scripts->queue_count > 0);
+    scripts->queue_count--;
+    return job_of(gf_list_pop_front(&scripts->queue));
+}
+
+static void collector_resign(struct gf_worker *worker)
+{
+    worker->scripts.collector = NULL;
+    gf_timer_stop(worker->core, &worker->scripts.patience);
+    start_soon(worker);
+}
+
+/* The collector may be long, or wait for a long command. The queue's jobs may not need its keys. */
+static void patience_fired(struct gf_timer *timer)
+{
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
+    struct gf_scripts *scripts = &worker->scripts;
+
+    if (scripts->collector->committing || !gf_slices_anywhere(worker)) {
+        gf_timer_start(worker->core, timer, PATIENCE_NS);
+        return;
+    }
+    while (scripts->queue_count > 0)
+        gf_list_push_back(&scripts->ready, &queue_pop(scripts)->link);
+    collector_resign(worker);
+}
+
+/* ---- on the fiber -------------------------------------------------------------------------- */
+
+/* The next job of the queue, if there is time and its keys are free. */
+static struct gf_job *job_next(struct gf_batch *batch)
+{
+    struct gf_hold *hold = &batch->hold;
+    struct gf_scripts *scripts = &hold->worker->scripts;
+    struct gf_job *job;
+
+    if (scripts->queue_count == 0 || hold->is_long ||
+        gf_slice_duration_ns(hold->worker, &hold->slice) >= BATCH_NS)
+        return NULL;
+    job = queue_pop(scripts);
+    hold->wide = true;
+    if (gf_hold_try(hold, job->keys, job->keys_count)) {
+        gf_slice_extend(&hold->slice);
+        return job;
+    }
+    gf_list_push_front(&scripts->queue, &job->link);
+    scripts->queue_count++;
+    start_soon(hold->worker);
+    return NULL;
+}
+
+/* Afterwards batch->job is the job that has to begin again; or NULL. */
+static void jobs_run(struct gf_batch *batch)
+{
+    struct gf_hold *hold = &batch->hold;
+    struct gf_worker *worker = hold->worker;
+    struct gf_job *job = batch->job;
+    enum gf_hold_verdict verdict;
+
+    /* So many jobs are going to need most cores anyway. */
+    hold->wide =
+        job->shares && job->roams && worker->scripts.queue_count + 1 >= worker->core->count;
+    verdict = gf_hold_lock(hold, job->keys, job->keys_count, hold->wide);
+    for (uint32_t count = 1; job; count++) {
+        hold->may_restart = true;
+        batch->now_ms = gf_core_now_ms(worker->core);
+        if (verdict == GF_HOLD_GO)
+            verdict = job->run(batch, job);
+        if (verdict == GF_HOLD_RESTART)
+            return;
+        if (verdict != GF_HOLD_GO)
+            gf_job_refuse(worker, job, gf_eval_message_of(verdict));
+        gf_list_push_back(&batch->ran, &job->link);
+        job_queue(worker, gf_job_ran(job));
+        job =
+            verdict == GF_HOLD_GO && job->shares && count < BATCH_JOBS_MAX ? job_next(batch) : NULL;
+        batch->job = job;
+    }
+}
+
+static void jobs_finish(struct gf_hold *hold)
+{
+    struct gf_batch *batch = gf_container(hold, struct gf_batch, hold);
+    struct gf_job *job;
+
+    if (hold->worker->scripts.collector == batch)
+        collector_resign(hold->worker);
+    while ((job = job_of(gf_list_pop_front(&batch->ran)))) {
+        gf_request_wait_for(job->request, batch->position);
+        gf_job_finish(hold->worker, job);
+    }
+}
+
+static void batch_main(void *context)
+{
+    struct gf_batch *batch = context;
+    struct gf_hold *hold = &batch->hold;
+
+    for (hold->restarts = 0;; hold->restarts++) {
+        uint64_t pause_ns = (uint64_t)RESTART_NS << (hold->restarts < 6 ? hold->restarts : 6);
+
+        jobs_run(batch);
+        batch->committing = true;
+        batch->position = gf_hold_commit(hold);
+        batch->committing = false;
+        if (!batch->job)
+            return;
+        gf_hold_await(hold, jobs_finish);
+        gf_hold_sleep(hold, gf_worker_seed(hold->worker) % pause_ns);
+    }
+}
+
+/* ---- on the core's stack ------------------------------------------------------------------- */
+
+static void batch_destroy(struct gf_batch *batch)
+{
+    if (!batch)
+        return;
+    gf_call_conn_destroy(batch->lua_conn);
+    gf_hold_deinit(&batch->hold);
+    gf_free(GF_MEMORY_OTHER, batch);
+}
+
+static void batch_ended(struct gf_hold *hold)
+{
+    struct gf_batch *batch = gf_container(hold, struct gf_batch, hold);
+    struct gf_scripts *scripts = &hold->worker->scripts;
+
+    jobs_finish(hold);
+    gf_list_remove(&batch->link);
+    batch_destroy(scripts->spare);
+    scripts->spare = batch;
+}
+
+static void batch_start(struct gf_worker *worker, struct gf_job *job, bool collects)
+{
+    struct gf_scripts *scripts = &worker->scripts;
+    struct gf_batch *batch = scripts->spare;
+
+    scripts->spare = NULL;
+    if (!batch) {
+        batch = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*batch));
+        gf_hold_init(&batch->hold, worker);
+        batch->hold.slice.yield = gf_eval_yield;
+        gf_list_init(&batch->ran);
+    }
+    batch->job = job;
+    batch->position = 0;
+    gf_list_push_back(&scripts->batches, &batch->link);
+    if (collects) {
+        scripts->collector = batch;
+        gf_timer_start(worker->core, &scripts->patience, PATIENCE_NS);
+    }
+    if (gf_hold_start(&batch->hold, batch_main, batch_ended))
+        return;
+    gf_job_refuse(worker, job, GF_MSG_SCRIPT_NO_STACK);
+    gf_list_push_back(&batch->ran, &job->link);
+    job_queue(worker, gf_job_ran(job));
+    batch_ended(&batch->hold);
+}
+
+static void start_done(struct gf_op *op, int result)
+{
+    struct gf_scripts *scripts = gf_container(op, struct gf_scripts, start);
+    struct gf_worker *worker = gf_container(scripts, struct gf_worker, scripts);
+
+    (void)result; /* always GF_OK */
+    for (uint32_t i = 0; i < STARTS_MAX && !gf_list_empty(&scripts->ready); i++)
+        batch_start(worker, job_of(gf_list_pop_front(&scripts->ready)), false);
+    if (scripts->queue_count > 0 && !scripts->collector)
+        batch_start(worker, queue_pop(scripts), true);
+    start_soon(worker);
+}
+
+void gf_batch_submit(struct gf_worker *worker, struct gf_job *job)
+{
+    if (job->shares)
+        job_queue(worker, job);
+    else
+        batch_start(worker, job, false);
+}
+
+void gf_scripts_init(struct gf_worker *worker)
+{
+    struct gf_scripts *scripts = &worker->scripts;
+
+    gf_fibers_init(&scripts->fibers);
+    scripts->fibers.stack_size = GF_LUA_STACK_SIZE;
+    scripts->fibers.free_max = STACKS_KEPT;
+    gf_list_init(&scripts->batches);
+    gf_list_init(&scripts->queue);
+    gf_list_init(&scripts->ready);
+    scripts->patience.fired = patience_fired;
+    scripts->start.done = start_done;
+}
+
+void gf_scripts_deinit(struct gf_worker *worker)
+{
+    struct gf_scripts *scripts = &worker->scripts;
+
+    GF_ASSERT(gf_list_empty(&scripts->batches));
+    GF_ASSERT(scripts->queue_count == 0);
+    gf_core_defer_cancel(worker->core, &scripts->start);
+    batch_destroy(scripts->spare);
+    gf_fibers_deinit(&scripts->fibers);
+}

@@ -1,0 +1,230 @@
+/* Running one command within a batch. See call.h. */
+#include "shards/scripts/call.h"
+
+#include <string.h>
+
+#include "core/alloc.h"
+#include "core/assert.h"
+#include "core/core.h"
+#include "modules/row.h"
+#include "shards/clients/slow_event.h"
+#include "shards/requests/execute.h"
+#include "shards/requests/plan.h"
+#include "shards/requests/session.h"
+#include "shards/requests/transaction_run.h"
+#include "shards/scripts/job.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+/* ---- on keys ------------------------------------------------------------------------------- */
+
+/* The latest time of any of its keys, which is the time of all of them from now on. */
+static uint64_t keys_time(const struct gf_batch *batch, const struct gf_hold_key *keys,
+                          uint32_t count)
+{
+    const struct gf_hold *hold = &batch->hold;
+    uint64_t now_ms = batch->now_ms;
+
+    for (uint32_t i = 0; i < count; i++) {
+        const struct gf_touched_key *key = gf_touched_find(&hold->touched, keys[i].hash);
+        uint64_t key_ms = key ? key->now_ms : hold->all_since_ms;
+
+        if (key_ms > now_ms)
+            now_ms = key_ms;
+    }
+    for (uint32_t i = 0; i < count && count > 1; i++) {
+        struct gf_touched_key *key = gf_touched_find(&hold->touched, keys[i].hash);
+
+        if (key)
+            key->now_ms = now_ms;
+    }
+    return now_ms;
+}
+
+/* first: its first key; or NULL. */
+static void command_run(struct gf_batch *batch, struct gf_call *call,
+                        const struct gf_hold_key *first, struct gf_space *space)
+{
+    struct gf_worker *worker = batch->hold.worker;
+    const struct gf_request *request = batch->job->request;
+    struct gf_reply reply;
+    struct gf_run run = {
+        .command = call->command,
+        .words = call->words,
+        .words_count = call->words_count,
+        .db = call->db,
+        .partition = first ? first->partition : GF_NO_PARTITION,
+        .key_hash = first ? first->hash : 0,
+        .space = space,
+        .reply = &reply,
+        .client = request->client,
+        .no_touch = request->no_touch,
+        .tracker = request->tracks ? request->message.home + 1u : 0,
+        .staged = worker->record.on ? &batch->hold.joint.staged : NULL,
+        .slice = &batch->hold.slice,
+        .admitted = true,
+    };
+
+    gf_reply_init(&reply, call->reply, call->resp);
+    gf_run_command(worker, &run);
+    call->duration_ns = run.duration_ns;
+}
+
+static enum gf_hold_verdict run_on(struct gf_batch *batch, struct gf_call *call,
+                                   const struct gf_hold_key *keys, uint32_t count)
+{
+    enum gf_hold_verdict verdict;
+
+    if (batch->run)
+        gf_eval_note_keys(batch->run, keys, count);
+    verdict = gf_hold_want(&batch->hold, keys, count);
+    if (verdict == GF_HOLD_GO && batch->run)
+        verdict = gf_eval_before_call(batch->run, call);
+    if (verdict != GF_HOLD_GO)
+        return verdict;
+    batch->hold.slice.now_ms = keys_time(batch, keys, count);
+    command_run(batch, call, keys, &batch->hold.worker->space.space);
+    return GF_HOLD_GO;
+}
+
+static enum gf_hold_verdict run_on_several(struct gf_batch *batch, struct gf_call *call,
+                                           struct gf_plan *plan)
+{
+    struct gf_hold_key *keys = gf_alloc(GF_MEMORY_OTHER, plan->keys_count * sizeof(*keys));
+    const uint64_t *hashes = gf_plan_hashes(plan);
+    enum gf_hold_verdict verdict;
+
+    for (uint32_t i = 0; i < plan->keys_count; i++)
+        keys[i] = (struct gf_hold_key){.hash = hashes[i], .partition = plan->partitions[i]};
+    verdict = run_on(batch, call, keys, plan->keys_count);
+    gf_free(GF_MEMORY_OTHER, keys);
+    return verdict;
+}
+
+/* KEYS, SCAN, FLUSHDB, SORT with BY. */
+static enum gf_hold_verdict run_on_all(struct gf_batch *batch, struct gf_call *call,
+                                       const struct gf_plan *plan)
+{
+    struct gf_hold *hold = &batch->hold;
+    const struct gf_router *router = &hold->worker->server->router;
+    struct gf_hold_key first = {.hash = plan->first_hash, .partition = plan->first_partition};
+    uint32_t place = (call->command->flags & GF_CURSOR) ? router->places[first.partition] : 0;
+    struct gf_partition_space space = hold->worker->space;
+    enum gf_hold_verdict verdict;
+
+    if (batch->run)
+        gf_eval_learn(batch->run->script, GF_HABIT_ROAMS);
+    verdict = gf_hold_want_all(hold);
+    if (verdict == GF_HOLD_GO && batch->run)
+        verdict = gf_eval_before_call(batch->run, call);
+    if (verdict != GF_HOLD_GO)
+        return verdict;
+    if (batch->now_ms < hold->all_since_ms)
+        batch->now_ms = hold->all_since_ms; /* it sees all keys, so they get one time */
+    hold->slice.now_ms = batch->now_ms;
+    space.given = router->order + place;
+    space.given_count = router->partitions_count - place;
+    command_run(batch, call, &first, &space.space);
+    return GF_HOLD_GO;
+}
+
+enum gf_hold_verdict gf_call_on_keys(struct gf_batch *batch, struct gf_call *call)
+{
+    const struct gf_command *command = call->command;
+    enum gf_hold_verdict verdict;
+    struct gf_plan plan;
+
+    if (gf_command_has_one_key(command)) {
+        struct gf_hold_key key =
+            gf_hold_key_of(batch->hold.worker, call->words[command->key_first]);
+
+        return run_on(batch, call, &key, 1);
+    }
+    gf_plan_init(&plan, batch->hold.worker, command);
+    if (!gf_plan_keys(&plan, call->words, call->words_count))
+        verdict = run_on(batch, call, NULL, 0);
+    else if (plan.keys_count > 0)
+        verdict = run_on_several(batch, call, &plan);
+    else
+        verdict = run_on_all(batch, call, &plan);
+    gf_plan_deinit(&plan);
+    return verdict;
+}
+
+void gf_call_report(const struct gf_call *call, struct gf_conn *conn)
+{
+    gf_transaction_show(conn, call->command, call->words, call->words_count);
+    if (call->duration_ns >= conn->worker->notable_ns)
+        gf_slow_event_add(conn, call->command, call->words, call->words_count, call->duration_ns);
+}
+
+/* ---- on a connection ----------------------------------------------------------------------- */
+
+static void session_run(struct gf_hold *hold)
+{
+    const struct gf_batch *batch = gf_container(hold, struct gf_batch, hold);
+    struct gf_conn *conn = batch->call_conn;
+
+    conn->held = false;
+    gf_session_run_queued(conn, batch->call->command, batch->call->words, batch->call->words_count);
+    if (conn->held) { /* it asks other cores */
+        conn->executing = &hold->turn;
+        hold->pending++;
+    }
+    conn->held = true;
+}
+
+void gf_call_on_conn(struct gf_batch *batch, const struct gf_call *call, struct gf_conn *conn)
+{
+    GF_ASSERT(conn->held);
+    batch->call = call;
+    batch->call_conn = conn;
+    conn->reply.chain = call->reply;
+    gf_hold_await(&batch->hold, session_run);
+    conn->reply.chain = &conn->out;
+    conn->executing = NULL;
+}
+
+static void nothing_to_send(struct gf_op *op, int result)
+{
+    (void)op;
+    (void)result;
+}
+
+static char *text_copy(const char *text)
+{
+    return memcpy(gf_alloc(GF_MEMORY_OTHER, strlen(text) + 1), text, strlen(text) + 1);
+}
+
+struct gf_conn *gf_call_conn(struct gf_batch *batch, const struct gf_call *call)
+{
+    struct gf_conn *conn = batch->lua_conn;
+
+    if (!conn) {
+        conn = batch->lua_conn = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*conn));
+        conn->worker = batch->hold.worker;
+        conn->handle = -1;
+        conn->held = true;
+        conn->flush.done = nothing_to_send;
+        conn->session.authenticated = true;
+        conn->session.peer = text_copy("lua");
+        conn->session.local = text_copy("127.0.0.1:0");
+        gf_list_init(&conn->requests);
+        gf_list_init(&conn->watches);
+    }
+    conn->session.id = batch->job->request->client;
+    conn->session.db = call->db;
+    conn->session.resp = call->resp;
+    gf_reply_init(&conn->reply, &conn->out, call->resp);
+    return conn;
+}
+
+void gf_call_conn_destroy(struct gf_conn *conn)
+{
+    if (!conn)
+        return;
+    GF_ASSERT(conn->pins == 0);
+    gf_core_defer_cancel(conn->worker->core, &conn->flush);
+    gf_session_deinit(&conn->session);
+    gf_free(GF_MEMORY_OTHER, conn);
+}

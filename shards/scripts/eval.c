@@ -1,0 +1,121 @@
+/* The words of EVAL and FCALL, and the habits of programs. See eval.h. */
+#include "shards/scripts/eval.h"
+
+#include <string.h>
+
+#include "core/assert.h"
+#include "shards/requests/execute.h"
+#include "shards/worker.h"
+
+#define TAGGED_SHIFT 8
+
+static enum gf_program_source source_of(const struct gf_command *command)
+{
+    if (command->name[0] == 'F')
+        return GF_PROGRAM_BY_NAME;
+    return command->name[strlen("EVAL")] == 'S' ? GF_PROGRAM_BY_SHA : GF_PROGRAM_BY_TEXT;
+}
+
+static enum gf_message_id keys_count_read(struct gf_eval *script, enum gf_program_source source)
+{
+    int64_t count;
+
+    if (!gf_bytes_parse_i64(script->words[2], &count))
+        return source == GF_PROGRAM_BY_NAME ? GF_MSG_FCALL_NUMKEYS : GF_MSG_NOT_INTEGER;
+    if (count > script->words_count - GF_EVAL_KEY_FIRST)
+        return GF_MSG_NUMKEYS_TOO_LARGE;
+    if (count < 0)
+        return GF_MSG_NUMKEYS_NEGATIVE;
+    script->keys_count = (uint32_t)count;
+    return GF_MSG_NONE;
+}
+
+static enum gf_message_id flags_check(const struct gf_conn *conn, struct gf_eval *script)
+{
+    uint32_t flags = script->program->flags;
+    bool says_writes = !(flags & (GF_SCRIPT_LEGACY | GF_SCRIPT_NO_WRITES));
+
+    script->read_only = (script->command->flags & GF_READ) || (flags & GF_SCRIPT_NO_WRITES);
+    if ((flags & GF_SCRIPT_NO_CLUSTER) && gf_conn_sees_one_core(conn))
+        return GF_MSG_SCRIPT_NO_CLUSTER;
+    if (says_writes && script->read_only)
+        return GF_MSG_SCRIPT_WRITE_FLAG;
+    if (says_writes && !(flags & GF_SCRIPT_ALLOW_OOM) && !gf_worker_has_room(conn->worker, 0))
+        return GF_MSG_OOM;
+    return GF_MSG_NONE;
+}
+
+bool gf_eval_open(const struct gf_conn *conn, struct gf_eval *script, struct gf_reply *reply)
+{
+    enum gf_program_source source = source_of(script->command);
+    enum gf_message_id error = keys_count_read(script, source);
+    const struct gf_bytes *words = script->words;
+
+    /* Redis reports an unknown function, or a SHA that cannot be one, before a wrong count. */
+    if (error == GF_MSG_NONE || source == GF_PROGRAM_BY_NAME ||
+        (source == GF_PROGRAM_BY_SHA && words[1].size != GF_SHA_TEXT_SIZE)) {
+        script->program = gf_program_find(conn->worker, source, words[1], reply);
+        if (!script->program)
+            return false;
+        if (error == GF_MSG_NONE)
+            error = flags_check(conn, script);
+        if (error != GF_MSG_NONE)
+            gf_program_release(script->program);
+    }
+    if (error != GF_MSG_NONE) {
+        gf_reply_error(reply, error);
+        return false;
+    }
+    script->tagged = script->keys_count > 0 &&
+                     memchr(words[GF_EVAL_KEY_FIRST].data, '{', words[GF_EVAL_KEY_FIRST].size);
+    return true;
+}
+
+void gf_eval_book(struct gf_worker *worker, const struct gf_eval *script, struct gf_reply *reply,
+                  uint64_t duration_ns)
+{
+    gf_reply_end(reply);
+    gf_timing_book(worker, script->command, duration_ns);
+    if (!reply->failed)
+        return;
+    gf_stats_count_error(worker, reply->failure);
+    gf_worker_stats_of(worker, script->command)->failed++;
+}
+
+/* ---- habits -------------------------------------------------------------------------------- */
+
+static uint32_t shift_of(const struct gf_eval *script)
+{
+    return script->tagged ? TAGGED_SHIFT : 0;
+}
+
+uint32_t gf_eval_habits(const struct gf_eval *script)
+{
+    return atomic_load(&script->program->habits) >> shift_of(script);
+}
+
+void gf_eval_learn(const struct gf_eval *script, enum gf_habit habit)
+{
+    if (!(gf_eval_habits(script) & habit))
+        atomic_fetch_or(&script->program->habits, (uint32_t)habit << shift_of(script));
+}
+
+void gf_eval_unlearn(const struct gf_eval *script, enum gf_habit habit)
+{
+    atomic_fetch_and(&script->program->habits, ~((uint32_t)habit << shift_of(script)));
+}
+
+bool gf_eval_needs_token(const struct gf_eval *script)
+{
+    return (gf_eval_habits(script) & (GF_HABIT_WRITES | GF_HABIT_ROAMS)) != GF_HABIT_WRITES;
+}
+
+enum gf_message_id gf_eval_message_of(enum gf_hold_verdict verdict)
+{
+    GF_ASSERT(verdict != GF_HOLD_GO);
+    if (verdict == GF_HOLD_BUSY_SCRIPT)
+        return gf_claim_refusal_message(GF_CLAIM_BUSY_SCRIPT);
+    if (verdict == GF_HOLD_BUSY_FUNCTION)
+        return gf_claim_refusal_message(GF_CLAIM_BUSY_FUNCTION);
+    return verdict == GF_HOLD_DEADLOCK ? GF_MSG_SCRIPT_DEADLOCK : GF_MSG_SCRIPT_KILLED;
+}

@@ -1,0 +1,83 @@
+/* One EVAL or FCALL: its words, what is known of its program's habits, and its run. */
+#pragma once
+
+#include "shards/catalog/program.h"
+#include "shards/scripts/hold.h"
+
+struct gf_batch;
+struct gf_call;
+struct gf_conn;
+struct gf_request;
+
+#define GF_EVAL_KEY_FIRST 3 /* EVAL text count key … */
+
+/* What earlier runs of a program have done. Runs with a hash tag in their first key have habits of
+ * their own, because the same script stays in one partition then. */
+enum gf_habit {
+    GF_HABIT_WRITES = 1u << 0, /* a run that wrote has come to its end                */
+    GF_HABIT_ROAMS = 1u << 1,  /* a run used an undeclared key, outside its tag       */
+    GF_HABIT_QUICK = 1u << 2,  /* the last run was over in a few slices               */
+};
+
+struct gf_eval {
+    const struct gf_command *command;
+    const struct gf_bytes *words; /* borrowed */
+    uint32_t words_count;
+    /* Set by gf_eval_open: */
+    uint32_t keys_count;
+    struct gf_program *program; /* a reference */
+    bool read_only;
+    bool tagged;
+    const struct gf_hold_key *keys; /* set before it runs; borrowed */
+};
+
+/* A script while it runs; on the stack of its fiber. */
+struct gf_eval_run {
+    struct gf_lua_host host; /* first */
+    struct gf_batch *batch;
+    const struct gf_eval *script;
+    enum gf_hold_verdict verdict; /* why it was aborted; or GO                      */
+    uint32_t number;              /* among the runs of its core                     */
+    uint32_t db;
+    uint32_t pauses;
+    uint16_t partition; /* of its first key                               */
+    uint64_t since_ns;
+    bool wrote;
+    size_t written_size; /* bytes of the words of its writes               */
+    struct gf_chunk *reply_inside;
+    struct gf_buf long_reply; /* of the last command, unless it fitted inside   */
+};
+
+/* gf_eval_open - check the words, and find the program. false: `reply` has the error. */
+bool gf_eval_open(const struct gf_conn *conn, struct gf_eval *script, struct gf_reply *reply);
+
+/* gf_eval_book - its reply is written: end that, and count the command. */
+void gf_eval_book(struct gf_worker *worker, const struct gf_eval *script, struct gf_reply *reply,
+                  uint64_t duration_ns);
+
+uint32_t gf_eval_habits(const struct gf_eval *script);
+void gf_eval_learn(const struct gf_eval *script, enum gf_habit habit);
+void gf_eval_unlearn(const struct gf_eval *script, enum gf_habit habit);
+
+/* gf_eval_needs_token - it may want more keys after it has written. */
+bool gf_eval_needs_token(const struct gf_eval *script);
+
+/* gf_eval_message_of - the error for a verdict other than GO. */
+enum gf_message_id gf_eval_message_of(enum gf_hold_verdict verdict);
+
+/* ---- on the fiber (eval_run.c) ------------------------------------------------------------- */
+
+/* gf_eval_run - the batch has its declared keys. Appends to the reply of `request`, in its
+ * database and protocol. Returns GO; or RESTART or BUSY, and has had no effect. */
+enum gf_hold_verdict gf_eval_run(struct gf_batch *batch, const struct gf_eval *script,
+                                 struct gf_request *request, uint64_t *ret_duration_ns);
+
+/* gf_eval_note_keys - a command of the run is about to use these keys. */
+void gf_eval_note_keys(const struct gf_eval_run *run, const struct gf_hold_key *keys,
+                       uint32_t count);
+
+/* gf_eval_before_call - a command of the run has its keys. It runs if this returns GO. */
+enum gf_hold_verdict gf_eval_before_call(struct gf_eval_run *run, const struct gf_call *call);
+
+/* gf_eval_yield - the `yield` of a batch's slice. */
+void gf_eval_yield(struct gf_slice *slice);

@@ -1,0 +1,159 @@
+/* EXEC with scripts among its commands: the whole transaction is one job, on its connection's core.
+ */
+#include "core/assert.h"
+#include "core/core.h"
+#include "modules/row.h"
+#include "shards/clients/slow_event.h"
+#include "shards/requests/plan.h"
+#include "shards/requests/readers.h"
+#include "shards/requests/session.h"
+#include "shards/requests/transaction_run.h"
+#include "shards/scripts/call.h"
+#include "shards/scripts/job.h"
+#include "shards/worker.h"
+
+static struct gf_eval script_of(const struct gf_queued *queued)
+{
+    return (struct gf_eval){
+        .command = queued->command, .words = queued->words, .words_count = queued->words_count};
+}
+
+static bool is_script(const struct gf_queued *queued)
+{
+    return queued->command->run == gf_scripts_row_run;
+}
+
+/* ---- on the fiber -------------------------------------------------------------------------- */
+
+static void script_run(struct gf_batch *batch, struct gf_job *job, const struct gf_queued *queued)
+{
+    struct gf_worker *worker = batch->hold.worker;
+    struct gf_eval script = script_of(queued);
+    uint64_t duration_ns = 0;
+    struct gf_reply reply;
+
+    gf_reply_init(&reply, &job->request->reply, job->request->resp);
+    if (!gf_eval_open(job->conn, &script, &reply)) {
+        gf_eval_book(worker, &script, &reply, 0);
+        return;
+    }
+    script.keys = job->keys + queued->keys_index;
+    if ((worker->attention & GF_ATTENTION_MONITOR) && gf_conn_is_open(job->conn))
+        gf_monitor_feed(job->conn, queued->words, queued->words_count);
+    (void)gf_eval_run(batch, &script, job->request, &duration_ns); /* it cannot restart */
+    if (duration_ns >= worker->notable_ns)
+        gf_slow_event_add(job->conn, queued->command, queued->words, queued->words_count,
+                          duration_ns);
+    gf_program_release(script.program);
+}
+
+static void command_run(struct gf_batch *batch, struct gf_job *job, const struct gf_queued *queued)
+{
+    struct gf_request *request = job->request;
+    struct gf_conn *conn = job->conn;
+    struct gf_call call = {
+        .command = queued->command,
+        .words = queued->words,
+        .words_count = queued->words_count,
+        .db = request->db,
+        .resp = request->resp,
+        .reply = &request->reply,
+    };
+
+    if (!(call.command->flags & GF_HOME) && !gf_session_is_subscribed_ping(conn, call.command)) {
+        enum gf_hold_verdict verdict = gf_call_on_keys(batch, &call);
+
+        GF_ASSERT(verdict == GF_HOLD_GO); /* it has the keys, or the token */
+        gf_call_report(&call, conn);
+    } else if (gf_conn_is_open(conn)) {
+        gf_readers_begin_queued(conn, request->tracks);
+        gf_call_on_conn(batch, &call, conn);
+        request->tracks = gf_readers_end_queued(conn);
+        request->db = conn->session.db;
+        request->resp = conn->session.resp;
+    }
+}
+
+static enum gf_hold_verdict exec_run(struct gf_batch *batch, struct gf_job *job)
+{
+    struct gf_transaction *transaction = job->transaction;
+    struct gf_hold *hold = &batch->hold;
+    enum gf_hold_verdict verdict = job->roams ? gf_hold_want_token(hold) : GF_HOLD_GO;
+    uint64_t before_ns = gf_slice_duration_ns(hold->worker, &hold->slice);
+
+    if (verdict != GF_HOLD_GO ||
+        !gf_transaction_open_reply(hold->worker, transaction, job->request))
+        return verdict;
+    hold->may_restart = false;
+    for (uint32_t i = 0; i < transaction->commands_count; i++) {
+        if (gf_slice_is_over(&hold->slice))
+            gf_eval_yield(&hold->slice);
+        if (is_script(&transaction->commands[i]))
+            script_run(batch, job, &transaction->commands[i]);
+        else
+            command_run(batch, job, &transaction->commands[i]);
+    }
+    transaction->duration_ns = gf_slice_duration_ns(hold->worker, &hold->slice) - before_ns;
+    return GF_HOLD_GO;
+}
+
+/* ---- the start ----------------------------------------------------------------------------- */
+
+/* A transaction cannot begin again, so it takes the token first if any script may need it. An
+ * unknown script may be loaded by a command before it. */
+static bool script_may_roam(const struct gf_conn *conn, const struct gf_queued *queued)
+{
+    struct gf_eval script = script_of(queued);
+    struct gf_chain error = {0};
+    struct gf_reply reply;
+    bool roams = true;
+
+    gf_reply_init(&reply, &error, 2);
+    if (gf_eval_open(conn, &script, &reply)) {
+        roams = gf_eval_needs_token(&script);
+        gf_program_release(script.program);
+    }
+    gf_chain_clear(&error);
+    return roams;
+}
+
+static void job_add_command(struct gf_job *job, struct gf_queued *queued)
+{
+    struct gf_plan plan;
+
+    queued->keys_index = job->keys_count;
+    gf_plan_init(&plan, job->conn->worker, queued->command);
+    if (gf_plan_keys(&plan, queued->words, queued->words_count)) {
+        const uint64_t *hashes = gf_plan_hashes(&plan);
+
+        for (uint32_t i = 0; i < plan.keys_count; i++)
+            job->keys[job->keys_count++] =
+                (struct gf_hold_key){.hash = hashes[i], .partition = plan.partitions[i]};
+        job->roams |= plan.keys_count == 0;
+    }
+    gf_plan_deinit(&plan);
+    /* An earlier command may replace a function. */
+    job->roams = job->roams || (is_script(queued) ? script_may_roam(job->conn, queued)
+                                                  : (queued->command->flags & GF_NOSCRIPT) != 0);
+}
+
+void gf_scripts_exec(struct gf_request *request)
+{
+    struct gf_transaction *transaction = gf_transaction_of(request->errand);
+    const struct gf_list *watches = &transaction->watches;
+    struct gf_job *job = gf_job_create(request, gf_transaction_keys_max(transaction));
+
+    job->transaction = transaction;
+    job->run = exec_run;
+    for (uint32_t i = 0; i < transaction->commands_count; i++)
+        job_add_command(job, &transaction->commands[i]);
+    for (struct gf_link *link = gf_list_peek_front(watches); link;
+         link = gf_list_next(watches, link)) {
+        const struct gf_watch *watch = gf_container(link, struct gf_watch, link);
+
+        job->keys[job->keys_count++] =
+            (struct gf_hold_key){.hash = watch->hash, .partition = watch->partition};
+    }
+    gf_conn_hold(job->conn);
+    gf_request_start(job->conn->worker, request);
+}

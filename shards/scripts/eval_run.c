@@ -1,0 +1,339 @@
+/* The server as a running script sees it: redis.call, pauses, and being aborted. See eval.h. */
+#include "core/assert.h"
+#include "core/core.h"
+#include "core/log.h"
+#include "modules/registry.h"
+#include "modules/row.h"
+#include "shards/requests/admission.h"
+#include "shards/requests/execute.h"
+#include "shards/requests/request.h"
+#include "shards/requests/words.h"
+#include "shards/scripts/call.h"
+#include "shards/scripts/eval.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define REPLY_INSIDE 4096u
+#define QUICK_PAUSES 10u            /* a run with more is long */
+#define WRITTEN_SIZE_MAX (1u << 30) /* its changes wait in memory for the commit */
+#define WORD_LOG_SIZE 4u            /* about, beside its bytes */
+#define CALL_STEPS 16u
+
+static struct gf_eval_run *run_of(struct gf_lua_host *host)
+{
+    return gf_container(host, struct gf_eval_run, host);
+}
+
+static void run_abort_unless_go(struct gf_eval_run *run, enum gf_hold_verdict verdict)
+{
+    if (verdict == GF_HOLD_GO || run->host.abort)
+        return;
+    run->verdict = verdict;
+    run->host.abort = gf_message_text(gf_eval_message_of(verdict));
+}
+
+/* ---- pauses -------------------------------------------------------------------------------- */
+
+static void run_watch_time(struct gf_eval_run *run)
+{
+    struct gf_hold *hold = &run->batch->hold;
+    const struct gf_program *program = run->script->program;
+    uint64_t ran_ms = (hold->worker->core->now_ns - run->since_ns) / 1000000u;
+    uint64_t threshold_ms = (uint64_t)hold->worker->settings.busy_reply_threshold;
+
+    if (++run->pauses == QUICK_PAUSES) {
+        gf_eval_unlearn(run->script, GF_HABIT_QUICK);
+        gf_hold_set_long(hold, true);
+        if (hold->may_restart && !gf_list_empty(&run->batch->ran))
+            run_abort_unless_go(run, GF_HOLD_RESTART); /* the jobs before it need not wait */
+    }
+    if (hold->busy != GF_HOLD_GO || !hold->is_long || threshold_ms == 0 || ran_ms < threshold_ms)
+        return;
+    hold->busy = program->is_function ? GF_HOLD_BUSY_FUNCTION : GF_HOLD_BUSY_SCRIPT;
+    gf_log_line(GF_LOG_WARNING, "script %.*s has run for %llu ms: commands on its keys get BUSY",
+                (int)program->name.size, program->name.data, (unsigned long long)ran_ms);
+}
+
+void gf_eval_yield(struct gf_slice *slice)
+{
+    struct gf_hold *hold = gf_container(slice, struct gf_hold, slice);
+    struct gf_eval_run *run = gf_container(hold, struct gf_batch, hold)->run;
+
+    if (run)
+        run_watch_time(run);
+    else
+        gf_hold_set_long(hold, true);
+    gf_hold_yield(hold);
+    if (run && hold->killed)
+        run_abort_unless_go(run, GF_HOLD_KILLED);
+}
+
+static void host_pause(struct gf_pace *pace)
+{
+    struct gf_hold *hold = &run_of(gf_container(pace, struct gf_lua_host, pace))->batch->hold;
+
+    if (gf_slice_is_over(&hold->slice))
+        gf_eval_yield(&hold->slice);
+    gf_slice_wind(hold->worker, pace);
+}
+
+/* ---- redis.call ---------------------------------------------------------------------------- */
+
+static const struct gf_command *command_find(const struct gf_worker *worker,
+                                             const struct gf_bytes *words, uint32_t count)
+{
+    const struct gf_registry *registry = worker->plugins->registry;
+    const struct gf_command *command = gf_registry_find_public(registry, words[0]);
+    const struct gf_command *container;
+
+    if (command && command->subcommands_count > 0 && count >= 2)
+        return gf_registry_find_words(registry, words, count, &container);
+    return command;
+}
+
+/* Only the first write can be refused for lack of room: a script is not stopped halfway. */
+static enum gf_message_id room_check(const struct gf_eval_run *run, const struct gf_call *call)
+{
+    struct gf_worker *worker = run->batch->hold.worker;
+    uint32_t flags = call->command->flags;
+    bool has_memory = !(flags & GF_GROWS) ||
+                      gf_worker_has_room(worker, gf_words_size(call->words, call->words_count));
+
+    if (run->wrote)
+        return GF_MSG_NONE;
+    if (!has_memory && (run->script->program->flags & GF_SCRIPT_LEGACY))
+        return GF_MSG_OOM;
+    if ((worker->attention & GF_ATTENTION_DISK) &&
+        gf_durable_admits(worker, flags) == GF_DURABLE_FULL)
+        return GF_MSG_DISK_FULL;
+    return GF_MSG_NONE;
+}
+
+static enum gf_message_id call_check(const struct gf_eval_run *run, const struct gf_call *call)
+{
+    const struct gf_command *command = call->command;
+
+    if (!command)
+        return GF_MSG_SCRIPT_UNKNOWN_COMMAND;
+    if (!gf_command_arity_ok(command, call->words_count))
+        return GF_MSG_SCRIPT_ARITY;
+    if (command->flags & GF_NOSCRIPT)
+        return GF_MSG_SCRIPT_FORBIDDEN;
+    if ((command->flags & GF_HOME) && gf_admit_lacks_cluster(run->batch->hold.worker, command))
+        return GF_MSG_CLUSTER_OFF;
+    if (!(command->flags & (GF_WRITE | GF_MAY_REPLICATE)))
+        return GF_MSG_NONE;
+    return run->script->read_only ? GF_MSG_SCRIPT_READ_ONLY : room_check(run, call);
+}
+
+static void call_refuse(struct gf_worker *worker, const struct gf_call *call,
+                        enum gf_message_id error)
+{
+    struct gf_reply reply;
+
+    gf_reply_init(&reply, call->reply, call->resp);
+    gf_reply_error(&reply, error);
+    if (call->command)
+        gf_worker_stats_of(worker, call->command)->rejected++;
+}
+
+enum gf_hold_verdict gf_eval_before_call(struct gf_eval_run *run, const struct gf_call *call)
+{
+    struct gf_hold *hold = &run->batch->hold;
+    uint32_t flags = call->command->flags;
+    enum gf_hold_verdict verdict = GF_HOLD_GO;
+
+    if (!(flags & (GF_WRITE | GF_MAY_REPLICATE)))
+        return GF_HOLD_GO;
+    if (hold->may_restart && gf_eval_needs_token(run->script))
+        verdict = gf_hold_want_token(hold);
+    if (hold->killed || verdict != GF_HOLD_GO)
+        return hold->killed ? GF_HOLD_KILLED : verdict;
+    hold->may_restart = false;
+    run->wrote |= (flags & GF_WRITE) != 0;
+    if (hold->worker->record.on && (flags & GF_WRITE))
+        run->written_size += gf_words_size(call->words, call->words_count) +
+                             (size_t)call->words_count * WORD_LOG_SIZE;
+    if (run->written_size > WRITTEN_SIZE_MAX)
+        run->host.abort = gf_message_text(GF_MSG_SCRIPT_WROTE_TOO_MUCH);
+    return GF_HOLD_GO;
+}
+
+static enum gf_hold_verdict call_run(struct gf_eval_run *run, struct gf_call *call)
+{
+    struct gf_batch *batch = run->batch;
+    struct gf_worker *worker = batch->hold.worker;
+    bool at_home = (call->command->flags & GF_HOME) != 0;
+    enum gf_hold_verdict verdict =
+        at_home ? gf_eval_before_call(run, call) : gf_call_on_keys(batch, call);
+
+    if (verdict != GF_HOLD_GO)
+        return verdict;
+    if (at_home) {
+        gf_call_on_conn(batch, call, gf_call_conn(batch, call));
+        run->db = batch->lua_conn->session.db;
+    } else if ((worker->attention & GF_ATTENTION_MONITOR) ||
+               call->duration_ns >= worker->notable_ns) {
+        gf_call_report(call, gf_call_conn(batch, call));
+    }
+    return GF_HOLD_GO;
+}
+
+/* The chain's bytes in one piece. The chain is used up. */
+static struct gf_bytes reply_join(struct gf_eval_run *run, struct gf_chain *chain)
+{
+    struct gf_buf *whole = &run->long_reply;
+
+    if (chain->first == run->reply_inside && chain->last == chain->first)
+        return (struct gf_bytes){.data = chain->first->data, .size = gf_chain_size(chain)};
+    gf_chain_seal(chain);
+    whole->size = 0;
+    if (gf_buf_reserve(whole, gf_chain_size(chain)) != GF_OK)
+        run->host.abort = gf_message_text(GF_MSG_OOM);
+    for (const struct gf_chunk *c = chain->first; c && !run->host.abort; c = c->next) {
+        gf_pace_copy(&run->host.pace, whole->data + whole->size,
+                     (struct gf_bytes){.data = c->data, .size = c->used});
+        whole->size += c->used;
+    }
+    gf_chain_clear(chain);
+    return (struct gf_bytes){.data = whole->data, .size = whole->size};
+}
+
+static struct gf_bytes host_call(struct gf_lua_host *host, const struct gf_bytes *words,
+                                 uint32_t count, uint8_t resp)
+{
+    struct gf_eval_run *run = run_of(host);
+    struct gf_worker *worker = run->batch->hold.worker;
+    struct gf_chain chain;
+    struct gf_call call = {
+        .command = command_find(worker, words, count),
+        .words = words,
+        .words_count = count,
+        .db = run->db,
+        .resp = resp,
+        .reply = &chain,
+    };
+    enum gf_message_id error = call_check(run, &call);
+    struct gf_bytes reply;
+
+    gf_chain_init_inside(&chain, run->reply_inside, REPLY_INSIDE);
+    if (error == GF_MSG_NONE)
+        run_abort_unless_go(run, call_run(run, &call));
+    else
+        call_refuse(worker, &call, error);
+    reply = reply_join(run, &chain);
+    gf_pace_step(&host->pace, CALL_STEPS);
+    return host->abort ? GF_BYTES("$-1\r\n") : reply;
+}
+
+/* ---- the other callbacks ------------------------------------------------------------------- */
+
+static bool host_knows(struct gf_lua_host *host, const struct gf_bytes *words, uint32_t count)
+{
+    return command_find(run_of(host)->batch->hold.worker, words, count) != NULL;
+}
+
+static void host_log(struct gf_lua_host *host, int level, struct gf_bytes text)
+{
+    size_t size = text.size < GF_LOG_LINE_MAX ? text.size : GF_LOG_LINE_MAX;
+
+    (void)host;
+    gf_log_line((enum gf_log_level)level, "%.*s", (int)size, text.data);
+}
+
+static uint64_t host_clock_ns(struct gf_lua_host *host)
+{
+    return gf_core_clock_ns(run_of(host)->batch->hold.worker->core);
+}
+
+/* ---- a run --------------------------------------------------------------------------------- */
+
+void gf_eval_note_keys(const struct gf_eval_run *run, const struct gf_hold_key *keys,
+                       uint32_t count)
+{
+    const struct gf_hold *hold = &run->batch->hold;
+
+    for (uint32_t i = 0; i < count && hold->all_since_ms == 0; i++) {
+        const struct gf_touched_key *key;
+
+        if (run->script->tagged && keys[i].partition == run->partition)
+            continue;
+        key = gf_touched_find(&hold->touched, keys[i].hash);
+        if (!key || key->declared_by != run->number)
+            gf_eval_learn(run->script, GF_HABIT_ROAMS);
+    }
+}
+
+static void run_declare_keys(struct gf_eval_run *run)
+{
+    const struct gf_hold *hold = &run->batch->hold;
+    const struct gf_eval *script = run->script;
+
+    for (uint32_t i = 0; i < script->keys_count; i++) {
+        struct gf_touched_key *key = gf_touched_find(&hold->touched, script->keys[i].hash);
+
+        if (key)
+            key->declared_by = run->number;
+    }
+    if (script->keys_count > 0)
+        run->partition = script->keys[0].partition;
+}
+
+/* A run with all keys cannot tell whether it would have had to ask for some. */
+static void run_learn(const struct gf_eval_run *run, bool failed)
+{
+    const struct gf_hold *hold = &run->batch->hold;
+
+    if (run->pauses < QUICK_PAUSES)
+        gf_eval_learn(run->script, GF_HABIT_QUICK);
+    if (run->wrote && !failed && hold->all_since_ms == 0)
+        gf_eval_learn(run->script, GF_HABIT_WRITES);
+    if (run->verdict == GF_HOLD_DEADLOCK)
+        gf_log_line(GF_LOG_WARNING, "script %.*s was stopped: it deadlocked on an undeclared key",
+                    (int)run->script->program->name.size, run->script->program->name.data);
+}
+
+enum gf_hold_verdict gf_eval_run(struct gf_batch *batch, const struct gf_eval *script,
+                                 struct gf_request *request, uint64_t *ret_duration_ns)
+{
+    _Alignas(8) char inside[sizeof(struct gf_chunk) + REPLY_INSIDE];
+    struct gf_hold *hold = &batch->hold;
+    struct gf_worker *worker = hold->worker;
+    uint64_t before_ns = gf_slice_duration_ns(worker, &hold->slice);
+    struct gf_reply reply;
+    struct gf_eval_run run = {
+        .host.pace.pause = host_pause,
+        .host.call = host_call,
+        .host.knows = host_knows,
+        .host.log = host_log,
+        .host.clock_ns = host_clock_ns,
+        .host.seed = gf_worker_seed(worker),
+        .batch = batch,
+        .script = script,
+        .number = ++worker->scripts.runs,
+        .db = request->db,
+        .since_ns = worker->core->now_ns,
+        .reply_inside = (struct gf_chunk *)(void *)inside,
+    };
+
+    run_declare_keys(&run);
+    gf_slice_wind(worker, &run.host.pace);
+    gf_reply_init(&reply, &request->reply, request->resp);
+    batch->run = &run;
+    gf_program_run(worker, script->program, script->words + GF_EVAL_KEY_FIRST, script->keys_count,
+                   script->words_count - GF_EVAL_KEY_FIRST, &run.host, &reply);
+    batch->run = NULL;
+    hold->killed = false;
+    hold->busy = GF_HOLD_GO;
+    gf_buf_deinit(&run.long_reply);
+    if (hold->may_restart && run.verdict != GF_HOLD_GO && run.verdict != GF_HOLD_KILLED) {
+        gf_request_drop_reply(request);
+        return run.verdict;
+    }
+    run_learn(&run, reply.failed);
+    *ret_duration_ns = gf_slice_duration_ns(worker, &hold->slice) - before_ns;
+    gf_eval_book(worker, script, &reply, *ret_duration_ns);
+    while (!atomic_load(&script->program->everywhere))
+        gf_hold_yield(hold); /* after the answer, its SHA must work on every connection */
+    return GF_HOLD_GO;
+}

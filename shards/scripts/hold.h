@@ -1,0 +1,139 @@
+/* A hold: a fiber, and the keys that it may use, which become more while it runs.
+ *
+ * An ordinary command names all its keys before it starts, and locks them core by core in ascending
+ * order. A script finds out about keys as it goes. Its hold is in one of two states:
+ *
+ *   running   It has taken the partitions of its keys, and borrowed those of other cores. It asks
+ *             for more only in a way that never waits.
+ *   paused    It has given the partitions back, and locked every key that it has touched. Only in
+ *             this state does it wait for another command, for the disk, or for its next slice.
+ *
+ * A paused hold that waits for one more key is *stuck*: it waits out of order, so whoever has that
+ * key may be waiting for the hold. README.md says how each such cycle is broken.
+ *
+ * All changes are staged, and reach the logs as one unit when the hold commits.
+ */
+#pragma once
+
+#include <stdatomic.h>
+
+#include "core/timer.h"
+#include "shards/log/epoch.h"
+#include "shards/log/joint_commit.h"
+#include "shards/map/lock.h"
+#include "shards/requests/slice.h"
+#include "shards/scripts/touched.h"
+
+struct gf_hold_leg;
+struct gf_hold_partition;
+
+struct gf_hold_key {
+    uint64_t hash;
+    uint16_t partition;
+};
+
+struct gf_hold_key gf_hold_key_of(const struct gf_worker *worker, struct gf_bytes key);
+
+/* How a wait ended. */
+enum gf_hold_verdict {
+    GF_HOLD_GO,
+    GF_HOLD_RESTART, /* it may be in another script's way: commit, and begin again */
+    GF_HOLD_KILLED,
+    GF_HOLD_BUSY_SCRIPT, /* what it waits for is held past busy-reply-threshold        */
+    GF_HOLD_BUSY_FUNCTION,
+    GF_HOLD_DEADLOCK, /* with another script, and both have written                 */
+};
+
+/* Belongs to the core that runs the fiber. Other cores work on their legs (hold_leg.h). */
+struct gf_hold {
+    struct gf_slice slice;
+    struct gf_worker *worker;
+
+    /* Set by the code on the fiber. */
+    bool may_restart; /* the running script has had no effect so far              */
+    bool killed;
+    bool wide;                 /* other cores lend all their free partitions when asked    */
+    enum gf_hold_verdict busy; /* GO; or what is answered to those who wait for its keys   */
+    uint32_t restarts;
+
+    /* The fiber (hold.c). */
+    struct gf_fiber *fiber;
+    void (*action)(struct gf_hold *hold);
+    void (*ended)(struct gf_hold *hold);
+    uint32_t pending; /* the fiber goes on after so many calls of gf_hold_wake              */
+    struct gf_op turn;
+    struct gf_timer timer;
+    bool is_long; /* counted for gf_slices_anywhere                                    */
+
+    /* The keys (hold_keys.c, hold_wait.c). */
+    struct gf_hold_leg *legs;             /* by core; owned                                */
+    struct gf_hold_partition *partitions; /* by id; owned                                  */
+    struct gf_touched touched;
+    uint64_t all_since_ms; /* it has all keys of the node; 0: it has not    */
+    uint32_t round_trips;  /* that it has made for more keys                */
+    bool borrows;          /* it has asked another core for anything        */
+    bool has_token;
+    struct gf_hold_leg *stuck_at;
+    uint64_t stuck_since_ns;
+    uint64_t rival_since_ns;              /* another hold that has written is stuck, too   */
+    _Atomic enum gf_hold_verdict give_up; /* tells the leg that waits                      */
+
+    /* The commit (hold_commit.c). */
+    struct gf_joint joint; /* commands stage their changes in joint.staged                 */
+    struct gf_epoch_guest guest;
+};
+
+/* ---- on the core's stack --------------------------------------------------------------------- */
+
+/* gf_hold_init - `hold` is zeroed. It can be started again after each end. */
+void gf_hold_init(struct gf_hold *hold, struct gf_worker *worker);
+void gf_hold_deinit(struct gf_hold *hold);
+
+/* gf_hold_start - run main(hold) on a fiber, and then `ended`; perhaps all within this call.
+ * false: there is no memory for a stack, and nothing was run. */
+bool gf_hold_start(struct gf_hold *hold, void (*main)(void *hold),
+                   void (*ended)(struct gf_hold *hold));
+
+/* gf_hold_wake - something is over that an action has counted in `pending`. */
+void gf_hold_wake(struct gf_hold *hold);
+
+/* ---- on the fiber ---------------------------------------------------------------------------- */
+
+/* gf_hold_await - run `action` on the core's stack, and return when nothing is pending. Whatever
+ * may run other requests is such an action, because fibers do not nest. */
+void gf_hold_await(struct gf_hold *hold, void (*action)(struct gf_hold *hold));
+
+/* gf_hold_sleep - 0: until the core's next turn. */
+void gf_hold_sleep(struct gf_hold *hold, uint64_t delay_ns);
+
+/* gf_hold_lock - get the first keys, waiting in order. Returns GO, or BUSY and has nothing.
+ *
+ * everywhere  also ask the cores that have none of these keys; for a `wide` hold
+ */
+enum gf_hold_verdict gf_hold_lock(struct gf_hold *hold, const struct gf_hold_key *keys,
+                                  uint32_t count, bool everywhere);
+
+/* gf_hold_try - get more keys if they are free. */
+bool gf_hold_try(struct gf_hold *hold, const struct gf_hold_key *keys, uint32_t count);
+
+/* gf_hold_want, gf_hold_want_all - get more keys, or all keys of the node, stuck if need be. A hold
+ * with all keys keeps its partitions when it pauses. */
+enum gf_hold_verdict gf_hold_want(struct gf_hold *hold, const struct gf_hold_key *keys,
+                                  uint32_t count);
+enum gf_hold_verdict gf_hold_want_all(struct gf_hold *hold);
+
+/* gf_hold_want_token - get the node's one token, while `may_restart`. Its holder may be stuck after
+ * it has written, and never fails for that. */
+enum gf_hold_verdict gf_hold_want_token(struct gf_hold *hold);
+
+/* gf_hold_yield - the slice is over: pause, let the core have a turn, and go on. */
+void gf_hold_yield(struct gf_hold *hold);
+
+/* gf_hold_set_long - others should expect to wait for it. Until the commit. */
+void gf_hold_set_long(struct gf_hold *hold, bool is_long);
+
+/* gf_hold_commit - log the staged changes as one unit, and give everything back.
+ *
+ * Returns    the position of this core's log that answers wait for; 0: none
+ */
+uint64_t gf_hold_commit(struct gf_hold *hold);

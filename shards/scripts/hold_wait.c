@@ -1,0 +1,198 @@
+/* Waiting out of order: for more keys, and for the token. README.md says why nobody waits for ever.
+ */
+#include "core/assert.h"
+#include "core/core.h"
+#include "shards/scripts/hold_leg.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define MS UINT64_C(1000000)
+#define LOOK_MIN_NS (MS / 2)
+#define LOOK_MAX_NS (32 * MS)
+#define LONG_NS (4 * MS)
+#define DEADLOCK_NS (1000 * MS) /* when no long command could explain the wait */
+#define DEADLOCK_ANYWAY_NS (30000 * MS)
+#define TOKEN_SPINS 64u /* turns; most scripts have the token for microseconds */
+#define KEYS_MAX 65536u /* a hold that touches more takes all */
+
+static uint64_t waited_ns(const struct gf_hold *hold)
+{
+    return hold->worker->core->now_ns - hold->stuck_since_ns;
+}
+
+/* The longer it waits, the less often it looks. */
+static uint64_t look_delay_ns(const struct gf_hold *hold)
+{
+    uint64_t delay_ns = LOOK_MIN_NS + waited_ns(hold) / 4;
+
+    return delay_ns < LOOK_MAX_NS ? delay_ns : LOOK_MAX_NS;
+}
+
+/* A script gets more patient with each restart, so that it does not always lose. */
+static bool should_restart(const struct gf_hold *hold, uint32_t others_stuck)
+{
+    return others_stuck > 0 && waited_ns(hold) >= LOOK_MIN_NS * (1 + hold->restarts % 64);
+}
+
+/* ---- the token ----------------------------------------------------------------------------- */
+
+static bool token_try(struct gf_hold *hold)
+{
+    if (!hold->has_token)
+        hold->has_token = !atomic_exchange(&hold->worker->server->holds.token, true);
+    return hold->has_token;
+}
+
+void gf_hold_release_token(struct gf_hold *hold)
+{
+    struct gf_holds_shared *shared = &hold->worker->server->holds;
+
+    if (!hold->has_token)
+        return;
+    hold->has_token = false;
+    atomic_store(&shared->token_busy, GF_HOLD_GO);
+    atomic_store(&shared->token, false);
+}
+
+static enum gf_hold_verdict token_await(struct gf_hold *hold)
+{
+    struct gf_holds_shared *shared = &hold->worker->server->holds;
+
+    for (uint32_t turns = 0;; turns++) {
+        enum gf_hold_verdict busy = atomic_load(&shared->token_busy);
+
+        if (busy != GF_HOLD_GO)
+            return busy;
+        if (hold->killed)
+            return GF_HOLD_KILLED;
+        if (hold->touched.count > 0 || hold->all_since_ms != 0) {
+            if (atomic_load(&shared->stuck_written) > 0 || waited_ns(hold) >= LONG_NS)
+                return GF_HOLD_RESTART;
+        }
+        gf_hold_sleep(hold, turns < TOKEN_SPINS ? 0 : look_delay_ns(hold));
+        if (token_try(hold))
+            return GF_HOLD_GO;
+    }
+}
+
+enum gf_hold_verdict gf_hold_want_token(struct gf_hold *hold)
+{
+    struct gf_holds_shared *shared = &hold->worker->server->holds;
+    enum gf_hold_verdict verdict;
+
+    GF_ASSERT(hold->may_restart);
+    if (hold->has_token || (atomic_load(&shared->token_wanted) == 0 && token_try(hold)))
+        return GF_HOLD_GO;
+    atomic_fetch_add(&shared->token_wanted, 1);
+    gf_hold_step_all(hold, GF_LEG_PAUSE);
+    hold->stuck_since_ns = hold->worker->core->now_ns;
+    verdict = token_await(hold);
+    atomic_fetch_sub(&shared->token_wanted, 1);
+    gf_hold_resume(hold);
+    return verdict;
+}
+
+/* ---- stuck --------------------------------------------------------------------------------- */
+
+/* It has written without the token, and so has to give way to another that has written. */
+static bool is_deadlocked(struct gf_hold *hold)
+{
+    const struct gf_server *server = hold->worker->server;
+    uint64_t now_ns = hold->worker->core->now_ns;
+    bool all_stuck = atomic_load(&server->slices_count) <= atomic_load(&server->holds.stuck);
+
+    if (token_try(hold) || atomic_load(&server->holds.stuck_written) < 2)
+        hold->rival_since_ns = now_ns;
+    return now_ns - hold->rival_since_ns >= (all_stuck ? DEADLOCK_NS : DEADLOCK_ANYWAY_NS);
+}
+
+static enum gf_hold_verdict stuck_verdict(struct gf_hold *hold)
+{
+    if (hold->killed)
+        return GF_HOLD_KILLED;
+    if (!hold->may_restart)
+        return is_deadlocked(hold) ? GF_HOLD_DEADLOCK : GF_HOLD_GO;
+    return should_restart(hold, atomic_load(&hold->worker->server->holds.stuck) - 1)
+               ? GF_HOLD_RESTART
+               : GF_HOLD_GO;
+}
+
+static void stuck_fired(struct gf_timer *timer)
+{
+    struct gf_hold *hold = gf_container(timer, struct gf_hold, timer);
+    struct gf_core *core = hold->worker->core;
+
+    if (!hold->stuck_at->out)
+        return;
+    if (waited_ns(hold) >= LONG_NS)
+        gf_hold_set_long(hold, true);
+    if (atomic_load(&hold->give_up) == GF_HOLD_GO)
+        atomic_store(&hold->give_up, stuck_verdict(hold));
+    gf_timer_start(core, timer, look_delay_ns(hold));
+    for (uint32_t i = 0; i < core->count; i++) {
+        if (!hold->legs[i].out)
+            hold->legs[i].next = GF_LEG_BACK_OFF;
+    }
+    hold->pending++;
+    gf_hold_send(hold);
+    gf_hold_wake(hold);
+}
+
+static enum gf_hold_verdict leg_grab(struct gf_hold_leg *leg, enum gf_leg_step step)
+{
+    struct gf_hold *hold = leg->hold;
+    struct gf_holds_shared *shared = &hold->worker->server->holds;
+    struct gf_core *core = hold->worker->core;
+    enum gf_hold_verdict verdict;
+
+    atomic_fetch_add(&shared->stuck, 1);
+    atomic_fetch_add(&shared->stuck_written, !hold->may_restart);
+    atomic_store(&hold->give_up, GF_HOLD_GO);
+    hold->stuck_at = leg;
+    hold->stuck_since_ns = core->now_ns;
+    hold->rival_since_ns = core->now_ns;
+    hold->timer.fired = stuck_fired;
+    gf_timer_start(core, &hold->timer, LOOK_MIN_NS);
+    verdict = gf_hold_step(leg, step);
+    gf_timer_stop(core, &hold->timer);
+    atomic_fetch_sub(&shared->stuck_written, !hold->may_restart);
+    atomic_fetch_sub(&shared->stuck, 1);
+    return verdict;
+}
+
+static enum gf_hold_verdict legs_grab(struct gf_hold *hold, enum gf_leg_step step)
+{
+    enum gf_hold_verdict verdict = GF_HOLD_GO;
+
+    gf_hold_step_all(hold, GF_LEG_PAUSE);
+    for (uint32_t i = 0; i < hold->worker->core->count && verdict == GF_HOLD_GO; i++) {
+        struct gf_hold_leg *leg = &hold->legs[i];
+
+        if (step == GF_LEG_GRAB_ALL ? !leg->whole : leg->keys_had < leg->keys_count)
+            verdict = leg_grab(leg, step);
+    }
+    gf_hold_resume(hold);
+    return verdict;
+}
+
+enum gf_hold_verdict gf_hold_want_all(struct gf_hold *hold)
+{
+    enum gf_hold_verdict verdict;
+
+    if (hold->all_since_ms != 0)
+        return GF_HOLD_GO;
+    verdict = legs_grab(hold, GF_LEG_GRAB_ALL);
+    if (verdict == GF_HOLD_GO)
+        hold->all_since_ms = gf_core_now_ms(hold->worker->core);
+    return verdict;
+}
+
+enum gf_hold_verdict gf_hold_want(struct gf_hold *hold, const struct gf_hold_key *keys,
+                                  uint32_t count)
+{
+    uint32_t before = hold->touched.count;
+
+    if (!gf_hold_ask(hold, keys, count))
+        return legs_grab(hold, GF_LEG_GRAB);
+    return hold->touched.count > before && before > KEYS_MAX ? gf_hold_want_all(hold) : GF_HOLD_GO;
+}

@@ -1,0 +1,197 @@
+/* Making jobs, choosing their core, and keeping those of a connection in order. See job.h. */
+#include "shards/scripts/job.h"
+
+#include "core/alloc.h"
+#include "core/assert.h"
+#include "core/core.h"
+#include "shards/map/detached.h"
+#include "shards/requests/answer.h"
+#include "shards/requests/handover.h"
+#include "shards/requests/pipeline.h"
+#include "shards/requests/transaction.h"
+#include "shards/scripts/batch.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+/* ---- on the core that runs it -------------------------------------------------------------- */
+
+static bool job_arrive(struct gf_worker *worker, struct gf_request *request)
+{
+    struct gf_job *job = gf_container(request->errand, struct gf_job, errand);
+    struct gf_job *before = job->conn->last_job;
+
+    job->conn->last_job = job;
+    job->arriving = true;
+    if (before)
+        before->behind = job;
+    else
+        gf_batch_submit(worker, job);
+    job->arriving = false;
+    if (!job->finished)
+        gf_detached_begin(worker, &request->message);
+    return job->finished;
+}
+
+struct gf_job *gf_job_ran(struct gf_job *job)
+{
+    if (!job->behind)
+        job->conn->last_job = NULL;
+    return job->behind;
+}
+
+void gf_job_refuse(struct gf_worker *worker, struct gf_job *job, enum gf_message_id message)
+{
+    struct gf_reply reply;
+
+    gf_reply_init(&reply, &job->request->reply, job->request->resp);
+    if (job->transaction)
+        gf_reply_error_explain(&reply, GF_MSG_EXEC_ABORTED_FOR, gf_message_text(message), "");
+    else
+        gf_reply_error(&reply, message);
+    gf_reply_end(&reply);
+    gf_stats_count_error(worker, reply.failure);
+    gf_worker_stats_of(worker, job->request->command)->rejected++;
+}
+
+void gf_job_finish(struct gf_worker *worker, struct gf_job *job)
+{
+    job->finished = true;
+    if (!job->arriving)
+        gf_request_ran(worker, job->request);
+}
+
+static enum gf_hold_verdict job_run_script(struct gf_batch *batch, struct gf_job *job)
+{
+    struct gf_request *request = job->request;
+
+    return gf_eval_run(batch, &job->script, request, &request->duration_ns);
+}
+
+/* ---- at home ------------------------------------------------------------------------------- */
+
+static void job_done(struct gf_worker *worker, struct gf_errand *errand)
+{
+    struct gf_job *job = gf_container(errand, struct gf_job, errand);
+    struct gf_conn *conn = job->conn;
+
+    if (job->transaction)
+        job->transaction->errand.done(worker, &job->transaction->errand);
+    else
+        gf_program_release(job->script.program);
+    gf_free(GF_MEMORY_OTHER, job);
+    if (--conn->jobs_count == 0)
+        conn->attention &= ~(uint32_t)GF_ATTENTION_SCRIPTS;
+    gf_conn_unpin(conn);
+}
+
+struct gf_job *gf_job_create(struct gf_request *request, uint32_t keys_max)
+{
+    struct gf_job *job = gf_alloc(GF_MEMORY_OTHER, sizeof(*job) + keys_max * sizeof(job->keys[0]));
+    struct gf_conn *conn = request->conn;
+
+    *job = (struct gf_job){
+        .errand = {.run = job_arrive, .done = job_done}, .request = request, .conn = conn};
+    request->errand = &job->errand;
+    conn->jobs_count++;
+    conn->jobs_core = request->owner;
+    conn->attention |= GF_ATTENTION_SCRIPTS;
+    gf_conn_pin(conn);
+    return job;
+}
+
+/* Scripts that roam all need the token, so they meet on one core and share batches there. Monitors
+ * see a connection's commands in order only if they come from its own core. */
+static uint16_t core_for(const struct gf_conn *conn, const struct gf_eval *script)
+{
+    const struct gf_worker *worker = conn->worker;
+    const struct gf_router *router = &worker->server->router;
+
+    if (worker->core->count == 1 || (worker->attention & GF_ATTENTION_MONITOR))
+        return worker->core->id;
+    if (gf_eval_habits(script) & GF_HABIT_ROAMS)
+        return worker->core->count - 1;
+    if (script->keys_count == 0)
+        return conn->jobs_count > 0 ? conn->jobs_core : worker->core->id;
+    return router->owners[gf_router_partition(router, script->words[GF_EVAL_KEY_FIRST])];
+}
+
+/* A script that may write waits for a slow disk and for eviction, as any write does. */
+static bool is_throttled(const struct gf_conn *conn, const struct gf_eval *script)
+{
+    struct gf_worker *worker = conn->worker;
+
+    if (worker->attention == 0 || script->read_only)
+        return false;
+    return ((worker->attention & GF_ATTENTION_DISK) &&
+            gf_durable_admits(worker, GF_WRITE) == GF_DURABLE_LATER) ||
+           ((worker->attention & GF_ATTENTION_MEMORY) &&
+            gf_maxmemory_delays(worker, conn->requests_count > 0));
+}
+
+static bool may_start(struct gf_conn *conn, const struct gf_eval *script, uint16_t core)
+{
+    struct gf_worker *worker = conn->worker;
+
+    if (conn->requests_count > 0 && (conn->jobs_count == 0 || conn->jobs_core != core)) {
+        gf_conn_drain(conn);
+        return false;
+    }
+    return !is_throttled(conn, script) &&
+           (core == worker->core->id || gf_outbox_room_for_request(worker, core));
+}
+
+static void job_start(struct gf_conn *conn, struct gf_request *request,
+                      const struct gf_eval *script)
+{
+    struct gf_worker *worker = conn->worker;
+    struct gf_job *job = gf_job_create(request, script->keys_count);
+    uint32_t habits = gf_eval_habits(script);
+    bool spread = false;
+
+    request->command = script->command;
+    request->db = conn->session.db;
+    request->resp = conn->session.resp;
+    gf_request_keep_words(request, script->words, script->words_count);
+    gf_list_push_back(&conn->requests, &request->link);
+    conn->requests_count++;
+    job->errand.pipelined = true;
+    job->run = job_run_script;
+    job->script = *script;
+    job->script.words = request->words;
+    job->script.keys = job->keys;
+    job->keys_count = script->keys_count;
+    for (uint32_t i = 0; i < job->keys_count; i++) {
+        job->keys[i] = gf_hold_key_of(worker, script->words[GF_EVAL_KEY_FIRST + i]);
+        spread |= worker->server->router.owners[job->keys[i].partition] != request->owner;
+    }
+    job->roams = (habits & GF_HABIT_ROAMS) && worker->core->count > 1;
+    job->shares = (spread || job->roams) && (habits & GF_HABIT_QUICK);
+    /* The core that runs shared batches has enough to do without their connections. */
+    gf_handover_note(conn, spread || job->roams ? worker->core->id : request->owner);
+    gf_request_start(worker, request);
+}
+
+bool gf_scripts_dispatch(struct gf_conn *conn, const struct gf_command *command,
+                         const struct gf_bytes *words, uint32_t count)
+{
+    struct gf_eval script = {.command = command, .words = words, .words_count = count};
+    struct gf_reply reply;
+    struct gf_request *request = gf_answer_park(conn, &reply);
+
+    if (!gf_eval_open(conn, &script, &reply)) {
+        gf_eval_book(conn->worker, &script, &reply, 0);
+        gf_answer_parked(conn, request);
+        gf_conn_complete(conn, request);
+        return true;
+    }
+    request->owner = core_for(conn, &script);
+    if (!may_start(conn, &script, request->owner)) {
+        gf_program_release(script.program);
+        gf_request_release(conn->worker, request);
+        return false;
+    }
+    if (conn->worker->attention & GF_ATTENTION_MONITOR)
+        gf_monitor_feed(conn, words, count);
+    job_start(conn, request, &script);
+    return true;
+}

@@ -1,0 +1,47 @@
+/* A job: one EVAL or FCALL, or one EXEC with scripts, on its way to the core that runs it and back.
+ *
+ * Any key may turn out to be a script's. So a job starts when all earlier commands of its
+ * connection are answered, and later ones wait for it. Only scripts that go to the same core may be
+ * under way together; that core runs them in order.
+ */
+#pragma once
+
+#include "shards/requests/request.h"
+#include "shards/scripts/eval.h"
+#include "shards/scripts/hold.h"
+
+struct gf_batch;
+
+/* Made and freed on the connection's core; lent with its request. */
+struct gf_job {
+    struct gf_errand errand;
+    struct gf_request *request;
+    struct gf_conn *conn; /* pinned */
+    /* On the fiber, with the declared keys. Writes the reply, unless it returns RESTART or BUSY. */
+    enum gf_hold_verdict (*run)(struct gf_batch *batch, struct gf_job *job);
+    struct gf_eval script;              /* what it runs ...                                */
+    struct gf_transaction *transaction; /* ... or this; owned                              */
+    bool shares;                        /* it needs other cores, and is known to be quick  */
+    bool roams;                         /* it is known to use undeclared keys anywhere     */
+
+    /* Of the core that runs it. */
+    struct gf_link link;
+    struct gf_job *behind; /* the next job of its connection, if that has arrived           */
+    bool arriving;         /* its errand has not returned yet                               */
+    bool finished;
+
+    uint32_t keys_count;
+    struct gf_hold_key keys[]; /* declared */
+};
+
+/* gf_job_create - as the errand of `request`, with room for so many keys. */
+struct gf_job *gf_job_create(struct gf_request *request, uint32_t keys_max);
+
+/* gf_job_ran - on the fiber. Returns the job of the same connection that may run now; or NULL. */
+struct gf_job *gf_job_ran(struct gf_job *job);
+
+/* gf_job_refuse - write an error as its reply. */
+void gf_job_refuse(struct gf_worker *worker, struct gf_job *job, enum gf_message_id message);
+
+/* gf_job_finish - it is committed: its request goes home. */
+void gf_job_finish(struct gf_worker *worker, struct gf_job *job);

@@ -1,0 +1,66 @@
+/* Running scripts and functions: what the rest of the server sees of this room. */
+#pragma once
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/driver.h"
+#include "core/fiber.h"
+#include "core/list.h"
+#include "core/timer.h"
+
+struct gf_batch;
+struct gf_command;
+struct gf_conn;
+struct gf_exec;
+struct gf_hold_leg;
+struct gf_request;
+struct gf_worker;
+
+/* What the holds of all cores know of each other (hold_wait.c). */
+struct gf_holds_shared {
+    _Atomic bool token;
+    _Atomic uint32_t token_wanted; /* holds that wait for it                  */
+    _Atomic uint32_t token_busy;   /* gf_hold.busy of its holder              */
+    _Atomic uint32_t stuck;
+    _Atomic uint32_t stuck_written; /* those of them that cannot begin again   */
+};
+
+/* Of one core (batch.c). */
+struct gf_scripts {
+    struct gf_fibers fibers;
+    struct gf_list batches; /* gf_batch.link, under way; owned                       */
+    struct gf_batch *spare; /* for the next one; or NULL; owned                      */
+    struct gf_list queue;   /* gf_job.link: jobs that want to share a batch          */
+    uint32_t queue_count;
+    struct gf_batch *collector; /* the batch that `queue` waits for; or NULL             */
+    struct gf_timer patience;   /* ... unless a long command holds it up                 */
+    struct gf_list ready;       /* gf_job.link: each gets a batch of its own             */
+    struct gf_op start;         /* deferred while a batch can be started                 */
+    uint32_t runs;              /* of scripts so far; wraps                              */
+};
+
+void gf_scripts_init(struct gf_worker *worker);
+void gf_scripts_deinit(struct gf_worker *worker);
+
+/* gf_scripts_row_run - the `run` of EVAL, FCALL and their variants. It only marks their rows. */
+void gf_scripts_row_run(struct gf_exec *x);
+
+/* gf_scripts_dispatch - start one of those commands. false: the request must be tried again. */
+bool gf_scripts_dispatch(struct gf_conn *conn, const struct gf_command *command,
+                         const struct gf_bytes *words, uint32_t count);
+
+/* gf_scripts_exec - start the request of an EXEC that has a script among its commands. */
+void gf_scripts_exec(struct gf_request *request);
+
+/* gf_scripts_stop - the server is stopping, and its clients have had their time: kill what can be.
+ *
+ * Returns    true: a script has written, and still runs after seconds. Only the end of the
+ *            process keeps its half-done work out of the log.
+ */
+bool gf_scripts_stop(struct gf_worker *worker);
+
+/* GF_MESSAGE_HOLD_LEG: on the core of its keys, and back. */
+void gf_hold_leg_arrive(struct gf_worker *worker, struct gf_hold_leg *leg);
+void gf_hold_leg_home(struct gf_worker *worker, struct gf_hold_leg *leg);

@@ -1,0 +1,213 @@
+#!/usr/bin/python3
+"""Scripts beside other clients: undeclared keys, deadlocks, long scripts, BUSY and KILL, the log."""
+
+import os
+import random
+import sys
+import threading
+import unittest
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+
+from support.fixture import ServerCase, eventually, run, start_server    # noqa: E402
+from support.resp import NULL_ARRAY, OK, array, bulk, number, plain      # noqa: E402
+
+KEYS = [f"account:{i}" for i in range(8)]
+# A script says where it is, and computes until the test subscribes to that name.
+GATE = """local function gate(name)
+    redis.log(redis.LOG_WARNING, 'at ' .. name .. '.')
+    while redis.call('pubsub', 'numsub', name)[2] == 0 do for i = 1, 1e5 do end end
+end """
+
+
+class Case(ServerCase):
+    gates = 0
+
+    def gated(self, text, keys=(), *arguments):
+        """Starts a script that calls gate(ARGV[1]), until it is there. Gives its connection, and
+        the function that lets it go on."""
+        Case.gates += 1
+        name, client = f"gate{Case.gates}", self.connect(timeout=60)
+        client.send("EVAL", GATE + text, len(keys), *keys, name, *arguments)
+        self.assertTrue(eventually(lambda: f"at {name}." in self.server.stderr(), 20))
+        return client, lambda: self.connect().call("SUBSCRIBE", name)
+
+    def sent(self, *words):
+        client = self.connect(timeout=60)
+        client.send(*words)
+        self.client.call("INFO", "server")   # every core has had a turn
+        return client
+
+
+class Keys(Case):
+    def test_a_pipeline_keeps_its_order_on_undeclared_keys(self):
+        append = "return redis.call('append', ARGV[1], 'x')"
+        for key in KEYS:
+            requests = [words for other in KEYS for words in (
+                ("EVAL", append, 1, other, key), ("EVAL", append, 0, key), ("APPEND", key, "x"))]
+            self.assertEqual(self.client.pipeline(requests), [number(i + 1) for i in range(24)])
+
+    def test_commands_that_hold_what_a_script_wants_back_off(self):
+        text = ("redis.call('set', KEYS[1], 'script') gate(ARGV[1]) "
+                "for i = 2, #ARGV do redis.call('set', ARGV[i], 'script') end return 1")
+        for key in KEYS[:4]:
+            self.client.call("FLUSHALL")
+            script, go_on = self.gated(text, [key], *KEYS)
+            others = [self.sent("MGET", *KEYS), self.sent("DBSIZE"),
+                      self.sent("EVAL", "return redis.call('exists', unpack(KEYS))", 8, *KEYS)]
+            go_on()
+            self.assertEqual(script.read(), number(1))
+            self.assertEqual([plain(other.read()) for other in others], [[b"script"] * 8, 8, 8])
+
+    def test_two_writers_that_want_each_others_keys_take_turns(self):
+        text = ("redis.call('append', KEYS[1], KEYS[1]) if ARGV[1] ~= '' then gate(ARGV[1]) end "
+                "return redis.call('append', ARGV[2], KEYS[1])")
+        first, go_on = self.gated(text, ["a"], "b")
+        second = self.sent("EVAL", GATE + text, 1, "b", "", "a")
+        go_on()
+        self.assertEqual([first.read(), second.read()], [number(1), number(2)])
+        self.check(array(bulk("ab"), bulk("ab")), "MGET", "a", "b")
+
+    def test_a_deadlock_of_two_that_never_roamed_before_ends_one_of_them(self):
+        text = ("redis.call('incr', KEYS[1]) "
+                "if ARGV[1] then gate(ARGV[1]) return redis.call('incr', ARGV[2]) end")
+        self.client.call("EVAL", GATE + text, 1, "c")
+        both = [self.gated(text, ["a"], "b"), self.gated(text, ["b"], "a")]
+        for _, go_on in both:
+            go_on()
+        replies = sorted((client.read() for client, _ in both), key=lambda reply: reply.kind)
+        self.assertIn(b"undeclared key", replies[0].value)
+        self.assertEqual(replies[1], number(2))
+
+    def test_no_key_expires_within_a_script(self):
+        script, go_on = self.gated("redis.call('set', KEYS[1], 'v', 'px', 1) gate(ARGV[1]) "
+                                   "return redis.call('get', KEYS[1])", ["k"])
+        self.client.call("BLPOP", "nothing", "0.2")
+        go_on()
+        self.assertEqual(script.read(), bulk("v"))
+
+    def test_very_many_keys(self):
+        self.check(number(70000), "EVAL", "for i = 1, 70000 do redis.call('set', 'k' .. i, i) end "
+                   "return redis.call('dbsize')", 0, client=self.connect(timeout=120))
+        self.check(number(11111), "EVAL", """local cursor, count = '0', 0
+            repeat
+                local found = redis.call('scan', cursor, 'match', 'k1*', 'count', 1000)
+                for _, key in ipairs(found[2]) do count = count + redis.call('del', key) end
+                cursor = found[1]
+            until cursor == '0' return count""", 0, client=self.connect(timeout=120))
+
+    def test_session_commands_and_waiting_clients(self):
+        listener, popper = self.connect(), self.sent("BLPOP", *KEYS, 0)
+        listener.call("SUBSCRIBE", "news")
+        self.check(number(1), "EVAL", "redis.call('rpush', ARGV[1], 'job') redis.call('select', 2) "
+                   "redis.call('set', 'k', 1) return redis.call('publish', 'news', 'x')", 0, KEYS[5])
+        self.assertEqual(plain(popper.read()), [KEYS[5].encode(), b"job"])
+        self.assertEqual(plain(listener.read())[2], b"x")
+        self.assertEqual(self.client.pipeline([("EXISTS", "k"), ("SELECT", 2), ("EXISTS", "k")]),
+                         [number(0), OK, number(1)])
+
+    def test_in_a_transaction(self):
+        incr = ("EVAL", "return redis.call('incr', ARGV[1])", 0, "n")
+        replies = self.client.pipeline([("MULTI",), incr, ("INCR", "n"), ("SELECT", 1), incr,
+                                        ("DBSIZE",), ("CONFIG", "GET", "databases"), ("EXEC",)])
+        self.assertEqual(plain(replies[-1])[3:], [1, 1, [b"databases", b"16"]])
+        replies = self.client.pipeline([("WATCH", "n"), incr, ("MULTI",), incr, ("EXEC",)])
+        self.assertEqual(replies[-1], NULL_ARRAY)
+
+    def test_monitors_see_the_script_and_then_its_commands(self):
+        monitor = self.connect()
+        monitor.call("MONITOR")
+        self.client.call("EVAL", "redis.call('get', 'k')", 0)
+        self.assertIn(b'"EVAL"', monitor.read().value)
+        self.assertIn(b'[0 lua] "get" "k"', monitor.read().value)
+
+    def test_transfers_keep_their_sum_and_info_counts_every_key(self):
+        move = "redis.call('decr', KEYS[1]) return redis.call('incr', KEYS[2] or ARGV[1]) -- "
+        total = ("local sum = 0 for _, key in ipairs(%s) do sum = sum + redis.call('get', key) end "
+                 "return sum")
+        self.client.call("MSET", *(word for key in KEYS for word in (key, 100)))
+        sums = []
+
+        def play(client, chooser):
+            for _ in range(40):
+                one, other = chooser.sample(KEYS, 2)
+                client.pipeline([("EVAL", move + "declared", 2, one, other)] +
+                                [("EVAL", move + "roams", 1, one, other)] * 3)
+                sums.append(client.call("EVAL", total % "ARGV", 0, *KEYS).value)
+                sums.append(sum(map(int, plain(client.call("MGET", *KEYS)))))
+            sums.append(client.call("EVAL", total % "redis.call('keys', '*')", 0).value)
+
+        threads = [threading.Thread(target=play, args=(self.connect(timeout=60), random.Random(i)))
+                   for i in range(6)]
+        for thread in threads:
+            thread.start()
+        counts = {self.info("keyspace")["db0"].split(",")[0] for _ in range(20)}
+        for thread in threads:
+            thread.join()
+        self.assertEqual(sums, [800] * 6 * 81)
+        self.assertEqual(counts, {"keys=8"})
+
+
+class Long(Case):
+    options = ("--busy-reply-threshold", "50")
+
+    def test_only_who_needs_its_keys_is_told_busy(self):
+        script, _ = self.gated("redis.call('get', 'b') redis.log(3, 'at ' .. ARGV[1] .. '.') "
+                               "while true do pcall(function() while true do end end) end", ["a"])
+        for words in (("GET", "a"), ("SET", "b", 1), ("MGET", *KEYS, "a"), ("FLUSHALL",),
+                      ("EVAL", "return 1", 1, "a"), ("EVAL", "return redis.call('get', 'b')", 0)):
+            self.check_error("BUSY", *words)
+        self.check(OK, "SET", "{a}neighbour", 1)
+        self.check(number(1), "EVAL", "return redis.call('incr', 'c')", 0)
+        self.check_error("BUSY", "FUNCTION", "KILL")
+        self.check(OK, "SCRIPT", "KILL")
+        self.assertIn(b"Script killed by user", script.read().value)
+        self.check_error("NOTBUSY", "SCRIPT", "KILL")
+        self.check(OK, "SET", "a", 1)
+
+    def test_one_that_has_written_is_not_killed(self):
+        script, go_on = self.gated("redis.call('set', KEYS[1], 1) gate(ARGV[1]) return 7", ["a"])
+        self.check_error("BUSY", "GET", "a")
+        self.check_error("UNKILLABLE", "SCRIPT", "KILL")
+        go_on()
+        self.assertEqual(script.read(), number(7))
+
+    def test_a_function_is_shown_and_killed(self):
+        self.client.call("FUNCTION", "LOAD", "#!lua name=library\n"
+                         "redis.register_function('spin', function() while true do end end)")
+        caller = self.sent("FCALL", "spin", 0)
+        self.assertTrue(eventually(lambda: plain(self.client.call("FUNCTION", "STATS"))[1]))
+        self.assertEqual(plain(self.client.call("FUNCTION", "STATS"))[1][:4],
+                         [b"name", b"spin", b"command", [b"FCALL", b"spin", b"0"]])
+        self.check(OK, "FUNCTION", "KILL")
+        self.assertTrue(caller.read().is_error())
+
+
+class Stopping(unittest.TestCase):
+    def test_an_endless_script_leaves_nothing_in_the_log(self):
+        write = "for _, key in ipairs(ARGV) do redis.call('incr', key) end "
+        with start_server("--durability", "async") as server, server.client() as client:
+            client.call("EVAL", write, 0, *KEYS)
+            client.send("EVAL", write + "redis.log(3, 'has written') while true do end", 0, *KEYS)
+            self.assertTrue(eventually(lambda: "has written" in server.stderr()))
+            server.process.terminate()
+            server.process.wait(60)
+            self.assertIn("a script does not end", server.stderr())
+            server.restart()
+            with server.client() as again:
+                self.assertEqual(plain(again.call("MGET", *KEYS)), [b"1"] * 8)
+
+
+class Slots(Case):
+    options = ("--cluster-enabled", "yes")
+
+    def test_counting_a_slot_that_the_script_holds_comes_to_an_end(self):
+        for key in KEYS:
+            reply = self.client.call("EVAL", "redis.call('set', ARGV[1], 1) return redis.call("
+                                     "'cluster', 'countkeysinslot', "
+                                     "redis.call('cluster', 'keyslot', ARGV[1]))", 0, key)
+            self.assertTrue(reply == number(1) or b"slot is in use" in reply.value, reply)
+
+
+if __name__ == "__main__":
+    run()
