@@ -75,6 +75,7 @@ gf_library(shards
 
   requests/admission.c
   requests/answer.c
+  requests/convoy.c
   requests/dispatch.c
   requests/execute.c
   requests/fanout_command.c

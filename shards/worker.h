@@ -42,6 +42,7 @@
 #include "shards/messages/notify.h"
 #include "shards/messages/pubsub.h"
 #include "shards/messages/tracking.h"
+#include "shards/requests/convoy.h"
 #include "shards/requests/hooks.h"
 #include "shards/requests/request.h"
 #include "shards/requests/slice.h"
@@ -140,6 +141,8 @@ struct gf_worker {
     uint32_t partition_tasks_live; /* under way from here (partition_task.h)                    */
     uint32_t handovers_live;       /* connections on their way to other cores          */
     uint32_t handovers_stopped;    /* fanouts that must see every connection */
+
+    struct gf_convoys convoys; /* commands over several cores that others may follow */
 
     const struct gf_request_hooks *request_hooks;
     const struct gf_library_hooks *library_hooks;

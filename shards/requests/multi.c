@@ -34,8 +34,10 @@ void gf_multi_lock_next(struct gf_worker *worker, struct gf_multi *multi)
         step = multi->keys_first ? GF_PART_KEYS : GF_PART_TRY;
     else if (last && !multi->lend)
         step = GF_PART_LOCK_RUN;
-    if (step == GF_PART_LOCK_RUN)
-        multi->parts_out = 1;
+    if (step == GF_PART_LOCK_RUN) {
+        gf_convoy_board_late(multi);
+        gf_multi_list_runs(multi);
+    }
     part->holds_elsewhere = multi->parts_locked > 0;
     gf_part_send(worker, part, step);
 }
@@ -98,23 +100,6 @@ static void multi_end_lent(struct gf_worker *worker, const struct gf_multi *mult
         lent_set_untouched(worker, multi, false);
 }
 
-/* Returns false when it needs the partitions longer, or again. */
-static bool multi_run_lent(struct gf_worker *worker, struct gf_multi *multi)
-{
-    struct gf_request *request = multi->first.request;
-
-    /* This turn may have begun before those of the owners: what has expired for them has here. */
-    for (uint32_t i = 0; i < multi->parts_count; i++) {
-        if (multi->parts[i].lent_us > worker->core->wall_us)
-            worker->core->wall_us = multi->parts[i].lent_us;
-    }
-    multi_begin_lent(worker, multi);
-    if (!gf_request_run(worker, request))
-        return false;
-    multi_end_lent(worker, multi);
-    return true;
-}
-
 /* The last part_home may have freed the multi. */
 static void multi_send(struct gf_worker *worker, struct gf_multi *multi, uint32_t count,
                        enum gf_part_step step)
@@ -134,11 +119,43 @@ static void multi_continue(struct gf_worker *worker, struct gf_multi *multi)
         multi_send(worker, multi, multi->parts_count, GF_PART_UNLOCK);
 }
 
+/* The leader of a convoy is long. It must not keep its riders' keys for all that time. */
+static void multi_leave_riders(struct gf_worker *worker, struct gf_multi *multi)
+{
+    multi_end_lent(worker, multi);
+    multi->breaks_up = true;
+    multi_send(worker, multi, multi->parts_count, GF_PART_BACK_OFF);
+}
+
+static void multi_run_lent(struct gf_worker *worker, struct gf_multi *multi)
+{
+    struct gf_request *request = multi->first.request;
+
+    /* This turn may have begun before those of the owners: what has expired for them has here. */
+    for (uint32_t i = 0; i < multi->parts_count; i++) {
+        if (multi->parts[i].lent_us > worker->core->wall_us)
+            worker->core->wall_us = multi->parts[i].lent_us;
+    }
+    multi_begin_lent(worker, multi);
+    if (!multi->convoy.rider) {
+        if (!gf_request_run(worker, request))
+            return; /* it calls gf_multi_ran later */
+    } else if (!gf_request_run_if_short(worker, request)) {
+        multi_leave_riders(worker, multi);
+        return;
+    }
+    gf_convoy_board_late(multi);
+    gf_convoy_run_riders(worker, multi);
+    gf_multi_ran(worker, multi);
+}
+
 /* Every lock is held: a lent command runs here and gives all back; the parts of a split that have
  * not run yet (all but the last) run now. */
 static void multi_locked(struct gf_worker *worker, struct gf_multi *multi)
 {
-    if (!multi->lend || multi_run_lent(worker, multi))
+    if (multi->lend)
+        multi_run_lent(worker, multi);
+    else
         multi_continue(worker, multi);
 }
 
@@ -190,20 +207,25 @@ static void multi_held(struct gf_worker *worker, struct gf_multi *multi)
         gf_multi_lock_next(worker, multi);
 }
 
-/* A part was refused, and all parts before it are unlocked again. */
+/* All parts are unlocked again. With riders, it is not known whose key a BUSY was about. */
 static void multi_backed_off(struct gf_worker *worker, struct gf_multi *multi)
 {
-    enum gf_claim_refusal why = multi->parts[multi->parts_locked].refusal;
+    bool is_busy = multi->refusal != GF_CLAIM_BACK_OFF && !multi->first.request->waiter;
+    bool had_riders = multi->convoy.rider != NULL;
 
     multi->parts_locked = 0;
-    if (why == GF_CLAIM_BACK_OFF || multi->first.request->waiter)
-        gf_multi_lock_next(worker, multi);
+    if (is_busy || multi->breaks_up)
+        gf_convoy_break_up(worker, multi);
+    if (is_busy && !had_riders)
+        gf_multi_refuse(worker, multi, multi->refusal);
     else
-        gf_multi_refuse(worker, multi, why);
+        gf_multi_go(worker, multi);
 }
 
-static void multi_back_off(struct gf_worker *worker, struct gf_multi *multi)
+static void multi_back_off(struct gf_worker *worker, struct gf_multi *multi,
+                           enum gf_claim_refusal why)
 {
+    multi->refusal = why;
     if (multi->parts_locked > 0)
         multi_send(worker, multi, multi->parts_locked, GF_PART_BACK_OFF);
     else
@@ -215,7 +237,7 @@ static void multi_asked(struct gf_worker *worker, struct gf_multi *multi,
                         const struct gf_part *part)
 {
     if (part->refused)
-        multi_back_off(worker, multi);
+        multi_back_off(worker, multi, part->refusal);
     else if (++multi->parts_locked < multi->parts_count)
         gf_multi_lock_next(worker, multi);
     else if (part->step == GF_PART_KEYS)

@@ -39,7 +39,7 @@
  *
  * The connection is held meanwhile, so the rest of its pipeline sees the command's effect. Split
  * commands that follow each other in a pipeline are *gathered*: each core locks the keys of all of
- * them, and runs their parts in order.
+ * them, and runs their parts in order. Commands of different connections share locks too: convoy.h.
  */
 #pragma once
 
@@ -74,7 +74,7 @@ enum gf_part_step {
     GF_PART_KEEP,        /* log the changes, and wait for the disk */
     GF_PART_KEEP_UNLOCK, /* log the changes and unlock, without waiting */
     GF_PART_TAKE,        /* wait until the partitions are here, then lend them */
-    GF_PART_BACK_OFF,    /* unlock before anything has run: a later part was refused */
+    GF_PART_BACK_OFF,    /* unlock before anything has run */
 };
 
 /* What one core contributes. Allocated by the home core with its gf_multi. */
@@ -94,9 +94,9 @@ struct gf_part {
     bool reads;                       /* it only reads its keys */
     bool changes; /* it writes core by core, so KEYS or SCAN could see half of it */
     uint16_t core;
-    uint16_t *partitions; /* ascending, each once; in the multi's block          */
+    uint16_t *partitions; /* each once; in the multi's block          */
     uint32_t partitions_count;
-    struct gf_part *runs;   /* gathered commands: their parts on this core; else NULL */
+    struct gf_part *runs;   /* split: the parts that run here, of all its commands */
     struct gf_part *behind; /* ... the next of them                                */
     struct gf_bytes *words; /* the command's words for this core; in the block     */
     uint32_t words_count;

@@ -54,32 +54,56 @@ static void member_merge(struct gf_worker *worker, const struct gf_member *membe
     }
 }
 
-/* The multi needs its requests no more: they have their answers. Returns the first of them, which
- * leads to the others; NULL: that was earlier. */
-static struct gf_request *multi_finish(struct gf_worker *worker, struct gf_multi *multi)
+/* Who goes on when a multi has finished. The multi itself may be freed before they do. */
+struct finish {
+    struct gf_request *requests; /* that have their answers, linked by `together` */
+    struct gf_list followers;
+};
+
+static void finish_init(struct finish *finish)
 {
-    if (multi->finished)
-        return NULL;
-    multi->finished = true;
-    for (struct gf_member *member = &multi->first; member; member = member->next) {
-        if (member->request->state != GF_REQUEST_DONE)
-            member_merge(worker, member);
-        member->request->together = member->next ? member->next->request : NULL;
-    }
-    return multi->first.request;
+    finish->requests = NULL;
+    gf_list_init(&finish->followers);
 }
 
-/* Answers `first` and the requests that were gathered with it, and releases their connection. */
-static void requests_answer(struct gf_worker *worker, struct gf_request *first)
+/* Takes the requests and the followers from the multi, unless that was done earlier. */
+static void multi_finish(struct gf_worker *worker, struct gf_multi *multi, struct finish *finish)
 {
-    struct gf_conn *conn = first->conn;
+    if (multi->finished)
+        return;
+    multi->finished = true;
+    for (struct gf_member *member = &multi->first, *next; member; member = next) {
+        next = gf_member_next(member);
+        if (member->request->state != GF_REQUEST_DONE)
+            member_merge(worker, member);
+        member->request->together = next ? next->request : NULL;
+    }
+    finish->requests = multi->first.request;
+    gf_convoy_resign(worker, multi, &finish->followers);
+}
 
-    for (struct gf_request *request = first, *next; request; request = next) {
-        next = request->together;
+/* Answers the requests of one client, and releases its connection. Returns the next client's. */
+static struct gf_request *client_answer(struct gf_worker *worker, struct gf_request *request)
+{
+    struct gf_conn *conn = request->conn;
+    uint64_t client = request->client;
+
+    while (request && request->client == client) {
+        struct gf_request *next = request->together;
+
         gf_request_home(worker, request);
+        request = next;
     }
     if (conn)
         gf_conn_release(conn);
+    return request;
+}
+
+static void finish_deliver(struct gf_worker *worker, struct finish *finish)
+{
+    while (finish->requests)
+        finish->requests = client_answer(worker, finish->requests);
+    gf_convoy_resume(worker, &finish->followers);
 }
 
 /* ---- keeping, and giving back -------------------------------------------------------------- */
@@ -170,13 +194,15 @@ void gf_multi_keep(struct gf_worker *worker, struct gf_multi *multi)
 {
     /* The client of a stand-in is on another core, whose messages could overtake these. */
     bool answers = !worker->durable.sync && !multi->first.request->waiter;
-    struct gf_request *request = answers ? multi_finish(worker, multi) : NULL;
+    struct finish finish;
 
+    finish_init(&finish);
+    if (answers)
+        multi_finish(worker, multi, &finish);
     gf_joint_deal(worker, &multi->joint, multi->parts, multi->parts_count);
     multi->keeping = GF_KEEPING_NOTHING;
     multi_keep_begin(worker, multi);
-    if (request)
-        requests_answer(worker, request);
+    finish_deliver(worker, &finish);
 }
 
 struct gf_staged_entry **gf_multi_staged(struct gf_multi *multi)
@@ -186,17 +212,17 @@ struct gf_staged_entry **gf_multi_staged(struct gf_multi *multi)
 
 void gf_multi_end(struct gf_worker *worker, struct gf_multi *multi)
 {
-    struct gf_request *request = multi_finish(worker, multi);
+    struct finish finish;
 
+    finish_init(&finish);
+    multi_finish(worker, multi, &finish);
     if (multi->joint.epoch != 0)
         gf_epoch_leave(worker);
     for (uint32_t i = 0; i < multi->parts_count; i++)
         gf_staged_entries_free(multi->parts[i].staged);
     gf_joint_deinit(&multi->joint);
-    gf_multi_free(multi);
-    worker->multis_live--;
-    if (request)
-        requests_answer(worker, request);
+    gf_multi_free(worker, multi);
+    finish_deliver(worker, &finish);
 }
 
 void gf_multi_refuse(struct gf_worker *worker, struct gf_multi *multi, enum gf_claim_refusal why)

@@ -66,7 +66,7 @@ static uint64_t part_run(struct gf_worker *worker, struct gf_part *part)
 {
     uint64_t last = 0;
 
-    for (struct gf_part *one = part->runs ? part->runs : part; one; one = one->behind) {
+    for (struct gf_part *one = part->runs; one; one = one->behind) {
         uint64_t position = part_run_one(worker, part, one);
 
         last = position > last ? position : last;
@@ -349,7 +349,7 @@ static void part_unlock(struct gf_worker *worker, struct gf_part *part)
 /* Nothing has run. Afterwards the part can be locked again. */
 static void part_back_off(struct gf_worker *worker, struct gf_part *part)
 {
-    if (part->keeps)
+    if (part->keeps && !part->away)
         gf_heap_unpin(worker->heap);
     part_unlock(worker, part);
     part->keeps = false;

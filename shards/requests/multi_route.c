@@ -21,9 +21,7 @@
  * 50 connections, 16 deep: 48000 a second with 1000 keys, 60000 with 40, and 71000 with 16; with a
  * million keys 94000, 94000, and 81000. */
 #define MEMBERS_MAX 64
-#define KEYS_MAX 1000
 #define KEYS_MAX_ASYNC 32
-#define SIZE_MAX_TOGETHER (256u << 10) /* bytes, and what is added last: there is a copy of them */
 
 static struct gf_request *request_make(struct gf_conn *conn, const struct gf_ahead *ahead,
                                        const struct gf_bytes *words)
@@ -128,7 +126,6 @@ static void start_on_several(struct gf_conn *conn, const struct gf_ahead *ahead,
 
     if (is_gathered(conn, ahead->command)) {
         conn->gathered = gf_multi_create(conn->worker, request, plan);
-        conn->gathered->size = ahead->parsed.size;
         return;
     }
     gf_conn_hold(conn);
@@ -139,8 +136,8 @@ static bool is_full(const struct gf_worker *worker, const struct gf_multi *multi
 {
     bool async = multi->kept && !worker->durable.sync && !gf_epochs_are_on(worker);
 
-    return multi->members_count == MEMBERS_MAX || multi->size >= SIZE_MAX_TOGETHER ||
-           multi->keys_count >= (async ? KEYS_MAX_ASYNC : KEYS_MAX);
+    return multi->members_count == MEMBERS_MAX || multi->size >= GF_MULTI_SIZE_MAX ||
+           multi->keys_count >= (async ? KEYS_MAX_ASYNC : GF_MULTI_KEYS_MAX);
 }
 
 bool gf_multi_gather(struct gf_conn *conn, const struct gf_ahead *ahead,
@@ -163,7 +160,6 @@ bool gf_multi_gather(struct gf_conn *conn, const struct gf_ahead *ahead,
     if (joins) {
         multi->last->next = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*multi->last));
         gf_multi_add(worker, multi, multi->last->next, request_make(conn, ahead, words), &plan);
-        multi->size += ahead->parsed.size;
         conn->session.last_command = command;
     }
     gf_plan_deinit(&plan);
@@ -177,7 +173,7 @@ void gf_multi_depart(struct gf_conn *conn)
     conn->gathered = NULL;
     if (!conn->held)
         gf_conn_hold(conn);
-    gf_multi_go(conn->worker, multi);
+    gf_convoy_start(conn->worker, multi);
 }
 
 bool gf_multi_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,

@@ -112,11 +112,26 @@ static bool request_is_worth(struct gf_worker *worker, const struct gf_request *
                              request->words_count);
 }
 
-bool gf_request_run(struct gf_worker *worker, struct gf_request *request)
+/* Returns false: the command asks for slices. Always inlined: every remote command comes here. */
+static inline __attribute__((always_inline)) bool request_run_command(struct gf_worker *worker,
+                                                                      struct gf_request *request)
 {
     struct gf_reply reply;
     struct gf_run run;
 
+    gf_request_make_run(worker, request, &reply, &run);
+    run.may_postpone = gf_command_may_postpone(request->command);
+    gf_run_command(worker, &run);
+    if (GF_UNLIKELY(run.postponed))
+        return false;
+    request->duration_ns += run.duration_ns;
+    gf_request_wait_for(request, run.position);
+    request->state = GF_REQUEST_DONE;
+    return true;
+}
+
+bool gf_request_run(struct gf_worker *worker, struct gf_request *request)
+{
     if (GF_UNLIKELY(request->errand != NULL))
         return request->errand->is_long && request->errand->is_long(worker, request)
                    ? gf_request_run_again(worker, request)
@@ -125,15 +140,24 @@ bool gf_request_run(struct gf_worker *worker, struct gf_request *request)
         return gf_waiters_run(worker, request);
     if (GF_UNLIKELY(request->holds || request->multi) && request_is_worth(worker, request))
         return gf_slice_run(worker, request);
-    gf_request_make_run(worker, request, &reply, &run);
-    run.may_postpone = gf_command_may_postpone(request->command);
-    gf_run_command(worker, &run);
-    if (GF_UNLIKELY(run.postponed))
-        return gf_request_run_again(worker, request);
-    request->duration_ns += run.duration_ns;
-    gf_request_wait_for(request, run.position);
-    request->state = GF_REQUEST_DONE;
-    return true;
+    return request_run_command(worker, request) || gf_request_run_again(worker, request);
+}
+
+bool gf_request_run_if_short(struct gf_worker *worker, struct gf_request *request)
+{
+    struct gf_key_counts counts = worker->key_counts;
+
+    if (request->errand) {
+        if (request->errand->is_long(worker, request))
+            return false;
+        (void)request_do_errand(worker, request);
+        GF_ASSERT(request->state == GF_REQUEST_DONE); /* may_ride promises it */
+        return true;
+    }
+    if (!request_is_worth(worker, request) && request_run_command(worker, request))
+        return true;
+    worker->key_counts.lookups = counts.lookups; /* the next attempt counts them */
+    return false;
 }
 
 /* Gives a request that ran here back to its home. */

@@ -198,6 +198,7 @@ static void exec_start(struct gf_conn *conn, const struct gf_command *exec, stru
     struct gf_transaction *transaction = gf_transaction_detach(conn);
     struct gf_request *request = request_make(conn, exec, transaction);
 
+    transaction->errand.may_ride = !at_home;
     if (plan->partitions_count > 0) {
         request->partition = plan->partitions[0];
         plan->first_partition = plan->partitions[0];
