@@ -46,8 +46,8 @@ def chunks(count: int) -> Iterable[range]:
     return (range(start, min(start + CHUNK, count)) for start in range(0, count, CHUNK))
 
 
-def fill_list(count: int) -> Iterable[Command]:
-    return (("RPUSH", "mylist", *[VALUE] * len(part)) for part in chunks(count))
+def fill_list(count: int, key: str = "mylist") -> Iterable[Command]:
+    return (("RPUSH", key, *[VALUE] * len(part)) for part in chunks(count))
 
 
 def fill_set(count: int) -> Iterable[Command]:
@@ -100,6 +100,13 @@ SEVERAL = [
     Test("mget", ("MGET", *["key:__rand_int__"] * 10), share=5),
     STRINGS[-1],
 ]
+# All clients use the same few keys. With two cores, a, b and c are on one, d and e on the other.
+HOT = [
+    Test("mset_hot", ("MSET", *(word for key in "abcde" for word in (key, VALUE))), ONE, 2, "e",
+         check=has(VALUE_SIZE, "STRLEN", "e")),
+    Test("lmove_hot", ("LMOVE", "{a}todo", "{d}doing", "LEFT", "RIGHT"), ONE, 5, "{d}doing",
+         ("RPUSH",), lambda count: fill_list(count, "{a}todo"), has_all("LLEN", "{d}doing")),
+]
 COLLECTIONS = [
     Test("lpush", keys=ONE, key="mylist", check=has_all("LLEN", "mylist")),
     Test("rpush", keys=ONE, key="mylist", check=has_all("LLEN", "mylist")),
@@ -126,8 +133,8 @@ COLLECTIONS = [
     Test("hgetall", ("HGETALL", "myhash"), ONE, 5, "myhash", ("HSET",), fill_hash,
          has(HASH_FIELDS, "HLEN", "myhash")),
 ]
-GROUPS = {"strings": STRINGS, "several": SEVERAL, "collections": COLLECTIONS,
-          "all": STRINGS + SEVERAL[:1] + COLLECTIONS}
+GROUPS = {"strings": STRINGS, "several": SEVERAL, "hot": HOT, "collections": COLLECTIONS,
+          "all": STRINGS + SEVERAL[:1] + HOT + COLLECTIONS}
 TESTS = {test.name: test for test in GROUPS["all"]}
 
 
