@@ -185,7 +185,7 @@ target_include_directories(gf_modules SYSTEM PUBLIC ${LUA_INCLUDE})
 target_link_libraries(gf_modules PRIVATE ${LUA_BITOP_LIBRARY} ${LUA_LIBRARY} m)
 
 # See lua/internals.c. Without --undefined, the linker may pass that file before Lua asks for it.
-foreach(function luaS_newlstr luaH_set luaH_setnum luaK_concat)
+foreach(function luaS_newlstr luaH_set luaH_setnum luaK_concat luaK_infix)
   target_link_options(gf_modules INTERFACE LINKER:--wrap=${function},--undefined=__wrap_${function})
 endforeach()
 

@@ -1,7 +1,7 @@
 /* The only file that knows the inside of Lua 5.1.5, which is the last release of its line.
  *
- * The library is the system's, unpatched. The linker's --wrap sends four of its internal calls
- * here: one that interns strings, two that assign to tables, and one of the compiler.
+ * The library is the system's, unpatched. The linker's --wrap sends five of its internal calls
+ * here: one that interns strings, two that assign to tables, and two of the compiler.
  *
  * The layouts and the interning follow Lua's source. Its licence is in NOTICE, beside this file.
  */
@@ -18,13 +18,16 @@
 #define MARK_WHITES 0x03u    /* the collector's two whites, which swap meanings every cycle */
 #define MARK_READ_ONLY 0x80u /* Lua neither uses nor clears this bit */
 #define COLLECTOR_AT_REST 0
+#define OPERATOR_AND 13
+#define OPERATOR_OR 14
+#define NO_JUMPS (-1)
 
 #define SHORT_SIZE_MAX 64 /* of a string that is hashed as in Redis */
 #define LONG_SIZE_MIN (64u << 10)
 #define HOOK_WORK_SIZE (64u << 20) /* bytes that instructions may touch between two hooks */
 #define HOOK_COUNT_MIN 4
 
-/* The first fields of Lua's GCheader, TString, global_State and lua_State. */
+/* The first fields of Lua's GCheader, TString, global_State, lua_State and expdesc. */
 struct object {
     struct object *next;
     uint8_t type, marks;
@@ -53,6 +56,12 @@ struct thread {
     struct global *global;
 };
 
+struct expression {
+    int kind;
+    lua_Number value;
+    int jumps_if_true, jumps_if_false;
+};
+
 void luaC_step(lua_State *L);
 _Noreturn void luaD_throw(lua_State *L, int status);
 _Noreturn void luaG_runerror(lua_State *L, const char *format, ...);
@@ -66,10 +75,12 @@ struct string *gf_lua_intern(lua_State *L, const char *data, size_t size) WRAPS(
 void *gf_lua_assign(lua_State *L, void *table, const void *key) WRAPS(luaH_set);
 void *gf_lua_assign_index(lua_State *L, void *table, int index) WRAPS(luaH_setnum);
 void gf_lua_join_jumps(void *function, int *list, int more) WRAPS(luaK_concat);
+void gf_lua_infix(void *function, int operation, struct expression *left) WRAPS(luaK_infix);
 struct string *real_intern(lua_State *L, const char *data, size_t size) REAL(luaS_newlstr);
 void *real_assign(lua_State *L, void *table, const void *key) REAL(luaH_set);
 void *real_assign_index(lua_State *L, void *table, int index) REAL(luaH_setnum);
 void real_join_jumps(void *function, int *list, int more) REAL(luaK_concat);
+void real_infix(void *function, int operation, struct expression *left) REAL(luaK_infix);
 
 static struct global *global_of(lua_State *L)
 {
@@ -179,6 +190,20 @@ void gf_lua_join_jumps(void *function, int *list, int more)
 {
     real_join_jumps(function, &more, *list);
     *list = more;
+}
+
+/* Each `and` and `or` walks such a list, too. So the list is set aside while Lua adds to it. */
+void gf_lua_infix(void *function, int operation, struct expression *left)
+{
+    int *list = operation == OPERATOR_AND ? &left->jumps_if_false : &left->jumps_if_true;
+    int earlier = NO_JUMPS;
+
+    if (operation == OPERATOR_AND || operation == OPERATOR_OR) {
+        earlier = *list;
+        *list = NO_JUMPS;
+    }
+    real_infix(function, operation, left);
+    real_join_jumps(function, list, earlier);
 }
 
 /* Control. */

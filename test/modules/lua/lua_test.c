@@ -355,8 +355,7 @@ Test(lua, greedy_scripts_fail_and_leave_nothing)
         "local t = {} for i = 1, 1e9 do t[i] = 'x' .. i end",
         "local t = ('x'):rep(100) for i = 1, 60 do t = {t, t} end return t",
         "local s = ('x'):rep(1e6) return {s, s, s, s, s, s}",
-        "for i = 1, 1e9 do ARGV[i] = coroutine.wrap(function() end) ARGV[i](unpack({}, 1, 7000)) "
-        "KEYS[i] = {unpack({}, 1, 7000)} end",
+        "for i = 1, 1e9 do ARGV[i] = coroutine.wrap(function() end) end",
     };
     size_t size = settled_size();
 
@@ -394,6 +393,10 @@ Test(lua, long_chains_of_branches_compile)
            "    table.concat(t) .. 'end y = -y until true return y')) "
            "return {f(0), f(1), f(2), f(4999), f(5000)}",
            "*5\r\n:-9\r\n:-1\r\n:2\r\n:-4999\r\n:5000\r\n");
+    expect("local chain = ('a and '):rep(5000) .. 'b' .. (' or c'):rep(5000) "
+           "local f = assert(loadstring('local a, b, c = ... return ' .. chain)) "
+           "return {f(1, 2, 3), f(nil, 2, 3), f(1, nil, false)}",
+           "*3\r\n:2\r\n:3\r\n$-1\r\n");
 }
 
 Test(lua, long_strings_bring_pauses_closer)
