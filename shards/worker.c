@@ -33,6 +33,7 @@ static const struct gf_request_hooks request_hooks = {
 };
 
 static const struct gf_library_hooks library_hooks = {
+    .size = gf_libraries_size,
     .rewrite = gf_libraries_rewrite,
     .replay = gf_library_record_replay,
     .forget = gf_library_record_forget,

@@ -153,6 +153,11 @@ void gf_library_change_deinit(struct gf_library_change *change)
 
 /* ---- for the log --------------------------------------------------------------------------- */
 
+uint64_t gf_libraries_size(const struct gf_worker *keeper)
+{
+    return keeper->catalog->libraries.shared_size;
+}
+
 static void share_done(struct gf_worker *keeper, struct gf_change *change)
 {
     gf_library_change_deinit((struct gf_library_change *)change);

@@ -160,6 +160,7 @@ static void function_run(struct gf_worker *worker, const struct gf_function *fun
     gf_lua_library_deinit(&compiled);
 }
 
+/* NOLINTNEXTLINE(readability-function-size): the parameters of gf_lua_run, and the core */
 void gf_program_run(struct gf_worker *worker, struct gf_program *program,
                     const struct gf_bytes *words, uint32_t keys_count, uint32_t words_count,
                     struct gf_lua_host *host, struct gf_reply *reply)

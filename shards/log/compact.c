@@ -76,6 +76,14 @@ static void log_rewrite(struct gf_worker *worker, const char *event)
                     (double)gf_journal_size(worker->durable.journal) / (1 << 20));
 }
 
+static void libraries_write(struct gf_worker *worker)
+{
+    uint64_t start = gf_journal_appended(worker->durable.journal);
+
+    worker->library_hooks->rewrite(worker);
+    worker->compact.written += gf_journal_appended(worker->durable.journal) - start;
+}
+
 static void partition_begin(struct gf_worker *worker, uint16_t partition)
 {
     struct gf_compact *compact = &worker->compact;
@@ -91,7 +99,7 @@ static void partition_begin(struct gf_worker *worker, uint16_t partition)
     }
     gf_record_anew(worker, partition);
     if (partition == GF_LIBRARIES_PARTITION)
-        worker->library_hooks->rewrite(worker);
+        libraries_write(worker);
 }
 
 static void partition_end(struct gf_worker *worker)

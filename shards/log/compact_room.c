@@ -30,8 +30,11 @@ static int64_t data_account(const struct gf_worker *worker)
 static uint64_t data_size(const struct gf_worker *worker)
 {
     int64_t data = data_account(worker);
+    uint64_t size = data > 0 ? (uint64_t)data : 0;
 
-    return data > 0 ? (uint64_t)data : 0;
+    if (worker->server->router.owners[GF_LIBRARIES_PARTITION] == worker->core->id)
+        size += worker->library_hooks->size(worker);
+    return size;
 }
 
 void gf_compact_measure(struct gf_worker *worker)

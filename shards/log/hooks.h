@@ -14,6 +14,8 @@ struct gf_bytes;
 struct gf_worker;
 
 struct gf_library_hooks {
+    /* Bytes of all libraries in memory. */
+    uint64_t (*size)(const struct gf_worker *worker);
     /* A rewrite of the partition begins: logs all libraries. */
     void (*rewrite)(struct gf_worker *worker);
     /* Replays a FUNCTION record. false: it is damaged. */
