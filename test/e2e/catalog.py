@@ -154,6 +154,38 @@ class Cores(CatalogCase):
                      for client in self.each]
             self.assertEqual(views, views[:1] * self.cores)
 
+    def test_every_core_runs_the_newest_library(self):
+        for result, loader in enumerate(self.each):
+            loader.call("FUNCTION", "LOAD", "REPLACE", library("a", "f", "g", result=result))
+            for client in self.each:
+                self.check(number(result), "FCALL", "G", 0, client=client)
+        self.check(OK, "FUNCTION", "DELETE", "a")
+        for client in self.each:
+            self.check_error("ERR Function not found", "FCALL", "g", 0, client=client)
+
+    def test_eviction_spares_loaded_scripts_and_those_in_use(self):
+        used = [f"return 'used on {core}'" for core in range(self.cores)]
+        loaded, idle = "return 'loaded'", "return 'idle'"
+        self.client.pipeline([*(("EVAL", text, 0) for text in (*used, loaded, idle)),
+                              ("SCRIPT", "LOAD", loaded), ("CONFIG", "RESETSTAT")])
+        for first in (0, 300):
+            for core, client in enumerate(self.each):
+                self.check(bulk(f"used on {core}"), "EVALSHA", sha(used[core]), 0, client=client)
+            self.client.pipeline([("EVAL", f"return {first + i}", 0) for i in range(300)])
+        for client in self.each:
+            found = client.call("SCRIPT", "EXISTS", *map(sha, (*used, loaded, idle)))
+            self.assertEqual(resp.plain(found), [1, 1, 1, 1, 0])
+        info = self.info()
+        self.assertEqual((info["number_of_cached_scripts"], info["evicted_scripts"]), ("501", "104"))
+
+    def test_more_scripts_than_the_interpreter_can_hold(self):
+        texts = [f"return #'{i:050000}'" for i in range(60)]
+        self.check(OK, "CONFIG", "SET", "lua-memory-limit", "1mb")
+        self.each[0].pipeline([("SCRIPT", "LOAD", text) for text in texts])
+        replies = self.each[0].pipeline([("EVALSHA", sha(text), 0) for text in texts * 2])
+        self.check(OK, "CONFIG", "SET", "lua-memory-limit", 0)
+        self.assertEqual(replies, [number(50000)] * 120)
+
     def test_cluster_clients_send_a_change_to_every_core(self):
         for client in self.each:
             self.check(bulk("a"), "FUNCTION", "LOAD", library("a", "f"), client=client)
@@ -239,17 +271,13 @@ class Kept(unittest.TestCase):
         self.crash("--log-compression", "no")
         self.rewrite()
         self.assertEqual(self.crash(), [b"a"])
+        self.assertEqual(self.client.call("FCALL", "f", 0), number(1))
 
-    def test_changes_that_wait_for_the_disk_while_a_rewrite_begins(self):
-        self.start("--durability", "sync", "--partitions", "2")
-        writers = core_clients(self, self.server)
-        for core, writer in enumerate(writers):
-            writer.send_raw(b"".join(resp.encode(("FUNCTION", "LOAD", library(name, name)))
-                                     for name in (f"n{core}_{i}" for i in range(30))))
-        self.rewrite()
-        for writer in writers * 30:
-            writer.read()
-        self.assertEqual(len(self.crash()), 30 * len(writers))
+    def test_large_libraries_do_not_make_the_log_look_bloated(self):
+        self.start("--durability", "sync", "--durability-segment-size", "1mb")
+        self.do(*(("FUNCTION", "LOAD", library(name, name) + " " * 800000) for name in "abcdefgh"))
+        self.assertEqual(len(self.crash()), 8)
+        self.assertNotIn("rewrite begins", self.server.stderr())
 
 
 if __name__ == "__main__":

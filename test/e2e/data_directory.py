@@ -212,6 +212,15 @@ class Inspect(unittest.TestCase):
         self.assertEqual({record["partition"] for record in
                           self.records("--partition", str(partition))}, {partition})
 
+    def test_function_libraries(self):
+        source = "#!lua name=a\nredis.register_function('f', function() end)"
+        with self.server.client() as client:
+            client.pipeline([("FUNCTION", "LOAD", source), ("FUNCTION", "DELETE", "a")])
+        self.server.end()
+        self.assertEqual([record["words"] for record in self.records() if "words" in record],
+                         [["FUNCTION", "LOAD", "a", source, "f", "0", ""], ["FUNCTION", "DELETE", "a"]])
+        self.assertEqual(self.records("--key", "a"), [])
+
     def test_written_anew(self):
         with self.server.client() as client:
             client.call("HSET", "h", "f", "v")

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "core/alloc.h"
+#include "shards/catalog/catalog.h"
 #include "shards/log/joint_commit.h"
 #include "support/folder.h"
 #include "support/pair_fixture.h"
@@ -103,6 +104,29 @@ Test(compact_walk, begins_at_the_front_of_the_database_behind_a_flushed_one)
     start(1, 1);
     node_client_send(&client, "SELECT 1\r\nDBSIZE\r\n");
     node_client_expect(&client, "+OK\r\n:200\r\n");
+}
+
+Test(compact_walk, keeps_a_library_that_waits_for_the_disk_when_it_begins)
+{
+    const struct gf_catalog *catalog;
+
+    start(1, 1);
+    catalog = node_worker(&node, 0)->catalog;
+    fill(0);
+    rewrite_half();
+    node_client_send(&client, "FUNCTION LOAD \"#!lua name=a\\n"
+                              "redis.register_function('f', function() end)\"\r\n");
+    while (gf_list_empty(&catalog->library_changes))
+        node_turn_all(&node, 1);
+    cr_assert(gf_list_empty(&catalog->libraries.entries), "nobody sees it before the disk has it");
+    cr_assert(node_worker(&node, 0)->compact.active);
+    gf_compact_swapped(node_enter(&node, 0), GF_LIBRARIES_PARTITION); /* it begins again */
+    node_client_expect(&client, "$1\r\na\r\n");
+    rewrite_rest();
+    stop();
+    start(1, 1);
+    node_client_send(&client, "FUNCTION DELETE a\r\n");
+    node_client_expect(&client, "+OK\r\n");
 }
 
 /* Clients write `near` and `far` together, each again as soon as it has its answer. */
