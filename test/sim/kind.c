@@ -14,19 +14,13 @@ bool sim_kind_add(struct sim_kind *kind, const char *name)
     struct {
         const char *name;
         bool *field;
-    } parts[] = {{"sets-clock", &kind->sets_clock},
-                 {"evicts", &kind->evicts},
-                 {"monitors", &kind->monitors},
-                 {"speaks3", &kind->speaks3},
-                 {"operates", &kind->operates},
-                 {"stops", &kind->stops},
-                 {"listens", &kind->listens},
-                 {"slices", &kind->slices},
-                 {"waits", &kind->waits},
-                 {"keeps", &kind->keeps},
-                 {"late", &kind->late},
-                 {"crashes", &kind->crashes},
-                 {"fills", &kind->fills},
+    } parts[] = {{"sets-clock", &kind->sets_clock}, {"evicts", &kind->evicts},
+                 {"monitors", &kind->monitors},     {"speaks3", &kind->speaks3},
+                 {"operates", &kind->operates},     {"stops", &kind->stops},
+                 {"listens", &kind->listens},       {"slices", &kind->slices},
+                 {"scripts", &kind->scripts},       {"waits", &kind->waits},
+                 {"keeps", &kind->keeps},           {"late", &kind->late},
+                 {"crashes", &kind->crashes},       {"fills", &kind->fills},
                  {"rewrites", &kind->rewrites}};
 
     for (size_t i = 0; i < GF_COUNT(parts); i++) {
@@ -76,11 +70,9 @@ void sim_kind_draw_again(struct sim_world *world, struct gf_settings *settings)
     settings->log_compression = sim_one_in(world, 2);
 }
 
-/* Steps go to commands, not to single bytes; keys share partitions, and runs share files. */
+/* Keys share partitions, and runs share files. */
 static void rewrites_settle(struct sim_world *world, struct gf_settings *settings)
 {
-    world->climate.piece_max = 1500;
-    world->climate.window_max = 16384;
     while (settings->partitions >= 4 * settings->cores)
         settings->partitions /= 2;
     if (sim_one_in(world, 2))
@@ -102,6 +94,10 @@ void sim_kind_settle(struct sim_world *world, struct gf_settings *settings)
         kind->evicts_all = false;
         kind->stops = kind->stops && !kind->crashes;     /* one way to end is enough */
         kind->monitors = kind->monitors && !kind->fills; /* they do not see what is refused */
+    }
+    if (kind->rewrites || kind->scripts) { /* steps go to commands, not to single bytes */
+        world->climate.piece_max = 1500;
+        world->climate.window_max = 16384;
     }
     if (kind->rewrites)
         rewrites_settle(world, settings);
@@ -125,7 +121,7 @@ void sim_kind_format(const struct sim_world *world, char *text, size_t size)
 {
     const struct sim_kind *kind = &world->kind;
 
-    snprintf(text, size, "%s%s%s%s%s%s%s%s%s%s%s%s%s%s", kind->sets_clock ? " sets-clock" : "",
+    snprintf(text, size, "%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s", kind->sets_clock ? " sets-clock" : "",
              kind->evicts_all ? " evicts-all"
              : kind->evicts   ? " evicts"
                               : "",
@@ -134,5 +130,5 @@ void sim_kind_format(const struct sim_world *world, char *text, size_t size)
              kind->listens ? " listens" : "", kind->slices ? " slices" : "",
              kind->waits ? " waits" : "", kind->keeps ? " keeps" : "", kind->late ? " late" : "",
              kind->crashes ? " crashes" : "", kind->fills ? " fills" : "",
-             kind->rewrites ? " rewrites" : "");
+             kind->rewrites ? " rewrites" : "", kind->scripts ? " scripts" : "");
 }

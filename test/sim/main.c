@@ -6,7 +6,8 @@
  *   sim --plant FAULT ...                 with a fault planted, which the run must find
  *   sim --kind KIND ...                   every run does that, too, and the same again: sets-clock,
  *                                         evicts, monitors, speaks3, operates, stops, listens,
- *                                         slices, waits, keeps, late, crashes, fills, rewrites
+ *                                         slices, waits, keeps, late, crashes, fills, rewrites,
+ *                                         scripts
  *
  * A run that fails says why and how to repeat it, and ends the process by SIGABRT.
  */

@@ -400,6 +400,20 @@ static bool workload_log_gathers(const struct sim_workload *workload)
     return false;
 }
 
+/* A script that waits for an undeclared key or for the token polls on a timer, and commands back
+ * off for it for a millisecond. A deadlock among them shows as a run that does not end. */
+static bool workload_scripts_poll(const struct sim_workload *workload)
+{
+    const struct gf_server *server = &workload->node->server;
+    uint64_t soon_ns = workload->world->now_ns + 2 * SIM_MS;
+
+    for (uint16_t core = 0; core < server->cores_count; core++) {
+        if (gf_timers_deadline(server->workers[core].core->timers) <= soon_ns)
+            return true;
+    }
+    return atomic_load(&server->holds.stuck) > 0 || atomic_load(&server->holds.token_wanted) > 0;
+}
+
 /* Nothing is under way, no core has anything to do: whoever waits for an answer waits in vain. */
 static void workload_quiet(struct sim_world *world)
 {
@@ -407,7 +421,7 @@ static void workload_quiet(struct sim_world *world)
 
     if (sim_fill_was_full(world, world->now_ns))
         return; /* answers wait until the disk has what they speak of */
-    if (workload_log_gathers(workload))
+    if (workload_log_gathers(workload) || (world->kind.scripts && workload_scripts_poll(workload)))
         return;
     if (sim_node_is_paused(workload->node)) {
         if (workload->shared.pauses_asked == 0 &&

@@ -6,6 +6,7 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "sim/script.h"
 
 #define REQUESTS_MAX 6
 #define AMOUNT_MAX 1000
@@ -74,6 +75,7 @@ static struct deal_step *deal_send(struct deal *deal, uint32_t index, struct sim
     step->deal = deal;
     step->check = check;
     step->request.answered = step_answered;
+    sim_script_substitute(deal->deals->world, command);
     sim_client_send(deal->client, command, &step->request);
     sim_command_deinit(command);
     return step;
@@ -152,14 +154,32 @@ static void send_accounts(struct deal *deal, uint32_t index, const char *name,
     deal_send(deal, index, &command, check);
 }
 
+static void change_add(struct sim_command *command, const struct deal *deal, const char *name,
+                       uint32_t account)
+{
+    sim_command_print(command, "%s", name);
+    sim_command_print(command, "account:%u", account);
+    sim_command_print(command, "%" PRId64, deal->amount);
+}
+
 static void send_change(struct deal *deal, uint32_t index, const char *name, uint32_t account)
 {
     struct sim_command command = {0};
 
-    sim_command_print(&command, "%s", name);
-    sim_command_print(&command, "account:%u", account);
-    sim_command_print(&command, "%" PRId64, deal->amount);
+    change_add(&command, deal, name, account);
     deal_send(deal, index, &command, check_simple);
+}
+
+static void play_scripted_deal(struct sim_deals *deals, struct sim_client *client)
+{
+    struct deal *deal = deal_create(deals, client, 1);
+    struct sim_command commands = {0};
+
+    deal->amount = 1 + (int64_t)sim_below(deals->world, AMOUNT_MAX);
+    change_add(&commands, deal, "DECRBY", (uint32_t)sim_below(deals->world, SIM_ACCOUNTS));
+    change_add(&commands, deal, "INCRBY", (uint32_t)sim_below(deals->world, SIM_ACCOUNTS));
+    sim_script_join(deals->world, &commands);
+    deal_send(deal, 0, &commands, check_exec);
 }
 
 static void play_deal(struct sim_deals *deals, struct sim_client *client)
@@ -260,7 +280,9 @@ void sim_deals_play(struct sim_deals *deals, struct sim_client *client)
 
     if (deals->world->kind.waits && !sim_one_in(deals->world, 4))
         lot = sim_one_in(deals->world, 3) ? 6 : 5; /* mostly takers, so that they wait */
-    if (lot < 3)
+    if (lot < 2 && deals->world->kind.scripts)
+        play_scripted_deal(deals, client);
+    else if (lot < 3)
         play_deal(deals, client);
     else if (lot < 5)
         play_sum(deals, client);

@@ -3,6 +3,7 @@
 
 #include "core/alloc.h"
 #include "core/bytes.h"
+#include "sim/script.h"
 
 #define LEDGERS 4
 #define COPIES 3
@@ -77,6 +78,7 @@ static void send(struct sim_world *world, struct sim_client *client, struct sim_
     look->world = world;
     look->client = client;
     look->request.answered = answered;
+    sim_script_substitute(world, command);
     sim_client_send(client, command, &look->request);
     sim_command_deinit(command);
 }

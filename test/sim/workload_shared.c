@@ -7,6 +7,7 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "sim/script.h"
 #include "sim/workload_ledgers.h"
 
 #define RACE_KEYS 3
@@ -37,6 +38,7 @@ static struct step *step_create(struct sim_shared *shared,
 
 static void step_send(struct step *step, struct sim_client *client, struct sim_command *command)
 {
+    sim_script_substitute(step->shared->world, command);
     sim_client_send(client, command, &step->request);
     sim_command_deinit(command);
 }

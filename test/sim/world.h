@@ -84,6 +84,7 @@ struct sim_kind {
     bool operates;         /* an operator lists and kills clients                         */
     bool stops;            /* the server stops while clients play, not when they are done */
     bool slices;           /* commands that can pause do, after a few elements            */
+    bool scripts;          /* scripts replace half of the commands on shared keys         */
     bool keeps;            /* there is a log: acknowledged writes are there after a crash ... */
     bool late;             /* ... if they are a second old: `--durability async`          */
     bool crashes;          /* the node does, again and again                              */
