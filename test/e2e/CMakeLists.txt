@@ -54,12 +54,13 @@ e2e_once(configuration   180 "${everywhere}" --cores 2)
 e2e_once(server_log      180 "${everywhere}" --cores 2)
 e2e_once(dump_restore    180 "${everywhere}" --cores 2)
 e2e_once(catalog         180 "${everywhere}" --cores 2)
+e2e_once(script_apps     300 "${everywhere}" --cores 2)
 e2e_once(atomicity       300 "${everywhere}")
 e2e_once(stored_data     180 release)
 
 set_tests_properties(operations_1 operations_2 PROPERTIES RUN_SERIAL ON) # they measure idleness
 set_tests_properties(atomicity PROPERTIES PROCESSORS 2) # slow when its cores wait for a CPU
-set_tests_properties(node_clients_1 node_clients_2 node_apps_1 node_apps_2
+set_tests_properties(node_clients_1 node_clients_2 node_apps_1 node_apps_2 script_apps
                      PROPERTIES RESOURCE_LOCK node_clients) # one of them fetches the clients
 
 # Other builds free every key at the end, and sanitizers allow no preloaded clock.

@@ -1,4 +1,4 @@
-"""Programs for Node.js with ioredis and node-redis, in the versions of e2e/clients/package-lock.json.
+"""Programs for Node.js with the libraries and versions of e2e/clients/package-lock.json.
 
 They are fetched once per lock file, into the build directory. A program is a file of tests for
 `node --test`; it gets the ports it needs in its environment.
@@ -29,7 +29,8 @@ def install():
         for name in ("package.json", "package-lock.json"):
             shutil.copy(os.path.join(SOURCES, name), INSTALLED)
         exit_status, output, errors = shell(
-            ["npm", "ci", "--no-audit", "--no-fund", "--prefix", INSTALLED], timeout=180)
+            ["npm", "ci", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix", INSTALLED],
+            timeout=180)
         if exit_status != 0:
             raise RuntimeError("npm ci failed: " + output + errors)
         with open(stamp, "w", encoding="ascii") as written:
