@@ -3,10 +3,12 @@
 #   test/differential/differential.py --server build/release/gofish --cores 2 --streams 100000
 # The first seeds are as good as any; behind them come those that have found something.
 set(GF_DIFFERENTIAL_STREAMS 100)
+set(GF_SCRIPT_STREAMS 40)
 set(GF_TOGETHER_SCHEDULES 100)
 set(GF_WIRE_CONVERSATIONS 800)
 if(GF_SYSTEM_ALLOC) # sanitizers are slow
   set(GF_DIFFERENTIAL_STREAMS 60)
+  set(GF_SCRIPT_STREAMS 15)
   set(GF_WIRE_CONVERSATIONS 500)
 endif()
 # ThreadSanitizer is there for what threads do to each other, not for what commands answer.
@@ -19,10 +21,11 @@ set(here ${CMAKE_CURRENT_SOURCE_DIR})
 
 # One core runs in the release build, two cores in the asan build. The tests that are about the work
 # between cores run on two cores in these builds as well.
-set(also_differential        tsan release)
-set(also_differential_sliced tsan)
-set(also_restart             tsan)
-set(also_together            tsan release)
+set(also_differential         tsan release)
+set(also_differential_sliced  tsan)
+set(also_differential_scripts tsan release)
+set(also_restart              tsan)
+set(also_together             tsan release)
 
 # seeded_test(<name> <limit> <program> <cores> <streams of each seed> <seeds> <arguments...>)
 function(seeded_test name limit program cores streams seeds)
@@ -44,6 +47,11 @@ foreach(cores 1 2)
   seeded_test(differential_sliced 180 differential.py ${cores} ${GF_DIFFERENTIAL_STREAMS}
               ${cores}21..${cores}22 --option=--command-slice-elements=1
               --families generic,sets,hashes,lists,zsets,streams,sort,geo,bitmaps)
+  seeded_test(differential_scripts 180 differential.py ${cores} ${GF_SCRIPT_STREAMS}
+              ${cores}71..${cores}72 --scripts)
+  seeded_test(differential_scripts_sliced 180 differential.py ${cores} ${GF_SCRIPT_STREAMS}
+              ${cores}73 --scripts --option=--command-slice-elements=1)
+  seeded_test(restart_scripts 240 restart.py ${cores} 10 ${cores}65 --scripts)
   # Twenty-five streams are five generations.
   seeded_test(restart 240 restart.py ${cores} 25 ${cores}61..${cores}64)
   seeded_test(wire 180 wire.py ${cores} ${GF_WIRE_CONVERSATIONS} ${cores}31..${cores}34)

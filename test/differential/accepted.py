@@ -35,7 +35,7 @@ def _rank_with_score(pair):
     if pair.name == b"command":
         return any(word.lower() in (b"zrank", b"zrevrank") for word in pair.words[2:])
     return pair.name in (b"zrank", b"zrevrank") and len(pair.words) > 3 and \
-        pair.left.value.startswith(b"ERR wrong number of arguments")
+        pair.left.value.lower().startswith(b"err wrong number of arg")
 
 
 def _quote_limit(pair):

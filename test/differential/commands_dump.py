@@ -4,6 +4,12 @@ DUMPED stands for the payload that the last DUMP of the stream answered (see pla
 DUMPED = b"\0payload"
 
 
+def dumps(words):
+    """The request is DUMP or FUNCTION DUMP."""
+    names = [word.upper() for word in words[:2]]
+    return names[0] == b"DUMP" or names == [b"FUNCTION", b"DUMP"]
+
+
 def _payload(g):
     return DUMPED if g.chance(0.9) else g.value()
 

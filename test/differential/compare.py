@@ -447,6 +447,14 @@ def _sorted_elements(pair):
     return pair.left == pair.right or unsorted and _same_members(pair)
 
 
+def libraries(reply):
+    """The reply of FUNCTION LIST, with the libraries and their functions in one order."""
+    def ordered(item):
+        return item._replace(value=tuple(sorted(item.value, key=repr))) if item.kind == "*" else item
+    return sorted((library._replace(value=tuple(map(ordered, library.value)))
+                   for library in reply.value), key=repr)
+
+
 RULES = {
     b"ttl": _near_in_time(1),
     b"pttl": _near_in_time(1000),
@@ -508,14 +516,25 @@ RULES = {
     b"latency|doctor": _same_kind,
     b"latency|reset": _latency_reset,
     b"latency|help": _help,
+    b"script|help": _help,
+    b"function|help": _help,
+    b"function|list": lambda pair: libraries(pair.left) == libraries(pair.right),
+    b"function|dump": _same_kind,
     b"debug|object": _same_kind,
     b"dump": _same_kind,   # one value has several RDB forms; RESTORE takes it back
 }
 
 
+def _error(pair, reply):
+    """If several names of a library or payload are taken, the error may report any of them."""
+    if pair.name == b"function" and reply.is_error():
+        return re.sub(rb"^(ERR \w+) \w+ (already exists)$", rb"\1 \2", reply.value)
+    return reply
+
+
 def same(pair):
     """True when the replies agree under the rule of their command."""
     if pair.left.is_error() or pair.right.is_error():
-        return pair.left == pair.right
+        return _error(pair, pair.left) == _error(pair, pair.right)
     rule = RULES.get(pair.name + b"|" + pair.sub) or RULES.get(pair.name)
     return pair.left == pair.right if rule is None else rule(pair)

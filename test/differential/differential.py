@@ -37,6 +37,7 @@ def options():
     parser.add_argument("--steps", type=int, default=streams.STEPS, help="steps of a stream")
     parser.add_argument("--families", default=",".join(streams.FAMILIES))
     parser.add_argument("--without", default="", help="commands to leave out: NAME,NAME")
+    parser.add_argument("--scripts", action="store_true", help="with scripts and functions")
     parser.add_argument("--password", action="store_true", help="both servers require one")
     parser.add_argument("--keep-going", type=int, default=1, metavar="N",
                         help="stop after N different differences")
@@ -61,7 +62,8 @@ class Run:
         self.settings = settings
         self.password = b"sesame" if settings.password else None
         self.choice = streams.Choice(tuple(settings.families.split(",")),
-                                     frozenset(settings.without.upper().encode().split(b",")))
+                                     frozenset(settings.without.upper().encode().split(b",")),
+                                     settings.scripts)
 
     def start(self, binary, cores, extra=()):
         password = self.password.decode() if self.password else None

@@ -5,8 +5,10 @@ import socket
 import time
 
 from accepted import reason
-from commands_dump import DUMPED
+from commands_dump import DUMPED, dumps
+from commands_scripts import RUNNERS, commands_of
 from compare import Pair, same
+from nested import QUEUED, parts
 from streams import line
 from support import resp
 
@@ -82,6 +84,8 @@ class Player:
             requests = [(b"FLUSHALL",)]
             if b"client" in used:
                 requests.append((b"CLIENT", b"UNPAUSE"))
+            if any(name.upper() in {b"SCRIPT", b"FUNCTION", *RUNNERS} for name in used):
+                requests += [(b"SCRIPT", b"FLUSH"), (b"FUNCTION", b"FLUSH")]
             if b"config" in used:
                 requests.append((b"CONFIG", b"SET", *(w for p in settings.items() for w in p)))
             with self._client(server) as client:
@@ -93,6 +97,7 @@ class Player:
         """Raise Difference at the first reply that differs, or when the data left behind does."""
         self._clean(stream)
         self.connections = {}
+        self.queued = {}             # connection -> the requests of its open transaction
         self.payloads = [b"", b""]   # what each server's last DUMP answered
         self.expiring = False
         self.sorts = False
@@ -124,10 +129,9 @@ class Player:
         pair = self._pair(step.connection)
         started = time.monotonic()
         told = self._filled(0, step.requests), map(self.plant, self._filled(1, step.requests))
-        self.sorts |= any(words and words[0].lower() in (b"sort", b"sort_ro")
-                          for words in step.requests)
-        self.adds_many |= any(len(words) > 514 and words[0].lower() == b"sadd"
-                              for words in step.requests)
+        commands = [inner for words in step.requests for inner in commands_of(words) or [words]]
+        self.sorts |= any(words and words[0].lower() in (b"sort", b"sort_ro") for words in commands)
+        self.adds_many |= any(len(words) > 514 and words[0].lower() == b"sadd" for words in commands)
         for client, requests in zip(pair, told):
             try:
                 client.send_raw(b"".join(map(resp.encode, requests)))
@@ -151,9 +155,19 @@ class Player:
         if left is CLOSED and right is CLOSED:
             self._drop(step.connection)
             return False
-        if words[0].upper() == b"DUMP" and left.kind == right.kind == "$" and left.value:
+        if left == right == QUEUED:
+            self.queued.setdefault(step.connection, []).append(words)
+            return True
+        queued = self.queued.pop(step.connection, ()) if words[0].upper() == b"EXEC" else ()
+        for part in parts(words, left, right, queued):
+            self._compare_command(step, started, *part)
+        return True
+
+    def _compare_command(self, step, started, words, left, right):
+        """Raise unless the replies to one command agree. It may have run inside another."""
+        if dumps(words) and left.kind == right.kind == "$" and left.value:
             self.payloads = [left.value, right.value]
-        alone = len(step.requests) == 1
+        alone = step.requests == (words,)
         ask = (lambda request: self._ask(step.connection, request)) if alone else None
         lag = max(self.longest_step, time.monotonic() - started)
         replies = Pair(words, left, right, ask, self.expiring, lag)
@@ -164,14 +178,13 @@ class Player:
         closed = CLOSED in (left, right)
         replies.pipeline = step.requests if closed else ()
         if not closed and same(replies):
-            return True
+            return
         row = reason(replies)
         if row is None:
             raise Difference(self._describe(words, left, right))
         self.accepted[row.name] = self.accepted.get(row.name, 0) + 1
         if closed or row.ends:
             raise Over
-        return True
 
     def _ask(self, connection, words):
         left, right = self._pair(connection)

@@ -22,7 +22,8 @@ import time
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 import streams                                        # noqa: E402
-from commands_dump import DUMPED                      # noqa: E402
+from commands_dump import DUMPED, dumps               # noqa: E402
+from compare import libraries                         # noqa: E402
 from players import reader                            # noqa: E402
 from support import durable, resp, seeds              # noqa: E402
 from support.server import Server, ServerFailed, binary_from, flavour_of   # noqa: E402
@@ -66,6 +67,7 @@ def options():
     parser.add_argument("--cores", type=int, default=1)
     seeds.add_options(parser, "stream")
     parser.add_argument("--steps", type=int, default=streams.STEPS, help="steps of a stream")
+    parser.add_argument("--scripts", action="store_true", help="with scripts and functions")
     parser.add_argument("--option", action="append", default=[], help="passed on to the server")
     settings = parser.parse_args(rest)
     settings.binary = binary
@@ -78,7 +80,7 @@ def in_transactions(stream, chooser):
     for connection in range(streams.CONNECTIONS):
         yield streams.Step(connection, ((b"SELECT", b"%d" % chooser.choice([0, 0, 1, 2])),))
     for step in stream:
-        if len(step.requests) > 1 and chooser.random() < 0.5:
+        if len(step.requests) > 1 and step.requests[0] != (b"MULTI",) and chooser.random() < 0.5:
             step = step._replace(requests=((b"MULTI",), *step.requests, (b"EXEC",)))
         yield step
 
@@ -127,7 +129,7 @@ class Generation:
 
     def _read(self, connection, words):
         reply = self.clients[connection].read()
-        if words[0].upper() == b"DUMP" and reply.kind == "$" and reply.value:
+        if dumps(words) and reply.kind == "$" and reply.value:
             self.payload = reply.value
 
     def naming(self, key):
@@ -159,7 +161,7 @@ def names(client):
 
 
 def data(server):
-    """(database, key) -> everything about it; and the digest of it all as the server makes it."""
+    """(database, key) -> everything about it; the server's digest of that; the libraries."""
     found = {}
     passing = PASSING if server.flavour == "gofish" else PASSING_IN_REDIS
     with server.client() as client:
@@ -175,12 +177,13 @@ def data(server):
                 value, *rest = map(resp.plain, client.pipeline(questions))
                 value = sorted(value) if kind == b"set" else lasting(value, passing)
                 found[database, key] = (kind, value, *rest)
-        return found, client.call("DEBUG", "DIGEST").value
+        return (found, client.call("DEBUG", "DIGEST").value,
+                libraries(client.call("FUNCTION", "LIST", "WITHCODE")))
 
 
 def difference(before, after, generation):
     """What is not as it was, in lines; "" when all is."""
-    (keys, digest), (keys_after, digest_after) = before, after
+    (keys, digest, functions), (keys_after, digest_after, functions_after) = before, after
     changed = sorted(at for at in keys.keys() | keys_after.keys()
                      if keys.get(at) != keys_after.get(at))
     lines = []
@@ -194,6 +197,8 @@ def difference(before, after, generation):
         lines.append(f"and {len(changed) - SHOWN_KEYS} more keys")
     if not changed and digest != digest_after:
         lines.append(f"DEBUG DIGEST was {digest}, and is {digest_after}")
+    if functions != functions_after:
+        lines += ["FUNCTION LIST", f"  before: {functions}", f"  after:  {functions_after}"]
     return "\n".join(lines)
 
 
@@ -201,7 +206,7 @@ class Run:
     def __init__(self, settings):
         self.settings = settings
         self.choice = streams.Choice(FAMILIES, frozenset() if flavour_of(settings.binary) == "gofish"
-                                     else UNWRITTEN_IN_REDIS)
+                                     else UNWRITTEN_IN_REDIS, settings.scripts, compared=False)
         self.streams_count = self.restarts_count = self.keys_count = 0
 
     def options(self, number):

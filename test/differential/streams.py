@@ -8,6 +8,8 @@ Streams are plain data: they can be cut into smaller ones and printed as redis-c
 import re
 from typing import NamedTuple
 
+import commands_scripts
+import sandbox
 from commands_bitmaps import BITMAPS
 from commands_dump import DUMP
 from commands_generic import GENERIC
@@ -47,6 +49,9 @@ FAMILIES = {
 # compare.py can ask about it, and make the data the same again, before anything follows.
 ALONE = {b"SPOP", b"SRANDMEMBER"}
 
+# Not compared inside scripts. Redis allows blocking commands there only since 7.2.
+NOT_NESTED = ALONE | WAITING | WAITING_ZSETS
+
 # Followed by a wait, so that the key is gone for both servers.
 SHORT_LIVED = [
     (b"PEXPIRE", lambda g: [g.key(), b"1"]),
@@ -68,6 +73,8 @@ class Choice(NamedTuple):
     """Which commands streams are made of."""
     families: tuple = tuple(FAMILIES)
     without: frozenset = frozenset()   # names that are left out
+    scripts: bool = False              # half of the steps have scripts and functions
+    compared: bool = True              # another server must come to the same data
 
     def draw(self, g):
         """The name of a command and its family."""
@@ -90,8 +97,41 @@ def _request(g, choice):
     return tuple(words)
 
 
+def _commands(g, choice, but=()):
+    """A few commands for a script or a transaction, from the data types except `but`."""
+    families = tuple(name for name in choice.families if name not in ("server", *but))
+    choice = choice._replace(families=families or ("strings",),
+                             without=choice.without | (NOT_NESTED if choice.compared else set()))
+    return [_request(g, choice) for _ in range(g.rng.randint(1, 6))]
+
+
+def _script_request(g, choice):
+    roll = g.rng.random()
+    if roll < 0.4:
+        return commands_scripts.batch(g, _commands(g, choice))
+    if roll < 0.45:
+        # Accepted differences of these families change data, and only their replies show it.
+        return commands_scripts.failing_batch(g, _commands(g, choice, but=("streams", "sort")))
+    if roll < 0.75:
+        return sandbox.request(g)
+    if roll < 0.9:
+        return tuple(g.pick(commands_scripts.CATALOG)(g))
+    return _commands(g, choice)[0]
+
+
+def _script_requests(g, choice):
+    """One request, a pipeline or a transaction."""
+    if g.chance(0.05):
+        return commands_scripts.LOADS   # they may have been flushed
+    count = g.rng.randint(2, 8) if g.chance(0.5) else 1
+    requests = tuple(_script_request(g, choice) for _ in range(count))
+    return ((b"MULTI",), *requests, (b"EXEC",)) if g.chance(0.2) else requests
+
+
 def _step(g, choice):
     connection = g.rng.randrange(CONNECTIONS)
+    if choice.scripts and g.chance(0.5):
+        return Step(connection, _script_requests(g, choice))
     if g.chance(0.03):
         name, draw = g.pick(SHORT_LIVED)
         return Step(connection, ((name, *draw(g)),), pause_ms=3)
@@ -112,6 +152,8 @@ def build(seed, steps=STEPS, password=None, choice=Choice()):
             hello += [b"AUTH", b"default", password]
         if (g.chance(0.7) or password) and b"HELLO" not in choice.without:
             stream.append(Step(connection, (tuple(hello),)))
+    if choice.scripts:
+        stream.append(Step(0, commands_scripts.LOADS))
     stream += [_step(g, choice) for _ in range(steps)]
     return stream
 
