@@ -76,7 +76,7 @@ sim_plant(plants/hasty_publish.c 60 "a subscriber heard" --kind listens)
 sim_plant(plants/patient_shutdown.c 100 "stopping")
 sim_plant(plants/deaf_watch.c 60 "EXEC did not see")
 sim_plant(plants/sleepy_lines.c 40 "line_is_neglected" --kind waits)
-sim_plant(plants/forgetful_waiter.c 60 "line_is_neglected" --kind waits)
+sim_plant(plants/forgetful_waiter.c 200 "line_is_neglected" --kind waits)
 sim_plant(plants/hasty_answers.c 60 "after a crash|had seen more|twice|linearizable|which cannot be"
           --kind crashes)
 sim_plant(plants/hasty_joint.c 60 "after a crash|torn" --kind crashes --kind late)

@@ -243,16 +243,33 @@ static void check_taken(struct deal *deal, const struct sim_reply *reply)
         deal_fail(deal, reply, "a job is taken twice");
 }
 
-static void play_give(struct sim_deals *deals, struct sim_client *client)
+static void send_job(struct deal *deal, uint32_t index,
+                     void (*check)(struct deal *deal, const struct sim_reply *reply))
 {
-    struct deal *deal = deal_create(deals, client, 1);
+    struct sim_deals *deals = deal->deals;
     struct sim_command command = {0};
 
     sim_command_print(&command, "ZADD");
     sim_command_print(&command, "jobs:%u", (unsigned)sim_below(deals->world, QUEUES));
     sim_command_print(&command, "1");
     sim_command_print(&command, "%u", deals->jobs_given++);
-    deal_send(deal, 0, &command, check_given);
+    deal_send(deal, index, &command, check);
+}
+
+/* A transaction also adds 0 to an account, so the job often arrives in a lent partition. */
+static void play_give(struct sim_deals *deals, struct sim_client *client)
+{
+    bool alone = deals->world->kind.monitors || sim_one_in(deals->world, 2);
+    struct deal *deal = deal_create(deals, client, alone ? 1 : 4);
+
+    if (alone) {
+        send_job(deal, 0, check_given);
+        return;
+    }
+    send_words(deal, 0, "MULTI", check_simple);
+    send_job(deal, 1, check_simple);
+    send_change(deal, 2, "INCRBY", (uint32_t)sim_below(deals->world, SIM_ACCOUNTS));
+    send_words(deal, 3, "EXEC", check_exec);
 }
 
 static void play_take(struct sim_deals *deals, struct sim_client *client)
