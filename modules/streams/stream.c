@@ -108,7 +108,8 @@ bool gf_stream_append(struct gf_stream *stream, struct gf_id id,
         return false;
     }
     stream->length++;
-    stream->entries_added++;
+    if (stream->entries_added < UINT64_MAX) /* RESTORE can set it to any number */
+        stream->entries_added++;
     stream->last_id = id;
     return true;
 }

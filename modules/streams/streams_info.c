@@ -2,7 +2,7 @@
 #include "modules/command/command.h"
 #include "modules/streams/streams.h"
 
-#define FULL_COUNT 10 /* of entries and of what is pending, unless COUNT says so */
+#define FULL_COUNT 10   /* of entries and of what is pending, unless COUNT says so */
 #define PENDING_STEPS 2 /* of gf_exec_pause, to find and answer one that is pending */
 
 /* find_stream - the stream, which must exist; NULL: the error is answered. */
@@ -60,7 +60,7 @@ static void reply_lag(struct gf_reply *reply, const struct gf_stream *stream,
     if (read == GF_STREAM_READ_UNKNOWN)
         gf_reply_null(reply);
     else
-        gf_reply_int(reply, (int64_t)stream->entries_added - read);
+        gf_reply_int(reply, (int64_t)(stream->entries_added - (uint64_t)read));
 }
 
 /* XINFO STREAM. */

@@ -236,7 +236,7 @@ static void deliver(struct gf_exec *x, const struct reading *r, const struct sou
     if (gf_id_compare(id, group->last_id) > 0) {
         if (group->entries_read != GF_STREAM_READ_UNKNOWN &&
             !gf_streams_has_gaps(source->stream, id))
-            group->entries_read++;
+            group->entries_read += group->entries_read < INT64_MAX;
         else if (source->stream->entries_added > 0)
             group->entries_read = gf_streams_read_count(source->stream, id);
         group->last_id = id;

@@ -101,6 +101,16 @@ class Copies(ServerCase):
         self.check(resp.OK, "RESTORE", "key", 0, payload, "REPLACE")
         self.check(resp.number(0), "EXISTS", "key")
 
+    def test_the_counters_of_a_stream_do_not_wrap(self):
+        """A stream with more entries than were ever added would not load again."""
+        empty = bytes(8) + old.length(2 ** 64 - 1) + b"\0"
+        self.check(resp.OK, "RESTORE", "x", 0, old.payload(10, 19, empty))
+        self.check(resp.OK, "XGROUP", "CREATE", "x", "g", 0, "ENTRIESREAD", 2 ** 63 - 1)
+        self.check(resp.bulk("1-0"), "XADD", "x", 1, "f", "v")
+        self.client.call("XREADGROUP", "GROUP", "g", "c", "STREAMS", "x", ">")
+        self.check(resp.OK, "RESTORE", "copy", 0, self.client.call("DUMP", "x").value)
+        self.assertIn(2 ** 63 - 1, resp.plain(self.client.call("XINFO", "GROUPS", "copy"))[0])
+
     def test_bad_values_change_nothing(self):
         self.check(resp.OK, "RESTORE", "key", 0,
                    old.payload(9, old.STREAM, stream(group([1, 2], (b"a", 1), (b"b", 2)))))
