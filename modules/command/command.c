@@ -214,10 +214,15 @@ static void find_keys(struct gf_exec *x, bool with_flags)
         .with_flags = with_flags,
     };
     const struct gf_args *request = &query.request;
-    const struct gf_command *container;
     enum gf_message_id error;
 
-    query.row = gf_registry_find_words(x->registry, request->words, request->count, &container);
+    query.row = gf_registry_find_public(x->registry, request->words[0]);
+    if (query.row != NULL && request->count > 1) {
+        struct gf_bytes words[2] = {gf_bytes_of(query.row->name), request->words[1]};
+        const struct gf_command *container;
+
+        query.row = gf_registry_find_words(x->registry, words, 2, &container);
+    }
     error = keys_complaint(query.row, request);
     if (error != GF_MSG_NONE) {
         gf_reply_error(x->reply, error);

@@ -172,6 +172,12 @@ class Renamed(FolderCase):
                 self.assertEqual(client.read(), resp.OK)
                 self.assertIn("unknown command", str(client.read()))
 
+    def test_getkeys_knows_the_new_names(self):
+        with self.start("GET fetch", "OBJECT thing") as server, server.client() as client:
+            for words in (("fetch", "k"), ("thing", "ENCODING", "k")):
+                self.assertEqual(resp.plain(client.call("COMMAND", "GETKEYS", *words)), [b"k"])
+            self.assertTrue(client.call("COMMAND", "GETKEYS", "GET", "k").is_error())
+
     def test_a_name_that_is_taken_is_refused(self):
         self.assertIn("GET: the new name is taken", self.mistakes("--rename-command", "GET", "set"))
 
