@@ -135,6 +135,9 @@ static int run(const struct gf_settings *settings, const char *config_path,
     }
     gf_log_use(&log);
     gf_settings_log_unknown_variables(environ);
+    if (settings->syslog_enabled)
+        gf_log_line(GF_LOG_WARNING, "syslog-enabled has no effect: the log goes only to %s",
+                    settings->logfile[0] ? settings->logfile : "stderr");
     gf_daemon_start(&start.daemon, (enum gf_supervisor)settings->supervised, settings->daemonize);
     error = gf_server_init(&server, settings, driver, why, sizeof(why));
     if (error == GF_OK) {

@@ -452,7 +452,7 @@ static void take_flag(struct loader *loader, struct gf_bytes name, char **argv, 
     gf_free(GF_MEMORY_OTHER, words);
 }
 
-/* --name value, --name=value. */
+/* --name value, --name=value, or "--name value" as one argument. */
 static void take_flags(struct loader *loader, const struct gf_settings_source *source)
 {
     for (int i = 1; i < source->argc; i++) {
@@ -468,6 +468,10 @@ static void take_flags(struct loader *loader, const struct gf_settings_source *s
                 "unexpected argument '%s': options begin with --, a config file is the first word",
                 flag);
             return;
+        }
+        if (flag[strcspn(flag, " =")] == ' ') {
+            take_line(loader, gf_bytes_of(flag + 2));
+            continue;
         }
         name = gf_bytes_of(flag + 2);
         if (equals)

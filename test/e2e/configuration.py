@@ -69,6 +69,17 @@ class Files(FolderCase):
                 client.call("AUTH", "sesame")
                 self.assertEqual(client.call("SET", "k", "v"), resp.OK)
 
+    def test_syslog_gets_a_warning(self):
+        with start_server("--config", self.write("syslog-enabled yes\n")) as server:
+            self.assertIn("syslog-enabled has no effect", server.stderr())
+
+    def test_a_flag_and_its_values_in_one_argument(self):
+        """Compose files and pod specifications often have this form."""
+        with start_server("--save 60 1", "--syslog-ident a=b", "--dbfilename=c d") as server, \
+                server.client() as client:
+            self.assertEqual(setting(client, "syslog-ident"), "a=b")
+            self.assertEqual(setting(client, "dbfilename"), "c d")
+
     def test_a_file_that_redis_has_rewritten(self):
         path = self.write("timeout 700\nlatency-tracking-info-percentiles 50 99 99.9\n"
                           "user default on nopass sanitize-payload ~* &* +@all\n")
