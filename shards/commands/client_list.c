@@ -51,7 +51,7 @@ static void format_flags(const struct gf_conn *conn, char *text)
         *p++ = 'e';
     if (conn->session.no_touch)
         *p++ = 'T';
-    if (conn->blocked)
+    if (conn->blocked || conn->in_waitaof)
         *p++ = 'b';
     if (conn->transaction)
         *p++ = 'x';

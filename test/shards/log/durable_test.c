@@ -400,6 +400,35 @@ Test(durable, no_client_is_promised_more_than_there_is)
 }
 
 /* The answer of COPY leaves before the other core has tied its change to an epoch. */
+static bool info_has(const char *line)
+{
+    struct node_client other;
+    bool found;
+
+    node_client_open(&other, &node, 0);
+    node_client_send(&other, "INFO clients\r\n");
+    while (other.in_size == 0 || !strstr(other.in, "monitor_clients:")) {
+        node_turn_all(&node, 1);
+        node_client_read(&other);
+    }
+    found = strstr(other.in, line) != NULL;
+    node_client_close(&other);
+    return found;
+}
+
+Test(durable, waitaof_counts_as_blocked)
+{
+    start(GF_DURABILITY_ASYNC);
+    holds_back = true;
+    node_client_format(&client, "SET %s 1\r\nWAITAOF 1 0 0\r\n", near);
+    node_client_expect(&client, "+OK\r\n");
+    cr_assert(info_has("\nblocked_clients:1\r"));
+    disk_go_on();
+    node_client_expect(&client, "*2\r\n:1\r\n:0\r\n");
+    cr_assert(info_has("\nblocked_clients:0\r"));
+    end();
+}
+
 Test(durable, waitaof_waits_for_the_epoch_of_a_change_on_its_way)
 {
     start(GF_DURABILITY_ASYNC);
