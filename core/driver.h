@@ -118,12 +118,15 @@ struct gf_driver_ops {
      * shared: several cores listen on the same port (SO_REUSEPORT).
      * Returns a handle, or GF_EADDRINUSE, GF_EACCES, GF_EINVAL (not an address), GF_EIO. */
     int (*listen)(struct gf_driver *driver, const char *host, uint16_t port, bool shared);
-    /* These three are NULL in a driver that has no real sockets.
+    /* These four are NULL in a driver that has no real sockets.
      *
+     * resolve           replaces a host name by its first IPv4 address, and leaves anything else.
+     *                   It may block, so no core may call it
      * listen_unix       replaces a socket that is at the path, but no other file (GF_EADDRINUSE).
      *                   A handle, or an error; GF_EINVAL: the path is too long or the group unknown
      * listen_undo       closes at once a listening socket on which no accept was started
      * listen_keepalive  tcp_keepalive_s for the connections that arrive from now on */
+    void (*resolve)(struct gf_driver *driver, char *host, size_t capacity);
     int (*listen_unix)(struct gf_driver *driver, const struct gf_unix_socket *file);
     void (*listen_undo)(struct gf_driver *driver, int handle);
     void (*listen_keepalive)(struct gf_driver *driver, int handle, uint32_t keepalive_s);

@@ -501,6 +501,7 @@ static void epoll_destroy(struct gf_driver *driver)
 static const struct gf_driver_ops epoll_ops = {
     .name = "epoll",
     .listen = gf_posix_listen,
+    .resolve = gf_posix_resolve,
     .listen_unix = gf_posix_listen_unix,
     .listen_undo = gf_posix_listen_undo,
     .listen_keepalive = gf_posix_listen_keepalive,

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <grp.h>
 #include <limits.h>
+#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -220,6 +221,22 @@ static int stream_open(const char *host, uint16_t port, union address *ret_addre
         return error;
     handle = socket(ret_address->any.sa_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     return handle < 0 ? gf_posix_error(errno) : handle;
+}
+
+void gf_posix_resolve(struct gf_driver *driver, char *host, size_t capacity)
+{
+    struct addrinfo hints = {.ai_family = AF_INET, .ai_socktype = SOCK_STREAM};
+    struct addrinfo *found;
+    struct sockaddr_in address;
+
+    (void)driver;
+    if (strchr(host, ':') || host[strspn(host, "*.0123456789")] == '\0')
+        return;
+    if (getaddrinfo(host, NULL, &hints, &found) != 0)
+        return;
+    memcpy(&address, found->ai_addr, sizeof(address));
+    freeaddrinfo(found);
+    inet_ntop(AF_INET, &address.sin_addr, host, (socklen_t)capacity);
 }
 
 int gf_posix_listen(struct gf_driver *driver, const char *host, uint16_t port, bool shared)

@@ -148,6 +148,7 @@ void gf_posix_wake(struct gf_driver *peer);
 /* Rows of gf_driver_ops that are the same in both. */
 int gf_posix_listen(struct gf_driver *driver, const char *host, uint16_t port, bool shared);
 int gf_posix_listen_unix(struct gf_driver *driver, const struct gf_unix_socket *file);
+void gf_posix_resolve(struct gf_driver *driver, char *host, size_t capacity);
 void gf_posix_listen_undo(struct gf_driver *driver, int handle);
 void gf_posix_listen_keepalive(struct gf_driver *driver, int handle, uint32_t keepalive_s);
 bool gf_posix_hung_up(struct gf_driver *driver, int handle);

@@ -77,7 +77,7 @@ static uint16_t server_free_core_ports(const struct gf_server *server, struct gf
         bool exists = port <= PORT_MAX;
 
         if (exists &&
-            gf_ports_probe(settings->bind, (uint16_t)port, driver, why, sizeof(why)) == GF_OK)
+            gf_ports_probe(server->bind_numeric, (uint16_t)port, driver, why, sizeof(why)) == GF_OK)
             continue;
         gf_log_line(GF_LOG_NOTICE,
                     "port %u %s: the cores have no ports of their own; choose others with "
@@ -90,7 +90,7 @@ static uint16_t server_free_core_ports(const struct gf_server *server, struct gf
 
 /* A server that was killed a moment ago may still have the port: the kernel takes its rings down
  * after the process has ended. */
-static int server_wait_for_port(const struct gf_settings *settings, struct gf_driver *driver,
+static int server_wait_for_port(const struct gf_server *server, struct gf_driver *driver,
                                 char *ret_why, size_t why_size)
 {
     int error = GF_EADDRINUSE;
@@ -98,15 +98,19 @@ static int server_wait_for_port(const struct gf_settings *settings, struct gf_dr
     for (uint32_t tries = 0; error == GF_EADDRINUSE && tries < PORT_TRIES; tries++) {
         if (tries > 0 && driver->ops->sleep)
             driver->ops->sleep(driver, PORT_REST_NS);
-        error = gf_ports_probe(settings->bind, (uint16_t)settings->port, driver, ret_why, why_size);
+        error = gf_ports_probe(server->bind_numeric, (uint16_t)server->settings.port, driver,
+                               ret_why, why_size);
     }
     return error;
 }
 
 /* What the settings ask of this machine. */
-static int server_check(const struct gf_settings *settings, struct gf_driver *driver,
-                        uint16_t cores, char *ret_why, size_t why_size)
+static int server_check(struct gf_server *server, struct gf_driver *driver, char *ret_why,
+                        size_t why_size)
 {
+    const struct gf_settings *settings = &server->settings;
+    uint16_t cores = server->cores_count;
+
     if (settings->partitions < cores) {
         snprintf(ret_why, why_size, "partitions: %u cores need at least as many partitions", cores);
         return GF_EINVAL;
@@ -115,7 +119,9 @@ static int server_check(const struct gf_settings *settings, struct gf_driver *dr
         return GF_EINVAL;
     if (gf_footprint_check(settings, cores, ret_why, why_size) != GF_OK)
         return GF_EINVAL;
-    return server_wait_for_port(settings, driver, ret_why, why_size);
+    if (gf_ports_resolve(settings->bind, driver, server->bind_numeric, ret_why, why_size) != GF_OK)
+        return GF_EINVAL;
+    return server_wait_for_port(server, driver, ret_why, why_size);
 }
 
 /* With a log, the data directory is this process's from now on. */
@@ -149,7 +155,7 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
     server->cores_count = cores;
     server->make_driver = server_make_driver;
     gf_datadir_choose_durability(&server->settings, driver);
-    error = server_check(&server->settings, driver, cores, ret_why, why_size);
+    error = server_check(server, driver, ret_why, why_size);
     if (error == GF_OK)
         error = server_open_data(server, driver, ret_why, why_size);
     if (error != GF_OK) {

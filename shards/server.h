@@ -15,6 +15,7 @@
 #include "core/thread.h"
 #include "modules/keyspace/heap.h"
 #include "modules/registry.h"
+#include "shards/clients/ports.h"
 #include "shards/log/datadir.h"
 #include "shards/log/epoch.h"
 #include "shards/map/plugin.h"
@@ -30,6 +31,7 @@ struct gf_daemon;
 
 struct gf_server {
     struct gf_settings settings;          /* as started; workers have their own copies        */
+    char bind_numeric[GF_BIND_TEXT_MAX];  /* settings.bind with its host names looked up      */
     struct gf_plugin_set *plugins;        /* as started; workers have their own pointers      */
     struct gf_plugin_set *plugins_newest; /* owned, with all older ones; used by whoever made
                                           plugins_busy 1                                   */

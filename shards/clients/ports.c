@@ -9,8 +9,6 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-#define HOST_MAX 64
-
 static const char *listen_error_text(int error)
 {
     switch (error) {
@@ -25,7 +23,7 @@ static const char *listen_error_text(int error)
 
 /* One address of `bind`. */
 struct bind_address {
-    char host[HOST_MAX];
+    char host[GF_BIND_HOST_MAX];
     bool optional; /* "-" in front: it may be missing */
 };
 
@@ -43,21 +41,39 @@ static int bind_parse(const char *bind, struct bind_address *addresses, uint32_t
             snprintf(ret_why, why_size, "bind: more than %d addresses", GF_BIND_ADDRESSES_MAX);
             return GF_EINVAL;
         }
-        if (size >= HOST_MAX) {
-            snprintf(ret_why, why_size, "bind: not an address: %.*s", HOST_MAX, rest);
+        if (size >= GF_BIND_HOST_MAX) {
+            snprintf(ret_why, why_size, "bind: not an address: %.*s", GF_BIND_HOST_MAX, rest);
             return GF_EINVAL;
         }
         addresses[count].optional = optional;
         memcpy(addresses[count].host, rest + optional, size - optional);
         addresses[count].host[size - optional] = '\0';
         if (strcmp(addresses[count].host, "localhost") == 0)
-            snprintf(addresses[count].host, HOST_MAX, "127.0.0.1");
+            snprintf(addresses[count].host, GF_BIND_HOST_MAX, "127.0.0.1");
         count++;
         rest += size;
         rest += strspn(rest, " ");
     }
     *ret_count = count;
     return GF_OK;
+}
+
+int gf_ports_resolve(const char *bind, struct gf_driver *driver, char *ret_numeric, char *ret_why,
+                     size_t why_size)
+{
+    struct bind_address addresses[GF_BIND_ADDRESSES_MAX];
+    uint32_t count = 0;
+    size_t size = 0;
+    int error = bind_parse(bind, addresses, &count, ret_why, why_size);
+
+    ret_numeric[0] = '\0';
+    for (uint32_t i = 0; i < count; i++) {
+        if (driver->ops->resolve)
+            driver->ops->resolve(driver, addresses[i].host, sizeof(addresses[i].host));
+        size += (size_t)snprintf(ret_numeric + size, GF_BIND_TEXT_MAX - size, "%s%s ",
+                                 addresses[i].optional ? "-" : "", addresses[i].host);
+    }
+    return error;
 }
 
 static int listen_nowhere(char *ret_why, size_t why_size)
@@ -78,6 +94,15 @@ struct opening {
     size_t why_size;
 };
 
+/* A core cannot wait for the resolver, so only the `bind` of the start may have host names. */
+static const char *bind_of(const struct opening *opening, const struct gf_settings *settings)
+{
+    const struct gf_server *server = opening->worker->server;
+
+    return strcmp(settings->bind, server->settings.bind) == 0 ? server->bind_numeric
+                                                              : settings->bind;
+}
+
 /* "*", "0.0.0.0", "::*", "::". */
 static bool is_wildcard(const char *host)
 {
@@ -91,7 +116,8 @@ static bool overlaps_old(const struct opening *opening, const char *host)
     uint32_t count = 0;
 
     if (opening->old && opening->old->port != 0) /* it has been parsed before */
-        (void)bind_parse(opening->old->bind, old, &count, opening->why, opening->why_size);
+        (void)bind_parse(bind_of(opening, opening->old), old, &count, opening->why,
+                         opening->why_size);
     for (uint32_t i = 0; i < count; i++) {
         bool same_family = !strchr(host, ':') == !strchr(old[i].host, ':');
 
@@ -140,8 +166,8 @@ static int open_ports(struct opening *opening)
 {
     struct bind_address addresses[GF_BIND_ADDRESSES_MAX];
     uint32_t count;
-    int error =
-        bind_parse(opening->settings->bind, addresses, &count, opening->why, opening->why_size);
+    int error = bind_parse(bind_of(opening, opening->settings), addresses, &count, opening->why,
+                           opening->why_size);
 
     opening->ports->count = 0;
     if (error != GF_OK || opening->settings->port == 0)

@@ -15,6 +15,8 @@ struct gf_settings;
 struct gf_worker;
 
 #define GF_BIND_ADDRESSES_MAX 16
+#define GF_BIND_HOST_MAX 128 /* bytes of an address or a host name, with its NUL */
+#define GF_BIND_TEXT_MAX (GF_BIND_ADDRESSES_MAX * GF_BIND_HOST_MAX + 1)
 
 /* The listening sockets of one core: for each address, the main port and the core's own. */
 struct gf_ports {
@@ -24,6 +26,14 @@ struct gf_ports {
         bool is_core_port;
     } items[2 * GF_BIND_ADDRESSES_MAX];
 };
+
+/* gf_ports_resolve - `bind` with addresses in place of its host names. Main thread; may block.
+ *
+ * ret_numeric  GF_BIND_TEXT_MAX bytes
+ * Returns      GF_OK, or GF_EINVAL and ret_why
+ */
+int gf_ports_resolve(const char *bind, struct gf_driver *driver, char *ret_numeric, char *ret_why,
+                     size_t why_size);
 
 /* gf_ports_open - this core's sockets at the start; none with port 0.
  *

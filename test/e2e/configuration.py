@@ -247,6 +247,14 @@ class AtRunTime(unittest.TestCase):
                     self.assertTrue(serves(port, "127.0.0.2"))
                     self.assertEqual(serves(server.port + 1, "127.0.0.2"), server.cores > 1)
 
+    def test_a_host_name_in_bind_outlasts_a_change_of_the_port(self):
+        """The server knows only "localhost" by itself. This spelling is found in /etc/hosts."""
+        with start_server("--bind", "LocalHost") as server, server.client() as client:
+            port = free_port()
+            self.assertEqual(client.call("CONFIG", "SET", "port", str(port)), resp.OK)
+            self.assertTrue(serves(port))
+            self.assertEqual(setting(client, "bind"), "LocalHost")
+
     def test_cluster_clients_are_told_the_new_port(self):
         with start_server("--cluster-enabled", "yes", cores=1) as server, server.client() as client:
             port = free_port()

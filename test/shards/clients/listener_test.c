@@ -77,7 +77,7 @@ Test(listener, refuses_what_is_no_address)
 Test(listener, refuses_an_address_that_is_too_long)
 {
     char why[256];
-    char bind[128];
+    char bind[256];
 
     memset(bind, '1', sizeof(bind) - 1);
     bind[sizeof(bind) - 1] = '\0';
