@@ -228,12 +228,16 @@ static void line_write(struct gf_chain *line, struct gf_conn *conn, const struct
                        uint32_t words_count)
 {
     uint64_t wall_us = conn->worker->core->wall_us;
-    char start[64 + GF_ADDRESS_TEXT_MAX];
+    bool is_unix = conn->session.on_unix_socket;
+    char start[64];
     int size = snprintf(
-        start, sizeof(start), "+%llu.%06llu [%u %s]", (unsigned long long)(wall_us / 1000000),
-        (unsigned long long)(wall_us % 1000000), conn->session.db, gf_conn_peer(conn));
+        start, sizeof(start), "+%llu.%06llu [%u %s", (unsigned long long)(wall_us / 1000000),
+        (unsigned long long)(wall_us % 1000000), conn->session.db, is_unix ? "unix:" : "");
 
     gf_chain_append(line, (struct gf_bytes){.data = start, .size = (size_t)size});
+    gf_chain_append(line,
+                    gf_bytes_of(is_unix ? conn->worker->settings.unixsocket : gf_conn_peer(conn)));
+    gf_chain_append(line, GF_BYTES("]"));
     for (uint32_t i = 0; i < words_count; i++) {
         bool secret = gf_auth_secret(words, words_count, i);
 

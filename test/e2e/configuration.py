@@ -211,6 +211,14 @@ class UnixSocket(FolderCase):
                 self.assertEqual("moves to core 1" in server.stderr(), server.cores > 1)
             self.assertFalse(os.path.exists(path))
 
+    def test_monitor_names_the_socket(self):
+        path = str(self.folder / "s")
+        with start_server("--unixsocket", path) as server, server.client() as monitor:
+            self.assertTrue(eventually(lambda: serves(path)))
+            monitor.call("MONITOR")
+            self.assertTrue(serves(path))
+            self.assertIn(f' [0 unix:{path}] "PING"', monitor.read().value.decode())
+
     def test_without_tcp_and_after_a_kill(self):
         path = str(self.folder / "s")
         with start_server("--unixsocket", path) as server:
