@@ -4,6 +4,7 @@
 Each case is a small tree with one thing changed. The good tree has no error at all, so whatever is
 reported comes from the change.
 """
+import os
 import subprocess
 import sys
 import tempfile
@@ -235,6 +236,14 @@ class TidyTest(unittest.TestCase):
         code, output = tidy({**HOUSE, **low("gf_worker_of", "gf_high")}, "--rooms")
         self.assertEqual(code, 1)
         self.assertIn("upward: 1\n  shards/map/low.c:4: gf_high (shards/log/high.c)", output)
+
+    def test_a_closed_pipe_gives_no_traceback(self):
+        reader, writer = os.pipe()
+        os.close(reader)
+        self.addCleanup(os.close, writer)
+        run = subprocess.run([sys.executable, str(TIDY), "--rules"], stdout=writer,
+                             stderr=subprocess.PIPE, timeout=60, check=False)
+        self.assertEqual(run.stderr, b"")
 
     def test_every_rule_has_a_case(self):
         rules = subprocess.run([sys.executable, str(TIDY), "--rules"], capture_output=True,
