@@ -20,6 +20,7 @@
 #include "protocol/rdb/stream_reader.h"
 #include "protocol/rdb/writer.h"
 #include "tools/client.h"
+#include "tools/old_dump.h"
 #include "tools/progress.h"
 #include "tools/rdb_file.h"
 
@@ -56,6 +57,7 @@ struct export
     struct progress progress;
     struct rdb_file file;
     struct gf_buf payload; /* of the key being read; owned */
+    struct old_dump old;
     struct client client;
     struct gf_rdb_requests requests;
     uint64_t keys;
@@ -152,7 +154,7 @@ static void key_write(struct export *export, struct gf_bytes key, int64_t expire
     struct gf_rdb_reader reader;
 
     if (!gf_rdb_payload_open(&reader, payload, NULL))
-        key_fail(key, GF_BYTES("not in the RDB format; is the server older than this program?"));
+        key_fail(key, GF_BYTES("the RDB format cannot hold its value, or it is damaged"));
     if (expire_ms > 0) {
         gf_rdb_write_number(&export->file.out, GF_RDB_EXPIRE_MS, 1);
         gf_rdb_write_number(&export->file.out, (uint64_t)expire_ms, 8);
@@ -225,10 +227,10 @@ static bool key_read(struct export *export, struct gf_bytes key)
         return false;
     if (dump.number < 0 || strcmp(after.type, "none") == 0)
         return true; /* it is gone */
-    if (type_is_of_redis(after.type))
-        key_write(export, key, after.expire_ms);
-    else
+    if (!type_is_of_redis(after.type))
         module_skip(export, key, after.type);
+    else if (old_dump_convert(&export->old, &export->payload) != GF_PAYLOAD_EXPIRED)
+        key_write(export, key, after.expire_ms);
     return true;
 }
 
@@ -450,7 +452,9 @@ int main(int argc, char **argv)
     client_wait(&export.client, export.quiet);
     gf_rdb_requests_init(&export.requests, NULL);
     rdb_file_open(&export.file, export.path, export.version);
+    old_dump_init(&export.old);
     content_write(&export);
+    old_dump_deinit(&export.old);
     rdb_file_close(&export.file);
     client_close(&export.client);
     gf_rdb_requests_deinit(&export.requests);

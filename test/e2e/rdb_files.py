@@ -7,6 +7,7 @@ Every type in every form that redis-server 7.0 and valkey-server 8 write, and, b
 older ones wrote; redis-server reads those too, and says what is right.
 """
 
+import json
 import os
 import re
 import shutil
@@ -15,6 +16,7 @@ import stat
 import struct
 import subprocess
 import sys
+import tarfile
 import tempfile
 import threading
 import unittest
@@ -341,6 +343,23 @@ class Files(unittest.TestCase):
             self.assertEqual(changes, {})
             with self.load() as reference:
                 self.assert_content(content(client), reference)
+
+    def test_server_of_an_earlier_version(self):
+        """DUMP is answered with what that version answered."""
+        path = os.path.join(os.path.dirname(__file__), "data", "4e293eb-log-2.tar.xz")
+        with tarfile.open(path) as archive:
+            dumps = {key.encode(): bytes.fromhex(dump)
+                     for key, dump in json.load(archive.extractfile("dumps.json")).items()}
+
+        def old_answer(words):
+            return resp.bulk(dumps[words[1]]) if words[0] == b"DUMP" else None
+
+        with start_server() as server, server.client() as client, start_server() as copy:
+            replies = client.pipeline([("RESTORE", key, 0, dump) for key, dump in dumps.items()])
+            self.assertEqual(set(replies), {resp.OK})
+            self.tool("rdb-export", Between(server, old_answer), "--version", 12)
+            self.tool("rdb-import", copy)
+            self.assert_content(content(client), copy)
 
     def test_server_that_loads(self):
         """Both wait until it serves, and say so once."""
