@@ -49,6 +49,7 @@ static void background_work_done(struct gf_op *op, int result)
         struct gf_partition *partition = partition_next(worker);
         bool more = gf_extent_settle() || gf_reclaim_garbage(worker);
 
+        background->missed |= !partition;
         if (partition) {
             more |= gf_partition_work(partition, PARTITION_BUDGET);
             more |= !paused && !background->expire_paused && gf_expiry_slice(worker, partition);
@@ -74,13 +75,21 @@ void gf_background_poke(struct gf_worker *worker)
         gf_core_defer(worker->core, GF_PHASE_WORK, &background->work);
 }
 
+void gf_background_catch_up(struct gf_worker *worker)
+{
+    if (!worker->background->missed)
+        return;
+    worker->background->missed = false;
+    gf_background_poke(worker);
+}
+
 static bool anything_volatile(const struct gf_worker *worker)
 {
     for (uint32_t i = 0; i < worker->owned_count; i++) {
         const struct gf_partition *partition = worker->partitions[worker->owned[i]];
 
         if (partition->owner != worker->core->id)
-            continue;
+            return true; /* on loan: it may have some */
         for (uint32_t db = 0; db < partition->databases_count; db++) {
             if (partition->databases[db] && gf_keyspace_count(partition->databases[db]) > 0)
                 return true;

@@ -29,6 +29,7 @@ struct gf_background {
     uint32_t next_partition; /* index into worker->owned: where the round goes on */
     uint32_t round_idle;     /* partitions in a row that had nothing to do */
     uint32_t ticks;          /* so far */
+    bool missed;             /* a round has passed over a partition that was not here */
     uint64_t expire_paused;  /* DEBUG SET-ACTIVE-EXPIRE 0 */
 };
 
@@ -41,3 +42,7 @@ void gf_background_poke(struct gf_worker *worker);
 
 /* gf_background_tick - starts a round over the partitions if one is due. */
 void gf_background_tick(struct gf_worker *worker);
+
+/* gf_background_catch_up - many partitions are back from a loan: repeat a round that missed
+ * them. */
+void gf_background_catch_up(struct gf_worker *worker);

@@ -25,7 +25,7 @@
  * chose. */
 static void show_monitors(const struct gf_admission *a)
 {
-    if ((a->worker->attention & GF_ATTENTION_MONITOR) &&
+    if ((a->worker->attention & GF_ATTENTION_MONITOR) && (!a->queued || gf_conn_is_open(a->conn)) &&
         !(a->command->flags & (GF_ADMIN | GF_NO_MONITOR)))
         a->worker->request_hooks->monitor(a->conn, a->words, a->words_count);
 }

@@ -22,7 +22,7 @@
  * block in it. The answers form one array in the request's reply.
  *
  * A transaction that has begun runs to its end. If the client disconnects, only the session
- * commands are skipped.
+ * commands are skipped, except SELECT and those that write or publish.
  */
 #pragma once
 

@@ -1,6 +1,8 @@
 /* Running a transaction's commands, on the core that has all of its partitions. */
 #include "shards/requests/transaction_run.h"
 
+#include <string.h>
+
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/clients/conn.h"
@@ -131,6 +133,12 @@ static void conn_returned(struct gf_request *request)
     request->tracks = gf_readers_end_queued(conn);
 }
 
+bool gf_transaction_skips(const struct gf_conn *conn, const struct gf_command *command)
+{
+    return !gf_conn_is_open(conn) && !(command->flags & (GF_WRITE | GF_MAY_REPLICATE)) &&
+           strcmp(command->name, "SELECT") != 0;
+}
+
 static void resume_done(struct gf_op *op, int result);
 
 /* A command that runs with its connection, here at home. Returns false when it asks other cores:
@@ -139,8 +147,8 @@ static bool run_with_conn(struct gf_request *request, const struct gf_queued *qu
 {
     struct gf_conn *conn = gf_transaction_of(request->errand)->conn;
 
-    if (!gf_conn_is_open(conn))
-        return true; /* nobody to run it for, nobody who counts the answers */
+    if (gf_transaction_skips(conn, queued->command))
+        return true;
     GF_ASSERT(conn->held);
     conn->held = false;
     conn->reply.chain = &request->reply;

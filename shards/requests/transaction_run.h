@@ -24,3 +24,6 @@ uint32_t gf_transaction_keys_max(const struct gf_transaction *transaction);
  * one of them has changed, and the reply is complete. */
 bool gf_transaction_open_reply(struct gf_worker *worker, const struct gf_transaction *transaction,
                                struct gf_request *request);
+
+/* gf_transaction_skips - the client has gone, and this session command matters to nobody else. */
+bool gf_transaction_skips(const struct gf_conn *conn, const struct gf_command *command);

@@ -328,6 +328,7 @@ static struct gf_worker *worker_of(struct gf_event_sink *sink)
 static void line_changed(struct gf_worker *worker, struct gf_wait_line *line, bool barren)
 {
     line->round++;
+    worker->waiting.readied += !barren;
     if (!barren)
         line->round_fertile = line->round;
     line_make_ready(worker, line);

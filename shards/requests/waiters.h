@@ -51,6 +51,7 @@ struct gf_waiting {
     uint32_t lines;           /* keys waited for in this core's partitions                */
     uint32_t clients;         /* connections of this core that are blocked                */
     _Atomic uint32_t alive;   /* waiters made here; the core that frees one counts it off */
+    uint32_t readied;         /* lines that changes on this core have made ready; wraps */
     bool due;                 /* `ready` may hold a line                                  */
     bool serving;
 };

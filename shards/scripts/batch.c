@@ -108,6 +108,9 @@ static void jobs_run(struct gf_batch *batch)
         job->shares && job->roams && worker->scripts.queue_count + 1 >= worker->core->count;
     verdict = gf_hold_lock(hold, job->keys, job->keys_count, hold->wide);
     for (uint32_t count = 1; job; count++) {
+        uint32_t readied = worker->waiting.readied;
+        bool goes_on;
+
         hold->may_restart = true;
         batch->now_ms = gf_core_now_ms(worker->core);
         if (verdict == GF_HOLD_GO)
@@ -118,8 +121,10 @@ static void jobs_run(struct gf_batch *batch)
             gf_job_refuse(worker, job, gf_eval_message_of(verdict));
         gf_list_push_back(&batch->ran, &job->link);
         job_queue(worker, gf_job_ran(job));
-        job =
-            verdict == GF_HOLD_GO && job->shares && count < BATCH_JOBS_MAX ? job_next(batch) : NULL;
+        /* A blocked client is served before the next script can take what has come for it. */
+        goes_on = verdict == GF_HOLD_GO && job->shares && count < BATCH_JOBS_MAX &&
+                  readied == worker->waiting.readied;
+        job = goes_on ? job_next(batch) : NULL;
         batch->job = job;
     }
 }

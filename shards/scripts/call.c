@@ -180,7 +180,9 @@ void gf_call_on_conn(struct gf_batch *batch, const struct gf_call *call, struct 
     batch->call = call;
     batch->call_conn = conn;
     conn->reply.chain = call->reply;
+    batch->hold.in_session = true;
     gf_hold_await(&batch->hold, session_run);
+    batch->hold.in_session = false;
     conn->reply.chain = &conn->out;
     conn->executing = NULL;
 }

@@ -65,7 +65,7 @@ static void command_run(struct gf_batch *batch, struct gf_job *job, const struct
 
         GF_ASSERT(verdict == GF_HOLD_GO); /* it has the keys, or the token */
         gf_call_report(&call, conn);
-    } else if (gf_conn_is_open(conn)) {
+    } else if (!gf_transaction_skips(conn, call.command)) {
         gf_readers_begin_queued(conn, request->tracks);
         gf_call_on_conn(batch, &call, conn);
         request->tracks = gf_readers_end_queued(conn);
@@ -101,20 +101,21 @@ static enum gf_hold_verdict exec_run(struct gf_batch *batch, struct gf_job *job)
 
 /* A transaction cannot begin again, so it takes the token first if any script may need it. An
  * unknown script may be loaded by a command before it. */
-static bool script_may_roam(const struct gf_conn *conn, const struct gf_queued *queued)
+static void job_add_script(struct gf_job *job, const struct gf_queued *queued)
 {
     struct gf_eval script = script_of(queued);
     struct gf_chain error = {0};
     struct gf_reply reply;
-    bool roams = true;
 
     gf_reply_init(&reply, &error, 2);
-    if (gf_eval_open(conn, &script, &reply)) {
-        roams = gf_eval_needs_token(&script);
+    if (gf_eval_open(job->conn, &script, &reply)) {
+        job->roams |= gf_eval_needs_token(&script);
+        gf_job_add_tag(job, &script);
         gf_program_release(script.program);
+    } else {
+        job->roams = true;
     }
     gf_chain_clear(&error);
-    return roams;
 }
 
 static void job_add_command(struct gf_job *job, struct gf_queued *queued)
@@ -132,9 +133,10 @@ static void job_add_command(struct gf_job *job, struct gf_queued *queued)
         job->roams |= plan.keys_count == 0;
     }
     gf_plan_deinit(&plan);
-    /* An earlier command may replace a function. */
-    job->roams = job->roams || (is_script(queued) ? script_may_roam(job->conn, queued)
-                                                  : (queued->command->flags & GF_NOSCRIPT) != 0);
+    if (is_script(queued))
+        job_add_script(job, queued);
+    else /* it may replace a function */
+        job->roams |= (queued->command->flags & GF_NOSCRIPT) != 0;
 }
 
 void gf_scripts_exec(struct gf_request *request)

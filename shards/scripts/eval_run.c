@@ -150,6 +150,7 @@ enum gf_hold_verdict gf_eval_before_call(struct gf_eval_run *run, const struct g
     if (hold->killed || verdict != GF_HOLD_GO)
         return hold->killed ? GF_HOLD_KILLED : verdict;
     hold->may_restart = false;
+    run->had_effect = true;
     run->wrote |= (flags & GF_WRITE) != 0;
     if (hold->worker->record.on && (flags & GF_WRITE))
         run->written_size += gf_words_size(call->words, call->words_count) +
@@ -286,11 +287,13 @@ static void run_learn(const struct gf_eval_run *run, bool failed)
 
     if (run->pauses < QUICK_PAUSES)
         gf_eval_learn(run->script, GF_HABIT_QUICK);
-    if (run->wrote && !failed && hold->all_since_ms == 0)
+    if (run->had_effect && !failed && hold->all_since_ms == 0)
         gf_eval_learn(run->script, GF_HABIT_WRITES);
-    if (run->verdict == GF_HOLD_DEADLOCK)
-        gf_log_line(GF_LOG_WARNING, "script %.*s was stopped: it deadlocked on an undeclared key",
-                    (int)run->script->program->name.size, run->script->program->name.data);
+    if (run->verdict != GF_HOLD_DEADLOCK)
+        return;
+    gf_eval_learn(run->script, GF_HABIT_ROAMS);
+    gf_log_line(GF_LOG_WARNING, "script %.*s was stopped: it deadlocked on an undeclared key",
+                (int)run->script->program->name.size, run->script->program->name.data);
 }
 
 enum gf_hold_verdict gf_eval_run(struct gf_batch *batch, const struct gf_eval *script,
@@ -324,7 +327,6 @@ enum gf_hold_verdict gf_eval_run(struct gf_batch *batch, const struct gf_eval *s
                    script->words_count - GF_EVAL_KEY_FIRST, &run.host, &reply);
     batch->run = NULL;
     hold->killed = false;
-    hold->busy = GF_HOLD_GO;
     gf_buf_deinit(&run.long_reply);
     if (hold->may_restart && run.verdict != GF_HOLD_GO && run.verdict != GF_HOLD_KILLED) {
         gf_request_drop_reply(request);

@@ -11,7 +11,8 @@
 
 /* ---- the fiber ----------------------------------------------------------------------------- */
 
-static void fiber_enter(struct gf_hold *hold)
+/* end_ns: of the slice that goes on; 0: a new one begins. */
+static void fiber_enter(struct gf_hold *hold, uint64_t end_ns)
 {
     struct gf_worker *worker = hold->worker;
     bool borrows = hold->borrows;
@@ -19,6 +20,8 @@ static void fiber_enter(struct gf_hold *hold)
     if (borrows)
         gf_events_lend(&worker->events);
     gf_slice_begin(&hold->slice);
+    if (end_ns != 0)
+        hold->slice.end_ns = end_ns;
     if (gf_fiber_enter(&worker->scripts.fibers, hold->fiber))
         hold->fiber = NULL;
     gf_slice_end(&hold->slice);
@@ -35,7 +38,7 @@ static void fiber_left(struct gf_hold *hold)
             hold->action(hold);
         if (--hold->pending > 0)
             return;
-        fiber_enter(hold);
+        fiber_enter(hold, hold->slice.end_ns);
     }
     hold->ended(hold);
 }
@@ -67,7 +70,7 @@ void gf_hold_wake(struct gf_hold *hold)
     GF_ASSERT(hold->pending > 0);
     if (--hold->pending > 0)
         return;
-    fiber_enter(hold);
+    fiber_enter(hold, hold->in_session ? hold->slice.end_ns : 0);
     fiber_left(hold);
 }
 

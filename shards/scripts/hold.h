@@ -52,8 +52,9 @@ struct gf_hold {
     /* Set by the code on the fiber. */
     bool may_restart; /* the running script has had no effect so far              */
     bool killed;
-    bool wide;                 /* other cores lend all their free partitions when asked    */
-    enum gf_hold_verdict busy; /* GO; or what is answered to those who wait for its keys   */
+    bool in_session; /* it waits for a session command, which counts as running */
+    bool wide;       /* other cores lend all their free partitions when asked    */
+    _Atomic enum gf_hold_verdict busy; /* GO; or the answer to those who wait for its keys */
     uint32_t restarts;
 
     /* The fiber (hold.c). */

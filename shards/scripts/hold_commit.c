@@ -58,6 +58,7 @@ uint64_t gf_hold_commit(struct gf_hold *hold)
     struct gf_worker *worker = hold->worker;
     struct gf_hold_leg *here = &hold->legs[worker->core->id];
 
+    atomic_store_explicit(&hold->busy, GF_HOLD_GO, memory_order_relaxed);
     gf_hold_release_token(hold); /* it wants no more keys */
     here->position = 0;
     if (hold->joint.staged)

@@ -6,6 +6,7 @@
 #include "modules/keyspace/heap.h"
 #include "shards/map/detached.h"
 #include "shards/map/message.h"
+#include "shards/memory/background.h"
 #include "shards/requests/joint_parts.h"
 #include "shards/requests/loan.h"
 #include "shards/worker.h"
@@ -106,6 +107,8 @@ static void partitions_return(struct gf_worker *worker, struct gf_hold_leg *leg,
     if (is_remote(leg)) {
         gf_heap_return(worker->heap);
         gf_loan_end(worker, leg->partitions, leg->partitions_count);
+        if (leg->partitions_count > worker->owned_count / 2)
+            gf_background_catch_up(worker);
     }
     leg->taken = false;
     if (keep > leg->keys_locked) {
@@ -166,11 +169,22 @@ bool gf_hold_leg_try(struct gf_worker *worker, struct gf_hold_leg *leg)
     return true;
 }
 
-static void leg_pause(struct gf_worker *worker, struct gf_hold_leg *leg)
+/* Of a paused hold. A leg that waits may have been granted its claim afterwards. */
+static void leg_say_busy(struct gf_worker *worker, const struct gf_hold_leg *leg)
 {
     enum gf_hold_verdict busy = leg->hold->busy;
     struct gf_claim held;
 
+    if (busy == GF_HOLD_GO || leg->partitions_count == 0)
+        return;
+    held = leg->whole ? partitions_claim(leg->partitions, leg->partitions_count)
+                      : keys_claim(leg, 0, leg->keys_locked);
+    gf_locks_refuse(&worker->locks, &held,
+                    busy == GF_HOLD_BUSY_SCRIPT ? GF_CLAIM_BUSY_SCRIPT : GF_CLAIM_BUSY_FUNCTION);
+}
+
+static void leg_pause(struct gf_worker *worker, struct gf_hold_leg *leg)
+{
     if (!leg->pinned && (leg->whole || leg->keys_had > 0)) {
         leg->pinned = true;
         gf_heap_pin(worker->heap);
@@ -179,12 +193,7 @@ static void leg_pause(struct gf_worker *worker, struct gf_hold_leg *leg)
         partitions_return(worker, leg, leg->keys_had);
         partitions_sift(leg);
     }
-    if (busy == GF_HOLD_GO || leg->partitions_count == 0)
-        return;
-    held = leg->whole ? partitions_claim(leg->partitions, leg->partitions_count)
-                      : keys_claim(leg, 0, leg->keys_locked);
-    gf_locks_refuse(&worker->locks, &held,
-                    busy == GF_HOLD_BUSY_SCRIPT ? GF_CLAIM_BUSY_SCRIPT : GF_CLAIM_BUSY_FUNCTION);
+    leg_say_busy(worker, leg);
 }
 
 /* ---- waiting ------------------------------------------------------------------------------- */
@@ -256,6 +265,7 @@ static void grab_fired(struct gf_timer *timer)
         leg_finish_wait(worker, leg);
     } else {
         gf_timer_start(worker->core, timer, GRAB_EVERY_NS);
+        leg_say_busy(worker, leg);
         gf_locks_back_off(&worker->locks);
     }
     gf_waiters_after(worker);
@@ -368,6 +378,7 @@ void gf_hold_leg_arrive(struct gf_worker *worker, struct gf_hold_leg *leg)
         leg_pause(worker, leg);
         break;
     case GF_LEG_BACK_OFF:
+        leg_say_busy(worker, leg);
         gf_locks_back_off(&worker->locks);
         break;
     case GF_LEG_KEEP:

@@ -54,25 +54,40 @@ void gf_hold_release_token(struct gf_hold *hold)
     atomic_store(&shared->token, false);
 }
 
+/* Its keys may be what the holder of the token wants; and others should not wait long for them. */
+static enum gf_hold_verdict token_verdict(const struct gf_hold *hold)
+{
+    const struct gf_holds_shared *shared = &hold->worker->server->holds;
+    uint64_t patience_ns = LONG_NS << (hold->restarts < 5 ? 2 * hold->restarts : 10);
+    bool has_keys = hold->touched.count > 0 || hold->all_since_ms != 0;
+
+    if (hold->killed)
+        return GF_HOLD_KILLED;
+    if (has_keys && atomic_load(&shared->token_busy) == GF_HOLD_GO &&
+        (should_restart(hold, atomic_load(&shared->stuck_written)) ||
+         waited_ns(hold) >= patience_ns))
+        return GF_HOLD_RESTART;
+    return atomic_load(&shared->token_busy);
+}
+
+/* Holds that have only just come leave the token to those that have waited for long. */
 static enum gf_hold_verdict token_await(struct gf_hold *hold)
 {
     struct gf_holds_shared *shared = &hold->worker->server->holds;
+    enum gf_hold_verdict verdict;
+    bool overdue = false;
 
-    for (uint32_t turns = 0;; turns++) {
-        enum gf_hold_verdict busy = atomic_load(&shared->token_busy);
-
-        if (busy != GF_HOLD_GO)
-            return busy;
-        if (hold->killed)
-            return GF_HOLD_KILLED;
-        if (hold->touched.count > 0 || hold->all_since_ms != 0) {
-            if (atomic_load(&shared->stuck_written) > 0 || waited_ns(hold) >= LONG_NS)
-                return GF_HOLD_RESTART;
+    for (uint32_t turns = 0; (verdict = token_verdict(hold)) == GF_HOLD_GO; turns++) {
+        if (!overdue && waited_ns(hold) >= LONG_NS) {
+            overdue = true;
+            atomic_fetch_add(&shared->token_overdue, 1);
         }
-        gf_hold_sleep(hold, turns < TOKEN_SPINS ? 0 : look_delay_ns(hold));
-        if (token_try(hold))
-            return GF_HOLD_GO;
+        gf_hold_sleep(hold, turns < TOKEN_SPINS ? 0 : overdue ? LONG_NS / 2 : LOOK_MIN_NS);
+        if ((overdue || atomic_load(&shared->token_overdue) == 0) && token_try(hold))
+            break;
     }
+    atomic_fetch_sub(&shared->token_overdue, overdue);
+    return verdict;
 }
 
 enum gf_hold_verdict gf_hold_want_token(struct gf_hold *hold)
@@ -117,6 +132,21 @@ static enum gf_hold_verdict stuck_verdict(struct gf_hold *hold)
                : GF_HOLD_GO;
 }
 
+/* It cannot let go, so those who wait for it wait as long as for the script that it waits for. */
+static void stuck_watch_time(struct gf_hold *hold)
+{
+    uint64_t threshold_ms = (uint64_t)hold->worker->settings.busy_reply_threshold;
+
+    if (waited_ns(hold) >= LONG_NS)
+        gf_hold_set_long(hold, true);
+    if (hold->may_restart || !hold->is_long || threshold_ms == 0 ||
+        waited_ns(hold) / MS < threshold_ms)
+        return;
+    hold->busy = GF_HOLD_BUSY_SCRIPT;
+    if (hold->has_token)
+        atomic_store(&hold->worker->server->holds.token_busy, GF_HOLD_BUSY_SCRIPT);
+}
+
 static void stuck_fired(struct gf_timer *timer)
 {
     struct gf_hold *hold = gf_container(timer, struct gf_hold, timer);
@@ -124,8 +154,7 @@ static void stuck_fired(struct gf_timer *timer)
 
     if (!hold->stuck_at->out)
         return;
-    if (waited_ns(hold) >= LONG_NS)
-        gf_hold_set_long(hold, true);
+    stuck_watch_time(hold);
     if (atomic_load(&hold->give_up) == GF_HOLD_GO)
         atomic_store(&hold->give_up, stuck_verdict(hold));
     gf_timer_start(core, timer, look_delay_ns(hold));

@@ -99,6 +99,19 @@ struct gf_job *gf_job_create(struct gf_request *request, uint32_t keys_max)
     return job;
 }
 
+void gf_job_add_tag(struct gf_job *job, const struct gf_eval *script)
+{
+    uint64_t slot;
+    uint16_t partition;
+
+    if (!script->tagged || script->read_only)
+        return;
+    slot = gf_slot_of(script->words[GF_EVAL_KEY_FIRST]);
+    partition = (uint16_t)(slot >> job->conn->worker->server->router.slot_shift);
+    job->keys[job->keys_count++] =
+        (struct gf_hold_key){.hash = gf_random_next(&slot), .partition = partition};
+}
+
 /* Scripts that roam all need the token, so they meet on one core and share batches there. Monitors
  * see a connection's commands in order only if they come from its own core. */
 static uint16_t core_for(const struct gf_conn *conn, const struct gf_eval *script)
@@ -144,7 +157,7 @@ static void job_start(struct gf_conn *conn, struct gf_request *request,
                       const struct gf_eval *script)
 {
     struct gf_worker *worker = conn->worker;
-    struct gf_job *job = gf_job_create(request, script->keys_count);
+    struct gf_job *job = gf_job_create(request, script->keys_count + 1);
     uint32_t habits = gf_eval_habits(script);
     bool spread = false;
 
@@ -164,6 +177,7 @@ static void job_start(struct gf_conn *conn, struct gf_request *request,
         job->keys[i] = gf_hold_key_of(worker, script->words[GF_EVAL_KEY_FIRST + i]);
         spread |= worker->server->router.owners[job->keys[i].partition] != request->owner;
     }
+    gf_job_add_tag(job, script);
     job->roams = (habits & GF_HABIT_ROAMS) && worker->core->count > 1;
     job->shares = (spread || job->roams) && (habits & GF_HABIT_QUICK);
     /* The core that runs shared batches has enough to do without their connections. */

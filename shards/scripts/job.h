@@ -37,6 +37,10 @@ struct gf_job {
 /* gf_job_create - as the errand of `request`, with room for so many keys. */
 struct gf_job *gf_job_create(struct gf_request *request, uint32_t keys_max);
 
+/* gf_job_add_tag - one more key, which stands for the script's hash tag, if it has one and may
+ * write. So two scripts of one tag never come to want each other's keys. */
+void gf_job_add_tag(struct gf_job *job, const struct gf_eval *script);
+
 /* gf_job_ran - on the fiber. Returns the job of the same connection that may run now; or NULL. */
 struct gf_job *gf_job_ran(struct gf_job *job);
 

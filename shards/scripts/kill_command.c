@@ -12,6 +12,7 @@
 #include "shards/scripts/eval.h"
 #include "shards/worker.h"
 
+#define KILL_AFTER_NS 100000000u /* KILL waits for a younger script, which may end by itself */
 #define STOP_AFTER_NS UINT64_C(5000000000) /* a stopping server waits no longer for a script */
 
 /* A core's longest run. */
@@ -28,7 +29,8 @@ struct sighting {
 struct survey {
     struct gf_fanout_command fanout; /* first */
     bool functions;
-    const struct sighting *victim; /* the second round kills it; NULL in the first */
+    bool too_young;
+    const struct sighting *victim; /* later rounds kill it; NULL in the first */
     enum gf_message_id error;      /* ... or says why not                          */
 };
 
@@ -115,9 +117,16 @@ static void kill_on_core(struct gf_worker *worker, struct gf_fanout_command *fan
         survey_look(worker, fanout);
         return;
     }
+    if (survey->victim->core != worker->core->id)
+        return;
+    survey->too_young = false;
     for (struct gf_eval_run *run = run_next(worker, NULL); run; run = run_next(worker, run)) {
-        if (survey->victim->core != worker->core->id || survey->victim->number != run->number)
+        if (survey->victim->number != run->number)
             continue;
+        survey->too_young = run->batch->hold.busy == GF_HOLD_GO &&
+                            worker->core->now_ns - run->since_ns < KILL_AFTER_NS;
+        if (survey->too_young)
+            return;
         run->batch->hold.killed = !run->wrote;
         survey->error = run->wrote ? GF_MSG_UNKILLABLE : GF_MSG_NONE;
     }
@@ -128,7 +137,7 @@ static bool kill_again(struct gf_fanout_command *fanout)
     struct survey *survey = survey_of(fanout);
 
     if (survey->victim)
-        return false;
+        return survey->too_young;
     survey->victim = survey_longest(fanout);
     return survey->victim != NULL;
 }

@@ -21,8 +21,9 @@ struct gf_worker;
 /* What the holds of all cores know of each other (hold_wait.c). */
 struct gf_holds_shared {
     _Atomic bool token;
-    _Atomic uint32_t token_wanted; /* holds that wait for it                  */
-    _Atomic uint32_t token_busy;   /* gf_hold.busy of its holder              */
+    _Atomic uint32_t token_wanted;  /* holds that wait for it                  */
+    _Atomic uint32_t token_overdue; /* ... and have done so for long */
+    _Atomic uint32_t token_busy;    /* gf_hold.busy of its holder              */
     _Atomic uint32_t stuck;
     _Atomic uint32_t stuck_written; /* those of them that cannot begin again   */
 };

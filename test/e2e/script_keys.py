@@ -79,6 +79,40 @@ class Keys(Case):
         self.assertIn(b"undeclared key", replies[0].value)
         self.assertEqual(replies[1], number(2))
 
+    def test_scripts_of_one_hash_tag_take_turns(self):
+        text = ("redis.call('incr', KEYS[1]) if ARGV[1] ~= '' then gate(ARGV[1]) end "
+                "return redis.call('incr', ARGV[2])")
+        self.client.call("EVAL", GATE + text, 1, "{q}c", "", "{q}d")
+        first, go_on = self.gated(text, ["{q}a"], "{q}b")
+        second = self.sent("EVAL", GATE + text, 1, "{q}b", "", "{q}a")
+        self.check(number(1), "EVAL", GATE + text, 1, "{other}a", "", "{other}b")
+        go_on()
+        self.assertEqual([first.read(), second.read()], [number(1), number(2)])
+
+    def test_a_waiting_client_comes_before_the_next_script(self):
+        push, pop = ("EVAL", "return redis.call(unpack(ARGV))", 0), ("LPOP", "q")
+        self.client.pipeline([(*push, "RPUSH", "q", "x"), (*push, *pop)])
+        popper = self.sent("BLPOP", "q", 0)
+        self.assertTrue(eventually(lambda: self.info("clients")["blocked_clients"] == "1"))
+        replies = self.client.pipeline([(*push, "RPUSH", "q", "x"), (*push, *pop)])
+        self.assertEqual([plain(reply) for reply in replies], [1, None])
+        self.assertEqual(plain(popper.read()), [b"q", b"x"])
+
+    def test_select_counts_in_the_transaction_of_a_client_that_has_gone(self):
+        for first in (("GET", "a"), ("EVAL", "return 1", 1, "a")):
+            self.client.call("FLUSHALL")
+            script, go_on = self.gated("gate(ARGV[1])", ["a"])
+            client = self.connect()
+            name = client.pipeline([("CLIENT", "ID"), ("MULTI",), first, ("SELECT", 1),
+                                    ("SET", "w", 1)])[0].value
+            client.send("EXEC")
+            self.assertTrue(eventually(
+                lambda: b"cmd=exec" in self.client.call("CLIENT", "LIST", "ID", name).value))
+            self.check(number(1), "CLIENT", "KILL", "ID", name)
+            go_on()
+            script.read()
+            self.assertTrue(eventually(lambda: list(self.info("keyspace")) == ["db1"]))
+
     def test_no_key_expires_within_a_script(self):
         script, go_on = self.gated("redis.call('set', KEYS[1], 'v', 'px', 1) gate(ARGV[1]) "
                                    "return redis.call('get', KEYS[1])", ["k"])
@@ -164,6 +198,15 @@ class Long(Case):
         self.assertIn(b"Script killed by user", script.read().value)
         self.check_error("NOTBUSY", "SCRIPT", "KILL")
         self.check(OK, "SET", "a", 1)
+
+    def test_a_writer_that_waits_for_a_busy_script_is_busy_too(self):
+        first, go_on = self.gated("gate(ARGV[1])", ["hot"])
+        second, _ = self.gated("redis.call('set', 'b', 1) redis.log(3, 'at ' .. ARGV[1] .. '.') "
+                               "return redis.call('incr', 'hot')")
+        self.check_error("BUSY", "GET", "b")
+        self.check_error("BUSY", "EVAL", "return redis.call('incr', 'never seen')", 0)
+        go_on()
+        self.assertEqual([plain(first.read()), plain(second.read())], [None, 1])
 
     def test_one_that_has_written_is_not_killed(self):
         script, go_on = self.gated("redis.call('set', KEYS[1], 1) gate(ARGV[1]) return 7", ["a"])
