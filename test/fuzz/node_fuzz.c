@@ -51,6 +51,9 @@ const struct gf_bytes fuzz_seeds[] = {
     GF_BYTES("32*3\r\n$3\r\nSET\r\n$1\r\na\r\n$5\r\n\0\r\n\xff\"\r\n*2\r\n$3\r\nGET\r\n$1\r\na\r\n"
              "*1\r\n$-1\r\n"),
     GF_BYTES("33COMMAND DOCS client\n"), /* nothing else answers in as many levels */
+    GF_BYTES("13EVAL \"redis.call('set',KEYS[1],1) return redis.call(unpack(ARGV))\" 1 a mget b c\n"
+             "MULTI\nEVAL_RO \"return redis.pcall('keys','*')\" 0\nINCR b\nEXEC\nSCRIPT KILL\n"
+             "SCRIPT LOAD return\nSCRIPT FLUSH\nFCALL f 1 a\nFUNCTION STATS\n"),
     {0},
 };
 
@@ -166,6 +169,18 @@ static void node_start(struct sim_node *node, struct sim_world *world, uint32_t 
     steps_until(node, sim_node_is_serving);
 }
 
+/* An endless script runs on after its client has gone, so the server would never be quiet. */
+static bool may_loop(struct gf_bytes input)
+{
+    static const char *const keywords[] = {"while", "until", "for ", "function"};
+
+    for (size_t i = 0; i < GF_COUNT(keywords); i++) {
+        if (memmem(input.data, input.size, keywords[i], strlen(keywords[i])))
+            return true;
+    }
+    return false;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct sim_world world;
@@ -173,7 +188,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     static struct sim_node node;
     struct gf_bytes input = {.data = (const char *)data + 2, .size = size - 2};
 
-    if (size < 2 || size > INPUT_MAX)
+    if (size < 2 || size > INPUT_MAX || may_loop(input))
         return 0;
     signal(SIGTERM, SIG_IGN); /* SHUTDOWN raises it at its own process */
     sim_world_init(&world, data[1]);
