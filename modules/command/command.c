@@ -239,7 +239,7 @@ static void find_keys(struct gf_exec *x, bool with_flags)
     else
         query.count = keys_in_range(query.row, request, query.indexes);
 
-    if (query.count == 0)
+    if (query.count == 0 && !gf_command_keys_are_optional(query.row))
         gf_reply_error(x->reply, GF_MSG_INVALID_COMMAND_WORDS);
     else
         reply_keys(x->reply, &query);

@@ -37,3 +37,6 @@ void gf_command_reply_key_flags(struct gf_reply *reply, uint32_t flags);
 
 /* gf_command_key_specs - how many key specifications a row has, stated or implied. */
 uint32_t gf_command_key_specs(const struct gf_command *row);
+
+/* gf_command_keys_are_optional - the command takes keys, but is also valid without any: EVAL. */
+bool gf_command_keys_are_optional(const struct gf_command *row);

@@ -5,13 +5,14 @@
 #include "core/assert.h"
 
 #define INFO_FIELDS 10
+#define OPTIONAL_KEYS (UINT64_C(1) << 32) /* shown as a flag, but not one of a row's flags */
 
 static const struct flag_name {
-    uint32_t flag;
+    uint64_t flag;
     const char *name; /* "" = not shown */
-} flag_names[] = {
+} flag_names[] = {{.flag = OPTIONAL_KEYS, .name = "no_mandatory_keys"},
 #define GF_FLAG_NAME(flag_, bit, name_) {.flag = (flag_), .name = (name_)},
-    GF_COMMAND_FLAGS(GF_FLAG_NAME)
+                  GF_COMMAND_FLAGS(GF_FLAG_NAME)
 #undef GF_FLAG_NAME
 };
 
@@ -30,7 +31,7 @@ static const struct flag_name key_flag_names[] = {
 };
 
 /* reply_flags - the set of the names of `flags`, those without a name left out. */
-static void reply_flags(struct gf_reply *reply, uint32_t flags, const struct flag_name *names,
+static void reply_flags(struct gf_reply *reply, uint64_t flags, const struct flag_name *names,
                         uint32_t count)
 {
     uint32_t shown = 0;
@@ -167,13 +168,20 @@ static void reply_key_specs(struct gf_reply *reply, const struct gf_command *row
         reply_key_spec(reply, &specs[i]);
 }
 
+bool gf_command_keys_are_optional(const struct gf_command *row)
+{
+    return row->find_keys != NULL && strcmp(row->group, "scripting") == 0;
+}
+
 /* reply_fields - all of a row but its subcommands. */
 static void reply_fields(struct gf_exec *x, const struct gf_command *row)
 {
+    uint64_t flags = row->flags | (gf_command_keys_are_optional(row) ? OPTIONAL_KEYS : 0);
+
     gf_reply_array(x->reply, INFO_FIELDS);
     gf_command_reply_name(x, row);
     gf_reply_int(x->reply, row->arity);
-    reply_flags(x->reply, row->flags, flag_names, GF_COUNT(flag_names));
+    reply_flags(x->reply, flags, flag_names, GF_COUNT(flag_names));
     gf_reply_int(x->reply, row->key_first);
     gf_reply_int(x->reply, row->key_last);
     gf_reply_int(x->reply, row->key_step);

@@ -76,6 +76,13 @@ STREAMS = {
   0 > RESTORE r 0 "\\x00payload"
   0 > OBJECT ENCODING r
 """,
+    "scripts need no keys": """
+  0 > COMMAND INFO eval evalsha eval_ro evalsha_ro fcall fcall_ro
+  0 > COMMAND GETKEYS eval text 0
+  0 > COMMAND GETKEYS evalsha sha 2 a
+  0 > COMMAND GETKEYSANDFLAGS fcall f 0 a
+  0 > COMMAND GETKEYSANDFLAGS fcall_ro f 1 a b
+""",
     "a sort after a number out of range": """
   0 > ZADD z 1 5 2 -3
   0 > ZADD z 1e400 7

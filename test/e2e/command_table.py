@@ -17,7 +17,7 @@ TIMEOUT_S = 10
 HOST = "127.0.0.1"
 PROSE = ("summary", "complexity", "replaced_by", "notes")
 # Facts about the other server's inside that a client cannot use.
-IGNORED_FLAGS = {"module", "no_mandatory_keys"}
+IGNORED_FLAGS = {"module"}
 
 
 class Connection:
