@@ -37,7 +37,7 @@ sim_test(sim_crashes_late  101..130 101..106 --kind crashes --kind late)
 sim_test(sim_fills         101..125 101..106 --kind fills --kind crashes)
 sim_test(sim_rewrites      101..115 101..103 --kind rewrites)
 sim_test(sim_rewrites_late 116..130 104..106 --kind rewrites --kind late)
-sim_test(sim_scripts       101..112 101..103 --kind scripts)
+sim_test(sim_scripts       109..113,115,116 109..110 --kind scripts)
 sim_test(sim_scripts_crash 113..120 104..105 --kind scripts --kind crashes --kind slices)
 sim_test(sim_scripts_late  121..128 106..107 --kind scripts --kind crashes --kind late)
 

@@ -11,7 +11,7 @@ from celery import Celery, chord
 app = Celery("celery_tasks", broker=os.environ["REDIS_URL"], backend=os.environ["REDIS_URL"])
 
 
-@app.task
+@app.task(throws=(TypeError,))
 def add(a, b):
     return a + b
 
