@@ -40,9 +40,22 @@ static enum gf_message_id flags_check(const struct gf_conn *conn, struct gf_eval
         return GF_MSG_SCRIPT_NO_CLUSTER;
     if (says_writes && script->read_only)
         return GF_MSG_SCRIPT_WRITE_FLAG;
-    if (says_writes && !(flags & GF_SCRIPT_ALLOW_OOM) && !gf_worker_has_room(conn->worker, 0))
+    if (says_writes && !(flags & GF_SCRIPT_ALLOW_OOM) && !script->admitted &&
+        !gf_worker_has_room(conn->worker, 0))
         return GF_MSG_OOM;
     return GF_MSG_NONE;
+}
+
+static struct gf_program *program_find(struct gf_worker *worker, const struct gf_eval *script,
+                                       enum gf_program_source source, struct gf_reply *reply)
+{
+    char sha[GF_SHA_TEXT_SIZE];
+
+    if (source != GF_PROGRAM_BY_TEXT || !script->cached_only)
+        return gf_program_find(worker, source, script->words[1], reply);
+    gf_lua_sha(script->words[1], sha);
+    return gf_program_find(worker, GF_PROGRAM_BY_SHA,
+                           (struct gf_bytes){.data = sha, .size = sizeof(sha)}, reply);
 }
 
 bool gf_eval_open(const struct gf_conn *conn, struct gf_eval *script, struct gf_reply *reply)
@@ -51,10 +64,12 @@ bool gf_eval_open(const struct gf_conn *conn, struct gf_eval *script, struct gf_
     enum gf_message_id error = keys_count_read(script, source);
     const struct gf_bytes *words = script->words;
 
+    script->tagged = script->keys_count > 0 &&
+                     memchr(words[GF_EVAL_KEY_FIRST].data, '{', words[GF_EVAL_KEY_FIRST].size);
     /* Redis reports an unknown function, or a SHA that cannot be one, before a wrong count. */
     if (error == GF_MSG_NONE || source == GF_PROGRAM_BY_NAME ||
         (source == GF_PROGRAM_BY_SHA && words[1].size != GF_SHA_TEXT_SIZE)) {
-        script->program = gf_program_find(conn->worker, source, words[1], reply);
+        script->program = program_find(conn->worker, script, source, reply);
         if (!script->program)
             return false;
         if (error == GF_MSG_NONE)
@@ -66,8 +81,6 @@ bool gf_eval_open(const struct gf_conn *conn, struct gf_eval *script, struct gf_
         gf_reply_error(reply, error);
         return false;
     }
-    script->tagged = script->keys_count > 0 &&
-                     memchr(words[GF_EVAL_KEY_FIRST].data, '{', words[GF_EVAL_KEY_FIRST].size);
     return true;
 }
 

@@ -23,6 +23,8 @@ struct gf_eval {
     const struct gf_command *command;
     const struct gf_bytes *words; /* borrowed */
     uint32_t words_count;
+    bool cached_only; /* a new text is not compiled and added */
+    bool admitted;    /* its transaction had room in memory and on disk when it began */
     /* Set by gf_eval_open: */
     uint32_t keys_count;
     struct gf_program *program; /* a reference */

@@ -4,6 +4,7 @@
 #include "core/core.h"
 #include "modules/row.h"
 #include "shards/clients/slow_event.h"
+#include "shards/requests/execute.h"
 #include "shards/requests/plan.h"
 #include "shards/requests/readers.h"
 #include "shards/requests/session.h"
@@ -25,13 +26,15 @@ static bool is_script(const struct gf_queued *queued)
 
 /* ---- on the fiber -------------------------------------------------------------------------- */
 
-static void script_run(struct gf_batch *batch, struct gf_job *job, const struct gf_queued *queued)
+static void script_run(struct gf_batch *batch, struct gf_job *job, const struct gf_queued *queued,
+                       bool admitted)
 {
     struct gf_worker *worker = batch->hold.worker;
     struct gf_eval script = script_of(queued);
     uint64_t duration_ns = 0;
     struct gf_reply reply;
 
+    script.admitted = admitted;
     gf_reply_init(&reply, &job->request->reply, job->request->resp);
     if (!gf_eval_open(job->conn, &script, &reply)) {
         gf_eval_book(worker, &script, &reply, 0);
@@ -74,12 +77,25 @@ static void command_run(struct gf_batch *batch, struct gf_job *job, const struct
     }
 }
 
+/* Decided once, so that a transaction is not refused halfway. EXEC has already checked one whose
+ * plain commands need room. */
+static bool exec_has_room(struct gf_worker *worker, const struct gf_transaction *transaction)
+{
+    if (transaction->flags & GF_GROWS)
+        return true;
+    if ((worker->attention & GF_ATTENTION_DISK) &&
+        gf_durable_admits(worker, GF_WRITE | GF_GROWS) == GF_DURABLE_FULL)
+        return false;
+    return gf_worker_has_room(worker, transaction->size);
+}
+
 static enum gf_hold_verdict exec_run(struct gf_batch *batch, struct gf_job *job)
 {
     struct gf_transaction *transaction = job->transaction;
     struct gf_hold *hold = &batch->hold;
     enum gf_hold_verdict verdict = job->roams ? gf_hold_want_token(hold) : GF_HOLD_GO;
     uint64_t before_ns = gf_slice_duration_ns(hold->worker, &hold->slice);
+    bool admitted = exec_has_room(hold->worker, transaction);
 
     if (verdict != GF_HOLD_GO ||
         !gf_transaction_open_reply(hold->worker, transaction, job->request))
@@ -89,7 +105,7 @@ static enum gf_hold_verdict exec_run(struct gf_batch *batch, struct gf_job *job)
         if (gf_slice_is_over(&hold->slice))
             gf_eval_yield(&hold->slice);
         if (is_script(&transaction->commands[i]))
-            script_run(batch, job, &transaction->commands[i]);
+            script_run(batch, job, &transaction->commands[i], admitted);
         else
             command_run(batch, job, &transaction->commands[i]);
     }
@@ -107,14 +123,15 @@ static void job_add_script(struct gf_job *job, const struct gf_queued *queued)
     struct gf_chain error = {0};
     struct gf_reply reply;
 
+    script.cached_only = true; /* earlier commands of the transaction must not find it */
     gf_reply_init(&reply, &error, 2);
     if (gf_eval_open(job->conn, &script, &reply)) {
         job->roams |= gf_eval_needs_token(&script);
-        gf_job_add_tag(job, &script);
         gf_program_release(script.program);
     } else {
         job->roams = true;
     }
+    gf_job_add_tag(job, &script);
     gf_chain_clear(&error);
 }
 

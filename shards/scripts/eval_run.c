@@ -99,7 +99,7 @@ static enum gf_message_id room_check(const struct gf_eval_run *run, const struct
     bool has_memory = !(flags & GF_GROWS) ||
                       gf_worker_has_room(worker, gf_words_size(call->words, call->words_count));
 
-    if (run->wrote)
+    if (run->wrote || run->script->admitted)
         return GF_MSG_NONE;
     if (!has_memory && (run->script->program->flags & GF_SCRIPT_LEGACY))
         return GF_MSG_OOM;

@@ -83,6 +83,13 @@ STREAMS = {
   0 > COMMAND GETKEYSANDFLAGS fcall f 0 a
   0 > COMMAND GETKEYSANDFLAGS fcall_ro f 1 a b
 """,
+    "a script in a transaction is cached when its turn comes": """
+  0 > MULTI
+  0+> EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0
+  0+> EVAL "return 1" 0
+  0+> EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0
+  0+> EXEC
+""",
     "a sort after a number out of range": """
   0 > ZADD z 1 5 2 -3
   0 > ZADD z 1e400 7

@@ -148,6 +148,14 @@ class Keys(Case):
         replies = self.client.pipeline([("WATCH", "n"), incr, ("MULTI",), incr, ("EXEC",)])
         self.assertEqual(replies[-1], NULL_ARRAY)
 
+    def test_a_transaction_is_not_refused_halfway_for_lack_of_memory(self):
+        increment = "return redis.call('incr', KEYS[1])"
+        scripts = [("EVAL", head + increment, 1, "n") for head in ("", "#!lua\n")]
+        replies = self.client.pipeline([("MULTI",), ("CONFIG", "SET", "maxmemory", 1), *scripts,
+                                        ("EXEC",), scripts[0], ("CONFIG", "SET", "maxmemory", 0)])
+        self.assertEqual([item.value for item in replies[4].value], [b"OK", 1, 2])
+        self.assertIn("OOM", str(replies[5]))
+
     def test_monitors_see_the_script_and_then_its_commands(self):
         monitor = self.connect()
         monitor.call("MONITOR")
