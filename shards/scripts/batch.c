@@ -8,7 +8,7 @@
 #include "shards/scripts/job.h"
 #include "shards/worker.h"
 
-#define BATCH_NS (2 * (uint64_t)GF_SLICE_NS) /* no job joins after that */
+#define BATCH_NS (3 * (uint64_t)GF_SLICE_NS) /* no job joins after that */
 #define BATCH_JOBS_MAX 256u
 #define PATIENCE_NS 2000000u
 #define RESTART_NS 500000u /* the longest pause before the first restart */

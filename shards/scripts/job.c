@@ -180,8 +180,7 @@ static void job_start(struct gf_conn *conn, struct gf_request *request,
     gf_job_add_tag(job, script);
     job->roams = (habits & GF_HABIT_ROAMS) && worker->core->count > 1;
     job->shares = (spread || job->roams) && (habits & GF_HABIT_QUICK);
-    /* The core that runs shared batches has enough to do without their connections. */
-    gf_handover_note(conn, spread || job->roams ? worker->core->id : request->owner);
+    gf_handover_note(conn, request->owner);
     gf_request_start(worker, request);
 }
 
