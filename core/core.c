@@ -119,6 +119,8 @@ static uint64_t core_coalesce(const struct gf_core *core, uint64_t work_ns)
 {
     uint64_t coalesce_ns = 6 * work_ns;
 
+    if (core->hurry_until_ns > core->now_ns)
+        return 0;
     if (core->coalesce_until_ns > core->now_ns)
         return COALESCE_NS_MAX;
     if (coalesce_ns < COALESCE_NS_MIN)

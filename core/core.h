@@ -48,6 +48,7 @@ struct gf_core {
     uint64_t busy_ns;         /* time not spent waiting; updated once per turn */
     /* The owner's: until then he waits for more requests anyway, so they may come in fewer turns;
      * 0 = he does not. */
+    uint64_t hurry_until_ns; /* gf_core_hurry */
     uint64_t coalesce_until_ns;
     struct gf_list deferred[GF_PHASES_COUNT]; /* gf_op.link */
     struct gf_memory_account memory;
@@ -125,3 +126,10 @@ static inline bool gf_op_is_deferred(const struct gf_op *op)
 
 /* gf_core_defer_cancel - forget a deferred op; not deferred is fine. */
 void gf_core_defer_cancel(struct gf_core *core, struct gf_op *op);
+
+/* gf_core_hurry - for a millisecond, the core wakes for each result instead of waiting for several.
+ * For messages that travel with locks: whoever waits for those would wait for every delay, too. */
+static inline void gf_core_hurry(struct gf_core *core)
+{
+    core->hurry_until_ns = core->now_ns + 1000000u;
+}

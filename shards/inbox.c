@@ -20,6 +20,7 @@
 struct handlers {
     void (*arrive)(struct gf_worker *worker, struct gf_message *message);
     void (*home)(struct gf_worker *worker, struct gf_message *message);
+    bool has_locks;
 };
 
 static void receive_one(struct gf_worker *worker, struct gf_message *message);
@@ -65,7 +66,7 @@ static void reattach_home(struct gf_worker *worker, struct gf_message *message)
 
 static const struct handlers handlers[] = {
     [GF_MESSAGE_REQUEST] = {.arrive = request_arrive, .home = request_home},
-    [GF_MESSAGE_PART] = {.arrive = part_arrive, .home = part_home},
+    [GF_MESSAGE_PART] = {.arrive = part_arrive, .home = part_home, .has_locks = true},
     [GF_MESSAGE_FANOUT] = {.arrive = fanout_leg_arrive, .home = fanout_leg_home},
     [GF_MESSAGE_HANDOVER] = {.arrive = handover_arrive, .home = handover_home},
     [GF_MESSAGE_PRESSURE] = {.arrive = pressure_arrive, .home = pressure_home},
@@ -74,7 +75,7 @@ static const struct handlers handlers[] = {
     [GF_MESSAGE_PUBLISH] = {.arrive = publish_leg_arrive, .home = publish_leg_home},
     [GF_MESSAGE_CHANGE] = {.arrive = change_arrive, .home = change_home},
     [GF_MESSAGE_WAIT] = {.arrive = gf_wait_step_arrive, .home = gf_wait_step_home},
-    [GF_MESSAGE_HOLD_LEG] = {.arrive = hold_leg_arrive, .home = hold_leg_home},
+    [GF_MESSAGE_HOLD_LEG] = {.arrive = hold_leg_arrive, .home = hold_leg_home, .has_locks = true},
     [GF_MESSAGE_DETACHED] = {.home = detached_home},
     [GF_MESSAGE_REATTACH] = {.arrive = reattach_arrive, .home = reattach_home},
 };
@@ -84,6 +85,8 @@ _Static_assert(GF_COUNT(handlers) == GF_MESSAGE_KINDS_COUNT, "every kind of mess
 static inline void handle(struct gf_worker *worker, struct gf_message *message, uint16_t kind)
 {
     GF_ASSERT(kind < GF_COUNT(handlers));
+    if (handlers[kind].has_locks)
+        gf_core_hurry(worker->core);
     if (message->home == worker->core->id)
         handlers[kind].home(worker, message);
     else
