@@ -38,6 +38,9 @@ bool gf_catalog_is_quiet(const struct gf_worker *worker);
 /* gf_catalog_lua - this core's interpreter. The first call creates it. */
 struct gf_lua *gf_catalog_lua(struct gf_worker *worker);
 
+/* An error of Lua is "ERR" and any text, like one of the protocol. */
+#define GF_MSG_NOT_COMPILED GF_MSG_PROTOCOL
+
 /* gf_catalog_reply_error - answer an error of the interpreter ("ERR …"), and free its text. */
 void gf_catalog_reply_error(struct gf_reply *reply, struct gf_buf *error);
 

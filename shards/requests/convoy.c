@@ -66,6 +66,12 @@ static bool may_follow(const struct gf_worker *worker, const struct gf_multi *mu
     return !gf_slices_anywhere(worker) || has_same_keys(multi, leader);
 }
 
+/* An earlier request of its own connection may be queued behind the leader's locks. */
+static bool may_use_locks(const struct gf_multi *multi, const struct gf_multi *leader)
+{
+    return !multi->convoy.has_earlier && has_same_keys(multi, leader);
+}
+
 /* Makes riders of the oldest followers that fit. With `locked`, no key can be added any more. */
 static void board(struct gf_multi *leader, bool locked)
 {
@@ -82,7 +88,7 @@ static void board(struct gf_multi *leader, bool locked)
         struct gf_multi *multi = multi_of(link);
 
         next = gf_list_next(followers, link);
-        if (!are_alike(multi, leader) || (locked && !has_same_keys(multi, leader)))
+        if (!are_alike(multi, leader) || (locked && !may_use_locks(multi, leader)))
             continue;
         keys_count += multi->keys_count;
         size += multi->size;
@@ -145,6 +151,8 @@ static bool follow(struct gf_worker *worker, struct gf_multi *multi)
 
         if (slot->leader && slot->hash == hashes[i] && may_follow(worker, multi, slot->leader)) {
             multi->convoy.key_hash = hashes[i];
+            multi->convoy.has_earlier =
+                multi->first.request->conn->requests_count > multi->members_count;
             gf_list_push_back(&slot->leader->convoy.followers, &multi->convoy.link);
             return true;
         }
@@ -233,7 +241,7 @@ static bool rider_run(struct gf_worker *worker, struct gf_multi *rider, struct g
     return false;
 }
 
-void gf_convoy_run_riders(struct gf_worker *worker, struct gf_multi *leader)
+void gf_convoy_run_riders(struct gf_worker *worker, struct gf_multi *leader, uint32_t readied)
 {
     struct gf_multi *last = leader;
     uint64_t end_ns;
@@ -242,6 +250,8 @@ void gf_convoy_run_riders(struct gf_worker *worker, struct gf_multi *leader)
         return;
     end_ns = gf_core_clock_ns(worker->core) + GF_SLICE_NS;
     do {
+        if (readied != worker->waiting.readied && !worker->durable.sync)
+            break; /* with `sync`, a wait for the disk per element would cost too much */
         if (rider_run(worker, last->convoy.rider, leader))
             last = last->convoy.rider;
         else

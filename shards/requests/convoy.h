@@ -43,6 +43,7 @@ struct gf_convoys {
 struct gf_convoy {
     struct gf_link link;      /* of a follower: in its leader's `followers` */
     uint64_t key_hash;        /* ... of the key that they share */
+    bool has_earlier;         /* ... its connection had other requests under way */
     struct gf_list followers; /* of a leader: oldest first; owned */
     struct gf_multi *rider;   /* of a leader or rider: the next one to run; owned */
 };
@@ -54,8 +55,11 @@ void gf_convoy_start(struct gf_worker *worker, struct gf_multi *multi);
 void gf_convoy_board_late(struct gf_multi *leader);
 
 /* gf_convoy_run_riders - a lent leader has run, and still has the partitions. Runs its riders for
- * the time of one slice. Afterwards only those that have run are its riders. */
-void gf_convoy_run_riders(struct gf_worker *worker, struct gf_multi *leader);
+ * the time of one slice. Afterwards only those that have run are its riders.
+ *
+ * readied    gf_waiting.readied before the leader ran: blocked clients come before further riders
+ */
+void gf_convoy_run_riders(struct gf_worker *worker, struct gf_multi *leader, uint32_t readied);
 
 /* gf_convoy_break_up - nothing has run. Each rider and follower begins to lock for itself. */
 void gf_convoy_break_up(struct gf_worker *worker, struct gf_multi *leader);

@@ -130,6 +130,7 @@ static void multi_leave_riders(struct gf_worker *worker, struct gf_multi *multi)
 static void multi_run_lent(struct gf_worker *worker, struct gf_multi *multi)
 {
     struct gf_request *request = multi->first.request;
+    uint32_t readied = worker->waiting.readied;
 
     /* This turn may have begun before those of the owners: what has expired for them has here. */
     for (uint32_t i = 0; i < multi->parts_count; i++) {
@@ -145,7 +146,7 @@ static void multi_run_lent(struct gf_worker *worker, struct gf_multi *multi)
         return;
     }
     gf_convoy_board_late(multi);
-    gf_convoy_run_riders(worker, multi);
+    gf_convoy_run_riders(worker, multi, readied);
     gf_multi_ran(worker, multi);
 }
 

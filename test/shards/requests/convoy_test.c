@@ -179,3 +179,29 @@ Test(convoy, a_long_rider_does_not_delay_the_answer_of_its_leader)
 {
     long_one_goes_alone(2);
 }
+
+Test(convoy, a_follower_does_not_overtake_its_own_connection)
+{
+    node_lock(&node, &hot, near);
+    node_client_format(&clients[0], "MSET %s a %s a\r\n", near, far);
+    node_turn_all(&node, TURNS);
+    node_client_format(&clients[1], "SET %s old\r\nMSET %s new %s new\r\nGET %s\r\n", near, near,
+                       far, near);
+    node_turn_all(&node, TURNS);
+    node_unlock(&node, &hot);
+    node_client_expect(&clients[1], "+OK\r\n+OK\r\n$3\r\nnew\r\n");
+}
+
+Test(convoy, a_blocked_client_comes_before_a_rider)
+{
+    node_client_format(&clients[2], "RPUSH %s j\r\nBLPOP %s 0\r\n", far, near);
+    node_turn_all(&node, TURNS);
+    node_lock(&node, &hot, far);
+    node_client_format(&clients[0], "RPOPLPUSH %s %s\r\n", far, near);
+    node_turn_all(&node, TURNS);
+    node_client_format(&clients[1], "RPOPLPUSH %s %s\r\n", near, far);
+    node_turn_all(&node, TURNS);
+    node_unlock(&node, &hot);
+    node_client_expect(&clients[1], "$-1\r\n");
+    node_client_expect(&clients[2], ":1\r\n*2\r\n");
+}
