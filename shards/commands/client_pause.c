@@ -14,22 +14,49 @@ struct pause_fanout {
     bool ends;
     bool writes_only;
     uint64_t timeout_ms; /* from when a core hears of it: its clock may differ from this one's */
+    bool begun;
+    uint64_t patient_until_ns; /* the answer waits so long for scripts that may write */
+    _Atomic bool has_writers;
 };
 
 static void pause_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
-    const struct pause_fanout *pause = gf_container(fanout, struct pause_fanout, fanout);
+    struct pause_fanout *pause = gf_container(fanout, struct pause_fanout, fanout);
 
     if (pause->ends)
         gf_pause_end(worker);
-    else
+    else if (!pause->begun)
         gf_pause_start(worker, gf_core_now_ms(worker->core) + pause->timeout_ms,
                        pause->writes_only);
+    if (worker->scripts.writers > 0 && worker->pause.until_ms != 0)
+        atomic_store(&pause->has_writers, true);
+}
+
+static bool pause_again(struct gf_fanout_command *fanout)
+{
+    struct pause_fanout *pause = gf_container(fanout, struct pause_fanout, fanout);
+
+    pause->begun = true;
+    return atomic_exchange(&pause->has_writers, false) &&
+           fanout->worker->core->now_ns < pause->patient_until_ns;
+}
+
+/* In a transaction there is no waiting: the scripts may need its keys. */
+static uint64_t patient_until_ns(const struct gf_session_exec *session)
+{
+    uint64_t threshold_ms = (uint64_t)session->worker->settings.busy_reply_threshold;
+
+    if (session->queued)
+        return 0;
+    if (threshold_ms == 0 || threshold_ms >= GF_TIMER_MAX_MS)
+        return UINT64_MAX;
+    return session->worker->core->now_ns + threshold_ms * 1000000u;
 }
 
 static const struct gf_fanout_command_kind pause_kind = {
     .size = sizeof(struct pause_fanout),
     .on_core = pause_on_core,
+    .again = pause_again,
 };
 
 static void client_pause(struct gf_exec *x)
@@ -63,6 +90,7 @@ static void client_pause(struct gf_exec *x)
     pause = gf_container(gf_fanout_command_create(x, &pause_kind), struct pause_fanout, fanout);
     pause->timeout_ms = (uint64_t)timeout_ms;
     pause->writes_only = writes_only;
+    pause->patient_until_ns = patient_until_ns(gf_session_of(x));
     gf_fanout_command_start(&pause->fanout);
 }
 

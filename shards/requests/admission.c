@@ -133,6 +133,9 @@ static enum gf_admission_verdict check_paused(struct gf_admission *a)
 {
     if (!(a->worker->attention & GF_ATTENTION_PAUSE))
         return GF_ADMIT_GO;
+    if (a->worker->pause.writes_only && !a->conn->transaction &&
+        a->command->run == a->worker->request_hooks->script_run)
+        return GF_ADMIT_GO; /* that depends on the script's flags */
     if (!gf_pause_applies(a->worker, a->command, flags_of(a)))
         return GF_ADMIT_GO;
     gf_pause_hold(a->conn);

@@ -164,6 +164,7 @@ void gf_scripts_exec(struct gf_request *request)
 
     job->transaction = transaction;
     job->run = exec_run;
+    job->conn->worker->scripts.writers++;
     for (uint32_t i = 0; i < transaction->commands_count; i++)
         job_add_command(job, &transaction->commands[i]);
     for (struct gf_link *link = gf_list_peek_front(watches); link;

@@ -1,4 +1,6 @@
 /* The server as a running script sees it: redis.call, pauses, and being aborted. See eval.h. */
+#include <string.h>
+
 #include "core/assert.h"
 #include "core/core.h"
 #include "core/log.h"
@@ -96,17 +98,24 @@ static enum gf_message_id room_check(const struct gf_eval_run *run, const struct
 {
     struct gf_worker *worker = run->batch->hold.worker;
     uint32_t flags = call->command->flags;
-    bool has_memory = !(flags & GF_GROWS) ||
-                      gf_worker_has_room(worker, gf_words_size(call->words, call->words_count));
 
+    if (flags & GF_GROWS) /* eviction keeps up with it */
+        (void)gf_worker_has_room(worker, gf_words_size(call->words, call->words_count));
     if (run->wrote || run->script->admitted)
         return GF_MSG_NONE;
-    if (!has_memory && (run->script->program->flags & GF_SCRIPT_LEGACY))
+    if ((flags & GF_GROWS) && !run->had_memory && (run->script->program->flags & GF_SCRIPT_LEGACY))
         return GF_MSG_OOM;
     if ((worker->attention & GF_ATTENTION_DISK) &&
         gf_durable_admits(worker, flags) == GF_DURABLE_FULL)
         return GF_MSG_DISK_FULL;
     return GF_MSG_NONE;
+}
+
+/* COMMAND INFO has the flags of Redis 7.0. Since 7.2, commands that would wait answer at once. */
+static bool is_forbidden(const struct gf_command *command)
+{
+    return (command->flags & GF_NOSCRIPT) && !(command->flags & GF_POPS) &&
+           strcmp(command->name, "WAIT") != 0;
 }
 
 static enum gf_message_id call_check(const struct gf_eval_run *run, const struct gf_call *call)
@@ -117,7 +126,7 @@ static enum gf_message_id call_check(const struct gf_eval_run *run, const struct
         return GF_MSG_SCRIPT_UNKNOWN_COMMAND;
     if (!gf_command_arity_ok(command, call->words_count))
         return GF_MSG_SCRIPT_ARITY;
-    if (command->flags & GF_NOSCRIPT)
+    if (is_forbidden(command))
         return GF_MSG_SCRIPT_FORBIDDEN;
     if ((command->flags & GF_HOME) && gf_admit_lacks_cluster(run->batch->hold.worker, command))
         return GF_MSG_CLUSTER_OFF;
@@ -315,6 +324,8 @@ enum gf_hold_verdict gf_eval_run(struct gf_batch *batch, const struct gf_eval *s
         .script = script,
         .number = ++worker->scripts.runs,
         .db = request->db,
+        .had_memory = script->read_only ||
+                      gf_worker_has_room(worker, gf_words_size(script->words, script->words_count)),
         .since_ns = worker->core->now_ns,
         .reply_inside = (struct gf_chunk *)(void *)inside,
     };

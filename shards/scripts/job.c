@@ -78,6 +78,7 @@ static void job_done(struct gf_worker *worker, struct gf_errand *errand)
         job->transaction->errand.done(worker, &job->transaction->errand);
     else
         gf_program_release(job->script.program);
+    worker->scripts.writers -= !job->script.read_only;
     gf_free(GF_MEMORY_OTHER, job);
     if (--conn->jobs_count == 0)
         conn->attention &= ~(uint32_t)GF_ATTENTION_SCRIPTS;
@@ -149,6 +150,10 @@ static bool may_start(struct gf_conn *conn, const struct gf_eval *script, uint16
         gf_conn_drain(conn);
         return false;
     }
+    if (!script->read_only && gf_pause_applies(worker, script->command, GF_WRITE)) {
+        gf_pause_hold(conn);
+        return false;
+    }
     return !is_throttled(conn, script) &&
            (core == worker->core->id || gf_outbox_room_for_request(worker, core));
 }
@@ -170,6 +175,7 @@ static void job_start(struct gf_conn *conn, struct gf_request *request,
     job->errand.pipelined = true;
     job->run = job_run_script;
     job->script = *script;
+    worker->scripts.writers += !script->read_only;
     job->script.words = request->words;
     job->script.keys = job->keys;
     job->keys_count = script->keys_count;

@@ -17,7 +17,7 @@
 
 /* A core's longest run. */
 struct sighting {
-    uint32_t pauses; /* 0: there is none */
+    uint64_t rank; /* 0: there is none */
     uint32_t number;
     uint16_t core;
     bool other_kind; /* a script runs where functions were asked for, or the other way round */
@@ -51,6 +51,12 @@ static struct gf_eval_run *run_next(struct gf_worker *worker, const struct gf_ev
     return link ? gf_container(link, struct gf_batch, link)->run : NULL;
 }
 
+/* A busy script that can be killed comes before one that cannot. */
+static uint64_t rank_of(const struct gf_eval_run *run)
+{
+    return (uint64_t)(!run->wrote && run->batch->hold.busy != GF_HOLD_GO) << 32 | run->pauses;
+}
+
 static void survey_look(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
     struct sighting *seen = gf_fanout_command_slot(fanout, worker->core->id);
@@ -59,12 +65,12 @@ static void survey_look(struct gf_worker *worker, struct gf_fanout_command *fano
     for (struct gf_eval_run *run = run_next(worker, NULL); run; run = run_next(worker, run)) {
         if (run->script->program->is_function != survey_of(fanout)->functions)
             seen->other_kind |= run->batch->hold.busy != GF_HOLD_GO;
-        else if (!run->batch->hold.killed && run->pauses > (longest ? longest->pauses : 0))
+        else if (!run->batch->hold.killed && rank_of(run) > (longest ? rank_of(longest) : 0))
             longest = run;
     }
     if (!longest)
         return;
-    seen->pauses = longest->pauses;
+    seen->rank = rank_of(longest);
     seen->number = longest->number;
     seen->core = worker->core->id;
     seen->duration_ms = (worker->core->now_ns - longest->since_ns) / 1000000u;
@@ -85,7 +91,7 @@ static const struct sighting *survey_longest(struct gf_fanout_command *fanout)
         if (seen->other_kind)
             survey->error =
                 gf_eval_message_of(survey->functions ? GF_HOLD_BUSY_SCRIPT : GF_HOLD_BUSY_FUNCTION);
-        if (seen->pauses > (longest ? longest->pauses : 0))
+        if (seen->rank > (longest ? longest->rank : 0))
             longest = seen;
     }
     return longest;

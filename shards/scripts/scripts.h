@@ -39,6 +39,7 @@ struct gf_scripts {
     struct gf_timer patience;   /* ... unless a long command holds it up                 */
     struct gf_list ready;       /* gf_job.link: each gets a batch of its own             */
     struct gf_op start;         /* deferred while a batch can be started                 */
+    uint32_t writers;           /* jobs of this core's connections that may write */
     uint32_t runs;              /* of scripts so far; wraps                              */
 };
 

@@ -40,6 +40,8 @@ class Case(ServerCase):
 
 
 class Keys(Case):
+    options = ("--busy-reply-threshold", "0")
+
     def test_a_pipeline_keeps_its_order_on_undeclared_keys(self):
         append = "return redis.call('append', ARGV[1], 'x')"
         for key in KEYS:
@@ -112,6 +114,23 @@ class Keys(Case):
             go_on()
             script.read()
             self.assertTrue(eventually(lambda: list(self.info("keyspace")) == ["db1"]))
+
+    def test_a_pause_of_writes_waits_for_a_running_script_and_lets_readers_run(self):
+        script, go_on = self.gated("gate(ARGV[1]) return redis.call('incr', 'late')")
+        pauser = self.sent("CLIENT", "PAUSE", 100000, "WRITE")
+        pauser.send("GET", "late")
+        self.check(number(1), "EVAL", "#!lua flags=no-writes\nreturn 1", 0)
+        go_on()
+        self.assertEqual([script.read(), pauser.read(), pauser.read()], [number(1), OK, bulk("1")])
+        writer = self.sent("EVAL", "return redis.call('incr', 'late')", 0)
+        self.check(bulk("1"), "GET", "late")
+        self.check(OK, "CLIENT", "UNPAUSE")
+        self.assertEqual(writer.read(), number(2))
+
+    def test_commands_that_would_wait_answer_at_once(self):
+        reply = self.client.call("EVAL", "return {redis.call('bzpopmin', 'z', 0), "
+                                 "redis.call('blpop', 'l', 0), redis.call('wait', 1, 0)}", 0)
+        self.assertEqual(plain(reply), [None, None, 0])
 
     def test_no_key_expires_within_a_script(self):
         script, go_on = self.gated("redis.call('set', KEYS[1], 'v', 'px', 1) gate(ARGV[1]) "
@@ -220,6 +239,10 @@ class Long(Case):
         script, go_on = self.gated("redis.call('set', KEYS[1], 1) gate(ARGV[1]) return 7", ["a"])
         self.check_error("BUSY", "GET", "a")
         self.check_error("UNKILLABLE", "SCRIPT", "KILL")
+        reader, _ = self.gated("gate(ARGV[1])", ["r"])
+        self.check_error("BUSY", "GET", "r")
+        self.check(OK, "SCRIPT", "KILL")
+        self.assertTrue(reader.read().is_error())
         go_on()
         self.assertEqual(script.read(), number(7))
 
