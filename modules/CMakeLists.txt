@@ -28,6 +28,7 @@ gf_library(modules
   lualibs/msgpack.c
   lualibs/msgpack_pack.c
   lualibs/msgpack_unpack.c
+  lualibs/numbers.c
   lualibs/pattern.c
   lualibs/string_copy.c
   lualibs/string_format.c
@@ -185,7 +186,7 @@ target_include_directories(gf_modules SYSTEM PUBLIC ${LUA_INCLUDE})
 target_link_libraries(gf_modules PRIVATE ${LUA_BITOP_LIBRARY} ${LUA_LIBRARY} m)
 
 # See lua/internals.c. Without --undefined, the linker may pass that file before Lua asks for it.
-foreach(function luaS_newlstr luaH_set luaH_setnum luaK_concat luaK_infix)
+foreach(function luaS_newlstr luaH_set luaH_setnum luaH_next luaK_concat luaK_infix)
   target_link_options(gf_modules INTERFACE LINKER:--wrap=${function},--undefined=__wrap_${function})
 endforeach()
 

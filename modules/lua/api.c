@@ -37,6 +37,7 @@ static struct gf_bytes number_format(char *text, double number)
 static const char *command_read(lua_State *L, struct command *command)
 {
     char *numbers = command->numbers_inside;
+    size_t size = 0;
 
     command->words = command->words_inside;
     command->count = (uint32_t)lua_gettop(L);
@@ -56,7 +57,11 @@ static const char *command_read(lua_State *L, struct command *command)
             command->words[i] = number_format(numbers, lua_tonumber(L, i + 1));
         else
             return "ERR Lua redis lib command arguments must be strings or integers";
+        size += command->words[i].size;
     }
+    /* Lua holds a repeated string once, but the command would hash or copy it every time. */
+    if (size > gf_lua_of(L)->size_limit)
+        return "ERR Lua redis lib command arguments add up to more than lua-memory-limit";
     return NULL;
 }
 

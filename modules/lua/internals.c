@@ -1,7 +1,7 @@
 /* The only file that knows the inside of Lua 5.1.5, which is the last release of its line.
  *
- * The library is the system's, unpatched. The linker's --wrap sends five of its internal calls
- * here: one that interns strings, two that assign to tables, and two of the compiler.
+ * The library is the system's, unpatched. The linker's --wrap sends six of its internal calls
+ * here: one that interns strings, three that assign to or walk tables, and two of the compiler.
  *
  * The layouts and the interning follow Lua's source. Its licence is in NOTICE, beside this file.
  */
@@ -14,6 +14,7 @@
 #include "core/assert.h"
 #include "core/bytes.h"
 #include "core/hash.h"
+#include "modules/lualibs/lualibs.h"
 
 #define MARK_WHITES 0x03u    /* the collector's two whites, which swap meanings every cycle */
 #define MARK_READ_ONLY 0x80u /* Lua neither uses nor clears this bit */
@@ -26,8 +27,9 @@
 #define LONG_SIZE_MIN (64u << 10)
 #define HOOK_WORK_SIZE (64u << 20) /* bytes that instructions may touch between two hooks */
 #define HOOK_COUNT_MIN 4
+#define NODE_SIZE 40 /* of a slot in the hash part of a table */
 
-/* The first fields of Lua's GCheader, TString, global_State, lua_State and expdesc. */
+/* The beginnings of Lua's GCheader, TString, TValue, Table, global_State, lua_State and expdesc. */
 struct object {
     struct object *next;
     uint8_t type, marks;
@@ -39,6 +41,18 @@ struct string {
     uint32_t hash;
     size_t size;
     char data[];
+};
+
+struct value {
+    lua_Number content;
+    int type;
+};
+
+struct table {
+    struct object *next;
+    uint8_t type, marks, flags, nodes_count_log2;
+    void *metatable, *array, *nodes, *last_free, *next_gray;
+    int array_count;
 };
 
 struct global {
@@ -65,6 +79,7 @@ struct expression {
 void luaC_step(lua_State *L);
 _Noreturn void luaD_throw(lua_State *L, int status);
 _Noreturn void luaG_runerror(lua_State *L, const char *format, ...);
+const struct value *luaH_get(const struct table *table, const struct value *key);
 void *luaM_realloc_(lua_State *L, void *block, size_t old_size, size_t size);
 void luaS_resize(lua_State *L, int buckets_count);
 
@@ -74,11 +89,13 @@ void luaS_resize(lua_State *L, int buckets_count);
 struct string *gf_lua_intern(lua_State *L, const char *data, size_t size) WRAPS(luaS_newlstr);
 void *gf_lua_assign(lua_State *L, void *table, const void *key) WRAPS(luaH_set);
 void *gf_lua_assign_index(lua_State *L, void *table, int index) WRAPS(luaH_setnum);
+int gf_lua_next(lua_State *L, struct table *table, struct value *key) WRAPS(luaH_next);
 void gf_lua_join_jumps(void *function, int *list, int more) WRAPS(luaK_concat);
 void gf_lua_infix(void *function, int operation, struct expression *left) WRAPS(luaK_infix);
 struct string *real_intern(lua_State *L, const char *data, size_t size) REAL(luaS_newlstr);
 void *real_assign(lua_State *L, void *table, const void *key) REAL(luaH_set);
 void *real_assign_index(lua_State *L, void *table, int index) REAL(luaH_setnum);
+int real_next(lua_State *L, struct table *table, struct value *key) REAL(luaH_next);
 void real_join_jumps(void *function, int *list, int more) REAL(luaK_concat);
 void real_infix(void *function, int operation, struct expression *left) REAL(luaK_infix);
 
@@ -139,7 +156,7 @@ struct string *gf_lua_intern(lua_State *L, const char *data, size_t size)
 
     /* From now on, a single instruction may copy or compare this many bytes. */
     if (GF_UNLIKELY(size >= LONG_SIZE_MIN))
-        gf_lua_hook_within(L, HOOK_COUNT_MIN + (int)(HOOK_WORK_SIZE / size));
+        gf_lua_hook_within(L, gf_lua_hook_count_for(size));
 
     for (struct string *string = *string_bucket(global, hash); string; string = string->next) {
         if (string->hash != hash ||
@@ -182,6 +199,50 @@ void *gf_lua_assign_index(lua_State *L, void *table, int index)
     return real_assign_index(L, table, index);
 }
 
+/* Walking a table: first its array, then its hash part. */
+
+static size_t array_size(const struct table *table)
+{
+    return (size_t)table->array_count * sizeof(struct value);
+}
+
+static size_t nodes_size(const struct table *table)
+{
+    return (size_t)NODE_SIZE << table->nodes_count_log2;
+}
+
+/* Returns the bytes that a walk passes before it reaches the key; 0 if the key has no slot. */
+static size_t slot_offset(const struct table *table, const struct value *key)
+{
+    uintptr_t slot = (uintptr_t)luaH_get(table, key);
+
+    if (slot - (uintptr_t)table->array < array_size(table))
+        return slot - (uintptr_t)table->array;
+    if (slot - (uintptr_t)table->nodes < nodes_size(table))
+        return array_size(table) + slot - (uintptr_t)table->nodes;
+    return 0;
+}
+
+/* One call may skip millions of empty slots. It cannot pause, but it brings the pauses closer. */
+int gf_lua_next(lua_State *L, struct table *table, struct value *key)
+{
+    const struct gf_lualibs_context *context = global_of(L)->context;
+    size_t size = array_size(table) + nodes_size(table);
+    size_t from, to;
+    int is_found;
+
+    if (GF_LIKELY(size < LONG_SIZE_MIN))
+        return real_next(L, table, key);
+    from = slot_offset(table, key);
+    is_found = real_next(L, table, key);
+    to = is_found ? slot_offset(table, key) : size;
+    if (to >= from + LONG_SIZE_MIN && context && context->pace) {
+        gf_lua_hook_within(L, gf_lua_hook_count_for(to - from));
+        context->pace->left = 0; /* for loops in C */
+    }
+    return is_found;
+}
+
 /* The compiler. */
 
 /* For each `elseif` and `break`, Lua walks to the end of a list of jumps, so a megabyte of them
@@ -221,6 +282,11 @@ bool gf_lua_collector_step(lua_State *L)
     return global_of(L)->collector_state == COLLECTOR_AT_REST;
 }
 
+int gf_lua_hook_count_for(size_t size)
+{
+    return size < LONG_SIZE_MIN ? INT_MAX : HOOK_COUNT_MIN + (int)(HOOK_WORK_SIZE / size);
+}
+
 void gf_lua_hook_within(lua_State *L, int count)
 {
     if (count < lua_gethookcount(L))
@@ -237,6 +303,14 @@ static void check_string(lua_State *L, struct gf_bytes bytes)
     string = gf_lua_intern(L, bytes.data, bytes.size);
     GF_ASSERT(lua_tostring(L, -1) == string->data);
     GF_ASSERT(lua_objlen(L, -1) == bytes.size);
+    lua_pop(L, 1);
+}
+
+static void check_table(lua_State *L)
+{
+    lua_createtable(L, 3, 4);
+    GF_ASSERT(array_size(lua_topointer(L, -1)) == 3 * sizeof(struct value));
+    GF_ASSERT(nodes_size(lua_topointer(L, -1)) / NODE_SIZE == 4);
     lua_pop(L, 1);
 }
 
@@ -262,6 +336,7 @@ void gf_lua_internals_check(lua_State *L)
     GF_ASSERT(global_of(L)->context == context);
     GF_ASSERT(ours == theirs);
     check_string(L, GF_BYTES("a string of which Lua itself would hash only a part"));
+    check_table(L);
     status = lua_cpcall(L, check_assignment, NULL);
     GF_ASSERT(status == LUA_ERRRUN);
     lua_pop(L, 1);

@@ -26,3 +26,6 @@ bool gf_lua_collector_step(lua_State *L);
 
 /* gf_lua_hook_within - from now on, call the thread's hook at least every `count` instructions. */
 void gf_lua_hook_within(lua_State *L, int count);
+
+/* gf_lua_hook_count_for - a suitable count if a single instruction may touch `size` bytes. */
+int gf_lua_hook_count_for(size_t size);

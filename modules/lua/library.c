@@ -199,6 +199,8 @@ static void library_run(struct gf_lua_run *run, void *context)
     lua_setfenv(L, -2);
     lua_call(L, 0, 0);
     environment_point(L, run->lua->function_globals_ref);
+    for (uint32_t i = 0; i < run->library->functions_count; i++)
+        run->library->functions[i].code->hook_count = lua_gethookcount(L);
 }
 
 static bool library_fill(struct gf_lua_run *run, struct gf_bytes text, struct gf_buf *error)

@@ -88,6 +88,7 @@ static int compilation_run(lua_State *L)
     compilation->code = gf_lua_code_create(L, (struct gf_bytes){.data = sha, .size = sizeof(sha)},
                                            (struct gf_bytes){0});
     compilation->code->is_script = true;
+    compilation->code->hook_count = gf_lua_hook_count_for(compilation->text.size);
     return 0;
 }
 
@@ -127,6 +128,7 @@ static void call_run(struct gf_lua_run *run, void *context)
 {
     const struct call *call = context;
 
+    gf_lua_hook_within(run->thread, call->code->hook_count);
     lua_rawgeti(run->thread, LUA_REGISTRYINDEX, call->code->function_ref);
     list_push(run, call->words, 0, call->keys_count);
     list_push(run, call->words, call->keys_count, call->words_count);

@@ -58,6 +58,9 @@ void gf_lua_destroy(struct gf_lua *lua);
 size_t gf_lua_memory(const struct gf_lua *lua);
 void gf_lua_set_limit(struct gf_lua *lua, size_t size);
 
+/* gf_lua_has_room - less than half of the limit is in use. */
+bool gf_lua_has_room(const struct gf_lua *lua);
+
 /* gf_lua_collect - a bounded step of garbage collection, for a core with time to spare. */
 void gf_lua_collect(struct gf_lua *lua);
 

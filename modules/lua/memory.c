@@ -82,6 +82,11 @@ size_t gf_lua_memory(const struct gf_lua *lua)
     return lua->size;
 }
 
+bool gf_lua_has_room(const struct gf_lua *lua)
+{
+    return lua->size < lua->size_limit / 2;
+}
+
 /* The next urgent collection comes when about a quarter of the remaining room is used. */
 static void urgent_schedule(struct gf_lua *lua)
 {

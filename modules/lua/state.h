@@ -50,6 +50,7 @@ struct gf_lua_code {
     struct gf_lua *lua;
     uint32_t references;
     int function_ref;
+    int hook_count; /* for gf_lua_hook_within: the code may hold long strings */
     bool is_script;
     struct gf_bytes name;        /* in `texts`; a script's name is its SHA */
     struct gf_bytes description; /* in `texts`; data NULL: none */

@@ -7,6 +7,7 @@
 void gf_lualibs_open_bit(lua_State *L);
 void gf_lualibs_open_json(lua_State *L);
 void gf_lualibs_open_msgpack(lua_State *L);
+void gf_lualibs_open_numbers(lua_State *L);
 void gf_lualibs_open_string_copy(lua_State *L);
 void gf_lualibs_open_string_format(lua_State *L);
 void gf_lualibs_open_string_search(lua_State *L);

@@ -11,6 +11,7 @@ void gf_lualibs_open(lua_State *L)
     gf_lualibs_open_bit(L);
     gf_lualibs_open_json(L);
     gf_lualibs_open_msgpack(L);
+    gf_lualibs_open_numbers(L);
     gf_lualibs_open_string_copy(L);
     gf_lualibs_open_string_format(L);
     gf_lualibs_open_string_search(L);

@@ -50,6 +50,11 @@ static inline void gf_meter_push(struct gf_meter *meter, const char *data, size_
     gf_meter_add(meter, GF_METER_VALUE + size);
 }
 
+/* gf_meter_coerce - if this argument is a long string that holds a number, replace it by that. */
+void gf_meter_coerce(struct gf_meter *meter, int argument);
+/* gf_meter_check_number - luaL_checknumber, with its work counted. */
+double gf_meter_check_number(struct gf_meter *meter, int argument);
+
 /* memcpy, memcmp and memchr for any size. */
 void gf_meter_copy(struct gf_meter *meter, char *to, const char *from, size_t size);
 bool gf_meter_equal(struct gf_meter *meter, const char *a, const char *b, size_t size);

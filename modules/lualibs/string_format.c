@@ -124,7 +124,7 @@ static const char *add_argument(struct gf_builder *result, const char *start, in
     else if (directive.conversion == 'q')
         add_quoted(result, gf_lualibs_check_bytes(L, argument));
     else if (directive.conversion != '\0' && strchr("cdiouxXeEfgG", directive.conversion))
-        add_number(result, &directive, luaL_checknumber(L, argument));
+        add_number(result, &directive, gf_meter_check_number(&result->meter, argument));
     else
         luaL_error(L, "invalid option '%%%c' to 'format'", directive.conversion);
     return start + directive.modifiers.size + 1;

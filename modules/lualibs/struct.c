@@ -124,7 +124,7 @@ static void pack_argument(struct gf_builder *record, const struct format *format
         text.size = field.size > 0 ? field.size : text.size + (field.kind == STRING);
         gf_builder_add(record, text);
     } else {
-        double number = luaL_checknumber(L, argument);
+        double number = gf_meter_check_number(&record->meter, argument);
         uint64_t bits = field.kind == FLOAT ? gf_lualibs_float_bits(number, field.size)
                                             : gf_lualibs_to_u64(number);
 

@@ -411,6 +411,72 @@ Test(lua, long_strings_bring_pauses_closer)
     cr_expect_eq(fake.pauses_count, 10);
 }
 
+static void expect_pauses_added(const char *setup_text, const char *work, uint32_t count)
+{
+    char script[512];
+    uint32_t pauses_count;
+
+    expect(setup_text, "$-1\r\n");
+    pauses_count = fake.pauses_count;
+    (void)snprintf(script, sizeof(script), "%s %s", setup_text, work);
+    expect(script, "$-1\r\n");
+    cr_expect_geq(fake.pauses_count, pauses_count + count, "%s", work);
+}
+
+Test(lua, long_numerals_are_read_with_pauses)
+{
+    static const char *const works[] = {
+        "assert(math.max(unpack(t)) == 7)",
+        "assert(math.min(unpack(t)) == 7)",
+        "assert(bit.band(unpack(t)) == 7)",
+        "assert(bit.bor(unpack(t)) == 7)",
+        "assert(bit.bxor(unpack(t)) == 0)",
+        "assert(string.char(unpack(t)) == ('\\7'):rep(100))",
+        "assert(struct.pack(('b'):rep(100), unpack(t)) == ('\\7'):rep(100))",
+        "assert(('%d'):rep(100):format(unpack(t)) == ('7'):rep(100))",
+    };
+
+    for (size_t i = 0; i < GF_COUNT(works); i++)
+        expect_pauses_added("local s, t = ('0'):rep(1e4) .. 7, {} for i = 1, 100 do t[i] = s end",
+                            works[i], 90);
+    expect_like("math.max(1, ('x'):rep(1e4))", "*bad argument #2 to 'max' *");
+}
+
+Test(lua, long_literals_bring_pauses_closer)
+{
+    static char text[(1u << 20) + 256];
+
+    (void)snprintf(text, sizeof(text), "local s = '%*d' for i = 1, 1e6 do end", 1 << 20, 1);
+    expect(text, "$-1\r\n");
+    cr_expect_gt(fake.pauses_count, 10000);
+    (void)snprintf(text, sizeof(text), FUNCTION("local s = '%*d' for i = 1, 1e6 do end"), 1 << 20,
+                   1);
+    expect_library(text, "$-1\r\n");
+    cr_expect_gt(fake.pauses_count, 10000);
+}
+
+Test(lua, skipping_empty_slots_brings_pauses_closer)
+{
+    static const char *const tables[] = {
+        "local t = {} for i = 1, 3e4 do t[i] = 1 end for i = 1, 3e4 do t[i] = nil end",
+        "local t = {} for i = 1, 1e4 do t[-i] = 1 end for i = 1, 1e4 do t[-i] = nil end",
+    };
+
+    for (size_t i = 0; i < GF_COUNT(tables); i++)
+        expect_pauses_added(tables[i], "next(t) for i = 1, 1e6 do end", 5000);
+    eval("local t = {} for i = 1, 1e4 do t[i], t[-i] = 1, 1 end "
+         "for k in pairs(t) do end for i = 1, 1e6 do end");
+    cr_expect_lt(fake.pauses_count, 2000);
+}
+
+Test(lua, the_words_of_a_command_must_fit_the_limit)
+{
+    gf_lua_set_limit(lua, LIMIT_SIZE);
+    expect_like("local s, t = ('x'):rep(1e5), {} for i = 1, 50 do t[i] = s end "
+                "redis.call('mget', unpack(t))",
+                "-ERR * add up to more than lua-memory-limit *");
+}
+
 Test(lua, runs_leave_no_memory_behind)
 {
     size_t size = 0;
