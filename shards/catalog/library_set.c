@@ -71,7 +71,8 @@ static void entry_remove(struct gf_library_set *set, struct gf_library_entry *en
     gf_name_table_remove(&set->libraries, &entry->named);
     gf_list_remove(&entry->link);
     set->shared_size -= entry->library->size;
-    gf_lua_library_deinit(&entry->compiled);
+    for (uint32_t i = 0; i < entry->idle_count; i++)
+        gf_lua_library_deinit(&entry->idle[i]);
     gf_library_release(entry->library);
     gf_free(GF_MEMORY_OTHER, entry);
 }

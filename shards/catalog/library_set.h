@@ -11,6 +11,8 @@
 #include "shards/catalog/library.h"
 #include "shards/map/name_table.h"
 
+#define GF_LIBRARY_IDLE_MAX 16
+
 struct gf_function_entry {
     struct gf_named named;
     struct gf_function *function;
@@ -19,8 +21,10 @@ struct gf_function_entry {
 struct gf_library_entry {
     struct gf_named named;
     struct gf_link link;
-    struct gf_library *library;     /* one reference */
-    struct gf_lua_library compiled; /* in this core's interpreter; zero until the first call */
+    struct gf_library *library; /* one reference */
+    /* A stack of compiled copies, in this core's interpreter, that no run is using. */
+    struct gf_lua_library idle[GF_LIBRARY_IDLE_MAX];
+    uint32_t idle_count;
     struct gf_function_entry functions[];
 };
 

@@ -105,14 +105,14 @@ static void script_run(struct gf_worker *worker, const struct gf_script_text *sc
     }
 }
 
-/* Where this core keeps the code of a library; NULL if the library is not in its catalog. */
-static struct gf_lua_library *place_of(const struct gf_worker *worker,
-                                       const struct gf_library *library)
+/* NULL if the library has been deleted or replaced. */
+static struct gf_library_entry *entry_of(const struct gf_worker *worker,
+                                         const struct gf_library *library)
 {
     struct gf_library_entry *entry =
         gf_library_set_find(&worker->catalog->libraries, library->name);
 
-    return entry && entry->library == library ? &entry->compiled : NULL;
+    return entry && entry->library == library ? entry : NULL;
 }
 
 /* The search begins at the index that the function had at FUNCTION LOAD. It ends there too, unless
@@ -134,30 +134,35 @@ static void compiled_run(const struct gf_lua_library *compiled, const struct gf_
     gf_reply_error(call->reply, GF_MSG_NO_FUNCTION);
 }
 
+static bool entry_wants_copy(struct gf_worker *worker, const struct gf_library_entry *entry)
+{
+    return entry->idle_count == 0 ||
+           (entry->idle_count < GF_LIBRARY_IDLE_MAX && gf_lua_has_room(gf_catalog_lua(worker)));
+}
+
+/* A run has a copy of the library to itself, so no other run changes the library's local variables
+ * during a pause. An aborted run may leave them half set, so its copy is dropped. */
 static void function_run(struct gf_worker *worker, const struct gf_function *function,
                          const struct call *call)
 {
-    struct gf_lua_library *place = place_of(worker, function->library);
+    struct gf_library_entry *entry = entry_of(worker, function->library);
     struct gf_lua_library compiled = {0};
     struct gf_buf error = {0};
 
-    if (GF_LIKELY(place && place->functions)) {
-        compiled_run(place, function, call);
-        return;
-    }
-    if (!gf_lua_load_library(gf_catalog_lua(worker), function->library->text, call->host, &compiled,
-                             &error)) {
+    if (GF_LIKELY(entry && entry->idle_count > 0)) {
+        compiled = entry->idle[--entry->idle_count];
+    } else if (!gf_lua_load_library(gf_catalog_lua(worker), function->library->text, call->host,
+                                    &compiled, &error)) {
         gf_catalog_reply_error(call->reply, &error);
         return;
     }
-    /* While that paused, the library may have been deleted, or compiled by another run. */
-    place = place_of(worker, function->library);
-    if (place && !place->functions) {
-        *place = compiled;
-        compiled = (struct gf_lua_library){0};
-    }
-    compiled_run(place ? place : &compiled, function, call);
-    gf_lua_library_deinit(&compiled);
+    compiled_run(&compiled, function, call);
+
+    entry = entry_of(worker, function->library);
+    if (entry && !call->host->abort && entry_wants_copy(worker, entry))
+        entry->idle[entry->idle_count++] = compiled;
+    else
+        gf_lua_library_deinit(&compiled);
 }
 
 /* NOLINTNEXTLINE(readability-function-size): the parameters of gf_lua_run, and the core */

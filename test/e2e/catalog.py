@@ -225,6 +225,33 @@ class Cores(CatalogCase):
         self.check(bulk("a"), "FUNCTION", "LOAD", greedy)
 
 
+class Locals(CatalogCase):
+    cores = 1
+    LIBRARY = """#!lua name=locals
+        local last = 'fresh'
+        redis.register_function('swap', function(keys)
+            local before = last
+            last = keys[1]
+            return before
+        end)
+        redis.register_function('spin', function(keys)
+            last = keys[1]
+            redis.log(redis.LOG_WARNING, 'spinning')
+            while last == keys[1] do end
+        end)"""
+
+    def test_a_paused_or_aborted_call_shares_them_with_no_other(self):
+        self.check(bulk("locals"), "FUNCTION", "LOAD", self.LIBRARY)
+        spinner = self.connect()
+        spinner.send("FCALL", "spin", 1, "a")
+        self.assertTrue(eventually(lambda: "spinning" in self.server.stderr(), 60))
+        self.check(bulk("fresh"), "FCALL", "swap", 1, "b")
+        self.check(bulk("b"), "FCALL", "swap", 1, "c")
+        self.check(OK, "FUNCTION", "KILL")
+        self.assertTrue(spinner.read().is_error())
+        self.check(bulk("c"), "FCALL", "swap", 1, "d")
+
+
 class Kept(unittest.TestCase):
     def start(self, *options):
         self.options = (*PORTS, *options)
