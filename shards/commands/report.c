@@ -15,7 +15,6 @@
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/requests/plan.h"
-#include "shards/requests/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
