@@ -13,8 +13,8 @@
 #include "shards/catalog/catalog.h"
 #include "shards/clients/conn.h"
 #include "shards/requests/fanout_command.h"
-#include "shards/requests/session.h"
 #include "shards/requests/plan.h"
+#include "shards/requests/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
