@@ -1,7 +1,6 @@
 /* Single-producer, single-consumer ring of pointers.
  *
- * One core pushes, one other core pops, and nobody else touches the ring. It is the only structure
- * that two cores write to.
+ * One core pushes, one other core pops, and nobody else touches the ring.
  *
  * Both sides work in batches: a push is staged and becomes visible with the next publish, a pop
  * keeps its place occupied until the next release. So a turn costs each side one store that the

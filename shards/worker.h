@@ -1,7 +1,7 @@
 /* What the server keeps on one core: connections, partitions it owns, locks, counters.
  *
- * Made, used and freed on its core. Other cores reach it only by messages: requests (request.h),
- * parts of commands over several cores (multi.h), fanouts (fanout.h), and connections handed over.
+ * Made, used and freed on its core. Other cores reach it by messages (map/message.h), and use
+ * only its atomic fields directly.
  */
 #pragma once
 

@@ -228,6 +228,6 @@ void gf_multi_end(struct gf_worker *worker, struct gf_multi *multi)
 void gf_multi_refuse(struct gf_worker *worker, struct gf_multi *multi, enum gf_claim_refusal why)
 {
     for (struct gf_member *member = &multi->first; member; member = member->next)
-        gf_request_refuse(worker, member->request, why);
+        gf_request_refuse(worker, member->request, gf_claim_refusal_message(why));
     gf_multi_end(worker, multi);
 }

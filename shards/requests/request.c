@@ -219,16 +219,15 @@ static void request_granted(struct gf_claim *claim)
 }
 
 void gf_request_refuse(struct gf_worker *worker, struct gf_request *request,
-                       enum gf_claim_refusal why)
+                       enum gf_message_id error)
 {
-    enum gf_message_id busy = gf_claim_refusal_message(why);
     struct gf_reply reply;
 
     gf_reply_init(&reply, &request->reply, request->resp);
     if (gf_transaction_is_exec(request->command))
-        gf_reply_error_explain(&reply, GF_MSG_EXEC_ABORTED_FOR, gf_message_text(busy), "");
+        gf_reply_error_explain(&reply, GF_MSG_EXEC_ABORTED_FOR, gf_message_text(error), "");
     else
-        gf_reply_error(&reply, busy);
+        gf_reply_error(&reply, error);
     gf_reply_end(&reply);
     gf_stats_count_error(worker, reply.failure);
     gf_worker_stats_of(worker, request->command)->rejected++;
@@ -243,7 +242,7 @@ static void request_refused(struct gf_claim *claim, enum gf_claim_refusal why)
     GF_ASSERT(request->state == GF_REQUEST_WAITING);
     request->holds = false;
     gf_detached_end(worker, &request->message);
-    gf_request_refuse(worker, request, why);
+    gf_request_refuse(worker, request, gf_claim_refusal_message(why));
     request_return(worker, request);
 }
 

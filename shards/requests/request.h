@@ -215,9 +215,9 @@ static inline void gf_request_wait_for(struct gf_request *request, uint64_t posi
 /* gf_request_ran - a request for which gf_request_run returned false is done. On the same core. */
 void gf_request_ran(struct gf_worker *worker, struct gf_request *request);
 
-/* gf_request_refuse - make it DONE with a BUSY error, without running it. EXEC gets EXECABORT. */
+/* gf_request_refuse - make it DONE with an error, without running it. EXEC gets EXECABORT. */
 void gf_request_refuse(struct gf_worker *worker, struct gf_request *request,
-                       enum gf_claim_refusal why);
+                       enum gf_message_id error);
 
 /* gf_request_has_keys - whether it locks single keys rather than whole partitions. */
 bool gf_request_has_keys(const struct gf_request *request);

@@ -118,7 +118,7 @@ static void jobs_run(struct gf_batch *batch)
         if (verdict == GF_HOLD_RESTART)
             return;
         if (verdict != GF_HOLD_GO)
-            gf_job_refuse(worker, job, gf_eval_message_of(verdict));
+            gf_request_refuse(worker, job->request, gf_eval_message_of(verdict));
         gf_list_push_back(&batch->ran, &job->link);
         job_queue(worker, gf_job_ran(job));
         /* A blocked client is served before the next script can take what has come for it. */
@@ -204,7 +204,7 @@ static void batch_start(struct gf_worker *worker, struct gf_job *job, bool colle
     }
     if (gf_hold_start(&batch->hold, batch_main, batch_ended))
         return;
-    gf_job_refuse(worker, job, GF_MSG_SCRIPT_NO_STACK);
+    gf_request_refuse(worker, job->request, GF_MSG_SCRIPT_NO_STACK);
     gf_list_push_back(&batch->ran, &job->link);
     job_queue(worker, gf_job_ran(job));
     batch_ended(&batch->hold);

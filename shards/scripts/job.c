@@ -39,20 +39,6 @@ struct gf_job *gf_job_ran(struct gf_job *job)
     return job->behind;
 }
 
-void gf_job_refuse(struct gf_worker *worker, struct gf_job *job, enum gf_message_id message)
-{
-    struct gf_reply reply;
-
-    gf_reply_init(&reply, &job->request->reply, job->request->resp);
-    if (job->transaction)
-        gf_reply_error_explain(&reply, GF_MSG_EXEC_ABORTED_FOR, gf_message_text(message), "");
-    else
-        gf_reply_error(&reply, message);
-    gf_reply_end(&reply);
-    gf_stats_count_error(worker, reply.failure);
-    gf_worker_stats_of(worker, job->request->command)->rejected++;
-}
-
 void gf_job_finish(struct gf_worker *worker, struct gf_job *job)
 {
     job->finished = true;

@@ -44,8 +44,5 @@ void gf_job_add_tag(struct gf_job *job, const struct gf_eval *script);
 /* gf_job_ran - on the fiber. Returns the job of the same connection that may run now; or NULL. */
 struct gf_job *gf_job_ran(struct gf_job *job);
 
-/* gf_job_refuse - write an error as its reply. */
-void gf_job_refuse(struct gf_worker *worker, struct gf_job *job, enum gf_message_id message);
-
 /* gf_job_finish - it is committed: its request goes home. */
 void gf_job_finish(struct gf_worker *worker, struct gf_job *job);
