@@ -131,6 +131,9 @@ const char *gf_group_restore(struct gf_group *group, const struct gf_record *rec
     case GF_RECORD_TRUNCATE:
         /* Only what was not agreed on can be taken back. */
         return record->index > group->commit_index ? NULL : "takes back what was agreed on";
+    case GF_RECORD_COMMIT:
+    case GF_RECORD_RESET:
+        return "belongs to a cluster";
     case GF_RECORD_TYPES_END:
         break;
     }

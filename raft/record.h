@@ -11,6 +11,8 @@ enum gf_record_type {
     GF_RECORD_TRUNCATE,  /* of a group: its entries from `index` on are no more          */
     GF_RECORD_BEGIN,     /* of a group: the last entry had this index and term; payload: its
                           * members. Who has nothing from before can begin here          */
+    GF_RECORD_COMMIT,    /* in a cluster: its entries up to `index` are committed        */
+    GF_RECORD_RESET,     /* in a cluster: as BEGIN, and all its earlier entries are void */
     GF_RECORD_TYPES_END
 };
 

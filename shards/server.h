@@ -20,6 +20,7 @@
 #include "shards/log/epoch.h"
 #include "shards/map/plugin.h"
 #include "shards/map/router.h"
+#include "shards/peers/charter.h"
 #include "shards/scripts/scripts.h"
 #include "shards/settings/settings.h"
 #include "shards/worker.h"
@@ -54,6 +55,7 @@ struct gf_server {
     char (*node_ids)[GF_RUN_ID_SIZE + 1]; /* by core: each core is a node to cluster clients */
     uint64_t hash_seed;
     struct gf_datadir datadir; /* as it was found, or made; node 0: there is none  */
+    struct gf_charter charter; /* the same, for its place in a cluster */
     struct gf_router former;   /* the cores whose logs are there; none if it is as now */
     struct gf_pages *pages;    /* memory of all keyspaces; owned                   */
     struct gf_log *log;        /* borrowed                                         */
@@ -92,6 +94,7 @@ struct gf_server {
     _Atomic int64_t saving_took_s;         /* the last time; -1: there was none                */
     _Atomic uint64_t disk_delays;          /* how often writes have begun to wait for the disk */
     _Atomic uint32_t stopping;             /* SHUTDOWN or a signal: 1 = in progress            */
+    _Atomic bool restarts;                 /* ... and then the server is started again         */
     _Atomic uint32_t quiet_count;          /* cores that have nothing left to do               */
     _Atomic uint32_t written_count;        /* ... whose logs are on the disk, or cannot be     */
 };

@@ -21,6 +21,7 @@
 #include "shards/figures/slowlog.h"
 #include "shards/figures/stats.h"
 #include "shards/figures/timing.h"
+#include "shards/log/apply.h"
 #include "shards/log/compact.h"
 #include "shards/log/durable.h"
 #include "shards/log/epoch.h"
@@ -36,6 +37,7 @@
 #include "shards/map/partition.h"
 #include "shards/map/plugin.h"
 #include "shards/map/scan_space.h"
+#include "shards/map/view.h"
 #include "shards/memory/maxmemory.h"
 #include "shards/memory/pressure.h"
 #include "shards/messages/monitor.h"
@@ -146,6 +148,13 @@ struct gf_worker {
 
     const struct gf_request_hooks *request_hooks;
     const struct gf_library_hooks *library_hooks;
+
+    /* In a cluster; all owned. */
+    struct gf_view view;
+    struct gf_apply apply;
+    struct gf_peers *peers;
+    struct gf_gate *gate;
+    struct gf_office *office; /* of core 0 */
 };
 
 /* gf_worker_init - on the core's own thread (or the simulator), before its first turn. */

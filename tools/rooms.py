@@ -15,6 +15,9 @@ ROOMS = {
     "shards": {
         "": "puts the server together",
         "commands": "commands about the server, its connections and its figures",
+        "cluster": "which node leads; taking office, and leaving it",
+        "forward": "clients of a node that does not lead",
+        "peers": "connections to the other nodes; forming a cluster",
         "scripts": "EVAL and FCALL: the keys, slices and commit of a script",
         "catalog": "which scripts and function libraries there are",
         "messages": "Pub/Sub, keyspace notifications, client-side caching, MONITOR",

@@ -62,6 +62,7 @@ enum gf_disk_state {
 /* Of one core; journal NULL: nothing is kept. */
 struct gf_durable {
     struct gf_journal *journal; /* owned */
+    struct gf_replicas *replicas; /* the journal's, in a cluster; or NULL */
     struct gf_journal_owner owner;
     bool open;                 /* everything was read (loading.h) */
     bool sync;                 /* answers wait */

@@ -20,4 +20,5 @@ enum gf_attention {
     GF_ATTENTION_LOADING = 1u << 11,   /* worker: a core may still read its log           */
     GF_ATTENTION_DISK = 1u << 12,      /* worker: the disk is full, or far behind          */
     GF_ATTENTION_SCRIPTS = 1u << 13,   /* conn: it has scripts under way                  */
+    GF_ATTENTION_GATE = 1u << 14,      /* worker: it does not lead; conn: it is passed on */
 };

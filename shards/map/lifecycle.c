@@ -28,6 +28,13 @@ void gf_shutdown_begin(struct gf_server *server)
         gf_signals_raise();
 }
 
+void gf_shutdown_restart(struct gf_server *server)
+{
+    if (atomic_load(&server->stopping) == 0)
+        atomic_store(&server->restarts, true);
+    gf_shutdown_begin(server);
+}
+
 void gf_shutdown_more(struct gf_worker *worker)
 {
     uint32_t before;

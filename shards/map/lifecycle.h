@@ -26,5 +26,8 @@ void gf_server_say_ready(const struct gf_server *server);
 /* gf_shutdown_begin - any core, or the main thread. */
 void gf_shutdown_begin(struct gf_server *server);
 
+/* gf_shutdown_restart - the same; then the process starts a new server on the same directory. */
+void gf_shutdown_restart(struct gf_server *server);
+
 /* gf_shutdown_more - this core has something to do again. */
 void gf_shutdown_more(struct gf_worker *worker);

@@ -1,0 +1,32 @@
+/* Reads the records of an open write-ahead log again, while the log is being written.
+ *
+ * A scan gives every record at `position` (gf_wal_position) or behind it that was durable when the
+ * scan was opened, in order and whole. It may begin a little earlier, and end later. Segments that
+ * it has yet to read are not removed, even if they are released. Several scans may run at once.
+ */
+#pragma once
+
+#include <stdint.h>
+
+#include "raft/record.h"
+
+struct gf_op;
+struct gf_scan;
+struct gf_wal;
+
+enum gf_scan_result {
+    GF_SCAN_RECORD, /* its payload is valid until the next call for this scan */
+    GF_SCAN_WAIT,
+    GF_SCAN_END,
+    GF_SCAN_FAILED, /* the disk fails, or a frame is damaged */
+};
+
+/* gf_scan_open - `ready` is deferred (GF_PHASE_WORK, unless it already is) when a GF_SCAN_WAIT is
+ * over. A position before the oldest segment means that segment. */
+struct gf_scan *gf_scan_open(struct gf_wal *wal, uint64_t position, struct gf_op *ready);
+
+enum gf_scan_result gf_scan_next(struct gf_scan *scan, struct gf_record *ret_record);
+
+/* gf_scan_close - at any time; NULL is fine. `ready` is not touched again. The log is busy
+ * (gf_wal_busy) until the reads in flight have ended. */
+void gf_scan_close(struct gf_scan *scan);

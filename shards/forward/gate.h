@@ -1,0 +1,22 @@
+/* What becomes of a core's clients when the leader changes. Not called on a single node. */
+#pragma once
+
+#include <stdbool.h>
+
+struct gf_worker;
+
+/* gf_gate_start - before the core's first turn; its role is GF_ROLE_FOLLOWER, without a leader. */
+void gf_gate_start(struct gf_worker *worker);
+void gf_gate_stop(struct gf_worker *worker);
+
+/* gf_gate_look - worker->view has been renewed. When this returns in the role GF_ROLE_DEPOSED, no
+ * answer or push that is under way can reach a client of this core any more. */
+void gf_gate_look(struct gf_worker *worker);
+
+/* gf_gate_is_drained - while it yields or is deposed: nothing that this core has admitted can
+ * still use data, on any core. */
+bool gf_gate_is_drained(const struct gf_worker *worker);
+
+/* gf_gate_may_stop - the node is about to stop: no other node still passes requests to this core,
+ * and no request waits for a leader that is about to come. */
+bool gf_gate_may_stop(const struct gf_worker *worker);

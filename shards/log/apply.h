@@ -1,0 +1,33 @@
+/* Applies committed entries on a node of a cluster that does not lead: its own log at the start,
+ * and then what the leader sends. */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/driver.h"
+
+struct gf_worker;
+
+/* Of one core. */
+struct gf_apply {
+    struct gf_op playable; /* gf_replicas_options.playable */
+    bool is_broken;        /* an entry has failed, and again after a rebuild */
+};
+
+/* gf_apply_start - before the log is opened. gf_apply_leave - the server stops: no further entry
+ * is begun. gf_apply_stop - when it is idle. */
+void gf_apply_start(struct gf_worker *worker);
+void gf_apply_leave(struct gf_worker *worker);
+void gf_apply_stop(struct gf_worker *worker);
+
+/* gf_apply_is_idle - no entry is half applied, and all cores have what entries have changed. */
+bool gf_apply_is_idle(const struct gf_worker *worker);
+
+/* gf_apply_is_whole - no partition of this core waits for the rest of a rewrite. */
+bool gf_apply_is_whole(const struct gf_worker *worker);
+
+/* gf_apply_pause - the core begins to lead; it is idle and whole. gf_apply_resume - it follows
+ * again, from the end of what it has logged, unless gf_replicas_rewind is called. */
+void gf_apply_pause(struct gf_worker *worker);
+void gf_apply_resume(struct gf_worker *worker);

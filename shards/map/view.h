@@ -1,0 +1,74 @@
+/* What a core knows of the cluster. Core 0 hands every core a copy, some twenty times a second and
+ * whenever the leader changes. On a single node it is all zero.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/driver.h"
+#include "raft/seat.h"
+
+#define GF_NODE_NAME_MAX 256
+
+/* What a node does with requests. cluster/office.h has the transitions. */
+enum gf_role {
+    GF_ROLE_LEADER,   /* it runs them; so does a single node                        */
+    GF_ROLE_FOLLOWER, /* it passes them on, if there is a leader                    */
+    GF_ROLE_YIELDING, /* it finishes those under way; new ones wait for who is next */
+    GF_ROLE_DEPOSED,  /* no answer that is under way may leave; new requests wait   */
+};
+
+enum gf_node_flag {
+    GF_NODE_LEADS = 1u << 0,      /* its role is GF_ROLE_LEADER                           */
+    GF_NODE_VOTES = 1u << 1,      /* in every group                                       */
+    GF_NODE_CURRENT = 1u << 2,    /* its log keeps up with the leader's                   */
+    GF_NODE_LOADING = 1u << 3,    /* it builds its data from its log, which is incomplete */
+    GF_NODE_LAGGING = 1u << 4,    /* it applies entries more than half a second late      */
+    GF_NODE_BAD_DISK = 1u << 5,   /* full, or very slow                                   */
+    GF_NODE_BROKEN = 1u << 6,     /* it cannot apply an entry                             */
+    GF_NODE_STOPPING = 1u << 7,
+    GF_NODE_OVER_MEMORY = 1u << 8, /* a follower above its maxmemory                      */
+};
+
+/* What a node keeps telling the others. */
+struct gf_node_status {
+    uint32_t flags;        /* enum gf_node_flag */
+    uint32_t first_leader; /* seat that leads group 0, as far as it hears; or GF_NO_SEAT */
+    uint64_t term;         /* of group 0 */
+    uint64_t offset;       /* entries that it has applied, in all groups */
+    uint64_t lag_ms;
+};
+
+struct gf_seat_view {
+    /* From peers/. For a node that is not connected they stay as they last were. */
+    char host[GF_NODE_NAME_MAX];      /* as in --peers */
+    char ip[GF_ADDRESS_TEXT_MAX];     /* what that resolves to; empty: not known */
+    char announced[GF_NODE_NAME_MAX]; /* its cluster-announce-ip or -hostname; or empty */
+    uint16_t port;
+    uint16_t cores;
+    uint16_t core_ports_first; /* 0: its cores have no ports */
+    bool connected;            /* true for this node itself */
+    bool contested;            /* another member is connected to another id in this seat */
+    uint64_t id;               /* 0: never seen */
+    uint64_t since_ms;         /* Unix time when `connected` last changed */
+    struct gf_node_status status;
+};
+
+struct gf_view {
+    uint32_t seats_count; /* 0: there is no cluster */
+    uint32_t self;
+    enum gf_role role;
+    uint32_t leader;          /* seat of the node that runs requests; or GF_NO_SEAT */
+    uint32_t last_leader;     /* the same, but it stays when that node is gone      */
+    uint32_t voters;          /* a bit for each seat with a vote                    */
+    uint64_t leader_since_ms; /* Unix time when `leader` last changed               */
+    bool readable;            /* a follower's data is whole, and committed          */
+    bool throttled;           /* no follower keeps up: writes wait                  */
+    struct gf_seat_view seats[GF_SEATS_MAX];
+};
+
+static inline bool gf_view_is_cluster(const struct gf_view *view)
+{
+    return view->seats_count > 0;
+}

@@ -1,0 +1,41 @@
+/* The connections to the other nodes of a cluster. Nothing here is called on a single node. */
+#pragma once
+
+#include <stdbool.h>
+
+#include "shards/map/view.h"
+
+struct gf_op;
+struct gf_worker;
+
+/* gf_peers_start - on every core, before its first turn. On core 0, `changed` is deferred when a
+ * node comes or goes, or its flags or its first_leader change. */
+void gf_peers_start(struct gf_worker *worker, struct gf_op *changed);
+
+/* gf_peers_open_lanes - on every core, once the logs of all cores are open. */
+void gf_peers_open_lanes(struct gf_worker *worker);
+
+/* gf_peers_leave - on every core: closes its lanes at once, and begins to close all connections.
+ * gf_peers_are_quiet - that is done. gf_peers_stop - frees the rest. */
+void gf_peers_leave(struct gf_worker *worker);
+bool gf_peers_are_quiet(const struct gf_worker *worker);
+void gf_peers_stop(struct gf_worker *worker);
+
+/* ---- on core 0 --------------------------------------------------------------------------------- */
+
+/* gf_peers_tell - this node's status. New flags or a new first_leader are sent at once. */
+void gf_peers_tell(struct gf_worker *worker, const struct gf_node_status *status);
+
+/* gf_peers_look - fills in view->seats, this node's own included. */
+void gf_peers_look(const struct gf_worker *worker, struct gf_view *view);
+
+/* gf_peers_time_us - the median of the nodes' system clocks now, as Unix time; of two in the
+ * middle, the earlier. A node that has gone still counts, as its clock last stood. */
+uint64_t gf_peers_time_us(const struct gf_worker *worker);
+
+/* gf_peers_rejoin - this disk is an old copy. The server restarts blank, with a new id. */
+void gf_peers_rejoin(struct gf_worker *worker);
+
+/* gf_peers_secede - the majority is lost for good. The server restarts as the only member of a new
+ * cluster with the same seats, which nodes with empty directories then join. */
+void gf_peers_secede(struct gf_worker *worker);
