@@ -191,6 +191,8 @@ bool gf_core_turn(struct gf_core *core, bool may_wait)
     happened += core_deferred_run(core, GF_PHASE_WORK);
     gf_mesh_flush(core);
     happened += core_deferred_run(core, GF_PHASE_SEND);
+    if (!gf_list_empty(&core->deferred[GF_PHASE_LAST]))
+        happened += core_deferred_run(core, GF_PHASE_LAST);
     core->turns++;
     return happened > 0;
 }

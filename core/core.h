@@ -30,6 +30,7 @@
 enum gf_phase {
     GF_PHASE_WORK, /* partition work, bounded background slices */
     GF_PHASE_SEND, /* what should leave once per turn */
+    GF_PHASE_LAST, /* sends of what the phase before has produced */
     GF_PHASES_COUNT
 };
 

@@ -140,6 +140,15 @@ struct gf_driver_ops {
     void (*send)(struct gf_driver *driver, int handle, struct gf_send_op *op);
     /* done(result): the new connection's handle or a negative error. host as in listen. */
     void (*connect)(struct gf_driver *driver, const char *host, uint16_t port, struct gf_op *op);
+    /* These three may be NULL in a driver that has no real sockets.
+     *
+     * connect_stop  makes a connect end soon. Its done may still bring a handle
+     * look_up       never blocks. It writes the address that the last lookup of a host name found,
+     *               if there is a new answer, and otherwise begins a lookup
+     * host_name     of this machine */
+    void (*connect_stop)(struct gf_driver *driver, struct gf_op *op);
+    bool (*look_up)(struct gf_driver *driver, const char *host, char ret_ip[GF_ADDRESS_TEXT_MAX]);
+    void (*host_name)(struct gf_driver *driver, char *ret_name, size_t capacity);
     /* Close. Operations in flight on the handle get their last done (GF_ECANCELED or how they
      * ended) before op's done(GF_OK) runs; the handle is then gone. linger: let the peer read what
      * was sent; otherwise reset the connection. */

@@ -85,6 +85,7 @@ struct gf_session {
     uint64_t bytes_in, bytes_out;
     bool on_unix_socket; /* came in on `unixsocket`                                 */
     bool on_core_port;   /* came in on the port of one core: it stays on that core  */
+    bool from_peer;      /* another node of the cluster opened it (peers/dial.h)    */
 };
 
 /* Invariants (gf_conn_check walks them):

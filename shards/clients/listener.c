@@ -55,12 +55,63 @@ static void conn_refuse(struct gf_conn *conn, enum gf_message_id why, const char
     gf_conn_close(conn, true);
 }
 
+static bool is_kept_out(const struct gf_conn *conn)
+{
+    return conn->worker->settings.protected_mode && conn->session.authenticated &&
+           !gf_auth_is_local(conn);
+}
+
+static bool is_over_maxclients(const struct gf_worker *worker)
+{
+    return clients_of_node(worker->server) > gf_listener_clients_max(worker);
+}
+
+static void refuse_unwanted(struct gf_conn *conn)
+{
+    if (is_over_maxclients(conn->worker) || !is_kept_out(conn))
+        conn_refuse(conn, GF_MSG_MAX_CLIENTS, "maxclients is reached");
+    else
+        conn_refuse(conn, GF_MSG_PROTECTED, "protected-mode admits only local clients");
+}
+
+static struct gf_session session_begin(struct gf_worker *worker)
+{
+    return (struct gf_session){
+        .id = atomic_fetch_add_explicit(&worker->server->next_client, 1, memory_order_relaxed) + 1,
+        .resp = 2,
+        .authenticated = !gf_auth_needed(worker),
+        .created_ms = gf_conn_turn_ms(worker),
+        .active_ms = gf_conn_turn_ms(worker),
+    };
+}
+
+void gf_listener_refuse(struct gf_worker *worker, int handle)
+{
+    struct gf_session session = session_begin(worker);
+
+    refuse_unwanted(gf_conn_open(worker, handle, &session));
+}
+
+struct gf_conn *gf_listener_admit_peer(struct gf_worker *worker, int handle)
+{
+    struct gf_session session = session_begin(worker);
+    uint64_t files = worker->server->clients_max;
+
+    if (worker->listeners.stopping || (files != 0 && clients_of_node(worker->server) >= files))
+        return NULL;
+    session.authenticated = true;
+    session.from_peer = true;
+    return gf_conn_open(worker, handle, &session);
+}
+
 static void listener_accept_done(struct gf_op *op, int result)
 {
     struct gf_accept_op *accept = gf_container(op, struct gf_accept_op, op);
     struct listener *listener = gf_container(accept, struct listener, accept);
     struct gf_worker *worker = listener->worker;
-    struct gf_session session = {0};
+    const struct gf_screen *screen =
+        listener->kind == LISTENER_MAIN_PORT ? worker->listeners.screen : NULL;
+    struct gf_session session;
     struct gf_conn *conn;
 
     if (result < 0) {
@@ -69,22 +120,21 @@ static void listener_accept_done(struct gf_op *op, int result)
                             gf_error_text(result));
         return;
     }
-    session.id =
-        atomic_fetch_add_explicit(&worker->server->next_client, 1, memory_order_relaxed) + 1;
-    session.resp = 2;
-    session.authenticated = !gf_auth_needed(worker);
-    session.created_ms = gf_conn_turn_ms(worker);
-    session.active_ms = session.created_ms;
+    session = session_begin(worker);
     session.on_core_port = listener->kind == LISTENER_CORE_PORT;
     session.on_unix_socket = listener->kind == LISTENER_UNIX;
     worker->counters.connections_received++;
     conn = gf_conn_open(worker, result, &session);
-    if (clients_of_node(worker->server) > gf_listener_clients_max(worker))
-        conn_refuse(conn, GF_MSG_MAX_CLIENTS, "maxclients is reached");
-    else if (worker->settings.protected_mode && session.authenticated && !gf_auth_is_local(conn))
-        conn_refuse(conn, GF_MSG_PROTECTED, "protected-mode admits only local clients");
-    else
-        gf_conn_log(conn, GF_INCIDENT_CONNECTION, "connected");
+    if (is_over_maxclients(worker) || is_kept_out(conn)) {
+        if (screen)
+            screen->unwanted(conn);
+        else
+            refuse_unwanted(conn);
+        return;
+    }
+    gf_conn_log(conn, GF_INCIDENT_CONNECTION, "connected");
+    if (screen)
+        screen->admitted(conn);
     if (session.on_unix_socket)
         worker->listeners.spread(conn);
 }

@@ -16,12 +16,20 @@ struct gf_conn;
 struct gf_ports;
 struct gf_worker;
 
+/* In a cluster, any new TCP connection may come from a peer. */
+struct gf_screen {
+    void (*admitted)(struct gf_conn *conn);
+    /* Takes a connection that would be refused. Unless it is a peer's, gf_listener_refuse follows. */
+    void (*unwanted)(struct gf_conn *conn);
+};
+
 struct gf_listeners {
     struct gf_list open;    /* owned */
     uint32_t closing_count; /* closes that have not completed */
     bool accepting;
     bool stopping;
     void (*spread)(struct gf_conn *conn);
+    const struct gf_screen *screen; /* or NULL */
 };
 
 /* gf_listeners_init - `spread` chooses a core for each new client of the Unix socket. */
@@ -37,6 +45,13 @@ int gf_listeners_start(struct gf_worker *worker, char *ret_why, size_t why_size)
 /* gf_listener_clients_max - so many connections the node takes: maxclients, or what the system's
  * limit of open files leaves for them, if that is less. */
 uint64_t gf_listener_clients_max(const struct gf_worker *worker);
+
+/* gf_listener_refuse - tells an unwanted connection why, and closes it. Takes the handle. */
+void gf_listener_refuse(struct gf_worker *worker, int handle);
+
+/* gf_listener_admit_peer - a client connection that a peer has opened. Takes the handle, unless it
+ * returns NULL: the core is stopping, or the process is short of files. */
+struct gf_conn *gf_listener_admit_peer(struct gf_worker *worker, int handle);
 
 /* gf_listeners_accept - clients may come in; fine to say again. */
 void gf_listeners_accept(struct gf_worker *worker);

@@ -18,6 +18,7 @@ struct gf_worker;
     X(REFUSED,         WARNING, 10,    60,      "refused connections")   \
     X(CUT_OFF,         WARNING, 20,    60,      "clients over a limit")  \
     X(AUTH_FAILED,     WARNING, 10,    60,      "failed authentication") \
+    X(PEER,            WARNING, 20,    60,      "trouble with peers")    \
     X(MEMORY_FULL,     WARNING, 1,     60,      NULL)                    \
     X(EVICTION_BEHIND, WARNING, 1,     60,      NULL)                    \
     X(EVICTING,        NOTICE,  1,     3600,    NULL)                    \

@@ -322,6 +322,8 @@ int gf_settings_set(struct gf_settings *settings, const struct gf_option *row,
     }
     if (row->offset == offsetof(struct gf_settings, cluster_enabled))
         settings->cluster_enabled_is_given = true;
+    if (row->offset == offsetof(struct gf_settings, bind))
+        settings->bind_is_given = true;
     if (row->offset == offsetof(struct gf_settings, client_output_buffer_limit))
         return set_output_limits(settings, row, value, ret_why, why_size);
     if (row->offset == offsetof(struct gf_settings, unixsocketperm))

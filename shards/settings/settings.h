@@ -46,6 +46,7 @@ struct gf_settings {
     GF_REDIS_OPTIONS(GF_FIELD)
 #undef GF_FIELD
     bool cluster_enabled_is_given; /* if not, gf_cluster_choose_default decides */
+    bool bind_is_given;            /* if not, a node listens where its peers expect it */
     bool durability_is_implied;    /* by appendonly, appendfsync and save */
 };
 

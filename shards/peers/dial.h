@@ -1,0 +1,23 @@
+/* Opens an authenticated client connection to another node, from any core.
+ *
+ * Over there it is an ordinary connection whose session is `from_peer` and `authenticated`.
+ * Neither protected-mode nor maxclients applies to it.
+ */
+#pragma once
+
+#include <stdint.h>
+
+struct gf_call;
+struct gf_worker;
+
+struct gf_dial {
+    /* Set by the owner. It runs once, never inside gf_dial_start, and within about two election
+     * timeouts. `handle` is the owner's, with nothing in flight; or it is a negative error. */
+    void (*done)(struct gf_dial *dial, int handle);
+    struct gf_call *call; /* NULL: idle */
+};
+
+void gf_dial_start(struct gf_worker *worker, struct gf_dial *dial, uint32_t seat);
+
+/* gf_dial_cancel - `done` will not run, and `dial` may be freed at once. An idle one is fine. */
+void gf_dial_cancel(struct gf_dial *dial);
