@@ -1,6 +1,6 @@
 gf_library(raft
   batch.c draft.c group.c journal.c large.c members.c mend.c reader.c recover.c segment.c segments.c step.c
-  survey.c wal.c
+  scan.c survey.c wal.c
 )
 
 # The static library without the part that does its own input and output, which would need libuv: an

@@ -17,13 +17,14 @@ static struct gf_driver *driver_of(const struct gf_mend *mend)
 static void list_update(struct gf_mend *mend)
 {
     struct gf_segments *segments = mend->segments;
-    struct gf_segments_item item = {.number = mend->number, .size = mend->tail.size};
+    struct gf_segments_item *item;
 
-    if (mend->end > GF_SEGMENT_HEADER_SIZE)
-        item.position = gf_segments_last(segments)->position;
-    if (segments->count > 0)
-        segments->size -= segments->items[--segments->count].size;
-    gf_segments_push(segments, item);
+    if (segments->count == 0)
+        gf_segments_push(segments, (struct gf_segments_item){.number = mend->number});
+    item = gf_segments_last(segments);
+    segments->size += mend->tail.size - item->size;
+    item->size = mend->tail.size;
+    item->salt = mend->tail.segment.salt;
 }
 
 static void mend_end(struct gf_mend *mend, int error)

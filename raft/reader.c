@@ -87,19 +87,19 @@ static void piece_widen(struct gf_reader_piece *piece, size_t size)
     piece->op.data = room + size;
 }
 
-static size_t piece_size(const struct gf_reader *reader)
+size_t gf_reader_piece_size(size_t ahead_size)
 {
-    size_t size = reader->ahead_size / GF_READER_PIECES / GF_FILE_BLOCK * GF_FILE_BLOCK;
+    size_t size = ahead_size / GF_READER_PIECES / GF_FILE_BLOCK * GF_FILE_BLOCK;
 
-    if (reader->ahead_size == 0 || size > PIECE_SIZE_MAX)
+    if (ahead_size == 0 || size > PIECE_SIZE_MAX)
         return PIECE_SIZE_MAX;
     return size > PIECE_SIZE_MIN ? size : PIECE_SIZE_MIN;
 }
 
 static void piece_start(struct gf_reader *reader, struct gf_reader_piece *piece)
 {
+    size_t size = gf_reader_piece_size(reader->ahead_size);
     uint64_t left;
-    size_t size;
 
     GF_ASSERT(!piece->is_used);
     if (reader->error == GF_OK && reader->handle < 0 &&
@@ -109,7 +109,8 @@ static void piece_start(struct gf_reader *reader, struct gf_reader_piece *piece)
         return;
     left = reader->next_size - reader->next_offset;
     left = (left + GF_FILE_BLOCK - 1) / GF_FILE_BLOCK * GF_FILE_BLOCK;
-    size = left < piece_size(reader) ? left : piece_size(reader);
+    if (size > left)
+        size = left;
     piece->op = (struct gf_file_op){.op.done = piece_done,
                                     .data = piece_reserve(piece, size),
                                     .size = size,

@@ -24,9 +24,9 @@ struct gf_reader_piece {
     char *room; /* owned */
     size_t room_size;
     size_t front_size; /* bytes of it for what is carried over: whole blocks */
-    uint32_t index; /* in segments->items */
-    int handle;     /* of the segment that ends with it: to be closed after it; -1 = none */
-    bool is_used;   /* in flight, or not looked at yet */
+    uint32_t index;    /* in segments->items */
+    int handle;        /* of the segment that ends with it: to be closed after it; -1 = none */
+    bool is_used;      /* in flight, or not looked at yet */
     bool is_there;
 };
 
@@ -58,6 +58,9 @@ enum gf_reader_state {
     GF_READER_END,  /* of the last segment */
     GF_READER_FAILED,
 };
+
+/* gf_reader_piece_size - bytes of one read, for this `ahead_size`. */
+size_t gf_reader_piece_size(size_t ahead_size);
 
 /* gf_reader_start - begin to read, at the front of segments->items[index]; `ready` is set. */
 void gf_reader_start(struct gf_reader *reader, struct gf_segments *segments, uint32_t index);

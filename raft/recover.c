@@ -148,12 +148,9 @@ static enum step record_next(struct gf_recover *r, int64_t *budget)
 
 static enum step frame_accept(struct gf_recover *r)
 {
-    struct gf_segments_item *item = &r->segments->items[r->reader.index];
-
     if (r->frame.oldest > r->segment.number || r->frame.position >= r->end)
         return recover_damaged(r, r->reader.index, r->reader.offset);
-    if (item->position == 0)
-        item->position = r->frame.position;
+    gf_segments_index(r->segments, &r->segment, &r->frame);
     if (r->position == 0) {
         r->whole.position = r->frame.position;
         r->is_inside = true;

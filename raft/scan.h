@@ -28,5 +28,5 @@ struct gf_scan *gf_scan_open(struct gf_wal *wal, uint64_t position, struct gf_op
 enum gf_scan_result gf_scan_next(struct gf_scan *scan, struct gf_record *ret_record);
 
 /* gf_scan_close - at any time; NULL is fine. `ready` is not touched again. The log is busy
- * (gf_wal_busy) until the reads in flight have ended. */
+ * (gf_wal_busy) until the reads in flight have ended. All scans are closed before their log. */
 void gf_scan_close(struct gf_scan *scan);

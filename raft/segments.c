@@ -8,19 +8,25 @@
 
 #define REMOVAL_REST_NS 10000000ull    /* between two removals */
 #define REMOVAL_RETRY_NS 1000000000ull /* ... when one has failed */
+#define STRETCHES_STEP 32u             /* the index of a segment grows by so many */
 
 static void removal_rested(struct gf_timer *timer);
 
 void gf_segments_init(struct gf_segments *segments, struct gf_core *core, const char *dir)
 {
     *segments = (struct gf_segments){.core = core, .dir = dir, .rest.fired = removal_rested};
+    gf_list_init(&segments->pins);
 }
 
 void gf_segments_deinit(struct gf_segments *segments)
 {
     GF_ASSERT(!segments->is_removing);
-    if (segments->core)
+    if (segments->core) {
+        GF_ASSERT(gf_list_empty(&segments->pins));
         gf_timer_stop(segments->core, &segments->rest);
+    }
+    for (uint32_t i = 0; i < segments->count; i++)
+        gf_free(GF_MEMORY_LOG, segments->items[i].stretches);
     gf_free(GF_MEMORY_LOG, segments->items);
     segments->items = NULL;
     segments->count = 0;
@@ -54,17 +60,96 @@ int gf_segments_drop_last(struct gf_segments *segments)
     if (error != GF_OK)
         return error;
     segments->size -= gf_segments_last(segments)->size;
+    gf_free(GF_MEMORY_LOG, gf_segments_last(segments)->stretches);
     segments->count--;
     return GF_OK;
+}
+
+struct gf_segments_item *gf_segments_find(struct gf_segments *segments, uint64_t number)
+{
+    uint64_t index = number - segments->items[0].number;
+
+    GF_ASSERT(index < segments->count);
+    return &segments->items[index];
+}
+
+/* ---- The index ---- */
+
+static struct gf_stretch *stretch_add(struct gf_segments_item *item, uint64_t position,
+                                      uint32_t offset)
+{
+    size_t count = item->stretches_count++;
+
+    if (count % STRETCHES_STEP == 0) {
+        item->stretches = gf_realloc_try(GF_MEMORY_LOG, item->stretches,
+                                         (count + STRETCHES_STEP) * sizeof(*item->stretches));
+        GF_ASSERT(item->stretches != NULL);
+    }
+    item->stretches[count] = (struct gf_stretch){.position = position, .offset = offset};
+    return &item->stretches[count];
+}
+
+void gf_segments_index(struct gf_segments *segments, const struct gf_segment *segment,
+                       const struct gf_frame *frame)
+{
+    struct gf_segments_item *item = gf_segments_find(segments, segment->number);
+    uint32_t size = (uint32_t)gf_frame_room(frame->size);
+    struct gf_stretch *last;
+
+    if (item->stretches_count == 0) {
+        item->position = frame->position;
+        item->salt = segment->salt;
+        stretch_add(item, frame->position, GF_SEGMENT_HEADER_SIZE);
+    }
+    last = &item->stretches[item->stretches_count - 1];
+    if (last->size > 0 && last->size + size > segments->stretch_size)
+        last = stretch_add(item, frame->position, last->offset + last->size);
+    last->size += size;
+    segments->indexed = (struct gf_segments_end){.number = item->number,
+                                                 .offset = last->offset + last->size,
+                                                 .position = frame->position + 1};
 }
 
 /* ---- Old ones ---- */
 
 static void removal_look(struct gf_segments *segments);
 
+/* How many of the old ones no scan needs. */
+static uint32_t unpinned_count(const struct gf_segments *segments)
+{
+    uint32_t count = segments->old_count;
+
+    for (struct gf_link *link = gf_list_peek_front(&segments->pins); link;
+         link = gf_list_next(&segments->pins, link)) {
+        const struct gf_segments_pin *pin = gf_container(link, struct gf_segments_pin, link);
+
+        if (pin->number - segments->items[0].number < count)
+            count = (uint32_t)(pin->number - segments->items[0].number);
+    }
+    return count;
+}
+
+void gf_segments_pin(struct gf_segments *segments, struct gf_segments_pin *pin, uint64_t number)
+{
+    if (pin->number == 0)
+        gf_list_push_back(&segments->pins, &pin->link);
+    pin->number = number;
+    removal_look(segments);
+}
+
+void gf_segments_unpin(struct gf_segments *segments, struct gf_segments_pin *pin)
+{
+    if (pin->number == 0)
+        return;
+    gf_list_remove(&pin->link);
+    pin->number = 0;
+    removal_look(segments);
+}
+
 static void first_forget(struct gf_segments *segments)
 {
     GF_ASSERT(segments->old_count > 0);
+    gf_free(GF_MEMORY_LOG, segments->items[0].stretches);
     segments->old_count--;
     segments->count--;
     memmove(segments->items, segments->items + 1, segments->count * sizeof(segments->items[0]));
@@ -95,7 +180,7 @@ void gf_segments_give(struct gf_segments *segments)
     struct gf_driver *driver = segments->core->driver;
 
     if (segments->is_removing || segments->is_closing || !gf_timer_is_idle(&segments->rest) ||
-        segments->old_count == 0)
+        unpinned_count(segments) == 0)
         return;
     gf_segment_path(segments->removal_path, segments->dir, segments->items[0].number, true);
     segments->removal =
@@ -106,7 +191,7 @@ void gf_segments_give(struct gf_segments *segments)
 
 static void removal_look(struct gf_segments *segments)
 {
-    if (segments->old_count > GF_SEGMENTS_SPARES_MAX ||
+    if (unpinned_count(segments) > GF_SEGMENTS_SPARES_MAX ||
         (segments->old_count > 0 && segments->items[0].size != segments->new_size))
         gf_segments_give(segments);
 }
@@ -146,9 +231,10 @@ void gf_segments_release(struct gf_segments *segments, uint64_t number)
 
 uint32_t gf_segments_spares(const struct gf_segments *segments)
 {
+    uint32_t unpinned = unpinned_count(segments);
     uint32_t count = 0;
 
-    for (uint32_t i = segments->is_removing; i < segments->old_count; i++)
+    for (uint32_t i = segments->is_removing; i < unpinned; i++)
         count += segments->items[i].size == segments->new_size;
     return count;
 }
@@ -161,7 +247,7 @@ bool gf_segments_use_spare(struct gf_segments *segments, uint64_t number)
     int error;
 
     /* The first one, whatever follows: there must be no gap. */
-    if (segments->old_count == 0 || segments->is_removing ||
+    if (unpinned_count(segments) == 0 || segments->is_removing ||
         segments->items[0].size != segments->new_size)
         return false;
     gf_segment_path(from, segments->dir, segments->items[0].number, true);

@@ -8,6 +8,9 @@
  * for that; the others are removed while the core goes on, one after the other with a rest
  * between them, since the file system's work on them delays everybody's writes. What is there when
  * the log is closed, or after a crash, is old again when it is opened.
+ *
+ * For scans (raft/scan.h), each segment has a sparse index of its frames. An old segment that a
+ * scan has pinned is neither reused nor removed.
  */
 #pragma once
 
@@ -15,6 +18,7 @@
 #include <stdint.h>
 
 #include "core/driver.h"
+#include "core/list.h"
 #include "core/timer.h"
 #include "raft/segment.h"
 
@@ -24,10 +28,32 @@ struct gf_core;
  * before it is written anew: with two, half of its segments were new files. */
 #define GF_SEGMENTS_SPARES_MAX 4u
 
+/* Consecutive whole frames of a segment, which a scan reads at once. */
+struct gf_stretch {
+    uint64_t position; /* of the first one */
+    uint32_t offset;
+    uint32_t size;
+};
+
 struct gf_segments_item {
     uint64_t number;
-    uint64_t position; /* of its first frame; 0 = it has none yet */
-    uint64_t size;     /* bytes of the file */
+    uint64_t position;            /* of its first frame; 0 = it has none yet */
+    uint64_t size;                /* bytes of the file */
+    uint64_t salt;                /* valid if it has stretches */
+    struct gf_stretch *stretches; /* owned */
+    uint32_t stretches_count;
+};
+
+/* The place behind a frame. All zero: there is no frame. */
+struct gf_segments_end {
+    uint64_t number;
+    uint32_t offset;
+    uint64_t position; /* of the next frame */
+};
+
+struct gf_segments_pin {
+    struct gf_link link;
+    uint64_t number; /* this segment and all later ones stay; 0: not pinned */
 };
 
 struct gf_segments {
@@ -45,11 +71,21 @@ struct gf_segments {
     bool is_closing; /* none is removed any more */
     struct gf_timer rest;
     void (*removed)(struct gf_segments *segments); /* set by the owner: there is more room */
+    size_t stretch_size; /* bytes at most, unless one frame is larger; set by the owner */
+    struct gf_segments_end indexed;
+    struct gf_segments_end durable; /* of the last whole batch; set by the owner */
+    struct gf_list pins;
+    uint32_t closing_scans; /* closed, with reads in flight */
 };
 
 void gf_segments_init(struct gf_segments *segments, struct gf_core *core, const char *dir);
-/* gf_segments_deinit - none may be on its way out (is_removing). */
+/* gf_segments_deinit - they may be neither busy nor pinned. */
 void gf_segments_deinit(struct gf_segments *segments);
+
+static inline bool gf_segments_busy(const struct gf_segments *segments)
+{
+    return segments->is_removing || segments->closing_scans > 0;
+}
 
 /* gf_segments_load - make the folder if it is not there, list it, and remove what was being made
  * when the process ended. Returns GF_OK; GF_ECORRUPT: number *ret_missing is not there; or the
@@ -70,6 +106,17 @@ static inline struct gf_segments_item *gf_segments_last(struct gf_segments *segm
 {
     return &segments->items[segments->count - 1];
 }
+
+/* gf_segments_find - the segment must be on the list. */
+struct gf_segments_item *gf_segments_find(struct gf_segments *segments, uint64_t number);
+
+/* gf_segments_index - note the next frame of the log, which lies in `segment`. */
+void gf_segments_index(struct gf_segments *segments, const struct gf_segment *segment,
+                       const struct gf_frame *frame);
+
+/* gf_segments_pin - set a pin, or move it. gf_segments_unpin - fine if it is not set. */
+void gf_segments_pin(struct gf_segments *segments, struct gf_segments_pin *pin, uint64_t number);
+void gf_segments_unpin(struct gf_segments *segments, struct gf_segments_pin *pin);
 
 /* gf_segments_drop_last - remove the file, too. */
 int gf_segments_drop_last(struct gf_segments *segments);

@@ -307,17 +307,6 @@ static void wal_write_done(struct gf_op *op, int result)
     needed_done(wal, result);
 }
 
-/* The next segment may be on the list already. */
-static struct gf_segments_item *tail_item(struct gf_wal *wal)
-{
-    struct gf_segments_item *item = gf_segments_last(&wal->segments);
-
-    if (item->number != wal->tail.segment.number)
-        item--;
-    GF_ASSERT(item->number == wal->tail.segment.number);
-    return item;
-}
-
 /* Numbers and seals the frames that fit into the segment. Returns their size. */
 static size_t frames_seal(struct gf_wal *wal)
 {
@@ -331,8 +320,6 @@ static size_t frames_seal(struct gf_wal *wal)
 
         if (at - wal->written + gf_frame_room(frame.size) > room)
             break;
-        if (wal->tail.end + (at - wal->written) == GF_SEGMENT_HEADER_SIZE)
-            tail_item(wal)->position = wal->position;
         frame.before = (uint32_t)(wal->position - wal->batch_position);
         frame.behind = batch->frames_count - frame.before - 1;
         frame.position = wal->position++;
@@ -340,6 +327,7 @@ static size_t frames_seal(struct gf_wal *wal)
         frame.oldest = wal->oldest_written;
         gf_frame_write(&frame, batch->data + at);
         gf_frame_seal(batch->data + at, wal->tail.segment.salt);
+        gf_segments_index(&wal->segments, &wal->tail.segment, &frame);
         at += gf_frame_room(frame.size);
     }
     return at - wal->written;
@@ -381,6 +369,7 @@ static void batch_end(struct gf_wal *wal)
     gf_batch_clear(batch_closed(wal));
     wal->written = 0;
     wal->durable = wal->collecting - 1;
+    wal->segments.durable = wal->segments.indexed;
     wal->state = WAL_IDLE;
     gf_segments_release(&wal->segments, wal->oldest_written);
     if (wal->is_wanted)
@@ -540,6 +529,7 @@ static void wal_recovered(struct gf_recover *recover, int error)
     wal->oldest = recover->oldest;
     wal->oldest_written = recover->oldest;
     gf_recover_progress(recover, &wal->given_size, &given_total);
+    wal->segments.durable = wal->segments.indexed;
     wal->recover = NULL;
     wal->state = error == GF_OK ? WAL_IDLE : WAL_FAILED;
     if (error != GF_OK)
@@ -583,6 +573,7 @@ struct gf_wal *gf_wal_open(struct gf_core *core, const struct gf_wal_options *op
     wal->full_timer.fired = full_fired;
     gf_segments_init(&wal->segments, core, wal->dir);
     wal->segments.new_size = options->segment_size;
+    wal->segments.stretch_size = gf_reader_piece_size(options->read_ahead_size);
     wal->segments.removed = wal_removed;
     gf_draft_init(&wal->draft, core, wal->dir);
     wal->draft.version = options->version;
@@ -642,7 +633,7 @@ uint64_t gf_wal_durable(const struct gf_wal *wal)
 
 bool gf_wal_busy(const struct gf_wal *wal)
 {
-    return wal->state == WAL_WRITING || wal->segments.is_removing;
+    return wal->state == WAL_WRITING || gf_segments_busy(&wal->segments);
 }
 
 uint64_t gf_wal_waiting(const struct gf_wal *wal)
@@ -689,7 +680,7 @@ bool gf_wal_is_blocked(const struct gf_wal *wal)
 
 bool gf_wal_is_stalled(const struct gf_wal *wal)
 {
-    return !gf_timer_is_idle(&wal->full_timer) && !wal->segments.is_removing;
+    return !gf_timer_is_idle(&wal->full_timer) && !gf_segments_busy(&wal->segments);
 }
 
 uint64_t gf_wal_position(const struct gf_wal *wal)
@@ -732,6 +723,12 @@ uint64_t gf_wal_before(const struct gf_wal *wal, uint64_t position)
     for (uint32_t i = wal->segments.old_count; i < index; i++)
         size += wal->segments.items[i].size;
     return size;
+}
+
+struct gf_segments *gf_wal_segments(struct gf_wal *wal)
+{
+    GF_ASSERT(wal->state != WAL_OPENING);
+    return &wal->segments;
 }
 
 void gf_wal_roll(struct gf_wal *wal)

@@ -36,6 +36,7 @@
 #include "raft/record.h"
 
 struct gf_core;
+struct gf_segments;
 struct gf_wal;
 
 /* Who owns a log is told of it. */
@@ -56,13 +57,13 @@ struct gf_wal_owner {
 };
 
 struct gf_wal_options {
-    const char *dir;       /* made when it is not there; of this core alone, and nobody else's:
+    const char *dir;        /* made when it is not there; of this core alone, and nobody else's:
                             * the owner has locked it, or the folder it is in */
-    uint64_t node;         /* whose log it is: another one's is refused */
-    uint32_t segment_size; /* bytes, a multiple of GF_FILE_BLOCK, three of them at least */
-    size_t read_ahead_size; /* bytes at most, while it is opened; 0 = what is fastest */
-    uint32_t version;      /* of segments that are made (raft/segment.h) */
-    bool only_read;        /* nothing in `dir` is changed; when it is open, it can be closed */
+    uint64_t node;          /* whose log it is: another one's is refused */
+    uint32_t segment_size;  /* bytes, a multiple of GF_FILE_BLOCK, three of them at least */
+    size_t read_ahead_size; /* bytes at most, to open or scan it; 0 = what is fastest */
+    uint32_t version;       /* of segments that are made (raft/segment.h) */
+    bool only_read;         /* nothing in `dir` is changed; when it is open, it can be closed */
 };
 
 /* gf_wal_open - read what is there, then begin to write behind it. On the core, as all the others;
@@ -91,7 +92,7 @@ uint64_t gf_wal_durable(const struct gf_wal *wal);
  * what is appended until then joins it. An empty one is not written. */
 void gf_wal_write(struct gf_wal *wal);
 
-/* gf_wal_busy - something is in flight: a batch, or a file that nobody needs is being removed. */
+/* gf_wal_busy - something is in flight: a batch, the removal of a file, or a closed scan's read. */
 bool gf_wal_busy(const struct gf_wal *wal);
 
 /* gf_wal_waiting - bytes appended that are not durable yet. */
@@ -137,6 +138,9 @@ uint64_t gf_wal_before(const struct gf_wal *wal, uint64_t position);
 /* gf_wal_roll - what is appended from now on lies in another segment than what is durable already,
  * if the disk has room for one: nobody need keep that one for it. */
 void gf_wal_roll(struct gf_wal *wal);
+
+/* gf_wal_segments - for raft/scan.c. */
+struct gf_segments *gf_wal_segments(struct gf_wal *wal);
 
 /* gf_wal_leave - it will be closed: no more files are removed. */
 void gf_wal_leave(struct gf_wal *wal);

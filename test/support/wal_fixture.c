@@ -49,7 +49,7 @@ static struct gf_record record_make(const struct wal_fixture *fixture, uint64_t 
                               .payload = {.data = payload_make(index, boot, size), .size = size}};
 }
 
-static void record_compare(struct wal_fixture *fixture, const struct gf_record *record)
+void wal_fixture_compare(struct wal_fixture *fixture, const struct gf_record *record)
 {
     struct gf_record own;
 
@@ -88,7 +88,7 @@ static int owner_record(struct gf_wal_owner *owner, const struct gf_record *reco
         SIM_CHECK(&fixture->world, record->index == fixture->appended + 1);
     }
     SIM_CHECK(&fixture->world, record->index < WAL_FIXTURE_RECORDS_MAX);
-    record_compare(fixture, record);
+    wal_fixture_compare(fixture, record);
     if (record->index == fixture->mark && record->term == fixture->mark_boot)
         SIM_CHECK(&fixture->world, gf_wal_position(fixture->wal) >= fixture->mark_position);
     fixture->appended = record->index;

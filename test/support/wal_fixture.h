@@ -68,6 +68,8 @@ void wal_fixture_turn(struct wal_fixture *fixture);
 void wal_fixture_append(struct wal_fixture *fixture, uint32_t count);
 /* wal_fixture_append_large - one with this payload; when it is read, only large_hash is set. */
 void wal_fixture_append_large(struct wal_fixture *fixture, struct gf_bytes payload);
+/* wal_fixture_compare - fails unless this record is the one that was appended with its index. */
+void wal_fixture_compare(struct wal_fixture *fixture, const struct gf_record *record);
 /* wal_fixture_release - nobody needs what was appended before the last call of this. */
 void wal_fixture_release(struct wal_fixture *fixture);
 /* wal_fixture_flush - write, and wait until it is durable. */
