@@ -123,6 +123,7 @@ gf_library(shards
   log/fanout.c
   log/joint_commit.c
   log/loading.c
+  log/open_joints.c
   log/progress.c
   log/read_ahead.c
   log/record.c
@@ -130,6 +131,7 @@ gf_library(shards
   log/replay_command.c
   log/replay_joint.c
   log/replay_steps.c
+  log/verdicts.c
 
   clients/auth.c
   clients/cluster.c

@@ -77,6 +77,7 @@ struct gf_server {
     uint16_t core_ports_first;             /* port of core 0; 0 = cores have no ports          */
     _Atomic uint64_t next_client;          /* last client id given out                         */
     _Atomic uint64_t next_slow;            /* last slow log id given out                       */
+    _Atomic uint64_t next_joint;           /* in a cluster: see log/open_joints.h              */
     _Atomic uint64_t next_setting;         /* last version of a setting given out              */
     _Atomic bool ports_busy;               /* a CONFIG SET of port or bind is under way        */
     _Atomic uint64_t memory_peak;          /* bytes; the most that was accounted at any tick   */

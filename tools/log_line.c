@@ -76,6 +76,8 @@ static void entry_print(const struct log_line *line, const struct gf_type *const
         joint_print(&entry->joint);
         break;
     case GF_ENTRY_DONE:
+    case GF_ENTRY_ABORT:
+    case GF_ENTRY_FORGET:
         printf("command %016" PRIx64 " counts", entry->joint.number);
         break;
     case GF_ENTRY_EPOCH:
@@ -149,6 +151,7 @@ static const char *line_type(const struct log_line *line)
     static const char *const entries[] = {
         [GF_ENTRY_RAN] = "command",     [GF_ENTRY_VALUE] = "value",
         [GF_ENTRY_JOINT] = "joint",     [GF_ENTRY_DONE] = "done",
+        [GF_ENTRY_ABORT] = "abort",     [GF_ENTRY_FORGET] = "forget",
         [GF_ENTRY_EPOCH] = "epoch",     [GF_ENTRY_SAFE] = "safe",
         [GF_ENTRY_VOID] = "void",       [GF_ENTRY_ANEW] = "anew",
         [GF_ENTRY_WALKED] = "walked",   [GF_ENTRY_WRITTEN] = "written",
@@ -217,7 +220,8 @@ static void entry_print_json(const struct log_line *line, const struct gf_type *
         printf(",\"until_ms\":%" PRIu64, entry->seen.now_ms);
     else if (line->what == GF_ENTRY_JOINT)
         joint_print_json(&entry->joint);
-    else if (line->what == GF_ENTRY_DONE)
+    else if (line->what == GF_ENTRY_DONE || line->what == GF_ENTRY_ABORT ||
+             line->what == GF_ENTRY_FORGET)
         printf(",\"joint\":\"%016" PRIx64 "\"", entry->joint.number);
     else if (line->what == GF_ENTRY_EPOCH || line->what == GF_ENTRY_SAFE ||
              line->what == GF_ENTRY_VOID)

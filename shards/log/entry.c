@@ -32,6 +32,8 @@ enum entry_step {
     STEP_EPOCH,
     STEP_SAFE,
     STEP_VOID,
+    STEP_ABORT,
+    STEP_FORGET,
 };
 
 /* ---- writing ------------------------------------------------------------------------------- */
@@ -163,18 +165,12 @@ void gf_entry_add_chain(struct gf_buf *entry, const struct gf_chain *word)
 static void limits_to_numbers(const struct gf_limits *limits, uint64_t *numbers)
 {
     const uint64_t values[] = {
-        limits->bulk_size_max,
-        limits->hash_max_listpack_entries,
-        limits->hash_max_listpack_value,
-        (uint64_t)limits->list_max_listpack_size,
-        limits->set_max_intset_entries,
-        limits->set_max_listpack_entries,
-        limits->set_max_listpack_value,
-        limits->zset_max_listpack_entries,
-        limits->zset_max_listpack_value,
-        limits->hll_sparse_max_bytes,
-        limits->stream_node_max_bytes,
-        limits->stream_node_max_entries,
+        limits->bulk_size_max,           limits->hash_max_listpack_entries,
+        limits->hash_max_listpack_value, (uint64_t)limits->list_max_listpack_size,
+        limits->set_max_intset_entries,  limits->set_max_listpack_entries,
+        limits->set_max_listpack_value,  limits->zset_max_listpack_entries,
+        limits->zset_max_listpack_value, limits->hll_sparse_max_bytes,
+        limits->stream_node_max_bytes,   limits->stream_node_max_entries,
     };
 
     _Static_assert(sizeof(values) == sizeof(struct gf_limits), "every option is there");
@@ -253,11 +249,15 @@ void gf_entry_add_joint(struct gf_buf *entry, struct gf_entry_state *state,
     gf_entry_add_word(entry, joint->entry);
 }
 
-void gf_entry_add_done(struct gf_buf *entry, struct gf_entry_state *state, uint64_t number)
+void gf_entry_add_outcome(struct gf_buf *entry, struct gf_entry_state *state,
+                          enum gf_entry_result what, uint64_t number)
 {
-    char *at = entry_reserve(entry, HEAD_SIZE_MAX);
+    char *at = put_begin(entry_reserve(entry, HEAD_SIZE_MAX), entry, state);
+    enum entry_step step = what == GF_ENTRY_DONE    ? STEP_DONE
+                           : what == GF_ENTRY_ABORT ? STEP_ABORT
+                                                    : STEP_FORGET;
 
-    entry_commit(entry, put_u64(put_byte(put_begin(at, entry, state), STEP_DONE), number));
+    entry_commit(entry, put_u64(put_byte(at, (uint8_t)step), number));
 }
 
 void gf_entry_add_epoch(struct gf_buf *entry, struct gf_entry_state *state,
@@ -366,8 +366,7 @@ static void words_reserve(struct gf_entry_reader *reader, uint32_t count)
         return;
     gf_free(GF_MEMORY_OTHER, reader->words);
     reader->words_capacity = count > WORDS_FIRST ? count : WORDS_FIRST;
-    reader->words =
-        gf_alloc(GF_MEMORY_OTHER, reader->words_capacity * sizeof(*reader->words));
+    reader->words = gf_alloc(GF_MEMORY_OTHER, reader->words_capacity * sizeof(*reader->words));
 }
 
 /* Every word takes a byte at least, so `count` is no more than there are bytes. */
@@ -423,6 +422,12 @@ static void load_joint(struct gf_entry_reader *reader)
     joint->partitions = reader->partitions;
     joint->partitions_count = (uint32_t)count;
     joint->entry = gf_load_bytes(loader);
+}
+
+static enum gf_entry_result load_outcome(struct gf_entry_reader *reader, enum gf_entry_result what)
+{
+    reader->joint.number = load_fixed(&reader->loader);
+    return gf_loader_ok(&reader->loader) ? what : GF_ENTRY_DAMAGED;
 }
 
 static enum gf_entry_result load_epoch(struct gf_entry_reader *reader, enum gf_entry_result what)
@@ -512,8 +517,11 @@ enum gf_entry_result gf_entry_next(struct gf_entry_reader *reader)
             load_joint(reader);
             return gf_loader_ok(loader) ? GF_ENTRY_JOINT : GF_ENTRY_DAMAGED;
         case STEP_DONE:
-            reader->joint.number = load_fixed(loader);
-            return gf_loader_ok(loader) ? GF_ENTRY_DONE : GF_ENTRY_DAMAGED;
+            return load_outcome(reader, GF_ENTRY_DONE);
+        case STEP_ABORT:
+            return load_outcome(reader, GF_ENTRY_ABORT);
+        case STEP_FORGET:
+            return load_outcome(reader, GF_ENTRY_FORGET);
         case STEP_EPOCH:
             return load_epoch(reader, GF_ENTRY_EPOCH);
         case STEP_SAFE:

@@ -19,6 +19,9 @@
  *               partitions, each;   these partitions has its own with the same 8 bytes, or when
  *               size, an entry      DONE says so
  *   DONE        8 bytes             the JOINT with these 8 bytes, before it in this log, counts
+ *   ABORT       8 bytes             ... does not count; in a cluster (verdicts.h)
+ *   FORGET      8 bytes             of the DONEs so far, only those still matter whose numbers are
+ *                                   this one or up to 2^40 above it; in a cluster (open_joints.h)
  *   EPOCH       number              what follows belongs to what other logs, or partitions, have of
  *                                   this epoch (epoch.h), and counts when a log has a SAFE for it
  *   SAFE        number              all disks have all of this epoch, and of those before
@@ -59,9 +62,9 @@
 struct gf_entry_state {
     uint64_t now_ms;
     uint32_t db;
-    uint32_t limits; /* which version of the options: the writer's count; 0 = none yet */
-    uint64_t tied;   /* of the last EPOCH */
-    uint64_t told;   /* ... and SAFE      */
+    uint32_t limits;     /* which version of the options: the writer's count; 0 = none yet */
+    uint64_t tied;       /* of the last EPOCH */
+    uint64_t told;       /* ... and SAFE      */
     uint64_t expired_ms; /* ... and EXPIRED */
     uint64_t expired_at; /* ... gf_journal_appended then */
 };
@@ -110,16 +113,14 @@ struct gf_entry_walk {
 
 /* The part of one partition in a command over several cores. */
 struct gf_entry_joint {
-    uint64_t number;            /* by chance; of all its parts */
+    uint64_t number;            /* the same in all its parts   */
     const uint16_t *partitions; /* that have a part            */
     uint32_t partitions_count;
-    struct gf_bytes entry;      /* what it did here            */
+    struct gf_bytes entry; /* what it did here            */
 };
 
 void gf_entry_add_joint(struct gf_buf *entry, struct gf_entry_state *state,
                         const struct gf_entry_joint *joint);
-/* gf_entry_add_done - that joint counts. */
-void gf_entry_add_done(struct gf_buf *entry, struct gf_entry_state *state, uint64_t number);
 
 /* gf_entry_add_value - begin a VALUE, or a KEY; gf_entry_add_chain follows. */
 void gf_entry_add_value(struct gf_buf *entry, struct gf_entry_state *state,
@@ -148,30 +149,36 @@ struct gf_entry_reader {
     uint32_t words_count;
     uint32_t words_capacity;
     struct gf_entry_joint joint; /* that was read last; of DONE, its number       */
-    uint16_t *partitions;      /* ... of the joint; owned                         */
+    uint16_t *partitions;        /* ... of the joint; owned                         */
     uint32_t partitions_capacity;
     struct gf_entry_value value; /* that was read last: views, until the next one */
-    struct gf_entry_walk walk; /* that was read last                              */
-    uint64_t epoch;            /* ... of EPOCH, SAFE or VOID                      */
-    struct gf_buf block;       /* its keys, while a block is read; owned          */
-    struct gf_loader outer;    /* ... the entry behind it; end NULL: none is read */
+    struct gf_entry_walk walk;   /* that was read last                              */
+    uint64_t epoch;              /* ... of EPOCH, SAFE or VOID                      */
+    struct gf_buf block;         /* its keys, while a block is read; owned          */
+    struct gf_loader outer;      /* ... the entry behind it; end NULL: none is read */
 };
 
 enum gf_entry_result {
-    GF_ENTRY_RAN, /* `seen` and `words` are set */
+    GF_ENTRY_RAN,     /* `seen` and `words` are set */
     GF_ENTRY_VALUE,   /* `seen` and `value` are set */
     GF_ENTRY_EXPIRED, /* `seen.now_ms` is set */
     GF_ENTRY_JOINT,   /* `joint` is set */
     GF_ENTRY_DONE,    /* `joint.number` is set */
+    GF_ENTRY_ABORT,   /* the same */
+    GF_ENTRY_FORGET,  /* the same */
     GF_ENTRY_EPOCH,   /* `epoch` is set */
     GF_ENTRY_SAFE,    /* the same */
     GF_ENTRY_VOID,    /* the same */
     GF_ENTRY_ANEW,
-    GF_ENTRY_WALKED,  /* `walk` is set */
+    GF_ENTRY_WALKED, /* `walk` is set */
     GF_ENTRY_WRITTEN,
     GF_ENTRY_END,
     GF_ENTRY_DAMAGED, /* not written by gf_entry_add */
 };
+
+/* gf_entry_add_outcome - DONE, ABORT or FORGET. */
+void gf_entry_add_outcome(struct gf_buf *entry, struct gf_entry_state *state,
+                          enum gf_entry_result what, uint64_t number);
 
 /* gf_entry_add_epoch - EPOCH, SAFE or VOID. */
 void gf_entry_add_epoch(struct gf_buf *entry, struct gf_entry_state *state,

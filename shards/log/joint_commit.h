@@ -17,6 +17,11 @@
  *
  * Staged entries of one core need none of this: one batch of its log is kept, or none of it. Nor is
  * it needed where there are epochs (epoch.h): there, nobody waits for a disk.
+ *
+ * In a cluster each partition's log is committed on its own, and there are no epochs. So every
+ * write that uses two partitions is a joint, even on one core. A partition that it has only read
+ * gets an empty part: then the joint cannot count unless what it has read is committed, too.
+ * open_joints.h and verdicts.h say how a joint survives its leader.
  */
 #pragma once
 
@@ -30,7 +35,7 @@ struct gf_staged_entry;
 /* What is to be kept of one command; of its home core. */
 struct gf_joint {
     struct gf_staged_entry *staged; /* that nobody has taken yet; owned              */
-    uint64_t number;                /* by chance; 0: it is all on one core, or of an epoch */
+    uint64_t number;                /* 0: it needs no second phase */
     uint64_t epoch;                 /* of staged entries on several cores; 0: there are none */
     uint32_t cores_count;           /* that have a staged entry                             */
     uint16_t *partitions;           /* that have a staged entry, when there is a number; owned */
@@ -39,8 +44,20 @@ struct gf_joint {
 
 void gf_joint_deinit(struct gf_joint *joint);
 
-/* Joints that are known to count, the latest ones: numbers, one by one. */
+/* On a single node: the numbers of the latest joints that are known to count. */
 #define GF_JOINTS_KEPT (1u << 15) /* many more than can be under way */
 
 /* gf_joints_add - one more; a very old one may be forgotten for it. */
 void gf_joints_add(struct gf_buf *joints, uint64_t number);
+
+/* In a cluster: the numbers of the DONEs that one partition remembers. Zeroed = none. */
+struct gf_outcomes {
+    uint64_t *numbers; /* in no order, perhaps repeated; owned */
+    uint32_t count;
+    uint32_t capacity;
+};
+
+void gf_outcomes_add(struct gf_outcomes *outcomes, uint64_t number);
+/* gf_outcomes_forget - what a FORGET step does (entry.h). */
+void gf_outcomes_forget(struct gf_outcomes *outcomes, uint64_t floor);
+void gf_outcomes_deinit(struct gf_outcomes *outcomes);

@@ -12,6 +12,7 @@
 #include "shards/log/compact.h"
 #include "shards/log/epoch.h"
 #include "shards/log/joint_commit.h"
+#include "shards/log/open_joints.h"
 #include "shards/map/command_run.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -121,8 +122,8 @@ static void page_add(const struct page *page, const struct gf_entry_seen *seen,
     gf_entry_add_words(page->entry, page->state, seen, words, count);
 }
 
-void gf_record_staged(struct gf_worker *worker, const struct gf_staged_entry *staged_entry,
-                      const struct gf_joint *joint)
+void gf_record_part(struct gf_worker *worker, const struct gf_staged_entry *staged_entry,
+                    const struct gf_joint *joint)
 {
     struct page page = log_page_tied(worker, staged_entry->partition);
     struct gf_entry_joint part = {
@@ -136,16 +137,36 @@ void gf_record_staged(struct gf_worker *worker, const struct gf_staged_entry *st
         gf_entry_append(page.entry, page.state, part.entry);
     else
         gf_entry_add_joint(page.entry, page.state, &part);
+}
+
+void gf_record_staged(struct gf_worker *worker, const struct gf_staged_entry *staged_entry,
+                      const struct gf_joint *joint)
+{
+    gf_record_part(worker, staged_entry, joint);
     if (staged_entry->swapped)
         gf_compact_swapped(worker, staged_entry->partition);
 }
 
-void gf_record_done(struct gf_worker *worker, uint16_t partition, uint64_t joint)
+void gf_record_outcome(struct gf_worker *worker, uint16_t partition, enum gf_entry_result what,
+                       uint64_t number)
 {
     struct page page = log_page(worker, partition);
 
-    gf_entry_add_done(page.entry, page.state, joint);
+    gf_entry_add_outcome(page.entry, page.state, what, number);
+}
+
+void gf_record_done(struct gf_worker *worker, uint16_t partition, uint64_t joint)
+{
+    gf_record_outcome(worker, partition, GF_ENTRY_DONE, joint);
     gf_joints_add(&worker->record.joints, joint);
+}
+
+void gf_staged_entries_include(struct gf_staged_entry **staged, uint16_t partition)
+{
+    struct page page = staged_page(staged, partition);
+
+    if (page.entry->size == 0)
+        (void)gf_entry_mark(page.entry, page.state);
 }
 
 void gf_staged_entries_free(struct gf_staged_entry *staged)
@@ -430,8 +451,8 @@ void gf_record_begin(struct gf_worker *worker, const struct gf_run *run, const s
 }
 
 /* The command with the key at `index` alone, and what belongs to it. */
-static void record_part(struct gf_worker *worker, const struct gf_run *run, const struct gf_exec *x,
-                        uint32_t index)
+static void record_key_alone(struct gf_worker *worker, const struct gf_run *run,
+                             const struct gf_exec *x, uint32_t index)
 {
     const struct gf_entry_seen seen = {.now_ms = x->now_ms, .seed = x->seed, .db = run->db};
     uint32_t first = (uint32_t)run->command->key_first;
@@ -458,7 +479,7 @@ static void record_keys(struct gf_worker *worker, const struct gf_run *run, cons
         if (values)
             add_key(worker, run->db, run->words[i], x->now_ms);
         else
-            record_part(worker, run, x, i);
+            record_key_alone(worker, run, x, i);
     }
 }
 
@@ -531,6 +552,8 @@ void gf_record_anew(struct gf_worker *worker, uint16_t partition)
         gf_entry_add_epoch(page.entry, page.state, GF_ENTRY_EPOCH, page.state->tied);
     gf_entry_add_anew(page.entry, page.state);
     gf_entry_add_limits(page.entry, page.state, &worker->limits);
+    if (gf_record_is_replicated(&worker->record))
+        gf_open_joints_restate(worker, partition);
 }
 
 void gf_record_object(struct gf_worker *worker, uint16_t partition, uint32_t db,
@@ -577,7 +600,7 @@ void gf_record_joints(struct gf_worker *worker, uint16_t partition)
 
     for (size_t place = 0; place < joints->size; place += sizeof(number)) {
         memcpy(&number, joints->data + place, sizeof(number));
-        gf_entry_add_done(page.entry, page.state, number);
+        gf_entry_add_outcome(page.entry, page.state, GF_ENTRY_DONE, number);
     }
 }
 
@@ -613,6 +636,8 @@ void gf_record_start(struct gf_worker *worker)
     record->sink.swapped = record_swapped;
     gf_events_add(&worker->events, &record->sink);
     record->on = true;
+    if (gf_view_is_cluster(&worker->view))
+        gf_open_joints_start(worker);
 }
 
 void gf_record_stop(struct gf_worker *worker)
@@ -622,6 +647,8 @@ void gf_record_stop(struct gf_worker *worker)
     if (!record->on)
         return;
     record->on = false;
+    if (gf_record_is_replicated(record))
+        gf_open_joints_stop(worker);
     gf_events_remove(&worker->events, &record->sink);
     gf_free(GF_MEMORY_OTHER, record->states);
     gf_buf_deinit(&record->joints);

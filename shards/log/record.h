@@ -20,6 +20,7 @@
  */
 #pragma once
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -60,8 +61,17 @@ struct gf_record {
     struct gf_staged_entry **staged; /* instead of the logs; or NULL. Of who runs now         */
     struct gf_event_sink sink;       /* keys that change, while a command may change several  */
     struct gf_buf joints; /* that count (joint_commit.h); owned                           */
-    struct gf_record_notes *notes; /* of such commands that run, or pause; latest first     */
+    struct gf_record_notes *notes;      /* of such commands that run, or pause; latest first     */
+    struct gf_open_joints *open_joints; /* in a cluster; owned */
+    _Atomic uint64_t lowest_open;       /* ... their lowest number, or 0; read by all cores */
 };
+
+/* gf_record_is_replicated - each partition's log is committed on its own. A write that uses several
+ * partitions must be a joint commit, even on one core. */
+static inline bool gf_record_is_replicated(const struct gf_record *record)
+{
+    return record->open_joints != NULL;
+}
 
 /* gf_record_start - from now on, everything is written. gf_record_stop - nothing is any more. */
 void gf_record_start(struct gf_worker *worker);
@@ -114,4 +124,13 @@ void gf_record_void(struct gf_worker *worker, uint16_t partition, uint64_t epoch
 void gf_record_staged(struct gf_worker *worker, const struct gf_staged_entry *staged_entry,
                       const struct gf_joint *joint);
 void gf_record_done(struct gf_worker *worker, uint16_t partition, uint64_t joint);
+
+/* For open_joints.h: just a JOINT step; just a DONE or FORGET step. */
+void gf_record_part(struct gf_worker *worker, const struct gf_staged_entry *staged_entry,
+                    const struct gf_joint *joint);
+void gf_record_outcome(struct gf_worker *worker, uint16_t partition, enum gf_entry_result what,
+                       uint64_t number);
+
+/* gf_staged_entries_include - the list gets an empty entry for this partition, if it has none. */
+void gf_staged_entries_include(struct gf_staged_entry **staged, uint16_t partition);
 void gf_staged_entries_free(struct gf_staged_entry *staged);

@@ -56,15 +56,16 @@ struct gf_replay {
     struct gf_read_ahead read_ahead; /* ahead of the reader                            */
     struct gf_replay_log *logs;      /* by partition; owned                            */
     uint32_t logs_count;
-    struct gf_list aside;  /* struct aside.link, in the order of the log     */
-    struct gf_buf done;    /* joints that count (joint_commit.h)                    */
-    struct gf_buf earlier; /* ... as logs said that were read before this one */
-    uint32_t held_count;   /* partitions that something is held of           */
-    uint64_t safe;         /* epoch, by the log that is being read           */
-    uint64_t seen;         /* the last one in any                            */
-    uint64_t commands;     /* so far                                         */
-    uint16_t partition;    /* whose entry ran last                           */
-    char refused[192];     /* ... why it could not                           */
+    struct gf_replay_joints *joints; /* by partition, from the first joint on; owned */
+    struct gf_list aside;            /* gf_aside.link, in the order of the log         */
+    struct gf_buf done;              /* joints that count (joint_commit.h)                    */
+    struct gf_buf earlier;           /* ... as logs said that were read before this one */
+    uint32_t held_count;             /* partitions that something is held of           */
+    uint64_t safe;                   /* epoch, by the log that is being read           */
+    uint64_t seen;                   /* the last one in any                            */
+    uint64_t commands;               /* so far                                         */
+    uint16_t partition;              /* whose entry ran last                           */
+    char refused[192];               /* ... why it could not                           */
 };
 
 void gf_replay_init(struct gf_replay *replay, const struct gf_worker *worker);

@@ -10,67 +10,91 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-/* The part of one partition, of which it is not known whether it counts. */
-struct aside {
-    struct gf_link link;
-    uint64_t number;
-    uint16_t partition;
-    uint32_t partitions_count;
-    uint16_t *partitions; /* that have a part; owned */
-    struct gf_buf entry;  /* owned */
-    bool ran;             /* in the end: it counts */
+/* Of one partition. */
+struct gf_replay_joints {
+    struct gf_list asides; /* gf_aside.partition_link, in the order of the log */
+    struct gf_outcomes outcomes;
 };
 
-static struct aside *aside_of(struct gf_link *link)
+static struct gf_replay_joints *joints_of(struct gf_replay *replay, uint16_t partition)
 {
-    return gf_container(link, struct aside, link);
+    if (!replay->joints) {
+        replay->joints =
+            gf_alloc_zero(GF_MEMORY_OTHER, replay->logs_count * sizeof(*replay->joints));
+        for (uint32_t i = 0; i < replay->logs_count; i++)
+            gf_list_init(&replay->joints[i].asides);
+    }
+    return &replay->joints[partition];
 }
 
-void gf_replay_joint_add(struct gf_replay *replay, uint16_t partition,
-                         const struct gf_entry_joint *joint)
+struct gf_outcomes *gf_replay_outcomes(struct gf_replay *replay, uint16_t partition)
 {
-    struct aside *aside = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*aside));
-    size_t size = joint->partitions_count * sizeof(*aside->partitions);
-
-    aside->number = joint->number;
-    aside->partition = partition;
-    aside->partitions_count = joint->partitions_count;
-    aside->partitions = gf_alloc(GF_MEMORY_OTHER, size);
-    memcpy(aside->partitions, joint->partitions, size);
-    gf_buf_add(&aside->entry, joint->entry);
-    gf_list_push_back(&replay->aside, &aside->link);
+    return &joints_of(replay, partition)->outcomes;
 }
 
-static void aside_free(struct aside *aside)
+static struct gf_aside *aside_of(struct gf_link *link)
 {
-    gf_buf_deinit(&aside->entry);
-    gf_free(GF_MEMORY_OTHER, aside->partitions);
-    gf_free(GF_MEMORY_OTHER, aside);
+    return gf_container(link, struct gf_aside, link);
 }
 
-static struct aside *aside_find(const struct gf_replay *replay, uint16_t partition, uint64_t number)
+static struct gf_aside *aside_find(const struct gf_replay *replay, uint16_t partition,
+                                   uint64_t number)
 {
-    for (struct gf_link *link = gf_list_peek_front(&replay->aside); link;
-         link = gf_list_next(&replay->aside, link)) {
-        struct aside *aside = aside_of(link);
+    const struct gf_list *list;
 
-        if (aside->number == number && aside->partition == partition)
+    if (!replay->joints)
+        return NULL;
+    list = &replay->joints[partition].asides;
+    for (struct gf_link *link = gf_list_peek_front(list); link; link = gf_list_next(list, link)) {
+        struct gf_aside *aside = gf_container(link, struct gf_aside, partition_link);
+
+        if (aside->number == number)
             return aside;
     }
     return NULL;
 }
 
+void gf_replay_joint_add(struct gf_replay *replay, uint16_t partition,
+                         const struct gf_entry_joint *joint)
+{
+    size_t size = joint->partitions_count * sizeof(*joint->partitions);
+    struct gf_aside *aside;
+    char *entry;
+
+    if (aside_find(replay, partition, joint->number))
+        return; /* a rewrite has stated it again */
+    aside = gf_alloc(GF_MEMORY_OTHER, sizeof(*aside) + size + joint->entry.size);
+    entry = (char *)aside->partitions + size;
+    *aside = (struct gf_aside){
+        .number = joint->number,
+        .entry = {.data = entry, .size = joint->entry.size},
+        .partition = partition,
+        .partitions_count = joint->partitions_count,
+    };
+    if (size > 0)
+        memcpy(aside->partitions, joint->partitions, size);
+    memcpy(entry, joint->entry.data, joint->entry.size);
+    gf_list_push_back(&replay->aside, &aside->link);
+    gf_list_push_back(&joints_of(replay, partition)->asides, &aside->partition_link);
+}
+
+static void aside_free(struct gf_aside *aside)
+{
+    gf_list_remove(&aside->link);
+    gf_list_remove(&aside->partition_link);
+    gf_free(GF_MEMORY_OTHER, aside);
+}
+
 /* It counts: runs its commands, of which none is about several cores. */
-static bool aside_run(struct gf_worker *worker, const struct aside *aside)
+static bool aside_run(struct gf_worker *worker, const struct gf_aside *aside)
 {
     struct gf_replay *replay = &worker->replay;
-    struct gf_bytes entry = {.data = aside->entry.data, .size = aside->entry.size};
     struct gf_limits limits = replay->logs[aside->partition].limits;
     struct gf_partition_space space;
     enum gf_entry_result result;
 
     gf_replay_space_init(worker, aside->partition, &space);
-    gf_entry_read(&replay->inner, entry, &limits);
+    gf_entry_read(&replay->inner, aside->entry, &limits);
     while ((result = gf_entry_next(&replay->inner)) == GF_ENTRY_RAN || result == GF_ENTRY_VALUE) {
         if (result == GF_ENTRY_RAN ? !gf_replay_command(worker, &replay->inner, &space)
                                    : !gf_replay_value(worker, &replay->inner, aside->partition))
@@ -95,20 +119,30 @@ static bool done_has(const struct gf_replay *replay, uint64_t number)
 
 bool gf_replay_joint_done(struct gf_worker *worker, uint16_t partition, uint64_t number)
 {
-    struct aside *aside = aside_find(&worker->replay, partition, number);
+    struct gf_aside *aside = aside_find(&worker->replay, partition, number);
     bool ran;
 
-    gf_joints_add(&worker->replay.done, number);
+    if (gf_view_is_cluster(&worker->view))
+        gf_outcomes_add(gf_replay_outcomes(&worker->replay, partition), number);
+    else
+        gf_joints_add(&worker->replay.done, number);
     if (!aside)
         return true; /* its part was made superfluous by a later state of the partition */
-    gf_list_remove(&aside->link);
     ran = aside_run(worker, aside);
     aside_free(aside);
     return ran;
 }
 
+void gf_replay_joint_abort(struct gf_replay *replay, uint16_t partition, uint64_t number)
+{
+    struct gf_aside *aside = aside_find(replay, partition, number);
+
+    if (aside)
+        aside_free(aside);
+}
+
 /* Every partition that has a part has written it down; or one knows that all have. */
-static bool aside_counts(const struct gf_server *server, const struct aside *aside)
+static bool aside_counts(const struct gf_server *server, const struct gf_aside *aside)
 {
     for (uint16_t core = 0; core < server->cores_count; core++) {
         if (done_has(&server->workers[core].replay, aside->number))
@@ -152,10 +186,24 @@ void gf_replay_joints_conclude(struct gf_worker *worker)
     }
 }
 
-void gf_replay_joints_deinit(struct gf_replay *replay)
+static void joints_clear(struct gf_replay_joints *joints)
 {
     struct gf_link *link;
 
-    while (replay->logs && (link = gf_list_pop_front(&replay->aside)))
-        aside_free(aside_of(link));
+    while ((link = gf_list_peek_front(&joints->asides)))
+        aside_free(gf_container(link, struct gf_aside, partition_link));
+    gf_outcomes_deinit(&joints->outcomes);
+}
+
+void gf_replay_joints_forget(struct gf_worker *worker, uint16_t partition)
+{
+    joints_clear(joints_of(&worker->replay, partition));
+}
+
+void gf_replay_joints_deinit(struct gf_replay *replay)
+{
+    for (uint32_t i = 0; replay->joints && i < replay->logs_count; i++)
+        joints_clear(&replay->joints[i]);
+    gf_free(GF_MEMORY_OTHER, replay->joints);
+    replay->joints = NULL;
 }

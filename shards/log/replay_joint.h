@@ -8,14 +8,36 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "shards/log/joint_commit.h"
 #include "shards/log/replay.h"
 
-/* gf_replay_joint_add - sets a part aside until it is known to count. */
+/* The part of one partition, of which it is not known whether it counts. */
+struct gf_aside {
+    struct gf_link link;           /* gf_replay.aside               */
+    struct gf_link partition_link; /* among those of its partition  */
+    uint64_t number;
+    struct gf_bytes entry; /* behind `partitions` */
+    bool ran;              /* at the end of a start: it counts */
+    uint16_t partition;
+    uint32_t partitions_count;
+    uint16_t partitions[]; /* that have a part */
+};
+
+/* gf_replay_joint_add - sets a part aside until it is decided, unless it is there already. */
 void gf_replay_joint_add(struct gf_replay *replay, uint16_t partition,
                          const struct gf_entry_joint *joint);
 
 /* gf_replay_joint_done - the log says that a part counts: runs it. */
 bool gf_replay_joint_done(struct gf_worker *worker, uint16_t partition, uint64_t number);
+
+/* gf_replay_joint_abort - the log says that a part does not count: drops it. */
+void gf_replay_joint_abort(struct gf_replay *replay, uint16_t partition, uint64_t number);
+
+/* gf_replay_outcomes - what a partition remembers, in a cluster. */
+struct gf_outcomes *gf_replay_outcomes(struct gf_replay *replay, uint16_t partition);
+
+/* gf_replay_joints_forget - the partition is emptied: drops its parts and outcomes. */
+void gf_replay_joints_forget(struct gf_worker *worker, uint16_t partition);
 
 /* gf_replay_joints_finish - after all logs were read: runs the remaining parts that count. */
 bool gf_replay_joints_finish(struct gf_worker *worker);

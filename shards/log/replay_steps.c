@@ -55,6 +55,12 @@ static bool step_run(struct gf_worker *worker, struct gf_partition_space *space,
         return true;
     case GF_ENTRY_DONE:
         return gf_replay_joint_done(worker, partition, reader->joint.number);
+    case GF_ENTRY_ABORT:
+        gf_replay_joint_abort(replay, partition, reader->joint.number);
+        return true;
+    case GF_ENTRY_FORGET:
+        gf_outcomes_forget(gf_replay_outcomes(replay, partition), reader->joint.number);
+        return true;
     case GF_ENTRY_ANEW:
         gf_replay_reset(worker, partition, GF_REPLAY_ANEW);
         return true;

@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct gf_buf;
 struct gf_verdicts;
 struct gf_worker;
 
@@ -24,3 +25,7 @@ void gf_verdicts_list(struct gf_worker *worker, struct gf_verdicts *verdicts);
 void gf_verdicts_testify(struct gf_worker *worker, struct gf_verdicts *verdicts);
 /* gf_verdicts_propose - DONE or ABORT for each of this core's parts (gf_replicas_propose). */
 void gf_verdicts_propose(struct gf_worker *worker, struct gf_verdicts *verdicts);
+
+/* gf_verdicts_write - what gf_verdicts_propose would propose. `entries` is indexed by partition. */
+void gf_verdicts_write(const struct gf_worker *worker, const struct gf_verdicts *verdicts,
+                       struct gf_buf *entries);

@@ -98,6 +98,7 @@ struct gf_publication {
 struct gf_deliveries {
     struct gf_list queue;                 /* gf_publish_leg.link                      */
     struct gf_list fence;                 /* legs that are not in `queue` yet         */
+    struct gf_embargo *embargo;           /* what waits for a commit; or NULL; owned  */
     struct gf_op drain;                   /* deferred while either has legs           */
     uint64_t in_use_until_ns;             /* a second after a PUBLISH saw subscribers */
     uint64_t idle_until_ns;               /* end of the second that is being counted  */

@@ -4,6 +4,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "shards/log/joint_commit.h"
+#include "shards/log/open_joints.h"
 #include "shards/log/record.h"
 #include "shards/requests/multi.h"
 #include "shards/server.h"
@@ -26,6 +27,8 @@ static void joint_name(struct gf_worker *worker, struct gf_joint *joint)
 {
     uint32_t place = 0;
 
+    if (gf_record_is_replicated(&worker->record))
+        joint->number = gf_open_joints_number(worker);
     while (joint->number == 0)
         joint->number = gf_worker_seed(worker);
     for (const struct gf_staged_entry *entry = joint->staged; entry; entry = entry->next)
@@ -34,6 +37,13 @@ static void joint_name(struct gf_worker *worker, struct gf_joint *joint)
         gf_alloc(GF_MEMORY_LOG, joint->partitions_count * sizeof(*joint->partitions));
     for (const struct gf_staged_entry *entry = joint->staged; entry; entry = entry->next)
         joint->partitions[place++] = entry->partition;
+}
+
+static bool needs_two_phases(const struct gf_worker *worker, const struct gf_joint *joint)
+{
+    if (gf_record_is_replicated(&worker->record))
+        return joint->staged && joint->staged->next;
+    return joint->cores_count > 1 && !gf_epochs_are_on(worker);
 }
 
 void gf_joint_prepare(struct gf_worker *worker, struct gf_joint *joint)
@@ -46,7 +56,7 @@ void gf_joint_prepare(struct gf_worker *worker, struct gf_joint *joint)
         joint->cores_count += !seen[core];
         seen[core] = true;
     }
-    if (joint->cores_count > 1 && !gf_epochs_are_on(worker))
+    if (needs_two_phases(worker, joint))
         joint_name(worker, joint);
 }
 
@@ -78,6 +88,8 @@ uint64_t gf_joint_keep(struct gf_worker *worker, const struct gf_joint *joint,
                        const struct gf_staged_entry *staged)
 {
     gf_epoch_join(worker, joint->epoch);
+    if (staged && joint->number != 0 && gf_record_is_replicated(&worker->record))
+        gf_open_joints_add(worker, joint, staged);
     for (const struct gf_staged_entry *entry = staged; entry; entry = entry->next)
         gf_record_staged(worker, entry, joint);
     gf_durable_watch(worker);
@@ -87,8 +99,12 @@ uint64_t gf_joint_keep(struct gf_worker *worker, const struct gf_joint *joint,
 void gf_joint_done(struct gf_worker *worker, const struct gf_joint *joint,
                    const struct gf_staged_entry *staged)
 {
-    if (joint->number == 0)
+    if (joint->number == 0 || !staged)
         return;
+    if (gf_record_is_replicated(&worker->record)) {
+        gf_open_joints_decide(worker, joint);
+        return;
+    }
     for (const struct gf_staged_entry *entry = staged; entry; entry = entry->next)
         gf_record_done(worker, entry->partition, joint->number);
 }

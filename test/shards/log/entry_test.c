@@ -40,8 +40,10 @@ static void expect(struct gf_entry_reader *reader, const struct gf_entry_seen *s
 Test(entry, commands_come_back_as_they_were_seen)
 {
     const struct gf_entry_seen seen[] = {
-        {.now_ms = 1700000000000, .db = 0}, {.now_ms = 1700000000000, .db = 3, .seed = 99},
-        {.now_ms = 1700000000000, .db = 3}, {.now_ms = 1700000000001, .db = 0},
+        {.now_ms = 1700000000000, .db = 0},
+        {.now_ms = 1700000000000, .db = 3, .seed = 99},
+        {.now_ms = 1700000000000, .db = 3},
+        {.now_ms = 1700000000001, .db = 0},
     };
     struct gf_entry_state state = {0};
     struct gf_entry_reader reader = {0};
@@ -88,9 +90,10 @@ Test(entry, options_and_joints_come_back)
 {
     const uint16_t partitions[] = {3, 200, 16383};
     const struct gf_limits written = {.bulk_size_max = 1u << 29, .list_max_listpack_size = -2};
-    struct gf_entry_joint joint = {
-        .number = 0x0123456789abcdef, .partitions = partitions, .partitions_count = 3,
-        .entry = GF_BYTES("\1 the rest")};
+    struct gf_entry_joint joint = {.number = 0x0123456789abcdef,
+                                   .partitions = partitions,
+                                   .partitions_count = 3,
+                                   .entry = GF_BYTES("\1 the rest")};
     struct gf_entry_state state = {0};
     struct gf_entry_reader reader = {0};
     struct gf_limits read = {0};
@@ -98,7 +101,7 @@ Test(entry, options_and_joints_come_back)
 
     gf_entry_add_limits(&entry, &state, &written);
     gf_entry_add_joint(&entry, &state, &joint);
-    gf_entry_add_done(&entry, &state, joint.number);
+    gf_entry_add_outcome(&entry, &state, GF_ENTRY_DONE, joint.number);
     gf_entry_read(&reader, bytes_of(&entry), &read);
     cr_assert_eq(gf_entry_next(&reader), GF_ENTRY_JOINT);
     cr_expect_eq(memcmp(&read, &written, sizeof(read)), 0);
@@ -237,14 +240,14 @@ Test(entry, some_keys_are_not_compressed)
 Test(entry, blocks_are_not_believed)
 {
     const struct gf_bytes entries[] = {
-        GF_BYTES("\1\15\5\6\x50\7\0\1k\0"),                /* good: a key without a value */
-        GF_BYTES("\1\15\6\6\x50\7\0\1k\0"),                /* shorter than it says */
-        GF_BYTES("\1\15\4\6\x50\7\0\1k\0"),                /* longer */
+        GF_BYTES("\1\15\5\6\x50\7\0\1k\0"), /* good: a key without a value */
+        GF_BYTES("\1\15\6\6\x50\7\0\1k\0"), /* shorter than it says */
+        GF_BYTES("\1\15\4\6\x50\7\0\1k\0"), /* longer */
         GF_BYTES("\1\15\0\6\x50\7\0\1k\0"),
         GF_BYTES("\1\15\xff\xff\xff\xff\xff\xff\1\6\x50\7\0\1k\0"), /* 2^43 */
-        GF_BYTES("\1\15\5\7\x50\7\0\1k\0"),                /* the entry ends in it */
-        GF_BYTES("\1\15\4\5\x40\5\1\1k"),                  /* a command */
-        GF_BYTES("\1\15\1\2\x10\14"),                       /* WRITTEN */
+        GF_BYTES("\1\15\5\7\x50\7\0\1k\0"),                         /* the entry ends in it */
+        GF_BYTES("\1\15\4\5\x40\5\1\1k"),                           /* a command */
+        GF_BYTES("\1\15\1\2\x10\14"),                               /* WRITTEN */
     };
 
     for (size_t i = 0; i < GF_COUNT(entries); i++) {

@@ -72,7 +72,7 @@ static void read_done(int part, uint64_t number)
     struct gf_entry_state state = {0};
     struct gf_buf entry = {0};
 
-    gf_entry_add_done(&entry, &state, number);
+    gf_entry_add_outcome(&entry, &state, GF_ENTRY_DONE, number);
     read_entry(part, &entry);
 }
 
