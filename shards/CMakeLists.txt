@@ -16,6 +16,7 @@ gf_library(shards
   commands/cluster_slot.c
   commands/config_apply.c
   commands/config_command.c
+  commands/config_log.c
   commands/connection_command.c
   commands/debug_command.c
   commands/disk_command.c
@@ -112,6 +113,7 @@ gf_library(shards
   requests/waiters.c
   requests/watch.c
 
+  log/apply.c
   log/compact.c
   log/compact_room.c
   log/compress.c
@@ -163,6 +165,7 @@ gf_library(shards
 
   map/detached.c
   map/events.c
+  map/following.c
   map/key_table.c
   map/lifecycle.c
   map/lock.c
@@ -180,6 +183,7 @@ gf_library(shards
 
   settings/notify_flags.c
   settings/output_limit.c
+  settings/scope.c
   settings/secret.c
   settings/settings.c
   settings/settings_load.c

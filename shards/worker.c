@@ -12,6 +12,7 @@
 #include "shards/catalog/library_record.h"
 #include "shards/clients/listener.h"
 #include "shards/commands/config_apply.h"
+#include "shards/commands/config_log.h"
 #include "shards/inbox.h"
 #include "shards/memory/background.h"
 #include "shards/requests/handover.h"
@@ -32,12 +33,39 @@ static const struct gf_request_hooks request_hooks = {
     .script_exec = gf_scripts_exec,
 };
 
+static void keyless_rewrite(struct gf_worker *keeper)
+{
+    gf_libraries_rewrite(keeper);
+    gf_config_log_rewrite(keeper);
+}
+
+static bool keyless_replay(struct gf_worker *keeper, const struct gf_bytes *words, uint32_t count)
+{
+    if (gf_bytes_is(words[0], "FUNCTION"))
+        return gf_library_record_replay(keeper, words, count);
+    return gf_config_log_replay(keeper, words, count);
+}
+
+static void keyless_forget(struct gf_worker *keeper)
+{
+    gf_library_record_forget(keeper);
+    gf_config_log_forget(keeper);
+}
+
+static void keyless_adopt(struct gf_worker *worker, const struct gf_worker *keeper)
+{
+    gf_libraries_adopt(worker, keeper);
+    gf_config_log_adopt(worker, keeper);
+}
+
 static const struct gf_library_hooks library_hooks = {
     .size = gf_libraries_size,
-    .rewrite = gf_libraries_rewrite,
-    .replay = gf_library_record_replay,
-    .forget = gf_library_record_forget,
+    .rewrite = keyless_rewrite,
+    .replay = keyless_replay,
+    .forget = keyless_forget,
     .replayed = gf_libraries_share,
+    .adopt = keyless_adopt,
+    .adopted = gf_libraries_adopted,
 };
 
 /* Everything that keeps state for a connection. */
@@ -240,6 +268,7 @@ void gf_worker_deinit(struct gf_worker *worker)
         worker_free_data(worker);
     gf_requests_deinit(worker);
     gf_catalog_destroy(worker->catalog);
+    gf_config_log_forget(worker);
     for (uint32_t i = 0; i < gf_registry_rows_max(worker->plugins->registry); i++)
         gf_free(GF_MEMORY_OTHER, worker->commands[i].histogram);
     gf_free(GF_MEMORY_OTHER, worker->commands);

@@ -152,6 +152,7 @@ struct gf_worker {
     /* In a cluster; all owned. */
     struct gf_view view;
     struct gf_apply apply;
+    struct gf_config_log *config_log; /* NULL until its first use */
     struct gf_peers *peers;
     struct gf_gate *gate;
     struct gf_office *office; /* of core 0 */

@@ -139,16 +139,18 @@ void gf_library_change_init(struct gf_library_change *change, const struct gf_wo
     gf_library_set_init(&change->added, home->catalog->libraries.seed);
 }
 
-void gf_library_change_deinit(struct gf_library_change *change)
+static void mark_everywhere(const struct gf_library_set *set)
 {
-    struct gf_library_set *added = &change->added;
-
-    /* By now each core has these functions, or none ever will. */
-    for (const struct gf_library_entry *at = NULL; (at = gf_library_set_next(added, at));) {
+    for (const struct gf_library_entry *at = NULL; (at = gf_library_set_next(set, at));) {
         for (uint32_t i = 0; i < at->library->functions_count; i++)
             atomic_store(&at->library->functions[i].program.everywhere, true);
     }
-    gf_library_set_clear(added);
+}
+
+void gf_library_change_deinit(struct gf_library_change *change)
+{
+    mark_everywhere(&change->added); /* by now each core has these functions, or none ever will */
+    gf_library_set_clear(&change->added);
 }
 
 /* ---- for the log --------------------------------------------------------------------------- */
@@ -188,4 +190,17 @@ void gf_libraries_rewrite(struct gf_worker *keeper)
     gf_library_record_all(keeper, &keeper->catalog->libraries);
     if (waiting)
         change_record(keeper, waiting);
+}
+
+void gf_libraries_adopt(struct gf_worker *worker, const struct gf_worker *keeper)
+{
+    if (worker == keeper)
+        return;
+    gf_library_set_clear(&worker->catalog->libraries);
+    gf_library_set_add_all(&worker->catalog->libraries, &keeper->catalog->libraries);
+}
+
+void gf_libraries_adopted(struct gf_worker *keeper)
+{
+    mark_everywhere(&keeper->catalog->libraries);
 }

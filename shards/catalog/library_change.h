@@ -41,7 +41,9 @@ void gf_library_change_init(struct gf_library_change *change, const struct gf_wo
 /* gf_library_change_deinit - after `done`, or if it was never started. */
 void gf_library_change_deinit(struct gf_library_change *change);
 
-/* The hooks `size`, `replayed` and `rewrite` of log/hooks.h. */
+/* The hooks `size`, `replayed`, `rewrite`, `adopt` and `adopted` of log/hooks.h. */
 uint64_t gf_libraries_size(const struct gf_worker *keeper);
 void gf_libraries_share(struct gf_worker *keeper);
 void gf_libraries_rewrite(struct gf_worker *keeper);
+void gf_libraries_adopt(struct gf_worker *worker, const struct gf_worker *keeper);
+void gf_libraries_adopted(struct gf_worker *keeper);

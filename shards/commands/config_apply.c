@@ -21,6 +21,21 @@ static void worker_set_access(const struct gf_worker *worker, struct gf_keyspace
     context->lfu_decay_min = (uint32_t)worker->settings.lfu_decay_time;
 }
 
+void gf_worker_set_authenticated(struct gf_worker *worker, bool authenticated)
+{
+    struct gf_link *link = gf_list_peek_front(&worker->conns);
+
+    for (; link; link = gf_list_next(&worker->conns, link)) {
+        struct gf_conn *conn = gf_container(link, struct gf_conn, link);
+
+        conn->session.authenticated = authenticated;
+        conn->parser.authenticated = authenticated;
+        conn->attention &= ~(uint32_t)GF_ATTENTION_AUTH;
+        if (!authenticated)
+            conn->attention |= GF_ATTENTION_AUTH;
+    }
+}
+
 void gf_worker_apply_settings(struct gf_worker *worker)
 {
     const struct gf_settings *settings = &worker->settings;
@@ -53,6 +68,9 @@ void gf_worker_apply_settings(struct gf_worker *worker)
         worker->attention |= GF_ATTENTION_TIMING;
     for (uint32_t i = 0; i < worker->owned_count; i++)
         worker_set_access(worker, &worker->partitions[worker->owned[i]]->context);
+    /* Without a password everybody may come in, also who came while there was one. */
+    if (settings->requirepass[0] == '\0')
+        gf_worker_set_authenticated(worker, true);
     gf_listeners_apply_settings(worker);
     gf_catalog_apply_settings(worker);
     gf_notify_apply(worker);

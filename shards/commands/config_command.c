@@ -7,6 +7,8 @@
  *
  * A new port or bind can fail, so the home core opens the sockets of all cores before anything
  * changes. Only one such change runs at a time. It is answered when the old sockets are closed.
+ *
+ * In a cluster the leader logs shared settings (config_log.h), and answers when they are committed.
  */
 #include "shards/settings/secret.h"
 
@@ -22,9 +24,12 @@
 #include "shards/clients/conn_log.h"
 #include "shards/clients/ports.h"
 #include "shards/commands/config_apply.h"
+#include "shards/commands/config_log.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"
+#include "shards/settings/scope.h"
+#include "shards/map/following.h"
 #include "shards/worker.h"
 
 /* By the name that clients use: '_' is for the command line and for variables. */
@@ -123,20 +128,6 @@ struct config_set_fanout {
     bool applied; /* by all cores */
 };
 
-/* Without a password everybody may come in, also who came while there was one. */
-static void admit_everybody(struct gf_worker *worker)
-{
-    struct gf_link *link = gf_list_peek_front(&worker->conns);
-
-    for (; link; link = gf_list_next(&worker->conns, link)) {
-        struct gf_conn *conn = gf_container(link, struct gf_conn, link);
-
-        conn->session.authenticated = true;
-        conn->parser.authenticated = true;
-        conn->attention &= ~(uint32_t)GF_ATTENTION_AUTH;
-    }
-}
-
 static void config_set_apply(struct gf_worker *worker, const struct config_set_fanout *set)
 {
     size_t rows_count;
@@ -153,12 +144,11 @@ static void config_set_apply(struct gf_worker *worker, const struct config_set_f
         int error = gf_settings_set(&worker->settings, row, set->pairs[i].value, why, sizeof(why));
 
         GF_ASSERT(error == GF_OK); /* the home core tried it */
+        gf_config_log_add(worker, row);
     }
     if (set->rebind.ports)
         gf_listeners_replace(worker, &set->rebind.ports[worker->core->id]);
     gf_worker_apply_settings(worker);
-    if (worker->settings.requirepass[0] == '\0')
-        admit_everybody(worker);
     if (worker->server->log)
         gf_log_level_set(worker->server->log, (enum gf_log_level)worker->settings.loglevel);
 }
@@ -218,6 +208,14 @@ static const struct gf_fanout_command_kind config_set_kind = {
     .deinit = config_set_deinit,
 };
 
+static const struct gf_fanout_command_kind config_set_shared_kind = {
+    .size = sizeof(struct config_set_fanout),
+    .slot_size = sizeof(bool),
+    .settled = true,
+    .on_core = config_set_on_core,
+    .deinit = config_set_deinit,
+};
+
 /* Answers that a pair cannot be set at all, naming it as the client spelled it. */
 static void refuse_name(struct gf_exec *x, struct gf_bytes name, const char *why)
 {
@@ -271,6 +269,24 @@ static bool names_are_good(struct gf_exec *x)
         }
     }
     return true;
+}
+
+/* The request may have come through another node, whose own settings it would not change. */
+static bool may_share(struct gf_exec *x)
+{
+    for (uint32_t i = 2; i < x->args->count; i += 2) {
+        const struct gf_option *row = option_of(x->args->words[i]);
+
+        if (row->when == GF_OPTION_LIVE && !gf_settings_is_shared(row)) {
+            refuse_name(x, x->args->words[i],
+                        "it belongs to one node; set it apart from the cluster's settings");
+            return false;
+        }
+    }
+    if (!gf_worker_follows(gf_session_of(x)->worker))
+        return true;
+    refuse_name(x, x->args->words[2], "only the leader can change the cluster's settings");
+    return false;
 }
 
 /* Opens the sockets that `settings` ask for, if they differ from the current ones. */
@@ -342,16 +358,19 @@ static void config_set(struct gf_exec *x)
 {
     struct gf_server *server = gf_session_of(x)->worker->server;
     uint32_t count = (x->args->count - 2) / 2;
+    bool is_shared = gf_view_is_cluster(&gf_session_of(x)->worker->view) &&
+                     gf_config_set_is_shared(x->args->words, x->args->count);
     struct rebind rebind = {0};
 
     if (x->args->count % 2 != 0) {
         gf_reply_error(x->reply, GF_MSG_SYNTAX);
         return;
     }
-    if (!names_are_good(x) || !values_are_good(x, &rebind))
+    if (!names_are_good(x) || (is_shared && !may_share(x)) || !values_are_good(x, &rebind))
         return;
 
-    struct gf_fanout_command *fanout = gf_fanout_command_create(x, &config_set_kind);
+    struct gf_fanout_command *fanout =
+        gf_fanout_command_create(x, is_shared ? &config_set_shared_kind : &config_set_kind);
     struct config_set_fanout *set = gf_container(fanout, struct config_set_fanout, fanout);
 
     set->version = atomic_fetch_add(&server->next_setting, 1) + 1;

@@ -7,12 +7,15 @@
 
 #include "core/driver.h"
 
+struct gf_applier;
 struct gf_worker;
 
 /* Of one core. */
 struct gf_apply {
-    struct gf_op playable; /* gf_replicas_options.playable */
-    bool is_broken;        /* an entry has failed, and again after a rebuild */
+    struct gf_op playable;      /* gf_replicas_options.playable */
+    bool is_broken;             /* an entry has failed, and again after a rebuild */
+    uint32_t hidden_count;      /* cores that rebuild: GF_ATTENTION_REBUILD */
+    struct gf_applier *applier; /* owned */
 };
 
 /* gf_apply_start - before the log is opened. gf_apply_leave - the server stops: no further entry
@@ -24,7 +27,8 @@ void gf_apply_stop(struct gf_worker *worker);
 /* gf_apply_is_idle - no entry is half applied, and all cores have what entries have changed. */
 bool gf_apply_is_idle(const struct gf_worker *worker);
 
-/* gf_apply_is_whole - no partition of this core waits for the rest of a rewrite. */
+/* gf_apply_is_whole - this core is not building its partitions from the log, and is not broken.
+ * While any core is, commands on keys answer LOADING on all cores. */
 bool gf_apply_is_whole(const struct gf_worker *worker);
 
 /* gf_apply_pause - the core begins to lead; it is idle and whole. gf_apply_resume - it follows

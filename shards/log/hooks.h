@@ -1,7 +1,8 @@
-/* What the log needs from catalog/, a room above. worker.c fills in the table.
+/* What the log needs from rooms above. worker.c fills in the table.
  *
  * Function libraries belong to no key. They are kept in the log of one partition, so they are
- * rewritten with that partition and move with it to another core. Only its owner calls the hooks.
+ * rewritten with that partition and move with it to another core. So are the settings of a cluster.
+ * Only the owner of that partition, the keeper, calls the hooks, except for `adopt`.
  */
 #pragma once
 
@@ -16,12 +17,16 @@ struct gf_worker;
 struct gf_library_hooks {
     /* Bytes of all libraries in memory. */
     uint64_t (*size)(const struct gf_worker *worker);
-    /* A rewrite of the partition begins: logs all libraries. */
+    /* A rewrite of the partition begins: logs all libraries and settings. */
     void (*rewrite)(struct gf_worker *worker);
-    /* Replays a FUNCTION record. false: it is damaged. */
+    /* Replays a FUNCTION or CONFIG record. false: it is damaged. */
     bool (*replay)(struct gf_worker *worker, const struct gf_bytes *words, uint32_t count);
     /* The replay of the partition starts over. */
     void (*forget)(struct gf_worker *worker);
     /* The replay has ended. Sets gf_loading.shares until all cores have the libraries. */
     void (*replayed)(struct gf_worker *worker);
+    /* On a follower, on each core: takes over what the keeper has replayed. The keeper changes
+     * none of it until all cores have it, and then calls `adopted`. */
+    void (*adopt)(struct gf_worker *worker, const struct gf_worker *keeper);
+    void (*adopted)(struct gf_worker *keeper);
 };

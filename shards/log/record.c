@@ -532,7 +532,8 @@ void gf_record_expired(struct gf_worker *worker, uint16_t partition, uint64_t un
 
     if (gf_journal_room(journal) != SIZE_MAX || worker->shutdown.since_ms != 0)
         return;
-    if (until_ms < state->expired_ms + EXPIRED_EVERY_MS &&
+    /* Followers must learn of the last removal, too. */
+    if (until_ms < state->expired_ms + (gf_view_is_cluster(&worker->view) ? 1 : EXPIRED_EVERY_MS) &&
         gf_journal_appended(journal) < state->expired_at + EXPIRED_EVERY_SIZE)
         return;
     gf_entry_add_expired(log_page(worker, partition).entry, state, until_ms);

@@ -41,6 +41,7 @@ struct gf_replay_log {
     enum gf_replay_state state;
     struct gf_entry_walk walk; /* ANEW: how far its keys were written */
     uint64_t read_size;        /* bytes that have run since the last EXPIRED       */
+    uint64_t expired_ms;       /* of the last EXPIRED                              */
     bool restarted;            /* its next entry is the first of a run             */
     struct gf_list held;       /* struct held.link: entries that may not count yet */
     uint32_t steps;            /* ... of the first of them, that have run          */
@@ -65,7 +66,10 @@ struct gf_replay {
     uint64_t seen;                   /* the last one in any                            */
     uint64_t commands;               /* so far                                         */
     uint16_t partition;              /* whose entry ran last                           */
-    char refused[192];               /* ... why it could not                           */
+    struct gf_pace *pace;            /* of apply.h; NULL at the start of a single node */
+    bool has_news;                   /* libraries or settings have changed             */
+    bool has_strayed;                /* the command used a key of another partition    */
+    char refused[192];               /* why an entry could not run                     */
 };
 
 void gf_replay_init(struct gf_replay *replay, const struct gf_worker *worker);

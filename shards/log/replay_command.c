@@ -10,6 +10,24 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
+#define TIME_MS_MAX (UINT64_C(1) << 48) /* beyond the year 10000 */
+
+/* A single node has written its log itself, and saves the time. */
+static bool is_foreign(const struct gf_worker *worker, uint16_t partition, struct gf_bytes key)
+{
+    return worker->replay.pace && gf_router_partition(&worker->server->router, key) != partition;
+}
+
+/* Commands rely on the ranges of the clock and of the options. */
+static bool is_in_range(const struct gf_entry_reader *reader)
+{
+    const struct gf_limits *limits = reader->limits;
+
+    return reader->seen.now_ms < TIME_MS_MAX && limits->bulk_size_max <= UINT32_MAX &&
+           limits->list_max_listpack_size >= INT32_MIN &&
+           limits->list_max_listpack_size <= INT32_MAX;
+}
+
 /* Returns whether it did what it had done: no error. */
 static bool command_run(struct gf_worker *worker, const struct gf_entry_reader *reader,
                         const struct gf_command *command, struct gf_partition_space *space)
@@ -36,16 +54,25 @@ static bool command_run(struct gf_worker *worker, const struct gf_entry_reader *
     if (gf_command_keys(command, reader->words, reader->words_count, &first, 1) > 0) {
         struct gf_bytes key = reader->words[first];
 
+        if (is_foreign(worker, *space->given, key))
+            return false;
         x.keyspace = gf_partition_keyspace(worker->partitions[*space->given], x.db);
         x.key_hash = gf_keyspace_hash(worker->server->hash_seed, key);
+    } else if (!(command->flags & GF_ALL_KEYS)) {
+        return false;
     }
+    if (worker->replay.pace)
+        x.pace = *worker->replay.pace;
+    worker->replay.has_strayed = false;
     gf_args_init(&args, reader->words, reader->words_count);
     gf_reply_init(&reply, &nowhere, 2);
     reply.discard = true;
     command->run(&x);
     gf_reply_end(&reply);
+    if (worker->replay.pace)
+        worker->replay.pace->left = x.pace.left;
     if (!reply.failed)
-        return true;
+        return !worker->replay.has_strayed;
     snprintf(worker->replay.refused, sizeof(worker->replay.refused), "%s answers: %s",
              command->name, gf_message_text(reply.failure));
     return false;
@@ -87,6 +114,7 @@ bool gf_replay_value(struct gf_worker *worker, const struct gf_entry_reader *rea
     const struct gf_entry_value *entry = &reader->value;
     const struct gf_replay_log *log = &worker->replay.logs[partition];
     uint64_t hash = gf_keyspace_hash(worker->server->hash_seed, entry->key);
+    struct gf_pace *pace = worker->replay.pace;
     struct gf_keyspace *keyspace;
     struct gf_value value;
 
@@ -94,13 +122,21 @@ bool gf_replay_value(struct gf_worker *worker, const struct gf_entry_reader *rea
         refuse(worker, (struct gf_bytes)GF_BYTES("a key"), reader->seen.db);
         return false;
     }
+    if (!is_in_range(reader) || entry->expire_ms > INT64_MAX)
+        return false;
     if (entry->anew ? log->state == GF_REPLAY_CUT
                     : !counts(worker, log, reader->seen.db, &entry->key))
         return true;
     worker->replay.commands++;
     gf_clock_watch_logged(&worker->clock_watch, reader->seen.now_ms);
     keyspace = gf_partition_keyspace(worker->partitions[partition], reader->seen.db);
-    if (!gf_payload_read(gf_keyspace_context_of(keyspace), entry->bytes, NULL, &value)) {
+    /* A follower has every key that its leader rewrites. */
+    if (pace && entry->anew && log->state == GF_REPLAY_WHOLE &&
+        gf_keyspace_peek(keyspace, hash, entry->key, reader->seen.now_ms))
+        return true;
+    if (is_foreign(worker, partition, entry->key))
+        return false;
+    if (!gf_payload_read(gf_keyspace_context_of(keyspace), entry->bytes, pace, &value)) {
         refuse(worker, (struct gf_bytes)GF_BYTES("a value"), reader->seen.db);
         return false;
     }
@@ -128,21 +164,36 @@ bool gf_replay_command(struct gf_worker *worker, const struct gf_entry_reader *r
     const struct gf_command *command = gf_registry_find_words(
         worker->plugins->registry, reader->words, reader->words_count, &container);
 
-    if (!command || !(command->flags & GF_WRITE) ||
+    if (!command || !(command->flags & (GF_WRITE | GF_HOME)) ||
         !gf_command_arity_ok(command, reader->words_count) ||
         reader->seen.db >= partition->databases_count) {
         refuse(worker, reader->words[0], reader->seen.db);
         return false;
     }
-    if (!command_counts(worker, reader, command, *space->given))
+    if (!is_in_range(reader))
+        return false;
+    if (worker->replay.logs[partition->id].state != GF_REPLAY_WHOLE &&
+        !command_counts(worker, reader, command, partition->id))
         return true;
     worker->replay.commands++;
     gf_clock_watch_logged(&worker->clock_watch, reader->seen.now_ms);
-    if (GF_UNLIKELY(command->flags &
-                    GF_HOME)) /* FUNCTION is the only such command that is logged */
-        return partition->id == GF_LIBRARIES_PARTITION &&
-               worker->library_hooks->replay(worker, reader->words, reader->words_count);
-    return command_run(worker, reader, command, space);
+    if (GF_LIKELY(!(command->flags & GF_HOME)))
+        return command_run(worker, reader, command, space);
+    if (partition->id != GF_LIBRARIES_PARTITION)
+        return false;
+    worker->replay.has_news = true;
+    return worker->library_hooks->replay(worker, reader->words, reader->words_count);
+}
+
+/* Another partition may belong to another core. The command gets this one, and its entry fails. */
+static struct gf_keyspace *space_find(struct gf_space *space, uint32_t db, struct gf_bytes key)
+{
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
+    struct gf_replay *replay = &worker->replay;
+
+    (void)space;
+    replay->has_strayed |= gf_router_partition(&worker->server->router, key) != replay->partition;
+    return gf_partition_keyspace(worker->partitions[replay->partition], db);
 }
 
 /* SWAPDB: the walk no longer says which keys are there. The rewrite begins again, but only behind
@@ -160,6 +211,7 @@ void gf_replay_space_init(struct gf_worker *worker, uint16_t partition,
 {
     worker->replay.partition = partition;
     *ret_space = worker->space;
+    ret_space->space.find = space_find;
     ret_space->space.swap = space_swap;
     ret_space->given = &worker->replay.partition;
     ret_space->given_count = 1;

@@ -8,6 +8,8 @@
 #include "shards/worker.h"
 
 #define TIDY_BUDGET 1024u /* of gf_partition_work */
+#define STEP_ELEMENTS 4u  /* that take about as long as a small command */
+#define RECENT_MS 3000u   /* a follower that is no further behind keeps up with its leader */
 
 void gf_replay_reset(struct gf_worker *worker, uint16_t partition, enum gf_replay_state state)
 {
@@ -19,8 +21,10 @@ void gf_replay_reset(struct gf_worker *worker, uint16_t partition, enum gf_repla
     log->walk = (struct gf_entry_walk){0};
     for (uint32_t db = 0; db < worker->partitions[partition]->databases_count; db++)
         gf_partition_clear(worker->partitions[partition], db);
-    if (partition == GF_LIBRARIES_PARTITION)
-        worker->library_hooks->forget(worker);
+    if (partition != GF_LIBRARIES_PARTITION)
+        return;
+    worker->library_hooks->forget(worker);
+    worker->replay.has_news = true;
 }
 
 void gf_replay_note_epoch(struct gf_replay *replay, enum gf_entry_result what, uint64_t epoch)
@@ -29,6 +33,20 @@ void gf_replay_note_epoch(struct gf_replay *replay, enum gf_entry_result what, u
         replay->seen = epoch;
     if ((what == GF_ENTRY_SAFE || what == GF_ENTRY_VOID) && epoch > replay->safe)
         replay->safe = epoch;
+}
+
+/* A follower leaves expiry to the background, as its leader does. Old entries would outrun that. */
+static void expired_run(struct gf_worker *worker, uint16_t partition, uint64_t until_ms)
+{
+    struct gf_replay *replay = &worker->replay;
+    struct gf_replay_log *log = &replay->logs[partition];
+
+    gf_clock_watch_logged(&worker->clock_watch, until_ms);
+    if (!replay->pace || until_ms + RECENT_MS < gf_core_now_ms(worker->core))
+        worker->stats.expired_at_start +=
+            gf_expiry_replay(worker->partitions[partition], until_ms, log->read_size, replay->pace);
+    log->expired_ms = until_ms;
+    log->read_size = 0;
 }
 
 /* Does what was read last. */
@@ -45,10 +63,7 @@ static bool step_run(struct gf_worker *worker, struct gf_partition_space *space,
     case GF_ENTRY_VALUE:
         return gf_replay_value(worker, reader, partition);
     case GF_ENTRY_EXPIRED:
-        gf_clock_watch_logged(&worker->clock_watch, reader->seen.now_ms);
-        worker->stats.expired_at_start += gf_expiry_replay(
-            worker->partitions[partition], reader->seen.now_ms, replay->logs[partition].read_size);
-        replay->logs[partition].read_size = 0;
+        expired_run(worker, partition, reader->seen.now_ms);
         return true;
     case GF_ENTRY_JOINT:
         gf_replay_joint_add(replay, partition, &reader->joint);
@@ -85,7 +100,7 @@ static bool step_run(struct gf_worker *worker, struct gf_partition_space *space,
 }
 
 /* Frees what was flushed, deleted or overwritten. The run had time for that between its commands;
- * a start would outrun any background work. */
+ * a start that never pauses would outrun any background work. */
 static void partition_tidy(struct gf_partition *partition)
 {
     while (gf_partition_work(partition, TIDY_BUDGET) || gf_extent_settle())
@@ -110,7 +125,8 @@ enum gf_replay_result gf_replay_steps(struct gf_worker *worker, uint16_t partiti
         what = gf_entry_next(reader);
         if (what == GF_ENTRY_END) {
             log->read_size += entry.size;
-            partition_tidy(worker->partitions[partition]);
+            if (!replay->pace)
+                partition_tidy(worker->partitions[partition]);
             return GF_REPLAY_DONE;
         }
         if (what == GF_ENTRY_EPOCH && reader->epoch > replay->safe) {
@@ -120,5 +136,6 @@ enum gf_replay_result gf_replay_steps(struct gf_worker *worker, uint16_t partiti
         }
         if (what == GF_ENTRY_DAMAGED || (step >= *steps && !step_run(worker, &space, what)))
             return GF_REPLAY_DAMAGED;
+        gf_pace_step(replay->pace, STEP_ELEMENTS);
     }
 }

@@ -21,4 +21,5 @@ enum gf_attention {
     GF_ATTENTION_DISK = 1u << 12,      /* worker: the disk is full, or far behind          */
     GF_ATTENTION_SCRIPTS = 1u << 13,   /* conn: it has scripts under way                  */
     GF_ATTENTION_GATE = 1u << 14,      /* worker: it does not lead; conn: it is passed on */
+    GF_ATTENTION_REBUILD = 1u << 15,   /* worker: some core rebuilds its data (apply.h) */
 };

@@ -103,6 +103,7 @@ void gf_background_tick(struct gf_worker *worker)
     if ((++worker->background->ticks % ROUND_TICKS == 0 && anything_volatile(worker)) ||
         gf_reclaim_is_pending(worker->server) || gf_extent_settle())
         gf_background_poke(worker);
+    gf_expiry_announce(worker);
 }
 
 struct gf_background *gf_background_create(struct gf_worker *worker,

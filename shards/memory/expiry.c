@@ -5,11 +5,14 @@
 #include "modules/keyspace/cursor.h"
 #include "modules/keyspace/heap.h"
 #include "modules/keyspace/keyspace.h"
+#include "raft/journal.h"
 #include "shards/memory/background.h"
+#include "shards/map/following.h"
 #include "shards/worker.h"
 
 #define SLICE_BUCKETS 256u /* looked at in one database and slice */
 #define BUCKETS_PER_KEY 4u /* a search goes on while it finds a key in so many */
+#define ANNOUNCE_TICKS 10u
 #define REPLAY_BUCKETS_MIN 8u
 #define REPLAY_BUCKET_SIZE 256u /* bytes of the log that take about as long as a bucket */
 
@@ -34,10 +37,26 @@ static double keys_per_slice(const struct gf_keyspace *keyspace)
     return lines > SLICE_BUCKETS ? count * SLICE_BUCKETS / lines : count;
 }
 
+/* No command that is under way, or yet to be applied, sees a time before this one. */
+static uint64_t safe_time_ms(const struct gf_worker *worker, uint16_t id)
+{
+    uint64_t until_ms = gf_locks_held_since(&worker->locks, id, gf_core_now_ms(worker->core));
+
+    if (gf_worker_follows(worker) && worker->replay.logs[id].expired_ms < until_ms)
+        return worker->replay.logs[id].expired_ms;
+    return until_ms;
+}
+
+/* A leader frees only what it can tell its successor about, whose clock may be behind. */
+static bool must_keep_all(const struct gf_worker *worker)
+{
+    return gf_view_is_cluster(&worker->view) && worker->record.on &&
+           (gf_journal_room(worker->durable.journal) != SIZE_MAX || worker->shutdown.since_ms != 0);
+}
+
 static bool partition_search(struct gf_worker *worker, struct gf_partition *partition)
 {
-    uint64_t now_ms = gf_core_now_ms(worker->core);
-    uint64_t until_ms = gf_locks_held_since(&worker->locks, partition->id, now_ms);
+    uint64_t until_ms = safe_time_ms(worker, partition->id);
     uint64_t fields_before = worker->counters.fields_expired;
     /* A command that pauses may be in the middle of a hash. */
     bool purges = worker->heap->pinned == 0 || gf_locks_is_quiet(&worker->locks, partition->id);
@@ -65,7 +84,7 @@ bool gf_expiry_slice(struct gf_worker *worker, struct gf_partition *partition)
     uint64_t begin_ns;
     bool more;
 
-    if (!has_expiries(partition))
+    if (!has_expiries(partition) || must_keep_all(worker))
         return false;
     begin_ns = gf_core_clock_ns(worker->core);
     more = partition_search(worker, partition);
@@ -73,19 +92,65 @@ bool gf_expiry_slice(struct gf_worker *worker, struct gf_partition *partition)
     return more;
 }
 
+/* Followers can hold expired data that no search on the leader will find. The leader has evicted
+ * it, or a command has dropped it in passing, or it was gone before this node took office. */
+void gf_expiry_announce(struct gf_worker *worker)
+{
+    struct gf_background *background = worker->background;
+    uint64_t now_ms = gf_core_now_ms(worker->core);
+    uint64_t activity = 1 + worker->counters.keys_evicted + worker->key_counts.changes +
+                        worker->key_counts.lookups.fields_expired;
+
+    if (!gf_view_is_cluster(&worker->view) || !worker->record.on) {
+        background->announced = 0;
+        return;
+    }
+    if (background->announced == activity || background->ticks % ANNOUNCE_TICKS != 0 ||
+        background->expire_paused || must_keep_all(worker))
+        return;
+    background->announced = activity;
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        uint16_t id = worker->owned[i];
+
+        if (gf_locks_let_tidy(&worker->locks, id))
+            background->hooks->expired(worker, id, gf_locks_held_since(&worker->locks, id, now_ms));
+        if (gf_locks_held(&worker->locks, id) > 0)
+            background->announced = 0;
+    }
+}
+
 /* Returns how many keys it removed. */
-static uint64_t keyspace_sweep(struct gf_keyspace *keyspace, uint64_t until_ms, uint32_t buckets)
+static uint64_t buckets_sweep(struct gf_keyspace *keyspace, uint64_t until_ms, uint64_t buckets,
+                              struct gf_pace *pace)
+{
+    uint64_t lines = gf_table_lines(gf_keyspace_table(keyspace));
+    uint64_t removed = 0;
+
+    for (uint64_t left = buckets < lines ? buckets : lines; left > 0;) {
+        uint32_t count = left < SLICE_BUCKETS ? (uint32_t)left : SLICE_BUCKETS;
+
+        while (gf_keyspace_purge_slice(keyspace, count, until_ms))
+            gf_pace_step(pace, SLICE_BUCKETS);
+        removed += gf_keyspace_expire_slice(keyspace, count, until_ms);
+        gf_pace_step(pace, count);
+        left -= count;
+    }
+    return removed;
+}
+
+/* The same, with the hashes that have lost their last field. */
+static uint64_t keyspace_sweep(struct gf_keyspace *keyspace, uint64_t until_ms, uint64_t buckets,
+                               struct gf_pace *pace)
 {
     uint64_t count = gf_keyspace_count(keyspace);
 
-    while (gf_keyspace_purge_slice(keyspace, buckets, until_ms))
-        continue;
     while (buckets > 0)
-        buckets = BUCKETS_PER_KEY * gf_keyspace_expire_slice(keyspace, buckets, until_ms);
+        buckets = BUCKETS_PER_KEY * buckets_sweep(keyspace, until_ms, buckets, pace);
     return count - gf_keyspace_count(keyspace);
 }
 
-uint64_t gf_expiry_replay(struct gf_partition *partition, uint64_t until_ms, uint64_t read_size)
+uint64_t gf_expiry_replay(struct gf_partition *partition, uint64_t until_ms, uint64_t read_size,
+                          struct gf_pace *pace)
 {
     struct gf_keyspace_context context = partition->context;
     uint64_t buckets = REPLAY_BUCKETS_MIN + read_size / REPLAY_BUCKET_SIZE;
@@ -95,9 +160,9 @@ uint64_t gf_expiry_replay(struct gf_partition *partition, uint64_t until_ms, uin
     partition->context.purged = NULL;
     for (uint32_t db = 0; db < partition->databases_count; db++) {
         if (partition->databases[db])
-            removed += keyspace_sweep(partition->databases[db], until_ms,
-                                      buckets < UINT32_MAX ? (uint32_t)buckets : UINT32_MAX);
+            removed += keyspace_sweep(partition->databases[db], until_ms, buckets, pace);
     }
-    partition->context = context;
+    partition->context.gone = context.gone;
+    partition->context.purged = context.purged;
     return removed;
 }

@@ -8,13 +8,14 @@
  *                                               '-- no later command has seen a time before 200
  *
  * A start removes what had expired by then, never by today's clock, and so needs no more memory
- * than the run did.
+ * than the run did. A follower does the same, in the background.
  */
 #pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
 
+struct gf_pace;
 struct gf_partition;
 struct gf_worker;
 
@@ -22,10 +23,16 @@ struct gf_worker;
  * (gf_locks_let_tidy). Returns whether there is more to do. */
 bool gf_expiry_slice(struct gf_worker *worker, struct gf_partition *partition);
 
+/* gf_expiry_announce - at each tick. A leader that has changed anything logs EXPIRED for all its
+ * partitions, once a second. */
+void gf_expiry_announce(struct gf_worker *worker);
+
 /* gf_expiry_replay - the log says EXPIRED. Nobody is told of the keys that go.
  *
  * read_size  bytes of the partition's log since the last time. The search is in proportion to them
  *            and to what it finds: a start takes no longer because the server ran for long
+ * pace       or NULL
  * Returns    how many keys were removed
  */
-uint64_t gf_expiry_replay(struct gf_partition *partition, uint64_t until_ms, uint64_t read_size);
+uint64_t gf_expiry_replay(struct gf_partition *partition, uint64_t until_ms, uint64_t read_size,
+                          struct gf_pace *pace);

@@ -9,6 +9,7 @@
 #include "shards/memory/footprint.h"
 #include "shards/memory/reclaim.h"
 #include "shards/server.h"
+#include "shards/map/following.h"
 #include "shards/worker.h"
 
 #define NS_PER_MS 1000000u
@@ -35,6 +36,9 @@
 #define PURGE_PART 16 /* more outside of the accounts than before: the allocator is purged */
 #define SPARE_PART_MAX 2
 #define OUTSIDE_PART_MAX 4
+#define RELIEF_PART_MAX 8      /* that a leader keeps free for the sake of its followers */
+#define RELIEF_PART_UP 512     /* ... more at each tick while one of them is over its limit */
+#define RELIEF_PART_DOWN 16384 /* ... and less at each tick while none is */
 
 /* ---- What the node holds ---- */
 
@@ -137,7 +141,7 @@ static int64_t node_room(const struct gf_worker *worker)
 
 static bool may_evict(const struct gf_worker *worker)
 {
-    return worker->maxmemory.evictor.policy != GF_NOEVICTION;
+    return worker->maxmemory.evictor.policy != GF_NOEVICTION && !gf_worker_follows(worker);
 }
 
 /* How many times a write's bytes are in memory after it has run. */
@@ -160,7 +164,9 @@ static int64_t node_expected(const struct gf_worker *worker)
 /* Bytes that are to be free before anybody asks for them. */
 static int64_t node_reserve(const struct gf_worker *worker)
 {
-    return may_evict(worker) ? memory_limit(worker) / RESERVE_PART + node_expected(worker) : 0;
+    if (!may_evict(worker))
+        return 0;
+    return memory_limit(worker) / RESERVE_PART + node_expected(worker) + worker->maxmemory.relief;
 }
 
 /* The excess begins as what the node is over a new limit, and follows its memory down. */
@@ -168,7 +174,9 @@ static void follow_excess(struct gf_worker *worker, int64_t room)
 {
     struct gf_maxmemory *memory = &worker->maxmemory;
 
-    if (memory->is_new && !gf_loading_is_on(worker)) {
+    if (gf_worker_follows(worker)) {
+        memory->is_new = true; /* it may be far over the limit when it takes office */
+    } else if (memory->is_new && !gf_loading_is_on(worker)) {
         gf_eviction_count(worker);
         memory->is_new = false;
         memory->excess = may_evict(worker) && gf_footprint_fits(worker, 0) ? -room : 0;
@@ -231,9 +239,11 @@ static bool is_crowded(const struct gf_worker *worker)
 
 static void set_waiting(struct gf_worker *worker, bool is_waiting)
 {
-    worker->maxmemory.is_waiting = is_waiting;
+    bool runs_writes = !gf_worker_follows(worker);
+
+    worker->maxmemory.is_waiting = is_waiting && runs_writes;
     worker->attention &= ~(uint32_t)GF_ATTENTION_MEMORY;
-    if (is_waiting || is_crowded(worker))
+    if (runs_writes && (is_waiting || is_crowded(worker)))
         worker->attention |= GF_ATTENTION_MEMORY;
 }
 
@@ -401,6 +411,37 @@ bool gf_maxmemory_make_room_ahead(struct gf_worker *worker, uint64_t end_ns)
     return progress == PROGRESS_MADE || worker->maxmemory.is_waiting;
 }
 
+/* ---- Followers ---- */
+
+bool gf_maxmemory_is_exceeded(const struct gf_worker *worker)
+{
+    return worker->maxmemory.is_over && !worker->maxmemory.has_garbage;
+}
+
+/* Evictions do not help a node that does not apply them. */
+static bool follower_needs_room(const struct gf_view *view)
+{
+    const uint32_t mask = GF_NODE_OVER_MEMORY | GF_NODE_LOADING | GF_NODE_BROKEN;
+
+    for (uint32_t seat = 0; seat < view->seats_count; seat++) {
+        if (seat != view->self && view->seats[seat].connected &&
+            (view->seats[seat].status.flags & mask) == GF_NODE_OVER_MEMORY)
+            return true;
+    }
+    return false;
+}
+
+static void relief_adjust(struct gf_worker *worker)
+{
+    struct gf_maxmemory *memory = &worker->maxmemory;
+    int64_t limit = memory_limit(worker);
+
+    if (may_evict(worker) && follower_needs_room(&worker->view))
+        memory->relief = at_most(memory->relief + limit / RELIEF_PART_UP, limit / RELIEF_PART_MAX);
+    else
+        memory->relief = at_least(memory->relief - limit / RELIEF_PART_DOWN, 0);
+}
+
 /* ---- Reasons to look again ---- */
 
 void gf_maxmemory_check(struct gf_worker *worker)
@@ -431,6 +472,7 @@ void gf_maxmemory_tick(struct gf_worker *worker)
     (void)gf_server_memory(worker->server); /* for its peak */
     gf_footprint_apply(worker);
     gf_eviction_tick(worker);
+    relief_adjust(worker);
     memory->expected -= memory->expected / EXPECTED_FADES;
     memory->measured_ns = 0;
     worker->pressure.spent = false; /* others may have something to evict again */
@@ -449,6 +491,8 @@ void gf_maxmemory_apply(struct gf_worker *worker)
         memory->is_new = true;
     if (memory->evictor.policy != policy || memory->evictor.samples != samples)
         gf_evictor_init(&memory->evictor, policy, samples);
+    if (memory->is_new)
+        memory->relief = 0;
     memory->limit = worker->settings.maxmemory;
     memory->measured_ns = 0;
     memory->is_over = false;

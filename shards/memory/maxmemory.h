@@ -10,6 +10,9 @@
  * A limit that is set below what the node holds leaves an excess. The background evicts it, and
  * writes are held to the limit plus the excess, which only falls. So a write makes room for itself,
  * and does not wait for the rest.
+ *
+ * A follower never evicts. While it is over its limit, its leader evicts further ahead of the
+ * writes, by up to an eighth of the leader's own limit.
  */
 #pragma once
 
@@ -35,6 +38,7 @@ struct gf_maxmemory {
     uint64_t measured_ns;     /* when `outside` was measured; 0: it is due */
     uint64_t limit;           /* the maxmemory that was last applied */
     int64_t excess;           /* bytes over the limit that writes need not make room for */
+    int64_t relief;           /* bytes that a leader keeps free because a follower is too full */
     int64_t expected;         /* bytes of the largest request that arrived lately                */
     uint64_t longest_ns;      /* that one write waited for room; CONFIG RESETSTAT                */
     uint32_t stuck_ticks;     /* in a row, at which ... */
@@ -86,3 +90,6 @@ void gf_maxmemory_check(struct gf_worker *worker);
 
 /* gf_maxmemory_expect - a request is arriving that has `size` bytes already: evict ahead. */
 void gf_maxmemory_expect(struct gf_worker *worker, size_t size);
+
+/* gf_maxmemory_is_exceeded - the node was over its limit at the last tick, with no garbage left. */
+bool gf_maxmemory_is_exceeded(const struct gf_worker *worker);

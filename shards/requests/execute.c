@@ -48,13 +48,6 @@ static inline bool run_lacks_room(struct gf_worker *worker, const struct gf_run 
            !gf_worker_has_room(worker, gf_words_size(run->words, run->words_count));
 }
 
-/* The home core has checked too, but it may not know yet that this core's disk is full. */
-static inline bool run_lacks_disk(struct gf_worker *worker, const struct gf_run *run)
-{
-    return GF_UNLIKELY((worker->attention & GF_ATTENTION_DISK) != 0) && !run->part &&
-           !run->admitted && gf_durable_admits(worker, run->command->flags) == GF_DURABLE_FULL;
-}
-
 static void run_refuse(struct gf_worker *worker, const struct gf_run *run,
                        enum gf_message_id message)
 {
@@ -63,6 +56,20 @@ static void run_refuse(struct gf_worker *worker, const struct gf_run *run,
     run->reply->failed = false;
     gf_stats_count_error(worker, message);
     gf_worker_stats_of(worker, run->command)->rejected++;
+}
+
+/* The home core has checked too. But it may not have known yet that this core's disk is full, or
+ * that the data is being rebuilt. */
+static inline enum gf_message_id run_obstacle(struct gf_worker *worker, const struct gf_run *run)
+{
+    if (GF_LIKELY(!(worker->attention & (GF_ATTENTION_DISK | GF_ATTENTION_REBUILD))))
+        return GF_MSG_NONE;
+    if (worker->attention & GF_ATTENTION_REBUILD)
+        return gf_command_has_keys(run->command) ? GF_MSG_LOADING : GF_MSG_NONE;
+    if (!run->part && !run->admitted &&
+        gf_durable_admits(worker, run->command->flags) == GF_DURABLE_FULL)
+        return GF_MSG_DISK_FULL;
+    return GF_MSG_NONE;
 }
 
 /* It answered an error. */
@@ -213,6 +220,7 @@ static inline __attribute__((always_inline)) void run_command(struct gf_worker *
                                                               struct gf_run *run)
 {
     struct gf_partition_space rest;
+    enum gf_message_id obstacle;
     struct gf_args args;
     struct gf_exec x;
 
@@ -225,8 +233,9 @@ static inline __attribute__((always_inline)) void run_command(struct gf_worker *
         run_refuse(worker, run, GF_MSG_OOM);
         return;
     }
-    if (run_lacks_disk(worker, run)) {
-        run_refuse(worker, run, GF_MSG_DISK_FULL);
+    obstacle = run_obstacle(worker, run);
+    if (GF_UNLIKELY(obstacle != GF_MSG_NONE)) {
+        run_refuse(worker, run, obstacle);
         return;
     }
     if (GF_UNLIKELY((run->command->flags & GF_CURSOR) && !run->admitted)) {

@@ -1,0 +1,144 @@
+/* Writes and replays the records of config_log.h. */
+#include "shards/commands/config_log.h"
+
+#include <string.h>
+
+#include "core/alloc.h"
+#include "core/assert.h"
+#include "core/error.h"
+#include "core/log.h"
+#include "shards/commands/config_apply.h"
+#include "shards/server.h"
+#include "shards/settings/scope.h"
+#include "shards/worker.h"
+
+#define RECORD_WORDS 4u
+
+/* Of the keeper. */
+struct gf_config_log {
+    struct gf_settings settings; /* those of the start, changed by all records */
+    bool has_record[];           /* by row */
+};
+
+static struct gf_config_log *log_of(struct gf_worker *keeper)
+{
+    if (!keeper->config_log) {
+        keeper->config_log = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*keeper->config_log) +
+                                                                gf_settings_count() * sizeof(bool));
+        gf_settings_copy(&keeper->config_log->settings, &keeper->server->settings);
+    }
+    return keeper->config_log;
+}
+
+static void setting_copy(struct gf_settings *to, const struct gf_settings *from,
+                         const struct gf_option *row)
+{
+    char number[GF_SETTINGS_VALUE_SIZE];
+    char why[512];
+    int error = gf_settings_set(to, row, gf_settings_value(from, row, number), why, sizeof(why));
+
+    GF_ASSERT(error == GF_OK);
+}
+
+static void log_remember(struct gf_config_log *log, const struct gf_settings *from,
+                         const struct gf_option *row)
+{
+    size_t count;
+
+    setting_copy(&log->settings, from, row);
+    log->has_record[row - gf_settings_rows(&count)] = true;
+}
+
+static void record_write(struct gf_worker *keeper, const struct gf_option *row)
+{
+    struct gf_buf *entry = gf_record_command(keeper, GF_LIBRARIES_PARTITION, RECORD_WORDS);
+    char number[GF_SETTINGS_VALUE_SIZE];
+    char name[64];
+
+    gf_entry_add_word(entry, GF_BYTES("CONFIG"));
+    gf_entry_add_word(entry, GF_BYTES("SET"));
+    gf_entry_add_word(entry, gf_bytes_of(gf_option_public_name(row, name)));
+    gf_entry_add_word(entry, gf_settings_value(&keeper->config_log->settings, row, number));
+}
+
+void gf_config_log_add(struct gf_worker *worker, const struct gf_option *row)
+{
+    if (!gf_view_is_cluster(&worker->view) || !worker->record.on || !gf_settings_is_shared(row) ||
+        worker->server->router.owners[GF_LIBRARIES_PARTITION] != worker->core->id)
+        return;
+    log_remember(log_of(worker), &worker->settings, row);
+    record_write(worker, row);
+    gf_durable_watch(worker);
+}
+
+void gf_config_log_rewrite(struct gf_worker *keeper)
+{
+    size_t count;
+    const struct gf_option *rows = gf_settings_rows(&count);
+
+    for (size_t i = 0; keeper->config_log && i < count; i++) {
+        if (keeper->config_log->has_record[i])
+            record_write(keeper, &rows[i]);
+    }
+}
+
+bool gf_config_log_replay(struct gf_worker *keeper, const struct gf_bytes *words, uint32_t count)
+{
+    const struct gf_option *row;
+    struct gf_settings trial;
+    char why[512];
+    bool is_valid;
+
+    if (count != RECORD_WORDS || !gf_bytes_is(words[0], "CONFIG") ||
+        !gf_config_set_is_shared(words, count))
+        return false;
+    row = gf_settings_find(words[2]);
+    gf_settings_copy(&trial, &log_of(keeper)->settings);
+    is_valid = gf_settings_set(&trial, row, words[3], why, sizeof(why)) == GF_OK &&
+               gf_settings_check(&trial, why, sizeof(why)) == GF_OK;
+    if (is_valid)
+        log_remember(keeper->config_log, &trial, row);
+    gf_settings_deinit(&trial);
+    return is_valid;
+}
+
+void gf_config_log_forget(struct gf_worker *keeper)
+{
+    if (!keeper->config_log)
+        return;
+    gf_settings_deinit(&keeper->config_log->settings);
+    gf_free(GF_MEMORY_OTHER, keeper->config_log);
+    keeper->config_log = NULL;
+}
+
+/* Clients that came while the log was being read have not been asked for its password. */
+static bool has_let_strangers_in(const struct gf_worker *worker, const struct gf_settings *wanted)
+{
+    return (worker->attention & GF_ATTENTION_REBUILD) &&
+           strcmp(worker->settings.requirepass, wanted->requirepass) != 0;
+}
+
+/* This also takes back a CONFIG SET that a deposed leader could not commit. */
+void gf_config_log_adopt(struct gf_worker *worker, const struct gf_worker *keeper)
+{
+    const struct gf_settings *wanted =
+        keeper->config_log ? &keeper->config_log->settings : &worker->server->settings;
+    size_t count;
+    const struct gf_option *rows = gf_settings_rows(&count);
+    bool has_changed = false;
+    char name[64];
+
+    if (has_let_strangers_in(worker, wanted))
+        gf_worker_set_authenticated(worker, false);
+    for (const struct gf_option *row = rows; row < rows + count; row++) {
+        if (!gf_settings_is_shared(row) || !gf_settings_differ(&worker->settings, wanted, row))
+            continue;
+        setting_copy(&worker->settings, wanted, row);
+        has_changed = true;
+        if (worker == keeper)
+            gf_log_line(GF_LOG_NOTICE, "cluster: %s is changed to the cluster's value",
+                        gf_option_public_name(row, name));
+    }
+    if (has_changed)
+        gf_worker_apply_settings(worker);
+}

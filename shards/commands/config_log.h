@@ -1,0 +1,24 @@
+/* The shared settings of a cluster (settings/scope.h) in its log.
+ *
+ * Each record is "CONFIG SET name value", in the partition that has the libraries (log/hooks.h).
+ * An option with a record has that value on every node. Any other option has the value that the
+ * node was started with.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct gf_bytes;
+struct gf_option;
+struct gf_worker;
+
+/* gf_config_log_add - CONFIG SET has changed an option of this core. The leader's keeper logs it,
+ * if it is shared. */
+void gf_config_log_add(struct gf_worker *worker, const struct gf_option *row);
+
+/* The hooks of log/hooks.h. gf_config_log_forget frees all memory. */
+void gf_config_log_rewrite(struct gf_worker *keeper);
+bool gf_config_log_replay(struct gf_worker *keeper, const struct gf_bytes *words, uint32_t count);
+void gf_config_log_forget(struct gf_worker *keeper);
+void gf_config_log_adopt(struct gf_worker *worker, const struct gf_worker *keeper);
