@@ -59,7 +59,8 @@ void gf_replicas_rewind(struct gf_replicas *replicas);
  * gf_replicas_next if it is committed. */
 void gf_replicas_propose(struct gf_replicas *replicas, uint16_t group, struct gf_bytes entry);
 
-/* ---- who leads, and who is a member ------------------------------------------------------------ */
+/* ---- who leads, and who is a member
+ * ------------------------------------------------------------ */
 
 /* What the server wants. It holds until the next one. */
 struct gf_course {
@@ -99,7 +100,8 @@ struct gf_standing gf_replicas_standing(const struct gf_replicas *replicas);
  * this position of the journal. */
 uint32_t gf_replicas_copies(const struct gf_replicas *replicas, uint64_t position);
 
-/* ---- rewrites ---------------------------------------------------------------------------------- */
+/* ---- rewrites
+ * ---------------------------------------------------------------------------------- */
 
 /* gf_replicas_ask_rewrite - this follower's log is too large. A peer with other cores does not
  * notice that by itself. gf_replicas_rewrite_asked - a follower has asked since the last call. */

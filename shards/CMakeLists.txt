@@ -37,6 +37,15 @@ gf_library(shards
   commands/tracking_command.c
   commands/transaction_command.c
 
+  forward/admit.c
+  forward/gate.c
+  forward/moved.c
+  forward/pass.c
+  forward/place.c
+  forward/state.c
+  forward/tunnel_request.c
+  forward/upstream.c
+
   scripts/batch.c
   scripts/call.c
   scripts/eval.c
@@ -143,10 +152,13 @@ gf_library(shards
   clients/conn_log.c
   clients/conn_send.c
   clients/conn_timeout.c
+  clients/envelope.c
   clients/listener.c
   clients/pause.c
   clients/ports.c
+  clients/session_record.c
   clients/slow_event.c
+  clients/tunnel.c
 
   memory/background.c
   memory/eviction.c

@@ -42,6 +42,8 @@ bool gf_auth_is_local(const struct gf_conn *conn)
     struct gf_address local;
     struct gf_address peer;
 
+    if (conn->session.from_peer)
+        return conn->session.tunnel.is_local;
     if (conn->session.on_unix_socket)
         return true;
     driver->ops->addresses(driver, conn->handle, &local, &peer);
@@ -67,6 +69,7 @@ bool gf_auth_allows(const struct gf_conn *conn, uint64_t access)
 
 void gf_auth_set(struct gf_conn *conn, bool authenticated)
 {
+    authenticated |= conn->session.from_peer; /* the client's own node checks that */
     conn->session.authenticated = authenticated;
     conn->parser.authenticated = authenticated;
     if (authenticated)

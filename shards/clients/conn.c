@@ -93,6 +93,8 @@ void gf_conn_release(struct gf_conn *conn)
         return;
     }
     conn->held = false;
+    if (gf_conn_is_tunnel(conn))
+        gf_conn_flush_later(conn); /* its requests may all be answered now */
     /* The time until now was not the client's. */
     if (conn->state == GF_CONN_OPEN)
         conn->in_since_ns = conn->worker->core->now_ns;

@@ -34,6 +34,7 @@
 #include "protocol/parser.h"
 #include "protocol/reply.h"
 #include "shards/clients/conn_hooks.h"
+#include "shards/clients/conn_session.h"
 #include "shards/log/durable.h"
 #include "shards/map/attention.h"
 
@@ -44,6 +45,7 @@ struct gf_transaction;
 struct gf_redirect_target;
 struct gf_subscriber;
 struct gf_tracking;
+struct gf_upstream;
 struct gf_waiter;
 struct gf_worker;
 
@@ -58,34 +60,6 @@ enum gf_conn_state {
     GF_CONN_DRAINING, /* no more requests; closes when `out` is sent */
     GF_CONN_CLOSING,  /* the driver's close is in flight */
     GF_CONN_CLOSED,   /* the handle is gone; waits for requests on other cores */
-};
-
-enum gf_reply_mode { GF_REPLY_ON, GF_REPLY_OFF, GF_REPLY_SKIP, GF_REPLY_SKIP_NEXT };
-
-/* What a client has said about itself. Moves with the connection to another core. */
-struct gf_session {
-    uint64_t id; /* CLIENT ID: unique on the node, rising                   */
-    uint32_t db;
-    uint8_t resp; /* 2 or 3                                                  */
-    bool authenticated;
-    bool no_evict;
-    bool no_touch;
-    bool hasty; /* CLIENT DURABILITY: its answers do not wait for the disk  */
-    bool monitor;
-    enum gf_reply_mode reply_mode;
-    uint64_t created_ms; /* clock of the turn (not the wall's, which may be set)    */
-    uint64_t active_ms;  /* last request; the same                                  */
-    char *name;          /* CLIENT SETNAME, or NULL; owned                          */
-    char *library_name;  /* CLIENT SETINFO; or NULL; owned                          */
-    char *library_version;
-    char *peer; /* addresses of both ends, once asked for; owned           */
-    char *local;
-    const struct gf_command *last_command; /* for CLIENT LIST; or NULL                    */
-    uint64_t commands; /* requests so far                                         */
-    uint64_t bytes_in, bytes_out;
-    bool on_unix_socket; /* came in on `unixsocket`                                 */
-    bool on_core_port;   /* came in on the port of one core: it stays on that core  */
-    bool from_peer;      /* another node of the cluster opened it (peers/dial.h)    */
 };
 
 /* Invariants (gf_conn_check walks them):
@@ -149,6 +123,11 @@ struct gf_conn {
     struct gf_op flush;  /* deferred to the send phase                           */
     struct gf_op resume; /* deferred: go on parsing `in`                         */
     struct gf_op closed; /* the driver's close                                   */
+
+    /* In a cluster (forward/). */
+    struct gf_upstream *upstream; /* its connection to the leader; or NULL   */
+    uint8_t upstream_state;       /* enum gf_client_state: what it has there */
+    struct gf_link gate_link;     /* it is held for the leader               */
 };
 
 /* gf_conn_open - a new client on this core. Takes the handle. */
@@ -182,6 +161,17 @@ void gf_conn_unpin(struct gf_conn *conn);
 static inline bool gf_conn_is_open(const struct gf_conn *conn)
 {
     return conn->state == GF_CONN_OPEN;
+}
+
+static inline bool gf_conn_is_tunnel(const struct gf_conn *conn)
+{
+    return GF_UNLIKELY(conn->session.tunnel.hops > 0);
+}
+
+/* gf_conn_has_output - there is something for gf_conn_flush_later. */
+static inline bool gf_conn_has_output(const struct gf_conn *conn)
+{
+    return !gf_chain_empty(&conn->out) || (gf_conn_is_tunnel(conn) && gf_tunnel_has_news(conn));
 }
 
 /* gf_conn_sees_one_core - its commands over all keys read those of its core only (cluster.h). */
@@ -234,8 +224,6 @@ size_t gf_conn_output_size(const struct gf_conn *conn);
  * long as the session. */
 const char *gf_conn_peer(struct gf_conn *conn);
 const char *gf_conn_local(struct gf_conn *conn);
-
-void gf_session_deinit(struct gf_session *session);
 
 /* gf_conn_check - asserts the invariants; between two callbacks. */
 void gf_conn_check(const struct gf_conn *conn);

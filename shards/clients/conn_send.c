@@ -74,6 +74,8 @@ static void leaving_settled(struct gf_worker *worker, struct gf_settle *settle)
 /* What has collected begins its way. */
 static void conn_leave(struct gf_conn *conn)
 {
+    if (gf_conn_is_tunnel(conn))
+        gf_tunnel_wrap(conn);
     conn->leaving = conn->out;
     conn->out = (struct gf_chain){0};
     gf_chain_seal(&conn->leaving);
@@ -130,7 +132,7 @@ void gf_conn_flush_done(struct gf_op *op, int result)
 #ifdef GF_VERIFY_ENABLED
     gf_conn_check(conn);
 #endif
-    if (!gf_chain_empty(&conn->out) && !conn->sending && !conn_cork(conn)) {
+    if (gf_conn_has_output(conn) && !conn->sending && !conn_cork(conn)) {
         gf_conn_uncork(conn);
         conn->uncorked = false;
         conn_leave(conn);
@@ -158,7 +160,7 @@ bool gf_conn_send_done(struct gf_conn *conn, int result)
     gf_chain_consume(&conn->leaving, send->sent);
     if (!gf_chain_empty(&conn->leaving))
         conn_send_leaving(conn);
-    else if (!gf_chain_empty(&conn->out))
+    else if (gf_conn_has_output(conn))
         gf_conn_flush_later(conn);
     else if (conn->state == GF_CONN_DRAINING)
         gf_conn_close_if_drained(conn);

@@ -1,6 +1,7 @@
 /* Closes clients that stall, stay idle, or remain over their output limit for too long. */
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
+#include "shards/clients/envelope.h"
 #include "shards/worker.h"
 
 #define STALLED_CONNS_PER_TICK 1000 /* connections looked at in one tick */
@@ -22,6 +23,13 @@ static bool is_stalled(struct gf_conn *conn, uint64_t timeout_ns)
     return now_ns - conn->in_since_ns > timeout_ns;
 }
 
+/* For a tunnel, the client's own node decides. */
+static bool may_time_out(const struct gf_conn *conn)
+{
+    return !conn->held && conn->requests_count == 0 && !conn->session.from_peer &&
+           !(gf_client_state(conn) & (GF_STATE_MONITORS | GF_STATE_SUBSCRIBED));
+}
+
 void gf_conns_tick(struct gf_worker *worker)
 {
     uint64_t half_ns = worker->settings.client_request_timeout * 1000000000u;
@@ -40,8 +48,7 @@ void gf_conns_tick(struct gf_worker *worker)
             continue;
         if (half_ns > 0 && is_stalled(conn, half_ns))
             gf_conn_cut_off(conn, GF_INCIDENT_CUT_OFF, "stalled for client-request-timeout");
-        else if (idle_ms > 0 && !conn->held && gf_conn_idle_ms(conn) > idle_ms &&
-                 conn->requests_count == 0 && !conn->session.monitor && !conn->subscriber)
+        else if (idle_ms > 0 && gf_conn_idle_ms(conn) > idle_ms && may_time_out(conn))
             gf_conn_cut_off(conn, GF_INCIDENT_CLOSED, "idle for longer than timeout");
         if (left > atomic_load_explicit(&worker->conns_count, memory_order_relaxed))
             left = atomic_load_explicit(&worker->conns_count, memory_order_relaxed);

@@ -15,6 +15,8 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
+#define IDS_PER_SEAT UINT64_C(1000000000000) /* each node of a cluster has its own range */
+
 enum listener_kind { LISTENER_MAIN_PORT, LISTENER_CORE_PORT, LISTENER_UNIX };
 
 struct listener {
@@ -40,6 +42,8 @@ uint64_t gf_listener_clients_max(const struct gf_worker *worker)
     uint64_t files = worker->server->clients_max;
     uint64_t wanted = worker->settings.maxclients;
 
+    if (gf_view_is_cluster(&worker->view))
+        files -= files / 2; /* each client may need a connection to the leader */
     return files != 0 && files < wanted ? files : wanted;
 }
 
@@ -77,7 +81,8 @@ static void refuse_unwanted(struct gf_conn *conn)
 static struct gf_session session_begin(struct gf_worker *worker)
 {
     return (struct gf_session){
-        .id = atomic_fetch_add_explicit(&worker->server->next_client, 1, memory_order_relaxed) + 1,
+        .id = worker->view.self * IDS_PER_SEAT +
+              atomic_fetch_add_explicit(&worker->server->next_client, 1, memory_order_relaxed) + 1,
         .resp = 2,
         .authenticated = !gf_auth_needed(worker),
         .created_ms = gf_conn_turn_ms(worker),

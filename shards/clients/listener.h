@@ -19,7 +19,8 @@ struct gf_worker;
 /* In a cluster, any new TCP connection may come from a peer. */
 struct gf_screen {
     void (*admitted)(struct gf_conn *conn);
-    /* Takes a connection that would be refused. Unless it is a peer's, gf_listener_refuse follows. */
+    /* Takes a connection that would be refused. Unless it is a peer's, gf_listener_refuse
+     * follows. */
     void (*unwanted)(struct gf_conn *conn);
 };
 

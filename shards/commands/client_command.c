@@ -5,6 +5,7 @@
 #include "core/assert.h"
 #include "modules/command/command.h"
 #include "shards/clients/conn.h"
+#include "shards/clients/envelope.h"
 #include "shards/requests/session.h"
 #include "shards/worker.h"
 
@@ -30,7 +31,8 @@ bool gf_client_type_parse(struct gf_bytes word, enum gf_client_type *ret_type)
 /* There are no replicas. A monitor is a normal one, as in Redis. */
 bool gf_client_is(const struct gf_conn *conn, enum gf_client_type type)
 {
-    enum gf_client_type own = conn->subscriber ? GF_CLIENT_PUBSUB : GF_CLIENT_NORMAL;
+    enum gf_client_type own =
+        gf_client_state(conn) & GF_STATE_SUBSCRIBED ? GF_CLIENT_PUBSUB : GF_CLIENT_NORMAL;
 
     return type == GF_CLIENT_ANY || type == own;
 }

@@ -12,6 +12,7 @@
 #include "core/core.h"
 #include "modules/registry.h"
 #include "shards/clients/conn.h"
+#include "shards/clients/envelope.h"
 #include "shards/commands/client_command.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
@@ -30,14 +31,16 @@ static void add_text(struct gf_buf *out, const char *name, const char *text)
 
 static void format_flags(const struct gf_conn *conn, char *text)
 {
+    uint8_t state = gf_client_state(conn);
     char *p = text;
 
-    if (conn->session.monitor)
+    if (state & GF_STATE_MONITORS)
         *p++ = 'O';
-    if (conn->subscriber)
+    if (state & GF_STATE_SUBSCRIBED)
         *p++ = 'P';
-    if (conn->tracking) {
+    if (state & GF_STATE_TRACKS)
         *p++ = 't';
+    if (conn->tracking) {
         if (conn->tracking->broken)
             *p++ = 'R';
         if (conn->tracking->bcast)
@@ -51,12 +54,16 @@ static void format_flags(const struct gf_conn *conn, char *text)
         *p++ = 'e';
     if (conn->session.no_touch)
         *p++ = 'T';
-    if (conn->blocked || conn->in_waitaof)
+    if (conn->blocked || conn->in_waitaof || (state & GF_STATE_BLOCKED))
         *p++ = 'b';
     if (conn->transaction)
         *p++ = 'x';
     if (conn->session.on_unix_socket)
         *p++ = 'U';
+    if (conn->session.read_only && gf_view_is_cluster(&conn->worker->view))
+        *p++ = 'r';
+    if (conn->session.from_peer)
+        *p++ = 'F';
     if (p == text)
         *p++ = 'N';
     *p = '\0';

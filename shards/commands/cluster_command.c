@@ -240,8 +240,19 @@ static void cluster_refuse(struct gf_exec *x)
     gf_reply_error(x->reply, GF_MSG_CLUSTER_ALONE);
 }
 
-/* READONLY, READWRITE, ASKING: this node has everything and is the master of it, so they are always
- * right and change nothing. */
+static void read_only(struct gf_exec *x)
+{
+    gf_session_of(x)->conn->session.read_only = true;
+    gf_reply_ok(x->reply);
+}
+
+static void read_write(struct gf_exec *x)
+{
+    gf_session_of(x)->conn->session.read_only = false;
+    gf_reply_ok(x->reply);
+}
+
+/* ASKING changes nothing, because no slot is ever being moved. */
 static void agree(struct gf_exec *x)
 {
     gf_reply_ok(x->reply);
@@ -440,13 +451,13 @@ static const struct gf_command commands[] = {
         .subcommands = cluster_subcommands, .subcommands_count = GF_COUNT(cluster_subcommands),
     },
     {
-        .name = "READONLY", .run = agree, .arity = 1,
+        .name = "READONLY", .run = read_only, .arity = 1,
         .flags = GF_HOME | GF_LOADING_OK | GF_STALE_OK | GF_FAST, .categories = "@connection",
         .since = "3.0.0", .group = "cluster", .complexity = "O(1)",
         .summary = "Lets a replica answer reads.",
     },
     {
-        .name = "READWRITE", .run = agree, .arity = 1,
+        .name = "READWRITE", .run = read_write, .arity = 1,
         .flags = GF_HOME | GF_LOADING_OK | GF_STALE_OK | GF_FAST, .categories = "@connection",
         .since = "3.0.0", .group = "cluster", .complexity = "O(1)",
         .summary = "Ends READONLY.",

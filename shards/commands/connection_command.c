@@ -58,6 +58,7 @@ static void reset(struct gf_exec *x)
     conn->session.no_evict = false;
     conn->session.no_touch = false;
     conn->session.hasty = false;
+    conn->session.read_only = false;
     conn->attention &= ~(uint32_t)GF_ATTENTION_NO_TOUCH;
     /* The answer that CLIENT REPLY SKIP swallows is this one. */
     if (conn->session.reply_mode != GF_REPLY_SKIP) {

@@ -3,7 +3,7 @@
 
 #include <stdbool.h>
 
-struct gf_worker;
+#include "shards/requests/admission.h"
 
 /* gf_gate_start - before the core's first turn; its role is GF_ROLE_FOLLOWER, without a leader. */
 void gf_gate_start(struct gf_worker *worker);
@@ -20,3 +20,11 @@ bool gf_gate_is_drained(const struct gf_worker *worker);
 /* gf_gate_may_stop - the node is about to stop: no other node still passes requests to this core,
  * and no request waits for a leader that is about to come. */
 bool gf_gate_may_stop(const struct gf_worker *worker);
+
+/* gf_gate_admit - the check of admission while GF_ATTENTION_GATE is set. */
+enum gf_admission_verdict gf_gate_admit(const struct gf_admission *a);
+
+/* These two may be called on a single node. gf_gate_leave - the connection drains or closes.
+ * gf_gate_is_quiet - all connections to the leader are closed. */
+void gf_gate_leave(struct gf_conn *conn);
+bool gf_gate_is_quiet(const struct gf_worker *worker);

@@ -21,7 +21,8 @@ void gf_peers_leave(struct gf_worker *worker);
 bool gf_peers_are_quiet(const struct gf_worker *worker);
 void gf_peers_stop(struct gf_worker *worker);
 
-/* ---- on core 0 --------------------------------------------------------------------------------- */
+/* ---- on core 0
+ * --------------------------------------------------------------------------------- */
 
 /* gf_peers_tell - this node's status. New flags or a new first_leader are sent at once. */
 void gf_peers_tell(struct gf_worker *worker, const struct gf_node_status *status);

@@ -72,11 +72,24 @@ static enum gf_admission_verdict check_debug(struct gf_admission *a)
     return GF_ADMIT_REFUSE;
 }
 
+static bool is_about_replicas(const struct gf_command *command)
+{
+    static const char *const names[] = {"READONLY", "READWRITE", "FAILOVER", "FORGET"};
+
+    for (size_t i = 0; i < GF_COUNT(names); i++) {
+        if (strcmp(command->name, names[i]) == 0)
+            return true;
+    }
+    return false;
+}
+
 bool gf_admit_lacks_cluster(const struct gf_worker *worker, const struct gf_command *command)
 {
     const char *group = command->group; /* a module's command may have none */
 
-    return !worker->settings.cluster_enabled && group && strcmp(group, "cluster") == 0;
+    if (worker->settings.cluster_enabled || !group || strcmp(group, "cluster") != 0)
+        return false;
+    return !gf_view_is_cluster(&worker->view) || !is_about_replicas(command);
 }
 
 /* Some clients take whoever answers CLUSTER NODES for a cluster, and use one database only. */
@@ -95,9 +108,13 @@ static enum gf_admission_verdict check_subscribed(struct gf_admission *a)
     char name[64];
     size_t size;
 
-    if (!(a->conn->attention & GF_ATTENTION_SUBSCRIBED) || !gf_subscriber_mode_is_on(a->conn) ||
-        gf_subscriber_mode_allows(a->command))
+    if (!(a->conn->attention & (GF_ATTENTION_SUBSCRIBED | GF_ATTENTION_GATE)) ||
+        !gf_subscriber_mode_is_on(a->conn) || gf_subscriber_mode_allows(a->command))
         return GF_ADMIT_GO;
+    if (a->conn->upstream && a->conn->requests_count > 0) {
+        gf_conn_drain(a->conn); /* the leader may be about to end its subscriptions */
+        return GF_ADMIT_LATER;
+    }
     size = gf_registry_row_name(registry, gf_registry_row_id(registry, a->command), name);
     gf_reply_error_format(a->reply, GF_MSG_SUBSCRIBER_ONLY,
                           (struct gf_bytes){.data = name, .size = size}, GF_BYTES(""));
@@ -142,11 +159,17 @@ static enum gf_admission_verdict check_paused(struct gf_admission *a)
     return GF_ADMIT_LATER;
 }
 
+/* Elsewhere, a write that gets past the gate is only queued in a transaction. */
+static bool leads(const struct gf_admission *a)
+{
+    return a->worker->view.role == GF_ROLE_LEADER;
+}
+
 /* Far over maxmemory: a write is tried again after the background has evicted some more. */
 static enum gf_admission_verdict check_memory(struct gf_admission *a)
 {
     bool waits = (a->worker->attention & GF_ATTENTION_MEMORY) && (a->command->flags & GF_GROWS) &&
-                 gf_maxmemory_delays(a->worker, a->conn->requests_count > 0);
+                 leads(a) && gf_maxmemory_delays(a->worker, a->conn->requests_count > 0);
 
     return waits ? GF_ADMIT_LATER : GF_ADMIT_GO;
 }
@@ -154,7 +177,7 @@ static enum gf_admission_verdict check_memory(struct gf_admission *a)
 /* The log must have room for what a write changes. */
 static enum gf_admission_verdict check_disk(struct gf_admission *a)
 {
-    if (!(a->worker->attention & GF_ATTENTION_DISK))
+    if (!(a->worker->attention & GF_ATTENTION_DISK) || !leads(a))
         return GF_ADMIT_GO;
     switch (gf_durable_admits(a->worker, flags_of(a))) {
     case GF_DURABLE_GO:
@@ -199,12 +222,20 @@ static enum gf_admission_verdict check_transaction(struct gf_admission *a)
     return GF_ADMIT_REFUSE;
 }
 
+/* This node does not lead, or the client's earlier requests are still with one that did. */
+static enum gf_admission_verdict check_gate(struct gf_admission *a)
+{
+    if (!((a->worker->attention | a->conn->attention) & GF_ATTENTION_GATE))
+        return GF_ADMIT_GO;
+    return a->worker->request_hooks->gate(a);
+}
+
 static enum gf_admission_verdict checks_run(struct gf_admission *a)
 {
     static enum gf_admission_verdict (*const checks[])(struct gf_admission *) = {
-        check_debug,   check_known,   check_arity,      check_authenticated,
-        check_cluster, check_loading, check_subscribed, check_transaction,
-        check_disk,    check_paused,  check_memory,     check_monitoring,
+        check_debug,   check_known,      check_arity,       check_authenticated, check_cluster,
+        check_loading, check_subscribed, check_transaction, check_gate,          check_disk,
+        check_paused,  check_memory,     check_monitoring,
     };
 
     for (size_t i = 0; i < GF_COUNT(checks); i++) {

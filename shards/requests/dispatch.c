@@ -148,14 +148,15 @@ static enum gf_parse_result parse_ahead(struct gf_conn *conn, const char *data, 
 }
 
 /* The slow path. A renamed command gets its own name back here, so that the log and everything
- * else behind this point never see the other one. */
+ * else behind this point never see the other one. That includes the leader, if it is passed on. */
 static __attribute__((noinline)) bool
 run_checked(struct gf_conn *conn, const struct gf_ahead *ahead, const struct gf_bytes *words)
 {
     struct gf_worker *worker = conn->worker;
     struct gf_ahead renamed;
 
-    if (GF_LIKELY(ahead->command && !(ahead->command->flags & GF_DISABLED)))
+    if (GF_LIKELY(ahead->command && !(ahead->command->flags & GF_DISABLED)) ||
+        conn->session.from_peer)
         return gf_session_run(conn, ahead, words);
     renamed = (struct gf_ahead){
         .command = gf_registry_find_public(worker->plugins->registry, words[0]),
@@ -291,7 +292,7 @@ size_t gf_dispatch(struct gf_conn *conn, const char *data, size_t size)
     if (GF_UNLIKELY(conn->gathered != NULL))
         gf_multi_depart(conn);
     conn->session.active_ms = gf_conn_turn_ms(worker);
-    if (!gf_chain_empty(&conn->out))
+    if (gf_conn_has_output(conn))
         gf_conn_flush_later(conn);
     gf_handover_consider(conn);
     return used;

@@ -12,13 +12,14 @@
 static bool conn_must_stay(const struct gf_conn *conn)
 {
     return conn->session.monitor || conn->subscriber || conn->tracking || conn->redirect_target ||
-           conn->transaction || !gf_list_empty(&conn->watches);
+           conn->transaction || !gf_list_empty(&conn->watches) || conn->upstream ||
+           conn->session.tunnel.hops > 1;
 }
 
 static bool conn_is_quiet(const struct gf_conn *conn)
 {
     return conn->state == GF_CONN_OPEN && !conn->held && conn->requests_count == 0 &&
-           !conn->sending && gf_chain_empty(&conn->out) && conn->pins == 0;
+           !conn->sending && !gf_conn_has_output(conn) && conn->pins == 0;
 }
 
 static bool may_move(const struct gf_worker *worker)

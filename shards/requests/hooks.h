@@ -1,4 +1,5 @@
-/* What requests need from messages/ and scripts/, rooms above. worker.c fills in the table.
+/* What requests need from messages/, scripts/ and forward/, rooms above. worker.c fills in the
+ * table.
  *
  * No hook is called on the hot path.
  */
@@ -6,6 +7,8 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+
+#include "shards/requests/admission.h"
 
 struct gf_ahead;
 struct gf_buf;
@@ -33,4 +36,8 @@ struct gf_request_hooks {
                    const struct gf_bytes *words, uint32_t count);
     /* Starts an EXEC that has one of them among its commands. */
     void (*script_exec)(struct gf_request *request);
+    /* Decides which node runs a request. Called only with GF_ATTENTION_GATE. */
+    enum gf_admission_verdict (*gate)(const struct gf_admission *a);
+    /* Runs a peer's request that is no command. false: it is unknown. */
+    bool (*tunnel)(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);
 };

@@ -6,6 +6,7 @@
 #include "core/error.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
+#include "shards/clients/envelope.h"
 #include "shards/requests/dispatch.h"
 #include "shards/requests/handover.h"
 #include "shards/worker.h"
@@ -88,7 +89,7 @@ static void conn_close_if_ended(struct gf_conn *conn)
 static void conn_end(struct gf_conn *conn)
 {
     conn->ended = true;
-    if (conn->blocked) {
+    if (conn->blocked || (conn->upstream_state & GF_STATE_BLOCKED)) {
         gf_conn_close(conn, true); /* nobody is there to take what it waits for */
         return;
     }

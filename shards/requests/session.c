@@ -165,7 +165,9 @@ static bool is_script(const struct gf_worker *worker, const struct gf_command *c
 /* It runs here, when all before it have been answered. */
 static bool must_drain(const struct gf_conn *conn, const struct gf_command *command)
 {
-    if (!command || is_script(conn->worker, command))
+    if (!command)
+        return conn->session.from_peer; /* it may be about the session */
+    if (is_script(conn->worker, command))
         return false;
     if (conn->attention & GF_ATTENTION_SCRIPTS) /* they may use any key */
         return true;
@@ -193,6 +195,33 @@ static void refuse(const struct gf_admission *a)
         gf_worker_stats_of(a->worker, a->command)->rejected++;
 }
 
+static inline bool run_admitted(const struct gf_admission *a, const struct gf_ahead *ahead)
+{
+    struct gf_conn *conn = a->conn;
+    struct gf_ahead admitted = *ahead;
+    bool ran = true;
+
+    conn->session.last_command = a->command;
+    admitted.command = a->command;
+    admitted.located = admitted.located && a->command == ahead->command;
+    admitted.here = admitted.here && admitted.located;
+    if (GF_UNLIKELY(gf_transaction_takes(conn, a->command)))
+        keep(a);
+    else if (GF_UNLIKELY(conn->transaction != NULL) && gf_transaction_is_exec(a->command))
+        ran = gf_transaction_exec(conn, a->command, a->words[0]);
+    else if (is_script(a->worker, a->command))
+        ran = a->worker->request_hooks->script(conn, a->command, a->words, a->words_count);
+    else if (is_publish(a->worker, a->command))
+        ran = publish(a, &admitted);
+    else if (gf_session_is_subscribed_ping(conn, a->command))
+        run_with_session(conn, a, gf_subscriber_mode_ping);
+    else if (a->command->flags & GF_HOME)
+        run_with_session(conn, a, a->command->run);
+    else if ((ran = gf_route(conn, &admitted, a->words)))
+        show_monitors(a);
+    return ran;
+}
+
 bool gf_session_run(struct gf_conn *conn, const struct gf_ahead *ahead,
                     const struct gf_bytes *words)
 {
@@ -204,7 +233,6 @@ bool gf_session_run(struct gf_conn *conn, const struct gf_ahead *ahead,
         .words_count = ahead->parsed.words_count,
         .reply = &conn->reply,
     };
-    struct gf_ahead admitted = *ahead;
     struct gf_request *parked = NULL;
     struct gf_reply parked_reply;
     bool ran = true;
@@ -214,6 +242,9 @@ bool gf_session_run(struct gf_conn *conn, const struct gf_ahead *ahead,
         gf_conn_drain(conn);
         return false;
     }
+    if (!a.command && conn->session.from_peer &&
+        worker->request_hooks->tunnel(conn, words, a.words_count))
+        return true;
     if (conn->attention & GF_ATTENTION_REPLY)
         reply_mode_begin(conn);
     if (conn->tracking)
@@ -234,24 +265,10 @@ bool gf_session_run(struct gf_conn *conn, const struct gf_ahead *ahead,
         parked = NULL;
         break;
     case GF_ADMIT_GO:
+        ran = run_admitted(&a, ahead);
+        break;
+    case GF_ADMIT_PASSED:
         conn->session.last_command = a.command;
-        admitted.command = a.command;
-        admitted.located = admitted.located && a.command == ahead->command;
-        admitted.here = admitted.here && admitted.located;
-        if (GF_UNLIKELY(gf_transaction_takes(conn, a.command)))
-            keep(&a);
-        else if (GF_UNLIKELY(conn->transaction != NULL) && gf_transaction_is_exec(a.command))
-            ran = gf_transaction_exec(conn, a.command, words[0]);
-        else if (is_script(worker, a.command))
-            ran = worker->request_hooks->script(conn, a.command, words, a.words_count);
-        else if (is_publish(worker, a.command))
-            ran = publish(&a, &admitted);
-        else if (gf_session_is_subscribed_ping(conn, a.command))
-            run_with_session(conn, &a, gf_subscriber_mode_ping);
-        else if (a.command->flags & GF_HOME)
-            run_with_session(conn, &a, a.command->run);
-        else if ((ran = gf_route(conn, &admitted, words)))
-            show_monitors(&a);
         break;
     }
     if (parked)

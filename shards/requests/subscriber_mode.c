@@ -5,10 +5,12 @@
 
 #include "modules/module.h"
 #include "shards/clients/conn.h"
+#include "shards/clients/envelope.h"
 
 bool gf_subscriber_mode_is_on(const struct gf_conn *conn)
 {
-    return conn->subscriber && conn->session.resp == 2;
+    return (conn->subscriber || (conn->upstream_state & GF_STATE_SUBSCRIBED)) &&
+           conn->session.resp == 2;
 }
 
 bool gf_subscriber_mode_allows(const struct gf_command *command)

@@ -170,7 +170,7 @@ void gf_waiter_blocked(struct gf_waiter *waiter)
     waiter->home->stats.timed_waits += waiter->timeout_ms > 0;
     timer_start(waiter);
     gf_waiters_let_pass(conn);
-    if (!gf_chain_empty(&conn->out))
+    if (gf_conn_has_output(conn))
         gf_conn_flush_later(conn); /* earlier answers do not wait with it */
     if (conn->ended)
         gf_conn_close(conn, true);

@@ -190,6 +190,12 @@ bool gf_scripts_stop(struct gf_worker *worker)
     return endless;
 }
 
+void gf_scripts_abort(struct gf_worker *worker)
+{
+    for (struct gf_eval_run *run = run_next(worker, NULL); run; run = run_next(worker, run))
+        run->batch->hold.killed = true;
+}
+
 /* ---- FUNCTION STATS ------------------------------------------------------------------------ */
 
 static void stats_answer_running(const struct sighting *seen, struct gf_reply *reply)

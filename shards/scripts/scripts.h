@@ -63,6 +63,10 @@ void gf_scripts_exec(struct gf_request *request);
  */
 bool gf_scripts_stop(struct gf_worker *worker);
 
+/* gf_scripts_abort - kills the running scripts, even if they have written. The caller must rebuild
+ * the data, and keep their writes out of the log. */
+void gf_scripts_abort(struct gf_worker *worker);
+
 /* GF_MESSAGE_HOLD_LEG: on the core of its keys, and back. */
 void gf_hold_leg_arrive(struct gf_worker *worker, struct gf_hold_leg *leg);
 void gf_hold_leg_home(struct gf_worker *worker, struct gf_hold_leg *leg);

@@ -1,0 +1,111 @@
+/* See session_record.h. */
+#include "shards/clients/session_record.h"
+
+#include <endian.h>
+#include <string.h>
+
+#include "core/alloc.h"
+#include "raft/seat.h"
+#include "shards/clients/conn.h"
+
+enum { NO_EVICT = 1, NO_TOUCH = 2, HASTY = 4, READ_ONLY = 8, IS_LOCAL = 16, FLAGS_ALL = 31 };
+
+struct __attribute__((packed)) head {
+    uint64_t id;
+    uint32_t db;
+    uint8_t resp, reply_mode, flags, origin, hops, via;
+};
+
+static void write_text(const char *text, struct gf_buf *out)
+{
+    if (text)
+        gf_buf_add(out,
+                   (struct gf_bytes){.data = text, .size = strnlen(text, GF_SESSION_TEXT_MAX)});
+    gf_buf_add(out, GF_BYTES("\0"));
+}
+
+void gf_session_record_write(const struct gf_session *session, struct gf_buf *out)
+{
+    struct head head = {
+        .id = htole64(session->id),
+        .db = htole32(session->db),
+        .resp = session->resp,
+        .reply_mode = (uint8_t)session->reply_mode,
+        .flags = (uint8_t)(session->no_evict * NO_EVICT | session->no_touch * NO_TOUCH |
+                           session->hasty * HASTY | session->read_only * READ_ONLY |
+                           session->tunnel.is_local * IS_LOCAL),
+        .origin = session->tunnel.origin,
+        .hops = session->tunnel.hops,
+        .via = session->tunnel.via,
+    };
+
+    gf_buf_add(out, (struct gf_bytes){.data = (const char *)&head, .size = sizeof(head)});
+    write_text(session->peer, out);
+    write_text(session->name, out);
+    write_text(session->library_name, out);
+    write_text(session->library_version, out);
+}
+
+/* An empty text becomes NULL. */
+static bool read_text(struct gf_bytes *rest, size_t max, char **ret_text)
+{
+    size_t size = 0;
+
+    while (size < rest->size && (uint8_t)rest->data[size] >= ' ')
+        size++;
+    if (size == rest->size || size > max || rest->data[size] != '\0')
+        return false;
+    if (size > 0)
+        *ret_text = memcpy(gf_alloc(GF_MEMORY_OTHER, size + 1), rest->data, size + 1);
+    rest->data += size + 1;
+    rest->size -= size + 1;
+    return true;
+}
+
+static bool read_texts(struct gf_bytes rest, struct gf_session *session)
+{
+    return read_text(&rest, GF_ADDRESS_TEXT_MAX - 1, &session->peer) &&
+           read_text(&rest, GF_SESSION_TEXT_MAX, &session->name) &&
+           read_text(&rest, GF_SESSION_TEXT_MAX, &session->library_name) &&
+           read_text(&rest, GF_SESSION_TEXT_MAX, &session->library_version) && rest.size == 0;
+}
+
+static bool head_is_valid(const struct head *head, uint32_t databases)
+{
+    return (int64_t)le64toh(head->id) > 0 && le32toh(head->db) < databases &&
+           (head->resp == 2 || head->resp == 3) && head->reply_mode <= GF_REPLY_SKIP_NEXT &&
+           head->flags <= FLAGS_ALL && head->origin < GF_SEATS_MAX && head->via < GF_SEATS_MAX &&
+           head->hops > 0 && head->hops <= GF_TUNNEL_HOPS_MAX;
+}
+
+bool gf_session_record_read(struct gf_bytes record, uint32_t databases,
+                            struct gf_session *ret_session)
+{
+    struct head head;
+
+    if (record.size < sizeof(head))
+        return false;
+    memcpy(&head, record.data, sizeof(head));
+    if (!head_is_valid(&head, databases))
+        return false;
+    *ret_session = (struct gf_session){
+        .id = le64toh(head.id),
+        .db = le32toh(head.db),
+        .resp = head.resp,
+        .reply_mode = (enum gf_reply_mode)head.reply_mode,
+        .no_evict = head.flags & NO_EVICT,
+        .no_touch = head.flags & NO_TOUCH,
+        .hasty = head.flags & HASTY,
+        .read_only = head.flags & READ_ONLY,
+        .tunnel.is_local = head.flags & IS_LOCAL,
+        .tunnel.origin = head.origin,
+        .tunnel.hops = head.hops,
+        .tunnel.via = head.via,
+    };
+    record.data += sizeof(head);
+    record.size -= sizeof(head);
+    if (read_texts(record, ret_session))
+        return true;
+    gf_session_deinit(ret_session);
+    return false;
+}
