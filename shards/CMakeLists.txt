@@ -77,6 +77,7 @@ gf_library(shards
   messages/notify.c
   messages/publish.c
   messages/publish_deliver.c
+  messages/publish_held.c
   messages/pubsub.c
   messages/pubsub_command.c
   messages/push.c
@@ -129,6 +130,7 @@ gf_library(shards
   log/datadir.c
   log/durable.c
   log/effects.c
+  log/embargo.c
   log/entry.c
   log/epoch.c
   log/fanout.c

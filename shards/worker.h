@@ -24,6 +24,7 @@
 #include "shards/log/apply.h"
 #include "shards/log/compact.h"
 #include "shards/log/durable.h"
+#include "shards/log/embargo.h"
 #include "shards/log/epoch.h"
 #include "shards/log/hooks.h"
 #include "shards/log/loading.h"
@@ -153,6 +154,7 @@ struct gf_worker {
     struct gf_view view;
     struct gf_apply apply;
     struct gf_config_log *config_log; /* NULL until its first use */
+    struct gf_embargo embargo;
     struct gf_peers *peers;
     struct gf_gate *gate;
     struct gf_office *office; /* of core 0 */

@@ -11,6 +11,7 @@
 #include "shards/catalog/library_change.h"
 #include "shards/catalog/library_load.h"
 #include "shards/clients/conn.h"
+#include "shards/requests/answer.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
@@ -39,6 +40,8 @@ static void edit_answer(struct gf_fanout_command *fanout, struct gf_reply *reply
     const struct gf_library_change *change = &edit->change;
     const struct gf_library_entry *added = gf_library_set_next(&change->added, NULL);
 
+    if (load->failure != GF_MSG_NONE || change->refusal != GF_MSG_NONE)
+        gf_answer_confirm(fanout->conn);
     if (load->failure == GF_MSG_NOT_COMPILED)
         gf_catalog_reply_error(reply, &load->detail);
     else if (load->failure != GF_MSG_NONE)

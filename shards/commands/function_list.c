@@ -3,6 +3,7 @@
 #include "protocol/rdb/functions.h"
 #include "protocol/rdb/payload.h"
 #include "shards/catalog/catalog.h"
+#include "shards/requests/answer.h"
 #include "shards/requests/session.h"
 #include "shards/worker.h"
 
@@ -82,6 +83,7 @@ static void function_list(struct gf_exec *x)
     bool has_pattern = false;
     bool with_code = false;
 
+    gf_answer_confirm(gf_session_of(x)->conn);
     x->args->index = 2;
     while (gf_args_left(x->args) > 0) {
         if (!with_code && gf_args_skip_if(x->args, "WITHCODE")) {
@@ -106,6 +108,7 @@ static void function_dump(struct gf_exec *x)
     const struct gf_library_set *set = &gf_session_of(x)->worker->catalog->libraries;
     struct gf_chain payload = {0};
 
+    gf_answer_confirm(gf_session_of(x)->conn);
     for (const struct gf_library_entry *at = NULL; (at = gf_library_set_next(set, at));)
         gf_rdb_function_write(&payload, at->library->text);
     gf_rdb_payload_seal(&payload, GF_RDB_VERSION_FUNCTION, NULL);

@@ -142,6 +142,8 @@ void gf_record_part(struct gf_worker *worker, const struct gf_staged_entry *stag
 void gf_record_staged(struct gf_worker *worker, const struct gf_staged_entry *staged_entry,
                       const struct gf_joint *joint)
 {
+    if (gf_record_is_replicated(&worker->record) && joint->number == 0)
+        GF_ASSERT(!staged_entry->next);
     gf_record_part(worker, staged_entry, joint);
     if (staged_entry->swapped)
         gf_compact_swapped(worker, staged_entry->partition);
@@ -295,6 +297,13 @@ static void record_did(struct gf_events *events, struct gf_exec *x, const struct
         gf_effects_say(&notes->effects, words, count);
 }
 
+/* Whether what runs now may use several partitions. In a cluster that takes a joint commit. */
+static bool may_spread(const struct gf_worker *worker)
+{
+    return !gf_record_is_replicated(&worker->record) || worker->record.staged ||
+           worker->server->router.partitions_count == 1;
+}
+
 /* ---- whole databases ----------------------------------------------------------------------- */
 
 /* The changes before it are written before it: the command that does it is the latest. */
@@ -304,6 +313,7 @@ static void record_databases(struct gf_worker *worker, const struct gf_partition
     const struct gf_entry_seen seen = {.now_ms = gf_core_now_ms(worker->core), .db = db};
     struct page page;
 
+    GF_ASSERT(may_spread(worker));
     if (worker->record.notes)
         notes_flush(worker, worker->record.notes);
     page = page_of(worker, partition->id, true);
@@ -350,16 +360,20 @@ static uint32_t only_partition(const struct gf_worker *worker, const struct gf_r
     uint32_t count;
 
     if ((command->flags & GF_ALL_KEYS) ||
-        (command->finds_more && command->finds_more(run->words, run->words_count)))
+        (command->finds_more && command->finds_more(run->words, run->words_count))) {
+        GF_ASSERT(may_spread(worker));
         return GF_NO_PARTITION;
+    }
     count = gf_command_keys(command, run->words, run->words_count, indexes, KEYS_INSIDE);
     if (count > KEYS_INSIDE)
         return GF_NO_PARTITION;
     for (uint32_t i = 0; i < count; i++) {
         uint32_t partition = gf_router_partition(&worker->server->router, run->words[indexes[i]]);
 
-        if (i > 0 && partition != only)
+        if (i > 0 && partition != only) {
+            GF_ASSERT(may_spread(worker));
             return GF_NO_PARTITION;
+        }
         only = partition;
     }
     return only;

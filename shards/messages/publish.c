@@ -9,6 +9,7 @@
 #include "protocol/reply.h"
 #include "shards/clients/conn.h"
 #include "shards/requests/fanout_command.h"
+#include "shards/messages/publish_held.h"
 #include "shards/messages/pubsub.h"
 #include "shards/messages/tracking.h"
 #include "shards/requests/request.h"
@@ -113,7 +114,7 @@ static struct gf_publication *publication_create(struct gf_worker *worker, int k
     return publication;
 }
 
-void gf_publication_start(struct gf_worker *worker, struct gf_publication *publication)
+void gf_publication_send(struct gf_worker *worker, struct gf_publication *publication)
 {
     uint32_t count = publication->legs_out;
 
@@ -128,6 +129,14 @@ void gf_publication_start(struct gf_worker *worker, struct gf_publication *publi
         else
             gf_outbox_post(worker, &leg->outgoing);
     }
+}
+
+void gf_publication_start(struct gf_worker *worker, struct gf_publication *publication)
+{
+    if (gf_embargo_is_on(worker))
+        gf_publication_hold(worker, publication, 0);
+    else
+        gf_publication_send(worker, publication);
 }
 
 bool gf_publish_is_wanted(const struct gf_worker *worker, int kind)
@@ -149,7 +158,7 @@ static void publish_gap(struct gf_worker *worker, int kind, uint16_t only)
     worker->pubsub.deliveries.gap = true;
     publication = publication_create(worker, kind, only, 0);
     publication->gap = true;
-    gf_publication_start(worker, publication);
+    gf_publication_send(worker, publication);
 }
 
 struct gf_publication *gf_publication_create(struct gf_worker *worker, int kind, uint16_t core,
@@ -227,6 +236,24 @@ static bool rings_have_room(const struct gf_worker *worker)
     return true;
 }
 
+/* Whether a write of the connection is still on its way. None is before an earlier PUBLISH. */
+static bool has_write_under_way(const struct gf_conn *conn)
+{
+    const struct gf_link *end = &conn->requests.head;
+
+    for (struct gf_link *link = end->prev; link != end; link = link->prev) {
+        const struct gf_request *request = gf_container(link, struct gf_request, link);
+
+        if (request->answered)
+            continue;
+        if (request->command->run == gf_publish_run)
+            return false;
+        if (gf_request_writes(request))
+            return true;
+    }
+    return false;
+}
+
 bool gf_publish_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
                          const struct gf_bytes *words)
 {
@@ -242,6 +269,10 @@ bool gf_publish_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
         gf_reply_end(&conn->reply);
         return true;
     }
+    if (gf_embargo_is_on(worker) && has_write_under_way(conn)) {
+        gf_conn_drain(conn);
+        return false;
+    }
     if (fenced && !rings_have_room(worker))
         return false;
     request = gf_request_acquire(worker, conn);
@@ -256,7 +287,10 @@ bool gf_publish_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
     publication->request = request;
     publication->channel = request->words[1];
     publication->message = request->words[2];
-    gf_publication_start(worker, publication);
+    if (gf_embargo_is_on(worker))
+        gf_publication_hold_until(worker, publication, conn->position);
+    else
+        gf_publication_send(worker, publication);
     return true;
 }
 
@@ -269,6 +303,22 @@ static const struct gf_fanout_command_kind receivers_kind = {
     .size = sizeof(struct gf_publish_fanout),
     .answer = receivers_answer,
 };
+
+/* A script or transaction needs the number of receivers now, long before it is committed. So
+ * `publication` only counts them, and a copy is held. */
+static void publication_postpone(struct gf_conn *conn, struct gf_publication *publication)
+{
+    struct gf_worker *worker = conn->worker;
+    uint16_t core = publication->fenced ? GF_EVERY_CORE : worker->core->id;
+    struct gf_publication *copy =
+        gf_publication_create(worker, publication->kind, core, publication->size);
+
+    publication->only_counts = true;
+    if (!copy)
+        return;
+    publication_fill(copy, publication->channel, publication->message);
+    gf_publication_hold(worker, copy, conn->session.id);
+}
 
 void gf_publish_run(struct gf_exec *x)
 {
@@ -290,5 +340,7 @@ void gf_publish_run(struct gf_exec *x)
     publication->queued = gf_container(gf_fanout_command_create(x, &receivers_kind),
                                        struct gf_publish_fanout, fanout);
     gf_fanout_command_hold(&publication->queued->fanout);
-    gf_publication_start(worker, publication);
+    if (gf_embargo_is_on(worker))
+        publication_postpone(gf_session_of(x)->conn, publication);
+    gf_publication_send(worker, publication);
 }

@@ -17,6 +17,9 @@
  * a leg, and reads its sockets before it queues that leg. A server without subscribers fences only
  * GF_IDLE_FENCES_MAX messages a second on each core, and answers the others at once.
  *
+ * In a cluster with `sync`, a message waits until the write that caused it is committed. A plain
+ * PUBLISH waits for the earlier writes of its connection.
+ *
  * Bounded: one turn makes at most GF_DELIVERY_BUDGET deliveries. A PUBLISH that finds a ring full
  * is tried again later. The server's own messages cannot wait. When more than
  * GF_PUBLISH_WAITING_MAX bytes of them are under way, further ones are dropped, and the subscribers
@@ -77,6 +80,7 @@ struct gf_publication {
     uint8_t kind;        /* enum gf_subscription_kind or gf_publication_kind      */
     bool gap;            /* messages were lost: disconnect their subscribers */
     bool fenced;         /* each core reads its sockets first                     */
+    bool only_counts;    /* its receivers; a held copy is delivered later         */
     uint8_t resp;        /* REDIRECT: protocol of the caching client */
     uint16_t key_owner;  /* of a keyspace notification; else GF_ALL_CORES */
     uint32_t keys_count; /* REDIRECT: 0 = a flush */
@@ -98,7 +102,7 @@ struct gf_publication {
 struct gf_deliveries {
     struct gf_list queue;                 /* gf_publish_leg.link                      */
     struct gf_list fence;                 /* legs that are not in `queue` yet         */
-    struct gf_embargo *embargo;           /* what waits for a commit; or NULL; owned  */
+    struct gf_name_table publishers;      /* that have held messages (publish_held.h) */
     struct gf_op drain;                   /* deferred while either has legs           */
     uint64_t in_use_until_ns;             /* a second after a PUBLISH saw subscribers */
     uint64_t idle_until_ns;               /* end of the second that is being counted  */
@@ -118,6 +122,8 @@ struct gf_deliveries {
 struct gf_publication *gf_publication_create(struct gf_worker *worker, int kind, uint16_t core,
                                              size_t size);
 void gf_publication_start(struct gf_worker *worker, struct gf_publication *publication);
+/* gf_publication_send - like gf_publication_start, for news that is committed already. */
+void gf_publication_send(struct gf_worker *worker, struct gf_publication *publication);
 
 /* gf_publish_event - send a keyspace notification to its subscribers, soon; nobody waits for it.
  *

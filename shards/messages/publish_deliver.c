@@ -180,6 +180,8 @@ static bool deliver_some(struct gf_worker *worker, struct gf_publish_leg *leg, u
         if (foreign_key && gf_conn_sees_one_core(subscription->conn))
             continue;
         leg->receivers++;
+        if (publication->only_counts)
+            continue;
         deliver_one(subscription->conn,
                     encoded_get(deliveries, publication, subscription->conn->session.resp));
     }

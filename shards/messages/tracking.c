@@ -62,7 +62,8 @@ static void invalidate(struct gf_worker *worker, struct gf_partition *partition,
     tracked_free(partition, tracked);
 }
 
-static void broadcast(struct gf_worker *worker, struct gf_bytes key, uint64_t writer)
+static void broadcast(struct gf_worker *worker, struct gf_bytes key, uint64_t writer,
+                      bool is_committed)
 {
     struct gf_publication *publication =
         gf_publication_create(worker, GF_PUBLICATION_BCAST, GF_ALL_CORES, key.size);
@@ -73,7 +74,10 @@ static void broadcast(struct gf_worker *worker, struct gf_bytes key, uint64_t wr
         memcpy(publication->bytes, key.data, key.size);
     publication->channel = (struct gf_bytes){.data = publication->bytes, .size = key.size};
     publication->writer = writer;
-    gf_publication_start(worker, publication);
+    if (is_committed)
+        gf_publication_send(worker, publication);
+    else
+        gf_publication_start(worker, publication);
 }
 
 /* Each key is its size, then its bytes. */
@@ -91,7 +95,7 @@ void gf_tracking_broadcast(struct gf_worker *worker, struct gf_buf *changed, uin
     for (size_t at = 0; at < changed->size; at += sizeof(key.size) + key.size) {
         memcpy(&key.size, changed->data + at, sizeof(key.size));
         key.data = changed->data + at + sizeof(key.size);
-        broadcast(worker, key, writer);
+        broadcast(worker, key, writer, true);
     }
     gf_buf_deinit(changed);
 }
@@ -131,7 +135,7 @@ static void tracking_take(struct gf_event_sink *sink, const struct gf_event *eve
     if (worker->tracking.changed && event->x) /* an expiry is not the writer's doing */
         changed_add(worker->tracking.changed, event->key);
     else
-        broadcast(worker, event->key, event->client);
+        broadcast(worker, event->key, event->client, false);
 }
 
 static void forget_first(struct gf_partition *partition)

@@ -110,7 +110,7 @@ static void redirect(struct gf_worker *worker, const struct gf_tracking *trackin
     onward->writer = tracking->conn->session.id;
     onward->resp = tracking->conn->session.resp;
     onward->target = tracking->redirect;
-    gf_publication_start(worker, onward);
+    gf_publication_send(worker, onward);
 }
 
 static void tell_client(struct gf_worker *worker, const struct gf_tracking *tracking,

@@ -4,6 +4,7 @@
 #include "shards/clients/conn.h"
 #include "shards/figures/stats.h"
 #include "shards/requests/request.h"
+#include "shards/worker.h"
 
 struct gf_request *gf_answer_park(struct gf_conn *conn, struct gf_reply *ret_reply)
 {
@@ -37,4 +38,11 @@ void gf_answer_error(struct gf_conn *conn, enum gf_message_id message)
     gf_stats_count_error(conn->worker, message);
     if (request)
         gf_answer_parked(conn, request);
+}
+
+/* Any core will do: no other node serves while this one leads a single group. */
+void gf_answer_confirm(struct gf_conn *conn)
+{
+    if (gf_record_is_replicated(&conn->worker->record) && !conn->session.hasty)
+        conn->position = gf_durable_seen(conn->worker);
 }

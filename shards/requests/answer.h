@@ -17,3 +17,7 @@ void gf_answer_parked(struct gf_conn *conn, struct gf_request *request);
 
 /* gf_answer_error - answer with an error and count it. It is parked if necessary. */
 void gf_answer_error(struct gf_conn *conn, enum gf_message_id message);
+
+/* gf_answer_confirm - the next answer speaks of data, though no command on keys has made it. In a
+ * cluster with `sync`, it waits until a majority has confirmed that this node still leads. */
+void gf_answer_confirm(struct gf_conn *conn);

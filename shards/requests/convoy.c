@@ -20,12 +20,13 @@ static struct gf_multi *multi_of(struct gf_link *link)
 /* ---- who goes together --------------------------------------------------------------------- */
 
 /* A caching client stays out: it must get its answer before a later rider's invalidation. */
-static bool may_join(const struct gf_multi *multi)
+static bool may_join(const struct gf_worker *worker, const struct gf_multi *multi)
 {
     const struct gf_request *request = multi->first.request;
+    bool is_slow = multi->first.parts_count > 1 || gf_record_is_replicated(&worker->record);
 
-    return multi->keys_count > 0 && multi->first.parts_count > 1 && request->conn &&
-           !request->conn->tracking && (!request->errand || request->errand->may_ride);
+    return multi->keys_count > 0 && is_slow && request->conn && !request->conn->tracking &&
+           (!request->errand || request->errand->may_ride);
 }
 
 /* Whether two multis take the same steps. */
@@ -162,7 +163,7 @@ static bool follow(struct gf_worker *worker, struct gf_multi *multi)
 
 void gf_convoy_start(struct gf_worker *worker, struct gf_multi *multi)
 {
-    if (!may_join(multi))
+    if (!may_join(worker, multi))
         gf_multi_go(worker, multi);
     else if (!follow(worker, multi))
         lead(worker, multi);
@@ -244,14 +245,15 @@ static bool rider_run(struct gf_worker *worker, struct gf_multi *rider, struct g
 void gf_convoy_run_riders(struct gf_worker *worker, struct gf_multi *leader, uint32_t readied)
 {
     struct gf_multi *last = leader;
+    bool waits_for_disk = worker->durable.sync || gf_record_is_replicated(&worker->record);
     uint64_t end_ns;
 
     if (!leader->convoy.rider)
         return;
     end_ns = gf_core_clock_ns(worker->core) + GF_SLICE_NS;
     do {
-        if (readied != worker->waiting.readied && !worker->durable.sync)
-            break; /* with `sync`, a wait for the disk per element would cost too much */
+        if (readied != worker->waiting.readied && !waits_for_disk)
+            break; /* a wait for the disk per element would cost too much */
         if (rider_run(worker, last->convoy.rider, leader))
             last = last->convoy.rider;
         else

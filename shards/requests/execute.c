@@ -265,7 +265,9 @@ static inline __attribute__((always_inline)) void run_command(struct gf_worker *
 
 void gf_run_command(struct gf_worker *worker, struct gf_run *run)
 {
+    worker->embargo.cause = run->staged;
     run_command(worker, run);
+    worker->embargo.cause = NULL;
 }
 
 void gf_execute_here(struct gf_conn *conn, const struct gf_ahead *ahead,

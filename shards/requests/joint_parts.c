@@ -7,6 +7,7 @@
 #include "shards/log/open_joints.h"
 #include "shards/log/record.h"
 #include "shards/requests/multi.h"
+#include "shards/requests/plan.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -69,6 +70,20 @@ void gf_staged_move_first(struct gf_staged_entry **from, struct gf_staged_entry 
     *to = entry;
 }
 
+void gf_joint_include(struct gf_joint *joint, const uint16_t *partitions, uint32_t count)
+{
+    uint8_t seen[GF_PARTITIONS_MAX / 8] = {0};
+
+    if (!joint->staged)
+        return;
+    for (const struct gf_staged_entry *entry = joint->staged; entry; entry = entry->next)
+        (void)gf_partition_is_new(seen, entry->partition);
+    for (uint32_t i = 0; i < count; i++) {
+        if (gf_partition_is_new(seen, partitions[i]))
+            gf_staged_entries_include(&joint->staged, partitions[i]);
+    }
+}
+
 void gf_joint_deal(struct gf_worker *worker, struct gf_joint *joint, struct gf_part *parts,
                    uint32_t parts_count)
 {
@@ -76,6 +91,8 @@ void gf_joint_deal(struct gf_worker *worker, struct gf_joint *joint, struct gf_p
         while (parts[i].staged)
             gf_staged_move_first(&parts[i].staged, &joint->staged);
     }
+    for (uint32_t i = 0; i < parts_count && gf_record_is_replicated(&worker->record); i++)
+        gf_joint_include(joint, parts[i].partitions, parts[i].partitions_count);
     gf_joint_prepare(worker, joint);
     while (joint->staged) {
         struct gf_part *part = part_of(worker, parts, parts_count, joint->staged->partition);
@@ -87,8 +104,10 @@ void gf_joint_deal(struct gf_worker *worker, struct gf_joint *joint, struct gf_p
 uint64_t gf_joint_keep(struct gf_worker *worker, const struct gf_joint *joint,
                        const struct gf_staged_entry *staged)
 {
+    if (!staged && gf_record_is_replicated(&worker->record))
+        return gf_durable_seen(worker);
     gf_epoch_join(worker, joint->epoch);
-    if (staged && joint->number != 0 && gf_record_is_replicated(&worker->record))
+    if (joint->number != 0 && gf_record_is_replicated(&worker->record))
         gf_open_joints_add(worker, joint, staged);
     for (const struct gf_staged_entry *entry = staged; entry; entry = entry->next)
         gf_record_staged(worker, entry, joint);

@@ -10,6 +10,10 @@ struct gf_part;
 struct gf_staged_entry;
 struct gf_worker;
 
+/* gf_joint_include - in a cluster: the command has used these partitions. If it has changed
+ * anything, each of them gets a staged entry, though perhaps an empty one. */
+void gf_joint_include(struct gf_joint *joint, const uint16_t *partitions, uint32_t count);
+
 /* gf_joint_prepare - all changes are in joint->staged: count their cores, and give the joint a
  * number if it needs two phases. */
 void gf_joint_prepare(struct gf_worker *worker, struct gf_joint *joint);

@@ -111,7 +111,7 @@ static void multi_send(struct gf_worker *worker, struct gf_multi *multi, uint32_
 
 static void multi_continue(struct gf_worker *worker, struct gf_multi *multi)
 {
-    if (!multi->lend)
+    if (!multi->lend && multi->parts_count > 1)
         multi_send(worker, multi, multi->parts_count - 1, GF_PART_RUN);
     else if (multi->kept)
         gf_multi_keep(worker, multi);

@@ -31,6 +31,9 @@
  *
  * With `--durability async`, the write is answered and unlocked as soon as it has run (epoch.h).
  *
+ * In a cluster, a write over several partitions comes this way even if they are on one core. With
+ * `async` it is answered at once, but stays locked until it is committed.
+ *
  * No lock is taken after the first was released (two-phase locking), so commands are serialisable.
  * They cannot deadlock, because all of them lock the cores in the same order.
  *

@@ -164,7 +164,8 @@ void gf_multi_keep_next(struct gf_worker *worker, struct gf_multi *multi)
             gf_multi_end(worker, multi);
             return;
         }
-        multi->keeping++;
+        if (++multi->keeping == GF_KEEPING_LOCKS)
+            gf_embargo_lift(worker, &multi->joint.staged);
     } while (!multi_send_keep(worker, multi));
 }
 

@@ -336,8 +336,10 @@ static void part_unlock(struct gf_worker *worker, struct gf_part *part)
 {
     bool away = part->away;
 
-    if (part->kept)
+    if (part->kept) {
         gf_joint_done(worker, part->joint, part->staged);
+        gf_embargo_lift(worker, &part->staged);
+    }
     if (away)
         part_return(worker, part);
     if (away || !part->lend)

@@ -195,7 +195,7 @@ bool gf_multi_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
         gf_execute_here(conn, ahead, words);
     } else if (may_block(ahead->command, &plan)) {
         started = start_blocking(conn, ahead, words, &plan);
-    } else if (plan.cores_count == 1) {
+    } else if (!gf_plan_needs_multi(&plan, ahead->command->flags)) {
         started = start_on_one_core(conn, ahead, words, &plan);
     } else if ((ahead->command->flags & GF_GROWS) && !gf_worker_has_room(worker, 0)) {
         gf_answer_error(conn, GF_MSG_OOM); /* before any part of it ran */

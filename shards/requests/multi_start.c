@@ -55,7 +55,7 @@ struct gf_multi *gf_multi_create(struct gf_worker *worker, struct gf_request *re
     struct gf_multi *multi = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*multi));
 
     gf_list_init(&multi->convoy.followers);
-    multi->lend = request->command->merge == GF_MERGE_NONE;
+    multi->lend = request->command->merge == GF_MERGE_NONE || request->waiter;
     gf_multi_add(worker, multi, &multi->first, request, plan);
     worker->multis_live++;
     return multi;

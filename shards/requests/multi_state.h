@@ -37,7 +37,7 @@ struct gf_multi {
     struct gf_convoy convoy;
     struct gf_part *parts; /* what goes to the cores, ascending; the first member's, if it is
                                alone; else of all members and riders, owned           */
-    uint32_t parts_count;  /* 2 or more; an errand's: 1 or more                      */
+    uint32_t parts_count;  /* 1 only for an errand, or for a write in a cluster      */
     uint32_t parts_locked;
     uint32_t parts_out;  /* of those that were sent last                           */
     uint32_t keys_count; /* of all members                                         */

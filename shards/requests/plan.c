@@ -182,6 +182,17 @@ const uint64_t *gf_plan_hashes(struct gf_plan *plan)
     return plan->hashes;
 }
 
+bool gf_plan_needs_multi(const struct gf_plan *plan, uint32_t flags)
+{
+    if (!gf_record_is_replicated(&plan->worker->record) || !(flags & GF_WRITE))
+        return plan->cores_count > 1;
+    for (uint32_t i = 1; i < plan->partitions_count; i++) {
+        if (plan->partitions[i] != plan->partitions[0])
+            return true;
+    }
+    return false;
+}
+
 bool gf_plan_is_free(struct gf_plan *plan, const struct gf_locks *locks)
 {
     if (GF_LIKELY(gf_locks_idle(locks)))

@@ -61,6 +61,10 @@ void gf_plan_add_key(struct gf_plan *plan, uint16_t partition, uint64_t hash);
  * partitions. */
 const uint64_t *gf_plan_hashes(struct gf_plan *plan);
 
+/* gf_plan_needs_multi - the command takes the way of multi.h: it uses several cores, or it needs a
+ * joint commit all the same. `flags`: of its row, or of all commands of a transaction. */
+bool gf_plan_needs_multi(const struct gf_plan *plan, uint32_t flags);
+
 /* gf_plan_is_free - on the only core: nothing of it is locked or waited for. */
 bool gf_plan_is_free(struct gf_plan *plan, const struct gf_locks *locks);
 

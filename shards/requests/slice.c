@@ -135,6 +135,7 @@ static void slice_destroy(struct gf_sliced *slice)
     request->duration_ns += slice->run.duration_ns;
     gf_request_wait_for(request, slice->run.position);
     request->state = GF_REQUEST_DONE;
+    gf_embargo_logged(slice->pace.worker, &slice->pace);
     gf_heap_unpin(slice->pace.worker->heap);
     gf_free(GF_MEMORY_OTHER, slice);
 }

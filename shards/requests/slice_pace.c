@@ -24,6 +24,11 @@ bool gf_slice_is_over(const struct gf_slice *slice)
            gf_core_clock_ns(worker->core) >= slice->end_ns;
 }
 
+static const void *cause_of(const struct gf_run *run)
+{
+    return run->staged ? (const void *)run->staged : run->slice;
+}
+
 /* What is true of the worker while this command runs, and not while others do. */
 static void slice_pause(struct gf_pace *pace)
 {
@@ -33,7 +38,9 @@ static void slice_pause(struct gf_pace *pace)
     if (gf_slice_is_over(slice)) {
         if (slice->inner->no_touch)
             gf_run_set_untouched(worker, slice->inner, false);
+        worker->embargo.cause = NULL;
         slice->yield(slice);
+        worker->embargo.cause = cause_of(slice->inner);
         if (slice->inner->no_touch)
             gf_run_set_untouched(worker, slice->inner, true);
         worker->events.client = slice->inner->client;
@@ -45,6 +52,7 @@ void gf_slice_begin_run(struct gf_worker *worker, const struct gf_run *run, stru
 {
     GF_ASSERT(worker->slicing.running == run->slice);
     run->slice->inner = run;
+    worker->embargo.cause = cause_of(run);
     x->now_ms = run->slice->now_ms;
     x->pace.pause = slice_pause;
     gf_slice_wind(worker, &x->pace);

@@ -106,6 +106,8 @@ static void run_on_keys(struct gf_worker *worker, struct gf_request *request,
     if (gf_plan_keys(&plan, queued->words, queued->words_count)) {
         run.partition = plan.first_partition;
         run.key_hash = plan.first_hash;
+        if (gf_record_is_replicated(&worker->record) && (transaction->flags & GF_WRITE))
+            GF_ASSERT(request->multi || run.partition == request->partition);
     }
     space_of(worker, request, queued->command, &plan.first_partition, &space);
     gf_reply_init(&reply, &request->reply, transaction->resp);
@@ -153,7 +155,9 @@ static bool run_with_conn(struct gf_request *request, const struct gf_queued *qu
     conn->held = false;
     conn->reply.chain = &request->reply;
     gf_readers_begin_queued(conn, request->tracks);
+    conn->worker->embargo.cause = staged_of(conn->worker, request);
     gf_session_run_queued(conn, queued->command, queued->words, queued->words_count);
+    conn->worker->embargo.cause = NULL;
     if (conn->held) {
         conn->executing = &gf_transaction_of(request->errand)->resume;
         conn->executing->done = resume_done;
@@ -221,6 +225,10 @@ static bool transaction_run(struct gf_worker *worker, struct gf_request *request
     gf_timing_begin(worker, &span);
     is_done = commands_run(worker, request);
     gf_timing_batch(worker);
+    if (is_done && gf_embargo_is_on(worker)) {
+        gf_embargo_logged(worker, &transaction->staged);
+        gf_request_wait_for(request, gf_durable_seen(worker)); /* for WATCH and PUBLISH, too */
+    }
     transaction->duration_ns +=
         slice ? gf_slice_duration_ns(worker, slice) : gf_timing_measure(worker, &span);
     return is_done;

@@ -203,7 +203,7 @@ static void exec_start(struct gf_conn *conn, const struct gf_command *exec, stru
         request->partition = plan->partitions[0];
         plan->first_partition = plan->partitions[0];
     }
-    if (plan->partitions_count > 0 && (plan->cores_count > 1 || at_home))
+    if (plan->partitions_count > 0 && (gf_plan_needs_multi(plan, transaction->flags) || at_home))
         start_on_several(conn, request, plan);
     else
         start_on_one_core(conn, request, plan);

@@ -213,7 +213,7 @@ void gf_waiter_run_all(struct gf_worker *worker, struct gf_wait_place *place)
     (void)gf_plan_keys(&plan, waiter->words, waiter->words_count);
     request->hashes = NULL;
     request->partitions_count = 0;
-    if (plan.cores_count > 1) {
+    if (gf_plan_needs_multi(&plan, waiter->command->flags)) {
         gf_multi_start(worker, request, &plan);
     } else {
         gf_request_set_partitions(request, plan.partitions, gf_plan_hashes(&plan),
@@ -322,6 +322,21 @@ static bool one_run(struct gf_worker *worker, struct gf_request *request,
     return command_run(worker, request, &wait);
 }
 
+/* The position at which it is certain that this key is missing. In a cluster, asking the majority
+ * is left to the answer. */
+static uint64_t missing_since(const struct gf_worker *worker, const struct gf_wait_place *place)
+{
+    if (gf_record_is_replicated(&worker->record) && worker->durable.sync)
+        return gf_durable_changes(worker);
+    return gf_durable_seen_key(worker, place->hash);
+}
+
+/* In a cluster, a failover could keep a pop, and lose what has emptied the keys before it. */
+static bool must_wait_for_walk(const struct gf_worker *worker, const struct gf_request *request)
+{
+    return gf_record_is_replicated(&worker->record) && request->position > worker->durable.settled;
+}
+
 /* The waiter has not lined up at this key yet, or only behind others. It goes on to its next keys
  * as long as they are missing, here and free. Returns as command_run. */
 static bool keys_walk(struct gf_worker *worker, struct gf_request *request,
@@ -332,7 +347,7 @@ static bool keys_walk(struct gf_worker *worker, struct gf_request *request,
 
     while (!gf_wait_place_value(worker, place)) {
         gf_wait_line_join(worker, place, false);
-        gf_request_wait_for(request, gf_durable_seen_key(worker, place->hash));
+        gf_request_wait_for(request, missing_since(worker, place));
         place++;
         if (place == waiter->places + waiter->places_count || !place->source) {
             request->wait_step = GF_WAIT_BLOCKED;
@@ -343,6 +358,10 @@ static bool keys_walk(struct gf_worker *worker, struct gf_request *request,
             request->wait_step = GF_WAIT_LOOK;
             return true;
         }
+    }
+    if (must_wait_for_walk(worker, request)) {
+        request->wait_step = GF_WAIT_LOOK;
+        return true;
     }
     if (place->line || overdue || !gf_wait_line_is_busy(worker, place))
         return one_run(worker, request, place);

@@ -8,6 +8,7 @@
 #include "modules/keyspace/keyspace.h"
 #include "shards/clients/conn.h"
 #include "shards/figures/timing.h"
+#include "shards/requests/answer.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/pipeline.h"
 #include "shards/requests/waiter.h"
@@ -59,6 +60,8 @@ void gf_waiter_released(struct gf_waiter *waiter)
     else
         gf_reply_null_array(&reply);
     gf_reply_end(&reply);
+    if (request->conn)
+        gf_answer_confirm(request->conn);
     if (waiter->end == GF_WAIT_OVER)
         gf_timing_book(waiter->home, request->command, request->duration_ns);
     gf_waiter_answered(waiter);

@@ -166,7 +166,9 @@ static void session_run(struct gf_hold *hold)
     struct gf_conn *conn = batch->call_conn;
 
     conn->held = false;
+    hold->worker->embargo.cause = &hold->joint.staged;
     gf_session_run_queued(conn, batch->call->command, batch->call->words, batch->call->words_count);
+    hold->worker->embargo.cause = NULL;
     if (conn->held) { /* it asks other cores */
         conn->executing = &hold->turn;
         hold->pending++;

@@ -3,6 +3,8 @@
  *   on one core           one batch of that core's log; the answers wait for the disk, not the keys
  *   async, with epochs    each core logs its share in the same epoch (log/epoch.h)
  *   otherwise             two phases, with the keys locked (log/joint_commit.h)
+ *
+ * In a cluster, only a hold on a single partition does without the two phases.
  */
 #include "core/assert.h"
 #include "core/core.h"
@@ -11,10 +13,25 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
+/* A wide hold has also borrowed partitions in which it has used no key. */
+static void staged_include_used(struct gf_hold *hold)
+{
+    for (uint32_t i = 0; i < hold->worker->core->count; i++) {
+        const struct gf_hold_leg *leg = &hold->legs[i];
+
+        if (leg->whole)
+            gf_joint_include(&hold->joint, leg->partitions, leg->partitions_count);
+        else if (leg->keys_had > 0)
+            gf_joint_include(&hold->joint, leg->key_partitions, leg->keys_had);
+    }
+}
+
 static void staged_deal(struct gf_hold *hold)
 {
     struct gf_joint *joint = &hold->joint;
 
+    if (gf_record_is_replicated(&hold->worker->record))
+        staged_include_used(hold);
     gf_joint_prepare(hold->worker, joint);
     while (joint->staged) {
         uint16_t id = joint->staged->partition;
@@ -68,6 +85,12 @@ uint64_t gf_hold_commit(struct gf_hold *hold)
         if (worker->durable.sync) /* what it has read is on the disk before what it made of that */
             legs_keep(hold, false);
         legs_keep(hold, true);
+        gf_embargo_lift(worker, &hold->joint.staged);
+    } else if (gf_embargo_is_on(worker)) {
+        /* The release appends to this same batch. A script without keys waits, too: its function
+         * is data, and its answer must not overtake its messages. */
+        gf_embargo_logged(worker, &hold->joint.staged);
+        here->position = gf_durable_seen(worker);
     } else if (hold->joint.cores_count > 1) {
         gf_hold_await(hold, epoch_enter);
         hold->joint.epoch = hold->guest.epoch;

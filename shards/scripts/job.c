@@ -150,6 +150,7 @@ static void job_start(struct gf_conn *conn, struct gf_request *request,
     struct gf_worker *worker = conn->worker;
     struct gf_job *job = gf_job_create(request, script->keys_count + 1);
     uint32_t habits = gf_eval_habits(script);
+    bool is_replicated = gf_record_is_replicated(&worker->record);
     bool spread = false;
 
     request->command = script->command;
@@ -168,9 +169,10 @@ static void job_start(struct gf_conn *conn, struct gf_request *request,
     for (uint32_t i = 0; i < job->keys_count; i++) {
         job->keys[i] = gf_hold_key_of(worker, script->words[GF_EVAL_KEY_FIRST + i]);
         spread |= worker->server->router.owners[job->keys[i].partition] != request->owner;
+        spread |= is_replicated && job->keys[i].partition != job->keys[0].partition;
     }
     gf_job_add_tag(job, script);
-    job->roams = (habits & GF_HABIT_ROAMS) && worker->core->count > 1;
+    job->roams = (habits & GF_HABIT_ROAMS) && (worker->core->count > 1 || is_replicated);
     job->shares = (spread || job->roams) && (habits & GF_HABIT_QUICK);
     gf_handover_note(conn, request->owner);
     gf_request_start(worker, request);
@@ -184,6 +186,7 @@ bool gf_scripts_dispatch(struct gf_conn *conn, const struct gf_command *command,
     struct gf_request *request = gf_answer_park(conn, &reply);
 
     if (!gf_eval_open(conn, &script, &reply)) {
+        gf_answer_confirm(conn); /* a later leader may have that function */
         gf_eval_book(conn->worker, &script, &reply, 0);
         gf_answer_parked(conn, request);
         gf_conn_complete(conn, request);

@@ -1,0 +1,83 @@
+/* Collects items by their cause, and lets them go. See embargo.h. */
+#include "shards/log/embargo.h"
+
+#include "core/alloc.h"
+#include "core/hash.h"
+#include "shards/worker.h"
+
+struct bundle {
+    struct gf_named named;
+    const void *cause;
+    struct gf_list items; /* gf_settle.link, oldest first */
+};
+
+static uint64_t cause_hash(const void *cause)
+{
+    return gf_hash64(&cause, sizeof(cause), 0);
+}
+
+static struct bundle *bundle_find(const struct gf_embargo *embargo, const void *cause)
+{
+    if (embargo->bundles.count == 0)
+        return NULL;
+    for (struct gf_named *at = gf_name_table_find(&embargo->bundles, cause_hash(cause)); at;
+         at = gf_name_table_next(at)) {
+        if (gf_container(at, struct bundle, named)->cause == cause)
+            return gf_container(at, struct bundle, named);
+    }
+    return NULL;
+}
+
+static void item_release(struct gf_worker *worker, struct gf_settle *item, bool is_committed)
+{
+    item->position = is_committed ? 0 : gf_durable_seen(worker);
+    if (!gf_durable_wait(worker, item))
+        item->done(worker, item);
+}
+
+static void bundle_release(struct gf_worker *worker, const void *cause, bool is_committed)
+{
+    struct bundle *bundle = bundle_find(&worker->embargo, cause);
+    struct gf_link *link;
+
+    if (!bundle)
+        return;
+    gf_name_table_remove(&worker->embargo.bundles, &bundle->named);
+    while ((link = gf_list_pop_front(&bundle->items)))
+        item_release(worker, gf_container(link, struct gf_settle, link), is_committed);
+    gf_free(GF_MEMORY_OTHER, bundle);
+}
+
+bool gf_embargo_is_on(const struct gf_worker *worker)
+{
+    return gf_record_is_replicated(&worker->record) && worker->durable.sync;
+}
+
+void gf_embargo_hold(struct gf_worker *worker, struct gf_settle *item)
+{
+    struct gf_embargo *embargo = &worker->embargo;
+    struct bundle *bundle;
+
+    if (!embargo->cause) {
+        item_release(worker, item, false);
+        return;
+    }
+    bundle = bundle_find(embargo, embargo->cause);
+    if (!bundle) {
+        bundle = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*bundle));
+        bundle->cause = embargo->cause;
+        gf_list_init(&bundle->items);
+        gf_name_table_add(&embargo->bundles, &bundle->named, cause_hash(embargo->cause));
+    }
+    gf_list_push_back(&bundle->items, &item->link);
+}
+
+void gf_embargo_lift(struct gf_worker *worker, const void *cause)
+{
+    bundle_release(worker, cause, true);
+}
+
+void gf_embargo_logged(struct gf_worker *worker, const void *cause)
+{
+    bundle_release(worker, cause, false);
+}

@@ -1,0 +1,81 @@
+/* Keeps publications until they may be sent. See publish_held.h. */
+#include "shards/messages/publish_held.h"
+
+#include "core/alloc.h"
+#include "shards/log/embargo.h"
+#include "shards/messages/publish.h"
+#include "shards/worker.h"
+
+struct held {
+    struct gf_named named; /* while it is its publisher's last one; the hash is the CLIENT ID */
+    struct gf_settle settle;
+    struct gf_publication *publication;
+    struct held *behind; /* the publisher's next one */
+    uint8_t waits;       /* for its commit, and perhaps for the one before it */
+};
+
+/* Even an empty message takes memory. */
+static size_t held_size(const struct gf_publication *publication)
+{
+    return sizeof(struct held) + sizeof(*publication) + publication->size;
+}
+
+static void held_settled(struct gf_worker *worker, struct gf_settle *settle)
+{
+    struct gf_deliveries *deliveries = &worker->pubsub.deliveries;
+    struct held *held = gf_container(settle, struct held, settle);
+
+    while (held && --held->waits == 0) {
+        struct held *behind = held->behind;
+
+        if (!behind && held->named.hash != 0)
+            gf_name_table_remove(&deliveries->publishers, &held->named);
+        deliveries->publications_live--;
+        deliveries->waiting_size -= held_size(held->publication);
+        gf_publication_send(worker, held->publication);
+        gf_free(GF_MEMORY_BUFFERS, held);
+        held = behind;
+    }
+}
+
+static struct held *held_create(struct gf_worker *worker, struct gf_publication *publication)
+{
+    struct held *held = gf_alloc(GF_MEMORY_BUFFERS, sizeof(*held));
+
+    *held = (struct held){.settle.done = held_settled, .publication = publication, .waits = 1};
+    worker->pubsub.deliveries.publications_live++;
+    worker->pubsub.deliveries.waiting_size += held_size(publication);
+    return held;
+}
+
+static void held_line_up(struct gf_name_table *publishers, struct held *held, uint64_t publisher)
+{
+    struct gf_named *last = gf_name_table_find(publishers, publisher);
+
+    gf_name_table_add(publishers, &held->named, publisher);
+    if (!last)
+        return;
+    gf_name_table_remove(publishers, last);
+    gf_container(last, struct held, named)->behind = held;
+    held->waits++;
+}
+
+void gf_publication_hold(struct gf_worker *worker, struct gf_publication *publication,
+                         uint64_t publisher)
+{
+    struct held *held = held_create(worker, publication);
+
+    if (publisher != 0)
+        held_line_up(&worker->pubsub.deliveries.publishers, held, publisher);
+    gf_embargo_hold(worker, &held->settle);
+}
+
+void gf_publication_hold_until(struct gf_worker *worker, struct gf_publication *publication,
+                               uint64_t position)
+{
+    struct held *held = held_create(worker, publication);
+
+    held->settle.position = position;
+    if (!gf_durable_wait(worker, &held->settle))
+        held_settled(worker, &held->settle);
+}
