@@ -180,6 +180,8 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
     server->pages = gf_pages_create();
     gf_pages_hurry(server->pages, server->datadir.node != 0);
     gf_router_init(&server->router, (uint32_t)settings->partitions, cores);
+    if (server->charter.seats_count > 0)
+        gf_router_use_common_order(&server->router);
     if (server->datadir.node != 0 && server->datadir.cores != cores) {
         gf_log_line(GF_LOG_NOTICE, "cores: the data in %s moves from %u to %u first", settings->dir,
                     (unsigned)server->datadir.cores, cores);

@@ -7,6 +7,8 @@
 #include "core/assert.h"
 #include "core/hash.h"
 
+#define COMMON_CORES 16 /* the common order suits nodes with up to so many cores */
+
 /* A partition, as a joining core sees it. */
 struct router_offer {
     uint64_t affinity;
@@ -64,6 +66,19 @@ static void router_join(struct gf_router *router, uint16_t core, uint32_t *load,
     }
 }
 
+/* What follows from `order`. */
+static void router_index(struct gf_router *router)
+{
+    const uint16_t *order = router->order;
+
+    router->runs_count = 0;
+    for (uint32_t place = 0; place < router->partitions_count; place++) {
+        router->places[order[place]] = (uint16_t)place;
+        router->runs_count +=
+            place == 0 || router->owners[order[place]] != router->owners[order[place - 1]];
+    }
+}
+
 static void router_order(struct gf_router *router)
 {
     size_t size = router->partitions_count * sizeof(*router->order);
@@ -73,13 +88,12 @@ static void router_order(struct gf_router *router)
     router->places = gf_alloc(GF_MEMORY_OTHER, size);
     for (uint32_t core = 0; core < router->cores_count; core++) {
         for (uint32_t p = 0; p < router->partitions_count; p++) {
-            if (router->owners[p] != core)
-                continue;
-            router->order[place] = (uint16_t)p;
-            router->places[p] = (uint16_t)place++;
+            if (router->owners[p] == core)
+                router->order[place++] = (uint16_t)p;
         }
     }
     GF_ASSERT(place == router->partitions_count);
+    router_index(router);
 }
 
 void gf_router_init(struct gf_router *router, uint32_t partitions_count, uint16_t cores_count)
@@ -105,6 +119,38 @@ void gf_router_init(struct gf_router *router, uint32_t partitions_count, uint16_
     gf_free(GF_MEMORY_OTHER, load);
     router_order(router);
     gf_router_check(router);
+}
+
+static int rank_compare(const void *a, const void *b)
+{
+    return *(const uint32_t *)a < *(const uint32_t *)b ? -1 : 1;
+}
+
+/* Sorts the partitions by whether a second core takes them, then by whether a third does, and so
+ * on. A scan then changes cores once on a node with two, and at most seven times with four. */
+void gf_router_use_common_order(struct gf_router *router)
+{
+    uint32_t count = router->partitions_count;
+    uint32_t *ranks = gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(*ranks));
+    struct router_offer *offers = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*offers));
+    struct gf_router growing = {.partitions_count = count};
+    uint32_t load[COMMON_CORES] = {count};
+
+    growing.owners = gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(*growing.owners));
+    for (uint16_t core = 1; core < COMMON_CORES; core++) {
+        router_join(&growing, core, load, offers);
+        for (uint32_t p = 0; p < count; p++)
+            ranks[p] = ranks[p] << 1 | (growing.owners[p] == core);
+    }
+    for (uint32_t p = 0; p < count; p++)
+        ranks[p] = ranks[p] * GF_PARTITIONS_MAX + p;
+    qsort(ranks, count, sizeof(*ranks), rank_compare);
+    for (uint32_t place = 0; place < count; place++)
+        router->order[place] = (uint16_t)(ranks[place] % GF_PARTITIONS_MAX);
+    router_index(router);
+    gf_router_deinit(&growing);
+    gf_free(GF_MEMORY_OTHER, offers);
+    gf_free(GF_MEMORY_OTHER, ranks);
 }
 
 void gf_router_deinit(struct gf_router *router)

@@ -11,7 +11,8 @@
  * Source: D. Thaler, C. Ravishankar, "A Name-Based Mapping Scheme for Rendezvous", 1996.
  *
  * SCAN goes through the partitions core by core, and on each core by id: `order`. So it changes
- * cores as rarely as it can, whatever the rendezvous has scattered where.
+ * cores as rarely as it can, whatever the rendezvous has scattered where. The nodes of a cluster
+ * may have different numbers of cores, so they use an order that does not depend on that number.
  *
  * A router is made once and read-only afterwards; every core uses the same one.
  */
@@ -28,9 +29,10 @@ struct gf_router {
     uint32_t partitions_count; /* a power of two, 1 .. GF_PARTITIONS_MAX */
     uint32_t slot_shift;       /* partition = slot >> slot_shift */
     uint16_t cores_count;
-    uint16_t *owners; /* core id by partition; owned */
-    uint16_t *order;  /* partition by its place in a scan; owned */
-    uint16_t *places; /* the other way round: place by partition; owned */
+    uint16_t *owners;    /* core id by partition; owned */
+    uint16_t *order;     /* partition by its place in a scan; owned */
+    uint16_t *places;    /* the other way round: place by partition; owned */
+    uint32_t runs_count; /* stretches of `order` that belong to one core */
 };
 
 /* gf_router_init - compute the map.
@@ -40,6 +42,9 @@ struct gf_router {
  */
 void gf_router_init(struct gf_router *router, uint32_t partitions_count, uint16_t cores_count);
 void gf_router_deinit(struct gf_router *router);
+
+/* gf_router_use_common_order - after gf_router_init, in a cluster. */
+void gf_router_use_common_order(struct gf_router *router);
 
 static inline uint32_t gf_router_partition(const struct gf_router *router, struct gf_bytes key)
 {

@@ -2,21 +2,22 @@
 #include "shards/map/scan_space.h"
 
 #include "core/assert.h"
+#include "shards/map/router.h"
 #include "shards/worker.h"
 
 void gf_worker_space_from(const struct gf_worker *worker, uint32_t partition,
                           struct gf_partition_space *ret_space)
 {
-    uint32_t first = 0;
-    uint32_t count = 1;
+    const struct gf_router *router = worker->space.router;
+    uint32_t first = router->places[partition];
+    uint32_t end = first + 1;
 
+    GF_ASSERT(router->owners[partition] == worker->core->id);
+    while (end < router->partitions_count &&
+           router->owners[router->order[end]] == worker->core->id &&
+           gf_locks_free_names(&worker->locks, router->order[end]))
+        end++;
     *ret_space = worker->space;
-    while (first < worker->owned_count && worker->owned[first] != partition)
-        first++;
-    GF_ASSERT(first < worker->owned_count);
-    while (first + count < worker->owned_count &&
-           gf_locks_free_names(&worker->locks, worker->owned[first + count]))
-        count++;
-    ret_space->given = worker->owned + first;
-    ret_space->given_count = count;
+    ret_space->given = router->order + first;
+    ret_space->given_count = end - first;
 }

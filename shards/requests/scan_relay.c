@@ -12,7 +12,7 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-#define STOPS_MORE 4    /* stops beyond one on each core */
+#define STOPS_MORE 4    /* stops beyond one for each change of cores */
 #define HEADER_SIZE 128 /* of SCAN's answer, at most */
 
 /* What stands in front of the keys: the cursor, and how many they are. */
@@ -69,7 +69,7 @@ static bool may_go_on(struct gf_worker *worker, const struct gf_request *request
     uint16_t owner;
 
     if (!relay->scan.more || !request->conn || request->discard ||
-        relay->stops >= (uint32_t)worker->core->count + STOPS_MORE)
+        relay->stops >= worker->server->router.runs_count + STOPS_MORE)
         return false;
     owner = worker->server->router.owners[next_partition(worker, relay)];
     return owner == worker->core->id || gf_outbox_room_for_request(worker, owner);

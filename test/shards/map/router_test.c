@@ -147,3 +147,23 @@ Test(router, of_many_cores_and_partitions)
     gf_router_check(&router);
     gf_router_deinit(&router);
 }
+
+/* A cursor must mean the same on every node of a cluster, and a scan should rarely change cores. */
+Test(router, common_order_is_the_same_for_any_number_of_cores)
+{
+    struct gf_router one;
+
+    gf_router_init(&one, 64, 1);
+    gf_router_use_common_order(&one);
+    for (uint16_t cores = 2; cores <= 32; cores++) {
+        struct gf_router router;
+
+        gf_router_init(&router, 64, cores);
+        cr_assert_eq(router.runs_count, cores);
+        gf_router_use_common_order(&router);
+        cr_assert_arr_eq(router.order, one.order, 64 * sizeof(*one.order));
+        cr_assert_leq(router.runs_count, 1u << (cores - 1));
+        gf_router_deinit(&router);
+    }
+    gf_router_deinit(&one);
+}
