@@ -104,10 +104,12 @@ static const struct gf_background_hooks background_hooks = {
 static struct gf_keyspace *heap_route(void *context, struct gf_bytes key, uint32_t index)
 {
     const struct gf_worker *worker = context;
-    const struct gf_partition *partition =
-        worker->partitions[gf_router_partition(&worker->server->router, key)];
+    uint32_t id = gf_router_partition(&worker->server->router, key);
+    const struct gf_partition *partition = worker->partitions[id];
     uint32_t seen = 0;
 
+    if (worker->server->router.owners[id] != worker->core->id)
+        return NULL; /* a refused entry of a peer has left this key behind */
     for (uint32_t db = 0; db < partition->databases_count; db++) {
         if (partition->databases[db] && seen++ == index)
             return partition->databases[db];

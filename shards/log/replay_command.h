@@ -10,6 +10,8 @@
 #include "shards/log/replay.h"
 #include "shards/map/partition.h"
 
+#define GF_REPLAY_STEP_ELEMENTS 4u /* of a gf_pace: they take about as long as a small command */
+
 /* gf_replay_value - stores the value that `reader` has just read. */
 bool gf_replay_value(struct gf_worker *worker, const struct gf_entry_reader *reader,
                      uint16_t partition);

@@ -99,6 +99,7 @@ static bool aside_run(struct gf_worker *worker, const struct gf_aside *aside)
         if (result == GF_ENTRY_RAN ? !gf_replay_command(worker, &replay->inner, &space)
                                    : !gf_replay_value(worker, &replay->inner, aside->partition))
             return false;
+        gf_pace_step(replay->pace, GF_REPLAY_STEP_ELEMENTS);
     }
     return result == GF_ENTRY_END;
 }

@@ -8,7 +8,6 @@
 #include "shards/worker.h"
 
 #define TIDY_BUDGET 1024u /* of gf_partition_work */
-#define STEP_ELEMENTS 4u  /* that take about as long as a small command */
 #define RECENT_MS 3000u   /* a follower that is no further behind keeps up with its leader */
 
 void gf_replay_reset(struct gf_worker *worker, uint16_t partition, enum gf_replay_state state)
@@ -136,6 +135,6 @@ enum gf_replay_result gf_replay_steps(struct gf_worker *worker, uint16_t partiti
         }
         if (what == GF_ENTRY_DAMAGED || (step >= *steps && !step_run(worker, &space, what)))
             return GF_REPLAY_DAMAGED;
-        gf_pace_step(replay->pace, STEP_ELEMENTS);
+        gf_pace_step(replay->pace, GF_REPLAY_STEP_ELEMENTS);
     }
 }

@@ -49,4 +49,6 @@ if(TARGET sim_world) # not with ThreadSanitizer
     set(rounds 300) # tens of times slower
   endif()
   gf_fuzz(node_fuzz.c sim_world ${rounds})
+  gf_fuzz(entry_fuzz.c sim_world 300)
+  target_sources(entry_fuzz PRIVATE ../support/follower_fixture.c)
 endif()
