@@ -310,6 +310,13 @@ static void epoll_connect(struct gf_driver *driver, const char *host, uint16_t p
     epoll_ready(epoll, op, error, false);
 }
 
+static void epoll_connect_stop(struct gf_driver *driver, struct gf_op *op)
+{
+    (void)driver;
+    if (op->state == STATE_CONNECT)
+        (void)shutdown(op->handle, SHUT_RDWR); /* fails only if the connect has failed */
+}
+
 static uint32_t epoll_write(struct epoll_driver *epoll, struct gf_op *op)
 {
     int handle = op->handle;
@@ -510,6 +517,9 @@ static const struct gf_driver_ops epoll_ops = {
     .recv_stop = epoll_recv_stop,
     .send = epoll_send,
     .connect = epoll_connect,
+    .connect_stop = epoll_connect_stop,
+    .look_up = gf_posix_look_up,
+    .host_name = gf_posix_host_name,
     .close = epoll_close,
     .hung_up = gf_posix_hung_up,
     .addresses = gf_posix_addresses,

@@ -88,6 +88,7 @@ void gf_posix_deinit(struct gf_posix_driver *posix)
         return;
     GF_ASSERT(gf_list_empty(&posix->ready));
     GF_ASSERT(posix->file_ops == 0);
+    gf_posix_lookups_end(posix);
     close(posix->wake_fd);
     gf_free(GF_MEMORY_OTHER, posix->handles);
     posix->handles = NULL;

@@ -54,6 +54,9 @@ struct gf_posix_driver {
     struct gf_list ready; /* gf_op.link: `result` is known, `done` is owed; oldest first */
     bool ready_at_once;   /* something in `ready` must not be delivered late */
     uint32_t file_ops;    /* gf_file_op and gf_remove_op in flight */
+    struct gf_posix_lookup *lookups; /* of host names, under way; owned */
+    int lock_fd;                     /* of the last dir_lock ... */
+    int lock_pid;                    /* ... which this process made; 0: none */
 };
 
 /* gf_posix_init - Returns GF_OK, GF_EMFILE or GF_EIO. */
@@ -145,10 +148,15 @@ int gf_posix_dir_sync(const char *path);
 /* gf_posix_wake - end the wait of another core's driver through its eventfd. */
 void gf_posix_wake(struct gf_driver *peer);
 
+/* gf_posix_lookups_end - abandons those that are under way. */
+void gf_posix_lookups_end(struct gf_posix_driver *posix);
+
 /* Rows of gf_driver_ops that are the same in both. */
 int gf_posix_listen(struct gf_driver *driver, const char *host, uint16_t port, bool shared);
 int gf_posix_listen_unix(struct gf_driver *driver, const struct gf_unix_socket *file);
 void gf_posix_resolve(struct gf_driver *driver, char *host, size_t capacity);
+bool gf_posix_look_up(struct gf_driver *driver, const char *host, char ret_ip[GF_ADDRESS_TEXT_MAX]);
+void gf_posix_host_name(struct gf_driver *driver, char *ret_name, size_t capacity);
 void gf_posix_listen_undo(struct gf_driver *driver, int handle);
 void gf_posix_listen_keepalive(struct gf_driver *driver, int handle, uint32_t keepalive_s);
 bool gf_posix_hung_up(struct gf_driver *driver, int handle);

@@ -315,15 +315,26 @@ int gf_posix_dir_list(struct gf_driver *driver, const char *path,
     return GF_OK;
 }
 
+/* A server that restarts within its process asks again. */
+static bool has_lock(const struct gf_posix_driver *posix, const char *name)
+{
+    struct stat held, wanted;
+
+    return posix->lock_pid == getpid() && fstat(posix->lock_fd, &held) == 0 &&
+           stat(name, &wanted) == 0 && held.st_dev == wanted.st_dev && held.st_ino == wanted.st_ino;
+}
+
 int gf_posix_dir_lock(struct gf_driver *driver, const char *path)
 {
+    struct gf_posix_driver *posix = (struct gf_posix_driver *)driver;
     char name[PATH_MAX];
     int error;
     int file;
 
-    (void)driver;
     if ((size_t)snprintf(name, sizeof(name), "%s/" LOCK_NAME, path) >= sizeof(name))
         return GF_EINVAL;
+    if (has_lock(posix, name))
+        return GF_OK;
     file = open(name, O_RDWR | O_CREAT | O_CLOEXEC, FILE_MODE);
     if (file < 0)
         return gf_posix_error(errno);
@@ -335,9 +346,13 @@ int gf_posix_dir_lock(struct gf_driver *driver, const char *path)
     /* Also when the file was there: names that a killed process left are on the disk from now on.
      * The descriptor stays open, and with it the lock. */
     error = gf_posix_dir_sync(name);
-    if (error != GF_OK)
+    if (error != GF_OK) {
         close(file);
-    return error;
+        return error;
+    }
+    posix->lock_fd = file;
+    posix->lock_pid = getpid();
+    return GF_OK;
 }
 
 int gf_posix_disk_free(struct gf_driver *driver, const char *path, uint64_t *ret_size)

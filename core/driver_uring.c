@@ -453,6 +453,13 @@ static void uring_connect(struct gf_driver *driver, const char *host, uint16_t p
     io_uring_prep_poll_add(sqe, handle, POLLOUT);
 }
 
+static void uring_connect_stop(struct gf_driver *driver, struct gf_op *op)
+{
+    (void)driver;
+    if (op->state == STATE_CONNECT)
+        (void)shutdown(op->handle, SHUT_RDWR); /* fails only if the connect has failed */
+}
+
 static void uring_connect_done(struct gf_op *op)
 {
     op->state = 0;
@@ -716,6 +723,9 @@ static const struct gf_driver_ops uring_ops = {
     .recv_stop = uring_recv_stop,
     .send = uring_send,
     .connect = uring_connect,
+    .connect_stop = uring_connect_stop,
+    .look_up = gf_posix_look_up,
+    .host_name = gf_posix_host_name,
     .close = uring_close,
     .hung_up = gf_posix_hung_up,
     .addresses = gf_posix_addresses,

@@ -391,3 +391,8 @@ void gf_signals_raise(void)
 {
     kill(getpid(), SIGTERM);
 }
+
+void gf_signals_nudge(void)
+{
+    kill(getpid(), SIGHUP);
+}

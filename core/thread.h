@@ -55,3 +55,6 @@ void gf_signals_let_interrupt(void);
 
 /* gf_signals_raise - make gf_signals_wait return, from any thread. */
 void gf_signals_raise(void);
+
+/* gf_signals_nudge - the same with SIGHUP, which is no request to end. */
+void gf_signals_nudge(void);

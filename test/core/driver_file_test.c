@@ -435,6 +435,7 @@ FILE_TEST(locks_a_folder_for_one_process)
 {
     cr_assert_eq(lock_elsewhere(), GF_OK);
     cr_assert_eq(driver->ops->dir_lock(driver, folder), GF_OK, "the other one has ended");
+    cr_assert_eq(driver->ops->dir_lock(driver, folder), GF_OK, "it has the lock already");
     cr_assert_eq(lock_elsewhere(), GF_EBUSY);
     cr_assert_eq(driver->ops->dir_lock(driver, "/nowhere/at/all"), GF_ENOENT);
 }
