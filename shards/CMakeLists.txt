@@ -46,6 +46,23 @@ gf_library(shards
   forward/tunnel_request.c
   forward/upstream.c
 
+  peers/call.c
+  peers/card.c
+  peers/carrier.c
+  peers/dial.c
+  peers/door.c
+  peers/forming.c
+  peers/frame.c
+  peers/host.c
+  peers/identity.c
+  peers/links.c
+  peers/membership.c
+  peers/peer_list.c
+  peers/peers.c
+  peers/proof.c
+  peers/welcome.c
+  peers/wire.c
+
   scripts/batch.c
   scripts/call.c
   scripts/eval.c
@@ -207,7 +224,7 @@ gf_library(shards
 find_path(LZ4_INCLUDE lz4.h REQUIRED)
 find_library(LZ4_LIBRARY lz4 REQUIRED)
 target_include_directories(gf_shards SYSTEM PRIVATE ${LZ4_INCLUDE})
-target_link_libraries(gf_shards PRIVATE ${LZ4_LIBRARY})
+target_link_libraries(gf_shards PRIVATE ${LZ4_LIBRARY} ${MD_LIBRARY})
 
 set(build_source ${CMAKE_CURRENT_BINARY_DIR}/build.c)
 string(TOUPPER "${CMAKE_BUILD_TYPE}" build_type)

@@ -13,6 +13,7 @@
 #include "core/thread.h"
 #include "shards/figures/build.h"
 #include "shards/map/plugin.h"
+#include "shards/peers/door.h"
 #include "shards/server.h"
 
 #define MISTAKES_SIZE 32768 /* some 200 wrong options */
@@ -67,11 +68,21 @@ static const char *system_text(char *text, size_t size)
     return text;
 }
 
+/* Each peer has a link, and at most a lane for each partition. */
+static uint64_t files_of_peers(const struct gf_server *server)
+{
+    if (server->charter.seats_count == 0)
+        return 0;
+    return server->charter.seats_count * (server->settings.partitions + 1) +
+           GF_DOOR_GUESTS_MAX * (uint64_t)server->cores_count;
+}
+
 /* Connections must leave files for the logs: one that cannot be opened ends the process. */
 static uint64_t clients_max(const struct gf_server *server)
 {
     uint64_t files = gf_files_max();
-    uint64_t own = FILES_OF_SERVER + FILES_OF_CORE * (uint64_t)server->cores_count;
+    uint64_t own =
+        FILES_OF_SERVER + FILES_OF_CORE * (uint64_t)server->cores_count + files_of_peers(server);
     uint64_t clients = files > 2 * own ? files - own : files / 2;
 
     if (clients < server->settings.maxclients)
@@ -82,11 +93,14 @@ static uint64_t clients_max(const struct gf_server *server)
     return clients;
 }
 
-/* What is to be done when it runs. */
+/* What lasts as long as the process, through all restarts of the server. */
 struct start {
     struct gf_driver *driver;
     struct gf_daemon daemon;
-    const struct gf_log *log;
+    struct gf_log *log;
+    const char *config_path;
+    bool has_run;        /* a server of this process has started */
+    bool restarts;       /* the last one wants another */
     const char *pidfile; /* empty: none */
     bool has_pidfile;    /* it was written */
 };
@@ -110,20 +124,62 @@ static void started(void *context)
 {
     struct start *start = context;
 
+    if (start->has_run)
+        return;
+    start->has_run = true;
     if (start->pidfile[0])
         write_pidfile(start);
     gf_daemon_ready(&start->daemon, start->log->file_owned ? start->log->file : -1);
+}
+
+static int serve(const struct gf_settings *settings, struct start *start)
+{
+    char executable[PATH_MAX];
+    char system[3 * sizeof(((struct utsname *)NULL)->sysname)];
+    struct gf_server server;
+    char why[512];
+    int error = gf_server_init(&server, settings, start->driver, why, sizeof(why));
+
+    if (error == GF_OK) {
+        server.open_module = gf_plugin_open;
+        error = gf_server_load(&server, why, sizeof(why));
+        if (error != GF_OK)
+            gf_server_deinit(&server);
+    }
+    if (error != GF_OK) {
+        fprintf(stderr, "gofish: %s\n", why);
+        return error;
+    }
+    if (server.settings.durability == GF_DURABILITY_NONE)
+        gf_log_line(GF_LOG_NOTICE, "durability is none: no data is read from or kept on disk");
+    server.config_path = start->config_path;
+    server.executable = executable_path(executable, sizeof(executable));
+    server.system = system_text(system, sizeof(system));
+    server.memory_size = gf_machine_memory_limit();
+    server.build = &gf_build;
+    server.process_id = (uint64_t)getpid();
+    server.clients_max = clients_max(&server);
+    server.leaves_data = LEAVES_DATA;
+    server.log = start->log;
+    server.daemon = &start->daemon;
+    server.started = started;
+    server.started_context = start;
+    error = gf_server_run(&server);
+    start->restarts = atomic_load(&server.restarts);
+    gf_server_deinit(&server);
+    return error;
 }
 
 static int run(const struct gf_settings *settings, const char *config_path,
                struct gf_driver *driver)
 {
     struct gf_log log;
-    struct start start = {.driver = driver, .pidfile = settings->pidfile, .log = &log};
-    char executable[PATH_MAX];
-    char system[3 * sizeof(((struct utsname *)NULL)->sysname)];
-    struct gf_server server;
-    char why[512];
+    struct start start = {
+        .driver = driver,
+        .log = &log,
+        .config_path = config_path,
+        .pidfile = settings->pidfile,
+    };
     int error;
 
     error = gf_log_open(&log, settings->logfile, (enum gf_log_level)settings->loglevel,
@@ -139,35 +195,11 @@ static int run(const struct gf_settings *settings, const char *config_path,
         gf_log_line(GF_LOG_WARNING, "syslog-enabled has no effect: the log goes only to %s",
                     settings->logfile[0] ? settings->logfile : "stderr");
     gf_daemon_start(&start.daemon, (enum gf_supervisor)settings->supervised, settings->daemonize);
-    error = gf_server_init(&server, settings, driver, why, sizeof(why));
-    if (error == GF_OK) {
-        server.open_module = gf_plugin_open;
-        error = gf_server_load(&server, why, sizeof(why));
-        if (error != GF_OK)
-            gf_server_deinit(&server);
-    }
-    if (error == GF_OK) {
-        if (server.settings.durability == GF_DURABILITY_NONE)
-            gf_log_line(GF_LOG_NOTICE, "durability is none: no data is read from or kept on disk");
-        server.config_path = config_path;
-        server.executable = executable_path(executable, sizeof(executable));
-        server.system = system_text(system, sizeof(system));
-        server.memory_size = gf_machine_memory_limit();
-        server.build = &gf_build;
-        server.process_id = (uint64_t)getpid();
-        server.clients_max = clients_max(&server);
-        server.leaves_data = LEAVES_DATA;
-        server.log = &log;
-        server.daemon = &start.daemon;
-        server.started = started;
-        server.started_context = &start;
-        error = gf_server_run(&server);
-        if (start.has_pidfile)
-            (void)driver->ops->file_remove(driver, start.pidfile);
-        gf_server_deinit(&server);
-    } else {
-        fprintf(stderr, "gofish: %s\n", why);
-    }
+    do {
+        error = serve(settings, &start);
+    } while (error == GF_OK && start.restarts);
+    if (start.has_pidfile)
+        (void)driver->ops->file_remove(driver, start.pidfile);
     gf_log_use(NULL);
     gf_log_close(&log);
     return error == GF_OK ? EXIT_STATUS_OK : EXIT_STATUS_FAILED;

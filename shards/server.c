@@ -15,6 +15,7 @@
 #include "shards/clients/ports.h"
 #include "shards/memory/footprint.h"
 #include "shards/modules.h"
+#include "shards/peers/identity.h"
 #include "shards/shutdown.h"
 
 #define PORT_TRIES 20u /* while it is in use: a second in all */
@@ -135,6 +136,12 @@ static int server_open_data(struct gf_server *server, struct gf_driver *driver, 
         return GF_OK;
     error =
         gf_datadir_open(&server->settings, server->cores_count, driver, datadir, ret_why, why_size);
+    if (error == GF_OK && gf_identity_must_grow(server)) {
+        snprintf(ret_why, why_size, "dir: %s has the data of a single node", server->settings.dir);
+        return GF_EINVAL;
+    }
+    if (error == GF_OK && server->identity)
+        error = gf_identity_store(server, driver, ret_why, why_size);
     if (error != GF_OK)
         return error;
     server->hash_seed = datadir->hash_seed;
@@ -154,18 +161,19 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
     gf_settings_copy(&server->settings, settings);
     server->cores_count = cores;
     server->make_driver = server_make_driver;
+    settings = &server->settings; /* the directory may overrule what was given */
+    error = gf_identity_choose(server, driver, ret_why, why_size);
     gf_datadir_choose_durability(&server->settings, driver);
-    error = server_check(server, driver, ret_why, why_size);
+    if (error == GF_OK)
+        error = server_check(server, driver, ret_why, why_size);
     if (error == GF_OK)
         error = server_open_data(server, driver, ret_why, why_size);
-    if (error != GF_OK) {
-        gf_settings_deinit(&server->settings);
-        return error;
-    }
-    error = gf_plugin_set_create(gf_server_modules, gf_server_modules_count, &server->plugins,
-                                 ret_why, why_size);
+    if (error == GF_OK)
+        error = gf_plugin_set_create(gf_server_modules, gf_server_modules_count, &server->plugins,
+                                     ret_why, why_size);
     server->plugins_newest = server->plugins;
     if (error != GF_OK) {
+        gf_free(GF_MEMORY_OTHER, server->identity);
         gf_settings_deinit(&server->settings);
         return error;
     }
@@ -292,9 +300,10 @@ void gf_server_deinit(struct gf_server *server)
     gf_free(GF_MEMORY_OTHER, server->node_ids);
     gf_router_deinit(&server->router);
     gf_router_deinit(&server->former);
-    if (!server->leaves_data)
+    if (!server->leaves_data || atomic_load(&server->restarts))
         gf_pages_destroy(server->pages);
     gf_plugin_set_destroy(server->plugins_newest);
+    gf_free(GF_MEMORY_OTHER, server->identity);
     gf_settings_deinit(&server->settings);
     *server = (struct gf_server){0};
 }
@@ -409,6 +418,17 @@ static bool server_may_pin(const struct gf_server *server)
     return true;
 }
 
+/* A request to end overrules a restart, whichever came first. */
+static void server_wait(struct gf_server *server, struct gf_thread *threads)
+{
+    bool ends = gf_shutdown_wait(server);
+
+    gf_threads_join(threads, server->cores_count);
+    if (ends || gf_shutdown_is_signaled(0))
+        atomic_store(&server->restarts, false);
+    gf_log_line(GF_LOG_NOTICE, atomic_load(&server->restarts) ? "restarting" : "stopped");
+}
+
 int gf_server_run(struct gf_server *server)
 {
     struct gf_thread *threads =
@@ -426,9 +446,7 @@ int gf_server_run(struct gf_server *server)
             gf_server_say_ready(server);
         if (server->started)
             server->started(server->started_context);
-        gf_shutdown_wait(server);
-        gf_threads_join(threads, server->cores_count);
-        gf_log_line(GF_LOG_NOTICE, "stopped");
+        server_wait(server, threads);
     }
     gf_free(GF_MEMORY_OTHER, threads);
     return error;

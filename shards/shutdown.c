@@ -16,18 +16,27 @@
 
 #define LOG_FOLLOW_MS 500 /* between two checks whether the log file was moved */
 
-void gf_shutdown_wait(struct gf_server *server)
+bool gf_shutdown_is_signaled(uint32_t timeout_ms)
 {
-    int signal_number;
+    int signal_number = gf_signals_wait(timeout_ms);
 
-    do {
-        signal_number = gf_signals_wait(LOG_FOLLOW_MS);
+    if (signal_number == SIGHUP) /* it comes first if both are pending */
+        signal_number = gf_signals_wait(0);
+    return signal_number != 0 && signal_number != SIGHUP;
+}
+
+bool gf_shutdown_wait(struct gf_server *server)
+{
+    while (!gf_shutdown_is_signaled(LOG_FOLLOW_MS)) {
+        if (atomic_load(&server->restarts))
+            return false;
         gf_log_follow(server->log);
-    } while (signal_number == 0 || signal_number == SIGHUP);
+    }
     atomic_store(&server->stopping, 1);
     gf_log_line(GF_LOG_NOTICE, "stopping: finishing what clients asked");
     gf_daemon_stopping(server->daemon);
     gf_signals_let_interrupt(); /* somebody at a terminal who does not want to wait for that */
+    return true;
 }
 
 static void close_clients(struct gf_worker *worker, bool after_reply)

@@ -24,8 +24,11 @@ struct gf_worker;
 
 #define GF_SHUTDOWN_GRACE_MS 2000
 
-/* gf_shutdown_wait - on the main thread: until a signal or SHUTDOWN. */
-void gf_shutdown_wait(struct gf_server *server);
+/* gf_shutdown_wait - on the main thread: until a signal or SHUTDOWN; false: until a restart. */
+bool gf_shutdown_wait(struct gf_server *server);
+
+/* gf_shutdown_is_signaled - on the main thread: a signal or SHUTDOWN has come, within that time. */
+bool gf_shutdown_is_signaled(uint32_t timeout_ms);
 
 /* gf_shutdown_poll - at every tick of a core. */
 void gf_shutdown_poll(struct gf_worker *worker);

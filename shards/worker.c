@@ -266,7 +266,7 @@ void gf_worker_deinit(struct gf_worker *worker)
     gf_watch_deinit(worker);
     gf_core_defer_cancel(worker->core, &worker->outbox_op);
     gf_timer_stop(worker->core, &worker->cork_timer);
-    if (!worker->server->leaves_data)
+    if (!worker->server->leaves_data || atomic_load(&worker->server->restarts))
         worker_free_data(worker);
     gf_requests_deinit(worker);
     gf_catalog_destroy(worker->catalog);

@@ -1,4 +1,4 @@
-/* SHA-1. The only includer of libmd. */
+/* SHA-1, from libmd. */
 #include "modules/lua/sha.h"
 
 #include <sha1.h>

@@ -70,7 +70,7 @@ static bool is_over_maxclients(const struct gf_worker *worker)
     return clients_of_node(worker->server) > gf_listener_clients_max(worker);
 }
 
-static void refuse_unwanted(struct gf_conn *conn)
+void gf_listener_refuse(struct gf_conn *conn)
 {
     if (is_over_maxclients(conn->worker) || !is_kept_out(conn))
         conn_refuse(conn, GF_MSG_MAX_CLIENTS, "maxclients is reached");
@@ -88,13 +88,6 @@ static struct gf_session session_begin(struct gf_worker *worker)
         .created_ms = gf_conn_turn_ms(worker),
         .active_ms = gf_conn_turn_ms(worker),
     };
-}
-
-void gf_listener_refuse(struct gf_worker *worker, int handle)
-{
-    struct gf_session session = session_begin(worker);
-
-    refuse_unwanted(gf_conn_open(worker, handle, &session));
 }
 
 struct gf_conn *gf_listener_admit_peer(struct gf_worker *worker, int handle)
@@ -134,7 +127,7 @@ static void listener_accept_done(struct gf_op *op, int result)
         if (screen)
             screen->unwanted(conn);
         else
-            refuse_unwanted(conn);
+            gf_listener_refuse(conn);
         return;
     }
     gf_conn_log(conn, GF_INCIDENT_CONNECTION, "connected");

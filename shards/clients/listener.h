@@ -47,8 +47,8 @@ int gf_listeners_start(struct gf_worker *worker, char *ret_why, size_t why_size)
  * limit of open files leaves for them, if that is less. */
 uint64_t gf_listener_clients_max(const struct gf_worker *worker);
 
-/* gf_listener_refuse - tells an unwanted connection why, and closes it. Takes the handle. */
-void gf_listener_refuse(struct gf_worker *worker, int handle);
+/* gf_listener_refuse - tells an unwanted connection why, and closes it. */
+void gf_listener_refuse(struct gf_conn *conn);
 
 /* gf_listener_admit_peer - a client connection that a peer has opened. Takes the handle, unless it
  * returns NULL: the core is stopping, or the process is short of files. */

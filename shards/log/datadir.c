@@ -13,7 +13,8 @@
 #include "core/log.h"
 
 #define VERSION 1u
-#define LOG_SIZE 100 /* of a log, and of a file in it, within the directory */
+#define VERSION_MEMBER 2u /* older servers must not run on the logs of a cluster */
+#define LOG_SIZE 100      /* of a log, and of a file in it, within the directory */
 #define TEXT_SIZE 256
 #define STANDALONE "default standalone\n"
 #define LOGS_COMPLETE "logs complete\n"
@@ -55,7 +56,7 @@ static int datadir_parse(struct gf_bytes text, struct gf_datadir *ret_datadir)
     memcpy(copy, text.data, size);
     copy[size] = '\0';
     /* The first line decides: a later version may have anything behind it. */
-    if (sscanf(copy, "gofish-data %llu", &version) == 1 && version > VERSION)
+    if (sscanf(copy, "gofish-data %llu", &version) == 1 && version > VERSION_MEMBER)
         return GF_EUNSUPPORTED;
     if (size < text.size ||
         sscanf(copy,
@@ -70,6 +71,7 @@ static int datadir_parse(struct gf_bytes text, struct gf_datadir *ret_datadir)
                                        .cores = cores,
                                        .hash_seed = hash_seed,
                                        .layout = layout,
+                                       .is_member = version == VERSION_MEMBER,
                                        .is_standalone = strstr(copy, "\n" STANDALONE) != NULL,
                                        .has_logs = strstr(copy, "\n" LOGS_COMPLETE) != NULL};
     return GF_OK;
@@ -83,7 +85,7 @@ static int datadir_write(struct gf_driver *driver, const char *path,
         snprintf(text, sizeof(text),
                  "gofish-data %u\nnode %016llx\npartitions %llu\ncores %llu\n"
                  "hash-seed %016llx\nlayout %llu\n%s%s",
-                 VERSION, (unsigned long long)datadir->node,
+                 datadir->is_member ? VERSION_MEMBER : VERSION, (unsigned long long)datadir->node,
                  (unsigned long long)datadir->partitions, (unsigned long long)datadir->cores,
                  (unsigned long long)datadir->hash_seed, (unsigned long long)datadir->layout,
                  datadir->is_standalone ? STANDALONE : "", datadir->has_logs ? LOGS_COMPLETE : "");

@@ -40,6 +40,7 @@ struct gf_datadir {
     uint64_t cores;      /* whose logs it has */
     uint64_t hash_seed;  /* SCAN's cursors mean the same after a restart */
     uint64_t layout;     /* which logs: 1, 2, 3 … */
+    bool is_member;      /* of a cluster: the first line says 2 */
     bool is_standalone;  /* cluster-enabled is no by default */
     bool has_logs;       /* all cores have begun theirs */
     bool is_new;         /* this start has made it; not in the file */

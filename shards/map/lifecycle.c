@@ -24,15 +24,16 @@ void gf_server_say_ready(const struct gf_server *server)
 
 void gf_shutdown_begin(struct gf_server *server)
 {
-    if (atomic_exchange(&server->stopping, 1) == 0)
-        gf_signals_raise();
+    atomic_store(&server->stopping, 1);
+    gf_signals_raise(); /* also during a restart, which it overrules */
 }
 
 void gf_shutdown_restart(struct gf_server *server)
 {
-    if (atomic_load(&server->stopping) == 0)
-        atomic_store(&server->restarts, true);
-    gf_shutdown_begin(server);
+    if (atomic_exchange(&server->stopping, 1) != 0)
+        return;
+    atomic_store(&server->restarts, true);
+    gf_signals_nudge();
 }
 
 void gf_shutdown_more(struct gf_worker *worker)

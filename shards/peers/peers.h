@@ -16,7 +16,8 @@ void gf_peers_start(struct gf_worker *worker, struct gf_op *changed);
 void gf_peers_open_lanes(struct gf_worker *worker);
 
 /* gf_peers_leave - on every core: closes its lanes at once, and begins to close all connections.
- * gf_peers_are_quiet - that is done. gf_peers_stop - frees the rest. */
+ * gf_peers_are_quiet - that is done. Messages may be on other cores until then, so no core may stop
+ * before. gf_peers_stop - frees the rest. All three do nothing without gf_peers_start. */
 void gf_peers_leave(struct gf_worker *worker);
 bool gf_peers_are_quiet(const struct gf_worker *worker);
 void gf_peers_stop(struct gf_worker *worker);
@@ -34,7 +35,7 @@ void gf_peers_look(const struct gf_worker *worker, struct gf_view *view);
  * middle, the earlier. A node that has gone still counts, as its clock last stood. */
 uint64_t gf_peers_time_us(const struct gf_worker *worker);
 
-/* gf_peers_rejoin - this disk is an old copy. The server restarts blank, with a new id. */
+/* gf_peers_rejoin - this disk is an old copy. The server restarts with a new id and no data. */
 void gf_peers_rejoin(struct gf_worker *worker);
 
 /* gf_peers_secede - the majority is lost for good. The server restarts as the only member of a new

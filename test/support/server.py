@@ -118,7 +118,7 @@ def _line_of(path):
 class Server:
     """One running server. Use it in a `with` statement, or call stop()."""
 
-    def __init__(self, binary, *options, cores=1, port=None, ready=True, password=None):
+    def __init__(self, binary, *options, cores=1, port=None, ready=True, password=None, start=True):
         self.binary = binary
         self.flavour = flavour_of(binary)
         self.cores = cores
@@ -126,9 +126,12 @@ class Server:
         self.password = password
         self.directory = tempfile.mkdtemp(prefix="gofish-test-")
         self.stderr_path = os.path.join(self.directory, "stderr")
-        self._start(options)
+        self.process = None
+        open(self.stderr_path, "wb").close()
         _running.append(self)
-        if ready:
+        if start:
+            self._start(options)
+        if start and ready:
             self.wait_ready()
 
     def _start(self, options):
@@ -163,6 +166,8 @@ class Server:
     def report(self):
         """What can be told from outside about a server that misbehaves, on stderr: the end of its
         log, and what each of its threads does."""
+        if self.process is None:
+            return
         lines = [f"-- {' '.join(self.arguments)}", *self.stderr().splitlines()[-40:]]
         tasks = f"/proc/{self.pid}/task"
         for task in sorted(os.listdir(tasks)) if self.process.poll() is None else ():
@@ -269,7 +274,7 @@ class Server:
 
     def discard(self):
         """Kill whatever is left and remove its directory."""
-        if self.process.poll() is None:
+        if self.process is not None and self.process.poll() is None:
             self.process.kill()
             self.process.wait()
         shutil.rmtree(self.directory, ignore_errors=True)

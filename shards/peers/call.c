@@ -1,0 +1,247 @@
+/* Calls a peer. With coroutines this would be:
+ *
+ *     await a free place;                      // QUEUED
+ *     await connect();                         // CONNECTING
+ *     send(hello); await CHALLENGE;            // GREETING
+ *     send(CALL);  await ANSWER;               // PROVING
+ *     if (client) await release of the handle;
+ *
+ * One timer limits all of it. A call that ends while it connects is freed when the connect is over.
+ */
+#include "shards/peers/call.h"
+
+#include "shards/peers/card.h"
+#include "shards/peers/host.h"
+
+#define ACTIVE_MAX 32 /* calls to one seat; more would crowd its door */
+
+enum call_state { CALL_QUEUED, CALL_CONNECTING, CALL_GREETING, CALL_PROVING, CALL_ENDED };
+
+struct gf_call {
+    struct gf_peers *peers;
+    struct gf_link link; /* in gf_calls.queued or .active */
+    enum call_state state;
+    struct gf_intent intent;
+    void (*done)(void *owner, const struct gf_call_result *result);
+    void *owner;
+    struct gf_timer timer;
+    const char *why; /* it fails when the timer fires */
+    struct gf_op connect;
+    struct gf_wire *wire;
+    struct gf_nonces nonces;
+};
+
+static void call_free(struct gf_call *call)
+{
+    call->peers->busy_count--;
+    gf_free(GF_MEMORY_OTHER, call);
+}
+
+static void call_fail_soon(struct gf_call *call, const char *why)
+{
+    call->why = why;
+    gf_timer_start(call->peers->core, &call->timer, 0);
+}
+
+static const char *obstacle(const struct gf_peers *peers, const char *ip)
+{
+    if (peers->has_left)
+        return "this node is stopping";
+    if (!ip[0])
+        return "its name has no address";
+    if (!peers->identity->has_secret && !gf_host_is_loopback(ip))
+        return "its address needs a cluster-secret-file";
+    return NULL;
+}
+
+static void calls_advance(struct gf_peers *peers, uint32_t seat)
+{
+    struct gf_driver *driver = peers->core->driver;
+    struct gf_calls *calls = &peers->calls[seat];
+    const char *ip = peers->contacts[seat].ip;
+    const char *why = obstacle(peers, ip);
+
+    while (calls->active_count < ACTIVE_MAX && !gf_list_empty(&calls->queued)) {
+        struct gf_call *call =
+            gf_container(gf_list_pop_front(&calls->queued), struct gf_call, link);
+
+        if (why) {
+            call_fail_soon(call, why);
+            continue;
+        }
+        call->state = CALL_CONNECTING;
+        gf_list_push_back(&calls->active, &call->link);
+        calls->active_count++;
+        driver->ops->connect(driver, ip, gf_peers_name(peers, seat)->port, &call->connect);
+    }
+}
+
+void gf_call_cancel(struct gf_call *call)
+{
+    struct gf_driver *driver;
+
+    if (!call)
+        return;
+    driver = call->peers->core->driver;
+    gf_timer_stop(call->peers->core, &call->timer);
+    gf_wire_close(call->wire);
+    if (!gf_link_is_free(&call->link))
+        gf_list_remove(&call->link);
+    if (call->state != CALL_QUEUED)
+        call->peers->calls[call->intent.seat].active_count--;
+    calls_advance(call->peers, call->intent.seat);
+    if (call->state != CALL_CONNECTING) {
+        call_free(call);
+        return;
+    }
+    call->state = CALL_ENDED;
+    if (driver->ops->connect_stop)
+        driver->ops->connect_stop(driver, &call->connect);
+}
+
+static void call_end(struct gf_call *call, struct gf_call_result result)
+{
+    void (*done)(void *owner, const struct gf_call_result *result) = call->done;
+    void *owner = call->owner;
+
+    if (!result.why)
+        call->wire = NULL;
+    gf_call_cancel(call);
+    done(owner, &result);
+}
+
+static void call_broken(void *owner, const char *why)
+{
+    call_end(owner, (struct gf_call_result){.why = why});
+}
+
+static void call_released(void *owner, int handle)
+{
+    call_end(owner, (struct gf_call_result){.handle = handle});
+}
+
+static void call_expired(struct gf_timer *timer)
+{
+    struct gf_call *call = gf_container(timer, struct gf_call, timer);
+
+    call_broken(call, call->why);
+}
+
+static const char *call_take_challenge(struct gf_call *call, struct gf_bytes nonce)
+{
+    struct gf_card card;
+
+    if (nonce.size != GF_NONCE_SIZE)
+        return "its challenge is malformed";
+    memcpy(call->nonces.answerer, nonce.data, nonce.size);
+    gf_card_init(&card, call->peers, call->wire->handle);
+    card.intent = call->intent;
+    gf_card_put(gf_wire_out(call->wire), GF_FRAME_CALL, &card, &call->peers->identity->key,
+                &call->nonces);
+    call->state = CALL_PROVING;
+    return NULL;
+}
+
+static const char *call_take_answer(struct gf_call *call, const struct gf_frame *frame)
+{
+    char text[GF_PEER_WHY_MAX];
+    enum gf_refusal refusal;
+    struct gf_card card;
+    int error = gf_card_parse(&card, frame, &call->peers->identity->key, &call->nonces);
+
+    if (error != GF_OK)
+        return error == GF_EACCES ? "it does not know the secret" : "its answer is malformed";
+    refusal = card.refusal != GF_REFUSAL_NONE ? card.refusal : gf_card_judge(&card, call->peers);
+    if (refusal == GF_REFUSAL_NONE && card.membership.charter.seat != call->intent.seat)
+        refusal = GF_REFUSAL_OTHER_SEAT;
+    if (refusal != GF_REFUSAL_NONE)
+        call_end(call, (struct gf_call_result){.why = gf_card_explain(&card, refusal, text),
+                                               .lasts = gf_refusal_lasts(refusal)});
+    else if (call->intent.purpose == GF_PURPOSE_CLIENT)
+        gf_wire_release(call->wire);
+    else
+        call_end(call, (struct gf_call_result){.card = &card, .wire = call->wire});
+    return NULL;
+}
+
+static const char *call_take_frame(void *owner, const struct gf_frame *frame)
+{
+    struct gf_call *call = owner;
+
+    if (frame->kind == GF_FRAME_CHALLENGE && call->state == CALL_GREETING)
+        return call_take_challenge(call, frame->body);
+    if (frame->kind == GF_FRAME_ANSWER && call->state == CALL_PROVING)
+        return call_take_answer(call, frame);
+    if (frame->kind != GF_FRAME_DENIED)
+        return "it speaks out of turn";
+    call_end(call, (struct gf_call_result){.why = "the secrets differ", .lasts = true});
+    return NULL;
+}
+
+static const struct gf_wire_hooks call_hooks = {
+    .frame = call_take_frame,
+    .broken = call_broken,
+    .released = call_released,
+};
+
+static void call_connect_done(struct gf_op *op, int result)
+{
+    struct gf_call *call = gf_container(op, struct gf_call, connect);
+    struct gf_driver *driver = call->peers->core->driver;
+
+    call->wire = result >= 0 ? gf_wire_open(call->peers, result) : NULL;
+    if (call->state == CALL_ENDED) {
+        gf_wire_close(call->wire);
+        call_free(call);
+        return;
+    }
+    call->state = CALL_GREETING;
+    if (!call->wire) {
+        call_broken(call, result == GF_EMFILE ? gf_error_text(result) : "it takes no connection");
+        return;
+    }
+    gf_wire_own(call->wire, &call_hooks, call);
+    driver->ops->random(driver, call->nonces.caller, GF_NONCE_SIZE);
+    gf_hello_put(gf_wire_out(call->wire), call->nonces.caller);
+}
+
+struct gf_call *gf_call_start(struct gf_peers *peers, const struct gf_intent *intent,
+                              void (*done)(void *owner, const struct gf_call_result *result),
+                              void *owner)
+{
+    struct gf_call *call = gf_alloc(GF_MEMORY_OTHER, sizeof(*call));
+
+    GF_ASSERT(intent->seat < peers->charter->seats_count);
+    *call = (struct gf_call){
+        .peers = peers,
+        .intent = *intent,
+        .done = done,
+        .owner = owner,
+        .timer.fired = call_expired,
+        .why = "it does not answer",
+        .connect.done = call_connect_done,
+    };
+    peers->busy_count++;
+    gf_timer_start(peers->core, &call->timer, peers->patience_ns);
+    if (intent->purpose == GF_PURPOSE_CLIENT)
+        gf_list_push_back(&peers->calls[intent->seat].queued, &call->link);
+    else
+        gf_list_push_front(&peers->calls[intent->seat].queued, &call->link);
+    calls_advance(peers, intent->seat);
+    return call;
+}
+
+bool gf_call_awaits_answer(const struct gf_call *call)
+{
+    return call->state == CALL_PROVING;
+}
+
+void gf_calls_leave(struct gf_peers *peers)
+{
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
+        const struct gf_list *active = &peers->calls[seat].active;
+
+        for (struct gf_link *at = gf_list_peek_front(active); at; at = gf_list_next(active, at))
+            call_fail_soon(gf_container(at, struct gf_call, link), "this node is stopping");
+    }
+}

@@ -1,0 +1,92 @@
+/* The rules for which nodes may talk to each other. */
+#include "shards/peers/card.h"
+
+#include <stdio.h>
+
+#include "shards/log/entry.h"
+#include "shards/peers/host.h"
+#include "shards/server.h"
+
+/* A release with a new format of entries raises READS first. It may write that format only once the
+ * cards of all seats say that they read it. */
+#define WRITES GF_ENTRY_VERSION
+#define READS GF_ENTRY_VERSION
+
+static bool listens_on(const char *ip, const char *bind)
+{
+    bool is_ipv6 = strchr(ip, ':') != NULL;
+
+    return gf_host_is_in_bind(ip, bind) || gf_host_is_in_bind(is_ipv6 ? "::*" : "*", bind) ||
+           gf_host_is_in_bind(is_ipv6 ? "::" : "0.0.0.0", bind);
+}
+
+void gf_card_init(struct gf_card *card, const struct gf_peers *peers, int handle)
+{
+    const struct gf_server *server = peers->worker->server;
+    struct gf_driver *driver = peers->core->driver;
+    struct gf_address local, remote;
+
+    *card = (struct gf_card){
+        .writes = WRITES,
+        .reads = READS,
+        .cores = peers->core->count,
+        .core = peers->core->id,
+        .core_ports_first = server->core_ports_first,
+        .membership = peers->identity->membership,
+    };
+    driver->ops->addresses(driver, handle, &local, &remote);
+    gf_host_of(&local, card->ip);
+    if (!listens_on(card->ip, server->bind_numeric))
+        card->ip[0] = '\0';
+}
+
+static bool is_same_cluster(const struct gf_membership *own, const struct gf_membership *other)
+{
+    return own->charter.cluster == other->charter.cluster && own->hash_seed == other->hash_seed &&
+           own->partitions == other->partitions && own->databases == other->databases;
+}
+
+enum gf_refusal gf_card_judge(const struct gf_card *card, const struct gf_peers *peers)
+{
+    const struct gf_membership *own = &peers->identity->membership;
+    const struct gf_membership *other = &card->membership;
+    bool are_members = own->charter.cluster != 0 && other->charter.cluster != 0;
+
+    if (card->writes > READS || WRITES > card->reads)
+        return GF_REFUSAL_OTHER_VERSION;
+    if (are_members && !is_same_cluster(own, other))
+        return GF_REFUSAL_OTHER_CLUSTER;
+    if (own->list.count != other->list.count)
+        return GF_REFUSAL_OTHER_SIZE;
+    /* The lists of members differ while an operator changes an address. */
+    if (!are_members && !gf_peer_list_equal(&own->list, &other->list))
+        return GF_REFUSAL_OTHER_LIST;
+    return own->charter.seat == other->charter.seat ? GF_REFUSAL_OTHER_SEAT : GF_REFUSAL_NONE;
+}
+
+static const char *const reasons[GF_REFUSALS_COUNT] = {
+    [GF_REFUSAL_NONE] = "",
+    [GF_REFUSAL_NOT_NOW] = "it is not ready",
+    [GF_REFUSAL_CONNECTED] = "it is still connected to another process with this node's id",
+    [GF_REFUSAL_NAME_IN_USE] = "this name is in use by a node that still answers",
+    [GF_REFUSAL_OTHER_SEAT] = "an address leads to the wrong node; the other end calls itself ",
+    [GF_REFUSAL_OTHER_LIST] = "the lists of peers differ; it has ",
+    [GF_REFUSAL_OTHER_SIZE] = "the size of a cluster cannot change; it has the peers ",
+    [GF_REFUSAL_OTHER_CLUSTER] =
+        "it belongs to another cluster; a node can join only with an empty directory",
+    [GF_REFUSAL_OTHER_VERSION] = "one of the two versions of gofish cannot read the other's log",
+};
+
+const char *gf_card_explain(const struct gf_card *card, enum gf_refusal refusal,
+                            char text[GF_PEER_WHY_MAX])
+{
+    const struct gf_membership *other = &card->membership;
+    char detail[GF_PEER_LIST_TEXT_MAX] = "";
+
+    if (refusal == GF_REFUSAL_OTHER_LIST || refusal == GF_REFUSAL_OTHER_SIZE)
+        gf_peer_list_format(&other->list, detail);
+    else if (refusal == GF_REFUSAL_OTHER_SEAT)
+        snprintf(detail, sizeof(detail), "%s", other->list.seats[other->charter.seat].text);
+    snprintf(text, GF_PEER_WHY_MAX, "%s%.400s", reasons[refusal], detail);
+    return text;
+}

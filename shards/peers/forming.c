@@ -1,0 +1,74 @@
+/* Changes the charter. See forming.h. */
+#include "shards/peers/forming.h"
+
+#include <inttypes.h>
+
+#include "shards/worker.h"
+
+static bool store(struct gf_peers *peers, const struct gf_membership *membership)
+{
+    const char *dir = peers->worker->settings.dir;
+    int error = gf_membership_write(membership, peers->core->driver, dir);
+
+    if (error != GF_OK)
+        gf_incident_log(peers->worker, GF_INCIDENT_PEER, "cluster: cannot write %s/cluster: %s",
+                        dir, gf_error_text(error));
+    return error == GF_OK;
+}
+
+static bool restart_as(struct gf_peers *peers, const struct gf_membership *membership,
+                       enum gf_log_level level, const char *event)
+{
+    if (!store(peers, membership))
+        return false;
+    gf_log_line(level, "cluster: %s cluster %" PRIu64, event, membership->charter.cluster);
+    gf_shutdown_restart(peers->worker->server);
+    return true;
+}
+
+bool gf_forming_found(struct gf_peers *peers, const uint64_t founders[GF_SEATS_MAX])
+{
+    struct gf_membership next = peers->identity->membership;
+
+    gf_membership_found(&next, peers->core->driver);
+    memcpy(next.charter.founders, founders, sizeof(next.charter.founders));
+    return restart_as(peers, &next, GF_LOG_NOTICE, "all nodes are here; they form");
+}
+
+bool gf_forming_join(struct gf_peers *peers, const struct gf_membership *member)
+{
+    struct gf_membership next = *member;
+
+    next.charter.id = peers->charter->id;
+    next.charter.seat = peers->charter->seat;
+    next.charter.alone = false;
+    next.is_stale = false;
+    return restart_as(peers, &next, GF_LOG_NOTICE, "this node joins");
+}
+
+bool gf_forming_rejoin(struct gf_peers *peers)
+{
+    struct gf_membership next = peers->identity->membership;
+
+    gf_membership_renew_id(&next, peers->core->driver);
+    next.is_stale = true;
+    return restart_as(peers, &next, GF_LOG_WARNING,
+                      "this directory is an old copy; the node gets a new id and all data from");
+}
+
+bool gf_forming_secede(struct gf_peers *peers)
+{
+    struct gf_membership next = peers->identity->membership;
+
+    gf_membership_found(&next, peers->core->driver);
+    next.charter.alone = true;
+    return restart_as(peers, &next, GF_LOG_WARNING, "this node goes on alone, as the new");
+}
+
+bool gf_forming_end_alone(struct gf_peers *peers)
+{
+    struct gf_membership next = peers->identity->membership;
+
+    next.charter.alone = false;
+    return !peers->charter->alone || store(peers, &next);
+}

@@ -1,0 +1,20 @@
+/* The changes of the charter while the server runs, on core 0.
+ *
+ * Each returns whether the disk has the change. All but the last then restart the server.
+ */
+#pragma once
+
+#include "shards/peers/state.h"
+
+/* gf_forming_found - seat 0 has found all nodes blank. */
+bool gf_forming_found(struct gf_peers *peers, const uint64_t founders[GF_SEATS_MAX]);
+
+/* gf_forming_join - a blank node has met a member. */
+bool gf_forming_join(struct gf_peers *peers, const struct gf_membership *member);
+
+/* See gf_peers_rejoin and gf_peers_secede. */
+bool gf_forming_rejoin(struct gf_peers *peers);
+bool gf_forming_secede(struct gf_peers *peers);
+
+/* gf_forming_end_alone - the logs say who the members are, and no later start may overrule them. */
+bool gf_forming_end_alone(struct gf_peers *peers);

@@ -1,0 +1,38 @@
+/* Who this node is: worked out from the options and the data directory, before the cores start.
+ *
+ * A new node goes by its options. A member goes by its disk, and options that differ are a warning.
+ * The one thing that they can change is the address of a seat.
+ *
+ * All functions block. On failure they return an error and ret_why, of at least 512 bytes.
+ */
+#pragma once
+
+#include "shards/peers/membership.h"
+#include "shards/peers/proof.h"
+
+struct gf_server;
+
+struct gf_identity {
+    struct gf_membership membership;
+    struct gf_proof_key key;
+    bool has_secret;
+    bool is_stored; /* the disk has exactly this membership */
+};
+
+/* gf_identity_choose - before the directory is opened. Sets server->identity, unless this is a
+ * single node, and makes server->settings agree with it. */
+int gf_identity_choose(struct gf_server *server, struct gf_driver *driver, char *ret_why,
+                       size_t why_size);
+
+/* gf_identity_must_grow - the open directory has a single node's data, and is to be a cluster's. */
+bool gf_identity_must_grow(const struct gf_server *server);
+
+/* gf_identity_grow - stores the charter of a new cluster whose only member is this node. The next
+ * start goes by it. Any thread. */
+int gf_identity_grow(const struct gf_server *server, struct gf_driver *driver, char *ret_why,
+                     size_t why_size);
+
+/* gf_identity_store - the directory is open, and need not grow. Makes its files and server->datadir
+ * agree with the identity, and sets server->charter. */
+int gf_identity_store(struct gf_server *server, struct gf_driver *driver, char *ret_why,
+                      size_t why_size);

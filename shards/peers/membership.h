@@ -1,0 +1,47 @@
+/* The file `cluster` of a data directory: the charter, and what all nodes must agree on. Nodes also
+ * send each other this text when they connect.
+ *
+ *     gofish-cluster 1
+ *     id 7311869204460123145          its lowest bits are the seat
+ *     cluster 1583392017733950211     0: the node is blank
+ *     founder 902117406613204488      five lines, by seat; 0: none
+ *     hash-seed 10435296311862044183
+ *     partitions 64
+ *     databases 16
+ *     alone 0
+ *     stale 0
+ *     peers a:6379,b:6379,c:6379
+ *
+ * The file is replaced as a whole. Each start makes the file `gofish` agree with it, so a crash
+ * between the two writes does no harm.
+ */
+#pragma once
+
+#include "shards/peers/charter.h"
+#include "shards/peers/peer_list.h"
+
+#define GF_MEMBERSHIP_TEXT_MAX (512 + GF_PEER_LIST_TEXT_MAX)
+
+struct gf_membership {
+    struct gf_charter charter;
+    uint64_t hash_seed;
+    uint64_t partitions;
+    uint64_t databases;
+    bool is_stale; /* the logs belong to an earlier id: the next start sets them aside */
+    struct gf_peer_list list;
+};
+
+bool gf_membership_parse(struct gf_membership *membership, struct gf_bytes text);
+struct gf_bytes gf_membership_format(const struct gf_membership *membership,
+                                     char text[GF_MEMBERSHIP_TEXT_MAX]);
+
+/* These block. They return the disk's errors; read also GF_ENOENT and GF_ECORRUPT. */
+int gf_membership_read(struct gf_membership *membership, struct gf_driver *driver, const char *dir);
+int gf_membership_write(const struct gf_membership *membership, struct gf_driver *driver,
+                        const char *dir);
+
+/* gf_membership_renew_id - a new random id for the same seat. */
+void gf_membership_renew_id(struct gf_membership *membership, struct gf_driver *driver);
+
+/* gf_membership_found - a new cluster, whose only founder so far is this node. */
+void gf_membership_found(struct gf_membership *membership, struct gf_driver *driver);

@@ -1,0 +1,152 @@
+/* Starts, ticks and stops the parts of this room, and answers questions about the nodes. */
+#include "shards/peers/peers.h"
+
+#include "shards/peers/call.h"
+#include "shards/peers/carrier.h"
+#include "shards/peers/door.h"
+#include "shards/peers/forming.h"
+#include "shards/peers/host.h"
+#include "shards/peers/links.h"
+#include "shards/server.h"
+
+#define TICK_MAX_NS 50000000u
+
+static void consider_lanes(struct gf_peers *peers)
+{
+    struct gf_links *links = peers->links;
+
+    if (links && peers->has_logs && !links->takes_lanes && !links->are_closed &&
+        gf_forming_end_alone(peers))
+        gf_links_take_lanes(links);
+}
+
+static void peers_tick(struct gf_timer *timer)
+{
+    struct gf_peers *peers = gf_container(timer, struct gf_peers, tick);
+
+    gf_timer_start(peers->core, timer, peers->tick_ns);
+    gf_door_tick(peers);
+    gf_carriers_tick(peers);
+    consider_lanes(peers);
+    if (peers->links)
+        gf_links_tick(peers->links);
+}
+
+void gf_peers_start(struct gf_worker *worker, struct gf_op *changed)
+{
+    struct gf_peers *peers = gf_alloc(GF_MEMORY_OTHER, sizeof(*peers));
+    uint64_t election_ns = worker->settings.cluster_election_timeout * 1000000u;
+
+    *peers = (struct gf_peers){
+        .worker = worker,
+        .core = worker->core,
+        .identity = worker->server->identity,
+        .charter = &worker->server->charter,
+        .election_ns = election_ns,
+        .patience_ns = 2 * election_ns,
+        .tick_ns = election_ns / 10 < TICK_MAX_NS ? election_ns / 10 : TICK_MAX_NS,
+        .tick.fired = peers_tick,
+    };
+    worker->peers = peers;
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
+        const char *host = gf_peers_name(peers, seat)->host;
+
+        gf_list_init(&peers->calls[seat].queued);
+        gf_list_init(&peers->calls[seat].active);
+        gf_list_init(&peers->carriers[seat]);
+        if (seat < peers->charter->seats_count && gf_host_is_numeric(host))
+            memcpy(peers->contacts[seat].ip, host, strlen(host) + 1);
+    }
+    if (worker->core->id == 0)
+        peers->links = gf_links_create(peers, changed);
+    gf_door_open(peers);
+    gf_timer_start(peers->core, &peers->tick, 0);
+}
+
+void gf_peers_open_lanes(struct gf_worker *worker)
+{
+    worker->peers->has_logs = true;
+    consider_lanes(worker->peers);
+}
+
+void gf_peers_leave(struct gf_worker *worker)
+{
+    struct gf_peers *peers = worker->peers;
+
+    if (!peers || peers->has_left)
+        return;
+    peers->has_left = true;
+    gf_timer_stop(peers->core, &peers->tick);
+    gf_door_close(peers);
+    gf_carriers_leave(peers);
+    if (peers->links)
+        gf_links_close(peers->links);
+    gf_calls_leave(peers);
+}
+
+bool gf_peers_are_quiet(const struct gf_worker *worker)
+{
+    return !worker->peers || (worker->peers->has_left && worker->peers->busy_count == 0);
+}
+
+void gf_peers_stop(struct gf_worker *worker)
+{
+    GF_ASSERT(gf_peers_are_quiet(worker));
+    if (worker->peers)
+        gf_free(GF_MEMORY_OTHER, worker->peers->links);
+    gf_free(GF_MEMORY_OTHER, worker->peers);
+    worker->peers = NULL;
+}
+
+void gf_peers_tell(struct gf_worker *worker, const struct gf_node_status *status)
+{
+    struct gf_links *links = worker->peers->links;
+    struct gf_node_status *own = &links->seats[worker->peers->charter->seat].view.status;
+    bool is_news = own->flags != status->flags || own->first_leader != status->first_leader;
+
+    *own = *status;
+    if (is_news)
+        gf_links_pulse(links);
+}
+
+void gf_peers_look(const struct gf_worker *worker, struct gf_view *view)
+{
+    const struct gf_links *links = worker->peers->links;
+
+    for (uint32_t seat = 0; seat < worker->peers->charter->seats_count; seat++) {
+        view->seats[seat] = links->seats[seat].view;
+        view->seats[seat].contested = gf_links_is_contested(links, seat);
+    }
+}
+
+uint64_t gf_peers_time_us(const struct gf_worker *worker)
+{
+    const struct gf_core *core = worker->core;
+    uint64_t sorted[GF_SEATS_MAX] = {core->driver->ops->wall_us(core->driver)};
+    uint32_t count = 1;
+
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
+        const struct gf_peer *peer = &worker->peers->links->seats[seat];
+        uint64_t time_us = peer->pulse.system_us + (core->now_ns - peer->pulse_ns) / 1000;
+        uint32_t at;
+
+        if (peer->pulse.system_us == 0) /* this node itself, or one that was never heard */
+            continue;
+        for (at = count++; at > 0 && sorted[at - 1] > time_us; at--)
+            sorted[at] = sorted[at - 1];
+        sorted[at] = time_us;
+    }
+    return sorted[(count - 1) / 2];
+}
+
+void gf_peers_rejoin(struct gf_worker *worker)
+{
+    if (!worker->peers->links->are_closed && gf_forming_rejoin(worker->peers))
+        gf_links_close(worker->peers->links);
+}
+
+void gf_peers_secede(struct gf_worker *worker)
+{
+    if (!worker->peers->links->are_closed && gf_forming_secede(worker->peers))
+        gf_links_close(worker->peers->links);
+}

@@ -1,0 +1,46 @@
+/* What the files of this room share on one core. */
+#pragma once
+
+#include "core/core.h"
+#include "shards/peers/identity.h"
+
+#define GF_PEER_WHY_MAX 512
+
+/* What every core knows of a seat. Core 0 hands out copies. */
+struct gf_contact {
+    char ip[GF_ADDRESS_TEXT_MAX]; /* empty: not known */
+    uint64_t token;               /* of its link; 0: there must be no lanes */
+    uint64_t id;
+    uint16_t cores;
+    bool is_called; /* this node opens the lanes, and that one is ready for them */
+};
+
+struct gf_peers {
+    struct gf_worker *worker;
+    struct gf_core *core;
+    const struct gf_identity *identity;
+    const struct gf_charter *charter;
+    uint64_t election_ns;
+    uint64_t patience_ns; /* for a handshake, and with a silent link */
+    uint64_t tick_ns;
+    struct gf_timer tick;
+    bool has_logs; /* gf_peers_open_lanes was called */
+    bool has_left;
+    uint32_t busy_count; /* wires, calls, guests and fanouts that exist */
+    struct gf_contact contacts[GF_SEATS_MAX];
+
+    struct gf_calls {
+        struct gf_list queued;
+        struct gf_list active;
+        uint32_t active_count;
+    } calls[GF_SEATS_MAX];
+    struct gf_list guests; /* of door.c, oldest first */
+    uint32_t guests_count;
+    struct gf_list carriers[GF_SEATS_MAX];
+    struct gf_links *links; /* on core 0; owned */
+};
+
+static inline const struct gf_peer_name *gf_peers_name(const struct gf_peers *peers, uint32_t seat)
+{
+    return &peers->identity->membership.list.seats[seat];
+}

@@ -1,0 +1,124 @@
+/* The second half of the answerer's handshake. See welcome.h. */
+#include "shards/peers/welcome.h"
+
+#include "shards/log/fanout.h"
+#include "shards/peers/card.h"
+#include "shards/peers/carrier.h"
+#include "shards/peers/links.h"
+#include "shards/peers/wire.h"
+#include "shards/worker.h"
+
+/* A visit on its way to another core. */
+struct transfer {
+    struct gf_fanout fanout;
+    struct gf_visit visit;
+    uint16_t core;
+    bool is_taken;
+};
+
+static void put_answer(const struct gf_peers *peers, const struct gf_visit *visit,
+                       enum gf_refusal refusal, struct gf_chain *out)
+{
+    struct gf_card card;
+
+    gf_card_init(&card, peers, visit->handle);
+    card.refusal = refusal;
+    gf_card_put(out, GF_FRAME_ANSWER, &card, &peers->identity->key, &visit->nonces);
+}
+
+static void refuse(struct gf_peers *peers, const struct gf_visit *visit, enum gf_refusal refusal)
+{
+    const struct gf_membership *other = &visit->card.membership;
+    struct gf_wire *wire = gf_wire_open(peers, visit->handle);
+    char text[GF_PEER_WHY_MAX];
+
+    if (gf_refusal_lasts(refusal))
+        gf_incident_log(peers->worker, GF_INCIDENT_REFUSED, "cluster: %s at %s is refused: %s",
+                        other->list.seats[other->charter.seat].text, visit->ip,
+                        gf_card_explain(&visit->card, refusal, text));
+    put_answer(peers, visit, refusal, gf_wire_out(wire));
+    gf_wire_finish(wire);
+}
+
+static void welcome_client(struct gf_peers *peers, const struct gf_visit *visit)
+{
+    struct gf_conn *conn = gf_listener_admit_peer(peers->worker, visit->handle);
+
+    if (!conn) {
+        refuse(peers, visit, GF_REFUSAL_NOT_NOW);
+        return;
+    }
+    put_answer(peers, visit, GF_REFUSAL_NONE, &conn->out);
+    gf_conn_flush_later(conn);
+}
+
+static void welcome_here(struct gf_peers *peers, const struct gf_visit *visit)
+{
+    const struct gf_card *card = &visit->card;
+    bool is_link = card->intent.purpose == GF_PURPOSE_LINK;
+    enum gf_refusal refusal =
+        is_link ? gf_links_judge(peers->links, card) : gf_carriers_judge(peers, card);
+    struct gf_wire *wire;
+
+    if (refusal != GF_REFUSAL_NONE) {
+        refuse(peers, visit, refusal);
+        return;
+    }
+    wire = gf_wire_open(peers, visit->handle);
+    put_answer(peers, visit, GF_REFUSAL_NONE, gf_wire_out(wire));
+    if (is_link)
+        gf_links_accept(peers->links, card, wire);
+    else
+        gf_carriers_accept(peers, card, wire);
+}
+
+static void transfer_arrive(struct gf_worker *worker, struct gf_fanout *fanout)
+{
+    struct transfer *transfer = gf_container(fanout, struct transfer, fanout);
+
+    if (worker->core->id != transfer->core || worker->peers->has_left)
+        return;
+    transfer->is_taken = true;
+    welcome_here(worker->peers, &transfer->visit);
+}
+
+static void transfer_done(struct gf_worker *worker, struct gf_fanout *fanout)
+{
+    struct transfer *transfer = gf_container(fanout, struct transfer, fanout);
+
+    if (!transfer->is_taken)
+        gf_wire_close(gf_wire_open(worker->peers, transfer->visit.handle));
+    worker->peers->busy_count--;
+    gf_free(GF_MEMORY_OTHER, transfer);
+}
+
+static void transfer_start(struct gf_peers *peers, const struct gf_visit *visit, uint16_t core)
+{
+    struct transfer *transfer = gf_alloc(GF_MEMORY_OTHER, sizeof(*transfer));
+
+    *transfer = (struct transfer){
+        .fanout = {.on_core = transfer_arrive, .done = transfer_done},
+        .visit = *visit,
+        .core = core,
+    };
+    peers->busy_count++;
+    gf_fanout_start(peers->worker, &transfer->fanout);
+}
+
+void gf_welcome(struct gf_peers *peers, const struct gf_visit *visit)
+{
+    const struct gf_intent *intent = &visit->card.intent;
+    enum gf_refusal refusal = gf_card_judge(&visit->card, peers);
+    uint16_t core = intent->purpose == GF_PURPOSE_LANE ? intent->core : 0;
+
+    if (refusal != GF_REFUSAL_NONE)
+        refuse(peers, visit, refusal);
+    else if (intent->seat != peers->charter->seat)
+        refuse(peers, visit, GF_REFUSAL_OTHER_SEAT);
+    else if (intent->purpose == GF_PURPOSE_CLIENT)
+        welcome_client(peers, visit);
+    else if (core == peers->core->id)
+        welcome_here(peers, visit);
+    else
+        transfer_start(peers, visit, core);
+}

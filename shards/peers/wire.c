@@ -1,0 +1,226 @@
+/* A socket to a peer. See wire.h. */
+#include "shards/peers/wire.h"
+
+#include "shards/peers/state.h"
+
+static void wire_free(struct gf_wire *wire)
+{
+    gf_core_defer_cancel(wire->peers->core, &wire->flush);
+    wire->peers->busy_count--;
+    gf_buf_deinit(&wire->in);
+    gf_chain_clear(&wire->output.out);
+    gf_chain_clear(&wire->leaving);
+    gf_free(GF_MEMORY_OTHER, wire);
+}
+
+static void wire_close_done(struct gf_op *op, int result)
+{
+    (void)result; /* the handle is gone either way */
+    wire_free(gf_container(op, struct gf_wire, closed));
+}
+
+void gf_wire_close(struct gf_wire *wire)
+{
+    struct gf_driver *driver;
+
+    if (!wire || wire->state == GF_WIRE_CLOSING)
+        return;
+    driver = wire->peers->core->driver;
+    driver->ops->close(driver, wire->handle, wire->state == GF_WIRE_FINISHING, &wire->closed);
+    wire->state = GF_WIRE_CLOSING;
+    wire->hooks = NULL;
+}
+
+static void wire_break(struct gf_wire *wire, const char *why)
+{
+    const struct gf_wire_hooks *hooks = wire->hooks;
+
+    gf_wire_close(wire);
+    if (hooks)
+        hooks->broken(wire->owner, why);
+}
+
+/* Completes a finish or a release, if nothing is in flight any more. */
+static void wire_settle(struct gf_wire *wire)
+{
+    if (!gf_chain_empty(&wire->leaving) || !gf_chain_empty(&wire->output.out))
+        return;
+    if (wire->state == GF_WIRE_FINISHING) {
+        gf_wire_close(wire);
+    } else if (wire->state == GF_WIRE_RELEASING && !wire->receiving) {
+        wire->hooks->released(wire->owner, wire->handle);
+        wire_free(wire);
+    }
+}
+
+void gf_wire_finish(struct gf_wire *wire)
+{
+    GF_ASSERT(wire->state == GF_WIRE_OPEN);
+    wire->state = GF_WIRE_FINISHING;
+    wire->hooks = NULL;
+    wire_settle(wire);
+}
+
+void gf_wire_release(struct gf_wire *wire)
+{
+    struct gf_driver *driver = wire->peers->core->driver;
+
+    GF_ASSERT(wire->state == GF_WIRE_OPEN);
+    wire->state = GF_WIRE_RELEASING;
+    driver->ops->recv_stop(driver, &wire->recv);
+}
+
+/* ---- sending ------------------------------------------------------------------------------- */
+
+static void wire_wake(struct gf_lane_owner *output)
+{
+    struct gf_wire *wire = gf_container(output, struct gf_wire, output);
+
+    if (!gf_op_is_deferred(&wire->flush))
+        gf_core_defer(wire->peers->core, GF_PHASE_LAST, &wire->flush);
+}
+
+struct gf_chain *gf_wire_out(struct gf_wire *wire)
+{
+    wire_wake(&wire->output);
+    return &wire->output.out;
+}
+
+static void wire_send(struct gf_wire *wire)
+{
+    struct gf_driver *driver = wire->peers->core->driver;
+    uint32_t count = 0;
+
+    for (struct gf_chunk *chunk = wire->leaving.first;
+         chunk && chunk->used > 0 && count < GF_SEND_PARTS_MAX; chunk = chunk->next)
+        wire->parts[count++] = (struct gf_bytes){.data = chunk->data, .size = chunk->used};
+    wire->send.parts = wire->parts;
+    wire->send.parts_count = count;
+    wire->send.sent = 0;
+    wire->stuck_ns = 0;
+    driver->ops->send(driver, wire->handle, &wire->send);
+}
+
+static void wire_send_done(struct gf_op *op, int result)
+{
+    struct gf_wire *wire = gf_container(op, struct gf_wire, send.op);
+
+    if (result <= 0 || wire->state == GF_WIRE_CLOSING) {
+        wire_break(wire, "the connection was closed");
+        return;
+    }
+    gf_chain_consume(&wire->leaving, wire->send.sent);
+    if (!gf_chain_empty(&wire->leaving))
+        wire_send(wire);
+    else if (!gf_chain_empty(&wire->output.out))
+        wire_wake(&wire->output);
+    else
+        wire_settle(wire);
+}
+
+static void wire_flush(struct gf_op *op, int result)
+{
+    struct gf_wire *wire = gf_container(op, struct gf_wire, flush);
+
+    (void)result; /* always GF_OK */
+    if (wire->state == GF_WIRE_CLOSING || !gf_chain_empty(&wire->leaving) ||
+        gf_chain_empty(&wire->output.out))
+        return;
+    wire->leaving = wire->output.out;
+    wire->output.out = (struct gf_chain){0};
+    gf_chain_seal(&wire->leaving);
+    wire_send(wire);
+}
+
+/* ---- receiving ----------------------------------------------------------------------------- */
+
+/* Takes what it delivers off `rest`. After any frame the wire may have another owner, or none. */
+static const char *wire_deliver(struct gf_wire *wire, struct gf_bytes *rest)
+{
+    const char *fault = NULL;
+
+    while (!fault && rest->size > 0 && wire->hooks) {
+        struct gf_frame frame;
+        int size = (int)rest->size;
+
+        if (wire->state == GF_WIRE_RELEASING)
+            return "it speaks out of turn";
+        if (wire->hooks->bytes) {
+            fault = wire->hooks->bytes(wire->owner, *rest);
+        } else {
+            size = gf_frame_parse(*rest, &frame);
+            if (size <= 0)
+                return size == 0 ? NULL : "it does not speak like a node of a cluster";
+            fault = wire->hooks->frame(wire->owner, &frame);
+        }
+        *rest = (struct gf_bytes){.data = rest->data + size, .size = rest->size - (size_t)size};
+    }
+    return fault;
+}
+
+static void wire_take(struct gf_wire *wire, struct gf_bytes bytes)
+{
+    struct gf_buf joined = wire->in;
+    const char *fault;
+
+    wire->silent_ns = 0;
+    wire->in = (struct gf_buf){0};
+    if (joined.size > 0) {
+        gf_buf_add(&joined, bytes);
+        bytes = (struct gf_bytes){.data = joined.data, .size = joined.size};
+    }
+    fault = wire_deliver(wire, &bytes);
+    if (fault)
+        wire_break(wire, fault);
+    else if (bytes.size > 0 && wire->hooks)
+        gf_buf_add(&wire->in, bytes);
+    gf_buf_deinit(&joined);
+}
+
+static void wire_recv_done(struct gf_op *op, int result)
+{
+    struct gf_wire *wire = gf_container(op, struct gf_wire, recv.op);
+
+    if (result > 0) {
+        wire_take(wire, (struct gf_bytes){.data = wire->recv.data, .size = (size_t)result});
+        return;
+    }
+    wire->receiving = false;
+    if (wire->state == GF_WIRE_RELEASING && result == GF_ECANCELED)
+        wire_settle(wire);
+    else
+        wire_break(wire, "the connection was closed");
+}
+
+struct gf_wire *gf_wire_open(struct gf_peers *peers, int handle)
+{
+    struct gf_driver *driver = peers->core->driver;
+    struct gf_wire *wire = gf_alloc(GF_MEMORY_OTHER, sizeof(*wire));
+
+    *wire = (struct gf_wire){
+        .peers = peers,
+        .handle = handle,
+        .receiving = true,
+        .output.wake = wire_wake,
+        .recv.op.done = wire_recv_done,
+        .send.op.done = wire_send_done,
+        .flush.done = wire_flush,
+        .closed.done = wire_close_done,
+    };
+    peers->busy_count++;
+    driver->ops->recv_start(driver, handle, &wire->recv);
+    return wire;
+}
+
+void gf_wire_tick(struct gf_wire *wire, uint64_t limit_ns)
+{
+    bool is_stuck = !gf_chain_empty(&wire->leaving) && wire->send.sent == wire->stuck_at;
+
+    wire->stuck_at = wire->send.sent;
+    wire->stuck_ns = is_stuck ? wire->stuck_ns + wire->peers->tick_ns : 0;
+    wire->silent_ns += wire->peers->tick_ns;
+    if (wire->silent_ns > limit_ns)
+        wire_break(wire, "it is silent");
+    else if (wire->stuck_ns > limit_ns)
+        wire_break(wire, "it does not read");
+}

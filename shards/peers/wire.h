@@ -1,0 +1,64 @@
+/* A socket to a peer. It delivers frames or plain bytes, and sends once a turn.
+ *
+ * A wire frees itself. Its owner forgets it after gf_wire_close, gf_wire_finish, `broken` and
+ * `released`.
+ */
+#pragma once
+
+#include "raft/lane.h"
+#include "shards/peers/frame.h"
+
+struct gf_peers;
+
+struct gf_wire_hooks {
+    /* An owner has one of these two. They return NULL, or a fault that breaks the wire. */
+    const char *(*frame)(void *owner, const struct gf_frame *frame);
+    const char *(*bytes)(void *owner, struct gf_bytes bytes);
+    void (*broken)(void *owner, const char *why);
+    void (*released)(void *owner, int handle);
+};
+
+enum gf_wire_state { GF_WIRE_OPEN, GF_WIRE_RELEASING, GF_WIRE_FINISHING, GF_WIRE_CLOSING };
+
+struct gf_wire {
+    struct gf_peers *peers;
+    const struct gf_wire_hooks *hooks; /* NULL: it has no owner */
+    void *owner;
+    int handle;
+    enum gf_wire_state state;
+    bool receiving;
+    struct gf_buf in; /* an incomplete frame */
+    struct gf_lane_owner output;
+    struct gf_chain leaving; /* not empty while a send is in flight */
+    uint64_t silent_ns;
+    uint64_t stuck_ns;
+    size_t stuck_at; /* send.sent at the last tick */
+    struct gf_recv_op recv;
+    struct gf_send_op send;
+    struct gf_bytes parts[GF_SEND_PARTS_MAX];
+    struct gf_op flush;
+    struct gf_op closed;
+};
+
+/* gf_wire_open - takes the handle. The caller gives the wire an owner, or closes it. */
+struct gf_wire *gf_wire_open(struct gf_peers *peers, int handle);
+
+static inline void gf_wire_own(struct gf_wire *wire, const struct gf_wire_hooks *hooks, void *owner)
+{
+    wire->hooks = hooks;
+    wire->owner = owner;
+}
+
+/* gf_wire_out - what is appended to the result is sent at the end of the turn. */
+struct gf_chain *gf_wire_out(struct gf_wire *wire);
+
+/* gf_wire_tick - breaks the wire if it has received nothing, or could send nothing, for so long.
+ * It counts ticks, so a stall of this core is not held against the peer. */
+void gf_wire_tick(struct gf_wire *wire, uint64_t limit_ns);
+
+/* gf_wire_release - from within `frame`: `released` or `broken` follows. No more may arrive. */
+void gf_wire_release(struct gf_wire *wire);
+
+/* gf_wire_finish - closes it once its last frame is sent. gf_wire_close - now; accepts NULL. */
+void gf_wire_finish(struct gf_wire *wire);
+void gf_wire_close(struct gf_wire *wire);
