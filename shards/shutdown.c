@@ -11,6 +11,7 @@
 #include "shards/catalog/catalog.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/listener.h"
+#include "shards/forward/gate.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -53,13 +54,13 @@ static void close_clients(struct gf_worker *worker, bool after_reply)
 
 bool gf_shutdown_is_quiet(const struct gf_worker *worker)
 {
-    return gf_list_empty(&worker->conns) && worker->requests_live == 0 &&
-           worker->multis_live == 0 && worker->partition_tasks_live == 0 &&
-           worker->reattaches_live == 0 && worker->waiting.alive == 0 &&
-           worker->handovers_live == 0 && !worker->pressure.out && gf_monitors_quiet(worker) &&
-           gf_deliveries_quiet(worker) && gf_list_empty(&worker->outbox) &&
-           gf_catalog_is_quiet(worker) && gf_locks_idle(&worker->locks) &&
-           gf_durable_is_quiet(worker);
+    return gf_list_empty(&worker->conns) && gf_gate_is_quiet(worker) &&
+           worker->requests_live == 0 && worker->multis_live == 0 &&
+           worker->partition_tasks_live == 0 && worker->reattaches_live == 0 &&
+           worker->waiting.alive == 0 && worker->handovers_live == 0 && !worker->pressure.out &&
+           gf_monitors_quiet(worker) && gf_deliveries_quiet(worker) &&
+           gf_list_empty(&worker->outbox) && gf_catalog_is_quiet(worker) &&
+           gf_locks_idle(&worker->locks) && gf_durable_is_quiet(worker);
 }
 
 /* Clients have had their time. A log that has no place on the disk may never get one. */
@@ -119,7 +120,7 @@ void gf_shutdown_now(struct gf_worker *worker)
     gf_listeners_stop(worker);
     gf_loading_leave(worker);
     while (!gf_listeners_stopped(worker) || !gf_list_empty(&worker->conns) ||
-           !gf_durable_is_quiet(worker)) {
+           !gf_gate_is_quiet(worker) || !gf_durable_is_quiet(worker)) {
         close_clients(worker, false);
         gf_core_turn(worker->core, true);
     }

@@ -13,6 +13,8 @@
 #include "shards/clients/listener.h"
 #include "shards/commands/config_apply.h"
 #include "shards/commands/config_log.h"
+#include "shards/forward/gate.h"
+#include "shards/forward/tunnel_request.h"
 #include "shards/inbox.h"
 #include "shards/memory/background.h"
 #include "shards/requests/handover.h"
@@ -31,6 +33,8 @@ static const struct gf_request_hooks request_hooks = {
     .script_run = gf_scripts_row_run,
     .script = gf_scripts_dispatch,
     .script_exec = gf_scripts_exec,
+    .gate = gf_gate_admit,
+    .tunnel = gf_tunnel_request,
 };
 
 static void keyless_rewrite(struct gf_worker *keeper)
@@ -71,6 +75,7 @@ static const struct gf_library_hooks library_hooks = {
 /* Everything that keeps state for a connection. */
 /* clang-format off */
 static void (*const conn_leave[])(struct gf_conn *conn) = {
+    gf_gate_leave,
     gf_waiters_leave,
     gf_pipeline_leave,
     gf_transaction_end,

@@ -32,8 +32,6 @@ static enum gf_admission_verdict drain(struct gf_conn *conn)
 
 static enum gf_admission_verdict wait_for_leader(const struct gf_admission *a, uint64_t since_ns)
 {
-    if (a->worker->view.leader == GF_NO_SEAT && gf_loading_is_on(a->worker))
-        return refuse(a, GF_MSG_LOADING);
     return gf_gate_is_overdue(a->worker, since_ns) ? refuse(a, GF_MSG_CLUSTER_DOWN) : hold(a->conn);
 }
 
@@ -73,6 +71,8 @@ static enum gf_admission_verdict run_on_leader(const struct gf_admission *a)
     const struct gf_view *view = &a->worker->view;
     struct gf_conn *conn = a->conn;
 
+    if (!a->worker->gate->knows_password || gf_loading_is_on(a->worker))
+        return refuse(a, GF_MSG_LOADING);
     if (gf_upstream_local_requests(conn) > 0)
         return drain(conn);
     if (conn->requests_count > 0 && conn->upstream->seat != view->leader)
@@ -89,13 +89,22 @@ static enum gf_admission_verdict run_on_leader(const struct gf_admission *a)
     return GF_ADMIT_PASSED;
 }
 
+static bool may_write(const struct gf_admission *a)
+{
+    uint32_t flags = a->command->flags;
+
+    if (a->conn->transaction)
+        flags = gf_transaction_is_exec(a->command) ? a->conn->transaction->flags : 0;
+    return (flags & (GF_WRITE | GF_MAY_REPLICATE)) != 0;
+}
+
 enum gf_admission_verdict gf_gate_admit(const struct gf_admission *a)
 {
     const struct gf_view *view = &a->worker->view;
     bool is_readable = view->role == GF_ROLE_FOLLOWER && view->readable;
 
     if (view->role == GF_ROLE_LEADER)
-        return run_here(a);
+        return view->throttled && may_write(a) ? hold(a->conn) : run_here(a);
     switch (gf_place_of(a->conn, a->command, a->words, a->words_count)) {
     case GF_PLACE_HERE:
         return run_here(a);

@@ -83,10 +83,8 @@ static void change_role(struct gf_gate *gate, enum gf_role role)
 
     gate->role = role;
     gf_timer_stop(worker->core, &gate->sweep);
-    worker->attention |= GF_ATTENTION_GATE;
     switch (role) {
     case GF_ROLE_LEADER:
-        worker->attention &= ~(uint32_t)GF_ATTENTION_GATE;
         break;
     case GF_ROLE_FOLLOWER:
         gf_pause_end(worker); /* CLIENT UNPAUSE would go to the new leader */
@@ -180,6 +178,10 @@ void gf_gate_look(struct gf_worker *worker)
         gate->led_ns = worker->core->now_ns;
     if (view->role != gate->role)
         change_role(gate, view->role);
+    gate->knows_password |= view->readable || view->role == GF_ROLE_LEADER;
+    worker->attention &= ~(uint32_t)GF_ATTENTION_GATE;
+    if (view->role != GF_ROLE_LEADER || view->throttled)
+        worker->attention |= GF_ATTENTION_GATE;
     tunnels_look(gate);
     for (link = gf_list_peek_front(&gate->upstreams); link;) {
         struct gf_upstream *upstream = gf_container(link, struct gf_upstream, link);

@@ -20,6 +20,7 @@ struct gf_gate {
     struct gf_list upstreams;    /* gf_upstream.link; owned */
     uint32_t closing_count;      /* upstreams that only wait for the driver */
     uint32_t placeholders_count; /* see upstream.h */
+    bool knows_password;         /* it has read its log once, and the cluster's settings in it */
     bool has_detours;            /* there may be tunnels of more than one hop */
     struct gf_timer sweep;       /* runs while the node yields or is deposed */
     struct gf_router moved;      /* the leader's map, once a MOVED has needed it */
