@@ -21,7 +21,8 @@ void gf_group_init(struct gf_group *group, uint16_t id, uint64_t node)
 
 void gf_group_deinit(struct gf_group *group)
 {
-    gf_step_close(group);
+    gf_step_destroy(group->raft);
+    group->raft = NULL;
     gf_buf_deinit(&group->open);
     gf_buf_deinit(&group->members);
 }
@@ -231,7 +232,7 @@ void gf_group_lead(struct gf_group *group, uint64_t now_ms)
     GF_ASSERT(group->last_index > 0);
 
     group->persisted_index = group->last_index;
-    gf_step_open(group);
+    group->raft = gf_step_create(group->node);
     gf_step(group, &event);
     GF_ASSERT(raft_state(group->raft) == RAFT_LEADER);
     GF_ASSERT(group->commit_index == group->last_index);

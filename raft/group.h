@@ -10,7 +10,9 @@
  *   RESTORING   -> CAMPAIGNING  [gf_group_campaign]  the log was read to its end
  *   CAMPAIGNING -> LEADING      [gf_group_lead]      term and vote are durable, or wait for room
  *
- * Today a group is alone: its one voter is this node. So what is durable is committed, also what a
+ * This is a single node's group; replica.h has the one of a cluster, where the journal uses only
+ * the open entry of this one. Its one voter is this node.
+ * So what is durable is committed, also what a
  * former run wrote, it leads as soon as it can, and it has no timeout to wait for.
  *
  * Invariants (gf_group_check):
@@ -45,6 +47,7 @@ struct gf_group {
     uint16_t id;
     enum gf_group_state state;
     bool is_open;             /* the journal's: it is listed as having something to write    */
+    uint8_t open_flags;       /* ... in a cluster: of the open entry (history.h)             */
     struct gf_buf open;       /* the entry that collects; empty when there is none           */
     struct raft *raft;        /* owned; NULL before it leads                                 */
     uint64_t needed;          /* position of the wal: nothing before it is about this group   */

@@ -29,6 +29,7 @@
 #include "raft/group.h"
 #include "raft/segment.h"
 #include "raft/segments.h"
+#include "raft/serve.h"
 #include "raft/wal.h"
 
 /* So much does not wait for its interval: a write of this size uses the disk well. */
@@ -81,6 +82,11 @@ struct gf_journal {
     uint64_t settled;       /* batches committed        */
     uint64_t flying_number; /* the wal's, of the batch that is being written */
 
+    struct gf_replicas *replicas; /* owned; NULL on a single node */
+    struct gf_replicas_owner replicas_owner;
+    bool is_asked; /* the next batch leaves even without entries */
+    bool is_abandoned;
+
     bool only_read;
     uint32_t interval_ms;
     bool is_due;             /* what is open waits for no interval          */
@@ -94,6 +100,16 @@ struct gf_journal {
 static struct gf_group *journal_find(const struct gf_journal *journal, uint16_t id)
 {
     return id < journal->by_id_count ? journal->by_id[id] : NULL;
+}
+
+static bool journal_has_batch(const struct gf_journal *journal)
+{
+    return journal->open.count > 0 || journal->is_asked;
+}
+
+static struct gf_history *journal_history(const struct gf_journal *journal, uint16_t id)
+{
+    return &gf_replica_find(journal->replicas, id)->history;
 }
 
 static uint64_t journal_now_ms(const struct gf_journal *journal)
@@ -127,14 +143,16 @@ static int journal_record(struct gf_wal_owner *owner, const struct gf_record *re
         return GF_EINVAL;
     }
     term_before = group->last_term;
-    wrong = gf_group_restore(group, record);
+    wrong = journal->replicas
+                ? gf_history_restore(journal_history(journal, group->id), record, group->node)
+                : gf_group_restore(group, record);
     if (wrong) {
         snprintf(journal->reason, sizeof(journal->reason),
                  "the log in %s cannot be used: partition %u %s", journal->dir, record->group,
                  wrong);
         return GF_ECORRUPT;
     }
-    if (record->type == GF_RECORD_ENTRY && record->kind == GF_ENTRY_COMMAND &&
+    if (!journal->replicas && record->type == GF_RECORD_ENTRY && record->kind == GF_ENTRY_COMMAND &&
         record->index == group->last_index) {
         if (record->term > term_before && journal->owner->restarted) /* each run has its term */
             journal->owner->restarted(journal->owner, record->group);
@@ -151,8 +169,11 @@ static bool journal_is_whole(struct gf_journal *journal)
     uint16_t missing = 0;
 
     for (uint32_t i = 0; i < journal->groups_count; i++) {
-        if (journal->groups[i].last_index == 0) {
-            missing = journal->groups[i].id;
+        const struct gf_group *group = &journal->groups[i];
+
+        if ((journal->replicas ? journal_history(journal, group->id)->last_index
+                               : group->last_index) == 0) {
+            missing = group->id;
             missing_count++;
         }
     }
@@ -172,7 +193,9 @@ static void journal_campaign_done(struct gf_journal *journal)
 {
     uint64_t now_ms = journal_now_ms(journal);
 
-    for (uint32_t i = 0; i < journal->groups_count; i++)
+    if (journal->replicas)
+        gf_replicas_start(journal->replicas);
+    for (uint32_t i = 0; i < journal->groups_count && !journal->replicas; i++)
         gf_group_lead(&journal->groups[i], now_ms);
     journal->state = JOURNAL_OPEN;
     journal->owner->opened(journal->owner, GF_OK, journal->reason);
@@ -198,7 +221,9 @@ static void journal_read_done(struct gf_wal_owner *owner, int error, const char 
         return;
     }
     journal->state = JOURNAL_CAMPAIGNING;
-    for (uint32_t i = 0; i < journal->groups_count; i++)
+    if (journal->replicas)
+        gf_replicas_prepare(journal->replicas);
+    for (uint32_t i = 0; i < journal->groups_count && !journal->replicas; i++)
         gf_group_campaign(&journal->groups[i], journal->wal);
     journal->flying_number = gf_wal_collecting(journal->wal);
     gf_wal_write(journal->wal);
@@ -217,10 +242,12 @@ static void journal_count(struct gf_journal *journal)
     journal->begun_size = journal->begun->open.size;
 }
 
+/* In a cluster one phase earlier, so that the batch's messages leave in the same turn. */
 static void journal_at_turn_end(struct gf_journal *journal)
 {
     if (!gf_op_is_deferred(&journal->turn_end))
-        gf_core_defer(journal->core, GF_PHASE_SEND, &journal->turn_end);
+        gf_core_defer(journal->core, journal->replicas ? GF_PHASE_WORK : GF_PHASE_SEND,
+                      &journal->turn_end);
 }
 
 /* How long what is open may wait; 0 = not at all. */
@@ -235,10 +262,10 @@ static uint64_t journal_wait_ns(const struct gf_journal *journal)
  * durable this is asked again. */
 static void journal_schedule(struct gf_journal *journal)
 {
-    bool is_free = journal->flying.count == 0;
+    bool is_free = journal->settled == journal->submitted;
     uint64_t wait_ns = journal_wait_ns(journal);
 
-    if (journal->open.count == 0)
+    if (!journal_has_batch(journal))
         return;
     if (wait_ns == 0 && is_free)
         journal_at_turn_end(journal);
@@ -305,50 +332,8 @@ void gf_journal_prefetch(const struct gf_journal *journal, uint16_t id)
     __builtin_prefetch(open->data + open->size + GF_CACHE_LINE, 1);
 }
 
-/* The open entries become a batch. */
-static void journal_write(struct gf_journal *journal)
+static void journal_settle(struct gf_journal *journal)
 {
-    struct journal_list batch = journal->open;
-    uint64_t now_ms = journal_now_ms(journal);
-
-    GF_ASSERT(batch.count > 0);
-    GF_ASSERT(journal->flying.count == 0);
-
-    journal->open = journal->flying;
-    journal->flying = batch;
-    journal_count(journal);
-    journal->appended += journal->open_size;
-    journal->begun = NULL;
-    journal->open_size = 0;
-    journal->is_due = false;
-    gf_timer_stop(journal->core, &journal->timer);
-    gf_gather_write(&journal->gather, journal->core->now_ns);
-    journal->core->coalesce_until_ns = 0;
-    journal->flying_number = gf_wal_collecting(journal->wal);
-    for (uint32_t i = 0; i < batch.count; i++) {
-        batch.groups[i]->is_open = false;
-        gf_group_submit(batch.groups[i], now_ms);
-        journal_keep_memory(journal, batch.groups[i]);
-    }
-    journal->submitted++;
-    gf_wal_write(journal->wal);
-}
-
-static void journal_turn_end(struct gf_op *op, int result)
-{
-    struct gf_journal *journal = gf_container(op, struct gf_journal, turn_end);
-
-    (void)result; /* deferred work cannot fail */
-    if (journal->state == JOURNAL_OPEN && journal->open.count > 0 && journal->flying.count == 0)
-        journal_write(journal);
-}
-
-static void journal_write_done(struct gf_journal *journal)
-{
-    uint64_t now_ms = journal_now_ms(journal);
-
-    for (uint32_t i = 0; i < journal->flying.count; i++)
-        gf_group_persisted(journal->flying.groups[i], now_ms);
     journal->flying.count = 0;
     journal->settled = journal->submitted;
     gf_gather_written(&journal->gather, journal->core->now_ns);
@@ -358,12 +343,87 @@ static void journal_write_done(struct gf_journal *journal)
     journal->owner->settled(journal->owner);
 }
 
+static void journal_replicate(struct gf_journal *journal, struct gf_group *group)
+{
+    struct gf_bytes entry = {.data = group->open.data, .size = group->open.size};
+
+    GF_ASSERT(journal->replicas->serves);
+    gf_serve_add(gf_replica_find(journal->replicas, group->id), group->open_flags, entry,
+                 journal->submitted + 1);
+    group->open_flags = 0;
+    group->open.size = 0;
+}
+
+/* The open entries become a batch. */
+static void journal_write(struct gf_journal *journal)
+{
+    struct journal_list batch = journal->open;
+    uint64_t now_ms = journal_now_ms(journal);
+
+    GF_ASSERT(journal->flying.count == 0);
+
+    journal->open = journal->flying;
+    journal->flying = batch;
+    journal_count(journal);
+    journal->appended += journal->open_size;
+    journal->begun = NULL;
+    journal->open_size = 0;
+    journal->is_due = false;
+    journal->is_asked = false;
+    gf_timer_stop(journal->core, &journal->timer);
+    gf_gather_write(&journal->gather, journal->core->now_ns);
+    journal->core->coalesce_until_ns = 0;
+    journal->flying_number = gf_wal_collecting(journal->wal);
+    for (uint32_t i = 0; i < batch.count; i++) {
+        batch.groups[i]->is_open = false;
+        if (journal->replicas)
+            journal_replicate(journal, batch.groups[i]);
+        else
+            gf_group_submit(batch.groups[i], now_ms);
+        journal_keep_memory(journal, batch.groups[i]);
+    }
+    journal->submitted++;
+    if (journal->is_abandoned)
+        journal_settle(journal);
+    else if (journal->replicas)
+        gf_serve_send(journal->replicas, journal->submitted);
+    else
+        gf_wal_write(journal->wal);
+}
+
+static void journal_turn_end(struct gf_op *op, int result)
+{
+    struct gf_journal *journal = gf_container(op, struct gf_journal, turn_end);
+
+    (void)result; /* deferred work cannot fail */
+    if (journal->state != JOURNAL_OPEN || !journal_has_batch(journal) ||
+        journal->settled < journal->submitted)
+        return;
+    if (journal->replicas)
+        journal->owner->closing(journal->owner);
+    journal_write(journal);
+}
+
+static void journal_write_done(struct gf_journal *journal)
+{
+    uint64_t now_ms = journal_now_ms(journal);
+
+    for (uint32_t i = 0; i < journal->flying.count; i++)
+        gf_group_persisted(journal->flying.groups[i], now_ms);
+    journal_settle(journal);
+}
+
 static void journal_durable(struct gf_wal_owner *owner)
 {
     struct gf_journal *journal = gf_container(owner, struct gf_journal, wal_owner);
 
     GF_ASSERT(journal->state != JOURNAL_READING);
 
+    if (journal->replicas && journal->state == JOURNAL_OPEN) {
+        gf_replicas_durable(journal->replicas);
+        journal->owner->settled(journal->owner); /* the disk may have news */
+        return;
+    }
     if (gf_wal_durable(journal->wal) < journal->flying_number)
         return;
     if (journal->state == JOURNAL_CAMPAIGNING)
@@ -401,7 +461,7 @@ static void journal_failed(struct gf_wal_owner *owner, int error, const char *re
 
 void gf_journal_flush(struct gf_journal *journal)
 {
-    if (journal->open.count == 0 || journal->is_due)
+    if (!journal_has_batch(journal) || journal->is_due)
         return;
     journal->is_due = true;
     journal_schedule(journal);
@@ -415,6 +475,66 @@ static void journal_interval_over(struct gf_timer *timer)
     journal_schedule(journal);
 }
 
+/* -- in a cluster ------------------------------------------------------------------------------ */
+
+static void journal_committed(struct gf_replicas_owner *owner)
+{
+    journal_settle(gf_container(owner, struct gf_journal, replicas_owner));
+}
+
+static void journal_unreadable(struct gf_replicas_owner *owner)
+{
+    struct gf_journal *journal = gf_container(owner, struct gf_journal, replicas_owner);
+
+    snprintf(journal->reason, sizeof(journal->reason),
+             "the log in %s cannot be read back: check the disk, and start with an empty directory",
+             journal->dir);
+    journal_failed(&journal->wal_owner, GF_ECORRUPT, journal->reason);
+}
+
+struct gf_replicas *gf_journal_replicas(const struct gf_journal *journal)
+{
+    return journal->replicas;
+}
+
+void gf_journal_serve(struct gf_journal *journal)
+{
+    gf_serve_begin(journal->replicas);
+}
+
+void gf_journal_resign(struct gf_journal *journal)
+{
+    GF_ASSERT(journal->settled == gf_journal_position(journal));
+    journal->is_abandoned = false;
+    gf_serve_end(journal->replicas);
+}
+
+void gf_journal_freeze(struct gf_journal *journal)
+{
+    gf_serve_cancel(journal->replicas);
+}
+
+void gf_journal_abandon(struct gf_journal *journal)
+{
+    journal->is_abandoned = true;
+    journal_settle(journal);
+}
+
+uint64_t gf_journal_ask(struct gf_journal *journal)
+{
+    bool is_first = !journal->is_asked;
+
+    journal->is_asked = true;
+    if (gf_gather_add(&journal->gather) || is_first)
+        journal_schedule(journal);
+    return journal->submitted + 1;
+}
+
+uint64_t gf_journal_written(const struct gf_journal *journal)
+{
+    return gf_wal_durable(journal->wal);
+}
+
 /* -- releasing --------------------------------------------------------------------------------- */
 
 uint64_t gf_journal_begin_anew(struct gf_journal *journal, uint16_t id)
@@ -424,8 +544,16 @@ uint64_t gf_journal_begin_anew(struct gf_journal *journal, uint16_t id)
 
     GF_ASSERT(group != NULL);
     GF_ASSERT(journal->state == JOURNAL_OPEN);
-    gf_group_begin(group);
+    if (journal->replicas)
+        group->open_flags = GF_KIND_BEGINS; /* an end in the same entry was an earlier rewrite's */
+    else
+        gf_group_begin(group);
     return mark;
+}
+
+void gf_journal_end_anew(struct gf_journal *journal, uint16_t id)
+{
+    journal_find(journal, id)->open_flags |= GF_KIND_ENDS;
 }
 
 void gf_journal_roll(struct gf_journal *journal)
@@ -450,7 +578,7 @@ void gf_journal_trim(struct gf_journal *journal)
         if (journal->groups[i].needed < needed)
             needed = journal->groups[i].needed;
     }
-    if (journal->groups_count > 0)
+    if (journal->groups_count > 0 && !journal->replicas)
         gf_wal_release(journal->wal, needed);
 }
 
@@ -511,6 +639,11 @@ struct gf_journal *gf_journal_open(struct gf_core *core, const struct gf_journal
         .stalled = journal_stalled,
     };
     journal->wal = gf_wal_open(core, &wal_options, &journal->wal_owner);
+    journal->replicas_owner = (struct gf_replicas_owner){.committed = journal_committed,
+                                                         .unreadable = journal_unreadable};
+    if (options->replicas)
+        journal->replicas =
+            gf_replicas_create(core, journal->wal, options, &journal->replicas_owner);
     return journal;
 }
 
@@ -526,6 +659,8 @@ void gf_journal_progress(const struct gf_journal *journal, uint64_t *ret_read, u
 
 void gf_journal_leave(struct gf_journal *journal)
 {
+    if (journal->replicas)
+        gf_replicas_leave(journal->replicas);
     gf_wal_leave(journal->wal);
 }
 
@@ -537,6 +672,7 @@ void gf_journal_close(struct gf_journal *journal)
 
     gf_core_defer_cancel(journal->core, &journal->turn_end);
     gf_timer_stop(journal->core, &journal->timer);
+    gf_replicas_destroy(journal->replicas);
     gf_wal_close(journal->wal);
     for (uint32_t i = 0; i < journal->groups_count; i++)
         gf_group_deinit(&journal->groups[i]);
@@ -564,7 +700,7 @@ int gf_journal_remove(struct gf_driver *driver, const char *dir)
 
 uint64_t gf_journal_position(const struct gf_journal *journal)
 {
-    return journal->submitted + (journal->open.count > 0);
+    return journal->submitted + journal_has_batch(journal);
 }
 
 uint64_t gf_journal_settled(const struct gf_journal *journal)

@@ -10,6 +10,9 @@
  *
  * Whoever must not answer before his write is safe remembers gf_journal_position when he wrote,
  * and waits until gf_journal_settled is no lower.
+ *
+ * On a single node a batch survives a crash whole or not at all. In a cluster each of its entries
+ * has a fate of its own.
  */
 #pragma once
 
@@ -22,6 +25,8 @@
 struct gf_core;
 struct gf_driver;
 struct gf_journal;
+struct gf_replicas;
+struct gf_replicas_options;
 
 /* Who owns the journal is told of it, on the core. */
 struct gf_journal_owner {
@@ -35,6 +40,8 @@ struct gf_journal_owner {
      * operator, and nothing but gf_journal_close may follow, after this call. When it is open:
      * "", or what the operator may want to know of its end. */
     void (*opened)(struct gf_journal_owner *owner, int error, const char *reason);
+    /* In a cluster: a batch is about to leave. The owner may still append to it. */
+    void (*closing)(struct gf_journal_owner *owner);
     /* gf_journal_settled has grown, or a batch has found no room on the disk. */
     void (*settled)(struct gf_journal_owner *owner);
     /* The disk refused a write. The process must end: it cannot promise anything any more. */
@@ -52,6 +59,8 @@ struct gf_journal_options {
     bool for_older; /* its entries hold nothing that the version before this one does not know, so
                      * that may read them (raft/segment.h) */
     bool only_read; /* nothing in `dir` is changed; when it is open, it can be closed */
+    /* NULL on a single node. In a cluster, opening applies nothing (raft/replicas.h). */
+    const struct gf_replicas_options *replicas;
 };
 
 /* gf_journal_open - read the logs, then lead them. `opened` follows, never inside this call. */
@@ -85,8 +94,10 @@ void gf_journal_flush(struct gf_journal *journal);
 
 /* gf_journal_begin_anew - all that this group needs will be written from now on. Returns where that
  * begins, for gf_journal_release: it has been written, nothing before `mark` is needed any more.
- * gf_journal_trim - the disk gets back what no group needs. */
+ * gf_journal_trim - the disk gets back what no group needs. In a cluster, the replicas release by
+ * themselves when the entry is committed that was open at gf_journal_end_anew. */
 uint64_t gf_journal_begin_anew(struct gf_journal *journal, uint16_t group_id);
+void gf_journal_end_anew(struct gf_journal *journal, uint16_t group_id);
 void gf_journal_release(struct gf_journal *journal, uint16_t group_id, uint64_t mark);
 void gf_journal_trim(struct gf_journal *journal);
 /* gf_journal_before - bytes of the files that go when no group needs what lies before `mark`. */
@@ -143,3 +154,25 @@ void gf_journal_close(struct gf_journal *journal);
  * gf_journal_remove - the files of a log that nobody has open. Both block: at the start only. */
 bool gf_journal_exists(struct gf_driver *driver, const char *dir);
 int gf_journal_remove(struct gf_driver *driver, const char *dir);
+
+/* ---- in a cluster ------------------------------------------------------------------------------ */
+
+struct gf_replicas *gf_journal_replicas(const struct gf_journal *journal);
+
+/* gf_journal_serve - all groups lead, and have been played: it takes entries from now on.
+ * gf_journal_resign - everything is settled: it takes no more. */
+void gf_journal_serve(struct gf_journal *journal);
+void gf_journal_resign(struct gf_journal *journal);
+
+/* gf_journal_freeze - from now on entries are dropped, and no batch is settled.
+ * gf_journal_abandon - after that, and until gf_journal_resign, all batches count as settled.
+ * Nobody outside the process may hear of it. */
+void gf_journal_freeze(struct gf_journal *journal);
+void gf_journal_abandon(struct gf_journal *journal);
+
+/* gf_journal_ask - the position of the next batch, which leaves even if it stays empty. When it is
+ * settled, this node was still the leader after this call. */
+uint64_t gf_journal_ask(struct gf_journal *journal);
+
+/* gf_journal_written - batches that this node's own disk has taken; it grows unless that hangs. */
+uint64_t gf_journal_written(const struct gf_journal *journal);

@@ -19,12 +19,15 @@
 
 #include "core/bytes.h"
 
-#define GF_MEMBERS_MAX 64
+#define GF_MEMBERS_MAX 10        /* a voter and a learner in each seat */
+#define GF_MEMBERS_SIZE_MAX 320u /* bytes of their payload */
 
 struct gf_members {
     uint32_t count;
     uint32_t voters_count;
     bool has_vote; /* the node that was asked about is a voter */
+    bool votes[GF_MEMBERS_MAX];
+    uint64_t ids[GF_MEMBERS_MAX];
 };
 
 /* gf_members_parse - what such a payload says, to the node `node`.
@@ -32,3 +35,16 @@ struct gf_members {
  * Returns    GF_OK, or GF_ECORRUPT (ret_members is then untouched).
  */
 int gf_members_parse(struct gf_bytes payload, uint64_t node, struct gf_members *ret_members);
+
+/* gf_members_parse_exact - accepts only what gf_members_format writes, with a voter in it. */
+bool gf_members_parse_exact(struct gf_bytes payload, struct gf_members *ret_members);
+
+/* gf_members_format - returns a view of `data`. */
+struct gf_bytes gf_members_format(const struct gf_members *members, char data[GF_MEMBERS_SIZE_MAX]);
+
+bool gf_members_has(const struct gf_members *members, uint64_t id);
+bool gf_members_votes(const struct gf_members *members, uint64_t id);
+
+/* gf_members_put - adds a member, or changes one. The others keep their order. */
+void gf_members_put(struct gf_members *members, uint64_t id, bool votes);
+void gf_members_remove(struct gf_members *members, uint64_t id);

@@ -26,12 +26,13 @@ struct gf_replicas_options {
     uint64_t id;                     /* of this node */
     uint64_t founders[GF_SEATS_MAX]; /* the members of an empty log, by seat; 0: none */
     uint32_t election_timeout_ms;
+    uint64_t entry_size_max; /* bytes; a peer that announces more is cut off */
     /* This node becomes the only member, and all of its log counts. For a node that grows into a
      * cluster, or that has lost the majority for good. */
     bool alone;
     /* The owner's; they are deferred (GF_PHASE_WORK) when ... */
     struct gf_op *playable; /* ... gf_replicas_next has something again */
-    struct gf_op *changed;  /* ... a group has another leader           */
+    struct gf_op *changed;  /* ... a group has another leader; or NULL  */
 };
 
 /* ---- playing --------------------------------------------------------------------------------- */
@@ -54,6 +55,10 @@ bool gf_replicas_next(struct gf_replicas *replicas, struct gf_play *ret_play);
 
 /* gf_replicas_rewind - all groups are played again, beginning with EMPTY or CUT. */
 void gf_replicas_rewind(struct gf_replicas *replicas);
+
+/* gf_replicas_confirm - appends an empty entry to all groups, which lead. A leader that is cut off
+ * takes a while to notice; one that gets this committed still led at the time of the call. */
+void gf_replicas_confirm(struct gf_replicas *replicas);
 
 /* gf_replicas_propose - append an entry to a group that leads. It comes back through
  * gf_replicas_next if it is committed. */
@@ -90,7 +95,7 @@ struct gf_standing {
     uint32_t heirs;  /* ... whose node is close behind this one in every group that leads */
     /* Of group 0, if it lives here: */
     uint64_t first_term;
-    uint32_t first_leader;             /* seat; or GF_NO_SEAT */
+    uint32_t first_leader;            /* seat; or GF_NO_SEAT */
     uint64_t first_ids[GF_SEATS_MAX]; /* its voters */
 };
 

@@ -81,30 +81,28 @@ void gf_step_address(uint64_t node, char address[GF_STEP_ADDRESS_SIZE])
     snprintf(address, GF_STEP_ADDRESS_SIZE, "%llu", (unsigned long long)node);
 }
 
-void gf_step_open(struct gf_group *group)
+struct raft *gf_step_create(uint64_t node)
 {
+    struct raft *raft = gf_alloc_zero(GF_MEMORY_LOG, sizeof(*raft));
     char address[GF_STEP_ADDRESS_SIZE];
     int error;
 
-    GF_ASSERT(group->raft == NULL);
-    GF_ASSERT(group->node != 0);
-
-    gf_step_address(group->node, address);
-    group->raft = gf_alloc_zero(GF_MEMORY_LOG, sizeof(*group->raft));
-    error = raft_init(group->raft, NULL, NULL, group->node, address);
+    GF_ASSERT(node != 0);
+    gf_step_address(node, address);
+    error = raft_init(raft, NULL, NULL, node, address);
     GF_ASSERT(error == 0);
     /* Its tracer formats a line per step, into a buffer that all threads share. */
-    group->raft->tracer = NULL;
-    raft_set_pre_vote(group->raft, true);
+    raft->tracer = NULL;
+    raft_set_pre_vote(raft, true);
+    return raft;
 }
 
-void gf_step_close(struct gf_group *group)
+void gf_step_destroy(struct raft *raft)
 {
-    if (!group->raft)
+    if (!raft)
         return;
-    raft_close(group->raft, NULL);
-    gf_free(GF_MEMORY_LOG, group->raft);
-    group->raft = NULL;
+    raft_close(raft, NULL);
+    gf_free(GF_MEMORY_LOG, raft);
 }
 
 /* -- one step ---------------------------------------------------------------------------------- */
@@ -193,7 +191,6 @@ void gf_step(struct gf_group *group, struct raft_event *event)
         step_write_hard_state(group);
     if (update.flags & (RAFT_UPDATE_ENTRIES))
         step_write_entries(group, &update);
-    /* With other nodes: messages are held back here until the records above are durable. */
     GF_ASSERT(!(update.flags & ((RAFT_UPDATE_MESSAGES) | (RAFT_UPDATE_SNAPSHOT))));
     /* Its own index can fall after a message that is all right; what was agreed on stays so. */
     if (raft_commit_index(group->raft) > group->commit_index)

@@ -1,0 +1,106 @@
+/* The timers of elections. See election.h. */
+#include "raft/election.h"
+
+#include "raft/consensus.h"
+
+/* A follower votes for others a little before it would stand itself: ticks are not in phase. */
+#define LOYAL_TICKS (GF_ELECTION_TICKS - 2)
+#define RANK_TICKS 2u
+#define SUSPECT_TICKS 6u /* of silence, that a broken connection counts as */
+
+static void patience_renew(struct gf_replica *replica)
+{
+    replica->patience = GF_ELECTION_TICKS + RANK_TICKS * replica->set->course.rank;
+}
+
+static void leader_note(struct gf_replica *replica, uint32_t seat)
+{
+    if (replica->leader != seat && replica->set->options.changed)
+        gf_replicas_defer(replica->set, replica->set->options.changed);
+    replica->leader = seat;
+}
+
+void gf_election_set_leader(struct gf_replica *replica, uint32_t seat)
+{
+    leader_note(replica, seat);
+    replica->silence = 0;
+    patience_renew(replica);
+}
+
+void gf_election_suspect(struct gf_replica *replica)
+{
+    if (replica->silence >= SUSPECT_TICKS)
+        return;
+    patience_renew(replica);
+    replica->patience -= SUSPECT_TICKS;
+    replica->silence = SUSPECT_TICKS;
+}
+
+static void campaign(struct gf_replica *replica)
+{
+    patience_renew(replica);
+    replica->patience += replica->set->jitter;
+    gf_consensus_campaign(replica);
+}
+
+void gf_election_tick(struct gf_replica *replica)
+{
+    replica->silence++;
+    if (replica->leads) {
+        if (replica->silence % GF_ELECTION_TICKS == 0)
+            gf_consensus_check_quorum(replica);
+        return;
+    }
+    if (replica->silence >= LOYAL_TICKS)
+        leader_note(replica, GF_NO_SEAT);
+    /* Time that the own disk takes for a vote does not count against the election. */
+    if (!gf_replica_is_mute(replica) && --replica->patience == 0)
+        campaign(replica);
+}
+
+static bool is_behind(const struct gf_wire *candidate, const struct gf_history *history)
+{
+    uint64_t last_term = gf_history_term_of(history, history->last_index);
+
+    return candidate->index_term < last_term ||
+           (candidate->index_term == last_term && candidate->index < history->last_index);
+}
+
+void gf_election_canvassed(struct gf_replica *replica, uint64_t peer, const struct gf_wire *message)
+{
+    bool is_pre_vote = (message->kind & GF_VOTE_PRE) != 0;
+    bool is_loyal = replica->leader != GF_NO_SEAT && replica->leader != gf_seat_of(peer);
+
+    if (is_loyal && !(message->kind & GF_VOTE_INVITED))
+        return;
+    if (message->term > replica->history.term)
+        leader_note(replica, GF_NO_SEAT);
+    /* Also from a pre-vote. Otherwise the node with the best log could stay two terms behind, and
+     * be refused for ever. */
+    gf_consensus_learn_term(replica, message->term - is_pre_vote);
+    gf_consensus_canvassed(replica, peer, message);
+    if (replica->history.vote == peer && !is_pre_vote)
+        patience_renew(replica);
+    else if (is_pre_vote && replica->leader == GF_NO_SEAT && !gf_consensus_campaigns(replica) &&
+             is_behind(message, &replica->history))
+        campaign(replica);
+}
+
+void gf_election_hand_over(struct gf_replica *replica)
+{
+    const struct gf_replicas *set = replica->set;
+    const struct gf_history *history = &replica->history;
+    uint32_t seat = history->group == 0 ? set->course.first_seat : set->course.rest_seat;
+
+    if (set->serves || seat == GF_NO_SEAT || replica->invited_tick == set->tick ||
+        replica->followers[seat].match < history->last_index ||
+        history->members_index > history->commit_index ||
+        !gf_members_votes(&history->members, replica->followers[seat].id))
+        return;
+    replica->invited_tick = set->tick;
+    gf_replica_send(replica, seat,
+                    (struct gf_wire){.type = GF_WIRE_TAKE_OVER,
+                                     .term = history->term,
+                                     .index = history->last_index,
+                                     .index_term = history->term});
+}

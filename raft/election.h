@@ -1,0 +1,24 @@
+/* When a group gives up on its leader, stands for election, or hands over.
+ *
+ * The nodes stand in the order of their ranks, and all groups of a node at the same tick. So one
+ * node wins all groups at once, except those in which its log is behind. In those, the node that
+ * refuses its vote stands at once, and hands the group over afterwards.
+ */
+#pragma once
+
+#include "raft/replica.h"
+
+/* gf_election_set_leader - it was heard just now; GF_NO_SEAT: there is none. */
+void gf_election_set_leader(struct gf_replica *replica, uint32_t seat);
+
+/* gf_election_suspect - the leader is probably dead: the election comes sooner. */
+void gf_election_suspect(struct gf_replica *replica);
+
+void gf_election_tick(struct gf_replica *replica);
+
+/* gf_election_canvassed - a CANVASS of any term. */
+void gf_election_canvassed(struct gf_replica *replica, uint64_t peer,
+                           const struct gf_wire *message);
+
+/* gf_election_hand_over - on a leader: follows the course, once that node has the whole log. */
+void gf_election_hand_over(struct gf_replica *replica);

@@ -1,0 +1,240 @@
+/* Sends entries from memory and from the disk. See feed.h. */
+#include "raft/feed.h"
+
+#include "raft/consensus.h"
+#include "raft/scan.h"
+
+#define CLOSE_TICKS 4u
+#define TURN_SIZE (256u << 10) /* bytes that a scan looks at in one turn */
+
+static bool is_fed(const struct gf_replica *replica, const struct gf_follower *follower)
+{
+    return replica->leads && follower->lane && follower->next > 0;
+}
+
+/* A message that follows the entry at `index`. */
+static struct gf_wire message_behind(const struct gf_replica *replica, struct gf_follower *follower,
+                                     enum gf_wire_type type, uint64_t index)
+{
+    const struct gf_history *history = &replica->history;
+
+    follower->told = history->commit_index;
+    return (struct gf_wire){
+        .type = type,
+        .group = history->group,
+        .term = history->term,
+        .index = index,
+        .index_term = gf_history_term_of(history, index),
+        .commit = history->commit_index,
+        .match = follower->match,
+    };
+}
+
+static void entry_send(const struct gf_replica *replica, struct gf_follower *follower, uint8_t kind,
+                       struct gf_bytes payload)
+{
+    struct gf_wire message = message_behind(replica, follower, GF_WIRE_ENTRY, follower->next - 1);
+
+    message.kind = kind;
+    message.entry_term = gf_history_term_of(&replica->history, follower->next++);
+    message.size = payload.size;
+    gf_lane_send(follower->lane, &message, payload.data);
+}
+
+static void reset_send(const struct gf_replica *replica, struct gf_follower *follower)
+{
+    const struct gf_base *base = &replica->history.base;
+    struct gf_wire message = message_behind(replica, follower, GF_WIRE_RESET, base->index);
+    char members[GF_MEMBERS_SIZE_MAX];
+
+    message.size = gf_members_format(&base->members, members).size;
+    gf_lane_send(follower->lane, &message, members);
+    follower->next = base->index + 1;
+}
+
+/* Returns whether its next entry has to come from the disk. */
+static bool follower_send(const struct gf_replica *replica, struct gf_follower *follower)
+{
+    const struct gf_history *history = &replica->history;
+
+    if (!is_fed(replica, follower))
+        return false;
+    while (follower->next <= history->last_index && gf_lane_has_room(follower->lane)) {
+        const struct gf_kept *entry = gf_history_find(history, follower->next);
+
+        if (entry)
+            entry_send(replica, follower, entry->kind, gf_kept_payload(entry));
+        else if (follower->next <= history->base.index)
+            reset_send(replica, follower);
+        else
+            return true;
+    }
+    return false;
+}
+
+void gf_feed_send(struct gf_replica *replica)
+{
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
+        struct gf_follower *follower = &replica->followers[seat];
+
+        if (follower_send(replica, follower) && !follower->lane->scan)
+            gf_replicas_defer(replica->set, &follower->lane->catch_up);
+    }
+}
+
+/* ---- from the disk ----------------------------------------------------------------------------- */
+
+/* Sends what is in memory. Returns where a scan finds the rest; UINT64_MAX: there is none. */
+static uint64_t lane_send(struct gf_lane *lane)
+{
+    const struct gf_replicas *set = lane->set;
+    uint64_t first = UINT64_MAX;
+
+    for (uint32_t i = 0; i < set->groups_count; i++) {
+        /* Each time another group is the first to use the credit. */
+        struct gf_replica *replica = &set->groups[(i + set->tick) % set->groups_count];
+        struct gf_follower *follower = &replica->followers[lane->seat];
+
+        if (follower->lane == lane && follower_send(replica, follower)) {
+            uint64_t position = gf_history_position_of(&replica->history, follower->next);
+
+            first = position < first ? position : first;
+        }
+    }
+    return first;
+}
+
+static void record_send(struct gf_lane *lane, const struct gf_record *record)
+{
+    struct gf_replica *replica = gf_replica_find(lane->set, record->group);
+    struct gf_follower *follower = replica ? &replica->followers[lane->seat] : NULL;
+
+    if (!follower || follower->lane != lane || !is_fed(replica, follower) ||
+        follower->next <= replica->history.base.index ||
+        !gf_history_is_entry(&replica->history, record, follower->next))
+        return;
+    entry_send(replica, follower, record->kind, record->payload);
+    lane->scan_is_idle = false;
+}
+
+static void scan_end(struct gf_lane *lane)
+{
+    gf_scan_close(lane->scan);
+    lane->scan = NULL;
+}
+
+void gf_feed_catch_up(struct gf_op *op, int result)
+{
+    struct gf_lane *lane = gf_container(op, struct gf_lane, catch_up);
+    uint64_t position = lane_send(lane);
+    enum gf_scan_result found = GF_SCAN_RECORD;
+    struct gf_record record;
+
+    (void)result; /* always GF_OK */
+    if (!gf_lane_has_room(lane))
+        return;
+    if (position == UINT64_MAX) {
+        scan_end(lane);
+        return;
+    }
+    if (!lane->scan) {
+        lane->scan = gf_scan_open(lane->set->wal, position, op);
+        lane->scan_is_idle = true;
+    }
+    for (size_t size = 0; size < TURN_SIZE && gf_lane_has_room(lane) &&
+                          (found = gf_scan_next(lane->scan, &record)) == GF_SCAN_RECORD;
+         size += GF_WIRE_HEADER_MAX + record.payload.size)
+        record_send(lane, &record);
+    if (found == GF_SCAN_FAILED)
+        lane->set->owner->unreadable(lane->set->owner);
+    if (found == GF_SCAN_END)
+        scan_end(lane);
+    if (found == GF_SCAN_RECORD || (found == GF_SCAN_END && !lane->scan_is_idle))
+        gf_replicas_defer(lane->set, op);
+}
+
+/* ---- heartbeats and answers -------------------------------------------------------------------- */
+
+static void empty_send(struct gf_replica *replica, uint32_t seat, enum gf_wire_type type)
+{
+    const struct gf_history *history = &replica->history;
+    struct gf_follower *follower = &replica->followers[seat];
+    uint64_t index =
+        follower->next > history->base.index ? follower->next - 1 : history->last_index;
+
+    gf_replica_send(replica, seat, message_behind(replica, follower, type, index));
+}
+
+void gf_feed_heartbeat(struct gf_replica *replica, uint32_t seat)
+{
+    const struct gf_follower *follower = &replica->followers[seat];
+
+    if (follower->lane && gf_members_has(&replica->history.members, follower->id))
+        empty_send(replica, seat, GF_WIRE_HEARTBEAT);
+}
+
+void gf_feed_tell_commit(struct gf_replica *replica)
+{
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
+        const struct gf_follower *follower = &replica->followers[seat];
+
+        if (is_fed(replica, follower) && follower->told < replica->history.commit_index &&
+            follower->told + 1 < follower->next)
+            empty_send(replica, seat, GF_WIRE_COMMIT);
+    }
+}
+
+void gf_feed_begin(struct gf_replica *replica)
+{
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
+        replica->followers[seat].next = 0;
+        replica->followers[seat].match = 0;
+        gf_feed_heartbeat(replica, seat);
+    }
+}
+
+/* Also between entries: a follower answers a heartbeat without waiting for its disk. */
+void gf_feed_tick(struct gf_replica *replica)
+{
+    if (replica->set->tick % GF_HEARTBEAT_TICKS != 0)
+        return;
+    gf_feed_send(replica);
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++)
+        gf_feed_heartbeat(replica, seat);
+}
+
+void gf_feed_answered(struct gf_replica *replica, uint32_t seat, const struct gf_wire *message)
+{
+    struct gf_follower *follower = &replica->followers[seat];
+
+    if (message->type == GF_WIRE_ACK && message->index > follower->match)
+        follower->match = message->index;
+    gf_consensus_acked(replica, follower->id, follower->match);
+    if (follower->next > 0 || message->index == 0)
+        return;
+    follower->next = message->index + 1;
+    gf_feed_send(replica);
+}
+
+uint64_t gf_feed_sent(const struct gf_replica *replica)
+{
+    uint64_t sent = replica->history.last_index;
+
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX && replica->leads; seat++) {
+        const struct gf_follower *follower = &replica->followers[seat];
+
+        if (is_fed(replica, follower) && follower->next <= sent)
+            sent = follower->next - 1;
+    }
+    return sent;
+}
+
+bool gf_feed_is_close(const struct gf_replica *replica, uint32_t seat)
+{
+    const struct gf_follower *follower = &replica->followers[seat];
+    const struct gf_kept *lacked = gf_history_find(&replica->history, follower->match + 1);
+
+    return is_fed(replica, follower) &&
+           (follower->match >= replica->history.commit_index ||
+            (lacked && lacked->tick + CLOSE_TICKS >= replica->set->tick));
+}

@@ -1,0 +1,220 @@
+/* Cuts a lane's bytes into messages, and keeps its account of credit. See lane.h. */
+#include "raft/lane.h"
+
+#include <string.h>
+
+#include "core/alloc.h"
+#include "raft/election.h"
+#include "raft/feed.h"
+#include "raft/replica.h"
+#include "raft/scan.h"
+#include "raft/wal.h"
+
+#define WINDOW_PART 16u /* of the tail may be in flight on a lane: 4 MiB without maxmemory */
+#define WINDOW_MIN 16384u
+
+static size_t window_size(const struct gf_replicas *set)
+{
+    return WINDOW_MIN + set->course.tail_size / WINDOW_PART;
+}
+
+static uint64_t cost_of(const struct gf_wire *message)
+{
+    return message->type == GF_WIRE_ENTRY ? GF_WIRE_HEADER_MAX + message->size : 0;
+}
+
+/* ---- sending ----------------------------------------------------------------------------------- */
+
+void gf_lane_send(struct gf_lane *lane, const struct gf_wire *message, const char *payload)
+{
+    struct gf_chain *out = &lane->owner->out;
+
+    if (gf_chain_empty(out))
+        lane->owner->wake(lane->owner);
+    gf_chain_commit(out, gf_wire_format(message, gf_chain_reserve(out, GF_WIRE_HEADER_MAX)));
+    if (message->size > 0)
+        gf_chain_append(out, (struct gf_bytes){.data = payload, .size = message->size});
+    lane->sent += cost_of(message);
+}
+
+bool gf_lane_has_room(struct gf_lane *lane)
+{
+    bool has_room = lane->sent - lane->credit < window_size(lane->set);
+
+    lane->is_starved |= !has_room;
+    return has_room;
+}
+
+static void credit_send(struct gf_lane *lane)
+{
+    gf_lane_send(lane, &(struct gf_wire){.type = GF_WIRE_CREDIT, .index = lane->credited}, NULL);
+}
+
+void gf_lane_give_credit(struct gf_lane *lane)
+{
+    if (lane->credited == lane->received || gf_wal_waiting(lane->set->wal) > window_size(lane->set))
+        return;
+    lane->credited = lane->received;
+    credit_send(lane);
+}
+
+/* Heartbeats may be queued behind a large entry. So its bytes count as heartbeats of all groups. */
+static void lane_vouch(struct gf_lane *lane)
+{
+    for (uint32_t i = 0; i < lane->set->groups_count; i++) {
+        struct gf_replica *replica = &lane->set->groups[i];
+
+        if (replica->leader != lane->seat || replica->followers[lane->seat].lane != lane ||
+            replica->silence <= GF_HEARTBEAT_TICKS)
+            continue;
+        gf_election_set_leader(replica, lane->seat);
+        gf_replica_send(replica, lane->seat,
+                        (struct gf_wire){.type = GF_WIRE_ACK, .term = replica->history.term});
+    }
+}
+
+void gf_lane_tick(struct gf_lane *lane)
+{
+    if (lane->has_data)
+        lane_vouch(lane);
+    lane->has_data = false;
+    gf_lane_give_credit(lane);
+    if (lane->set->tick % (2 * (uint64_t)GF_HEARTBEAT_TICKS) == 0)
+        credit_send(lane); /* a lane between two followers has no other sign of life */
+    /* A scan keeps files. It must not outlast its use, nor wait for a peer while the disk fills. */
+    if (lane->scan && lane->is_starved && ++lane->starved_ticks > GF_ELECTION_TICKS) {
+        gf_scan_close(lane->scan);
+        lane->scan = NULL;
+    }
+}
+
+/* ---- receiving --------------------------------------------------------------------------------- */
+
+static const char *credit_receive(struct gf_lane *lane, uint64_t credit)
+{
+    if (credit < lane->credit || credit > lane->sent)
+        return "it gives credit for bytes that were not sent";
+    if (credit > lane->credit && lane->is_starved) {
+        lane->is_starved = false;
+        lane->starved_ticks = 0;
+        gf_replicas_defer(lane->set, &lane->catch_up);
+    }
+    lane->credit = credit;
+    return NULL;
+}
+
+static const char *message_deliver(struct gf_lane *lane)
+{
+    const struct gf_wire *message = &lane->message;
+    struct gf_replica *replica = gf_replica_find(lane->set, message->group);
+
+    if (message->type == GF_WIRE_CREDIT)
+        return credit_receive(lane, message->index);
+    if (!replica || replica->followers[lane->seat].lane != lane)
+        return "it speaks of a partition that does not belong on this connection";
+    lane->received += cost_of(message);
+    return lane->set->is_stale ? NULL : gf_replica_receive(replica, lane, message, lane->payload);
+}
+
+/* Moves bytes from the front of `rest` to `data`. Returns whether that has all `size` now. */
+static bool bytes_collect(struct gf_bytes *rest, char *data, size_t *had, size_t size)
+{
+    size_t count = size - *had < rest->size ? size - *had : rest->size;
+
+    memcpy(data + *had, rest->data, count);
+    rest->data += count;
+    rest->size -= count;
+    *had += count;
+    if (*had < size)
+        return false;
+    *had = 0;
+    return true;
+}
+
+static const char *payload_receive(struct gf_lane *lane, struct gf_bytes *rest)
+{
+    const char *wrong;
+
+    lane->has_data = true;
+    if (!bytes_collect(rest, lane->payload->data, &lane->payload_size, lane->payload->size))
+        return NULL;
+    wrong = message_deliver(lane);
+    gf_kept_release(lane->payload);
+    lane->payload = NULL;
+    return wrong;
+}
+
+static const char *header_receive(struct gf_lane *lane, struct gf_bytes *rest)
+{
+    struct gf_wire *message = &lane->message;
+    size_t size = gf_wire_header_size((uint8_t)(lane->header_size ? lane->header : rest->data)[0]);
+
+    if (size == 0)
+        return "it has sent a message of an unknown type";
+    if (!bytes_collect(rest, lane->header, &lane->header_size, size))
+        return NULL;
+    if (!gf_wire_parse(lane->header, message))
+        return "it has sent a message that cannot be";
+    if (message->type != GF_WIRE_ENTRY && message->type != GF_WIRE_RESET)
+        return message_deliver(lane);
+    if (message->size <= lane->set->options.entry_size_max)
+        lane->payload = gf_kept_create(message->kind, message->entry_term, message->size);
+    return lane->payload ? payload_receive(lane, rest) : "its entry does not fit into memory";
+}
+
+const char *gf_lane_receive(struct gf_lane *lane, struct gf_bytes bytes)
+{
+    const char *wrong = NULL;
+
+    while (bytes.size > 0 && !wrong)
+        wrong = lane->payload ? payload_receive(lane, &bytes) : header_receive(lane, &bytes);
+    if (!wrong && lane->received - lane->credited > window_size(lane->set) / 4)
+        gf_lane_give_credit(lane);
+    return wrong;
+}
+
+/* ---- open and close ---------------------------------------------------------------------------- */
+
+struct gf_lane *gf_lane_open(struct gf_replicas *replicas, struct gf_lane_owner *owner,
+                             uint64_t peer, const uint16_t *groups, uint32_t groups_count)
+{
+    struct gf_lane *lane = gf_alloc(GF_MEMORY_LOG, sizeof(*lane));
+
+    *lane = (struct gf_lane){.set = replicas,
+                             .owner = owner,
+                             .peer = peer,
+                             .seat = gf_seat_of(peer),
+                             .catch_up.done = gf_feed_catch_up};
+    GF_ASSERT(replicas->runs);
+    GF_ASSERT(lane->seat != GF_NO_SEAT && lane->seat != replicas->seat);
+    gf_list_push_back(&replicas->lanes, &lane->link);
+    for (uint32_t i = 0; i < groups_count; i++) {
+        struct gf_replica *replica = gf_replica_find(replicas, groups[i]);
+        struct gf_follower *follower = &replica->followers[lane->seat];
+        uint64_t match = follower->id == peer ? follower->match : 0;
+
+        GF_ASSERT(!follower->lane);
+        *follower = (struct gf_follower){.lane = lane, .id = peer, .match = match};
+        if (replica->leads)
+            gf_feed_heartbeat(replica, lane->seat);
+    }
+    return lane;
+}
+
+void gf_lane_close(struct gf_lane *lane)
+{
+    for (uint32_t i = 0; i < lane->set->groups_count; i++) {
+        struct gf_replica *replica = &lane->set->groups[i];
+
+        if (replica->followers[lane->seat].lane != lane)
+            continue;
+        replica->followers[lane->seat].lane = NULL;
+        if (replica->leader == lane->seat)
+            gf_election_suspect(replica);
+    }
+    gf_scan_close(lane->scan);
+    gf_core_defer_cancel(lane->set->core, &lane->catch_up);
+    gf_kept_release(lane->payload);
+    gf_list_remove(&lane->link);
+    gf_free(GF_MEMORY_LOG, lane);
+}

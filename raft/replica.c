@@ -1,0 +1,285 @@
+/* One group in a cluster: checks its messages, and acts on what the library decides. */
+#include "raft/replica.h"
+
+#include "raft/consensus.h"
+#include "raft/election.h"
+#include "raft/feed.h"
+#include "raft/play.h"
+#include "raft/serve.h"
+#include "raft/wal.h"
+
+#define TELL_NS 5000000u  /* a commit waits so long for an entry to carry it to the followers */
+#define SPARE_PART 64u    /* of the tail is kept anyway: after a failover, a follower may need it */
+#define BASES_HELD_MAX 2u /* rewrites whose files wait for a slow reader */
+
+/* ---- sending ----------------------------------------------------------------------------------- */
+
+bool gf_replica_is_mute(const struct gf_replica *replica)
+{
+    return replica->history.state_batch > gf_wal_durable(replica->set->wal);
+}
+
+/* Only the last message is held. All that can be lost this way is repeated. */
+void gf_replica_send(struct gf_replica *replica, uint32_t seat, struct gf_wire message)
+{
+    struct gf_follower *follower = &replica->followers[seat];
+
+    if (!follower->lane)
+        return;
+    message.group = replica->history.group;
+    if (gf_replica_is_mute(replica)) {
+        follower->held = message;
+        replica->holds = true;
+    } else {
+        gf_lane_send(follower->lane, &message, NULL);
+    }
+}
+
+static void held_send(struct gf_replica *replica)
+{
+    replica->holds = false;
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
+        struct gf_follower *follower = &replica->followers[seat];
+
+        if (follower->held.type != GF_WIRE_NONE)
+            gf_replica_send(replica, seat, follower->held);
+        follower->held.type = GF_WIRE_NONE;
+    }
+}
+
+struct gf_kept *gf_replica_append(struct gf_replica *replica, uint8_t kind, struct gf_bytes payload)
+{
+    struct gf_kept *entry = gf_kept_copy(kind, replica->history.term, payload);
+
+    GF_ASSERT(replica->leads);
+    gf_consensus_submit(replica, entry);
+    gf_kept_release(entry);
+    gf_feed_send(replica);
+    return gf_history_find(&replica->history, replica->history.last_index);
+}
+
+/* ---- consequences ------------------------------------------------------------------------------ */
+
+static void files_release(const struct gf_replicas *set)
+{
+    uint64_t needed = UINT64_MAX;
+
+    for (uint32_t i = 0; i < set->groups_count; i++) {
+        if (set->groups[i].history.base.mark < needed)
+            needed = set->groups[i].history.base.mark;
+    }
+    gf_wal_release(set->wal, needed);
+}
+
+/* A reader that is left behind has to begin again, so the base waits for it, within limits. */
+static void base_move(struct gf_replica *replica, uint64_t read_index)
+{
+    struct gf_history *history = &replica->history;
+
+    if (read_index < history->next_base.index && history->bases_passed <= BASES_HELD_MAX &&
+        !gf_wal_is_full(history->wal))
+        return;
+    gf_history_rebase(history);
+    if (replica->played < history->base.index)
+        gf_play_wipe(replica);
+    files_release(replica->set);
+    gf_replicas_flush(replica->set);
+}
+
+void gf_replica_tidy(struct gf_replica *replica)
+{
+    const struct gf_replicas *set = replica->set;
+    struct gf_history *history = &replica->history;
+    size_t share = set->course.tail_size / set->groups_count;
+    uint64_t sent = gf_feed_sent(replica);
+    uint64_t read_index = replica->played < sent ? replica->played : sent;
+
+    if (history->bases_passed > 0)
+        base_move(replica, read_index);
+    gf_history_trim(history, read_index, share / SPARE_PART);
+    if (set->kept_size > set->course.tail_size)
+        gf_history_trim(history, UINT64_MAX, share);
+}
+
+static void role_change(struct gf_replica *replica)
+{
+    const struct gf_history *history = &replica->history;
+
+    replica->leads = !replica->leads;
+    replica->set->tenure++;
+    gf_election_set_leader(replica, replica->leads ? replica->set->seat : GF_NO_SEAT);
+    if (!replica->leads)
+        return;
+    gf_feed_begin(replica);
+    if (gf_history_term_of(history, history->last_index) != history->term)
+        (void)gf_replica_append(replica, GF_ENTRY_BARRIER, GF_BYTES(""));
+    replica->leader_commit = history->last_index;
+}
+
+/* The role comes first: an index that another leader has committed must settle nothing. */
+void gf_replica_update(struct gf_replica *replica)
+{
+    struct gf_replicas *set = replica->set;
+    uint64_t commit_index = gf_consensus_commit_index(replica);
+
+    if (GF_UNLIKELY(gf_consensus_leads(replica) != replica->leads))
+        role_change(replica);
+    if (commit_index <= replica->history.commit_index)
+        return;
+    gf_history_commit(&replica->history, commit_index);
+    gf_consensus_committed(replica);
+    if (GF_UNLIKELY(gf_consensus_leads(replica) != replica->leads)) /* it is no member any more */
+        role_change(replica);
+    if (replica->leads && gf_timer_is_idle(&set->teller))
+        gf_timer_start(set->core, &set->teller, TELL_NS);
+    if (set->serves)
+        gf_serve_committed(replica);
+    else
+        gf_play_offer(replica);
+    gf_replica_tidy(replica);
+}
+
+void gf_replica_durable(struct gf_replica *replica)
+{
+    if (replica->holds && !gf_replica_is_mute(replica))
+        held_send(replica);
+    if (!gf_history_persist(&replica->history))
+        return;
+    gf_consensus_persisted(replica);
+    gf_replica_update(replica);
+}
+
+/* ---- receiving --------------------------------------------------------------------------------- */
+
+static const char *reset_receive(struct gf_replica *replica, uint64_t peer,
+                                 const struct gf_wire *message, const struct gf_kept *payload)
+{
+    const struct gf_history *history = &replica->history;
+    struct gf_base base = {.index = message->index, .term = message->index_term};
+
+    if (!gf_members_parse_exact(gf_kept_payload(payload), &base.members) ||
+        (base.members.voters_count == 1 &&
+         gf_members_votes(&base.members, replica->set->options.id)))
+        return "it has sent a list of members that cannot be";
+    if (gf_history_term_of(history, base.index) != base.term) {
+        gf_consensus_reset(replica, &base);
+        gf_play_wipe(replica);
+        files_release(replica->set);
+    }
+    gf_consensus_append(replica, peer, message, NULL);
+    return NULL;
+}
+
+/* ENTRY, HEARTBEAT, COMMIT or RESET of this term. */
+static const char *log_receive(struct gf_replica *replica, const struct gf_lane *lane,
+                               struct gf_wire message, struct gf_kept *payload)
+{
+    const struct gf_history *history = &replica->history;
+    struct gf_members members;
+
+    if (replica->leads)
+        return "it claims to lead in this node's term";
+    if (message.match > history->last_index) {
+        replica->set->is_stale = true;
+        return NULL;
+    }
+    gf_election_set_leader(replica, lane->seat);
+    replica->leader_commit = message.commit;
+    /* Committed entries are the same everywhere. The library would let its commit index fall. */
+    if (message.index < history->commit_index) {
+        message.index = history->commit_index;
+        message.index_term = gf_history_term_of(history, message.index);
+        payload = NULL;
+    }
+    if (message.index == history->commit_index &&
+        message.index_term != gf_history_term_of(history, message.index))
+        return "its log differs from entries that are committed";
+    if (payload && message.type == GF_WIRE_RESET)
+        return reset_receive(replica, lane->peer, &message, payload);
+    if (payload && payload->kind == GF_ENTRY_MEMBERS &&
+        !gf_members_parse_exact(gf_kept_payload(payload), &members))
+        return "it has sent a list of members that does not read";
+    gf_consensus_append(replica, lane->peer, &message, payload);
+    return NULL;
+}
+
+/* ACK or REJECT of this term. */
+static const char *answer_receive(struct gf_replica *replica, const struct gf_lane *lane,
+                                  const struct gf_wire *message)
+{
+    if (!replica->leads)
+        return NULL;
+    if (message->index > replica->history.last_index)
+        return "it acknowledges entries that do not exist";
+    gf_feed_answered(replica, lane->seat, message);
+    gf_replica_update(replica);
+    if (replica->leads)
+        gf_election_hand_over(replica);
+    return NULL;
+}
+
+static const char *current_receive(struct gf_replica *replica, const struct gf_lane *lane,
+                                   const struct gf_wire *message, struct gf_kept *payload)
+{
+    switch (message->type) {
+    case GF_WIRE_ENTRY:
+    case GF_WIRE_HEARTBEAT:
+    case GF_WIRE_COMMIT:
+    case GF_WIRE_RESET:
+        return log_receive(replica, lane, *message, payload);
+    case GF_WIRE_ACK:
+    case GF_WIRE_REJECT:
+        return answer_receive(replica, lane, message);
+    case GF_WIRE_TAKE_OVER:
+        gf_consensus_take_over(replica, lane->peer, message);
+        break;
+    case GF_WIRE_QUESTION:
+        gf_replica_send(replica, lane->seat,
+                        (struct gf_wire){.type = GF_WIRE_CONFIRM,
+                                         .term = message->term,
+                                         .index = message->index});
+        break;
+    case GF_WIRE_CONFIRM:
+        gf_serve_confirmed(replica, lane->peer, message->index);
+        break;
+    case GF_WIRE_REWRITE:
+        replica->set->rewrite_asked |=
+            replica->leads && message->index >= replica->history.next_base.index;
+        break;
+    case GF_WIRE_VOTE:
+        gf_consensus_voted(replica, lane->peer, message);
+        break;
+    case GF_WIRE_CANVASS:
+    case GF_WIRE_CREDIT:
+    case GF_WIRE_NONE:
+    case GF_WIRE_TYPES_END:
+        break;
+    }
+    return NULL;
+}
+
+const char *gf_replica_receive(struct gf_replica *replica, const struct gf_lane *lane,
+                               const struct gf_wire *message, struct gf_kept *payload)
+{
+    uint64_t term = replica->history.term;
+    const char *wrong = NULL;
+
+    if (message->type == GF_WIRE_CANVASS) {
+        gf_election_canvassed(replica, lane->peer, message);
+    } else if (message->type == GF_WIRE_VOTE && (message->kind & GF_VOTE_PRE)) {
+        gf_consensus_voted(replica, lane->peer, message); /* its term is none yet */
+    } else if (message->term < term) {
+        if (message->type == GF_WIRE_HEARTBEAT || message->type == GF_WIRE_QUESTION)
+            gf_replica_send(replica, lane->seat,
+                            (struct gf_wire){.type = GF_WIRE_REJECT, .term = term});
+    } else {
+        if (message->term > term) {
+            gf_consensus_learn_term(replica, message->term);
+            gf_replica_update(replica);
+            gf_election_set_leader(replica, GF_NO_SEAT);
+        }
+        wrong = current_receive(replica, lane, message, payload);
+    }
+    gf_replica_update(replica);
+    return wrong;
+}

@@ -1,0 +1,193 @@
+/* The state of replication on one core. Private to raft/; the server uses replicas.h.
+ *
+ * Time is counted in ticks, not read from a clock. So a core that has stood still for a while does
+ * not conclude that all others are dead.
+ */
+#pragma once
+
+#include "core/core.h"
+#include "raft/history.h"
+#include "raft/lane.h"
+#include "raft/replicas.h"
+#include "raft/wire.h"
+
+struct gf_journal_options;
+
+#define GF_ELECTION_TICKS 10u
+#define GF_HEARTBEAT_TICKS 2u
+
+/* What a group knows of the node in one seat. */
+struct gf_follower {
+    struct gf_lane *lane; /* or NULL */
+    uint64_t id;          /* of the node that was connected last */
+    /* While the group leads: */
+    uint64_t next;       /* index to send; 0: the node has yet to say where its log stands */
+    uint64_t match;      /* index that its disk has */
+    uint64_t told;       /* commit index that it was sent */
+    struct gf_wire held; /* waits until this node's term and vote are durable; or GF_WIRE_NONE */
+};
+
+/* One group. */
+struct gf_replica {
+    struct gf_replicas *set;
+    struct raft *raft; /* owned */
+    bool leads;
+    bool holds;             /* some follower has a held message */
+    bool is_wiped;          /* the owner has yet to be told to forget the partition */
+    bool is_loading;        /* it has not caught up since then */
+    uint32_t leader;        /* seat; or GF_NO_SEAT */
+    uint32_t silence;       /* ticks since the leader was heard; of a leader: since it checked */
+    uint32_t patience;      /* ticks until it stands for election */
+    uint64_t leader_commit; /* as last heard; of a leader: the first entry of its term */
+    uint64_t awaited;       /* index of its entry in the batch in flight; 0: none */
+    uint64_t played;        /* index */
+    uint64_t loading_goal;  /* leader_commit at the last tick */
+    uint64_t invited_tick;  /* of the last TAKE_OVER */
+    struct gf_link playable_link;
+    struct gf_history history;
+    struct gf_follower followers[GF_SEATS_MAX];
+};
+
+struct gf_lane {
+    struct gf_link link;
+    struct gf_replicas *set;
+    struct gf_lane_owner *owner;
+    uint64_t peer;
+    uint32_t seat;
+    /* Bytes of entries since it was opened: */
+    uint64_t sent;
+    uint64_t credit; /* ... that the peer has found room for */
+    uint64_t received;
+    uint64_t credited; /* ... as the peer was told */
+    /* The message that is arriving: */
+    char header[GF_WIRE_HEADER_MAX];
+    size_t header_size;
+    struct gf_wire message;
+    struct gf_kept *payload; /* owned; NULL while the header arrives */
+    size_t payload_size;
+    bool has_data; /* a payload has arrived since the last tick, or a part of one */
+    /* For followers that are behind (feed.c): */
+    bool is_starved; /* an entry waits for credit */
+    uint32_t starved_ticks;
+    struct gf_op catch_up;
+    struct gf_scan *scan; /* owned; or NULL */
+    bool scan_is_idle;    /* it has found nothing to send */
+};
+
+/* What replication tells its journal. */
+struct gf_replicas_owner {
+    void (*committed)(struct gf_replicas_owner *owner);  /* the batch in flight */
+    void (*unreadable)(struct gf_replicas_owner *owner); /* a scan has failed */
+};
+
+struct gf_replicas {
+    struct gf_core *core;
+    struct gf_wal *wal; /* borrowed */
+    struct gf_replicas_owner *owner;
+    struct gf_replicas_options options;
+    struct gf_course course;
+    uint32_t seat;
+    struct gf_replica *groups; /* owned; ascending */
+    uint32_t groups_count;
+    struct gf_replica **by_id; /* owned; NULL where a group lives elsewhere */
+    uint32_t by_id_count;
+    struct gf_list lanes;
+
+    bool runs; /* from gf_replicas_start to gf_replicas_leave */
+    bool is_stale;
+    bool rewrite_asked;
+    uint64_t tenure;
+    uint64_t tick;
+    uint64_t seed;
+    uint32_t jitter; /* ticks; drawn at each tick, so that all groups campaign together */
+    size_t kept_size;
+    struct gf_timer ticker;
+    struct gf_timer teller; /* until followers are told of commits that no entry has carried */
+    struct gf_op flush;
+
+    /* Serving (serve.c). */
+    bool serves;
+    uint64_t served_tenure;
+    uint32_t awaited_count; /* entries of the batch in flight that are not committed */
+    uint64_t position;      /* of that batch; it also numbers its question */
+    uint32_t confirmed;     /* a bit for each seat that has answered it; 0: none is open */
+    struct gf_op settle;
+
+    /* Playing (play.c). */
+    struct gf_list playable; /* gf_replica.playable_link */
+    struct gf_kept *lent;    /* to the owner; a reference, or NULL */
+    struct gf_scan *scan;    /* owned; or NULL */
+    bool needs_scan;
+    bool scan_is_idle;
+    bool scan_is_stale; /* a group has gone back */
+};
+
+static inline struct gf_replica *gf_replica_find(const struct gf_replicas *set, uint16_t id)
+{
+    return id < set->by_id_count ? set->by_id[id] : NULL;
+}
+
+static inline void gf_replicas_defer(const struct gf_replicas *set, struct gf_op *op)
+{
+    if (!gf_op_is_deferred(op))
+        gf_core_defer(set->core, GF_PHASE_WORK, op);
+}
+
+/* gf_replicas_flush - the records of this turn are written at its end. */
+static inline void gf_replicas_flush(struct gf_replicas *set)
+{
+    if (!gf_op_is_deferred(&set->flush))
+        gf_core_defer(set->core, GF_PHASE_SEND, &set->flush);
+}
+
+/* gf_replica_is_established - it leads, and knows all that is committed (Raft, section 5.4.2). */
+static inline bool gf_replica_is_established(const struct gf_replica *replica)
+{
+    return replica->leads && replica->history.commit_index >= replica->leader_commit;
+}
+
+/* ---- replicas.c, for the journal --------------------------------------------------------------- */
+
+struct gf_replicas *gf_replicas_create(struct gf_core *core, struct gf_wal *wal,
+                                       const struct gf_journal_options *options,
+                                       struct gf_replicas_owner *owner);
+/* gf_replicas_prepare - all records are restored; it appends some. gf_replicas_start - those are
+ * durable, or wait for room. */
+void gf_replicas_prepare(struct gf_replicas *set);
+void gf_replicas_start(struct gf_replicas *set);
+void gf_replicas_durable(struct gf_replicas *set);
+/* gf_replicas_leave - all lanes are closed, and no entry is being applied. */
+void gf_replicas_leave(struct gf_replicas *set);
+void gf_replicas_destroy(struct gf_replicas *set);
+
+/* ---- replica.c --------------------------------------------------------------------------------- */
+
+/* gf_replica_send - a message without payload; lost if there is no lane. */
+void gf_replica_send(struct gf_replica *replica, uint32_t seat, struct gf_wire message);
+/* gf_replica_is_mute - its term or vote is not durable yet. */
+bool gf_replica_is_mute(const struct gf_replica *replica);
+
+/* gf_replica_receive - Returns NULL, or what the peer has done wrong. */
+const char *gf_replica_receive(struct gf_replica *replica, const struct gf_lane *lane,
+                               const struct gf_wire *message, struct gf_kept *payload);
+
+/* gf_replica_append - on a leader. Returns the entry, borrowed. */
+struct gf_kept *gf_replica_append(struct gf_replica *replica, uint8_t kind,
+                                  struct gf_bytes payload);
+
+/* gf_replica_update - draws the consequences of the library's last steps. */
+void gf_replica_update(struct gf_replica *replica);
+/* gf_replica_durable - the write-ahead log has written a batch. */
+void gf_replica_durable(struct gf_replica *replica);
+/* gf_replica_tidy - gives back the memory and the disk space that nobody needs. */
+void gf_replica_tidy(struct gf_replica *replica);
+
+/* ---- lane.c ------------------------------------------------------------------------------------ */
+
+/* gf_lane_send - `payload` has message->size bytes. */
+void gf_lane_send(struct gf_lane *lane, const struct gf_wire *message, const char *payload);
+/* gf_lane_has_room - for another entry. If not, lane->catch_up runs when there is. */
+bool gf_lane_has_room(struct gf_lane *lane);
+/* gf_lane_give_credit - for what has come, unless the disk is behind. */
+void gf_lane_give_credit(struct gf_lane *lane);
+void gf_lane_tick(struct gf_lane *lane);

@@ -1,0 +1,283 @@
+/* All groups of a core in a cluster: their start, their ticks and their end. */
+#include "raft/replicas.h"
+
+#include "core/alloc.h"
+#include "core/random.h"
+#include "raft/consensus.h"
+#include "raft/election.h"
+#include "raft/feed.h"
+#include "raft/journal.h"
+#include "raft/membership.h"
+#include "raft/play.h"
+#include "raft/serve.h"
+#include "raft/wal.h"
+
+#define JITTER_TICKS 5u
+
+static void lanes_visit(struct gf_replicas *set, void (*visit)(struct gf_lane *lane))
+{
+    for (struct gf_link *link = gf_list_peek_front(&set->lanes); link;
+         link = gf_list_next(&set->lanes, link))
+        visit(gf_container(link, struct gf_lane, link));
+}
+
+static void groups_visit(struct gf_replicas *set, void (*visit)(struct gf_replica *replica))
+{
+    for (uint32_t i = 0; i < set->groups_count; i++)
+        visit(&set->groups[i]);
+}
+
+/* ---- time -------------------------------------------------------------------------------------- */
+
+static void commit_note(struct gf_replica *replica)
+{
+    if (replica->history.noted_index == replica->history.commit_index)
+        return;
+    gf_history_note_commit(&replica->history);
+    gf_replicas_flush(replica->set);
+}
+
+/* Under load it is never quite through, so it is enough to reach what was committed a tick ago. */
+static void loading_tick(struct gf_replica *replica)
+{
+    if (!replica->is_wiped && replica->loading_goal > 0 && replica->played >= replica->loading_goal)
+        replica->is_loading = false;
+    replica->loading_goal = replica->leader_commit;
+}
+
+static void group_tick(struct gf_replica *replica)
+{
+    gf_history_check(&replica->history);
+    gf_election_tick(replica);
+    gf_replica_update(replica);
+    if (replica->leads) {
+        gf_membership_tick(replica);
+        gf_feed_tick(replica);
+        gf_election_hand_over(replica);
+    }
+    loading_tick(replica);
+    gf_replica_tidy(replica);
+    if (replica->set->tick % GF_HEARTBEAT_TICKS == 0)
+        commit_note(replica);
+}
+
+static void ticker_start(struct gf_replicas *set)
+{
+    gf_timer_start(set->core, &set->ticker,
+                   (uint64_t)set->options.election_timeout_ms * 1000000u / GF_ELECTION_TICKS);
+}
+
+static void ticker_fired(struct gf_timer *timer)
+{
+    struct gf_replicas *set = gf_container(timer, struct gf_replicas, ticker);
+
+    if (set->is_stale)
+        return;
+    set->tick++;
+    set->jitter = (uint32_t)(gf_random_next(&set->seed) % JITTER_TICKS);
+    lanes_visit(set, gf_lane_tick);
+    groups_visit(set, group_tick);
+    gf_serve_tick(set);
+    ticker_start(set);
+}
+
+static void teller_fired(struct gf_timer *timer)
+{
+    groups_visit(gf_container(timer, struct gf_replicas, teller), gf_feed_tell_commit);
+}
+
+static void flush_done(struct gf_op *op, int result)
+{
+    (void)result; /* always GF_OK */
+    gf_wal_write(gf_container(op, struct gf_replicas, flush)->wal);
+}
+
+void gf_replicas_durable(struct gf_replicas *set)
+{
+    if (!set->runs || set->is_stale)
+        return;
+    groups_visit(set, gf_replica_durable);
+    lanes_visit(set, gf_lane_give_credit);
+}
+
+/* ---- for the server ---------------------------------------------------------------------------- */
+
+void gf_replicas_steer(struct gf_replicas *replicas, const struct gf_course *course)
+{
+    replicas->course = *course;
+    for (uint32_t i = 0; i < replicas->groups_count; i++) {
+        if (replicas->groups[i].leads)
+            gf_election_hand_over(&replicas->groups[i]);
+    }
+}
+
+void gf_replicas_confirm(struct gf_replicas *replicas)
+{
+    for (uint32_t i = 0; i < replicas->groups_count; i++)
+        (void)gf_replica_append(&replicas->groups[i], GF_ENTRY_BARRIER, GF_BYTES(""));
+}
+
+void gf_replicas_propose(struct gf_replicas *replicas, uint16_t group, struct gf_bytes entry)
+{
+    GF_ASSERT(!replicas->serves);
+    (void)gf_replica_append(gf_replica_find(replicas, group), GF_ENTRY_COMMAND, entry);
+}
+
+/* Only for the group that keeps the oldest file. */
+void gf_replicas_ask_rewrite(struct gf_replicas *replicas)
+{
+    struct gf_replica *oldest = &replicas->groups[0];
+
+    for (uint32_t i = 1; i < replicas->groups_count; i++) {
+        if (replicas->groups[i].history.base.mark < oldest->history.base.mark)
+            oldest = &replicas->groups[i];
+    }
+    if (oldest->leader != GF_NO_SEAT && !oldest->is_loading && oldest->history.bases_passed == 0)
+        gf_replica_send(oldest, oldest->leader,
+                        (struct gf_wire){.type = GF_WIRE_REWRITE,
+                                         .term = oldest->history.term,
+                                         .index = oldest->history.base.index});
+}
+
+bool gf_replicas_rewrite_asked(struct gf_replicas *replicas)
+{
+    bool asked = replicas->rewrite_asked;
+
+    replicas->rewrite_asked = false;
+    return asked;
+}
+
+/* ---- start and end ----------------------------------------------------------------------------- */
+
+struct gf_replicas *gf_replicas_create(struct gf_core *core, struct gf_wal *wal,
+                                       const struct gf_journal_options *options,
+                                       struct gf_replicas_owner *owner)
+{
+    struct gf_replicas *set = gf_alloc(GF_MEMORY_LOG, sizeof(*set));
+    uint32_t count = options->groups_count;
+
+    GF_ASSERT(count > 0);
+    *set = (struct gf_replicas){
+        .core = core,
+        .wal = wal,
+        .owner = owner,
+        .options = *options->replicas,
+        .course = {.first_seat = GF_NO_SEAT,
+                   .rest_seat = GF_NO_SEAT,
+                   .rank = gf_seat_of(options->replicas->id)},
+        .seat = gf_seat_of(options->replicas->id),
+        .groups = gf_alloc_zero(GF_MEMORY_LOG, count * sizeof(*set->groups)),
+        .groups_count = count,
+        .by_id_count = options->groups[count - 1] + 1u,
+        .tick = GF_ELECTION_TICKS, /* restored entries, at tick 0, are old */
+        .seed = options->replicas->id,
+        .ticker.fired = ticker_fired,
+        .teller.fired = teller_fired,
+        .flush.done = flush_done,
+    };
+    gf_list_init(&set->lanes);
+    gf_list_init(&set->playable);
+    set->by_id = gf_alloc_zero(GF_MEMORY_LOG, set->by_id_count * sizeof(struct gf_replica *));
+    for (uint32_t i = 0; i < count; i++) {
+        set->by_id[options->groups[i]] = &set->groups[i];
+        set->groups[i].set = set;
+        set->groups[i].history = (struct gf_history){.group = options->groups[i],
+                                                     .is_restoring = true,
+                                                     .wal = wal,
+                                                     .kept_total = &set->kept_size};
+    }
+    return set;
+}
+
+/* Entry 1 is the same on all nodes, so it is committed. */
+static void history_found(struct gf_history *history, const uint64_t *founders)
+{
+    struct gf_base first = {.index = 1, .term = 1};
+
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
+        if (founders[seat] != 0)
+            gf_members_put(&first.members, founders[seat], true);
+    }
+    history->term = 1;
+    gf_history_reset(history, &first);
+}
+
+static void history_seize(struct gf_history *history, uint64_t id)
+{
+    struct gf_members alone = {0};
+    char payload[GF_MEMBERS_SIZE_MAX];
+    struct gf_kept *entry;
+
+    gf_members_put(&alone, id, true);
+    gf_history_set_state(history, history->term + 1, id);
+    entry = gf_kept_copy(GF_ENTRY_MEMBERS, history->term, gf_members_format(&alone, payload));
+    gf_history_append(history, entry);
+    gf_kept_release(entry);
+}
+
+static void group_prepare(struct gf_replica *replica)
+{
+    const struct gf_replicas_options *options = &replica->set->options;
+    struct gf_history *history = &replica->history;
+
+    history->is_restoring = false;
+    if (history->last_index == 0)
+        history_found(history, options->founders);
+    if (options->alone)
+        history_seize(history, options->id);
+    /* The library lets a sole voter lead on in its old term. But learners may have entries of that
+     * term which its own disk has lost. */
+    if (history->members.voters_count == 1 && gf_members_votes(&history->members, options->id))
+        gf_history_set_state(history, history->term + 1, options->id);
+    gf_history_note_commit(history); /* the journal waits for a write */
+}
+
+void gf_replicas_prepare(struct gf_replicas *set)
+{
+    groups_visit(set, group_prepare);
+}
+
+static void group_start(struct gf_replica *replica)
+{
+    gf_election_set_leader(replica, GF_NO_SEAT);
+    gf_election_suspect(replica);
+    gf_play_wipe(replica);
+    gf_consensus_open(replica);
+    gf_replica_update(replica);
+}
+
+void gf_replicas_start(struct gf_replicas *set)
+{
+    set->runs = true;
+    groups_visit(set, group_start);
+    ticker_start(set);
+}
+
+void gf_replicas_leave(struct gf_replicas *set)
+{
+    if (!set->runs)
+        return;
+    GF_ASSERT(gf_list_empty(&set->lanes));
+    set->runs = false;
+    groups_visit(set, commit_note);
+    gf_wal_write(set->wal);
+    gf_play_stop(set);
+    gf_serve_cancel(set);
+    gf_timer_stop(set->core, &set->ticker);
+    gf_timer_stop(set->core, &set->teller);
+    gf_core_defer_cancel(set->core, &set->flush);
+}
+
+void gf_replicas_destroy(struct gf_replicas *set)
+{
+    if (!set)
+        return;
+    GF_ASSERT(!set->runs);
+    for (uint32_t i = 0; i < set->groups_count; i++) {
+        gf_consensus_close(&set->groups[i]);
+        gf_history_deinit(&set->groups[i].history);
+    }
+    gf_free(GF_MEMORY_LOG, set->groups);
+    gf_free(GF_MEMORY_LOG, set->by_id);
+    gf_free(GF_MEMORY_LOG, set);
+}

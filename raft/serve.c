@@ -1,0 +1,139 @@
+/* Counts commits and confirmations until a batch is settled. See serve.h. */
+#include "raft/serve.h"
+
+#include "raft/play.h"
+
+static bool is_in_office(const struct gf_replicas *set)
+{
+    return set->serves && set->tenure == set->served_tenure;
+}
+
+static void settle_done(struct gf_op *op, int result)
+{
+    struct gf_replicas *set = gf_container(op, struct gf_replicas, settle);
+
+    (void)result; /* always GF_OK */
+    set->owner->committed(set->owner);
+}
+
+void gf_serve_begin(struct gf_replicas *set)
+{
+    gf_play_stop(set);
+    set->serves = true;
+    set->served_tenure = set->tenure;
+    set->settle.done = settle_done;
+    for (uint32_t i = 0; i < set->groups_count; i++)
+        set->groups[i].is_loading = false;
+}
+
+void gf_serve_cancel(struct gf_replicas *set)
+{
+    for (uint32_t i = 0; i < set->groups_count; i++)
+        set->groups[i].awaited = 0;
+    set->served_tenure = UINT64_MAX;
+    set->awaited_count = 0;
+    set->confirmed = 0;
+    gf_core_defer_cancel(set->core, &set->settle);
+}
+
+void gf_serve_end(struct gf_replicas *set)
+{
+    GF_ASSERT(set->awaited_count == 0);
+    set->serves = false;
+    for (uint32_t i = 0; i < set->groups_count; i++)
+        gf_play_offer(&set->groups[i]);
+}
+
+/* ---- entries ----------------------------------------------------------------------------------- */
+
+void gf_serve_add(struct gf_replica *replica, uint8_t flags, struct gf_bytes payload,
+                  uint64_t position)
+{
+    if (!is_in_office(replica->set))
+        return;
+    gf_replica_append(replica, GF_ENTRY_COMMAND | flags, payload)->position = position;
+    replica->awaited = replica->history.last_index;
+    replica->set->awaited_count++;
+}
+
+void gf_serve_committed(struct gf_replica *replica)
+{
+    struct gf_replicas *set = replica->set;
+
+    if (!is_in_office(set))
+        return;
+    replica->played = replica->history.commit_index; /* they ran before they were appended */
+    if (replica->awaited == 0 || replica->history.commit_index < replica->awaited)
+        return;
+    replica->awaited = 0;
+    if (--set->awaited_count == 0)
+        gf_replicas_defer(set, &set->settle);
+}
+
+uint32_t gf_replicas_copies(const struct gf_replicas *replicas, uint64_t position)
+{
+    uint32_t seats = is_in_office(replicas) ? (1u << GF_SEATS_MAX) - 1 : 0;
+
+    for (uint32_t i = 0; i < replicas->groups_count; i++) {
+        const struct gf_replica *replica = &replicas->groups[i];
+
+        for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
+            const struct gf_follower *follower = &replica->followers[seat];
+            const struct gf_kept *lacked = gf_history_find(&replica->history, follower->match + 1);
+            bool has = follower->match == replica->history.last_index ||
+                       (lacked && lacked->position > position);
+
+            if (!follower->lane || !has)
+                seats &= ~(1u << seat);
+        }
+    }
+    return position <= replicas->position ? seats : 0;
+}
+
+/* ---- questions --------------------------------------------------------------------------------- */
+
+static void question_send(struct gf_replicas *set)
+{
+    struct gf_replica *replica = &set->groups[0];
+    const struct gf_wire question = {
+        .type = GF_WIRE_QUESTION, .term = replica->history.term, .index = set->position};
+
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
+        if (!(set->confirmed & (1u << seat)))
+            gf_replica_send(replica, seat, question);
+    }
+}
+
+void gf_serve_confirmed(struct gf_replica *replica, uint64_t peer, uint64_t question)
+{
+    struct gf_replicas *set = replica->set;
+    const struct gf_members *members = &replica->history.members;
+
+    if (!is_in_office(set) || set->confirmed == 0 || question != set->position ||
+        replica != &set->groups[0] || !gf_members_votes(members, peer))
+        return;
+    set->confirmed |= 1u << gf_seat_of(peer);
+    if ((uint32_t)__builtin_popcount(set->confirmed) <= members->voters_count / 2)
+        return;
+    set->confirmed = 0;
+    gf_replicas_defer(set, &set->settle);
+}
+
+void gf_serve_send(struct gf_replicas *set, uint64_t position)
+{
+    if (!is_in_office(set))
+        return;
+    set->position = position;
+    if (set->awaited_count > 0)
+        return;
+    set->confirmed = 1u << set->seat;
+    gf_serve_tick(set);
+}
+
+/* A question is repeated, because it may have been lost with its lane. */
+void gf_serve_tick(struct gf_replicas *set)
+{
+    gf_serve_confirmed(&set->groups[0], set->options.id, set->position);
+    if (is_in_office(set) && set->confirmed != 0)
+        question_send(set);
+}

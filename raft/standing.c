@@ -1,0 +1,98 @@
+/* Sums up the groups of a core for the server. See gf_standing in replicas.h. */
+#include "raft/feed.h"
+#include "raft/replica.h"
+
+#define ALL_SEATS ((1u << GF_SEATS_MAX) - 1)
+
+/* Seats in which the node that was last connected votes, or one that was never seen. */
+static uint32_t voters_of(const struct gf_replica *replica)
+{
+    const struct gf_members *members = &replica->history.committed_members;
+    uint32_t seats = 0;
+
+    for (uint32_t i = 0; i < members->count; i++) {
+        uint32_t seat = gf_seat_of(members->ids[i]);
+        uint64_t id;
+
+        if (seat == GF_NO_SEAT || !members->votes[i])
+            continue;
+        id = seat == replica->set->seat ? replica->set->options.id : replica->followers[seat].id;
+        if (id == 0 || id == members->ids[i])
+            seats |= 1u << seat;
+    }
+    return seats;
+}
+
+static uint32_t heirs_of(const struct gf_replica *replica)
+{
+    uint32_t seats = 0;
+
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
+        if (!replica->leads || gf_feed_is_close(replica, seat))
+            seats |= 1u << seat;
+    }
+    return seats;
+}
+
+/* Of an entry that has left memory, the age is not known; it counts as long. */
+static uint64_t lag_ms_of(const struct gf_replica *replica)
+{
+    const struct gf_kept *next = gf_history_find(&replica->history, replica->played + 1);
+    uint64_t timeout_ms = replica->set->options.election_timeout_ms;
+
+    if (replica->played >= replica->history.commit_index)
+        return 0;
+    return next ? (replica->set->tick - next->tick) * timeout_ms / GF_ELECTION_TICKS
+                : 2 * timeout_ms;
+}
+
+static void standing_add(struct gf_standing *standing, const struct gf_replica *replica)
+{
+    const struct gf_history *history = &replica->history;
+    uint64_t end = replica->leads ? history->last_index : history->commit_index;
+
+    standing->leads_any |= replica->leads;
+    standing->leads_all &= gf_replica_is_established(replica);
+    standing->has_played &= !replica->is_wiped && replica->played >= end;
+    standing->is_loading |= replica->is_loading;
+    standing->is_current &=
+        replica->leader != GF_NO_SEAT && history->last_index >= replica->leader_commit;
+    if (lag_ms_of(replica) > standing->lag_ms)
+        standing->lag_ms = lag_ms_of(replica);
+    standing->offset += replica->played;
+    standing->voters &= voters_of(replica);
+    standing->heirs &= standing->voters & heirs_of(replica);
+}
+
+static void standing_add_first(struct gf_standing *standing, const struct gf_replica *first)
+{
+    const struct gf_members *members = &first->history.members;
+
+    standing->first_term = first->history.term;
+    standing->first_leader = first->leader;
+    for (uint32_t i = 0; i < members->count; i++) {
+        if (members->votes[i] && gf_seat_of(members->ids[i]) != GF_NO_SEAT)
+            standing->first_ids[gf_seat_of(members->ids[i])] = members->ids[i];
+    }
+}
+
+struct gf_standing gf_replicas_standing(const struct gf_replicas *replicas)
+{
+    struct gf_standing standing = {
+        .tenure = replicas->tenure,
+        .leads_all = true,
+        .has_played = true,
+        .is_current = true,
+        .is_stale = replicas->is_stale,
+        .voters = ALL_SEATS,
+        .heirs = ALL_SEATS,
+        .first_leader = GF_NO_SEAT,
+    };
+
+    for (uint32_t i = 0; i < replicas->groups_count; i++)
+        standing_add(&standing, &replicas->groups[i]);
+    standing.is_voter = (standing.voters & (1u << replicas->seat)) != 0;
+    if (gf_replica_find(replicas, 0))
+        standing_add_first(&standing, gf_replica_find(replicas, 0));
+    return standing;
+}

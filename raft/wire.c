@@ -1,0 +1,105 @@
+/* Formats messages, and parses them strictly. See wire.h. */
+#include "raft/wire.h"
+
+#include <endian.h>
+#include <string.h>
+
+#include "raft/history.h"
+
+#define PREFIX_SIZE 4u
+#define NUMBERS_MAX 7u
+#define NUMBER_LIMIT (UINT64_C(1) << 62) /* no sum of two overflows */
+
+_Static_assert(GF_WIRE_HEADER_MAX == PREFIX_SIZE + 8 * NUMBERS_MAX, "the header of an ENTRY");
+
+static const uint8_t numbers_count[GF_WIRE_TYPES_END] = {
+    [GF_WIRE_ENTRY] = 7,     [GF_WIRE_HEARTBEAT] = 5, [GF_WIRE_COMMIT] = 5,  [GF_WIRE_RESET] = 6,
+    [GF_WIRE_TAKE_OVER] = 3, [GF_WIRE_QUESTION] = 2,  [GF_WIRE_ACK] = 2,     [GF_WIRE_REJECT] = 2,
+    [GF_WIRE_CONFIRM] = 2,   [GF_WIRE_REWRITE] = 2,   [GF_WIRE_CANVASS] = 3, [GF_WIRE_VOTE] = 1,
+    [GF_WIRE_CREDIT] = 2,
+};
+
+size_t gf_wire_header_size(uint8_t first)
+{
+    if (first == GF_WIRE_NONE || first >= GF_WIRE_TYPES_END)
+        return 0;
+    return PREFIX_SIZE + sizeof(uint64_t) * numbers_count[first];
+}
+
+size_t gf_wire_format(const struct gf_wire *message, char data[GF_WIRE_HEADER_MAX])
+{
+    const uint64_t numbers[NUMBERS_MAX] = {
+        htole64(message->term),       htole64(message->index), htole64(message->index_term),
+        htole64(message->commit),     htole64(message->match), htole64(message->size),
+        htole64(message->entry_term),
+    };
+
+    data[0] = (char)message->type;
+    data[1] = (char)message->kind;
+    data[2] = (char)(message->group & 0xff);
+    data[3] = (char)(message->group >> 8);
+    memcpy(data + PREFIX_SIZE, numbers, sizeof(numbers));
+    return gf_wire_header_size((uint8_t)message->type);
+}
+
+static bool names_an_entry(const struct gf_wire *m)
+{
+    return m->index > 0 && m->index_term > 0 && m->index_term <= m->term;
+}
+
+static bool is_possible(const struct gf_wire *m)
+{
+    switch (m->type) {
+    case GF_WIRE_ENTRY:
+        return names_an_entry(m) && m->entry_term >= m->index_term && m->entry_term <= m->term &&
+               gf_entry_kind_fits(m->kind, m->size);
+    case GF_WIRE_RESET:
+        return names_an_entry(m) && m->kind == 0 && gf_entry_kind_fits(GF_ENTRY_MEMBERS, m->size);
+    case GF_WIRE_HEARTBEAT:
+    case GF_WIRE_COMMIT:
+    case GF_WIRE_TAKE_OVER:
+        return names_an_entry(m) && m->kind == 0;
+    case GF_WIRE_QUESTION:
+    case GF_WIRE_ACK:
+    case GF_WIRE_REJECT:
+    case GF_WIRE_CONFIRM:
+    case GF_WIRE_REWRITE:
+        return m->term > 0 && m->kind == 0;
+    case GF_WIRE_CANVASS:
+        return names_an_entry(m) && m->kind <= GF_VOTE_INVITED;
+    case GF_WIRE_VOTE:
+        return m->term > 0 && (m->kind & ~(GF_VOTE_PRE | GF_VOTE_GRANTED)) == 0;
+    case GF_WIRE_CREDIT:
+        return m->term == 0 && m->kind == 0 && m->group == 0;
+    case GF_WIRE_NONE:
+    case GF_WIRE_TYPES_END:
+        break;
+    }
+    return false;
+}
+
+bool gf_wire_parse(const char *data, struct gf_wire *ret_message)
+{
+    const uint8_t *bytes = (const uint8_t *)data;
+    uint64_t numbers[NUMBERS_MAX] = {0};
+    uint64_t all_bits = 0;
+
+    for (uint32_t i = 0; i < numbers_count[bytes[0]]; i++) {
+        memcpy(&numbers[i], data + PREFIX_SIZE + sizeof(uint64_t) * i, sizeof(uint64_t));
+        numbers[i] = le64toh(numbers[i]);
+        all_bits |= numbers[i];
+    }
+    *ret_message = (struct gf_wire){
+        .type = (enum gf_wire_type)bytes[0],
+        .kind = bytes[1],
+        .group = (uint16_t)(bytes[2] | bytes[3] << 8),
+        .term = numbers[0],
+        .index = numbers[1],
+        .index_term = numbers[2],
+        .commit = numbers[3],
+        .match = numbers[4],
+        .size = numbers[5],
+        .entry_term = numbers[6],
+    };
+    return all_bits < NUMBER_LIMIT && is_possible(ret_message);
+}
