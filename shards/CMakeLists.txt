@@ -62,6 +62,11 @@ gf_library(shards
   peers/proof.c
   peers/welcome.c
   peers/wire.c
+  cluster/node.c
+  cluster/office.c
+  cluster/outlook.c
+  cluster/policy.c
+  cluster/round.c
 
   scripts/batch.c
   scripts/call.c
@@ -155,6 +160,7 @@ gf_library(shards
   log/loading.c
   log/open_joints.c
   log/progress.c
+  log/promise.c
   log/read_ahead.c
   log/record.c
   log/replay.c

@@ -97,6 +97,7 @@ struct gf_server {
     _Atomic uint64_t disk_delays;          /* how often writes have begun to wait for the disk */
     _Atomic uint32_t stopping;             /* SHUTDOWN or a signal: 1 = in progress            */
     _Atomic bool restarts;                 /* ... and then the server is started again         */
+    _Atomic bool has_left;                 /* ... its cluster, on all cores                    */
     _Atomic uint32_t quiet_count;          /* cores that have nothing left to do               */
     _Atomic uint32_t written_count;        /* ... whose logs are on the disk, or cannot be     */
 };

@@ -1,12 +1,34 @@
-/* Which node runs requests. */
+/* Decides when this node runs requests. It does so only while it leads all groups.
+ *
+ * The office lives on core 0. In each round it sends an order to all cores, and gets their reports
+ * (round.h). The next state follows from those:
+ *
+ *   STARTING --> FOLLOWING --> (JUDGING) --> TAKING --> LEADING <--> YIELDING
+ *                    ^                                     |            | nothing is under way
+ *                    |                     a group is lost v            v
+ *                    |                       DEPOSED --> UNWINDING --> CLOSING
+ *                    '---------------- RESIGNING <----------------------'
+ *
+ * A node that yields has all its changes committed, and follows with the data that it has. One that
+ * is deposed may have run commands that the log will never have, so it rebuilds its data.
+ *
+ * On close: a leader yields first. The ordinary shutdown begins when the node has left.
+ */
 #pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
 
+struct gf_op;
 struct gf_worker;
 
-/* On core 0: */
+/* All on core 0. */
+
+/* gf_office_start - returns the op that brings the next round forward. */
+struct gf_op *gf_office_start(struct gf_worker *worker);
+/* gf_office_halt - no further round begins. */
+void gf_office_halt(struct gf_worker *worker);
+void gf_office_stop(struct gf_worker *worker);
 
 /* gf_office_hand_over - the leader begins to hand over to this seat; GF_NO_SEAT: to any.
  * false: this node does not lead, or that one cannot now. */

@@ -8,7 +8,9 @@
 #include "modules/keyspace/keyspace.h"
 #include "modules/registry.h"
 #include "raft/journal.h"
+#include "raft/replicas.h"
 #include "shards/log/compact_room.h"
+#include "shards/log/promise.h"
 #include "shards/log/record.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -98,6 +100,8 @@ static void partition_begin(struct gf_worker *worker, uint16_t partition)
         log_rewrite(worker, compact->asked ? "begins on request" : "begins");
     }
     gf_record_anew(worker, partition);
+    if (worker->durable.replicas)
+        gf_promise_restate(worker, partition);
     if (partition == GF_LIBRARIES_PARTITION)
         libraries_write(worker);
 }
@@ -107,6 +111,7 @@ static void partition_end(struct gf_worker *worker)
     struct gf_compact *compact = &worker->compact;
 
     gf_record_written(worker, compact->partition);
+    gf_journal_end_anew(worker->durable.journal, compact->partition);
     compact->active = false;
     compact->marks[compact->partition] = compact->mark;
     if (++compact->rounds % worker->owned_count != 0)
@@ -414,6 +419,19 @@ void gf_compact_look(struct gf_worker *worker)
         compact_defer(worker);
 }
 
+void gf_compact_tick(struct gf_worker *worker)
+{
+    struct gf_replicas *replicas = worker->durable.replicas;
+
+    if (!replicas)
+        return;
+    if (!worker->record.on && gf_compact_is_overdue(worker))
+        gf_replicas_ask_rewrite(replicas);
+    if (gf_replicas_rewrite_asked(replicas) && worker->record.on && round_is_over(worker) &&
+        compact_is_idle(&worker->compact))
+        worker->compact.wanted = worker->owned_count;
+}
+
 /* Starts the figures that INFO shows of a save. */
 static void save_begin(struct gf_worker *worker)
 {
@@ -437,6 +455,8 @@ static void save_begin(struct gf_worker *worker)
 
 void gf_compact_now(struct gf_worker *worker)
 {
+    if (!worker->record.on)
+        return;
     if (!worker->compact.asked)
         save_begin(worker);
     worker->compact.asked = true;
@@ -472,4 +492,11 @@ void gf_compact_stop(struct gf_worker *worker)
     gf_free(GF_MEMORY_OTHER, compact->marks);
     compact->marks = NULL;
     compact->active = false;
+    if (!worker->durable.replicas)
+        return;
+    /* The node may lead again. A rewrite belongs to the office in which it began. */
+    if (!gf_link_is_free(&compact->claim.link))
+        gf_locks_cancel(&worker->locks, &compact->claim);
+    atomic_fetch_sub(&worker->server->saving, compact->asked);
+    *compact = (struct gf_compact){.misbooked = compact->misbooked};
 }

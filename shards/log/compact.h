@@ -81,6 +81,9 @@ void gf_compact_stop(struct gf_worker *worker);
 /* gf_compact_look - is the log too large for what it holds? */
 void gf_compact_look(struct gf_worker *worker);
 
+/* gf_compact_tick - in a cluster: a follower whose log is too large has the leader rewrite it. */
+void gf_compact_tick(struct gf_worker *worker);
+
 /* gf_compact_now - write every partition anew, however small the log is (BGSAVE, BGREWRITEAOF). */
 void gf_compact_now(struct gf_worker *worker);
 

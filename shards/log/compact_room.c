@@ -273,3 +273,8 @@ bool gf_compact_is_scarce(const struct gf_worker *worker)
 {
     return spare_size(worker) < UNSEEN_SIZE;
 }
+
+bool gf_compact_is_overdue(const struct gf_worker *worker)
+{
+    return gf_journal_size(worker->durable.journal) > 2 * size_limit(worker);
+}

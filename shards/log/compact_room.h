@@ -51,3 +51,6 @@ bool gf_compact_is_late(const struct gf_worker *worker);
 
 /* gf_compact_is_scarce - it might before anybody looks again. */
 bool gf_compact_is_scarce(const struct gf_worker *worker);
+
+/* gf_compact_is_overdue - on a follower: the leader should have rewritten this log long ago. */
+bool gf_compact_is_overdue(const struct gf_worker *worker);

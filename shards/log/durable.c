@@ -9,6 +9,7 @@
 #include "core/log.h"
 #include "shards/log/compact.h"
 #include "shards/log/compact_room.h"
+#include "shards/log/promise.h"
 #include "shards/map/command_run.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -99,16 +100,19 @@ static void limit_waiting(struct gf_worker *worker)
 
 /* With `async`, clients are told of writes that the disk does not have yet. When it has stopped,
  * that must not go on for longer than the second that may be lost. On a busy machine, or with large
- * values, ticks are rare: it is the time that counts. */
+ * values, ticks are rare: it is the time that counts. In a cluster it is half an election
+ * timeout. */
 static bool is_late(const struct gf_worker *worker)
 {
     const struct gf_durable *durable = &worker->durable;
     uint64_t settled = gf_journal_settled(durable->journal);
+    uint64_t late_ns =
+        durable->replicas ? worker->settings.cluster_election_timeout * 500000u : LATE_NS;
     bool late = false;
 
     for (uint32_t i = 0; i < GF_DURABLE_TICKS; i++)
         late |= settled < durable->written[i].position &&
-                worker->core->now_ns - durable->written[i].when_ns >= LATE_NS;
+                worker->core->now_ns - durable->written[i].when_ns >= late_ns;
     return late && !durable->sync;
 }
 
@@ -182,9 +186,10 @@ static void disk_look(struct gf_worker *worker)
     uint64_t waiting = gf_journal_waiting(durable->journal);
     bool scarce = gf_compact_is_scarce(worker);
     const bool now[GF_DISK_STATES] = {
-        [GF_DISK_SCARCE] = scarce,
+        [GF_DISK_SCARCE] = scarce || worker->view.lacks_disks,
         /* What has no place on it waits for somebody who makes room: it is full, not behind. */
         [GF_DISK_BEHIND] =
+            worker->view.throttled ||
             ((waiting > durable->waiting_max || is_late(worker)) && waiting <= room) ||
             (scarce && room == SIZE_MAX && has_no_sure_place(worker)) ||
             (scarce && gf_compact_needs_room(worker)),
@@ -257,6 +262,7 @@ void gf_durable_tick(struct gf_worker *worker)
         note_written(worker);
         gf_journal_look_for_room(worker->durable.journal);
         gf_journal_trim_memory(worker->durable.journal);
+        gf_compact_tick(worker);
     }
     gf_durable_look(worker);
     gf_epochs_tick(worker);
@@ -268,8 +274,10 @@ void gf_durable_tick(struct gf_worker *worker)
 
 enum gf_durable_verdict gf_durable_admits(struct gf_worker *worker, uint32_t flags)
 {
-    if (!(flags & (GF_WRITE | GF_GROWS)))
+    if (!(flags & (GF_WRITE | GF_GROWS)) || worker->view.role == GF_ROLE_FOLLOWER)
         return GF_DURABLE_GO;
+    if (worker->view.lacks_disks && (flags & GF_GROWS))
+        return GF_DURABLE_FULL;
     if (worker->durable.open) {
         gf_compact_look(worker);
         disk_look(worker);
@@ -312,7 +320,10 @@ uint64_t gf_durable_changes(const struct gf_worker *worker)
 
 uint64_t gf_durable_seen(const struct gf_worker *worker)
 {
-    return worker->durable.sync ? gf_durable_changes(worker) : 0;
+    if (!worker->durable.sync)
+        return 0;
+    return worker->durable.replicas ? gf_journal_ask(worker->durable.journal)
+                                    : gf_durable_changes(worker);
 }
 
 bool gf_durable_wait(struct gf_worker *worker, struct gf_settle *settle)
@@ -344,7 +355,7 @@ void gf_durable_changed(struct gf_worker *worker, const uint64_t *hash)
     struct gf_durable *durable = &worker->durable;
     uint64_t position = gf_journal_position(durable->journal);
 
-    if (!durable->sync)
+    if (!durable->marks)
         return;
     if (hash)
         *mark_of(durable, *hash) = position;
@@ -357,8 +368,8 @@ uint64_t gf_durable_seen_key(const struct gf_worker *worker, uint64_t hash)
     const struct gf_durable *durable = &worker->durable;
     uint64_t mark;
 
-    if (!durable->sync)
-        return 0;
+    if (!durable->marks)
+        return gf_durable_seen(worker);
     mark = *mark_of(durable, hash);
     return mark > durable->changed ? mark : durable->changed;
 }
@@ -369,12 +380,31 @@ uint64_t gf_durable_answers(struct gf_worker *worker, const struct gf_run *run, 
 
     if (!gf_command_has_keys(run->command))
         return 0;
+    if (changed && one_key && worker->durable.replicas && !run->staged)
+        return gf_journal_position(worker->durable.journal);
     if (changed)
         gf_durable_changed(worker, one_key ? &run->key_hash : NULL);
-    return one_key ? gf_durable_seen_key(worker, run->key_hash) : gf_durable_changes(worker);
+    return one_key ? gf_durable_seen_key(worker, run->key_hash) : gf_durable_seen(worker);
 }
 
 /* ---- start and end ------------------------------------------------------------------------- */
+
+static void durable_closing(struct gf_journal_owner *owner)
+{
+    gf_promise_renew(worker_of(owner));
+}
+
+void gf_durable_init(struct gf_worker *worker)
+{
+    struct gf_durable *durable = &worker->durable;
+
+    for (uint32_t i = 0; i < GF_DURABLE_BATCHES; i++)
+        gf_list_init(&durable->waits[i]);
+    limit_waiting(worker);
+    durable->owner.closing = durable_closing;
+    durable->owner.settled = durable_settled;
+    durable->owner.failed = durable_failed;
+}
 
 void gf_durable_start(struct gf_worker *worker)
 {
@@ -382,14 +412,10 @@ void gf_durable_start(struct gf_worker *worker)
 
     if (worker->settings.durability == GF_DURABILITY_NONE)
         return;
-    for (uint32_t i = 0; i < GF_DURABLE_BATCHES; i++)
-        gf_list_init(&durable->waits[i]);
-    limit_waiting(worker);
+    gf_durable_init(worker);
     durable->sync = worker->settings.durability == GF_DURABILITY_SYNC;
     if (durable->sync)
         durable->marks = gf_alloc_zero(GF_MEMORY_OTHER, MARKS_COUNT * sizeof(*durable->marks));
-    durable->owner.settled = durable_settled;
-    durable->owner.failed = durable_failed;
     gf_loading_start(worker);
 }
 
@@ -400,14 +426,14 @@ void gf_durable_started(struct gf_worker *worker)
         gf_durable_look(worker); /* before the first write is admitted */
 }
 
-/* Only the start has written, and nobody waits for that. */
+/* Only the start has written, and nobody waits for that; or a majority has what was promised. */
 static bool has_nothing_to_lose(const struct gf_worker *worker)
 {
     for (uint32_t i = 0; i < GF_DURABLE_BATCHES; i++) {
         if (!gf_list_empty(&worker->durable.waits[i]))
             return false;
     }
-    return gf_durable_changes(worker) == 0;
+    return worker->durable.replicas || gf_durable_changes(worker) == 0;
 }
 
 bool gf_durable_is_quiet(const struct gf_worker *worker)

@@ -11,6 +11,9 @@
  * So a command runs at once and only once, nothing waits for a write but the answers that know of
  * it, and all answers of one sync leave together.
  *
+ * In a cluster, "on the disk" means on the disks of a majority. And every answer waits for the next
+ * batch, because only that shows that no other node has taken over (raft/serve.h).
+ *
  * Failure: while the disk is full, writes are refused. Any other error of the disk ends the process
  * with one line. Nothing that was promised is lost then: the promise was not made yet.
  *
@@ -61,7 +64,7 @@ enum gf_disk_state {
 
 /* Of one core; journal NULL: nothing is kept. */
 struct gf_durable {
-    struct gf_journal *journal; /* owned */
+    struct gf_journal *journal;   /* owned */
     struct gf_replicas *replicas; /* the journal's, in a cluster; or NULL */
     struct gf_journal_owner owner;
     bool open;                 /* everything was read (loading.h) */
@@ -74,10 +77,13 @@ struct gf_durable {
     struct gf_written written[GF_DURABLE_TICKS]; /* at the last ticks, oldest first */
     uint64_t settled; /* whoever waited for this position, or an earlier one, was told */
     struct gf_list waits[GF_DURABLE_BATCHES]; /* gf_settle.link, by position */
-    uint64_t *marks;  /* by hash of key: position of the last change; owned */
-    uint64_t changed; /* position of the last change of several keys, or all */
+    uint64_t *marks;      /* by hash of key: position of the last change; owned */
+    uint64_t changed;     /* position of the last change of several keys, or all */
+    uint64_t promised_ms; /* in a cluster: see promise.h */
 };
 
+/* gf_durable_init - all but the journal. A node of a cluster opens that by itself. */
+void gf_durable_init(struct gf_worker *worker);
 /* gf_durable_start - read the log, if there is to be one (loading.h). */
 void gf_durable_start(struct gf_worker *worker);
 /* gf_durable_started - the log was read, and what the start concludes from it was appended. The

@@ -34,6 +34,7 @@ enum entry_step {
     STEP_VOID,
     STEP_ABORT,
     STEP_FORGET,
+    STEP_CLOCK,
 };
 
 /* ---- writing ------------------------------------------------------------------------------- */
@@ -280,6 +281,13 @@ void gf_entry_add_expired(struct gf_buf *entry, struct gf_entry_state *state, ui
     state->now_ms = until_ms;
 }
 
+void gf_entry_add_clock(struct gf_buf *entry, struct gf_entry_state *state, uint64_t time_ms)
+{
+    char *at = put_begin(entry_reserve(entry, HEAD_SIZE_MAX), entry, state);
+
+    entry_commit(entry, put_number(put_byte(at, STEP_CLOCK), time_ms));
+}
+
 void gf_entry_add_anew(struct gf_buf *entry, struct gf_entry_state *state)
 {
     char *at = entry_reserve(entry, HEAD_SIZE_MAX);
@@ -522,6 +530,8 @@ enum gf_entry_result gf_entry_next(struct gf_entry_reader *reader)
             return load_outcome(reader, GF_ENTRY_ABORT);
         case STEP_FORGET:
             return load_outcome(reader, GF_ENTRY_FORGET);
+        case STEP_CLOCK:
+            return load_epoch(reader, GF_ENTRY_CLOCK);
         case STEP_EPOCH:
             return load_epoch(reader, GF_ENTRY_EPOCH);
         case STEP_SAFE:

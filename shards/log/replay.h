@@ -42,6 +42,7 @@ struct gf_replay_log {
     struct gf_entry_walk walk; /* ANEW: how far its keys were written */
     uint64_t read_size;        /* bytes that have run since the last EXPIRED       */
     uint64_t expired_ms;       /* of the last EXPIRED                              */
+    uint64_t promised_ms;      /* of the last CLOCK                                */
     bool restarted;            /* its next entry is the first of a run             */
     struct gf_list held;       /* struct held.link: entries that may not count yet */
     uint32_t steps;            /* ... of the first of them, that have run          */

@@ -78,6 +78,9 @@ static bool step_run(struct gf_worker *worker, struct gf_partition_space *space,
     case GF_ENTRY_ANEW:
         gf_replay_reset(worker, partition, GF_REPLAY_ANEW);
         return true;
+    case GF_ENTRY_CLOCK:
+        replay->logs[partition].promised_ms = reader->epoch;
+        return true;
     case GF_ENTRY_WALKED:
         replay->logs[partition].walk = reader->walk;
         return true;

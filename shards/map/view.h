@@ -20,13 +20,13 @@ enum gf_role {
 };
 
 enum gf_node_flag {
-    GF_NODE_LEADS = 1u << 0,      /* its role is GF_ROLE_LEADER                           */
-    GF_NODE_VOTES = 1u << 1,      /* in every group                                       */
-    GF_NODE_CURRENT = 1u << 2,    /* its log keeps up with the leader's                   */
-    GF_NODE_LOADING = 1u << 3,    /* it builds its data from its log, which is incomplete */
-    GF_NODE_LAGGING = 1u << 4,    /* it applies entries more than half a second late      */
-    GF_NODE_BAD_DISK = 1u << 5,   /* full, or very slow                                   */
-    GF_NODE_BROKEN = 1u << 6,     /* it cannot apply an entry                             */
+    GF_NODE_LEADS = 1u << 0,    /* its role is GF_ROLE_LEADER                           */
+    GF_NODE_VOTES = 1u << 1,    /* in every group                                       */
+    GF_NODE_CURRENT = 1u << 2,  /* its log keeps up with the leader's                   */
+    GF_NODE_LOADING = 1u << 3,  /* it builds its data from its log, which is incomplete */
+    GF_NODE_LAGGING = 1u << 4,  /* it applies entries more than half a second late      */
+    GF_NODE_BAD_DISK = 1u << 5, /* full, or very slow                                   */
+    GF_NODE_BROKEN = 1u << 6,   /* it cannot apply an entry                             */
     GF_NODE_STOPPING = 1u << 7,
     GF_NODE_OVER_MEMORY = 1u << 8, /* a follower above its maxmemory                      */
 };
@@ -65,6 +65,7 @@ struct gf_view {
     uint64_t leader_since_ms; /* Unix time when `leader` last changed               */
     bool readable;            /* a follower's data is whole, and committed          */
     bool throttled;           /* no follower keeps up: writes wait                  */
+    bool lacks_disks;         /* no majority can write: data may not grow           */
     struct gf_seat_view seats[GF_SEATS_MAX];
 };
 

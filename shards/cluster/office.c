@@ -1,0 +1,386 @@
+/* The states of the office. See office.h. */
+#include "shards/cluster/office.h"
+
+#include "core/alloc.h"
+#include "core/log.h"
+#include "shards/cluster/node.h"
+#include "shards/cluster/outlook.h"
+#include "shards/cluster/policy.h"
+#include "shards/log/verdicts.h"
+#include "shards/peers/peers.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define REST_MAX_NS 50000000u /* between two rounds */
+#define REST_MIN_NS 250000u   /* ... while clients wait for the next state */
+/* In election timeouts: */
+#define YIELD_LIMIT 2u /* for commands to end, and again for their entries to be committed */
+#define STOP_LIMIT 3u  /* for the others to take over */
+#define RETRY_REST 10u /* of an unfit leader, between two attempts to hand over */
+
+enum state {
+    STARTING,
+    FOLLOWING,
+    JUDGING,
+    TAKING,
+    LEADING,
+    YIELDING,
+    DEPOSED,
+    UNWINDING,
+    CLOSING,
+    RESIGNING,
+    LEAVING,
+};
+
+struct gf_office {
+    struct gf_worker *worker;
+    enum state state;
+    uint64_t since_ns;    /* in this state */
+    uint64_t stopping_ns; /* since when; or 0 */
+    uint64_t hurry_ns;    /* when something last happened */
+    uint64_t yielded_ns;  /* when it last tried to; or 0 */
+    uint32_t heir;        /* seat; or GF_NO_SEAT */
+    uint64_t forgotten;
+    bool was_drained; /* in the round before */
+    bool is_poked;    /* during the round */
+    struct gf_round round;
+    struct gf_round_report report;
+    struct gf_timer rest; /* idle during a round */
+    struct gf_op poke;
+};
+
+static uint64_t now_ns(const struct gf_office *office)
+{
+    return office->worker->core->now_ns;
+}
+
+static uint64_t timeout_ns(const struct gf_office *office)
+{
+    return office->worker->settings.cluster_election_timeout * 1000000u;
+}
+
+static bool is_past(const struct gf_office *office, uint64_t since_ns, uint32_t timeouts)
+{
+    return now_ns(office) - since_ns >= timeouts * timeout_ns(office);
+}
+
+static const struct gf_seat_view *own_seat(const struct gf_office *office)
+{
+    return &office->round.view.seats[office->round.view.self];
+}
+
+static uint32_t heir_find(const struct gf_office *office)
+{
+    return gf_policy_heir(&office->round.view, office->report.standing.heirs);
+}
+
+/* The next round has this order, and begins at once. */
+static enum gf_order enter(struct gf_office *office, enum state state, enum gf_order order)
+{
+    office->state = state;
+    office->since_ns = now_ns(office);
+    office->was_drained = false;
+    office->is_poked = true;
+    return order;
+}
+
+static enum gf_order enter_as(struct gf_office *office, enum state state, enum gf_role role)
+{
+    office->round.view.role = role;
+    return enter(office, state, GF_ORDER_REPORT);
+}
+
+/* ---- out of office ----------------------------------------------------------------------------- */
+
+static enum gf_order after_starting(struct gf_office *office)
+{
+    if (office->stopping_ns != 0)
+        return enter(office, LEAVING, GF_ORDER_LEAVE);
+    if (!office->report.is_open)
+        return GF_ORDER_REPORT;
+    gf_node_logs_opened(office->worker);
+    return enter(office, FOLLOWING, GF_ORDER_CONNECT);
+}
+
+/* It stays while it hands groups over, and while a leader that stops needs it for its last commit.
+ * When all nodes are stopped together, it takes a moment to hear of that. */
+static bool may_leave(const struct gf_office *office)
+{
+    const struct gf_view *view = &office->round.view;
+    uint32_t first = office->report.standing.first_leader;
+
+    if (is_past(office, office->stopping_ns, STOP_LIMIT) &&
+        is_past(office, office->since_ns, STOP_LIMIT))
+        return true;
+    if (now_ns(office) - office->stopping_ns < 2 * (uint64_t)REST_MAX_NS)
+        return false;
+    if (first != GF_NO_SEAT && first != view->self && view->seats[first].connected &&
+        (view->seats[first].status.flags & GF_NODE_STOPPING))
+        return false;
+    return office->report.may_stop &&
+           (!office->report.standing.leads_any || heir_find(office) == GF_NO_SEAT);
+}
+
+/* All groups say that they lead. One of them may be out of date, and another node may have served
+ * since it was elected. So all confirm it once more. */
+static enum gf_order take_step(struct gf_office *office)
+{
+    if (!office->report.is_steady) {
+        gf_round_pin(&office->round);
+        return enter(office, FOLLOWING, GF_ORDER_CONFIRM);
+    }
+    if (office->report.is_decided)
+        return enter(office, TAKING, GF_ORDER_SERVE);
+    office->round.verdicts = gf_verdicts_create(office->round.cores_count);
+    return enter(office, JUDGING, GF_ORDER_LIST);
+}
+
+static enum gf_order after_following(struct gf_office *office)
+{
+    const struct gf_round_report *report = &office->report;
+    bool is_first = report->standing.first_leader == office->round.view.self;
+    bool is_ready = report->standing.leads_all && report->is_applied && office->stopping_ns == 0;
+
+    if (report->standing.is_stale && office->stopping_ns == 0)
+        gf_peers_rejoin(office->worker);
+    if (office->stopping_ns != 0 && may_leave(office))
+        return enter(office, LEAVING, GF_ORDER_LEAVE);
+    if (!is_first || is_past(office, office->since_ns, 1))
+        office->heir = GF_NO_SEAT;
+    if (is_first && !is_ready && office->heir == GF_NO_SEAT &&
+        gf_policy_is_unfit(own_seat(office))) {
+        office->heir = heir_find(office);
+        office->since_ns = office->stopping_ns != 0 ? office->since_ns : now_ns(office);
+    }
+    return is_ready && office->heir == GF_NO_SEAT ? take_step(office) : GF_ORDER_REPORT;
+}
+
+static enum gf_order after_judging(struct gf_office *office)
+{
+    if (office->report.is_steady && office->round.order != GF_ORDER_PROPOSE)
+        return enter(office, JUDGING, office->round.order + 1);
+    gf_verdicts_destroy(office->round.verdicts);
+    office->round.verdicts = NULL;
+    return enter(office, FOLLOWING, GF_ORDER_REPORT);
+}
+
+/* ---- in office --------------------------------------------------------------------------------- */
+
+static enum gf_order depose(struct gf_office *office, const char *reason)
+{
+    gf_log_line(GF_LOG_WARNING, "cluster: this node leads no more: %s", reason);
+    office->heir = GF_NO_SEAT;
+    office->round.view.role = GF_ROLE_DEPOSED;
+    return enter(office, DEPOSED, GF_ORDER_FREEZE);
+}
+
+static enum gf_order after_taking(struct gf_office *office)
+{
+    return enter_as(office, LEADING, GF_ROLE_LEADER);
+}
+
+static enum gf_order after_leading(struct gf_office *office)
+{
+    bool stops = office->stopping_ns != 0;
+    bool may_try = office->yielded_ns == 0 || is_past(office, office->yielded_ns, RETRY_REST);
+
+    if (office->heir == GF_NO_SEAT && gf_policy_is_unfit(own_seat(office)) && (stops || may_try))
+        office->heir = heir_find(office);
+    if (office->heir == GF_NO_SEAT && !stops)
+        return GF_ORDER_REPORT;
+    if (office->heir != GF_NO_SEAT)
+        gf_log_line(GF_LOG_NOTICE, "cluster: handing over to %s:%u",
+                    office->round.view.seats[office->heir].host,
+                    office->round.view.seats[office->heir].port);
+    office->yielded_ns = now_ns(office);
+    return enter_as(office, YIELDING, GF_ROLE_YIELDING);
+}
+
+/* In two rounds running: a command may have been between two cores when they looked. */
+static bool is_drained(struct gf_office *office)
+{
+    bool was_drained = office->was_drained;
+
+    office->was_drained = office->report.is_drained;
+    office->is_poked |= office->was_drained;
+    return was_drained && office->report.is_drained;
+}
+
+static enum gf_order after_yielding(struct gf_office *office)
+{
+    if (is_drained(office))
+        return enter(office, CLOSING, GF_ORDER_CLOSE);
+    if (!is_past(office, office->since_ns, YIELD_LIMIT))
+        return GF_ORDER_REPORT;
+    if (office->stopping_ns != 0)
+        return depose(office, "it stops, and its commands do not end");
+    gf_log_line(GF_LOG_WARNING, "cluster: the hand-over is given up: commands do not end");
+    office->heir = GF_NO_SEAT;
+    return enter_as(office, LEADING, GF_ROLE_LEADER);
+}
+
+/* All cores have closed the clients that wait, and have stopped appending. Only now may waits end:
+ * a command that goes on believes that its parts are committed. */
+static enum gf_order after_deposed(struct gf_office *office)
+{
+    return enter(office, UNWINDING, GF_ORDER_ABANDON);
+}
+
+static enum gf_order after_unwinding(struct gf_office *office)
+{
+    return is_drained(office) ? enter(office, CLOSING, GF_ORDER_CLOSE) : GF_ORDER_REPORT;
+}
+
+static enum gf_order after_closing(struct gf_office *office)
+{
+    if (office->report.is_settled)
+        return enter(office, RESIGNING, GF_ORDER_RESIGN);
+    if (is_past(office, office->since_ns, YIELD_LIMIT))
+        return depose(office, "its last entries find no majority");
+    return GF_ORDER_REPORT;
+}
+
+static enum gf_order after_resigning(struct gf_office *office)
+{
+    office->forgotten = 0;
+    return enter_as(office, FOLLOWING, GF_ROLE_FOLLOWER);
+}
+
+/* ---- rounds ------------------------------------------------------------------------------------ */
+
+/* Each looks at the reports, and returns the next order. */
+static enum gf_order (*const deciders[])(struct gf_office *office) = {
+    [STARTING] = after_starting,   [FOLLOWING] = after_following, [JUDGING] = after_judging,
+    [TAKING] = after_taking,       [LEADING] = after_leading,     [YIELDING] = after_yielding,
+    [DEPOSED] = after_deposed,     [UNWINDING] = after_unwinding, [CLOSING] = after_closing,
+    [RESIGNING] = after_resigning,
+};
+
+static enum gf_order decide(struct gf_office *office)
+{
+    bool is_in_office = office->state >= TAKING && office->state <= CLOSING &&
+                        office->round.view.role != GF_ROLE_DEPOSED;
+
+    if (is_in_office && !office->report.is_steady)
+        return depose(office, "it has lost its majority");
+    return deciders[office->state](office);
+}
+
+/* Other cores do not poke the office. So it looks often while something is going on. */
+static uint64_t rest_ns(const struct gf_office *office)
+{
+    uint64_t longest_ns =
+        timeout_ns(office) / 10 < REST_MAX_NS ? timeout_ns(office) / 10 : REST_MAX_NS;
+    uint64_t rest = REST_MIN_NS + (now_ns(office) - office->hurry_ns) / 16;
+    bool is_calm = office->round.view.leader != GF_NO_SEAT && office->stopping_ns == 0;
+
+    return is_calm || rest > longest_ns ? longest_ns : rest;
+}
+
+static void round_start(struct gf_timer *timer)
+{
+    struct gf_office *office = gf_container(timer, struct gf_office, rest);
+    struct gf_round *round = &office->round;
+
+    gf_outlook_renew(office->worker, &round->view, &office->report);
+    round->course = gf_policy_course(&round->view, office->heir);
+    if (office->forgotten != 0 && round->view.seats[gf_seat_of(office->forgotten)].connected)
+        office->forgotten = 0;
+    round->course.forgotten = office->forgotten;
+    office->is_poked = false;
+    gf_fanout_start(office->worker, &round->fanout);
+}
+
+static void round_done(struct gf_worker *worker, struct gf_fanout *fanout)
+{
+    struct gf_office *office = gf_container(fanout, struct gf_office, round.fanout);
+    struct gf_node_status before = own_seat(office)->status;
+    uint32_t leader_before = office->round.view.leader;
+
+    if (office->state == LEAVING) {
+        atomic_store(&worker->server->has_left, true);
+        return;
+    }
+    if (office->stopping_ns == 0 && atomic_load(&worker->server->stopping) != 0)
+        office->stopping_ns = now_ns(office);
+    office->report = gf_round_sum(&office->round);
+    gf_outlook_renew(worker, &office->round.view, &office->report);
+    gf_outlook_set_clock(worker, &office->report, office->state < TAKING);
+    office->round.order = decide(office);
+    office->is_poked |= own_seat(office)->status.first_leader != before.first_leader ||
+                        office->round.view.leader != leader_before;
+    if (office->is_poked)
+        office->hurry_ns = now_ns(office);
+    gf_timer_start(worker->core, &office->rest, office->is_poked ? 0 : rest_ns(office));
+}
+
+static void poke_done(struct gf_op *op, int result)
+{
+    struct gf_office *office = gf_container(op, struct gf_office, poke);
+
+    (void)result; /* always GF_OK */
+    office->hurry_ns = now_ns(office);
+    office->is_poked = true;
+    if (!gf_timer_is_idle(&office->rest))
+        gf_timer_start(office->worker->core, &office->rest, 0);
+}
+
+/* ---- for others -------------------------------------------------------------------------------- */
+
+bool gf_office_hand_over(struct gf_worker *worker, uint32_t seat)
+{
+    struct gf_office *office = worker->office;
+    uint32_t candidates = office->report.standing.heirs;
+
+    if (office->state != LEADING || office->heir != GF_NO_SEAT)
+        return false;
+    office->heir = gf_policy_heir(&office->round.view,
+                                  seat == GF_NO_SEAT ? candidates : candidates & (1u << seat));
+    poke_done(&office->poke, GF_OK);
+    return office->heir != GF_NO_SEAT;
+}
+
+bool gf_office_forget(struct gf_worker *worker, uint32_t seat)
+{
+    struct gf_office *office = worker->office;
+
+    if (office->state != LEADING || office->round.view.seats[seat].connected)
+        return false;
+    office->forgotten = office->report.standing.first_ids[seat];
+    return true;
+}
+
+struct gf_op *gf_office_start(struct gf_worker *worker)
+{
+    struct gf_office *office = gf_alloc(GF_MEMORY_OTHER, sizeof(*office));
+    uint16_t cores = worker->core->count;
+
+    *office = (struct gf_office){
+        .worker = worker,
+        .hurry_ns = worker->core->now_ns,
+        .heir = GF_NO_SEAT,
+        .round.fanout = {.on_core = gf_round_on_core, .done = round_done},
+        .round.view = worker->view,
+        .round.cores = gf_alloc_zero(GF_MEMORY_OTHER, cores * sizeof(struct gf_round_core)),
+        .round.cores_count = cores,
+        .report = {.standing.first_leader = GF_NO_SEAT, .flags = GF_NODE_LOADING},
+        .rest.fired = round_start,
+        .poke.done = poke_done,
+    };
+    worker->office = office;
+    gf_timer_start(worker->core, &office->rest, 0);
+    return &office->poke;
+}
+
+void gf_office_halt(struct gf_worker *worker)
+{
+    gf_timer_stop(worker->core, &worker->office->rest);
+}
+
+void gf_office_stop(struct gf_worker *worker)
+{
+    gf_core_defer_cancel(worker->core, &worker->office->poke);
+    gf_free(GF_MEMORY_OTHER, worker->office->round.cores);
+    gf_free(GF_MEMORY_OTHER, worker->office);
+    worker->office = NULL;
+}

@@ -1,0 +1,99 @@
+/* From the cores' reports and the peers' words to a view. See outlook.h. */
+#include "shards/cluster/outlook.h"
+
+#include "core/log.h"
+#include "shards/cluster/policy.h"
+#include "shards/peers/peers.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define AHEAD_MAX_US 100000u /* a follower's clock that is further ahead is set back */
+
+static struct gf_node_status status_of(const struct gf_worker *worker, enum gf_role role,
+                                       const struct gf_round_report *report)
+{
+    const struct gf_standing *standing = &report->standing;
+    struct gf_node_status status = {
+        .flags = report->flags,
+        .first_leader = standing->first_leader,
+        .term = standing->first_term,
+        .offset = standing->offset,
+        .lag_ms = standing->lag_ms,
+    };
+
+    if (role == GF_ROLE_LEADER)
+        status.flags |= GF_NODE_LEADS;
+    if (role == GF_ROLE_DEPOSED)
+        status.flags |= GF_NODE_LOADING;
+    if (standing->is_voter)
+        status.flags |= GF_NODE_VOTES;
+    if (standing->is_current)
+        status.flags |= GF_NODE_CURRENT;
+    if (standing->lag_ms > worker->settings.cluster_election_timeout)
+        status.flags |= GF_NODE_LAGGING;
+    if (atomic_load(&worker->server->stopping) != 0)
+        status.flags |= GF_NODE_STOPPING;
+    return status;
+}
+
+static void leader_change(struct gf_worker *worker, struct gf_view *view, uint32_t leader)
+{
+    struct gf_server *server = worker->server;
+
+    view->leader = leader;
+    view->leader_since_ms = gf_core_now_ms(worker->core);
+    if (leader == GF_NO_SEAT)
+        return;
+    view->last_leader = leader;
+    if (leader == view->self)
+        gf_log_line(GF_LOG_NOTICE, "cluster: this node leads, in term %llu",
+                    (unsigned long long)view->seats[leader].status.term);
+    else
+        gf_log_line(GF_LOG_NOTICE, "cluster: this node follows %s:%u", view->seats[leader].host,
+                    view->seats[leader].port);
+    if (atomic_exchange(&server->loading, 0) != 0)
+        gf_server_say_ready(server);
+}
+
+static void flags_change(struct gf_worker *worker, uint32_t before, uint32_t now)
+{
+    if ((before ^ now) & GF_NODE_LOADING)
+        gf_pages_hurry(worker->server->pages, (now & GF_NODE_LOADING) != 0);
+    if (before & ~now & GF_NODE_LOADING)
+        gf_log_line(GF_LOG_NOTICE, "cluster: this node has all the data");
+    if (~before & now & GF_NODE_VOTES)
+        gf_log_line(GF_LOG_NOTICE, "cluster: this node has a vote");
+    if (~before & now & GF_NODE_BAD_DISK)
+        gf_log_line(GF_LOG_WARNING, "cluster: the disk of this node is full, or does not answer");
+}
+
+void gf_outlook_renew(struct gf_worker *worker, struct gf_view *view,
+                      const struct gf_round_report *report)
+{
+    struct gf_node_status status = status_of(worker, view->role, report);
+
+    flags_change(worker, view->seats[view->self].status.flags, status.flags);
+    gf_peers_tell(worker, &status);
+    gf_peers_look(worker, view);
+    view->voters = report->standing.voters;
+    view->readable = !(status.flags & (GF_NODE_LOADING | GF_NODE_BROKEN));
+    view->throttled = view->role == GF_ROLE_LEADER && gf_policy_throttles(view);
+    view->lacks_disks = view->role == GF_ROLE_LEADER && gf_policy_lacks_disks(view);
+    if (gf_policy_leader(view) != view->leader)
+        leader_change(worker, view, gf_policy_leader(view));
+}
+
+/* A follower ignores the time that the leader has promised in advance, until it leads itself. */
+void gf_outlook_set_clock(struct gf_worker *worker, const struct gf_round_report *report,
+                          bool may_lower)
+{
+    struct gf_core *core = worker->core;
+    uint64_t time_us = gf_peers_time_us(worker);
+    uint64_t logged_us = report->clock_ms * 1000;
+    uint64_t floor_us = logged_us > time_us ? logged_us : time_us;
+
+    if (may_lower && core->wall_us > floor_us + AHEAD_MAX_US)
+        gf_clock_lower(gf_core_node_clock(core), core->now_ns, floor_us);
+    gf_core_raise_clock(core,
+                        report->standing.leads_all && report->is_applied ? floor_us : time_us);
+}

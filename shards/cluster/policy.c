@@ -1,0 +1,111 @@
+/* Conclusions from what the nodes say of themselves. See policy.h. */
+#include "shards/cluster/policy.h"
+
+#define UNABLE (GF_NODE_BROKEN | GF_NODE_STOPPING)
+#define UNFIT (UNABLE | GF_NODE_LOADING | GF_NODE_LAGGING | GF_NODE_BAD_DISK)
+
+/* The connected nodes that have all flags of `with`, and none of `without`. */
+static uint32_t seats_find(const struct gf_view *view, uint32_t with, uint32_t without)
+{
+    uint32_t seats = 0;
+
+    for (uint32_t i = 0; i < view->seats_count; i++) {
+        if (view->seats[i].connected && (view->seats[i].status.flags & (with | without)) == with)
+            seats |= 1u << i;
+    }
+    return seats;
+}
+
+static uint32_t others_find(const struct gf_view *view, uint32_t with, uint32_t without)
+{
+    return seats_find(view, with, without) & ~(1u << view->self);
+}
+
+uint32_t gf_policy_leader(const struct gf_view *view)
+{
+    uint32_t claimants = others_find(view, GF_NODE_LEADS, 0);
+    uint64_t term = view->seats[view->self].status.term;
+    uint32_t leader = GF_NO_SEAT;
+
+    if (view->role != GF_ROLE_FOLLOWER)
+        return view->role == GF_ROLE_LEADER ? view->self : GF_NO_SEAT;
+    for (uint32_t i = 0; i < view->seats_count; i++) {
+        if ((claimants & (1u << i)) && view->seats[i].status.term >= term) {
+            term = view->seats[i].status.term;
+            leader = i;
+        }
+    }
+    return leader;
+}
+
+bool gf_policy_is_unfit(const struct gf_seat_view *seat)
+{
+    return (seat->status.flags & UNFIT) != 0;
+}
+
+/* The highest seat, because a StatefulSet is updated from there: that node is through already. */
+uint32_t gf_policy_heir(const struct gf_view *view, uint32_t candidates)
+{
+    uint32_t seats = candidates & others_find(view, GF_NODE_VOTES, UNFIT);
+
+    if (seats == 0 && (view->seats[view->self].status.flags & UNABLE))
+        seats = candidates & others_find(view, GF_NODE_VOTES, UNABLE);
+    return seats == 0 ? GF_NO_SEAT : 31u - (uint32_t)__builtin_clz(seats);
+}
+
+/* Who gets the other groups: the leader of group 0, or else a node that can reach it. */
+static uint32_t gatherer_find(const struct gf_view *view)
+{
+    const struct gf_node_status *own = &view->seats[view->self].status;
+    uint32_t voters = others_find(view, GF_NODE_VOTES, 0);
+
+    if (own->first_leader != GF_NO_SEAT)
+        return own->first_leader == view->self ? GF_NO_SEAT : own->first_leader;
+    for (uint32_t i = 0; i < view->seats_count; i++) {
+        const struct gf_node_status *status = &view->seats[i].status;
+
+        if ((voters & (1u << i)) && status->term >= own->term &&
+            status->first_leader != GF_NO_SEAT && status->first_leader != view->self)
+            return i;
+    }
+    return GF_NO_SEAT;
+}
+
+/* Fit nodes stand first, by seat. The leader does not count: it is the one to be replaced. */
+static uint32_t rank_find(const struct gf_view *view)
+{
+    const struct gf_seat_view *own = &view->seats[view->self];
+    uint32_t rivals = others_find(view, 0, 0) & ~(1u << own->status.first_leader);
+    uint32_t fit = seats_find(view, 0, UNFIT);
+    uint32_t lower = (1u << view->self) - 1;
+
+    return (uint32_t)__builtin_popcount(rivals &
+                                        (gf_policy_is_unfit(own) ? fit | lower : fit & lower));
+}
+
+struct gf_course gf_policy_course(const struct gf_view *view, uint32_t heir)
+{
+    struct gf_course course = {
+        .first_seat = heir, .rest_seat = gatherer_find(view), .rank = rank_find(view)};
+
+    for (uint32_t i = 0; i < view->seats_count; i++) {
+        if (view->seats[i].connected && !view->seats[i].contested)
+            course.members[i] = view->seats[i].id;
+    }
+    return course;
+}
+
+bool gf_policy_throttles(const struct gf_view *view)
+{
+    uint32_t running = others_find(view, GF_NODE_VOTES, GF_NODE_LOADING | GF_NODE_BROKEN);
+
+    return running != 0 && (running & ~seats_find(view, GF_NODE_LAGGING, 0)) == 0;
+}
+
+bool gf_policy_lacks_disks(const struct gf_view *view)
+{
+    uint32_t good = view->voters & seats_find(view, 0, GF_NODE_BAD_DISK);
+
+    return others_find(view, GF_NODE_BAD_DISK, 0) != 0 &&
+           __builtin_popcount(good) <= __builtin_popcount(view->voters) / 2;
+}

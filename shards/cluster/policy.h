@@ -1,0 +1,26 @@
+/* Who should lead. This is the one place that puts all leaders on one node.
+ *
+ * The node that leads group 0 is to lead all groups. Others hand theirs over to it, never the other
+ * way round. To move everything, it hands over group 0.
+ */
+#pragma once
+
+#include "raft/replicas.h"
+#include "shards/map/view.h"
+
+/* gf_policy_leader - the seat of the node that runs requests; or GF_NO_SEAT. */
+uint32_t gf_policy_leader(const struct gf_view *view);
+
+/* gf_policy_is_unfit - another node should lead in its place. */
+bool gf_policy_is_unfit(const struct gf_seat_view *seat);
+
+/* gf_policy_heir - the best of the seats in `candidates` (bits) to take over; or GF_NO_SEAT. */
+uint32_t gf_policy_heir(const struct gf_view *view, uint32_t candidates);
+
+/* gf_policy_course - heir: who is to get group 0; or GF_NO_SEAT. */
+struct gf_course gf_policy_course(const struct gf_view *view, uint32_t heir);
+
+/* gf_policy_throttles - some follower applies entries too slowly, and none fast enough.
+ * gf_policy_lacks_disks - without the nodes whose disks are bad, there is no majority. */
+bool gf_policy_throttles(const struct gf_view *view);
+bool gf_policy_lacks_disks(const struct gf_view *view);

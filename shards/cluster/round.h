@@ -1,0 +1,65 @@
+/* One round of the office: every core carries out the same order, and reports. */
+#pragma once
+
+#include "raft/replicas.h"
+#include "shards/log/fanout.h"
+#include "shards/map/view.h"
+
+enum gf_order {
+    GF_ORDER_REPORT,
+    GF_ORDER_CONNECT,
+    GF_ORDER_LEAVE,
+    /* These five are skipped on a core whose groups have changed hands since gf_round_pin. */
+    GF_ORDER_CONFIRM,
+    GF_ORDER_LIST,
+    GF_ORDER_TESTIFY,
+    GF_ORDER_PROPOSE,
+    GF_ORDER_SERVE,
+    /* These are skipped on a core that does not serve. */
+    GF_ORDER_FREEZE,
+    GF_ORDER_ABANDON,
+    GF_ORDER_CLOSE,
+    GF_ORDER_RESIGN,
+};
+
+/* Of one core, or the sum of all. */
+struct gf_round_report {
+    struct gf_standing standing;
+    uint32_t flags;    /* enum gf_node_flag, as far as one core is enough for them */
+    uint64_t clock_ms; /* no answer has depended on a later time */
+    /* On all cores: */
+    bool is_open;    /* the log */
+    bool is_applied; /* all of it, and the data is whole */
+    bool is_decided; /* no joint commit is open */
+    bool is_steady;  /* no group has changed hands since gf_round_pin */
+    bool is_drained;
+    bool is_settled;
+    bool may_stop;
+};
+
+/* A core's own during a round, and core 0's between two. */
+struct gf_round_core {
+    struct gf_round_report report;
+    uint64_t tenure; /* as pinned */
+    bool serves;
+    bool is_abandoned;
+    uint64_t written;    /* batches on its disk */
+    uint64_t written_ns; /* when that last grew, or nothing was waiting */
+};
+
+struct gf_round {
+    struct gf_fanout fanout;
+    enum gf_order order;
+    struct gf_view view;
+    struct gf_course course;
+    struct gf_verdicts *verdicts; /* from LIST to PROPOSE; owned */
+    struct gf_round_core *cores;  /* owned */
+    uint16_t cores_count;
+};
+
+/* gf_round_on_core - the `on_core` of its fanout. */
+void gf_round_on_core(struct gf_worker *worker, struct gf_fanout *fanout);
+
+/* Between two rounds: */
+struct gf_round_report gf_round_sum(const struct gf_round *round);
+void gf_round_pin(struct gf_round *round);

@@ -1,0 +1,54 @@
+/* CLOCK steps. A core promises in the log of its first partition. See promise.h. */
+#include "shards/log/promise.h"
+
+#include "shards/worker.h"
+
+#define LEAD_PART 4u /* of an election timeout */
+
+static void clock_log(struct gf_worker *worker, uint16_t partition, uint64_t time_ms)
+{
+    gf_entry_add_clock(gf_journal_begin(worker->durable.journal, partition),
+                       &worker->record.states[partition], time_ms);
+}
+
+static void promise_make(struct gf_worker *worker)
+{
+    worker->durable.promised_ms =
+        gf_core_now_ms(worker->core) + worker->settings.cluster_election_timeout / LEAD_PART;
+    clock_log(worker, worker->owned[0], worker->durable.promised_ms);
+}
+
+void gf_promise_renew(struct gf_worker *worker)
+{
+    /* Another core may have read a borrowed key in a turn that began after this one. */
+    gf_core_read_clocks(worker->core);
+    if (worker->record.on && gf_core_now_ms(worker->core) > worker->durable.promised_ms)
+        promise_make(worker);
+}
+
+void gf_promise_restate(struct gf_worker *worker, uint16_t partition)
+{
+    if (partition == worker->owned[0])
+        promise_make(worker);
+    else
+        clock_log(worker, partition, gf_core_now_ms(worker->core));
+}
+
+void gf_promise_end(struct gf_worker *worker)
+{
+    clock_log(worker, worker->owned[0], gf_core_now_ms(worker->core));
+    gf_clock_watch_logged(&worker->clock_watch, gf_core_now_ms(worker->core));
+    worker->durable.promised_ms = 0;
+}
+
+uint64_t gf_promise_logged_ms(const struct gf_worker *worker)
+{
+    uint64_t latest_ms = worker->clock_watch.logged_ms;
+
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        uint64_t promised_ms = worker->replay.logs[worker->owned[i]].promised_ms;
+
+        latest_ms = promised_ms > latest_ms ? promised_ms : latest_ms;
+    }
+    return latest_ms;
+}

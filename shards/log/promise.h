@@ -1,0 +1,27 @@
+/* Keeps a cluster's clock from going back when the leader changes.
+ *
+ * A client that was told that a key has expired must not get it from the next leader, whose clock
+ * may be behind. But a read appends nothing. So the leader logs a CLOCK step with a time a little
+ * ahead, and the next one when that time has come. No answer leaves before the step that covers it
+ * is committed. A new leader goes on from the latest of these times.
+ *
+ * The lead is shorter than an election, so that time has usually passed by then. A leader that
+ * hands over takes back the rest.
+ */
+#pragma once
+
+#include <stdint.h>
+
+struct gf_worker;
+
+/* gf_promise_renew - a batch is about to leave. */
+void gf_promise_renew(struct gf_worker *worker);
+
+/* gf_promise_restate - a rewrite of this partition has begun. */
+void gf_promise_restate(struct gf_worker *worker, uint16_t partition);
+
+/* gf_promise_end - no more commands run. */
+void gf_promise_end(struct gf_worker *worker);
+
+/* gf_promise_logged_ms - on a follower: the latest time in the entries that it has applied. */
+uint64_t gf_promise_logged_ms(const struct gf_worker *worker);
