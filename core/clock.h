@@ -41,8 +41,8 @@ static inline void gf_clock_raise(struct gf_clock *clock, uint64_t now_ns, uint6
         continue;
 }
 
-/* gf_clock_lower - for a node of a cluster whose clock is wrong, while it runs no writes. Such a node
- * does not follow the system's clock, so only one thread sets it. */
+/* gf_clock_lower - for a node of a cluster whose clock is wrong, while it runs no writes. Such a
+ * node does not follow the system's clock, so only one thread sets it. */
 static inline void gf_clock_lower(struct gf_clock *clock, uint64_t now_ns, uint64_t time_us)
 {
     uint64_t run_us = now_ns / GF_CLOCK_NS_PER_US;

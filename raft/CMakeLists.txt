@@ -3,7 +3,7 @@ gf_library(raft
   scan.c survey.c wal.c
 
   consensus.c election.c feed.c history.c history_restore.c lane.c membership.c play.c replica.c
-  replicas.c serve.c standing.c wire.c
+  replicas.c serve.c standing.c rpc.c
 )
 
 # The static library without the part that does its own input and output, which would need libuv: an

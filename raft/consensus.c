@@ -45,7 +45,7 @@ static struct raft_entry entry_of(struct gf_kept *entry)
     };
 }
 
-/* ---- one step ---------------------------------------------------------------------------------- */
+/* ---- one step -------------------------------------------------------------------------------- */
 
 static void message_send(struct gf_replica *replica, const struct raft_message *message)
 {
@@ -53,28 +53,28 @@ static void message_send(struct gf_replica *replica, const struct raft_message *
     const struct raft_request_vote *canvass = &message->request_vote;
     const struct raft_request_vote_result *vote = &message->request_vote_result;
     uint32_t seat = gf_seat_of(message->server_id);
-    struct gf_wire wire = {0};
+    struct gf_rpc rpc = {0};
 
     if (seat == GF_NO_SEAT || replica->followers[seat].id != message->server_id)
         return;
     if (message->type == RAFT_APPEND_ENTRIES_RESULT) {
-        wire.type = result->rejected ? GF_WIRE_REJECT : GF_WIRE_ACK;
-        wire.term = result->term;
-        wire.index = result->rejected ? replica->history.commit_index : result->last_log_index;
+        rpc.type = result->rejected ? GF_RPC_REJECT : GF_RPC_ACK;
+        rpc.term = result->term;
+        rpc.index = result->rejected ? replica->history.commit_index : result->last_log_index;
     } else if (message->type == RAFT_REQUEST_VOTE) {
-        wire.type = GF_WIRE_CANVASS;
-        wire.kind = canvass->pre_vote ? GF_VOTE_PRE : canvass->disrupt_leader ? GF_VOTE_INVITED : 0;
-        wire.term = canvass->term;
-        wire.index = canvass->last_log_index;
-        wire.index_term = canvass->last_log_term;
+        rpc.type = GF_RPC_CANVASS;
+        rpc.kind = canvass->pre_vote ? GF_VOTE_PRE : canvass->disrupt_leader ? GF_VOTE_INVITED : 0;
+        rpc.term = canvass->term;
+        rpc.index = canvass->last_log_index;
+        rpc.index_term = canvass->last_log_term;
     } else if (message->type == RAFT_REQUEST_VOTE_RESULT) {
-        wire.type = GF_WIRE_VOTE;
-        wire.kind = (vote->pre_vote ? GF_VOTE_PRE : 0) | (vote->vote_granted ? GF_VOTE_GRANTED : 0);
-        wire.term = vote->term;
+        rpc.type = GF_RPC_VOTE;
+        rpc.kind = (vote->pre_vote ? GF_VOTE_PRE : 0) | (vote->vote_granted ? GF_VOTE_GRANTED : 0);
+        rpc.term = vote->term;
     } else {
         return;
     }
-    gf_replica_send(replica, seat, wire);
+    gf_replica_send(replica, seat, rpc);
 }
 
 static void messages_send(struct gf_replica *replica, const struct raft_update *update)
@@ -153,7 +153,7 @@ static void receive_and_answer(struct gf_replica *replica, uint64_t peer,
     messages_send(replica, &update);
 }
 
-/* ---- any role ---------------------------------------------------------------------------------- */
+/* ---- any role -------------------------------------------------------------------------------- */
 
 void gf_consensus_open(struct gf_replica *replica)
 {
@@ -251,7 +251,7 @@ void gf_consensus_learn_term(struct gf_replica *replica, uint64_t term)
     (void)receive(replica, replica->set->options.id, &message, NULL);
 }
 
-/* ---- a leader ---------------------------------------------------------------------------------- */
+/* ---- a leader -------------------------------------------------------------------------------- */
 
 void gf_consensus_submit(struct gf_replica *replica, struct gf_kept *entry)
 {
@@ -278,9 +278,9 @@ void gf_consensus_check_quorum(struct gf_replica *replica)
     (void)step(replica, &event, NULL);
 }
 
-/* ---- a follower -------------------------------------------------------------------------------- */
+/* ---- a follower ------------------------------------------------------------------------------ */
 
-void gf_consensus_append(struct gf_replica *replica, uint64_t peer, const struct gf_wire *message,
+void gf_consensus_append(struct gf_replica *replica, uint64_t peer, const struct gf_rpc *message,
                          struct gf_kept *entry)
 {
     struct raft_entry appended = entry ? entry_of(entry) : (struct raft_entry){0};
@@ -295,7 +295,7 @@ void gf_consensus_append(struct gf_replica *replica, uint64_t peer, const struct
     };
     struct raft_update update = receive(replica, peer, &append, entry);
 
-    if (message->type != GF_WIRE_COMMIT)
+    if (message->type != GF_RPC_COMMIT)
         messages_send(replica, &update);
 }
 
@@ -307,8 +307,7 @@ void gf_consensus_reset(struct gf_replica *replica, const struct gf_base *base)
     gf_replicas_flush(replica->set);
 }
 
-void gf_consensus_take_over(struct gf_replica *replica, uint64_t peer,
-                            const struct gf_wire *message)
+void gf_consensus_take_over(struct gf_replica *replica, uint64_t peer, const struct gf_rpc *message)
 {
     struct raft_message invitation = {
         .type = RAFT_TIMEOUT_NOW,
@@ -320,7 +319,7 @@ void gf_consensus_take_over(struct gf_replica *replica, uint64_t peer,
     receive_and_answer(replica, peer, &invitation);
 }
 
-/* ---- elections --------------------------------------------------------------------------------- */
+/* ---- elections ------------------------------------------------------------------------------- */
 
 void gf_consensus_campaign(struct gf_replica *replica)
 {
@@ -348,8 +347,7 @@ static struct raft_server *learner_find_self(const struct raft *raft)
 
 /* A candidate asks only those who vote according to its own log. A learner that is asked has missed
  * its promotion. The library would refuse, and the election might never end. */
-void gf_consensus_canvassed(struct gf_replica *replica, uint64_t peer,
-                            const struct gf_wire *message)
+void gf_consensus_canvassed(struct gf_replica *replica, uint64_t peer, const struct gf_rpc *message)
 {
     struct raft_server *learner = learner_find_self(replica->raft);
     struct raft_message canvass = {
@@ -371,7 +369,7 @@ void gf_consensus_canvassed(struct gf_replica *replica, uint64_t peer,
 }
 
 /* The library reads its state as a candidate's before it checks that it is one. */
-void gf_consensus_voted(struct gf_replica *replica, uint64_t peer, const struct gf_wire *message)
+void gf_consensus_voted(struct gf_replica *replica, uint64_t peer, const struct gf_rpc *message)
 {
     bool is_pre_vote = (message->kind & GF_VOTE_PRE) != 0;
     struct raft_message vote = {

@@ -26,7 +26,7 @@ void gf_consensus_persisted(struct gf_replica *replica);
 /* gf_consensus_learn_term - somebody has this term. If it is later, the group follows. */
 void gf_consensus_learn_term(struct gf_replica *replica, uint64_t term);
 
-/* ---- a leader ---------------------------------------------------------------------------------- */
+/* ---- a leader -------------------------------------------------------------------------------- */
 
 void gf_consensus_submit(struct gf_replica *replica, struct gf_kept *entry);
 /* gf_consensus_acked - a follower is alive, and has the log up to `index`, which may be 0. */
@@ -34,19 +34,19 @@ void gf_consensus_acked(struct gf_replica *replica, uint64_t peer, uint64_t inde
 /* gf_consensus_check_quorum - it steps down unless a majority has answered since the last call. */
 void gf_consensus_check_quorum(struct gf_replica *replica);
 
-/* ---- a follower; the messages are of its term --------------------------------------------------- */
+/* ---- a follower; the messages are of its term ------------------------------------------------ */
 
 /* gf_consensus_append - message->index is not below the commit index. entry: or NULL. */
-void gf_consensus_append(struct gf_replica *replica, uint64_t peer, const struct gf_wire *message,
+void gf_consensus_append(struct gf_replica *replica, uint64_t peer, const struct gf_rpc *message,
                          struct gf_kept *entry);
 /* gf_consensus_reset - the log lacks `base`, which is beyond its commit index. */
 void gf_consensus_reset(struct gf_replica *replica, const struct gf_base *base);
 void gf_consensus_take_over(struct gf_replica *replica, uint64_t peer,
-                            const struct gf_wire *message);
+                            const struct gf_rpc *message);
 
-/* ---- elections --------------------------------------------------------------------------------- */
+/* ---- elections ------------------------------------------------------------------------------- */
 
 void gf_consensus_campaign(struct gf_replica *replica);
 void gf_consensus_canvassed(struct gf_replica *replica, uint64_t peer,
-                            const struct gf_wire *message);
-void gf_consensus_voted(struct gf_replica *replica, uint64_t peer, const struct gf_wire *message);
+                            const struct gf_rpc *message);
+void gf_consensus_voted(struct gf_replica *replica, uint64_t peer, const struct gf_rpc *message);

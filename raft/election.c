@@ -58,7 +58,7 @@ void gf_election_tick(struct gf_replica *replica)
         campaign(replica);
 }
 
-static bool is_behind(const struct gf_wire *candidate, const struct gf_history *history)
+static bool is_behind(const struct gf_rpc *candidate, const struct gf_history *history)
 {
     uint64_t last_term = gf_history_term_of(history, history->last_index);
 
@@ -66,7 +66,7 @@ static bool is_behind(const struct gf_wire *candidate, const struct gf_history *
            (candidate->index_term == last_term && candidate->index < history->last_index);
 }
 
-void gf_election_canvassed(struct gf_replica *replica, uint64_t peer, const struct gf_wire *message)
+void gf_election_canvassed(struct gf_replica *replica, uint64_t peer, const struct gf_rpc *message)
 {
     bool is_pre_vote = (message->kind & GF_VOTE_PRE) != 0;
     bool is_loyal = replica->leader != GF_NO_SEAT && replica->leader != gf_seat_of(peer);
@@ -99,8 +99,8 @@ void gf_election_hand_over(struct gf_replica *replica)
         return;
     replica->invited_tick = set->tick;
     gf_replica_send(replica, seat,
-                    (struct gf_wire){.type = GF_WIRE_TAKE_OVER,
-                                     .term = history->term,
-                                     .index = history->last_index,
-                                     .index_term = history->term});
+                    (struct gf_rpc){.type = GF_RPC_TAKE_OVER,
+                                    .term = history->term,
+                                    .index = history->last_index,
+                                    .index_term = history->term});
 }

@@ -17,8 +17,7 @@ void gf_election_suspect(struct gf_replica *replica);
 void gf_election_tick(struct gf_replica *replica);
 
 /* gf_election_canvassed - a CANVASS of any term. */
-void gf_election_canvassed(struct gf_replica *replica, uint64_t peer,
-                           const struct gf_wire *message);
+void gf_election_canvassed(struct gf_replica *replica, uint64_t peer, const struct gf_rpc *message);
 
 /* gf_election_hand_over - on a leader: follows the course, once that node has the whole log. */
 void gf_election_hand_over(struct gf_replica *replica);

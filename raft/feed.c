@@ -13,13 +13,13 @@ static bool is_fed(const struct gf_replica *replica, const struct gf_follower *f
 }
 
 /* A message that follows the entry at `index`. */
-static struct gf_wire message_behind(const struct gf_replica *replica, struct gf_follower *follower,
-                                     enum gf_wire_type type, uint64_t index)
+static struct gf_rpc message_behind(const struct gf_replica *replica, struct gf_follower *follower,
+                                    enum gf_rpc_type type, uint64_t index)
 {
     const struct gf_history *history = &replica->history;
 
     follower->told = history->commit_index;
-    return (struct gf_wire){
+    return (struct gf_rpc){
         .type = type,
         .group = history->group,
         .term = history->term,
@@ -33,7 +33,7 @@ static struct gf_wire message_behind(const struct gf_replica *replica, struct gf
 static void entry_send(const struct gf_replica *replica, struct gf_follower *follower, uint8_t kind,
                        struct gf_bytes payload)
 {
-    struct gf_wire message = message_behind(replica, follower, GF_WIRE_ENTRY, follower->next - 1);
+    struct gf_rpc message = message_behind(replica, follower, GF_RPC_ENTRY, follower->next - 1);
 
     message.kind = kind;
     message.entry_term = gf_history_term_of(&replica->history, follower->next++);
@@ -44,7 +44,7 @@ static void entry_send(const struct gf_replica *replica, struct gf_follower *fol
 static void reset_send(const struct gf_replica *replica, struct gf_follower *follower)
 {
     const struct gf_base *base = &replica->history.base;
-    struct gf_wire message = message_behind(replica, follower, GF_WIRE_RESET, base->index);
+    struct gf_rpc message = message_behind(replica, follower, GF_RPC_RESET, base->index);
     char members[GF_MEMBERS_SIZE_MAX];
 
     message.size = gf_members_format(&base->members, members).size;
@@ -82,7 +82,7 @@ void gf_feed_send(struct gf_replica *replica)
     }
 }
 
-/* ---- from the disk ----------------------------------------------------------------------------- */
+/* ---- from the disk --------------------------------------------------------------------------- */
 
 /* Sends what is in memory. Returns where a scan finds the rest; UINT64_MAX: there is none. */
 static uint64_t lane_send(struct gf_lane *lane)
@@ -143,7 +143,7 @@ void gf_feed_catch_up(struct gf_op *op, int result)
     }
     for (size_t size = 0; size < TURN_SIZE && gf_lane_has_room(lane) &&
                           (found = gf_scan_next(lane->scan, &record)) == GF_SCAN_RECORD;
-         size += GF_WIRE_HEADER_MAX + record.payload.size)
+         size += GF_RPC_HEADER_MAX + record.payload.size)
         record_send(lane, &record);
     if (found == GF_SCAN_FAILED)
         lane->set->owner->unreadable(lane->set->owner);
@@ -153,9 +153,9 @@ void gf_feed_catch_up(struct gf_op *op, int result)
         gf_replicas_defer(lane->set, op);
 }
 
-/* ---- heartbeats and answers -------------------------------------------------------------------- */
+/* ---- heartbeats and answers ------------------------------------------------------------------ */
 
-static void empty_send(struct gf_replica *replica, uint32_t seat, enum gf_wire_type type)
+static void empty_send(struct gf_replica *replica, uint32_t seat, enum gf_rpc_type type)
 {
     const struct gf_history *history = &replica->history;
     struct gf_follower *follower = &replica->followers[seat];
@@ -170,7 +170,7 @@ void gf_feed_heartbeat(struct gf_replica *replica, uint32_t seat)
     const struct gf_follower *follower = &replica->followers[seat];
 
     if (follower->lane && gf_members_has(&replica->history.members, follower->id))
-        empty_send(replica, seat, GF_WIRE_HEARTBEAT);
+        empty_send(replica, seat, GF_RPC_HEARTBEAT);
 }
 
 void gf_feed_tell_commit(struct gf_replica *replica)
@@ -180,7 +180,7 @@ void gf_feed_tell_commit(struct gf_replica *replica)
 
         if (is_fed(replica, follower) && follower->told < replica->history.commit_index &&
             follower->told + 1 < follower->next)
-            empty_send(replica, seat, GF_WIRE_COMMIT);
+            empty_send(replica, seat, GF_RPC_COMMIT);
     }
 }
 
@@ -203,11 +203,11 @@ void gf_feed_tick(struct gf_replica *replica)
         gf_feed_heartbeat(replica, seat);
 }
 
-void gf_feed_answered(struct gf_replica *replica, uint32_t seat, const struct gf_wire *message)
+void gf_feed_answered(struct gf_replica *replica, uint32_t seat, const struct gf_rpc *message)
 {
     struct gf_follower *follower = &replica->followers[seat];
 
-    if (message->type == GF_WIRE_ACK && message->index > follower->match)
+    if (message->type == GF_RPC_ACK && message->index > follower->match)
         follower->match = message->index;
     gf_consensus_acked(replica, follower->id, follower->match);
     if (follower->next > 0 || message->index == 0)

@@ -23,7 +23,7 @@ void gf_feed_tell_commit(struct gf_replica *replica);
 void gf_feed_tick(struct gf_replica *replica);
 
 /* gf_feed_answered - an ACK or REJECT of this term, with an index that the log has. */
-void gf_feed_answered(struct gf_replica *replica, uint32_t seat, const struct gf_wire *message);
+void gf_feed_answered(struct gf_replica *replica, uint32_t seat, const struct gf_rpc *message);
 
 /* gf_feed_catch_up - the `done` of gf_lane.catch_up. */
 void gf_feed_catch_up(struct gf_op *op, int result);

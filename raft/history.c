@@ -11,7 +11,7 @@
 #define POSITIONS_MAX 256u
 #define POSITION_STEP 32u /* frames between two positions that are remembered */
 
-/* ---- entries in memory ------------------------------------------------------------------------- */
+/* ---- entries in memory ----------------------------------------------------------------------- */
 
 struct gf_kept *gf_kept_create(uint8_t kind, uint64_t term, size_t size)
 {
@@ -91,7 +91,7 @@ void gf_history_trim(struct gf_history *history, uint64_t index, size_t size)
         kept_resize(history, history->kept_capacity / 2);
 }
 
-/* ---- terms and positions ----------------------------------------------------------------------- */
+/* ---- terms and positions --------------------------------------------------------------------- */
 
 static struct gf_since *since_items(const struct gf_buf *list)
 {
@@ -164,7 +164,7 @@ uint64_t gf_history_position_of(const struct gf_history *history, uint64_t index
     return position > history->base.mark ? position : history->base.mark;
 }
 
-/* ---- changes ----------------------------------------------------------------------------------- */
+/* ---- changes --------------------------------------------------------------------------------- */
 
 static void history_write(const struct gf_history *history, struct gf_record record)
 {

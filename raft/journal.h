@@ -155,7 +155,7 @@ void gf_journal_close(struct gf_journal *journal);
 bool gf_journal_exists(struct gf_driver *driver, const char *dir);
 int gf_journal_remove(struct gf_driver *driver, const char *dir);
 
-/* ---- in a cluster ------------------------------------------------------------------------------ */
+/* ---- in a cluster ---------------------------------------------------------------------------- */
 
 struct gf_replicas *gf_journal_replicas(const struct gf_journal *journal);
 

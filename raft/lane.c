@@ -18,20 +18,20 @@ static size_t window_size(const struct gf_replicas *set)
     return WINDOW_MIN + set->course.tail_size / WINDOW_PART;
 }
 
-static uint64_t cost_of(const struct gf_wire *message)
+static uint64_t cost_of(const struct gf_rpc *message)
 {
-    return message->type == GF_WIRE_ENTRY ? GF_WIRE_HEADER_MAX + message->size : 0;
+    return message->type == GF_RPC_ENTRY ? GF_RPC_HEADER_MAX + message->size : 0;
 }
 
-/* ---- sending ----------------------------------------------------------------------------------- */
+/* ---- sending --------------------------------------------------------------------------------- */
 
-void gf_lane_send(struct gf_lane *lane, const struct gf_wire *message, const char *payload)
+void gf_lane_send(struct gf_lane *lane, const struct gf_rpc *message, const char *payload)
 {
     struct gf_chain *out = &lane->owner->out;
 
     if (gf_chain_empty(out))
         lane->owner->wake(lane->owner);
-    gf_chain_commit(out, gf_wire_format(message, gf_chain_reserve(out, GF_WIRE_HEADER_MAX)));
+    gf_chain_commit(out, gf_rpc_format(message, gf_chain_reserve(out, GF_RPC_HEADER_MAX)));
     if (message->size > 0)
         gf_chain_append(out, (struct gf_bytes){.data = payload, .size = message->size});
     lane->sent += cost_of(message);
@@ -47,7 +47,7 @@ bool gf_lane_has_room(struct gf_lane *lane)
 
 static void credit_send(struct gf_lane *lane)
 {
-    gf_lane_send(lane, &(struct gf_wire){.type = GF_WIRE_CREDIT, .index = lane->credited}, NULL);
+    gf_lane_send(lane, &(struct gf_rpc){.type = GF_RPC_CREDIT, .index = lane->credited}, NULL);
 }
 
 void gf_lane_give_credit(struct gf_lane *lane)
@@ -69,7 +69,7 @@ static void lane_vouch(struct gf_lane *lane)
             continue;
         gf_election_set_leader(replica, lane->seat);
         gf_replica_send(replica, lane->seat,
-                        (struct gf_wire){.type = GF_WIRE_ACK, .term = replica->history.term});
+                        (struct gf_rpc){.type = GF_RPC_ACK, .term = replica->history.term});
     }
 }
 
@@ -88,7 +88,7 @@ void gf_lane_tick(struct gf_lane *lane)
     }
 }
 
-/* ---- receiving --------------------------------------------------------------------------------- */
+/* ---- receiving ------------------------------------------------------------------------------- */
 
 static const char *credit_receive(struct gf_lane *lane, uint64_t credit)
 {
@@ -105,10 +105,10 @@ static const char *credit_receive(struct gf_lane *lane, uint64_t credit)
 
 static const char *message_deliver(struct gf_lane *lane)
 {
-    const struct gf_wire *message = &lane->message;
+    const struct gf_rpc *message = &lane->message;
     struct gf_replica *replica = gf_replica_find(lane->set, message->group);
 
-    if (message->type == GF_WIRE_CREDIT)
+    if (message->type == GF_RPC_CREDIT)
         return credit_receive(lane, message->index);
     if (!replica || replica->followers[lane->seat].lane != lane)
         return "it speaks of a partition that does not belong on this connection";
@@ -146,16 +146,16 @@ static const char *payload_receive(struct gf_lane *lane, struct gf_bytes *rest)
 
 static const char *header_receive(struct gf_lane *lane, struct gf_bytes *rest)
 {
-    struct gf_wire *message = &lane->message;
-    size_t size = gf_wire_header_size((uint8_t)(lane->header_size ? lane->header : rest->data)[0]);
+    struct gf_rpc *message = &lane->message;
+    size_t size = gf_rpc_header_size((uint8_t)(lane->header_size ? lane->header : rest->data)[0]);
 
     if (size == 0)
         return "it has sent a message of an unknown type";
     if (!bytes_collect(rest, lane->header, &lane->header_size, size))
         return NULL;
-    if (!gf_wire_parse(lane->header, message))
+    if (!gf_rpc_parse(lane->header, message))
         return "it has sent a message that cannot be";
-    if (message->type != GF_WIRE_ENTRY && message->type != GF_WIRE_RESET)
+    if (message->type != GF_RPC_ENTRY && message->type != GF_RPC_RESET)
         return message_deliver(lane);
     if (message->size <= lane->set->options.entry_size_max)
         lane->payload = gf_kept_create(message->kind, message->entry_term, message->size);
@@ -173,7 +173,7 @@ const char *gf_lane_receive(struct gf_lane *lane, struct gf_bytes bytes)
     return wrong;
 }
 
-/* ---- open and close ---------------------------------------------------------------------------- */
+/* ---- open and close -------------------------------------------------------------------------- */
 
 struct gf_lane *gf_lane_open(struct gf_replicas *replicas, struct gf_lane_owner *owner,
                              uint64_t peer, const uint16_t *groups, uint32_t groups_count)

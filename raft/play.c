@@ -64,7 +64,7 @@ static bool memory_next(struct gf_replica *replica, struct gf_play *ret_play)
     return true;
 }
 
-/* ---- from the disk ----------------------------------------------------------------------------- */
+/* ---- from the disk --------------------------------------------------------------------------- */
 
 static void scan_end(struct gf_replicas *set)
 {

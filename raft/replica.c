@@ -12,7 +12,7 @@
 #define SPARE_PART 64u    /* of the tail is kept anyway: after a failover, a follower may need it */
 #define BASES_HELD_MAX 2u /* rewrites whose files wait for a slow reader */
 
-/* ---- sending ----------------------------------------------------------------------------------- */
+/* ---- sending --------------------------------------------------------------------------------- */
 
 bool gf_replica_is_mute(const struct gf_replica *replica)
 {
@@ -20,7 +20,7 @@ bool gf_replica_is_mute(const struct gf_replica *replica)
 }
 
 /* Only the last message is held. All that can be lost this way is repeated. */
-void gf_replica_send(struct gf_replica *replica, uint32_t seat, struct gf_wire message)
+void gf_replica_send(struct gf_replica *replica, uint32_t seat, struct gf_rpc message)
 {
     struct gf_follower *follower = &replica->followers[seat];
 
@@ -41,9 +41,9 @@ static void held_send(struct gf_replica *replica)
     for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
         struct gf_follower *follower = &replica->followers[seat];
 
-        if (follower->held.type != GF_WIRE_NONE)
+        if (follower->held.type != GF_RPC_NONE)
             gf_replica_send(replica, seat, follower->held);
-        follower->held.type = GF_WIRE_NONE;
+        follower->held.type = GF_RPC_NONE;
     }
 }
 
@@ -58,7 +58,7 @@ struct gf_kept *gf_replica_append(struct gf_replica *replica, uint8_t kind, stru
     return gf_history_find(&replica->history, replica->history.last_index);
 }
 
-/* ---- consequences ------------------------------------------------------------------------------ */
+/* ---- consequences ---------------------------------------------------------------------------- */
 
 static void files_release(const struct gf_replicas *set)
 {
@@ -149,10 +149,10 @@ void gf_replica_durable(struct gf_replica *replica)
     gf_replica_update(replica);
 }
 
-/* ---- receiving --------------------------------------------------------------------------------- */
+/* ---- receiving ------------------------------------------------------------------------------- */
 
 static const char *reset_receive(struct gf_replica *replica, uint64_t peer,
-                                 const struct gf_wire *message, const struct gf_kept *payload)
+                                 const struct gf_rpc *message, const struct gf_kept *payload)
 {
     const struct gf_history *history = &replica->history;
     struct gf_base base = {.index = message->index, .term = message->index_term};
@@ -172,7 +172,7 @@ static const char *reset_receive(struct gf_replica *replica, uint64_t peer,
 
 /* ENTRY, HEARTBEAT, COMMIT or RESET of this term. */
 static const char *log_receive(struct gf_replica *replica, const struct gf_lane *lane,
-                               struct gf_wire message, struct gf_kept *payload)
+                               struct gf_rpc message, struct gf_kept *payload)
 {
     const struct gf_history *history = &replica->history;
     struct gf_members members;
@@ -194,7 +194,7 @@ static const char *log_receive(struct gf_replica *replica, const struct gf_lane 
     if (message.index == history->commit_index &&
         message.index_term != gf_history_term_of(history, message.index))
         return "its log differs from entries that are committed";
-    if (payload && message.type == GF_WIRE_RESET)
+    if (payload && message.type == GF_RPC_RESET)
         return reset_receive(replica, lane->peer, &message, payload);
     if (payload && payload->kind == GF_ENTRY_MEMBERS &&
         !gf_members_parse_exact(gf_kept_payload(payload), &members))
@@ -205,7 +205,7 @@ static const char *log_receive(struct gf_replica *replica, const struct gf_lane 
 
 /* ACK or REJECT of this term. */
 static const char *answer_receive(struct gf_replica *replica, const struct gf_lane *lane,
-                                  const struct gf_wire *message)
+                                  const struct gf_rpc *message)
 {
     if (!replica->leads)
         return NULL;
@@ -219,59 +219,59 @@ static const char *answer_receive(struct gf_replica *replica, const struct gf_la
 }
 
 static const char *current_receive(struct gf_replica *replica, const struct gf_lane *lane,
-                                   const struct gf_wire *message, struct gf_kept *payload)
+                                   const struct gf_rpc *message, struct gf_kept *payload)
 {
     switch (message->type) {
-    case GF_WIRE_ENTRY:
-    case GF_WIRE_HEARTBEAT:
-    case GF_WIRE_COMMIT:
-    case GF_WIRE_RESET:
+    case GF_RPC_ENTRY:
+    case GF_RPC_HEARTBEAT:
+    case GF_RPC_COMMIT:
+    case GF_RPC_RESET:
         return log_receive(replica, lane, *message, payload);
-    case GF_WIRE_ACK:
-    case GF_WIRE_REJECT:
+    case GF_RPC_ACK:
+    case GF_RPC_REJECT:
         return answer_receive(replica, lane, message);
-    case GF_WIRE_TAKE_OVER:
+    case GF_RPC_TAKE_OVER:
         gf_consensus_take_over(replica, lane->peer, message);
         break;
-    case GF_WIRE_QUESTION:
+    case GF_RPC_QUESTION:
         gf_replica_send(replica, lane->seat,
-                        (struct gf_wire){.type = GF_WIRE_CONFIRM,
-                                         .term = message->term,
-                                         .index = message->index});
+                        (struct gf_rpc){.type = GF_RPC_CONFIRM,
+                                        .term = message->term,
+                                        .index = message->index});
         break;
-    case GF_WIRE_CONFIRM:
+    case GF_RPC_CONFIRM:
         gf_serve_confirmed(replica, lane->peer, message->index);
         break;
-    case GF_WIRE_REWRITE:
+    case GF_RPC_REWRITE:
         replica->set->rewrite_asked |=
             replica->leads && message->index >= replica->history.next_base.index;
         break;
-    case GF_WIRE_VOTE:
+    case GF_RPC_VOTE:
         gf_consensus_voted(replica, lane->peer, message);
         break;
-    case GF_WIRE_CANVASS:
-    case GF_WIRE_CREDIT:
-    case GF_WIRE_NONE:
-    case GF_WIRE_TYPES_END:
+    case GF_RPC_CANVASS:
+    case GF_RPC_CREDIT:
+    case GF_RPC_NONE:
+    case GF_RPC_TYPES_END:
         break;
     }
     return NULL;
 }
 
 const char *gf_replica_receive(struct gf_replica *replica, const struct gf_lane *lane,
-                               const struct gf_wire *message, struct gf_kept *payload)
+                               const struct gf_rpc *message, struct gf_kept *payload)
 {
     uint64_t term = replica->history.term;
     const char *wrong = NULL;
 
-    if (message->type == GF_WIRE_CANVASS) {
+    if (message->type == GF_RPC_CANVASS) {
         gf_election_canvassed(replica, lane->peer, message);
-    } else if (message->type == GF_WIRE_VOTE && (message->kind & GF_VOTE_PRE)) {
+    } else if (message->type == GF_RPC_VOTE && (message->kind & GF_VOTE_PRE)) {
         gf_consensus_voted(replica, lane->peer, message); /* its term is none yet */
     } else if (message->term < term) {
-        if (message->type == GF_WIRE_HEARTBEAT || message->type == GF_WIRE_QUESTION)
+        if (message->type == GF_RPC_HEARTBEAT || message->type == GF_RPC_QUESTION)
             gf_replica_send(replica, lane->seat,
-                            (struct gf_wire){.type = GF_WIRE_REJECT, .term = term});
+                            (struct gf_rpc){.type = GF_RPC_REJECT, .term = term});
     } else {
         if (message->term > term) {
             gf_consensus_learn_term(replica, message->term);

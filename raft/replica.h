@@ -9,7 +9,7 @@
 #include "raft/history.h"
 #include "raft/lane.h"
 #include "raft/replicas.h"
-#include "raft/wire.h"
+#include "raft/rpc.h"
 
 struct gf_journal_options;
 
@@ -21,10 +21,10 @@ struct gf_follower {
     struct gf_lane *lane; /* or NULL */
     uint64_t id;          /* of the node that was connected last */
     /* While the group leads: */
-    uint64_t next;       /* index to send; 0: the node has yet to say where its log stands */
-    uint64_t match;      /* index that its disk has */
-    uint64_t told;       /* commit index that it was sent */
-    struct gf_wire held; /* waits until this node's term and vote are durable; or GF_WIRE_NONE */
+    uint64_t next;      /* index to send; 0: the node has yet to say where its log stands */
+    uint64_t match;     /* index that its disk has */
+    uint64_t told;      /* commit index that it was sent */
+    struct gf_rpc held; /* waits until this node's term and vote are durable; or GF_RPC_NONE */
 };
 
 /* One group. */
@@ -60,9 +60,9 @@ struct gf_lane {
     uint64_t received;
     uint64_t credited; /* ... as the peer was told */
     /* The message that is arriving: */
-    char header[GF_WIRE_HEADER_MAX];
+    char header[GF_RPC_HEADER_MAX];
     size_t header_size;
-    struct gf_wire message;
+    struct gf_rpc message;
     struct gf_kept *payload; /* owned; NULL while the header arrives */
     size_t payload_size;
     bool has_data; /* a payload has arrived since the last tick, or a part of one */
@@ -146,7 +146,7 @@ static inline bool gf_replica_is_established(const struct gf_replica *replica)
     return replica->leads && replica->history.commit_index >= replica->leader_commit;
 }
 
-/* ---- replicas.c, for the journal --------------------------------------------------------------- */
+/* ---- replicas.c, for the journal ------------------------------------------------------------- */
 
 struct gf_replicas *gf_replicas_create(struct gf_core *core, struct gf_wal *wal,
                                        const struct gf_journal_options *options,
@@ -160,16 +160,16 @@ void gf_replicas_durable(struct gf_replicas *set);
 void gf_replicas_leave(struct gf_replicas *set);
 void gf_replicas_destroy(struct gf_replicas *set);
 
-/* ---- replica.c --------------------------------------------------------------------------------- */
+/* ---- replica.c ------------------------------------------------------------------------------- */
 
 /* gf_replica_send - a message without payload; lost if there is no lane. */
-void gf_replica_send(struct gf_replica *replica, uint32_t seat, struct gf_wire message);
+void gf_replica_send(struct gf_replica *replica, uint32_t seat, struct gf_rpc message);
 /* gf_replica_is_mute - its term or vote is not durable yet. */
 bool gf_replica_is_mute(const struct gf_replica *replica);
 
 /* gf_replica_receive - Returns NULL, or what the peer has done wrong. */
 const char *gf_replica_receive(struct gf_replica *replica, const struct gf_lane *lane,
-                               const struct gf_wire *message, struct gf_kept *payload);
+                               const struct gf_rpc *message, struct gf_kept *payload);
 
 /* gf_replica_append - on a leader. Returns the entry, borrowed. */
 struct gf_kept *gf_replica_append(struct gf_replica *replica, uint8_t kind,
@@ -182,10 +182,10 @@ void gf_replica_durable(struct gf_replica *replica);
 /* gf_replica_tidy - gives back the memory and the disk space that nobody needs. */
 void gf_replica_tidy(struct gf_replica *replica);
 
-/* ---- lane.c ------------------------------------------------------------------------------------ */
+/* ---- lane.c ---------------------------------------------------------------------------------- */
 
 /* gf_lane_send - `payload` has message->size bytes. */
-void gf_lane_send(struct gf_lane *lane, const struct gf_wire *message, const char *payload);
+void gf_lane_send(struct gf_lane *lane, const struct gf_rpc *message, const char *payload);
 /* gf_lane_has_room - for another entry. If not, lane->catch_up runs when there is. */
 bool gf_lane_has_room(struct gf_lane *lane);
 /* gf_lane_give_credit - for what has come, unless the disk is behind. */

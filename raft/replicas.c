@@ -27,7 +27,7 @@ static void groups_visit(struct gf_replicas *set, void (*visit)(struct gf_replic
         visit(&set->groups[i]);
 }
 
-/* ---- time -------------------------------------------------------------------------------------- */
+/* ---- time ------------------------------------------------------------------------------------ */
 
 static void commit_note(struct gf_replica *replica)
 {
@@ -100,7 +100,7 @@ void gf_replicas_durable(struct gf_replicas *set)
     lanes_visit(set, gf_lane_give_credit);
 }
 
-/* ---- for the server ---------------------------------------------------------------------------- */
+/* ---- for the server -------------------------------------------------------------------------- */
 
 void gf_replicas_steer(struct gf_replicas *replicas, const struct gf_course *course)
 {
@@ -134,9 +134,9 @@ void gf_replicas_ask_rewrite(struct gf_replicas *replicas)
     }
     if (oldest->leader != GF_NO_SEAT && !oldest->is_loading && oldest->history.bases_passed == 0)
         gf_replica_send(oldest, oldest->leader,
-                        (struct gf_wire){.type = GF_WIRE_REWRITE,
-                                         .term = oldest->history.term,
-                                         .index = oldest->history.base.index});
+                        (struct gf_rpc){.type = GF_RPC_REWRITE,
+                                        .term = oldest->history.term,
+                                        .index = oldest->history.base.index});
 }
 
 bool gf_replicas_rewrite_asked(struct gf_replicas *replicas)
@@ -147,7 +147,7 @@ bool gf_replicas_rewrite_asked(struct gf_replicas *replicas)
     return asked;
 }
 
-/* ---- start and end ----------------------------------------------------------------------------- */
+/* ---- start and end --------------------------------------------------------------------------- */
 
 struct gf_replicas *gf_replicas_create(struct gf_core *core, struct gf_wal *wal,
                                        const struct gf_journal_options *options,

@@ -44,7 +44,7 @@ void gf_serve_end(struct gf_replicas *set)
         gf_play_offer(&set->groups[i]);
 }
 
-/* ---- entries ----------------------------------------------------------------------------------- */
+/* ---- entries --------------------------------------------------------------------------------- */
 
 void gf_serve_add(struct gf_replica *replica, uint8_t flags, struct gf_bytes payload,
                   uint64_t position)
@@ -90,13 +90,13 @@ uint32_t gf_replicas_copies(const struct gf_replicas *replicas, uint64_t positio
     return position <= replicas->position ? seats : 0;
 }
 
-/* ---- questions --------------------------------------------------------------------------------- */
+/* ---- questions ------------------------------------------------------------------------------- */
 
 static void question_send(struct gf_replicas *set)
 {
     struct gf_replica *replica = &set->groups[0];
-    const struct gf_wire question = {
-        .type = GF_WIRE_QUESTION, .term = replica->history.term, .index = set->position};
+    const struct gf_rpc question = {
+        .type = GF_RPC_QUESTION, .term = replica->history.term, .index = set->position};
 
     for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
         if (!(set->confirmed & (1u << seat)))

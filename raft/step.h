@@ -7,8 +7,8 @@
  *
  * The library has no clock, no memory of the entries and no input or output of its own; it also
  * checks nothing: it is built without its assertions. So whatever goes into it is checked here, and
- * what is known to be odd about what comes out is set right here. This is for a group that is alone;
- * consensus.h does the same in a cluster.
+ * what is known to be odd about what comes out is set right here. This is for a group that is
+ * alone; consensus.h does the same in a cluster.
  */
 #pragma once
 

@@ -13,6 +13,7 @@
 #include "shards/clients/cluster.h"
 #include "shards/clients/listener.h"
 #include "shards/clients/ports.h"
+#include "shards/cluster/node.h"
 #include "shards/memory/footprint.h"
 #include "shards/modules.h"
 #include "shards/peers/identity.h"
@@ -369,7 +370,9 @@ static int core_start(struct gf_core *core, void *context)
         gf_clock_watch_tick(worker);
         /* In this order: from a log that is being read there is no way back. */
         error = gf_listeners_start(worker, why, sizeof(why));
-        if (error == GF_OK) {
+        if (error == GF_OK && gf_view_is_cluster(&worker->view)) {
+            gf_node_start(worker);
+        } else if (error == GF_OK) {
             gf_durable_start(worker);
             if (!worker->durable.journal)
                 gf_listeners_accept(worker); /* else: loading.h */

@@ -11,6 +11,7 @@
 #include "shards/catalog/catalog.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/listener.h"
+#include "shards/cluster/node.h"
 #include "shards/forward/gate.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -52,6 +53,12 @@ static void close_clients(struct gf_worker *worker, bool after_reply)
     }
 }
 
+/* In this order: the log lends the entry that is being applied. */
+static bool log_is_quiet(const struct gf_worker *worker)
+{
+    return gf_node_is_quiet(worker) && gf_durable_is_quiet(worker);
+}
+
 bool gf_shutdown_is_quiet(const struct gf_worker *worker)
 {
     return gf_list_empty(&worker->conns) && gf_gate_is_quiet(worker) &&
@@ -60,7 +67,7 @@ bool gf_shutdown_is_quiet(const struct gf_worker *worker)
            worker->waiting.alive == 0 && worker->handovers_live == 0 && !worker->pressure.out &&
            gf_monitors_quiet(worker) && gf_deliveries_quiet(worker) &&
            gf_list_empty(&worker->outbox) && gf_catalog_is_quiet(worker) &&
-           gf_locks_idle(&worker->locks) && gf_durable_is_quiet(worker);
+           gf_locks_idle(&worker->locks) && log_is_quiet(worker);
 }
 
 /* Clients have had their time. A log that has no place on the disk may never get one. */
@@ -70,7 +77,7 @@ static void give_up_waiting(struct gf_worker *worker)
     struct gf_server *server = worker->server;
     bool has_no_place = gf_durable_has_no_place(worker);
     bool has_endless_script = gf_scripts_stop(worker);
-    bool written = has_no_place || gf_durable_is_quiet(worker);
+    bool written = has_no_place || log_is_quiet(worker);
 
     if (written && !shutdown->written)
         atomic_fetch_add(&server->written_count, 1);
@@ -97,6 +104,8 @@ void gf_shutdown_poll(struct gf_worker *worker)
 
     if (GF_LIKELY(atomic_load_explicit(&server->stopping, memory_order_relaxed) == 0))
         return;
+    if (gf_view_is_cluster(&worker->view) && !atomic_load(&server->has_left))
+        return;
     if (shutdown->since_ms == 0) {
         shutdown->since_ms = now_ms;
         gf_listeners_stop(worker);
@@ -117,10 +126,11 @@ void gf_shutdown_poll(struct gf_worker *worker)
 
 void gf_shutdown_now(struct gf_worker *worker)
 {
+    gf_node_leave(worker);
     gf_listeners_stop(worker);
     gf_loading_leave(worker);
     while (!gf_listeners_stopped(worker) || !gf_list_empty(&worker->conns) ||
-           !gf_gate_is_quiet(worker) || !gf_durable_is_quiet(worker)) {
+           !gf_gate_is_quiet(worker) || !log_is_quiet(worker)) {
         close_clients(worker, false);
         gf_core_turn(worker->core, true);
     }

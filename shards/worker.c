@@ -11,6 +11,7 @@
 #include "shards/catalog/library_change.h"
 #include "shards/catalog/library_record.h"
 #include "shards/clients/listener.h"
+#include "shards/cluster/node.h"
 #include "shards/commands/config_apply.h"
 #include "shards/commands/config_log.h"
 #include "shards/forward/gate.h"
@@ -203,6 +204,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     core->receive = gf_inbox_receive;
     worker->conn_hooks = &conn_hooks;
     gf_settings_copy(&worker->settings, &server->settings);
+    gf_node_init(worker);
     gf_list_init(&worker->conns);
     gf_list_init(&worker->requests_free);
     gf_list_init(&worker->outbox);
@@ -258,6 +260,7 @@ void gf_worker_deinit(struct gf_worker *worker)
     gf_core_assert_here(worker->core->id);
     GF_ASSERT(gf_list_empty(&worker->conns));
     gf_incidents_stop(worker);
+    gf_node_stop(worker);
     gf_durable_stop(worker);
     gf_tick_stop(worker);
     gf_background_destroy(worker->background);

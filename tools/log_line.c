@@ -89,6 +89,9 @@ static void entry_print(const struct log_line *line, const struct gf_type *const
     case GF_ENTRY_VOID:
         printf("after a crash: what came before counts up to epoch %" PRIu64, entry->epoch);
         break;
+    case GF_ENTRY_CLOCK:
+        printf("no answer depends on a time after %" PRIu64, entry->epoch);
+        break;
     case GF_ENTRY_ANEW:
         printf("written anew from here on: what was before is not needed");
         break;
@@ -156,6 +159,7 @@ static const char *line_type(const struct log_line *line)
         [GF_ENTRY_VOID] = "void",       [GF_ENTRY_ANEW] = "anew",
         [GF_ENTRY_WALKED] = "walked",   [GF_ENTRY_WRITTEN] = "written",
         [GF_ENTRY_DAMAGED] = "damaged", [GF_ENTRY_EXPIRED] = "expired",
+        [GF_ENTRY_CLOCK] = "clock",
     };
     static const char *const records[] = {
         [GF_RECORD_HARDSTATE] = "term",

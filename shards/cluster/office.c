@@ -90,7 +90,7 @@ static enum gf_order enter_as(struct gf_office *office, enum state state, enum g
     return enter(office, state, GF_ORDER_REPORT);
 }
 
-/* ---- out of office ----------------------------------------------------------------------------- */
+/* ---- out of office --------------------------------------------------------------------------- */
 
 static enum gf_order after_starting(struct gf_office *office)
 {
@@ -164,7 +164,7 @@ static enum gf_order after_judging(struct gf_office *office)
     return enter(office, FOLLOWING, GF_ORDER_REPORT);
 }
 
-/* ---- in office --------------------------------------------------------------------------------- */
+/* ---- in office ------------------------------------------------------------------------------- */
 
 static enum gf_order depose(struct gf_office *office, const char *reason)
 {
@@ -246,7 +246,7 @@ static enum gf_order after_resigning(struct gf_office *office)
     return enter_as(office, FOLLOWING, GF_ROLE_FOLLOWER);
 }
 
-/* ---- rounds ------------------------------------------------------------------------------------ */
+/* ---- rounds ---------------------------------------------------------------------------------- */
 
 /* Each looks at the reports, and returns the next order. */
 static enum gf_order (*const deciders[])(struct gf_office *office) = {
@@ -325,7 +325,7 @@ static void poke_done(struct gf_op *op, int result)
         gf_timer_start(office->worker->core, &office->rest, 0);
 }
 
-/* ---- for others -------------------------------------------------------------------------------- */
+/* ---- for others ------------------------------------------------------------------------------ */
 
 bool gf_office_hand_over(struct gf_worker *worker, uint32_t seat)
 {

@@ -17,7 +17,7 @@ static bool is_steady(const struct gf_worker *worker, const struct gf_round_core
            gf_replicas_standing(worker->durable.replicas).tenure == core->tenure;
 }
 
-/* ---- orders ------------------------------------------------------------------------------------ */
+/* ---- orders ---------------------------------------------------------------------------------- */
 
 static void serve(struct gf_worker *worker, struct gf_round_core *core)
 {
@@ -100,7 +100,7 @@ static void order_run(struct gf_worker *worker, struct gf_round *round, struct g
     }
 }
 
-/* ---- reports ----------------------------------------------------------------------------------- */
+/* ---- reports --------------------------------------------------------------------------------- */
 
 static bool disk_is_bad(const struct gf_worker *worker, struct gf_round_core *core)
 {
