@@ -18,8 +18,10 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "core/list.h"
 #include "protocol/line.h"
 #include "protocol/owed.h"
+#include "protocol/reply_budget.h"
 
 #define ERROR_ARG_MAX 128     /* bytes of an argument that "unknown command" repeats */
 #define ERROR_ARG_LIMIT 65536 /* and any other text; Redis has no limit there */
@@ -34,10 +36,38 @@ void gf_reply_init(struct gf_reply *reply, struct gf_chain *chain, uint8_t resp)
 
 void gf_reply_end(struct gf_reply *reply)
 {
-    gf_owed_check_end(reply);
+    if (!gf_reply_is_cut(reply))
+        gf_owed_check_end(reply);
 }
 
 /* What every verb does. */
+
+/* may_grow - whether `size` more bytes are wanted. Cuts a reply that would exceed its budget. */
+static bool may_grow(struct gf_reply *reply, size_t size)
+{
+    if (GF_UNLIKELY(reply->budgeted)) {
+        struct gf_reply_budget *budget = gf_container(reply->chain, struct gf_reply_budget, chain);
+
+        reply->discard |= !budget->allows(budget, gf_chain_size(reply->chain) + size);
+    }
+    return !reply->discard;
+}
+
+static __attribute__((noinline)) char *grow(struct gf_reply *reply, size_t size)
+{
+    (void)may_grow(reply, size); /* a cut takes effect after this short element */
+    return gf_chain_grow(reply->chain, size);
+}
+
+/* reserve - gf_chain_reserve that asks the budget for each new chunk. */
+static inline char *reserve(struct gf_reply *reply, size_t size)
+{
+    const struct gf_chain *chain = reply->chain;
+
+    if (GF_LIKELY((size_t)(chain->end - chain->cursor) >= size))
+        return chain->cursor;
+    return grow(reply, size);
+}
 
 /* written - what was written from `from` to `to` is part of the answer. */
 static inline void written(struct gf_reply *reply, const char *from, const char *to)
@@ -48,7 +78,7 @@ static inline void written(struct gf_reply *reply, const char *from, const char 
 /* write_line - a line of its own, in the chain. */
 static void write_line(struct gf_reply *reply, char type, uint64_t number)
 {
-    char *p = gf_chain_reserve(reply->chain, GF_LINE_SIZE_MAX);
+    char *p = reserve(reply, GF_LINE_SIZE_MAX);
 
     written(reply, p, gf_line_write(p, type, number));
 }
@@ -59,7 +89,7 @@ static inline void write_short(struct gf_reply *reply, const char text[8], size_
 {
     if (reply->discard)
         return;
-    memcpy(gf_chain_reserve(reply->chain, 8), text, 8);
+    memcpy(reserve(reply, 8), text, 8);
     gf_chain_commit(reply->chain, size);
 }
 
@@ -105,7 +135,7 @@ void gf_reply_bool(struct gf_reply *reply, bool value)
 /* write_framed - type, bytes, CR LF. */
 static void write_framed(struct gf_reply *reply, char type, struct gf_bytes bytes)
 {
-    char *start = gf_chain_reserve(reply->chain, 1 + bytes.size + 2);
+    char *start = reserve(reply, 1 + bytes.size + 2);
     char *p = start;
 
     *p++ = type;
@@ -137,7 +167,7 @@ void gf_reply_int(struct gf_reply *reply, int64_t value)
         write_line(reply, ':', (uint64_t)value);
         return;
     }
-    start = p = gf_chain_reserve(reply->chain, GF_LINE_SIZE_MAX);
+    start = p = reserve(reply, GF_LINE_SIZE_MAX);
     *p++ = ':';
     p += gf_i64_format(p, value);
     *p++ = '\r';
@@ -150,6 +180,8 @@ void gf_reply_int(struct gf_reply *reply, int64_t value)
 static void write_long(struct gf_reply *reply, char type, struct gf_bytes prefix,
                        struct gf_bytes bytes)
 {
+    if (!may_grow(reply, bytes.size))
+        return;
     write_line(reply, type, prefix.size + bytes.size);
     gf_chain_append(reply->chain, prefix);
     gf_chain_append(reply->chain, bytes);
@@ -167,7 +199,7 @@ static inline void write_sized(struct gf_reply *reply, char type, struct gf_byte
         write_long(reply, type, prefix, bytes);
         return;
     }
-    start = gf_chain_reserve(reply->chain, GF_LINE_SIZE_MAX + prefix.size + bytes.size + 2);
+    start = reserve(reply, GF_LINE_SIZE_MAX + prefix.size + bytes.size + 2);
     p = gf_line_write(start, type, prefix.size + bytes.size);
     if (prefix.size > 0)
         p = mempcpy(p, prefix.data, prefix.size);
@@ -239,7 +271,7 @@ char *gf_reply_bulk_room(struct gf_reply *reply, size_t size)
     gf_owed_pay(reply, 1);
     if (reply->discard)
         return NULL;
-    start = gf_chain_reserve(reply->chain, GF_LINE_SIZE_MAX + size + 2);
+    start = reserve(reply, GF_LINE_SIZE_MAX + size + 2);
     p = gf_line_write(start, '$', size);
     memcpy(p + size, "\r\n", 2);
     written(reply, start, p + size + 2);
@@ -249,7 +281,7 @@ char *gf_reply_bulk_room(struct gf_reply *reply, size_t size)
 void gf_reply_bulk_chain(struct gf_reply *reply, struct gf_chain *chain)
 {
     gf_owed_pay(reply, 1);
-    if (reply->discard) {
+    if (!may_grow(reply, gf_chain_size(chain))) {
         gf_chain_clear(chain);
         return;
     }
@@ -373,7 +405,7 @@ static struct gf_reply_open aggregate_open(struct gf_reply *reply, char type)
     gf_owed_aggregate(reply, GF_OWED_OPEN);
     if (reply->discard)
         return open;
-    p = gf_chain_reserve(chain, GF_LINE_SIZE_MAX);
+    p = reserve(reply, GF_LINE_SIZE_MAX);
     open.chunk = chain->last;
     open.offset = (size_t)(p - chain->last->data);
     gf_chain_commit(chain, GF_LINE_SIZE_MAX);
@@ -419,7 +451,7 @@ void gf_reply_close(struct gf_reply *reply, struct gf_reply_open open, uint64_t 
     char *end;
 
     gf_owed_close(reply, elements);
-    if (open.chunk == NULL)
+    if (open.chunk == NULL || gf_reply_is_cut(reply))
         return;
     GF_ASSERT(!reply->discard);
     header = open.chunk->data + open.offset;
@@ -440,7 +472,7 @@ static void error_write(struct gf_reply *reply, enum gf_message_id id, struct gf
     reply->failure = id;
     if (reply->discard)
         return;
-    line = gf_chain_reserve(reply->chain, 1 + text.size + 2);
+    line = reserve(reply, 1 + text.size + 2);
     line[0] = '-';
     for (size_t i = 0; i < text.size; i++)
         line[1 + i] = text.data[i] == '\r' || text.data[i] == '\n' ? ' ' : text.data[i];
@@ -540,6 +572,6 @@ void gf_reply_error_unknown(struct gf_reply *reply, const struct gf_bytes *words
 void gf_reply_raw(struct gf_reply *reply, struct gf_bytes bytes, uint64_t elements)
 {
     gf_owed_pay(reply, elements);
-    if (!reply->discard)
+    if (may_grow(reply, bytes.size))
         gf_chain_append(reply->chain, bytes);
 }

@@ -20,10 +20,11 @@
 #define GF_REPLY_DEPTH_MAX 16
 
 struct gf_reply {
-    struct gf_chain *chain; /* borrowed; where the bytes go */
-    uint8_t resp;           /* 2 or 3 */
-    bool discard;           /* write nothing */
-    bool failed;            /* an error was answered (for statistics); the owner resets it */
+    struct gf_chain *chain;     /* borrowed; where the bytes go */
+    uint8_t resp;               /* 2 or 3 */
+    bool discard;               /* write nothing */
+    bool failed;                /* an error was answered (for statistics); the owner resets it */
+    bool budgeted;              /* `chain` is part of a gf_reply_budget; only the server sets it */
     enum gf_message_id failure; /* which one; GF_MSG_NONE: it came from another core */
 #ifdef GF_VERIFY_ENABLED
     uint32_t depth;
@@ -36,20 +37,20 @@ void gf_reply_init(struct gf_reply *reply, struct gf_chain *chain, uint8_t resp)
 /* gf_reply_end - the answer is complete (one top-level element was written). */
 void gf_reply_end(struct gf_reply *reply);
 
-void gf_reply_ok(struct gf_reply *reply);                            /* +OK */
-void gf_reply_status(struct gf_reply *reply, struct gf_bytes text);  /* +text; no CR or LF in it */
-void gf_reply_int(struct gf_reply *reply, int64_t value);            /* :value */
-void gf_reply_bulk(struct gf_reply *reply, struct gf_bytes bytes);   /* $size bytes */
-void gf_reply_bulk_text(struct gf_reply *reply, const char *text);   /* the same for a C string */
-void gf_reply_bulk_int(struct gf_reply *reply, int64_t value);       /* a number as a bulk string */
-void gf_reply_null(struct gf_reply *reply);                          /* $-1 | _ */
-void gf_reply_null_array(struct gf_reply *reply);                    /* *-1 | _ */
-void gf_reply_bool(struct gf_reply *reply, bool value);              /* :0 :1 | #f #t */
-void gf_reply_double(struct gf_reply *reply, double value);          /* bulk | ,value */
-void gf_reply_double_text(struct gf_reply *reply, double value);     /* always a bulk string */
+void gf_reply_ok(struct gf_reply *reply);                           /* +OK */
+void gf_reply_status(struct gf_reply *reply, struct gf_bytes text); /* +text; no CR or LF in it */
+void gf_reply_int(struct gf_reply *reply, int64_t value);           /* :value */
+void gf_reply_bulk(struct gf_reply *reply, struct gf_bytes bytes);  /* $size bytes */
+void gf_reply_bulk_text(struct gf_reply *reply, const char *text);  /* the same for a C string */
+void gf_reply_bulk_int(struct gf_reply *reply, int64_t value);      /* a number as a bulk string */
+void gf_reply_null(struct gf_reply *reply);                         /* $-1 | _ */
+void gf_reply_null_array(struct gf_reply *reply);                   /* *-1 | _ */
+void gf_reply_bool(struct gf_reply *reply, bool value);             /* :0 :1 | #f #t */
+void gf_reply_double(struct gf_reply *reply, double value);         /* bulk | ,value */
+void gf_reply_double_text(struct gf_reply *reply, double value);    /* always a bulk string */
 void gf_reply_long_double(struct gf_reply *reply, long double value); /* %.17Lf; bulk | , */
 void gf_reply_verbatim(struct gf_reply *reply, const char *format3, struct gf_bytes text);
-                                                                     /* bulk | =size txt:… */
+/* bulk | =size txt:… */
 
 /* gf_reply_bulk_room - a bulk string whose `size` bytes (at most 8192) the caller writes to where
  * the returned pointer points, all of them and at once; NULL: nobody reads it (discard). */
@@ -61,9 +62,9 @@ void gf_reply_bulk_chain(struct gf_reply *reply, struct gf_chain *chain);
 
 /* Aggregates: announce the count, then answer that many elements (pairs*2 for a map). */
 void gf_reply_array(struct gf_reply *reply, uint64_t count);
-void gf_reply_map(struct gf_reply *reply, uint64_t pairs);      /* flat array | % */
-void gf_reply_set(struct gf_reply *reply, uint64_t count);      /* array | ~ */
-void gf_reply_push(struct gf_reply *reply, uint64_t count);     /* array | > */
+void gf_reply_map(struct gf_reply *reply, uint64_t pairs);  /* flat array | % */
+void gf_reply_set(struct gf_reply *reply, uint64_t count);  /* array | ~ */
+void gf_reply_push(struct gf_reply *reply, uint64_t count); /* array | > */
 
 /* An aggregate whose count is known only afterwards: open, answer elements, close with the count.
  * Open ones nest like brackets. The close puts the header in its place, in front of the elements.

@@ -4,6 +4,7 @@
 #include "core/random.h"
 #include "modules/arguments/scan.h"
 #include "modules/hashes/hashes.h"
+#include "protocol/reply_budget.h"
 
 #define SCAN_COUNT_DEFAULT 10
 
@@ -265,7 +266,7 @@ static void random_of_rare(const struct gf_hash *hash, uint64_t count, uint64_t 
         return;
     }
     fields_array(hash->x->reply, wanted, with_values);
-    for (uint64_t i = 0; i < wanted; i++) {
+    for (uint64_t i = 0; i < wanted && !gf_reply_is_cut(hash->x->reply); i++) {
         struct gf_dict_walk walk = living[gf_random_next(&seed) % count];
         struct gf_dict_entry entry;
 
@@ -282,7 +283,7 @@ static void random_with_repeats(const struct gf_hash *hash, uint64_t count, uint
     uint64_t seed = hash->x->seed;
 
     fields_array(hash->x->reply, wanted, with_values);
-    for (uint64_t i = 0; i < wanted; i++) {
+    for (uint64_t i = 0; i < wanted && !gf_reply_is_cut(hash->x->reply); i++) {
         struct gf_dict_entry entry;
 
         field_any(hash, count, &seed, &entry);

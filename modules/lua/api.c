@@ -86,6 +86,7 @@ static bool command_call(lua_State *L)
     is_error = reply.data[0] == '-';
     lua_settop(L, 0); /* the words may have filled the stack */
     gf_lua_from_resp(run, reply);
+    run->host->release_reply(run->host);
     return !is_error;
 }
 

@@ -5,13 +5,11 @@
 
 #include "modules/lua/errors.h"
 
-#define UNPACED_SIZE_MAX (16u << 10)
 #define LEVEL_SLOTS 8 /* of Lua's stack, for one level of nesting */
 
 struct reader {
     struct gf_lua_run *run;
     lua_State *L;
-    struct gf_pace *pace; /* NULL for a short reply */
     const char *next, *end;
 };
 
@@ -73,7 +71,7 @@ static void bulk_push(struct reader *reader)
         return;
     }
     gf_lua_push_bytes(reader->L, bytes_read(reader, (size_t)size));
-    gf_pace_step(reader->pace, (uint32_t)(size / GF_PACE_STEP_SIZE));
+    gf_pace_step(&reader->run->pace, (uint32_t)(size / GF_PACE_STEP_SIZE));
 }
 
 static void verbatim_push(struct reader *reader)
@@ -142,7 +140,7 @@ static void tagged_push(struct reader *reader, enum gf_lua_name tag,
 static void value_push(struct reader *reader)
 {
     GF_ASSERT(reader->next < reader->end);
-    gf_pace_step(reader->pace, 1);
+    gf_pace_step(&reader->run->pace, 1);
     switch (*reader->next++) {
     case '$':
         bulk_push(reader);
@@ -189,13 +187,6 @@ void gf_lua_from_resp(struct gf_lua_run *run, struct gf_bytes reply)
 {
     struct reader reader = {.run = run, .L = run->current, .next = reply.data};
 
-    /* The host's bytes do not outlast a pause, so a long aggregate is read from a copy. */
-    if (reply.size > UNPACED_SIZE_MAX && reply.data[0] != '$') {
-        reader.next = memcpy(lua_newuserdata(reader.L, reply.size), reply.data, reply.size);
-        reader.pace = &run->pace;
-    }
     reader.end = reader.next + reply.size;
     value_push(&reader);
-    if (reader.pace)
-        lua_remove(reader.L, -2);
 }

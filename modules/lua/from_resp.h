@@ -5,6 +5,6 @@
 
 /* gf_lua_from_resp - push the value of one reply, in RESP2 or RESP3. May pause.
  *
- * reply      written by this server, so it is well formed; not read after a pause
+ * reply      written by this server, so it is well formed
  */
 void gf_lua_from_resp(struct gf_lua_run *run, struct gf_bytes reply);

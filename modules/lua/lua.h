@@ -35,10 +35,12 @@ struct gf_lua_code; /* a compiled script or a registered function, of one interp
 struct gf_lua_host {
     /* Stepped by the count hook and by the loops of C functions. Its `pause` lets others run. */
     struct gf_pace pace;
-    /* Runs a command. Returns its reply in RESP, valid until the next callback. The host words all
-     * refusals (unknown command, arity, read-only script …) as error replies. */
+    /* Runs a command. Returns its reply in RESP, valid until the next `call` or `release_reply`.
+     * The host words all refusals (unknown command, arity, read-only script …) as error replies. */
     struct gf_bytes (*call)(struct gf_lua_host *host, const struct gf_bytes *words, uint32_t count,
                             uint8_t resp);
+    /* The reply has been converted. An error during the conversion skips this callback. */
+    void (*release_reply)(struct gf_lua_host *host);
     /* For redis.acl_check_cmd: a command of this name exists. */
     bool (*knows)(struct gf_lua_host *host, const struct gf_bytes *words, uint32_t count);
     /* redis.log; level 0 (debug) to 3 (warning). */
@@ -57,6 +59,11 @@ void gf_lua_destroy(struct gf_lua *lua);
 /* gf_lua_memory - bytes in use. gf_lua_set_limit - a run that needs more fails with an error. */
 size_t gf_lua_memory(const struct gf_lua *lua);
 void gf_lua_set_limit(struct gf_lua *lua, size_t size);
+
+/* gf_lua_charge_host - count memory that a host holds for a run. false: it would exceed the limit.
+ * gf_lua_refund - charged memory has been freed. */
+bool gf_lua_charge_host(struct gf_lua *lua, size_t size);
+void gf_lua_refund(struct gf_lua *lua, size_t size);
 
 /* gf_lua_has_room - less than half of the limit is in use. */
 bool gf_lua_has_room(const struct gf_lua *lua);

@@ -30,11 +30,22 @@ static bool reserve_take(struct gf_lua *lua, size_t size)
     return size <= RESERVE_SIZE && lua->size + size - lua->size_limit <= RESERVE_SIZE;
 }
 
+static bool fits(const struct gf_lua *lua, size_t size)
+{
+    return size <= lua->size_limit && lua->size <= lua->size_limit - size;
+}
+
+bool gf_lua_charge_host(struct gf_lua *lua, size_t size)
+{
+    if (fits(lua, size))
+        return gf_lua_charge(lua, size);
+    lua->size_urgent = 0;
+    return false;
+}
+
 bool gf_lua_charge(struct gf_lua *lua, size_t size)
 {
-    bool fits = size <= lua->size_limit && lua->size <= lua->size_limit - size;
-
-    if (GF_UNLIKELY(!fits) && lua->is_limited && !reserve_take(lua, size))
+    if (GF_UNLIKELY(!fits(lua, size)) && lua->is_limited && !reserve_take(lua, size))
         return false;
     lua->size += size;
     if (lua->running)

@@ -8,7 +8,6 @@ void *gf_lua_allocate(void *context, void *block, size_t old_size, size_t size);
 
 /* gf_lua_charge - add `size` bytes to the account. Returns false if the limit forbids it. */
 bool gf_lua_charge(struct gf_lua *lua, size_t size);
-void gf_lua_refund(struct gf_lua *lua, size_t size);
 
 /* gf_lua_collect_all - free all garbage. No run is running; others may run when `pace` pauses. */
 void gf_lua_collect_all(struct gf_lua *lua, struct gf_pace *pace);

@@ -2,6 +2,7 @@
 #include "core/alloc.h"
 #include "core/random.h"
 #include "modules/sets/sets.h"
+#include "protocol/reply_budget.h"
 
 /* Bytes that the answer with a member takes at least; an answer is no longer than a string. */
 #define ANSWER_SIZE_MIN 7
@@ -204,7 +205,7 @@ static void answer_repeated(struct gf_exec *x, const struct gf_object *object, u
     uint64_t seed = x->seed;
 
     gf_reply_array(x->reply, count);
-    while (count-- > 0) {
+    while (count-- > 0 && !gf_reply_is_cut(x->reply)) {
         gf_set_random(object, &seed, &member);
         member_reply(x, &member);
     }

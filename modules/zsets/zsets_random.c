@@ -3,6 +3,7 @@
 #include "core/random.h"
 #include "modules/arguments/scan.h"
 #include "modules/zsets/zsets.h"
+#include "protocol/reply_budget.h"
 
 #define SCAN_COUNT_DEFAULT 10
 #define SCAN_INTEGER_MAX 4611686018427387904.0 /* 2^62 */
@@ -32,7 +33,7 @@ static void reply_any(struct gf_exec *x, const struct choice *choice, const stru
     uint64_t seed = x->seed;
     struct gf_zset_walk walk;
 
-    for (uint64_t i = 0; i < choice->count; i++) {
+    for (uint64_t i = 0; i < choice->count && !gf_reply_is_cut(x->reply); i++) {
         struct gf_order_pair pair = pair_at(&walk, zset, gf_random_next(&seed) % zset->count);
 
         gf_zset_reply_pair(x->reply, &pair, choice->with_scores, nested);

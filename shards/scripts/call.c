@@ -66,6 +66,7 @@ static void command_run(struct gf_batch *batch, struct gf_call *call,
     };
 
     gf_reply_init(&reply, call->reply, call->resp);
+    reply.budgeted = call->budgeted;
     gf_run_command(worker, &run);
     call->duration_ns = run.duration_ns;
 }
@@ -180,10 +181,12 @@ void gf_call_on_conn(struct gf_batch *batch, const struct gf_call *call, struct 
     batch->call = call;
     batch->call_conn = conn;
     conn->reply.chain = call->reply;
+    conn->reply.budgeted = call->budgeted;
     batch->hold.in_session = true;
     gf_hold_await(&batch->hold, session_run);
     batch->hold.in_session = false;
     conn->reply.chain = &conn->out;
+    conn->reply.budgeted = false;
     conn->executing = NULL;
 }
 

@@ -12,6 +12,7 @@ struct gf_call {
     uint32_t words_count;
     uint32_t db;
     uint8_t resp;
+    bool budgeted; /* `reply` is part of a gf_reply_budget */
     struct gf_chain *reply;
     uint64_t duration_ns; /* out */
 };

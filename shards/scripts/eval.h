@@ -6,6 +6,7 @@
 
 struct gf_batch;
 struct gf_call;
+struct gf_call_reply;
 struct gf_conn;
 struct gf_request;
 
@@ -48,8 +49,7 @@ struct gf_eval_run {
     bool had_effect; /* it has written or published */
     bool wrote;
     size_t written_size; /* bytes of the words of its writes               */
-    struct gf_chunk *reply_inside;
-    struct gf_buf long_reply; /* of the last command, unless it fitted inside   */
+    struct gf_call_reply *call_reply;
 };
 
 /* gf_eval_open - check the words, and find the program. false: `reply` has the error. */

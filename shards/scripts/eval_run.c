@@ -14,8 +14,9 @@
 #include "shards/scripts/eval.h"
 #include "shards/server.h"
 #include "shards/worker.h"
+#include "shards/scripts/call_reply.h"
+#include "shards/catalog/catalog.h"
 
-#define REPLY_INSIDE 4096u
 #define QUICK_PAUSES 10u            /* a run with more is long */
 #define WRITTEN_SIZE_MAX (1u << 30) /* its changes wait in memory for the commit */
 #define WORD_LOG_SIZE 4u            /* about, beside its bytes */
@@ -189,24 +190,9 @@ static enum gf_hold_verdict call_run(struct gf_eval_run *run, struct gf_call *ca
     return GF_HOLD_GO;
 }
 
-/* The chain's bytes in one piece. The chain is used up. */
-static struct gf_bytes reply_join(struct gf_eval_run *run, struct gf_chain *chain)
+static void host_release_reply(struct gf_lua_host *host)
 {
-    struct gf_buf *whole = &run->long_reply;
-
-    if (chain->first == run->reply_inside && chain->last == chain->first)
-        return (struct gf_bytes){.data = chain->first->data, .size = gf_chain_size(chain)};
-    gf_chain_seal(chain);
-    whole->size = 0;
-    if (gf_buf_reserve(whole, gf_chain_size(chain)) != GF_OK)
-        run->host.abort = gf_message_text(GF_MSG_OOM);
-    for (const struct gf_chunk *c = chain->first; c && !run->host.abort; c = c->next) {
-        gf_pace_copy(&run->host.pace, whole->data + whole->size,
-                     (struct gf_bytes){.data = c->data, .size = c->used});
-        whole->size += c->used;
-    }
-    gf_chain_clear(chain);
-    return (struct gf_bytes){.data = whole->data, .size = whole->size};
+    gf_call_reply_clear(run_of(host)->call_reply);
 }
 
 static struct gf_bytes host_call(struct gf_lua_host *host, const struct gf_bytes *words,
@@ -214,24 +200,24 @@ static struct gf_bytes host_call(struct gf_lua_host *host, const struct gf_bytes
 {
     struct gf_eval_run *run = run_of(host);
     struct gf_worker *worker = run->batch->hold.worker;
-    struct gf_chain chain;
     struct gf_call call = {
         .command = command_find(worker, words, count),
         .words = words,
         .words_count = count,
         .db = run->db,
         .resp = resp,
-        .reply = &chain,
+        .budgeted = true,
+        .reply = &run->call_reply->budget.chain,
     };
     enum gf_message_id error = call_check(run, &call);
     struct gf_bytes reply;
 
-    gf_chain_init_inside(&chain, run->reply_inside, REPLY_INSIDE);
+    gf_call_reply_clear(run->call_reply);
     if (error == GF_MSG_NONE)
         run_abort_unless_go(run, call_run(run, &call));
     else
         call_refuse(worker, &call, error);
-    reply = reply_join(run, &chain);
+    reply = gf_call_reply_finish(run->call_reply, &host->pace);
     gf_pace_step(&host->pace, CALL_STEPS);
     return host->abort ? GF_BYTES("$-1\r\n") : reply;
 }
@@ -308,7 +294,7 @@ static void run_learn(const struct gf_eval_run *run, bool failed)
 enum gf_hold_verdict gf_eval_run(struct gf_batch *batch, const struct gf_eval *script,
                                  struct gf_request *request, uint64_t *ret_duration_ns)
 {
-    _Alignas(8) char inside[sizeof(struct gf_chunk) + REPLY_INSIDE];
+    struct gf_call_reply call_reply;
     struct gf_hold *hold = &batch->hold;
     struct gf_worker *worker = hold->worker;
     uint64_t before_ns = gf_slice_duration_ns(worker, &hold->slice);
@@ -316,6 +302,7 @@ enum gf_hold_verdict gf_eval_run(struct gf_batch *batch, const struct gf_eval *s
     struct gf_eval_run run = {
         .host.pace.pause = host_pause,
         .host.call = host_call,
+        .host.release_reply = host_release_reply,
         .host.knows = host_knows,
         .host.log = host_log,
         .host.clock_ns = host_clock_ns,
@@ -327,18 +314,19 @@ enum gf_hold_verdict gf_eval_run(struct gf_batch *batch, const struct gf_eval *s
         .had_memory = script->read_only ||
                       gf_worker_has_room(worker, gf_words_size(script->words, script->words_count)),
         .since_ns = worker->core->now_ns,
-        .reply_inside = (struct gf_chunk *)(void *)inside,
+        .call_reply = &call_reply,
     };
 
     run_declare_keys(&run);
     gf_slice_wind(worker, &run.host.pace);
     gf_reply_init(&reply, &request->reply, request->resp);
+    gf_call_reply_init(&call_reply, gf_catalog_lua(worker));
     batch->run = &run;
     gf_program_run(worker, script->program, script->words + GF_EVAL_KEY_FIRST, script->keys_count,
                    script->words_count - GF_EVAL_KEY_FIRST, &run.host, &reply);
     batch->run = NULL;
     hold->killed = false;
-    gf_buf_deinit(&run.long_reply);
+    gf_call_reply_clear(&call_reply);
     if (hold->may_restart && run.verdict != GF_HOLD_GO && run.verdict != GF_HOLD_KILLED) {
         gf_request_drop_reply(request);
         return run.verdict;

@@ -225,6 +225,25 @@ class Cores(CatalogCase):
         self.check(bulk("a"), "FUNCTION", "LOAD", greedy)
 
 
+class Replies(CatalogCase):
+    cores = 1
+
+    def test_the_reply_of_a_call_is_bounded_while_it_is_written(self):
+        self.check(OK, "CONFIG", "SET", "lua-memory-limit", "2mb")
+        self.client.pipeline([("SET", "k", "x" * 500000), ("SADD", "s", "x" * 100),
+                              ("HSET", "h", "f", "v"), ("ZADD", "z", 1, "m"),
+                              ("RPUSH", "l", *range(1000)), ("XADD", "x", "1-1", "f", "x" * 2000000)])
+        for words in (("MGET", *["k"] * 5000), ("SRANDMEMBER", "s", -70000000),
+                      ("HRANDFIELD", "h", -70000000), ("ZRANDMEMBER", "z", -2 ** 61, "WITHSCORES"),
+                      ("SORT", "l", *["GET", "none"] * 300), ("XRANGE", "x", "-", "+"),
+                      ("COMMAND", "INFO", *["xinfo"] * 5000)):
+            self.check_error("ERR not enough memory: the command has run", "EVAL",
+                             "return redis.pcall(unpack(ARGV))", 0, *words)
+        self.check(number(500000), "EVAL", "collectgarbage() redis.pcall('mget', 'k', 'k', 'k') "
+                   "return #redis.call('get', 'k')", 0)
+        self.check(number(1), "EVAL", "collectgarbage() return gcinfo() + 50 > collectgarbage('count')", 0)
+
+
 class Locals(CatalogCase):
     cores = 1
     LIBRARY = """#!lua name=locals

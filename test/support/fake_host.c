@@ -19,9 +19,6 @@ static void fake_pause(struct gf_pace *pace)
 {
     struct fake_host *fake = gf_container(pace, struct fake_host, host.pace);
 
-    if (fake->answer.size > 0) /* an answer is valid only until the next callback */
-        memset(fake->answer.data, '?', fake->answer.size);
-    fake->answer.size = 0;
     if (++fake->pauses_count >= fake->pauses_max)
         fake->host.abort = FAKE_HOST_ABORT;
     if (fake->fiber)
@@ -54,6 +51,11 @@ static struct gf_bytes fake_call(struct gf_lua_host *host, const struct gf_bytes
     return (struct gf_bytes){.data = fake->answer.data, .size = fake->answer.size};
 }
 
+static void fake_release_reply(struct gf_lua_host *host)
+{
+    gf_buf_deinit(&fake_of(host)->answer);
+}
+
 static bool fake_knows(struct gf_lua_host *host, const struct gf_bytes *words, uint32_t count)
 {
     (void)host;
@@ -82,6 +84,7 @@ void fake_host_init(struct fake_host *fake)
     fake->host = (struct gf_lua_host){
         .pace.pause = fake_pause,
         .call = fake_call,
+        .release_reply = fake_release_reply,
         .knows = fake_knows,
         .log = fake_log,
         .clock_ns = fake_clock_ns,
