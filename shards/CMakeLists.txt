@@ -50,6 +50,7 @@ gf_library(shards
   scripts/hold_wait.c
   scripts/job.c
   scripts/kill_command.c
+  scripts/late_keys.c
   scripts/touched.c
 
   catalog/catalog.c

@@ -103,6 +103,15 @@ uint64_t gf_object_idle_ms(const struct gf_object *object, uint64_t now_ms)
     return (uint64_t)ticks << GF_ACCESS_TICK_SHIFT;
 }
 
+void gf_object_access_rewind(const struct gf_keyspace_context *context, struct gf_object *object,
+                             uint64_t then_ms, uint64_t now_ms)
+{
+    if (context->lfu && lfu_age(object, then_ms) > lfu_age(object, now_ms))
+        lfu_store(object, object->access & LFU_COUNTER_MAX, then_ms);
+    if (!context->lfu && gf_object_idle_ms(object, then_ms) > gf_object_idle_ms(object, now_ms))
+        gf_object_set_idle_ms(object, 0, then_ms);
+}
+
 uint8_t gf_object_frequency(const struct gf_keyspace_context *context,
                             const struct gf_object *object, uint64_t now_ms)
 {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "core/list.h"
+#include "modules/keyspace/catch_up.h"
 #include "modules/keyspace/heap.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/keyspace/table.h"
@@ -23,6 +24,7 @@ struct gf_keyspace {
     uint32_t purge_line;  /* the next purge slice */
     uint32_t clear_line;  /* and the next clear slice */
     bool heap_owned;
+    const struct gf_walk_clock *walk_clock; /* or NULL; borrowed */
 };
 
 /* gf_keyspace_value_is_gone - the slow half of gf_keyspace_is_expired: gf_type.gone. */

@@ -6,6 +6,7 @@
  * waiting, nor the core.
  */
 #include "core/assert.h"
+#include "modules/keyspace/event_class.h"
 #include "modules/keyspace/keyspace_parts.h"
 #include "modules/keyspace/type.h"
 
@@ -42,7 +43,8 @@ static void gone_remove(struct slice *slice, struct gf_purge *purge)
     slice->steps++;
 }
 
-static void value_purge(struct slice *slice, const struct gf_table_entry *entry)
+/* Returns whether the value may have more expired parts. */
+static bool value_purge(struct slice *slice, const struct gf_table_entry *entry)
 {
     struct gf_keyspace *keyspace = slice->keyspace;
     const struct gf_type *type = keyspace->context->types[entry->object->type];
@@ -55,14 +57,15 @@ static void value_purge(struct slice *slice, const struct gf_table_entry *entry)
     GF_ASSERT(type->purge != NULL);
     if (gf_keyspace_value_is_gone(keyspace, entry->object, slice->now_ms)) {
         gone_remove(slice, &purge);
-        return;
+        return false;
     }
     type->purge(&purge);
     if (purge.count == 0)
-        return;
+        return purge.more;
     purged_tell(keyspace, purge.object, purge.count, false);
     slice->steps += purge.more ? PURGE_SHARE : 1;
     slice->more = slice->more || purge.more;
+    return purge.more;
 }
 
 /* Objects may move, and removing one may free the bucket: collect first. */
@@ -80,7 +83,7 @@ static void bucket_purge(struct slice *slice, struct gf_bucket *bucket)
                 .hash = gf_table_hash(&keyspace->table, object), .object = object};
     }
     for (uint32_t i = 0; i < count; i++)
-        value_purge(slice, &entries[i]);
+        (void)value_purge(slice, &entries[i]);
 }
 
 bool gf_keyspace_purge_slice(struct gf_keyspace *keyspace, uint32_t budget, uint64_t now_ms)
@@ -100,4 +103,21 @@ bool gf_keyspace_purge_slice(struct gf_keyspace *keyspace, uint32_t budget, uint
             bucket_purge(&slice, bucket);
     }
     return slice.more || slice.steps >= PURGE_STEPS;
+}
+
+enum gf_catch_up gf_keyspace_catch_up(struct gf_keyspace *keyspace, uint64_t hash,
+                                      struct gf_bytes key, uint64_t now_ms)
+{
+    struct slice slice = {.keyspace = keyspace, .now_ms = now_ms};
+    struct gf_object *object = gf_table_find(&keyspace->table, hash, key, NULL);
+
+    if (object && gf_object_is_over(object, now_ms)) {
+        gf_keyspace_going(keyspace, object, GF_EVENT_EXPIRED);
+        gf_keyspace_remove(keyspace, hash, object);
+        return GF_CATCH_UP_EXPIRED;
+    }
+    if (object && gf_object_goes(object) &&
+        value_purge(&slice, &(struct gf_table_entry){.hash = hash, .object = object}))
+        return GF_CATCH_UP_MORE;
+    return GF_CATCH_UP_DONE;
 }

@@ -25,6 +25,19 @@ struct scan {
     void *context;
 };
 
+void gf_keyspace_set_walk_clock(struct gf_keyspace *keyspace, const struct gf_walk_clock *clock)
+{
+    keyspace->walk_clock = clock;
+}
+
+static bool walk_skips(const struct gf_keyspace *keyspace, const struct gf_object *object,
+                       uint64_t now_ms)
+{
+    if (GF_UNLIKELY(keyspace->walk_clock != NULL))
+        now_ms = keyspace->walk_clock->time_of(keyspace->walk_clock, gf_object_key(object));
+    return gf_keyspace_is_expired(keyspace, object, now_ms);
+}
+
 /* Visit live objects of one range; false when there are enough and *ret_cursor says where the first
  * one not visited is. Keys of one position go together: the cursor cannot come between. */
 static bool scan_entries(struct scan *scan, const struct gf_table_entry *entries, uint32_t count,
@@ -33,7 +46,7 @@ static bool scan_entries(struct scan *scan, const struct gf_table_entry *entries
     for (uint32_t i = 0; i < count; i++) {
         uint64_t position = entries[i].hash >> GF_CURSOR_SHIFT;
 
-        if (gf_keyspace_is_expired(scan->keyspace, entries[i].object, scan->now_ms))
+        if (walk_skips(scan->keyspace, entries[i].object, scan->now_ms))
             continue;
         if ((scan->enough || scan->visited >= scan->count) && position != scan->last) {
             *ret_cursor = position;
@@ -123,7 +136,7 @@ struct gf_object *gf_keyspace_random(struct gf_keyspace *keyspace, uint64_t seed
         uint32_t found = gf_table_gather(&keyspace->table, hash, entries, &next);
 
         for (uint32_t i = 0; i < found && count < RANDOM_CANDIDATES; i++)
-            if (!gf_keyspace_is_expired(keyspace, entries[i].object, now_ms))
+            if (!walk_skips(keyspace, entries[i].object, now_ms))
                 live[count++] = entries[i].object;
         hash = next == HASH_END ? 0 : next << 32; /* round and round: few keys are met again */
         if (count == 0 && budget % RANDOM_BUCKETS_EMPTY == 1 &&

@@ -55,6 +55,14 @@ static struct gf_bytes value_text(lua_State *L)
     return gf_lua_to_bytes(L, -1);
 }
 
+void gf_lua_error_note_origin(struct gf_lua_run *run, int index)
+{
+    gf_lua_push_name(run, GF_LUA_COUNTED);
+    lua_rawget(run->thread, index - 1);
+    run->host->error_of_call = lua_toboolean(run->thread, -1);
+    lua_pop(run->thread, 1);
+}
+
 void gf_lua_error_describe(struct gf_lua_run *run, struct gf_buf *error)
 {
     lua_State *L = run->thread;
@@ -62,6 +70,7 @@ void gf_lua_error_describe(struct gf_lua_run *run, struct gf_buf *error)
     if (run->host->abort) {
         gf_buf_add_text(error, run->host->abort);
     } else if (lua_istable(L, -1)) {
+        gf_lua_error_note_origin(run, -1);
         gf_lua_push_name(run, GF_LUA_ERR);
         lua_rawget(L, -2);
         gf_lua_error_add(error, lua_isstring(L, -1) ? "" : "ERR unknown error",

@@ -27,3 +27,7 @@ static inline bool gf_lua_is_line_break(char c)
 {
     return c == '\r' || c == '\n';
 }
+
+/* gf_lua_error_note_origin - the run ends with the error table at the negative `index`. Sets the
+ * host's `error_of_call`. */
+void gf_lua_error_note_origin(struct gf_lua_run *run, int index);

@@ -17,6 +17,7 @@ static const char *const names[] = {
     [GF_LUA_KEYS] = "KEYS",
     [GF_LUA_ARGV] = "ARGV",
     [GF_LUA_ERR] = "err",
+    [GF_LUA_COUNTED] = "ignore_error_stats_update",
     [GF_LUA_OK] = "ok",
     [GF_LUA_DOUBLE] = "double",
     [GF_LUA_BIG_NUMBER] = "big_number",

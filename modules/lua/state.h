@@ -12,6 +12,7 @@ enum gf_lua_name {
     GF_LUA_KEYS = 1,
     GF_LUA_ARGV,
     GF_LUA_ERR,
+    GF_LUA_COUNTED,
     GF_LUA_OK,
     GF_LUA_DOUBLE,
     GF_LUA_BIG_NUMBER,

@@ -106,8 +106,10 @@ static void error_write(struct gf_lua_draft *draft)
 
     while (text.size > 0 && gf_lua_is_line_break(text.data[text.size - 1]))
         text.size--;
-    if (draft->depth == 1)
+    if (draft->depth == 1) {
         draft->failure = gf_lua_error_kind(text);
+        gf_lua_error_note_origin(gf_lua_running(thread_of(draft)), -2);
+    }
     line_write(draft, GF_BYTES("-"), text);
 }
 

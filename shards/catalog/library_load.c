@@ -3,7 +3,6 @@
 
 #include "core/core.h"
 #include "core/fiber.h"
-#include "core/log.h"
 #include "protocol/rdb/functions.h"
 #include "protocol/rdb/payload.h"
 #include "shards/catalog/catalog.h"
@@ -28,10 +27,7 @@ static void load_pause(struct gf_pace *pace)
 
 static void load_log(struct gf_lua_host *host, int level, struct gf_bytes text)
 {
-    size_t size = text.size < GF_LOG_LINE_MAX ? text.size : GF_LOG_LINE_MAX;
-
-    (void)host;
-    gf_log_line((enum gf_log_level)level, "%.*s", (int)size, text.data);
+    gf_incident_log_script(gf_container(host, struct gf_library_load, host)->worker, level, text);
 }
 
 /* The libraries of one dump must not clash with each other. */

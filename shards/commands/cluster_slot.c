@@ -23,6 +23,7 @@ struct slot_fanout {
     uint16_t slot;
     uint32_t partition;
     uint32_t db;
+    struct gf_script_caller caller;
     bool with_keys;  /* GETKEYSINSLOT */
     uint64_t wanted; /* so many are enough */
     /* The owner's while it is asked, home's in between. */
@@ -58,11 +59,13 @@ static void slot_visit(void *context, struct gf_object *object)
 static void slot_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
     struct slot_fanout *walk = gf_container(fanout, struct slot_fanout, fanout);
+    uint64_t now_ms =
+        walk->caller.has_all_keys ? walk->caller.now_us / 1000 : gf_core_now_ms(worker->core);
     struct gf_keyspace *keyspace;
 
     if (worker->server->router.owners[walk->partition] != worker->core->id)
         return;
-    if (gf_locks_is_away(&worker->locks, walk->partition) &&
+    if (!walk->caller.has_all_keys && gf_locks_is_away(&worker->locks, walk->partition) &&
         !(walk->queued && worker->partitions[walk->partition]->owner == worker->core->id)) {
         /* A later round finds it back, unless the transaction that asks has borrowed it. */
         walk->finished = walk->queued && ++walk->misses == MISSES_MAX;
@@ -70,8 +73,8 @@ static void slot_on_core(struct gf_worker *worker, struct gf_fanout_command *fan
     }
     keyspace = worker->partitions[walk->partition]->databases[walk->db];
     if (keyspace)
-        walk->cursor = gf_keyspace_scan(keyspace, walk->cursor, SLICE_KEYS,
-                                        gf_core_now_ms(worker->core), slot_visit, walk);
+        walk->cursor =
+            gf_keyspace_scan(keyspace, walk->cursor, SLICE_KEYS, now_ms, slot_visit, walk);
     walk->finished =
         !keyspace || walk->cursor == 0 || walk->found == walk->wanted || walk->no_memory;
 }
@@ -125,6 +128,7 @@ static struct slot_fanout *slot_fanout_create(struct gf_exec *x, uint16_t slot)
     walk->slot = slot;
     walk->partition = slot >> gf_session_of(x)->worker->server->router.slot_shift;
     walk->queued = gf_session_of(x)->queued;
+    walk->caller = gf_scripts_caller(gf_session_of(x)->conn);
     walk->db = x->db;
     walk->wanted = UINT64_MAX;
     return walk;

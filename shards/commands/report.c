@@ -24,18 +24,20 @@ struct report_fanout {
     struct gf_fanout_command fanout; /* first */
     uint64_t options;
     uint32_t rounds_left;
+    bool has_all_keys; /* a script asks: struct gf_script_caller */
     void (*write)(const struct gf_report *report, uint64_t options, struct gf_reply *reply);
 };
 
-/* Partitions that are on loan are left for a later round. */
-static void count_keys(const struct gf_worker *worker, struct gf_report_core *core)
+/* Partitions that are on loan are left for a later round, unless the caller has them. */
+static void count_keys(const struct gf_worker *worker, struct gf_report_core *core,
+                       bool has_all_keys)
 {
     uint64_t now_ms = gf_core_now_ms(worker->core);
 
     for (uint32_t i = 0; i < worker->owned_count; i++) {
         const struct gf_partition *partition = worker->partitions[worker->owned[i]];
 
-        if (partition->owner != worker->core->id ||
+        if ((partition->owner != worker->core->id && !has_all_keys) ||
             !gf_partition_is_new(core->counted, partition->id))
             continue;
         core->uncounted--;
@@ -160,12 +162,13 @@ static uint64_t channels_of_all(const struct gf_report *report, int kind)
 
 static void report_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
+    const struct report_fanout *asked = gf_container(fanout, struct report_fanout, fanout);
     struct gf_report_core *core = gf_fanout_command_slot(fanout, worker->core->id);
     size_t commands_size =
         gf_registry_rows_max(worker->plugins->registry) * sizeof(*core->commands);
 
     if (core->databases) {
-        count_keys(worker, core);
+        count_keys(worker, core, asked->has_all_keys);
         return;
     }
     core->uncounted = worker->owned_count;
@@ -185,7 +188,7 @@ static void report_on_core(struct gf_worker *worker, struct gf_fanout_command *f
         memcpy(gf_alloc(GF_MEMORY_OTHER, commands_size), worker->commands, commands_size);
     read_gauges(worker, core);
     count_channels(worker, core);
-    count_keys(worker, core);
+    count_keys(worker, core, asked->has_all_keys);
 }
 
 static bool report_again(struct gf_fanout_command *fanout)
@@ -301,6 +304,7 @@ void gf_report_gather(struct gf_exec *x, uint64_t options,
 
     asked->options = options;
     asked->rounds_left = gf_session_of(x)->queued ? 0 : ROUNDS_MAX; /* the loan may be its own */
+    asked->has_all_keys = gf_scripts_caller(fanout->conn).has_all_keys;
     asked->write = write;
     gf_fanout_command_start(fanout);
 }

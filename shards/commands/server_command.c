@@ -16,7 +16,7 @@
 
 static void time_of_day(struct gf_exec *x)
 {
-    uint64_t wall_us = gf_session_of(x)->worker->core->wall_us;
+    uint64_t wall_us = gf_scripts_caller(gf_session_of(x)->conn).now_us;
 
     gf_reply_array(x->reply, 2);
     gf_reply_bulk_int(x->reply, (int64_t)(wall_us / US_PER_S));

@@ -42,6 +42,15 @@ void gf_incident_log(struct gf_worker *worker, enum gf_incident kind, const char
     gf_log_line(quotas[kind].level, "%s", text);
 }
 
+void gf_incident_log_script(struct gf_worker *worker, int level, struct gf_bytes text)
+{
+    static const enum gf_incident kinds[] = {GF_INCIDENT_SCRIPT_DEBUG, GF_INCIDENT_SCRIPT_INFO,
+                                             GF_INCIDENT_SCRIPT_NOTICE, GF_INCIDENT_SCRIPT_WARNING};
+    size_t size = text.size < GF_LOG_LINE_MAX ? text.size : GF_LOG_LINE_MAX;
+
+    gf_incident_log(worker, kinds[level], "%.*s", (int)size, text.data);
+}
+
 static void period_end(struct gf_incident_period *period, const struct quota *quota)
 {
     if (period->count > quota->lines && quota->topic)

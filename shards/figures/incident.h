@@ -9,6 +9,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "core/bytes.h"
+
 struct gf_worker;
 
 /* A kind without a topic describes a lasting state: its repetitions are not worth a report. */
@@ -26,6 +28,10 @@ struct gf_worker;
     X(FLUSH,           NOTICE,  20,    60,      "flushes")               \
     X(REWRITE,         NOTICE,  20,    60,      "rewrites")              \
     X(CONNECTION,      INFO,    1000,  1,       "connections")           \
+    X(SCRIPT_WARNING,  WARNING, 1000,  60,      "redis.log")             \
+    X(SCRIPT_NOTICE,   NOTICE,  1000,  60,      "redis.log")             \
+    X(SCRIPT_INFO,     INFO,    1000,  60,      "redis.log")             \
+    X(SCRIPT_DEBUG,    DEBUG,   1000,  60,      "redis.log")             \
     X(STATUS,          DEBUG,   1,     5,       NULL)
 
 enum gf_incident {
@@ -48,6 +54,9 @@ bool gf_incident_is_enabled(enum gf_incident kind);
 /* gf_incident_log - writes one line, if `loglevel` and the quota allow it. */
 void gf_incident_log(struct gf_worker *worker, enum gf_incident kind, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+
+/* gf_incident_log_script - the same for redis.log; level 0 (debug) to 3 (warning). */
+void gf_incident_log_script(struct gf_worker *worker, int level, struct gf_bytes text);
 
 /* gf_incidents_tick - ends the periods that are over; gf_incidents_stop - ends all of them. */
 void gf_incidents_tick(struct gf_worker *worker);

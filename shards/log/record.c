@@ -503,6 +503,24 @@ void gf_record_evicted(struct gf_worker *worker, uint32_t db, struct gf_bytes ke
     gf_durable_changed(worker, &hash);
 }
 
+void gf_record_caught_up(struct gf_worker *worker, struct gf_staged_entry **staged, uint32_t db,
+                         struct gf_bytes key, uint64_t now_ms, uint64_t then_ms)
+{
+    uint16_t partition = (uint16_t)gf_router_partition(&worker->server->router, key);
+    const struct gf_object *object = object_find(worker, partition, db, key, now_ms);
+    const struct gf_bytes purge[] = {GF_BYTES("PEXPIREAT"), key, GF_BYTES("0"), GF_BYTES("GT")};
+    const struct gf_entry_seen seen = {.now_ms = object ? now_ms : then_ms, .db = db};
+    struct page page;
+
+    if (object && !gf_object_goes(object))
+        return;
+    page = staged_page(staged, partition);
+    if (object)
+        page_add(&page, &seen, purge, GF_COUNT(purge));
+    else
+        add_gone(&page, &seen, key);
+}
+
 /* Nothing depends on it: it takes neither the last room on a disk, nor time from a stop. */
 void gf_record_expired(struct gf_worker *worker, uint16_t partition, uint64_t until_ms)
 {

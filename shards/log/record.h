@@ -87,6 +87,13 @@ struct gf_buf *gf_record_command(struct gf_worker *worker, uint16_t partition,
 /* gf_record_evicted - a key goes, because memory is short; while `on`. */
 void gf_record_evicted(struct gf_worker *worker, uint32_t db, struct gf_bytes key);
 
+/* gf_record_caught_up - what had expired of a key by now_ms is removed, and commands with the
+ * earlier time then_ms follow. Stages what makes the replay remove the same; while `on`. That is
+ * DEL, or for expiring fields `PEXPIREAT key 0 GT`, which no client can get into a log because it
+ * never changes anything. */
+void gf_record_caught_up(struct gf_worker *worker, struct gf_staged_entry **staged, uint32_t db,
+                         struct gf_bytes key, uint64_t now_ms, uint64_t then_ms);
+
 /* gf_record_expired - some of what had expired by until_ms has left memory; while `on`. */
 void gf_record_expired(struct gf_worker *worker, uint16_t partition, uint64_t until_ms);
 

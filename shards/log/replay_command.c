@@ -7,8 +7,16 @@
 #include "modules/keyspace/cursor.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/keyspace/payload.h"
+#include "shards/memory/expiry.h"
 #include "shards/server.h"
 #include "shards/worker.h"
+
+/* See gf_record_caught_up. */
+static bool is_purge(const struct gf_bytes *words, uint32_t count)
+{
+    return count == 4 && gf_bytes_is(words[0], "PEXPIREAT") && gf_bytes_is(words[2], "0") &&
+           gf_bytes_is(words[3], "GT");
+}
 
 /* Returns whether it did what it had done: no error. */
 static bool command_run(struct gf_worker *worker, const struct gf_entry_reader *reader,
@@ -38,6 +46,8 @@ static bool command_run(struct gf_worker *worker, const struct gf_entry_reader *
 
         x.keyspace = gf_partition_keyspace(worker->partitions[*space->given], x.db);
         x.key_hash = gf_keyspace_hash(worker->server->hash_seed, key);
+        if (GF_UNLIKELY(is_purge(reader->words, reader->words_count)))
+            gf_expiry_replay_key(worker->partitions[*space->given], x.db, key, x.now_ms);
     }
     gf_args_init(&args, reader->words, reader->words_count);
     gf_reply_init(&reply, &nowhere, 2);

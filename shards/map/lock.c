@@ -89,6 +89,23 @@ uint64_t gf_locks_held_since(const struct gf_locks *locks, uint32_t id, uint64_t
     return oldest ? gf_container(oldest, struct gf_lock_key, held_link)->since_ms : now_ms;
 }
 
+void gf_locks_backdate(struct gf_locks *locks, uint32_t id, uint64_t hash, uint64_t since_ms)
+{
+    struct gf_list *keys = &locks->partitions[id].keys;
+    struct gf_lock_key *key = gf_lock_key_find(locks, hash);
+    struct gf_link *place = gf_list_peek_front(keys);
+
+    if (key->since_ms <= since_ms)
+        return;
+    key->since_ms = since_ms;
+    while (gf_container(place, struct gf_lock_key, held_link)->since_ms < since_ms)
+        place = gf_list_next(keys, place);
+    if (place == &key->held_link)
+        return;
+    gf_list_remove(&key->held_link);
+    gf_list_insert_before(place, &key->held_link);
+}
+
 static bool is_behind(const struct turn *turn, const struct gf_lock_wait *other)
 {
     return other && other->order < turn->order;

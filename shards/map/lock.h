@@ -165,6 +165,10 @@ static inline bool gf_locks_let_tidy(const struct gf_locks *locks, uint32_t part
  * now_ms if there is none. */
 uint64_t gf_locks_held_since(const struct gf_locks *locks, uint32_t partition_id, uint64_t now_ms);
 
+/* gf_locks_backdate - the holder of this key began at since_ms, perhaps before it got the key. */
+void gf_locks_backdate(struct gf_locks *locks, uint32_t partition_id, uint64_t hash,
+                       uint64_t since_ms);
+
 /* gf_locks_free_key - any request for this key may run now: the slow half of gf_locks_free. */
 bool gf_locks_free_key(const struct gf_locks *locks, uint32_t partition, uint64_t hash);
 

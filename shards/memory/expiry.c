@@ -2,6 +2,7 @@
 #include "shards/memory/expiry.h"
 
 #include "core/core.h"
+#include "modules/keyspace/catch_up.h"
 #include "modules/keyspace/cursor.h"
 #include "modules/keyspace/heap.h"
 #include "modules/keyspace/keyspace.h"
@@ -100,4 +101,18 @@ uint64_t gf_expiry_replay(struct gf_partition *partition, uint64_t until_ms, uin
     }
     partition->context = context;
     return removed;
+}
+
+void gf_expiry_replay_key(struct gf_partition *partition, uint32_t db, struct gf_bytes key,
+                          uint64_t until_ms)
+{
+    struct gf_keyspace_context context = partition->context;
+    struct gf_keyspace *keyspace = gf_partition_keyspace(partition, db);
+    uint64_t hash = gf_keyspace_hash(context.hash_seed, key);
+
+    partition->context.gone = NULL;
+    partition->context.purged = NULL;
+    while (gf_keyspace_catch_up(keyspace, hash, key, until_ms) == GF_CATCH_UP_MORE)
+        continue;
+    partition->context = context;
 }

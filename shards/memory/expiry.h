@@ -8,12 +8,15 @@
  *                                               '-- no later command has seen a time before 200
  *
  * A start removes what had expired by then, never by today's clock, and so needs no more memory
- * than the run did.
+ * than the run did. A script may follow with an earlier time, but only on keys from which it has
+ * first removed what had expired (scripts/late_keys.h).
  */
 #pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
+
+#include "core/bytes.h"
 
 struct gf_partition;
 struct gf_worker;
@@ -29,3 +32,7 @@ bool gf_expiry_slice(struct gf_worker *worker, struct gf_partition *partition);
  * Returns    how many keys were removed
  */
 uint64_t gf_expiry_replay(struct gf_partition *partition, uint64_t until_ms, uint64_t read_size);
+
+/* gf_expiry_replay_key - the same for one key, but nothing that has expired is left of it. */
+void gf_expiry_replay_key(struct gf_partition *partition, uint32_t db, struct gf_bytes key,
+                          uint64_t until_ms);

@@ -112,7 +112,8 @@ static void jobs_run(struct gf_batch *batch)
         bool goes_on;
 
         hold->may_restart = true;
-        batch->now_ms = gf_core_now_ms(worker->core);
+        batch->now_us = worker->core->wall_us;
+        hold->slice.now_ms = gf_core_now_ms(worker->core);
         if (verdict == GF_HOLD_GO)
             verdict = job->run(batch, job);
         if (verdict == GF_HOLD_RESTART)

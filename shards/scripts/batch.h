@@ -15,7 +15,7 @@ struct gf_batch {
     struct gf_hold hold;     /* first                                                     */
     struct gf_link link;     /* gf_scripts.batches                                        */
     struct gf_job *job;      /* that runs, or waits for its keys                          */
-    uint64_t now_ms;         /* when it got them                                          */
+    uint64_t now_us;         /* when it got them: the time of all its commands            */
     struct gf_eval_run *run; /* the script that runs; or NULL                             */
     struct gf_list ran;      /* gf_job.link: jobs that wait for the commit                */
     uint64_t position;       /* of the log, that their answers wait for                   */

@@ -13,33 +13,11 @@
 #include "shards/requests/session.h"
 #include "shards/requests/transaction_run.h"
 #include "shards/scripts/job.h"
+#include "shards/scripts/late_keys.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
 /* ---- on keys ------------------------------------------------------------------------------- */
-
-/* The latest time of any of its keys, which is the time of all of them from now on. */
-static uint64_t keys_time(const struct gf_batch *batch, const struct gf_hold_key *keys,
-                          uint32_t count)
-{
-    const struct gf_hold *hold = &batch->hold;
-    uint64_t now_ms = batch->now_ms;
-
-    for (uint32_t i = 0; i < count; i++) {
-        const struct gf_touched_key *key = gf_touched_find(&hold->touched, keys[i].hash);
-        uint64_t key_ms = key ? key->now_ms : hold->all_since_ms;
-
-        if (key_ms > now_ms)
-            now_ms = key_ms;
-    }
-    for (uint32_t i = 0; i < count && count > 1; i++) {
-        struct gf_touched_key *key = gf_touched_find(&hold->touched, keys[i].hash);
-
-        if (key)
-            key->now_ms = now_ms;
-    }
-    return now_ms;
-}
 
 /* first: its first key; or NULL. */
 static void command_run(struct gf_batch *batch, struct gf_call *call,
@@ -47,6 +25,7 @@ static void command_run(struct gf_batch *batch, struct gf_call *call,
 {
     struct gf_worker *worker = batch->hold.worker;
     const struct gf_request *request = batch->job->request;
+    bool late = gf_late_keys_possible(&batch->hold);
     struct gf_reply reply;
     struct gf_run run = {
         .command = call->command,
@@ -67,7 +46,11 @@ static void command_run(struct gf_batch *batch, struct gf_call *call,
 
     gf_reply_init(&reply, call->reply, call->resp);
     reply.budgeted = call->budgeted;
+    if (late)
+        gf_late_keys_before(&batch->hold, call);
     gf_run_command(worker, &run);
+    if (late)
+        gf_late_keys_after(&batch->hold, call);
     call->duration_ns = run.duration_ns;
 }
 
@@ -83,7 +66,6 @@ static enum gf_hold_verdict run_on(struct gf_batch *batch, struct gf_call *call,
         verdict = gf_eval_before_call(batch->run, call);
     if (verdict != GF_HOLD_GO)
         return verdict;
-    batch->hold.slice.now_ms = keys_time(batch, keys, count);
     command_run(batch, call, keys, &batch->hold.worker->space.space);
     return GF_HOLD_GO;
 }
@@ -102,6 +84,13 @@ static enum gf_hold_verdict run_on_several(struct gf_batch *batch, struct gf_cal
     return verdict;
 }
 
+static enum gf_hold_verdict want_all(struct gf_batch *batch)
+{
+    if (batch->run)
+        gf_eval_learn(batch->run->script, GF_HABIT_ROAMS);
+    return gf_hold_want_all(&batch->hold);
+}
+
 /* KEYS, SCAN, FLUSHDB, SORT with BY. */
 static enum gf_hold_verdict run_on_all(struct gf_batch *batch, struct gf_call *call,
                                        const struct gf_plan *plan)
@@ -110,22 +99,18 @@ static enum gf_hold_verdict run_on_all(struct gf_batch *batch, struct gf_call *c
     const struct gf_router *router = &hold->worker->server->router;
     struct gf_hold_key first = {.hash = plan->first_hash, .partition = plan->first_partition};
     uint32_t place = (call->command->flags & GF_CURSOR) ? router->places[first.partition] : 0;
-    struct gf_partition_space space = hold->worker->space;
-    enum gf_hold_verdict verdict;
+    enum gf_hold_verdict verdict = want_all(batch);
+    struct gf_late_view view;
 
-    if (batch->run)
-        gf_eval_learn(batch->run->script, GF_HABIT_ROAMS);
-    verdict = gf_hold_want_all(hold);
     if (verdict == GF_HOLD_GO && batch->run)
         verdict = gf_eval_before_call(batch->run, call);
     if (verdict != GF_HOLD_GO)
         return verdict;
-    if (batch->now_ms < hold->all_since_ms)
-        batch->now_ms = hold->all_since_ms; /* it sees all keys, so they get one time */
-    hold->slice.now_ms = batch->now_ms;
-    space.given = router->order + place;
-    space.given_count = router->partitions_count - place;
-    command_run(batch, call, &first, &space.space);
+    gf_late_view_open(&view, hold, call);
+    view.space.given = router->order + place;
+    view.space.given_count = router->partitions_count - place;
+    command_run(batch, call, &first, &view.space.space);
+    gf_late_view_close(&view);
     return GF_HOLD_GO;
 }
 
@@ -167,7 +152,9 @@ static void session_run(struct gf_hold *hold)
     struct gf_conn *conn = batch->call_conn;
 
     conn->held = false;
+    hold->worker->scripts.calling = batch;
     gf_session_run_queued(conn, batch->call->command, batch->call->words, batch->call->words_count);
+    hold->worker->scripts.calling = NULL;
     if (conn->held) { /* it asks other cores */
         conn->executing = &hold->turn;
         hold->pending++;
@@ -175,7 +162,7 @@ static void session_run(struct gf_hold *hold)
     conn->held = true;
 }
 
-void gf_call_on_conn(struct gf_batch *batch, const struct gf_call *call, struct gf_conn *conn)
+static void run_on_conn(struct gf_batch *batch, const struct gf_call *call, struct gf_conn *conn)
 {
     GF_ASSERT(conn->held);
     batch->call = call;
@@ -188,6 +175,51 @@ void gf_call_on_conn(struct gf_batch *batch, const struct gf_call *call, struct 
     conn->reply.chain = &conn->out;
     conn->reply.budgeted = false;
     conn->executing = NULL;
+}
+
+bool gf_call_counts_keys(const struct gf_command *command, const struct gf_bytes *words,
+                         uint32_t count)
+{
+    if (strcmp(command->name, "COUNTKEYSINSLOT") == 0 ||
+        strcmp(command->name, "GETKEYSINSLOT") == 0)
+        return true;
+    if (strcmp(command->name, "INFO") != 0)
+        return false;
+    for (uint32_t i = 1; i < count; i++) {
+        if (gf_bytes_is(words[i], "keyspace") || gf_bytes_is(words[i], "default") ||
+            gf_bytes_is(words[i], "all") || gf_bytes_is(words[i], "everything"))
+            return true;
+    }
+    return count == 1;
+}
+
+enum gf_hold_verdict gf_call_on_conn(struct gf_batch *batch, const struct gf_call *call,
+                                     struct gf_conn *conn)
+{
+    enum gf_hold_verdict verdict;
+    struct gf_late_view view;
+
+    if (!gf_call_counts_keys(call->command, call->words, call->words_count)) {
+        run_on_conn(batch, call, conn);
+        return GF_HOLD_GO;
+    }
+    verdict = want_all(batch);
+    if (verdict != GF_HOLD_GO)
+        return verdict;
+    gf_late_view_open(&view, &batch->hold, call);
+    run_on_conn(batch, call, conn);
+    gf_late_view_close(&view);
+    return GF_HOLD_GO;
+}
+
+struct gf_script_caller gf_scripts_caller(const struct gf_conn *conn)
+{
+    const struct gf_batch *batch = conn->worker->scripts.calling;
+
+    if (!batch || batch->call_conn != conn)
+        return (struct gf_script_caller){.now_us = conn->worker->core->wall_us};
+    return (struct gf_script_caller){.now_us = batch->now_us,
+                                     .has_all_keys = batch->hold.all_since_ms != 0};
 }
 
 static void nothing_to_send(struct gf_op *op, int result)

@@ -25,8 +25,13 @@ enum gf_hold_verdict gf_call_on_keys(struct gf_batch *batch, struct gf_call *cal
 void gf_call_report(const struct gf_call *call, struct gf_conn *conn);
 
 /* gf_call_on_conn - a GF_HOME command, for a connection of this core that is held. Returns when the
- * command has answered. The hold keeps its partitions meanwhile. */
-void gf_call_on_conn(struct gf_batch *batch, const struct gf_call *call, struct gf_conn *conn);
+ * command has answered. The hold keeps its partitions meanwhile. Unless it returns GO, it has not run. */
+enum gf_hold_verdict gf_call_on_conn(struct gf_batch *batch, const struct gf_call *call,
+                                     struct gf_conn *conn);
+
+/* gf_call_counts_keys - this GF_HOME command counts or lists keys. Like DBSIZE, it needs all. */
+bool gf_call_counts_keys(const struct gf_command *command, const struct gf_bytes *words,
+                         uint32_t count);
 
 /* gf_call_conn - a connection without a socket that stands for the script. Its address is "lua". */
 struct gf_conn *gf_call_conn(struct gf_batch *batch, const struct gf_call *call);

@@ -91,7 +91,8 @@ void gf_eval_book(struct gf_worker *worker, const struct gf_eval *script, struct
     gf_timing_book(worker, script->command, duration_ns);
     if (!reply->failed)
         return;
-    gf_stats_count_error(worker, reply->failure);
+    if (reply->failure != GF_MSG_NONE)
+        gf_stats_count_error(worker, reply->failure);
     gf_worker_stats_of(worker, script->command)->failed++;
 }
 

@@ -62,19 +62,19 @@ static void command_run(struct gf_batch *batch, struct gf_job *job, const struct
         .resp = request->resp,
         .reply = &request->reply,
     };
+    enum gf_hold_verdict verdict = GF_HOLD_GO;
 
     if (!(call.command->flags & GF_HOME) && !gf_session_is_subscribed_ping(conn, call.command)) {
-        enum gf_hold_verdict verdict = gf_call_on_keys(batch, &call);
-
-        GF_ASSERT(verdict == GF_HOLD_GO); /* it has the keys, or the token */
+        verdict = gf_call_on_keys(batch, &call);
         gf_call_report(&call, conn);
     } else if (!gf_transaction_skips(conn, call.command)) {
         gf_readers_begin_queued(conn, request->tracks);
-        gf_call_on_conn(batch, &call, conn);
+        verdict = gf_call_on_conn(batch, &call, conn);
         request->tracks = gf_readers_end_queued(conn);
         request->db = conn->session.db;
         request->resp = conn->session.resp;
     }
+    GF_ASSERT(verdict == GF_HOLD_GO); /* it has the keys, or the token */
 }
 
 /* Decided once, so that a transaction is not refused halfway. EXEC has already checked one whose
@@ -150,6 +150,7 @@ static void job_add_command(struct gf_job *job, struct gf_queued *queued)
         job->roams |= plan.keys_count == 0;
     }
     gf_plan_deinit(&plan);
+    job->roams |= gf_call_counts_keys(queued->command, queued->words, queued->words_count);
     if (is_script(queued))
         job_add_script(job, queued);
     else /* it may replace a function */

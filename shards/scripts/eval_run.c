@@ -119,6 +119,23 @@ static bool is_forbidden(const struct gf_command *command)
            strcmp(command->name, "WAIT") != 0;
 }
 
+/* XREAD and XREADGROUP are the exception: their option BLOCK is refused. */
+static bool has_block_option(const struct gf_call *call)
+{
+    if (!(call->command->flags & GF_BLOCKING) ||
+        strncmp(call->command->name, "XREAD", strlen("XREAD")) != 0)
+        return false;
+    for (uint32_t i = 1; i + 1 < call->words_count; i++) {
+        if (gf_bytes_is(call->words[i], "GROUP"))
+            i += 2;
+        else if (gf_bytes_is(call->words[i], "COUNT"))
+            i++;
+        else if (!gf_bytes_is(call->words[i], "NOACK"))
+            return gf_bytes_is(call->words[i], "BLOCK");
+    }
+    return false;
+}
+
 static enum gf_message_id call_check(const struct gf_eval_run *run, const struct gf_call *call)
 {
     const struct gf_command *command = call->command;
@@ -129,6 +146,8 @@ static enum gf_message_id call_check(const struct gf_eval_run *run, const struct
         return GF_MSG_SCRIPT_ARITY;
     if (is_forbidden(command))
         return GF_MSG_SCRIPT_FORBIDDEN;
+    if (has_block_option(call))
+        return GF_MSG_SCRIPT_BLOCK;
     if ((command->flags & GF_HOME) && gf_admit_lacks_cluster(run->batch->hold.worker, command))
         return GF_MSG_CLUSTER_OFF;
     if (!(command->flags & (GF_WRITE | GF_MAY_REPLICATE)))
@@ -142,7 +161,11 @@ static void call_refuse(struct gf_worker *worker, const struct gf_call *call,
     struct gf_reply reply;
 
     gf_reply_init(&reply, call->reply, call->resp);
-    gf_reply_error(&reply, error);
+    if (error == GF_MSG_SCRIPT_BLOCK)
+        gf_reply_error_format(&reply, error, call->words[0], GF_BYTES(""));
+    else
+        gf_reply_error(&reply, error);
+    gf_stats_count_error(worker, error);
     if (call->command)
         gf_worker_stats_of(worker, call->command)->rejected++;
 }
@@ -181,13 +204,13 @@ static enum gf_hold_verdict call_run(struct gf_eval_run *run, struct gf_call *ca
     if (verdict != GF_HOLD_GO)
         return verdict;
     if (at_home) {
-        gf_call_on_conn(batch, call, gf_call_conn(batch, call));
+        verdict = gf_call_on_conn(batch, call, gf_call_conn(batch, call));
         run->db = batch->lua_conn->session.db;
     } else if ((worker->attention & GF_ATTENTION_MONITOR) ||
                call->duration_ns >= worker->notable_ns) {
         gf_call_report(call, gf_call_conn(batch, call));
     }
-    return GF_HOLD_GO;
+    return verdict;
 }
 
 static void host_release_reply(struct gf_lua_host *host)
@@ -231,10 +254,7 @@ static bool host_knows(struct gf_lua_host *host, const struct gf_bytes *words, u
 
 static void host_log(struct gf_lua_host *host, int level, struct gf_bytes text)
 {
-    size_t size = text.size < GF_LOG_LINE_MAX ? text.size : GF_LOG_LINE_MAX;
-
-    (void)host;
-    gf_log_line((enum gf_log_level)level, "%.*s", (int)size, text.data);
+    gf_incident_log_script(run_of(host)->batch->hold.worker, level, text);
 }
 
 static uint64_t host_clock_ns(struct gf_lua_host *host)
@@ -333,6 +353,8 @@ enum gf_hold_verdict gf_eval_run(struct gf_batch *batch, const struct gf_eval *s
     }
     run_learn(&run, reply.failed);
     *ret_duration_ns = gf_slice_duration_ns(worker, &hold->slice) - before_ns;
+    if (run.host.error_of_call)
+        reply.failure = GF_MSG_NONE; /* errorstats has it already */
     gf_eval_book(worker, script, &reply, *ret_duration_ns);
     while (!atomic_load(&script->program->everywhere))
         gf_hold_yield(hold); /* after the answer, its SHA must work on every connection */

@@ -70,6 +70,7 @@ struct gf_hold {
     struct gf_hold_leg *legs;             /* by core; owned                                */
     struct gf_hold_partition *partitions; /* by id; owned                                  */
     struct gf_touched touched;
+    uint64_t last_key_ms;  /* when it last got a key */
     uint64_t all_since_ms; /* it has all keys of the node; 0: it has not    */
     uint32_t round_trips;  /* that it has made for more keys                */
     bool borrows;          /* it has asked another core for anything        */

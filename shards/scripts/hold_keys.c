@@ -58,8 +58,10 @@ static void keys_settle(struct gf_hold *hold)
     for (uint32_t i = 0; i < hold->worker->core->count; i++) {
         struct gf_hold_leg *leg = &hold->legs[i];
 
-        for (; leg->keys_known < leg->keys_had; leg->keys_known++)
+        for (; leg->keys_known < leg->keys_had; leg->keys_known++) {
             gf_touched_add(&hold->touched, leg->hashes[leg->keys_known], now_ms);
+            hold->last_key_ms = now_ms;
+        }
         leg->keys_count = leg->keys_had;
     }
 }

@@ -60,12 +60,19 @@ static void partition_list(struct gf_hold_leg *leg, uint16_t id)
     leg->partitions[leg->partitions_count++] = id;
 }
 
-/* The locks hold the keys up to `count` for it. */
-static void keys_locked(struct gf_hold_leg *leg, uint32_t count)
+/* The locks hold the keys up to `count` for it. The first key in a partition keeps the expiry cycle
+ * from removing what a running script still sees there. */
+static void keys_locked(struct gf_worker *worker, struct gf_hold_leg *leg, uint32_t count)
 {
+    struct gf_hold *hold = leg->hold;
+
     for (; leg->keys_locked < count; leg->keys_locked++) {
-        partition_list(leg, leg->key_partitions[leg->keys_locked]);
-        leg->hold->partitions[leg->key_partitions[leg->keys_locked]].keys_locked++;
+        uint16_t id = leg->key_partitions[leg->keys_locked];
+
+        partition_list(leg, id);
+        if (hold->partitions[id].keys_locked++ == 0 && leg->step != GF_LEG_LOCK)
+            gf_locks_backdate(&worker->locks, id, leg->hashes[leg->keys_locked],
+                              hold->slice.now_ms);
     }
     leg->keys_had = count;
 }
@@ -115,7 +122,7 @@ static void partitions_return(struct gf_worker *worker, struct gf_hold_leg *leg,
         struct gf_claim keys = keys_claim(leg, leg->keys_locked, keep);
 
         gf_locks_keep_keys(&worker->locks, &whole, &keys);
-        keys_locked(leg, keep);
+        keys_locked(worker, leg, keep);
     } else {
         gf_locks_release(&worker->locks, &whole);
     }
@@ -208,7 +215,7 @@ static void claim_use(struct gf_worker *worker, struct gf_hold_leg *leg)
         partitions_take(worker, leg, 0);
         leg->whole = true;
     } else {
-        keys_locked(leg, leg->keys_count);
+        keys_locked(worker, leg, leg->keys_count);
     }
 }
 

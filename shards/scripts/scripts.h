@@ -35,12 +35,13 @@ struct gf_scripts {
     struct gf_batch *spare; /* for the next one; or NULL; owned                      */
     struct gf_list queue;   /* gf_job.link: jobs that want to share a batch          */
     uint32_t queue_count;
-    struct gf_batch *collector; /* the batch that `queue` waits for; or NULL             */
-    struct gf_timer patience;   /* ... unless a long command holds it up                 */
-    struct gf_list ready;       /* gf_job.link: each gets a batch of its own             */
-    struct gf_op start;         /* deferred while a batch can be started                 */
-    uint32_t writers;           /* jobs of this core's connections that may write */
-    uint32_t runs;              /* of scripts so far; wraps                              */
+    struct gf_batch *collector;     /* the batch that `queue` waits for; or NULL             */
+    struct gf_timer patience;       /* ... unless a long command holds it up                 */
+    struct gf_list ready;           /* gf_job.link: each gets a batch of its own             */
+    struct gf_op start;             /* deferred while a batch can be started                 */
+    const struct gf_batch *calling; /* whose session command runs now; or NULL */
+    uint32_t writers;               /* jobs of this core's connections that may write */
+    uint32_t runs;                  /* of scripts so far; wraps                              */
 };
 
 void gf_scripts_init(struct gf_worker *worker);
@@ -55,6 +56,16 @@ bool gf_scripts_dispatch(struct gf_conn *conn, const struct gf_command *command,
 
 /* gf_scripts_exec - start the request of an EXEC that has a script among its commands. */
 void gf_scripts_exec(struct gf_request *request);
+
+/* What a session command must know if a script calls it. */
+struct gf_script_caller {
+    uint64_t now_us; /* the time of day, which stands still during a script */
+    bool
+        has_all_keys; /* until the answer, every core may read its partitions, even those on loan */
+};
+
+/* gf_scripts_caller - within the `run` of a session command of `conn`, script or not. */
+struct gf_script_caller gf_scripts_caller(const struct gf_conn *conn);
 
 /* gf_scripts_stop - the server is stopping, and its clients have had their time: kill what can be.
  *

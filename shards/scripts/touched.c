@@ -13,7 +13,7 @@ static struct gf_touched_key *slot_of(const struct gf_touched *touched, uint64_t
     uint32_t mask = touched->capacity - 1;
     uint32_t i = (uint32_t)hash & mask;
 
-    while (touched->slots[i].now_ms != 0 && touched->slots[i].hash != hash)
+    while (touched->slots[i].since_ms != 0 && touched->slots[i].hash != hash)
         i = (i + 1) & mask;
     return &touched->slots[i];
 }
@@ -22,7 +22,7 @@ struct gf_touched_key *gf_touched_find(const struct gf_touched *touched, uint64_
 {
     struct gf_touched_key *slot = touched->count > 0 ? slot_of(touched, hash) : NULL;
 
-    return slot && slot->now_ms != 0 ? slot : NULL;
+    return slot && slot->since_ms != 0 ? slot : NULL;
 }
 
 static void touched_grow(struct gf_touched *touched)
@@ -32,23 +32,23 @@ static void touched_grow(struct gf_touched *touched)
     touched->capacity = old.capacity > 0 ? 4 * old.capacity : CAPACITY_FIRST;
     touched->slots = gf_alloc_zero(GF_MEMORY_OTHER, touched->capacity * sizeof(*touched->slots));
     for (uint32_t i = 0; i < old.capacity; i++) {
-        if (old.slots[i].now_ms != 0)
+        if (old.slots[i].since_ms != 0)
             *slot_of(touched, old.slots[i].hash) = old.slots[i];
     }
     gf_touched_deinit(&old);
 }
 
-void gf_touched_add(struct gf_touched *touched, uint64_t hash, uint64_t now_ms)
+void gf_touched_add(struct gf_touched *touched, uint64_t hash, uint64_t since_ms)
 {
     struct gf_touched_key *slot;
 
-    GF_ASSERT(now_ms != 0);
+    GF_ASSERT(since_ms != 0);
     if (touched->count >= touched->capacity / 2)
         touched_grow(touched);
     slot = slot_of(touched, hash);
-    if (slot->now_ms != 0)
+    if (slot->since_ms != 0)
         return;
-    *slot = (struct gf_touched_key){.hash = hash, .now_ms = now_ms};
+    *slot = (struct gf_touched_key){.hash = hash, .since_ms = since_ms};
     touched->count++;
 }
 

@@ -275,12 +275,106 @@ class Stopping(unittest.TestCase):
 class Slots(Case):
     options = ("--cluster-enabled", "yes")
 
-    def test_counting_a_slot_that_the_script_holds_comes_to_an_end(self):
+    def test_a_script_counts_the_keys_that_it_has_borrowed(self):
+        text = """for _, key in ipairs(KEYS) do redis.call('set', key, 1) end
+            return redis.call(unpack(ARGV))"""
+        script = ("EVAL", text, len(KEYS), *KEYS)
         for key in KEYS:
-            reply = self.client.call("EVAL", "redis.call('set', ARGV[1], 1) return redis.call("
-                                     "'cluster', 'countkeysinslot', "
-                                     "redis.call('cluster', 'keyslot', ARGV[1]))", 0, key)
-            self.assertTrue(reply == number(1) or b"slot is in use" in reply.value, reply)
+            slot = plain(self.client.call("CLUSTER", "KEYSLOT", key))
+            self.check(number(1), *script, "CLUSTER", "COUNTKEYSINSLOT", slot)
+            self.check(array(bulk(key)), *script, "CLUSTER", "GETKEYSINSLOT", slot, 5)
+        for sections in (), ("server", "KEYSPACE"):
+            self.assertIn(b"db0:keys=8,", self.client.call(*script, "INFO", *sections).value)
+        replies = self.client.pipeline([("MULTI",), (*script, "PING"), ("INFO",), ("EXEC",)])
+        self.assertIn(b"db0:keys=8,", plain(replies[-1])[1])
+
+
+class Calls(Case):
+    def test_the_option_block_is_refused(self):
+        script = ("EVAL", "return redis.pcall(unpack(ARGV))", 0)
+        self.client.call("XGROUP", "CREATE", "block", "block", 0, "MKSTREAM")
+        for words, last in (("xread",), 0), (("XREADGROUP", "GROUP", "block", "block"), ">"):
+            self.check_error(f"ERR {words[0]} command is not allowed with BLOCK option",
+                             *script, *words, "COUNT", 1, "BLOCK", 0, "STREAMS", "block", last)
+            self.assertIsNone(plain(self.client.call(*script, *words, "STREAMS", "block", last)))
+
+    def test_each_error_is_counted_once(self):
+        self.client.call("LPUSH", "l", 1)
+        for text, codes in (("redis.call('incr', 'l')", [b"WRONGTYPE"]),
+                            ("return redis.pcall('incr', 'l')", [b"WRONGTYPE"]),
+                            ("redis.pcall('incr', 'l') error('x')", [b"ERR", b"WRONGTYPE"]),
+                            ("redis.pcall('nope')", [b"ERR"]), ("redis.call('nope')", [b"ERR"]),
+                            ("redis.call()", [b"ERR"]), ("redis.pcall()", [])):
+            self.client.call("CONFIG", "RESETSTAT")
+            self.client.call("EVAL", text, 0)
+            self.assertEqual(sorted(self.client.call("INFO", "errorstats").value.split()[2:]),
+                             [b"errorstat_%s:count=1" % code for code in codes], text)
+
+    def test_the_log_cannot_be_flooded(self):
+        self.client.call("EVAL", "for i = 1, 1500 do redis.log(2, 'flood') end "
+                         "redis.log(3, 'the end')", 0)
+        self.assertTrue(eventually(lambda: "the end" in self.server.stderr()))
+        self.assertIn(self.server.stderr().count("flood"), range(1, 1001))
+
+
+class Time(Case):
+    options = ("--busy-reply-threshold", "0", "--durability", "async",
+               "--enable-debug-command", "yes")
+
+    def let_time_pass(self, seconds=0.02):
+        self.client.call("BLPOP", "nothing", seconds)
+
+    def test_all_commands_have_one_time(self):
+        script, go_on = self.gated("""local time = table.concat(redis.call('time'))
+            redis.call('set', KEYS[1], 'v', 'px', 1)
+            gate(ARGV[1])
+            return {redis.call('object', 'idletime', 'used'), redis.call('exists', KEYS[1], 'late'),
+                    redis.call('keys', 'k*'), redis.call('pttl', KEYS[1]),
+                    time == table.concat(redis.call('time'))}""", ["k"])
+        self.let_time_pass(0.1)
+        self.client.call("SET", "used", 1)
+        go_on()
+        self.assertEqual(plain(script.read()), [0, 1, [b"k"], 1, 1])
+
+    def test_the_expiry_cycle_spares_a_key_that_was_got_late(self):
+        script, go_on = self.gated("""gate(ARGV[1]) redis.call('set', 'late', 'v', 'px', 1)
+            gate('written') return redis.call('exists', 'late', 'later')""")
+        self.let_time_pass()
+        go_on()
+        self.assertTrue(eventually(lambda: "at written." in self.server.stderr(), 20))
+        self.let_time_pass(0.6)
+        self.connect().call("SUBSCRIBE", "written")
+        self.assertEqual(script.read(), number(1))
+
+    def test_what_expired_before_the_script_got_it_stays_away_even_in_a_replay(self):
+        writes = """gate(ARGV[1])
+            if ARGV[2] == 'all' then
+                assert(#redis.call('keys', 's*') == 0)
+                assert(redis.call('sort', 'list', 'by', 'nosort', 'get', 's*')[1] == false)
+                redis.call('set', 'short', 1, 'px', 1)
+                assert(#redis.call('keys', 's*') == 1 and redis.call('del', 'short') == 1)
+            end
+            return {redis.call('incr', 's1'), redis.call('incr', 's2'), redis.call('incr', 's2'),
+                    redis.call('hincrby', 'packed', 0, 1), redis.call('hincrby', 'large', 0, 1),
+                    redis.call('hlen', 'large')}"""
+        for keys in "some", "all":
+            self.client.call("FLUSHALL")
+            self.check(OK, "DEBUG", "SET-ACTIVE-EXPIRE", 0)
+            script, go_on = self.gated(writes, [], keys)
+            self.client.pipeline([("SET", "s1", 7, "PX", 1), ("SET", "s2", 7, "PX", 1),
+                                  ("RPUSH", "list", 1)])
+            for key, count in ("packed", 3), ("large", 3000):
+                self.client.call("HSET", key, *(w for i in range(count + 1) for w in (i, 7)))
+                self.client.call("HPEXPIRE", key, 1, "FIELDS", count, *range(count))
+            self.let_time_pass()
+            go_on()
+            self.assertEqual(plain(script.read()), [1, 1, 2, 1, 1, 2])
+            digest = self.client.call("DEBUG", "DIGEST")
+            self.server.process.terminate()
+            self.server.process.wait(60)
+            self.server.restart(*self.options)
+            self.client = self.connect()
+            self.check(digest, "DEBUG", "DIGEST")
 
 
 if __name__ == "__main__":
