@@ -116,6 +116,7 @@ struct gf_conn {
     bool moving;        /* being handed to another core                         */
     bool uncorked;      /* `out` has waited long enough                         */
     bool ended;         /* the client has sent all it will; closes when `in` ran */
+    bool broken;        /* its socket has failed: answers are dropped */
     uint32_t pins;      /* fanouts that will come back to it       */
     struct gf_session session;
     struct gf_parser parser;
@@ -220,7 +221,8 @@ void gf_conn_uncork(struct gf_conn *conn);
 void gf_conn_uncork_fired(struct gf_timer *timer);
 void gf_conn_flush_done(struct gf_op *op, int result);
 
-/* gf_conn_send_done - a send has completed. Returns whether it is open and has no output left. */
+/* gf_conn_send_done - a send has completed. Returns whether it is open and has no output left.
+ * If it failed on an open connection, the caller ends that. */
 bool gf_conn_send_done(struct gf_conn *conn, int result);
 
 /* gf_conn_start_receiving - reads the socket again after receiving was stopped. */

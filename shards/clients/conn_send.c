@@ -9,7 +9,8 @@
  * Corked: later requests of the same pipeline are still on other cores. `out` waits for their
  * answers, for at most CORK_NS. That halves the sends and the client's wake-ups.
  *
- * Failure: a send that fails closes the connection. Too much output does, too: more than the hard
+ * Failure: after a failed send, nothing more is sent. The connection closes when the requests that
+ * it has received have run. Too much output closes it at once: more than the hard
  * limit at once, or more than the soft limit for its number of seconds. That is looked at when
  * output collects behind a send, between the batches of a long pipeline, and at every tick.
  */
@@ -130,6 +131,8 @@ void gf_conn_flush_done(struct gf_op *op, int result)
 #ifdef GF_VERIFY_ENABLED
     gf_conn_check(conn);
 #endif
+    if (GF_UNLIKELY(conn->broken))
+        gf_chain_clear(&conn->out);
     if (!gf_chain_empty(&conn->out) && !conn->sending && !conn_cork(conn)) {
         gf_conn_uncork(conn);
         conn->uncorked = false;
@@ -148,7 +151,8 @@ bool gf_conn_send_done(struct gf_conn *conn, int result)
     conn->sending = false;
     if (result <= 0 || conn->state == GF_CONN_CLOSING) {
         gf_chain_clear(&conn->leaving);
-        gf_conn_close(conn, false);
+        if (conn->state != GF_CONN_OPEN)
+            gf_conn_close(conn, false);
         return false;
     }
     /* Not `result`: it is an int, and several big answers can be more. */

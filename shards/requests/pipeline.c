@@ -4,6 +4,7 @@
 #include "core/assert.h"
 #include "shards/clients/conn.h"
 #include "shards/requests/handover.h"
+#include "shards/requests/receive.h"
 #include "shards/requests/request.h"
 
 void gf_conn_complete(struct gf_conn *conn, struct gf_request *request)
@@ -39,6 +40,8 @@ void gf_pipeline_sent(struct gf_op *op, int result)
 
     if (gf_conn_send_done(conn, result))
         gf_handover_consider(conn);
+    else if (result <= 0 && conn->state == GF_CONN_OPEN)
+        gf_receive_broken(conn);
 }
 
 /* Requests on other cores come back to nobody: they are dropped then. */

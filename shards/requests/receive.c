@@ -99,6 +99,15 @@ static void conn_end(struct gf_conn *conn)
     conn_close_if_ended(conn);
 }
 
+void gf_receive_broken(struct gf_conn *conn)
+{
+    conn->broken = true;
+    if (conn->in.size == 0 || conn->blocked)
+        gf_conn_close(conn, false);
+    else
+        conn_end(conn);
+}
+
 void gf_receive_done(struct gf_op *op, int result)
 {
     struct gf_recv_op *recv = gf_container(op, struct gf_recv_op, op);
@@ -132,7 +141,7 @@ void gf_receive_done(struct gf_op *op, int result)
     if (result == 0)
         conn_end(conn);
     else
-        gf_conn_close(conn, false);
+        gf_receive_broken(conn);
 }
 
 void gf_receive_resume(struct gf_op *op, int result)

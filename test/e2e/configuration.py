@@ -4,6 +4,7 @@
 import grp
 import os
 import re
+import socket
 import stat
 import sys
 import tarfile
@@ -218,6 +219,17 @@ class UnixSocket(FolderCase):
             monitor.call("MONITOR")
             self.assertTrue(serves(path))
             self.assertIn(f' [0 unix:{path}] "PING"', monitor.read().value.decode())
+
+    def test_a_pipeline_runs_although_its_client_hangs_up_without_reading(self):
+        path = str(self.folder / "s")
+        with start_server("--unixsocket", path) as server, server.client() as client:
+            self.assertTrue(eventually(lambda: serves(path)))
+            for _ in range(10):
+                with socket.socket(socket.AF_UNIX) as hasty:
+                    hasty.connect(path)
+                    hasty.sendall(b"INFO server\r\nINCR n\r\n" * 20)
+            self.assertTrue(eventually(lambda: client.call("GET", "n") == resp.bulk("200"), 20))
+            self.assertTrue(eventually(lambda: b"connected_clients:1\r" in client.call("INFO").value))
 
     def test_without_tcp_and_after_a_kill(self):
         path = str(self.folder / "s")
