@@ -10,9 +10,11 @@
  * answers, for at most CORK_NS. That halves the sends and the client's wake-ups.
  *
  * Failure: after a failed send, nothing more is sent. The connection closes when the requests that
- * it has received have run. Too much output closes it at once: more than the hard
- * limit at once, or more than the soft limit for its number of seconds. That is looked at when
- * output collects behind a send, between the batches of a long pipeline, and at every tick.
+ * it has received have run.
+ *
+ * Too much output closes the connection: more than the hard limit at once, or more than the soft
+ * limit for its number of seconds. That is looked at when output collects behind a send, between
+ * the batches of a long pipeline, and at every tick.
  */
 #include "core/assert.h"
 #include "core/core.h"

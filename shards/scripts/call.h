@@ -25,7 +25,8 @@ enum gf_hold_verdict gf_call_on_keys(struct gf_batch *batch, struct gf_call *cal
 void gf_call_report(const struct gf_call *call, struct gf_conn *conn);
 
 /* gf_call_on_conn - a GF_HOME command, for a connection of this core that is held. Returns when the
- * command has answered. The hold keeps its partitions meanwhile. Unless it returns GO, it has not run. */
+ * command has answered. The hold keeps its partitions meanwhile. Unless it returns GO, the
+ * command has not run. */
 enum gf_hold_verdict gf_call_on_conn(struct gf_batch *batch, const struct gf_call *call,
                                      struct gf_conn *conn);
 
