@@ -10,12 +10,15 @@ gf_library(modules
   lua/library.c
   lua/lua.c
   lua/memory.c
+  lua/proof.c
+  lua/proof_rules.c
   lua/run.c
   lua/sandbox.c
   lua/sha.c
   lua/shebang.c
   lua/standard.c
   lua/to_resp.c
+  lua/tokens.c
 
   lualibs/bit.c
   lualibs/builder.c
