@@ -47,6 +47,7 @@ gf_library(shards
   scripts/hold_commit.c
   scripts/hold_keys.c
   scripts/hold_leg.c
+  scripts/hold_cycle.c
   scripts/hold_wait.c
   scripts/job.c
   scripts/kill_command.c

@@ -2,6 +2,7 @@
 #include "shards/catalog/program.h"
 
 #include "core/hash.h"
+#include "modules/lua/proof.h"
 #include "shards/catalog/catalog.h"
 #include "shards/catalog/script_change.h"
 #include "shards/worker.h"
@@ -65,6 +66,18 @@ struct gf_program *gf_program_find(struct gf_worker *worker, enum gf_program_sou
         return NULL;
     gf_script_cache_touch(&worker->catalog->scripts, script);
     return &gf_script_text_acquire(script)->program;
+}
+
+bool gf_program_is_proven(struct gf_program *program, const struct gf_registry *registry)
+{
+    if (GF_UNLIKELY(atomic_load(&program->proof) == GF_PROGRAM_UNEXAMINED)) {
+        struct gf_bytes text = program->is_function ? gf_function_of(program)->library->text
+                                                    : gf_script_text_of(program)->text;
+        bool is_proven = gf_lua_prove_keys(registry, text, program->is_function);
+
+        atomic_store(&program->proof, is_proven ? GF_PROGRAM_PROVEN : GF_PROGRAM_UNPROVEN);
+    }
+    return atomic_load(&program->proof) == GF_PROGRAM_PROVEN;
 }
 
 void gf_program_release(struct gf_program *program)

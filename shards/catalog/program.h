@@ -8,9 +8,12 @@
 
 #include "modules/lua/lua.h"
 
+struct gf_registry;
 struct gf_worker;
 
 enum gf_program_source { GF_PROGRAM_BY_TEXT, GF_PROGRAM_BY_SHA, GF_PROGRAM_BY_NAME };
+
+enum gf_program_proof { GF_PROGRAM_UNEXAMINED, GF_PROGRAM_PROVEN, GF_PROGRAM_UNPROVEN };
 
 /* Only the atomic fields change. Any core may use a program while it has a reference. */
 struct gf_program {
@@ -19,6 +22,7 @@ struct gf_program {
     bool is_function;
     _Atomic bool everywhere; /* every core's catalog has heard of it                 */
     _Atomic uint32_t habits; /* what its runs have done so far (job.h); 0 at first   */
+    _Atomic enum gf_program_proof proof;
 };
 
 /* gf_program_find - in this core's catalog. A new text is compiled, added, and sent to the other
@@ -28,6 +32,9 @@ struct gf_program {
  */
 struct gf_program *gf_program_find(struct gf_worker *worker, enum gf_program_source source,
                                    struct gf_bytes word, struct gf_reply *reply);
+
+/* gf_program_is_proven - it can use only its declared keys. The first call examines its text. */
+bool gf_program_is_proven(struct gf_program *program, const struct gf_registry *registry);
 
 /* gf_program_release - on any core. */
 void gf_program_release(struct gf_program *program);

@@ -5,6 +5,7 @@
 
 #include "core/assert.h"
 #include "shards/requests/execute.h"
+#include "shards/server.h"
 #include "shards/worker.h"
 
 #define TAGGED_SHIFT 8
@@ -28,6 +29,21 @@ static enum gf_message_id keys_count_read(struct gf_eval *script, enum gf_progra
         return GF_MSG_NUMKEYS_NEGATIVE;
     script->keys_count = (uint32_t)count;
     return GF_MSG_NONE;
+}
+
+static bool keys_share_tag(const struct gf_bytes *keys, uint32_t count)
+{
+    struct gf_bytes first = {0};
+
+    for (uint32_t i = 0; i < count; i++) {
+        struct gf_bytes tag = gf_slot_tag(keys[i]); /* the whole key, if it has none */
+
+        if (i == 0)
+            first = tag;
+        if (tag.size == keys[i].size || !gf_bytes_equal(tag, first))
+            return false;
+    }
+    return count > 0;
 }
 
 static enum gf_message_id flags_check(const struct gf_conn *conn, struct gf_eval *script)
@@ -64,8 +80,7 @@ bool gf_eval_open(const struct gf_conn *conn, struct gf_eval *script, struct gf_
     enum gf_message_id error = keys_count_read(script, source);
     const struct gf_bytes *words = script->words;
 
-    script->tagged = script->keys_count > 0 &&
-                     memchr(words[GF_EVAL_KEY_FIRST].data, '{', words[GF_EVAL_KEY_FIRST].size);
+    script->tagged = keys_share_tag(words + GF_EVAL_KEY_FIRST, script->keys_count);
     /* Redis reports an unknown function, or a SHA that cannot be one, before a wrong count. */
     if (error == GF_MSG_NONE || source == GF_PROGRAM_BY_NAME ||
         (source == GF_PROGRAM_BY_SHA && words[1].size != GF_SHA_TEXT_SIZE)) {
@@ -119,9 +134,17 @@ void gf_eval_unlearn(const struct gf_eval *script, enum gf_habit habit)
     atomic_fetch_and(&script->program->habits, ~((uint32_t)habit << shift_of(script)));
 }
 
-bool gf_eval_needs_token(const struct gf_eval *script)
+/* A read-only script does not lock its tag, but may follow a write in a transaction. */
+static bool is_trusted(const struct gf_worker *worker, const struct gf_eval *script)
 {
-    return (gf_eval_habits(script) & (GF_HABIT_WRITES | GF_HABIT_ROAMS)) != GF_HABIT_WRITES;
+    return script->tagged && !script->read_only && worker->settings.script_trust_tags &&
+           (gf_eval_habits(script) & (GF_HABIT_WRITES | GF_HABIT_ROAMS)) == GF_HABIT_WRITES;
+}
+
+bool gf_eval_needs_token(const struct gf_worker *worker, const struct gf_eval *script)
+{
+    return !gf_program_is_proven(script->program, worker->plugins->registry) &&
+           !is_trusted(worker, script);
 }
 
 enum gf_message_id gf_eval_message_of(enum gf_hold_verdict verdict)

@@ -12,7 +12,7 @@ struct gf_request;
 
 #define GF_EVAL_KEY_FIRST 3 /* EVAL text count key … */
 
-/* What earlier runs of a program have done. Runs with a hash tag in their first key have habits of
+/* What earlier runs of a program have done. Runs whose keys share a hash tag have habits of
  * their own, because the same script stays in one partition then. */
 enum gf_habit {
     GF_HABIT_WRITES = 1u << 0, /* a run that wrote has come to its end                */
@@ -30,7 +30,7 @@ struct gf_eval {
     uint32_t keys_count;
     struct gf_program *program; /* a reference */
     bool read_only;
-    bool tagged;
+    bool tagged;                    /* it declares keys, and all have the same hash tag */
     const struct gf_hold_key *keys; /* set before it runs; borrowed */
 };
 
@@ -63,8 +63,8 @@ uint32_t gf_eval_habits(const struct gf_eval *script);
 void gf_eval_learn(const struct gf_eval *script, enum gf_habit habit);
 void gf_eval_unlearn(const struct gf_eval *script, enum gf_habit habit);
 
-/* gf_eval_needs_token - it may want more keys after it has written. */
-bool gf_eval_needs_token(const struct gf_eval *script);
+/* gf_eval_needs_token - neither proven to keep to its keys, nor trusted to keep to its tag. */
+bool gf_eval_needs_token(const struct gf_worker *worker, const struct gf_eval *script);
 
 /* gf_eval_message_of - the error for a verdict other than GO. */
 enum gf_message_id gf_eval_message_of(enum gf_hold_verdict verdict);

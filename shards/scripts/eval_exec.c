@@ -116,7 +116,7 @@ static enum gf_hold_verdict exec_run(struct gf_batch *batch, struct gf_job *job)
 /* ---- the start ----------------------------------------------------------------------------- */
 
 /* A transaction cannot begin again, so it takes the token first if any script may need it. An
- * unknown script may be loaded by a command before it. */
+ * unknown script may be loaded by a command before it. A function may be replaced meanwhile. */
 static void job_add_script(struct gf_job *job, const struct gf_queued *queued)
 {
     struct gf_eval script = script_of(queued);
@@ -126,7 +126,8 @@ static void job_add_script(struct gf_job *job, const struct gf_queued *queued)
     script.cached_only = true; /* earlier commands of the transaction must not find it */
     gf_reply_init(&reply, &error, 2);
     if (gf_eval_open(job->conn, &script, &reply)) {
-        job->roams |= gf_eval_needs_token(&script);
+        job->roams |=
+            script.program->is_function || gf_eval_needs_token(job->conn->worker, &script);
         gf_program_release(script.program);
     } else {
         job->roams = true;

@@ -178,7 +178,7 @@ enum gf_hold_verdict gf_eval_before_call(struct gf_eval_run *run, const struct g
 
     if (!(flags & (GF_WRITE | GF_MAY_REPLICATE)))
         return GF_HOLD_GO;
-    if (hold->may_restart && gf_eval_needs_token(run->script))
+    if (hold->may_restart && gf_eval_needs_token(hold->worker, run->script))
         verdict = gf_hold_want_token(hold);
     if (hold->killed || verdict != GF_HOLD_GO)
         return hold->killed ? GF_HOLD_KILLED : verdict;

@@ -41,7 +41,7 @@ enum gf_hold_verdict {
     GF_HOLD_KILLED,
     GF_HOLD_BUSY_SCRIPT, /* what it waits for is held past busy-reply-threshold        */
     GF_HOLD_BUSY_FUNCTION,
-    GF_HOLD_DEADLOCK, /* with another script, and both have written                 */
+    GF_HOLD_DEADLOCK, /* it is in a cycle of scripts that have written              */
 };
 
 /* Belongs to the core that runs the fiber. Other cores work on their legs (hold_leg.h). */
@@ -77,7 +77,6 @@ struct gf_hold {
     bool has_token;
     struct gf_hold_leg *stuck_at;
     uint64_t stuck_since_ns;
-    uint64_t rival_since_ns;              /* another hold that has written is stuck, too   */
     _Atomic enum gf_hold_verdict give_up; /* tells the leg that waits                      */
 
     /* The commit (hold_commit.c). */

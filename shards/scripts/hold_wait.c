@@ -2,7 +2,7 @@
  */
 #include "core/assert.h"
 #include "core/core.h"
-#include "shards/scripts/hold_leg.h"
+#include "shards/scripts/hold_cycle.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -10,8 +10,6 @@
 #define LOOK_MIN_NS (MS / 2)
 #define LOOK_MAX_NS (32 * MS)
 #define LONG_NS (4 * MS)
-#define DEADLOCK_NS (1000 * MS) /* when no long command could explain the wait */
-#define DEADLOCK_ANYWAY_NS (30000 * MS)
 #define TOKEN_SPINS 64u /* turns; most scripts have the token for microseconds */
 #define KEYS_MAX 65536u /* a hold that touches more takes all */
 
@@ -109,27 +107,15 @@ enum gf_hold_verdict gf_hold_want_token(struct gf_hold *hold)
 
 /* ---- stuck --------------------------------------------------------------------------------- */
 
-/* It has written without the token, and so has to give way to another that has written. */
-static bool is_deadlocked(struct gf_hold *hold)
+/* Another core may store DEADLOCK at any time, so this never stores GO. */
+static void stuck_consider_giving_up(struct gf_hold *hold)
 {
-    const struct gf_server *server = hold->worker->server;
-    uint64_t now_ns = hold->worker->core->now_ns;
-    bool all_stuck = atomic_load(&server->slices_count) <= atomic_load(&server->holds.stuck);
+    uint32_t others_stuck = atomic_load(&hold->worker->server->holds.stuck) - 1;
 
-    if (token_try(hold) || atomic_load(&server->holds.stuck_written) < 2)
-        hold->rival_since_ns = now_ns;
-    return now_ns - hold->rival_since_ns >= (all_stuck ? DEADLOCK_NS : DEADLOCK_ANYWAY_NS);
-}
-
-static enum gf_hold_verdict stuck_verdict(struct gf_hold *hold)
-{
     if (hold->killed)
-        return GF_HOLD_KILLED;
-    if (!hold->may_restart)
-        return is_deadlocked(hold) ? GF_HOLD_DEADLOCK : GF_HOLD_GO;
-    return should_restart(hold, atomic_load(&hold->worker->server->holds.stuck) - 1)
-               ? GF_HOLD_RESTART
-               : GF_HOLD_GO;
+        atomic_store(&hold->give_up, GF_HOLD_KILLED);
+    else if (hold->may_restart && should_restart(hold, others_stuck))
+        atomic_store(&hold->give_up, GF_HOLD_RESTART);
 }
 
 /* It cannot let go, so those who wait for it wait as long as for the script that it waits for. */
@@ -156,7 +142,7 @@ static void stuck_fired(struct gf_timer *timer)
         return;
     stuck_watch_time(hold);
     if (atomic_load(&hold->give_up) == GF_HOLD_GO)
-        atomic_store(&hold->give_up, stuck_verdict(hold));
+        stuck_consider_giving_up(hold);
     gf_timer_start(core, timer, look_delay_ns(hold));
     for (uint32_t i = 0; i < core->count; i++) {
         if (!hold->legs[i].out)
@@ -173,17 +159,21 @@ static enum gf_hold_verdict leg_grab(struct gf_hold_leg *leg, enum gf_leg_step s
     struct gf_holds_shared *shared = &hold->worker->server->holds;
     struct gf_core *core = hold->worker->core;
     enum gf_hold_verdict verdict;
+    struct gf_hold_waiter waiter;
 
     atomic_fetch_add(&shared->stuck, 1);
     atomic_fetch_add(&shared->stuck_written, !hold->may_restart);
     atomic_store(&hold->give_up, GF_HOLD_GO);
+    if (!hold->may_restart)
+        gf_hold_waiter_add(&waiter, leg, step);
     hold->stuck_at = leg;
     hold->stuck_since_ns = core->now_ns;
-    hold->rival_since_ns = core->now_ns;
     hold->timer.fired = stuck_fired;
     gf_timer_start(core, &hold->timer, LOOK_MIN_NS);
     verdict = gf_hold_step(leg, step);
     gf_timer_stop(core, &hold->timer);
+    if (!hold->may_restart)
+        gf_hold_waiter_remove(&waiter);
     atomic_fetch_sub(&shared->stuck_written, !hold->may_restart);
     atomic_fetch_sub(&shared->stuck, 1);
     return verdict;

@@ -15,6 +15,7 @@ struct gf_command;
 struct gf_conn;
 struct gf_exec;
 struct gf_hold_leg;
+struct gf_hold_waiter;
 struct gf_request;
 struct gf_worker;
 
@@ -26,6 +27,8 @@ struct gf_holds_shared {
     _Atomic uint32_t token_busy;    /* gf_hold.busy of its holder              */
     _Atomic uint32_t stuck;
     _Atomic uint32_t stuck_written; /* those of them that cannot begin again   */
+    struct gf_hold_waiter *waiters; /* a list of those (hold_cycle.h); borrowed */
+    _Atomic bool waiters_locked;
 };
 
 /* Of one core (batch.c). */

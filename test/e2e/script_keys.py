@@ -70,16 +70,76 @@ class Keys(Case):
         self.assertEqual([first.read(), second.read()], [number(1), number(2)])
         self.check(array(bulk("ab"), bulk("ab")), "MGET", "a", "b")
 
-    def test_a_deadlock_of_two_that_never_roamed_before_ends_one_of_them(self):
-        text = ("redis.call('incr', KEYS[1]) "
-                "if ARGV[1] then gate(ARGV[1]) return redis.call('incr', ARGV[2]) end")
-        self.client.call("EVAL", GATE + text, 1, "c")
-        both = [self.gated(text, ["a"], "b"), self.gated(text, ["b"], "a")]
-        for _, go_on in both:
+    def well_behaved(self, *keys):
+        """A new script that has so far kept to its keys. With arguments it writes, waits at its
+        gate, and then runs the command that they spell."""
+        Case.gates += 1
+        text = ("redis.call('incr', KEYS[1]) if ARGV[1] then if ARGV[1] ~= '' then gate(ARGV[1]) end "
+                f"return redis.call(unpack(ARGV, 2)) end -- {Case.gates}")
+        self.client.call("EVAL", GATE + text, len(keys), *keys)
+        return text
+
+    def check_take_turns(self, one, other):
+        text = self.well_behaved(*one)
+        first, go_on = self.gated(text, one, "incr", other[0])
+        second = self.sent("EVAL", GATE + text, len(other), *other, "", "incr", one[0])
+        go_on()
+        self.assertEqual([first.read(), second.read()], [number(1), number(3)])
+
+    def test_a_script_without_a_common_tag_is_never_stopped(self):
+        self.check_take_turns(["a"], ["b"])
+        self.check_take_turns(["{}a"], ["{b"])
+        self.check_take_turns(["{a}", "{c}"], ["{b}", "d"])
+
+    def test_no_script_is_stopped_if_tags_are_not_trusted(self):
+        self.check(OK, "CONFIG", "SET", "script-trust-tags", "no")
+        try:
+            self.check_take_turns(["{a}"], ["{b}"])
+        finally:
+            self.check(OK, "CONFIG", "SET", "script-trust-tags", "yes")
+
+    def test_proven_scripts_write_while_another_has_the_token(self):
+        script, go_on = self.gated("redis.call('incr', 'undeclared') gate(ARGV[1])")
+        self.check(number(1), "EVAL", "local new = KEYS[1] return redis.call('incr', new)", 1, "a")
+        self.client.call("FUNCTION", "LOAD", "#!lua name=proven\nredis.register_function('up', "
+                         "function(keys) return redis.call('incr', keys[1]) end)")
+        self.check(number(2), "FCALL", "up", 1, "a")
+        go_on()
+        script.read()
+
+    def leaving(self, *plans):
+        """For each (key, *command), a script writes the key. Then all run their commands."""
+        texts = [self.well_behaved(plan[0]) for plan in plans]
+        scripts = [self.gated(text, plan[:1], *plan[1:]) for text, plan in zip(texts, plans)]
+        for _, go_on in scripts:
             go_on()
-        replies = sorted((client.read() for client, _ in both), key=lambda reply: reply.kind)
-        self.assertIn(b"undeclared key", replies[0].value)
-        self.assertEqual(replies[1], number(2))
+        return [client for client, _ in scripts]
+
+    def stopped(self, clients):
+        return ["Script stopped" in str(client.read()) for client in clients]
+
+    def test_one_script_of_a_cycle_is_stopped_and_none_that_waits_for_it(self):
+        stopped = self.stopped(self.leaving(("{w}", "incr", "{a}"), ("{a}", "incr", "{b}"),
+                                            ("{b}", "del", *KEYS, "{c}"), ("{c}", "incr", "{a}")))
+        self.assertEqual((stopped[0], sum(stopped)), (False, 1))
+
+    def test_cycles_of_scripts_that_want_all_keys(self):
+        for key in ("{b}", "{c}", "{d}"):
+            for command in (["dbsize"], ["del", *KEYS, "{a}"]):
+                scripts = self.leaving(("{a}", "dbsize"), (key, *command))
+                self.assertEqual(sum(self.stopped(scripts)), 1)
+
+    def test_the_script_with_the_token_wins_each_of_its_cycles(self):
+        scripts = self.leaving(("{a}", "incr", "t"), ("{b}", "incr", "t"), ("t", "del", "{a}", "{b}"))
+        self.assertEqual(self.stopped(scripts), [True, True, False])
+
+    def test_a_cycle_is_broken_while_others_wait_for_a_long_script(self):
+        long, go_on = self.gated("gate(ARGV[1])", ["long"])
+        scripts = self.leaving(("{v}", "incr", "long"), ("{w}", "incr", "{v}"),
+                               ("{a}", "incr", "{b}"), ("{b}", "incr", "{a}"))
+        self.assertEqual(sum(self.stopped(scripts[2:])), 1)
+        go_on()
+        self.assertEqual(self.stopped([long, *scripts[:2]]), [False] * 3)
 
     def test_scripts_of_one_hash_tag_take_turns(self):
         text = ("redis.call('incr', KEYS[1]) if ARGV[1] ~= '' then gate(ARGV[1]) end "

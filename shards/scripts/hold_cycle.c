@@ -1,0 +1,106 @@
+/* A search of the graph of who waits for whose keys. See hold_cycle.h. */
+#include "shards/scripts/hold_cycle.h"
+
+#include "core/core.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+/* Only the fiber waits for the lock. Its core goes on. */
+static struct gf_holds_shared *list_lock(struct gf_hold *hold)
+{
+    struct gf_holds_shared *shared = &hold->worker->server->holds;
+
+    while (atomic_exchange(&shared->waiters_locked, true))
+        gf_hold_sleep(hold, 0);
+    return shared;
+}
+
+static void list_unlock(struct gf_holds_shared *shared)
+{
+    atomic_store(&shared->waiters_locked, false);
+}
+
+static bool waits_for(const struct gf_hold_waiter *waiter, const struct gf_hold_waiter *holder)
+{
+    const struct gf_hold_leg *leg = &holder->hold->legs[waiter->core];
+    bool same_core = holder->core == waiter->core;
+
+    if (!same_core && leg->whole)
+        return true;
+    if (!waiter->wanted)
+        return same_core ? holder->has_keys_there : leg->keys_had > 0;
+    for (uint32_t i = 0; i < waiter->wanted_count; i++) {
+        if (gf_touched_find(&holder->hold->touched, waiter->wanted[i]) ||
+            gf_touched_find(&holder->recent, waiter->wanted[i]))
+            return true;
+    }
+    return false;
+}
+
+/* The newcomer is in every cycle, so it gives up. If it has the token, the hold before it in each
+ * cycle does. Holds that are giving up already are in no cycle. */
+static void cycles_break(struct gf_hold_waiter *newcomer, struct gf_hold_waiter *others)
+{
+    for (struct gf_hold_waiter *other = others; other; other = other->next)
+        other->reached = atomic_load(&other->hold->give_up) != GF_HOLD_GO;
+    for (struct gf_hold_waiter *at = newcomer; at; at = at->next_to_visit) {
+        for (struct gf_hold_waiter *other = others; other; other = other->next) {
+            if (other->reached || !waits_for(at, other))
+                continue;
+            other->reached = true;
+            if (!waits_for(other, newcomer)) {
+                other->next_to_visit = at->next_to_visit;
+                at->next_to_visit = other;
+            } else if (newcomer->hold->has_token) {
+                atomic_store(&other->hold->give_up, GF_HOLD_DEADLOCK);
+            } else {
+                atomic_store(&newcomer->hold->give_up, GF_HOLD_DEADLOCK);
+                return;
+            }
+        }
+    }
+}
+
+static void recent_collect(struct gf_hold_waiter *waiter)
+{
+    const struct gf_core *core = waiter->hold->worker->core;
+
+    for (uint32_t i = 0; i < core->count; i++) {
+        const struct gf_hold_leg *leg = &waiter->hold->legs[i];
+
+        for (uint32_t k = leg->keys_known; k < leg->keys_had; k++)
+            gf_touched_add(&waiter->recent, leg->hashes[k], gf_core_now_ms(core));
+    }
+}
+
+void gf_hold_waiter_add(struct gf_hold_waiter *waiter, const struct gf_hold_leg *leg,
+                        enum gf_leg_step step)
+{
+    struct gf_holds_shared *shared;
+
+    *waiter = (struct gf_hold_waiter){
+        .hold = leg->hold,
+        .core = leg->outgoing.to,
+        .has_keys_there = leg->keys_had > 0,
+        .wanted = step == GF_LEG_GRAB ? leg->hashes + leg->keys_had : NULL,
+        .wanted_count = leg->keys_count - leg->keys_had,
+    };
+    recent_collect(waiter);
+    shared = list_lock(waiter->hold);
+    cycles_break(waiter, shared->waiters);
+    waiter->next = shared->waiters;
+    shared->waiters = waiter;
+    list_unlock(shared);
+}
+
+void gf_hold_waiter_remove(struct gf_hold_waiter *waiter)
+{
+    struct gf_holds_shared *shared = list_lock(waiter->hold);
+    struct gf_hold_waiter **link = &shared->waiters;
+
+    while (*link != waiter)
+        link = &(*link)->next;
+    *link = waiter->next;
+    list_unlock(shared);
+    gf_touched_deinit(&waiter->recent);
+}
