@@ -3,6 +3,8 @@ gf_library(modules
 
   lua/api.c
   lua/code.c
+  lua/collector.c
+  lua/compiler.c
   lua/coroutines.c
   lua/errors.c
   lua/from_resp.c
@@ -188,8 +190,9 @@ find_library(LUA_BITOP_LIBRARY liblua5.1-bitop.a REQUIRED)
 target_include_directories(gf_modules SYSTEM PUBLIC ${LUA_INCLUDE})
 target_link_libraries(gf_modules PRIVATE ${LUA_BITOP_LIBRARY} ${LUA_LIBRARY} m)
 
-# See lua/internals.c. Without --undefined, the linker may pass that file before Lua asks for it.
-foreach(function luaS_newlstr luaH_set luaH_setnum luaH_next luaK_concat luaK_infix)
+# See lua/layout.h. Without --undefined, the linker may pass a wrapper before Lua asks for it.
+foreach(function luaS_newlstr luaH_set luaH_setnum luaH_next luaK_concat luaK_infix
+                 luaX_next luaO_str2d luaC_step strcoll)
   target_link_options(gf_modules INTERFACE LINKER:--wrap=${function},--undefined=__wrap_${function})
 endforeach()
 

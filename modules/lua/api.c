@@ -44,6 +44,7 @@ static const char *command_read(lua_State *L, struct command *command)
     if (command->count == 0)
         return "ERR Please specify at least one argument for this redis lib call";
     if (command->count > WORDS_INSIDE_COUNT) {
+        gf_pace_step(&gf_lua_running(L)->pace, command->count);
         command->words =
             lua_newuserdata(L, command->count * (sizeof(struct gf_bytes) + GF_DOUBLE_TEXT_MAX));
         numbers = (char *)(command->words + command->count);

@@ -52,7 +52,8 @@ static bool resume(lua_State *L, lua_State *coroutine, int count)
     const char *obstacle;
     int status;
 
-    gf_pace_step(&run->pace, RESUME_ELEMENTS);
+    /* With long strings about, even the few instructions before the first hook are slow. */
+    gf_pace_step(&run->pace, lua_gethookcount(L) < RESUME_ELEMENTS ? UINT32_MAX : RESUME_ELEMENTS);
     obstacle = obstacle_of(L, coroutine);
     if (obstacle) {
         lua_pop(L, count);

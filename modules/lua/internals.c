@@ -1,9 +1,6 @@
-/* The only file that knows the inside of Lua 5.1.5, which is the last release of its line.
+/* Repairs to Lua's strings and tables, and control over its hook. layout.h says how they get in.
  *
- * The library is the system's, unpatched. The linker's --wrap sends six of its internal calls
- * here: one that interns strings, three that assign to or walk tables, and two of the compiler.
- *
- * The layouts and the interning follow Lua's source. Its licence is in NOTICE, beside this file.
+ * The interning follows Lua's source. Its licence is in NOTICE, beside this file.
  */
 #include "modules/lua/internals.h"
 
@@ -14,95 +11,32 @@
 #include "core/assert.h"
 #include "core/bytes.h"
 #include "core/hash.h"
-#include "modules/lualibs/lualibs.h"
+#include "modules/lua/layout.h"
 
 #define MARK_WHITES 0x03u    /* the collector's two whites, which swap meanings every cycle */
 #define MARK_READ_ONLY 0x80u /* Lua neither uses nor clears this bit */
-#define COLLECTOR_AT_REST 0
-#define OPERATOR_AND 13
-#define OPERATOR_OR 14
-#define NO_JUMPS (-1)
 
-#define SHORT_SIZE_MAX 64 /* of a string that is hashed as in Redis */
-#define LONG_SIZE_MIN (64u << 10)
-#define HOOK_WORK_SIZE (64u << 20) /* bytes that instructions may touch between two hooks */
-#define HOOK_COUNT_MIN 4
-#define NODE_SIZE 40 /* of a slot in the hash part of a table */
+#define SHORT_SIZE_MAX 64          /* of a string that is hashed as in Redis */
+#define HOOK_WORK_SIZE (16u << 20) /* bytes that instructions may touch between two hooks */
 
-/* The beginnings of Lua's GCheader, TString, TValue, Table, global_State, lua_State and expdesc. */
-struct object {
-    struct object *next;
-    uint8_t type, marks;
-};
-
-struct string {
-    struct string *next;
-    uint8_t type, marks, keyword;
-    uint32_t hash;
-    size_t size;
-    char data[];
-};
-
-struct value {
-    lua_Number content;
-    int type;
-};
-
-struct table {
-    struct object *next;
-    uint8_t type, marks, flags, nodes_count_log2;
-    void *metatable, *array, *nodes, *last_free, *next_gray;
-    int array_count;
-};
-
-struct global {
-    struct string **buckets;
-    uint32_t strings_count;
-    int buckets_count;
-    lua_Alloc allocate;
-    void *context;
-    uint8_t white, collector_state;
-};
-
-struct thread {
-    struct object object;
-    void *top, *base;
-    struct global *global;
-};
-
-struct expression {
-    int kind;
-    lua_Number value;
-    int jumps_if_true, jumps_if_false;
-};
-
-void luaC_step(lua_State *L);
 _Noreturn void luaD_throw(lua_State *L, int status);
 _Noreturn void luaG_runerror(lua_State *L, const char *format, ...);
 const struct value *luaH_get(const struct table *table, const struct value *key);
 void *luaM_realloc_(lua_State *L, void *block, size_t old_size, size_t size);
 void luaS_resize(lua_State *L, int buckets_count);
 
-#define WRAPS(name) __asm__("__wrap_" #name) __attribute__((used))
-#define REAL(name) __asm__("__real_" #name)
-
 struct string *gf_lua_intern(lua_State *L, const char *data, size_t size) WRAPS(luaS_newlstr);
 void *gf_lua_assign(lua_State *L, void *table, const void *key) WRAPS(luaH_set);
 void *gf_lua_assign_index(lua_State *L, void *table, int index) WRAPS(luaH_setnum);
 int gf_lua_next(lua_State *L, struct table *table, struct value *key) WRAPS(luaH_next);
-void gf_lua_join_jumps(void *function, int *list, int more) WRAPS(luaK_concat);
-void gf_lua_infix(void *function, int operation, struct expression *left) WRAPS(luaK_infix);
+int gf_lua_parse_number(const char *text, lua_Number *ret_number) WRAPS(luaO_str2d);
+int gf_lua_collate(const char *left, const char *right) WRAPS(strcoll);
 struct string *real_intern(lua_State *L, const char *data, size_t size) REAL(luaS_newlstr);
 void *real_assign(lua_State *L, void *table, const void *key) REAL(luaH_set);
 void *real_assign_index(lua_State *L, void *table, int index) REAL(luaH_setnum);
 int real_next(lua_State *L, struct table *table, struct value *key) REAL(luaH_next);
-void real_join_jumps(void *function, int *list, int more) REAL(luaK_concat);
-void real_infix(void *function, int operation, struct expression *left) REAL(luaK_infix);
-
-static struct global *global_of(lua_State *L)
-{
-    return ((struct thread *)L)->global;
-}
+int real_parse_number(const char *text, lua_Number *ret_number) REAL(luaO_str2d);
+int real_collate(const char *left, const char *right) REAL(strcoll);
 
 /* Strings. */
 
@@ -124,6 +58,15 @@ static struct string **string_bucket(const struct global *global, uint32_t hash)
     return &global->buckets[hash & (uint32_t)(global->buckets_count - 1)];
 }
 
+/* Doubling visits every string without a pause. Beyond this bound the chains grow instead. */
+static bool buckets_may_double(lua_State *L)
+{
+    const struct gf_lua *lua = owner_of(L);
+    size_t count = (size_t)global_of(L)->buckets_count;
+
+    return count <= INT_MAX / 2 && (!lua || count * NODE_SIZE <= lua->libs.block_size_max);
+}
+
 static struct string *string_add(lua_State *L, struct gf_bytes bytes, uint32_t hash)
 {
     struct global *global = global_of(L);
@@ -142,8 +85,7 @@ static struct string *string_add(lua_State *L, struct gf_bytes bytes, uint32_t h
     string->data[bytes.size] = '\0';
     *bucket = string;
     global->strings_count++;
-    if (global->strings_count > (uint32_t)global->buckets_count &&
-        global->buckets_count <= INT_MAX / 2)
+    if (global->strings_count > (uint32_t)global->buckets_count && buckets_may_double(L))
         luaS_resize(L, global->buckets_count * 2);
     return string;
 }
@@ -155,8 +97,10 @@ struct string *gf_lua_intern(lua_State *L, const char *data, size_t size)
     uint32_t hash = string_hash(bytes);
 
     /* From now on, a single instruction may copy or compare this many bytes. */
-    if (GF_UNLIKELY(size >= LONG_SIZE_MIN))
+    if (GF_UNLIKELY(size >= GF_LUA_LARGE_SIZE_MIN)) {
         gf_lua_hook_within(L, gf_lua_hook_count_for(size));
+        gf_lua_after_work(L, size);
+    }
 
     for (struct string *string = *string_bucket(global, hash); string; string = string->next) {
         if (string->hash != hash ||
@@ -168,6 +112,32 @@ struct string *gf_lua_intern(lua_State *L, const char *data, size_t size)
         return string;
     }
     return string_add(L, bytes, hash);
+}
+
+/* tidy: allow mutable - strcoll has no argument that leads to the run */
+static _Thread_local struct gf_pace *comparison_pace;
+
+void gf_lua_set_comparison_pace(struct gf_pace *pace)
+{
+    comparison_pace = pace;
+}
+
+/* Lua compares two strings with one call for each zero byte in them. A pause is safe here, because
+ * Lua expects a metamethod to run in any comparison. */
+int gf_lua_collate(const char *left, const char *right)
+{
+    int order = real_collate(left, right);
+
+    if (order == 0)
+        gf_pace_step(comparison_pace, 1);
+    return order;
+}
+
+/* Every conversion of a string to a number comes here. */
+int gf_lua_parse_number(const char *text, lua_Number *ret_number)
+{
+    return strnlen(text, GF_LUALIBS_NUMERAL_SIZE_MAX + 1) <= GF_LUALIBS_NUMERAL_SIZE_MAX &&
+           real_parse_number(text, ret_number);
 }
 
 /* Read-only tables. Proxy tables would slow every read, and hide the fields from pairs(). */
@@ -185,31 +155,45 @@ bool gf_lua_is_read_only(const void *table)
     return ((const struct object *)table)->marks & MARK_READ_ONLY;
 }
 
-void *gf_lua_assign(lua_State *L, void *table, const void *key)
+/* Assignments. Any new key may rehash the whole table, even if the table does not grow. */
+
+struct shape {
+    const void *nodes;
+    size_t size;
+};
+
+static inline struct shape assignment_begin(lua_State *L, const struct table *table)
 {
     if (GF_UNLIKELY(gf_lua_is_read_only(table)))
         luaG_runerror(L, GF_LUA_READ_ONLY_ERROR);
-    return real_assign(L, table, key);
+    return (struct shape){.nodes = table->nodes, .size = table_size(table)};
+}
+
+static inline void assignment_end(lua_State *L, const struct table *table, struct shape before)
+{
+    if (GF_UNLIKELY(table->nodes != before.nodes || table_size(table) != before.size))
+        gf_lua_after_work(L, before.size);
+}
+
+void *gf_lua_assign(lua_State *L, void *table, const void *key)
+{
+    struct shape before = assignment_begin(L, table);
+    void *slot = real_assign(L, table, key);
+
+    assignment_end(L, table, before);
+    return slot;
 }
 
 void *gf_lua_assign_index(lua_State *L, void *table, int index)
 {
-    if (GF_UNLIKELY(gf_lua_is_read_only(table)))
-        luaG_runerror(L, GF_LUA_READ_ONLY_ERROR);
-    return real_assign_index(L, table, index);
+    struct shape before = assignment_begin(L, table);
+    void *slot = real_assign_index(L, table, index);
+
+    assignment_end(L, table, before);
+    return slot;
 }
 
 /* Walking a table: first its array, then its hash part. */
-
-static size_t array_size(const struct table *table)
-{
-    return (size_t)table->array_count * sizeof(struct value);
-}
-
-static size_t nodes_size(const struct table *table)
-{
-    return (size_t)NODE_SIZE << table->nodes_count_log2;
-}
 
 /* Returns the bytes that a walk passes before it reaches the key; 0 if the key has no slot. */
 static size_t slot_offset(const struct table *table, const struct value *key)
@@ -223,48 +207,21 @@ static size_t slot_offset(const struct table *table, const struct value *key)
     return 0;
 }
 
-/* One call may skip millions of empty slots. It cannot pause, but it brings the pauses closer. */
+/* One call may skip millions of empty slots. It cannot pause, but a pause follows it. */
 int gf_lua_next(lua_State *L, struct table *table, struct value *key)
 {
-    const struct gf_lualibs_context *context = global_of(L)->context;
-    size_t size = array_size(table) + nodes_size(table);
+    size_t size = table_size(table);
     size_t from, to;
     int is_found;
 
-    if (GF_LIKELY(size < LONG_SIZE_MIN))
+    if (GF_LIKELY(size < GF_LUA_LARGE_SIZE_MIN))
         return real_next(L, table, key);
     from = slot_offset(table, key);
     is_found = real_next(L, table, key);
     to = is_found ? slot_offset(table, key) : size;
-    if (to >= from + LONG_SIZE_MIN && context && context->pace) {
-        gf_lua_hook_within(L, gf_lua_hook_count_for(to - from));
-        context->pace->left = 0; /* for loops in C */
-    }
+    if (to > from)
+        gf_lua_after_work(L, to - from);
     return is_found;
-}
-
-/* The compiler. */
-
-/* For each `elseif` and `break`, Lua walks to the end of a list of jumps, so a megabyte of them
- * takes seconds. The order of the list does not matter: here the new jumps go in front. */
-void gf_lua_join_jumps(void *function, int *list, int more)
-{
-    real_join_jumps(function, &more, *list);
-    *list = more;
-}
-
-/* Each `and` and `or` walks such a list, too. So the list is set aside while Lua adds to it. */
-void gf_lua_infix(void *function, int operation, struct expression *left)
-{
-    int *list = operation == OPERATOR_AND ? &left->jumps_if_false : &left->jumps_if_true;
-    int earlier = NO_JUMPS;
-
-    if (operation == OPERATOR_AND || operation == OPERATOR_OR) {
-        earlier = *list;
-        *list = NO_JUMPS;
-    }
-    real_infix(function, operation, left);
-    real_join_jumps(function, list, earlier);
 }
 
 /* Control. */
@@ -274,23 +231,25 @@ void gf_lua_throw(lua_State *L)
     luaD_throw(L, LUA_ERRMEM);
 }
 
-/* LUA_GCSTEP would work off the collector's whole debt, which can be a full cycle. */
-bool gf_lua_collector_step(lua_State *L)
-{
-    lua_gc(L, LUA_GCRESTART, 0); /* makes a step due, as luaC_step expects */
-    luaC_step(L);
-    return global_of(L)->collector_state == COLLECTOR_AT_REST;
-}
-
 int gf_lua_hook_count_for(size_t size)
 {
-    return size < LONG_SIZE_MIN ? INT_MAX : HOOK_COUNT_MIN + (int)(HOOK_WORK_SIZE / size);
+    return size < GF_LUA_LARGE_SIZE_MIN ? INT_MAX : 1 + (int)(HOOK_WORK_SIZE / size);
 }
 
 void gf_lua_hook_within(lua_State *L, int count)
 {
     if (count < lua_gethookcount(L))
         lua_sethook(L, lua_gethook(L), LUA_MASKCOUNT, count);
+}
+
+void gf_lua_after_work(lua_State *L, size_t size)
+{
+    const struct gf_lua *lua = owner_of(L);
+
+    if (size < GF_LUA_LARGE_SIZE_MIN || !lua || !lua->running)
+        return;
+    ((struct thread *)lua->running->current)->hook_left = 1;
+    lua->running->pace.left = 0; /* for loops in C */
 }
 
 /* The check at start. */
@@ -334,6 +293,10 @@ void gf_lua_internals_check(lua_State *L)
 
     GF_ASSERT(global_of(L)->allocate == allocate);
     GF_ASSERT(global_of(L)->context == context);
+    GF_ASSERT(global_of(L)->size == gf_lua_memory(context));
+    GF_ASSERT(global_of(L)->step_percent == LUAI_GCMUL);
+    lua_sethook(L, NULL, 0, INT_MAX);
+    GF_ASSERT(((struct thread *)L)->hook_left == INT_MAX);
     GF_ASSERT(ours == theirs);
     check_string(L, GF_BYTES("a string of which Lua itself would hash only a part"));
     check_table(L);

@@ -118,8 +118,10 @@ static void name_claim(struct gf_lua_run *run, struct gf_bytes name)
 
     lua_rawgeti(L, LUA_REGISTRYINDEX, run->names_ref);
     luaL_buffinit(L, &lower);
-    for (size_t i = 0; i < name.size; i++)
+    for (size_t i = 0; i < name.size; i++) {
         luaL_addchar(&lower, tolower((unsigned char)name.data[i]));
+        gf_pace_step(&run->pace, 1);
+    }
     luaL_pushresult(&lower);
     lua_pushvalue(L, -1);
     lua_rawget(L, -3);

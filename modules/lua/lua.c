@@ -11,7 +11,10 @@
 #include "modules/lua/shebang.h"
 #include "modules/lua/to_resp.h"
 
-#define SIZE_LIMIT_DEFAULT ((size_t)1 << 30)
+#define SIZE_LIMIT_DEFAULT (512u << 20)
+
+/* Compiling a script cannot pause. Its limits grow with the limit for one block. */
+#define SCRIPT_SIZE_PART 10
 
 static const char *const names[] = {
     [GF_LUA_KEYS] = "KEYS",
@@ -53,6 +56,7 @@ struct gf_lua *gf_lua_create(void)
 {
     struct gf_lua *lua = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*lua));
 
+    lua->functions_hook_count = INT_MAX;
     gf_lua_set_limit(lua, SIZE_LIMIT_DEFAULT);
     lua->main = lua_newstate(gf_lua_allocate, lua);
     GF_ASSERT(lua->main);
@@ -81,8 +85,13 @@ void gf_lua_destroy(struct gf_lua *lua)
 static int compilation_run(lua_State *L)
 {
     struct compilation *compilation = lua_touserdata(L, 1);
+    struct gf_lua *lua = gf_lua_of(L);
+    size_t size_max = lua->libs.block_size_max / SCRIPT_SIZE_PART;
     char sha[GF_SHA_TEXT_SIZE];
 
+    if (compilation->body.size > size_max)
+        return luaL_error(L, "script is longer than %f bytes", (lua_Number)size_max);
+    lua->compile_work_left = (int64_t)lua->libs.block_size_max;
     if (gf_lua_load_text(L, compilation->text, "@user_script") != 0)
         return lua_error(L);
     gf_lua_sha(compilation->body, sha);
@@ -125,6 +134,24 @@ static void list_push(struct gf_lua_run *run, const struct gf_bytes *words, uint
     }
 }
 
+/* A function can leave a long string in a local variable of its library. So later calls inherit its
+ * short distance between hooks, for as long as a block of that size exists. */
+static void hook_count_inherit(struct gf_lua_run *run)
+{
+    struct gf_lua *lua = run->lua;
+    int count_min = gf_lua_hook_count_for(gf_lua_largest_size(lua));
+
+    if (lua->functions_hook_count < count_min)
+        lua->functions_hook_count = count_min;
+    gf_lua_hook_within(run->thread, lua->functions_hook_count);
+}
+
+static void hook_count_pass_on(struct gf_lua_run *run)
+{
+    if (lua_gethookcount(run->thread) < run->lua->functions_hook_count)
+        run->lua->functions_hook_count = lua_gethookcount(run->thread);
+}
+
 static void call_run(struct gf_lua_run *run, void *context)
 {
     const struct call *call = context;
@@ -135,6 +162,8 @@ static void call_run(struct gf_lua_run *run, void *context)
     list_push(run, call->words, call->keys_count, call->words_count);
     if (call->code->is_script)
         gf_lua_run_set_arguments(run);
+    else
+        hook_count_inherit(run);
     lua_call(run->thread, call->code->is_script ? 0 : 2, 1);
     gf_lua_to_resp(call->draft);
 }
@@ -176,6 +205,8 @@ void gf_lua_run(struct gf_lua_code *code, const struct gf_bytes *words, uint32_t
     code->references++;
     gf_lua_draft_init(&draft, code->lua, reply->resp);
     status = gf_lua_run_protect(run, call_run, &call);
+    if (!code->is_script)
+        hook_count_pass_on(run);
     if (status != 0)
         call_fail(run, &call, status);
     gf_lua_run_release(run);

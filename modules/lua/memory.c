@@ -5,6 +5,8 @@
  *
  * Lua 5.1 cannot collect garbage when an allocation fails, and its collector falls behind a script
  * that makes long strings. So runs stop to collect well before the limit, at `size_urgent`.
+ *
+ * Lua cannot pause while it copies a string or rehashes a table. So each block has a limit, too.
  */
 #include "modules/lua/memory.h"
 
@@ -13,6 +15,8 @@
 
 #define RESERVE_SIZE (16u << 20)
 #define RESERVE_RUN_SIZE (256u << 10)
+#define BLOCK_LIMIT_MIN (25u << 20)
+#define BLOCK_LIMIT_PART 20 /* of the whole limit */
 #define STEP_SIZE_MIN 512   /* a cycle takes less than one step for so many bytes */
 #define IDLE_STEPS_COUNT 32 /* about 0.1 ms */
 
@@ -61,8 +65,12 @@ void gf_lua_refund(struct gf_lua *lua, size_t size)
 
 static void *block_grow(struct gf_lua *lua, void *block, size_t old_size, size_t size)
 {
-    if (!gf_lua_charge(lua, size - old_size))
+    bool is_too_large = size > lua->libs.block_size_max && lua->is_limited;
+
+    if (is_too_large || !gf_lua_charge(lua, size - old_size)) {
+        gf_lua_after_work(lua->main, SIZE_MAX); /* Lua may have counted a whole table in vain */
         return NULL;
+    }
     block =
         block ? gf_realloc_try(GF_MEMORY_OTHER, block, size) : gf_alloc_try(GF_MEMORY_OTHER, size);
     if (!block)
@@ -70,9 +78,8 @@ static void *block_grow(struct gf_lua *lua, void *block, size_t old_size, size_t
     return block;
 }
 
-void *gf_lua_allocate(void *context, void *block, size_t old_size, size_t size)
+static void *block_resize(struct gf_lua *lua, void *block, size_t old_size, size_t size)
 {
-    struct gf_lua *lua = context;
     void *smaller;
 
     if (size == old_size)
@@ -86,6 +93,32 @@ void *gf_lua_allocate(void *context, void *block, size_t old_size, size_t size)
     }
     smaller = gf_realloc_try(GF_MEMORY_OTHER, block, size);
     return smaller ? smaller : block; /* Lua relies on shrinking never to fail */
+}
+
+static inline void large_count(struct gf_lua *lua, size_t size, int change)
+{
+    if (GF_UNLIKELY(size >= GF_LUA_LARGE_SIZE_MIN)) {
+        int bit = 63 - __builtin_clzll(size);
+
+        lua->large_counts[bit] += (uint32_t)change;
+        lua->large_bits &= ~(UINT64_C(1) << bit);
+        lua->large_bits |= (uint64_t)(lua->large_counts[bit] > 0) << bit;
+    }
+}
+
+void *gf_lua_allocate(void *context, void *block, size_t old_size, size_t size)
+{
+    block = block_resize(context, block, old_size, size);
+    if (block || size == 0) {
+        large_count(context, old_size, -1);
+        large_count(context, size, 1);
+    }
+    return block;
+}
+
+size_t gf_lua_largest_size(const struct gf_lua *lua)
+{
+    return lua->large_bits;
 }
 
 size_t gf_lua_memory(const struct gf_lua *lua)
@@ -111,6 +144,8 @@ void gf_lua_set_limit(struct gf_lua *lua, size_t size)
     if (size == lua->size_limit)
         return;
     lua->size_limit = size;
+    lua->libs.block_size_max =
+        size / BLOCK_LIMIT_PART > BLOCK_LIMIT_MIN ? size / BLOCK_LIMIT_PART : BLOCK_LIMIT_MIN;
     urgent_schedule(lua);
 }
 
@@ -119,7 +154,8 @@ void gf_lua_set_limit(struct gf_lua *lua, size_t size)
 static void cycle_finish(struct gf_lua *lua, struct gf_pace *pace)
 {
     for (size_t left = lua->size / STEP_SIZE_MIN; left > 0; left--) {
-        gf_pace_step(pace, GF_LUA_COLLECTOR_STEP_ELEMENTS);
+        gf_pace_step(pace, lua->marked_size < GF_LUA_LARGE_SIZE_MIN ? GF_LUA_COLLECTOR_STEP_ELEMENTS
+                                                                    : UINT32_MAX);
         if (gf_lua_collector_step(lua->main))
             return;
     }
@@ -152,5 +188,7 @@ void gf_lua_collect(struct gf_lua *lua)
             urgent_schedule(lua);
             return;
         }
+        if (lua->marked_size >= GF_LUA_LARGE_SIZE_MIN)
+            return;
     }
 }

@@ -11,3 +11,6 @@ bool gf_lua_charge(struct gf_lua *lua, size_t size);
 
 /* gf_lua_collect_all - free all garbage. No run is running; others may run when `pace` pauses. */
 void gf_lua_collect_all(struct gf_lua *lua, struct gf_pace *pace);
+
+/* gf_lua_largest_size - of any block in use, within a factor of two; 0 if none is large. */
+size_t gf_lua_largest_size(const struct gf_lua *lua);

@@ -105,6 +105,7 @@ static void running_set(struct gf_lua *lua, struct gf_lua_run *run)
     lua->is_limited = run != NULL;
     lua->libs.pace = run ? &run->pace : NULL;
     lua->libs.settings = run ? &run->settings : NULL;
+    gf_lua_set_comparison_pace(lua->libs.pace);
 }
 
 void gf_lua_run_leave(struct gf_lua_run *run)

@@ -7,6 +7,8 @@
 #include "modules/lua/lua.h"
 #include "modules/lualibs/lualibs.h"
 
+#define GF_LUA_LARGE_SIZE_MIN (16u << 10) /* of a string or table that makes an instruction slow */
+
 /* Strings that most runs need. Each lies at this index of the main thread's stack. */
 enum gf_lua_name {
     GF_LUA_KEYS = 1,
@@ -43,6 +45,14 @@ struct gf_lua {
     size_t size_collected; /* after the last cycle of gf_lua_collect */
     bool is_settled;       /* that cycle changed nothing */
     bool is_limited;       /* allocations may fail, because a protected call is under way */
+
+    uint32_t large_counts[64]; /* of large blocks, by the highest bit of their size */
+    uint64_t large_bits;       /* has bit i set if large_counts[i] is not 0 */
+    int functions_hook_count;  /* for the long strings that functions may have kept in locals */
+
+    size_t marked_size;        /* by the collector's last step, if the heap is large */
+    uint32_t marking_rounds;   /* of the collector's cycle */
+    int64_t compile_work_left; /* for the script that is being compiled; see compiler.c */
 };
 
 _Static_assert(offsetof(struct gf_lua, libs) == 0, "the libraries find it through lua_getallocf");

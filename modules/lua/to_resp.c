@@ -166,7 +166,7 @@ static void pairs_write(struct gf_lua_draft *draft, bool has_values)
         gf_reply_set(element(draft), count);
 
     for (lua_pushnil(L); count > 0; count--) {
-        /* The functions of a library can share a table, and another may run during a pause. */
+        /* The collector can remove entries of a weak table between the two walks. */
         if (!lua_next(L, -2))
             gf_lua_error_raise(L, "ERR table changed while it was returned");
         lua_pushvalue(L, -2);

@@ -6,7 +6,8 @@
 
 #include "modules/lualibs/convert.h"
 
-#define LUA_DIGITS 14 /* with which Lua turns a number into a string */
+#define HEADER_SIZE 64 /* of a userdata, at most */
+#define LUA_DIGITS 14  /* with which Lua turns a number into a string */
 
 void gf_builder_grow(struct gf_builder *builder, size_t more)
 {
@@ -14,8 +15,12 @@ void gf_builder_grow(struct gf_builder *builder, size_t more)
     size_t size = builder->at - builder->start;
     /* The spare room lets a short piece follow a long one without another move. */
     size_t capacity = 2 * size + more + GF_BUILDER_INLINE_SIZE;
+    size_t block_size_max = gf_lualibs_context_of(L)->block_size_max;
     char *start;
 
+    /* The spare room must not be the reason for a refusal. */
+    if (capacity + HEADER_SIZE > block_size_max && size + more + HEADER_SIZE <= block_size_max)
+        capacity = block_size_max - HEADER_SIZE;
     luaL_checkstack(L, 1, "building a string");
     start = lua_newuserdata(L, capacity);
     gf_meter_copy(&builder->meter, start, builder->start, size);

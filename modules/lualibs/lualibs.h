@@ -12,6 +12,7 @@
 #include "core/pace.h"
 
 #define GF_LUALIBS_SETTINGS_COUNT 9
+#define GF_LUALIBS_NUMERAL_SIZE_MAX (64u << 10) /* longer strings are not numbers */
 
 /* What one run has set with cjson.encode_max_depth and its relatives. Zeroed: the defaults. */
 struct gf_lualibs_settings {
@@ -24,6 +25,7 @@ struct gf_lualibs_settings {
 struct gf_lualibs_context {
     struct gf_pace *pace;                 /* NULL: never pause */
     struct gf_lualibs_settings *settings; /* NULL: settings last as long as the interpreter */
+    size_t block_size_max;                /* the allocator refuses more at once; 0: no limit */
 };
 
 static inline struct gf_lualibs_context *gf_lualibs_context_of(lua_State *L)

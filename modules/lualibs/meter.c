@@ -18,6 +18,7 @@ void gf_meter_coerce(struct gf_meter *meter, int argument)
     size_t size = lua_type(L, argument) == LUA_TSTRING ? lua_objlen(L, argument) : 0;
     double number;
 
+    gf_meter_add(meter, GF_METER_VALUE + size);
     if (size < GF_METER_BATCH)
         return;
     number = lua_tonumber(L, argument);
@@ -25,7 +26,6 @@ void gf_meter_coerce(struct gf_meter *meter, int argument)
         lua_pushnumber(L, number);
         lua_replace(L, argument);
     }
-    gf_meter_add(meter, size);
 }
 
 double gf_meter_check_number(struct gf_meter *meter, int argument)

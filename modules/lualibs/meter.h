@@ -50,7 +50,8 @@ static inline void gf_meter_push(struct gf_meter *meter, const char *data, size_
     gf_meter_add(meter, GF_METER_VALUE + size);
 }
 
-/* gf_meter_coerce - if this argument is a long string that holds a number, replace it by that. */
+/* gf_meter_coerce - count the work of reading an argument as a number. A long string that holds a
+ * number is replaced by it. */
 void gf_meter_coerce(struct gf_meter *meter, int argument);
 /* gf_meter_check_number - luaL_checknumber, with its work counted. */
 double gf_meter_check_number(struct gf_meter *meter, int argument);

@@ -90,7 +90,7 @@ static void pack_map(struct gf_builder *output, int count, int depth)
         pack_value(output, depth + 1);
         pack_value(output, depth + 1);
     }
-    /* The collector, or another run of the same library, can change a table during a pause. */
+    /* The collector can remove entries of a weak table between the two walks. */
     if (count != 0)
         luaL_error(L, "Table changed during MessagePack pack.");
 }

@@ -113,6 +113,10 @@ static int base_tonumber(lua_State *L)
             lua_pushnumber(L, (double)integer);
             return 1;
         }
+        if (text.size > GF_LUALIBS_NUMERAL_SIZE_MAX) {
+            lua_pushnil(L);
+            return 1;
+        }
         gf_meter_add(&(struct gf_meter){.L = L}, text.size);
     }
     return gf_lualibs_call_original(L);

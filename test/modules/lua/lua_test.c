@@ -463,10 +463,111 @@ Test(lua, skipping_empty_slots_brings_pauses_closer)
     };
 
     for (size_t i = 0; i < GF_COUNT(tables); i++)
-        expect_pauses_added(tables[i], "next(t) for i = 1, 1e6 do end", 5000);
+        expect_pauses_added(tables[i], "for i = 1, 100 do next(t) end", 100);
     eval("local t = {} for i = 1, 1e4 do t[i], t[-i] = 1, 1 end "
          "for k in pairs(t) do end for i = 1, 1e6 do end");
     cr_expect_lt(fake.pauses_count, 2000);
+}
+
+Test(lua, a_long_string_in_a_library_brings_the_pauses_of_later_calls_closer)
+{
+    struct gf_lua_library library;
+    const char *body = LIBRARY
+        "local s "
+        "redis.register_function('set', function(keys) s = ('1'):rep(keys[1]) end) "
+        "redis.register_function('use', function() for i = 1, 100 do local _ = s < s end end)";
+
+    cr_assert(gf_lua_load_library(lua, gf_bytes_of(body), &fake.host, &library, &fake.output));
+    fake_host_run(&fake, library.functions[0].code, "2e6");
+    cr_expect_str_eq(fake_host_run(&fake, library.functions[1].code, "k"), "$-1\r\n");
+    cr_expect_geq(fake.pauses_count, 15);
+    fake_host_run(&fake, library.functions[0].code, "1");
+    settled_size();
+    fake_host_run(&fake, library.functions[1].code, "k");
+    cr_expect_eq(fake.pauses_count, 0);
+    gf_lua_library_deinit(&library);
+}
+
+Test(lua, a_pause_follows_each_large_rehash)
+{
+    const char *work = "for i = 1, 100 do t['k' .. i] = 1 t['k' .. i] = nil end";
+
+    expect_pauses_added("local t = {} for i = 1, 4096 do t[-i] = 1 end",
+                        "for i = 1, 100 do t[-i] = nil t[-i - 4096] = 1 end", 90);
+    expect_pauses_added("local t = {x = 1} for i = 1, 4096 do t[i] = 1 end", work, 30);
+}
+
+Test(lua, a_pause_follows_each_refusal_of_memory)
+{
+    expect_pauses_added("", "for i = 1, 100 do pcall(string.rep, 'x', 2e9) end", 100);
+}
+
+Test(lua, short_coroutines_over_long_strings_pause)
+{
+    expect_pauses_added("local s, t = ('x'):rep(6e5), {} for i = 1, 1000 do t[i] = i end",
+                        "table.foreach(t, coroutine.wrap(function() "
+                        "while s <= s do coroutine.yield() end end))",
+                        800);
+}
+
+Test(lua, comparing_strings_with_many_zero_bytes_pauses)
+{
+    expect_pauses_added("local a = ('\\0'):rep(1e4) local b = a .. 'x'",
+                        "assert(a < b and a <= a and not (b <= a))", 100);
+}
+
+Test(lua, many_short_arguments_count_as_work)
+{
+    const char *numerals = "local t = {} for i = 1, 1000 do t[i] = '1.5' end t[1001] = {} "
+                           "local function calls(f, ...) for i = 1, 100 do pcall(f, ...) end end";
+
+    expect_pauses_added(numerals, "calls(math.max, unpack(t))", 100);
+    expect_pauses_added(numerals, "calls(redis.call, unpack(t))", 100);
+}
+
+Test(lua, what_cannot_pause_is_bounded)
+{
+    expect("local s = ('0'):rep(65535) .. 7 return {s + 1, tonumber(s, 8)}", "*2\r\n:8\r\n:7\r\n");
+    expect_like("return ('0'):rep(65537) + 1", "*attempt to perform arithmetic on *");
+    expect("return tonumber(('0'):rep(65537), 8)", "$-1\r\n");
+    expect_like("local s = ('x'):rep(5e6) return #(s .. s .. s .. s .. s .. s)", NO_MEMORY);
+    expect("local s = ('x'):rep(7e6) return #table.concat{s:rep(2), s}", ":21000000\r\n");
+    expect_like("local t = {} for i = 1, 2^20 + 1 do t[i] = i end", NO_MEMORY);
+    gf_lua_set_limit(lua, 1u << 30);
+    expect("return #('x'):rep(3e7)", ":30000000\r\n");
+}
+
+Test(lua, compiling_a_script_is_bounded)
+{
+    static char text[3u << 20];
+    char *at = text;
+
+    memset(text, ' ', sizeof(text) - 1);
+    cr_expect(strstr(eval(text), "script is longer than 2684354 bytes"));
+    for (int i = 0; i < 5000; i++)
+        at = stpcpy(at, i % 100 == 0 ? "local function f() " : "local a ");
+    for (int i = 0; i < 5000; i++)
+        at = stpcpy(at, "x = y ");
+    cr_expect(strstr(eval(text), "script is too complex"));
+    at = text;
+    for (int i = 0; i < 120000; i++)
+        at = stpcpy(at, "do end ");
+    cr_expect(strstr(eval(text), "script is too complex"));
+}
+
+/* The list moves from a table that the collector has not reached to a stack that it has marked. */
+Test(lua, objects_that_move_during_a_collection_are_marked_in_steps)
+{
+    expect("local function list(n, t) for i = 1, n do t = {t} end return t end "
+           "local function steps() local n = 0 repeat n = n + 1 until collectgarbage('step') "
+           "return n end "
+           "local function take(t) for i = 2, 2e4 do t = t[1] end return table.remove(t) end "
+           "local head = list(2e5) "
+           "collectgarbage() local plain = steps() "
+           "for i = 1, 100 do collectgarbage('step') end "
+           "local tail = take(head) "
+           "return steps() > plain - 500",
+           ":1\r\n");
 }
 
 Test(lua, the_words_of_a_command_must_fit_the_limit)
