@@ -8,6 +8,7 @@
 #include "core/assert.h"
 #include "raft/gather.h"
 #include "shards/memory/background.h"
+#include "shards/scripts/batch.h"
 #include "sim/fill.h"
 #include "sim/kept.h"
 #include "sim/kind.h"
@@ -400,6 +401,19 @@ static bool workload_log_gathers(const struct sim_workload *workload)
     return false;
 }
 
+/* Before a script begins again, it sleeps for up to 32 ms. */
+static bool script_sleeps(const struct gf_worker *worker)
+{
+    const struct gf_list *batches = &worker->scripts.batches;
+
+    for (struct gf_link *link = gf_list_peek_front(batches); link;
+         link = gf_list_next(batches, link)) {
+        if (!gf_timer_is_idle(&gf_container(link, struct gf_batch, link)->hold.timer))
+            return true;
+    }
+    return false;
+}
+
 /* A script that waits for an undeclared key or for the token polls on a timer, and commands back
  * off for it for a millisecond. A deadlock among them shows as a run that does not end. */
 static bool workload_scripts_poll(const struct sim_workload *workload)
@@ -408,7 +422,8 @@ static bool workload_scripts_poll(const struct sim_workload *workload)
     uint64_t soon_ns = workload->world->now_ns + 2 * SIM_MS;
 
     for (uint16_t core = 0; core < server->cores_count; core++) {
-        if (gf_timers_deadline(server->workers[core].core->timers) <= soon_ns)
+        if (gf_timers_deadline(server->workers[core].core->timers) <= soon_ns ||
+            script_sleeps(&server->workers[core]))
             return true;
     }
     return atomic_load(&server->holds.stuck) > 0 || atomic_load(&server->holds.token_wanted) > 0;
