@@ -163,6 +163,12 @@ struct gf_proof_value gf_proof_read(struct gf_proof *proof, struct gf_bytes name
 
 /* ---- calls --------------------------------------------------------------------------------- */
 
+/* In a script, some forms of these commands take all keys, though their rows do not say so. */
+static bool may_count_keys(const struct gf_command *command)
+{
+    return is(gf_bytes_of(command->name), "INFO") || is(gf_bytes_of(command->name), "CLUSTER");
+}
+
 /* NULL unless the command's keys have fixed positions. A module's command may be replaced later. */
 static const struct gf_command *command_find(const struct gf_registry *registry,
                                              struct gf_proof_value name, struct gf_proof_value next)
@@ -172,7 +178,7 @@ static const struct gf_command *command_find(const struct gf_registry *registry,
         name.kind == GF_PROOF_STRING ? gf_registry_find_public(registry, name.text) : NULL;
     const struct gf_command *container;
 
-    if (!command || gf_registry_module_of(registry, command))
+    if (!command || gf_registry_module_of(registry, command) || may_count_keys(command))
         return NULL;
     if (command->subcommands_count > 0)
         command = next.kind == GF_PROOF_STRING

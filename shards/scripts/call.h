@@ -30,7 +30,8 @@ void gf_call_report(const struct gf_call *call, struct gf_conn *conn);
 enum gf_hold_verdict gf_call_on_conn(struct gf_batch *batch, const struct gf_call *call,
                                      struct gf_conn *conn);
 
-/* gf_call_counts_keys - this GF_HOME command counts or lists keys. Like DBSIZE, it needs all. */
+/* gf_call_counts_keys - this GF_HOME command counts or lists keys. Like DBSIZE, it needs all.
+ * The key proof must refuse each such command (modules/lua/proof_rules.c). */
 bool gf_call_counts_keys(const struct gf_command *command, const struct gf_bytes *words,
                          uint32_t count);
 

@@ -98,6 +98,13 @@ class Keys(Case):
         finally:
             self.check(OK, "CONFIG", "SET", "script-trust-tags", "yes")
 
+    def test_scripts_that_count_keys_take_turns(self):
+        text = "redis.call('incr', KEYS[1]) if ARGV[1] then gate(ARGV[1]) end return redis.call('info')"
+        first, go_on = self.gated(text, ["a"])
+        second = self.sent("EVAL", GATE + text, 1, "b")
+        go_on()
+        self.assertEqual(self.stopped([first, second]), [False, False])
+
     def test_proven_scripts_write_while_another_has_the_token(self):
         script, go_on = self.gated("redis.call('incr', 'undeclared') gate(ARGV[1])")
         self.check(number(1), "EVAL", "local new = KEYS[1] return redis.call('incr', new)", 1, "a")
