@@ -1,6 +1,8 @@
 /* The rules of the key proof. See proof_rules.h. */
 #include "modules/lua/proof_rules.h"
 
+#include <string.h>
+
 #include "modules/registry.h"
 #include "modules/row.h"
 
@@ -180,6 +182,8 @@ static const struct gf_command *command_find(const struct gf_registry *registry,
 
     if (!command || gf_registry_module_of(registry, command) || may_count_keys(command))
         return NULL;
+    if (strcmp(command->name, "INFO") == 0 || strcmp(command->name, "CLUSTER") == 0)
+        return NULL; /* a script takes all keys when these count them */
     if (command->subcommands_count > 0)
         command = next.kind == GF_PROOF_STRING
                       ? gf_registry_find_words(registry, words, 2, &container)

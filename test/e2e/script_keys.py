@@ -114,6 +114,14 @@ class Keys(Case):
         go_on()
         script.read()
 
+    def test_a_script_that_calls_info_is_not_proven(self):
+        first, go_on = self.gated("redis.call('incr', 'a') gate(ARGV[1]) redis.call('incr', 'b')")
+        second = self.sent("EVAL", "redis.log(3, 'will count') redis.call('incr', KEYS[1]) "
+                           "return redis.call('info')", 1, "b")
+        self.assertTrue(eventually(lambda: "will count" in self.server.stderr(), 20))
+        go_on()
+        self.assertEqual(self.stopped([first, second]), [False, False])
+
     def leaving(self, *plans):
         """For each (key, *command), a script writes the key. Then all run their commands."""
         texts = [self.well_behaved(plan[0]) for plan in plans]
