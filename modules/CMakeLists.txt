@@ -3,6 +3,8 @@ gf_library(modules
 
   lua/api.c
   lua/code.c
+  lua/collector.c
+  lua/compiler.c
   lua/coroutines.c
   lua/errors.c
   lua/from_resp.c
@@ -10,12 +12,15 @@ gf_library(modules
   lua/library.c
   lua/lua.c
   lua/memory.c
+  lua/proof.c
+  lua/proof_rules.c
   lua/run.c
   lua/sandbox.c
   lua/sha.c
   lua/shebang.c
   lua/standard.c
   lua/to_resp.c
+  lua/tokens.c
 
   lualibs/bit.c
   lualibs/builder.c
@@ -185,8 +190,9 @@ find_library(LUA_BITOP_LIBRARY liblua5.1-bitop.a REQUIRED)
 target_include_directories(gf_modules SYSTEM PUBLIC ${LUA_INCLUDE})
 target_link_libraries(gf_modules PRIVATE ${LUA_BITOP_LIBRARY} ${LUA_LIBRARY} m)
 
-# See lua/internals.c. Without --undefined, the linker may pass that file before Lua asks for it.
-foreach(function luaS_newlstr luaH_set luaH_setnum luaH_next luaK_concat luaK_infix)
+# See lua/layout.h. Without --undefined, the linker may pass a wrapper before Lua asks for it.
+foreach(function luaS_newlstr luaH_set luaH_setnum luaH_next luaK_concat luaK_infix
+                 luaX_next luaO_str2d luaC_step strcoll)
   target_link_options(gf_modules INTERFACE LINKER:--wrap=${function},--undefined=__wrap_${function})
 endforeach()
 

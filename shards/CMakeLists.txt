@@ -70,6 +70,7 @@ gf_library(shards
 
   scripts/batch.c
   scripts/call.c
+  scripts/call_reply.c
   scripts/eval.c
   scripts/eval_command.c
   scripts/eval_exec.c
@@ -78,9 +79,11 @@ gf_library(shards
   scripts/hold_commit.c
   scripts/hold_keys.c
   scripts/hold_leg.c
+  scripts/hold_cycle.c
   scripts/hold_wait.c
   scripts/job.c
   scripts/kill_command.c
+  scripts/late_keys.c
   scripts/touched.c
 
   catalog/catalog.c

@@ -7,6 +7,7 @@
 #include "modules/keyspace/cursor.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/keyspace/payload.h"
+#include "shards/memory/expiry.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -26,6 +27,13 @@ static bool is_in_range(const struct gf_entry_reader *reader)
     return reader->seen.now_ms < TIME_MS_MAX && limits->bulk_size_max <= UINT32_MAX &&
            limits->list_max_listpack_size >= INT32_MIN &&
            limits->list_max_listpack_size <= INT32_MAX;
+}
+
+/* See gf_record_caught_up. */
+static bool is_purge(const struct gf_bytes *words, uint32_t count)
+{
+    return count == 4 && gf_bytes_is(words[0], "PEXPIREAT") && gf_bytes_is(words[2], "0") &&
+           gf_bytes_is(words[3], "GT");
 }
 
 /* Returns whether it did what it had done: no error. */
@@ -58,6 +66,8 @@ static bool command_run(struct gf_worker *worker, const struct gf_entry_reader *
             return false;
         x.keyspace = gf_partition_keyspace(worker->partitions[*space->given], x.db);
         x.key_hash = gf_keyspace_hash(worker->server->hash_seed, key);
+        if (GF_UNLIKELY(is_purge(reader->words, reader->words_count)))
+            gf_expiry_replay_key(worker->partitions[*space->given], x.db, key, x.now_ms);
     } else if (!(command->flags & GF_ALL_KEYS)) {
         return false;
     }

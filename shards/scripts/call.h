@@ -12,6 +12,7 @@ struct gf_call {
     uint32_t words_count;
     uint32_t db;
     uint8_t resp;
+    bool budgeted; /* `reply` is part of a gf_reply_budget */
     struct gf_chain *reply;
     uint64_t duration_ns; /* out */
 };
@@ -24,8 +25,15 @@ enum gf_hold_verdict gf_call_on_keys(struct gf_batch *batch, struct gf_call *cal
 void gf_call_report(const struct gf_call *call, struct gf_conn *conn);
 
 /* gf_call_on_conn - a GF_HOME command, for a connection of this core that is held. Returns when the
- * command has answered. The hold keeps its partitions meanwhile. */
-void gf_call_on_conn(struct gf_batch *batch, const struct gf_call *call, struct gf_conn *conn);
+ * command has answered. The hold keeps its partitions meanwhile. Unless it returns GO, the
+ * command has not run. */
+enum gf_hold_verdict gf_call_on_conn(struct gf_batch *batch, const struct gf_call *call,
+                                     struct gf_conn *conn);
+
+/* gf_call_counts_keys - this GF_HOME command counts or lists keys. Like DBSIZE, it needs all.
+ * The key proof must refuse each such command (modules/lua/proof_rules.c). */
+bool gf_call_counts_keys(const struct gf_command *command, const struct gf_bytes *words,
+                         uint32_t count);
 
 /* gf_call_conn - a connection without a socket that stands for the script. Its address is "lua". */
 struct gf_conn *gf_call_conn(struct gf_batch *batch, const struct gf_call *call);
