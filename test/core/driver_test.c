@@ -3,6 +3,7 @@
 #include <criterion/criterion.h>
 #include <criterion/parameterized.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -506,6 +507,37 @@ DRIVER_TEST(says_when_a_connect_is_refused)
     close(handle); /* nobody listens there now */
     cr_assert_eq(world_connect("127.0.0.1", address_port(&local)), GF_EIO);
     cr_assert_eq(world_connect("not an address", 1), GF_EINVAL);
+}
+
+/* A listener whose backlog is full does not answer at all, like a machine that is cut off. */
+DRIVER_TEST(stops_a_connect_that_gets_no_answer)
+{
+    struct gf_address local;
+    struct gf_address peer;
+    int handle = world.a->ops->listen(world.a, "127.0.0.1", 0, false);
+
+    cr_assert_eq(listen(handle, 0), 0);
+    world.a->ops->addresses(world.a, handle, &local, &peer);
+    cr_assert_geq(world_connect("127.0.0.1", address_port(&local)), 0);
+    cr_assert_eq(poll(&(struct pollfd){.fd = handle, .events = POLLIN}, 1, -1), 1);
+    world.connect_result = PENDING;
+    world.b->ops->connect(world.b, "127.0.0.1", address_port(&local), &world.connect);
+    run_both(0);
+    cr_assert_eq(world.connect_result, PENDING);
+    world.b->ops->connect_stop(world.b, &world.connect);
+    RUN_UNTIL(world.connect_result != PENDING);
+    cr_assert_eq(world.connect_result, GF_EIO);
+}
+
+DRIVER_TEST(looks_up_a_name_again_and_again)
+{
+    for (int i = 0; i < 2; i++) {
+        char ip[GF_ADDRESS_TEXT_MAX] = "";
+
+        cr_assert_not(world.a->ops->look_up(world.a, "localhost", ip));
+        RUN_UNTIL(world.a->ops->look_up(world.a, "localhost", ip));
+        cr_assert_str_eq(ip, "127.0.0.1");
+    }
 }
 
 DRIVER_TEST(says_why_it_cannot_listen)

@@ -20,6 +20,7 @@ endfunction()
 
 gf_fuzz(parser_fuzz.c gf_protocol 20000)
 gf_fuzz(settings_fuzz.c gf_shards 20000)
+gf_fuzz(peer_fuzz.c gf_shards 20000)
 gf_fuzz(tunnel_fuzz.c gf_shards 20000)
 gf_fuzz(dump_fuzz.c gf_modules 3000)
 target_sources(dump_fuzz PRIVATE ../support/exec_fixture.c ../support/exec_reload.c

@@ -1,0 +1,199 @@
+#!/usr/bin/python3
+"""How nodes become a cluster, who may join it, and what their directories remember."""
+
+import os
+import pathlib
+import shutil
+import tempfile
+import unittest
+
+from cluster_nodes import Cluster, Node
+from support import resp
+from support.fixture import eventually, run
+from support.server import free_port
+
+
+def stored(node, name="cluster"):
+    lines = pathlib.Path(node.directory, name).read_text().splitlines()
+    return dict(line.split(" ", 1) for line in lines)
+
+
+class Case(unittest.TestCase):
+    def cluster(self, *options, **settings):
+        return self.enterContext(Cluster(*options, election_ms=500, **settings))
+
+    def formed(self):
+        cluster = self.cluster()
+        self.write(cluster)
+        for node in cluster:
+            self.check_copy(node)
+        return cluster
+
+    def write(self, cluster, value="value"):
+        def is_written():
+            try:
+                return cluster.wait_leader().call("SET", "key", value) == resp.OK
+            except (OSError, resp.Closed):
+                return False
+
+        self.assertTrue(eventually(is_written, 30))
+
+    def check_copy(self, node, value="value"):
+        def has_copy():
+            try:
+                with node.client() as client:
+                    return client.pipeline([("READONLY",), ("GET", "key")])[1] == resp.bulk(value)
+            except (OSError, resp.Closed):
+                return False
+
+        self.assertTrue(eventually(has_copy, 30), node.log())
+
+    def check_refused(self, node, reason, *options):
+        node.start(*options)
+        self.assertEqual(node.wait_exit(), 1)
+        self.assertIn(reason, node.log())
+
+
+class Blank(Case):
+    def test_wrong_options_are_refused(self):
+        cluster = self.cluster(start=False)
+        node = cluster[0]
+        self.check_refused(node, "differs from cluster-size", "--cluster-size", 5)
+        self.check_refused(node, "3 or 5 nodes", "--peers", node.name)
+        self.check_refused(node, "the option is missing", "--peers", "")
+        self.check_refused(node, "cannot tell which", "--node-name", "gofish-3")
+        self.check_refused(node, "needs sync or async", "--durability", "none")
+        self.check_refused(node, "cannot read", "--cluster-secret-file", "missing")
+        pathlib.Path(node.directory, "secret").write_text("\n")
+        self.check_refused(node, "is empty", "--cluster-secret-file", "secret")
+        self.check_refused(node, "not on a loopback address", "--peers",
+                           f"{node.name},{cluster[1].name},0.0.0.0:{cluster[2].port}")
+
+    def test_nodes_wait_for_all_and_take_the_terms_of_the_first(self):
+        cluster = self.cluster("--pidfile", "pid", cores=(2, 1, 3), start=False)
+        first, second, last = cluster
+        second.start("--partitions", 32)
+        first.start("--partitions", 8, "--databases", 3)
+        first.wait_log(f"waiting to form; {last.name} is missing")
+        self.assertTrue(first.call("GET", "key").value.startswith(b"LOADING"))
+        before = stored(second)["id"]
+        second.kill()
+        cluster.start()
+        self.write(cluster)
+        self.assertEqual(stored(second)["id"], before)
+        for node in cluster:
+            self.check_copy(node)
+            self.assertEqual({**stored(node), "id": 0}, {**stored(first), "id": 0})
+            datadir = stored(node, "gofish")
+            self.assertEqual((datadir["gofish-data"], datadir["partitions"]), ("2", "8"))
+            self.assertEqual(datadir["hash-seed"], stored(first, "gofish")["hash-seed"])
+            self.assertEqual(resp.plain(node.call("CONFIG", "GET", "databases"))[1], b"3")
+            self.assertEqual(resp.plain(node.call("CONFIG", "GET", "durability"))[1], b"sync")
+            self.assertEqual(int(pathlib.Path(node.directory, "pid").read_text()), node.pid)
+
+    def test_five_nodes_with_names_a_secret_and_a_password(self):
+        cluster = self.cluster("--cluster-secret-file", "secret", "--io-driver", "epoll", size=5,
+                               password="word", start=False)
+        for node in cluster:
+            pathlib.Path(node.directory, "secret").write_text("sesame")
+            node.start("--peers", cluster.peers.replace("127.0.0.1", "localhost"))
+        self.write(cluster)
+
+    def test_other_lists_and_secrets_are_named(self):
+        cluster = self.cluster(start=False)
+        first, second, third = cluster
+        other_list = f"{first.name},{second.name},localhost:{third.port}"
+        pathlib.Path(third.directory, "secret").write_text("sesame")
+        first.start()
+        second.start("--peers", other_list)
+        third.start("--cluster-secret-file", "secret")
+        first.wait_log(f"the lists of peers differ; it has {other_list}")
+        third.wait_log(f"{first.name} refuses this node: the secrets differ")
+        self.assertEqual({stored(node)["cluster"] for node in cluster}, {"0"})
+
+    def test_sigterm_overrules_the_restart(self):
+        cluster = self.cluster()
+        cluster[0].wait_log("they form")
+        cluster[0].end()
+        chosen = stored(cluster[0])["cluster"]
+        cluster.start()
+        self.write(cluster)
+        self.assertEqual(stored(cluster.wait_leader())["cluster"], chosen)
+
+
+class Members(Case):
+    def test_the_disk_wins_and_only_new_nodes_are_refused(self):
+        cluster = self.formed()
+        node = cluster.others(cluster.wait_leader())[0]
+        port = free_port(2)
+        five = ("--cluster-size", 5, "--peers", f"{cluster.peers},127.0.0.1:{{{port}..{port + 1}}}")
+        backwards = ("--peers", ",".join(reversed(cluster.peers.split(","))))
+        for node.options in (five, backwards, ()):
+            node.end()
+            node.start()
+            node.wait_log(f"this node stays a member of {cluster.peers}")
+            node.wait_log("is connected", 2)
+        with Node(port, five) as extra:
+            extra.start()
+            extra.wait_log("refuses this node: the size of a cluster cannot change")
+            extra.end()
+            extra.options = ("--peers", cluster.peers, "--node-name", node.name)
+            extra.start()
+            extra.wait_log("refuses this node: this name is in use")
+            self.assertEqual(stored(extra)["cluster"], "0")
+
+    def test_a_seat_gets_another_address(self):
+        cluster = self.formed()
+        node = cluster.others(cluster.wait_leader())[0]
+        node.end()
+        node.port += 1
+        peers = cluster.peers.replace(node.name, f"127.0.0.1:{node.port}")
+        node.start("--peers", peers)
+        self.write(cluster, "later")
+        self.check_copy(node, "later")
+        self.assertEqual(stored(node)["peers"], peers)
+
+    def test_only_an_empty_directory_can_join(self):
+        cluster = self.formed()
+        node = cluster[0]
+        before = stored(node)
+        node.end()
+        for name in ("cluster", "gofish"):
+            path = os.path.join(node.directory, name)
+            os.rename(path, path + ".away")
+            self.check_refused(node, f"{path} is missing or damaged")
+            os.rename(path + ".away", path)
+        path = pathlib.Path(node.directory, "cluster")
+        path.write_text(path.read_text().replace(before["cluster"], "7"))
+        node.start()
+        node.wait_log("it belongs to another cluster")
+        node.kill()
+        node.wipe()
+        node.start()
+        self.check_copy(node)
+        self.assertEqual(stored(node)["cluster"], before["cluster"])
+        self.assertNotEqual(stored(node)["id"], before["id"])
+
+    def test_an_old_copy_of_a_disk_joins_with_a_new_id(self):
+        cluster = self.formed()
+        node = cluster.others(cluster.wait_leader())[0]
+        before = stored(node)["id"]
+        logs = os.path.join(node.directory, "logs-1")
+        backup = os.path.join(self.enterContext(tempfile.TemporaryDirectory()), "logs")
+        node.end()
+        shutil.copytree(logs, backup)
+        node.start()
+        self.write(cluster, "later")
+        self.check_copy(node, "later")
+        node.end()
+        shutil.rmtree(logs)
+        shutil.move(backup, logs)
+        node.start()
+        node.wait_log("this directory is an old copy")
+        self.check_copy(node, "later")
+        self.assertNotEqual(stored(node)["id"], before)
+        self.assertTrue(os.listdir(logs), "the old logs are kept")
+
+
+if __name__ == "__main__":
+    run()
