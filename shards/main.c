@@ -166,6 +166,9 @@ static int serve(const struct gf_settings *settings, struct start *start)
     server.started_context = start;
     error = gf_server_run(&server);
     start->restarts = atomic_load(&server.restarts);
+    /* upstart would take a second report of readiness, which is a SIGSTOP, literally. */
+    if (start->daemon.supervisor == GF_SUPERVISOR_UPSTART && atomic_load(&server.loading) == 0)
+        start->daemon.supervisor = GF_SUPERVISOR_NONE;
     gf_server_deinit(&server);
     return error;
 }
