@@ -164,6 +164,7 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
     server->make_driver = server_make_driver;
     settings = &server->settings; /* the directory may overrule what was given */
     error = gf_identity_choose(server, driver, ret_why, why_size);
+    cores = server->cores_count;
     gf_datadir_choose_durability(&server->settings, driver);
     if (error == GF_OK)
         error = server_check(server, driver, ret_why, why_size);

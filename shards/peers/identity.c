@@ -241,6 +241,12 @@ int gf_identity_choose(struct gf_server *server, struct gf_driver *driver, char 
         error = choose_options(&choice);
     if (error != GF_OK)
         return error;
+    if (identity.membership.charter.cluster != 0 && server->cores_count > settings->partitions) {
+        server->cores_count = (uint16_t)settings->partitions;
+        gf_log_line(GF_LOG_WARNING,
+                    "cores: only %u are used, one for each partition of the cluster",
+                    server->cores_count);
+    }
     server->identity = gf_alloc(GF_MEMORY_OTHER, sizeof(identity));
     *server->identity = identity;
     return GF_OK;

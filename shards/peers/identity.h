@@ -20,7 +20,7 @@ struct gf_identity {
 };
 
 /* gf_identity_choose - before the directory is opened. Sets server->identity, unless this is a
- * single node, and makes server->settings agree with it. */
+ * single node, and makes server->settings and cores_count agree with it. */
 int gf_identity_choose(struct gf_server *server, struct gf_driver *driver, char *ret_why,
                        size_t why_size);
 

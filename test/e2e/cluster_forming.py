@@ -73,7 +73,7 @@ class Blank(Case):
         cluster = self.cluster("--pidfile", "pid", cores=(2, 1, 3), start=False)
         first, second, last = cluster
         second.start("--partitions", 32)
-        first.start("--partitions", 8, "--databases", 3)
+        first.start("--partitions", 2, "--databases", 3)
         first.wait_log(f"waiting to form; {last.name} is missing")
         self.assertTrue(first.call("GET", "key").value.startswith(b"LOADING"))
         before = stored(second)["id"]
@@ -85,7 +85,7 @@ class Blank(Case):
             self.check_copy(node)
             self.assertEqual({**stored(node), "id": 0}, {**stored(first), "id": 0})
             datadir = stored(node, "gofish")
-            self.assertEqual((datadir["gofish-data"], datadir["partitions"]), ("2", "8"))
+            self.assertEqual((datadir["gofish-data"], datadir["partitions"]), ("2", "2"))
             self.assertEqual(datadir["hash-seed"], stored(first, "gofish")["hash-seed"])
             self.assertEqual(resp.plain(node.call("CONFIG", "GET", "databases"))[1], b"3")
             self.assertEqual(resp.plain(node.call("CONFIG", "GET", "durability"))[1], b"sync")
