@@ -8,6 +8,7 @@
 #include "core/assert.h"
 #include "core/buf.h"
 #include "core/error.h"
+#include "raft/scan.h"
 
 struct gf_wal {
     struct gf_wal_owner *owner;
@@ -15,6 +16,8 @@ struct gf_wal {
     struct gf_buf flying;
     uint64_t number;  /* of the batch that collects */
     uint64_t durable; /* of the last one on the disk */
+    size_t read;      /* position of the record that is being given; or SIZE_MAX */
+    bool is_wanted;   /* the next write */
     bool canceled;
 };
 
@@ -63,8 +66,10 @@ void wal_memory_read(void)
     size_t offset = disk_released;
     int error = opened->canceled ? GF_ECANCELED : GF_OK;
 
-    while (error == GF_OK && records_next(&disk, &offset, &record))
+    for (opened->read = offset; error == GF_OK && records_next(&disk, &offset, &record);
+         opened->read = offset)
         error = opened->owner->record(opened->owner, &record);
+    opened->read = SIZE_MAX;
     opened->owner->opened(opened->owner, error, error == GF_OK ? NULL : "somebody did not like it");
 }
 
@@ -76,6 +81,8 @@ bool wal_memory_sync(void)
         gf_buf_add(&disk, (struct gf_bytes){opened->flying.data, opened->flying.size});
     opened->flying.size = 0;
     opened->durable++;
+    if (opened->is_wanted)
+        gf_wal_write(opened);
     opened->owner->durable(opened->owner);
     return true;
 }
@@ -113,6 +120,7 @@ struct gf_wal *gf_wal_open(struct gf_core *core, const struct gf_wal_options *op
     opened = gf_alloc_zero(GF_MEMORY_LOG, sizeof(*opened));
     opened->owner = owner;
     opened->number = 1;
+    opened->read = SIZE_MAX;
     return opened;
 }
 
@@ -135,8 +143,8 @@ void gf_wal_write(struct gf_wal *wal)
 {
     struct gf_buf batch = wal->collecting;
 
-    GF_ASSERT(!gf_wal_busy(wal)); /* its owner waits: else it would have to be remembered */
-    if (batch.size == 0)
+    wal->is_wanted = gf_wal_busy(wal);
+    if (batch.size == 0 || wal->is_wanted)
         return;
     wal->collecting = wal->flying;
     wal->flying = batch;
@@ -162,14 +170,13 @@ uint64_t gf_wal_size(const struct gf_wal *wal)
 
 uint64_t gf_wal_position(const struct gf_wal *wal)
 {
-    return disk.size + gf_wal_waiting(wal);
+    return wal->read != SIZE_MAX ? wal->read : disk.size + gf_wal_waiting(wal);
 }
 
 void gf_wal_release(struct gf_wal *wal, uint64_t position)
 {
-    (void)wal;
     GF_ASSERT(position >= disk_released);
-    GF_ASSERT(position <= disk.size);
+    GF_ASSERT(position <= gf_wal_position(wal));
     disk_released = position;
 }
 
@@ -258,4 +265,32 @@ void gf_wal_close(struct gf_wal *wal)
     gf_buf_deinit(&wal->flying);
     gf_free(GF_MEMORY_LOG, wal);
     opened = NULL;
+}
+
+/* -- raft/scan.h ------------------------------------------------------------------------------- */
+
+struct gf_scan {
+    size_t offset;
+};
+
+struct gf_scan *gf_scan_open(struct gf_wal *wal, uint64_t position, struct gf_op *ready)
+{
+    struct gf_scan *scan = gf_alloc(GF_MEMORY_LOG, sizeof(*scan));
+
+    (void)wal;
+    (void)ready; /* it never waits */
+    scan->offset = position > disk_released ? position : disk_released;
+    return scan;
+}
+
+enum gf_scan_result gf_scan_next(struct gf_scan *scan, struct gf_record *ret_record)
+{
+    return scan->offset < disk.size && records_next(&disk, &scan->offset, ret_record)
+               ? GF_SCAN_RECORD
+               : GF_SCAN_END;
+}
+
+void gf_scan_close(struct gf_scan *scan)
+{
+    gf_free(GF_MEMORY_LOG, scan);
 }

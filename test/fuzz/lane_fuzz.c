@@ -1,0 +1,120 @@
+/* What peers send to a replica, between its ticks, writes and restarts.
+ *
+ * Random bytes hardly ever make a message that fits. So the input is mostly read as steps of four
+ * bytes, which describe messages near the replica's own term and index. No lie may end the process,
+ * lower the commit index, or leave a log that does not open.
+ */
+#include "fuzz/fuzz.h"
+#include "raft/journal/replica_fixture.h"
+#include "raft/journal/wal_memory.h"
+
+#define STEP_SIZE 4u
+
+enum step {
+    STEP_TICK = GF_RPC_TYPES_END,
+    STEP_SYNC,
+    STEP_PLAY,
+    STEP_RESTART,
+    STEP_PROPOSE,
+    STEP_BYTES,
+    STEPS_COUNT
+};
+
+#define SEED(text)                                                                                 \
+    {                                                                                              \
+        .data = (text), .size = sizeof(text) - 1                                                   \
+    }
+#define SYNC "\17\0\0\0"
+#define FOLLOW "\1\1\0\0\1\0\0\3\1\0\0\4" SYNC "\1\0\0\172\2\0\0\0\20\0\0\0\1\5\0\0"
+#define LEAD SYNC "\16\14\0\0\14\1\0\5" SYNC "\14\0\0\4" SYNC "\7\0\0\0\22\0\0\0" SYNC "\7\0\0\0"
+
+const struct gf_bytes fuzz_seeds[] = {
+    SEED(FOLLOW "\4\14\0\70" SYNC "\21\0\0\0" FOLLOW "\5\0\0\0\13\1\0\2"),
+    SEED(LEAD "\10\10\1\0\16\3\0\0\11\0\0\0\12\0\0\0" FOLLOW LEAD),
+    SEED("\23\0\0\0\6\0\0\0\1\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0"),
+    {0},
+};
+
+static uint64_t near(uint64_t number, unsigned bits, bool mostly_above)
+{
+    static const int64_t distances[] = {0, 1, 2, -3};
+
+    return number + (uint64_t)(mostly_above ? distances[bits & 3] : -distances[bits & 3]);
+}
+
+static const char *message_send(struct replica_fixture *f, uint32_t seat, const uint8_t *step)
+{
+    static const uint8_t kinds[8] = {0x01, 0x02, 0x03, 0x11, 0x21, 0x31, 0x01, 0x04};
+    struct gf_rpc message = {.type = step[0] % STEPS_COUNT, .kind = step[3] & 7};
+    struct gf_bytes payload = GF_BYTES("");
+    struct gf_members members = {0};
+    char bytes[GF_MEMBERS_SIZE_MAX];
+    uint64_t term;
+
+    message.term = near(f->history->term, step[1], true);
+    message.index = near(f->history->last_index, step[1] >> 2, false);
+    term = gf_history_term_of(f->history, message.index);
+    message.index_term = near(term ? term : message.term, step[1] >> 4, true);
+    message.commit = near(message.index, step[1] >> 6, false);
+    message.entry_term = near(message.term, step[2] >> 1, false);
+    for (uint32_t i = 0; i < 3; i++) {
+        if (step[3] & (8u << i))
+            gf_members_put(&members, PEER_ID(i), !(step[2] & (8u << i)));
+    }
+    if (message.type == GF_RPC_ENTRY) {
+        message.kind = kinds[message.kind];
+        payload = message.kind == GF_ENTRY_BARRIER ? payload : GF_BYTES("entry");
+    }
+    if (message.type == GF_RPC_RESET || (payload.size > 0 && message.kind == GF_ENTRY_MEMBERS))
+        payload = gf_members_format(&members, bytes);
+    return replica_tell(f, seat, message, payload);
+}
+
+static const char *step_run(struct replica_fixture *f, uint32_t seat, const uint8_t *step,
+                            size_t rest_size)
+{
+    switch (step[0] % STEPS_COUNT) {
+    case STEP_TICK:
+        replica_tick(f, step[1] % 32);
+        return NULL;
+    case STEP_SYNC:
+        (void)wal_memory_sync();
+        return NULL;
+    case STEP_PLAY:
+        (void)replica_play(f);
+        return NULL;
+    case STEP_RESTART:
+        replica_restart(f);
+        return NULL;
+    case STEP_PROPOSE:
+        if (f->replica->leads)
+            gf_replicas_propose(f->set, 0, GF_BYTES("own"));
+        replica_turn(f);
+        return NULL;
+    case STEP_BYTES:
+        return gf_lane_receive(f->peers[seat].lane,
+                               (struct gf_bytes){(const char *)step + STEP_SIZE, rest_size});
+    default:
+        return message_send(f, seat, step);
+    }
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    static struct replica_fixture f;
+
+    replica_init(&f);
+    for (; size >= STEP_SIZE; data += STEP_SIZE, size -= STEP_SIZE) {
+        uint64_t commit_index = f.history->commit_index;
+        uint32_t seat = 1 + (data[2] & 1u);
+
+        if (step_run(&f, seat, data, size - STEP_SIZE))
+            replica_connect(&f, PEER_ID(seat));
+        gf_history_check(f.history);
+        GF_ASSERT(f.history->commit_index >= commit_index);
+    }
+    replica_restart(&f);
+    (void)replica_play(&f);
+    replica_deinit(&f);
+    return 0;
+}

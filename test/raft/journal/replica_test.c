@@ -1,0 +1,320 @@
+/* A group in a cluster, message by message. No entries are kept in memory beyond what must be, so
+ * playing and catching up read from the log. */
+#include <criterion/criterion.h>
+
+#include "raft/journal/replica_fixture.h"
+#include "raft/journal/wal_memory.h"
+
+#define NOTHING GF_BYTES("")
+
+static struct replica_fixture f;
+
+static void setup(void)
+{
+    replica_init(&f);
+}
+
+static void teardown(void)
+{
+    replica_deinit(&f);
+}
+
+TestSuite(replica, .init = setup, .fini = teardown, .timeout = 60);
+
+static void tell(uint32_t seat, struct gf_rpc message)
+{
+    cr_assert_null(replica_tell(&f, seat, message, NOTHING));
+}
+
+/* From the leader of `term` in seat 1, whose log is this one's up to the entry before `index`. */
+static struct gf_rpc at(enum gf_rpc_type type, uint64_t term, uint64_t index)
+{
+    return (struct gf_rpc){.type = type,
+                           .term = term,
+                           .entry_term = term,
+                           .index = index - 1,
+                           .index_term = gf_history_term_of(f.history, index - 1)};
+}
+
+static void entry(uint64_t term, uint64_t index, uint8_t flags, const char *text)
+{
+    struct gf_rpc message = at(GF_RPC_ENTRY, term, index);
+
+    message.kind = GF_ENTRY_COMMAND | flags;
+    cr_assert_null(replica_tell(&f, 1, message, gf_bytes_of(text)));
+}
+
+static void commit(uint64_t index)
+{
+    struct gf_rpc message = at(GF_RPC_COMMIT, f.history->term, index + 1);
+
+    message.commit = index;
+    tell(1, message);
+    replica_sync(&f);
+}
+
+static void answer(uint32_t seat, enum gf_rpc_type type, uint64_t index)
+{
+    tell(seat, (struct gf_rpc){.type = type, .term = f.history->term, .index = index});
+}
+
+static void ack_all(uint32_t seat)
+{
+    replica_sync(&f);
+    answer(seat, GF_RPC_ACK, f.history->last_index);
+}
+
+/* With the vote of seat 1. Seat 2 stays silent. */
+static void lead(void)
+{
+    struct gf_rpc vote = {.type = GF_RPC_VOTE, .term = f.history->term + 1};
+
+    while (replica_heard(&f, 1, GF_RPC_CANVASS).type == GF_RPC_NONE)
+        replica_tick(&f, 1);
+    vote.kind = GF_VOTE_PRE | GF_VOTE_GRANTED;
+    tell(1, vote);
+    replica_sync(&f);
+    vote.kind = GF_VOTE_GRANTED;
+    tell(1, vote);
+    cr_assert(!gf_replicas_standing(f.set).leads_all, "before an entry of its own is committed");
+    ack_all(1);
+    cr_assert(gf_replicas_standing(f.set).leads_all);
+    (void)replica_play(&f);
+    gf_journal_serve(f.journal);
+}
+
+static void append(const char *text)
+{
+    gf_buf_add_text(gf_journal_begin(f.journal, 0), text);
+    gf_journal_flush(f.journal);
+    replica_turn(&f);
+}
+
+static uint64_t ask(void)
+{
+    uint64_t position = gf_journal_ask(f.journal);
+
+    gf_journal_flush(f.journal);
+    replica_turn(&f);
+    return position;
+}
+
+/* ---- following ------------------------------------------------------------------------------- */
+
+Test(replica, only_committed_entries_are_played_also_after_a_restart)
+{
+    entry(2, 2, 0, "a");
+    entry(2, 3, 0, "b");
+    commit(2);
+    cr_expect_str_eq(replica_play(&f), "<empty> a ");
+    replica_restart(&f);
+    cr_expect_str_eq(replica_play(&f), "<empty> a ");
+    commit(3);
+    cr_expect_str_eq(replica_play(&f), "b ");
+}
+
+Test(replica, a_truncated_entry_on_the_disk_is_not_played)
+{
+    entry(2, 2, 0, "lost");
+    replica_sync(&f);
+    entry(3, 2, 0, "kept");
+    commit(2);
+    replica_restart(&f);
+    cr_expect_str_eq(replica_play(&f), "<empty> kept ");
+}
+
+/* The write that ends has another entry at that index. */
+Test(replica, an_entry_that_replaces_one_in_flight_is_not_durable_with_it)
+{
+    entry(2, 2, 0, "a");
+    replica_sync(&f);
+    entry(2, 3, 0, "lost");
+    entry(3, 3, 0, "kept");
+    cr_assert(wal_memory_sync());
+    cr_expect_eq(f.history->persisted_index, 2);
+    replica_sync(&f);
+    cr_expect_eq(replica_heard(&f, 1, GF_RPC_ACK).index, 3);
+}
+
+Test(replica, a_start_begins_at_the_last_rewrite_that_is_complete)
+{
+    entry(2, 2, 0, "old");
+    entry(2, 3, GF_KIND_BEGINS, "anew");
+    entry(2, 4, GF_KIND_ENDS, "written");
+    entry(2, 5, GF_KIND_BEGINS, "again");
+    entry(2, 6, GF_KIND_ENDS, "uncommitted");
+    commit(5);
+    cr_expect_str_eq(replica_play(&f), "<empty> old anew written again ");
+    replica_tick(&f, 1);
+    replica_restart(&f);
+    cr_expect_str_eq(replica_play(&f), "<cut> anew written again ");
+}
+
+Test(replica, a_disk_that_lacks_what_it_acknowledged_falls_silent)
+{
+    struct gf_rpc heartbeat = at(GF_RPC_HEARTBEAT, 2, 2);
+
+    heartbeat.match = 5;
+    tell(1, heartbeat);
+    cr_expect(gf_replicas_standing(f.set).is_stale);
+    tell(2, at(GF_RPC_CANVASS, 3, 2));
+    replica_sync(&f);
+    cr_expect_eq(replica_heard(&f, 2, GF_RPC_VOTE).type, GF_RPC_NONE);
+}
+
+Test(replica, a_peer_that_contradicts_committed_entries_is_cut_off)
+{
+    entry(2, 2, 0, "a");
+    commit(2);
+    cr_expect_not_null(replica_tell(
+        &f, 2, (struct gf_rpc){.type = GF_RPC_HEARTBEAT, .term = 4, .index = 2, .index_term = 3},
+        NOTHING));
+}
+
+/* The library counts them in 32 bits, and is told to forget them. */
+Test(replica, many_entries_pass_through_the_library)
+{
+    for (uint64_t index = 2; index < 140000; index++) {
+        entry(2, index, 0, "x");
+        if (index % 1000 == 0)
+            commit(index);
+    }
+    replica_sync(&f);
+    lead();
+    cr_expect_eq(f.history->commit_index, 140000);
+}
+
+/* ---- elections ------------------------------------------------------------------------------- */
+
+Test(replica, a_vote_leaves_when_it_is_durable_and_is_given_once)
+{
+    tell(1, at(GF_RPC_CANVASS, 2, 2));
+    cr_expect_eq(replica_heard(&f, 1, GF_RPC_VOTE).type, GF_RPC_NONE);
+    replica_sync(&f);
+    cr_expect_eq(replica_heard(&f, 1, GF_RPC_VOTE).kind, GF_VOTE_GRANTED);
+    replica_restart(&f);
+    tell(2, at(GF_RPC_CANVASS, 2, 2));
+    cr_expect_eq(replica_heard(&f, 2, GF_RPC_VOTE).kind, 0);
+}
+
+Test(replica, a_follower_with_a_leader_ignores_candidates)
+{
+    entry(2, 2, 0, "a");
+    tell(2, at(GF_RPC_CANVASS, 3, 3));
+    cr_expect_eq(f.history->term, 2);
+}
+
+/* Otherwise each would refuse the other for ever. */
+Test(replica, the_better_log_stands_above_the_term_of_a_worse_one)
+{
+    struct gf_rpc poll = at(GF_RPC_CANVASS, 9, 2);
+
+    entry(2, 2, 0, "a");
+    replica_restart(&f);
+    poll.kind = GF_VOTE_PRE;
+    tell(2, poll);
+    replica_sync(&f);
+    cr_expect_eq(replica_heard(&f, 2, GF_RPC_CANVASS).term, 9);
+}
+
+Test(replica, a_leader_that_nobody_answers_steps_down)
+{
+    lead();
+    replica_tick(&f, 2 * GF_ELECTION_TICKS);
+    cr_expect(!gf_replicas_standing(f.set).leads_any);
+}
+
+/* ---- serving --------------------------------------------------------------------------------- */
+
+Test(replica, a_commit_may_pass_the_own_disk)
+{
+    lead();
+    append("a");
+    answer(1, GF_RPC_ACK, 3);
+    cr_expect_eq(gf_journal_settled(f.journal), 0);
+    answer(2, GF_RPC_ACK, 3);
+    cr_expect_eq(gf_journal_settled(f.journal), 1);
+    cr_expect_eq(gf_replicas_copies(f.set, 1), 1u << 1 | 1u << 2);
+}
+
+Test(replica, a_read_does_not_join_the_question_under_way)
+{
+    uint64_t first;
+    uint64_t second;
+
+    lead();
+    first = ask();
+    second = ask();
+    answer(1, GF_RPC_CONFIRM, first);
+    answer(2, GF_RPC_CONFIRM, first);
+    cr_expect_eq(gf_journal_settled(f.journal), first);
+    answer(2, GF_RPC_CONFIRM, second);
+    cr_expect_eq(gf_journal_settled(f.journal), first + 1);
+}
+
+Test(replica, what_another_leader_commits_settles_nothing)
+{
+    lead();
+    append("mine");
+    entry(3, 3, 0, "theirs");
+    commit(3);
+    cr_expect_eq(gf_journal_settled(f.journal), 0);
+}
+
+Test(replica, a_follower_gets_what_it_missed_or_else_all_from_the_base)
+{
+    lead();
+    append("a");
+    ack_all(1);
+    append("b");
+    ack_all(1);
+    answer(2, GF_RPC_REJECT, 3);
+    cr_expect_eq(replica_heard(&f, 2, GF_RPC_RESET).type, GF_RPC_NONE);
+    cr_expect_str_eq(f.text, "b ");
+
+    (void)gf_journal_begin_anew(f.journal, 0);
+    gf_journal_end_anew(f.journal, 0);
+    append("all");
+    ack_all(1);
+    replica_connect(&f, PEER_ID(2));
+    answer(2, GF_RPC_REJECT, 3);
+    cr_expect_eq(replica_heard(&f, 2, GF_RPC_RESET).index, 4);
+    cr_expect_str_eq(f.text, "all ");
+}
+
+Test(replica, a_follower_without_room_gets_no_more)
+{
+    lead();
+    for (int i = 0; i < 1000; i++) {
+        append("x");
+        ack_all(1);
+    }
+    answer(2, GF_RPC_REJECT, 1);
+    cr_expect_lt(replica_heard(&f, 2, GF_RPC_ENTRY).index, 500);
+    tell(2, (struct gf_rpc){.type = GF_RPC_CREDIT, .index = f.peers[2].lane->sent});
+    cr_expect_gt(replica_heard(&f, 2, GF_RPC_ENTRY).index, 500);
+}
+
+Test(replica, a_new_id_votes_after_it_has_caught_up_and_the_old_one_is_gone)
+{
+    const struct gf_members *members = &f.history->members;
+    uint64_t id = gf_seat_make_id(2, 200);
+
+    lead();
+    replica_connect(&f, id);
+    f.course.members[2] = id;
+    gf_replicas_steer(f.set, &f.course);
+    for (int i = 0; i < 5; i++) {
+        replica_tick(&f, 1);
+        ack_all(1);
+    }
+    cr_expect(gf_members_has(members, id) && gf_members_votes(members, PEER_ID(2)));
+    ack_all(2);
+    replica_tick(&f, 2);
+    cr_expect(!gf_members_votes(members, id) && !gf_members_has(members, PEER_ID(2)));
+    ack_all(1);
+    ack_all(2);
+    replica_tick(&f, 1);
+    cr_expect(gf_members_votes(members, id));
+    cr_expect_eq(members->voters_count, 3);
+}
