@@ -107,7 +107,7 @@ static enum gf_place of_config_set(const struct request *r)
 
         if (gf_settings_is_shared(row))
             of_cluster = true;
-        else if (row)
+        else if (row && row->when == GF_OPTION_LIVE)
             of_node = true;
     }
     return of_cluster && of_node ? GF_PLACE_SPLIT : leader_if(of_cluster);

@@ -30,8 +30,8 @@ struct gf_background {
     uint32_t round_idle;     /* partitions in a row that had nothing to do */
     uint32_t ticks;          /* so far */
     bool missed;             /* a round has passed over a partition that was not here */
-    uint64_t announced;     /* the count of changes at the last gf_expiry_announce; 0: one is due */
-    uint64_t expire_paused; /* DEBUG SET-ACTIVE-EXPIRE 0 */
+    uint64_t announced;      /* the activity at the last gf_expiry_announce; 0: one is due */
+    uint64_t expire_paused;  /* DEBUG SET-ACTIVE-EXPIRE 0 */
 };
 
 struct gf_background *gf_background_create(struct gf_worker *worker,

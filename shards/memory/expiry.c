@@ -93,21 +93,36 @@ bool gf_expiry_slice(struct gf_worker *worker, struct gf_partition *partition)
     return more;
 }
 
+/* A number that changes whenever expired data may have left this core's partitions. What a command
+ * drops in a borrowed partition is counted on another core, so every loan counts. */
+static uint64_t activity_of(const struct gf_worker *worker)
+{
+    const struct gf_counters *counters = &worker->counters;
+    uint64_t sum = 1 + counters->keys_evicted + counters->keys_expired + counters->fields_expired +
+                   worker->key_counts.lookups.fields_expired;
+
+    for (uint32_t i = 0; i < worker->owned_count; i++)
+        sum += worker->locks.partitions[worker->owned[i]].whole_ms;
+    return sum;
+}
+
 /* Followers can hold expired data that no search on the leader will find. The leader has evicted
  * it, or a command has dropped it in passing, or it was gone before this node took office. */
 void gf_expiry_announce(struct gf_worker *worker)
 {
     struct gf_background *background = worker->background;
     uint64_t now_ms = gf_core_now_ms(worker->core);
-    uint64_t activity = 1 + worker->counters.keys_evicted + worker->key_counts.changes +
-                        worker->key_counts.lookups.fields_expired;
+    uint64_t activity;
 
     if (!gf_view_is_cluster(&worker->view) || !worker->record.on) {
         background->announced = 0;
         return;
     }
-    if (background->announced == activity || background->ticks % ANNOUNCE_TICKS != 0 ||
-        background->expire_paused || must_keep_all(worker))
+    if (background->ticks % ANNOUNCE_TICKS != 0 || background->expire_paused ||
+        must_keep_all(worker))
+        return;
+    activity = activity_of(worker);
+    if (background->announced == activity)
         return;
     background->announced = activity;
     for (uint32_t i = 0; i < worker->owned_count; i++) {

@@ -27,7 +27,7 @@ struct gf_worker;
  * (gf_locks_let_tidy). Returns whether there is more to do. */
 bool gf_expiry_slice(struct gf_worker *worker, struct gf_partition *partition);
 
-/* gf_expiry_announce - at each tick. A leader that has changed anything logs EXPIRED for all its
+/* gf_expiry_announce - at each tick. A leader that may have dropped expired data logs EXPIRED for all its
  * partitions, once a second. */
 void gf_expiry_announce(struct gf_worker *worker);
 

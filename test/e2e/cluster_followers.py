@@ -1,0 +1,154 @@
+#!/usr/bin/python3
+"""What followers hold: data, expiry, eviction, libraries, settings, and SCAN's cursors."""
+
+import unittest
+
+from cluster_nodes import Cluster
+from support import resp
+from support.fixture import eventually, run
+
+LIBRARY = "#!lua name=%s\nredis.register_function('%s', function() return 7 end)"
+
+
+def ask(node, *words):
+    """The plain reply; None if the node cannot be reached."""
+    try:
+        return resp.plain(node.call(*words))
+    except (OSError, resp.Closed):
+        return None
+
+
+def read(node, *words):
+    """From the node's own data."""
+    with node.client() as client:
+        return resp.plain(client.pipeline([("READONLY",), words])[1])
+
+
+def figure(node, name):
+    return int(ask(node, "INFO", "everything").split(b"\n%s:" % name.encode())[1].split()[0])
+
+
+class Followers(unittest.TestCase):
+    def start(self, *options):
+        self.cluster = self.enterContext(Cluster(
+            "--enable-debug-command", "yes", "--durability-segment-size", "1mb", *options,
+            cores=(1, 2, 3)))
+        self.find_leader()
+        self.write(("SET", "first", 1))
+        self.check_equal()
+
+    def find_leader(self):
+        self.leader = self.cluster.wait_leader()
+        self.followers = [node for node in self.cluster.others(self.leader) if node.runs()]
+
+    def replace_leader(self):
+        self.leader.end()
+        self.find_leader()
+
+    def write(self, *requests):
+        with self.leader.client(60) as client:
+            self.assertEqual([reply for reply in client.pipeline(requests) if reply.is_error()], [])
+
+    def until(self, condition):
+        self.assertTrue(eventually(condition, 30))
+
+    def check_equal(self):
+        for node in self.followers:
+            self.until(lambda: ask(node, "DEBUG", "DIGEST") == ask(self.leader, "DEBUG", "DIGEST"))
+            self.assertNotIn("cannot be applied", node.log())
+
+    def rewrite(self):
+        self.write(("BGREWRITEAOF",))
+        self.until(lambda: figure(self.leader, "aof_rewrite_in_progress") == 0 and
+                   figure(self.leader, "rdb_bgsave_in_progress") == 0)
+
+    def test_long_and_random_commands_give_the_same_data_also_after_a_rewrite(self):
+        self.start()
+        work = [("SADD", "{s}a", *range(20000)), ("SUNIONSTORE", "{s}b", "{s}a"),
+                ("COPY", "{s}b", "far", "REPLACE"), ("SPOP", "far", 3000),
+                ("SORT", "far", "STORE", "list"), ("BLMOVE", "list", "other", "LEFT", "LEFT", 0),
+                ("XADD", "stream", "*", "f", "v"), ("PFADD", "hll", 1, 2), ("SWAPDB", 0, 1)] * 2
+        self.write(*work)
+        self.rewrite()
+        self.followers[0].kill()
+        self.followers[0].start()
+        self.write(*work)
+        self.check_equal()
+        self.assertEqual(read(self.followers[1], "SINTERCARD", 2, "{s}a", "far"), 17000)
+
+    def test_expired_data_is_hidden_at_once_and_freed_when_the_leader_says_so(self):
+        self.start()
+        self.write(("DEBUG", "SET-ACTIVE-EXPIRE", 0))
+        self.write(*[("SET", i, "v", "PX", 50) for i in range(300)],
+                   ("HSET", "hash", "stays", 1, "goes", 2),
+                   ("HPEXPIRE", "hash", 50, "FIELDS", 1, "goes"))
+        for node in self.followers:
+            self.until(lambda: read(node, "HKEYS", "hash") == [b"stays"])
+            self.until(lambda: read(node, "EXISTS", *range(300)) == 0)
+            self.until(lambda: read(node, "DBSIZE") == 302)
+        # The leader drops the field in passing, and logs no command.
+        self.write(("HDEL", "hash", "missing"), ("DEBUG", "SET-ACTIVE-EXPIRE", 1))
+        for node in self.followers:
+            self.until(lambda: read(node, "DBSIZE") == 2)
+            self.until(lambda: figure(node, "expired_subkeys") == 1)
+
+    def test_only_the_leader_evicts(self):
+        self.start("--maxmemory-policy", "allkeys-lru", "--maxmemory", "40mb")
+        for batch in range(30):
+            self.write(*[("SET", f"{batch}:{i}", "v" * 4000) for i in range(400)])
+        self.check_equal()
+        self.assertGreater(figure(self.leader, "evicted_keys"), 0)
+        self.assertGreater(ask(self.leader, "DBSIZE"), 1000)
+        self.assertEqual([figure(node, "evicted_keys") for node in self.followers], [0, 0])
+
+    def test_functions_and_cursors_survive_a_change_of_leader(self):
+        self.start()
+        self.write(("FUNCTION", "LOAD", LIBRARY % ("one", "kept")),
+                   ("FUNCTION", "LOAD", LIBRARY % ("two", "deleted")),
+                   *[("SET", i, "v") for i in range(500)])
+        self.write(("FUNCTION", "DELETE", "two"))
+        self.check_equal()
+        for node in self.cluster:
+            cursor, keys = read(node, "SCAN", 0, "COUNT", 1000)
+            self.assertEqual((cursor, len(keys)), (b"0", 501))
+        cursor, seen = ask(self.leader, "SCAN", 0, "COUNT", 200)
+        self.replace_leader()
+        for key in range(12):
+            self.assertEqual(ask(self.leader, "FCALL", "kept", 1, key), 7)
+            self.assertTrue(self.leader.call("FCALL", "deleted", 1, key).is_error())
+        while cursor != b"0":
+            cursor, more = ask(self.leader, "SCAN", cursor)
+            seen += more
+        self.assertEqual(sorted(seen), sorted(keys))
+
+    def test_shared_settings_reach_all_nodes_and_outlive_rewrites_and_restarts(self):
+        def values(name):
+            return [(ask(node, "CONFIG", "GET", name) or [None])[-1] for node in self.cluster]
+
+        self.start("--timeout", 1000, "--enable-module-command", "yes")
+        follower = self.followers[0]
+        self.assertIn(b"--load-module", ask(self.leader, "MODULE", "LOAD", "missing.so"))
+        for node in self.leader, follower:
+            self.assertTrue(node.call("CONFIG", "SET", "timeout", 9, "loglevel", "debug").is_error())
+        self.assertEqual(follower.call("CONFIG", "SET", "loglevel", "verbose"), resp.OK)
+        self.assertEqual(follower.call("CONFIG", "SET", "timeout", 2000, "hz", 20), resp.OK)
+        self.until(lambda: values("timeout") == [b"2000"] * 3)
+        self.assertEqual(values("loglevel").count(b"verbose"), 1)
+        self.replace_leader()
+        self.rewrite()
+        self.write(("CONFIG", "SET", "requirepass", "secret"))
+        for node in self.cluster:
+            if node.runs():
+                node.kill()
+        for node in self.cluster:
+            node.start()
+            node.password = "secret"   # only now, so that it is not on the command line
+        self.until(lambda: values("requirepass") == [b"secret"] * 3)
+        self.assertEqual(values("timeout"), [b"2000"] * 3)
+        for node in self.cluster:
+            with node.client() as client:
+                self.assertIn(b"NOAUTH", resp.plain(client.call("GET", "first")))
+
+
+if __name__ == "__main__":
+    run()
