@@ -76,9 +76,14 @@ static void entry_print(const struct log_line *line, const struct gf_type *const
         joint_print(&entry->joint);
         break;
     case GF_ENTRY_DONE:
-    case GF_ENTRY_ABORT:
-    case GF_ENTRY_FORGET:
         printf("command %016" PRIx64 " counts", entry->joint.number);
+        break;
+    case GF_ENTRY_ABORT:
+        printf("command %016" PRIx64 " does not count", entry->joint.number);
+        break;
+    case GF_ENTRY_FORGET:
+        printf("the outcomes of commands before %016" PRIx64 " may be forgotten",
+               entry->joint.number);
         break;
     case GF_ENTRY_EPOCH:
         printf("what follows counts when epoch %" PRIu64 " is safe", entry->epoch);
@@ -125,6 +130,12 @@ static void record_print(const struct gf_record *record)
     case GF_RECORD_BEGIN:
         printf("the log of the partition can begin behind this entry");
         break;
+    case GF_RECORD_COMMIT:
+        printf("the entries up to here are committed");
+        break;
+    case GF_RECORD_RESET:
+        printf("all earlier entries are void; the log begins again behind this one");
+        break;
     case GF_RECORD_TYPES_END:
         break;
     }
@@ -162,9 +173,9 @@ static const char *line_type(const struct log_line *line)
         [GF_ENTRY_CLOCK] = "clock",
     };
     static const char *const records[] = {
-        [GF_RECORD_HARDSTATE] = "term",
-        [GF_RECORD_TRUNCATE] = "truncate",
-        [GF_RECORD_BEGIN] = "begin",
+        [GF_RECORD_HARDSTATE] = "term", [GF_RECORD_TRUNCATE] = "truncate",
+        [GF_RECORD_BEGIN] = "begin",    [GF_RECORD_COMMIT] = "commit",
+        [GF_RECORD_RESET] = "reset",
     };
 
     if (line->entry)
