@@ -161,6 +161,8 @@ gf_library(shards
   log/fanout.c
   log/joint_commit.c
   log/loading.c
+  log/move.c
+  log/move_copy.c
   log/open_joints.c
   log/progress.c
   log/promise.c
@@ -168,6 +170,7 @@ gf_library(shards
   log/record.c
   log/replay.c
   log/replay_command.c
+  log/replay_flat.c
   log/replay_joint.c
   log/replay_steps.c
   log/verdicts.c

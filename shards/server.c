@@ -126,6 +126,30 @@ static int server_check(struct gf_server *server, struct gf_driver *driver, char
     return server_wait_for_port(server, driver, ret_why, why_size);
 }
 
+/* A single node's data becomes a cluster's only when its logs are flat. A run that moves logs takes
+ * no part in the cluster, so its peers see it as down, never as blank. */
+static int server_take_seat(struct gf_server *server, struct gf_driver *driver, char *ret_why,
+                            size_t why_size)
+{
+    const struct gf_datadir *datadir = &server->datadir;
+    bool grows = gf_identity_must_grow(server);
+    int error = GF_OK;
+
+    if (grows && (!datadir->is_flat || datadir->partitions != server->settings.partitions)) {
+        gf_move_plan(server, GF_MOVE_GROWING);
+        return GF_OK;
+    }
+    if (grows)
+        error = gf_identity_grow(server, driver, ret_why, why_size);
+    if (error == GF_OK)
+        error = gf_identity_store(server, driver, ret_why, why_size);
+    if (error == GF_OK)
+        gf_move_plan(server, GF_MOVE_MEMBER);
+    if (server->move != GF_MOVE_NONE)
+        server->charter = (struct gf_charter){0};
+    return error;
+}
+
 /* With a log, the data directory is this process's from now on. */
 static int server_open_data(struct gf_server *server, struct gf_driver *driver, char *ret_why,
                             size_t why_size)
@@ -137,12 +161,14 @@ static int server_open_data(struct gf_server *server, struct gf_driver *driver, 
         return GF_OK;
     error =
         gf_datadir_open(&server->settings, server->cores_count, driver, datadir, ret_why, why_size);
-    if (error == GF_OK && gf_identity_must_grow(server)) {
-        snprintf(ret_why, why_size, "dir: %s has the data of a single node", server->settings.dir);
-        return GF_EINVAL;
-    }
     if (error == GF_OK && server->identity)
-        error = gf_identity_store(server, driver, ret_why, why_size);
+        error = server_take_seat(server, driver, ret_why, why_size);
+    else if (error == GF_OK)
+        gf_move_plan(server, GF_MOVE_SINGLE);
+    if (error == GF_OK && datadir->is_flat && server->move == GF_MOVE_NONE) {
+        datadir->is_flat = false; /* this run appends to the logs */
+        error = gf_datadir_change(&server->settings, datadir, driver, ret_why, why_size);
+    }
     if (error != GF_OK)
         return error;
     server->hash_seed = datadir->hash_seed;
@@ -166,6 +192,7 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
     error = gf_identity_choose(server, driver, ret_why, why_size);
     cores = server->cores_count;
     gf_datadir_choose_durability(&server->settings, driver);
+    gf_datadir_choose_partitions(&server->settings, cores, driver);
     if (error == GF_OK)
         error = server_check(server, driver, ret_why, why_size);
     if (error == GF_OK)
@@ -179,6 +206,7 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
         gf_settings_deinit(&server->settings);
         return error;
     }
+    cores = server->cores_count;
     if (cores > machine_cores)
         gf_log_line(GF_LOG_NOTICE, "%u cores are wanted and this machine gives %u: they take turns",
                     cores, machine_cores);
@@ -192,12 +220,9 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
     gf_router_init(&server->router, (uint32_t)settings->partitions, cores);
     if (server->charter.seats_count > 0)
         gf_router_use_common_order(&server->router);
-    if (server->datadir.node != 0 && server->datadir.cores != cores) {
-        gf_log_line(GF_LOG_NOTICE, "cores: the data in %s moves from %u to %u first", settings->dir,
-                    (unsigned)server->datadir.cores, cores);
-        gf_router_init(&server->former, (uint32_t)settings->partitions,
+    if (server->move != GF_MOVE_NONE)
+        gf_router_init(&server->former, (uint32_t)server->datadir.partitions,
                        (uint16_t)server->datadir.cores);
-    }
     server->partitions = gf_alloc_zero(GF_MEMORY_OTHER, server->router.partitions_count *
                                                             sizeof(*server->partitions));
     server->cores =

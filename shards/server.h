@@ -18,6 +18,7 @@
 #include "shards/clients/ports.h"
 #include "shards/log/datadir.h"
 #include "shards/log/epoch.h"
+#include "shards/log/move.h"
 #include "shards/map/plugin.h"
 #include "shards/map/router.h"
 #include "shards/peers/charter.h"
@@ -57,7 +58,8 @@ struct gf_server {
     struct gf_datadir datadir;    /* as it was found, or made; node 0: there is none  */
     struct gf_charter charter;    /* the same, for its place in a cluster */
     struct gf_identity *identity; /* the rest of that (peers/identity.h); or NULL; owned */
-    struct gf_router former;      /* the cores whose logs are there; none if it is as now */
+    enum gf_move move;            /* to new logs, at this start */
+    struct gf_router former;      /* the map of the logs that it reads; zeroed without one */
     struct gf_pages *pages;       /* memory of all keyspaces; owned                   */
     struct gf_log *log;           /* borrowed                                         */
     uint64_t started_ms;          /* Unix time                                        */

@@ -160,9 +160,7 @@ static bool datadir_read(struct inspect *inspect)
     struct gf_datadir *datadir = &inspect->datadir;
     int error = gf_datadir_read(inspect->look.core.driver, inspect->dir, datadir);
 
-    if (error == GF_OK && datadir->cores <= GF_CORES_MAX &&
-        datadir->partitions <= GF_PARTITIONS_MAX &&
-        (datadir->partitions & (datadir->partitions - 1)) == 0)
+    if (error == GF_OK && datadir->cores <= GF_CORES_MAX)
         return true;
     if (error == GF_EACCES) {
         fprintf(stderr, "inspect: %s cannot be read: %s\n", inspect->dir, gf_error_text(error));

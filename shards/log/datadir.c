@@ -8,9 +8,10 @@
 #include "core/assert.h"
 #include "core/driver.h"
 #include "core/error.h"
-#include "raft/journal.h"
-#include "shards/settings/settings.h"
 #include "core/log.h"
+#include "raft/journal.h"
+#include "shards/map/router.h"
+#include "shards/settings/settings.h"
 
 #define VERSION 1u
 #define VERSION_MEMBER 2u /* older servers must not run on the logs of a cluster */
@@ -18,6 +19,9 @@
 #define TEXT_SIZE 256
 #define STANDALONE "default standalone\n"
 #define LOGS_COMPLETE "logs complete\n"
+#define LOGS_FLAT "logs flat\n"
+#define PARTITIONS_MIN 64u /* by default */
+#define PARTITIONS_PER_CORE 4u
 
 /* Why a call on the directory failed, with what can be done about it. */
 static void explain(const char *dir, int error, char *ret_why, size_t why_size)
@@ -66,6 +70,8 @@ static int datadir_parse(struct gf_bytes text, struct gf_datadir *ret_datadir)
         return GF_ECORRUPT;
     if (node == 0 || partitions == 0 || cores == 0 || cores > UINT16_MAX || layout == 0)
         return GF_ECORRUPT;
+    if (partitions > GF_PARTITIONS_MAX || (partitions & (partitions - 1)) != 0)
+        return GF_ECORRUPT;
     *ret_datadir = (struct gf_datadir){.node = node,
                                        .partitions = partitions,
                                        .cores = cores,
@@ -73,13 +79,16 @@ static int datadir_parse(struct gf_bytes text, struct gf_datadir *ret_datadir)
                                        .layout = layout,
                                        .is_member = version == VERSION_MEMBER,
                                        .is_standalone = strstr(copy, "\n" STANDALONE) != NULL,
-                                       .has_logs = strstr(copy, "\n" LOGS_COMPLETE) != NULL};
+                                       .has_logs = strstr(copy, "\n" LOGS_COMPLETE) != NULL,
+.is_flat = strstr(copy, "\n" LOGS_FLAT) != NULL};
+    ret_datadir->has_logs |= ret_datadir->is_flat;
     return GF_OK;
 }
 
 static int datadir_write(struct gf_driver *driver, const char *path,
                          const struct gf_datadir *datadir)
 {
+    const char *logs = datadir->is_flat ? LOGS_FLAT : LOGS_COMPLETE;
     char text[TEXT_SIZE];
     int size =
         snprintf(text, sizeof(text),
@@ -88,25 +97,11 @@ static int datadir_write(struct gf_driver *driver, const char *path,
                  datadir->is_member ? VERSION_MEMBER : VERSION, (unsigned long long)datadir->node,
                  (unsigned long long)datadir->partitions, (unsigned long long)datadir->cores,
                  (unsigned long long)datadir->hash_seed, (unsigned long long)datadir->layout,
-                 datadir->is_standalone ? STANDALONE : "", datadir->has_logs ? LOGS_COMPLETE : "");
+                 datadir->is_standalone ? STANDALONE : "", datadir->has_logs ? logs : "");
 
     GF_ASSERT(size > 0 && size < (int)sizeof(text));
     return driver->ops->file_replace(driver, path,
                                      (struct gf_bytes){.data = text, .size = (size_t)size});
-}
-
-/* What is there was written under another setting. */
-static int datadir_check(const struct gf_datadir *datadir, const struct gf_settings *settings,
-                         char *ret_why, size_t why_size)
-{
-    if (datadir->partitions == settings->partitions)
-        return GF_OK;
-    snprintf(ret_why, why_size,
-             "partitions: the data in %s has %llu, and that cannot be changed; start with "
-             "--partitions %llu, or choose another directory with --dir",
-             settings->dir, (unsigned long long)datadir->partitions,
-             (unsigned long long)datadir->partitions);
-    return GF_EINVAL;
 }
 
 /* ---- logs ---------------------------------------------------------------------------------- */
@@ -309,6 +304,22 @@ void gf_datadir_choose_durability(struct gf_settings *settings, struct gf_driver
                 settings->dir);
 }
 
+void gf_datadir_choose_partitions(struct gf_settings *settings, uint16_t cores,
+                                  struct gf_driver *driver)
+{
+    struct gf_datadir datadir;
+
+    if (settings->partitions != 0)
+        return;
+    settings->partitions_is_chosen = true;
+    settings->partitions = PARTITIONS_MIN;
+    while (settings->partitions < (uint64_t)PARTITIONS_PER_CORE * cores)
+        settings->partitions *= 2;
+    if (settings->durability != GF_DURABILITY_NONE &&
+        gf_datadir_read(driver, settings->dir, &datadir) == GF_OK && datadir.partitions >= cores)
+        settings->partitions = datadir.partitions;
+}
+
 int gf_datadir_open(const struct gf_settings *settings, uint16_t cores, struct gf_driver *driver,
                     struct gf_datadir *ret_datadir, char *ret_why, size_t why_size)
 {
@@ -340,9 +351,7 @@ int gf_datadir_open(const struct gf_settings *settings, uint16_t cores, struct g
         if (error == GF_OK)
             error = datadir_write(driver, path, &datadir);
     } else if (error == GF_OK) {
-        error = datadir_check(&datadir, settings, ret_why, why_size);
-        if (error == GF_OK)
-            error = logs_check(&datadir, settings, driver, ret_why, why_size);
+        error = logs_check(&datadir, settings, driver, ret_why, why_size);
         if (error != GF_OK)
             return error;
         /* A change of them that a crash has ended. */

@@ -2,7 +2,7 @@
  *
  *     gofish-data 1
  *     node 5f1c0d7e2a9b4c36
- *     partitions 256
+ *     partitions 64
  *     cores 2
  *     hash-seed 90d1b2c3a4f50617
  *     layout 1
@@ -17,8 +17,11 @@
  * the line a missing log is an empty one, and a directory with no log at all is begun again, with
  * the cores and partitions of this start.
  *
+ * Between two runs of a move, the last line is "logs flat" (move.h). A start that appends to these
+ * logs changes it back first. Older versions do that too, because they miss "logs complete".
+ *
  * Beside it are the logs, logs-1/core-0 and so on. Who starts with other cores writes new ones,
- * logs-2, and names them here when they are complete (loading.h): so the file says which logs are
+ * logs-2, and names them here when they are complete (move.h): so the file says which logs are
  * the data, whenever the power goes. Others are left-overs, and go.
  *
  * One process has the directory at a time.
@@ -36,13 +39,14 @@ struct gf_settings;
 
 struct gf_datadir {
     uint64_t node;       /* id of the data; 0 = there is none */
-    uint64_t partitions; /* as when it was made */
+    uint64_t partitions; /* of these logs */
     uint64_t cores;      /* whose logs it has */
     uint64_t hash_seed;  /* SCAN's cursors mean the same after a restart */
     uint64_t layout;     /* which logs: 1, 2, 3 … */
     bool is_member;      /* of a cluster: the first line says 2 */
     bool is_standalone;  /* cluster-enabled is no by default */
     bool has_logs;       /* all cores have begun theirs */
+    bool is_flat;        /* ... and they hold nothing but one rewrite */
     bool is_new;         /* this start has made it; not in the file */
 };
 
@@ -56,6 +60,11 @@ int gf_datadir_read(struct gf_driver *driver, const char *dir, struct gf_datadir
 /* gf_datadir_choose_durability - earlier versions stored data in spite of `appendonly no` and
  * `save ""`. On a directory that one of them made, an implied durability none becomes async. */
 void gf_datadir_choose_durability(struct gf_settings *settings, struct gf_driver *driver);
+
+/* gf_datadir_choose_partitions - replaces partitions 0 by the directory's number. If there is none,
+ * or it is below `cores`, by the default. */
+void gf_datadir_choose_partitions(struct gf_settings *settings, uint16_t cores,
+                                  struct gf_driver *driver);
 
 /* gf_datadir_open - make the directory, or take what is there. Blocks: at the start only.
  *

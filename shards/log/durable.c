@@ -441,7 +441,7 @@ bool gf_durable_is_quiet(const struct gf_worker *worker)
     const struct gf_durable *durable = &worker->durable;
 
     if (!durable->journal)
-        return true;
+        return !worker->loading.copy;
     gf_journal_leave(durable->journal);
     if (gf_journal_is_stalled(durable->journal) && has_nothing_to_lose(worker))
         return durable->open || gf_loading_has_left(worker);

@@ -11,9 +11,12 @@
 #include "raft/journal.h"
 #include "shards/log/compact.h"
 #include "shards/log/datadir.h"
+#include "shards/log/move.h"
+#include "shards/log/move_copy.h"
 #include "shards/log/progress.h"
 #include "shards/log/record.h"
 #include "shards/log/replay.h"
+#include "shards/log/replay_flat.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -25,7 +28,7 @@ static struct gf_worker *worker_of(struct gf_journal_owner *owner)
     return gf_container(gf_container(owner, struct gf_durable, owner), struct gf_worker, durable);
 }
 
-/* Logs of other cores than there are now are to be read. */
+/* How many logs a move reads; 0: there is no move. */
 static uint16_t former_cores(const struct gf_worker *worker)
 {
     return worker->server->former.cores_count;
@@ -59,6 +62,15 @@ static void loading_apply(struct gf_journal_owner *owner, uint16_t group, struct
 static void loading_restarted(struct gf_journal_owner *owner, uint16_t group)
 {
     gf_replay_restarted(worker_of(owner), group);
+}
+
+static void loading_apply_flat(struct gf_journal_owner *owner, uint16_t group,
+                               struct gf_bytes entry, bool cut)
+{
+    (void)group; /* each key has a new one */
+    (void)cut;   /* a whole rewrite follows in any case */
+    if (!gf_replay_flat(worker_of(owner), entry))
+        give_up_replay(worker_of(owner));
 }
 
 /* The partitions of a former core. Returns how many; ret_groups has room for all that there are. */
@@ -142,31 +154,16 @@ static void loading_begin(struct gf_worker *worker)
     gf_clock_watch_resume(worker);
     worker->durable.open = true;
     gf_record_start(worker);
-    gf_replay_conclude(worker);
+    if (worker->server->move != GF_MOVE_FLATTEN)
+        gf_replay_conclude(worker);
     gf_compact_start(worker);
     worker->loading.moves = former_cores(worker) > 0;
     gf_durable_started(worker);
     if (worker->loading.moves)
         gf_compact_now(worker);
-    if (worker->server->router.owners[GF_LIBRARIES_PARTITION] == worker->core->id)
+    if (worker->server->move != GF_MOVE_FLATTEN &&
+        worker->server->router.owners[GF_LIBRARIES_PARTITION] == worker->core->id)
         worker->library_hooks->replayed(worker);
-}
-
-/* The new logs are the data. The last core to serve is the first one. */
-static void directory_change(struct gf_worker *worker)
-{
-    const struct gf_server *server = worker->server;
-    struct gf_datadir datadir = server->datadir;
-    char why[512];
-
-    datadir.cores = server->cores_count;
-    datadir.layout++;
-    datadir.has_logs = true;
-    if (gf_datadir_change(&worker->settings, &datadir, worker->core->driver, why, sizeof(why)) !=
-        GF_OK)
-        gf_durable_give_up(worker, why);
-    gf_log_line(GF_LOG_NOTICE, "cores: the data has moved from %u to %u", former_cores(worker),
-                server->cores_count);
 }
 
 /* Every core has its log. If the disk does not take that now, the next start says it. */
@@ -181,31 +178,14 @@ static void directory_complete(const struct gf_worker *worker)
     (void)gf_datadir_change(&worker->settings, &datadir, worker->core->driver, why, sizeof(why));
 }
 
-/* There is room for the old logs, and not for the new ones as well. */
-static void give_up_moving(const struct gf_worker *worker)
-{
-    char reason[256];
-
-    snprintf(reason, sizeof(reason),
-             "cores: the data cannot move from %u to %u (%s): make room, or start with --cores %u",
-             former_cores(worker), worker->server->cores_count, gf_error_text(GF_ENOSPACE),
-             former_cores(worker));
-    gf_durable_give_up(worker, reason);
-}
-
 static void loading_move(struct gf_worker *worker)
 {
     if (worker->compact.asked) { /* not all of it is on the disk */
         if (gf_journal_room(worker->durable.journal) < gf_journal_waiting(worker->durable.journal))
-            give_up_moving(worker);
+            gf_move_give_up(worker);
         return;
     }
-    if (worker->core->id == 0) {
-        if (atomic_load(&worker->server->loading) > 1)
-            return;
-        directory_change(worker);
-    }
-    worker->loading.moves = false;
+    worker->loading.moves = !gf_move_finish(worker);
 }
 
 /* Nothing in this core's log waits for what others have read. */
@@ -230,6 +210,8 @@ static void loading_meet(struct gf_timer *timer)
     }
     if (loading->moves)
         loading_move(worker);
+    if (worker->durable.open && !loading->moves && worker->server->move == GF_MOVE_FLATTEN)
+        return;
     if (worker->durable.open && !loading->moves && !loading->shares &&
         !atomic_load(&loading->serves))
         serve(worker);
@@ -293,15 +275,21 @@ bool gf_loading_admits(const struct gf_worker *worker, const struct gf_command *
 void gf_loading_start(struct gf_worker *worker)
 {
     struct gf_loading *loading = &worker->loading;
+    const struct gf_server *server = worker->server;
+    bool repartitions = server->datadir.partitions != server->router.partitions_count;
 
     worker->attention |= GF_ATTENTION_LOADING;
-    worker->durable.owner.apply = loading_apply;
-    worker->durable.owner.restarted = loading_restarted;
+    if (!server->datadir.is_new)
+        loading->accept_clients(worker);
+    if (server->move == GF_MOVE_COPY) {
+        gf_move_copy_start(worker);
+        return;
+    }
+    worker->durable.owner.apply = repartitions ? loading_apply_flat : loading_apply;
+    worker->durable.owner.restarted = repartitions ? NULL : loading_restarted;
     worker->durable.owner.opened = loading_opened;
     loading->next.done = loading_next;
     loading->meet.fired = loading_meet;
-    if (!worker->server->datadir.is_new)
-        loading->accept_clients(worker);
     gf_replay_init(&worker->replay, worker);
     log_open(worker);
     gf_progress_start(worker);
@@ -311,6 +299,7 @@ void gf_loading_leave(struct gf_worker *worker)
 {
     struct gf_loading *loading = &worker->loading;
 
+    gf_move_copy_cancel(worker);
     if (!worker->durable.journal || worker->durable.open || loading->left)
         return;
     loading->left = true;

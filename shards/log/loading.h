@@ -12,16 +12,14 @@
  * The first start has nothing to read. It accepts clients only when it is ready, milliseconds
  * later, so they never see LOADING.
  *
- * If the number of cores has changed, the data moves to new logs. The old logs stay until the new
- * ones are complete:
+ * If the data moves to new logs (move.h), the steps are:
  *
  *     read the logs of all former cores, run the entries of the own partitions
  *     wait, as above
  *     write everything to a new log (compact.h); wait until it is on the disk, on every core
  *     the first core says in the data directory that the new logs are the data; the old ones go
  *
- * A crash before that: the next start does it all again. When the disk has no room for both, the
- * process ends with one line. A log that does not read ends the process.
+ * A log that does not read ends the process.
  */
 #pragma once
 
@@ -34,6 +32,7 @@
 
 struct gf_bytes;
 struct gf_command;
+struct gf_move_copy;
 struct gf_worker;
 
 /* Of one core. */
@@ -49,6 +48,7 @@ struct gf_loading {
     struct gf_timer meet; /* while cores wait for each other                             */
     uint64_t commands;    /* of the log, that have run again                             */
     _Atomic bool serves;  /* commands with one key of its own; read by every core        */
+    struct gf_move_copy *copy; /* while a cluster member copies its logs; owned */
 };
 
 /* gf_loading_start - open the log; its owner has been set, but for what reading needs. */

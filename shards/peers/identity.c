@@ -106,6 +106,7 @@ static void choose_as_member(const struct choice *choice)
         gf_log_line(GF_LOG_WARNING, "peers: the addresses change; they were %s", stored);
         membership->list = given;
     }
+    settings->partitions_is_chosen = settings->partitions == 0;
     overrule("partitions", &settings->partitions, membership->partitions);
     overrule("databases", &settings->databases, membership->databases);
 }
@@ -216,6 +217,16 @@ static int read_directory(const struct choice *choice)
                   dir, is_member ? "gofish" : "cluster");
 }
 
+/* Each core needs a partition, and a member cannot ask for more of them. */
+static void limit_cores(struct gf_server *server)
+{
+    if (server->cores_count <= server->settings.partitions)
+        return;
+    server->cores_count = (uint16_t)server->settings.partitions;
+    gf_log_line(GF_LOG_WARNING, "cores: this node uses only %u, one per partition of the cluster",
+                server->cores_count);
+}
+
 int gf_identity_choose(struct gf_server *server, struct gf_driver *driver, char *ret_why,
                        size_t why_size)
 {
@@ -241,12 +252,8 @@ int gf_identity_choose(struct gf_server *server, struct gf_driver *driver, char 
         error = choose_options(&choice);
     if (error != GF_OK)
         return error;
-    if (identity.membership.charter.cluster != 0 && server->cores_count > settings->partitions) {
-        server->cores_count = (uint16_t)settings->partitions;
-        gf_log_line(GF_LOG_WARNING,
-                    "cores: only %u are used, one for each partition of the cluster",
-                    server->cores_count);
-    }
+    if (identity.membership.charter.cluster != 0)
+        limit_cores(server);
     server->identity = gf_alloc(GF_MEMORY_OTHER, sizeof(identity));
     *server->identity = identity;
     return GF_OK;
@@ -279,15 +286,16 @@ bool gf_identity_must_grow(const struct gf_server *server)
            !server->datadir.is_new;
 }
 
-int gf_identity_grow(const struct gf_server *server, struct gf_driver *driver, char *ret_why,
+int gf_identity_grow(struct gf_server *server, struct gf_driver *driver, char *ret_why,
                      size_t why_size)
 {
-    struct gf_membership membership = server->identity->membership;
+    struct gf_membership *membership = &server->identity->membership;
 
-    propose_terms(server, &membership);
-    gf_membership_found(&membership, driver);
-    membership.charter.alone = true;
-    return store(server, &membership, driver, (struct why){.text = ret_why, .size = why_size});
+    propose_terms(server, membership);
+    gf_membership_found(membership, driver);
+    membership->charter.alone = true;
+    server->identity->is_stored = true;
+    return store(server, membership, driver, (struct why){.text = ret_why, .size = why_size});
 }
 
 /* A start removes only the layouts next to the current one, so the old logs stay where they are. */
@@ -299,6 +307,7 @@ static void set_logs_aside(struct gf_server *server)
                 "cluster: %s/logs-%" PRIu64 " is no longer used, and may be removed",
                 server->settings.dir, datadir->layout);
     datadir->layout += 2;
+    datadir->partitions = server->settings.partitions;
     datadir->cores = server->cores_count;
     datadir->has_logs = false;
     datadir->is_new = true;

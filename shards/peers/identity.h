@@ -27,9 +27,8 @@ int gf_identity_choose(struct gf_server *server, struct gf_driver *driver, char 
 /* gf_identity_must_grow - the open directory has a single node's data, and is to be a cluster's. */
 bool gf_identity_must_grow(const struct gf_server *server);
 
-/* gf_identity_grow - stores the charter of a new cluster whose only member is this node. The next
- * start goes by it. Any thread. */
-int gf_identity_grow(const struct gf_server *server, struct gf_driver *driver, char *ret_why,
+/* gf_identity_grow - stores the charter of a new cluster whose only member is this node. */
+int gf_identity_grow(struct gf_server *server, struct gf_driver *driver, char *ret_why,
                      size_t why_size);
 
 /* gf_identity_store - the directory is open, and need not grow. Makes its files and server->datadir

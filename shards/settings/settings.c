@@ -365,6 +365,8 @@ bool gf_settings_differ(const struct gf_settings *settings, const struct gf_sett
     char number[GF_SETTINGS_VALUE_SIZE];
     char other_number[GF_SETTINGS_VALUE_SIZE];
 
+    if (row->offset == offsetof(struct gf_settings, partitions) && settings->partitions_is_chosen)
+        return !other->partitions_is_chosen && other->partitions != 0;
     /* CONFIG REWRITE has to keep an explicit `no`: without it, a start may choose `yes`. */
     if (row->offset == offsetof(struct gf_settings, cluster_enabled) &&
         settings->cluster_enabled_is_given && !other->cluster_enabled_is_given)

@@ -47,6 +47,7 @@ struct gf_settings {
 #undef GF_FIELD
     bool cluster_enabled_is_given; /* if not, gf_cluster_choose_default decides */
     bool bind_is_given;            /* if not, a node listens where its peers expect it */
+    bool partitions_is_chosen;     /* by the server, in place of 0 */
     bool durability_is_implied;    /* by appendonly, appendfsync and save */
 };
 

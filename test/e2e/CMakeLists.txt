@@ -60,6 +60,7 @@ e2e_once(dump_restore    180 "${everywhere}" --cores 2)
 e2e_once(catalog         180 "${everywhere}" --cores 2)
 e2e_once(script_apps     300 "${everywhere}" --cores 2)
 e2e_once(atomicity       300 "${everywhere}")
+e2e_once(partitions      180 "${everywhere}" --cores 2)
 e2e_once(stored_data     180 release)
 
 set_tests_properties(operations_1 operations_2 PROPERTIES RUN_SERIAL ON) # they measure idleness

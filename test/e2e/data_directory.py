@@ -99,7 +99,7 @@ class Inspect(unittest.TestCase):
         self.write()
         self.server.kill()
         output = self.inspect()
-        self.assertIn("256 partitions", output)
+        self.assertIn("64 partitions", output)
         self.assertIn("no server uses it", output)
         self.assertEqual(output.count("The log is good."), self.server.cores)
         for path in self.segments():

@@ -518,7 +518,7 @@ class WrongUse(unittest.TestCase):
             for path in list(logs.rglob("*.log")):
                 path.rename(path.with_suffix(".new"))
             server.cores = 1
-            server.restart(*durable.options(binary(), "async"), "--partitions", 64)
+            server.restart(*durable.options(binary(), "async"), "--partitions", 32)
             self.assertEqual(os.listdir(logs), ["core-0"])
 
     def test_a_description_of_a_later_version(self):
@@ -529,13 +529,6 @@ class WrongUse(unittest.TestCase):
                 for version, pattern in ((2, "written by a newer gofish"), (1, "damaged")):
                     path.write_text(f"gofish-data {version}\n{rest}")
                     self.refused(pattern, directory)
-
-    def test_another_number_of_partitions(self):
-        with self.start("--partitions", 64) as server:
-            server.end()
-            self.refused("--partitions 64", server.directory, "--partitions", 128)
-            server.restart("--partitions", 64, *durable.options(binary(), "async"))
-            self.check(server)
 
     def test_fewer_databases(self):
         """What was in the others may be gone; it is in the log until that is written anew."""

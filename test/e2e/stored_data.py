@@ -72,6 +72,16 @@ class Released:
         self.server.cores = 1
         self.start()
 
+    def test_keeps_its_partitions_unless_others_are_given(self):
+        self.unpack()
+        for options, count in (((), b"256"), (("--partitions", 64), b"64")):
+            self.server.restart(*stored.OPTIONS, "--cluster-enabled", "no", *options)
+            self.check()
+            with self.server.client() as client:
+                self.assertEqual(resp.plain(client.call("CONFIG", "GET", "partitions"))[1], count)
+            self.server.end()
+        self.start()
+
     def test_dumps_are_restored(self):
         with self.server.client() as client:
             for name, dump in self.dumps.items():

@@ -1,0 +1,53 @@
+/* Routes each step of a flat log by its key. See replay_flat.h. */
+#include "shards/log/replay_flat.h"
+
+#include "shards/log/hooks.h"
+#include "shards/log/replay_command.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+static bool is_here(const struct gf_worker *worker, uint32_t partition)
+{
+    return worker->server->router.owners[partition] == worker->core->id;
+}
+
+static bool value_load(struct gf_worker *worker, const struct gf_entry_reader *reader)
+{
+    uint16_t partition = (uint16_t)gf_router_partition(&worker->server->router, reader->value.key);
+
+    worker->replay.partition = partition;
+    return !is_here(worker, partition) || gf_replay_value(worker, reader, partition);
+}
+
+/* A flat log has two commands: DEL of a key that was evicted meanwhile, and FUNCTION. */
+static bool command_load(struct gf_worker *worker, const struct gf_entry_reader *reader)
+{
+    uint16_t partition = GF_LIBRARIES_PARTITION;
+    struct gf_partition_space space;
+
+    if (reader->words_count == 2 && gf_bytes_equal(reader->words[0], gf_bytes_of("DEL")))
+        partition = (uint16_t)gf_router_partition(&worker->server->router, reader->words[1]);
+    else if (!gf_bytes_equal(reader->words[0], gf_bytes_of("FUNCTION")))
+        return false;
+    if (!is_here(worker, partition))
+        return true;
+    gf_replay_space_init(worker, partition, &space);
+    return gf_replay_command(worker, reader, &space);
+}
+
+bool gf_replay_flat(struct gf_worker *worker, struct gf_bytes entry)
+{
+    struct gf_entry_reader *reader = &worker->replay.reader;
+    enum gf_entry_result what;
+
+    gf_entry_read(reader, entry, &worker->replay.logs[0].limits);
+    while ((what = gf_entry_next(reader)) != GF_ENTRY_END) {
+        if (what == GF_ENTRY_DAMAGED || what == GF_ENTRY_JOINT || what == GF_ENTRY_EPOCH)
+            return false;
+        if (what == GF_ENTRY_VALUE && !value_load(worker, reader))
+            return false;
+        if (what == GF_ENTRY_RAN && !command_load(worker, reader))
+            return false;
+    }
+    return true;
+}
