@@ -89,22 +89,13 @@ static enum gf_admission_verdict run_on_leader(const struct gf_admission *a)
     return GF_ADMIT_PASSED;
 }
 
-static bool may_write(const struct gf_admission *a)
-{
-    uint32_t flags = a->command->flags;
-
-    if (a->conn->transaction)
-        flags = gf_transaction_is_exec(a->command) ? a->conn->transaction->flags : 0;
-    return (flags & (GF_WRITE | GF_MAY_REPLICATE)) != 0;
-}
-
 enum gf_admission_verdict gf_gate_admit(const struct gf_admission *a)
 {
     const struct gf_view *view = &a->worker->view;
     bool is_readable = view->role == GF_ROLE_FOLLOWER && view->readable;
 
     if (view->role == GF_ROLE_LEADER)
-        return view->throttled && may_write(a) ? hold(a->conn) : run_here(a);
+        return run_here(a);
     switch (gf_place_of(a->conn, a->command, a->words, a->words_count)) {
     case GF_PLACE_HERE:
         return run_here(a);

@@ -180,7 +180,7 @@ void gf_gate_look(struct gf_worker *worker)
         change_role(gate, view->role);
     gate->knows_password |= view->readable || view->role == GF_ROLE_LEADER;
     worker->attention &= ~(uint32_t)GF_ATTENTION_GATE;
-    if (view->role != GF_ROLE_LEADER || view->throttled)
+    if (view->role != GF_ROLE_LEADER)
         worker->attention |= GF_ATTENTION_GATE;
     tunnels_look(gate);
     for (link = gf_list_peek_front(&gate->upstreams); link;) {

@@ -51,6 +51,46 @@ static void placeholder_abandon(struct gf_upstream *upstream)
     placeholder_end(upstream);
 }
 
+/* ---- a client that reads slowly ------------------------------------------------------------- */
+
+static void receive_if_wanted(struct gf_upstream *upstream)
+{
+    struct gf_driver *driver = driver_of(upstream);
+
+    if (upstream->receiving || upstream->stalled)
+        return;
+    upstream->receiving = true;
+    driver->ops->recv_start(driver, upstream->handle, &upstream->recv);
+}
+
+static void stall_end(struct gf_upstream *upstream)
+{
+    upstream->stalled = false;
+    upstream->conn->send.op.done = upstream->worker->conn_hooks->sent;
+    receive_if_wanted(upstream);
+}
+
+/* Completes the client's sends while its upstream is stalled. */
+static void client_sent(struct gf_op *op, int result)
+{
+    struct gf_conn *conn = gf_container(op, struct gf_conn, send.op);
+
+    if (gf_conn_output_size(conn) < WINDOW_SIZE)
+        stall_end(conn->upstream);
+    conn->worker->conn_hooks->sent(op, result);
+}
+
+static void stall_begin(struct gf_upstream *upstream)
+{
+    struct gf_driver *driver = driver_of(upstream);
+
+    upstream->stalled = true;
+    upstream->conn->send.op.done = client_sent;
+    if (!upstream->stopping)
+        driver->ops->recv_stop(driver, &upstream->recv);
+    upstream->stopping = true;
+}
+
 /* ---- the end ------------------------------------------------------------------------------- */
 
 static void close_done(struct gf_op *op, int result)
@@ -130,6 +170,8 @@ void gf_upstream_look(struct gf_upstream *upstream)
     if (upstream->handle >= 0 &&
         (leader == upstream->seat || leader == GF_NO_SEAT || upstream->stalled))
         upstream->alive_ns = upstream->worker->core->now_ns;
+    if (upstream->stalled && upstream->conn->broken)
+        stall_end(upstream); /* its output is discarded, so no send will complete */
     if (is_deserted(upstream->conn) || is_outdated(upstream))
         gf_upstream_end(upstream);
 }
@@ -201,40 +243,6 @@ void gf_upstream_send(struct gf_upstream *upstream, const struct gf_bytes *words
 }
 
 /* ---- replies ------------------------------------------------------------------------------- */
-
-static void receive_if_wanted(struct gf_upstream *upstream)
-{
-    struct gf_driver *driver = driver_of(upstream);
-
-    if (upstream->receiving || upstream->stalled)
-        return;
-    upstream->receiving = true;
-    driver->ops->recv_start(driver, upstream->handle, &upstream->recv);
-}
-
-/* Completes the client's sends while its upstream is stalled. */
-static void client_sent(struct gf_op *op, int result)
-{
-    struct gf_conn *conn = gf_container(op, struct gf_conn, send.op);
-
-    if (gf_conn_output_size(conn) < WINDOW_SIZE) {
-        op->done = conn->worker->conn_hooks->sent;
-        conn->upstream->stalled = false;
-        receive_if_wanted(conn->upstream);
-    }
-    conn->worker->conn_hooks->sent(op, result);
-}
-
-static void stall(struct gf_upstream *upstream)
-{
-    struct gf_driver *driver = driver_of(upstream);
-
-    upstream->stalled = true;
-    upstream->conn->send.op.done = client_sent;
-    if (!upstream->stopping)
-        driver->ops->recv_stop(driver, &upstream->recv);
-    upstream->stopping = true;
-}
 
 static bool take_session(struct gf_upstream *upstream, struct gf_bytes piece, bool is_last)
 {
@@ -309,7 +317,7 @@ static void recv_done(struct gf_op *op, int result)
     }
     upstream->alive_ns = upstream->worker->core->now_ns;
     if (gf_chain_size(&upstream->conn->out) > WINDOW_SIZE)
-        stall(upstream);
+        stall_begin(upstream);
     gf_upstream_look(upstream);
 }
 

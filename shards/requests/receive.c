@@ -102,8 +102,11 @@ static void conn_end(struct gf_conn *conn)
 
 void gf_receive_broken(struct gf_conn *conn)
 {
+    bool has_more_to_run = conn->in.size > 0 || conn->upstream;
+
     conn->broken = true;
-    if (conn->in.size == 0 || conn->blocked)
+    /* The other end of a tunnel has given up its requests, and its client may have retried them. */
+    if (!has_more_to_run || conn->blocked || gf_conn_is_tunnel(conn))
         gf_conn_close(conn, false);
     else
         conn_end(conn);
