@@ -22,7 +22,7 @@ from support.fixture import binary, eventually                         # noqa: E
 from support.server import PATIENCE, Server, ServerFailed, free_port   # noqa: E402
 
 PORTS_PER_NODE = 5   # its own, and those of up to four cores
-LEADS = "cluster: this node leads"
+LEADS = "cluster: this node leads, in term"
 
 
 class Node(Server):
@@ -46,6 +46,7 @@ class Node(Server):
 
     def pause(self):
         self.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
         self.paused = True
 
     def resume(self):
