@@ -161,7 +161,8 @@ static void copy_slice(struct gf_copy *copy)
 
     if (!copy->scan)
         copy->scan = gf_scan_open(copy->source.wal, 0, &copy->work);
-    while (copy->read_size < end && (result = gf_scan_next(copy->scan, &record)) == GF_SCAN_RECORD) {
+    while (copy->read_size < end &&
+           (result = gf_scan_next(copy->scan, &record)) == GF_SCAN_RECORD) {
         copy->read_size += GF_RECORD_HEADER_SIZE + record.payload.size;
         if (copy->owner->wants(copy->owner, record.group))
             gf_wal_append(copy->target.wal, &record);

@@ -36,6 +36,11 @@ void gf_group_check(const struct gf_group *group)
 
 /* -- reading ----------------------------------------------------------------------------------- */
 
+bool gf_record_is_command(const struct gf_record *record)
+{
+    return record->type == GF_RECORD_ENTRY && (record->kind & GF_KIND_MASK) == GF_ENTRY_COMMAND;
+}
+
 static void group_set_members(struct gf_group *group, uint64_t index, struct gf_bytes payload)
 {
     group->members_index = index;

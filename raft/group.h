@@ -43,6 +43,13 @@ enum gf_entry_kind {
     GF_ENTRY_MEMBERS,     /* who has copies from here on (raft/members.h)           */
 };
 
+/* In a cluster, the kind of a command may have these flags, too (raft/history.h). */
+#define GF_KIND_MASK 0x0fu
+#define GF_KIND_BEGINS 0x10u /* a rewrite begins in it   */
+#define GF_KIND_ENDS 0x20u   /* the latest one ends in it */
+
+bool gf_record_is_command(const struct gf_record *record);
+
 struct gf_group {
     uint16_t id;
     enum gf_group_state state;

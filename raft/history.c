@@ -141,9 +141,14 @@ static void positions_thin(struct gf_buf *list)
     list->size = count * sizeof(*items);
 }
 
+static uint64_t history_position(const struct gf_history *history)
+{
+    return history->wal ? gf_wal_position(history->wal) : 0;
+}
+
 static void positions_note(struct gf_history *history, uint64_t index)
 {
-    uint64_t position = gf_wal_position(history->wal);
+    uint64_t position = history_position(history);
 
     if (position < since_find(&history->positions, index) + POSITION_STEP)
         return;
@@ -175,7 +180,7 @@ static void history_write(const struct gf_history *history, struct gf_record rec
 
 static void history_write_state(struct gf_history *history)
 {
-    history->state_mark = gf_wal_position(history->wal);
+    history->state_mark = history_position(history);
     history_write(history, (struct gf_record){.type = GF_RECORD_HARDSTATE,
                                               .index = history->vote,
                                               .term = history->term});

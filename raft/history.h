@@ -22,11 +22,6 @@
 #include "raft/members.h"
 #include "raft/record.h"
 
-/* The kind of an entry is an enum gf_entry_kind. A command may have these flags, too. */
-#define GF_KIND_MASK 0x0fu
-#define GF_KIND_BEGINS 0x10u /* a rewrite begins in it   */
-#define GF_KIND_ENDS 0x20u   /* the latest one ends in it */
-
 static inline bool gf_entry_kind_fits(uint8_t kind, uint64_t size)
 {
     if (kind == GF_ENTRY_BARRIER)
@@ -77,7 +72,7 @@ struct gf_since {
 struct gf_history {
     uint16_t group;
     bool is_restoring;  /* its records are being read: nothing is written */
-    struct gf_wal *wal; /* borrowed */
+    struct gf_wal *wal; /* borrowed; NULL if the records are only checked */
     uint64_t term;
     uint64_t vote;
     uint64_t state_batch; /* of the write-ahead log, which makes these two durable */

@@ -17,6 +17,7 @@
 #include "shards/log/datadir.h"
 #include "shards/map/router.h"
 #include "shards/modules.h"
+#include "shards/peers/membership.h"
 #include "tools/log_check.h"
 #include "tools/log_records.h"
 #include "tools/log_table.h"
@@ -48,6 +49,7 @@ struct inspect {
     struct log_filter filter;
     struct look look;
     struct gf_datadir datadir;
+    struct gf_membership membership; /* zeroed for a single node */
     bool is_used;
     struct log_check check; /* of the core's log that is looked at */
     struct log_table table;
@@ -176,8 +178,24 @@ static bool datadir_read(struct inspect *inspect)
     return false;
 }
 
+/* Returns false if a member lacks its charter. */
+static bool membership_read(struct inspect *inspect)
+{
+    int error = gf_membership_read(&inspect->membership, inspect->look.core.driver, inspect->dir);
+
+    if (error != GF_OK)
+        inspect->membership = (struct gf_membership){0};
+    inspect->datadir.is_member |= inspect->membership.charter.cluster != 0;
+    if (error == GF_OK || !inspect->datadir.is_member)
+        return true;
+    fprintf(stderr, "%s/cluster: %s. A server does not start without it.\n", inspect->dir,
+            gf_error_text(error));
+    return false;
+}
+
 static void datadir_print(const struct inspect *inspect)
 {
+    const struct gf_charter *charter = &inspect->membership.charter;
     const struct gf_datadir *datadir = &inspect->datadir;
 
     printf("%s: ", inspect->dir);
@@ -185,6 +203,10 @@ static void datadir_print(const struct inspect *inspect)
         printf("node %016" PRIx64 ", %" PRIu64 " partitions, ", datadir->node, datadir->partitions);
     printf("%" PRIu64 " %s; %s uses it\n", datadir->cores, datadir->cores == 1 ? "core" : "cores",
            inspect->is_used ? "a server" : "no server");
+    if (charter->cluster != 0)
+        printf("It belongs to %s, one of %" PRIu32 " nodes of cluster %016" PRIx64 ".\n",
+               inspect->membership.list.seats[charter->seat].text, charter->seats_count,
+               charter->cluster);
 }
 
 /* Only the log of its partition says something about a key. */
@@ -211,7 +233,7 @@ static void log_read(struct inspect *inspect, const char *path)
     char damage[GF_RECOVER_REASON_MAX] = "";
 
     for (int looks = 1;; looks++) {
-        log_check_run(&inspect->check, &inspect->look.core, path, inspect->datadir.node);
+        log_check_run(&inspect->check, &inspect->look.core, path, &inspect->datadir);
         log_table_read(&inspect->table, &inspect->check);
         if (!inspect->is_used || inspect->table.error == GF_OK || looks == LOOKS_MAX ||
             (recover->is_damaged && strcmp(recover->reason, damage) == 0))
@@ -276,6 +298,9 @@ static bool logs_print(struct inspect *inspect)
         if (inspect->core != UINT64_MAX && inspect->core != core)
             continue;
         gf_datadir_log(inspect->dir, inspect->datadir.layout, (uint16_t)core, path);
+        if (!inspect->datadir.has_logs && inspect->membership.charter.seats_count > 0 &&
+            !log_exists(inspect, inspect->datadir.layout, (uint16_t)core))
+            continue; /* a blank node has no logs */
         if (log_is_lost(inspect, path)) {
             is_good = false;
             continue;
@@ -295,11 +320,14 @@ int main(int argc, char **argv)
     arguments_read(&inspect, argc, argv);
     look_open(&inspect.look);
     is_good = datadir_read(&inspect);
+    is_good &= membership_read(&inspect);
     key_route(&inspect);
     inspect.is_used = look_is_used(inspect.dir);
     if (!inspect.prints_records)
         datadir_print(&inspect);
     is_good &= logs_print(&inspect);
+    if (!is_good && inspect.datadir.is_member)
+        fputs("\n" GF_DATADIR_MEMBER_ADVICE ".\n", stderr);
     look_close(&inspect.look);
     return is_good ? EXIT_SUCCESS : STATUS_DAMAGED;
 }

@@ -7,7 +7,9 @@
 #include "core/alloc.h"
 #include "core/core.h"
 #include "raft/group.h"
+#include "raft/history.h"
 #include "raft/survey.h"
+#include "shards/log/datadir.h"
 
 #define GROUPS_COUNT (UINT16_MAX + 1u)
 
@@ -22,15 +24,37 @@ static bool entry_reads(struct log_check *check, struct gf_bytes entry)
     return result == GF_ENTRY_END;
 }
 
+/* Returns what is wrong with the record, or NULL. */
+static const char *record_restore(struct log_check *check, const struct gf_record *record,
+                                  uint64_t *ret_last_index)
+{
+    struct gf_history **history = &check->histories[record->group];
+    const char *wrong;
+
+    if (!check->is_member) {
+        wrong = gf_group_restore(&check->groups[record->group], record);
+        *ret_last_index = check->groups[record->group].last_index;
+        return wrong;
+    }
+    if (!*history) {
+        *history = gf_alloc(GF_MEMORY_LOG, sizeof(**history));
+        **history = (struct gf_history){
+            .group = record->group, .is_restoring = true, .kept_total = &check->kept_size};
+    }
+    wrong = gf_history_restore(*history, record, check->options.node);
+    *ret_last_index = (*history)->last_index;
+    return wrong;
+}
+
 static int check_record(struct gf_wal_owner *owner, const struct gf_record *record)
 {
     struct log_check *check = gf_container(owner, struct log_check, owner);
-    struct gf_group *group = &check->groups[record->group];
-    const char *wrong = gf_group_restore(group, record);
+    uint64_t last_index;
+    const char *wrong = record_restore(check, record, &last_index);
 
     /* Entries of which the beginning is gone are passed over. */
-    if (!wrong && record->type == GF_RECORD_ENTRY && record->kind == GF_ENTRY_COMMAND &&
-        record->index == group->last_index && !entry_reads(check, record->payload))
+    if (!wrong && gf_record_is_command(record) && record->index == last_index &&
+        !entry_reads(check, record->payload))
         wrong = "has an entry that does not read";
     if (!wrong)
         return GF_OK;
@@ -69,10 +93,14 @@ static uint64_t node_find(struct gf_core *core, const char *dir)
     return survey.segment.node ? survey.segment.node : 1;
 }
 
-void log_check_run(struct log_check *check, struct gf_core *core, const char *dir, uint64_t node)
+void log_check_run(struct log_check *check, struct gf_core *core, const char *dir,
+                   const struct gf_datadir *datadir)
 {
+    uint64_t node = datadir->node ? datadir->node : node_find(core, dir);
+
     *check = (struct log_check){
-        .options = {.dir = dir, .node = node ? node : node_find(core, dir), .only_read = true},
+        .is_member = datadir->is_member,
+        .options = {.dir = dir, .node = node, .only_read = true},
         .owner.record = check_record,
         .recover = {.core = core, .done = check_done},
     };
@@ -81,13 +109,19 @@ void log_check_run(struct log_check *check, struct gf_core *core, const char *di
     check->recover.owner = &check->owner;
     check->recover.segments = &check->segments;
     check->groups = gf_alloc_zero(GF_MEMORY_LOG, GROUPS_COUNT * sizeof(*check->groups));
+    check->histories = gf_alloc_zero(GF_MEMORY_LOG, GROUPS_COUNT * sizeof(*check->histories));
     for (uint32_t id = 0; id < GROUPS_COUNT; id++)
         gf_group_init(&check->groups[id], (uint16_t)id, check->options.node);
     gf_recover_start(&check->recover);
     while (!check->is_over)
         gf_core_turn(core, true);
-    for (uint32_t id = 0; id < GROUPS_COUNT; id++)
+    for (uint32_t id = 0; id < GROUPS_COUNT; id++) {
         gf_group_deinit(&check->groups[id]);
+        if (check->histories[id])
+            gf_history_deinit(check->histories[id]);
+        gf_free(GF_MEMORY_LOG, check->histories[id]);
+    }
+    gf_free(GF_MEMORY_LOG, check->histories);
     gf_free(GF_MEMORY_LOG, check->groups);
     gf_entry_reader_deinit(&check->reader);
 }

@@ -95,7 +95,8 @@ static void entry_print(const struct log_line *line, const struct gf_type *const
         printf("after a crash: what came before counts up to epoch %" PRIu64, entry->epoch);
         break;
     case GF_ENTRY_CLOCK:
-        printf("no answer depends on a time after %" PRIu64, entry->epoch);
+        printf("no answer depends on a time after ");
+        print_time(entry->epoch);
         break;
     case GF_ENTRY_ANEW:
         printf("written anew from here on: what was before is not needed");
@@ -233,6 +234,8 @@ static void entry_print_json(const struct log_line *line, const struct gf_type *
         value_print_json(entry, types);
     else if (line->what == GF_ENTRY_EXPIRED)
         printf(",\"until_ms\":%" PRIu64, entry->seen.now_ms);
+    else if (line->what == GF_ENTRY_CLOCK)
+        printf(",\"until_ms\":%" PRIu64, entry->epoch);
     else if (line->what == GF_ENTRY_JOINT)
         joint_print_json(&entry->joint);
     else if (line->what == GF_ENTRY_DONE || line->what == GF_ENTRY_ABORT ||

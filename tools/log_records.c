@@ -110,7 +110,7 @@ static void record_print(struct printer *printer)
     printer->line.frame = printer->survey.frame.position;
     printer->line.record = record;
     printer->line.entry = NULL;
-    if (record->type != GF_RECORD_ENTRY || record->kind != GF_ENTRY_COMMAND) {
+    if (!gf_record_is_command(record)) {
         if (!filter->key.data)
             line_print(printer);
         return;

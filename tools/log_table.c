@@ -56,7 +56,7 @@ static uint64_t record_time(const struct gf_record *record)
     struct gf_limits limits;
     uint64_t time_ms;
 
-    if (record->type != GF_RECORD_ENTRY || record->kind != GF_ENTRY_COMMAND)
+    if (!gf_record_is_command(record))
         return 0;
     gf_entry_read(&reader, record->payload, &limits);
     (void)gf_entry_next(&reader); /* whatever it is, its time is set */
@@ -310,7 +310,8 @@ static void damage_explain(const struct log_table *table)
     printf("Of what lies there and behind it, %" PRIu64 " records of %" PRIu32
            " partitions can be read.\n",
            table->behind.records, table->behind.groups.count);
-    cut_explain(table);
+    if (!check->is_member)
+        cut_explain(table);
 }
 
 void log_table_print(const struct log_table *table, bool is_used)

@@ -36,6 +36,10 @@ static void log_opened(struct gf_journal_owner *owner, int error, const char *re
     gf_progress_stop(worker);
     if (worker->loading.left)
         return;
+    if (error == GF_ECORRUPT) {
+        gf_log_line(GF_LOG_WARNING, "%s", reason);
+        reason = GF_DATADIR_MEMBER_ADVICE;
+    }
     if (error != GF_OK) {
         gf_durable_give_up(worker, reason);
         return;

@@ -80,7 +80,7 @@ static int datadir_parse(struct gf_bytes text, struct gf_datadir *ret_datadir)
                                        .is_member = version == VERSION_MEMBER,
                                        .is_standalone = strstr(copy, "\n" STANDALONE) != NULL,
                                        .has_logs = strstr(copy, "\n" LOGS_COMPLETE) != NULL,
-.is_flat = strstr(copy, "\n" LOGS_FLAT) != NULL};
+                                       .is_flat = strstr(copy, "\n" LOGS_FLAT) != NULL};
     ret_datadir->has_logs |= ret_datadir->is_flat;
     return GF_OK;
 }
@@ -122,6 +122,11 @@ static int logs_check(const struct gf_datadir *datadir, const struct gf_settings
         gf_datadir_log(settings->dir, datadir->layout, core, path);
         if (gf_journal_exists(driver, path))
             continue;
+        if (datadir->is_member) {
+            snprintf(ret_why, why_size, "dir: the log in %s is missing. " GF_DATADIR_MEMBER_ADVICE,
+                     path);
+            return GF_ECORRUPT;
+        }
         snprintf(ret_why, why_size,
                  "dir: the log in %s is missing; put it back from a copy, or remove the line "
                  "\"logs complete\" from %s/gofish to start without its data",

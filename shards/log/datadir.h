@@ -37,6 +37,11 @@ struct gf_settings;
 
 #define GF_DATADIR_PATH_MAX 4096
 
+/* A member that forgets entries or votes can make its cluster lose acknowledged writes. */
+#define GF_DATADIR_MEMBER_ADVICE                                                                   \
+    "This is a cluster member: while the other nodes have the data, do not repair or restore its " \
+    "files. Empty the directory, and the node gets all data again"
+
 struct gf_datadir {
     uint64_t node;       /* id of the data; 0 = there is none */
     uint64_t partitions; /* of these logs */

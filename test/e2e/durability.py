@@ -526,7 +526,7 @@ class WrongUse(unittest.TestCase):
         with tempfile.TemporaryDirectory() as directory:
             path = pathlib.Path(directory, "gofish")
             for rest in ("", "cluster 7\n", "peer 1\n" * 1000):
-                for version, pattern in ((2, "written by a newer gofish"), (1, "damaged")):
+                for version, pattern in ((3, "written by a newer gofish"), (1, "damaged")):
                     path.write_text(f"gofish-data {version}\n{rest}")
                     self.refused(pattern, directory)
 

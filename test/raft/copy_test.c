@@ -55,7 +55,9 @@ static void source_write(uint64_t seed, uint32_t payload_max)
 static int copy_and_check(uint32_t cancel_turn)
 {
     struct gf_copy_owner owner = {.next_source = next_source, .wants = wants, .done = done};
-    struct gf_copy_options options = {.dir = TARGET_DIR, .node = fixture.options.node, .segment_size = fixture.options.segment_size};
+    struct gf_copy_options options = {.dir = TARGET_DIR,
+                                      .node = fixture.options.node,
+                                      .segment_size = fixture.options.segment_size};
     struct gf_copy *copy;
 
     run = (struct run){0};
