@@ -70,6 +70,14 @@ static void stall_end(struct gf_upstream *upstream)
     receive_if_wanted(upstream);
 }
 
+/* The client's output is discarded, or the leader has closed: at its output limit, say. */
+static bool stall_is_pointless(const struct gf_upstream *upstream)
+{
+    struct gf_driver *driver = driver_of(upstream);
+
+    return upstream->conn->broken || driver->ops->hung_up(driver, upstream->handle);
+}
+
 /* Completes the client's sends while its upstream is stalled. */
 static void client_sent(struct gf_op *op, int result)
 {
@@ -170,8 +178,8 @@ void gf_upstream_look(struct gf_upstream *upstream)
     if (upstream->handle >= 0 &&
         (leader == upstream->seat || leader == GF_NO_SEAT || upstream->stalled))
         upstream->alive_ns = upstream->worker->core->now_ns;
-    if (upstream->stalled && upstream->conn->broken)
-        stall_end(upstream); /* its output is discarded, so no send will complete */
+    if (upstream->stalled && stall_is_pointless(upstream))
+        stall_end(upstream);
     if (is_deserted(upstream->conn) || is_outdated(upstream))
         gf_upstream_end(upstream);
 }

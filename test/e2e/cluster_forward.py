@@ -160,6 +160,12 @@ class ThroughFollower(Case):
         for expected in OK, *[value] * 40, OK:
             self.assertTrue(self.client.read().value == expected)
 
+    def test_subscriber_that_does_not_read_is_closed(self):
+        ask_all(self.client, "CLIENT SETNAME slow", "SUBSCRIBE c")
+        self.wait(lambda: self.leader.call("PUBLISH", "c", bytes(8 << 20)).value == 0)
+        self.wait(lambda: "P" not in listed(self.follower, "slow").get("flags", ""))
+        self.client.read_until_closed(1 << 30)
+
     def test_readonly_reads_here_and_writes_on_the_leader(self):
         self.leader.call("CONFIG", "RESETSTAT")
         ask_all(self.client, "READONLY", "INCR n", "MULTI", "INCR n", "EXEC",
