@@ -97,6 +97,16 @@ static enum gf_place of_watch(const struct request *r)
     return leader_if(!r->conn->transaction);
 }
 
+/* A client must see its own CONFIG SET, which this node may not have applied yet. */
+static enum gf_place of_config_get(const struct request *r)
+{
+    for (uint32_t i = 2; i < r->count; i++) {
+        if (!gf_settings_is_shared(gf_settings_find(r->words[i])))
+            return GF_PLACE_HERE;
+    }
+    return leader_if(r->conn->upstream && r->conn->worker->view.leader != GF_NO_SEAT);
+}
+
 static enum gf_place of_config_set(const struct request *r)
 {
     bool of_cluster = false;
@@ -157,6 +167,7 @@ static const struct row {
     {.name = "CLUSTER", .subcommand = "GETKEYSINSLOT", .place = GF_PLACE_OWN_DATA},
     {.name = "CLUSTER"},
     {.name = "CONFIG", .subcommand = "SET", .choose = of_config_set},
+    {.name = "CONFIG", .subcommand = "GET", .choose = of_config_get},
     {.name = "CONFIG"},
     {.name = "INFO"},
     {.name = "ROLE"},

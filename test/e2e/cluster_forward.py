@@ -176,7 +176,8 @@ class ThroughFollower(Case):
         self.assertIn(b"cmdstat_get:calls=1,", self.leader.call("INFO", "commandstats").value)
 
     def test_config_set(self):
-        self.assertEqual(ask(self.client, "CONFIG SET slowlog-max-len 77"), OK)
+        self.assertEqual(ask_all(self.client, "CONFIG SET slowlog-max-len 77", "CONFIG GET slowlog-max-len"),
+                         [OK, [b"slowlog-max-len", b"77"]])
         self.assertEqual(plain(self.leader.call("CONFIG", "GET", "slowlog-max-len"))[1], b"77")
         self.assertRegex(ask(self.client, "CONFIG SET slowlog-max-len 7 loglevel notice"),
                          b"^ERR On a follower")
