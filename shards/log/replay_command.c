@@ -67,7 +67,8 @@ static bool command_run(struct gf_worker *worker, const struct gf_entry_reader *
         x.keyspace = gf_partition_keyspace(worker->partitions[*space->given], x.db);
         x.key_hash = gf_keyspace_hash(worker->server->hash_seed, key);
         if (GF_UNLIKELY(is_purge(reader->words, reader->words_count)))
-            gf_expiry_replay_key(worker->partitions[*space->given], x.db, key, x.now_ms);
+            gf_expiry_replay_key(worker->partitions[*space->given], x.db, key, x.now_ms,
+                                 worker->replay.pace);
     } else if (!(command->flags & GF_ALL_KEYS)) {
         return false;
     }

@@ -184,7 +184,7 @@ uint64_t gf_expiry_replay(struct gf_partition *partition, uint64_t until_ms, uin
 }
 
 void gf_expiry_replay_key(struct gf_partition *partition, uint32_t db, struct gf_bytes key,
-                          uint64_t until_ms)
+                          uint64_t until_ms, struct gf_pace *pace)
 {
     struct gf_keyspace_context context = partition->context;
     struct gf_keyspace *keyspace = gf_partition_keyspace(partition, db);
@@ -193,6 +193,7 @@ void gf_expiry_replay_key(struct gf_partition *partition, uint32_t db, struct gf
     partition->context.gone = NULL;
     partition->context.purged = NULL;
     while (gf_keyspace_catch_up(keyspace, hash, key, until_ms) == GF_CATCH_UP_MORE)
-        continue;
-    partition->context = context;
+        gf_pace_step(pace, SLICE_BUCKETS);
+    partition->context.gone = context.gone;
+    partition->context.purged = context.purged;
 }

@@ -27,8 +27,8 @@ struct gf_worker;
  * (gf_locks_let_tidy). Returns whether there is more to do. */
 bool gf_expiry_slice(struct gf_worker *worker, struct gf_partition *partition);
 
-/* gf_expiry_announce - at each tick. A leader that may have dropped expired data logs EXPIRED for all its
- * partitions, once a second. */
+/* gf_expiry_announce - at each tick. A leader that may have dropped expired data logs EXPIRED for
+ * all its partitions, once a second. */
 void gf_expiry_announce(struct gf_worker *worker);
 
 /* gf_expiry_replay - the log says EXPIRED. Nobody is told of the keys that go.
@@ -43,4 +43,4 @@ uint64_t gf_expiry_replay(struct gf_partition *partition, uint64_t until_ms, uin
 
 /* gf_expiry_replay_key - the same for one key, but nothing that has expired is left of it. */
 void gf_expiry_replay_key(struct gf_partition *partition, uint32_t db, struct gf_bytes key,
-                          uint64_t until_ms);
+                          uint64_t until_ms, struct gf_pace *pace);
