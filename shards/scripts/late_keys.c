@@ -36,9 +36,15 @@ static bool key_locate(const struct gf_hold *hold, struct gf_bytes name, struct 
 static bool key_catch_up(const struct gf_hold *hold, const struct late_key *key,
                          struct gf_keyspace *keyspace)
 {
-    enum gf_catch_up result = gf_keyspace_catch_up(keyspace, key->hash, key->name, key->since_ms);
-    struct gf_object *object = gf_keyspace_peek(keyspace, key->hash, key->name, key->since_ms);
+    struct gf_embargo *embargo = &hold->worker->embargo;
+    const void *cause = embargo->cause;
+    struct gf_object *object;
+    enum gf_catch_up result;
 
+    embargo->cause = &hold->joint.staged; /* "expired" stays ahead of the script's own events */
+    result = gf_keyspace_catch_up(keyspace, key->hash, key->name, key->since_ms);
+    embargo->cause = cause;
+    object = gf_keyspace_peek(keyspace, key->hash, key->name, key->since_ms);
     hold->worker->counters.keys_expired += result == GF_CATCH_UP_EXPIRED;
     if (object)
         gf_object_access_rewind(&key->partition->context, object, hold->slice.now_ms,
