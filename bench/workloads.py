@@ -100,7 +100,7 @@ SEVERAL = [
     Test("mget", ("MGET", *["key:__rand_int__"] * 10), share=5),
     STRINGS[-1],
 ]
-# All clients use the same few keys. With two cores, a, b and c are on one, d and e on the other.
+# All clients use the same few keys. With two cores, a, c and e are on one, b and d on the other.
 HOT = [
     Test("mset_hot", ("MSET", *(word for key in "abcde" for word in (key, VALUE))), ONE, 2, "e",
          check=has(VALUE_SIZE, "STRLEN", "e")),

@@ -139,7 +139,7 @@ class Announced(ServerCase):
 
 
 class CorePorts(ServerCase):
-    """Core 0 owns the key d, core 1 the keys a and b."""
+    """Core 0 owns the key e, core 1 the keys f and b."""
 
     cores = 2
     options = ("--cluster-enabled", "yes", "--notify-keyspace-events", "EA")
@@ -154,7 +154,7 @@ class CorePorts(ServerCase):
         return [plain(client.call(*words)) for client in (*self.nodes(), self.client)]
 
     def test_info_keyspace(self):
-        self.check(OK, "MSET", "a", 1, "d", 1, "b", 1)
+        self.check(OK, "MSET", "f", 1, "e", 1, "b", 1)
         for text, keys in zip(self.answers("INFO", "keyspace"), (1, 2, 3)):
             self.assertIn(b"db0:keys=%d," % keys, text)
 
@@ -171,8 +171,8 @@ class CorePorts(ServerCase):
         for listener in listeners:
             for event in ("rename_from", "rename_to", "expired"):
                 listener.call("SUBSCRIBE", f"__keyevent@0__:{event}")
-        self.client.pipeline([("SET", "a", 1), ("RENAME", "a", "d"), ("SET", "b", 1, "PX", 1)])
-        for listener, keys in zip(listeners, ([b"d"], [b"a", b"b"], [b"a", b"d", b"b"])):
+        self.client.pipeline([("SET", "f", 1), ("RENAME", "f", "e"), ("SET", "b", 1, "PX", 1)])
+        for listener, keys in zip(listeners, ([b"e"], [b"f", b"b"], [b"f", b"e", b"b"])):
             self.assertCountEqual([plain(listener.read())[2] for _ in keys], keys)
         for listener in listeners:
             self.assertEqual(plain(listener.call("PING")), [b"pong", b""])

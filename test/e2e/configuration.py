@@ -205,8 +205,8 @@ class UnixSocket(FolderCase):
                 self.assertEqual(stat.S_IMODE(os.stat(path).st_mode), 0o760)
                 for _ in range(4):
                     with connect(path) as client:
-                        client.call("SET", "k", "x" * 1000000)
-                        self.assertEqual(len(client.call("GET", "k").value), 1000000)
+                        client.call("SET", "b", "x" * 1000000)   # a key of core 1
+                        self.assertEqual(len(client.call("GET", "b").value), 1000000)
                         self.assertRegex(client.call("CLIENT", "INFO").value.decode(),
                                          f" addr={path}:0 .* flags=U ")
                 self.assertEqual("moves to core 1" in server.stderr(), server.cores > 1)

@@ -499,11 +499,11 @@ class WrongUse(unittest.TestCase):
                 self.assertEqual(client.call("DBSIZE"), resp.number(0))
 
     def test_other_cores_after_a_first_start_that_ended_between_two_logs(self):
-        """What is in the log that there is, stays: the key is the second core's."""
+        """What is in the log that there is, stays: the key is the first core's."""
         with self.start(cores=2) as server:
             server.end()
             self.forget_logs(server)
-            shutil.rmtree(os.path.join(server.directory, "logs-1", "core-0"))
+            shutil.rmtree(os.path.join(server.directory, "logs-1", "core-1"))
             server.cores = 1
             server.restart(*durable.options(binary(), "async"))
             self.check(server)
