@@ -9,7 +9,7 @@
 #include "raft/wal.h"
 
 #define TELL_NS 5000000u  /* a commit waits so long for an entry to carry it to the followers */
-#define SPARE_PART 64u    /* of the tail is kept anyway: after a failover, a follower may need it */
+#define SPARE_PART 256u   /* of the tail is kept anyway: after a failover, a follower may need it */
 #define BASES_HELD_MAX 2u /* rewrites whose files wait for a slow reader */
 
 /* ---- sending --------------------------------------------------------------------------------- */

@@ -377,6 +377,18 @@ static void words_reserve(struct gf_entry_reader *reader, uint32_t count)
     reader->words = gf_alloc(GF_MEMORY_OTHER, reader->words_capacity * sizeof(*reader->words));
 }
 
+/* Most words have a size of one byte. */
+static inline struct gf_bytes load_word(struct gf_loader *loader)
+{
+    size_t left = gf_loader_left(loader);
+    size_t size = left > 0 ? (uint8_t)*loader->at : 0;
+
+    if (GF_UNLIKELY(size >= 0x80 || size >= left))
+        return gf_load_bytes(loader);
+    loader->at += 1 + size;
+    return (struct gf_bytes){.data = loader->at - size, .size = size};
+}
+
 /* Every word takes a byte at least, so `count` is no more than there are bytes. */
 static void load_words(struct gf_entry_reader *reader)
 {
@@ -389,7 +401,7 @@ static void load_words(struct gf_entry_reader *reader)
     words_reserve(reader, (uint32_t)count);
     reader->words_count = (uint32_t)count;
     for (uint64_t i = 0; i < count; i++)
-        reader->words[i] = gf_load_bytes(&reader->loader);
+        reader->words[i] = load_word(&reader->loader);
 }
 
 static enum gf_entry_result load_value(struct gf_entry_reader *reader, bool anew)

@@ -2,7 +2,6 @@
 #include "shards/log/read_ahead.h"
 
 #include "modules/keyspace/keyspace.h"
-#include "modules/registry.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -10,20 +9,15 @@
     (GF_READ_AHEAD_STEPS / 2) /* from asking for a bucket to asking for its object */
 #define ENTRY_MIN 100u        /* bytes: a shorter one has next to nothing ahead */
 
-/* The key that the last step names; NULL: none, or several. */
+/* The key of the last step; or NULL. For the few commands whose key comes later, a useless prefetch
+ * costs less than looking up every command. */
 static const struct gf_bytes *key_of(const struct gf_worker *worker, enum gf_entry_result step)
 {
     const struct gf_entry_reader *reader = &worker->replay.read_ahead.reader;
-    const struct gf_command *command;
 
     if (step == GF_ENTRY_VALUE)
         return &reader->value.key;
-    if (step != GF_ENTRY_RAN)
-        return NULL;
-    command = gf_registry_find(worker->plugins->registry, reader->words[0]);
-    if (!command || command->key_first <= 0 || (uint32_t)command->key_first >= reader->words_count)
-        return NULL;
-    return &reader->words[command->key_first];
+    return step == GF_ENTRY_RAN && reader->words_count > 1 ? &reader->words[1] : NULL;
 }
 
 /* Where the key would be; NULL: nothing is there yet. */
