@@ -26,7 +26,7 @@ static struct raft_configuration configuration_of(const struct gf_members *membe
 }
 
 /* To the library, all committed entries are a snapshot. It takes the configuration. */
-static struct raft_snapshot_metadata snapshot_of(const struct gf_history *history)
+static struct raft_snapshot_metadata snapshot_of(const struct gf_group_history *history)
 {
     return (struct raft_snapshot_metadata){
         .index = history->commit_index,
@@ -85,7 +85,7 @@ static void messages_send(struct gf_replica *replica, const struct raft_update *
 
 static void entry_write(struct gf_replica *replica, uint64_t index, struct gf_kept *entry)
 {
-    struct gf_history *history = &replica->history;
+    struct gf_group_history *history = &replica->history;
     bool truncates = index <= history->last_index;
 
     if (truncates)
@@ -116,7 +116,7 @@ static void barrier_write(struct gf_replica *replica, const struct raft_update *
 static struct raft_update step(struct gf_replica *replica, struct raft_event *event,
                                struct gf_kept *entry)
 {
-    struct gf_history *history = &replica->history;
+    struct gf_group_history *history = &replica->history;
     struct raft *raft = replica->raft;
     struct raft_update update;
     int error;
@@ -157,7 +157,7 @@ static void receive_and_answer(struct gf_replica *replica, uint64_t peer,
 
 void gf_consensus_open(struct gf_replica *replica)
 {
-    struct gf_history *history = &replica->history;
+    struct gf_group_history *history = &replica->history;
     struct raft_snapshot_metadata snapshot = snapshot_of(history);
     unsigned count = (unsigned)(history->last_index - history->commit_index);
     struct raft_entry *entries = gf_alloc(GF_MEMORY_LOG, (count + 1) * sizeof(*entries));
@@ -203,7 +203,7 @@ uint64_t gf_consensus_commit_index(const struct gf_replica *replica)
 
 void gf_consensus_committed(struct gf_replica *replica)
 {
-    const struct gf_history *history = &replica->history;
+    const struct gf_group_history *history = &replica->history;
     const struct raft *raft = replica->raft;
 
     if (history->members_index > history->commit_index)

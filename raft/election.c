@@ -6,11 +6,17 @@
 /* A follower votes for others a little before it would stand itself: ticks are not in phase. */
 #define LOYAL_TICKS (GF_ELECTION_TICKS - 2)
 #define RANK_TICKS 2u
+#define DOUBLINGS_MAX 3u
 #define SUSPECT_TICKS 6u /* of silence, that a broken connection counts as */
 
+/* Terms that pass without a leader may mean that votes take longer than an election, because disks
+ * are slow. So the patience grows with them. */
 static void patience_renew(struct gf_replica *replica)
 {
-    replica->patience = GF_ELECTION_TICKS + RANK_TICKS * replica->set->course.rank;
+    uint64_t terms = replica->history.term - replica->led_term;
+    uint64_t doublings = terms / 2 < DOUBLINGS_MAX ? terms / 2 : DOUBLINGS_MAX;
+
+    replica->patience = (GF_ELECTION_TICKS + RANK_TICKS * replica->set->course.rank) << doublings;
 }
 
 static void leader_note(struct gf_replica *replica, uint32_t seat)
@@ -22,6 +28,8 @@ static void leader_note(struct gf_replica *replica, uint32_t seat)
 
 void gf_election_set_leader(struct gf_replica *replica, uint32_t seat)
 {
+    if (seat != GF_NO_SEAT || replica->led_term == 0)
+        replica->led_term = replica->history.term;
     leader_note(replica, seat);
     replica->silence = 0;
     patience_renew(replica);
@@ -58,7 +66,7 @@ void gf_election_tick(struct gf_replica *replica)
         campaign(replica);
 }
 
-static bool is_behind(const struct gf_rpc *candidate, const struct gf_history *history)
+static bool is_behind(const struct gf_rpc *candidate, const struct gf_group_history *history)
 {
     uint64_t last_term = gf_history_term_of(history, history->last_index);
 
@@ -89,7 +97,7 @@ void gf_election_canvassed(struct gf_replica *replica, uint64_t peer, const stru
 void gf_election_hand_over(struct gf_replica *replica)
 {
     const struct gf_replicas *set = replica->set;
-    const struct gf_history *history = &replica->history;
+    const struct gf_group_history *history = &replica->history;
     uint32_t seat = history->group == 0 ? set->course.first_seat : set->course.rest_seat;
 
     if (set->serves || seat == GF_NO_SEAT || replica->invited_tick == set->tick ||

@@ -16,7 +16,7 @@ static bool is_fed(const struct gf_replica *replica, const struct gf_follower *f
 static struct gf_rpc message_behind(const struct gf_replica *replica, struct gf_follower *follower,
                                     enum gf_rpc_type type, uint64_t index)
 {
-    const struct gf_history *history = &replica->history;
+    const struct gf_group_history *history = &replica->history;
 
     follower->told = history->commit_index;
     return (struct gf_rpc){
@@ -55,7 +55,7 @@ static void reset_send(const struct gf_replica *replica, struct gf_follower *fol
 /* Returns whether its next entry has to come from the disk. */
 static bool follower_send(const struct gf_replica *replica, struct gf_follower *follower)
 {
-    const struct gf_history *history = &replica->history;
+    const struct gf_group_history *history = &replica->history;
 
     if (!is_fed(replica, follower))
         return false;
@@ -157,7 +157,7 @@ void gf_feed_catch_up(struct gf_op *op, int result)
 
 static void empty_send(struct gf_replica *replica, uint32_t seat, enum gf_rpc_type type)
 {
-    const struct gf_history *history = &replica->history;
+    const struct gf_group_history *history = &replica->history;
     struct gf_follower *follower = &replica->followers[seat];
     uint64_t index =
         follower->next > history->base.index ? follower->next - 1 : history->last_index;
@@ -223,7 +223,8 @@ uint64_t gf_feed_sent(const struct gf_replica *replica)
     for (uint32_t seat = 0; seat < GF_SEATS_MAX && replica->leads; seat++) {
         const struct gf_follower *follower = &replica->followers[seat];
 
-        if (is_fed(replica, follower) && follower->next <= sent)
+        if (is_fed(replica, follower) && follower->next <= sent &&
+            !gf_lane_is_stuck(follower->lane))
             sent = follower->next - 1;
     }
     return sent;

@@ -38,12 +38,12 @@ void gf_kept_release(struct gf_kept *entry)
         gf_free(GF_MEMORY_LOG, entry);
 }
 
-static uint64_t kept_count(const struct gf_history *history)
+static uint64_t kept_count(const struct gf_group_history *history)
 {
     return history->last_index + 1 - history->first_kept;
 }
 
-static void kept_resize(struct gf_history *history, uint64_t capacity)
+static void kept_resize(struct gf_group_history *history, uint64_t capacity)
 {
     struct gf_kept **ring = gf_alloc(GF_MEMORY_LOG, capacity * sizeof(struct gf_kept *));
 
@@ -54,7 +54,7 @@ static void kept_resize(struct gf_history *history, uint64_t capacity)
     history->kept_capacity = capacity;
 }
 
-static void kept_push(struct gf_history *history, struct gf_kept *entry)
+static void kept_push(struct gf_group_history *history, struct gf_kept *entry)
 {
     if (kept_count(history) == history->kept_capacity)
         kept_resize(history, history->kept_capacity > 0 ? 2 * history->kept_capacity : KEPT_FIRST);
@@ -64,7 +64,7 @@ static void kept_push(struct gf_history *history, struct gf_kept *entry)
     entry->references++;
 }
 
-static void kept_drop(struct gf_history *history, uint64_t index)
+static void kept_drop(struct gf_group_history *history, uint64_t index)
 {
     struct gf_kept *entry = gf_history_find(history, index);
 
@@ -73,13 +73,13 @@ static void kept_drop(struct gf_history *history, uint64_t index)
     gf_kept_release(entry);
 }
 
-static void kept_clear(struct gf_history *history)
+static void kept_clear(struct gf_group_history *history)
 {
     for (; history->kept_size > 0; history->first_kept++)
         kept_drop(history, history->first_kept);
 }
 
-void gf_history_trim(struct gf_history *history, uint64_t index, size_t size)
+void gf_history_trim(struct gf_group_history *history, uint64_t index, size_t size)
 {
     if (index > history->commit_index)
         index = history->commit_index;
@@ -130,39 +130,42 @@ static void since_forget_before(struct gf_buf *list, uint64_t index)
         gf_buf_consume(list, (count - 1) * sizeof(struct gf_since));
 }
 
-/* Every second one of the older half goes. So the further back a scan begins, the rougher. */
-static void positions_thin(struct gf_buf *list)
+/* Keeps positions that lie an eighth of their age apart. So a scan reads little more than it needs,
+ * however far back it begins. */
+static void positions_thin(struct gf_buf *list, uint64_t now)
 {
     struct gf_since *items = since_items(list);
-    size_t count = 0;
+    size_t count = 1;
 
-    for (size_t i = 0; i < POSITIONS_MAX; i += i < POSITIONS_MAX / 2 ? 2 : 1)
-        items[count++] = items[i];
+    for (size_t i = 1; i < list->size / sizeof(*items); i++) {
+        if (items[i].value - items[count - 1].value >= (now - items[i].value) / 8)
+            items[count++] = items[i];
+    }
     list->size = count * sizeof(*items);
 }
 
-static uint64_t history_position(const struct gf_history *history)
+static uint64_t history_position(const struct gf_group_history *history)
 {
     return history->wal ? gf_wal_position(history->wal) : 0;
 }
 
-static void positions_note(struct gf_history *history, uint64_t index)
+static void positions_note(struct gf_group_history *history, uint64_t index)
 {
     uint64_t position = history_position(history);
 
     if (position < since_find(&history->positions, index) + POSITION_STEP)
         return;
-    if (history->positions.size == POSITIONS_MAX * sizeof(struct gf_since))
-        positions_thin(&history->positions);
+    if (history->positions.size >= POSITIONS_MAX * sizeof(struct gf_since))
+        positions_thin(&history->positions, position);
     since_push(&history->positions, index, position);
 }
 
-uint64_t gf_history_term_of(const struct gf_history *history, uint64_t index)
+uint64_t gf_history_term_of(const struct gf_group_history *history, uint64_t index)
 {
     return index <= history->last_index ? since_find(&history->terms, index) : 0;
 }
 
-uint64_t gf_history_position_of(const struct gf_history *history, uint64_t index)
+uint64_t gf_history_position_of(const struct gf_group_history *history, uint64_t index)
 {
     uint64_t position = since_find(&history->positions, index);
 
@@ -171,14 +174,14 @@ uint64_t gf_history_position_of(const struct gf_history *history, uint64_t index
 
 /* ---- changes --------------------------------------------------------------------------------- */
 
-static void history_write(const struct gf_history *history, struct gf_record record)
+static void history_write(const struct gf_group_history *history, struct gf_record record)
 {
     record.group = history->group;
     if (!history->is_restoring)
         gf_wal_append(history->wal, &record);
 }
 
-static void history_write_state(struct gf_history *history)
+static void history_write_state(struct gf_group_history *history)
 {
     history->state_mark = history_position(history);
     history_write(history, (struct gf_record){.type = GF_RECORD_HARDSTATE,
@@ -187,7 +190,7 @@ static void history_write_state(struct gf_history *history)
 }
 
 /* All that a reader needs who has nothing from before. */
-static void history_write_begin(struct gf_history *history, enum gf_record_type type)
+static void history_write_begin(struct gf_group_history *history, enum gf_record_type type)
 {
     char members[GF_MEMBERS_SIZE_MAX];
 
@@ -202,12 +205,12 @@ static void history_write_begin(struct gf_history *history, enum gf_record_type 
                            });
 }
 
-static uint64_t history_batch(const struct gf_history *history)
+static uint64_t history_batch(const struct gf_group_history *history)
 {
     return history->is_restoring ? 0 : gf_wal_collecting(history->wal);
 }
 
-void gf_history_set_state(struct gf_history *history, uint64_t term, uint64_t vote)
+void gf_history_set_state(struct gf_group_history *history, uint64_t term, uint64_t vote)
 {
     history->term = term;
     history->vote = vote;
@@ -216,7 +219,7 @@ void gf_history_set_state(struct gf_history *history, uint64_t term, uint64_t vo
 }
 
 /* It counts as persisted at once: the group says nothing until its state is durable. */
-void gf_history_reset(struct gf_history *history, const struct gf_base *base)
+void gf_history_reset(struct gf_group_history *history, const struct gf_base *base)
 {
     kept_clear(history);
     history->first_kept = base->index + 1;
@@ -246,7 +249,7 @@ static void members_take(const struct gf_kept *entry, struct gf_members *ret_mem
     GF_ASSERT(is_valid);
 }
 
-void gf_history_append(struct gf_history *history, struct gf_kept *entry)
+void gf_history_append(struct gf_group_history *history, struct gf_kept *entry)
 {
     uint64_t index = history->last_index + 1;
 
@@ -270,7 +273,7 @@ void gf_history_append(struct gf_history *history, struct gf_kept *entry)
                                               .payload = gf_kept_payload(entry)});
 }
 
-void gf_history_truncate(struct gf_history *history, uint64_t index)
+void gf_history_truncate(struct gf_group_history *history, uint64_t index)
 {
     GF_ASSERT(index > history->commit_index);
     history_write(history, (struct gf_record){.type = GF_RECORD_TRUNCATE, .index = index});
@@ -291,7 +294,7 @@ void gf_history_truncate(struct gf_history *history, uint64_t index)
     }
 }
 
-void gf_history_commit(struct gf_history *history, uint64_t index)
+void gf_history_commit(struct gf_group_history *history, uint64_t index)
 {
     GF_ASSERT(index <= history->last_index);
     for (; history->commit_index < index; history->commit_index++) {
@@ -315,7 +318,7 @@ void gf_history_commit(struct gf_history *history, uint64_t index)
 }
 
 /* The record lies behind the entries that it speaks of, so no disk has it without them. */
-void gf_history_note_commit(struct gf_history *history)
+void gf_history_note_commit(struct gf_group_history *history)
 {
     history->noted_index = history->commit_index;
     history_write(history,
@@ -323,7 +326,7 @@ void gf_history_note_commit(struct gf_history *history)
 }
 
 /* By batch, not by index: an entry may have been replaced while the write was in flight. */
-bool gf_history_persist(struct gf_history *history)
+bool gf_history_persist(struct gf_group_history *history)
 {
     uint64_t durable = gf_wal_durable(history->wal);
     uint64_t before = history->persisted_index;
@@ -334,7 +337,7 @@ bool gf_history_persist(struct gf_history *history)
     return history->persisted_index > before;
 }
 
-void gf_history_rebase(struct gf_history *history)
+void gf_history_rebase(struct gf_group_history *history)
 {
     uint64_t oldest = history->first_kept - 1;
 
@@ -346,7 +349,7 @@ void gf_history_rebase(struct gf_history *history)
     gf_history_note_commit(history); /* a start must find the same base */
 }
 
-void gf_history_deinit(struct gf_history *history)
+void gf_history_deinit(struct gf_group_history *history)
 {
     kept_clear(history);
     gf_free(GF_MEMORY_LOG, history->kept);
@@ -354,7 +357,7 @@ void gf_history_deinit(struct gf_history *history)
     gf_buf_deinit(&history->positions);
 }
 
-void gf_history_check(const struct gf_history *history)
+void gf_history_check(const struct gf_group_history *history)
 {
     GF_ASSERT(history->base.index <= history->next_base.index);
     GF_ASSERT(history->next_base.index <= history->commit_index);

@@ -69,7 +69,7 @@ struct gf_since {
     uint64_t value;
 };
 
-struct gf_history {
+struct gf_group_history {
     uint16_t group;
     bool is_restoring;  /* its records are being read: nothing is written */
     struct gf_wal *wal; /* borrowed; NULL if the records are only checked */
@@ -101,39 +101,40 @@ struct gf_history {
     uint32_t bases_passed;    /* complete rewrites since the base's own */
 };
 
-void gf_history_deinit(struct gf_history *history);
+void gf_history_deinit(struct gf_group_history *history);
 
 /* gf_history_restore - the group's next record in the log that is being opened.
  *
  * owner      id of the write-ahead log; it was the only voter before the node joined a cluster
  * Returns    NULL, or what is wrong, as the rest of a sentence about the group
  */
-const char *gf_history_restore(struct gf_history *history, const struct gf_record *record,
+const char *gf_history_restore(struct gf_group_history *history, const struct gf_record *record,
                                uint64_t owner);
 
-void gf_history_set_state(struct gf_history *history, uint64_t term, uint64_t vote);
+void gf_history_set_state(struct gf_group_history *history, uint64_t term, uint64_t vote);
 
 /* gf_history_reset - all entries are void. The log begins at `base`, whose mark is ignored. */
-void gf_history_reset(struct gf_history *history, const struct gf_base *base);
+void gf_history_reset(struct gf_group_history *history, const struct gf_base *base);
 
 /* gf_history_append - adds a reference to the entry. Its members, if any, have been checked. */
-void gf_history_append(struct gf_history *history, struct gf_kept *entry);
+void gf_history_append(struct gf_group_history *history, struct gf_kept *entry);
 /* gf_history_truncate - the entries from `index` on go. */
-void gf_history_truncate(struct gf_history *history, uint64_t index);
+void gf_history_truncate(struct gf_group_history *history, uint64_t index);
 
-void gf_history_commit(struct gf_history *history, uint64_t index);
+void gf_history_commit(struct gf_group_history *history, uint64_t index);
 /* gf_history_note_commit - writes the commit index down, so that a start holds few entries. */
-void gf_history_note_commit(struct gf_history *history);
+void gf_history_note_commit(struct gf_group_history *history);
 /* gf_history_persist - the write-ahead log has written more. Returns whether it concerns this. */
-bool gf_history_persist(struct gf_history *history);
+bool gf_history_persist(struct gf_group_history *history);
 
 /* gf_history_trim - entries up to `index` leave memory if they may, until `size` bytes are left. */
-void gf_history_trim(struct gf_history *history, uint64_t index, size_t size);
+void gf_history_trim(struct gf_group_history *history, uint64_t index, size_t size);
 /* gf_history_rebase - next_base becomes the base. */
-void gf_history_rebase(struct gf_history *history);
+void gf_history_rebase(struct gf_group_history *history);
 
 /* gf_history_find - NULL: it is not in memory. */
-static inline struct gf_kept *gf_history_find(const struct gf_history *history, uint64_t index)
+static inline struct gf_kept *gf_history_find(const struct gf_group_history *history,
+                                              uint64_t index)
 {
     if (index < history->first_kept || index > history->last_index)
         return NULL;
@@ -141,16 +142,16 @@ static inline struct gf_kept *gf_history_find(const struct gf_history *history, 
 }
 
 /* gf_history_term_of - 0: it is not known. */
-uint64_t gf_history_term_of(const struct gf_history *history, uint64_t index);
+uint64_t gf_history_term_of(const struct gf_group_history *history, uint64_t index);
 /* gf_history_position_of - where a scan for an entry behind the base begins. */
-uint64_t gf_history_position_of(const struct gf_history *history, uint64_t index);
+uint64_t gf_history_position_of(const struct gf_group_history *history, uint64_t index);
 
 /* gf_history_is_entry - a scanned record is the entry at `index`, and none that was truncated. */
-static inline bool gf_history_is_entry(const struct gf_history *history,
+static inline bool gf_history_is_entry(const struct gf_group_history *history,
                                        const struct gf_record *record, uint64_t index)
 {
     return record->type == GF_RECORD_ENTRY && record->index == index &&
            record->term == gf_history_term_of(history, index);
 }
 
-void gf_history_check(const struct gf_history *history);
+void gf_history_check(const struct gf_group_history *history);

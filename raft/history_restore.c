@@ -6,7 +6,7 @@
  */
 #include "raft/history.h"
 
-static const char *restore_state(struct gf_history *history, const struct gf_record *record)
+static const char *restore_state(struct gf_group_history *history, const struct gf_record *record)
 {
     if (record->term < history->term || record->term == 0)
         return "has a term that is lower than one before";
@@ -16,7 +16,7 @@ static const char *restore_state(struct gf_history *history, const struct gf_rec
     return NULL;
 }
 
-static const char *restore_base(struct gf_history *history, const struct gf_record *record)
+static const char *restore_base(struct gf_group_history *history, const struct gf_record *record)
 {
     struct gf_base base = {.index = record->index, .term = record->term};
 
@@ -30,7 +30,7 @@ static const char *restore_base(struct gf_history *history, const struct gf_reco
     return NULL;
 }
 
-static const char *restore_commit(struct gf_history *history, uint64_t index)
+static const char *restore_commit(struct gf_group_history *history, uint64_t index)
 {
     if (index > history->last_index)
         return "has committed an entry that it lacks";
@@ -42,7 +42,7 @@ static const char *restore_commit(struct gf_history *history, uint64_t index)
     return NULL;
 }
 
-static const char *restore_entry(struct gf_history *history, const struct gf_record *record,
+static const char *restore_entry(struct gf_group_history *history, const struct gf_record *record,
                                  uint64_t owner)
 {
     struct gf_members members;
@@ -66,7 +66,7 @@ static const char *restore_entry(struct gf_history *history, const struct gf_rec
                                                       : NULL;
 }
 
-static const char *restore_truncate(struct gf_history *history, uint64_t index)
+static const char *restore_truncate(struct gf_group_history *history, uint64_t index)
 {
     if (index > history->commit_index)
         gf_history_truncate(history, index);
@@ -77,7 +77,7 @@ static const char *restore_truncate(struct gf_history *history, uint64_t index)
     return NULL;
 }
 
-const char *gf_history_restore(struct gf_history *history, const struct gf_record *record,
+const char *gf_history_restore(struct gf_group_history *history, const struct gf_record *record,
                                uint64_t owner)
 {
     bool has_begun = history->last_index > 0;

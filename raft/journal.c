@@ -107,7 +107,7 @@ static bool journal_has_batch(const struct gf_journal *journal)
     return journal->open.count > 0 || journal->is_asked;
 }
 
-static struct gf_history *journal_history(const struct gf_journal *journal, uint16_t id)
+static struct gf_group_history *journal_history(const struct gf_journal *journal, uint16_t id)
 {
     return &gf_replica_find(journal->replicas, id)->history;
 }

@@ -81,8 +81,9 @@ void gf_lane_tick(struct gf_lane *lane)
     gf_lane_give_credit(lane);
     if (lane->set->tick % (2 * (uint64_t)GF_HEARTBEAT_TICKS) == 0)
         credit_send(lane); /* a lane between two followers has no other sign of life */
-    /* A scan keeps files. It must not outlast its use, nor wait for a peer while the disk fills. */
-    if (lane->scan && lane->is_starved && ++lane->starved_ticks > GF_ELECTION_TICKS) {
+    /* A scan keeps files. It must not wait for a peer while the disk fills. */
+    lane->starved_ticks += lane->is_starved;
+    if (gf_lane_is_stuck(lane)) {
         gf_scan_close(lane->scan);
         lane->scan = NULL;
     }

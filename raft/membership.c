@@ -15,6 +15,13 @@ static uint64_t rival_find(const struct gf_members *members, uint64_t id, bool v
     return 0;
 }
 
+/* It must know that it is a member, or it would refuse to vote. */
+static bool has_caught_up(const struct gf_replica *replica, uint32_t seat)
+{
+    return gf_feed_is_close(replica, seat) &&
+           replica->followers[seat].match >= replica->history.members_index;
+}
+
 /* Returns whether it has changed `members`. */
 static bool seat_change(const struct gf_replica *replica, uint32_t seat, struct gf_members *members)
 {
@@ -23,7 +30,7 @@ static bool seat_change(const struct gf_replica *replica, uint32_t seat, struct 
     uint64_t rival = rival_find(members, id, is_learner);
 
     if (id == 0 || id != replica->followers[seat].id || gf_members_votes(members, id) ||
-        (is_learner && !gf_feed_is_close(replica, seat)))
+        (is_learner && !has_caught_up(replica, seat)))
         return false;
     if (rival != 0)
         gf_members_remove(members, rival);
@@ -51,7 +58,7 @@ static bool members_change(const struct gf_replica *replica, struct gf_members *
 
 void gf_membership_tick(struct gf_replica *replica)
 {
-    const struct gf_history *history = &replica->history;
+    const struct gf_group_history *history = &replica->history;
     struct gf_members members = history->members;
     char payload[GF_MEMBERS_SIZE_MAX];
 

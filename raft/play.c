@@ -21,6 +21,7 @@ void gf_play_wipe(struct gf_replica *replica)
     replica->is_wiped = true;
     replica->is_loading = true;
     replica->loading_goal = 0;
+    replica->loading_passes = 0;
     replica->set->scan_is_stale = true;
     gf_play_offer(replica);
 }
@@ -35,7 +36,7 @@ void gf_replicas_rewind(struct gf_replicas *replicas)
 static bool entry_play(struct gf_replica *replica, uint8_t kind, struct gf_bytes payload,
                        struct gf_play *ret_play)
 {
-    const struct gf_history *history = &replica->history;
+    const struct gf_group_history *history = &replica->history;
 
     if (++replica->played < history->commit_index && replica->played + 1 >= history->first_kept)
         playable_add(replica);
@@ -78,7 +79,7 @@ static void scan_begin(struct gf_replicas *set)
 
     scan_end(set);
     for (uint32_t i = 0; i < set->groups_count; i++) {
-        const struct gf_history *history = &set->groups[i].history;
+        const struct gf_group_history *history = &set->groups[i].history;
         uint64_t next = set->groups[i].played + 1;
 
         if (next < history->first_kept && gf_history_position_of(history, next) < first)

@@ -74,7 +74,7 @@ static void files_release(const struct gf_replicas *set)
 /* A reader that is left behind has to begin again, so the base waits for it, within limits. */
 static void base_move(struct gf_replica *replica, uint64_t read_index)
 {
-    struct gf_history *history = &replica->history;
+    struct gf_group_history *history = &replica->history;
 
     if (read_index < history->next_base.index && history->bases_passed <= BASES_HELD_MAX &&
         !gf_wal_is_full(history->wal))
@@ -89,7 +89,7 @@ static void base_move(struct gf_replica *replica, uint64_t read_index)
 void gf_replica_tidy(struct gf_replica *replica)
 {
     const struct gf_replicas *set = replica->set;
-    struct gf_history *history = &replica->history;
+    struct gf_group_history *history = &replica->history;
     size_t share = set->course.tail_size / set->groups_count;
     uint64_t sent = gf_feed_sent(replica);
     uint64_t read_index = replica->played < sent ? replica->played : sent;
@@ -103,7 +103,7 @@ void gf_replica_tidy(struct gf_replica *replica)
 
 static void role_change(struct gf_replica *replica)
 {
-    const struct gf_history *history = &replica->history;
+    const struct gf_group_history *history = &replica->history;
 
     replica->leads = !replica->leads;
     replica->set->tenure++;
@@ -154,7 +154,7 @@ void gf_replica_durable(struct gf_replica *replica)
 static const char *reset_receive(struct gf_replica *replica, uint64_t peer,
                                  const struct gf_rpc *message, const struct gf_kept *payload)
 {
-    const struct gf_history *history = &replica->history;
+    const struct gf_group_history *history = &replica->history;
     struct gf_base base = {.index = message->index, .term = message->index_term};
 
     if (!gf_members_parse_exact(gf_kept_payload(payload), &base.members) ||
@@ -174,7 +174,7 @@ static const char *reset_receive(struct gf_replica *replica, uint64_t peer,
 static const char *log_receive(struct gf_replica *replica, const struct gf_lane *lane,
                                struct gf_rpc message, struct gf_kept *payload)
 {
-    const struct gf_history *history = &replica->history;
+    const struct gf_group_history *history = &replica->history;
     struct gf_members members;
 
     if (replica->leads)

@@ -41,10 +41,12 @@ struct gf_replica {
     uint64_t leader_commit; /* as last heard; of a leader: the first entry of its term */
     uint64_t awaited;       /* index of its entry in the batch in flight; 0: none */
     uint64_t played;        /* index */
-    uint64_t loading_goal;  /* leader_commit at the last tick */
-    uint64_t invited_tick;  /* of the last TAKE_OVER */
+    uint64_t loading_goal;  /* index at which this pass ends */
+    uint32_t loading_passes;
+    uint64_t led_term;     /* the last one in which it knew a leader */
+    uint64_t invited_tick; /* of the last TAKE_OVER */
     struct gf_link playable_link;
-    struct gf_history history;
+    struct gf_group_history history;
     struct gf_follower followers[GF_SEATS_MAX];
 };
 
@@ -188,6 +190,12 @@ void gf_replica_tidy(struct gf_replica *replica);
 void gf_lane_send(struct gf_lane *lane, const struct gf_rpc *message, const char *payload);
 /* gf_lane_has_room - for another entry. If not, lane->catch_up runs when there is. */
 bool gf_lane_has_room(struct gf_lane *lane);
+/* gf_lane_is_stuck - the peer has had no room for seconds. Nothing is kept for it any more. */
+static inline bool gf_lane_is_stuck(const struct gf_lane *lane)
+{
+    return lane->starved_ticks > 10 * GF_ELECTION_TICKS;
+}
+
 /* gf_lane_give_credit - for what has come, unless the disk is behind. */
 void gf_lane_give_credit(struct gf_lane *lane);
 void gf_lane_tick(struct gf_lane *lane);

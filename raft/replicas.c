@@ -13,6 +13,7 @@
 #include "raft/wal.h"
 
 #define JITTER_TICKS 5u
+#define LOADING_PASSES 3u
 
 static void lanes_visit(struct gf_replicas *set, void (*visit)(struct gf_lane *lane))
 {
@@ -37,12 +38,18 @@ static void commit_note(struct gf_replica *replica)
     gf_replicas_flush(replica->set);
 }
 
-/* Under load it is never quite through, so it is enough to reach what was committed a tick ago. */
+/* Under load it is never quite through. It plays what was committed when it began, and then what
+ * has come meanwhile. If it is still behind after that, it counts as slow. */
 static void loading_tick(struct gf_replica *replica)
 {
-    if (!replica->is_wiped && replica->loading_goal > 0 && replica->played >= replica->loading_goal)
-        replica->is_loading = false;
-    replica->loading_goal = replica->leader_commit;
+    if (!replica->is_loading || replica->is_wiped || replica->leader_commit == 0)
+        return;
+    if (replica->played >= replica->loading_goal) {
+        replica->loading_goal = replica->leader_commit;
+        replica->loading_passes++;
+    }
+    replica->is_loading =
+        replica->played < replica->leader_commit && replica->loading_passes <= LOADING_PASSES;
 }
 
 static void group_tick(struct gf_replica *replica)
@@ -181,16 +188,16 @@ struct gf_replicas *gf_replicas_create(struct gf_core *core, struct gf_wal *wal,
     for (uint32_t i = 0; i < count; i++) {
         set->by_id[options->groups[i]] = &set->groups[i];
         set->groups[i].set = set;
-        set->groups[i].history = (struct gf_history){.group = options->groups[i],
-                                                     .is_restoring = true,
-                                                     .wal = wal,
-                                                     .kept_total = &set->kept_size};
+        set->groups[i].history = (struct gf_group_history){.group = options->groups[i],
+                                                           .is_restoring = true,
+                                                           .wal = wal,
+                                                           .kept_total = &set->kept_size};
     }
     return set;
 }
 
 /* Entry 1 is the same on all nodes, so it is committed. */
-static void history_found(struct gf_history *history, const uint64_t *founders)
+static void history_found(struct gf_group_history *history, const uint64_t *founders)
 {
     struct gf_base first = {.index = 1, .term = 1};
 
@@ -202,7 +209,7 @@ static void history_found(struct gf_history *history, const uint64_t *founders)
     gf_history_reset(history, &first);
 }
 
-static void history_seize(struct gf_history *history, uint64_t id)
+static void history_seize(struct gf_group_history *history, uint64_t id)
 {
     struct gf_members alone = {0};
     char payload[GF_MEMBERS_SIZE_MAX];
@@ -218,7 +225,7 @@ static void history_seize(struct gf_history *history, uint64_t id)
 static void group_prepare(struct gf_replica *replica)
 {
     const struct gf_replicas_options *options = &replica->set->options;
-    struct gf_history *history = &replica->history;
+    struct gf_group_history *history = &replica->history;
 
     history->is_restoring = false;
     if (history->last_index == 0)

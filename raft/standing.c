@@ -48,7 +48,7 @@ static uint64_t lag_ms_of(const struct gf_replica *replica)
 
 static void standing_add(struct gf_standing *standing, const struct gf_replica *replica)
 {
-    const struct gf_history *history = &replica->history;
+    const struct gf_group_history *history = &replica->history;
     uint64_t end = replica->leads ? history->last_index : history->commit_index;
 
     standing->leads_any |= replica->leads;

@@ -28,7 +28,7 @@ static bool entry_reads(struct log_check *check, struct gf_bytes entry)
 static const char *record_restore(struct log_check *check, const struct gf_record *record,
                                   uint64_t *ret_last_index)
 {
-    struct gf_history **history = &check->histories[record->group];
+    struct gf_group_history **history = &check->histories[record->group];
     const char *wrong;
 
     if (!check->is_member) {
@@ -38,7 +38,7 @@ static const char *record_restore(struct log_check *check, const struct gf_recor
     }
     if (!*history) {
         *history = gf_alloc(GF_MEMORY_LOG, sizeof(**history));
-        **history = (struct gf_history){
+        **history = (struct gf_group_history){
             .group = record->group, .is_restoring = true, .kept_total = &check->kept_size};
     }
     wrong = gf_history_restore(*history, record, check->options.node);

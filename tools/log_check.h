@@ -14,7 +14,7 @@
 
 struct gf_datadir;
 struct gf_group;
-struct gf_history;
+struct gf_group_history;
 
 struct log_check {
     struct gf_segments segments; /* that there are */
@@ -26,9 +26,9 @@ struct log_check {
     /* The rest is its own. */
     struct gf_wal_options options;
     struct gf_wal_owner owner;
-    struct gf_group *groups;       /* by id; owned */
-    struct gf_history **histories; /* a member's groups, made when needed; owned */
-    size_t kept_size;              /* their uncommitted entries */
+    struct gf_group *groups;             /* by id; owned */
+    struct gf_group_history **histories; /* a member's groups, made when needed; owned */
+    size_t kept_size;                    /* their uncommitted entries */
     struct gf_entry_reader reader;
     struct gf_limits limits;
     bool is_over;

@@ -263,6 +263,8 @@ static enum gf_order decide(struct gf_office *office)
 
     if (is_in_office && !office->report.is_steady)
         return depose(office, "it has lost its majority");
+    if (is_in_office && office->report.is_stuck && office->round.view.lacks_disks)
+        return depose(office, "no majority of disks takes its writes");
     return deciders[office->state](office);
 }
 

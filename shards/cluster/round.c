@@ -9,6 +9,7 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
+#define STUCK_TIMEOUTS 40u
 #define HUNG_TIMEOUTS 4u /* election timeouts without a write: the disk counts as bad */
 
 static bool is_steady(const struct gf_worker *worker, const struct gf_round_core *core)
@@ -115,6 +116,16 @@ static bool disk_is_bad(const struct gf_worker *worker, struct gf_round_core *co
            worker->core->now_ns - core->written_ns > limit_ns;
 }
 
+static bool is_stuck(const struct gf_worker *worker, struct gf_round_core *core)
+{
+    uint64_t limit_ns = STUCK_TIMEOUTS * worker->settings.cluster_election_timeout * 1000000u;
+
+    if (core->report.is_settled || worker->durable.settled != core->settled)
+        core->settled_ns = worker->core->now_ns;
+    core->settled = worker->durable.settled;
+    return worker->core->now_ns - core->settled_ns > limit_ns;
+}
+
 static void report_log(const struct gf_worker *worker, struct gf_round_core *core)
 {
     const struct gf_journal *journal = worker->durable.journal;
@@ -125,6 +136,7 @@ static void report_log(const struct gf_worker *worker, struct gf_round_core *cor
     report->is_steady = report->standing.tenure == core->tenure;
     report->is_settled = gf_journal_settled(journal) == gf_journal_position(journal);
     report->flags = disk_is_bad(worker, core) ? GF_NODE_BAD_DISK : 0;
+    report->is_stuck = is_stuck(worker, core);
     if (core->serves)
         return;
     report->clock_ms = gf_promise_logged_ms(worker);
@@ -190,6 +202,7 @@ struct gf_round_report gf_round_sum(const struct gf_round *round)
         standing_add(&sum.standing, &core->standing);
         sum.flags |= core->flags;
         sum.clock_ms = core->clock_ms > sum.clock_ms ? core->clock_ms : sum.clock_ms;
+        sum.is_stuck |= core->is_stuck;
         sum.is_open &= core->is_open;
         sum.is_applied &= core->is_applied;
         sum.is_decided &= core->is_decided;

@@ -27,6 +27,7 @@ struct gf_round_report {
     struct gf_standing standing;
     uint32_t flags;    /* enum gf_node_flag, as far as one core is enough for them */
     uint64_t clock_ms; /* no answer has depended on a later time */
+    bool is_stuck;     /* a batch has waited for seconds */
     /* On all cores: */
     bool is_open;    /* the log */
     bool is_applied; /* all of it, and the data is whole */
@@ -45,6 +46,8 @@ struct gf_round_core {
     bool is_abandoned;
     uint64_t written;    /* batches on its disk */
     uint64_t written_ns; /* when that last grew, or nothing was waiting */
+    uint64_t settled;    /* the same two for batches on a majority's disks */
+    uint64_t settled_ns;
 };
 
 struct gf_round {

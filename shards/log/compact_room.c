@@ -171,13 +171,23 @@ static void correct_account(struct gf_worker *worker, int64_t meanwhile)
         compact->misbooked += wrong;
 }
 
+/* Between two rounds. In a cluster, files from before the last one may wait for a slow follower. */
+static uint64_t log_size(const struct gf_worker *worker)
+{
+    const struct gf_journal *journal = worker->durable.journal;
+    uint64_t mark = worker->compact.first_mark;
+
+    return gf_journal_size(journal) -
+           (worker->durable.replicas ? gf_journal_before(journal, mark) : 0);
+}
+
 /* What clients wrote meanwhile is in the log as well: as much of it as of what was appended. */
 void gf_compact_measure_log(struct gf_worker *worker)
 {
     struct gf_compact *compact = &worker->compact;
     const struct gf_journal *journal = worker->durable.journal;
     uint64_t all = gf_journal_appended(journal) - compact->begin;
-    uint64_t size = gf_journal_size(journal);
+    uint64_t size = log_size(worker);
     uint64_t least =
         all > compact->own ? (uint64_t)((double)size * (double)compact->own / (double)all) : size;
 
@@ -190,7 +200,7 @@ void gf_compact_measure_log(struct gf_worker *worker)
 
 static bool is_too_large(const struct gf_worker *worker)
 {
-    return gf_journal_size(worker->durable.journal) > size_limit(worker);
+    return log_size(worker) > size_limit(worker);
 }
 
 /* The disk became full all the same: somebody else has taken the room. What is left is for those
@@ -228,6 +238,10 @@ bool gf_compact_may_write(const struct gf_worker *worker)
     if (worker->loading.moves)
         return worker->compact.active || worker->compact.wanted > 0;
     if (gf_journal_is_blocked(worker->durable.journal))
+        return false;
+    /* The followers' last room is for commands that delete, and for a rewrite of what is left. */
+    if (worker->view.lacks_disks &&
+        size_left(worker) > worker->settings.durability_segment_size / 4)
         return false;
     return has_begun(worker) ? !is_stuck(worker) : is_due(worker);
 }
@@ -274,7 +288,11 @@ bool gf_compact_is_scarce(const struct gf_worker *worker)
     return spare_size(worker) < UNSEEN_SIZE;
 }
 
+/* Its disk may be smaller than the leader's, so it also asks while a round still fits. */
 bool gf_compact_is_overdue(const struct gf_worker *worker)
 {
-    return gf_journal_size(worker->durable.journal) > 2 * size_limit(worker);
+    uint64_t past = gf_journal_past(worker->durable.journal);
+    uint64_t ample = LOG_PER_DATA * (data_size(worker) + worker->settings.durability_segment_size);
+
+    return past > 2 * size_limit(worker) || (past > ample && room_size(worker) < ample);
 }

@@ -19,7 +19,7 @@ struct replica_fixture {
     struct gf_journal *journal;
     struct gf_replicas *set;
     struct gf_replica *replica;
-    struct gf_history *history;
+    struct gf_group_history *history;
     struct gf_course course;
     struct gf_op playable;
     struct replica_peer peers[3]; /* by seat */

@@ -184,6 +184,33 @@ Test(replica, many_entries_pass_through_the_library)
     cr_expect_eq(f.history->commit_index, 140000);
 }
 
+Test(replica, a_scan_for_an_old_entry_begins_near_it)
+{
+    uint64_t position = 0;
+
+    for (uint64_t index = 2; index < 20000; index++) {
+        position = index == 10000 ? gf_wal_position(f.set->wal) : position;
+        entry(2, index, 0, "x");
+    }
+    cr_expect_leq(gf_history_position_of(f.history, 10000), position);
+    cr_expect_gt(gf_history_position_of(f.history, 10000), position / 2);
+}
+
+/* Only then does the leader slow down for it. */
+Test(replica, a_follower_that_is_always_behind_does_not_load_for_ever)
+{
+    struct gf_play play;
+
+    for (uint64_t index = 2; index < 100; index++) {
+        entry(2, index, 0, "x");
+        commit(index);
+        if (index > 10)
+            cr_assert(gf_replicas_next(f.set, &play));
+        replica_tick(&f, 1);
+    }
+    cr_expect(!gf_replicas_standing(f.set).is_loading);
+}
+
 /* ---- elections ------------------------------------------------------------------------------- */
 
 Test(replica, a_vote_leaves_when_it_is_durable_and_is_given_once)
@@ -215,6 +242,23 @@ Test(replica, the_better_log_stands_above_the_term_of_a_worse_one)
     tell(2, poll);
     replica_sync(&f);
     cr_expect_eq(replica_heard(&f, 2, GF_RPC_CANVASS).term, 9);
+}
+
+Test(replica, votes_that_take_longer_than_an_election_win_in_the_end)
+{
+    for (int i = 0; i < 10 && !f.replica->leads; i++) {
+        struct gf_rpc vote = {.type = GF_RPC_VOTE, .term = f.history->term + 1};
+
+        while (replica_heard(&f, 1, GF_RPC_CANVASS).kind != GF_VOTE_PRE)
+            replica_tick(&f, 1);
+        vote.kind = GF_VOTE_PRE | GF_VOTE_GRANTED;
+        tell(1, vote);
+        replica_sync(&f);
+        replica_tick(&f, 3 * GF_ELECTION_TICKS);
+        vote.kind = GF_VOTE_GRANTED;
+        tell(1, vote);
+    }
+    cr_expect(f.replica->leads);
 }
 
 Test(replica, a_leader_that_nobody_answers_steps_down)
@@ -293,6 +337,18 @@ Test(replica, a_follower_without_room_gets_no_more)
     cr_expect_lt(replica_heard(&f, 2, GF_RPC_ENTRY).index, 500);
     tell(2, (struct gf_rpc){.type = GF_RPC_CREDIT, .index = f.peers[2].lane->sent});
     cr_expect_gt(replica_heard(&f, 2, GF_RPC_ENTRY).index, 500);
+
+    /* Old files wait for it, but not for ever. */
+    (void)gf_journal_begin_anew(f.journal, 0);
+    gf_journal_end_anew(f.journal, 0);
+    append("all");
+    ack_all(1);
+    cr_expect_eq(f.history->base.index, 1);
+    for (uint32_t i = 0; i < 11 * GF_ELECTION_TICKS; i++) {
+        replica_tick(&f, 1);
+        ack_all(1);
+    }
+    cr_expect_gt(f.history->base.index, 1000);
 }
 
 Test(replica, a_new_id_votes_after_it_has_caught_up_and_the_old_one_is_gone)
@@ -313,6 +369,8 @@ Test(replica, a_new_id_votes_after_it_has_caught_up_and_the_old_one_is_gone)
     replica_tick(&f, 2);
     cr_expect(!gf_members_votes(members, id) && !gf_members_has(members, PEER_ID(2)));
     ack_all(1);
+    replica_tick(&f, 1);
+    cr_expect(!gf_members_votes(members, id), "it lacks the last change");
     ack_all(2);
     replica_tick(&f, 1);
     cr_expect(gf_members_votes(members, id));
