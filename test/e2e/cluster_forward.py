@@ -245,6 +245,22 @@ class LeaderChanges(Case):
         self.wait(lambda: serves(self.leader))
         self.wait(lambda: ask(direct, "EXISTS half") == 0)
 
+    def test_restarted_follower_lets_nobody_past_the_password(self):
+        def asks_for_it():
+            try:
+                answer = self.other.call("GET", "k").value
+            except (OSError, Closed):
+                return False
+            self.assertRegex(answer, b"^LOADING|^NOAUTH|^CLUSTERDOWN")
+            return answer.startswith(b"NOAUTH")
+
+        self.other.kill()
+        ask_all(self.client, "SET k v", "CONFIG SET requirepass secret")
+        self.addCleanup(self.client.call, "CONFIG", "SET", "requirepass", "")
+        self.other.start()
+        self.wait(asks_for_it)
+        self.assertEqual(ask(self.connect(self.other, "AUTH secret"), "ECHO e"), b"e")
+
     def test_majority_is_lost(self):
         direct, idle = self.connect(self.leader), self.connect(self.leader)
         self.follower.kill()
