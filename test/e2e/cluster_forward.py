@@ -15,6 +15,7 @@ from support.fixture import eventually, run          # noqa: E402
 from support.resp import Client, Closed, encode, plain # noqa: E402
 
 OK, QUEUED = b"OK", b"QUEUED"
+DOWN = b"CLUSTERDOWN The cluster is down"
 
 
 def ask(client, line):
@@ -29,11 +30,16 @@ def send_all(client, *lines):
     client.send_raw(b"".join(encode(line.split()) for line in lines))
 
 
-def serves(node):
+def attempt(node, *words):
+    """The reply's value on a new connection; None if that fails."""
     try:
-        return not node.call("DBSIZE").is_error()
+        return node.call(*words).value
     except (OSError, Closed):
-        return False
+        return None
+
+
+def serves(node):
+    return isinstance(attempt(node, "DBSIZE"), int)
 
 
 def listed(node, name):
@@ -247,9 +253,8 @@ class LeaderChanges(Case):
 
     def test_restarted_follower_lets_nobody_past_the_password(self):
         def asks_for_it():
-            try:
-                answer = self.other.call("GET", "k").value
-            except (OSError, Closed):
+            answer = attempt(self.other, "GET", "k")
+            if answer is None:
                 return False
             self.assertRegex(answer, b"^LOADING|^NOAUTH|^CLUSTERDOWN")
             return answer.startswith(b"NOAUTH")
@@ -268,7 +273,8 @@ class LeaderChanges(Case):
         direct.send("SET", "k", "v")
         direct.sock.shutdown(socket.SHUT_WR)
         self.assertRegex(direct.read_until_closed(), b"^$|^-CLUSTERDOWN")
-        self.assertEqual(ask(idle, "GET k"), b"CLUSTERDOWN The cluster is down")
+        self.wait(lambda: attempt(self.leader, "GET", "k") == DOWN)   # so all cores have left office
+        self.assertEqual(ask(idle, "GET k"), DOWN)
         self.assertEqual(ask(idle, "PING"), b"PONG")
         self.follower.start()
         self.wait(lambda: ask(idle, "SET k w") == OK)
