@@ -6,7 +6,7 @@ endif()
 set(sim_script ${CMAKE_CURRENT_SOURCE_DIR}/seeds.py)
 
 add_library(sim_world OBJECT world.c clock.c kind.c network.c disk.c driver_sim.c
-            driver_sim_file.c fill.c node.c reply.c client.c
+            driver_sim_file.c driver_sim_host.c fill.c node.c reply.c client.c
             history.c watch.c listen.c roster.c model.c model_apply.c model_volatile.c model_evict.c
             model_scan.c workload.c workload_shared.c workload_deals.c
             workload_ledgers.c workload_recover.c kept.c outage.c rewrite.c script.c)
@@ -40,6 +40,8 @@ sim_test(sim_rewrites_late 116..130 104..106 --kind rewrites --kind late)
 sim_test(sim_scripts       109..113,115,116 109..110 --kind scripts)
 sim_test(sim_scripts_crash 113..120 104..105 --kind scripts --kind crashes --kind slices)
 sim_test(sim_scripts_late  121..128 106..107 --kind scripts --kind crashes --kind late)
+
+add_subdirectory(cluster)
 
 # The planted faults say something about the checker, not about a build; this one is quick to link.
 if(NOT GF_VERIFY OR GF_SYSTEM_ALLOC)

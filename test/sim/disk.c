@@ -417,6 +417,7 @@ void sim_disk_start(struct sim_disk *disk, struct gf_file_op *op, bool write,
                     struct sim_disk_ready ready)
 {
     struct flight *flight = memory_take(sizeof(*flight));
+    uint64_t slow_ns = disk->delay_max_ns > 0 ? sim_size(disk->world, disk->delay_max_ns) : 0;
 
     flight->event.fire = flight_fire;
     flight->disk = disk;
@@ -428,7 +429,7 @@ void sim_disk_start(struct sim_disk *disk, struct gf_file_op *op, bool write,
     flight_check(flight);
     flight->handle->in_flight++;
     gf_list_push_back(&disk->in_flight, &flight->link);
-    sim_schedule(disk->world, &flight->event, sim_delay(disk->world));
+    sim_schedule(disk->world, &flight->event, sim_delay(disk->world) + slow_ns);
 }
 
 /* ---- Names ---- */
@@ -685,6 +686,19 @@ char *sim_disk_bytes(struct sim_disk *disk, const char *path, uint64_t *ret_size
         return NULL;
     *ret_size = file->size;
     return file->data;
+}
+
+void sim_disk_copy(struct sim_disk *to, const struct sim_disk *from)
+{
+    for (uint32_t i = 0; i < from->files_count; i++) {
+        const struct sim_disk_file *file = from->files[i];
+        struct gf_bytes content = {.data = file->data, .size = file->size};
+
+        if (file->is_dir)
+            file_create(to, file->path, true);
+        else
+            SIM_CHECK(to->world, sim_disk_replace(to, file->path, content) == GF_OK);
+    }
 }
 
 void sim_disk_init(struct sim_disk *disk, struct sim_world *world)

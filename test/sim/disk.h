@@ -50,7 +50,8 @@ struct sim_disk {
     uint64_t size;
     bool copies; /* on write: a write needs room for its bytes, also over allocated blocks */
     bool dead;
-    uint64_t steps; /* operations and calls that changed something, so far */
+    uint64_t delay_max_ns; /* of a read or write, on top of the climate's */
+    uint64_t steps;        /* operations and calls that changed something, so far */
     /* What shall happen, and when: at that step; 0 = never. */
     uint64_t crash_at;
     bool crash_is_power;
@@ -60,6 +61,9 @@ struct sim_disk {
 
 void sim_disk_init(struct sim_disk *disk, struct sim_world *world);
 void sim_disk_deinit(struct sim_disk *disk);
+
+/* sim_disk_copy - an empty disk gets the files of another, as they would be read now. */
+void sim_disk_copy(struct sim_disk *to, const struct sim_disk *from);
 
 /* sim_disk_crash - now. power: of the machine; otherwise only its process ends. */
 void sim_disk_crash(struct sim_disk *disk, bool power);

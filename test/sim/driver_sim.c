@@ -424,24 +424,37 @@ static void writer_deliver(struct sim_driver *driver, struct port *port)
     sim_op_done(driver, op, op->result);
 }
 
-/* host is 10.0.0.<machine>; a world of one machine knows only itself. */
+/* host is 10.0.0.<machine>; a machine without a network knows only itself. A machine without a
+ * process refuses, and one that is out of reach never answers. */
 static void sim_driver_connect(struct gf_driver *base, const char *host, uint16_t port_number,
                                struct gf_op *op)
 {
     struct sim_driver *driver = sim_driver_of(base);
     struct gf_memory_account *account = sim_driver_enter(driver);
-    struct sim_socket *socket;
-    struct port *port;
+    struct sim_machine *from = driver->machine;
+    struct sim_machine *to = from->network ? sim_network_reach(from, host) : from;
 
-    (void)host;
-    socket = sim_connect(driver->world, driver->machine, driver->machine, port_number);
-    port = port_create(socket);
-    port->driver = driver;
-    sim_op_start(driver, op, SIM_OP_CONNECT, sim_handle_open(driver->machine, socket));
-    op->result = op->handle;
-    port->writer = op;
-    port_writer_wake(port);
+    if (to && to->open_count > 0) {
+        struct port *port = port_create(sim_connect(driver->world, from, to, port_number));
+
+        port->driver = driver;
+        sim_op_start(driver, op, SIM_OP_CONNECT, sim_handle_open(from, port->socket));
+        op->result = op->handle;
+        port->writer = op;
+        port_writer_wake(port);
+    } else {
+        sim_op_start(driver, op, SIM_OP_DEAD_END, -1);
+        op->result = to ? GF_EIO : GF_ECANCELED;
+        if (to)
+            sim_op_ready(driver, op);
+    }
     sim_driver_leave(account);
+}
+
+static void sim_driver_connect_stop(struct gf_driver *base, struct gf_op *op)
+{
+    if (op->state == SIM_OP_DEAD_END)
+        sim_op_ready(sim_driver_of(base), op);
 }
 
 /* ---- Close ---- */
@@ -507,7 +520,7 @@ static void op_deliver(struct sim_driver *driver, struct gf_op *op)
     struct port *port;
 
     op->state &= ~(uint32_t)SIM_OP_READY;
-    if ((op->state & SIM_OP_KIND) == SIM_OP_FILE) {
+    if ((op->state & SIM_OP_KIND) == SIM_OP_FILE || op->state == SIM_OP_DEAD_END) {
         sim_op_done(driver, op, op->result);
         return;
     }
@@ -635,43 +648,7 @@ static void sim_driver_wake(struct gf_driver *base, struct gf_driver *peer)
     sim_driver_leave(account);
 }
 
-/* ---- Clocks and the rest ---- */
-
-/* Time passes with work: every look at the clock costs a little of it. */
-static uint64_t sim_driver_now_ns(struct gf_driver *base)
-{
-    struct sim_world *world = sim_driver_of(base)->world;
-
-    world->now_ns += sim_below(world, 200);
-    return world->now_ns;
-}
-
-static uint64_t sim_driver_wall_us(struct gf_driver *base)
-{
-    const struct sim_world *world = sim_driver_of(base)->world;
-
-    return sim_clock_wall_us(world->clock, world->now_ns);
-}
-
-static uint64_t sim_driver_cpu_ns(struct gf_driver *base, bool system)
-{
-    return sim_driver_of(base)->world->now_ns / (system ? 4 : 2);
-}
-
-static void sim_driver_random(struct gf_driver *base, void *bytes, size_t size)
-{
-    struct sim_world *world = sim_driver_of(base)->world;
-    unsigned char *at = bytes;
-
-    for (size_t i = 0; i < size; i++)
-        at[i] = (unsigned char)(test_random_next(&world->random) >> 32);
-}
-
-static uint64_t sim_driver_resident_size(struct gf_driver *base)
-{
-    (void)base;
-    return 0;
-}
+/* ---- Start and end ---- */
 
 static void sim_driver_destroy(struct gf_driver *base)
 {
@@ -730,6 +707,8 @@ static const struct gf_driver_ops sim_driver_ops = {
     .recv_stop = sim_driver_recv_stop,
     .send = sim_driver_send,
     .connect = sim_driver_connect,
+    .connect_stop = sim_driver_connect_stop,
+    .look_up = sim_host_look_up,
     .close = sim_driver_close,
     .hung_up = sim_driver_hung_up,
     .addresses = sim_driver_addresses,
@@ -750,12 +729,12 @@ static const struct gf_driver_ops sim_driver_ops = {
     .disk_free = sim_disk_free,
     .run = sim_driver_run,
     .wake = sim_driver_wake,
-    .now_ns = sim_driver_now_ns,
-    .wall_us = sim_driver_wall_us,
-    .cpu_ns = sim_driver_cpu_ns,
-    .thread_cpu_ns = sim_driver_cpu_ns,
-    .random = sim_driver_random,
-    .resident_size = sim_driver_resident_size,
+    .now_ns = sim_host_now_ns,
+    .wall_us = sim_host_wall_us,
+    .cpu_ns = sim_host_cpu_ns,
+    .thread_cpu_ns = sim_host_cpu_ns,
+    .random = sim_host_random,
+    .resident_size = sim_host_resident_size,
     .end = sim_driver_end,
     .destroy = sim_driver_destroy,
 };

@@ -15,6 +15,7 @@ enum sim_op_state {
     SIM_OP_CONNECT,
     SIM_OP_CLOSE,
     SIM_OP_FILE,
+    SIM_OP_DEAD_END, /* a connect that fails */
     SIM_OP_KIND = 15,
     SIM_OP_READY = 16,    /* on `ready` */
     SIM_OP_LATE = 32,     /* on `late` */
@@ -66,3 +67,11 @@ int sim_dir_list(struct gf_driver *base, const char *path,
                  void (*each)(void *context, const char *name), void *context);
 int sim_dir_lock(struct gf_driver *base, const char *path);
 int sim_disk_free(struct gf_driver *base, const char *path, uint64_t *ret_size);
+
+/* The machine's clocks, random bytes and host names (driver_sim_host.c). */
+uint64_t sim_host_now_ns(struct gf_driver *base);
+uint64_t sim_host_wall_us(struct gf_driver *base);
+uint64_t sim_host_cpu_ns(struct gf_driver *base, bool system);
+void sim_host_random(struct gf_driver *base, void *bytes, size_t size);
+uint64_t sim_host_resident_size(struct gf_driver *base);
+bool sim_host_look_up(struct gf_driver *base, const char *host, char ret_ip[GF_ADDRESS_TEXT_MAX]);

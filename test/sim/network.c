@@ -21,6 +21,7 @@ struct sim_connection {
 /* Something on its way to one end. */
 struct arrival {
     struct sim_event event;
+    struct gf_link link; /* in sim_route.held */
     struct sim_socket *to;
     enum arrival_kind kind;
     size_t size;
@@ -40,6 +41,16 @@ static void connection_free_if_over(struct sim_connection *connection)
     gf_free(GF_MEMORY_OTHER, connection);
 }
 
+/* NULL: one end is a client's, or there is no network. */
+static struct sim_route *route_to(const struct sim_socket *to)
+{
+    const struct sim_machine *from = socket_peer(to)->machine;
+
+    if (!from || !to->machine || !from->network)
+        return NULL;
+    return &from->network->routes[from->place][to->machine->place];
+}
+
 static void arrival_fire(struct sim_event *event);
 
 static void arrival_send(struct sim_socket *to, enum arrival_kind kind, size_t size)
@@ -47,7 +58,10 @@ static void arrival_send(struct sim_socket *to, enum arrival_kind kind, size_t s
     struct sim_world *world = to->world;
     struct arrival *arrival = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*arrival));
     uint64_t at_ns = world->now_ns + sim_delay(world);
+    const struct sim_route *route = route_to(to);
 
+    if (route && route->delay_max_ns > 0)
+        at_ns += sim_size(world, route->delay_max_ns);
     if (kind == ARRIVAL_END || kind == ARRIVAL_RESET)
         to->connection->broken = true;
     arrival->event.fire = arrival_fire;
@@ -110,7 +124,12 @@ static void arrival_fire(struct sim_event *event)
     struct sim_connection *connection = to->connection;
     enum arrival_kind kind = arrival->kind;
     size_t size = arrival->size;
+    struct sim_route *route = route_to(to);
 
+    if (route && route->is_cut) {
+        gf_list_push_back(&route->held, &arrival->link);
+        return;
+    }
     gf_free(GF_MEMORY_OTHER, arrival);
     connection->under_way--;
     sim_note(to->world, "arrives", (int64_t)kind, (int64_t)size);
@@ -135,6 +154,21 @@ static void arrival_fire(struct sim_event *event)
     connection_free_if_over(connection);
 }
 
+void sim_break(struct sim_socket *socket)
+{
+    sim_note(socket->world, "breaks", socket->handle, socket_peer(socket)->handle);
+    arrival_send(socket_peer(socket), ARRIVAL_RESET, 0);
+    arrival_send(socket, ARRIVAL_RESET, 0);
+}
+
+void sim_silence(struct sim_socket *socket, uint64_t until_ns)
+{
+    struct sim_stream *stream = &socket_peer(socket)->in;
+
+    if (stream->last_ns < until_ns)
+        stream->last_ns = until_ns;
+}
+
 int sim_write(struct sim_socket *socket, const char *data, size_t size)
 {
     struct sim_world *world = socket->world;
@@ -144,11 +178,8 @@ int sim_write(struct sim_socket *socket, const char *data, size_t size)
     SIM_CHECK(world, !socket->closed);
     if (socket->in.broken)
         return GF_EIO;
-    if (!socket->solid && !peer->solid && sim_one_in(world, world->climate.reset_one_in)) {
-        sim_note(world, "breaks", socket->handle, peer->handle);
-        arrival_send(peer, ARRIVAL_RESET, 0);
-        arrival_send(socket, ARRIVAL_RESET, 0);
-    }
+    if (!socket->solid && !peer->solid && sim_one_in(world, world->climate.reset_one_in))
+        sim_break(socket);
     if (peer->closed || peer->in.broken) {
         /* Nobody will read it; the reset is under way. */
         arrival_send(peer, ARRIVAL_BYTES, 0);
@@ -311,4 +342,40 @@ void sim_machine_deinit(struct sim_machine *machine)
 {
     SIM_CHECK(machine->world, machine->open_count == 0);
     sim_disk_deinit(&machine->disk);
+}
+
+void sim_network_join(struct sim_network *network, struct sim_machine *machine)
+{
+    GF_ASSERT(network->count < SIM_MACHINES_MAX);
+    machine->network = network;
+    machine->place = network->count++;
+    network->machines[machine->place] = machine;
+    network->names[machine->place] = machine->id;
+    for (uint32_t to = 0; to < SIM_MACHINES_MAX; to++)
+        gf_list_init(&network->routes[machine->place][to].held);
+}
+
+struct sim_machine *sim_network_reach(const struct sim_machine *from, const char *ip)
+{
+    const struct sim_network *network = from->network;
+    uint64_t id = 0;
+
+    SIM_CHECK(from->world, strncmp(ip, "10.0.0.", 7) == 0);
+    SIM_CHECK(from->world, gf_bytes_parse_u64(gf_bytes_of(ip + 7), &id));
+    for (uint32_t to = 0; to < network->count; to++) {
+        if (network->machines[to]->id == id && !network->routes[from->place][to].is_cut &&
+            !network->routes[to][from->place].is_cut)
+            return network->machines[to];
+    }
+    return NULL;
+}
+
+void sim_route_mend(struct sim_route *route)
+{
+    struct gf_link *link;
+
+    route->is_cut = false;
+    route->delay_max_ns = 0;
+    while ((link = gf_list_pop_front(&route->held)))
+        arrival_fire(&gf_container(link, struct arrival, link)->event);
 }

@@ -6,7 +6,7 @@
  * told).
  *
  * A machine is one process on one host: a table of handles that all its cores share, and a
- * disk.
+ * disk. Several machines can be joined in a network, whose routes may be slow or cut.
  */
 #pragma once
 
@@ -21,9 +21,23 @@
 #include "sim/world.h"
 
 #define SIM_HANDLES_MAX 1024
+#define SIM_MACHINES_MAX 5
 
-struct sim_network;
 struct sim_socket;
+
+/* From one machine to another. Clients have no routes: they reach every machine. */
+struct sim_route {
+    bool is_cut;
+    uint64_t delay_max_ns; /* on top of the climate's */
+    struct gf_list held;   /* what arrives when the cut is mended, in order */
+};
+
+struct sim_network {
+    struct sim_machine *machines[SIM_MACHINES_MAX]; /* borrowed */
+    uint32_t count;
+    struct sim_route routes[SIM_MACHINES_MAX][SIM_MACHINES_MAX]; /* by sender, then receiver */
+    uint32_t names[SIM_MACHINES_MAX]; /* the id that the name "node-<place>" resolves to */
+};
 
 struct sim_machine {
     struct sim_world *world;
@@ -31,8 +45,14 @@ struct sim_machine {
     struct sim_socket *handles[SIM_HANDLES_MAX]; /* owned                      */
     uint32_t open_count;
     struct sim_disk disk;
-    bool ended;         /* its process has ended itself, and waits to be taken down */
-    uint32_t processes; /* that are gone: who wanted to connect to them is told     */
+    bool ended;                  /* its process has ended itself, and waits to be taken down */
+    uint32_t processes;          /* that are gone: who wanted to connect to them is told     */
+    struct sim_network *network; /* borrowed; NULL: it is alone */
+    uint32_t place;              /* in the network */
+    /* How its clocks differ from the world's: */
+    int64_t drift_ppm;
+    uint64_t uptime_ns;
+    int64_t wall_offset_us;
 };
 
 /* What one end receives. */
@@ -73,6 +93,18 @@ struct sim_socket {
 /* sim_machine_init - a blank host. */
 void sim_machine_init(struct sim_machine *machine, struct sim_world *world, uint32_t id);
 void sim_machine_deinit(struct sim_machine *machine);
+
+/* sim_network_join - adds a machine. A zeroed network is empty. */
+void sim_network_join(struct sim_network *network, struct sim_machine *machine);
+/* sim_network_reach - the machine with this address; NULL if there is none, or a route is cut. */
+struct sim_machine *sim_network_reach(const struct sim_machine *from, const char *ip);
+/* sim_route_mend - it is neither cut nor slow any more. */
+void sim_route_mend(struct sim_route *route);
+
+/* sim_silence - what this end sends from now on does not arrive before until_ns. */
+void sim_silence(struct sim_socket *socket, uint64_t until_ns);
+/* sim_break - both ends get a reset. */
+void sim_break(struct sim_socket *socket);
 
 /* sim_listen - Returns a handle or GF_EADDRINUSE. */
 int sim_listen(struct sim_machine *machine, uint16_t port, bool shared);

@@ -41,7 +41,9 @@ static void node_log(struct gf_log *log, const char *line, size_t size)
     struct sim_node *node = log->context;
 
     snprintf(node->said, sizeof(node->said), "%.*s", (int)size, line);
-    if (node->world->trace)
+    if (node->logged)
+        node->logged(node);
+    else if (node->world->trace)
         printf("%.*s", (int)size, line);
 }
 
@@ -103,6 +105,7 @@ bool sim_node_start(struct sim_node *node, const struct gf_settings *settings)
     for (uint16_t core = 0; core < node->server.cores_count; core++) {
         node->threads[core] = gf_server_thread(&node->server, core);
         node->tasks[core].core = &node->server.cores[core];
+        node->tasks[core].log = &node->log;
         node->tasks[core].main = node_core_main;
         sim_task_start(world, &node->tasks[core]);
     }

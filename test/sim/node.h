@@ -19,9 +19,10 @@ struct sim_node {
     struct gf_log log;
     struct gf_thread threads[SIM_NODE_CORES_MAX]; /* what each core's thread would do */
     struct sim_task tasks[SIM_NODE_CORES_MAX];
-    struct gf_driver *main_driver; /* owned */
-    uint16_t started;              /* cores whose start has returned */
-    char said[256];                /* the last line of its log */
+    struct gf_driver *main_driver;         /* owned */
+    uint16_t started;                      /* cores whose start has returned */
+    char said[256];                        /* the last line of its log */
+    void (*logged)(struct sim_node *node); /* `said` is new; or NULL */
 };
 
 /* sim_node_init - a machine with an empty disk, and no process on it. */

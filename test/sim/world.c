@@ -11,6 +11,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
+#include "core/log.h"
 
 #define TASK_STACK_SIZE (1024 * 1024)
 #define TASK_GUARD_SIZE 4096
@@ -283,6 +284,8 @@ static void task_go_on(struct sim_world *world, struct sim_task *task)
     if (sim_one_in(world, climate->stall_one_in))
         task->stalled_until_ns = world->now_ns + sim_below(world, climate->stall_max_ns);
     gf_core_enter(task->core);
+    if (task->log)
+        gf_log_use(task->log);
     world->running = task;
     fiber_leave(&world->fiber, task->stack, TASK_STACK_SIZE);
     swapcontext(&world->context, &task->context);

@@ -25,6 +25,7 @@
 #define SIM_TASKS_MAX 64
 
 struct gf_core;
+struct gf_log;
 struct sim_clock;
 struct sim_world;
 
@@ -43,6 +44,7 @@ struct sim_task {
     struct sim_world *world;
     void (*main)(struct sim_task *task);
     struct gf_core *core; /* whose turns it makes; borrowed                  */
+    struct gf_log *log;   /* of its node; borrowed; or NULL                  */
     int id;
     enum sim_task_state state;
     bool woken;

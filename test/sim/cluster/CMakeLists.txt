@@ -1,0 +1,7 @@
+add_library(sim_cluster_world OBJECT cluster.c health.c groups.c faults.c episodes.c users.c
+            registers.c appends.c transfers.c lifetimes.c churn.c main.c)
+target_link_libraries(sim_cluster_world PUBLIC sim_world)
+
+add_executable(sim_cluster)
+target_link_libraries(sim_cluster PRIVATE sim_cluster_world sim_world)
+set_target_properties(sim_cluster PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

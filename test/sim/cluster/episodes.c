@@ -1,0 +1,281 @@
+/* Each episode begins with a healthy cluster. See episodes.h. */
+#include "sim/cluster/episodes.h"
+
+#include "sim/cluster/faults.h"
+#include "sim/cluster/health.h"
+
+#define EPISODES_MAX 3
+#define STRIKES_MAX 8
+#define LOOKS_PER_TIMEOUT 10
+/* In election timeouts: */
+#define PATIENCE 30 /* for anything that must happen */
+#define AFTERMATH 3 /* until the last dead connection has been replaced */
+
+/* ---- waiting --------------------------------------------------------------------------------- */
+
+/* One more moment for something that has been wrong since since_ns. */
+static void bear(struct sim_cluster *cluster, uint64_t since_ns, const char *wrong)
+{
+    if (cluster->world->now_ns > since_ns + PATIENCE * cluster->timeout_ns)
+        sim_cluster_fail(cluster, wrong);
+    sim_cluster_run(cluster, cluster->timeout_ns / LOOKS_PER_TIMEOUT);
+}
+
+static void await(struct sim_cluster *cluster, const char *(*judge)(struct sim_cluster *))
+{
+    uint64_t since_ns = cluster->world->now_ns;
+    const char *wrong;
+
+    while ((wrong = judge(cluster)))
+        bear(cluster, since_ns, wrong);
+}
+
+static void await_write(struct sim_users *users)
+{
+    uint64_t since_ns = users->cluster->world->now_ns;
+
+    while (users->written_ns <= since_ns)
+        bear(users->cluster, since_ns, "a majority is well, but no write is acknowledged");
+}
+
+static void await_answers(struct sim_users *users)
+{
+    uint64_t since_ns = users->cluster->world->now_ns;
+
+    users->are_paused = true;
+    while (users->calls_count > 0)
+        bear(users->cluster, since_ns, "a request is never answered");
+}
+
+static void outlast_trouble(struct sim_cluster *cluster, uint32_t timeouts)
+{
+    uint64_t until_ns = cluster->troubled_ns + timeouts * cluster->timeout_ns;
+
+    if (cluster->troubled_ns > 0 && cluster->world->now_ns < until_ns)
+        sim_cluster_run(cluster, until_ns - cluster->world->now_ns);
+    await(cluster, sim_health_of_nodes);
+}
+
+static void recover(struct sim_users *users)
+{
+    struct sim_cluster *cluster = users->cluster;
+
+    sim_faults_heal(cluster);
+    sim_users_hurry(users);
+    outlast_trouble(cluster, 0);
+    cluster->wipes = 0;
+}
+
+/* From now on no request may fail, except on the node in this seat. */
+static void calm_begin(struct sim_users *users, uint32_t seat)
+{
+    outlast_trouble(users->cluster, AFTERMATH);
+    users->cluster->may_refuse_writes = false;
+    sim_users_promise(users, ~(1u << seat));
+}
+
+static void calm_end(struct sim_users *users)
+{
+    await(users->cluster, sim_health_of_nodes);
+    await_answers(users);
+    users->promised = 0;
+    users->are_paused = false;
+}
+
+/* What follows happens among many requests. */
+static void get_busy(struct sim_users *users)
+{
+    struct sim_world *world = users->cluster->world;
+
+    sim_users_hurry(users);
+    sim_cluster_run(users->cluster, sim_size(world, 100 * world->climate.delay_max_ns));
+}
+
+/* ---- episodes -------------------------------------------------------------------------------- */
+
+/* Faults pile up. Only safety is checked until they are healed. */
+static void storm(struct sim_users *users)
+{
+    struct sim_cluster *cluster = users->cluster;
+
+    for (uint64_t left = 1 + sim_below(cluster->world, STRIKES_MAX); left > 0; left--) {
+        get_busy(users);
+        sim_faults_strike(sim_faults_aim(cluster));
+        if (sim_one_in(cluster->world, 2))
+            sim_cluster_run(cluster, sim_cluster_span(cluster, 5));
+        if (sim_one_in(cluster->world, 4))
+            sim_faults_heal_network(cluster);
+    }
+    sim_cluster_run(cluster, sim_cluster_span(cluster, 4));
+    recover(users);
+}
+
+/* The majority must go on by itself. */
+static void lose_minority(struct sim_users *users)
+{
+    struct sim_cluster *cluster = users->cluster;
+
+    for (uint32_t lost = 0; lost < cluster->size / 2; lost++) {
+        get_busy(users);
+        sim_faults_disable(sim_faults_aim(cluster));
+    }
+    sim_cluster_run(cluster, sim_cluster_span(cluster, 6));
+    await_write(users);
+    get_busy(users);
+    await_write(users);
+    recover(users);
+}
+
+/* Only the leader that got the follower's acknowledgements can tell, so it stays in office. */
+static void restore_old_disk(struct sim_users *users)
+{
+    struct sim_cluster *cluster = users->cluster;
+    struct sim_member *victim;
+    struct sim_disk copy;
+
+    outlast_trouble(cluster, AFTERMATH);
+    victim = &cluster->members[(sim_cluster_leader(cluster)->seat + 1) % cluster->size];
+    calm_begin(users, victim->seat);
+    sim_disk_init(&copy, cluster->world);
+    sim_disk_copy(&copy, &victim->node.machine.disk);
+    get_busy(users);
+    await_write(users);
+    sim_cluster_run(cluster, cluster->timeout_ns);
+    sim_member_crash(victim, true, sim_cluster_span(cluster, 2));
+    sim_member_replace_disk(victim, &copy);
+    sim_disk_deinit(&copy);
+    victim->is_old_copy = true;
+    calm_end(users);
+}
+
+static void hand_over(struct sim_users *users)
+{
+    struct sim_cluster *cluster = users->cluster;
+    const struct sim_member *leader;
+    uint64_t since_ns;
+
+    calm_begin(users, GF_NO_SEAT);
+    leader = sim_cluster_leader(cluster);
+    since_ns = cluster->world->now_ns;
+    get_busy(users);
+    while (!sim_faults_hand_over(cluster))
+        bear(cluster, since_ns, "the leader finds nobody to hand over to");
+    while (!sim_cluster_leader(cluster) || sim_cluster_leader(cluster) == leader)
+        bear(cluster, since_ns, "the hand-over does not happen");
+    calm_end(users);
+}
+
+static void restart_in_turn(struct sim_users *users)
+{
+    struct sim_cluster *cluster = users->cluster;
+
+    for (uint32_t seat = cluster->size; seat-- > 0;) {
+        calm_begin(users, seat);
+        get_busy(users);
+        sim_cluster_say(cluster, "SIGTERM for node %u", seat);
+        sim_member_stop(&cluster->members[seat], sim_cluster_span(cluster, 1));
+        calm_end(users);
+    }
+}
+
+static const struct episode {
+    const char *name;
+    void (*play)(struct sim_users *users);
+    uint32_t one_in; /* how often it is played when it is drawn */
+    bool is_planned; /* nothing crashes, and even `async` loses nothing */
+} episodes[] = {
+    {.name = "storm", .play = storm, .one_in = 1},
+    {.name = "minority", .play = lose_minority, .one_in = 3},
+    {.name = "old-disk", .play = restore_old_disk, .one_in = 12},
+    {.name = "hand-over", .play = hand_over, .one_in = 6, .is_planned = true},
+    {.name = "rolling", .play = restart_in_turn, .one_in = 16, .is_planned = true},
+};
+
+static const struct episode *episode_find(const char *name)
+{
+    for (size_t i = 0; i < GF_COUNT(episodes); i++) {
+        if (strcmp(episodes[i].name, name) == 0)
+            return &episodes[i];
+    }
+    return NULL;
+}
+
+bool sim_episode_exists(const char *name)
+{
+    return episode_find(name) != NULL;
+}
+
+static const struct episode *episode_draw(struct sim_world *world)
+{
+    for (;;) {
+        const struct episode *episode = &episodes[sim_below(world, GF_COUNT(episodes))];
+
+        if ((episode->is_planned || world->kind.crashes) && sim_one_in(world, episode->one_in))
+            return episode;
+    }
+}
+
+/* ---- a run ----------------------------------------------------------------------------------- */
+
+static void form(struct sim_users *users)
+{
+    struct sim_cluster *cluster = users->cluster;
+    struct sim_world *world = cluster->world;
+
+    if (world->kind.crashes && sim_one_in(world, 5)) {
+        for (uint64_t left = sim_size(world, STRIKES_MAX); left > 0; left--) {
+            sim_cluster_run(cluster, sim_cluster_span(cluster, 2));
+            sim_faults_strike(&cluster->members[sim_below(world, cluster->size)]);
+        }
+        recover(users);
+    }
+    calm_begin(users, GF_NO_SEAT);
+    sim_users_prepare(users);
+    await_answers(users);
+    await(cluster, sim_health_of_data);
+    calm_end(users);
+}
+
+static void audit(struct sim_users *users)
+{
+    sim_cluster_say(users->cluster, "AUDIT");
+    await_answers(users);
+    calm_begin(users, GF_NO_SEAT);
+    await(users->cluster, sim_health_of_data);
+    sim_users_audit(users);
+    await_answers(users);
+    await(users->cluster, sim_health_of_logs);
+}
+
+static void stop(struct sim_cluster *cluster)
+{
+    uint64_t since_ns = cluster->world->now_ns;
+
+    for (uint32_t seat = 0; seat < cluster->size; seat++)
+        sim_member_stop(&cluster->members[seat], 2 * cluster->timeout_ns * PATIENCE);
+    for (uint32_t seat = 0; seat < cluster->size; seat++) {
+        while (cluster->members[seat].runs)
+            bear(cluster, since_ns, "a node does not stop at the end");
+    }
+}
+
+void sim_episodes_play(struct sim_users *users, const char *only)
+{
+    struct sim_cluster *cluster = users->cluster;
+
+    form(users);
+    for (uint64_t left = 1 + sim_below(cluster->world, EPISODES_MAX); left > 0; left--) {
+        const struct episode *episode = only ? episode_find(only) : episode_draw(cluster->world);
+
+        sim_cluster_say(cluster, "EPISODE %s", episode->name);
+        users->may_lose |= cluster->is_async && !episode->is_planned;
+        users->are_paused = false;
+        episode->play(users);
+        if (sim_one_in(cluster->world, 2)) { /* before a later rebuild hides a difference */
+            await_answers(users);
+            await(cluster, sim_health_of_data);
+        }
+    }
+    audit(users);
+    stop(cluster);
+}

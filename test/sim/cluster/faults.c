@@ -1,0 +1,426 @@
+/* The table of faults, and the moments at which they hurt most. See faults.h. */
+#include "sim/cluster/faults.h"
+
+#include "raft/replicas.h"
+#include "shards/cluster/office.h"
+
+#define LONG_TIMEOUTS 6 /* a fault that ends by itself lasts at most so long */
+#define LASTING_NS (3600 * SIM_S)
+#define LOOK_STEPS 16     /* between two looks for a delicate state */
+#define AIM_STEPS_MAX 200 /* within the delicate state */
+#define ADDRESSES 30      /* of one seat */
+
+static uint64_t span(const struct sim_member *victim)
+{
+    return sim_cluster_span(victim->cluster, LONG_TIMEOUTS);
+}
+
+/* Returns when it ends. */
+static uint64_t trouble_for(struct sim_cluster *cluster, uint64_t duration_ns)
+{
+    uint64_t until_ns = cluster->world->now_ns + duration_ns;
+
+    if (cluster->troubled_ns < until_ns)
+        cluster->troubled_ns = until_ns;
+    return until_ns;
+}
+
+/* ---- the network ----------------------------------------------------------------------------- */
+
+static uint32_t bit_of(const struct sim_member *member)
+{
+    return 1u << member->seat;
+}
+
+static uint32_t seats_draw(const struct sim_cluster *cluster)
+{
+    return (uint32_t)sim_below(cluster->world, 1u << cluster->size);
+}
+
+static void routes_cut(struct sim_cluster *cluster, uint32_t senders, uint32_t receivers)
+{
+    for (uint32_t from = 0; from < cluster->size; from++) {
+        for (uint32_t to = 0; to < cluster->size; to++) {
+            if (from == to || !(senders >> from & 1) || !(receivers >> to & 1))
+                continue;
+            sim_cluster_say(cluster, "  cut from %u to %u", from, to);
+            cluster->network.routes[from][to].is_cut = true;
+        }
+    }
+}
+
+static void separate(struct sim_cluster *cluster, uint32_t these, uint32_t those)
+{
+    routes_cut(cluster, these, those);
+    routes_cut(cluster, those, these);
+}
+
+static void isolate(struct sim_member *victim)
+{
+    separate(victim->cluster, bit_of(victim), ~0u);
+}
+
+static void split(struct sim_member *victim)
+{
+    uint32_t side = bit_of(victim) | seats_draw(victim->cluster);
+
+    separate(victim->cluster, side, ~side);
+}
+
+/* One node still reaches both the victim and the rest. */
+static void bridge(struct sim_member *victim)
+{
+    uint32_t size = victim->cluster->size;
+    uint64_t middle = (victim->seat + 1 + sim_below(victim->node.world, size - 1)) % size;
+
+    separate(victim->cluster, bit_of(victim), ~(1u << middle));
+}
+
+static void cut_one_way(struct sim_member *victim)
+{
+    uint32_t others = sim_one_in(victim->node.world, 2) ? ~0u : seats_draw(victim->cluster);
+
+    if (sim_one_in(victim->node.world, 2))
+        routes_cut(victim->cluster, bit_of(victim), others);
+    else
+        routes_cut(victim->cluster, others, bit_of(victim));
+}
+
+static void slow_routes(struct sim_member *victim)
+{
+    struct sim_cluster *cluster = victim->cluster;
+
+    for (uint32_t seat = 0; seat < cluster->size; seat++) {
+        cluster->network.routes[victim->seat][seat].delay_max_ns = sim_cluster_span(cluster, 1);
+        cluster->network.routes[seat][victim->seat].delay_max_ns = sim_cluster_span(cluster, 1);
+    }
+}
+
+static void connections_harm(struct sim_member *victim, uint32_t one_in, bool resets)
+{
+    for (int i = 0; i < SIM_HANDLES_MAX; i++) {
+        struct sim_socket *socket = victim->node.machine.handles[i];
+
+        if (!socket || !socket->connection || !sim_one_in(socket->world, one_in))
+            continue;
+        if (resets)
+            sim_break(socket);
+        else
+            sim_silence(socket, trouble_for(victim->cluster, span(victim)));
+    }
+}
+
+static void silence_connections(struct sim_member *victim)
+{
+    connections_harm(victim, 2, false);
+}
+
+static void reset_connections(struct sim_member *victim)
+{
+    connections_harm(victim, 3, true);
+}
+
+/* ---- processes ------------------------------------------------------------------------------- */
+
+static void crash(struct sim_member *victim)
+{
+    sim_member_crash(victim, false, span(victim));
+}
+
+static void crash_briefly(struct sim_member *victim)
+{
+    sim_member_crash(victim, true, 0);
+}
+
+static void crash_for_good(struct sim_member *victim)
+{
+    sim_member_crash(victim, true, LASTING_NS);
+}
+
+/* Nobody is told that the connections are gone. A named node comes back with another address, which
+ * the name gets when the network heals. */
+static void cut_power(struct sim_member *victim)
+{
+    connections_harm(victim, 1, false);
+    sim_member_crash(victim, true, span(victim));
+    if (victim->cluster->has_names)
+        victim->node.machine.id =
+            victim->seat + SIM_MACHINES_MAX * (uint32_t)sim_below(victim->node.world, ADDRESSES);
+}
+
+static void terminate(struct sim_member *victim)
+{
+    sim_member_stop(victim, span(victim));
+}
+
+static void end_all(struct sim_member *victim)
+{
+    static void (*const ways[])(struct sim_member *) = {crash_briefly, cut_power, terminate};
+    uint64_t way = sim_below(victim->node.world, GF_COUNT(ways));
+
+    for (uint32_t seat = 0; seat < victim->cluster->size; seat++)
+        ways[way](&victim->cluster->members[seat]);
+}
+
+static void change_cores(struct sim_member *victim)
+{
+    victim->cores = 1 + (uint32_t)sim_below(victim->node.world, victim->cluster->cores_max);
+    crash(victim);
+}
+
+static void stall_until(struct sim_member *victim, uint64_t until_ns)
+{
+    for (uint32_t core = 0; core < SIM_CLUSTER_CORES_MAX; core++)
+        victim->node.tasks[core].stalled_until_ns = until_ns;
+}
+
+static void stall(struct sim_member *victim)
+{
+    stall_until(victim, victim->node.world->now_ns + span(victim));
+}
+
+static void stall_for_good(struct sim_member *victim)
+{
+    stall_until(victim, victim->node.world->now_ns + LASTING_NS);
+}
+
+static void stall_core(struct sim_member *victim)
+{
+    struct sim_task *task = &victim->node.tasks[sim_below(victim->node.world, victim->cores)];
+
+    task->stalled_until_ns = victim->node.world->now_ns + span(victim);
+}
+
+/* ---- disks and clocks ------------------------------------------------------------------------ */
+
+/* A majority of the voters must keep their disks. */
+static void wipe(struct sim_member *victim)
+{
+    crash(victim);
+    if (victim->cluster->wipes == victim->cluster->size / 2)
+        return;
+    victim->cluster->wipes++;
+    sim_member_replace_disk(victim, NULL);
+}
+
+static void crash_in_write(struct sim_member *victim)
+{
+    struct sim_disk *disk = &victim->node.machine.disk;
+
+    disk->crash_at = disk->steps + sim_size(disk->world, 40);
+    disk->crash_is_power = sim_one_in(disk->world, 2);
+}
+
+static void fail_write(struct sim_member *victim)
+{
+    struct sim_disk *disk = &victim->node.machine.disk;
+
+    disk->error_at = disk->steps + sim_size(disk->world, 40);
+}
+
+static void slow_disk(struct sim_member *victim)
+{
+    victim->node.machine.disk.delay_max_ns = span(victim);
+}
+
+static void fill_disk(struct sim_member *victim)
+{
+    struct sim_disk *disk = &victim->node.machine.disk;
+
+    disk->copies = sim_one_in(disk->world, 2);
+    disk->size_max = disk->size + sim_below(disk->world, 2) * disk->world->kind.segment_size;
+}
+
+static void set_clock(struct sim_member *victim)
+{
+    struct sim_cluster *cluster = victim->cluster;
+    uint64_t max_us = (sim_one_in(cluster->world, 2) ? 5 : 86400) * SIM_S / 1000;
+
+    cluster->members[cluster->bad_clock].node.machine.wall_offset_us =
+        (int64_t)sim_below(cluster->world, 2 * max_us) - (int64_t)max_us;
+}
+
+/* ---- operators ------------------------------------------------------------------------------- */
+
+bool sim_faults_hand_over(struct sim_cluster *cluster)
+{
+    struct sim_member *leader = sim_cluster_leader(cluster);
+    uint32_t seat = (uint32_t)sim_below(cluster->world, cluster->size);
+    bool has_begun = leader && gf_office_hand_over(sim_member_enter(leader, 0),
+                                                   seat == leader->seat ? GF_NO_SEAT : seat);
+
+    gf_core_enter(NULL);
+    return has_begun;
+}
+
+static void hand_over(struct sim_member *victim)
+{
+    (void)sim_faults_hand_over(victim->cluster);
+}
+
+static void rewrite(struct sim_cluster *cluster)
+{
+    struct sim_member *leader = sim_cluster_leader(cluster);
+
+    for (uint16_t core = 0; leader && core < leader->node.server.cores_count; core++) {
+        struct gf_worker *worker = sim_member_enter(leader, core);
+
+        if (worker->record.on && !worker->compact.asked)
+            gf_compact_now(worker);
+    }
+    gf_core_enter(NULL);
+}
+
+/* ---- choosing -------------------------------------------------------------------------------- */
+
+struct fault {
+    const char *name;
+    void (*strike)(struct sim_member *victim);
+};
+
+#define FAULT(function)                                                                            \
+    {                                                                                              \
+        .name = #function, .strike = (function)                                                    \
+    }
+
+static void strike_one_of(struct sim_member *victim, const struct fault *faults, size_t count)
+{
+    const struct fault *fault = &faults[sim_below(victim->node.world, count)];
+
+    sim_cluster_say(victim->cluster, "FAULT %s, node %u", fault->name, victim->seat);
+    victim->cluster->may_refuse_writes = true;
+    fault->strike(victim);
+}
+
+void sim_faults_strike(struct sim_member *victim)
+{
+    static const struct fault faults[] = {
+        FAULT(isolate),
+        FAULT(split),
+        FAULT(bridge),
+        FAULT(cut_one_way),
+        FAULT(slow_routes),
+        FAULT(silence_connections),
+        FAULT(reset_connections),
+        FAULT(crash),
+        FAULT(crash_briefly),
+        FAULT(cut_power),
+        FAULT(terminate),
+        FAULT(end_all),
+        FAULT(change_cores),
+        FAULT(stall),
+        FAULT(stall_core),
+        FAULT(wipe),
+        FAULT(crash_in_write),
+        FAULT(fail_write),
+        FAULT(slow_disk),
+        FAULT(fill_disk),
+        FAULT(set_clock),
+        FAULT(hand_over),
+    };
+
+    strike_one_of(victim, faults, GF_COUNT(faults));
+}
+
+void sim_faults_disable(struct sim_member *victim)
+{
+    static const struct fault faults[] = {
+        FAULT(isolate),        FAULT(bridge),    FAULT(cut_one_way), FAULT(crash_for_good),
+        FAULT(stall_for_good), FAULT(slow_disk), FAULT(fill_disk),
+    };
+
+    strike_one_of(victim, faults, GF_COUNT(faults));
+}
+
+void sim_faults_heal_network(struct sim_cluster *cluster)
+{
+    sim_cluster_say(cluster, "HEAL the network");
+    for (uint32_t from = 0; from < cluster->size; from++) {
+        cluster->network.names[from] = cluster->members[from].node.machine.id;
+        for (uint32_t to = 0; to < cluster->size; to++) {
+            trouble_for(cluster, cluster->network.routes[from][to].delay_max_ns);
+            sim_route_mend(&cluster->network.routes[from][to]);
+        }
+    }
+}
+
+void sim_faults_heal(struct sim_cluster *cluster)
+{
+    sim_faults_heal_network(cluster);
+    sim_cluster_say(cluster, "HEAL the nodes");
+    for (uint32_t seat = 0; seat < cluster->size; seat++) {
+        struct sim_member *member = &cluster->members[seat];
+        struct sim_disk *disk = &member->node.machine.disk;
+
+        trouble_for(cluster, disk->delay_max_ns);
+        disk->delay_max_ns = 0;
+        disk->size_max = UINT64_MAX;
+        disk->crash_at = 0;
+        disk->error_at = 0;
+        stall_until(member, 0);
+        if (member->rest_ns > 0)
+            sim_member_rest(member, sim_cluster_span(cluster, 1));
+    }
+}
+
+/* ---- aiming ---------------------------------------------------------------------------------- */
+
+static bool holds_locks(const struct gf_worker *worker)
+{
+    return worker->record.on && !gf_locks_idle(&worker->locks);
+}
+
+static bool is_rewriting(const struct gf_worker *worker)
+{
+    return worker->compact.active && worker->compact.walk.cursor > 0;
+}
+
+static bool is_taking_office(const struct gf_worker *worker)
+{
+    return worker->view.role == GF_ROLE_FOLLOWER &&
+           gf_replicas_standing(worker->durable.replicas).leads_any;
+}
+
+static bool is_leaving_office(const struct gf_worker *worker)
+{
+    return worker->view.role == GF_ROLE_YIELDING || worker->view.role == GF_ROLE_DEPOSED;
+}
+
+static bool is_voting(const struct gf_worker *worker)
+{
+    return sim_groups_are_voting(worker->durable.replicas);
+}
+
+static bool is_changing_members(const struct gf_worker *worker)
+{
+    return sim_groups_are_changing(worker->durable.replicas);
+}
+
+struct sim_member *sim_faults_aim(struct sim_cluster *cluster)
+{
+    static bool (*const states[])(const struct gf_worker *) = {
+        holds_locks, holds_locks, is_rewriting, is_leaving_office, is_taking_office, is_voting};
+    struct sim_world *world = cluster->world;
+    bool (*state)(const struct gf_worker *) = states[sim_below(world, GF_COUNT(states))];
+    uint64_t limit_ns = world->now_ns + sim_cluster_span(cluster, 3);
+    struct sim_member *victim = NULL;
+
+    if (cluster->wipes > 0 && sim_one_in(world, 2))
+        state = is_changing_members;
+    else if (state == is_rewriting)
+        rewrite(cluster);
+    else if (state != holds_locks && sim_one_in(world, 2))
+        (void)sim_faults_hand_over(cluster);
+    while (!victim && world->now_ns < limit_ns) {
+        sim_cluster_step(cluster);
+        if (world->steps % LOOK_STEPS == 0)
+            victim = sim_cluster_find(cluster, state);
+    }
+    for (uint64_t steps = sim_size(world, AIM_STEPS_MAX); victim && steps > 0; steps--)
+        sim_cluster_step(cluster);
+    if (!victim)
+        victim = sim_cluster_leader(cluster);
+    if (!victim || sim_one_in(world, 3))
+        victim = &cluster->members[sim_below(world, cluster->size)];
+    return victim;
+}

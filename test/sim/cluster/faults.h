@@ -1,0 +1,21 @@
+/* What goes wrong with processes, disks, clocks and the network, and what operators do. */
+#pragma once
+
+#include "sim/cluster/cluster.h"
+
+/* sim_faults_aim - runs until some node is in the middle of something delicate, and returns it. If
+ * that takes too long, it returns the leader or any node. */
+struct sim_member *sim_faults_aim(struct sim_cluster *cluster);
+
+/* sim_faults_strike - any fault. Some end by themselves, the others last until they are healed. */
+void sim_faults_strike(struct sim_member *victim);
+
+/* sim_faults_disable - a lasting fault that leaves the other nodes and their routes alone. */
+void sim_faults_disable(struct sim_member *victim);
+
+void sim_faults_heal_network(struct sim_cluster *cluster);
+/* sim_faults_heal - everything but a wrong clock. Some effects last until cluster->troubled_ns. */
+void sim_faults_heal(struct sim_cluster *cluster);
+
+/* sim_faults_hand_over - returns whether there is a leader, and it has begun to. */
+bool sim_faults_hand_over(struct sim_cluster *cluster);

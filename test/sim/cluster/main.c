@@ -1,0 +1,147 @@
+/* The simulator for clusters: plays seeds. README.md describes the options. */
+#include <errno.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "core/alloc.h"
+#include "core/extent.h"
+#include "sim/clock.h"
+#include "sim/cluster/episodes.h"
+#include "support/seeds.h"
+
+struct options {
+    const char *program;
+    const char *seeds;   /* support/seeds.h */
+    const char *episode; /* or NULL */
+    bool log;
+    bool trace;
+    bool twice;
+    bool keep_going;
+};
+
+/* Returns the hash of all steps. */
+static uint64_t run_once(const struct options *options, uint64_t seed)
+{
+    static struct sim_world world;
+    static struct sim_clock clock;
+    static struct sim_cluster cluster;
+    static struct sim_users users;
+
+    gf_memory_purge(); /* some sizes depend on what an earlier run has left in the allocators */
+    gf_extent_trim();
+    sim_world_init(&world, seed);
+    sim_clock_init(&clock, &world);
+    world.trace = options->trace;
+    world.kind.crashes = !sim_one_in(&world, 10) || options->episode;
+    sim_cluster_init(&cluster, &world, options->log || options->trace);
+    sim_users_init(&users, &cluster);
+    sim_episodes_play(&users, options->episode);
+    sim_users_finish(&users);
+    sim_cluster_deinit(&cluster);
+    sim_world_deinit(&world);
+    if (!options->keep_going)
+        printf("seed %" PRIu64 ": %u nodes, %u partitions, %" PRIu64 " answers in %" PRIu64
+               " ms, %" PRIu64 " steps, hash %016" PRIx64 "\n",
+               seed, cluster.size, cluster.partitions, users.answers_count,
+               (uint64_t)(world.now_ns / SIM_MS), world.steps, world.hash);
+    return world.hash;
+}
+
+static int run_seed(const struct options *options, uint64_t seed)
+{
+    uint64_t hash = run_once(options, seed);
+
+    if (!options->twice || run_once(options, seed) == hash)
+        return 0;
+    fprintf(stderr, "sim: FAILED: the run was not the same twice\n");
+    return 1;
+}
+
+static void failure_print(const struct options *options, uint64_t seed, FILE *errors)
+{
+    char line[512];
+
+    rewind(errors);
+    printf("seed %" PRIu64 ": %s", seed,
+           fgets(line, sizeof(line), errors) ? line : "sim: FAILED: the server has crashed\n");
+    if (options->keep_going)
+        return;
+    while (fgets(line, sizeof(line), errors))
+        printf("%s", line);
+    printf("sim: repeat with: %s --seed %" PRIu64 "%s%s --log\n", options->program, seed,
+           options->episode ? " --episode " : "", options->episode ? options->episode : "");
+}
+
+/* In a process of its own, which takes along what crashed nodes had allocated. */
+static bool passes_apart(const struct options *options, uint64_t seed)
+{
+    FILE *errors = tmpfile();
+    pid_t child = errors ? fork() : -1;
+    int status = 0;
+
+    if (child < 0) {
+        perror("sim_cluster");
+        exit(2);
+    }
+    if (child == 0) {
+        dup2(fileno(errors), STDERR_FILENO);
+        exit(run_seed(options, seed));
+    }
+    while (waitpid(child, &status, 0) < 0)
+        GF_ASSERT(errno == EINTR);
+    if (status != 0)
+        failure_print(options, seed, errors);
+    fclose(errors);
+    return status == 0;
+}
+
+static bool options_parse(struct options *options, char **words)
+{
+    for (; *words; words++) {
+        if (strcmp(*words, "--log") == 0)
+            options->log = true;
+        else if (strcmp(*words, "--trace") == 0)
+            options->trace = true;
+        else if (strcmp(*words, "--twice") == 0)
+            options->twice = true;
+        else if (strcmp(*words, "--keep-going") == 0)
+            options->keep_going = true;
+        else if (words[1] && strcmp(*words, "--episode") == 0 && sim_episode_exists(words[1]))
+            options->episode = *++words;
+        else if (words[1] && (strcmp(*words, "--seed") == 0 || strcmp(*words, "--seeds") == 0))
+            options->seeds = *++words;
+        else
+            return false;
+    }
+    return seeds_are_good(options->seeds);
+}
+
+int main(int argc, char **argv)
+{
+    struct options options = {.program = argv[0], .seeds = "1"};
+    uint64_t first, last;
+    uint64_t played = 0;
+    uint64_t failed = 0;
+
+    if (argc < 1 || !options_parse(&options, argv + 1)) {
+        fprintf(stderr, "usage: sim_cluster --seed N | --seeds A..B,C [--keep-going] [--twice] "
+                        "[--log] [--trace] [--episode NAME]\n");
+        return 2;
+    }
+    setvbuf(stdout, NULL, _IOLBF, 0);
+    gf_signals_block();                /* a server that restarts raises one at its own process */
+    if (!strpbrk(options.seeds, ".,")) /* in this process, for a debugger */
+        return run_seed(&options, strtoull(options.seeds, NULL, 10));
+    while (seeds_next(&options.seeds, &first, &last)) {
+        for (uint64_t seed = first; seed <= last && (failed == 0 || options.keep_going); seed++) {
+            failed += !passes_apart(&options, seed);
+            played++;
+        }
+    }
+    printf("%" PRIu64 " seeds, %" PRIu64 " failed\n", played, failed);
+    return failed > 0;
+}
