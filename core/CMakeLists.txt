@@ -3,7 +3,8 @@ gf_library(core
   option.c pace.c pages.c slab.c
 )
 target_sources(gf_core PRIVATE
-  core.c daemon.c driver_epoll.c driver_epoll_file.c driver_posix.c driver_posix_disk.c
+  core.c daemon.c driver_ask.c
+  driver_epoll.c driver_epoll_file.c driver_posix.c driver_posix_disk.c
   driver_posix_file.c driver_posix_names.c driver_sweep.c driver_uring.c driver_uring_buffers.c
   driver_uring_file.c mesh.c ring.c thread.c timer.c
 )

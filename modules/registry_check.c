@@ -11,7 +11,7 @@
 static const char *const groups[] = {
     "generic", "string", "list",         "set",        "sorted-set", "hash",
     "pubsub",  "server", "transactions", "connection", "scripting",  "hyperloglog",
-    "cluster", "geo",    "stream",       "bitmap",     "module",
+    "cluster", "geo",    "stream",       "bitmap",     "module",     "sentinel",
 };
 
 static bool group_is_known(const char *group)

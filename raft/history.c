@@ -239,6 +239,7 @@ void gf_history_reset(struct gf_group_history *history, const struct gf_base *ba
     history->base.mark = history->state_mark;
     history->next_base = history->base;
     history->begun = history->base;
+    history->lacks_end = base->index > 1;
     history->bases_passed = 0;
 }
 
@@ -313,6 +314,7 @@ void gf_history_commit(struct gf_group_history *history, uint64_t index)
         if (entry->kind & GF_KIND_ENDS) {
             history->next_base = history->begun;
             history->bases_passed++;
+            history->lacks_end = false;
         }
     }
 }

@@ -99,6 +99,7 @@ struct gf_group_history {
     struct gf_base next_base; /* of the last complete rewrite */
     struct gf_base begun;     /* of the last one that has begun */
     uint32_t bases_passed;    /* complete rewrites since the base's own */
+    bool lacks_end;           /* of the rewrite that it begins with: it is not committed here */
 };
 
 void gf_history_deinit(struct gf_group_history *history);

@@ -83,16 +83,17 @@ void gf_replicas_steer(struct gf_replicas *replicas, const struct gf_course *cou
 struct gf_standing {
     uint64_t tenure; /* changes whenever a group begins or stops leading */
     bool leads_any;
-    bool leads_all;  /* ... each with a committed entry of its own term */
-    bool has_played; /* all that is committed; in groups that lead, all that there is */
-    bool is_loading; /* the log is being played from its start */
-    bool is_current; /* every group knows its leader, and has most of what that has committed */
-    bool is_voter;   /* in every group */
-    bool is_stale;   /* this disk lacks entries that it has acknowledged: it is an old copy */
-    uint64_t lag_ms; /* how long the oldest committed entry has waited to be played */
-    uint64_t offset; /* entries applied, in all groups */
-    uint32_t voters; /* a bit for each seat that has a voter in every group */
-    uint32_t heirs;  /* ... whose node is close behind this one in every group that leads */
+    bool leads_all;     /* ... each with a committed entry of its own term */
+    bool has_played;    /* all that is committed; in groups that lead, all that there is */
+    bool is_loading;    /* the log is being played from its start */
+    bool is_incomplete; /* a log is empty, or begins with a rewrite whose end it lacks */
+    bool is_current;    /* every group knows its leader, and has most of what that has committed */
+    bool is_voter;      /* in every group */
+    bool is_stale;      /* this disk lacks entries that it has acknowledged: it is an old copy */
+    uint64_t lag_ms;    /* how long the oldest committed entry has waited to be played */
+    uint64_t offset;    /* entries applied, in all groups */
+    uint32_t voters;    /* a bit for each seat that has a voter in every group */
+    uint32_t heirs;     /* ... whose node is close behind this one in every group that leads */
     /* Of group 0, if it lives here: */
     uint64_t first_term;
     uint32_t first_leader;            /* seat; or GF_NO_SEAT */
@@ -104,6 +105,8 @@ struct gf_standing gf_replicas_standing(const struct gf_replicas *replicas);
 /* gf_replicas_copies - while serving: a bit for each other seat whose disk has everything up to
  * this position of the journal. */
 uint32_t gf_replicas_copies(const struct gf_replicas *replicas, uint64_t position);
+/* gf_replicas_has_stored - the same for this node's disk. */
+bool gf_replicas_has_stored(const struct gf_replicas *replicas, uint64_t position);
 
 /* ---- rewrites
  * ---------------------------------------------------------------------------------- */

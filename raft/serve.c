@@ -70,6 +70,14 @@ void gf_serve_committed(struct gf_replica *replica)
         gf_replicas_defer(set, &set->settle);
 }
 
+/* A log that ends at `index` has all that was appended up to this position of the journal. */
+static bool reaches(const struct gf_group_history *history, uint64_t index, uint64_t position)
+{
+    const struct gf_kept *lacked = gf_history_find(history, index + 1);
+
+    return index == history->last_index || (lacked && lacked->position > position);
+}
+
 uint32_t gf_replicas_copies(const struct gf_replicas *replicas, uint64_t position)
 {
     uint32_t seats = is_in_office(replicas) ? (1u << GF_SEATS_MAX) - 1 : 0;
@@ -79,15 +87,23 @@ uint32_t gf_replicas_copies(const struct gf_replicas *replicas, uint64_t positio
 
         for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
             const struct gf_follower *follower = &replica->followers[seat];
-            const struct gf_kept *lacked = gf_history_find(&replica->history, follower->match + 1);
-            bool has = follower->match == replica->history.last_index ||
-                       (lacked && lacked->position > position);
 
-            if (!follower->lane || !has)
+            if (!follower->lane || !reaches(&replica->history, follower->match, position))
                 seats &= ~(1u << seat);
         }
     }
     return position <= replicas->position ? seats : 0;
+}
+
+bool gf_replicas_has_stored(const struct gf_replicas *replicas, uint64_t position)
+{
+    for (uint32_t i = 0; i < replicas->groups_count; i++) {
+        const struct gf_group_history *history = &replicas->groups[i].history;
+
+        if (!reaches(history, history->persisted_index, position))
+            return false;
+    }
+    return is_in_office(replicas) && position <= replicas->position;
 }
 
 /* ---- questions ------------------------------------------------------------------------------- */

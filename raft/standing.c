@@ -55,6 +55,7 @@ static void standing_add(struct gf_standing *standing, const struct gf_replica *
     standing->leads_all &= gf_replica_is_established(replica);
     standing->has_played &= !replica->is_wiped && replica->played >= end;
     standing->is_loading |= replica->is_loading;
+    standing->is_incomplete |= history->last_index == 0 || history->lacks_end;
     standing->is_current &=
         replica->leader != GF_NO_SEAT && history->last_index >= replica->leader_commit;
     if (lag_ms_of(replica) > standing->lag_ms)

@@ -29,13 +29,18 @@ gf_library(shards
   commands/latency_command.c
   commands/memory_command.c
   commands/module_command.c
+  commands/office_command.c
   commands/pubsub_info.c
   commands/report.c
+  commands/role_command.c
   commands/script_command.c
+  commands/sentinel_command.c
   commands/server_command.c
   commands/slowlog_command.c
+  commands/topology.c
   commands/tracking_command.c
   commands/transaction_command.c
+  commands/wait_copies.c
 
   forward/admit.c
   forward/gate.c
@@ -67,6 +72,7 @@ gf_library(shards
   cluster/outlook.c
   cluster/policy.c
   cluster/round.c
+  cluster/switch_master.c
 
   scripts/batch.c
   scripts/call.c
@@ -246,7 +252,7 @@ add_custom_target(build_id BYPRODUCTS ${build_source} COMMENT "Reading the commi
                   COMMAND ${CMAKE_COMMAND} -DSOURCE=${CMAKE_SOURCE_DIR} -DOUTPUT=${build_source}
                           -DTOOLCHAIN=${toolchain} -P ${CMAKE_CURRENT_SOURCE_DIR}/build.cmake)
 
-add_executable(gofish main.c ${build_source})
+add_executable(gofish main.c probe.c ${build_source})
 add_dependencies(gofish build_id)
 target_link_libraries(gofish PRIVATE gf_shards ${CMAKE_DL_LIBS})
 # Modules from outside the tree call the same functions as those inside.

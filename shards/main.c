@@ -14,6 +14,7 @@
 #include "shards/figures/build.h"
 #include "shards/map/plugin.h"
 #include "shards/peers/door.h"
+#include "shards/probe.h"
 #include "shards/server.h"
 
 #define MISTAKES_SIZE 32768 /* some 200 wrong options */
@@ -213,11 +214,16 @@ int main(int argc, char **argv)
     struct gf_driver_options options = {.recv_buffer_size = 4096, .recv_buffer_count = 1};
     struct gf_settings_source source = {.argc = argc, .argv = argv, .environment = environ};
     struct gf_settings settings;
+    enum gf_probe probe = argc > 1 ? gf_probe_named(argv[1]) : GF_PROBE_NONE;
     enum gf_settings_action action;
     const char *config_path;
     char why[MISTAKES_SIZE];
     int status = EXIT_STATUS_OK;
 
+    if (probe != GF_PROBE_NONE) {
+        source.argc--;
+        source.argv++;
+    }
     gf_daemon_open_streams();
     gf_memory_start();
     gf_signals_block();
@@ -238,7 +244,10 @@ int main(int argc, char **argv)
         printf("gofish " GOFISH_VERSION "\n");
         break;
     case GF_SETTINGS_RUN:
-        status = run(&settings, config_path, source.driver);
+        if (probe == GF_PROBE_NONE)
+            status = run(&settings, config_path, source.driver);
+        else if (!gf_probe_run(probe, &settings, source.driver))
+            status = EXIT_STATUS_FAILED;
         break;
     }
     gf_settings_deinit(&settings);

@@ -27,6 +27,9 @@ extern const struct gf_module gf_plugin_module;
 extern const struct gf_module gf_pubsub_info_module;
 extern const struct gf_module gf_pubsub_module;
 extern const struct gf_module gf_script_cache_module;
+extern const struct gf_module gf_office_module;
+extern const struct gf_module gf_role_module;
+extern const struct gf_module gf_sentinel_module;
 extern const struct gf_module gf_server_module;
 extern const struct gf_module gf_slowlog_module;
 extern const struct gf_module gf_tracking_module;
@@ -59,6 +62,9 @@ const struct gf_module *const gf_server_modules[] = {
     &gf_latency_module,
     &gf_node_memory_module,
     &gf_server_module,
+    &gf_role_module,
+    &gf_office_module,
+    &gf_sentinel_module,
     &gf_slowlog_module,
     &gf_eval_module,
     &gf_script_kill_module,

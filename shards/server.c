@@ -35,7 +35,6 @@ static void format_hex(const uint8_t *bytes, size_t size, char *text)
     text[2 * size] = '\0';
 }
 
-/* Ids of the process and of the nodes that its cores are to cluster clients. */
 static void server_make_ids(struct gf_server *server, struct gf_driver *driver)
 {
     uint8_t bytes[GF_RUN_ID_SIZE / 2];
@@ -44,11 +43,6 @@ static void server_make_ids(struct gf_server *server, struct gf_driver *driver)
     format_hex(bytes, sizeof(bytes), server->run_id);
     if (server->datadir.node == 0)
         driver->ops->random(driver, &server->hash_seed, sizeof(server->hash_seed));
-    server->node_ids = gf_alloc(GF_MEMORY_OTHER, server->cores_count * sizeof(*server->node_ids));
-    for (uint16_t core = 0; core < server->cores_count; core++) {
-        driver->ops->random(driver, bytes, sizeof(bytes));
-        format_hex(bytes, sizeof(bytes), server->node_ids[core]);
-    }
     server->started_ms = driver->ops->wall_us(driver) / 1000;
     server->started_ns = driver->ops->now_ns(driver);
     atomic_init(&server->saved_ms, server->started_ms);
@@ -324,7 +318,6 @@ void gf_server_deinit(struct gf_server *server)
     gf_free(GF_MEMORY_OTHER, server->core_pointers);
     gf_free(GF_MEMORY_OTHER, server->cores);
     gf_free(GF_MEMORY_OTHER, server->partitions);
-    gf_free(GF_MEMORY_OTHER, server->node_ids);
     gf_router_deinit(&server->router);
     gf_router_deinit(&server->former);
     if (!server->leaves_data || atomic_load(&server->restarts))

@@ -48,12 +48,11 @@ struct gf_server {
     const struct gf_build *build;   /* NULL: not known; borrowed */
     struct gf_router router;
     uint16_t cores_count;
-    struct gf_core *cores;                /* owned                                            */
-    struct gf_core **core_pointers;       /* by id; owned                                     */
-    struct gf_worker *workers;            /* by core id; owned; each used on its core only    */
-    struct gf_partition **partitions;     /* by id; the pointers never change; owned          */
-    char run_id[GF_RUN_ID_SIZE + 1];      /* this process                                     */
-    char (*node_ids)[GF_RUN_ID_SIZE + 1]; /* by core: each core is a node to cluster clients */
+    struct gf_core *cores;            /* owned                                            */
+    struct gf_core **core_pointers;   /* by id; owned                                     */
+    struct gf_worker *workers;        /* by core id; owned; each used on its core only    */
+    struct gf_partition **partitions; /* by id; the pointers never change; owned          */
+    char run_id[GF_RUN_ID_SIZE + 1];  /* this process                                     */
     uint64_t hash_seed;
     struct gf_datadir datadir;    /* as it was found, or made; node 0: there is none  */
     struct gf_charter charter;    /* the same, for its place in a cluster */

@@ -105,34 +105,41 @@ void gf_cluster_host(struct gf_conn *conn, struct gf_cluster_host *ret_host)
         ret_host->endpoint = preferred == GF_ENDPOINT_IP ? ret_host->ip : NULL;
 }
 
-static uint16_t node_of(const struct gf_server *server, uint32_t partition)
+struct gf_cluster_host gf_cluster_seat_host(const struct gf_worker *worker, uint32_t seat)
 {
-    return server->core_ports_first ? server->router.owners[partition] : 0;
+    const struct gf_seat_view *node = &worker->view.seats[seat];
+    struct gf_cluster_host host = {.ip = node->ip[0] ? node->ip : node->host, .name = ""};
+
+    if (node->announced[0])
+        host.ip = node->announced;
+    else if (worker->settings.cluster_preferred_endpoint_type == GF_ENDPOINT_HOSTNAME)
+        host.name = node->host;
+    host.endpoint = host.name[0] ? host.name : host.ip;
+    return host;
 }
 
 /* The longest range that begins with `partition`. */
-static void range_from(const struct gf_server *server, uint32_t partition,
+static void range_from(const struct gf_router *router, uint32_t partition,
                        struct gf_cluster_range *ret_range)
 {
-    const struct gf_router *router = &server->router;
-    uint16_t node = node_of(server, partition);
+    uint16_t node = router->owners[partition];
 
     ret_range->node = node;
     ret_range->first = gf_router_slot_first(router, partition);
-    while (partition + 1 < router->partitions_count && node_of(server, partition + 1) == node)
+    while (partition + 1 < router->partitions_count && router->owners[partition + 1] == node)
         partition++;
     ret_range->last = gf_router_slot_last(router, partition);
 }
 
-void gf_cluster_first_range(const struct gf_server *server, struct gf_cluster_range *ret_range)
+void gf_cluster_first_range(const struct gf_router *router, struct gf_cluster_range *ret_range)
 {
-    range_from(server, 0, ret_range);
+    range_from(router, 0, ret_range);
 }
 
-bool gf_cluster_next_range(const struct gf_server *server, struct gf_cluster_range *range)
+bool gf_cluster_next_range(const struct gf_router *router, struct gf_cluster_range *range)
 {
     if (range->last + 1 == GF_SLOTS)
         return false;
-    range_from(server, (range->last + 1) >> server->router.slot_shift, range);
+    range_from(router, (range->last + 1) >> router->slot_shift, range);
     return true;
 }

@@ -2,7 +2,7 @@
  *
  * A client that knows the map sends a key's commands to the port of the core that owns it, and no
  * command leaves its core. Without core ports (one core, or no room for the ports) there is one
- * node, on the main port. There are no replicas, and no bus between nodes yet.
+ * node, on the main port. commands/topology.h adds the other processes of a cluster.
  *
  * Cluster clients ask every node and add up. So on a core's port, commands about all keys or all
  * subscribers speak of that core only (gf_conn_sees_one_core); docs/clients.md lists them. A single
@@ -17,6 +17,7 @@
 
 struct gf_conn;
 struct gf_datadir;
+struct gf_router;
 struct gf_server;
 struct gf_settings;
 struct gf_worker;
@@ -56,7 +57,10 @@ uint16_t gf_cluster_myself(const struct gf_conn *conn);
 /* gf_cluster_host - the address under which the client of this connection reaches this server. */
 void gf_cluster_host(struct gf_conn *conn, struct gf_cluster_host *ret_host);
 
+/* gf_cluster_seat_host - the same for a member of a cluster. It always has an endpoint. */
+struct gf_cluster_host gf_cluster_seat_host(const struct gf_worker *worker, uint32_t seat);
+
 /* gf_cluster_first_range, gf_cluster_next_range - all slots, ascending, in the longest possible
  * ranges. false: there are no more. */
-void gf_cluster_first_range(const struct gf_server *server, struct gf_cluster_range *ret_range);
-bool gf_cluster_next_range(const struct gf_server *server, struct gf_cluster_range *range);
+void gf_cluster_first_range(const struct gf_router *router, struct gf_cluster_range *ret_range);
+bool gf_cluster_next_range(const struct gf_router *router, struct gf_cluster_range *range);

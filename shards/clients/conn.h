@@ -86,7 +86,7 @@ struct gf_conn {
     bool held;          /* no request may start; gf_conn_release ends it        */
     bool full;          /* held because too many requests are on other cores    */
     bool draining;      /* held until `requests` is empty                       */
-    bool in_waitaof;    /* held by WAITAOF                                      */
+    bool in_waitaof;    /* held by WAIT, WAITAOF, FAILOVER, ...                 */
     bool paused;        /* held by CLIENT PAUSE                                 */
     bool moving;        /* being handed to another core                         */
     bool uncorked;      /* `out` has waited long enough                         */

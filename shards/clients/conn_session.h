@@ -21,10 +21,11 @@ struct gf_session {
     bool hasty; /* CLIENT DURABILITY: its answers do not wait for the disk  */
     bool monitor;
     enum gf_reply_mode reply_mode;
-    uint64_t created_ms; /* clock of the turn (not the wall's, which may be set)    */
-    uint64_t active_ms;  /* last request; the same                                  */
-    char *name;          /* CLIENT SETNAME, or NULL; owned                          */
-    char *library_name;  /* CLIENT SETINFO; or NULL; owned                          */
+    uint64_t leader_since_ms; /* of the view, when it connected or last sent WAIT */
+    uint64_t created_ms;      /* clock of the turn (not the wall's, which may be set)    */
+    uint64_t active_ms;       /* last request; the same                                  */
+    char *name;               /* CLIENT SETNAME, or NULL; owned                          */
+    char *library_name;       /* CLIENT SETINFO; or NULL; owned                          */
     char *library_version;
     char *peer; /* addresses of both ends, once asked for; owned           */
     char *local;

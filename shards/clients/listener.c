@@ -85,6 +85,7 @@ static struct gf_session session_begin(struct gf_worker *worker)
               atomic_fetch_add_explicit(&worker->server->next_client, 1, memory_order_relaxed) + 1,
         .resp = 2,
         .authenticated = !gf_auth_needed(worker),
+        .leader_since_ms = worker->view.leader_since_ms,
         .created_ms = gf_conn_turn_ms(worker),
         .active_ms = gf_conn_turn_ms(worker),
     };

@@ -2,6 +2,7 @@
 #include "shards/cluster/round.h"
 
 #include "shards/cluster/node.h"
+#include "shards/cluster/switch_master.h"
 #include "shards/forward/gate.h"
 #include "shards/log/promise.h"
 #include "shards/log/verdicts.h"
@@ -145,6 +146,8 @@ static void report_log(const struct gf_worker *worker, struct gf_round_core *cor
     report->is_decided = report->is_applied && !gf_verdicts_are_needed(worker);
     if (report->standing.is_loading || !gf_apply_is_whole(worker))
         report->flags |= GF_NODE_LOADING;
+    if (report->standing.is_incomplete)
+        report->flags |= GF_NODE_INCOMPLETE;
     if (worker->apply.is_broken)
         report->flags |= GF_NODE_BROKEN;
     if (gf_maxmemory_is_exceeded(worker))
@@ -157,14 +160,16 @@ void gf_round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
     struct gf_round_core *core = &round->cores[worker->core->id];
     struct gf_course course = round->course;
     enum gf_role role = round->view.role;
+    uint32_t former_leader = worker->view.last_leader;
 
     worker->view = round->view;
+    gf_switch_master_tell(worker, former_leader);
     if (order_applies(worker, core, round->order))
         order_run(worker, round, core);
     gf_gate_look(worker);
     core->report = (struct gf_round_report){
         .standing.first_leader = GF_NO_SEAT,
-        .flags = GF_NODE_LOADING,
+        .flags = GF_NODE_LOADING | GF_NODE_INCOMPLETE,
         .is_drained =
             (role == GF_ROLE_YIELDING || role == GF_ROLE_DEPOSED) && gf_gate_is_drained(worker),
         .may_stop = atomic_load(&worker->server->stopping) != 0 && gf_gate_may_stop(worker),

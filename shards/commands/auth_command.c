@@ -5,6 +5,7 @@
 #include "shards/clients/conn.h"
 #include "shards/commands/client_command.h"
 #include "shards/commands/module_command.h"
+#include "shards/commands/role_command.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -121,7 +122,8 @@ static void hello_answer(struct gf_exec *x, const struct gf_session *session)
     gf_reply_bulk_text(reply, "mode");
     gf_reply_bulk_text(reply, "standalone");
     gf_reply_bulk_text(reply, "role");
-    gf_reply_bulk_text(reply, "master");
+    gf_reply_bulk_text(reply,
+                       gf_role_is_master(&gf_session_of(x)->worker->view) ? "master" : "replica");
     gf_reply_bulk_text(reply, "modules");
     gf_modules_reply(x);
 }

@@ -2,6 +2,7 @@
  *
  * Any core can answer these alone. The subcommands about the keys of a slot are in cluster_slot.c.
  */
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "core/assert.h"
@@ -9,23 +10,15 @@
 #include "modules/command/command.h"
 #include "shards/clients/cluster.h"
 #include "shards/clients/conn.h"
+#include "shards/commands/office_command.h"
+#include "shards/commands/topology.h"
 #include "shards/map/slot.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
-/* One node without its slots: an address and a name, 40 digits, a few numbers. */
-#define LINE_MAX (2 * GF_ANNOUNCED_HOST_MAX + 128)
-
-static const struct gf_server *server_of(struct gf_exec *x)
-{
-    return gf_session_of(x)->worker->server;
-}
-
-static uint16_t port_of(struct gf_exec *x, uint16_t node)
-{
-    return gf_cluster_port(gf_session_of(x)->worker, node);
-}
+/* One node without its slots: an address and a name, two ids, a few numbers. */
+#define LINE_MAX (2 * GF_NODE_NAME_MAX + 256)
 
 static void reply_field(struct gf_reply *reply, const char *name, const char *value)
 {
@@ -34,104 +27,135 @@ static void reply_field(struct gf_reply *reply, const char *name, const char *va
 }
 
 /* A node in CLUSTER SLOTS: endpoint, port, id, and the addresses that are not the endpoint. */
-static void reply_slots_node(struct gf_exec *x, uint16_t node, const struct gf_cluster_host *host)
+static void reply_slots_node(struct gf_reply *reply, const struct gf_topology_node *node)
 {
+    const struct gf_cluster_host *host = node->host;
     bool adds_ip = host->endpoint != host->ip;
     bool adds_name = host->endpoint != host->name && host->name[0];
 
-    gf_reply_array(x->reply, 4);
+    gf_reply_array(reply, 4);
     if (host->endpoint)
-        gf_reply_bulk_text(x->reply, host->endpoint);
+        gf_reply_bulk_text(reply, host->endpoint);
     else
-        gf_reply_null(x->reply);
-    gf_reply_int(x->reply, port_of(x, node));
-    gf_reply_bulk_text(x->reply, server_of(x)->node_ids[node]);
-    gf_reply_map(x->reply, (uint64_t)adds_ip + adds_name);
+        gf_reply_null(reply);
+    gf_reply_int(reply, node->port);
+    gf_reply_bulk_text(reply, node->id);
+    gf_reply_map(reply, (uint64_t)adds_ip + adds_name);
     if (adds_ip)
-        reply_field(x->reply, "ip", host->ip);
+        reply_field(reply, "ip", host->ip);
     if (adds_name)
-        reply_field(x->reply, "hostname", host->name);
+        reply_field(reply, "hostname", host->name);
+}
+
+static bool serves(const struct gf_topology_node *node, uint16_t master)
+{
+    return node->master == master && (node->is_master || (node->is_connected && !node->is_loading));
+}
+
+static void reply_range(struct gf_reply *reply, const struct gf_topology *topology,
+                        const struct gf_cluster_range *range)
+{
+    uint64_t count = 2;
+
+    for (uint32_t i = 0; i < topology->nodes_count; i++)
+        count += serves(&topology->nodes[i], range->node);
+    gf_reply_array(reply, count);
+    gf_reply_int(reply, range->first);
+    gf_reply_int(reply, range->last);
+    for (uint32_t i = 0; i < topology->nodes_count; i++) {
+        if (serves(&topology->nodes[i], range->node))
+            reply_slots_node(reply, &topology->nodes[i]);
+    }
 }
 
 static void cluster_slots(struct gf_exec *x)
 {
-    const struct gf_server *server = server_of(x);
     struct gf_reply_open open = gf_reply_array_open(x->reply);
     struct gf_cluster_range range;
-    struct gf_cluster_host host;
+    struct gf_topology topology;
     uint64_t count = 0;
 
-    gf_cluster_host(gf_session_of(x)->conn, &host);
-    gf_cluster_first_range(server, &range);
+    gf_topology_init(&topology, gf_session_of(x)->conn);
+    gf_cluster_first_range(topology.router, &range);
     do {
-        gf_reply_array(x->reply, 3);
-        gf_reply_int(x->reply, range.first);
-        gf_reply_int(x->reply, range.last);
-        reply_slots_node(x, range.node, &host);
+        reply_range(x->reply, &topology, &range);
         count++;
-    } while (gf_cluster_next_range(server, &range));
+    } while (gf_cluster_next_range(topology.router, &range));
     gf_reply_close(x->reply, open, count);
+    gf_topology_deinit(&topology);
 }
 
-static void reply_ranges_of(struct gf_reply *reply, const struct gf_server *server, uint16_t node)
+static void reply_ranges_of(struct gf_reply *reply, const struct gf_router *router, uint16_t node)
 {
     struct gf_reply_open open = gf_reply_array_open(reply);
     struct gf_cluster_range range;
     uint64_t count = 0;
 
-    gf_cluster_first_range(server, &range);
+    gf_cluster_first_range(router, &range);
     do {
         if (range.node != node)
             continue;
         gf_reply_int(reply, range.first);
         gf_reply_int(reply, range.last);
         count += 2;
-    } while (gf_cluster_next_range(server, &range));
+    } while (gf_cluster_next_range(router, &range));
     gf_reply_close(reply, open, count);
 }
 
-static void reply_shards_node(struct gf_exec *x, uint16_t node, const struct gf_cluster_host *host)
+static void reply_shards_node(struct gf_reply *reply, const struct gf_topology_node *node)
 {
-    struct gf_reply *reply = x->reply;
+    const struct gf_cluster_host *host = node->host;
+    const char *health = node->is_loading ? "loading" : "online";
 
     gf_reply_map(reply, host->name[0] ? 8 : 7);
-    reply_field(reply, "id", server_of(x)->node_ids[node]);
+    reply_field(reply, "id", node->id);
     gf_reply_bulk_text(reply, "port");
-    gf_reply_int(reply, port_of(x, node));
+    gf_reply_int(reply, node->port);
     reply_field(reply, "ip", host->ip);
     reply_field(reply, "endpoint", host->endpoint ? host->endpoint : "");
     if (host->name[0])
         reply_field(reply, "hostname", host->name);
-    reply_field(reply, "role", "master");
+    reply_field(reply, "role", node->is_master ? "master" : "replica");
     gf_reply_bulk_text(reply, "replication-offset");
-    gf_reply_int(reply, 0);
-    reply_field(reply, "health", "online");
+    gf_reply_int(reply, (int64_t)node->offset);
+    reply_field(reply, "health", node->is_connected ? health : "fail");
+}
+
+static uint32_t replicas_count(const struct gf_topology *topology, uint16_t master)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = topology->masters_count; i < topology->nodes_count; i++)
+        count += topology->nodes[i].master == master;
+    return count;
 }
 
 static void cluster_shards(struct gf_exec *x)
 {
-    const struct gf_server *server = server_of(x);
-    uint16_t count = gf_cluster_nodes_count(server);
-    struct gf_cluster_host host;
+    struct gf_topology topology;
 
-    gf_cluster_host(gf_session_of(x)->conn, &host);
-    gf_reply_array(x->reply, count);
-    for (uint16_t node = 0; node < count; node++) {
+    gf_topology_init(&topology, gf_session_of(x)->conn);
+    gf_reply_array(x->reply, topology.masters_count);
+    for (uint16_t master = 0; master < topology.masters_count; master++) {
         gf_reply_map(x->reply, 2);
         gf_reply_bulk_text(x->reply, "slots");
-        reply_ranges_of(x->reply, server, node);
+        reply_ranges_of(x->reply, topology.router, master);
         gf_reply_bulk_text(x->reply, "nodes");
-        gf_reply_array(x->reply, 1);
-        reply_shards_node(x, node, &host);
+        gf_reply_array(x->reply, 1 + replicas_count(&topology, master));
+        for (uint32_t i = 0; i < topology.nodes_count; i++) {
+            if (topology.nodes[i].master == master)
+                reply_shards_node(x->reply, &topology.nodes[i]);
+        }
     }
+    gf_topology_deinit(&topology);
 }
 
-static void text_add_ranges_of(struct gf_buf *text, const struct gf_server *server, uint16_t node)
+static void text_add_ranges_of(struct gf_buf *text, const struct gf_router *router, uint16_t node)
 {
     struct gf_cluster_range range;
     char part[32];
 
-    gf_cluster_first_range(server, &range);
+    gf_cluster_first_range(router, &range);
     do {
         if (range.node != node)
             continue;
@@ -140,60 +164,86 @@ static void text_add_ranges_of(struct gf_buf *text, const struct gf_server *serv
         else
             snprintf(part, sizeof(part), " %u-%u", range.first, range.last);
         gf_buf_add_text(text, part);
-    } while (gf_cluster_next_range(server, &range));
+    } while (gf_cluster_next_range(router, &range));
 }
 
-/* Node's number plus one is its epoch: no two nodes have the same. The bus port is 0: there is
- * none. */
+/* The bus port is 0, because peers use the client port. */
+static const char *line_of(const struct gf_topology *topology, const struct gf_topology_node *node,
+                           char line[LINE_MAX])
+{
+    snprintf(line, LINE_MAX, "%s %s:%u@0%s%s %s%s%s %s 0 0 %" PRIu64 " %s", node->id,
+             node->host->ip, node->port, node->host->name[0] ? "," : "", node->host->name,
+             node == topology->myself ? "myself," : "", node->is_master ? "master" : "slave",
+             node->is_connected ? "" : ",fail",
+             node->is_master ? "-" : topology->nodes[node->master].id,
+             topology->epoch + node->master, node->is_connected ? "connected" : "disconnected");
+    return line;
+}
+
 static void cluster_nodes(struct gf_exec *x)
 {
-    const struct gf_server *server = server_of(x);
-    uint16_t myself = gf_cluster_myself(gf_session_of(x)->conn);
+    struct gf_topology topology;
     struct gf_buf text = {0};
-    struct gf_cluster_host host;
     char line[LINE_MAX];
 
-    gf_cluster_host(gf_session_of(x)->conn, &host);
-    for (uint16_t node = 0; node < gf_cluster_nodes_count(server); node++) {
-        snprintf(line, sizeof(line), "%s %s:%u@0%s%s %smaster - 0 0 %u connected",
-                 server->node_ids[node], host.ip, port_of(x, node), host.name[0] ? "," : "",
-                 host.name, node == myself ? "myself," : "", node + 1u);
-        gf_buf_add_text(&text, line);
-        text_add_ranges_of(&text, server, node);
+    gf_topology_init(&topology, gf_session_of(x)->conn);
+    for (uint32_t i = 0; i < topology.nodes_count; i++) {
+        gf_buf_add_text(&text, line_of(&topology, &topology.nodes[i], line));
+        if (topology.nodes[i].is_master)
+            text_add_ranges_of(&text, topology.router, topology.nodes[i].core);
         gf_buf_add_text(&text, "\n");
     }
     gf_reply_verbatim(x->reply, "txt", (struct gf_bytes){.data = text.data, .size = text.size});
     gf_buf_deinit(&text);
+    gf_topology_deinit(&topology);
 }
 
 static void cluster_info(struct gf_exec *x)
 {
-    unsigned nodes = gf_cluster_nodes_count(server_of(x));
+    unsigned failed = gf_topology_is_down(gf_session_of(x)->worker) ? GF_SLOTS : 0;
+    struct gf_topology topology;
     char text[1024];
-    int size = snprintf(text, sizeof(text),
-                        "cluster_state:ok\r\n"
-                        "cluster_slots_assigned:%u\r\n"
-                        "cluster_slots_ok:%u\r\n"
-                        "cluster_slots_pfail:0\r\n"
-                        "cluster_slots_fail:0\r\n"
-                        "cluster_known_nodes:%u\r\n"
-                        "cluster_size:%u\r\n"
-                        "cluster_current_epoch:%u\r\n"
-                        "cluster_my_epoch:%u\r\n"
-                        "cluster_stats_messages_sent:0\r\n"
-                        "cluster_stats_messages_received:0\r\n"
-                        "total_cluster_links_buffer_limit_exceeded:0\r\n",
-                        GF_SLOTS, GF_SLOTS, nodes, nodes, nodes,
-                        gf_cluster_myself(gf_session_of(x)->conn) + 1u);
 
-    GF_ASSERT((size_t)size < sizeof(text));
-    gf_reply_verbatim(x->reply, "txt", (struct gf_bytes){.data = text, .size = (size_t)size});
+    gf_topology_init(&topology, gf_session_of(x)->conn);
+    snprintf(text, sizeof(text),
+             "cluster_state:%s\r\n"
+             "cluster_slots_assigned:%u\r\n"
+             "cluster_slots_ok:%u\r\n"
+             "cluster_slots_pfail:0\r\n"
+             "cluster_slots_fail:%u\r\n"
+             "cluster_known_nodes:%u\r\n"
+             "cluster_size:%u\r\n"
+             "cluster_current_epoch:%" PRIu64 "\r\n"
+             "cluster_my_epoch:%" PRIu64 "\r\n"
+             "cluster_stats_messages_sent:0\r\n"
+             "cluster_stats_messages_received:0\r\n"
+             "total_cluster_links_buffer_limit_exceeded:0\r\n",
+             failed ? "fail" : "ok", GF_SLOTS, GF_SLOTS - failed, failed, topology.nodes_count,
+             topology.masters_count, topology.epoch + topology.masters_count - 1,
+             topology.epoch + topology.myself->master);
+    gf_reply_verbatim(x->reply, "txt", gf_bytes_of(text));
+    gf_topology_deinit(&topology);
 }
 
-/* Every node is a shard of its own: one id does for both. */
 static void cluster_myid(struct gf_exec *x)
 {
-    gf_reply_bulk_text(x->reply, server_of(x)->node_ids[gf_cluster_myself(gf_session_of(x)->conn)]);
+    const struct gf_conn *conn = gf_session_of(x)->conn;
+    char id[GF_NODE_ID_SIZE + 1];
+
+    gf_topology_id(conn->worker->server, conn->worker->view.self, gf_cluster_myself(conn), id);
+    gf_reply_bulk_text(x->reply, id);
+}
+
+/* A shard is named after its node in seat 0, whoever leads. */
+static void cluster_myshardid(struct gf_exec *x)
+{
+    struct gf_topology topology;
+    char id[GF_NODE_ID_SIZE + 1];
+
+    gf_topology_init(&topology, gf_session_of(x)->conn);
+    gf_topology_id(gf_session_of(x)->worker->server, 0, topology.myself->master, id);
+    gf_reply_bulk_text(x->reply, id);
+    gf_topology_deinit(&topology);
 }
 
 static void cluster_keyslot(struct gf_exec *x)
@@ -201,34 +251,55 @@ static void cluster_keyslot(struct gf_exec *x)
     gf_reply_int(x->reply, gf_slot_of(x->args->words[2]));
 }
 
-/* The third word is the id of a node; answers an error otherwise. */
-static bool node_is_known(struct gf_exec *x)
+/* The node whose id is the third word. NULL: there is none, and that is answered. */
+static const struct gf_topology_node *node_named(struct gf_exec *x,
+                                                 const struct gf_topology *topology)
 {
-    const struct gf_server *server = server_of(x);
-    struct gf_bytes id = x->args->words[2];
+    const struct gf_topology_node *node = gf_topology_find(topology, x->args->words[2]);
 
-    for (uint16_t node = 0; node < gf_cluster_nodes_count(server); node++) {
-        if (gf_bytes_equal(id, gf_bytes_of(server->node_ids[node])))
-            return true;
-    }
-    gf_reply_error_format(x->reply, GF_MSG_CLUSTER_NODE, id, GF_BYTES(""));
-    return false;
+    if (!node)
+        gf_reply_error_format(x->reply, GF_MSG_CLUSTER_NODE, x->args->words[2], GF_BYTES(""));
+    return node;
 }
 
-/* Cores do not report each other. */
+/* Nodes do not report each other. */
 static void cluster_count_failure_reports(struct gf_exec *x)
 {
-    if (node_is_known(x))
+    struct gf_topology topology;
+
+    gf_topology_init(&topology, gf_session_of(x)->conn);
+    if (node_named(x, &topology))
         gf_reply_int(x->reply, 0);
+    gf_topology_deinit(&topology);
+}
+
+static void reply_replicas(struct gf_reply *reply, const struct gf_topology *topology,
+                           uint16_t master)
+{
+    char line[LINE_MAX];
+
+    gf_reply_array(reply, replicas_count(topology, master));
+    for (uint32_t i = topology->masters_count; i < topology->nodes_count; i++) {
+        if (topology->nodes[i].master == master)
+            gf_reply_bulk_text(reply, line_of(topology, &topology->nodes[i], line));
+    }
 }
 
 static void cluster_replicas(struct gf_exec *x)
 {
-    if (node_is_known(x))
-        gf_reply_array(x->reply, 0);
+    const struct gf_topology_node *node;
+    struct gf_topology topology;
+
+    gf_topology_init(&topology, gf_session_of(x)->conn);
+    node = node_named(x, &topology);
+    if (node && node->is_master)
+        reply_replicas(x->reply, &topology, node->core);
+    else if (node)
+        gf_reply_error(x->reply, GF_MSG_CLUSTER_NOT_MASTER);
+    gf_topology_deinit(&topology);
 }
 
-/* Links of the bus between nodes: none. */
+/* Links of Redis's cluster bus: none. */
 static void cluster_links(struct gf_exec *x)
 {
     gf_reply_array(x->reply, 0);
@@ -237,7 +308,9 @@ static void cluster_links(struct gf_exec *x)
 /* Changes of the cluster's shape. */
 static void cluster_refuse(struct gf_exec *x)
 {
-    gf_reply_error(x->reply, GF_MSG_CLUSTER_ALONE);
+    bool is_cluster = gf_view_is_cluster(&gf_session_of(x)->worker->view);
+
+    gf_reply_error(x->reply, is_cluster ? GF_MSG_CLUSTER_FIXED : GF_MSG_CLUSTER_ALONE);
 }
 
 static void read_only(struct gf_exec *x)
@@ -270,7 +343,7 @@ static const struct gf_history meet_history[] = {
 /* clang-format off */
 #define CLUSTER_FLAGS (GF_HOME | GF_STALE_OK)
 #define CLUSTER_ADMIN (GF_ADMIN | GF_STALE_OK)
-#define CLUSTER_CHANGE (GF_ADMIN | GF_STALE_OK | GF_NO_ASYNC_LOADING)
+#define CLUSTER_CHANGE (GF_HOME | GF_ADMIN | GF_STALE_OK | GF_NO_ASYNC_LOADING)
 
 #define NODE_ID {.name = "node-id", .type = GF_ARG_STRING}
 
@@ -304,7 +377,7 @@ static const struct gf_command cluster_subcommands[] = {
         .summary = "The id of the node at the other end of this connection.",
     },
     {
-        .name = "MYSHARDID", .run = cluster_myid, .flags = CLUSTER_FLAGS | GF_LOADING_OK,
+        .name = "MYSHARDID", .run = cluster_myshardid, .flags = CLUSTER_FLAGS | GF_LOADING_OK,
         .arity = 2,
         .since = "7.2.0", .group = "cluster", .complexity = "O(1)",
         .summary = "The id of that node's shard.", .tips = "nondeterministic_output",
@@ -352,9 +425,9 @@ static const struct gf_command cluster_subcommands[] = {
                  .since = "4.0.0"}),
     },
     {
-        .name = "FORGET", .run = cluster_refuse, .flags = CLUSTER_CHANGE, .arity = 3,
+        .name = "FORGET", .run = gf_cluster_forget_run, .flags = CLUSTER_CHANGE, .arity = 3,
         .since = "3.0.0", .group = "cluster", .complexity = "O(1)",
-        .summary = "Removes a node from the cluster.",
+        .summary = "Takes the vote from a node that is down. It also accepts host:port.",
         GF_ARGS(NODE_ID),
     },
     {
@@ -364,12 +437,22 @@ static const struct gf_command cluster_subcommands[] = {
         GF_ARGS(NODE_ID),
     },
     {
-        .name = "FAILOVER", .run = cluster_refuse, .flags = CLUSTER_CHANGE, .arity = -2,
+        .name = "FAILOVER", .run = gf_cluster_failover_run, .flags = CLUSTER_CHANGE, .arity = -2,
         .since = "3.0.0", .group = "cluster", .complexity = "O(1)",
         .summary = "Makes this replica the master.",
         GF_ARGS({.name = "options", .type = GF_ARG_ONEOF, .flags = GF_ARG_OPTIONAL,
                  GF_ARGS({.name = "force", .type = GF_ARG_TOKEN, .token = "FORCE"},
                          {.name = "takeover", .type = GF_ARG_TOKEN, .token = "TAKEOVER"})}),
+    },
+    {
+        .name = "RECOVER", .run = gf_cluster_recover_run, .arity = -3,
+        .flags = GF_HOME | CLUSTER_ADMIN | GF_NOSCRIPT | GF_LOADING_OK,
+        .since = "7.2.0", .group = "cluster", .complexity = "O(N) in the size of the log",
+        .summary = "After the loss of a majority, founds a new cluster from this node's data. "
+                   "Only go-fish has it.",
+        GF_ARGS({.name = "accept", .type = GF_ARG_TOKEN, .token = "ACCEPT-DATA-LOSS"},
+                {.name = "force", .type = GF_ARG_TOKEN, .token = "FORCE",
+                 .flags = GF_ARG_OPTIONAL}),
     },
     {
         .name = "ADDSLOTS", .run = cluster_refuse, .flags = CLUSTER_CHANGE, .arity = -3,
@@ -433,7 +516,7 @@ static const struct gf_command cluster_subcommands[] = {
     },
     {
         .name = "RESET", .run = cluster_refuse, .arity = -2,
-        .flags = GF_ADMIN | GF_NOSCRIPT | GF_STALE_OK,
+        .flags = GF_HOME | GF_ADMIN | GF_NOSCRIPT | GF_STALE_OK,
         .since = "3.0.0", .group = "cluster", .complexity = "O(1)",
         .summary = "Takes this node out of the cluster.",
         GF_ARGS({.name = "hard_soft", .type = GF_ARG_ONEOF, .flags = GF_ARG_OPTIONAL,

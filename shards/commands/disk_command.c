@@ -6,6 +6,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/clients/conn.h"
+#include "shards/commands/wait_copies.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"
@@ -108,12 +109,22 @@ static int64_t read_timeout(struct gf_args *args)
     return timeout_ms;
 }
 
-/* Without replicas there is nothing to wait for. */
+static bool is_in_cluster(struct gf_exec *x)
+{
+    return gf_view_is_cluster(&gf_session_of(x)->worker->view);
+}
+
+/* On a single node there is nothing to wait for. */
 static void wait_replicas(struct gf_exec *x)
 {
-    (void)gf_args_next_i64(x->args);
-    (void)read_timeout(x->args);
-    if (gf_args_finish(x->args, x->reply))
+    struct gf_copies_wanted wanted = {.followers = gf_args_next_i64(x->args)};
+
+    wanted.timeout_ms = read_timeout(x->args);
+    if (!gf_args_finish(x->args, x->reply))
+        return;
+    if (is_in_cluster(x))
+        gf_wait_copies(x, wanted);
+    else
         gf_reply_int(x->reply, 0);
 }
 
@@ -180,13 +191,17 @@ static void wait_disks(struct gf_exec *x)
 {
     bool log = gf_session_of(x)->worker->durable.journal != NULL;
     int64_t local = gf_args_next_range(x->args, 0, 1, GF_MSG_OUT_OF_RANGE);
-    int64_t timeout_ms;
+    int64_t followers = gf_args_next_range(x->args, 0, INT64_MAX, GF_MSG_MUST_BE_POSITIVE);
+    int64_t timeout_ms = read_timeout(x->args);
 
-    (void)gf_args_next_range(x->args, 0, INT64_MAX, GF_MSG_MUST_BE_POSITIVE);
-    timeout_ms = read_timeout(x->args);
     if (!gf_args_finish(x->args, x->reply))
         return;
-    if (local > 0 && !log)
+    if (is_in_cluster(x))
+        gf_wait_copies(x, (struct gf_copies_wanted){.followers = followers,
+                                                    .own_disk = local > 0,
+                                                    .is_waitaof = true,
+                                                    .timeout_ms = timeout_ms});
+    else if (local > 0 && !log)
         gf_reply_error(x->reply, GF_MSG_NO_APPEND_ONLY_FILE);
     else if (log && !gf_session_of(x)->queued)
         wait_start(x, local > 0, timeout_ms);
@@ -228,10 +243,10 @@ static const struct gf_command commands[] = {
         .summary = "Writes the log anew, without what is out of date.",
     },
     {
-        .name = "WAIT", .run = wait_replicas, .arity = 3, .flags = GF_NOSCRIPT,
+        .name = "WAIT", .run = wait_replicas, .arity = 3, .flags = GF_HOME | GF_NOSCRIPT,
         .since = "3.0.0", .group = "generic", .complexity = "O(1)",
         .categories = "@connection|-@keyspace",
-        .summary = "How many replicas have the connection's writes: none, at once.",
+        .summary = "Waits until followers have the connection's writes. A single node answers 0.",
         .tips = "request_policy:all_shards|response_policy:agg_min",
         GF_ARGS({.name = "numreplicas", .type = GF_ARG_INTEGER},
                 {.name = "timeout", .type = GF_ARG_INTEGER}),
@@ -240,7 +255,7 @@ static const struct gf_command commands[] = {
         .name = "WAITAOF", .run = wait_disks, .arity = 4, .flags = GF_HOME | GF_NOSCRIPT,
         .since = "7.2.0", .group = "generic", .complexity = "O(1)",
         .categories = "@connection|-@keyspace",
-        .summary = "Waits until this disk has the connection's writes; there are no replicas.",
+        .summary = "Waits until this disk, and those of followers, have the connection's writes.",
         .tips = "request_policy:all_shards|response_policy:agg_min",
         GF_ARGS({.name = "numlocal", .type = GF_ARG_INTEGER},
                 {.name = "numreplicas", .type = GF_ARG_INTEGER},

@@ -1,7 +1,8 @@
 /* What the files of INFO share: the sections, and how their lines are written.
  *
  *   info_command.c   the command, and the list of sections
- *   info_node.c      server, clients, persistence, replication, cpu, cluster
+ *   info_node.c      server, clients, persistence, cpu, cluster
+ *   role_command.c   replication
  *   info_memory.c    memory
  *   info_stats.c     stats, commandstats, errorstats, latencystats, keyspace, cores
  *

@@ -1,5 +1,4 @@
-/* INFO's sections about the process: server, clients, persistence, replication, cpu, cluster,
- * modules. */
+/* INFO's sections about the process: server, clients, persistence, cpu, cluster, modules. */
 #include <string.h>
 
 #include "core/core.h"
@@ -9,6 +8,7 @@
 #include "shards/clients/listener.h"
 #include "shards/commands/info.h"
 #include "shards/figures/build.h"
+#include "shards/forward/gate.h"
 #include "shards/memory/background.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -92,6 +92,8 @@ static void info_loading(const struct gf_report *report, struct gf_buf *text)
     struct gf_progress_sum sum;
 
     gf_progress_sum(report->worker, &sum);
+    if (sum.left_s == 0 && gf_view_is_cluster(&report->worker->view))
+        sum.left_s = 1; /* it waits for its peers, and clients sleep this long between two looks */
     gf_info_number(text, "loading_start_time", report->worker->server->started_ms / 1000);
     gf_info_number(text, "loading_total_bytes", sum.total);
     GF_INFO_ZEROS(text, "loading_rdb_used_mem");
@@ -148,7 +150,7 @@ void gf_info_persistence(const struct gf_report *report, struct gf_buf *text)
 {
     struct gf_server *server = report->worker->server;
     bool log = server->datadir.node != 0;
-    bool loading = gf_loading_is_on(report->worker);
+    bool loading = gf_gate_is_loading(report->worker);
     uint64_t saving = atomic_load(&server->saving) > 0;
 
     gf_info_number(text, "loading", loading);
@@ -174,19 +176,6 @@ void gf_info_persistence(const struct gf_report *report, struct gf_buf *text)
                   "module_fork_last_cow_size");
     if (loading)
         info_loading(report, text);
-}
-
-void gf_info_replication(const struct gf_report *report, struct gf_buf *text)
-{
-    gf_info_line(text, "role:master");
-    gf_info_number(text, "connected_slaves", 0);
-    gf_info_line(text, "master_failover_state:no-failover");
-    gf_info_line(text, "master_replid:%s", report->worker->server->run_id);
-    gf_info_line(text, "master_replid2:%040d", 0);
-    gf_info_number(text, "master_repl_offset", 0);
-    gf_info_line(text, "second_repl_offset:-1");
-    GF_INFO_ZEROS(text, "repl_backlog_active", "repl_backlog_size",
-                  "repl_backlog_first_byte_offset", "repl_backlog_histlen");
 }
 
 static void info_seconds(struct gf_buf *text, const char *name, uint64_t time_ns)

@@ -1,5 +1,4 @@
-/* Commands for the whole server: TIME, LOLWUT, SHUTDOWN, and ROLE and the other replication
- * commands of a node without replicas. */
+/* Commands for the whole server: TIME, LOLWUT and SHUTDOWN. */
 #include <stdio.h>
 
 #include "core/assert.h"
@@ -113,29 +112,6 @@ static void shutdown_server(struct gf_exec *x)
     gf_conn_hold(session->conn);
 }
 
-/* ---- replicas ------------------------------------------------------------------------------ */
-
-static void role(struct gf_exec *x)
-{
-    gf_reply_array(x->reply, 3);
-    gf_reply_bulk_text(x->reply, "master");
-    gf_reply_int(x->reply, 0);
-    gf_reply_array(x->reply, 0);
-}
-
-static void replicaof(struct gf_exec *x)
-{
-    const struct gf_bytes *words = x->args->words;
-    int64_t port;
-
-    if (gf_bytes_is(words[1], "NO") && gf_bytes_is(words[2], "ONE"))
-        gf_reply_ok(x->reply);
-    else if (!gf_bytes_parse_i64(words[2], &port) || port < 0 || port > UINT16_MAX)
-        gf_reply_error(x->reply, GF_MSG_INVALID_MASTER_PORT);
-    else
-        gf_reply_error(x->reply, GF_MSG_NO_REPLICATION);
-}
-
 /* ---- rows ---------------------------------------------------------------------------------- */
 
 static const struct gf_history shutdown_history[] = {
@@ -143,15 +119,6 @@ static const struct gf_history shutdown_history[] = {
 };
 
 /* clang-format off */
-#define REPLICAOF_ARGS \
-    GF_ARGS({.name = "args", .type = GF_ARG_ONEOF, \
-             GF_ARGS({.name = "host-port", .type = GF_ARG_BLOCK, \
-                      GF_ARGS({.name = "host", .type = GF_ARG_STRING}, \
-                              {.name = "port", .type = GF_ARG_INTEGER})}, \
-                     {.name = "no-one", .type = GF_ARG_BLOCK, \
-                      GF_ARGS({.name = "no", .type = GF_ARG_TOKEN, .token = "NO"}, \
-                              {.name = "one", .type = GF_ARG_TOKEN, .token = "ONE"})})})
-
 static const struct gf_command commands[] = {
     {
         .name = "TIME", .run = time_of_day, .arity = 1,
@@ -183,27 +150,6 @@ static const struct gf_command commands[] = {
                  .flags = GF_ARG_OPTIONAL},
                 {.name = "abort", .type = GF_ARG_TOKEN, .token = "ABORT", .since = "7.0.0",
                  .flags = GF_ARG_OPTIONAL}),
-    },
-    {
-        .name = "ROLE", .run = role, .arity = 1,
-        .flags = GF_NOSCRIPT | GF_LOADING_OK | GF_STALE_OK | GF_FAST | GF_DANGEROUS,
-        .since = "2.8.12", .group = "server", .complexity = "O(1)", .categories = "@admin",
-        .summary = "Whether this is a master or a replica.",
-    },
-    {
-        .name = "REPLICAOF", .run = replicaof, .arity = 3,
-        .flags = GF_ADMIN | GF_NOSCRIPT | GF_STALE_OK | GF_NO_ASYNC_LOADING,
-        .since = "5.0.0", .group = "server", .complexity = "O(1)",
-        .summary = "NO ONE: stays the master it is. This build does not replicate.",
-        REPLICAOF_ARGS,
-    },
-    {
-        .name = "SLAVEOF", .run = replicaof, .arity = 3,
-        .flags = GF_ADMIN | GF_NOSCRIPT | GF_STALE_OK | GF_NO_ASYNC_LOADING,
-        .since = "1.0.0", .group = "server", .complexity = "O(1)",
-        .summary = "The old name of REPLICAOF.",
-        .deprecated_since = "5.0.0", .replaced_by = "`REPLICAOF`",
-        REPLICAOF_ARGS,
     },
 };
 /* clang-format on */

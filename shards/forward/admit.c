@@ -71,7 +71,7 @@ static enum gf_admission_verdict run_on_leader(const struct gf_admission *a)
     const struct gf_view *view = &a->worker->view;
     struct gf_conn *conn = a->conn;
 
-    if (!a->worker->gate->knows_password || gf_loading_is_on(a->worker))
+    if (gf_gate_is_loading(a->worker))
         return refuse(a, GF_MSG_LOADING);
     if (gf_upstream_local_requests(conn) > 0)
         return drain(conn);

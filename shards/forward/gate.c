@@ -200,6 +200,11 @@ void gf_gate_leave(struct gf_conn *conn)
         gf_upstream_look(conn->upstream);
 }
 
+bool gf_gate_is_loading(const struct gf_worker *worker)
+{
+    return gf_loading_is_on(worker) || (worker->gate && !worker->gate->knows_password);
+}
+
 bool gf_gate_is_quiet(const struct gf_worker *worker)
 {
     const struct gf_gate *gate = worker->gate;

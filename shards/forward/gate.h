@@ -24,6 +24,10 @@ bool gf_gate_may_stop(const struct gf_worker *worker);
 /* gf_gate_admit - the check of admission while GF_ATTENTION_GATE is set. */
 enum gf_admission_verdict gf_gate_admit(const struct gf_admission *a);
 
+/* gf_gate_is_loading - the node can neither run requests nor pass them on yet. It may be called on
+ * a single node. */
+bool gf_gate_is_loading(const struct gf_worker *worker);
+
 /* These two may be called on a single node. gf_gate_leave - the connection drains or closes.
  * gf_gate_is_quiet - all connections to the leader are closed. */
 void gf_gate_leave(struct gf_conn *conn);

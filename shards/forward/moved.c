@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "modules/row.h"
+#include "shards/clients/cluster.h"
 #include "shards/forward/state.h"
 #include "shards/worker.h"
 #include "shards/requests/admission.h"
@@ -34,7 +35,7 @@ bool gf_moved_reply(const struct gf_admission *a)
         return false;
     slot = gf_slot_of(a->words[index]);
     snprintf(target, sizeof(target), "%u %s:%u", slot,
-             leader->announced[0] ? leader->announced : leader->ip,
+             gf_cluster_seat_host(a->worker, a->worker->view.leader).endpoint,
              port_of(a->worker, leader, slot));
     gf_reply_error_explain(a->reply, GF_MSG_MOVED, target, "");
     return true;

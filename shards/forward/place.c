@@ -171,6 +171,8 @@ static const struct row {
     {.name = "CONFIG"},
     {.name = "INFO"},
     {.name = "ROLE"},
+    {.name = "HEALTH"},
+    {.name = "SENTINEL", .subcommand = "FAILOVER", .place = GF_PLACE_LEADER},
     {.name = "SENTINEL"},
     {.name = "REPLICAOF"},
     {.name = "SLAVEOF"},

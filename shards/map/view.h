@@ -29,6 +29,7 @@ enum gf_node_flag {
     GF_NODE_BROKEN = 1u << 6,   /* it cannot apply an entry                             */
     GF_NODE_STOPPING = 1u << 7,
     GF_NODE_OVER_MEMORY = 1u << 8, /* a follower above its maxmemory                      */
+    GF_NODE_INCOMPLETE = 1u << 9,  /* its log is not open, or holds only a part of the data */
 };
 
 /* What a node keeps telling the others. */

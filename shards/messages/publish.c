@@ -198,6 +198,17 @@ void gf_publish_event(struct gf_worker *worker, uint16_t key_owner, struct gf_by
     gf_publication_start(worker, publication);
 }
 
+void gf_publish_here(struct gf_worker *worker, struct gf_bytes channel, struct gf_bytes message)
+{
+    struct gf_publication *publication = gf_publication_create(
+        worker, GF_SUBSCRIPTION_CHANNEL, worker->core->id, channel.size + message.size);
+
+    if (!publication)
+        return;
+    publication_fill(publication, channel, message);
+    gf_publication_send(worker, publication);
+}
+
 /* ---- PUBLISH ------------------------------------------------------------------------------- */
 
 static enum gf_subscription_kind kind_of(const struct gf_command *command)

@@ -72,9 +72,19 @@ static enum gf_admission_verdict check_debug(struct gf_admission *a)
     return GF_ADMIT_REFUSE;
 }
 
+/* Some clients take whoever knows this command for a Sentinel. */
+static enum gf_admission_verdict check_sentinel(struct gf_admission *a)
+{
+    if (!gf_bytes_is(a->words[0], "SENTINEL") ||
+        (gf_view_is_cluster(&a->worker->view) && a->worker->settings.sentinel_master_name[0]))
+        return GF_ADMIT_GO;
+    gf_reply_error_unknown(a->reply, a->words, a->words_count);
+    return GF_ADMIT_REFUSE;
+}
+
 static bool is_about_replicas(const struct gf_command *command)
 {
-    static const char *const names[] = {"READONLY", "READWRITE", "FAILOVER", "FORGET"};
+    static const char *const names[] = {"READONLY", "READWRITE", "FAILOVER", "FORGET", "RECOVER"};
 
     for (size_t i = 0; i < GF_COUNT(names); i++) {
         if (strcmp(command->name, names[i]) == 0)
@@ -222,6 +232,21 @@ static enum gf_admission_verdict check_transaction(struct gf_admission *a)
     return GF_ADMIT_REFUSE;
 }
 
+/* A connection outlives a leader, but with `async` its last writes may not. The next leader knows
+ * nothing of them, so it must not confirm them. */
+static enum gf_admission_verdict check_wait(struct gf_admission *a)
+{
+    uint64_t since_ms = a->worker->view.leader_since_ms;
+
+    if (a->conn->session.leader_since_ms == since_ms ||
+        (a->worker->settings.durability == GF_DURABILITY_SYNC && !a->conn->session.hasty) ||
+        (strcmp(a->command->name, "WAIT") != 0 && strcmp(a->command->name, "WAITAOF") != 0))
+        return GF_ADMIT_GO;
+    a->conn->session.leader_since_ms = since_ms;
+    gf_reply_error(a->reply, GF_MSG_LEADER_CHANGED);
+    return GF_ADMIT_REFUSE;
+}
+
 /* This node does not lead, or the client's earlier requests are still with one that did. */
 static enum gf_admission_verdict check_gate(struct gf_admission *a)
 {
@@ -233,9 +258,9 @@ static enum gf_admission_verdict check_gate(struct gf_admission *a)
 static enum gf_admission_verdict checks_run(struct gf_admission *a)
 {
     static enum gf_admission_verdict (*const checks[])(struct gf_admission *) = {
-        check_debug,   check_known,      check_arity,       check_authenticated, check_cluster,
-        check_loading, check_subscribed, check_transaction, check_gate,          check_disk,
-        check_paused,  check_memory,     check_monitoring,
+        check_debug,   check_sentinel, check_known,      check_arity,       check_authenticated,
+        check_cluster, check_loading,  check_subscribed, check_transaction, check_wait,
+        check_gate,    check_disk,     check_paused,     check_memory,      check_monitoring,
     };
 
     for (size_t i = 0; i < GF_COUNT(checks); i++) {

@@ -162,14 +162,25 @@ static void fanout_done(struct gf_worker *worker, struct gf_fanout *round)
 
     if (fanout_steps_on(fanout) ||
         (fanout_is_read(fanout) && fanout->kind->again && fanout->kind->again(fanout))) {
-        gf_fanout_start(worker, round);
+        if (fanout->rest_ns > 0)
+            gf_timer_start(worker->core, &fanout->rest, fanout->rest_ns);
+        else
+            gf_fanout_start(worker, round);
         return;
     }
     gf_fanout_command_finish(fanout);
 }
 
+static void fanout_rested(struct gf_timer *timer)
+{
+    struct gf_fanout_command *fanout = gf_container(timer, struct gf_fanout_command, rest);
+
+    gf_fanout_start(fanout->worker, &fanout->round);
+}
+
 void gf_fanout_command_start(struct gf_fanout_command *fanout)
 {
+    fanout->rest.fired = fanout_rested;
     fanout->round.settled = fanout->kind->settled;
     fanout->round.on_core = fanout_on_core;
     fanout->round.done = fanout_done;

@@ -74,6 +74,8 @@ struct gf_fanout_command {
     char *slots;   /* of all cores, each on cache lines of its own; owned, zeroed. The last byte
                      of each: hand-overs are under way from there */
     size_t slot_stride;
+    uint64_t rest_ns; /* set by a command that polls: the pause before its next round */
+    struct gf_timer rest;
 };
 
 /* gf_fanout_command_create - allocate kind->size bytes; the caller's fields are zero. `x` belongs

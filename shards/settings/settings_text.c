@@ -86,7 +86,10 @@ char *gf_settings_help(void)
     gf_settings_init(&defaults);
     gf_buf_add_text(
         &buf, "gofish " GOFISH_VERSION ", a data structure server that speaks the Redis protocol"
-              "\n\nusage: gofish [FILE] [--option value] ...\n\n"
+              "\n\nusage: gofish [FILE] [--option value] ...\n"
+              "       gofish alive|ready [FILE] [--option value] ...\n\n"
+              "  alive, ready\n"
+              "      Exit with 0 if the local server with these options answers; or is ready.\n"
               "  --config FILE, or FILE in front\n"
               "      Read options from FILE, one `name value` a line, as in redis.conf.\n"
               "  --help\n  --version\n");

@@ -338,7 +338,7 @@ class Starting(unittest.TestCase):
                 ("loadmodule /usr/lib/redis/rejson.so", "load-module"),
                 ("server_cpulist 0-3", "taskset -c"),
                 ("tls-port 6380", "There is no TLS"),
-                ("replicaof 10.0.0.1 6379", "There are no replicas"),
+                ("replicaof 10.0.0.1 6379", "Replicas come from the option peers"),
                 ("timeout 5 # seconds", "followed by a comment"),
                 ('requirepass "secret', "quote")):
             with self.subTest(line=line), tempfile.NamedTemporaryFile("w") as config:

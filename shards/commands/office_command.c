@@ -1,0 +1,356 @@
+/* FAILOVER, and CLUSTER FAILOVER, FORGET and RECOVER.
+ *
+ * The office lives on core 0. Each command is an errand: a step that runs there again and again,
+ * until it has a result or its time is over. All but RECOVER have been passed to the leader.
+ */
+#include "shards/commands/office_command.h"
+
+#include "shards/clients/conn.h"
+#include "shards/cluster/office.h"
+#include "shards/commands/topology.h"
+#include "shards/peers/peers.h"
+#include "shards/requests/fanout_command.h"
+#include "shards/requests/session.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define REST_NS 5000000u /* between two steps */
+/* In election timeouts: */
+#define BEGIN_LIMIT 2u   /* for a follower to become fit, unless FAILOVER has a TIMEOUT */
+#define END_LIMIT 10u    /* for a change that has begun */
+#define RECOVER_DELAY 6u /* without a leader; a node that has just started finds its peers first */
+
+struct errand {
+    struct gf_fanout_command fanout; /* first */
+    /* Returns whether the errand is done. Either way it sets `failure` to the answer so far. */
+    bool (*step)(struct gf_worker *worker, struct errand *errand);
+    const char *failure; /* NULL: OK */
+    uint32_t seat;
+    bool is_forced;
+    bool is_done;
+    uint64_t led_since_ms; /* when a hand-over began, this node had led since then */
+    uint64_t deadline_ms;  /* monotonic */
+};
+
+static uint64_t deadline_in(const struct gf_worker *worker, uint32_t timeouts)
+{
+    return worker->core->now_ns / 1000000u + timeouts * worker->settings.cluster_election_timeout;
+}
+
+static void errand_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
+{
+    struct errand *errand = gf_container(fanout, struct errand, fanout);
+
+    if (worker->core->id != 0)
+        return;
+    if (atomic_load(&worker->server->stopping) != 0) {
+        errand->failure = "the node is stopping";
+        errand->is_done = true;
+        return;
+    }
+    errand->is_done = errand->step(worker, errand) || deadline_in(worker, 0) >= errand->deadline_ms;
+}
+
+static bool errand_again(struct gf_fanout_command *fanout)
+{
+    return !gf_container(fanout, struct errand, fanout)->is_done && gf_conn_is_open(fanout->conn);
+}
+
+static void errand_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
+{
+    const char *failure = gf_container(fanout, struct errand, fanout)->failure;
+
+    if (failure)
+        gf_reply_error_explain(reply, GF_MSG_OFFICE_FAILED, fanout->command->name, failure);
+    else
+        gf_reply_ok(reply);
+}
+
+static void errand_deinit(struct gf_fanout_command *fanout)
+{
+    fanout->conn->in_waitaof = false;
+}
+
+static const struct gf_fanout_command_kind errand_kind = {
+    .size = sizeof(struct errand),
+    .on_core = errand_on_core,
+    .again = errand_again,
+    .answer = errand_answer,
+    .deinit = errand_deinit,
+};
+
+/* A transaction or script would hold its keys, and so block the change that it waits for. */
+static void errand_start(struct gf_exec *x, struct errand plan)
+{
+    struct errand *errand;
+
+    if (gf_session_of(x)->queued) {
+        gf_reply_error(x->reply, GF_MSG_NOT_IN_MULTI);
+        return;
+    }
+    errand = gf_container(gf_fanout_command_create(x, &errand_kind), struct errand, fanout);
+    errand->step = plan.step;
+    errand->seat = plan.seat;
+    errand->is_forced = plan.is_forced;
+    errand->deadline_ms = plan.deadline_ms;
+    errand->fanout.rest_ns = REST_NS;
+    errand->fanout.conn->in_waitaof = true;
+    gf_fanout_command_start(&errand->fanout);
+}
+
+static bool errand_end(struct errand *errand, const char *failure)
+{
+    errand->failure = failure;
+    return true;
+}
+
+/* Whether this is a cluster; if not, that is answered. */
+static bool has_cluster(struct gf_exec *x)
+{
+    if (gf_view_is_cluster(&gf_session_of(x)->worker->view))
+        return true;
+    gf_reply_error(x->reply, GF_MSG_CLUSTER_ALONE);
+    return false;
+}
+
+static uint32_t seat_at(const struct gf_view *view, struct gf_bytes host, int64_t port)
+{
+    for (uint32_t seat = 0; seat < view->seats_count && host.size > 0; seat++) {
+        const struct gf_seat_view *node = &view->seats[seat];
+
+        if (node->port == port && (gf_bytes_is(host, node->host) || gf_bytes_is(host, node->ip) ||
+                                   gf_bytes_is(host, node->announced)))
+            return seat;
+    }
+    return GF_NO_SEAT;
+}
+
+/* ---- FAILOVER ------------------------------------------------------------------------------ */
+
+static bool hand_over_watch(struct gf_worker *worker, struct errand *errand)
+{
+    const struct gf_view *view = &worker->view;
+
+    if (view->leader == GF_NO_SEAT || view->leader_since_ms == errand->led_since_ms)
+        return false;
+    if (view->leader == view->self)
+        return errand_end(errand, "the leader has kept its office; see its log");
+    if (errand->seat != GF_NO_SEAT && view->leader != errand->seat)
+        return errand_end(errand, "another node was elected");
+    return errand_end(errand, NULL);
+}
+
+static bool hand_over_begin(struct gf_worker *worker, struct errand *errand)
+{
+    if (worker->view.role != GF_ROLE_LEADER)
+        return errand_end(errand, "the leader is already changing");
+    if (!gf_office_hand_over(worker, errand->seat)) {
+        errand->failure = errand->seat == GF_NO_SEAT ? "no follower is fit to lead"
+                                                     : "that follower is not fit to lead";
+        return false;
+    }
+    errand->step = hand_over_watch;
+    errand->failure = "it has begun, but there is no new leader yet";
+    errand->led_since_ms = worker->view.leader_since_ms;
+    errand->deadline_ms = deadline_in(worker, END_LIMIT);
+    return false;
+}
+
+static void hand_over(struct gf_exec *x, uint32_t seat, uint64_t timeout_ms)
+{
+    uint64_t deadline_ms =
+        deadline_in(gf_session_of(x)->worker, timeout_ms > 0 ? 0 : BEGIN_LIMIT) + timeout_ms;
+
+    errand_start(
+        x, (struct errand){.step = hand_over_begin, .seat = seat, .deadline_ms = deadline_ms});
+}
+
+void gf_failover_to_any(struct gf_exec *x)
+{
+    hand_over(x, GF_NO_SEAT, 0);
+}
+
+/* FORCE changes nothing: a follower that lacks entries must not lead. ABORT never finds anything to
+ * abort, because a hand-over holds back all commands until it is over. */
+static void failover(struct gf_exec *x)
+{
+    const struct gf_view *view = &gf_session_of(x)->worker->view;
+    struct gf_args *args = x->args;
+    uint32_t seat = GF_NO_SEAT;
+    int64_t timeout_ms = 0;
+    bool has_target = false;
+
+    if (args->count == 2 && gf_args_skip_if(args, "ABORT"))
+        gf_args_fail(args, GF_MSG_NO_FAILOVER);
+    for (;;) {
+        if (!has_target && gf_args_skip_if(args, "TO")) {
+            struct gf_bytes host = gf_args_next(args);
+
+            seat = seat_at(view, host, gf_args_next_i64(args));
+            has_target = true;
+        } else if (timeout_ms == 0 && gf_args_skip_if(args, "TIMEOUT")) {
+            timeout_ms = gf_args_next_range(args, 1, INT64_MAX, GF_MSG_FAILOVER_TIMEOUT);
+        } else if (!gf_args_skip_if(args, "FORCE")) {
+            break;
+        }
+    }
+    if (!gf_args_finish(args, x->reply))
+        return;
+    if (!gf_view_is_cluster(view))
+        gf_reply_error(x->reply, GF_MSG_FAILOVER_ALONE);
+    else if (has_target && (seat == GF_NO_SEAT || seat == view->self))
+        gf_reply_error(x->reply, GF_MSG_FAILOVER_TARGET);
+    else
+        hand_over(x, seat, (uint64_t)timeout_ms);
+}
+
+void gf_cluster_failover_run(struct gf_exec *x)
+{
+    const struct gf_conn *conn = gf_session_of(x)->conn;
+
+    x->args->index = 2;
+    if (!gf_args_skip_if(x->args, "FORCE"))
+        gf_args_skip_if(x->args, "TAKEOVER");
+    if (!has_cluster(x) || !gf_args_finish(x->args, x->reply))
+        return;
+    if (gf_conn_is_tunnel(conn) && conn->session.tunnel.origin != conn->worker->view.self)
+        hand_over(x, conn->session.tunnel.origin, 0);
+    else
+        gf_reply_error(x->reply, GF_MSG_FAILOVER_ON_MASTER);
+}
+
+/* ---- CLUSTER FORGET ------------------------------------------------------------------------ */
+
+static bool forget_watch(struct gf_worker *worker, struct errand *errand)
+{
+    return !(worker->view.voters & (1u << errand->seat)) && errand_end(errand, NULL);
+}
+
+static bool forget_begin(struct gf_worker *worker, struct errand *errand)
+{
+    if (worker->view.seats[errand->seat].connected)
+        return errand_end(errand, "that node is connected; stop it first");
+    if (!gf_office_forget(worker, errand->seat))
+        return errand_end(errand, "the leader is changing");
+    errand->step = forget_watch;
+    errand->failure = "it has begun, but the node still has its vote";
+    return false;
+}
+
+/* By id, or as host:port: without cluster-enabled, there is no CLUSTER NODES to tell the ids. */
+static uint32_t seat_named(struct gf_conn *conn, struct gf_bytes name)
+{
+    size_t port_at = name.size;
+    const struct gf_topology_node *node;
+    struct gf_topology topology;
+    uint32_t seat;
+    int64_t port;
+
+    while (port_at > 0 && name.data[port_at - 1] != ':')
+        port_at--;
+    if (port_at > 0 &&
+        gf_bytes_parse_i64((struct gf_bytes){name.data + port_at, name.size - port_at}, &port))
+        return seat_at(&conn->worker->view, (struct gf_bytes){name.data, port_at - 1}, port);
+    gf_topology_init(&topology, conn);
+    node = gf_topology_find(&topology, name);
+    seat = node ? node->seat : GF_NO_SEAT;
+    gf_topology_deinit(&topology);
+    return seat;
+}
+
+void gf_cluster_forget_run(struct gf_exec *x)
+{
+    struct gf_conn *conn = gf_session_of(x)->conn;
+    uint32_t seat;
+
+    if (!has_cluster(x))
+        return;
+    seat = seat_named(conn, x->args->words[2]);
+    if (seat == GF_NO_SEAT)
+        gf_reply_error_format(x->reply, GF_MSG_CLUSTER_NODE, x->args->words[2], GF_BYTES(""));
+    else
+        errand_start(x, (struct errand){.step = forget_begin,
+                                        .seat = seat,
+                                        .deadline_ms = deadline_in(conn->worker, END_LIMIT)});
+}
+
+/* ---- CLUSTER RECOVER ----------------------------------------------------------------------- */
+
+static const char *why_not_recover(const struct gf_view *view, bool is_forced)
+{
+    uint32_t flags = view->seats[view->self].status.flags;
+    uint32_t voters = 0;
+
+    for (uint32_t seat = 0; seat < view->seats_count; seat++) {
+        const struct gf_seat_view *node = &view->seats[seat];
+
+        if (node->connected && node->status.first_leader != GF_NO_SEAT)
+            return "the cluster has a leader";
+        voters += node->connected && (node->status.flags & GF_NODE_VOTES);
+    }
+    if (voters > view->seats_count / 2)
+        return "a majority of the nodes is connected";
+    if (flags & GF_NODE_INCOMPLETE)
+        return "the log of this node is incomplete, or has not been read yet";
+    if (flags & GF_NODE_BROKEN)
+        return "this node cannot apply its log";
+    if (!(flags & GF_NODE_VOTES) && !is_forced)
+        return "this node was still catching up, and may lack most of the data; FORCE accepts that";
+    return NULL;
+}
+
+static bool recover(struct gf_worker *worker, struct errand *errand)
+{
+    uint64_t delay_ms = RECOVER_DELAY * worker->settings.cluster_election_timeout;
+    const char *why = why_not_recover(&worker->view, errand->is_forced);
+
+    if (why)
+        return errand_end(errand, why);
+    errand->failure = "the other nodes may still answer";
+    if (gf_core_now_ms(worker->core) < worker->view.leader_since_ms + delay_ms)
+        return false;
+    gf_peers_secede(worker);
+    return errand_end(errand, atomic_load(&worker->server->restarts)
+                                  ? NULL
+                                  : "the data directory cannot be written; see the log");
+}
+
+void gf_cluster_recover_run(struct gf_exec *x)
+{
+    struct errand plan = {.step = recover,
+                          .deadline_ms = deadline_in(gf_session_of(x)->worker, END_LIMIT)};
+
+    x->args->index = 2;
+    if (!gf_args_skip_if(x->args, "ACCEPT-DATA-LOSS"))
+        gf_args_fail(x->args, GF_MSG_SYNTAX);
+    plan.is_forced = gf_args_skip_if(x->args, "FORCE");
+    if (has_cluster(x) && gf_args_finish(x->args, x->reply))
+        errand_start(x, plan);
+}
+
+/* clang-format off */
+static const struct gf_command commands[] = {
+    {
+        .name = "FAILOVER", .run = failover, .arity = -1,
+        .flags = GF_HOME | GF_ADMIN | GF_NOSCRIPT | GF_STALE_OK,
+        .since = "6.2.0", .group = "server", .complexity = "O(1)",
+        .summary = "Makes a follower the leader, and answers when it leads.",
+        GF_ARGS({.name = "target", .type = GF_ARG_BLOCK, .token = "TO", .flags = GF_ARG_OPTIONAL,
+                 GF_ARGS({.name = "host", .type = GF_ARG_STRING},
+                         {.name = "port", .type = GF_ARG_INTEGER},
+                         {.name = "force", .type = GF_ARG_TOKEN, .token = "FORCE",
+                          .flags = GF_ARG_OPTIONAL})},
+                {.name = "abort", .type = GF_ARG_TOKEN, .token = "ABORT",
+                 .flags = GF_ARG_OPTIONAL},
+                {.name = "milliseconds", .type = GF_ARG_INTEGER, .token = "TIMEOUT",
+                 .flags = GF_ARG_OPTIONAL}),
+    },
+};
+/* clang-format on */
+
+const struct gf_module gf_office_module = {
+    .abi = GF_MODULE_ABI,
+    .name = "office",
+    .commands = commands,
+    .commands_count = GF_COUNT(commands),
+};

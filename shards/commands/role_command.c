@@ -1,0 +1,310 @@
+/* Who leads and who follows: ROLE, INFO replication, HEALTH and REPLICAOF.
+ *
+ * An offset counts the log entries that a node has applied. Redis counts bytes.
+ */
+#include "shards/commands/role_command.h"
+
+#include <inttypes.h>
+
+#include "shards/commands/info.h"
+#include "shards/commands/topology.h"
+#include "shards/forward/gate.h"
+#include "shards/requests/session.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+struct master {
+    const char *host;
+    uint16_t port;
+};
+
+/* The node that this one follows, or has last followed. */
+static struct master master_of(const struct gf_worker *worker)
+{
+    uint32_t seat = worker->view.last_leader;
+
+    if (seat == GF_NO_SEAT || seat == worker->view.self)
+        return (struct master){"?", 0};
+    return (struct master){gf_cluster_seat_host(worker, seat).endpoint,
+                           worker->view.seats[seat].port};
+}
+
+/* A bit for each connected node that follows this one. */
+static uint32_t replicas_of(const struct gf_view *view)
+{
+    uint32_t seats = 0;
+
+    for (uint32_t seat = 0; seat < view->seats_count; seat++)
+        seats |= (uint32_t)(seat != view->self && view->seats[seat].connected) << seat;
+    return gf_role_is_master(view) ? seats : 0;
+}
+
+static uint64_t own_offset(const struct gf_view *view)
+{
+    return view->seats[view->self].status.offset;
+}
+
+/* ---- ROLE ---------------------------------------------------------------------------------- */
+
+static void role_of_master(const struct gf_worker *worker, struct gf_reply *reply)
+{
+    const struct gf_view *view = &worker->view;
+    uint32_t replicas = replicas_of(view);
+
+    gf_reply_array(reply, 3);
+    gf_reply_bulk_text(reply, "master");
+    gf_reply_int(reply, (int64_t)own_offset(view));
+    gf_reply_array(reply, (uint64_t)__builtin_popcount(replicas));
+    for (; replicas != 0; replicas &= replicas - 1) {
+        uint32_t seat = (uint32_t)__builtin_ctz(replicas);
+
+        gf_reply_array(reply, 3);
+        gf_reply_bulk_text(reply, gf_cluster_seat_host(worker, seat).endpoint);
+        gf_reply_bulk_int(reply, view->seats[seat].port);
+        gf_reply_bulk_int(reply, (int64_t)view->seats[seat].status.offset);
+    }
+}
+
+static void role_of_replica(const struct gf_worker *worker, struct gf_reply *reply)
+{
+    const struct gf_view *view = &worker->view;
+    struct master master = master_of(worker);
+
+    gf_reply_array(reply, 5);
+    gf_reply_bulk_text(reply, "slave");
+    gf_reply_bulk_text(reply, master.host);
+    gf_reply_int(reply, master.port);
+    if (view->leader == GF_NO_SEAT)
+        gf_reply_bulk_text(reply, "connect");
+    else
+        gf_reply_bulk_text(reply, view->readable ? "connected" : "sync");
+    gf_reply_int(reply, (int64_t)own_offset(view));
+}
+
+static void role(struct gf_exec *x)
+{
+    const struct gf_worker *worker = gf_session_of(x)->worker;
+
+    if (gf_role_is_master(&worker->view))
+        role_of_master(worker, x->reply);
+    else
+        role_of_replica(worker, x->reply);
+}
+
+/* ---- INFO replication ---------------------------------------------------------------------- */
+
+static uint64_t seconds_since(const struct gf_report *report, uint64_t then_ms)
+{
+    return report->now_ms > then_ms ? (report->now_ms - then_ms) / 1000 : 0;
+}
+
+static void info_master(const struct gf_report *report, struct gf_buf *text)
+{
+    const struct gf_view *view = &report->worker->view;
+    struct master master = master_of(report->worker);
+    bool is_up = view->leader != GF_NO_SEAT;
+
+    gf_info_line(text, "master_host:%s", master.host);
+    gf_info_number(text, "master_port", master.port);
+    gf_info_line(text, "master_link_status:%s", is_up ? "up" : "down");
+    gf_info_line(text, "master_last_io_seconds_ago:%d", is_up ? 0 : -1);
+    gf_info_number(text, "master_sync_in_progress", is_up && !view->readable);
+    gf_info_number(text, "slave_read_repl_offset", own_offset(view));
+    gf_info_number(text, "slave_repl_offset", own_offset(view));
+    if (!is_up)
+        gf_info_number(text, "master_link_down_since_seconds",
+                       seconds_since(report, view->leader_since_ms));
+    gf_info_option(report, "slave_priority", "replica-priority", text);
+    gf_info_number(text, "slave_read_only", 0); /* it passes writes on */
+    gf_info_number(text, "replica_announced", 1);
+}
+
+static void info_replicas(const struct gf_worker *worker, struct gf_buf *text)
+{
+    uint32_t replicas = replicas_of(&worker->view);
+
+    gf_info_number(text, "connected_slaves", (uint64_t)__builtin_popcount(replicas));
+    for (uint32_t i = 0; replicas != 0; i++, replicas &= replicas - 1) {
+        uint32_t seat = (uint32_t)__builtin_ctz(replicas);
+        const struct gf_seat_view *node = &worker->view.seats[seat];
+
+        gf_info_line(text, "slave%u:ip=%s,port=%u,state=%s,offset=%" PRIu64 ",lag=%" PRIu64, i,
+                     gf_cluster_seat_host(worker, seat).endpoint, node->port,
+                     node->status.flags & GF_NODE_LOADING ? "send_bulk" : "online",
+                     node->status.offset, node->status.lag_ms / 1000);
+    }
+}
+
+/* What is wrong with a connected node. The result ends with a zero byte. */
+static struct gf_buf troubles_of(const struct gf_seat_view *node)
+{
+    uint32_t flags = node->status.flags;
+    const char *const words[] = {
+        flags & GF_NODE_CURRENT ? NULL : "stale",
+        flags & GF_NODE_LOADING ? "loading" : NULL,
+        flags & GF_NODE_INCOMPLETE ? "incomplete" : NULL,
+        flags & GF_NODE_LAGGING ? "lagging" : NULL,
+        flags & GF_NODE_BAD_DISK ? "bad-disk" : NULL,
+        flags & GF_NODE_BROKEN ? "broken" : NULL,
+        flags & GF_NODE_OVER_MEMORY ? "over-memory" : NULL,
+        flags & GF_NODE_STOPPING ? "stopping" : NULL,
+        node->contested ? "contested" : NULL,
+    };
+    struct gf_buf text = {0};
+
+    for (size_t i = 0; i < GF_COUNT(words) && node->connected; i++) {
+        if (words[i] && text.size > 0)
+            gf_buf_add_text(&text, "+");
+        if (words[i])
+            gf_buf_add_text(&text, words[i]);
+    }
+    gf_buf_add(&text, text.size > 0 ? GF_BYTES("\0") : GF_BYTES("none\0"));
+    return text;
+}
+
+static void info_seats(const struct gf_report *report, struct gf_buf *text)
+{
+    const struct gf_view *view = &report->worker->view;
+    uint64_t front = 0;
+
+    gf_info_number(text, "own_node", view->self);
+    gf_info_line(text, "leader_node:%d", view->leader == GF_NO_SEAT ? -1 : (int)view->leader);
+    gf_info_number(text, "leader_since_seconds", seconds_since(report, view->leader_since_ms));
+    gf_info_number(text, "term", view->seats[view->self].status.term);
+    for (uint32_t seat = 0; seat < view->seats_count; seat++)
+        front = view->seats[seat].status.offset > front ? view->seats[seat].status.offset : front;
+    for (uint32_t seat = 0; seat < view->seats_count; seat++) {
+        const struct gf_seat_view *node = &view->seats[seat];
+        struct gf_buf troubles = troubles_of(node);
+
+        gf_info_line(text,
+                     "node%u:host=%s,port=%u,connected=%d,votes=%u,flags=%s,offset=%" PRIu64
+                     ",behind=%" PRIu64 ",lag_ms=%" PRIu64 ",since_seconds=%" PRIu64,
+                     seat, node->host, node->port, node->connected, view->voters >> seat & 1,
+                     troubles.data, node->status.offset, front - node->status.offset,
+                     node->status.lag_ms, seconds_since(report, node->since_ms));
+        gf_buf_deinit(&troubles);
+    }
+}
+
+void gf_info_replication(const struct gf_report *report, struct gf_buf *text)
+{
+    const struct gf_server *server = report->worker->server;
+    const struct gf_view *view = &report->worker->view;
+    char cluster_id[GF_NODE_ID_SIZE + 1];
+
+    gf_topology_id(server, GF_NO_SEAT, 0, cluster_id);
+    gf_info_line(text, "role:%s", gf_role_is_master(view) ? "master" : "slave");
+    if (!gf_role_is_master(view))
+        info_master(report, text);
+    info_replicas(report->worker, text);
+    gf_info_line(text, "master_failover_state:%s",
+                 view->role == GF_ROLE_YIELDING ? "failover-in-progress" : "no-failover");
+    gf_info_line(text, "master_replid:%s", gf_view_is_cluster(view) ? cluster_id : server->run_id);
+    gf_info_line(text, "master_replid2:%040d", 0);
+    gf_info_number(text, "master_repl_offset", own_offset(view));
+    gf_info_line(text, "second_repl_offset:-1");
+    GF_INFO_ZEROS(text, "repl_backlog_active", "repl_backlog_size",
+                  "repl_backlog_first_byte_offset", "repl_backlog_histlen");
+    if (gf_view_is_cluster(view))
+        info_seats(report, text);
+}
+
+/* ---- HEALTH, REPLICAOF --------------------------------------------------------------------- */
+
+/* A rolling update stops the next node when this one is ready. So a member must not only serve: it
+ * must be able to stand in for that node. NULL: it is ready. */
+static const char *why_not_ready(const struct gf_worker *worker)
+{
+    const struct gf_view *view = &worker->view;
+    uint32_t flags = view->seats[view->self].status.flags;
+
+    if (atomic_load(&worker->server->stopping) != 0)
+        return "is stopping";
+    if (view->leader == GF_NO_SEAT)
+        return "knows no leader";
+    if (flags & GF_NODE_BROKEN)
+        return "cannot apply the log";
+    if (gf_gate_is_loading(worker) || (flags & GF_NODE_LOADING))
+        return "is loading its data";
+    if (view->role == GF_ROLE_LEADER)
+        return NULL;
+    if (!(flags & GF_NODE_VOTES))
+        return "has no vote yet";
+    return flags & GF_NODE_CURRENT ? NULL : "is behind the leader";
+}
+
+/* It needs no password, so that changing the password does not fail the probes of all nodes. */
+static void health(struct gf_exec *x)
+{
+    const char *why = why_not_ready(gf_session_of(x)->worker);
+
+    if (why)
+        gf_reply_error_explain(x->reply, GF_MSG_NOT_READY, why, "");
+    else
+        gf_reply_ok(x->reply);
+}
+
+static void replicaof(struct gf_exec *x)
+{
+    const struct gf_bytes *words = x->args->words;
+    int64_t port;
+
+    if (gf_view_is_cluster(&gf_session_of(x)->worker->view))
+        gf_reply_error(x->reply, GF_MSG_REPLICAOF_IN_CLUSTER);
+    else if (gf_bytes_is(words[1], "NO") && gf_bytes_is(words[2], "ONE"))
+        gf_reply_ok(x->reply);
+    else if (!gf_bytes_parse_i64(words[2], &port) || port < 0 || port > UINT16_MAX)
+        gf_reply_error(x->reply, GF_MSG_INVALID_MASTER_PORT);
+    else
+        gf_reply_error(x->reply, GF_MSG_NO_REPLICATION);
+}
+
+/* clang-format off */
+#define REPLICAOF_ARGS \
+    GF_ARGS({.name = "args", .type = GF_ARG_ONEOF, \
+             GF_ARGS({.name = "host-port", .type = GF_ARG_BLOCK, \
+                      GF_ARGS({.name = "host", .type = GF_ARG_STRING}, \
+                              {.name = "port", .type = GF_ARG_INTEGER})}, \
+                     {.name = "no-one", .type = GF_ARG_BLOCK, \
+                      GF_ARGS({.name = "no", .type = GF_ARG_TOKEN, .token = "NO"}, \
+                              {.name = "one", .type = GF_ARG_TOKEN, .token = "ONE"})})})
+
+static const struct gf_command commands[] = {
+    {
+        .name = "ROLE", .run = role, .arity = 1,
+        .flags = GF_HOME | GF_NOSCRIPT | GF_LOADING_OK | GF_STALE_OK | GF_FAST | GF_DANGEROUS,
+        .since = "2.8.12", .group = "server", .complexity = "O(1)", .categories = "@admin",
+        .summary = "Whether this is a master or a replica.",
+    },
+    {
+        .name = "REPLICAOF", .run = replicaof, .arity = 3,
+        .flags = GF_HOME | GF_ADMIN | GF_NOSCRIPT | GF_STALE_OK | GF_NO_ASYNC_LOADING,
+        .since = "5.0.0", .group = "server", .complexity = "O(1)",
+        .summary = "Refused, except NO ONE on a single node. Replicas come from --peers.",
+        REPLICAOF_ARGS,
+    },
+    {
+        .name = "SLAVEOF", .run = replicaof, .arity = 3,
+        .flags = GF_HOME | GF_ADMIN | GF_NOSCRIPT | GF_STALE_OK | GF_NO_ASYNC_LOADING,
+        .since = "1.0.0", .group = "server", .complexity = "O(1)",
+        .summary = "The old name of REPLICAOF.",
+        .deprecated_since = "5.0.0", .replaced_by = "`REPLICAOF`",
+        REPLICAOF_ARGS,
+    },
+    {
+        .name = "HEALTH", .run = health, .arity = 1,
+        .flags = GF_HOME | GF_NO_AUTH | GF_NOSCRIPT | GF_LOADING_OK | GF_STALE_OK | GF_FAST |
+                 GF_ALLOW_BUSY,
+        .since = "7.2.0", .group = "server", .complexity = "O(1)",
+        .summary = "OK if this node is ready, or NOTREADY and why. Only go-fish has it.",
+    },
+};
+/* clang-format on */
+
+const struct gf_module gf_role_module = {
+    .abi = GF_MODULE_ABI,
+    .name = "role",
+    .commands = commands,
+    .commands_count = GF_COUNT(commands),
+};

@@ -1,0 +1,267 @@
+/* SENTINEL: each node of a cluster answers as a Sentinel that watches one master, its leader.
+ *
+ * On a single node, admission treats the command as unknown. cluster/switch_master.h has the
+ * message that clients subscribe to.
+ */
+#include <stdio.h>
+
+#include "modules/command/command.h"
+#include "shards/commands/office_command.h"
+#include "shards/commands/topology.h"
+#include "shards/requests/session.h"
+#include "shards/worker.h"
+
+#define COMMON_FIELDS 6u
+
+static void reply_text(struct gf_reply *reply, const char *name, const char *value)
+{
+    gf_reply_bulk_text(reply, name);
+    gf_reply_bulk_text(reply, value);
+}
+
+static void reply_number(struct gf_reply *reply, const char *name, uint64_t value)
+{
+    gf_reply_bulk_text(reply, name);
+    gf_reply_bulk_int(reply, (int64_t)value);
+}
+
+static bool has_our_name(struct gf_exec *x)
+{
+    const char *name = gf_session_of(x)->worker->settings.sentinel_master_name;
+
+    return gf_bytes_equal(x->args->words[2], gf_bytes_of(name));
+}
+
+/* Whether the third word names a master that this node knows; if not, that is answered. */
+static bool knows_master(struct gf_exec *x)
+{
+    if (!has_our_name(x))
+        gf_reply_error(x->reply, GF_MSG_NO_SUCH_MASTER);
+    else if (gf_session_of(x)->worker->view.last_leader == GF_NO_SEAT)
+        gf_reply_error(x->reply, GF_MSG_LOADING);
+    else
+        return true;
+    return false;
+}
+
+static uint32_t others_count(const struct gf_view *view, uint32_t except)
+{
+    uint32_t count = 0;
+
+    for (uint32_t seat = 0; seat < view->seats_count; seat++)
+        count += seat != except && gf_topology_lists(view, seat);
+    return count;
+}
+
+/* name NULL: its address. */
+static void reply_common(struct gf_exec *x, uint32_t seat, const char *name, const char *flags)
+{
+    const struct gf_worker *worker = gf_session_of(x)->worker;
+    const char *host = gf_cluster_seat_host(worker, seat).endpoint;
+    char address[GF_NODE_NAME_MAX + sizeof(":65535")];
+    char id[GF_NODE_ID_SIZE + 1];
+
+    snprintf(address, sizeof(address), "%s:%u", host, worker->view.seats[seat].port);
+    gf_topology_id(worker->server, seat, 0, id);
+    reply_text(x->reply, "name", name ? name : address);
+    reply_text(x->reply, "ip", host);
+    reply_number(x->reply, "port", worker->view.seats[seat].port);
+    reply_text(x->reply, "runid", id);
+    reply_text(x->reply, "flags", flags);
+    reply_number(x->reply, "down-after-milliseconds", worker->settings.cluster_election_timeout);
+}
+
+static void reply_master(struct gf_exec *x)
+{
+    const struct gf_worker *worker = gf_session_of(x)->worker;
+    const struct gf_view *view = &worker->view;
+
+    gf_reply_map(x->reply, COMMON_FIELDS + 5);
+    reply_common(x, view->last_leader, worker->settings.sentinel_master_name,
+                 gf_topology_is_down(worker) ? "s_down,o_down,master" : "master");
+    reply_text(x->reply, "role-reported", "master");
+    reply_number(x->reply, "config-epoch", view->seats[view->last_leader].status.term);
+    reply_number(x->reply, "num-slaves", others_count(view, view->last_leader));
+    reply_number(x->reply, "num-other-sentinels", others_count(view, view->self));
+    reply_number(x->reply, "quorum", others_count(view, GF_NO_SEAT) / 2 + 1);
+}
+
+static void reply_replica(struct gf_exec *x, uint32_t seat)
+{
+    const struct gf_worker *worker = gf_session_of(x)->worker;
+    const struct gf_view *view = &worker->view;
+    const struct gf_seat_view *node = &view->seats[seat];
+    const char *flags = node->status.flags & GF_NODE_LOADING ? "s_down,slave" : "slave";
+    bool is_linked = node->connected && node->status.first_leader != GF_NO_SEAT;
+
+    gf_reply_map(x->reply, COMMON_FIELDS + 6);
+    reply_common(x, seat, NULL, node->connected ? flags : "s_down,slave,disconnected");
+    reply_text(x->reply, "role-reported", "slave");
+    reply_text(x->reply, "master-link-status", is_linked ? "ok" : "err");
+    reply_text(x->reply, "master-host", gf_cluster_seat_host(worker, view->last_leader).endpoint);
+    reply_number(x->reply, "master-port", view->seats[view->last_leader].port);
+    reply_number(x->reply, "slave-priority", worker->settings.replica_priority);
+    reply_number(x->reply, "slave-repl-offset", node->status.offset);
+}
+
+static void reply_sentinel(struct gf_exec *x, uint32_t seat)
+{
+    bool is_connected = gf_session_of(x)->worker->view.seats[seat].connected;
+
+    gf_reply_map(x->reply, COMMON_FIELDS);
+    reply_common(x, seat, NULL, is_connected ? "sentinel" : "s_down,sentinel,disconnected");
+}
+
+static void reply_others(struct gf_exec *x, uint32_t except,
+                         void (*reply_one)(struct gf_exec *x, uint32_t seat))
+{
+    const struct gf_view *view = &gf_session_of(x)->worker->view;
+
+    gf_reply_array(x->reply, others_count(view, except));
+    for (uint32_t seat = 0; seat < view->seats_count; seat++) {
+        if (seat != except && gf_topology_lists(view, seat))
+            reply_one(x, seat);
+    }
+}
+
+/* Without a leader the answer is null. So the client asks the next node, which may be on the side
+ * of the majority. */
+static void master_address(struct gf_exec *x)
+{
+    const struct gf_worker *worker = gf_session_of(x)->worker;
+    uint32_t seat = worker->view.last_leader;
+
+    if (!has_our_name(x) || gf_topology_is_down(worker)) {
+        gf_reply_null_array(x->reply);
+        return;
+    }
+    gf_reply_array(x->reply, 2);
+    gf_reply_bulk_text(x->reply, gf_cluster_seat_host(worker, seat).endpoint);
+    gf_reply_bulk_int(x->reply, worker->view.seats[seat].port);
+}
+
+static void master(struct gf_exec *x)
+{
+    if (knows_master(x))
+        reply_master(x);
+}
+
+static void masters(struct gf_exec *x)
+{
+    bool is_known = gf_session_of(x)->worker->view.last_leader != GF_NO_SEAT;
+
+    gf_reply_array(x->reply, is_known);
+    if (is_known)
+        reply_master(x);
+}
+
+static void replicas(struct gf_exec *x)
+{
+    if (knows_master(x))
+        reply_others(x, gf_session_of(x)->worker->view.last_leader, reply_replica);
+}
+
+static void sentinels(struct gf_exec *x)
+{
+    if (knows_master(x))
+        reply_others(x, gf_session_of(x)->worker->view.self, reply_sentinel);
+}
+
+static void check_quorum(struct gf_exec *x)
+{
+    const struct gf_view *view = &gf_session_of(x)->worker->view;
+    uint32_t usable = 0;
+    char text[128];
+
+    if (!knows_master(x))
+        return;
+    for (uint32_t seat = 0; seat < view->seats_count; seat++)
+        usable += view->seats[seat].connected && (view->voters & (1u << seat));
+    if (usable <= others_count(view, GF_NO_SEAT) / 2) {
+        gf_reply_error_format(x->reply, GF_MSG_NO_QUORUM, gf_bytes_of_u64(text, usable),
+                              GF_BYTES(""));
+        return;
+    }
+    snprintf(text, sizeof(text),
+             "OK %u usable Sentinels. Quorum and failover authorization can be reached", usable);
+    gf_reply_status(x->reply, gf_bytes_of(text));
+}
+
+static void my_id(struct gf_exec *x)
+{
+    const struct gf_worker *worker = gf_session_of(x)->worker;
+    char id[GF_NODE_ID_SIZE + 1];
+
+    gf_topology_id(worker->server, worker->view.self, 0, id);
+    gf_reply_bulk_text(x->reply, id);
+}
+
+static void failover(struct gf_exec *x)
+{
+    if (knows_master(x))
+        gf_failover_to_any(x);
+}
+
+/* clang-format off */
+#define ROW \
+    .flags = GF_HOME | GF_ADMIN | GF_NOSCRIPT | GF_LOADING_OK | GF_STALE_OK, \
+    .group = "sentinel", .complexity = "O(1)"
+#define ROW_WITH_NAME ROW, .arity = 3, GF_ARGS({.name = "master-name", .type = GF_ARG_STRING})
+
+static const struct gf_command subcommands[] = {
+    {
+        .name = "GET-MASTER-ADDR-BY-NAME", .run = master_address, ROW_WITH_NAME,
+        .since = "2.8.4", .summary = "The host and port of the leader; null if there is none.",
+    },
+    {
+        .name = "MASTER", .run = master, ROW_WITH_NAME,
+        .since = "2.8.4", .summary = "The state of the leader.",
+    },
+    {
+        .name = "MASTERS", .run = masters, ROW, .arity = 2,
+        .since = "2.8.4", .summary = "The state of the leader, as a list of one.",
+    },
+    {
+        .name = "REPLICAS", .run = replicas, ROW_WITH_NAME,
+        .since = "5.0.0", .summary = "The state of each follower.",
+    },
+    {
+        .name = "SLAVES", .run = replicas, ROW_WITH_NAME,
+        .since = "2.8.0", .summary = "The state of each follower.",
+        .deprecated_since = "5.0.0", .replaced_by = "`SENTINEL REPLICAS`",
+    },
+    {
+        .name = "SENTINELS", .run = sentinels, ROW_WITH_NAME,
+        .since = "2.8.4", .summary = "The other nodes, as Sentinels.",
+    },
+    {
+        .name = "CKQUORUM", .run = check_quorum, ROW_WITH_NAME,
+        .since = "2.8.4", .summary = "Whether this node reaches a majority of the voters.",
+    },
+    {
+        .name = "MYID", .run = my_id, ROW, .arity = 2,
+        .since = "6.2.0", .summary = "The id of this node.",
+    },
+    {
+        .name = "FAILOVER", .run = failover, ROW_WITH_NAME,
+        .since = "2.8.4", .summary = "Makes a follower the leader, and answers when it leads.",
+    },
+    GF_HELP_ROW("6.2.0", "sentinel"),
+};
+
+static const struct gf_command commands[] = {
+    {
+        .name = "SENTINEL", .arity = -2,
+        .since = "2.8.4", .group = "sentinel", .complexity = "As the subcommand's.",
+        .summary = "In a cluster: what clients ask a Sentinel.",
+        .subcommands = subcommands, .subcommands_count = GF_COUNT(subcommands),
+    },
+};
+/* clang-format on */
+
+const struct gf_module gf_sentinel_module = {
+    .abi = GF_MODULE_ABI,
+    .name = "sentinel",
+    .commands = commands,
+    .commands_count = GF_COUNT(commands),
+};

@@ -1,0 +1,62 @@
+/* Finds the local server's address, and judges its answer. See probe.h. */
+#include "shards/probe.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "core/driver_ask.h"
+#include "shards/peers/host.h"
+#include "shards/peers/peer_list.h"
+#include "shards/settings/settings.h"
+
+enum gf_probe gf_probe_named(const char *word)
+{
+    if (strcmp(word, "alive") == 0)
+        return GF_PROBE_ALIVE;
+    return strcmp(word, "ready") == 0 ? GF_PROBE_READY : GF_PROBE_NONE;
+}
+
+static void host_of_bind(const char *bind, char ret_host[GF_NODE_NAME_MAX])
+{
+    bind += strspn(bind, " -");
+    if (gf_host_is_in_bind("*", bind) || gf_host_is_in_bind("127.0.0.1", bind))
+        bind = "127.0.0.1";
+    else if (gf_host_is_in_bind("::*", bind))
+        bind = "::1";
+    snprintf(ret_host, GF_NODE_NAME_MAX, "%.*s", (int)strcspn(bind, " "), bind);
+}
+
+/* A node of a cluster on loopback listens on its own address only. Other clusters are left out
+ * before any name is looked up, so that a probe does not fail with DNS. */
+static void host_find(const struct gf_settings *settings, struct gf_driver *driver,
+                      char ret_host[GF_NODE_NAME_MAX])
+{
+    struct gf_peer_list list;
+    uint32_t seat = GF_NO_SEAT;
+
+    if (!settings->bind_is_given && settings->peers[0] &&
+        !gf_peer_list_parse(&list, gf_bytes_of(settings->peers), (uint16_t)settings->port) &&
+        gf_host_is_loopback(list.seats[0].host))
+        seat = gf_peer_list_find_self(&list, settings, driver);
+    host_of_bind(seat == GF_NO_SEAT ? settings->bind : list.seats[seat].host, ret_host);
+}
+
+bool gf_probe_run(enum gf_probe probe, const struct gf_settings *settings, struct gf_driver *driver)
+{
+    char host[GF_NODE_NAME_MAX];
+    const char *address = settings->port != 0 ? host : settings->unixsocket;
+    char line[GF_ASK_LINE_MAX];
+    const char *failure;
+
+    host_find(settings, driver, host);
+    failure = gf_driver_ask(address, (uint16_t)settings->port, "HEALTH\r\n", line);
+    if (failure) {
+        fprintf(stderr, "gofish: no answer from %s port %u: %s\n", address,
+                (unsigned)settings->port, failure);
+        return false;
+    }
+    if (strcmp(line, "+OK") == 0 || (probe == GF_PROBE_ALIVE && line[0] == '-'))
+        return true;
+    fprintf(stderr, "gofish: %s\n", line + (line[0] == '-'));
+    return false;
+}
