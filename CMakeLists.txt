@@ -96,3 +96,5 @@ foreach(header IN LISTS GF_MODULE_HEADERS)
 endforeach()
 install(DIRECTORY ${CMAKE_BINARY_DIR}/include/gofish DESTINATION include COMPONENT headers)
 install(TARGETS gofish rdb_import rdb_export inspect RUNTIME DESTINATION bin COMPONENT program)
+# Graphviz has a program named `cluster`.
+install(PROGRAMS $<TARGET_FILE:cluster> DESTINATION bin RENAME gofish-cluster COMPONENT program)

@@ -86,6 +86,12 @@ class Node(Server):
             return False
         return not reply.is_error() and resp.plain(reply)[0] == b"master"
 
+    def is_ready(self):
+        try:
+            return not self.call("HEALTH").is_error()
+        except (OSError, resp.Closed):
+            return False
+
     def led_since(self):
         """The date and time at which it last took office."""
         return [line for line in self.log().splitlines() if LEADS in line][-1].split()[1:3]
@@ -141,6 +147,11 @@ class Cluster:
         if not eventually(look, timeout):
             raise ServerFailed("no leader:\n" + "\n".join(node.log()[-3000:] for node in self))
         return max(found, key=Node.led_since)
+
+    def wait_ready(self):
+        """Until every node votes and has the data."""
+        if not eventually(lambda: all(map(Node.is_ready, self.nodes)), 30):
+            raise ServerFailed("not ready:\n" + "\n".join(node.log()[-3000:] for node in self))
 
     def stop(self):
         """Ends all nodes at once, and raises if any has failed."""

@@ -34,7 +34,7 @@ class Build(unittest.TestCase):
 
     def test_all_programs_are_installed(self):
         run("cmake", "--install", sys.argv[1], "--component", "program", "--prefix", self.folder)
-        for name in ("gofish", "rdb-import", "rdb-export", "inspect"):
+        for name in ("gofish", "rdb-import", "rdb-export", "inspect", "gofish-cluster"):
             self.assertIn(name, run(self.folder / "bin" / name, "--help").stdout)
 
     def test_a_plain_build_is_optimised(self):

@@ -1,0 +1,341 @@
+/* tools/cluster: shows and steers a cluster through any one of its nodes.
+ *
+ * It reads INFO replication, and sends FAILOVER, CLUSTER FORGET or CLUSTER RECOVER.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "protocol/reply.h"
+#include "tools/client.h"
+
+#define NODES_MAX 5
+#define TEXT_MAX 272 /* a host and its port */
+#define STATUS_DEGRADED 3
+#define STATUS_NO_LEADER 4
+
+static const char usage[] =
+    "usage: %s [--host HOST] [--port PORT] [--password TEXT] [ACTION]\n\n"
+    "  status                 who leads, who follows, and how far behind (the default)\n"
+    "  hand-over [HOST:PORT]  make a follower the leader\n"
+    "  forget HOST:PORT       take the vote from a node that is down\n"
+    "  recover                after the loss of a majority, go on with this node's data\n"
+    "      --yes              do not ask for confirmation\n"
+    "      --force            even if this node has no vote, or another one has more data\n\n"
+    "Any node can be asked; the default is 127.0.0.1 6379. REDISCLI_AUTH can hold the password.\n"
+    "Exit status: 0 done, 1 failed, 2 wrong arguments.\n"
+    "Of status also: 3 a node needs attention, 4 there is no leader.\n";
+
+struct arguments {
+    struct client_options server;
+    const char *action;
+    char *host; /* of the node that the action names; or NULL */
+    const char *port;
+    bool yes;
+    bool force;
+};
+
+struct node {
+    char name[TEXT_MAX];
+    char flags[TEXT_MAX];
+    bool is_connected;
+    bool votes;
+    int64_t behind; /* log entries */
+    int64_t lag_ms;
+    int64_t since_s;
+};
+
+struct cluster {
+    struct node nodes[NODES_MAX];
+    int64_t count;
+    int64_t own;
+    int64_t leader; /* -1: none */
+    int64_t leader_since_s;
+};
+
+/* ---- asking -------------------------------------------------------------------------------- */
+
+/* `words` ends at the first NULL. An error of the server ends the program. */
+static struct gf_bytes call(struct client *client, const char *const *words)
+{
+    struct gf_chain chain = {0};
+    struct client_element answer;
+    struct gf_reply request;
+    size_t count = 0;
+
+    while (words[count])
+        count++;
+    gf_reply_init(&request, &chain, 2);
+    gf_reply_array(&request, count);
+    for (size_t i = 0; i < count; i++)
+        gf_reply_bulk_text(&request, words[i]);
+    gf_reply_end(&request);
+    client_send(client, &chain);
+    answer = client_read(client);
+    if (answer.type == '-')
+        client_fail(CLIENT_FAILED, "%.*s", (int)answer.text.size, answer.text.data);
+    return answer.text;
+}
+
+/* The text behind `label`, up to the first of `ends`; empty if there is no such label. */
+static struct gf_bytes text_after(struct gf_bytes text, const char *label, const char *ends)
+{
+    const char *at = memmem(text.data, text.size, label, strlen(label));
+    const char *end = text.data + text.size;
+    struct gf_bytes value = {.data = at ? at + strlen(label) : end};
+
+    while (value.data + value.size < end && !strchr(ends, value.data[value.size]))
+        value.size++;
+    return value;
+}
+
+static int64_t number_after(struct gf_bytes text, const char *label)
+{
+    int64_t number;
+
+    if (!gf_bytes_parse_i64(text_after(text, label, ",\r"), &number))
+        client_fail(CLIENT_FAILED, "this server is not a node of a go-fish cluster");
+    return number;
+}
+
+static struct node node_parse(struct gf_bytes line)
+{
+    struct gf_bytes host = text_after(line, "host=", ",");
+    struct gf_bytes flags = text_after(line, "flags=", ",");
+    struct node node = {
+        .is_connected = number_after(line, "connected=") != 0,
+        .votes = number_after(line, "votes=") != 0,
+        .behind = number_after(line, "behind="),
+        .lag_ms = number_after(line, "lag_ms="),
+        .since_s = number_after(line, "since_seconds="),
+    };
+
+    snprintf(node.name, TEXT_MAX, "%.*s:%" PRId64, (int)host.size, host.data,
+             number_after(line, "port="));
+    snprintf(node.flags, TEXT_MAX, "%.*s", (int)flags.size, flags.data);
+    return node;
+}
+
+static struct cluster cluster_read(struct client *client)
+{
+    struct gf_bytes info = call(client, (const char *[]){"INFO", "replication", NULL});
+    struct cluster cluster = {
+        .own = number_after(info, "own_node:"),
+        .leader = number_after(info, "leader_node:"),
+        .leader_since_s = number_after(info, "leader_since_seconds:"),
+    };
+
+    for (; cluster.count < NODES_MAX; cluster.count++) {
+        struct gf_bytes line;
+        char label[32];
+
+        snprintf(label, sizeof(label), "\nnode%" PRId64 ":", cluster.count);
+        line = text_after(info, label, "\r");
+        if (line.size == 0)
+            break;
+        cluster.nodes[cluster.count] = node_parse(line);
+    }
+    if (cluster.own < 0 || cluster.own >= cluster.count || cluster.leader >= cluster.count)
+        client_fail(CLIENT_FAILED, "INFO replication names a node that it does not list");
+    return cluster;
+}
+
+/* ---- status -------------------------------------------------------------------------------- */
+
+static const char *duration_text(int64_t seconds, char text[TEXT_MAX])
+{
+    if (seconds < 120)
+        snprintf(text, TEXT_MAX, "%" PRId64 " s", seconds);
+    else if (seconds < 7200)
+        snprintf(text, TEXT_MAX, "%" PRId64 " min", seconds / 60);
+    else
+        snprintf(text, TEXT_MAX, "%" PRId64 " h", seconds / 3600);
+    return text;
+}
+
+static void nodes_print(const struct cluster *cluster)
+{
+    const char *role = cluster->leader < 0 ? "waiting" : "follower";
+    char since[TEXT_MAX];
+    int width = 0;
+
+    for (int64_t i = 0; i < cluster->count; i++) {
+        int size = (int)strlen(cluster->nodes[i].name);
+
+        width = size > width ? size : width;
+    }
+    printf("%-*s  state         for  votes      behind  lag ms  trouble\n", width, "node");
+    for (int64_t i = 0; i < cluster->count; i++) {
+        const struct node *node = &cluster->nodes[i];
+        const char *state = i == cluster->leader ? "leader" : role;
+
+        printf("%-*s  %-8s  %7s  %-5s  %10" PRId64 "  %6" PRId64 "  %s\n", width, node->name,
+               node->is_connected ? state : "DOWN", duration_text(node->since_s, since),
+               node->votes ? "yes" : "no", node->behind, node->lag_ms,
+               node->is_connected ? node->flags : "unreachable");
+    }
+}
+
+static int status(const struct cluster *cluster)
+{
+    const char *own = cluster->nodes[cluster->own].name;
+    char since[TEXT_MAX];
+
+    duration_text(cluster->leader_since_s, since);
+    if (cluster->leader < 0)
+        printf("NO LEADER for %s, as %s sees it.\n\n", since, own);
+    else
+        printf("%s has led for %s, as %s sees it.\n\n", cluster->nodes[cluster->leader].name, since,
+               own);
+    nodes_print(cluster);
+    if (cluster->leader < 0)
+        return STATUS_NO_LEADER;
+    for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->count; node++) {
+        if (!node->is_connected || !node->votes || strcmp(node->flags, "none") != 0)
+            return STATUS_DEGRADED;
+    }
+    return 0;
+}
+
+/* ---- changes ------------------------------------------------------------------------------- */
+
+static void hand_over(struct client *client, const struct arguments *arguments)
+{
+    call(client, (const char *[]){"FAILOVER", arguments->host ? "TO" : NULL, arguments->host,
+                                  arguments->port, NULL});
+    puts("The new leader is in office.");
+}
+
+static void forget(struct client *client, const struct arguments *arguments)
+{
+    char name[TEXT_MAX];
+
+    snprintf(name, sizeof(name), "%s:%s", arguments->host, arguments->port);
+    call(client, (const char *[]){"CLUSTER", "FORGET", name, NULL});
+    printf("%s has no vote now. It gets one again when it returns and has caught up.\n", name);
+}
+
+static bool can_recover(const struct node *node)
+{
+    return node->is_connected && node->votes && !strstr(node->flags, "incomplete") &&
+           !strstr(node->flags, "broken");
+}
+
+static const struct node *best_survivor(const struct cluster *cluster)
+{
+    const struct node *best = &cluster->nodes[cluster->own];
+
+    for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->count; node++) {
+        if (can_recover(node) && (!can_recover(best) || node->behind < best->behind))
+            best = node;
+    }
+    return best;
+}
+
+static bool is_confirmed(void)
+{
+    char answer[32];
+
+    printf("Type 'recover' to go on: ");
+    fflush(stdout);
+    return fgets(answer, sizeof(answer), stdin) && strcmp(answer, "recover\n") == 0;
+}
+
+static void recover(struct client *client, const struct arguments *arguments,
+                    const struct cluster *cluster)
+{
+    const struct node *own = &cluster->nodes[cluster->own];
+    const struct node *best = best_survivor(cluster);
+
+    if (status(cluster) != STATUS_NO_LEADER)
+        client_fail(CLIENT_FAILED, "the cluster has a leader: there is nothing to recover");
+    if (best != own && !arguments->force)
+        client_fail(CLIENT_FAILED, "%s has more of the data: recover there", best->name);
+    printf("\nWARNING: %s is to found a new cluster from its own data. This cannot be undone.\n"
+           "  * Acknowledged writes that have not reached this node are LOST.\n"
+           "  * Of the last writes over several partitions, only a part may remain.\n"
+           "  * If the missing nodes still run elsewhere, there will be two databases.\n"
+           "If enough nodes can return with their disks, start them instead: that loses nothing.\n",
+           own->name);
+    if (!arguments->yes && !is_confirmed())
+        client_fail(CLIENT_FAILED, "not confirmed; nothing was changed");
+    call(client, (const char *[]){"CLUSTER", "RECOVER", "ACCEPT-DATA-LOSS",
+                                  arguments->force ? "FORCE" : NULL, NULL});
+    printf("\n%s restarts, and serves when it has read its log.\n"
+           "Now stop ALL other nodes. Then empty their data directories, and start them.\n",
+           own->name);
+}
+
+/* ---- the command line ---------------------------------------------------------------------- */
+
+static void target_parse(struct arguments *arguments, char *word)
+{
+    char *colon = strrchr(word, ':');
+
+    if (!colon || colon == word)
+        client_fail(CLIENT_USAGE, "'%s' is not HOST:PORT", word);
+    *colon = '\0';
+    if (word[0] == '[' && colon[-1] == ']') {
+        colon[-1] = '\0';
+        word++;
+    }
+    arguments->host = word;
+    arguments->port = colon + 1;
+}
+
+static bool is_action(const struct arguments *arguments, const char *name)
+{
+    return strcmp(arguments->action ? arguments->action : "status", name) == 0;
+}
+
+static struct arguments arguments_parse(int argc, char **argv)
+{
+    struct arguments arguments = {.server = CLIENT_OPTIONS_DEFAULT};
+    bool fits;
+
+    for (int i = 1; i < argc; i++) {
+        if (strcmp(argv[i], "--help") == 0) {
+            printf(usage, program_invocation_short_name);
+            exit(0);
+        }
+        if (i + 1 < argc && client_option(&arguments.server, argv[i], argv[i + 1]))
+            i++;
+        else if (strcmp(argv[i], "--yes") == 0)
+            arguments.yes = true;
+        else if (strcmp(argv[i], "--force") == 0)
+            arguments.force = true;
+        else if (argv[i][0] == '-' || arguments.host)
+            client_fail(CLIENT_USAGE, "unexpected argument '%s'; try --help", argv[i]);
+        else if (arguments.action)
+            target_parse(&arguments, argv[i]);
+        else
+            arguments.action = argv[i];
+    }
+    fits = arguments.host ? is_action(&arguments, "forget")
+                          : is_action(&arguments, "status") || is_action(&arguments, "recover");
+    if (!fits && !is_action(&arguments, "hand-over"))
+        client_fail(CLIENT_USAGE, "no such action, or not with these arguments; try --help");
+    return arguments;
+}
+
+int main(int argc, char **argv)
+{
+    struct arguments arguments = arguments_parse(argc, argv);
+    struct cluster cluster;
+    struct client client;
+    int exit_status = 0;
+
+    client_open(&client, &arguments.server);
+    cluster = cluster_read(&client);
+    if (is_action(&arguments, "hand-over"))
+        hand_over(&client, &arguments);
+    else if (is_action(&arguments, "forget"))
+        forget(&client, &arguments);
+    else if (is_action(&arguments, "recover"))
+        recover(&client, &arguments, &cluster);
+    else
+        exit_status = status(&cluster);
+    client_close(&client);
+    return exit_status;
+}
