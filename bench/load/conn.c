@@ -115,6 +115,12 @@ void gf_conn_set(struct gf_conn *conn, const struct gf_pending *pending, struct 
     pending_push(conn, pending);
 }
 
+void gf_conn_wait(struct gf_conn *conn)
+{
+    gf_buf_add_text(&conn->out, "*3\r\n$4\r\nWAIT\r\n$1\r\n1\r\n$1\r\n0\r\n");
+    pending_push(conn, &(struct gf_pending){0});
+}
+
 void gf_conn_flush(struct gf_conn *conn, struct gf_driver *driver)
 {
     struct gf_buf empty = conn->sending;

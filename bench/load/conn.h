@@ -60,6 +60,9 @@ struct gf_value {
 void gf_conn_get(struct gf_conn *conn, const struct gf_pending *pending);
 void gf_conn_set(struct gf_conn *conn, const struct gf_pending *pending, struct gf_value value);
 
+/* gf_conn_wait - the same for a WAIT for one replica. Its answer is not counted. */
+void gf_conn_wait(struct gf_conn *conn);
+
 /* gf_conn_flush - begin to send what was made, unless something is on its way. gf_conn_sent - that
  * has arrived. Returns whether more was made meanwhile. */
 void gf_conn_flush(struct gf_conn *conn, struct gf_driver *driver);

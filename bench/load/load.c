@@ -159,6 +159,10 @@ static void load_make_burst(struct load *load, struct gf_conn *conn, uint64_t du
 {
     for (uint32_t i = 0; i < load->options->burst; i++)
         load_make_one(load, conn, due_ns);
+    if (load->options->waits) {
+        gf_conn_wait(conn);
+        load->in_flight++;
+    }
     load_mark_dirty(load, conn);
 }
 

@@ -21,7 +21,7 @@ struct option_row {
 
 /* clang-format off */
 enum { HOST, PORT, RATE, CONNECTIONS, ACTIVE, DURATION, WARMUP, DRAIN, KEYS, ZIPF, SIZE, WRITES,
-       BURST, POISSON, CLOSED, CACHE, NO_FILL, SEED, JSON, SHORT, HELP, ROWS_COUNT };
+       BURST, POISSON, CLOSED, CACHE, WAIT, NO_FILL, SEED, JSON, SHORT, HELP, ROWS_COUNT };
 
 static const struct option_row rows[ROWS_COUNT] = {
     [HOST]        = {"host", KIND_TEXT, 0, 0, "numeric address (127.0.0.1)"},
@@ -40,6 +40,7 @@ static const struct option_row rows[ROWS_COUNT] = {
     [POISSON]     = {"poisson", KIND_FLAG, 0, 0, "random gaps between them, not even ones"},
     [CLOSED]      = {"closed", KIND_FLAG, 0, 0, "no rate: who has his answers asks again at once"},
     [CACHE]       = {"cache", KIND_FLAG, 0, 0, "a missed GET is followed by a SET"},
+    [WAIT]        = {"wait", KIND_FLAG, 0, 0, "WAIT 1 0 follows each burst, and is not counted"},
     [NO_FILL]     = {"no-fill", KIND_FLAG, 0, 0, "do not SET every key before"},
     [SEED]        = {"seed", KIND_NUMBER, 0, 9e15, "same seed, same requests (1)"},
     [JSON]        = {"json", KIND_FLAG, 0, 0, "print JSON"},
@@ -126,6 +127,8 @@ static void set_flag(struct gf_load_options *options, int row)
         options->is_closed = true;
     else if (row == CACHE)
         options->is_cache = true;
+    else if (row == WAIT)
+        options->waits = true;
     else if (row == NO_FILL)
         options->is_filled = false;
     else

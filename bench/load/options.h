@@ -22,6 +22,7 @@ struct gf_load_options {
     bool is_poisson;       /* arrivals */
     bool is_closed;        /* no rate: who has his answers asks again */
     bool is_cache;         /* a missed GET is followed by a SET of that key */
+    bool waits;            /* for one replica, after each burst */
     bool is_filled;        /* SET every key before the run */
     bool is_json;
     uint64_t seed;
