@@ -209,6 +209,33 @@ uint64_t sim_delay(struct sim_world *world)
 
 /* ---- Tasks ---- */
 
+/* swapcontext makes a system call, which would be a quarter of a run. But only it gets along with
+ * AddressSanitizer and with shadow stacks. */
+#if defined(__x86_64__) && !defined(__CET__) && !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
+#define SWITCH_BY_JUMP
+#endif
+
+__attribute__((noinline)) _Noreturn static void place_go(struct sim_place *to)
+{
+#ifdef SWITCH_BY_JUMP
+    if (to->has_jump)
+        __builtin_longjmp(to->jump, 1);
+#endif
+    setcontext(&to->context);
+    abort();
+}
+
+static void place_switch(struct sim_place *from, struct sim_place *to)
+{
+#ifdef SWITCH_BY_JUMP
+    from->has_jump = true;
+    if (__builtin_setjmp(from->jump) == 0)
+        place_go(to);
+#else
+    swapcontext(&from->context, &to->context);
+#endif
+}
+
 static struct sim_task *task_from_halves(unsigned high, unsigned low)
 {
     return (struct sim_task *)(((uintptr_t)high << 32) | low);
@@ -232,8 +259,7 @@ _Noreturn void sim_task_end(struct sim_task *task)
     GF_ASSERT(world->running == task);
     task->state = SIM_TASK_ENDED;
     fiber_leave(NULL, world->stack, world->stack_size);
-    setcontext(&world->context);
-    abort();
+    place_go(&world->place);
 }
 
 void sim_task_start(struct sim_world *world, struct sim_task *task)
@@ -243,16 +269,17 @@ void sim_task_start(struct sim_world *world, struct sim_task *task)
     GF_ASSERT(world->tasks_count < SIM_TASKS_MAX);
     task->world = world;
     task->state = SIM_TASK_RUNNABLE;
+    task->place.has_jump = false;
     task->id = world->tasks_count;
     task->stack =
         mmap(NULL, TASK_STACK_SIZE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     GF_ASSERT(task->stack != MAP_FAILED);
     GF_ASSERT(mprotect(task->stack, TASK_GUARD_SIZE, PROT_NONE) == 0);
-    GF_ASSERT(getcontext(&task->context) == 0);
-    task->context.uc_stack.ss_sp = task->stack;
-    task->context.uc_stack.ss_size = TASK_STACK_SIZE;
-    task->context.uc_link = NULL;
-    makecontext(&task->context, (void (*)(void))task_begin, 2, (unsigned)(address >> 32),
+    GF_ASSERT(getcontext(&task->place.context) == 0);
+    task->place.context.uc_stack.ss_sp = task->stack;
+    task->place.context.uc_stack.ss_size = TASK_STACK_SIZE;
+    task->place.context.uc_link = NULL;
+    makecontext(&task->place.context, (void (*)(void))task_begin, 2, (unsigned)(address >> 32),
                 (unsigned)address);
     world->tasks[world->tasks_count++] = task;
 }
@@ -288,7 +315,7 @@ static void task_go_on(struct sim_world *world, struct sim_task *task)
         gf_log_use(task->log);
     world->running = task;
     fiber_leave(&world->fiber, task->stack, TASK_STACK_SIZE);
-    swapcontext(&world->context, &task->context);
+    place_switch(&world->place, &task->place);
     fiber_arrive(world->fiber, NULL, NULL);
     world->running = NULL;
     gf_core_enter(NULL); /* what the world itself does is booked to nobody */
@@ -302,7 +329,7 @@ void sim_task_wait(struct sim_task *task, uint64_t deadline_ns)
     task->state = SIM_TASK_WAITING;
     task->deadline_ns = deadline_ns;
     fiber_leave(&task->fiber, world->stack, world->stack_size);
-    swapcontext(&task->context, &world->context);
+    place_switch(&task->place, &world->place);
     fiber_arrive(task->fiber, &world->stack, &world->stack_size);
 }
 

@@ -38,6 +38,13 @@ struct sim_event {
     bool idle;           /* a client's pause: nothing is under way meanwhile */
 };
 
+/* Where a stack goes on. */
+struct sim_place {
+    ucontext_t context;
+    void *jump[5]; /* for __builtin_longjmp */
+    bool has_jump;
+};
+
 enum sim_task_state { SIM_TASK_RUNNABLE, SIM_TASK_WAITING, SIM_TASK_ENDED };
 
 struct sim_task {
@@ -50,7 +57,7 @@ struct sim_task {
     bool woken;
     uint64_t deadline_ns;      /* of a wait; UINT64_MAX = none                    */
     uint64_t stalled_until_ns; /* the machine does not run it before              */
-    ucontext_t context;
+    struct sim_place place;
     void *stack; /* mapped; owned                                   */
     void *fiber; /* AddressSanitizer's                              */
 };
@@ -115,7 +122,7 @@ struct sim_world {
     struct sim_task *tasks[SIM_TASKS_MAX]; /* borrowed                    */
     int tasks_count;
     struct sim_task *running; /* NULL = the world itself                 */
-    ucontext_t context;       /* the world's own, while a task runs      */
+    struct sim_place place;   /* the world's own, while a task runs      */
     void *fiber;
     const void *stack; /* the world's own stack, for AddressSanitizer */
     size_t stack_size;

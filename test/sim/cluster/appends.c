@@ -1,7 +1,7 @@
 /* Strings to which every write appends its own number. Nothing is overwritten, so each string shows
  * its whole history, and no later write can hide a lost one.
  *
- * Whatever anybody sees of a string must be a prefix of its final value: a read, a READONLY read, or
+ * What anybody sees of a string must be a prefix of its final value: a read, a READONLY read, or
  * a copy in another partition. A write that a subscriber has heard of must be there in the end.
  */
 #include <stdlib.h>

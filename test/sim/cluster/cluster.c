@@ -51,9 +51,9 @@ static void member_logged(struct sim_node *node)
     const char *text = node->said;
 
     node->said[strcspn(node->said, "\n")] = '\0';
-    for (int word = 0; word < 3; word++) /* process, date and time */
-        text += strcspn(text, " ") + 1;
-    sim_cluster_say(member->cluster, "node %u: %s", member->seat, text);
+    text += strcspn(text, "dinw"); /* to the level, past process and time */
+    if (strncmp(text, "info client", 11) != 0 || node->world->trace)
+        sim_cluster_say(member->cluster, "node %u: %s", member->seat, text);
     line_check(member, text);
 }
 

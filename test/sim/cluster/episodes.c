@@ -88,7 +88,18 @@ static void get_busy(struct sim_users *users)
     struct sim_world *world = users->cluster->world;
 
     sim_users_hurry(users);
-    sim_cluster_run(users->cluster, sim_size(world, 100 * world->climate.delay_max_ns));
+    sim_cluster_run(users->cluster, sim_size(world, 30 * world->climate.delay_max_ns));
+}
+
+/* Among the requests, or else in the election that an earlier fault has caused. */
+static void strike(struct sim_users *users, void (*fault)(struct sim_member *victim))
+{
+    struct sim_cluster *cluster = users->cluster;
+    bool is_patient = !sim_cluster_leader(cluster) || sim_one_in(cluster->world, 3);
+
+    get_busy(users);
+    fault(sim_faults_aim(cluster, is_patient ? 2 * cluster->timeout_ns
+                                             : 50 * cluster->world->climate.delay_max_ns));
 }
 
 /* ---- episodes -------------------------------------------------------------------------------- */
@@ -99,8 +110,7 @@ static void storm(struct sim_users *users)
     struct sim_cluster *cluster = users->cluster;
 
     for (uint64_t left = 1 + sim_below(cluster->world, STRIKES_MAX); left > 0; left--) {
-        get_busy(users);
-        sim_faults_strike(sim_faults_aim(cluster));
+        strike(users, sim_faults_strike);
         if (sim_one_in(cluster->world, 2))
             sim_cluster_run(cluster, sim_cluster_span(cluster, 5));
         if (sim_one_in(cluster->world, 4))
@@ -110,15 +120,33 @@ static void storm(struct sim_users *users)
     recover(users);
 }
 
+/* Each leader falls soon after it has taken office, and the one before it comes back just then. */
+static void topple_leaders(struct sim_users *users)
+{
+    struct sim_cluster *cluster = users->cluster;
+
+    for (uint64_t left = 1 + sim_below(cluster->world, STRIKES_MAX); left > 0; left--) {
+        const struct sim_member *leader = sim_cluster_leader(cluster);
+        uint64_t limit_ns = cluster->world->now_ns + AFTERMATH * cluster->timeout_ns;
+
+        strike(users, sim_faults_depose);
+        while (cluster->world->now_ns < limit_ns &&
+               (!sim_cluster_leader(cluster) || sim_cluster_leader(cluster) == leader))
+            sim_cluster_run(cluster, SIM_MS);
+        if (sim_one_in(cluster->world, 2))
+            get_busy(users);
+        sim_faults_heal(cluster);
+    }
+    recover(users);
+}
+
 /* The majority must go on by itself. */
 static void lose_minority(struct sim_users *users)
 {
     struct sim_cluster *cluster = users->cluster;
 
-    for (uint32_t lost = 0; lost < cluster->size / 2; lost++) {
-        get_busy(users);
-        sim_faults_disable(sim_faults_aim(cluster));
-    }
+    for (uint32_t lost = 0; lost < cluster->size / 2; lost++)
+        strike(users, sim_faults_disable);
     sim_cluster_run(cluster, sim_cluster_span(cluster, 6));
     await_write(users);
     get_busy(users);
@@ -185,6 +213,7 @@ static const struct episode {
     bool is_planned; /* nothing crashes, and even `async` loses nothing */
 } episodes[] = {
     {.name = "storm", .play = storm, .one_in = 1},
+    {.name = "topple", .play = topple_leaders, .one_in = 2},
     {.name = "minority", .play = lose_minority, .one_in = 3},
     {.name = "old-disk", .play = restore_old_disk, .one_in = 12},
     {.name = "hand-over", .play = hand_over, .one_in = 6, .is_planned = true},

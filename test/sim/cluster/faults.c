@@ -223,6 +223,13 @@ static void slow_disk(struct sim_member *victim)
     victim->node.machine.disk.delay_max_ns = span(victim);
 }
 
+/* Entries are truncated while they are being written. */
+static void isolate_with_slow_disk(struct sim_member *victim)
+{
+    isolate(victim);
+    slow_disk(victim);
+}
+
 static void fill_disk(struct sim_member *victim)
 {
     struct sim_disk *disk = &victim->node.machine.disk;
@@ -322,6 +329,16 @@ void sim_faults_strike(struct sim_member *victim)
     strike_one_of(victim, faults, GF_COUNT(faults));
 }
 
+void sim_faults_depose(struct sim_member *victim)
+{
+    static const struct fault faults[] = {
+        FAULT(isolate), FAULT(cut_one_way), FAULT(crash_briefly), FAULT(stall),
+        FAULT(stall_core), FAULT(silence_connections), FAULT(isolate_with_slow_disk),
+    };
+
+    strike_one_of(victim, faults, GF_COUNT(faults));
+}
+
 void sim_faults_disable(struct sim_member *victim)
 {
     static const struct fault faults[] = {
@@ -396,13 +413,13 @@ static bool is_changing_members(const struct gf_worker *worker)
     return sim_groups_are_changing(worker->durable.replicas);
 }
 
-struct sim_member *sim_faults_aim(struct sim_cluster *cluster)
+struct sim_member *sim_faults_aim(struct sim_cluster *cluster, uint64_t patience_ns)
 {
     static bool (*const states[])(const struct gf_worker *) = {
         holds_locks, holds_locks, is_rewriting, is_leaving_office, is_taking_office, is_voting};
     struct sim_world *world = cluster->world;
     bool (*state)(const struct gf_worker *) = states[sim_below(world, GF_COUNT(states))];
-    uint64_t limit_ns = world->now_ns + sim_cluster_span(cluster, 3);
+    uint64_t limit_ns = world->now_ns + patience_ns;
     struct sim_member *victim = NULL;
 
     if (cluster->wipes > 0 && sim_one_in(world, 2))

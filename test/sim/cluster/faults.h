@@ -5,10 +5,13 @@
 
 /* sim_faults_aim - runs until some node is in the middle of something delicate, and returns it. If
  * that takes too long, it returns the leader or any node. */
-struct sim_member *sim_faults_aim(struct sim_cluster *cluster);
+struct sim_member *sim_faults_aim(struct sim_cluster *cluster, uint64_t patience_ns);
 
 /* sim_faults_strike - any fault. Some end by themselves, the others last until they are healed. */
 void sim_faults_strike(struct sim_member *victim);
+
+/* sim_faults_depose - a fault that costs a leader its office, with entries under way. */
+void sim_faults_depose(struct sim_member *victim);
 
 /* sim_faults_disable - a lasting fault that leaves the other nodes and their routes alone. */
 void sim_faults_disable(struct sim_member *victim);

@@ -9,7 +9,7 @@
 
 static const char *violation_find(const struct gf_replica *replica, const struct sim_group *group)
 {
-    const struct gf_history *history = &replica->history;
+    const struct gf_group_history *history = &replica->history;
     const struct gf_kept *persisted = gf_history_find(history, history->persisted_index);
     bool needs_commit = history->commit_index >= group->commit_index ||
                         (replica->leads && history->term >= group->witness_term);
@@ -28,7 +28,7 @@ static const char *violation_find(const struct gf_replica *replica, const struct
 
 static void group_update(struct sim_group *group, const struct gf_replica *replica)
 {
-    const struct gf_history *history = &replica->history;
+    const struct gf_group_history *history = &replica->history;
 
     if (replica->leads && history->term > group->term) {
         group->term = history->term;
@@ -59,7 +59,7 @@ const char *sim_groups_check(const struct gf_replicas *replicas, struct sim_grou
 
 static void replica_print(const struct gf_replica *replica)
 {
-    const struct gf_history *history = &replica->history;
+    const struct gf_group_history *history = &replica->history;
 
     printf("node %u group %u: term %" PRIu64 ", leader %u, base %" PRIu64 ", played %" PRIu64
            ", committed %" PRIu64 ", persisted %" PRIu64 ", last %" PRIu64 ", %u of %u vote%s\n",

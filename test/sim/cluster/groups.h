@@ -16,7 +16,7 @@ struct sim_group {
     uint64_t witness_term; /* of the node that knew it to be committed */
 };
 
-/* sim_groups_check - compares with `seen`, by group, and updates it. Returns NULL, or a violation. */
+/* sim_groups_check - against `seen`, which it updates. Returns a violation or NULL. */
 const char *sim_groups_check(const struct gf_replicas *replicas, struct sim_group *seen,
                              uint32_t nodes);
 void sim_groups_print(const struct gf_replicas *replicas);

@@ -1,6 +1,6 @@
 /* Keys whose state moves only one way, so that an answer which changes nothing still binds.
  *
- * A claim is created by whoever comes first with SETNX, and stays. A lease is created once, and then
+ * A claim is created by the first SETNX, and stays. A lease is created once, and then
  * expires or is deleted for good. The counter only grows.
  */
 #include "sim/cluster/users.h"
