@@ -8,6 +8,7 @@
 #include "modules/builtin/builtin.h"
 #include "modules/registry.h"
 #include "raft/group.h"
+#include "shards/log/datadir.h"
 #include "shards/modules.h"
 #include "sim/driver_sim.h"
 #include "support/wal_fixture.h"
@@ -75,7 +76,7 @@ static void log_inspect(const struct gf_registry *registry)
 
     for (size_t i = 0; i < GF_COUNT(filters); i++)
         GF_ASSERT(log_records_print(&fixture.core, registry, 0, dir, &filters[i]) == GF_OK);
-    log_check_run(&check, &fixture.core, dir, 0);
+    log_check_run(&check, &fixture.core, dir, &(struct gf_datadir){0});
     log_table_read(&table, &check);
     log_table_print(&table, false);
     GF_ASSERT(table.rows[0].records == 3);
