@@ -137,6 +137,11 @@ static void core_count_work(struct gf_core *core, uint64_t work_ns)
         core->turn_longest_ns = work_ns;
 }
 
+static uint64_t core_turns(const struct gf_core *core)
+{
+    return atomic_load_explicit(&core->turns, memory_order_relaxed);
+}
+
 static uint32_t core_completions(struct gf_core *core, bool may_wait)
 {
     struct gf_driver *driver = core->driver;
@@ -146,7 +151,7 @@ static uint32_t core_completions(struct gf_core *core, bool may_wait)
     uint32_t count;
 
     /* The first turn's work begins now; what came before was no turn. */
-    if (core->turns == 0)
+    if (core_turns(core) == 0)
         last_ns = before_ns;
     driver->awake = core_awake;
     driver->awake_context = core;
@@ -193,7 +198,7 @@ bool gf_core_turn(struct gf_core *core, bool may_wait)
     happened += core_deferred_run(core, GF_PHASE_SEND);
     if (!gf_list_empty(&core->deferred[GF_PHASE_LAST]))
         happened += core_deferred_run(core, GF_PHASE_LAST);
-    core->turns++;
+    atomic_store_explicit(&core->turns, core_turns(core) + 1, memory_order_relaxed);
     return happened > 0;
 }
 

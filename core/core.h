@@ -45,7 +45,7 @@ struct gf_core {
     uint64_t now_ns;          /* monotonic, read once per turn */
     uint64_t wall_us;         /* Unix time by the node's clock, read once per turn */
     uint64_t follow_ns;       /* when this core reads the system's clock again */
-    uint64_t turns;           /* turns made */
+    _Atomic uint64_t turns;   /* turns made; the beacon reads it */
     uint64_t busy_ns;         /* time not spent waiting; updated once per turn */
     /* The owner's: until then he waits for more requests anyway, so they may come in fewer turns;
      * 0 = he does not. */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "core/alloc.h"
+#include "raft/consensus.h"
 #include "raft/election.h"
 #include "raft/feed.h"
 #include "raft/replica.h"
@@ -70,6 +71,21 @@ static void lane_vouch(struct gf_lane *lane)
         gf_election_set_leader(replica, lane->seat);
         gf_replica_send(replica, lane->seat,
                         (struct gf_rpc){.type = GF_RPC_ACK, .term = replica->history.term});
+    }
+}
+
+void gf_lane_excuse(struct gf_lane *lane)
+{
+    for (uint32_t i = 0; i < lane->set->groups_count; i++) {
+        struct gf_replica *replica = &lane->set->groups[i];
+        const struct gf_follower *follower = &replica->followers[lane->seat];
+
+        if (follower->lane != lane)
+            continue;
+        if (replica->leads)
+            gf_consensus_acked(replica, follower->id, follower->match);
+        else if (replica->leader == lane->seat)
+            gf_election_set_leader(replica, lane->seat);
     }
 }
 

@@ -34,3 +34,7 @@ void gf_lane_close(struct gf_lane *lane);
  * Returns    NULL, or what the peer has done wrong; the owner then closes the lane.
  */
 const char *gf_lane_receive(struct gf_lane *lane, struct gf_bytes bytes);
+
+/* gf_lane_excuse - the peer is alive, but too busy to speak. Elections count it as heard now. This
+ * commits nothing and confirms no read. */
+void gf_lane_excuse(struct gf_lane *lane);

@@ -60,6 +60,7 @@ gf_library(shards
   peers/frame.c
   peers/host.c
   peers/identity.c
+  peers/line.c
   peers/links.c
   peers/membership.c
   peers/peer_list.c

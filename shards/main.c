@@ -69,12 +69,12 @@ static const char *system_text(char *text, size_t size)
     return text;
 }
 
-/* Each peer has a link, and at most a lane for each partition. */
+/* Each peer has a link, a line, and at most a lane for each partition. */
 static uint64_t files_of_peers(const struct gf_server *server)
 {
     if (server->charter.seats_count == 0)
         return 0;
-    return server->charter.seats_count * (server->settings.partitions + 1) +
+    return server->charter.seats_count * (server->settings.partitions + 2) +
            GF_DOOR_GUESTS_MAX * (uint64_t)server->cores_count;
 }
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "core/alloc.h"
+#include "core/beacon.h"
 #include "core/assert.h"
 #include "core/daemon.h"
 #include "core/hash.h"
@@ -462,14 +463,21 @@ int gf_server_run(struct gf_server *server)
         threads[core] = gf_server_thread(server, core);
         threads[core].pin = pin;
     }
+    if (server->charter.seats_count > 0)
+        server->beacon = gf_beacon_create(server->charter.seats_count,
+                                          server->settings.cluster_election_timeout * 1000000u);
     error = gf_threads_start(threads, server->cores_count);
     if (error == GF_OK) {
+        if (server->beacon && !gf_beacon_start(server->beacon, threads, server->cores_count))
+            gf_log_line(GF_LOG_WARNING, "cluster: out of threads: long commands cause failovers");
         if (server->datadir.node == 0)
             gf_server_say_ready(server);
         if (server->started)
             server->started(server->started_context);
         server_wait(server, threads);
     }
+    gf_beacon_destroy(server->beacon);
+    server->beacon = NULL;
     gf_free(GF_MEMORY_OTHER, threads);
     return error;
 }

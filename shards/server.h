@@ -57,6 +57,7 @@ struct gf_server {
     struct gf_datadir datadir;    /* as it was found, or made; node 0: there is none  */
     struct gf_charter charter;    /* the same, for its place in a cluster */
     struct gf_identity *identity; /* the rest of that (peers/identity.h); or NULL; owned */
+    struct gf_beacon *beacon;     /* in a cluster, while its threads run; or NULL; owned */
     enum gf_move move;            /* to new logs, at this start */
     struct gf_router former;      /* the map of the logs that it reads; zeroed without one */
     struct gf_pages *pages;       /* memory of all keyspaces; owned                   */

@@ -235,6 +235,8 @@ static enum gf_order after_closing(struct gf_office *office)
 {
     if (office->report.is_settled)
         return enter(office, RESIGNING, GF_ORDER_RESIGN);
+    if (gf_peers_any_is_busy(office->worker))
+        office->since_ns = now_ns(office);
     if (is_past(office, office->since_ns, YIELD_LIMIT))
         return depose(office, "its last entries find no majority");
     return GF_ORDER_REPORT;

@@ -108,10 +108,13 @@ static bool disk_is_bad(const struct gf_worker *worker, struct gf_round_core *co
 {
     const struct gf_journal *journal = worker->durable.journal;
     uint64_t limit_ns = HUNG_TIMEOUTS * worker->settings.cluster_election_timeout * 1000000u;
+    uint64_t waiting = gf_journal_waiting(journal);
+    bool has_written = gf_journal_written(journal) != core->written || waiting < core->waiting;
 
-    if (!gf_journal_busy(journal) || gf_journal_waiting(journal) == 0 ||
-        gf_journal_written(journal) != core->written)
+    if (has_written || !gf_journal_busy(journal) || waiting == 0 ||
+        gf_peers_is_busy(worker, worker->view.self))
         core->written_ns = worker->core->now_ns;
+    core->waiting = waiting;
     core->written = gf_journal_written(journal);
     return gf_journal_room(journal) != SIZE_MAX ||
            worker->core->now_ns - core->written_ns > limit_ns;

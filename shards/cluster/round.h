@@ -45,9 +45,10 @@ struct gf_round_core {
     bool serves;
     bool is_abandoned;
     uint64_t written;    /* batches on its disk */
-    uint64_t written_ns; /* when that last grew, or nothing was waiting */
-    uint64_t settled;    /* the same two for batches on a majority's disks */
-    uint64_t settled_ns;
+    uint64_t waiting;    /* bytes for it; a large batch takes many writes */
+    uint64_t written_ns; /* when the disk last made progress, or nothing was waiting */
+    uint64_t settled;    /* batches on a majority's disks */
+    uint64_t settled_ns; /* when that last grew, or nothing was waiting */
 };
 
 struct gf_round {

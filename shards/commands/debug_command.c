@@ -1,5 +1,5 @@
-/* The DEBUG subcommands about the server: SLEEP, SET-ACTIVE-EXPIRE, LOG, RELOAD. Those about keys
- * are in modules/keys/debug_keys.c. */
+/* The DEBUG subcommands about the server: SLEEP, SPIN, SET-ACTIVE-EXPIRE, LOG, RELOAD. Those about
+ * keys are in modules/keys/debug_keys.c. */
 #include <stdio.h>
 
 #include "core/assert.h"
@@ -16,8 +16,16 @@
 #define NS_PER_S 1e9
 #define SLEEP_MAX_S 1e9 /* more is as good as for ever */
 
+static void spin(struct gf_driver *driver, uint64_t duration_ns)
+{
+    uint64_t end_ns = driver->ops->now_ns(driver) + duration_ns;
+
+    while (driver->ops->now_ns(driver) < end_ns)
+        continue;
+}
+
 /* The core really stops, as Redis does: tests count on it. The other cores go on. */
-static void debug_sleep(struct gf_exec *x)
+static void core_hold(struct gf_exec *x, bool spins)
 {
     struct gf_driver *driver = gf_session_of(x)->worker->core->driver;
     double seconds;
@@ -29,8 +37,18 @@ static void debug_sleep(struct gf_exec *x)
     if (seconds > SLEEP_MAX_S)
         seconds = SLEEP_MAX_S;
     if (seconds > 0 && driver->ops->sleep)
-        driver->ops->sleep(driver, (uint64_t)(seconds * NS_PER_S));
+        (spins ? spin : driver->ops->sleep)(driver, (uint64_t)(seconds * NS_PER_S));
     gf_reply_ok(x->reply);
+}
+
+static void debug_sleep(struct gf_exec *x)
+{
+    core_hold(x, false);
+}
+
+static void debug_spin(struct gf_exec *x)
+{
+    core_hold(x, true);
 }
 
 struct expire_fanout {
@@ -86,6 +104,12 @@ static const struct gf_command subcommands[] = {
         .name = "SLEEP", .run = debug_sleep, .flags = DEBUG_FLAGS, .arity = 3,
         .since = "1.0.0", .group = "server", .complexity = "O(1)",
         .summary = "Stops the connection's core for some seconds; 0.1 is allowed.",
+        GF_ARGS({.name = "seconds", .type = GF_ARG_DOUBLE}),
+    },
+    {
+        .name = "SPIN", .run = debug_spin, .flags = DEBUG_FLAGS, .arity = 3,
+        .since = "1.0.0", .group = "server", .complexity = "O(1)",
+        .summary = "Like DEBUG SLEEP, but the core uses its CPU, as in a long command.",
         GF_ARGS({.name = "seconds", .type = GF_ARG_DOUBLE}),
     },
     {

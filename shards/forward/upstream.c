@@ -7,6 +7,7 @@
 #include "shards/forward/state.h"
 #include "shards/worker.h"
 #include "shards/forward/tunnel_request.h"
+#include "shards/peers/peers.h"
 #include "shards/requests/pipeline.h"
 
 #define WINDOW_SIZE (256 * 1024) /* bytes that may wait behind a send, in each direction */
@@ -171,12 +172,19 @@ static bool is_outdated(const struct gf_upstream *upstream)
            (!upstream->placeholder || gf_gate_is_overdue(upstream->worker, upstream->alive_ns));
 }
 
+static bool is_alive(const struct gf_upstream *upstream)
+{
+    const struct gf_worker *worker = upstream->worker;
+    uint32_t leader = worker->view.leader;
+
+    if (upstream->handle >= 0)
+        return leader == upstream->seat || leader == GF_NO_SEAT || upstream->stalled;
+    return gf_peers_is_busy(worker, upstream->seat) || gf_peers_is_busy(worker, worker->view.self);
+}
+
 void gf_upstream_look(struct gf_upstream *upstream)
 {
-    uint32_t leader = upstream->worker->view.leader;
-
-    if (upstream->handle >= 0 &&
-        (leader == upstream->seat || leader == GF_NO_SEAT || upstream->stalled))
+    if (is_alive(upstream))
         upstream->alive_ns = upstream->worker->core->now_ns;
     if (upstream->stalled && stall_is_pointless(upstream))
         stall_end(upstream);

@@ -4,7 +4,7 @@
  *     await connect();                         // CONNECTING
  *     send(hello); await CHALLENGE;            // GREETING
  *     send(CALL);  await ANSWER;               // PROVING
- *     if (client) await release of the handle;
+ *     if (client or line) await release of the handle;
  *
  * One timer limits all of it. A call that ends while it connects is freed when the connect is over.
  */
@@ -12,6 +12,7 @@
 
 #include "shards/peers/card.h"
 #include "shards/peers/host.h"
+#include "shards/peers/peers.h"
 
 #define ACTIVE_MAX 32 /* calls to one seat; more would crowd its door */
 
@@ -25,7 +26,7 @@ struct gf_call {
     void (*done)(void *owner, const struct gf_call_result *result);
     void *owner;
     struct gf_timer timer;
-    const char *why; /* it fails when the timer fires */
+    const char *why; /* it fails when the timer fires; NULL: it is under way */
     struct gf_op connect;
     struct gf_wire *wire;
     struct gf_nonces nonces;
@@ -123,8 +124,15 @@ static void call_released(void *owner, int handle)
 static void call_expired(struct gf_timer *timer)
 {
     struct gf_call *call = gf_container(timer, struct gf_call, timer);
+    const struct gf_peers *peers = call->peers;
 
-    call_broken(call, call->why);
+    if (call->why)
+        call_broken(call, call->why);
+    else if (gf_peers_is_busy(peers->worker, call->intent.seat) ||
+             gf_peers_is_busy(peers->worker, peers->charter->seat))
+        gf_timer_start(peers->core, timer, peers->patience_ns);
+    else
+        call_broken(call, "it does not answer");
 }
 
 static const char *call_take_challenge(struct gf_call *call, struct gf_bytes nonce)
@@ -157,7 +165,7 @@ static const char *call_take_answer(struct gf_call *call, const struct gf_frame 
     if (refusal != GF_REFUSAL_NONE)
         call_end(call, (struct gf_call_result){.why = gf_card_explain(&card, refusal, text),
                                                .lasts = gf_refusal_lasts(refusal)});
-    else if (call->intent.purpose == GF_PURPOSE_CLIENT)
+    else if (call->intent.purpose == GF_PURPOSE_CLIENT || call->intent.purpose == GF_PURPOSE_LINE)
         gf_wire_release(call->wire);
     else
         call_end(call, (struct gf_call_result){.card = &card, .wire = call->wire});
@@ -218,7 +226,6 @@ struct gf_call *gf_call_start(struct gf_peers *peers, const struct gf_intent *in
         .done = done,
         .owner = owner,
         .timer.fired = call_expired,
-        .why = "it does not answer",
         .connect.done = call_connect_done,
     };
     peers->busy_count++;

@@ -11,7 +11,7 @@ struct gf_call_result {
     bool lasts;      /* ... and will fail again until an operator acts */
     const struct gf_card *card;
     struct gf_wire *wire; /* of a link or a lane */
-    int handle;           /* of a client connection */
+    int handle;           /* of a client connection or a line */
 };
 
 /* gf_call_start - `done` runs once, never inside this call. The call is gone then. */

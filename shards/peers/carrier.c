@@ -3,6 +3,7 @@
 
 #include "shards/map/router.h"
 #include "shards/peers/call.h"
+#include "shards/peers/peers.h"
 #include "shards/worker.h"
 
 #define SILENCE_TIMEOUTS 3 /* a lane says something once in every election timeout */
@@ -93,8 +94,12 @@ static void carrier_call(struct carrier *carrier)
 
 static void carrier_tick(struct carrier *carrier)
 {
+    bool is_busy = gf_peers_is_busy(carrier->peers->worker, carrier->seat);
+
+    if (carrier->lane && is_busy)
+        gf_lane_excuse(carrier->lane);
     if (carrier->wire)
-        gf_wire_tick(carrier->wire, SILENCE_TIMEOUTS * carrier->peers->election_ns);
+        gf_wire_tick(carrier->wire, SILENCE_TIMEOUTS * carrier->peers->election_ns, is_busy);
     carrier_call(carrier);
 }
 

@@ -12,7 +12,8 @@ struct gf_worker;
 
 struct gf_dial {
     /* Set by the owner. It runs once, never inside gf_dial_start, and within about two election
-     * timeouts. `handle` is the owner's, with nothing in flight; or it is a negative error. */
+     * timeouts unless one of the nodes is busy. `handle` is the owner's, with nothing in flight; or
+     * it is a negative error. */
     void (*done)(struct gf_dial *dial, int handle);
     struct gf_call *call; /* NULL: idle */
 };

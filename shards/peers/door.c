@@ -13,6 +13,7 @@
 #include "shards/peers/door.h"
 
 #include "shards/peers/host.h"
+#include "shards/peers/peers.h"
 #include "shards/peers/state.h"
 #include "shards/peers/welcome.h"
 #include "shards/peers/wire.h"
@@ -223,6 +224,8 @@ void gf_door_open(struct gf_peers *peers)
 
 void gf_door_tick(struct gf_peers *peers)
 {
+    if (gf_peers_any_is_busy(peers->worker)) /* a guest's seat is not known yet */
+        return;
     while (peers->guests_count > 0 && guest_oldest(peers)->deadline_ns <= peers->core->now_ns)
         guest_dismiss(guest_oldest(peers));
 }

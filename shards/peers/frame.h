@@ -5,7 +5,7 @@
  *                                     <----    CHALLENGE  nonce
  *     CALL  proof, card               ---->
  *                                     <----    ANSWER  proof, card      or DENIED
- *     then PULSEs, a lane's bytes, or a client's requests
+ *     then PULSEs, the bytes of a lane or a line, or a client's requests
  *
  * A frame is its kind (1 byte), the size of its body (2), and the body. Numbers are little-endian.
  * A proof covers the kind, both nonces and the card, so it is of no use on another connection or in
@@ -40,14 +40,14 @@ struct gf_nonces {
     char answerer[GF_NONCE_SIZE];
 };
 
-enum gf_purpose { GF_PURPOSE_LINK, GF_PURPOSE_LANE, GF_PURPOSE_CLIENT };
+enum gf_purpose { GF_PURPOSE_LINK, GF_PURPOSE_LANE, GF_PURPOSE_CLIENT, GF_PURPOSE_LINE };
 
 /* What a caller wants. */
 struct gf_intent {
     enum gf_purpose purpose;
     uint32_t seat;  /* that it means to reach */
     uint16_t core;  /* over there, for a lane */
-    uint64_t token; /* random; a link and its lanes have the same */
+    uint64_t token; /* random; a link, its line and its lanes have the same */
 };
 
 enum gf_refusal {

@@ -7,6 +7,8 @@
 #include "shards/peers/carrier.h"
 #include "shards/peers/forming.h"
 #include "shards/peers/host.h"
+#include "shards/peers/line.h"
+#include "shards/peers/peers.h"
 #include "shards/server.h"
 
 #define SECOND_NS UINT64_C(1000000000)
@@ -85,6 +87,7 @@ static void peer_disconnect(void *owner, const char *why)
 
     gf_call_cancel(peer->call);
     gf_wire_close(peer->wire);
+    gf_line_close(peer);
     peer->call = NULL;
     peer->wire = NULL;
     peer->has_sure_ip = false;
@@ -307,8 +310,9 @@ static void peer_tick(struct gf_peer *peer)
     peer_look_up(peer);
     if (peer->seat == peers->charter->seat)
         return;
+    gf_line_tick(peer);
     if (peer->wire)
-        gf_wire_tick(peer->wire, peers->patience_ns);
+        gf_wire_tick(peer->wire, peers->patience_ns, gf_peers_is_busy(peers->worker, peer->seat));
     if (peer->wire)
         peer_settle_contest(peer);
     else if (!peer->call && peers->core->now_ns >= peer->call_ns)

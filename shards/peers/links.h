@@ -19,12 +19,14 @@ struct gf_peer {
     uint64_t token; /* of the one of these that there is */
 
     /* While there is a wire: */
-    bool is_called;        /* this node has opened it */
-    bool is_member;        /* the peer is not blank */
-    bool has_sure_ip;      /* view.ip is the other end of the wire */
-    struct gf_pulse pulse; /* the last one; it stays */
-    uint64_t pulse_ns;     /* when it came */
-    uint64_t contested_ns; /* for how long */
+    bool is_called;            /* this node has opened it */
+    bool is_member;            /* the peer is not blank */
+    bool has_sure_ip;          /* view.ip is the other end of the wire */
+    struct gf_pulse pulse;     /* the last one; it stays */
+    uint64_t pulse_ns;         /* when it came */
+    uint64_t contested_ns;     /* for how long */
+    struct gf_call *line_call; /* the handshake of its line, on either side */
+    struct gf_wire *line_wire;
 
     uint64_t call_ns;          /* no call before this time */
     uint64_t accept_ns;        /* no call is accepted before this time */

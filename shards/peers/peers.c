@@ -1,6 +1,7 @@
 /* Starts, ticks and stops the parts of this room, and answers questions about the nodes. */
 #include "shards/peers/peers.h"
 
+#include "core/beacon.h"
 #include "shards/peers/call.h"
 #include "shards/peers/carrier.h"
 #include "shards/peers/door.h"
@@ -42,6 +43,7 @@ void gf_peers_start(struct gf_worker *worker, struct gf_op *changed)
         .core = worker->core,
         .identity = worker->server->identity,
         .charter = &worker->server->charter,
+        .beacon = worker->server->beacon,
         .election_ns = election_ns,
         .patience_ns = 2 * election_ns,
         .tick_ns = election_ns / 10 < TICK_MAX_NS ? election_ns / 10 : TICK_MAX_NS,
@@ -96,6 +98,25 @@ void gf_peers_stop(struct gf_worker *worker)
         gf_free(GF_MEMORY_OTHER, worker->peers->links);
     gf_free(GF_MEMORY_OTHER, worker->peers);
     worker->peers = NULL;
+}
+
+bool gf_peers_is_busy(const struct gf_worker *worker, uint32_t seat)
+{
+    const struct gf_peers *peers = worker->peers;
+
+    if (!peers->beacon)
+        return false;
+    return seat == peers->charter->seat ? gf_beacon_is_busy(peers->beacon)
+                                        : gf_beacon_hears_busy(peers->beacon, seat);
+}
+
+bool gf_peers_any_is_busy(const struct gf_worker *worker)
+{
+    for (uint32_t seat = 0; seat < worker->peers->charter->seats_count; seat++) {
+        if (gf_peers_is_busy(worker, seat))
+            return true;
+    }
+    return false;
 }
 
 void gf_peers_tell(struct gf_worker *worker, const struct gf_node_status *status)

@@ -22,6 +22,11 @@ void gf_peers_leave(struct gf_worker *worker);
 bool gf_peers_are_quiet(const struct gf_worker *worker);
 void gf_peers_stop(struct gf_worker *worker);
 
+/* gf_peers_is_busy - a core of that node works on a long turn, or did a moment ago. No timeout
+ * should run out because of it. On any core; this node has a seat, too. */
+bool gf_peers_is_busy(const struct gf_worker *worker, uint32_t seat);
+bool gf_peers_any_is_busy(const struct gf_worker *worker);
+
 /* ---- on core 0
  * --------------------------------------------------------------------------------- */
 

@@ -20,6 +20,7 @@ struct gf_peers {
     struct gf_core *core;
     const struct gf_identity *identity;
     const struct gf_charter *charter;
+    struct gf_beacon *beacon; /* NULL in the simulator */
     uint64_t election_ns;
     uint64_t patience_ns; /* for a handshake, and with a silent link */
     uint64_t tick_ns;

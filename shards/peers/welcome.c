@@ -4,6 +4,7 @@
 #include "shards/log/fanout.h"
 #include "shards/peers/card.h"
 #include "shards/peers/carrier.h"
+#include "shards/peers/line.h"
 #include "shards/peers/links.h"
 #include "shards/peers/wire.h"
 #include "shards/worker.h"
@@ -52,12 +53,19 @@ static void welcome_client(struct gf_peers *peers, const struct gf_visit *visit)
     gf_conn_flush_later(conn);
 }
 
+static enum gf_refusal purpose_judge(const struct gf_peers *peers, const struct gf_card *card)
+{
+    if (card->intent.purpose == GF_PURPOSE_LINK)
+        return gf_links_judge(peers->links, card);
+    if (card->intent.purpose == GF_PURPOSE_LINE)
+        return gf_line_judge(peers->links, card);
+    return gf_carriers_judge(peers, card);
+}
+
 static void welcome_here(struct gf_peers *peers, const struct gf_visit *visit)
 {
     const struct gf_card *card = &visit->card;
-    bool is_link = card->intent.purpose == GF_PURPOSE_LINK;
-    enum gf_refusal refusal =
-        is_link ? gf_links_judge(peers->links, card) : gf_carriers_judge(peers, card);
+    enum gf_refusal refusal = purpose_judge(peers, card);
     struct gf_wire *wire;
 
     if (refusal != GF_REFUSAL_NONE) {
@@ -66,8 +74,10 @@ static void welcome_here(struct gf_peers *peers, const struct gf_visit *visit)
     }
     wire = gf_wire_open(peers, visit->handle);
     put_answer(peers, visit, GF_REFUSAL_NONE, gf_wire_out(wire));
-    if (is_link)
+    if (card->intent.purpose == GF_PURPOSE_LINK)
         gf_links_accept(peers->links, card, wire);
+    else if (card->intent.purpose == GF_PURPOSE_LINE)
+        gf_line_accept(peers->links, card, wire);
     else
         gf_carriers_accept(peers, card, wire);
 }

@@ -212,13 +212,13 @@ struct gf_wire *gf_wire_open(struct gf_peers *peers, int handle)
     return wire;
 }
 
-void gf_wire_tick(struct gf_wire *wire, uint64_t limit_ns)
+void gf_wire_tick(struct gf_wire *wire, uint64_t limit_ns, bool is_excused)
 {
     bool is_stuck = !gf_chain_empty(&wire->leaving) && wire->send.sent == wire->stuck_at;
 
     wire->stuck_at = wire->send.sent;
-    wire->stuck_ns = is_stuck ? wire->stuck_ns + wire->peers->tick_ns : 0;
-    wire->silent_ns += wire->peers->tick_ns;
+    wire->stuck_ns = is_stuck && !is_excused ? wire->stuck_ns + wire->peers->tick_ns : 0;
+    wire->silent_ns = is_excused ? 0 : wire->silent_ns + wire->peers->tick_ns;
     if (wire->silent_ns > limit_ns)
         wire_break(wire, "it is silent");
     else if (wire->stuck_ns > limit_ns)

@@ -53,10 +53,12 @@ static inline void gf_wire_own(struct gf_wire *wire, const struct gf_wire_hooks 
 struct gf_chain *gf_wire_out(struct gf_wire *wire);
 
 /* gf_wire_tick - breaks the wire if it has received nothing, or could send nothing, for so long.
- * It counts ticks, so a stall of this core is not held against the peer. */
-void gf_wire_tick(struct gf_wire *wire, uint64_t limit_ns);
+ * It counts ticks, so a stall of this core is not held against the peer. An excuse restarts the
+ * count. */
+void gf_wire_tick(struct gf_wire *wire, uint64_t limit_ns, bool is_excused);
 
-/* gf_wire_release - from within `frame`: `released` or `broken` follows. No more may arrive. */
+/* gf_wire_release - on a new wire, or from within `frame`: `released` or `broken` follows. No more
+ * may arrive. */
 void gf_wire_release(struct gf_wire *wire);
 
 /* gf_wire_finish - closes it once its last frame is sent. gf_wire_close - now; accepts NULL. */

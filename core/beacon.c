@@ -1,0 +1,212 @@
+/* Watches the cores' turns, and serves the lines. See beacon.h. */
+#include "core/beacon.h"
+
+#include <errno.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <sys/socket.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "core/core.h"
+#include "core/thread.h"
+
+#define SECOND_NS UINT64_C(1000000000)
+#define TIMEOUT_LOOKS 20u
+#define LONG_LOOKS 2u /* in one turn */
+#define HUNG_LOOKS (20 * TIMEOUT_LOOKS)
+#define FRESH_LOOKS 8u /* for which "busy" holds */
+#define CPU_PART 50u   /* of the time is enough: a working core may share its CPU with many */
+
+/* A core, as it was at the last look. */
+struct watch {
+    const struct gf_core *core;
+    clockid_t cpu_clock;
+    uint64_t cpu_ns;
+    uint64_t turns;
+    uint64_t looks; /* since `turns` has changed */
+};
+
+struct line {
+    _Atomic int handle;          /* owned; or -1 */
+    _Atomic uint32_t busy_looks; /* that are left */
+};
+
+struct gf_beacon {
+    pthread_t thread;
+    pthread_mutex_t mutex; /* for all changes; the thread holds it unless it rests */
+    pthread_cond_t stopped;
+    bool runs;
+    uint64_t rest_ns;
+    _Atomic uint32_t busy_looks;
+    struct watch watches[GF_CORES_MAX];
+    uint32_t watches_count;
+    uint32_t lines_count;
+    struct line lines[];
+};
+
+/* 0 for the clock of a thread that has ended. */
+static uint64_t clock_read_ns(clockid_t id)
+{
+    struct timespec now;
+
+    if (clock_gettime(id, &now) != 0)
+        return 0;
+    return (uint64_t)now.tv_sec * SECOND_NS + (uint64_t)now.tv_nsec;
+}
+
+static void busy_note(_Atomic uint32_t *looks, bool is_busy)
+{
+    if (is_busy)
+        atomic_store(looks, FRESH_LOOKS);
+    else if (atomic_load(looks) > 0)
+        atomic_fetch_sub(looks, 1);
+}
+
+/* Returns whether the process is busy. */
+static bool cores_look(struct gf_beacon *beacon)
+{
+    bool works = false;
+    bool hangs = false;
+
+    for (uint32_t i = 0; i < beacon->watches_count; i++) {
+        struct watch *watch = &beacon->watches[i];
+        uint64_t turns = atomic_load_explicit(&watch->core->turns, memory_order_relaxed);
+        uint64_t cpu_ns = clock_read_ns(watch->cpu_clock);
+
+        watch->looks = turns == watch->turns ? watch->looks + 1 : 0;
+        works |= watch->looks >= LONG_LOOKS && cpu_ns > watch->cpu_ns + beacon->rest_ns / CPU_PART;
+        hangs |= watch->looks > HUNG_LOOKS;
+        watch->turns = turns;
+        watch->cpu_ns = cpu_ns;
+    }
+    return works && !hangs;
+}
+
+static void line_replace(struct line *line, int handle)
+{
+    int old = atomic_exchange(&line->handle, handle);
+
+    atomic_store(&line->busy_looks, 0);
+    if (old >= 0)
+        close(old);
+}
+
+static void line_serve(struct line *line, bool is_busy)
+{
+    int handle = atomic_load(&line->handle);
+    char bytes[HUNG_LOOKS];
+    ssize_t size;
+
+    if (handle < 0)
+        return;
+    if (is_busy) /* recv reports a broken socket, too */
+        (void)send(handle, "B", 1, MSG_DONTWAIT | MSG_NOSIGNAL);
+    size = recv(handle, bytes, sizeof(bytes), MSG_DONTWAIT);
+    if (size == 0 || (size < 0 && errno != EAGAIN))
+        line_replace(line, -1);
+    else
+        busy_note(&line->busy_looks, size > 0);
+}
+
+static void beacon_rest(struct gf_beacon *beacon)
+{
+    uint64_t end_ns = clock_read_ns(CLOCK_MONOTONIC) + beacon->rest_ns;
+    struct timespec end = {.tv_sec = (time_t)(end_ns / SECOND_NS),
+                           .tv_nsec = (long)(end_ns % SECOND_NS)};
+
+    while (beacon->runs && pthread_cond_timedwait(&beacon->stopped, &beacon->mutex, &end) == 0)
+        continue;
+}
+
+static void *beacon_main(void *context)
+{
+    struct gf_beacon *beacon = context;
+
+    (void)pthread_setname_np(pthread_self(), "beacon"); /* for people looking at top */
+    pthread_mutex_lock(&beacon->mutex);
+    while (beacon->runs) {
+        bool is_busy = cores_look(beacon);
+
+        busy_note(&beacon->busy_looks, is_busy);
+        for (uint32_t i = 0; i < beacon->lines_count; i++)
+            line_serve(&beacon->lines[i], is_busy);
+        beacon_rest(beacon);
+    }
+    pthread_mutex_unlock(&beacon->mutex);
+    return NULL;
+}
+
+struct gf_beacon *gf_beacon_create(uint32_t lines_count, uint64_t timeout_ns)
+{
+    struct gf_beacon *beacon =
+        gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*beacon) + lines_count * sizeof(struct line));
+    pthread_condattr_t monotonic;
+
+    beacon->rest_ns = timeout_ns / TIMEOUT_LOOKS;
+    beacon->lines_count = lines_count;
+    for (uint32_t i = 0; i < lines_count; i++)
+        atomic_init(&beacon->lines[i].handle, -1);
+    pthread_mutex_init(&beacon->mutex, NULL);
+    pthread_condattr_init(&monotonic);
+    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
+    pthread_cond_init(&beacon->stopped, &monotonic);
+    pthread_condattr_destroy(&monotonic);
+    return beacon;
+}
+
+bool gf_beacon_start(struct gf_beacon *beacon, const struct gf_thread *threads, uint16_t count)
+{
+    GF_ASSERT(!beacon->runs);
+    for (uint16_t i = 0; i < count; i++) {
+        struct watch watch = {.core = threads[i].core};
+
+        if (pthread_getcpuclockid((pthread_t)threads[i].handle, &watch.cpu_clock) == 0)
+            beacon->watches[beacon->watches_count++] = watch;
+    }
+    beacon->runs = true;
+    if (pthread_create(&beacon->thread, NULL, beacon_main, beacon) != 0)
+        beacon->runs = false;
+    return beacon->runs;
+}
+
+void gf_beacon_destroy(struct gf_beacon *beacon)
+{
+    if (!beacon)
+        return;
+    if (beacon->runs) {
+        pthread_mutex_lock(&beacon->mutex);
+        beacon->runs = false;
+        pthread_cond_signal(&beacon->stopped);
+        pthread_mutex_unlock(&beacon->mutex);
+        pthread_join(beacon->thread, NULL);
+    }
+    for (uint32_t i = 0; i < beacon->lines_count; i++)
+        line_replace(&beacon->lines[i], -1);
+    pthread_cond_destroy(&beacon->stopped);
+    pthread_mutex_destroy(&beacon->mutex);
+    gf_free(GF_MEMORY_OTHER, beacon);
+}
+
+void gf_beacon_connect(struct gf_beacon *beacon, uint32_t line, int handle)
+{
+    GF_ASSERT(line < beacon->lines_count);
+    pthread_mutex_lock(&beacon->mutex);
+    line_replace(&beacon->lines[line], handle);
+    pthread_mutex_unlock(&beacon->mutex);
+}
+
+bool gf_beacon_is_connected(const struct gf_beacon *beacon, uint32_t line)
+{
+    return atomic_load(&beacon->lines[line].handle) >= 0;
+}
+
+bool gf_beacon_is_busy(const struct gf_beacon *beacon)
+{
+    return atomic_load(&beacon->busy_looks) > 0;
+}
+
+bool gf_beacon_hears_busy(const struct gf_beacon *beacon, uint32_t line)
+{
+    return atomic_load(&beacon->lines[line].busy_looks) > 0;
+}
