@@ -30,15 +30,24 @@ static struct gf_rpc message_behind(const struct gf_replica *replica, struct gf_
     };
 }
 
-static void entry_send(const struct gf_replica *replica, struct gf_follower *follower, uint8_t kind,
-                       struct gf_bytes payload)
+/* The message for the follower's next entry, which then counts as sent. */
+static struct gf_rpc entry_announce(const struct gf_replica *replica, struct gf_follower *follower,
+                                    uint8_t kind, size_t size)
 {
     struct gf_rpc message = message_behind(replica, follower, GF_RPC_ENTRY, follower->next - 1);
 
     message.kind = kind;
     message.entry_term = gf_history_term_of(&replica->history, follower->next++);
-    message.size = payload.size;
-    gf_lane_send(follower->lane, &message, payload.data);
+    message.size = size;
+    return message;
+}
+
+static void kept_send(const struct gf_replica *replica, struct gf_follower *follower,
+                      struct gf_kept *entry)
+{
+    struct gf_rpc message = entry_announce(replica, follower, entry->kind, entry->size);
+
+    gf_lane_send_kept(follower->lane, &message, entry);
 }
 
 static void reset_send(const struct gf_replica *replica, struct gf_follower *follower)
@@ -60,10 +69,10 @@ static bool follower_send(const struct gf_replica *replica, struct gf_follower *
     if (!is_fed(replica, follower))
         return false;
     while (follower->next <= history->last_index && gf_lane_has_room(follower->lane)) {
-        const struct gf_kept *entry = gf_history_find(history, follower->next);
+        struct gf_kept *entry = gf_history_find(history, follower->next);
 
         if (entry)
-            entry_send(replica, follower, entry->kind, gf_kept_payload(entry));
+            kept_send(replica, follower, entry);
         else if (follower->next <= history->base.index)
             reset_send(replica, follower);
         else
@@ -108,12 +117,14 @@ static void record_send(struct gf_lane *lane, const struct gf_record *record)
 {
     struct gf_replica *replica = gf_replica_find(lane->set, record->group);
     struct gf_follower *follower = replica ? &replica->followers[lane->seat] : NULL;
+    struct gf_rpc message;
 
     if (!follower || follower->lane != lane || !is_fed(replica, follower) ||
         follower->next <= replica->history.base.index ||
         !gf_history_is_entry(&replica->history, record, follower->next))
         return;
-    entry_send(replica, follower, record->kind, record->payload);
+    message = entry_announce(replica, follower, record->kind, record->payload.size);
+    gf_lane_send(lane, &message, record->payload.data);
     lane->scan_is_idle = false;
 }
 

@@ -18,7 +18,8 @@ struct gf_kept *gf_kept_create(uint8_t kind, uint64_t term, size_t size)
     struct gf_kept *entry = gf_alloc_try(GF_MEMORY_LOG, sizeof(*entry) + size);
 
     if (entry)
-        *entry = (struct gf_kept){.term = term, .size = size, .kind = kind, .references = 1};
+        *entry = (struct gf_kept){
+            .term = term, .size = size, .kind = kind, .references = 1, .data = (char *)(entry + 1)};
     return entry;
 }
 
@@ -32,10 +33,27 @@ struct gf_kept *gf_kept_copy(uint8_t kind, uint64_t term, struct gf_bytes payloa
     return entry;
 }
 
+struct gf_kept *gf_kept_take(uint8_t kind, uint64_t term, struct gf_buf *payload)
+{
+    struct gf_kept *entry = gf_kept_copy(kind, term, GF_BYTES(""));
+    int64_t block_size = (int64_t)gf_alloc_size(payload->data);
+
+    gf_memory_add(GF_MEMORY_BUFFERS, -block_size);
+    gf_memory_add(GF_MEMORY_LOG, block_size);
+    entry->owns_block = true;
+    entry->data = payload->data;
+    entry->size = payload->size;
+    *payload = (struct gf_buf){0};
+    return entry;
+}
+
 void gf_kept_release(struct gf_kept *entry)
 {
-    if (entry && --entry->references == 0)
-        gf_free(GF_MEMORY_LOG, entry);
+    if (!entry || --entry->references > 0)
+        return;
+    if (entry->owns_block)
+        gf_free(GF_MEMORY_LOG, entry->data);
+    gf_free(GF_MEMORY_LOG, entry);
 }
 
 static uint64_t kept_count(const struct gf_group_history *history)

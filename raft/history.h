@@ -41,13 +41,16 @@ struct gf_kept {
     size_t size;
     uint8_t kind;
     uint8_t references;
-    char data[];
+    bool owns_block;
+    char *data; /* behind this struct, or a block that it owns */
 };
 
-/* gf_kept_create - with one reference, and `data` not set. NULL: there is no memory. */
+/* gf_kept_create - with one reference, and its bytes not set. NULL: there is no memory. */
 struct gf_kept *gf_kept_create(uint8_t kind, uint64_t term, size_t size);
 /* gf_kept_copy - the same for bytes of this node's own; never NULL. */
 struct gf_kept *gf_kept_copy(uint8_t kind, uint64_t term, struct gf_bytes payload);
+/* gf_kept_take - the same without a copy: the entry gets the memory of `payload`. */
+struct gf_kept *gf_kept_take(uint8_t kind, uint64_t term, struct gf_buf *payload);
 void gf_kept_release(struct gf_kept *entry);
 
 static inline struct gf_bytes gf_kept_payload(const struct gf_kept *entry)

@@ -345,10 +345,8 @@ static void journal_settle(struct gf_journal *journal)
 
 static void journal_replicate(struct gf_journal *journal, struct gf_group *group)
 {
-    struct gf_bytes entry = {.data = group->open.data, .size = group->open.size};
-
     GF_ASSERT(journal->replicas->serves);
-    gf_serve_add(gf_replica_find(journal->replicas, group->id), group->open_flags, entry,
+    gf_serve_add(gf_replica_find(journal->replicas, group->id), group->open_flags, &group->open,
                  journal->submitted + 1);
     group->open_flags = 0;
     group->open.size = 0;

@@ -13,6 +13,7 @@
 
 #define WINDOW_PART 16u /* of the tail may be in flight on a lane: 4 MiB without maxmemory */
 #define WINDOW_MIN 16384u
+#define PIECE_SIZE (1u << 20) /* of a large entry */
 
 static size_t window_size(const struct gf_replicas *set)
 {
@@ -26,16 +27,60 @@ static uint64_t cost_of(const struct gf_rpc *message)
 
 /* ---- sending --------------------------------------------------------------------------------- */
 
+static struct gf_chain *owner_out(const struct gf_lane *lane)
+{
+    if (gf_chain_empty(&lane->owner->out))
+        lane->owner->wake(lane->owner);
+    return &lane->owner->out;
+}
+
+/* Returns where its payload belongs. */
+static struct gf_chain *header_send(struct gf_lane *lane, const struct gf_rpc *message)
+{
+    struct gf_chain *out = lane->large ? &lane->behind : owner_out(lane);
+
+    gf_chain_commit(out, gf_rpc_format(message, gf_chain_reserve(out, GF_RPC_HEADER_MAX)));
+    lane->sent += cost_of(message);
+    return out;
+}
+
 void gf_lane_send(struct gf_lane *lane, const struct gf_rpc *message, const char *payload)
 {
-    struct gf_chain *out = &lane->owner->out;
+    struct gf_chain *out = header_send(lane, message);
 
-    if (gf_chain_empty(out))
-        lane->owner->wake(lane->owner);
-    gf_chain_commit(out, gf_rpc_format(message, gf_chain_reserve(out, GF_RPC_HEADER_MAX)));
     if (message->size > 0)
         gf_chain_append(out, (struct gf_bytes){.data = payload, .size = message->size});
-    lane->sent += cost_of(message);
+}
+
+/* An entry is large if it fills the window. So no other entry has to be copied behind it. */
+void gf_lane_send_kept(struct gf_lane *lane, const struct gf_rpc *message, struct gf_kept *entry)
+{
+    if (entry->size <= PIECE_SIZE || entry->size < window_size(lane->set) || lane->large) {
+        gf_lane_send(lane, message, entry->data);
+        return;
+    }
+    (void)header_send(lane, message);
+    entry->references++;
+    lane->large = entry;
+    lane->large_sent = 0;
+    gf_lane_refill(lane);
+}
+
+void gf_lane_refill(struct gf_lane *lane)
+{
+    size_t left = lane->large ? lane->large->size - lane->large_sent : 0;
+    size_t size = left < PIECE_SIZE ? left : PIECE_SIZE;
+
+    if (left == 0)
+        return;
+    gf_chain_append(owner_out(lane),
+                    (struct gf_bytes){.data = lane->large->data + lane->large_sent, .size = size});
+    lane->large_sent += size;
+    if (size < left)
+        return;
+    gf_chain_splice(&lane->owner->out, &lane->behind);
+    gf_kept_release(lane->large);
+    lane->large = NULL;
 }
 
 bool gf_lane_has_room(struct gf_lane *lane)
@@ -232,6 +277,8 @@ void gf_lane_close(struct gf_lane *lane)
     gf_scan_close(lane->scan);
     gf_core_defer_cancel(lane->set->core, &lane->catch_up);
     gf_kept_release(lane->payload);
+    gf_kept_release(lane->large);
+    gf_chain_clear(&lane->behind);
     gf_list_remove(&lane->link);
     gf_free(GF_MEMORY_LOG, lane);
 }

@@ -29,6 +29,10 @@ struct gf_lane *gf_lane_open(struct gf_replicas *replicas, struct gf_lane_owner 
                              uint64_t peer, const uint16_t *groups, uint32_t groups_count);
 void gf_lane_close(struct gf_lane *lane);
 
+/* gf_lane_refill - the owner has sent what it took from `out`. A large entry comes piece by piece,
+ * one for each call. */
+void gf_lane_refill(struct gf_lane *lane);
+
 /* gf_lane_receive - the next bytes from the peer, in pieces of any size.
  *
  * Returns    NULL, or what the peer has done wrong; the owner then closes the lane.

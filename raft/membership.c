@@ -64,5 +64,5 @@ void gf_membership_tick(struct gf_replica *replica)
 
     if (gf_replica_is_established(replica) && history->members_index <= history->commit_index &&
         members_change(replica, &members))
-        (void)gf_replica_append(replica, GF_ENTRY_MEMBERS, gf_members_format(&members, payload));
+        gf_replica_append(replica, GF_ENTRY_MEMBERS, gf_members_format(&members, payload));
 }

@@ -47,15 +47,17 @@ static void held_send(struct gf_replica *replica)
     }
 }
 
-struct gf_kept *gf_replica_append(struct gf_replica *replica, uint8_t kind, struct gf_bytes payload)
+void gf_replica_submit(struct gf_replica *replica, struct gf_kept *entry)
 {
-    struct gf_kept *entry = gf_kept_copy(kind, replica->history.term, payload);
-
     GF_ASSERT(replica->leads);
     gf_consensus_submit(replica, entry);
     gf_kept_release(entry);
     gf_feed_send(replica);
-    return gf_history_find(&replica->history, replica->history.last_index);
+}
+
+void gf_replica_append(struct gf_replica *replica, uint8_t kind, struct gf_bytes payload)
+{
+    gf_replica_submit(replica, gf_kept_copy(kind, replica->history.term, payload));
 }
 
 /* ---- consequences ---------------------------------------------------------------------------- */
@@ -112,7 +114,7 @@ static void role_change(struct gf_replica *replica)
         return;
     gf_feed_begin(replica);
     if (gf_history_term_of(history, history->last_index) != history->term)
-        (void)gf_replica_append(replica, GF_ENTRY_BARRIER, GF_BYTES(""));
+        gf_replica_append(replica, GF_ENTRY_BARRIER, GF_BYTES(""));
     replica->leader_commit = history->last_index;
 }
 

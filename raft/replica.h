@@ -61,6 +61,10 @@ struct gf_lane {
     uint64_t credit; /* ... that the peer has found room for */
     uint64_t received;
     uint64_t credited; /* ... as the peer was told */
+    /* A large entry that leaves in pieces: */
+    struct gf_kept *large;  /* a reference; or NULL */
+    size_t large_sent;      /* bytes */
+    struct gf_chain behind; /* the messages that follow it */
     /* The message that is arriving: */
     char header[GF_RPC_HEADER_MAX];
     size_t header_size;
@@ -173,9 +177,9 @@ bool gf_replica_is_mute(const struct gf_replica *replica);
 const char *gf_replica_receive(struct gf_replica *replica, const struct gf_lane *lane,
                                const struct gf_rpc *message, struct gf_kept *payload);
 
-/* gf_replica_append - on a leader. Returns the entry, borrowed. */
-struct gf_kept *gf_replica_append(struct gf_replica *replica, uint8_t kind,
-                                  struct gf_bytes payload);
+/* On a leader. gf_replica_submit takes the caller's reference; gf_replica_append copies. */
+void gf_replica_submit(struct gf_replica *replica, struct gf_kept *entry);
+void gf_replica_append(struct gf_replica *replica, uint8_t kind, struct gf_bytes payload);
 
 /* gf_replica_update - draws the consequences of the library's last steps. */
 void gf_replica_update(struct gf_replica *replica);
@@ -188,6 +192,8 @@ void gf_replica_tidy(struct gf_replica *replica);
 
 /* gf_lane_send - `payload` has message->size bytes. */
 void gf_lane_send(struct gf_lane *lane, const struct gf_rpc *message, const char *payload);
+/* gf_lane_send_kept - the same, but the lane may keep a reference instead of copying it all. */
+void gf_lane_send_kept(struct gf_lane *lane, const struct gf_rpc *message, struct gf_kept *entry);
 /* gf_lane_has_room - for another entry. If not, lane->catch_up runs when there is. */
 bool gf_lane_has_room(struct gf_lane *lane);
 /* gf_lane_is_stuck - the peer has had no room for seconds. Nothing is kept for it any more. */

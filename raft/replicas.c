@@ -121,13 +121,13 @@ void gf_replicas_steer(struct gf_replicas *replicas, const struct gf_course *cou
 void gf_replicas_confirm(struct gf_replicas *replicas)
 {
     for (uint32_t i = 0; i < replicas->groups_count; i++)
-        (void)gf_replica_append(&replicas->groups[i], GF_ENTRY_BARRIER, GF_BYTES(""));
+        gf_replica_append(&replicas->groups[i], GF_ENTRY_BARRIER, GF_BYTES(""));
 }
 
 void gf_replicas_propose(struct gf_replicas *replicas, uint16_t group, struct gf_bytes entry)
 {
     GF_ASSERT(!replicas->serves);
-    (void)gf_replica_append(gf_replica_find(replicas, group), GF_ENTRY_COMMAND, entry);
+    gf_replica_append(gf_replica_find(replicas, group), GF_ENTRY_COMMAND, entry);
 }
 
 /* Only for the group that keeps the oldest file. */

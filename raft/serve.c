@@ -3,6 +3,8 @@
 
 #include "raft/play.h"
 
+#define COPY_SIZE_MAX (2u << 20) /* the journal reuses the memory of smaller entries */
+
 static bool is_in_office(const struct gf_replicas *set)
 {
     return set->serves && set->tenure == set->served_tenure;
@@ -46,12 +48,19 @@ void gf_serve_end(struct gf_replicas *set)
 
 /* ---- entries --------------------------------------------------------------------------------- */
 
-void gf_serve_add(struct gf_replica *replica, uint8_t flags, struct gf_bytes payload,
+void gf_serve_add(struct gf_replica *replica, uint8_t flags, struct gf_buf *payload,
                   uint64_t position)
 {
+    struct gf_bytes bytes = {.data = payload->data, .size = payload->size};
+    uint8_t kind = GF_ENTRY_COMMAND | flags;
+    struct gf_kept *entry;
+
     if (!is_in_office(replica->set))
         return;
-    gf_replica_append(replica, GF_ENTRY_COMMAND | flags, payload)->position = position;
+    entry = bytes.size > COPY_SIZE_MAX ? gf_kept_take(kind, replica->history.term, payload)
+                                       : gf_kept_copy(kind, replica->history.term, bytes);
+    entry->position = position;
+    gf_replica_submit(replica, entry);
     replica->awaited = replica->history.last_index;
     replica->set->awaited_count++;
 }

@@ -15,8 +15,9 @@ void gf_serve_cancel(struct gf_replicas *set);
 void gf_serve_end(struct gf_replicas *set);
 
 /* gf_serve_add - an entry of the next batch. gf_serve_send - that batch is complete; the owner's
- * `committed` follows. Both do nothing once a group has stopped leading. */
-void gf_serve_add(struct gf_replica *replica, uint8_t flags, struct gf_bytes payload,
+ * `committed` follows. Both do nothing once a group has stopped leading. A large `payload` loses
+ * its memory to the entry. */
+void gf_serve_add(struct gf_replica *replica, uint8_t flags, struct gf_buf *payload,
                   uint64_t position);
 void gf_serve_send(struct gf_replicas *set, uint64_t position);
 

@@ -42,6 +42,13 @@ static const char *carrier_take_bytes(void *owner, struct gf_bytes bytes)
     return fault;
 }
 
+static void carrier_sent(void *owner)
+{
+    struct carrier *carrier = owner;
+
+    gf_lane_refill(carrier->lane);
+}
+
 static void carrier_broken(void *owner, const char *why)
 {
     struct carrier *carrier = owner;
@@ -54,6 +61,7 @@ static void carrier_broken(void *owner, const char *why)
 
 static const struct gf_wire_hooks carrier_hooks = {
     .bytes = carrier_take_bytes,
+    .sent = carrier_sent,
     .broken = carrier_broken,
 };
 

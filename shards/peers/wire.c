@@ -110,6 +110,8 @@ static void wire_send_done(struct gf_op *op, int result)
         return;
     }
     gf_chain_consume(&wire->leaving, wire->send.sent);
+    if (gf_chain_empty(&wire->leaving) && wire->hooks && wire->hooks->sent)
+        wire->hooks->sent(wire->owner);
     if (!gf_chain_empty(&wire->leaving))
         wire_send(wire);
     else if (!gf_chain_empty(&wire->output.out))

@@ -14,6 +14,7 @@ struct gf_wire_hooks {
     /* An owner has one of these two. They return NULL, or a fault that breaks the wire. */
     const char *(*frame)(void *owner, const struct gf_frame *frame);
     const char *(*bytes)(void *owner, struct gf_bytes bytes);
+    void (*sent)(void *owner); /* all that was in flight; may be NULL */
     void (*broken)(void *owner, const char *why);
     void (*released)(void *owner, int handle);
 };

@@ -376,3 +376,40 @@ Test(replica, a_new_id_votes_after_it_has_caught_up_and_the_old_one_is_gone)
     cr_expect(gf_members_votes(members, id));
     cr_expect_eq(members->voters_count, 3);
 }
+
+/* ---- busy peers and large entries ------------------------------------------------------------ */
+
+Test(replica, an_excuse_keeps_the_leader_but_settles_nothing)
+{
+    uint64_t position;
+
+    lead();
+    position = ask();
+    for (uint32_t i = 0; i < 3 * GF_ELECTION_TICKS; i++) {
+        gf_lane_excuse(f.peers[1].lane);
+        replica_tick(&f, 1);
+    }
+    cr_expect(f.replica->leads);
+    cr_expect_lt(gf_journal_settled(f.journal), position);
+    replica_tick(&f, 2 * GF_ELECTION_TICKS);
+    cr_expect(!f.replica->leads);
+}
+
+Test(replica, a_large_entry_leaves_in_pieces_before_later_messages)
+{
+    const size_t size = (3u << 20) + 1;
+    struct gf_buf *open;
+
+    lead();
+    ack_all(2); /* its lane is closed in the middle of the entry */
+    (void)replica_heard(&f, 1, GF_RPC_NONE);
+    open = gf_journal_begin(f.journal, 0);
+    while (open->size < size)
+        gf_buf_add_text(open, "x");
+    append("");
+    replica_tick(&f, GF_HEARTBEAT_TICKS);
+    cr_expect_lt(gf_chain_size(&f.peers[1].owner.out), size / 2);
+    while (f.peers[1].lane->large)
+        gf_lane_refill(f.peers[1].lane);
+    cr_expect_eq(replica_heard(&f, 1, GF_RPC_HEARTBEAT).index, f.history->last_index);
+}
