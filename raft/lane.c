@@ -125,13 +125,10 @@ void gf_lane_excuse(struct gf_lane *lane)
         struct gf_replica *replica = &lane->set->groups[i];
         const struct gf_follower *follower = &replica->followers[lane->seat];
 
-        if (follower->lane != lane)
-            continue;
-        if (replica->leads)
+        if (replica->leads && follower->lane == lane)
             gf_consensus_acked(replica, follower->id, follower->match);
-        else if (replica->leader == lane->seat)
-            gf_election_set_leader(replica, lane->seat);
     }
+    lane_vouch(lane);
 }
 
 void gf_lane_tick(struct gf_lane *lane)

@@ -395,6 +395,19 @@ Test(replica, an_excuse_keeps_the_leader_but_settles_nothing)
     cr_expect(!f.replica->leads);
 }
 
+Test(replica, a_follower_keeps_answering_a_leader_that_is_excused)
+{
+    entry(2, 2, 0, "a");
+    replica_sync(&f);
+    for (uint32_t i = 1; i <= 3 * GF_ELECTION_TICKS; i++) {
+        gf_lane_excuse(f.peers[1].lane);
+        replica_tick(&f, 1);
+        if (i % GF_ELECTION_TICKS == 0)
+            cr_expect_eq(replica_heard(&f, 1, GF_RPC_ACK).type, GF_RPC_ACK);
+    }
+    cr_expect_eq(replica_heard(&f, 2, GF_RPC_CANVASS).type, GF_RPC_NONE);
+}
+
 Test(replica, a_large_entry_leaves_in_pieces_before_later_messages)
 {
     const size_t size = (3u << 20) + 1;
