@@ -14,17 +14,19 @@
 #define SECOND_NS UINT64_C(1000000000)
 #define TIMEOUT_LOOKS 20u
 #define LONG_LOOKS 2u /* in one turn */
+#define DISK_LOOKS (4 * TIMEOUT_LOOKS)
 #define HUNG_LOOKS (20 * TIMEOUT_LOOKS)
 #define FRESH_LOOKS 8u /* for which "busy" holds */
 #define CPU_PART 50u   /* of the time is enough: a working core may share its CPU with many */
 
 /* A core, as it was at the last look. */
 struct watch {
-    const struct gf_core *core;
+    const struct gf_thread *thread;
     clockid_t cpu_clock;
     uint64_t cpu_ns;
     uint64_t turns;
-    uint64_t looks; /* since `turns` has changed */
+    uint64_t looks;      /* since `turns` has changed */
+    uint64_t idle_looks; /* ... or since it has used the CPU */
 };
 
 struct line {
@@ -63,6 +65,23 @@ static void busy_note(_Atomic uint32_t *looks, bool is_busy)
         atomic_fetch_sub(looks, 1);
 }
 
+/* Returns whether the core works on a long turn. */
+static bool core_look(struct watch *watch, uint64_t cpu_min_ns)
+{
+    uint64_t turns = atomic_load_explicit(&watch->thread->core->turns, memory_order_relaxed);
+    uint64_t cpu_ns = clock_read_ns(watch->cpu_clock);
+    bool is_same = turns == watch->turns;
+
+    watch->looks = is_same ? watch->looks + 1 : 0;
+    watch->idle_looks = is_same && cpu_ns < watch->cpu_ns + cpu_min_ns ? watch->idle_looks + 1 : 0;
+    watch->turns = turns;
+    watch->cpu_ns = cpu_ns;
+    if (watch->idle_looks == 0)
+        return watch->looks >= LONG_LOOKS;
+    return watch->looks > LONG_LOOKS && watch->idle_looks <= DISK_LOOKS &&
+           gf_thread_waits_for_disk(watch->thread);
+}
+
 /* Returns whether the process is busy. */
 static bool cores_look(struct gf_beacon *beacon)
 {
@@ -70,15 +89,8 @@ static bool cores_look(struct gf_beacon *beacon)
     bool hangs = false;
 
     for (uint32_t i = 0; i < beacon->watches_count; i++) {
-        struct watch *watch = &beacon->watches[i];
-        uint64_t turns = atomic_load_explicit(&watch->core->turns, memory_order_relaxed);
-        uint64_t cpu_ns = clock_read_ns(watch->cpu_clock);
-
-        watch->looks = turns == watch->turns ? watch->looks + 1 : 0;
-        works |= watch->looks >= LONG_LOOKS && cpu_ns > watch->cpu_ns + beacon->rest_ns / CPU_PART;
-        hangs |= watch->looks > HUNG_LOOKS;
-        watch->turns = turns;
-        watch->cpu_ns = cpu_ns;
+        works |= core_look(&beacon->watches[i], beacon->rest_ns / CPU_PART);
+        hangs |= beacon->watches[i].looks > HUNG_LOOKS;
     }
     return works && !hangs;
 }
@@ -159,7 +171,7 @@ bool gf_beacon_start(struct gf_beacon *beacon, const struct gf_thread *threads, 
 {
     GF_ASSERT(!beacon->runs);
     for (uint16_t i = 0; i < count; i++) {
-        struct watch watch = {.core = threads[i].core};
+        struct watch watch = {.thread = &threads[i]};
 
         if (pthread_getcpuclockid((pthread_t)threads[i].handle, &watch.cpu_clock) == 0)
             beacon->watches[beacon->watches_count++] = watch;

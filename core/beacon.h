@@ -4,7 +4,8 @@
  * looks at all cores twenty times per timeout. The process is busy if some core has stayed in one
  * turn and has used the CPU. Then the beacon sends a byte on each of its lines, which are sockets.
  *
- * A core that sleeps or is blocked is not busy. Once any turn has lasted for twenty timeouts, the
+ * A core that waits for the disk, as in the sync of a directory, is busy for up to four timeouts.
+ * One that is blocked otherwise is not busy. Once any turn has lasted for twenty timeouts, the
  * process counts as hung, and the beacon is silent.
  */
 #pragma once

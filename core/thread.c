@@ -257,6 +257,7 @@ static void *thread_main(void *context)
 
     snprintf(name, sizeof(name), "core-%u", thread->core->id);
     (void)pthread_setname_np(pthread_self(), name); /* for people looking at top */
+    thread->system_id = gettid();
     if (thread->pin)
         thread_pin(thread->core->id);
 
@@ -331,6 +332,22 @@ void gf_threads_join(struct gf_thread *threads, uint16_t count)
 
         GF_ASSERT(error == 0);
     }
+}
+
+bool gf_thread_waits_for_disk(const struct gf_thread *thread)
+{
+    char path[PATH_SIZE];
+    char state;
+    FILE *file;
+    int count;
+
+    snprintf(path, sizeof(path), "/proc/self/task/%d/stat", thread->system_id);
+    file = fopen(path, "re");
+    if (!file)
+        return false;
+    count = fscanf(file, "%*s %*s %c", &state); /* "42 (core-0) D ..." */
+    fclose(file);
+    return count == 1 && state == 'D';
 }
 
 /* ---- Limits ---- */

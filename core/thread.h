@@ -30,7 +30,11 @@ struct gf_thread {
     bool pin;        /* to the id-th CPU of the affinity mask */
     int start_error; /* what `start` returned */
     uint64_t handle; /* pthread_t */
+    int system_id;   /* the kernel's number for it */
 };
+
+/* gf_thread_waits_for_disk - it is in an uninterruptible sleep now. On any thread. */
+bool gf_thread_waits_for_disk(const struct gf_thread *thread);
 
 /* gf_threads_start - start `count` threads and wait until every `start` has returned. When one
  * fails, the others are stopped again and joined.
