@@ -76,6 +76,7 @@ void gf_lane_refill(struct gf_lane *lane)
     gf_chain_append(owner_out(lane),
                     (struct gf_bytes){.data = lane->large->data + lane->large_sent, .size = size});
     lane->large_sent += size;
+    lane->starved_ticks = 0; /* the peer reads, though it gives credit only at the end */
     if (size < left)
         return;
     gf_chain_splice(&lane->owner->out, &lane->behind);
