@@ -60,7 +60,7 @@ bool gf_pause_applies(const struct gf_worker *worker, const struct gf_command *c
         return false;
     if (worker->pause.writes_only)
         return (flags & (GF_WRITE | GF_MAY_REPLICATE)) != 0;
-    return strcmp(command->name, "UNPAUSE") != 0;
+    return strcmp(command->name, "UNPAUSE") != 0 && strcmp(command->name, "HEALTH") != 0;
 }
 
 void gf_pause_hold(struct gf_conn *conn)

@@ -9,7 +9,7 @@ uint8_t gf_client_state(const struct gf_conn *conn)
 {
     uint8_t state = conn->upstream_state;
 
-    if (conn->blocked && conn->requests_count == 1)
+    if ((conn->blocked && conn->requests_count == 1) || conn->in_waitaof)
         state |= GF_STATE_BLOCKED;
     if (!gf_list_empty(&conn->watches))
         state |= GF_STATE_WATCHES;

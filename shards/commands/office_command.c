@@ -27,6 +27,7 @@ struct errand {
     const char *failure; /* NULL: OK */
     uint32_t seat;
     bool is_forced;
+    bool has_begun; /* until then, a client that disconnects cancels it */
     bool is_done;
     uint64_t led_since_ms; /* when a hand-over began, this node had led since then */
     uint64_t deadline_ms;  /* monotonic */
@@ -53,7 +54,9 @@ static void errand_on_core(struct gf_worker *worker, struct gf_fanout_command *f
 
 static bool errand_again(struct gf_fanout_command *fanout)
 {
-    return !gf_container(fanout, struct errand, fanout)->is_done && gf_conn_is_open(fanout->conn);
+    const struct errand *errand = gf_container(fanout, struct errand, fanout);
+
+    return !errand->is_done && (errand->has_begun || !gf_fanout_command_is_deserted(fanout));
 }
 
 static void errand_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
@@ -150,6 +153,7 @@ static bool hand_over_begin(struct gf_worker *worker, struct errand *errand)
         return false;
     }
     errand->step = hand_over_watch;
+    errand->has_begun = true;
     errand->failure = "it has begun, but there is no new leader yet";
     errand->led_since_ms = worker->view.leader_since_ms;
     errand->deadline_ms = deadline_in(worker, END_LIMIT);
@@ -233,6 +237,7 @@ static bool forget_begin(struct gf_worker *worker, struct errand *errand)
     if (!gf_office_forget(worker, errand->seat))
         return errand_end(errand, "the leader is changing");
     errand->step = forget_watch;
+    errand->has_begun = true;
     errand->failure = "it has begun, but the node still has its vote";
     return false;
 }

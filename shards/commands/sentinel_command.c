@@ -124,14 +124,14 @@ static void reply_others(struct gf_exec *x, uint32_t except,
     }
 }
 
-/* Without a leader the answer is null. So the client asks the next node, which may be on the side
- * of the majority. */
+/* During an election it names the last leader, as Sentinel does. After a null, ioredis would keep
+ * asking, and it gives up for good if +switch-master arrives while it does. */
 static void master_address(struct gf_exec *x)
 {
     const struct gf_worker *worker = gf_session_of(x)->worker;
     uint32_t seat = worker->view.last_leader;
 
-    if (!has_our_name(x) || gf_topology_is_down(worker)) {
+    if (!has_our_name(x) || seat == GF_NO_SEAT) {
         gf_reply_null_array(x->reply);
         return;
     }
@@ -211,7 +211,7 @@ static void failover(struct gf_exec *x)
 static const struct gf_command subcommands[] = {
     {
         .name = "GET-MASTER-ADDR-BY-NAME", .run = master_address, ROW_WITH_NAME,
-        .since = "2.8.4", .summary = "The host and port of the leader; null if there is none.",
+        .since = "2.8.4", .summary = "The host and port of the leader, or of the last one.",
     },
     {
         .name = "MASTER", .run = master, ROW_WITH_NAME,

@@ -60,8 +60,9 @@ static bool wait_again(struct gf_fanout_command *fanout)
     uint64_t waited_ns = fanout->worker->core->now_ns - wait->began_ns;
     struct copies all = copies_of_all(fanout);
 
-    if (wait->is_queued || !gf_conn_is_open(fanout->conn) ||
-        !gf_role_is_master(&fanout->worker->view))
+    if (wait->is_queued || !gf_role_is_master(&fanout->worker->view))
+        return false;
+    if (waited_ns > REST_MAX_NS && gf_fanout_command_is_deserted(fanout))
         return false;
     if (wanted->timeout_ms > 0 && waited_ns / 1000000u >= (uint64_t)wanted->timeout_ms)
         return false;

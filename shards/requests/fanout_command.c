@@ -171,6 +171,16 @@ static void fanout_done(struct gf_worker *worker, struct gf_fanout *round)
     gf_fanout_command_finish(fanout);
 }
 
+/* A follower ends the tunnel of a client that has gone only if it knows that the client waits. */
+bool gf_fanout_command_is_deserted(struct gf_fanout_command *fanout)
+{
+    if (!gf_conn_is_open(fanout->conn) || fanout->conn->ended)
+        return true;
+    if (gf_conn_is_tunnel(fanout->conn))
+        gf_conn_flush_later(fanout->conn);
+    return false;
+}
+
 static void fanout_rested(struct gf_timer *timer)
 {
     struct gf_fanout_command *fanout = gf_container(timer, struct gf_fanout_command, rest);

@@ -97,6 +97,9 @@ void gf_fanout_command_finish(struct gf_fanout_command *fanout);
  */
 void gf_fanout_command_answer(struct gf_fanout_command *fanout);
 
+/* gf_fanout_command_is_deserted - for a command that may poll for ever: its client has gone. */
+bool gf_fanout_command_is_deserted(struct gf_fanout_command *fanout);
+
 /* gf_fanout_command_slot - the slot of a core. */
 static inline void *gf_fanout_command_slot(const struct gf_fanout_command *fanout, uint32_t core)
 {

@@ -58,8 +58,11 @@ class Case(unittest.TestCase):
 
 
 class SingleNode(Case):
-    def test_probes_need_no_password(self):
+    def test_probes_pass_a_password_and_a_pause(self):
         with start_server(password="secret") as server:
+            with server.client() as client:
+                ask(client, "AUTH secret")
+                self.assertEqual(ask(client, "CLIENT PAUSE 600000 ALL"), OK)
             self.assertEqual(probes("--port", server.port), [0, 0])
             self.assertEqual(probes(GOFISH_PORT=str(server.port), GOFISH_BIND="* -::*"), [0, 0])
             server.end()
@@ -202,10 +205,11 @@ class ThreeNodes(Case):
 
         client = self.enterContext(self.leader.client())
         client.send("WAIT", 3, 0)
-        with self.leader.client() as leaving:
-            leaving.send("WAIT", 3, 0)
-            blocked(2)
-        blocked(1)
+        for node in (self.leader, self.follower):
+            with node.client() as leaving:
+                leaving.send("WAIT", 3, 0)
+                blocked(2)
+            blocked(1)
         self.check_tool(0, "in office", self.follower, "hand-over", self.other.name)
         self.assertLess(plain(client.read()), 3)
         self.settle()
@@ -221,12 +225,28 @@ class ThreeNodes(Case):
         self.assertIn(b"not fit", ask(self.leader, f"FAILOVER TO 127.0.0.1 {lost.port} TIMEOUT 9"))
         self.assertEqual(self.follower.call("CLUSTER", "FORGET", lost_id).value, OK)
         self.check_tool(0, "no vote", self.follower, "forget", lost.name)
-        self.assertNotIn(lost_id, ask(self.leader, "CLUSTER NODES"))
+        self.wait(lambda: lost_id not in ask(self.leader, "CLUSTER NODES"))
         self.settle()
         self.assertEqual(ask(lost, "SENTINEL MYID"), lost_id)
 
 
 class LostMajority(Case):
+    def test_five_nodes_survive_a_third_loss_if_two_are_forgotten(self):
+        cluster = self.enterContext(Cluster(size=5))
+        cluster.wait_ready()
+        leader = cluster.wait_leader()
+        *lost, third, last = cluster.others(leader)
+        for node in lost:
+            node.kill()
+        for node in lost:
+            self.wait(lambda: tool(last, "forget", node.name)[0] == 0)
+        third.kill()
+        self.assertEqual(ask(last, "SET a 1"), OK)
+        with last.client() as client:   # an endless WAIT does not keep the nodes from stopping
+            client.send("WAIT", 2, 0)
+            self.wait(lambda: info(leader, "clients")["blocked_clients"] == "1")
+            last.end()
+
     def test_the_last_node_founds_a_new_cluster(self):
         self.cluster = self.enterContext(Cluster("--cluster-enabled", "yes", election_ms=500,
                                                  start=False))
@@ -246,7 +266,9 @@ class LostMajority(Case):
             node.wipe()
         self.wait(lambda: b"cluster_state:fail" in ask(survivor, "CLUSTER INFO"))
         self.assertEqual(ask(survivor, "CLUSTER SLOTS")[0][:2], [0, 16383])
-        self.assertIsNone(ask(survivor, "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"))
+        self.assertIn(b"s_down,o_down,master", ask(survivor, "SENTINEL MASTER mymaster"))
+        self.assertEqual(ask(survivor, "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"),
+                         [HOST, b"%d" % self.leader.port])
         self.wait(lambda: b"NOQUORUM 1" in ask(survivor, "SENTINEL CKQUORUM mymaster"))
         self.assertEqual(probes("--port", survivor.port), [0, 1])
 
