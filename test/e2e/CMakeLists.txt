@@ -51,6 +51,7 @@ e2e_pair(operations      240 "${everywhere}")
 e2e_once(cluster_mode    120 "${everywhere}" --cores 2)
 e2e_once(cluster_busy    300 "${everywhere}")
 e2e_once(cluster_data    300 "${everywhere}" ${tools} NEEDS inspect rdb_import rdb_export)
+e2e_once(cluster_clients 400 "${everywhere}")
 e2e_once(cluster_commands 300 "${everywhere}" NEEDS cluster)
 e2e_once(cluster_joints  300 "${everywhere}")
 e2e_once(cluster_followers 300 "${everywhere}")
@@ -70,6 +71,7 @@ e2e_once(stored_data     180 release)
 set_tests_properties(operations_1 operations_2 PROPERTIES RUN_SERIAL ON) # they measure idleness
 set_tests_properties(atomicity PROPERTIES PROCESSORS 2) # slow when its cores wait for a CPU
 set_tests_properties(node_clients_1 node_clients_2 node_apps_1 node_apps_2 script_apps
+                     cluster_clients
                      PROPERTIES RESOURCE_LOCK node_clients) # one of them fetches the clients
 
 # Other builds free every key at the end, and sanitizers allow no preloaded clock.

@@ -1,0 +1,42 @@
+// ioredis and node-redis in three modes. cluster_clients.py describes what this program does.
+import { setTimeout as sleep } from "node:timers/promises";
+import Redis from "ioredis";
+import { createClient, createCluster, createSentinel } from "redis";
+
+const nodes = process.argv.slice(2).map((port) => ({ host: "127.0.0.1", port: Number(port) }));
+const script = "return redis.call('GET', KEYS[1])";
+const ignore = () => {}; // the clients reconnect by themselves
+
+async function work(name, client, evaluate) {
+  for (let number = 0; ; number++) {
+    const key = `${name}:${number}`;
+    try {
+      await client.set(key, key);
+      const values = [await client.get(key), await evaluate(key)];
+      console.log(name, values.every((value) => value === key) ? "ok" : "wrong", key);
+    } catch (error) {
+      console.log(name, "error", JSON.stringify(String(error)));
+    }
+    await sleep(10);
+  }
+}
+
+process.stdin.on("end", () => process.exit()).resume();
+
+for (const [mode, client] of Object.entries({
+  plain: new Redis(nodes[0]),
+  cluster: new Redis.Cluster(nodes),
+  sentinel: new Redis({ name: "mymaster", sentinels: [...nodes] }),
+})) {
+  client.on("error", ignore);
+  work(`ioredis/${mode}`, client, (key) => client.eval(script, 1, key));
+}
+
+for (const [mode, client] of Object.entries({
+  plain: createClient({ socket: nodes[0] }),
+  cluster: createCluster({ rootNodes: nodes.map((socket) => ({ socket })) }),
+  sentinel: createSentinel({ name: "mymaster", sentinelRootNodes: nodes }),
+})) {
+  await client.on("error", ignore).connect();
+  work(`node-redis/${mode}`, client, (key) => client.eval(script, { keys: [key] }));
+}

@@ -1,0 +1,102 @@
+#!/usr/bin/python3
+"""Client libraries go on through failovers, and lose no acknowledged write.
+
+The programs clients/failover.* get the ports of the nodes, and run until their input ends. Each of
+their clients writes new keys and reads them back. It prints a line for each attempt:
+`NAME ok KEY`, `NAME wrong KEY` or `NAME error TEXT`. Plain clients use the first port only.
+"""
+
+import collections
+import os
+import subprocess
+import sys
+import threading
+import unittest
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+
+from e2e.cluster_nodes import Cluster                   # noqa: E402
+from support.fixture import eventually, run, shell      # noqa: E402
+from support.node import INSTALLED, SOURCES, install    # noqa: E402
+from support.resp import plain                          # noqa: E402
+from support.server import ROOT                         # noqa: E402
+
+CLIENTS = [f"{library}/{mode}" for library in ("redis-py", "ioredis", "node-redis", "go-redis")
+           for mode in ("plain", "cluster", "sentinel")]
+GO_BUILD = os.path.join(ROOT, "build", "go-clients")
+PROGRAMS = ([sys.executable, os.path.join(SOURCES, "failover.py")],
+            ["node", os.path.join(INSTALLED, "failover.mjs")],
+            [os.path.join(GO_BUILD, "failover")])
+STEPS = 20   # of every client, after each event
+
+
+class Failovers(unittest.TestCase):
+    def setUp(self):
+        install()
+        status, _, errors = shell(
+            ["go", "build", "-o", GO_BUILD + "/", os.path.join(SOURCES, "failover.go")],
+            timeout=180, environment={"GO111MODULE": "off", "GOPATH": "/usr/share/gocode",
+                                      "GOCACHE": os.path.join(GO_BUILD, "cache")})
+        self.assertEqual(status, 0, errors)
+        self.lines = {kind: {name: [] for name in CLIENTS} for kind in ("ok", "wrong", "error")}
+
+    def start(self, command):
+        process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                   text=True)
+
+        def read():
+            with process:
+                for line in process.stdout:
+                    name, kind, text = line.rstrip().split(" ", 2)
+                    self.lines[kind][name].append(text)
+
+        reader = threading.Thread(target=read)
+        reader.start()
+        self.addCleanup(reader.join)
+        self.addCleanup(process.kill)
+
+    def seen(self, kind):
+        return {name: collections.Counter(texts[:]).most_common(3)
+                for name, texts in self.lines[kind].items() if texts}
+
+    def all_go_on(self, event):
+        done = self.lines["ok"]
+        goals = {name: len(done[name]) + STEPS for name in CLIENTS}
+
+        def stuck():
+            return [name for name in CLIENTS if len(done[name]) < goals[name]]
+
+        eventually(lambda: not stuck(), 30)
+        print(f"errors until after {event}: {self.seen('error')}")
+        self.assertEqual(stuck(), [], event)
+
+    def test_all_clients_side_by_side(self):
+        cluster = self.enterContext(Cluster("--cluster-enabled", "yes", cores=2))
+        cluster.wait_ready()
+        first = cluster.wait_leader()
+        for program in PROGRAMS:
+            self.start(program + [str(node.port) for node in (first, *cluster.others(first))])
+        self.all_go_on("the start")
+
+        self.assertEqual(first.call("FAILOVER").value, b"OK")
+        self.all_go_on("a hand-over")
+        self.assertEqual(self.seen("error"), {})
+
+        cluster.wait_leader(first).kill()
+        self.all_go_on("a crash of the leader")
+        cluster.start()
+        cluster.wait_ready()
+
+        for node in cluster:
+            node.end()
+            node.start()
+            cluster.wait_ready()
+        self.all_go_on("a rolling restart")
+
+        self.assertEqual(self.seen("wrong"), {})
+        keys = [key.encode() for done in self.lines["ok"].values() for key in done[:]]
+        self.assertEqual(set(keys) - set(plain(first.call("MGET", *keys))), set())
+
+
+if __name__ == "__main__":
+    run()
