@@ -1,0 +1,19 @@
+# Gives each pod a name. The nodes must find each other before any of them is ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {app: {{ .Release.Name }}}
+  ports: [{name: redis, port: 6379}]
+---
+# Applications connect here. Every ready node serves reads and writes.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}-client
+spec:
+  selector: {app: {{ .Release.Name }}}
+  ports: [{name: redis, port: 6379}]
