@@ -35,6 +35,8 @@ static const char *const writes[] = {
     "EVAL redis.call('SADD','set:?',redis.call('INCR','brief:?')) 0",
     "COPY set:? set:? DB ? REPLACE",
     "SWAPDB 1 2",
+    "CONFIG SET set-max-listpack-entries ?4 set-max-intset-entries ? slowlog-max-len #",
+    "MOVE mixed:? ?",
     "MULTI;SELECT 2;FLUSHDB;SELECT 0;EXEC",
 };
 

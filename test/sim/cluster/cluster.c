@@ -61,15 +61,18 @@ static void config_write(const struct sim_member *member, struct sim_disk *disk)
 {
     const struct sim_cluster *cluster = member->cluster;
     const char *prefix = cluster->has_names ? "node-" : "10.0.0.";
+    char peers[128] = "";
     char text[512];
 
+    if (member->peers > 1)
+        snprintf(peers, sizeof(peers),
+                 "cluster-secret-file /secret\npeers %s{0..%u}\nnode-name %s%u\n", prefix,
+                 member->peers - 1, prefix, member->seat);
     snprintf(text, sizeof(text),
-             "dir /data\nprotected-mode no\npin-cores no\nnotify-keyspace-events E$\n"
-             "cluster-secret-file /secret\npeers %s{0..%u}\nnode-name %s%u\n"
-             "cluster-election-timeout %u\ncores %u\npartitions %u\ndurability %s\n"
-             "maxmemory %umb\nset-max-listpack-entries 4\ndatabases 3\n",
-             prefix, cluster->size - 1, prefix, member->seat,
-             (unsigned)(cluster->timeout_ns / SIM_MS), member->cores, cluster->partitions,
+             "%sdir /data\nprotected-mode no\npin-cores no\nnotify-keyspace-events E$\n"
+             "cluster-election-timeout %u\ncores %u\npartitions %u\ndurability %s\ndatabases 3\n"
+             "maxmemory %umb\nmaxmemory-policy volatile-random\nset-max-listpack-entries 4\n",
+             peers, (unsigned)(cluster->timeout_ns / SIM_MS), member->cores, cluster->partitions,
              cluster->is_async ? "async" : "sync", cluster->maxmemory_mb);
     SIM_CHECK(disk->world, sim_disk_replace(disk, "/gofish.conf", gf_bytes_of(text)) == GF_OK);
 }
@@ -166,6 +169,21 @@ struct gf_worker *sim_member_enter(struct sim_member *member, uint16_t core)
     return &member->node.server.workers[core];
 }
 
+static void leaks_check(const struct sim_member *member)
+{
+    const struct gf_server *server = &member->node.server;
+
+    for (int kind = 0; kind < GF_MEMORY_KINDS_COUNT; kind++) {
+        int64_t size = 0;
+
+        for (uint16_t core = 0; core < server->cores_count; core++)
+            size += server->cores[core].memory.bytes[kind];
+        if (size != 0 && kind != GF_MEMORY_OTHER) /* that has the cores themselves */
+            sim_fail(member->node.world, "node %u leaks %lld bytes of kind %d", member->seat,
+                     (long long)size, kind);
+    }
+}
+
 /* A process may give up only because of its disk. */
 static void member_follow(struct sim_member *member)
 {
@@ -185,6 +203,7 @@ static void member_follow(struct sim_member *member)
         sim_cluster_say(cluster, "node %u has stopped", member->seat);
         if (!atomic_load(&node->server.restarts) && member->rest_ns == 0)
             sim_fail(node->world, "node %u has stopped by itself", member->seat);
+        leaks_check(member);
         sim_node_end(node);
         SIM_CHECK(node->world, node->machine.open_count == 0);
         member->runs = false;
@@ -227,7 +246,7 @@ _Noreturn void sim_cluster_fail(struct sim_cluster *cluster, const char *symptom
     sim_fail(cluster->world, "%s", symptom);
 }
 
-static bool core_check(const struct gf_worker *worker)
+static bool core_follow(const struct gf_worker *worker)
 {
     struct sim_cluster *cluster =
         gf_container(worker->server, struct sim_member, node.server)->cluster;
@@ -236,6 +255,8 @@ static bool core_check(const struct gf_worker *worker)
 
     if (violation)
         sim_cluster_fail(cluster, violation);
+    if (cluster->tail_size > 0) /* again and again, because each tick computes it anew */
+        worker->server->workers[worker->core->id].durable.waiting_max = cluster->tail_size;
     return false;
 }
 
@@ -251,7 +272,7 @@ void sim_cluster_step(struct sim_cluster *cluster)
             member_follow(&cluster->members[seat]);
     }
     if (world->steps % INVARIANTS_STEPS == 0)
-        (void)sim_cluster_find(cluster, core_check);
+        (void)sim_cluster_find(cluster, core_follow);
 }
 
 static void alarm_fire(struct sim_event *event)
@@ -314,6 +335,7 @@ static void settings_draw(struct sim_cluster *cluster)
         cluster->cores_max = 1;
     cluster->slice_elements = elements[sim_below(world, GF_COUNT(elements))];
     cluster->maxmemory_mb = sim_one_in(world, 2) ? 24 : 0;
+    cluster->tail_size = sim_one_in(world, 4) ? GF_FILE_BLOCK : 0;
     cluster->bad_clock = (uint32_t)sim_below(world, cluster->size);
     cluster->timeout_ns = (sim_one_in(world, 2) ? 250 : 500) * SIM_MS;
     cluster->is_async = sim_one_in(world, 6);
@@ -341,6 +363,7 @@ void sim_cluster_init(struct sim_cluster *cluster, struct sim_world *world, bool
         member->node.logged = member_logged;
         member->cluster = cluster;
         member->seat = seat;
+        member->peers = cluster->size;
         member->cores = 1 + (uint32_t)sim_below(world, cluster->cores_max);
         member->start.fire = member_start;
         sim_member_replace_disk(member, NULL);

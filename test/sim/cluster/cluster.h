@@ -14,6 +14,7 @@ struct sim_member {
     struct sim_cluster *cluster;
     uint32_t seat;
     uint32_t cores; /* at its next start */
+    uint32_t peers; /* on its next command line; 1: none */
     bool runs;
     bool is_old_copy; /* of its disk, and it has not noticed that yet */
     uint64_t rest_ns; /* between the end of this process and the start of the next */
@@ -32,14 +33,15 @@ struct sim_cluster {
     uint32_t cores_max;
     uint32_t slice_elements; /* 0: the default */
     uint32_t maxmemory_mb;
+    uint32_t tail_size;  /* smaller than any maxmemory allows, as the data is tiny; or 0 */
     uint32_t bad_clock;  /* the seat whose wall clock may jump */
     uint64_t timeout_ns; /* of elections; the unit of all durations */
     bool is_async;
     bool has_names;
     /* What faults have done: */
-    uint32_t wipes;         /* since all nodes last had a vote */
+    uint32_t wipes;         /* and forgotten nodes, since all last had a vote */
     uint64_t troubled_ns;   /* when the last stall, silence or slow operation ends */
-    bool may_refuse_writes; /* a disk may still count as full or slow */
+    bool may_refuse_writes; /* memory or a disk may still count as full */
 };
 
 /* sim_cluster_init - draws the climate and the settings. The nodes start soon, in any order. */

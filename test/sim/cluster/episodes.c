@@ -9,6 +9,7 @@
 #define LOOKS_PER_TIMEOUT 10
 /* In election timeouts: */
 #define PATIENCE 30 /* for anything that must happen */
+#define FAILOVER_LIMIT 3
 #define AFTERMATH 3 /* until the last dead connection has been replaced */
 
 /* ---- waiting --------------------------------------------------------------------------------- */
@@ -154,6 +155,24 @@ static void lose_minority(struct sim_users *users)
     recover(users);
 }
 
+/* After a plain crash, the next leader comes quickly. */
+static void fail_over(struct sim_users *users)
+{
+    struct sim_cluster *cluster = users->cluster;
+    uint64_t limit_ns;
+
+    outlast_trouble(cluster, AFTERMATH);
+    get_busy(users);
+    limit_ns = cluster->world->now_ns + FAILOVER_LIMIT * cluster->timeout_ns;
+    sim_member_crash(sim_cluster_leader(cluster), false, PATIENCE * cluster->timeout_ns);
+    while (!sim_cluster_leader(cluster)) {
+        if (cluster->world->now_ns > limit_ns)
+            sim_cluster_fail(cluster, "a failover takes too long");
+        sim_cluster_run(cluster, SIM_MS);
+    }
+    recover(users);
+}
+
 /* Only the leader that got the follower's acknowledgements can tell, so it stays in office. */
 static void restore_old_disk(struct sim_users *users)
 {
@@ -215,6 +234,7 @@ static const struct episode {
     {.name = "storm", .play = storm, .one_in = 1},
     {.name = "topple", .play = topple_leaders, .one_in = 2},
     {.name = "minority", .play = lose_minority, .one_in = 3},
+    {.name = "failover", .play = fail_over, .one_in = 8},
     {.name = "old-disk", .play = restore_old_disk, .one_in = 12},
     {.name = "hand-over", .play = hand_over, .one_in = 6, .is_planned = true},
     {.name = "rolling", .play = restart_in_turn, .one_in = 16, .is_planned = true},
@@ -246,12 +266,38 @@ static const struct episode *episode_draw(struct sim_world *world)
 
 /* ---- a run ----------------------------------------------------------------------------------- */
 
+/* One node serves alone and then brings its data into the cluster. It is the only voter at first, so
+ * no disk may be wiped. */
+static void begin_alone(struct sim_users *users)
+{
+    struct sim_cluster *cluster = users->cluster;
+    struct sim_member *first = &cluster->members[sim_below(cluster->world, cluster->size)];
+    uint64_t since_ns = cluster->world->now_ns;
+
+    first->peers = 1;
+    while (!first->runs || !sim_node_is_serving(&first->node))
+        bear(cluster, since_ns, "a single node does not start");
+    sim_users_prepare(users, first->seat);
+    await_answers(users);
+    users->are_paused = false;
+    get_busy(users);
+    first->peers = cluster->size;
+    sim_member_stop(first, 1);
+    while (!first->runs || sim_node_is_stopping(&first->node))
+        bear(cluster, since_ns, "a single node does not stop");
+    cluster->wipes = cluster->size / 2;
+}
+
 static void form(struct sim_users *users)
 {
     struct sim_cluster *cluster = users->cluster;
     struct sim_world *world = cluster->world;
+    bool grows = sim_one_in(world, 8);
 
-    if (world->kind.crashes && sim_one_in(world, 5)) {
+    if (grows)
+        begin_alone(users);
+    if (world->kind.crashes && sim_one_in(world, grows ? 2 : 5)) {
+        users->may_lose = cluster->is_async;
         for (uint64_t left = sim_size(world, STRIKES_MAX); left > 0; left--) {
             sim_cluster_run(cluster, sim_cluster_span(cluster, 2));
             sim_faults_strike(&cluster->members[sim_below(world, cluster->size)]);
@@ -259,7 +305,9 @@ static void form(struct sim_users *users)
         recover(users);
     }
     calm_begin(users, GF_NO_SEAT);
-    sim_users_prepare(users);
+    cluster->wipes = 0;
+    if (!grows)
+        sim_users_prepare(users, 0);
     await_answers(users);
     await(cluster, sim_health_of_data);
     calm_end(users);

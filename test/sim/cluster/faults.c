@@ -6,6 +6,7 @@
 
 #define LONG_TIMEOUTS 6 /* a fault that ends by itself lasts at most so long */
 #define LASTING_NS (3600 * SIM_S)
+#define TINY_MEMORY_SIZE (256u << 10)
 #define LOOK_STEPS 16     /* between two looks for a delicate state */
 #define AIM_STEPS_MAX 200 /* within the delicate state */
 #define ADDRESSES 30      /* of one seat */
@@ -168,6 +169,33 @@ static void change_cores(struct sim_member *victim)
     crash(victim);
 }
 
+/* A member's disk wins over its command line. */
+static void change_peers(struct sim_member *victim)
+{
+    if (sim_member_view(victim))
+        victim->peers = SIM_MACHINES_MAX;
+    terminate(victim);
+}
+
+static void memory_limit(struct sim_member *member, uint64_t size)
+{
+    uint16_t cores = sim_member_view(member) ? member->node.server.cores_count : 0;
+
+    for (uint16_t core = 0; core < cores; core++) {
+        struct gf_worker *worker = sim_member_enter(member, core);
+
+        worker->settings.maxmemory = size;
+        gf_maxmemory_apply(worker);
+    }
+    gf_core_enter(NULL);
+}
+
+/* A leader evicts all keys with a time to live. A follower must keep them. */
+static void fill_memory(struct sim_member *victim)
+{
+    memory_limit(victim, TINY_MEMORY_SIZE);
+}
+
 static void stall_until(struct sim_member *victim, uint64_t until_ns)
 {
     for (uint32_t core = 0; core < SIM_CLUSTER_CORES_MAX; core++)
@@ -200,6 +228,7 @@ static void wipe(struct sim_member *victim)
     if (victim->cluster->wipes == victim->cluster->size / 2)
         return;
     victim->cluster->wipes++;
+    victim->peers = victim->cluster->size;
     sim_member_replace_disk(victim, NULL);
 }
 
@@ -265,6 +294,17 @@ static void hand_over(struct sim_member *victim)
     (void)sim_faults_hand_over(victim->cluster);
 }
 
+/* A missing node loses its vote, and gets it again when it is back. */
+static void forget(struct sim_member *victim)
+{
+    struct sim_cluster *cluster = victim->cluster;
+    struct sim_member *leader = sim_cluster_leader(cluster);
+
+    for (uint32_t seat = 0; leader && seat < cluster->size && cluster->wipes == 0; seat++)
+        cluster->wipes += gf_office_forget(sim_member_enter(leader, 0), seat);
+    gf_core_enter(NULL);
+}
+
 static void rewrite(struct sim_cluster *cluster)
 {
     struct sim_member *leader = sim_cluster_leader(cluster);
@@ -324,6 +364,10 @@ void sim_faults_strike(struct sim_member *victim)
         FAULT(fill_disk),
         FAULT(set_clock),
         FAULT(hand_over),
+        FAULT(change_peers),
+        FAULT(fill_memory),
+        FAULT(forget),
+        FAULT(wipe),
     };
 
     strike_one_of(victim, faults, GF_COUNT(faults));
@@ -332,7 +376,7 @@ void sim_faults_strike(struct sim_member *victim)
 void sim_faults_depose(struct sim_member *victim)
 {
     static const struct fault faults[] = {
-        FAULT(isolate), FAULT(cut_one_way), FAULT(crash_briefly), FAULT(stall),
+        FAULT(isolate),    FAULT(cut_one_way),         FAULT(crash_briefly),          FAULT(stall),
         FAULT(stall_core), FAULT(silence_connections), FAULT(isolate_with_slow_disk),
     };
 
@@ -375,6 +419,7 @@ void sim_faults_heal(struct sim_cluster *cluster)
         disk->crash_at = 0;
         disk->error_at = 0;
         stall_until(member, 0);
+        memory_limit(member, (uint64_t)cluster->maxmemory_mb << 20);
         if (member->rest_ns > 0)
             sim_member_rest(member, sim_cluster_span(cluster, 1));
     }

@@ -103,7 +103,7 @@ static uint64_t digest_of(const struct gf_server *server, uint64_t now_ms)
             } while (cursor != 0);
         }
     }
-    return digest.sum;
+    return digest.sum + server->workers[server->cores_count - 1].settings.slowlog_max_len;
 }
 
 /* A value may be in pieces while a command pauses. */

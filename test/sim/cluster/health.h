@@ -9,7 +9,7 @@
 /* All nodes run, follow one leader, vote and keep up. The leader's clock is about right. */
 const char *sim_health_of_nodes(struct sim_cluster *cluster);
 
-/* The same, and all have the same keys, values and times to live. */
+/* The same, and all have the same keys, values, times to live and shared settings. */
 const char *sim_health_of_data(struct sim_cluster *cluster);
 
 /* No log is much larger than the data. */

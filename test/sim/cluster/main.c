@@ -4,11 +4,10 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "core/alloc.h"
-#include "core/extent.h"
 #include "sim/clock.h"
 #include "sim/cluster/episodes.h"
 #include "support/seeds.h"
@@ -31,8 +30,6 @@ static uint64_t run_once(const struct options *options, uint64_t seed)
     static struct sim_cluster cluster;
     static struct sim_users users;
 
-    gf_memory_purge(); /* some sizes depend on what an earlier run has left in the allocators */
-    gf_extent_trim();
     sim_world_init(&world, seed);
     sim_clock_init(&clock, &world);
     world.trace = options->trace;
@@ -51,16 +48,6 @@ static uint64_t run_once(const struct options *options, uint64_t seed)
     return world.hash;
 }
 
-static int run_seed(const struct options *options, uint64_t seed)
-{
-    uint64_t hash = run_once(options, seed);
-
-    if (!options->twice || run_once(options, seed) == hash)
-        return 0;
-    fprintf(stderr, "sim: FAILED: the run was not the same twice\n");
-    return 1;
-}
-
 static void failure_print(const struct options *options, uint64_t seed, FILE *errors)
 {
     char line[512];
@@ -76,8 +63,9 @@ static void failure_print(const struct options *options, uint64_t seed, FILE *er
            options->episode ? " --episode " : "", options->episode ? options->episode : "");
 }
 
-/* In a process of its own, which takes along what crashed nodes had allocated. */
-static bool passes_apart(const struct options *options, uint64_t seed)
+/* In a process of its own, because what crashed nodes have allocated would change the next run.
+ * ret_hash is in shared memory. */
+static bool passes_apart(const struct options *options, uint64_t seed, uint64_t *ret_hash)
 {
     FILE *errors = tmpfile();
     pid_t child = errors ? fork() : -1;
@@ -89,7 +77,8 @@ static bool passes_apart(const struct options *options, uint64_t seed)
     }
     if (child == 0) {
         dup2(fileno(errors), STDERR_FILENO);
-        exit(run_seed(options, seed));
+        *ret_hash = run_once(options, seed);
+        exit(0);
     }
     while (waitpid(child, &status, 0) < 0)
         GF_ASSERT(errno == EINTR);
@@ -97,6 +86,23 @@ static bool passes_apart(const struct options *options, uint64_t seed)
         failure_print(options, seed, errors);
     fclose(errors);
     return status == 0;
+}
+
+static bool passes(const struct options *options, uint64_t seed)
+{
+    size_t size = 2 * sizeof(uint64_t);
+    uint64_t *hashes = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    bool has_passed;
+
+    GF_ASSERT(hashes != MAP_FAILED);
+    has_passed = passes_apart(options, seed, &hashes[0]);
+    if (has_passed && options->twice &&
+        (!passes_apart(options, seed, &hashes[1]) || hashes[0] != hashes[1])) {
+        printf("seed %" PRIu64 ": sim: FAILED: the run was not the same twice\n", seed);
+        has_passed = false;
+    }
+    munmap(hashes, size);
+    return has_passed;
 }
 
 static bool options_parse(struct options *options, char **words)
@@ -133,12 +139,14 @@ int main(int argc, char **argv)
         return 2;
     }
     setvbuf(stdout, NULL, _IOLBF, 0);
-    gf_signals_block();                /* a server that restarts raises one at its own process */
-    if (!strpbrk(options.seeds, ".,")) /* in this process, for a debugger */
-        return run_seed(&options, strtoull(options.seeds, NULL, 10));
+    gf_signals_block(); /* a server that restarts raises one at its own process */
+    if (!strpbrk(options.seeds, ".,") && !options.twice) { /* in this process, for a debugger */
+        (void)run_once(&options, strtoull(options.seeds, NULL, 10));
+        return 0;
+    }
     while (seeds_next(&options.seeds, &first, &last)) {
         for (uint64_t seed = first; seed <= last && (failed == 0 || options.keep_going); seed++) {
-            failed += !passes_apart(&options, seed);
+            failed += !passes(&options, seed);
             played++;
         }
     }

@@ -56,7 +56,7 @@ int64_t sim_call_number(const struct sim_call *call, const struct sim_reply *rep
 
 static bool is_refusal(const struct sim_reply *reply)
 {
-    static const char *const codes[] = {"CLUSTERDOWN", "LOADING", "EXECABORT", "MISCONF"};
+    static const char *const codes[] = {"CLUSTERDOWN", "LOADING", "EXECABORT", "MISCONF", "OOM"};
 
     for (size_t i = 0; i < GF_COUNT(codes) && reply->kind == SIM_REPLY_ERROR; i++) {
         if (strncmp(reply->text.data, codes[i], strlen(codes[i])) == 0)
@@ -108,7 +108,11 @@ static void call_ended(struct sim_request *request, const struct sim_reply *repl
 
 static void prelude_ended(struct sim_request *request, const struct sim_reply *reply)
 {
-    (void)reply;
+    const struct sim_user *user = gf_container(request->client, struct sim_user, client);
+
+    if (reply && reply->kind == SIM_REPLY_ERROR)
+        sim_cluster_say(user->users->cluster, "user %d on %u: %.*s", user->client.id, user->seat,
+                        (int)reply->text.size, reply->text.data);
     gf_free(GF_MEMORY_OTHER, request);
 }
 
@@ -136,17 +140,21 @@ void sim_call_send(struct sim_call *call, const char *format, ...)
     }
 }
 
+static void user_connect(struct sim_user *user, uint32_t seat)
+{
+    user->seat = seat;
+    sim_client_connect(&user->client, &user->users->cluster->members[seat].node.machine,
+                       SIM_CLUSTER_PORT, false);
+}
+
 static struct sim_call *call_create(struct sim_user *user, enum subject subject)
 {
     struct sim_users *users = user->users;
     struct sim_cluster *cluster = users->cluster;
     struct sim_call *call = gf_alloc(GF_MEMORY_OTHER, sizeof(*call));
 
-    if (!user->client.socket) {
-        user->seat = (uint32_t)sim_below(cluster->world, cluster->size);
-        sim_client_connect(&user->client, &cluster->members[user->seat].node.machine,
-                           SIM_CLUSTER_PORT, false);
-    }
+    if (!user->client.socket)
+        user_connect(user, (uint32_t)sim_below(cluster->world, cluster->size));
     *call = (struct sim_call){.world = cluster->world,
                               .users = users,
                               .user = user,
@@ -223,8 +231,9 @@ void sim_users_promise(struct sim_users *users, uint32_t seats)
     users->promised = seats;
 }
 
-void sim_users_prepare(struct sim_users *users)
+void sim_users_prepare(struct sim_users *users, uint32_t seat)
 {
+    user_connect(&users->all[FIRST_WRITER], seat);
     for (enum subject subject = 0; subject < SIM_SUBJECTS; subject++) {
         if (subjects[subject]->prepare)
             subjects[subject]->prepare(call_create(&users->all[FIRST_WRITER], subject));

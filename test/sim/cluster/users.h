@@ -37,7 +37,7 @@ void sim_users_init(struct sim_users *users, struct sim_cluster *cluster);
 void sim_users_finish(struct sim_users *users);
 
 /* These send the calls that create the first keys, and those that read all keys at the end. */
-void sim_users_prepare(struct sim_users *users);
+void sim_users_prepare(struct sim_users *users, uint32_t seat);
 void sim_users_audit(struct sim_users *users);
 
 /* sim_users_hurry - everybody makes a few calls at once. */
