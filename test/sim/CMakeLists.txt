@@ -23,12 +23,13 @@ function(sim_test name seeds few_seeds)
     set(seeds ${few_seeds})
   endif()
   gf_add_test(${name} BUILDS debug asan LIMIT 900 LABELS sim soak
-              COMMAND sim --seeds ${seeds} ${ARGN})
+              COMMAND ${sim_program} --seeds ${seeds} ${ARGN})
 endfunction()
 
 if(NOT GF_SYSTEM_ALLOC)
   set(twice --twice)
 endif()
+set(sim_program sim)
 sim_test(sim_fixed         1..20    1..6     ${twice})
 sim_test(sim_seeds         101..150 101..108)
 sim_test(sim_waits         101..120 101..106 --kind waits)
@@ -42,6 +43,10 @@ sim_test(sim_scripts_crash 113..120 104..105 --kind scripts --kind crashes --kin
 sim_test(sim_scripts_late  121..128 106..107 --kind scripts --kind crashes --kind late)
 
 add_subdirectory(cluster)
+set(sim_program sim_cluster)
+sim_test(sim_cluster_fixed   1..15    1..3     ${twice})
+sim_test(sim_cluster_seeds   101..200 101..108)
+sim_test(sim_cluster_leaders 201..220 201..202 --episode topple)
 
 # The planted faults say something about the checker, not about a build; this one is quick to link.
 if(NOT GF_VERIFY OR GF_SYSTEM_ALLOC)

@@ -266,7 +266,7 @@ static const struct episode *episode_draw(struct sim_world *world)
 
 /* ---- a run ----------------------------------------------------------------------------------- */
 
-/* One node serves alone and then brings its data into the cluster. It is the only voter at first, so
+/* One node serves alone and then brings its data into the cluster. Only it votes at first, so
  * no disk may be wiped. */
 static void begin_alone(struct sim_users *users)
 {
