@@ -66,13 +66,21 @@ static enum gf_admission_verdict connect_to_leader(const struct gf_admission *a)
     return verdict;
 }
 
+/* A cluster client may still take this node for the leader, and only MOVED corrects its map. */
+static enum gf_admission_verdict refuse_while_loading(const struct gf_admission *a)
+{
+    if (a->worker->view.leader != GF_NO_SEAT && gf_moved_reply(a))
+        return GF_ADMIT_REFUSE;
+    return refuse(a, GF_MSG_LOADING);
+}
+
 static enum gf_admission_verdict run_on_leader(const struct gf_admission *a)
 {
     const struct gf_view *view = &a->worker->view;
     struct gf_conn *conn = a->conn;
 
     if (gf_gate_is_loading(a->worker))
-        return refuse(a, GF_MSG_LOADING);
+        return refuse_while_loading(a);
     if (gf_upstream_local_requests(conn) > 0)
         return drain(conn);
     if (conn->requests_count > 0 && conn->upstream->seat != view->leader)
