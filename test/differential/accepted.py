@@ -19,12 +19,12 @@ class Accepted(NamedTuple):
 
 def _new_in_7_2(pair):
     new = {b"client|setinfo", b"client|no-touch", b"client|maint_notifications", b"client|capa",
-           b"waitaof", b"client|durability", b"cluster|myshardid"}
+           b"waitaof", b"client|durability", b"cluster|myshardid", b"cluster|recover", b"health"}
     new |= {b"hexpire", b"hpexpire", b"hexpireat", b"hpexpireat", b"httl", b"hpttl", b"hexpiretime",
             b"hpexpiretime", b"hpersist", b"hgetdel", b"hgetex", b"hsetex"}
     if (pair.name, pair.sub) == (b"command", b"list") and pair.left.kind == pair.right.kind == "*":
         more = {item.value for item in set(pair.right.value) - set(pair.left.value)}
-        return {name for name in more if not name.startswith(b"debug|")} <= new
+        return {name for name in more if not name.startswith((b"debug|", b"sentinel"))} <= new
     if (pair.name, pair.sub) == (b"config", b"set") and pair.left.is_error():
         return pair.right.value == pair.left.value + b", nothing"   # a loglevel
     return pair.name + b"|" + pair.sub in new
@@ -336,7 +336,7 @@ TOGETHER = [
 ACCEPTED = [
     Accepted("new-in-7.2", "CLIENT SETINFO, NO-TOUCH, CAPA, MAINT_NOTIFICATIONS and WAITAOF "
              "are newer than 7.0; CLIENT DURABILITY is this server's own, and COMMAND LIST knows "
-             "DEBUG's subcommands", _new_in_7_2),
+             "DEBUG's subcommands, SENTINEL, HEALTH and CLUSTER RECOVER", _new_in_7_2),
     Accepted("rank-with-score", "ZRANK and ZREVRANK have WITHSCORE, as since 7.2",
              _rank_with_score),
     Accepted("quote-limit", "every error quotes at most 128 bytes of a client's word; the "

@@ -150,6 +150,22 @@ Test(replica, a_start_begins_at_the_last_rewrite_that_is_complete)
     cr_expect_str_eq(replica_play(&f), "<cut> anew written again ");
 }
 
+Test(replica, a_log_that_was_reset_is_incomplete_until_its_rewrite_ends)
+{
+    const struct gf_rpc reset = {.type = GF_RPC_RESET, .term = 2, .index = 9, .index_term = 2};
+    char members[GF_MEMBERS_SIZE_MAX];
+
+    cr_expect_not(gf_replicas_standing(f.set).is_incomplete);
+    cr_assert_null(replica_tell(&f, 1, reset, gf_members_format(&f.history->members, members)));
+    entry(2, 10, GF_KIND_BEGINS, "anew");
+    commit(10);
+    replica_restart(&f);
+    cr_expect(gf_replicas_standing(f.set).is_incomplete);
+    entry(2, 11, GF_KIND_ENDS, "written");
+    commit(11);
+    cr_expect_not(gf_replicas_standing(f.set).is_incomplete);
+}
+
 Test(replica, a_disk_that_lacks_what_it_acknowledged_falls_silent)
 {
     struct gf_rpc heartbeat = at(GF_RPC_HEARTBEAT, 2, 2);
@@ -279,6 +295,9 @@ Test(replica, a_commit_may_pass_the_own_disk)
     answer(2, GF_RPC_ACK, 3);
     cr_expect_eq(gf_journal_settled(f.journal), 1);
     cr_expect_eq(gf_replicas_copies(f.set, 1), 1u << 1 | 1u << 2);
+    cr_expect_not(gf_replicas_has_stored(f.set, 1));
+    replica_sync(&f);
+    cr_expect(gf_replicas_has_stored(f.set, 1));
 }
 
 Test(replica, a_read_does_not_join_the_question_under_way)
