@@ -349,6 +349,10 @@ void gf_links_pulse(struct gf_links *links)
         .takes_lanes = links->takes_lanes,
     };
 
+    /* A status needs all cores, so one of them hangs. The others would keep their groups, and no
+     * node could lead them all. Silence makes the peers close the link, and all lanes with it. */
+    if (links->untold_ns > peers->election_ns)
+        return;
     snprintf(own->announced, sizeof(own->announced), "%s",
              settings->cluster_announce_ip[0] ? settings->cluster_announce_ip
                                               : settings->cluster_announce_hostname);
@@ -367,6 +371,9 @@ void gf_links_tick(struct gf_links *links)
         return;
     for (uint32_t seat = 0; seat < links->peers->charter->seats_count; seat++)
         peer_tick(&links->seats[seat]);
+    links->untold_ns += links->peers->tick_ns;
+    if (gf_peers_is_busy(links->peers->worker, links->peers->charter->seat))
+        links->untold_ns = 0;
     gf_links_pulse(links);
     report_missing(links);
 }

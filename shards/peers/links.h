@@ -40,6 +40,7 @@ struct gf_links {
     struct gf_peer seats[GF_SEATS_MAX];
     bool takes_lanes;
     bool are_closed;
+    uint64_t untold_ns; /* since gf_peers_tell, or since this node was busy; counted in ticks */
     uint64_t report_ns; /* of the last line about who is missing */
 
     struct gf_fanout fanout; /* brings `contacts` to all cores */

@@ -126,6 +126,7 @@ void gf_peers_tell(struct gf_worker *worker, const struct gf_node_status *status
     bool is_news = own->flags != status->flags || own->first_leader != status->first_leader;
 
     *own = *status;
+    links->untold_ns = 0;
     if (is_news)
         gf_links_pulse(links);
 }

@@ -16,7 +16,8 @@ LONG_S = 3.5 * ELECTION_MS / 1000 * PATIENCE   # beyond the timeouts of links, l
 class Busy(unittest.TestCase):
     def setUp(self):
         self.cluster = self.enterContext(Cluster(
-            "--enable-debug-command", "yes", "--loglevel", "verbose", election_ms=ELECTION_MS))
+            "--enable-debug-command", "yes", "--loglevel", "verbose", cores=2,
+            election_ms=ELECTION_MS))
         for node in self.cluster:
             node.wait_log("the beacon is connected", 2)
             node.wait_log("this node has all the data")
@@ -50,7 +51,7 @@ class Busy(unittest.TestCase):
         self.check_write_waits(self.followers, self.leader)
 
     def test_a_blocked_leader_is_replaced(self):
-        self.begin(self.leader, "DEBUG", "SLEEP", 3600)
+        self.begin(self.leader, "DEBUG", "SLEEP", 3600)   # either core; the other one runs on
         self.assertIn(self.cluster.wait_leader(other_than=self.leader, timeout=15), self.followers)
         self.leader.kill()
 
