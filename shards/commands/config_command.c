@@ -301,7 +301,10 @@ static int rebind_begin(struct rebind *rebind, struct gf_worker *worker,
     if (settings->port == worker->settings.port &&
         strcmp(settings->bind, worker->settings.bind) == 0)
         return GF_OK;
-    rebind->ports = gf_ports_open_all(worker, settings, ret_why, why_size);
+    if (gf_view_is_cluster(&worker->view))
+        snprintf(ret_why, why_size, "peers use this address; change it with a restart");
+    else
+        rebind->ports = gf_ports_open_all(worker, settings, ret_why, why_size);
     if (rebind->ports)
         return GF_OK;
     rebind_end(rebind, worker->server);
