@@ -391,6 +391,16 @@ bool gf_maxmemory_admits(struct gf_worker *worker, size_t size)
     return false;
 }
 
+/* A follower cannot evict, and the leader decides at EXEC. Until then, buffers alone must fit. */
+bool gf_maxmemory_may_queue(struct gf_worker *worker, size_t size)
+{
+    if (gf_maxmemory_make_room(worker, size))
+        return true;
+    return gf_worker_follows(worker) && worker->maxmemory.evictor.policy != GF_NOEVICTION &&
+           node_memory_of(worker->server, GF_MEMORY_BUFFERS) + (int64_t)size <=
+               memory_limit(worker);
+}
+
 bool gf_maxmemory_make_room_ahead(struct gf_worker *worker, uint64_t end_ns)
 {
     enum progress progress;

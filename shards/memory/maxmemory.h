@@ -71,6 +71,9 @@ bool gf_maxmemory_make_room(struct gf_worker *worker, size_t size);
  * only if it would not fit into an empty server. */
 bool gf_maxmemory_admits(struct gf_worker *worker, size_t size);
 
+/* gf_maxmemory_may_queue - gf_maxmemory_make_room for words that are kept for EXEC. */
+bool gf_maxmemory_may_queue(struct gf_worker *worker, size_t size);
+
 /* gf_maxmemory_delays - under GF_ATTENTION_MEMORY: a write must be tried again later.
  *
  * has_requests   its client has requests under way. It then also waits while buffers hold much of

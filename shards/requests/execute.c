@@ -37,7 +37,7 @@ bool gf_worker_has_room(struct gf_worker *worker, size_t size)
 
 bool gf_worker_has_room_to_queue(struct gf_worker *worker, size_t size)
 {
-    return !over_memory(worker, size) || gf_maxmemory_make_room(worker, size);
+    return !over_memory(worker, size) || gf_maxmemory_may_queue(worker, size);
 }
 
 /* Would it grow memory over the limit? While there is none, nothing is added up. */
