@@ -18,7 +18,8 @@ struct gf_session {
     bool authenticated;
     bool no_evict;
     bool no_touch;
-    bool hasty; /* CLIENT DURABILITY: its answers do not wait for the disk  */
+    bool hasty;     /* CLIENT DURABILITY: its answers do not wait for the disk  */
+    bool was_hasty; /* at any time since leader_since_ms was set */
     bool monitor;
     enum gf_reply_mode reply_mode;
     uint64_t leader_since_ms; /* of the view, when it connected or last sent WAIT */

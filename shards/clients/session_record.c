@@ -8,7 +8,15 @@
 #include "raft/seat.h"
 #include "shards/clients/conn.h"
 
-enum { NO_EVICT = 1, NO_TOUCH = 2, HASTY = 4, READ_ONLY = 8, IS_LOCAL = 16, FLAGS_ALL = 31 };
+enum {
+    NO_EVICT = 1,
+    NO_TOUCH = 2,
+    HASTY = 4,
+    READ_ONLY = 8,
+    IS_LOCAL = 16,
+    WAS_HASTY = 32,
+    FLAGS_ALL = 63,
+};
 
 struct __attribute__((packed)) head {
     uint64_t id;
@@ -33,7 +41,7 @@ void gf_session_record_write(const struct gf_session *session, struct gf_buf *ou
         .reply_mode = (uint8_t)session->reply_mode,
         .flags = (uint8_t)(session->no_evict * NO_EVICT | session->no_touch * NO_TOUCH |
                            session->hasty * HASTY | session->read_only * READ_ONLY |
-                           session->tunnel.is_local * IS_LOCAL),
+                           session->tunnel.is_local * IS_LOCAL | session->was_hasty * WAS_HASTY),
         .origin = session->tunnel.origin,
         .hops = session->tunnel.hops,
         .via = session->tunnel.via,
@@ -96,6 +104,7 @@ bool gf_session_record_read(struct gf_bytes record, uint32_t databases,
         .no_evict = head.flags & NO_EVICT,
         .no_touch = head.flags & NO_TOUCH,
         .hasty = head.flags & HASTY,
+        .was_hasty = head.flags & WAS_HASTY,
         .read_only = head.flags & READ_ONLY,
         .tunnel.is_local = head.flags & IS_LOCAL,
         .tunnel.origin = head.origin,

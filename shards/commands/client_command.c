@@ -193,6 +193,7 @@ static void client_durability(struct gf_exec *x)
         return;
     }
     session->conn->session.hasty = asked.durability < GF_DURABILITY_SYNC;
+    session->conn->session.was_hasty |= session->conn->session.hasty;
     gf_reply_ok(x->reply);
 }
 

@@ -114,7 +114,8 @@ static bool is_in_cluster(struct gf_exec *x)
     return gf_view_is_cluster(&gf_session_of(x)->worker->view);
 }
 
-/* On a single node there is nothing to wait for. */
+/* On a single node there is nothing to wait for. A script's connection has no socket, and does not
+ * know whether the client has lost writes in a failover, so it confirms nothing. */
 static void wait_replicas(struct gf_exec *x)
 {
     struct gf_copies_wanted wanted = {.followers = gf_args_next_i64(x->args)};
@@ -122,7 +123,7 @@ static void wait_replicas(struct gf_exec *x)
     wanted.timeout_ms = read_timeout(x->args);
     if (!gf_args_finish(x->args, x->reply))
         return;
-    if (is_in_cluster(x))
+    if (is_in_cluster(x) && gf_session_of(x)->conn->handle >= 0)
         gf_wait_copies(x, wanted);
     else
         gf_reply_int(x->reply, 0);

@@ -41,6 +41,7 @@ static void take_choices(struct gf_conn *conn, struct gf_session *other)
     own->no_evict = other->no_evict;
     own->no_touch = other->no_touch;
     own->hasty = other->hasty;
+    own->was_hasty = other->was_hasty;
     own->read_only = other->read_only;
     set_attention(conn, GF_ATTENTION_NO_TOUCH, own->no_touch);
     gf_conn_set_resp(conn, other->resp);

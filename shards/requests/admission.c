@@ -232,17 +232,40 @@ static enum gf_admission_verdict check_transaction(struct gf_admission *a)
     return GF_ADMIT_REFUSE;
 }
 
+static bool is_wait(const struct gf_command *command)
+{
+    return strcmp(command->name, "WAIT") == 0 || strcmp(command->name, "WAITAOF") == 0;
+}
+
+/* In a transaction, it is EXEC that runs it. */
+static bool runs_wait(const struct gf_admission *a)
+{
+    const struct gf_transaction *transaction = a->conn->transaction;
+
+    if (!transaction)
+        return is_wait(a->command);
+    if (!gf_transaction_is_exec(a->command))
+        return false;
+    for (uint32_t i = 0; i < transaction->commands_count; i++) {
+        if (is_wait(transaction->commands[i].command))
+            return true;
+    }
+    return false;
+}
+
 /* A connection outlives a leader, but with `async` its last writes may not. The next leader knows
  * nothing of them, so it must not confirm them. */
 static enum gf_admission_verdict check_wait(struct gf_admission *a)
 {
+    struct gf_session *session = &a->conn->session;
     uint64_t since_ms = a->worker->view.leader_since_ms;
 
-    if (a->conn->session.leader_since_ms == since_ms ||
-        (a->worker->settings.durability == GF_DURABILITY_SYNC && !a->conn->session.hasty) ||
-        (strcmp(a->command->name, "WAIT") != 0 && strcmp(a->command->name, "WAITAOF") != 0))
+    if (session->leader_since_ms == since_ms ||
+        (a->worker->settings.durability == GF_DURABILITY_SYNC && !session->was_hasty) ||
+        !runs_wait(a))
         return GF_ADMIT_GO;
-    a->conn->session.leader_since_ms = since_ms;
+    session->leader_since_ms = since_ms;
+    session->was_hasty = session->hasty;
     gf_reply_error(a->reply, GF_MSG_LEADER_CHANGED);
     return GF_ADMIT_REFUSE;
 }
