@@ -82,6 +82,8 @@ struct gf_server {
     _Atomic uint64_t next_joint;           /* in a cluster: see log/open_joints.h              */
     _Atomic uint64_t next_setting;         /* last version of a setting given out              */
     _Atomic bool ports_busy;               /* a CONFIG SET of port or bind is under way        */
+    _Atomic uint32_t failovers_waiting;    /* FAILOVERs that wait for a fit follower           */
+    _Atomic uint32_t failover_aborts;      /* successful FAILOVER ABORTs so far                */
     _Atomic uint64_t memory_peak;          /* bytes; the most that was accounted at any tick   */
     struct gf_holds_shared holds;          /* of scripts */
     _Atomic uint32_t slices_count;         /* commands that need more than one slice, all cores */

@@ -29,6 +29,8 @@ struct errand {
     bool is_forced;
     bool has_begun; /* until then, a client that disconnects cancels it */
     bool is_done;
+    bool is_waiting;       /* for a fit follower; ABORT ends that */
+    uint32_t aborts;       /* of the server, at the last step */
     uint64_t led_since_ms; /* when a hand-over began, this node had led since then */
     uint64_t deadline_ms;  /* monotonic */
 };
@@ -36,6 +38,13 @@ struct errand {
 static uint64_t deadline_in(const struct gf_worker *worker, uint32_t timeouts)
 {
     return worker->core->now_ns / 1000000u + timeouts * worker->settings.cluster_election_timeout;
+}
+
+static void errand_set_waiting(struct errand *errand, bool is_waiting)
+{
+    if (errand->is_waiting != is_waiting)
+        atomic_fetch_add(&errand->fanout.worker->server->failovers_waiting, is_waiting ? 1 : -1);
+    errand->is_waiting = is_waiting;
 }
 
 static void errand_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
@@ -71,6 +80,7 @@ static void errand_answer(struct gf_fanout_command *fanout, struct gf_reply *rep
 
 static void errand_deinit(struct gf_fanout_command *fanout)
 {
+    errand_set_waiting(gf_container(fanout, struct errand, fanout), false);
     fanout->conn->in_waitaof = false;
 }
 
@@ -145,9 +155,15 @@ static bool hand_over_watch(struct gf_worker *worker, struct errand *errand)
 
 static bool hand_over_begin(struct gf_worker *worker, struct errand *errand)
 {
+    uint32_t aborts = atomic_load(&worker->server->failover_aborts);
+
+    if (errand->is_waiting && errand->aborts != aborts)
+        return errand_end(errand, "it was aborted");
+    errand->aborts = aborts;
     if (worker->view.role != GF_ROLE_LEADER)
         return errand_end(errand, "the leader is already changing");
-    if (!gf_office_hand_over(worker, errand->seat)) {
+    errand_set_waiting(errand, !gf_office_hand_over(worker, errand->seat));
+    if (errand->is_waiting) {
         errand->failure = errand->seat == GF_NO_SEAT ? "no follower is fit to lead"
                                                      : "that follower is not fit to lead";
         return false;
@@ -174,8 +190,24 @@ void gf_failover_to_any(struct gf_exec *x)
     hand_over(x, GF_NO_SEAT, 0);
 }
 
-/* FORCE changes nothing: a follower that lacks entries must not lead. ABORT never finds anything to
- * abort, because a hand-over holds back all commands until it is over. */
+static bool abort_waiting(struct gf_worker *worker, struct errand *errand)
+{
+    if (atomic_load(&worker->server->failovers_waiting) == 0)
+        return errand_end(errand, "it is too late to abort");
+    atomic_fetch_add(&worker->server->failover_aborts, 1);
+    return errand_end(errand, NULL);
+}
+
+/* A hand-over that has begun holds back all commands, so only the wait for it can be aborted. */
+static void failover_abort(struct gf_exec *x)
+{
+    if (atomic_load(&gf_session_of(x)->worker->server->failovers_waiting) == 0)
+        gf_reply_error(x->reply, GF_MSG_NO_FAILOVER);
+    else
+        errand_start(x, (struct errand){.step = abort_waiting});
+}
+
+/* FORCE changes nothing: a follower that lacks entries must not lead. */
 static void failover(struct gf_exec *x)
 {
     const struct gf_view *view = &gf_session_of(x)->worker->view;
@@ -184,8 +216,10 @@ static void failover(struct gf_exec *x)
     int64_t timeout_ms = 0;
     bool has_target = false;
 
-    if (args->count == 2 && gf_args_skip_if(args, "ABORT"))
-        gf_args_fail(args, GF_MSG_NO_FAILOVER);
+    if (args->count == 2 && gf_args_skip_if(args, "ABORT")) {
+        failover_abort(x);
+        return;
+    }
     for (;;) {
         if (!has_target && gf_args_skip_if(args, "TO")) {
             struct gf_bytes host = gf_args_next(args);

@@ -123,7 +123,7 @@ static bool is_orphan(const struct gf_conn *conn)
 /* A blocked command from a node that has gone would pop an element for nobody. */
 static void close_if_blocked_orphan(struct gf_conn *conn)
 {
-    if (conn->blocked && is_orphan(conn))
+    if ((conn->blocked || conn->in_waitaof) && is_orphan(conn))
         gf_conn_close(conn, true);
 }
 
