@@ -48,8 +48,7 @@ static uint16_t ports_count(const struct gf_worker *worker, uint32_t seat)
 
 static void seat_describe(struct gf_topology_node *node, const struct gf_seat_view *seat)
 {
-    node->port =
-        seat->core_ports_first != 0 ? (uint16_t)(seat->core_ports_first + node->core) : seat->port;
+    node->port = gf_seat_core_port(seat, node->core);
     node->is_connected = seat->connected;
     node->is_loading = (seat->status.flags & (GF_NODE_LOADING | GF_NODE_BROKEN)) != 0;
     node->offset = seat->status.offset;

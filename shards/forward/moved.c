@@ -15,12 +15,12 @@ static uint32_t port_of(struct gf_worker *worker, const struct gf_seat_view *lea
     struct gf_router *router = &worker->gate->moved;
 
     if (leader->core_ports_first == 0 || leader->cores == 0)
-        return leader->port;
+        return gf_seat_core_port(leader, 0);
     if (router->cores_count != leader->cores) {
         gf_router_deinit(router);
         gf_router_init(router, worker->server->router.partitions_count, leader->cores);
     }
-    return (uint32_t)leader->core_ports_first + router->owners[slot >> router->slot_shift];
+    return gf_seat_core_port(leader, router->owners[slot >> router->slot_shift]);
 }
 
 bool gf_moved_reply(const struct gf_admission *a)

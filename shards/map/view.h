@@ -49,6 +49,7 @@ struct gf_seat_view {
     uint16_t port;
     uint16_t cores;
     uint16_t core_ports_first; /* 0: its cores have no ports */
+    uint16_t announced_port;   /* its cluster-announce-port; or 0 */
     bool connected;            /* true for this node itself */
     bool contested;            /* another member is connected to another id in this seat */
     uint64_t id;               /* 0: never seen */
@@ -73,4 +74,12 @@ struct gf_view {
 static inline bool gf_view_is_cluster(const struct gf_view *view)
 {
     return view->seats_count > 0;
+}
+
+/* gf_seat_core_port - what cluster clients are told. Without core ports, `core` is 0. */
+static inline uint16_t gf_seat_core_port(const struct gf_seat_view *seat, uint16_t core)
+{
+    uint16_t first = seat->announced_port != 0 ? seat->announced_port : seat->core_ports_first;
+
+    return first != 0 ? (uint16_t)(first + core) : seat->port;
 }

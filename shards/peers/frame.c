@@ -200,6 +200,7 @@ bool gf_pulse_parse(struct gf_pulse *pulse, struct gf_bytes body, uint32_t seats
         reader.failed |= pulse->ids[seat] != 0 && gf_seat_of(pulse->ids[seat]) != seat;
     }
     pulse->takes_lanes = take_number(&reader, 1, 1);
+    pulse->announced_port = (uint16_t)take_number(&reader, 2, UINT16_MAX);
     take_host(&reader, pulse->announced, sizeof(pulse->announced));
     return !reader.failed && reader.rest.size == 0 &&
            (status->first_leader < seats_count || status->first_leader == GF_NO_SEAT);
@@ -218,6 +219,7 @@ void gf_pulse_put(struct gf_chain *out, const struct gf_pulse *pulse)
     for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++)
         put_number(&writer, 8, pulse->ids[seat]);
     put_number(&writer, 1, pulse->takes_lanes);
+    put_number(&writer, 2, pulse->announced_port);
     put_host(&writer, pulse->announced);
     gf_frame_put(out, GF_FRAME_PULSE, written(&writer));
 }

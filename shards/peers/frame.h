@@ -82,6 +82,7 @@ struct gf_pulse {
     uint64_t system_us;         /* its system clock */
     uint64_t ids[GF_SEATS_MAX]; /* that it is connected to; 0: none */
     bool takes_lanes;
+    uint16_t announced_port;
     char announced[GF_NODE_NAME_MAX];
 };
 

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "shards/clients/cluster.h"
 #include "shards/peers/call.h"
 #include "shards/peers/carrier.h"
 #include "shards/peers/forming.h"
@@ -136,6 +137,7 @@ static const char *peer_take_pulse(void *owner, const struct gf_frame *frame)
     peer->pulse = pulse;
     peer->pulse_ns = links->peers->core->now_ns;
     peer->view.status = pulse.status;
+    peer->view.announced_port = pulse.announced_port;
     snprintf(peer->view.announced, sizeof(peer->view.announced), "%s", pulse.announced);
     if (!peer->view.connected) {
         gf_log_line(GF_LOG_NOTICE, "cluster: %s is connected", name_of(peer));
@@ -356,6 +358,8 @@ void gf_links_pulse(struct gf_links *links)
     snprintf(own->announced, sizeof(own->announced), "%s",
              settings->cluster_announce_ip[0] ? settings->cluster_announce_ip
                                               : settings->cluster_announce_hostname);
+    own->announced_port = settings->cluster_announce_port ? gf_cluster_port(peers->worker, 0) : 0;
+    pulse.announced_port = own->announced_port;
     memcpy(pulse.announced, own->announced, sizeof(pulse.announced));
     for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++)
         pulse.ids[seat] = links->seats[seat].view.connected ? links->seats[seat].view.id : 0;
