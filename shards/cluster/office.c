@@ -39,6 +39,7 @@ struct gf_office {
     uint64_t stopping_ns; /* since when; or 0 */
     uint64_t hurry_ns;    /* when something last happened */
     uint64_t yielded_ns;  /* when it last tried to; or 0 */
+    uint64_t gave_up_ns;  /* when yielding last failed; or 0 */
     uint32_t heir;        /* seat; or GF_NO_SEAT */
     uint64_t forgotten;
     bool was_drained; /* in the round before */
@@ -129,6 +130,7 @@ static enum gf_order take_step(struct gf_office *office)
         gf_round_pin(&office->round);
         return enter(office, FOLLOWING, GF_ORDER_CONFIRM);
     }
+    office->round.view.serves_sync = gf_policy_wants_sync(&office->round.view);
     if (office->report.is_decided)
         return enter(office, TAKING, GF_ORDER_SERVE);
     office->round.verdicts = gf_verdicts_create(office->round.cores_count);
@@ -179,6 +181,13 @@ static enum gf_order after_taking(struct gf_office *office)
     return enter_as(office, LEADING, GF_ROLE_LEADER);
 }
 
+/* Durability cannot change while commands run. So the leader yields, and takes office again. */
+static bool must_change_durability(const struct gf_office *office)
+{
+    return office->round.view.serves_sync != gf_policy_wants_sync(&office->round.view) &&
+           (office->gave_up_ns == 0 || is_past(office, office->gave_up_ns, RETRY_REST));
+}
+
 static enum gf_order after_leading(struct gf_office *office)
 {
     bool stops = office->stopping_ns != 0;
@@ -186,12 +195,15 @@ static enum gf_order after_leading(struct gf_office *office)
 
     if (office->heir == GF_NO_SEAT && gf_policy_is_unfit(own_seat(office)) && (stops || may_try))
         office->heir = heir_find(office);
-    if (office->heir == GF_NO_SEAT && !stops)
+    if (office->heir == GF_NO_SEAT && !stops && !must_change_durability(office))
         return GF_ORDER_REPORT;
     if (office->heir != GF_NO_SEAT)
         gf_log_line(GF_LOG_NOTICE, "cluster: handing over to %s:%u",
                     office->round.view.seats[office->heir].host,
                     office->round.view.seats[office->heir].port);
+    else if (!stops)
+        gf_log_line(GF_LOG_NOTICE, "cluster: durability changes to %s, the strictest of all nodes",
+                    office->round.view.serves_sync ? "async" : "sync");
     office->yielded_ns = now_ns(office);
     return enter_as(office, YIELDING, GF_ROLE_YIELDING);
 }
@@ -215,6 +227,7 @@ static enum gf_order after_yielding(struct gf_office *office)
     if (office->stopping_ns != 0)
         return depose(office, "it stops, and its commands do not end");
     gf_log_line(GF_LOG_WARNING, "cluster: the hand-over is given up: commands do not end");
+    office->gave_up_ns = now_ns(office);
     office->heir = GF_NO_SEAT;
     return enter_as(office, LEADING, GF_ROLE_LEADER);
 }

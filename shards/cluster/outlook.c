@@ -23,6 +23,10 @@ static struct gf_node_status status_of(const struct gf_worker *worker, enum gf_r
 
     if (role == GF_ROLE_LEADER)
         status.flags |= GF_NODE_LEADS;
+    if (role == GF_ROLE_LEADER && worker->view.serves_sync)
+        status.flags |= GF_NODE_SERVES_SYNC;
+    if (worker->settings.durability == GF_DURABILITY_SYNC)
+        status.flags |= GF_NODE_WANTS_SYNC;
     if (role == GF_ROLE_DEPOSED)
         status.flags |= GF_NODE_LOADING;
     if (standing->is_voter)

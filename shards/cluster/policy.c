@@ -109,3 +109,12 @@ bool gf_policy_lacks_disks(const struct gf_view *view)
     return others_find(view, GF_NODE_BAD_DISK, 0) != 0 &&
            __builtin_popcount(good) <= __builtin_popcount(view->voters) / 2;
 }
+
+bool gf_policy_wants_sync(const struct gf_view *view)
+{
+    for (uint32_t i = 0; i < view->seats_count; i++) {
+        if (view->seats[i].status.flags & GF_NODE_WANTS_SYNC)
+            return true;
+    }
+    return false;
+}

@@ -24,3 +24,6 @@ struct gf_course gf_policy_course(const struct gf_view *view, uint32_t heir);
  * gf_policy_lacks_disks - without the nodes whose disks are bad, there is no majority. */
 bool gf_policy_throttles(const struct gf_view *view);
 bool gf_policy_lacks_disks(const struct gf_view *view);
+
+/* gf_policy_wants_sync - some node promises `sync` to its clients, or did when it was last seen. */
+bool gf_policy_wants_sync(const struct gf_view *view);

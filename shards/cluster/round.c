@@ -27,7 +27,7 @@ static void serve(struct gf_worker *worker, struct gf_round_core *core)
     gf_core_raise_clock(worker->core, 0); /* this turn may have begun before core 0 raised it */
     gf_apply_pause(worker);
     gf_journal_serve(worker->durable.journal);
-    worker->durable.sync = worker->settings.durability == GF_DURABILITY_SYNC;
+    worker->durable.sync = worker->view.serves_sync;
     gf_record_start(worker);
     gf_compact_start(worker);
 }

@@ -188,7 +188,8 @@ static void client_durability(struct gf_exec *x)
         gf_reply_error(x->reply, GF_MSG_SYNTAX);
         return;
     }
-    if (asked.durability > session->worker->settings.durability) {
+    if (asked.durability > session->worker->settings.durability &&
+        !(gf_conn_is_tunnel(session->conn) && session->worker->durable.sync)) {
         gf_reply_error(x->reply, GF_MSG_CLIENT_DURABILITY);
         return;
     }

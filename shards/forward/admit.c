@@ -87,6 +87,9 @@ static enum gf_admission_verdict run_on_leader(const struct gf_admission *a)
         return drain(conn);
     if (view->role != GF_ROLE_FOLLOWER || view->leader == GF_NO_SEAT || view->leader == view->self)
         return wait_for_leader(a, a->worker->gate->led_ns);
+    if (gf_gate_lacks_sync(view,
+                           gf_conn_is_tunnel(conn) ? conn->session.tunnel.origin : view->self))
+        return wait_for_leader(a, a->worker->gate->sync_ns);
     if (gf_moved_reply(a))
         return GF_ADMIT_REFUSE;
     if (!conn->upstream || conn->upstream->handle < 0)

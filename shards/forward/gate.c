@@ -176,6 +176,8 @@ void gf_gate_look(struct gf_worker *worker)
     if (view->leader != GF_NO_SEAT || gate->role == GF_ROLE_LEADER ||
         gate->role == GF_ROLE_YIELDING)
         gate->led_ns = worker->core->now_ns;
+    if (!gf_gate_lacks_sync(view, view->self))
+        gate->sync_ns = worker->core->now_ns;
     if (view->role != gate->role)
         change_role(gate, view->role);
     gate->knows_password |= view->readable || view->role == GF_ROLE_LEADER;

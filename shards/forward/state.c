@@ -11,6 +11,12 @@ bool gf_gate_is_overdue(const struct gf_worker *worker, uint64_t since_ns)
            PATIENCE * worker->settings.cluster_election_timeout;
 }
 
+bool gf_gate_lacks_sync(const struct gf_view *view, uint32_t seat)
+{
+    return view->leader != GF_NO_SEAT && (view->seats[seat].status.flags & GF_NODE_WANTS_SYNC) &&
+           !(view->seats[view->leader].status.flags & GF_NODE_SERVES_SYNC);
+}
+
 void gf_gate_hold(struct gf_conn *conn)
 {
     gf_list_push_back(&conn->worker->gate->waiting, &conn->gate_link);

@@ -16,6 +16,7 @@ struct gf_gate {
     enum gf_role role;           /* at the last look */
     uint32_t connected;          /* the same: a bit for each seat */
     uint64_t led_ns;             /* when the cluster was last seen to have a leader */
+    uint64_t sync_ns;            /* when it last had no leader with too weak a durability */
     struct gf_list waiting;      /* gf_conn.gate_link: held until the next look at most */
     struct gf_list upstreams;    /* gf_upstream.link; owned */
     uint32_t closing_count;      /* upstreams that only wait for the driver */
@@ -28,6 +29,9 @@ struct gf_gate {
 
 /* gf_gate_is_overdue - a wait for a leader that began then has lasted too long. */
 bool gf_gate_is_overdue(const struct gf_worker *worker, uint64_t since_ns);
+
+/* gf_gate_lacks_sync - the node in `seat` promises `sync`, and the leader does not give it yet. */
+bool gf_gate_lacks_sync(const struct gf_view *view, uint32_t seat);
 
 /* gf_gate_hold - the connection tries its request again after gf_gate_wake, or the next look. */
 void gf_gate_hold(struct gf_conn *conn);

@@ -28,8 +28,10 @@ enum gf_node_flag {
     GF_NODE_BAD_DISK = 1u << 5, /* full, or very slow                                   */
     GF_NODE_BROKEN = 1u << 6,   /* it cannot apply an entry                             */
     GF_NODE_STOPPING = 1u << 7,
-    GF_NODE_OVER_MEMORY = 1u << 8, /* a follower above its maxmemory                      */
-    GF_NODE_INCOMPLETE = 1u << 9,  /* its log is not open, or holds only a part of the data */
+    GF_NODE_OVER_MEMORY = 1u << 8,  /* a follower above its maxmemory                      */
+    GF_NODE_INCOMPLETE = 1u << 9,   /* its log is not open, or holds only a part of the data */
+    GF_NODE_WANTS_SYNC = 1u << 10,  /* its own durability is `sync` */
+    GF_NODE_SERVES_SYNC = 1u << 11, /* it leads, and its answers wait for a majority */
 };
 
 /* What a node keeps telling the others. */
@@ -66,6 +68,7 @@ struct gf_view {
     uint32_t voters;          /* a bit for each seat with a vote                    */
     uint64_t leader_since_ms; /* Unix time when `leader` last changed               */
     bool readable;            /* a follower's data is whole, and committed          */
+    bool serves_sync;         /* fixed when this node takes office */
     bool throttled;           /* no follower keeps up: writes wait                  */
     bool lacks_disks;         /* no majority can write: data may not grow           */
     struct gf_seat_view seats[GF_SEATS_MAX];
