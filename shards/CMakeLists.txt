@@ -182,6 +182,7 @@ gf_library(shards
   log/replay_steps.c
   log/verdicts.c
 
+  clients/access.c
   clients/auth.c
   clients/cluster.c
   clients/conn.c

@@ -185,6 +185,8 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
     server->make_driver = server_make_driver;
     settings = &server->settings; /* the directory may overrule what was given */
     error = gf_identity_choose(server, driver, ret_why, why_size);
+    if (error == GF_OK && server->identity)
+        error = gf_access_read(server, driver, ret_why, why_size);
     cores = server->cores_count;
     gf_datadir_choose_durability(&server->settings, driver);
     gf_datadir_choose_partitions(&server->settings, cores, driver);
@@ -198,6 +200,7 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
     server->plugins_newest = server->plugins;
     if (error != GF_OK) {
         gf_free(GF_MEMORY_OTHER, server->identity);
+        gf_free(GF_MEMORY_OTHER, server->access);
         gf_settings_deinit(&server->settings);
         return error;
     }
@@ -325,6 +328,7 @@ void gf_server_deinit(struct gf_server *server)
         gf_pages_destroy(server->pages);
     gf_plugin_set_destroy(server->plugins_newest);
     gf_free(GF_MEMORY_OTHER, server->identity);
+    gf_free(GF_MEMORY_OTHER, server->access);
     gf_settings_deinit(&server->settings);
     *server = (struct gf_server){0};
 }

@@ -58,22 +58,24 @@ struct gf_server {
     struct gf_charter charter;    /* the same, for its place in a cluster */
     struct gf_identity *identity; /* the rest of that (peers/identity.h); or NULL; owned */
     struct gf_beacon *beacon;     /* in a cluster, while its threads run; or NULL; owned */
-    enum gf_move move;            /* to new logs, at this start */
-    struct gf_router former;      /* the map of the logs that it reads; zeroed without one */
-    struct gf_pages *pages;       /* memory of all keyspaces; owned                   */
-    struct gf_log *log;           /* borrowed                                         */
-    uint64_t started_ms;          /* Unix time                                        */
-    uint64_t started_ns;          /* the same moment by the monotonic clock           */
-    bool leaves_data;             /* the process ends with the server: keys are not
+    char *access;                 /* the file of clients/access.h, at the start; or NULL; owned */
+    size_t access_size;
+    enum gf_move move;       /* to new logs, at this start */
+    struct gf_router former; /* the map of the logs that it reads; zeroed without one */
+    struct gf_pages *pages;  /* memory of all keyspaces; owned                   */
+    struct gf_log *log;      /* borrowed                                         */
+    uint64_t started_ms;     /* Unix time                                        */
+    uint64_t started_ns;     /* the same moment by the monotonic clock           */
+    bool leaves_data;        /* the process ends with the server: keys are not
                                           freed, which would take seconds                  */
-    const char *config_path;      /* --config FILE, or NULL; borrowed                 */
-    uint64_t process_id;          /* 0 = not known                                    */
-    const char *executable;       /* path, or ""; borrowed                            */
-    const char *system;           /* name and release of the OS, or NULL; borrowed    */
-    uint64_t memory_size;         /* bytes that this process may use: of the machine,
+    const char *config_path; /* --config FILE, or NULL; borrowed                 */
+    uint64_t process_id;     /* 0 = not known                                    */
+    const char *executable;  /* path, or ""; borrowed                            */
+    const char *system;      /* name and release of the OS, or NULL; borrowed    */
+    uint64_t memory_size;    /* bytes that this process may use: of the machine,
                                           or its control group's limit                     */
-    uint64_t clients_max;         /* more, and the log may have no files; 0 = no limit */
-    const char *driver_name;      /* what won: "io_uring" or "epoll"                  */
+    uint64_t clients_max;    /* more, and the log may have no files; 0 = no limit */
+    const char *driver_name; /* what won: "io_uring" or "epoll"                  */
     /* Makes a core's driver on that core; set by gf_server_init, the simulator sets its own.  */
     int (*make_driver)(struct gf_server *server, struct gf_driver **ret_driver);
     uint16_t core_ports_first;             /* port of core 0; 0 = cores have no ports          */

@@ -205,6 +205,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     worker->conn_hooks = &conn_hooks;
     gf_settings_copy(&worker->settings, &server->settings);
     gf_node_init(worker);
+    gf_access_init(worker);
     gf_list_init(&worker->conns);
     gf_list_init(&worker->requests_free);
     gf_list_init(&worker->outbox);

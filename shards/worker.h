@@ -12,6 +12,7 @@
 #include "core/list.h"
 #include "modules/key_counts.h"
 #include "protocol/parser.h"
+#include "shards/clients/access.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/listener.h"
 #include "shards/clients/pause.h"
@@ -153,6 +154,7 @@ struct gf_worker {
     /* In a cluster; all owned. */
     struct gf_view view;
     struct gf_apply apply;
+    struct gf_access access;
     struct gf_config_log *config_log; /* NULL until its first use */
     struct gf_embargo embargo;
     struct gf_peers *peers;

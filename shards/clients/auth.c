@@ -70,6 +70,8 @@ bool gf_auth_allows(const struct gf_conn *conn, uint64_t access)
 void gf_auth_set(struct gf_conn *conn, bool authenticated)
 {
     authenticated |= conn->session.from_peer; /* the client's own node checks that */
+    if (authenticated && !conn->session.authenticated)
+        conn->session.is_provisional = conn->worker->access.is_unconfirmed;
     conn->session.authenticated = authenticated;
     conn->parser.authenticated = authenticated;
     if (authenticated)

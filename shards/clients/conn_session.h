@@ -16,6 +16,7 @@ struct gf_session {
     uint32_t db;
     uint8_t resp; /* 2 or 3                                                  */
     bool authenticated;
+    bool is_provisional; /* it may have come in by an outdated password (access.h) */
     bool no_evict;
     bool no_touch;
     bool hasty;     /* CLIENT DURABILITY: its answers do not wait for the disk  */

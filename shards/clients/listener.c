@@ -120,6 +120,7 @@ static void listener_accept_done(struct gf_op *op, int result)
         return;
     }
     session = session_begin(worker);
+    session.is_provisional = worker->access.is_unconfirmed;
     session.on_core_port = listener->kind == LISTENER_CORE_PORT;
     session.on_unix_socket = listener->kind == LISTENER_UNIX;
     worker->counters.connections_received++;

@@ -19,6 +19,7 @@ static struct gf_node_status status_of(const struct gf_worker *worker, enum gf_r
         .term = standing->first_term,
         .offset = standing->offset,
         .lag_ms = standing->lag_ms,
+        .access = gf_access_digest(worker),
     };
 
     if (role == GF_ROLE_LEADER)

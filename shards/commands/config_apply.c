@@ -2,6 +2,7 @@
 #include "shards/commands/config_apply.h"
 
 #include "shards/catalog/catalog.h"
+#include "shards/clients/auth.h"
 #include "shards/clients/listener.h"
 #include "shards/clients/slow_event.h"
 #include "shards/memory/footprint.h"
@@ -21,19 +22,11 @@ static void worker_set_access(const struct gf_worker *worker, struct gf_keyspace
     context->lfu_decay_min = (uint32_t)worker->settings.lfu_decay_time;
 }
 
-void gf_worker_set_authenticated(struct gf_worker *worker, bool authenticated)
+static void authenticate_all(struct gf_worker *worker)
 {
-    struct gf_link *link = gf_list_peek_front(&worker->conns);
-
-    for (; link; link = gf_list_next(&worker->conns, link)) {
-        struct gf_conn *conn = gf_container(link, struct gf_conn, link);
-
-        conn->session.authenticated = authenticated;
-        conn->parser.authenticated = authenticated;
-        conn->attention &= ~(uint32_t)GF_ATTENTION_AUTH;
-        if (!authenticated)
-            conn->attention |= GF_ATTENTION_AUTH;
-    }
+    for (struct gf_link *link = gf_list_peek_front(&worker->conns); link;
+         link = gf_list_next(&worker->conns, link))
+        gf_auth_set(gf_container(link, struct gf_conn, link), true);
 }
 
 void gf_worker_apply_settings(struct gf_worker *worker)
@@ -70,7 +63,7 @@ void gf_worker_apply_settings(struct gf_worker *worker)
         worker_set_access(worker, &worker->partitions[worker->owned[i]]->context);
     /* Without a password everybody may come in, also who came while there was one. */
     if (settings->requirepass[0] == '\0')
-        gf_worker_set_authenticated(worker, true);
+        authenticate_all(worker);
     gf_listeners_apply_settings(worker);
     gf_catalog_apply_settings(worker);
     gf_notify_apply(worker);

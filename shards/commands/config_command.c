@@ -326,6 +326,8 @@ static bool values_are_good(struct gf_exec *x, struct rebind *rebind)
             gf_settings_set(&settings, option_of(name), x->args->words[i + 1], why, sizeof(why));
         if (error == GF_OK)
             error = gf_settings_check(&settings, why, sizeof(why));
+        if (error == GF_OK && gf_view_is_cluster(&gf_session_of(x)->worker->view))
+            error = gf_access_check(&settings, why, sizeof(why));
     }
     for (uint32_t i = 2; i < x->args->count && error == GF_OK && !rebind->holds_busy; i += 2) {
         name = x->args->words[i];

@@ -63,11 +63,14 @@ static void record_write(struct gf_worker *keeper, const struct gf_option *row)
 
 void gf_config_log_add(struct gf_worker *worker, const struct gf_option *row)
 {
-    if (!gf_view_is_cluster(&worker->view) || !worker->record.on || !gf_settings_is_shared(row) ||
-        worker->server->router.owners[GF_LIBRARIES_PARTITION] != worker->core->id)
+    if (!gf_view_is_cluster(&worker->view) || !worker->record.on || !gf_settings_is_shared(row))
+        return;
+    gf_access_note(worker, row, true);
+    if (worker->server->router.owners[GF_LIBRARIES_PARTITION] != worker->core->id)
         return;
     log_remember(log_of(worker), &worker->settings, row);
     record_write(worker, row);
+    gf_access_store(worker);
     gf_durable_watch(worker);
 }
 
@@ -111,13 +114,6 @@ void gf_config_log_forget(struct gf_worker *keeper)
     keeper->config_log = NULL;
 }
 
-/* Clients that came while the log was being read have not been asked for its password. */
-static bool has_let_strangers_in(const struct gf_worker *worker, const struct gf_settings *wanted)
-{
-    return (worker->attention & GF_ATTENTION_REBUILD) &&
-           strcmp(worker->settings.requirepass, wanted->requirepass) != 0;
-}
-
 /* This also takes back a CONFIG SET that a deposed leader could not commit. */
 void gf_config_log_adopt(struct gf_worker *worker, const struct gf_worker *keeper)
 {
@@ -128,9 +124,10 @@ void gf_config_log_adopt(struct gf_worker *worker, const struct gf_worker *keepe
     bool has_changed = false;
     char name[64];
 
-    if (has_let_strangers_in(worker, wanted))
-        gf_worker_set_authenticated(worker, false);
+    gf_access_review(worker, wanted);
     for (const struct gf_option *row = rows; row < rows + count; row++) {
+        gf_access_note(worker, row,
+                       keeper->config_log && keeper->config_log->has_record[row - rows]);
         if (!gf_settings_is_shared(row) || !gf_settings_differ(&worker->settings, wanted, row))
             continue;
         setting_copy(&worker->settings, wanted, row);
@@ -139,6 +136,8 @@ void gf_config_log_adopt(struct gf_worker *worker, const struct gf_worker *keepe
             gf_log_line(GF_LOG_NOTICE, "cluster: %s is changed to the cluster's value",
                         gf_option_public_name(row, name));
     }
+    if (worker == keeper)
+        gf_access_store(worker);
     if (has_changed)
         gf_worker_apply_settings(worker);
 }

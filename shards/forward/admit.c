@@ -100,14 +100,32 @@ static enum gf_admission_verdict run_on_leader(const struct gf_admission *a)
     return GF_ADMIT_PASSED;
 }
 
+/* The leader trusts what this node passes on, but it has another password (clients/access.h). */
+static bool may_be_stranger(const struct gf_admission *a)
+{
+    return a->conn->session.is_provisional && a->worker->access.is_unconfirmed &&
+           a->worker->view.leader != GF_NO_SEAT;
+}
+
+static enum gf_admission_verdict wait_for_password(const struct gf_admission *a)
+{
+    if (!a->worker->view.readable || gf_gate_is_overdue(a->worker, a->worker->gate->access_ns))
+        return refuse(a, GF_MSG_LOADING);
+    return hold(a->conn);
+}
+
 enum gf_admission_verdict gf_gate_admit(const struct gf_admission *a)
 {
     const struct gf_view *view = &a->worker->view;
     bool is_readable = view->role == GF_ROLE_FOLLOWER && view->readable;
+    enum gf_place place;
 
     if (view->role == GF_ROLE_LEADER)
         return run_here(a);
-    switch (gf_place_of(a->conn, a->command, a->words, a->words_count)) {
+    place = gf_place_of(a->conn, a->command, a->words, a->words_count);
+    if (may_be_stranger(a) && (place != GF_PLACE_HERE || (a->command->flags & GF_ADMIN)))
+        return wait_for_password(a);
+    switch (place) {
     case GF_PLACE_HERE:
         return run_here(a);
     case GF_PLACE_OWN_DATA:

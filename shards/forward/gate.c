@@ -178,9 +178,12 @@ void gf_gate_look(struct gf_worker *worker)
         gate->led_ns = worker->core->now_ns;
     if (!gf_gate_lacks_sync(view, view->self))
         gate->sync_ns = worker->core->now_ns;
+    gf_access_look(worker);
+    if (view->leader == GF_NO_SEAT || !worker->access.is_unconfirmed)
+        gate->access_ns = worker->core->now_ns;
     if (view->role != gate->role)
         change_role(gate, view->role);
-    gate->knows_password |= view->readable || view->role == GF_ROLE_LEADER;
+    gate->has_loaded |= view->readable || view->role == GF_ROLE_LEADER;
     worker->attention &= ~(uint32_t)GF_ATTENTION_GATE;
     if (view->role != GF_ROLE_LEADER)
         worker->attention |= GF_ATTENTION_GATE;
@@ -204,7 +207,7 @@ void gf_gate_leave(struct gf_conn *conn)
 
 bool gf_gate_is_loading(const struct gf_worker *worker)
 {
-    return gf_loading_is_on(worker) || (worker->gate && !worker->gate->knows_password);
+    return gf_loading_is_on(worker) || (worker->gate && !worker->gate->has_loaded);
 }
 
 bool gf_gate_is_quiet(const struct gf_worker *worker)

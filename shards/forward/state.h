@@ -17,11 +17,12 @@ struct gf_gate {
     uint32_t connected;          /* the same: a bit for each seat */
     uint64_t led_ns;             /* when the cluster was last seen to have a leader */
     uint64_t sync_ns;            /* when it last had no leader with too weak a durability */
+    uint64_t access_ns;          /* ... or with another password */
     struct gf_list waiting;      /* gf_conn.gate_link: held until the next look at most */
     struct gf_list upstreams;    /* gf_upstream.link; owned */
     uint32_t closing_count;      /* upstreams that only wait for the driver */
     uint32_t placeholders_count; /* see upstream.h */
-    bool knows_password;         /* it has read its log once, and the cluster's settings in it */
+    bool has_loaded;             /* it has read its log once, and the cluster's settings in it */
     bool has_detours;            /* there may be tunnels of more than one hop */
     struct gf_timer sweep;       /* runs while the node yields or is deposed */
     struct gf_router moved;      /* the leader's map, once a MOVED has needed it */

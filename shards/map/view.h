@@ -41,6 +41,7 @@ struct gf_node_status {
     uint64_t term;         /* of group 0 */
     uint64_t offset;       /* entries that it has applied, in all groups */
     uint64_t lag_ms;
+    uint64_t access; /* gf_access_digest */
 };
 
 struct gf_seat_view {

@@ -194,6 +194,7 @@ bool gf_pulse_parse(struct gf_pulse *pulse, struct gf_bytes body, uint32_t seats
     status->term = take_number(&reader, 8, UINT64_MAX);
     status->offset = take_number(&reader, 8, UINT64_MAX);
     status->lag_ms = take_number(&reader, 8, UINT64_MAX);
+    status->access = take_number(&reader, 8, UINT64_MAX);
     pulse->system_us = take_number(&reader, 8, TIME_MAX_US);
     for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
         pulse->ids[seat] = take_number(&reader, 8, seat < seats_count ? UINT64_MAX : 0);
@@ -215,6 +216,7 @@ void gf_pulse_put(struct gf_chain *out, const struct gf_pulse *pulse)
     put_number(&writer, 8, pulse->status.term);
     put_number(&writer, 8, pulse->status.offset);
     put_number(&writer, 8, pulse->status.lag_ms);
+    put_number(&writer, 8, pulse->status.access);
     put_number(&writer, 8, pulse->system_us);
     for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++)
         put_number(&writer, 8, pulse->ids[seat]);

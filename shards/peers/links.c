@@ -131,7 +131,8 @@ static const char *peer_take_pulse(void *owner, const struct gf_frame *frame)
         pulse.ids[peer->seat] != peer->view.id)
         return "it has sent a malformed message";
     if (pulse.status.flags != peer->view.status.flags ||
-        pulse.status.first_leader != peer->view.status.first_leader)
+        pulse.status.first_leader != peer->view.status.first_leader ||
+        pulse.status.access != peer->view.status.access)
         tell_office(links);
     is_news = !peer->view.connected || pulse.takes_lanes != peer->pulse.takes_lanes;
     peer->pulse = pulse;

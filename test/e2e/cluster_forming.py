@@ -56,8 +56,11 @@ class Case(unittest.TestCase):
 
 class Blank(Case):
     def test_wrong_options_are_refused(self):
-        cluster = self.cluster(start=False)
+        cluster = self.cluster(start=False, secret=False)
         node = cluster[0]
+        for options in (("--requirepass", "word"), ("--rename-command", "KEYS", "K"),
+                        ("--disabled-commands", "KEYS")):
+            self.check_refused(node, "need the same --cluster-secret-file", *options)
         self.check_refused(node, "differs from cluster-size", "--cluster-size", 5)
         self.check_refused(node, "3 or 5 nodes", "--peers", node.name)
         self.check_refused(node, "the option is missing", "--peers", "")

@@ -14,6 +14,7 @@ import os
 import shutil
 import signal
 import sys
+import tempfile
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
@@ -100,7 +101,12 @@ class Node(Server):
 class Cluster:
     """Use it in a `with` statement, or call stop(). `cores` is a number, or one for each node."""
 
-    def __init__(self, *options, size=3, cores=1, election_ms=1000, password=None, start=True):
+    def __init__(self, *options, size=3, cores=1, election_ms=1000, password=None, start=True,
+                 secret=True):
+        self.secret_file = tempfile.NamedTemporaryFile(buffering=0)
+        self.secret_file.write(b"known to the nodes")
+        if secret:
+            options = ("--cluster-secret-file", self.secret_file.name, *options)
         first = free_port(size * PORTS_PER_NODE)
         ports = range(first, first + size * PORTS_PER_NODE, PORTS_PER_NODE)
         self.peers = ",".join(f"127.0.0.1:{port}" for port in ports)
@@ -166,5 +172,6 @@ class Cluster:
                     raise ServerFailed(f"ended with {node.process.returncode}:\n{node.log()}")
                 node._check_stderr()
         finally:
+            self.secret_file.close()
             for node in self.nodes:
                 node.discard()

@@ -79,7 +79,7 @@ class Peer:
         ids = [0] * 5
         for node_id in (self.id, *others):
             ids[node_id & 7] = node_id
-        self.send(PULSE, struct.pack("<IB9QBHB", 0, 7, 0, 0, 0, 1, *ids, 0, 0, 0))
+        self.send(PULSE, struct.pack("<IB10QBHB", 0, 7, 0, 0, 0, 0, 1, *ids, 0, 0, 0))
 
 
 class Protocol(unittest.TestCase):

@@ -1,0 +1,208 @@
+/* Keeps the cluster's password and protected mode in force on a node that is behind. */
+#include "shards/clients/access.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "core/alloc.h"
+#include "core/hash.h"
+#include "core/log.h"
+#include "shards/clients/auth.h"
+#include "shards/clients/conn_log.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+static const char *const names[] = {"requirepass", "protected-mode"};
+
+static const struct gf_option *row_at(size_t index)
+{
+    return gf_settings_find(gf_bytes_of(names[index]));
+}
+
+int gf_access_check(const struct gf_settings *settings, char *ret_why, size_t why_size)
+{
+    bool restricts =
+        settings->requirepass[0] || settings->renamed_commands[0] || settings->disabled_commands[0];
+
+    if (!restricts || settings->cluster_secret_file[0])
+        return GF_OK;
+    snprintf(ret_why, why_size,
+             "with a password, or renamed or disabled commands, all nodes need the same "
+             "--cluster-secret-file");
+    return GF_EINVAL;
+}
+
+void gf_access_note(struct gf_worker *worker, const struct gf_option *row, bool is_logged)
+{
+    uint32_t *logged = &worker->access.logged;
+
+    for (size_t i = 0; i < GF_COUNT(names); i++) {
+        if (row == row_at(i))
+            *logged = is_logged ? *logged | (1u << i) : *logged & ~(1u << i);
+    }
+}
+
+/* ---- the file ------------------------------------------------------------------------------ */
+
+static const char *path_of(const struct gf_settings *settings, char path[GF_DATADIR_PATH_MAX])
+{
+    snprintf(path, GF_DATADIR_PATH_MAX, "%s/access", settings->dir);
+    return path;
+}
+
+static struct gf_buf content_of(const struct gf_worker *worker)
+{
+    char number[GF_SETTINGS_VALUE_SIZE];
+    struct gf_buf content = {0};
+
+    for (size_t i = 0; i < GF_COUNT(names); i++) {
+        if (!(worker->access.logged & (1u << i)))
+            continue;
+        gf_buf_add(&content, gf_bytes_of(names[i]));
+        gf_buf_add(&content, GF_BYTES("\0"));
+        gf_buf_add(&content, gf_settings_value(&worker->settings, row_at(i), number));
+        gf_buf_add(&content, GF_BYTES("\0"));
+    }
+    return content;
+}
+
+/* false: the content is damaged. */
+static bool content_apply(const struct gf_server *server, struct gf_settings *settings,
+                          uint32_t *logged)
+{
+    const char *content = server->access;
+    size_t size = server->access_size;
+    size_t at = 0;
+    char why[512];
+
+    if (size > 0 && content[size - 1] != '\0')
+        return false;
+    for (size_t i = 0; i < GF_COUNT(names) && at < size; i++) {
+        if (strcmp(content + at, names[i]) != 0)
+            continue;
+        at += strlen(names[i]) + 1;
+        if (at == size || gf_settings_set(settings, row_at(i), gf_bytes_of(content + at), why,
+                                          sizeof(why)) != GF_OK)
+            return false;
+        at += strlen(content + at) + 1;
+        *logged |= 1u << i;
+    }
+    return at == size;
+}
+
+int gf_access_read(struct gf_server *server, struct gf_driver *driver, char *ret_why,
+                   size_t why_size)
+{
+    char path[GF_DATADIR_PATH_MAX];
+    struct gf_settings trial;
+    uint32_t logged = 0;
+    int error = driver->ops->file_read(driver, path_of(&server->settings, path), &server->access,
+                                       &server->access_size);
+
+    gf_settings_copy(&trial, &server->settings);
+    if (error == GF_OK && !content_apply(server, &trial, &logged))
+        error = GF_ECORRUPT;
+    if (error == GF_OK || error == GF_ENOENT)
+        error = gf_access_check(&trial, ret_why, why_size);
+    else
+        snprintf(ret_why, why_size, "dir: cannot read %s/access: %s", trial.dir,
+                 gf_error_text(error));
+    gf_settings_deinit(&trial);
+    return error;
+}
+
+void gf_access_init(struct gf_worker *worker)
+{
+    struct gf_access *access = &worker->access;
+
+    (void)content_apply(worker->server, &worker->settings, &access->logged); /* it was checked */
+    access->stored = gf_access_digest(worker);
+    access->is_unconfirmed = gf_view_is_cluster(&worker->view);
+}
+
+uint64_t gf_access_digest(const struct gf_worker *worker)
+{
+    struct gf_buf content = content_of(worker);
+    uint64_t digest =
+        content.size > 0 ? gf_hash64(content.data, content.size, worker->server->hash_seed) : 0;
+
+    gf_buf_deinit(&content);
+    return digest;
+}
+
+/* file_open makes a file that only its owner can read, and file_replace keeps that. */
+static int write_private(struct gf_driver *driver, const char *path, const struct gf_buf *content)
+{
+    int handle = driver->ops->file_open(driver, path, GF_FILE_WRITE | GF_FILE_CREATE);
+
+    if (handle >= 0)
+        driver->ops->file_close(driver, handle);
+    else if (handle != GF_EEXIST)
+        return handle;
+    return driver->ops->file_replace(
+        driver, path, (struct gf_bytes){.data = content->data, .size = content->size});
+}
+
+void gf_access_store(struct gf_worker *worker)
+{
+    struct gf_driver *driver = worker->core->driver;
+    uint64_t digest = gf_access_digest(worker);
+    char path[GF_DATADIR_PATH_MAX];
+    struct gf_buf content;
+    int error;
+
+    if (digest == worker->access.stored)
+        return;
+    content = content_of(worker);
+    error = write_private(driver, path_of(&worker->settings, path), &content);
+    gf_buf_deinit(&content);
+    if (error == GF_OK)
+        worker->access.stored = digest;
+    else
+        gf_log_line(GF_LOG_WARNING,
+                    "cluster: cannot write %s: %s; the next start begins with the old password",
+                    path, gf_error_text(error));
+}
+
+/* ---- provisional clients ------------------------------------------------------------------- */
+
+void gf_access_look(struct gf_worker *worker)
+{
+    const struct gf_view *view = &worker->view;
+    bool was_unconfirmed = worker->access.is_unconfirmed;
+
+    worker->access.is_unconfirmed =
+        view->role != GF_ROLE_LEADER &&
+        (view->leader == GF_NO_SEAT ||
+         view->seats[view->leader].status.access != gf_access_digest(worker));
+    if (!was_unconfirmed || worker->access.is_unconfirmed)
+        return;
+    for (struct gf_link *link = gf_list_peek_front(&worker->conns); link;
+         link = gf_list_next(&worker->conns, link))
+        gf_container(link, struct gf_conn, link)->session.is_provisional = false;
+}
+
+static bool admits_only_locals(const struct gf_settings *settings)
+{
+    return settings->protected_mode && !settings->requirepass[0];
+}
+
+void gf_access_review(struct gf_worker *worker, const struct gf_settings *next)
+{
+    bool asks_again = strcmp(worker->settings.requirepass, next->requirepass) != 0;
+    bool shuts_out = admits_only_locals(next) && !admits_only_locals(&worker->settings);
+
+    if (!asks_again && !shuts_out)
+        return;
+    for (struct gf_link *link = gf_list_peek_front(&worker->conns); link;
+         link = gf_list_next(&worker->conns, link)) {
+        struct gf_conn *conn = gf_container(link, struct gf_conn, link);
+
+        if (!conn->session.is_provisional || !gf_conn_is_open(conn))
+            continue;
+        if (shuts_out && !gf_auth_is_local(conn))
+            gf_conn_cut_off(conn, GF_INCIDENT_REFUSED, "protected-mode admits only local clients");
+        else if (asks_again)
+            gf_auth_set(conn, false);
+    }
+}

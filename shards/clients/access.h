@@ -1,0 +1,54 @@
+/* The settings that decide who may use a cluster: requirepass and protected-mode.
+ *
+ * They can change through the log, and a node may be behind that log. Two things close the gap:
+ *
+ * - The file `access` has the logged values that the node last knew. They hold from its start on.
+ *   It consists of names and values, each with a zero byte at its end.
+ * - The leader publishes a digest of its logged values. A client that comes in while this node
+ *   cannot confirm that digest is provisional. The gate holds it back while the digests differ, and
+ *   it is judged again when the values change.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct gf_driver;
+struct gf_option;
+struct gf_server;
+struct gf_settings;
+struct gf_worker;
+
+/* Of one core; all zero on a single node. */
+struct gf_access {
+    uint32_t logged;     /* a bit for each of the settings that the log has */
+    bool is_unconfirmed; /* there is no leader, or it has other values */
+    uint64_t stored;     /* the digest of the file, on the core that writes it */
+};
+
+/* gf_access_check - without a secret, any local process can pose as a peer. So settings that
+ * restrict clients need one. Returns GF_OK, or GF_EINVAL and ret_why. */
+int gf_access_check(const struct gf_settings *settings, char *ret_why, size_t why_size);
+
+/* gf_access_read - before the cores start: fills server->access, and checks the result. */
+int gf_access_read(struct gf_server *server, struct gf_driver *driver, char *ret_why,
+                   size_t why_size);
+
+/* gf_access_init - puts the values of the file into the core's settings. */
+void gf_access_init(struct gf_worker *worker);
+
+/* gf_access_note - whether the log has a value for `row`, which may be any option. */
+void gf_access_note(struct gf_worker *worker, const struct gf_option *row, bool is_logged);
+
+/* gf_access_store - writes the file if the values have changed, and blocks for that. */
+void gf_access_store(struct gf_worker *worker);
+
+/* gf_access_digest - of the logged values; 0 if there are none. */
+uint64_t gf_access_digest(const struct gf_worker *worker);
+
+/* gf_access_look - the core's view has been renewed. */
+void gf_access_look(struct gf_worker *worker);
+
+/* gf_access_review - judges the provisional clients by the settings that come next. */
+void gf_access_review(struct gf_worker *worker, const struct gf_settings *next);
