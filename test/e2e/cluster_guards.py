@@ -1,0 +1,194 @@
+#!/usr/bin/python3
+"""What a node promises also holds when nodes differ: passwords, durability, WAIT, and limits."""
+
+import os
+import pathlib
+import unittest
+
+from cluster_nodes import Cluster
+from support.fixture import binary, eventually, run
+from support.resp import Client, Closed, plain
+
+OK = b"OK"
+
+
+def ask(client, *lines):
+    """The reply to the last line."""
+    return plain(client.pipeline([line.split() for line in lines])[-1])
+
+
+def visit(node, *lines):
+    """The same on a new connection; None if the node cannot be reached."""
+    try:
+        with node.client(60) as client:
+            return ask(client, *lines)
+    except (OSError, Closed):
+        return None
+
+
+class Case(unittest.TestCase):
+    def start(self, *options, **more):
+        self.cluster = self.enterContext(Cluster(*options, cores=2, **more))
+        self.settle()
+
+    def settle(self):
+        self.cluster.wait_ready()
+        self.leader = self.cluster.wait_leader()
+        self.follower, self.other = self.cluster.others(self.leader)
+
+    def restart(self, node, *options):
+        node.kill()
+        node.start(*options)
+        self.until(node.is_ready)
+
+    def until(self, condition):
+        self.assertTrue(eventually(condition, 30))
+
+    def connect(self, node, *lines):
+        client = self.enterContext(node.client(60))
+        for line in lines:
+            self.assertFalse(client.call(*line.split()).is_error(), line)
+        return client
+
+
+class Passwords(Case):
+    def test_broken_follower_admits_nobody_by_the_old_password(self):
+        module = os.path.join(os.path.dirname(binary()), "test", "module", "tally.so")
+        self.start("--load-module", module, password="old")
+        del self.follower.options[-2:]
+        self.restart(self.follower)
+        early = self.connect(self.follower, "AUTH old", "SET k v")
+        self.connect(self.leader, "AUTH old", "TALLY.ADD t a 1")
+        self.follower.wait_log("THIS NODE IS BROKEN")
+        self.assertEqual(visit(self.follower, "AUTH old", "GET k"), b"v")
+        self.assertEqual(ask(early, "CONFIG SET requirepass new"), OK)
+        for line in "GET k", "CONFIG GET port":
+            self.until(lambda: visit(self.follower, "AUTH old", line)[:7] == b"LOADING")
+        self.assertEqual(ask(early, "GET k"), b"v")
+
+    def test_logged_settings_hold_from_the_start(self):
+        self.start("--protected-mode", "no")
+        self.connect(self.leader, "CONFIG SET protected-mode yes requirepass word")
+        self.until(lambda: visit(self.follower, "PING").startswith(b"NOAUTH"))
+        self.until(lambda: visit(self.follower, "AUTH word", "DBSIZE") == 0)
+        for node in self.cluster:
+            node.end()
+        for node in self.leader, self.follower:
+            node.start()
+            self.until(lambda: visit(node, "PING"))
+            self.assertRegex(visit(node, "CONFIG RESETSTAT"), b"^NOAUTH")
+            self.assertEqual(visit(node, "AUTH word", "CONFIG GET protected-mode")[1], b"yes")
+            node.kill()
+        file = pathlib.Path(self.leader.directory, "access")
+        self.assertEqual(file.stat().st_mode & 0o077, 0)
+        self.follower.start("--cluster-secret-file", "")
+        self.follower.wait_log("need the same --cluster-secret-file")
+        file.write_bytes(file.read_bytes()[:-1])
+        self.leader.start()
+        self.leader.wait_log("cannot read")
+        self.assertEqual([self.leader.wait_exit(), self.follower.wait_exit()], [1, 1])
+
+    def test_rebuild_keeps_old_clients_and_asks_new_ones_again(self):
+        self.start()
+        admin, early = self.connect(self.follower, "PING"), self.connect(self.leader, "DBSIZE")
+        self.leader.pause()
+        self.cluster.wait_leader()
+        self.until(lambda: visit(self.follower, "DBSIZE") == 0)
+        self.assertEqual(ask(admin, "CONFIG SET requirepass word"), OK)
+        self.follower.pause()
+        self.other.pause()
+        self.leader.resume()
+        self.until(lambda: (visit(self.leader, "GET k") or b"").startswith(b"CLUSTERDOWN"))
+        late = self.connect(self.leader, "PING")
+        self.follower.resume()
+        self.other.resume()
+        self.cluster.wait_ready()
+        self.assertRegex(ask(late, "DBSIZE"), b"^NOAUTH")
+        self.assertEqual(ask(early, "PING"), b"PONG")
+
+
+class Durability(Case):
+    def test_leader_gives_what_the_strictest_node_promises(self):
+        self.start("--durability", "async")
+        self.restart(self.follower, "--durability", "sync")
+        client = self.connect(self.follower, "SET k v")
+        self.assertIn("durability changes to sync", self.leader.log())
+        self.assertEqual(ask(client, "MULTI", "CLIENT DURABILITY SYNC", "GET k", "EXEC"), [OK, b"v"])
+        self.restart(self.follower)
+        self.leader.wait_log("durability changes to async")
+        self.restart(self.follower, "--durability", "sync")
+        self.connect(self.follower, "SET k w")
+        self.follower.kill()
+        self.other.kill()
+        self.assertNotEqual(visit(self.leader, "SET k x"), OK)
+
+
+class Commands(Case):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = Cluster("--cluster-enabled", "yes", cores=2, secret=False)
+        cls.addClassCleanup(cls.cluster.stop)
+
+    def setUp(self):
+        self.cluster.start()
+        self.settle()
+
+    def wait_blocked(self, count):
+        self.until(lambda: b"blocked_clients:%d\r" % count in visit(self.leader, "INFO clients"))
+
+    def test_wait_confirms_nothing_from_before_a_failover(self):
+        hasty = "CLIENT DURABILITY ASYNC", "SET k v"
+        careful = self.connect(self.follower, "SET k v")
+        cases = [(self.connect(self.follower, *lines), last) for lines, last in (
+            ((*hasty, "CLIENT DURABILITY SYNC"), "WAIT 1 0"), ((*hasty, "RESET"), "WAITAOF 0 1 0"),
+            (("MULTI", *hasty, "CLIENT DURABILITY SYNC", "EXEC"), "WAIT 1 0"),
+            ((*hasty, "MULTI", "WAIT 1 0"), "EXEC"))]
+        self.assertEqual(visit(self.leader, f"FAILOVER TO 127.0.0.1 {self.other.port}"), OK)
+        self.settle()
+        for client, line in cases:
+            self.assertIn("the leader has changed", str(ask(client, line)))
+            self.until(lambda: ask(client, "WAIT 2 0") == 2)
+        self.assertEqual(ask(careful, "WAIT 2 0"), 2)
+        self.assertEqual(ask(careful, "EVAL return(redis.call('wait',1,0)) 0"), 0)
+
+    def test_waiting_ends_with_the_client_or_by_abort(self):
+        self.other.kill()
+        self.until(lambda: b"connected_slaves:1" in visit(self.leader, "INFO replication"))
+        failover = "FAILOVER", "TO", "127.0.0.1", self.other.port, "TIMEOUT", 10**9
+        for node in self.leader, self.follower:
+            for words in ("WAIT", 3, 0), failover:
+                with node.client() as client:
+                    client.send(*words)
+                    self.wait_blocked(1)
+                self.wait_blocked(0)
+            client = self.connect(node)
+            client.send(*failover)
+            self.until(lambda: visit(node, "FAILOVER ABORT") == OK)
+            self.assertIn(b"aborted", plain(client.read()))
+            self.assertIn(b"No failover", visit(node, "FAILOVER ABORT"))
+
+    def test_full_follower_queues_a_transaction(self):
+        self.leader.call("SET", "ballast", os.urandom(20 << 20))
+        self.addCleanup(self.follower.kill)
+        self.addCleanup(visit, self.leader, "FLUSHALL")
+        self.restart(self.follower, "--maxmemory", "16mb", "--maxmemory-policy", "allkeys-lru")
+        self.until(lambda: visit(self.follower, "MULTI", "SET k v", "EXEC") == [OK])
+        self.assertRegex(self.connect(self.follower, "MULTI").call("SET", "k", bytes(17 << 20)).value,
+                         b"^OOM")
+
+    def test_settings_that_would_not_hold_are_refused(self):
+        for node in self.leader, self.follower:
+            self.assertIn(b"with a restart", visit(node, f"CONFIG SET port {node.port + 4}"))
+            self.assertIn(b"with a restart", visit(node, "CONFIG SET bind 127.0.0.2"))
+            self.assertEqual(visit(node, f"CONFIG SET port {node.port}"), OK)
+            self.assertIn(b"--cluster-secret-file", visit(node, "CONFIG SET requirepass word"))
+
+    def test_clients_are_told_the_announced_ports(self):
+        self.connect(self.leader, "CONFIG SET cluster-announce-port 7000")
+        with Client(self.follower.port + 1) as client:
+            self.until(lambda: ask(client, "GET k").endswith((b":7000", b":7001")))
+            self.assertEqual({row[2][1] for row in ask(client, "CLUSTER SLOTS")}, {7000, 7001})
+
+
+if __name__ == "__main__":
+    run()
