@@ -32,7 +32,7 @@ class Followers(unittest.TestCase):
     def start(self, *options):
         self.cluster = self.enterContext(Cluster(
             "--enable-debug-command", "yes", "--durability-segment-size", "1mb", *options,
-            cores=(1, 2, 3)))
+            cores=(1, 2, 3), secret=True))
         self.find_leader()
         self.write(("SET", "first", 1))
         self.check_equal()

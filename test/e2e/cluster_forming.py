@@ -56,7 +56,7 @@ class Case(unittest.TestCase):
 
 class Blank(Case):
     def test_wrong_options_are_refused(self):
-        cluster = self.cluster(start=False, secret=False)
+        cluster = self.cluster(start=False)
         node = cluster[0]
         for options in (("--requirepass", "word"), ("--rename-command", "KEYS", "K"),
                         ("--disabled-commands", "KEYS")):

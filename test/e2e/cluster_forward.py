@@ -51,8 +51,8 @@ def listed(node, name):
 
 
 def setUpModule():
-    Case.cluster = Cluster("--cluster-enabled", "yes",
-                           "--rename-command", "STRLEN", "LENGTH", cores=2, election_ms=500)
+    Case.cluster = Cluster("--cluster-enabled", "yes", "--rename-command", "STRLEN", "LENGTH",
+                           cores=2, election_ms=500, secret=True)
     unittest.addModuleCleanup(Case.cluster.stop)
 
 

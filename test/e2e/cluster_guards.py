@@ -28,7 +28,7 @@ def visit(node, *lines):
 
 class Case(unittest.TestCase):
     def start(self, *options, **more):
-        self.cluster = self.enterContext(Cluster(*options, cores=2, **more))
+        self.cluster = self.enterContext(Cluster(*options, cores=2, secret=True, **more))
         self.settle()
 
     def settle(self):
@@ -58,8 +58,8 @@ class Passwords(Case):
         del self.follower.options[-2:]
         self.restart(self.follower)
         early = self.connect(self.follower, "AUTH old", "SET k v")
-        self.connect(self.leader, "AUTH old", "TALLY.ADD t a 1")
-        self.follower.wait_log("THIS NODE IS BROKEN")
+        self.connect(self.leader, "AUTH old", "TALLY.ADD a x 1", "TALLY.ADD b x 1")   # both cores
+        self.follower.wait_log("THIS NODE IS BROKEN", 2)
         self.assertEqual(visit(self.follower, "AUTH old", "GET k"), b"v")
         self.assertEqual(ask(early, "CONFIG SET requirepass new"), OK)
         for line in "GET k", "CONFIG GET port":
@@ -126,7 +126,7 @@ class Durability(Case):
 class Commands(Case):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster("--cluster-enabled", "yes", cores=2, secret=False)
+        cls.cluster = Cluster("--cluster-enabled", "yes", cores=2)
         cls.addClassCleanup(cls.cluster.stop)
 
     def setUp(self):

@@ -102,7 +102,7 @@ class Cluster:
     """Use it in a `with` statement, or call stop(). `cores` is a number, or one for each node."""
 
     def __init__(self, *options, size=3, cores=1, election_ms=1000, password=None, start=True,
-                 secret=True):
+                 secret=False):
         self.secret_file = tempfile.NamedTemporaryFile(buffering=0)
         self.secret_file.write(b"known to the nodes")
         if secret:
