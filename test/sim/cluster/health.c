@@ -22,7 +22,8 @@ static const char *view_judge(const struct gf_view *view, uint32_t leader)
     if (view->voters != (1u << view->seats_count) - 1)
         return "a node has no vote";
     for (uint32_t seat = 0; seat < view->seats_count; seat++) {
-        uint32_t flags = view->seats[seat].status.flags & ~(uint32_t)GF_NODE_LEADS;
+        uint32_t flags = view->seats[seat].status.flags &
+                         ~(uint32_t)(GF_NODE_LEADS | GF_NODE_WANTS_SYNC | GF_NODE_SERVES_SYNC);
 
         if (!view->seats[seat].connected)
             return "two nodes are not connected";
