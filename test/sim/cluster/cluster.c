@@ -39,6 +39,8 @@ static void line_check(struct sim_member *member, const char *line)
         member->is_old_copy = false;
         return;
     }
+    if (member->cluster->may_fail_entries && strstr(line, "cannot be applied"))
+        return;
     for (size_t i = 0; i < GF_COUNT(alarms); i++) {
         if (strstr(line, alarms[i]))
             sim_fail(member->node.world, "node %u says: %s", member->seat, line);
@@ -248,10 +250,10 @@ _Noreturn void sim_cluster_fail(struct sim_cluster *cluster, const char *symptom
 
 static bool core_follow(const struct gf_worker *worker)
 {
-    struct sim_cluster *cluster =
-        gf_container(worker->server, struct sim_member, node.server)->cluster;
-    const char *violation =
-        sim_groups_check(worker->durable.replicas, cluster->groups, cluster->size);
+    const struct sim_member *member = gf_container(worker->server, struct sim_member, node.server);
+    struct sim_cluster *cluster = member->cluster;
+    const char *violation = sim_groups_check(worker->durable.replicas, cluster->groups,
+                                             cluster->size, member->node.machine.processes);
 
     if (violation)
         sim_cluster_fail(cluster, violation);

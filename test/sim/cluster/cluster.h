@@ -39,6 +39,7 @@ struct sim_cluster {
     bool is_async;
     bool has_names;
     /* What faults have done: */
+    bool may_fail_entries;  /* the memory of followers was tampered with */
     uint32_t wipes;         /* and forgotten nodes, since all last had a vote */
     uint64_t troubled_ns;   /* when the last stall, silence or slow operation ends */
     bool may_refuse_writes; /* memory or a disk may still count as full */

@@ -3,6 +3,7 @@
 
 #include "sim/cluster/faults.h"
 #include "sim/cluster/health.h"
+#include "sim/cluster/scenes/scenes.h"
 
 #define EPISODES_MAX 3
 #define STRIKES_MAX 8
@@ -225,11 +226,24 @@ static void restart_in_turn(struct sim_users *users)
     }
 }
 
+static void scene_play(struct sim_users *users, void (*scene)(struct sim_member *leader))
+{
+    struct sim_cluster *cluster = users->cluster;
+
+    await_answers(users);
+    outlast_trouble(cluster, AFTERMATH);
+    await(cluster, sim_health_of_data);
+    scene(sim_cluster_leader(cluster));
+    recover(users);
+    await(cluster, sim_health_of_data);
+}
+
 static const struct episode {
     const char *name;
     void (*play)(struct sim_users *users);
-    uint32_t one_in; /* how often it is played when it is drawn */
-    bool is_planned; /* nothing crashes, and even `async` loses nothing */
+    void (*scene)(struct sim_member *leader); /* instead of `play` */
+    uint32_t one_in;                          /* how often it is played when it is drawn */
+    bool is_planned;                          /* nothing crashes, and even `async` loses nothing */
 } episodes[] = {
     {.name = "storm", .play = storm, .one_in = 1},
     {.name = "topple", .play = topple_leaders, .one_in = 2},
@@ -238,6 +252,24 @@ static const struct episode {
     {.name = "old-disk", .play = restore_old_disk, .one_in = 12},
     {.name = "hand-over", .play = hand_over, .one_in = 6, .is_planned = true},
     {.name = "rolling", .play = restart_in_turn, .one_in = 16, .is_planned = true},
+    {.name = "tear", .scene = sim_scene_tear, .one_in = 30},
+    {.name = "lose-core", .scene = sim_scene_lose_core, .one_in = 30},
+    {.name = "half-done", .scene = sim_scene_half_done, .one_in = 30},
+    {.name = "cut-rewrite", .scene = sim_scene_cut_rewrite, .one_in = 30},
+    {.name = "stale-core", .scene = sim_scene_stale_core, .one_in = 30},
+    {.name = "late-answer", .scene = sim_scene_late_answer, .one_in = 30},
+    {.name = "clocks-back", .scene = sim_scene_clocks_back, .one_in = 30},
+    {.name = "amnesia", .scene = sim_scene_amnesia, .one_in = 30},
+    {.name = "slow-votes", .scene = sim_scene_slow_votes, .one_in = 30},
+    {.name = "long-log", .scene = sim_scene_long_log, .one_in = 400},
+    {.name = "diverge", .scene = sim_scene_diverge, .one_in = 30},
+    {.name = "late-entry", .scene = sim_scene_late_entry, .one_in = 30},
+    {.name = "full-follower", .scene = sim_scene_full_follower, .one_in = 30},
+    {.name = "resend", .scene = sim_scene_resend, .one_in = 30},
+    {.name = "slow-followers", .scene = sim_scene_slow_followers, .one_in = 30},
+    {.name = "long-command", .scene = sim_scene_long_command, .one_in = 30},
+    {.name = "large-entry", .scene = sim_scene_large_entry, .one_in = 30},
+    {.name = "ask-follower", .scene = sim_scene_ask_follower, .one_in = 30},
 };
 
 static const struct episode *episode_find(const char *name)
@@ -298,6 +330,8 @@ static void form(struct sim_users *users)
         begin_alone(users);
     if (world->kind.crashes && sim_one_in(world, grows ? 2 : 5)) {
         users->may_lose = cluster->is_async;
+        if (sim_one_in(world, 2))
+            sim_scene_crash_founders(cluster);
         for (uint64_t left = sim_size(world, STRIKES_MAX); left > 0; left--) {
             sim_cluster_run(cluster, sim_cluster_span(cluster, 2));
             sim_faults_strike(&cluster->members[sim_below(world, cluster->size)]);
@@ -347,7 +381,10 @@ void sim_episodes_play(struct sim_users *users, const char *only)
         sim_cluster_say(cluster, "EPISODE %s", episode->name);
         users->may_lose |= cluster->is_async && !episode->is_planned;
         users->are_paused = false;
-        episode->play(users);
+        if (episode->scene)
+            scene_play(users, episode->scene);
+        else
+            episode->play(users);
         if (sim_one_in(cluster->world, 2)) { /* before a later rebuild hides a difference */
             await_answers(users);
             await(cluster, sim_health_of_data);

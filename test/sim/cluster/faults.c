@@ -393,6 +393,13 @@ void sim_faults_disable(struct sim_member *victim)
     strike_one_of(victim, faults, GF_COUNT(faults));
 }
 
+void sim_faults_fill_memory(struct sim_member *victim)
+{
+    static const struct fault fault = FAULT(fill_memory);
+
+    strike_one_of(victim, &fault, 1);
+}
+
 void sim_faults_heal_network(struct sim_cluster *cluster)
 {
     sim_cluster_say(cluster, "HEAL the network");

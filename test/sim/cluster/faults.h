@@ -16,6 +16,9 @@ void sim_faults_depose(struct sim_member *victim);
 /* sim_faults_disable - a lasting fault that leaves the other nodes and their routes alone. */
 void sim_faults_disable(struct sim_member *victim);
 
+/* sim_faults_fill_memory - its maxmemory is tiny until it is healed. */
+void sim_faults_fill_memory(struct sim_member *victim);
+
 void sim_faults_heal_network(struct sim_cluster *cluster);
 /* sim_faults_heal - everything but a wrong clock. Some effects last until cluster->troubled_ns. */
 void sim_faults_heal(struct sim_cluster *cluster);

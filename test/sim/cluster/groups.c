@@ -2,6 +2,7 @@
 #include "sim/cluster/groups.h"
 
 #include <inttypes.h>
+#include <raft.h>
 #include <stdio.h>
 
 #include "raft/replica.h"
@@ -26,11 +27,48 @@ static const char *violation_find(const struct gf_replica *replica, const struct
     return NULL;
 }
 
-static void group_update(struct sim_group *group, const struct gf_replica *replica)
+/* How many vote among `these`, but not among `those`. */
+static uint32_t voters_beyond(const struct gf_members *these, const struct gf_members *those)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < these->count; i++)
+        count += these->votes[i] && !gf_members_votes(those, these->ids[i]);
+    return count;
+}
+
+static bool has_written_term(const struct gf_group_history *history)
+{
+    return history->state_batch <= gf_wal_durable(history->wal);
+}
+
+static const char *leader_judge(const struct gf_replica *replica, const struct sim_group *group,
+                                uint32_t process)
+{
+    const struct gf_group_history *history = &replica->history;
+    uint32_t changes = voters_beyond(&history->members, &history->committed_members) +
+                       voters_beyond(&history->committed_members, &history->members);
+
+    if (history->term == group->term && process != group->process)
+        return "a node leads in the term of its last process";
+    if (!has_written_term(history) && history->members.voters_count > 1)
+        return "a node is elected before its term is written";
+    if (gf_history_term_of(history, history->last_index) != history->term)
+        return "a leader has no entry of its term";
+    if (changes > 1 && gf_replica_is_established(replica))
+        return "two voters change at once";
+    if (changes > 0 && history->members_index <= history->commit_index)
+        return "a change of members counts as committed too early";
+    return NULL;
+}
+
+static void group_update(struct sim_group *group, const struct gf_replica *replica,
+                         uint32_t process)
 {
     const struct gf_group_history *history = &replica->history;
 
-    if (replica->leads && history->term > group->term) {
+    if (replica->leads && history->term > group->term && has_written_term(history)) {
+        group->process = process;
         group->term = history->term;
         group->leader = replica->set->options.id;
     }
@@ -42,7 +80,7 @@ static void group_update(struct sim_group *group, const struct gf_replica *repli
 }
 
 const char *sim_groups_check(const struct gf_replicas *replicas, struct sim_group *seen,
-                             uint32_t nodes)
+                             uint32_t nodes, uint32_t process)
 {
     const char *violation = NULL;
 
@@ -52,7 +90,9 @@ const char *sim_groups_check(const struct gf_replicas *replicas, struct sim_grou
         if (replica->history.members.voters_count > nodes)
             return "more voters than nodes";
         violation = violation_find(replica, &seen[replica->history.group]);
-        group_update(&seen[replica->history.group], replica);
+        if (!violation && replica->leads)
+            violation = leader_judge(replica, &seen[replica->history.group], process);
+        group_update(&seen[replica->history.group], replica, process);
     }
     return violation;
 }
@@ -83,4 +123,39 @@ bool sim_groups_are_voting(const struct gf_replicas *replicas)
 bool sim_groups_are_changing(const struct gf_replicas *replicas)
 {
     return replicas->groups[0].history.members_index > replicas->groups[0].history.commit_index;
+}
+
+uint64_t sim_groups_term(const struct gf_replicas *replicas)
+{
+    return replicas->groups[0].history.term;
+}
+
+uint64_t sim_groups_counted(const struct gf_replicas *replicas)
+{
+    return replicas->groups[0].history.commit_index -
+           replicas->groups[0].raft->trail.snapshot.index;
+}
+
+void sim_groups_pad(struct gf_replicas *replicas, uint32_t count)
+{
+    for (; count > 0 && replicas->groups[0].leads; count--)
+        gf_replica_append(&replicas->groups[0], GF_ENTRY_BARRIER, GF_BYTES(""));
+}
+
+uint64_t sim_groups_commit_index(const struct gf_replicas *replicas, uint16_t group)
+{
+    return gf_replica_find(replicas, group)->history.commit_index;
+}
+
+uint64_t sim_groups_last_index(const struct gf_replicas *replicas, uint16_t group)
+{
+    return gf_replica_find(replicas, group)->history.last_index;
+}
+
+struct gf_lane_owner *sim_groups_lane(const struct gf_replicas *replicas, uint16_t group,
+                                      uint32_t seat)
+{
+    const struct gf_lane *lane = gf_replica_find(replicas, group)->followers[seat].lane;
+
+    return lane ? lane->owner : NULL;
 }

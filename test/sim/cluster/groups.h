@@ -5,12 +5,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct gf_lane_owner;
 struct gf_replicas;
 
 /* The latest that any node has shown of a group. */
 struct sim_group {
     uint64_t term;
-    uint64_t leader; /* its id */
+    uint64_t leader;  /* its id */
+    uint32_t process; /* how often its node had been restarted */
     uint64_t commit_index;
     uint64_t commit_term;  /* of that entry */
     uint64_t witness_term; /* of the node that knew it to be committed */
@@ -18,9 +20,21 @@ struct sim_group {
 
 /* sim_groups_check - against `seen`, which it updates. Returns a violation or NULL. */
 const char *sim_groups_check(const struct gf_replicas *replicas, struct sim_group *seen,
-                             uint32_t nodes);
+                             uint32_t nodes, uint32_t process);
 void sim_groups_print(const struct gf_replicas *replicas);
 
 /* Of the core's first group: a vote is on its way to the disk; a change of members is open. */
 bool sim_groups_are_voting(const struct gf_replicas *replicas);
 bool sim_groups_are_changing(const struct gf_replicas *replicas);
+
+/* Also of the first group: its term; the committed entries behind libraft's last snapshot. */
+uint64_t sim_groups_term(const struct gf_replicas *replicas);
+uint64_t sim_groups_counted(const struct gf_replicas *replicas);
+/* sim_groups_pad - appends empty entries to the first group, if it leads. */
+void sim_groups_pad(struct gf_replicas *replicas, uint32_t count);
+
+uint64_t sim_groups_commit_index(const struct gf_replicas *replicas, uint16_t group);
+uint64_t sim_groups_last_index(const struct gf_replicas *replicas, uint16_t group);
+/* sim_groups_lane - that carries the group to this seat; or NULL. */
+struct gf_lane_owner *sim_groups_lane(const struct gf_replicas *replicas, uint16_t group,
+                                      uint32_t seat);

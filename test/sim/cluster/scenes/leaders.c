@@ -1,0 +1,167 @@
+/* Scenes about who may lead, and what a leader may answer. */
+#include "sim/cluster/faults.h"
+#include "sim/cluster/scenes/probe.h"
+#include "sim/cluster/scenes/scenes.h"
+#include "sim/cluster/scenes/stage.h"
+
+#define LONG_LOG 70000 /* entries; libraft is told of a snapshot every 65,536 */
+#define BURST 1000     /* of them at a time */
+
+static bool is_in_office(const struct sim_member *member)
+{
+    return sim_member_view(member)->role == GF_ROLE_LEADER;
+}
+
+/* The leader sleeps through another's time in office. Then one of its cores is elected again, while
+ * another has heard nothing and believes that it still leads. */
+void sim_scene_stale_core(struct sim_member *leader)
+{
+    struct sim_cluster *cluster = leader->cluster;
+    const struct gf_worker *stale;
+    struct sim_member *successor;
+    uint64_t term;
+
+    if (leader->node.server.cores_count == 1)
+        return;
+    stale = sim_stage_owner(leader, sim_stage_key_apart(leader, 0).partition);
+    term = sim_groups_term(stale->durable.replicas);
+    for (uint32_t i = 0; i < stale->owned_count; i++)
+        sim_stage_silence(leader, stale->owned[i], SIM_BOTH_WAYS);
+    sim_stage_stall(leader, true);
+    successor = sim_stage_await_leader(cluster, leader);
+    sim_stage_stall(leader, false);
+    SIM_RUN_UNTIL(cluster, SIM_STAGE_PATIENCE, !is_in_office(leader));
+    sim_cluster_run(cluster, cluster->timeout_ns / 3);
+    sim_stage_kill(successor);
+    SIM_RUN_UNTIL(cluster, 2, is_in_office(leader));
+    if (is_in_office(leader) && sim_groups_term(stale->durable.replicas) == term)
+        sim_cluster_fail(cluster, "a node takes office with an outdated term");
+}
+
+/* The majority's answer to a question arrives after another leader has written. The old one's
+ * machine was suspended meanwhile, so its clocks know nothing of that time. */
+void sim_scene_late_answer(struct sim_member *leader)
+{
+    struct sim_cluster *cluster = leader->cluster;
+    struct sim_key key = sim_stage_key(leader);
+    struct sim_probe early, late;
+    uint64_t suspended_ns, missed_ns;
+
+    if (cluster->is_async)
+        return;
+    sim_probe_open(&early, leader);
+    sim_probe_open(&late, leader);
+    sim_ask(cluster, "SET %s old", key.name);
+    sim_stage_cut(leader, SIM_INWARD);
+    sim_probe_send(&early, "GET %s", key.name);
+    sim_stage_settle(cluster);
+    sim_stage_stall(leader, true);
+    suspended_ns = cluster->world->now_ns;
+    (void)sim_stage_await_leader(cluster, leader);
+    sim_ask(cluster, "SET %s new", key.name);
+    sim_probe_send(&late, "GET %s", key.name);
+    missed_ns = (cluster->world->now_ns - suspended_ns) / 100 * 99; /* less than all, for drift */
+    leader->node.machine.uptime_ns -= missed_ns;
+    leader->node.machine.wall_offset_us -= (int64_t)(missed_ns / SIM_US);
+    sim_stage_stall(leader, false);
+    sim_stage_settle(cluster);
+    sim_faults_heal_network(cluster);
+    if (sim_probe_wait(&late, 1) && strcmp(late.text, "new") != 0)
+        sim_cluster_fail(cluster, "a read is stale");
+    leader->node.machine.wall_offset_us += (int64_t)(missed_ns / SIM_US);
+    sim_probe_close(&early);
+    sim_probe_close(&late);
+}
+
+static void clocks_move(struct sim_cluster *cluster, int64_t offset_ms)
+{
+    for (uint32_t seat = 0; seat < cluster->size; seat++)
+        cluster->members[seat].node.machine.wall_offset_us += offset_ms * 1000;
+}
+
+/* All clocks are ahead for a moment. A key expires by that, and then the leader dies. */
+void sim_scene_clocks_back(struct sim_member *leader)
+{
+    struct sim_cluster *cluster = leader->cluster;
+    struct sim_key key = sim_stage_key(leader);
+    int jump_ms = (int)(2 * cluster->timeout_ns / SIM_MS);
+
+    if (cluster->is_async)
+        return;
+    sim_ask(cluster, "SET %s 1 PX %d", key.name, jump_ms);
+    clocks_move(cluster, jump_ms);
+    while (sim_ask(cluster, "EXISTS %s", key.name))
+        sim_stage_settle(cluster);
+    sim_stage_kill(leader);
+    clocks_move(cluster, -jump_ms);
+    if (sim_ask(cluster, "EXISTS %s", key.name))
+        sim_cluster_fail(cluster, "an expired key is back");
+}
+
+/* A bare majority has a write. One of them loses its disk, and the others are away. */
+void sim_scene_amnesia(struct sim_member *leader)
+{
+    struct sim_cluster *cluster = leader->cluster;
+    struct sim_member *wiped = sim_stage_follower(leader, 1);
+    struct sim_key key = sim_stage_key(leader);
+
+    for (uint32_t i = cluster->size / 2 + 1; i < cluster->size; i++)
+        sim_stage_kill(sim_stage_follower(leader, i));
+    sim_ask(cluster, "SET %s 1", key.name);
+    sim_cluster_run(cluster, cluster->timeout_ns / 2);
+    for (uint32_t seat = 0; seat < cluster->size; seat++) {
+        if (cluster->members[seat].runs)
+            sim_stage_kill(&cluster->members[seat]);
+        else
+            sim_member_rest(&cluster->members[seat], 0);
+    }
+    wiped->peers = cluster->size;
+    sim_member_replace_disk(wiped, NULL);
+    sim_member_rest(wiped, 0);
+    sim_cluster_run(cluster, 5 * cluster->timeout_ns);
+}
+
+/* An election in which messages are much faster than disks. */
+void sim_scene_slow_votes(struct sim_member *leader)
+{
+    struct sim_cluster *cluster = leader->cluster;
+
+    cluster->may_refuse_writes = true;
+    for (uint32_t i = 1; i < cluster->size; i++)
+        sim_stage_follower(leader, i)->node.machine.disk.delay_max_ns = cluster->timeout_ns / 2;
+    sim_stage_kill(leader);
+    (void)sim_stage_await_leader(cluster, leader);
+}
+
+/* libraft counts the entries behind its last snapshot in 32 bits. */
+void sim_scene_long_log(struct sim_member *leader)
+{
+    struct sim_cluster *cluster = leader->cluster;
+
+    for (uint32_t count = 0; count < LONG_LOG; count += BURST) {
+        sim_groups_pad(sim_stage_enter(leader, 0)->durable.replicas, BURST);
+        gf_core_enter(NULL);
+        sim_stage_settle(cluster);
+    }
+    sim_cluster_run(cluster, cluster->timeout_ns);
+    if (sim_groups_counted(sim_stage_owner(leader, 0)->durable.replicas) >= LONG_LOG)
+        sim_cluster_fail(cluster, "libraft counts too many entries");
+}
+
+static bool is_founded(struct sim_cluster *cluster)
+{
+    const struct sim_member *first = &cluster->members[0];
+
+    return sim_cluster_leader(cluster) ||
+           (first->runs && atomic_load(&first->node.server.restarts));
+}
+
+/* All nodes lose power when only one has the charter, or only one has a vote. */
+void sim_scene_crash_founders(struct sim_cluster *cluster)
+{
+    SIM_RUN_UNTIL(cluster, SIM_STAGE_PATIENCE, is_founded(cluster));
+    sim_cluster_run(cluster, sim_delay(cluster->world));
+    sim_cluster_say(cluster, "FAULT crash_founders");
+    for (uint32_t seat = 0; seat < cluster->size; seat++)
+        sim_member_crash(&cluster->members[seat], true, 0);
+}
