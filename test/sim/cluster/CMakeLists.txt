@@ -4,6 +4,8 @@ add_library(sim_cluster_world OBJECT cluster.c health.c groups.c faults.c episod
 target_include_directories(sim_cluster_world SYSTEM PRIVATE ${RAFT_INCLUDE})
 target_link_libraries(sim_cluster_world PUBLIC sim_world)
 
+add_subdirectory(plants)
+
 add_executable(sim_cluster)
 target_link_libraries(sim_cluster PRIVATE sim_cluster_world sim_world)
 set_target_properties(sim_cluster PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

@@ -1,0 +1,120 @@
+#!/usr/bin/python3
+"""Plants the faults of plants.toml, and plays seeds with them.
+
+    plants.py copy DIR                      write the changed copies of the server's files
+    plants.py find SIM PLANT --seeds A..B   one seed must show the plant's symptom
+    plants.py count SIM PLANT --seeds A..B  how many do, and what the others show
+"""
+import argparse
+import collections
+import os
+import re
+import subprocess
+import sys
+import tomllib
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+ROOT = HERE.parents[3]
+PLANTS = tomllib.loads((HERE / "plants.toml").read_text("utf-8"))
+PATIENCE_S = 60  # for one seed; a fault may make the server loop
+EDIT = r"@ (\S+) (\w+)\n- (.+)\n((?:\+ .+\n)*)"
+
+
+def locate(source, function, old):
+    """Where `old` begins; None unless the function has it exactly once."""
+    body = re.search(rf"^\w[^\n]*\b{function}\([^;{{]*(\{{.*?^\}})", source, re.M | re.S)
+    if not body or body[1].count(old) != 1:
+        return None
+    return body.start(1) + body[1].index(old)
+
+
+def brackets(name, old, new):
+    """What to put before and after `old`, so that `new` runs instead when the plant is chosen."""
+    if old.endswith(";"):
+        return f'{{ if (!sim_is_planted("{name}")) {{ ', f" }} else {{ {new} }} }}"
+    return f'(!sim_is_planted("{name}") ? (', f") : ({new}))"
+
+
+def insertions():
+    """For each file, the text to insert at each offset."""
+    files = collections.defaultdict(lambda: collections.defaultdict(str))
+    for name, plant in PLANTS.items():
+        if not re.fullmatch(f"(?:{EDIT})+", plant["patch"]):
+            sys.exit(f"plants.toml: {name}: the patch is malformed")
+        for path, function, old, added in re.findall(EDIT, plant["patch"]):
+            start = locate((ROOT / path).read_text("utf-8"), function, old)
+            if start is None:
+                sys.exit(f"plants.toml: {name}: {function}() in {path} must have this once: {old}")
+            before, after = brackets(name, old, " ".join(line[2:] for line in added.splitlines()))
+            files[path][start] = before + files[path][start]
+            files[path][start + len(old)] += after
+    return files
+
+
+def copy(options):
+    for path, texts in insertions().items():
+        source = (ROOT / path).read_text("utf-8")
+        for offset in sorted(texts, reverse=True):
+            source = source[:offset] + texts[offset] + source[offset:]
+        source = f'#include "sim/cluster/plants/planted.h"\n#line 1 "{path}"\n{source}'
+        target = options.dir / path
+        if not target.exists() or target.read_text("utf-8") != source:
+            target.parent.mkdir(parents=True, exist_ok=True)
+            target.write_text(source, "utf-8")
+
+
+def commands(options):
+    first, last = map(int, options.seeds.split(".."))
+    for seed in range(first, last + 1):
+        yield [options.sim, "--seed", str(seed), "--episode", PLANTS[options.plant]["episode"]]
+
+
+def failure(command, plant):
+    """What the run says when it fails; empty when it passes."""
+    try:
+        run = subprocess.run(command, env={**os.environ, "SIM_PLANT": plant}, capture_output=True,
+                             errors="replace", timeout=PATIENCE_S)
+    except subprocess.TimeoutExpired:
+        return "the run does not end"
+    return "" if run.returncode == 0 else run.stderr.partition("\n")[0] or "the server has crashed"
+
+
+def findings(options):
+    """Yields the runs that show the symptom, and that pass without the plant."""
+    for command in commands(options):
+        if said := failure(command, options.plant):
+            fits = re.search(PLANTS[options.plant]["symptom"], said) and not failure(command, "")
+            print(f"SIM_PLANT={options.plant}", *command)
+            print("  found:" if fits else "  passed over:", said, flush=True)
+            if fits:
+                yield command
+
+
+def find(options):
+    if not any(findings(options)):
+        sys.exit("the planted fault was not found")
+
+
+def count(options):
+    print(f"found by {len(list(findings(options)))} of the seeds {options.seeds}")
+
+
+def main():
+    parser = argparse.ArgumentParser(usage=__doc__)
+    verbs = parser.add_subparsers(required=True)
+    for action in copy, find, count:
+        verb = verbs.add_parser(action.__name__)
+        verb.set_defaults(action=action)
+        if action is copy:
+            verb.add_argument("dir", type=Path)
+        else:
+            verb.add_argument("sim")
+            verb.add_argument("plant", choices=PLANTS)
+            verb.add_argument("--seeds", required=True)
+    options = parser.parse_args()
+    options.action(options)
+
+
+if __name__ == "__main__":
+    main()
