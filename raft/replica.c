@@ -19,7 +19,16 @@ bool gf_replica_is_mute(const struct gf_replica *replica)
     return replica->history.state_batch > gf_wal_durable(replica->set->wal);
 }
 
-/* Only the last message is held. All that can be lost this way is repeated. */
+/* A request for a vote in this term, or a vote that is given. Neither is ever repeated. */
+static bool is_ballot(const struct gf_replica *replica, const struct gf_rpc *message)
+{
+    if (message->term != replica->history.term || (message->kind & GF_VOTE_PRE))
+        return false;
+    return message->type == GF_RPC_CANVASS ||
+           (message->type == GF_RPC_VOTE && (message->kind & GF_VOTE_GRANTED));
+}
+
+/* Only one message is held: a ballot, or else the last. All that is lost this way is repeated. */
 void gf_replica_send(struct gf_replica *replica, uint32_t seat, struct gf_rpc message)
 {
     struct gf_follower *follower = &replica->followers[seat];
@@ -28,7 +37,8 @@ void gf_replica_send(struct gf_replica *replica, uint32_t seat, struct gf_rpc me
         return;
     message.group = replica->history.group;
     if (gf_replica_is_mute(replica)) {
-        follower->held = message;
+        if (!is_ballot(replica, &follower->held))
+            follower->held = message;
         replica->holds = true;
     } else {
         gf_lane_send(follower->lane, &message, NULL);
