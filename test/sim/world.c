@@ -211,7 +211,8 @@ uint64_t sim_delay(struct sim_world *world)
 
 /* swapcontext makes a system call, which would be a quarter of a run. But only it gets along with
  * AddressSanitizer and with shadow stacks. */
-#if defined(__x86_64__) && !defined(__CET__) && !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
+#if defined(__x86_64__) && !defined(__CET__) && !defined(__SANITIZE_ADDRESS__) &&                 \
+    !defined(__SANITIZE_THREAD__)
 #define SWITCH_BY_JUMP
 #endif
 
