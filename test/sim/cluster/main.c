@@ -30,6 +30,7 @@ static uint64_t run_once(const struct options *options, uint64_t seed)
     static struct sim_cluster cluster;
     static struct sim_users users;
 
+    gf_signals_block(); /* a server that restarts raises one at its own process */
     sim_world_init(&world, seed);
     sim_clock_init(&clock, &world);
     world.trace = options->trace;
@@ -139,7 +140,6 @@ int main(int argc, char **argv)
         return 2;
     }
     setvbuf(stdout, NULL, _IOLBF, 0);
-    gf_signals_block(); /* a server that restarts raises one at its own process */
     if (!strpbrk(options.seeds, ".,") && !options.twice) { /* in this process, for a debugger */
         (void)run_once(&options, strtoull(options.seeds, NULL, 10));
         return 0;
