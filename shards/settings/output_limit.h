@@ -14,7 +14,7 @@ struct gf_output_limit {
     uint64_t soft_ns;   /* how long it may stay over soft_size */
 };
 
-/* In Redis's order; there are no replicas, but what is set for them is shown. */
+/* In Redis's order. Followers are no clients here, but what is set for replicas is shown. */
 enum gf_output_class {
     GF_OUTPUT_NORMAL,
     GF_OUTPUT_REPLICA,
