@@ -12,6 +12,7 @@
 #include "core/thread.h"
 
 #define SECOND_NS UINT64_C(1000000000)
+#define NAP_MAX_NS 25000000u /* so long may the end of the thread take */
 #define TIMEOUT_LOOKS 20u
 #define LONG_LOOKS 2u /* in one turn */
 #define DISK_LOOKS (4 * TIMEOUT_LOOKS)
@@ -37,7 +38,6 @@ struct line {
 struct gf_beacon {
     pthread_t thread;
     pthread_mutex_t mutex; /* for all changes; the thread holds it unless it rests */
-    pthread_cond_t stopped;
     bool runs;
     uint64_t rest_ns;
     _Atomic uint32_t busy_looks;
@@ -121,14 +121,17 @@ static void line_serve(struct line *line, bool is_busy)
         busy_note(&line->busy_looks, size > 0);
 }
 
+/* Not until a deadline: under libfaketime, which people use to try wrong clocks, that would always
+ * have passed. */
 static void beacon_rest(struct gf_beacon *beacon)
 {
-    uint64_t end_ns = clock_read_ns(CLOCK_MONOTONIC) + beacon->rest_ns;
-    struct timespec end = {.tv_sec = (time_t)(end_ns / SECOND_NS),
-                           .tv_nsec = (long)(end_ns % SECOND_NS)};
+    uint64_t naps = (beacon->rest_ns + NAP_MAX_NS - 1) / NAP_MAX_NS;
 
-    while (beacon->runs && pthread_cond_timedwait(&beacon->stopped, &beacon->mutex, &end) == 0)
-        continue;
+    for (uint64_t i = 0; i < naps && beacon->runs; i++) {
+        pthread_mutex_unlock(&beacon->mutex);
+        nanosleep(&(struct timespec){.tv_nsec = (long)(beacon->rest_ns / naps)}, NULL);
+        pthread_mutex_lock(&beacon->mutex);
+    }
 }
 
 static void *beacon_main(void *context)
@@ -153,17 +156,12 @@ struct gf_beacon *gf_beacon_create(uint32_t lines_count, uint64_t timeout_ns)
 {
     struct gf_beacon *beacon =
         gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*beacon) + lines_count * sizeof(struct line));
-    pthread_condattr_t monotonic;
 
     beacon->rest_ns = timeout_ns / TIMEOUT_LOOKS;
     beacon->lines_count = lines_count;
     for (uint32_t i = 0; i < lines_count; i++)
         atomic_init(&beacon->lines[i].handle, -1);
     pthread_mutex_init(&beacon->mutex, NULL);
-    pthread_condattr_init(&monotonic);
-    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-    pthread_cond_init(&beacon->stopped, &monotonic);
-    pthread_condattr_destroy(&monotonic);
     return beacon;
 }
 
@@ -189,13 +187,11 @@ void gf_beacon_destroy(struct gf_beacon *beacon)
     if (beacon->runs) {
         pthread_mutex_lock(&beacon->mutex);
         beacon->runs = false;
-        pthread_cond_signal(&beacon->stopped);
         pthread_mutex_unlock(&beacon->mutex);
         pthread_join(beacon->thread, NULL);
     }
     for (uint32_t i = 0; i < beacon->lines_count; i++)
         line_replace(&beacon->lines[i], -1);
-    pthread_cond_destroy(&beacon->stopped);
     pthread_mutex_destroy(&beacon->mutex);
     gf_free(GF_MEMORY_OTHER, beacon);
 }
