@@ -472,12 +472,12 @@ void gf_durable_stop(struct gf_worker *worker)
 {
     struct gf_durable *durable = &worker->durable;
 
+    gf_free(GF_MEMORY_OTHER, durable->marks); /* a run that only copies logs has no journal */
     if (!durable->journal)
         return;
     for (uint32_t i = 0; i < GF_DURABLE_BATCHES; i++)
         GF_ASSERT(gf_list_empty(&durable->waits[i]));
     gf_loading_stop(worker);
     gf_journal_close(durable->journal);
-    gf_free(GF_MEMORY_OTHER, durable->marks);
     durable->journal = NULL;
 }
