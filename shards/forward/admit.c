@@ -117,7 +117,8 @@ static enum gf_admission_verdict wait_for_password(const struct gf_admission *a)
 enum gf_admission_verdict gf_gate_admit(const struct gf_admission *a)
 {
     const struct gf_view *view = &a->worker->view;
-    bool is_readable = view->role == GF_ROLE_FOLLOWER && view->readable;
+    bool is_readable = view->role == GF_ROLE_FOLLOWER && view->readable &&
+                       !(a->worker->attention & GF_ATTENTION_REBUILD); /* the view comes later */
     enum gf_place place;
 
     if (view->role == GF_ROLE_LEADER)
