@@ -43,6 +43,9 @@ struct gf_replica {
     uint64_t played;        /* index */
     uint64_t loading_goal;  /* index at which this pass ends */
     uint32_t loading_passes;
+    uint64_t lag_goal;     /* a commit index that is being timed ... */
+    uint64_t lag_since;    /* ... from this tick on */
+    uint64_t lag_ticks;    /* that the last one took to be played, or this one so far */
     uint64_t led_term;     /* the last one in which it knew a leader */
     uint64_t invited_tick; /* of the last TAKE_OVER */
     struct gf_link playable_link;

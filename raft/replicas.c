@@ -52,6 +52,20 @@ static void loading_tick(struct gf_replica *replica)
         replica->played < replica->leader_commit && replica->loading_passes <= LOADING_PASSES;
 }
 
+static void lag_tick(struct gf_replica *replica)
+{
+    uint64_t commit_index = replica->history.commit_index;
+    uint64_t ticks = replica->lag_goal > 0 ? replica->set->tick - replica->lag_since : 0;
+
+    if (replica->played < replica->lag_goal) {
+        replica->lag_ticks = ticks > replica->lag_ticks ? ticks : replica->lag_ticks;
+        return;
+    }
+    replica->lag_ticks = replica->played < commit_index ? ticks : 0;
+    replica->lag_goal = commit_index;
+    replica->lag_since = replica->set->tick;
+}
+
 static void group_tick(struct gf_replica *replica)
 {
     gf_history_check(&replica->history);
@@ -63,6 +77,7 @@ static void group_tick(struct gf_replica *replica)
         gf_election_hand_over(replica);
     }
     loading_tick(replica);
+    lag_tick(replica);
     gf_replica_tidy(replica);
     if (replica->set->tick % GF_HEARTBEAT_TICKS == 0)
         commit_note(replica);

@@ -34,16 +34,11 @@ static uint32_t heirs_of(const struct gf_replica *replica)
     return seats;
 }
 
-/* Of an entry that has left memory, the age is not known; it counts as long. */
 static uint64_t lag_ms_of(const struct gf_replica *replica)
 {
-    const struct gf_kept *next = gf_history_find(&replica->history, replica->played + 1);
-    uint64_t timeout_ms = replica->set->options.election_timeout_ms;
-
     if (replica->played >= replica->history.commit_index)
         return 0;
-    return next ? (replica->set->tick - next->tick) * timeout_ms / GF_ELECTION_TICKS
-                : 2 * timeout_ms;
+    return replica->lag_ticks * replica->set->options.election_timeout_ms / GF_ELECTION_TICKS;
 }
 
 static void standing_add(struct gf_standing *standing, const struct gf_replica *replica)

@@ -227,6 +227,20 @@ Test(replica, a_follower_that_is_always_behind_does_not_load_for_ever)
     cr_expect(!gf_replicas_standing(f.set).is_loading);
 }
 
+/* A new leader that took itself for slow would hand over again at once. */
+Test(replica, lag_counts_from_the_commit_also_for_entries_on_the_disk)
+{
+    entry(2, 2, 0, "a");
+    replica_sync(&f);
+    replica_tick(&f, 5);
+    commit(2);
+    cr_expect_eq(gf_replicas_standing(f.set).lag_ms, 0);
+    replica_tick(&f, GF_ELECTION_TICKS + 1);
+    cr_expect_eq(gf_replicas_standing(f.set).lag_ms, f.set->options.election_timeout_ms);
+    (void)replica_play(&f);
+    cr_expect_eq(gf_replicas_standing(f.set).lag_ms, 0);
+}
+
 /* ---- elections ------------------------------------------------------------------------------- */
 
 Test(replica, a_vote_leaves_when_it_is_durable_and_is_given_once)
