@@ -32,12 +32,21 @@ static void await(struct sim_cluster *cluster, const char *(*judge)(struct sim_c
         bear(cluster, since_ns, wrong);
 }
 
+/* All writers may happen to wait on a node that stands still. In the end they try others. */
 static void await_write(struct sim_users *users)
 {
-    uint64_t since_ns = users->cluster->world->now_ns;
+    struct sim_cluster *cluster = users->cluster;
+    uint64_t since_ns = cluster->world->now_ns;
+    uint64_t retry_ns = since_ns + PATIENCE * cluster->timeout_ns * 2 / 3;
 
-    while (users->written_ns <= since_ns)
-        bear(users->cluster, since_ns, "a majority is well, but no write is acknowledged");
+    while (users->written_ns <= since_ns) {
+        bear(cluster, since_ns, "a majority is well, but no write is acknowledged");
+        if (cluster->world->now_ns < retry_ns || users->promised != 0)
+            continue;
+        sim_users_promise(users, 0);
+        sim_users_hurry(users);
+        retry_ns += AFTERMATH * cluster->timeout_ns;
+    }
 }
 
 static void await_answers(struct sim_users *users)
