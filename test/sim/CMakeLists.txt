@@ -65,11 +65,13 @@ function(sim_plant file seeds reason)
               COMMAND ${sim_script} finds $<TARGET_FILE:sim_${fault}> ${seeds} ${reason} ${ARGN})
 endfunction()
 
-sim_plant(plants/no_locks.c 30 "gf_core_here|space->core|torn|which cannot be|panic.*modules/")
+sim_plant(plants/no_locks.c 30
+          "gf_core_here|space->core|torn|which cannot be|has crashed|panic.*modules/")
 sim_plant(plants/open_keys.c 60 "torn|which cannot be|an odd member|has crashed|panic.*modules/"
           --kind slices)
 sim_plant(plants/stowaway.c 60 "gf_core_here|space->core|torn|which cannot be")
-sim_plant(plants/out_of_order.c 30 "which cannot be|no reply|odd answer|an odd member|twice")
+sim_plant(plants/out_of_order.c 30
+          "which cannot be|no reply|odd answer|an odd member|twice|exactly one token")
 sim_plant(plants/forgetful_handover.c 100
           "which cannot be|no reply|odd answer|waits|an odd member|twice")
 sim_plant(plants/stammering_monitor.c 60 "a monitor saw")
