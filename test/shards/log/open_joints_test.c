@@ -115,12 +115,22 @@ static void start(enum gf_durability durability)
     node_client_open(&other, &node, 0);
 }
 
+/* Both clients are on the first core. */
+static bool has_commands(void)
+{
+    const struct gf_worker *worker = node_worker(&node, 0);
+
+    return !gf_list_empty(&worker->conns) || worker->requests_live > 0 || worker->multis_live > 0;
+}
+
 static void teardown(void)
 {
     for (uint16_t id = 0; id < CORES; id++)
         disk_go_on(id);
     node_client_close(&client);
     node_client_close(&other);
+    while (has_commands()) /* as a leader that yields: they still log their DONEs */
+        node_turn_all(&node, 1);
     for (uint16_t id = 0; id < CORES; id++)
         settle(id);
     for (uint16_t id = 0; id < CORES; id++)
