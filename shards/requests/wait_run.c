@@ -287,6 +287,17 @@ static bool is_first_value(const struct gf_wait_place *place)
     return true;
 }
 
+/* In a cluster, a failover could keep a pop, and lose what has emptied an earlier key in another
+ * partition. A run on all keys commits them together. */
+static bool needs_joint(const struct gf_worker *worker, const struct gf_wait_place *place)
+{
+    const struct gf_wait_place *earlier = place->waiter->places;
+
+    while (earlier < place && earlier->partition == place->partition)
+        earlier++;
+    return earlier < place && gf_record_is_replicated(&worker->record);
+}
+
 /* "BLPOP a b c 0" becomes "BLPOP b b b 0". */
 static void words_narrow(const struct gf_wait_place *place)
 {
@@ -310,7 +321,7 @@ static bool one_run(struct gf_worker *worker, struct gf_request *request,
 
     if (waiter->on_one_key && !ticket_take(worker, waiter, false))
         return true;
-    if (!waiter->on_one_key || !is_first_value(place)) {
+    if (!waiter->on_one_key || !is_first_value(place) || needs_joint(worker, place)) {
         if (!waiter->on_one_key || ticket_give_back(request))
             request->wait_step = all_begin(worker, waiter, &request->wait_index);
         return true;
@@ -329,12 +340,6 @@ static uint64_t missing_since(const struct gf_worker *worker, const struct gf_wa
     if (gf_record_is_replicated(&worker->record) && worker->durable.sync)
         return gf_durable_changes(worker);
     return gf_durable_seen_key(worker, place->hash);
-}
-
-/* In a cluster, a failover could keep a pop, and lose what has emptied the keys before it. */
-static bool must_wait_for_walk(const struct gf_worker *worker, const struct gf_request *request)
-{
-    return gf_record_is_replicated(&worker->record) && request->position > worker->durable.settled;
 }
 
 /* The waiter has not lined up at this key yet, or only behind others. It goes on to its next keys
@@ -358,10 +363,6 @@ static bool keys_walk(struct gf_worker *worker, struct gf_request *request,
             request->wait_step = GF_WAIT_LOOK;
             return true;
         }
-    }
-    if (must_wait_for_walk(worker, request)) {
-        request->wait_step = GF_WAIT_LOOK;
-        return true;
     }
     if (place->line || overdue || !gf_wait_line_is_busy(worker, place))
         return one_run(worker, request, place);

@@ -224,6 +224,16 @@ Test(open_joints, two_partitions_of_one_core_need_a_joint_with_async)
     expect_joints_on_one_core();
 }
 
+/* It relies on the first key being gone. */
+Test(open_joints, a_pop_that_passes_over_another_partition_needs_a_joint)
+{
+    start(GF_DURABILITY_ASYNC);
+    disk_jam(0);
+    ask(&client, "RPUSH = 1\r\nBLPOP < = 0");
+    cr_assert_eq(steps_count(near, GF_ENTRY_JOINT), 1);
+    cr_assert_eq(steps_count(beside, GF_ENTRY_JOINT), 1);
+}
+
 Test(open_joints, one_partition_needs_none)
 {
     start(GF_DURABILITY_SYNC);
