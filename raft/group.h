@@ -10,10 +10,9 @@
  *   RESTORING   -> CAMPAIGNING  [gf_group_campaign]  the log was read to its end
  *   CAMPAIGNING -> LEADING      [gf_group_lead]      term and vote are durable, or wait for room
  *
- * This is a single node's group; replica.h has the one of a cluster, where the journal uses only
- * the open entry of this one. Its one voter is this node.
- * So what is durable is committed, also what a
- * former run wrote, it leads as soon as it can, and it has no timeout to wait for.
+ * This is a single node's group, and the node is its only voter. So whatever is durable is
+ * committed, including what a former run wrote, and the node leads without waiting for a timeout.
+ * A cluster's group is in replica.h. There the journal uses only the open entry of this one.
  *
  * Invariants (gf_group_check):
  *   commit_index <= persisted_index <= last_index

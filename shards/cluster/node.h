@@ -1,5 +1,5 @@
-/* The start and the end of one core of a cluster's node. On a single node, only gf_node_start must
- * not be called; the others do nothing there. */
+/* The start and the end of one core of a cluster's node. Call gf_node_start only in a cluster. The
+ * other functions do nothing on a single node. */
 #pragma once
 
 #include <stdbool.h>
