@@ -67,6 +67,7 @@ static void durable_settled(struct gf_journal_owner *owner)
         struct gf_list *waits = waits_of(durable, ++durable->settled);
         struct gf_link *link;
 
+        atomic_store_explicit(&durable->settled_shared, durable->settled, memory_order_relaxed);
         while ((link = gf_list_pop_front(waits))) {
             struct gf_settle *settle = gf_container(link, struct gf_settle, link);
 
@@ -324,6 +325,12 @@ uint64_t gf_durable_seen(const struct gf_worker *worker)
         return 0;
     return worker->durable.replicas ? gf_journal_ask(worker->durable.journal)
                                     : gf_durable_changes(worker);
+}
+
+uint64_t gf_durable_settled_on(const struct gf_worker *worker, uint16_t core)
+{
+    return atomic_load_explicit(&worker->server->workers[core].durable.settled_shared,
+                                memory_order_relaxed);
 }
 
 bool gf_durable_wait(struct gf_worker *worker, struct gf_settle *settle)

@@ -21,6 +21,7 @@
  */
 #pragma once
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -76,6 +77,7 @@ struct gf_durable {
     uint64_t segments;         /* their sizes when the disk was last looked at */
     struct gf_written written[GF_DURABLE_TICKS]; /* at the last ticks, oldest first */
     uint64_t settled; /* whoever waited for this position, or an earlier one, was told */
+    _Atomic uint64_t settled_shared;          /* the same, for other cores */
     struct gf_list waits[GF_DURABLE_BATCHES]; /* gf_settle.link, by position */
     uint64_t *marks;      /* by hash of key: position of the last change; owned */
     uint64_t changed;     /* position of the last change of several keys, or all */
@@ -150,6 +152,9 @@ uint64_t gf_durable_seen(const struct gf_worker *worker);
 
 /* gf_durable_seen_key - the same for an answer that speaks of the key with this hash only. */
 uint64_t gf_durable_seen_key(const struct gf_worker *worker, uint64_t hash);
+
+/* gf_durable_settled_on - the log of that core is settled at least so far. */
+uint64_t gf_durable_settled_on(const struct gf_worker *worker, uint16_t core);
 
 /* gf_durable_wait - `settle` has position and done set. false: it need not wait; done is not
  * called. */

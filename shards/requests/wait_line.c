@@ -79,6 +79,7 @@ static struct gf_wait_line *line_create(struct gf_worker *worker, const struct g
     line->keyed =
         (struct gf_key_node){.db = place->waiter->caller.db, .hash = place->hash, .key = key};
     line->partition = place->partition;
+    atomic_init(&line->missing_at, UINT64_MAX);
     gf_list_init(&line->places);
     gf_key_table_add(&partition->waited, &line->keyed);
     lines_count(worker, partition);
@@ -98,6 +99,18 @@ static void line_destroy(struct gf_worker *worker, struct gf_wait_line *line)
     lines_count(worker, partition);
 }
 
+static void line_set_filled(struct gf_wait_line *line)
+{
+    atomic_store(&line->missing_at, UINT64_MAX);
+    atomic_store(&line->filled, true);
+}
+
+/* Whoever holds the key may have taken its value, and not have committed that yet. */
+static bool line_is_held(const struct gf_worker *worker, const struct gf_wait_line *line)
+{
+    return gf_locks_key_is_held(&worker->locks, line->partition, line->keyed.hash);
+}
+
 static void line_rewind(struct gf_wait_line *line)
 {
     line->next = gf_list_peek_front(&line->places);
@@ -112,7 +125,7 @@ static void line_make_ready(struct gf_worker *worker, struct gf_wait_line *line)
         return;
     line_rewind(line);
     if (worker->events.lent > 0 || !gf_list_empty(&waiting->ready))
-        atomic_store(&line->filled, true);
+        line_set_filled(line);
     if (is_borrowed(worker, line->partition)) {
         gf_list_push_back(&worker->partitions[line->partition]->waited_ready, &line->ready_link);
         return;
@@ -168,6 +181,19 @@ void gf_wait_line_join(struct gf_worker *worker, struct gf_wait_place *place, bo
     }
     place->round = place->line->round;
     place_end_turn(worker, place, behind);
+}
+
+uint64_t gf_wait_line_missing_at(struct gf_worker *worker, const struct gf_wait_place *place)
+{
+    struct gf_wait_line *line = place->line;
+    uint64_t position = atomic_load(&line->missing_at);
+
+    if (position != UINT64_MAX)
+        return position;
+    position = gf_durable_seen(worker);
+    if (!atomic_load(&line->filled) && !line_is_held(worker, line))
+        atomic_store(&line->missing_at, position);
+    return position;
 }
 
 void gf_wait_line_leave(struct gf_worker *worker, struct gf_wait_place *place)
@@ -253,6 +279,17 @@ static struct gf_wait_place *line_next(const struct gf_worker *worker, struct gf
     return NULL;
 }
 
+static void line_rest(const struct gf_worker *worker, struct gf_wait_line *line)
+{
+    bool filled = gf_wait_place_value(worker, place_of(gf_list_peek_front(&line->places))) != NULL;
+
+    gf_list_remove(&line->ready_link);
+    line->swapped &= line->stalled != NULL;
+    if (filled || line_is_held(worker, line))
+        atomic_store(&line->missing_at, UINT64_MAX);
+    atomic_store(&line->filled, filled);
+}
+
 /* One turn, or the end of a pass. Passes are repeated until one has changed nothing. */
 static void line_serve(struct gf_worker *worker, struct gf_wait_line *line)
 {
@@ -263,10 +300,7 @@ static void line_serve(struct gf_worker *worker, struct gf_wait_line *line)
     } else if (!line->stalled && line->round_served != line->round) {
         line_rewind(line);
     } else {
-        place = place_of(gf_list_peek_front(&line->places));
-        gf_list_remove(&line->ready_link);
-        line->swapped &= line->stalled != NULL;
-        atomic_store(&line->filled, gf_wait_place_value(worker, place) != NULL);
+        line_rest(worker, line);
     }
 }
 
@@ -297,7 +331,7 @@ void gf_waiters_lend(struct gf_worker *worker)
         next = gf_list_next(ready, link);
         if (partition->owner == worker->core->id)
             continue;
-        atomic_store(&line->filled, true);
+        line_set_filled(line);
         gf_list_remove(link);
         gf_list_push_back(&partition->waited_ready, link);
     }

@@ -3,6 +3,11 @@
  * A line lives in the partition of its key, and is lent with it. A change of the key makes the line
  * ready. When the changing command is over, the partition's own core gives the waiters their turns
  * in order. If a turn is not over at once, the line stands still (is stalled) until it is.
+ *
+ * In a cluster, a failover could keep a pop, and lose the write that had emptied an earlier key of
+ * it in another partition. So a line knows from which position of the log its key is missing
+ * whatever is lost. A value that is served at once does not move that position: its push and its
+ * pop are in one entry.
  */
 #pragma once
 
@@ -13,6 +18,7 @@ struct gf_wait_line {
     struct gf_key_node keyed; /* first                                                   */
     uint16_t partition;
     _Atomic bool filled;           /* the key may hold a value that was not served at once    */
+    _Atomic uint64_t missing_at;   /* that position, in its core's log; UINT64_MAX: not known */
     bool swapped;                  /* SWAPDB changed it; other cores may not have swapped yet */
     uint32_t round;                /* one more with each change                               */
     uint32_t round_fertile;        /* of the last change that may have brought a value        */
@@ -42,6 +48,10 @@ bool gf_wait_line_is_busy(const struct gf_worker *worker, const struct gf_wait_p
  * behind     it has not taken the value that is there, and gets a turn in any case
  */
 void gf_wait_line_join(struct gf_worker *worker, struct gf_wait_place *place, bool behind);
+
+/* gf_wait_line_missing_at - the place is in line, and its key is missing. Returns the position at
+ * which no failover can bring a value back. On the partition's own core, with `sync`. */
+uint64_t gf_wait_line_missing_at(struct gf_worker *worker, const struct gf_wait_place *place);
 
 /* gf_wait_line_leave - fine for a place that is not in line. */
 void gf_wait_line_leave(struct gf_worker *worker, struct gf_wait_place *place);

@@ -287,15 +287,27 @@ static bool is_first_value(const struct gf_wait_place *place)
     return true;
 }
 
-/* In a cluster, a failover could keep a pop, and lose what has emptied an earlier key in another
- * partition. A run on all keys commits them together. */
+/* The answer must hold after a failover, which can lose the writes of one partition alone. */
+static bool outlives_failover(const struct gf_worker *worker, const struct gf_waiter *waiter)
+{
+    return gf_record_is_replicated(&worker->record) && worker->durable.sync &&
+           !waiter->caller.hasty;
+}
+
+/* What has emptied an earlier key in another partition is not committed (wait_line.h). A run on all
+ * keys commits it together with the pop. The caller has the ticket. */
 static bool needs_joint(const struct gf_worker *worker, const struct gf_wait_place *place)
 {
     const struct gf_wait_place *earlier = place->waiter->places;
 
-    while (earlier < place && earlier->partition == place->partition)
-        earlier++;
-    return earlier < place && gf_record_is_replicated(&worker->record);
+    if (!outlives_failover(worker, place->waiter))
+        return false;
+    for (; earlier < place; earlier++) {
+        if (earlier->partition != place->partition &&
+            atomic_load(&earlier->line->missing_at) > gf_durable_settled_on(worker, earlier->core))
+            return true;
+    }
+    return false;
 }
 
 /* "BLPOP a b c 0" becomes "BLPOP b b b 0". */
@@ -333,13 +345,19 @@ static bool one_run(struct gf_worker *worker, struct gf_request *request,
     return command_run(worker, request, &wait);
 }
 
-/* The position at which it is certain that this key is missing. In a cluster, asking the majority
- * is left to the answer. */
-static uint64_t missing_since(const struct gf_worker *worker, const struct gf_wait_place *place)
+/* The position at which it is certain that this key is missing. */
+static uint64_t missing_since(struct gf_worker *worker, const struct gf_wait_place *place)
 {
-    if (gf_record_is_replicated(&worker->record) && worker->durable.sync)
-        return gf_durable_changes(worker);
+    if (outlives_failover(worker, place->waiter))
+        return gf_wait_line_missing_at(worker, place);
     return gf_durable_seen_key(worker, place->hash);
+}
+
+/* Waiting for the keys that it has passed holds nobody up. A joint would lock the queue. */
+static bool waits_for_walk(const struct gf_worker *worker, const struct gf_request *request)
+{
+    return outlives_failover(worker, request->waiter) &&
+           request->position > worker->durable.settled;
 }
 
 /* The waiter has not lined up at this key yet, or only behind others. It goes on to its next keys
@@ -363,6 +381,10 @@ static bool keys_walk(struct gf_worker *worker, struct gf_request *request,
             request->wait_step = GF_WAIT_LOOK;
             return true;
         }
+    }
+    if (waits_for_walk(worker, request)) {
+        request->wait_step = GF_WAIT_LOOK;
+        return true;
     }
     if (place->line || overdue || !gf_wait_line_is_busy(worker, place))
         return one_run(worker, request, place);

@@ -224,14 +224,81 @@ Test(open_joints, two_partitions_of_one_core_need_a_joint_with_async)
     expect_joints_on_one_core();
 }
 
-/* It relies on the first key being gone. */
-Test(open_joints, a_pop_that_passes_over_another_partition_needs_a_joint)
+static void run_until_answered(struct node_client *who, const char *answer)
 {
-    start(GF_DURABILITY_ASYNC);
+    while (who->in_size < strlen(answer)) {
+        node_turn_all(&node, 1);
+        node_client_read(who);
+    }
+    node_client_expect(who, answer);
+}
+
+/* The client waits at `near` and `beside`, and all that it has seen there is committed. */
+static void block_on_two_partitions(void)
+{
+    start(GF_DURABILITY_SYNC);
+    ask(&client, "BLPOP < = 0");
+    settle(0);
     disk_jam(0);
-    ask(&client, "RPUSH = 1\r\nBLPOP < = 0");
-    cr_assert_eq(steps_count(near, GF_ENTRY_JOINT), 1);
-    cr_assert_eq(steps_count(beside, GF_ENTRY_JOINT), 1);
+}
+
+/* A joint would lock the queue for each element: some hundred pops a second. */
+Test(open_joints, a_pop_passes_over_a_key_that_is_missing_for_certain_without_a_joint)
+{
+    block_on_two_partitions();
+    ask(&other, "RPUSH = 1");
+    cr_assert_eq(node_worker(&node, 0)->waiting.lines, 0, "it was served");
+    cr_assert_eq(steps_count(beside, GF_ENTRY_JOINT), 0);
+}
+
+/* A failover could keep the pop, and lose the DEL. */
+Test(open_joints, a_pop_waits_until_the_key_that_it_passes_over_is_missing_for_certain)
+{
+    start(GF_DURABILITY_SYNC);
+    ask(&other, "RPUSH < 1\r\nRPUSH = 2");
+    run_until_answered(&other, ":1\r\n:1\r\n");
+    disk_jam(0);
+    ask(&other, "DEL <");
+    ask(&client, "BLPOP < = 0");
+    cr_assert_eq(steps_count(beside, GF_ENTRY_RAN), 0);
+    cr_assert_eq(steps_count(beside, GF_ENTRY_JOINT), 0);
+    disk_go_on(0);
+    run_until_answered(&client, "*2\r\n");
+}
+
+/* The client is in line behind a move, which may be aborted. */
+static void expect_no_pop_behind_a_move(uint16_t destination_core)
+{
+    struct node_client mover;
+    char destination[16];
+    uint32_t index = 0;
+
+    start(GF_DURABILITY_SYNC);
+    do
+        node_key(&node, destination_core, ++index, destination);
+    while (partition_of(destination) == partition_of(near) ||
+           partition_of(destination) == partition_of(beside));
+    node_client_open(&mover, &node, 0);
+    node_client_format(&mover, "BLMOVE %s %s LEFT LEFT 0\r\n", near, destination);
+    node_turn_all(&node, ROUNDS);
+    ask(&client, "BLPOP < = 0");
+    settle(0);
+    disk_jam(0);
+    ask(&other, "RPUSH < 1\r\nRPUSH = 2");
+    cr_assert_eq(steps_count(beside, GF_ENTRY_RAN), 1, "the push, and no pop");
+    disk_go_on(0);
+    run_until_answered(&client, "*2\r\n");
+    node_client_close(&mover);
+}
+
+Test(open_joints, a_pop_does_not_pass_over_a_key_that_a_move_on_one_core_has_emptied)
+{
+    expect_no_pop_behind_a_move(0);
+}
+
+Test(open_joints, a_pop_does_not_pass_over_a_key_that_a_move_over_two_cores_empties)
+{
+    expect_no_pop_behind_a_move(1);
 }
 
 Test(open_joints, one_partition_needs_none)
