@@ -263,6 +263,7 @@ static const struct episode {
     {.name = "rolling", .play = restart_in_turn, .one_in = 16, .is_planned = true},
     {.name = "tear", .scene = sim_scene_tear, .one_in = 30},
     {.name = "lose-core", .scene = sim_scene_lose_core, .one_in = 30},
+    {.name = "lose-pop", .scene = sim_scene_lose_pop, .one_in = 30},
     {.name = "half-done", .scene = sim_scene_half_done, .one_in = 30},
     {.name = "cut-rewrite", .scene = sim_scene_cut_rewrite, .one_in = 30},
     {.name = "stale-core", .scene = sim_scene_stale_core, .one_in = 30},

@@ -39,6 +39,7 @@ struct sim_subject {
 extern const struct sim_subject sim_registers;
 extern const struct sim_subject sim_appends;
 extern const struct sim_subject sim_transfers;
+extern const struct sim_subject sim_queues;
 extern const struct sim_subject sim_lifetimes;
 extern const struct sim_subject sim_churn;
 
@@ -47,6 +48,7 @@ void sim_appends_read_stale(struct sim_call *call);
 void sim_appends_subscribe(struct sim_call *call);
 void sim_appends_hear(struct sim_world *world, void *state, struct gf_bytes message);
 void sim_transfers_block(struct sim_call *call);
+void sim_queues_block(struct sim_call *call);
 
 /* sim_call_send - words are separated by spaces, and commands by semicolons. */
 void sim_call_send(struct sim_call *call, const char *format, ...)

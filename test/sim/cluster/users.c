@@ -12,12 +12,21 @@
 #define TEXT_MAX 512
 
 /* A user's id is its role. */
-enum role { SUBSCRIBER, BLOCKER, STALE_READER, READER, SECOND_READER, FIRST_WRITER };
-enum subject { REGISTERS, APPENDS, TRANSFERS, LIFETIMES, CHURN };
+enum role {
+    SUBSCRIBER,
+    WORKER,
+    SECOND_WORKER,
+    BLOCKER,
+    STALE_READER,
+    READER,
+    SECOND_READER,
+    FIRST_WRITER
+};
+enum subject { REGISTERS, APPENDS, TRANSFERS, QUEUES, LIFETIMES, CHURN };
 
 static const struct sim_subject *const subjects[SIM_SUBJECTS] = {
-    [REGISTERS] = &sim_registers, [APPENDS] = &sim_appends, [TRANSFERS] = &sim_transfers,
-    [LIFETIMES] = &sim_lifetimes, [CHURN] = &sim_churn,
+    [REGISTERS] = &sim_registers, [APPENDS] = &sim_appends,     [TRANSFERS] = &sim_transfers,
+    [QUEUES] = &sim_queues,       [LIFETIMES] = &sim_lifetimes, [CHURN] = &sim_churn,
 };
 
 /* ---- calls ----------------------------------------------------------------------------------- */
@@ -184,6 +193,8 @@ static void user_call(struct sim_user *user)
 
     if (user->client.id == SUBSCRIBER)
         sim_appends_subscribe(call_create(user, APPENDS));
+    else if (user->client.id == WORKER || user->client.id == SECOND_WORKER)
+        sim_queues_block(call_create(user, QUEUES));
     else if (user->client.id == BLOCKER)
         sim_transfers_block(call_create(user, TRANSFERS));
     else if (user->client.id == STALE_READER)

@@ -7,8 +7,8 @@
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/subject.h"
 
-#define SIM_USERS 10
-#define SIM_SUBJECTS 5
+#define SIM_USERS 12
+#define SIM_SUBJECTS 6
 
 struct sim_user {
     struct sim_client client;

@@ -113,6 +113,52 @@ void sim_scene_lose_core(struct sim_member *leader)
     pair_check(&pair);
 }
 
+/* Sends what empties the first queue, and a pop that finds it empty. The SET puts the second
+ * queue's partition at the front of the batch. */
+static void pops_send(struct pair *pair, struct sim_probe *other)
+{
+    struct sim_world *world = pair->leader->node.world;
+    const char *first = pair->first.name;
+    const char *second = pair->second.name;
+
+    if (sim_one_in(world, 2))
+        sim_probe_send(&pair->probe, "SET %sx 1;LPOP %s", second, first);
+    else
+        sim_probe_send(&pair->probe, "SET %sx 1;BLPOP %s %s 1", second, first, second);
+    sim_probe_send(sim_one_in(world, 3) ? other : &pair->probe, "BLPOP %s %s 1", first, second);
+}
+
+/* Two queues have one element each, and both are popped. Only the log of the second queue reaches
+ * the followers: the batch is torn, or the core of the first queue is not heard. */
+void sim_scene_lose_pop(struct sim_member *leader)
+{
+    struct sim_cluster *cluster = leader->cluster;
+    struct sim_probe other;
+    struct pair pair;
+
+    (void)pair_open(&pair, leader,
+                    leader->node.server.cores_count > 1 && sim_one_in(cluster->world, 2));
+    sim_probe_open(&other, leader);
+    sim_ask(cluster, "RPUSH %s 1;RPUSH %s 2", pair.first.name, pair.second.name);
+    sim_cluster_run(cluster, cluster->timeout_ns); /* for `async` */
+    pair.index = last_index(leader, pair.second.partition);
+    if (sim_stage_owner(leader, pair.first.partition) ==
+        sim_stage_owner(leader, pair.second.partition)) {
+        pops_send(&pair, &other);
+        batch_tear(&pair);
+    } else {
+        sim_stage_silence(leader, pair.first.partition, SIM_OUTWARD);
+        pops_send(&pair, &other);
+        sim_cluster_run(cluster, sim_cluster_span(cluster, 3));
+        sim_stage_kill(leader);
+    }
+    sim_probe_close(&pair.probe);
+    sim_probe_close(&other);
+    if (!sim_ask(cluster, "EXISTS %s", pair.second.name) &&
+        sim_ask(cluster, "EXISTS %s", pair.first.name))
+        sim_cluster_fail(cluster, "a pop has passed over an element");
+}
+
 /* Only one partition commits its DONE, and then its log is rewritten. */
 void sim_scene_half_done(struct sim_member *leader)
 {

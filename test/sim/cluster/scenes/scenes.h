@@ -10,6 +10,7 @@
 /* joints.c */
 void sim_scene_tear(struct sim_member *leader);
 void sim_scene_lose_core(struct sim_member *leader);
+void sim_scene_lose_pop(struct sim_member *leader);
 void sim_scene_half_done(struct sim_member *leader);
 void sim_scene_cut_rewrite(struct sim_member *leader);
 
