@@ -319,12 +319,15 @@ uint64_t gf_durable_changes(const struct gf_worker *worker)
     return gf_journal_position(durable->journal);
 }
 
-uint64_t gf_durable_seen(const struct gf_worker *worker)
+uint64_t gf_durable_certain(const struct gf_worker *worker)
 {
-    if (!worker->durable.sync)
-        return 0;
     return worker->durable.replicas ? gf_journal_ask(worker->durable.journal)
                                     : gf_durable_changes(worker);
+}
+
+uint64_t gf_durable_seen(const struct gf_worker *worker)
+{
+    return worker->durable.sync ? gf_durable_certain(worker) : 0;
 }
 
 uint64_t gf_durable_settled_on(const struct gf_worker *worker, uint16_t core)

@@ -146,8 +146,9 @@ uint64_t gf_durable_written(const struct gf_worker *worker);
 /* gf_durable_changes - the same; but 0 while that is only what the start has written. */
 uint64_t gf_durable_changes(const struct gf_worker *worker);
 
-/* gf_durable_seen - the position that an answer waits for that may speak of anything on this core;
- * 0: none, without `sync`. */
+/* gf_durable_certain - the position at which all that this core holds now is certain.
+ * gf_durable_seen - the same, for an answer that may speak of any of it; 0 without `sync`. */
+uint64_t gf_durable_certain(const struct gf_worker *worker);
 uint64_t gf_durable_seen(const struct gf_worker *worker);
 
 /* gf_durable_seen_key - the same for an answer that speaks of the key with this hash only. */

@@ -190,7 +190,7 @@ uint64_t gf_wait_line_missing_at(struct gf_worker *worker, const struct gf_wait_
 
     if (position != UINT64_MAX)
         return position;
-    position = gf_durable_seen(worker);
+    position = gf_durable_certain(worker);
     if (!atomic_load(&line->filled) && !line_is_held(worker, line))
         atomic_store(&line->missing_at, position);
     return position;

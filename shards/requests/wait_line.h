@@ -50,7 +50,7 @@ bool gf_wait_line_is_busy(const struct gf_worker *worker, const struct gf_wait_p
 void gf_wait_line_join(struct gf_worker *worker, struct gf_wait_place *place, bool behind);
 
 /* gf_wait_line_missing_at - the place is in line, and its key is missing. Returns the position at
- * which no failover can bring a value back. On the partition's own core, with `sync`. */
+ * which no failover can bring a value back. On the partition's own core. */
 uint64_t gf_wait_line_missing_at(struct gf_worker *worker, const struct gf_wait_place *place);
 
 /* gf_wait_line_leave - fine for a place that is not in line. */

@@ -287,20 +287,13 @@ static bool is_first_value(const struct gf_wait_place *place)
     return true;
 }
 
-/* The answer must hold after a failover, which can lose the writes of one partition alone. */
-static bool outlives_failover(const struct gf_worker *worker, const struct gf_waiter *waiter)
-{
-    return gf_record_is_replicated(&worker->record) && worker->durable.sync &&
-           !waiter->caller.hasty;
-}
-
 /* What has emptied an earlier key in another partition is not committed (wait_line.h). A run on all
  * keys commits it together with the pop. The caller has the ticket. */
 static bool needs_joint(const struct gf_worker *worker, const struct gf_wait_place *place)
 {
     const struct gf_wait_place *earlier = place->waiter->places;
 
-    if (!outlives_failover(worker, place->waiter))
+    if (!gf_record_is_replicated(&worker->record))
         return false;
     for (; earlier < place; earlier++) {
         if (earlier->partition != place->partition &&
@@ -345,19 +338,33 @@ static bool one_run(struct gf_worker *worker, struct gf_request *request,
     return command_run(worker, request, &wait);
 }
 
-/* The position at which it is certain that this key is missing. */
-static uint64_t missing_since(struct gf_worker *worker, const struct gf_wait_place *place)
+/* A failover can keep the writes to one of its keys, and lose those to another. */
+static bool spans_logs(const struct gf_worker *worker, const struct gf_waiter *waiter)
 {
-    if (outlives_failover(worker, place->waiter))
-        return gf_wait_line_missing_at(worker, place);
-    return gf_durable_seen_key(worker, place->hash);
+    uint32_t i = 1;
+
+    if (!gf_record_is_replicated(&worker->record) || !waiter->on_one_key)
+        return false;
+    while (i < waiter->places_count && waiter->places[i].partition == waiter->places[0].partition)
+        i++;
+    return i < waiter->places_count;
 }
 
-/* Waiting for the keys that it has passed holds nobody up. A joint would lock the queue. */
-static bool waits_for_walk(const struct gf_worker *worker, const struct gf_request *request)
+/* The stand-in's next step waits until this key is missing for certain. With `async`, only a pop
+ * that may go on to another log does. That holds nobody up, whereas a joint locks the queue. */
+static void await_missing(struct gf_worker *worker, struct gf_request *request,
+                          const struct gf_wait_place *place, bool spans)
 {
-    return outlives_failover(worker, request->waiter) &&
-           request->position > worker->durable.settled;
+    bool is_last = index_of(place) + 1 == place->waiter->places_count;
+    bool is_sync = worker->durable.sync && !request->hasty;
+    uint64_t position = 0;
+
+    if (gf_record_is_replicated(&worker->record) && (is_sync || (spans && !is_last)))
+        position = gf_wait_line_missing_at(worker, place);
+    else if (is_sync)
+        position = gf_durable_seen_key(worker, place->hash);
+    if (position > request->position)
+        request->position = position;
 }
 
 /* The waiter has not lined up at this key yet, or only behind others. It goes on to its next keys
@@ -367,10 +374,11 @@ static bool keys_walk(struct gf_worker *worker, struct gf_request *request,
 {
     struct gf_waiter *waiter = request->waiter;
     bool overdue = (atomic_load(&waiter->ticket) & GF_TICKET_OVER) != 0;
+    bool spans = spans_logs(worker, waiter);
 
     while (!gf_wait_place_value(worker, place)) {
         gf_wait_line_join(worker, place, false);
-        gf_request_wait_for(request, missing_since(worker, place));
+        await_missing(worker, request, place, spans);
         place++;
         if (place == waiter->places + waiter->places_count || !place->source) {
             request->wait_step = GF_WAIT_BLOCKED;
@@ -382,7 +390,7 @@ static bool keys_walk(struct gf_worker *worker, struct gf_request *request,
             return true;
         }
     }
-    if (waits_for_walk(worker, request)) {
+    if (spans && request->position > worker->durable.settled) {
         request->wait_step = GF_WAIT_LOOK;
         return true;
     }
