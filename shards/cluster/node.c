@@ -9,8 +9,6 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-#define ASYNC_INTERVAL_MS 5 /* so much of the last writes may be lost with the leader */
-
 void gf_node_init(struct gf_worker *worker)
 {
     const struct gf_charter *charter = &worker->server->charter;
@@ -50,35 +48,21 @@ static void log_opened(struct gf_journal_owner *owner, int error, const char *re
     atomic_fetch_sub(&worker->server->reading, 1);
 }
 
-static void log_open(struct gf_worker *worker, struct gf_op *changed)
+static void replicas_start(struct gf_worker *worker, struct gf_op *changed)
 {
     const struct gf_server *server = worker->server;
-    const struct gf_settings *settings = &worker->settings;
-    char dir[GF_DATADIR_PATH_MAX];
     struct gf_replicas_options replicas = {
         .id = server->charter.id,
-        .election_timeout_ms = (uint32_t)settings->cluster_election_timeout,
+        .election_timeout_ms = (uint32_t)worker->settings.cluster_election_timeout,
         .entry_size_max = server->memory_size > 0 ? server->memory_size : UINT32_MAX,
         .alone = server->charter.alone,
         .playable = &worker->apply.playable,
         .changed = changed,
     };
-    const struct gf_journal_options options = {
-        .dir = dir,
-        .node = server->datadir.node,
-        .groups = worker->owned,
-        .groups_count = worker->owned_count,
-        .interval_ms = settings->durability == GF_DURABILITY_SYNC ? 0 : ASYNC_INTERVAL_MS,
-        .segment_size =
-            (uint32_t)(settings->durability_segment_size / GF_FILE_BLOCK * GF_FILE_BLOCK),
-        .read_ahead_size = worker->durable.waiting_max,
-        .replicas = &replicas,
-    };
 
     memcpy(replicas.founders, server->charter.founders, sizeof(replicas.founders));
-    gf_datadir_log(settings->dir, server->datadir.layout, worker->core->id, dir);
     worker->durable.owner.opened = log_opened;
-    worker->durable.journal = gf_journal_open(worker->core, &options, &worker->durable.owner);
+    gf_loading_open_log(worker, &replicas);
     worker->durable.replicas = gf_journal_replicas(worker->durable.journal);
     gf_progress_start(worker);
 }
@@ -94,7 +78,7 @@ void gf_node_start(struct gf_worker *worker)
     gf_peers_start(worker, changed);
     gf_listeners_accept(worker);
     if (worker->server->charter.cluster != 0)
-        log_open(worker, changed);
+        replicas_start(worker, changed);
 }
 
 /* A node that lost a log and began an empty one would vote as if it had promised nothing. */

@@ -22,6 +22,7 @@
 
 #define MEET_NS 1000000 /* between two looks at how far the other cores are */
 #define ASYNC_INTERVAL_MS 100
+#define ASYNC_CLUSTER_INTERVAL_MS 5 /* so much of the last writes may be lost with the leader */
 
 static struct gf_worker *worker_of(struct gf_journal_owner *owner)
 {
@@ -85,13 +86,14 @@ static uint32_t former_groups(const struct gf_router *former, uint16_t core, uin
     return count;
 }
 
-/* The next log: those of all former cores come first. */
-static void log_open(struct gf_worker *worker)
+/* The logs of all former cores come first. */
+void gf_loading_open_log(struct gf_worker *worker, const struct gf_replicas_options *replicas)
 {
     const struct gf_server *server = worker->server;
     const struct gf_settings *settings = &worker->settings;
     struct gf_loading *loading = &worker->loading;
     bool own = loading->former == former_cores(worker);
+    uint32_t async_ms = replicas ? ASYNC_CLUSTER_INTERVAL_MS : ASYNC_INTERVAL_MS;
     char dir[GF_DATADIR_PATH_MAX];
     uint16_t *groups = NULL;
     struct gf_journal_options options = {
@@ -99,12 +101,13 @@ static void log_open(struct gf_worker *worker)
         .node = server->datadir.node,
         .groups = worker->owned,
         .groups_count = worker->owned_count,
-        .interval_ms = settings->durability == GF_DURABILITY_SYNC ? 0 : ASYNC_INTERVAL_MS,
+        .interval_ms = settings->durability == GF_DURABILITY_SYNC ? 0 : async_ms,
         .segment_size =
             (uint32_t)(settings->durability_segment_size / GF_FILE_BLOCK * GF_FILE_BLOCK),
         .read_ahead_size = worker->durable.waiting_max, /* what the run had for writing */
-        .for_older = !settings->log_compression,
+        .for_older = !replicas && !settings->log_compression,
         .only_read = !own,
+        .replicas = replicas,
     };
 
     if (!own) {
@@ -131,7 +134,7 @@ static void loading_next(struct gf_op *op, int result)
     gf_journal_close(worker->durable.journal);
     gf_replay_next_log(&worker->replay);
     loading->former++;
-    log_open(worker);
+    gf_loading_open_log(worker, NULL);
 }
 
 /* ---- serving ------------------------------------------------------------------------------- */
@@ -291,7 +294,7 @@ void gf_loading_start(struct gf_worker *worker)
     loading->next.done = loading_next;
     loading->meet.fired = loading_meet;
     gf_replay_init(&worker->replay, worker);
-    log_open(worker);
+    gf_loading_open_log(worker, NULL);
     gf_progress_start(worker);
 }
 

@@ -33,27 +33,34 @@
 struct gf_bytes;
 struct gf_command;
 struct gf_move_copy;
+struct gf_replicas_options;
 struct gf_worker;
 
 /* Of one core. */
 struct gf_loading {
     /* Lets clients in; may be called twice. Set when the worker is made. */
     void (*accept_clients)(struct gf_worker *worker);
-    uint16_t former;      /* the former core whose log is read; all of them: the own one */
-    bool told;            /* the journal has said that it was opened, or could not be    */
-    bool left;            /* the server stops: it will not be open any more              */
-    bool moves;           /* what was read is on its way to a new log                    */
-    bool shares;          /* function libraries are on their way to the other cores      */
-    struct gf_op next;    /* another log                                                 */
-    struct gf_timer meet; /* while cores wait for each other                             */
-    uint64_t commands;    /* of the log, that have run again                             */
-    _Atomic bool serves;  /* commands with one key of its own; read by every core        */
+    uint16_t former;           /* the former core whose log is read; all of them: the own one */
+    bool told;                 /* the journal has said that it was opened, or could not be    */
+    bool left;                 /* the server stops: it will not be open any more              */
+    bool moves;                /* what was read is on its way to a new log                    */
+    bool shares;               /* function libraries are on their way to the other cores      */
+    struct gf_op next;         /* another log                                                 */
+    struct gf_timer meet;      /* while cores wait for each other                             */
+    uint64_t commands;         /* of the log, that have run again                             */
+    _Atomic bool serves;       /* commands with one key of its own; read by every core        */
     struct gf_move_copy *copy; /* while a cluster member copies its logs; owned */
 };
 
 /* gf_loading_start - open the log; its owner has been set, but for what reading needs. */
 void gf_loading_start(struct gf_worker *worker);
 void gf_loading_stop(struct gf_worker *worker);
+
+/* gf_loading_open_log - opens the core's next log as durable.journal, for durable.owner.
+ *
+ * replicas   NULL on a single node. A member of a cluster calls this in place of gf_loading_start.
+ */
+void gf_loading_open_log(struct gf_worker *worker, const struct gf_replicas_options *replicas);
 
 /* gf_loading_leave - the server stops: what is still being read is not needed any more.
  * gf_loading_has_left - nor is it being read any more. */
