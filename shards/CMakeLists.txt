@@ -66,6 +66,7 @@ gf_library(shards
   peers/peer_list.c
   peers/peers.c
   peers/proof.c
+  peers/version.c
   peers/welcome.c
   peers/wire.c
   cluster/node.c
@@ -228,6 +229,7 @@ gf_library(shards
   map/outbox.c
   map/partition.c
   map/plugin.c
+  map/release.c
   map/router.c
   map/scan_space.c
   map/slot.c

@@ -44,6 +44,7 @@ struct node {
     int64_t behind; /* log entries */
     int64_t lag_ms;
     int64_t since_s;
+    int64_t speaks; /* the newest version of a cluster that its release has */
 };
 
 struct cluster {
@@ -52,6 +53,7 @@ struct cluster {
     int64_t own;
     int64_t leader; /* -1: none */
     int64_t leader_since_s;
+    int64_t version; /* 0: it has not formed */
 };
 
 /* ---- asking -------------------------------------------------------------------------------- */
@@ -109,6 +111,7 @@ static struct node node_parse(struct gf_bytes line)
         .behind = number_after(line, "behind="),
         .lag_ms = number_after(line, "lag_ms="),
         .since_s = number_after(line, "since_seconds="),
+        .speaks = number_after(line, "speaks="),
     };
 
     snprintf(node.name, TEXT_MAX, "%.*s:%" PRId64, (int)host.size, host.data,
@@ -124,6 +127,7 @@ static struct cluster cluster_read(struct client *client)
         .own = number_after(info, "own_node:"),
         .leader = number_after(info, "leader_node:"),
         .leader_since_s = number_after(info, "leader_since_seconds:"),
+        .version = number_after(info, "cluster_version:"),
     };
 
     for (; cluster.count < NODES_MAX; cluster.count++) {
@@ -177,6 +181,24 @@ static void nodes_print(const struct cluster *cluster)
     }
 }
 
+/* Only during a rolling update. */
+static void version_print(const struct cluster *cluster)
+{
+    int64_t newest = 0;
+
+    for (int64_t i = 0; i < cluster->count; i++)
+        newest = cluster->nodes[i].speaks > newest ? cluster->nodes[i].speaks : newest;
+    if (cluster->version == 0 || newest <= cluster->version)
+        return;
+    printf("\nThe cluster has version %" PRId64 ". It rises to %" PRId64
+           " for good when all nodes are updated and well.\n",
+           cluster->version, newest);
+    for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->count; node++) {
+        if (node->is_connected && node->speaks < newest)
+            printf("%s is not updated.\n", node->name);
+    }
+}
+
 static int status(const struct cluster *cluster)
 {
     const char *own = cluster->nodes[cluster->own].name;
@@ -189,6 +211,7 @@ static int status(const struct cluster *cluster)
         printf("%s has led for %s, as %s sees it.\n\n", cluster->nodes[cluster->leader].name, since,
                own);
     nodes_print(cluster);
+    version_print(cluster);
     if (cluster->leader < 0)
         return STATUS_NO_LEADER;
     for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->count; node++) {

@@ -3,6 +3,7 @@
 
 #include "core/log.h"
 #include "shards/cluster/policy.h"
+#include "shards/map/release.h"
 #include "shards/peers/peers.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -72,6 +73,15 @@ static void flags_change(struct gf_worker *worker, uint32_t before, uint32_t now
         gf_log_line(GF_LOG_WARNING, "cluster: the disk of this node is full, or does not answer");
 }
 
+/* A release cannot keep to less than its oldest version, and no peer has a lower one. */
+static uint8_t version_of(const struct gf_worker *worker, const struct gf_view *view)
+{
+    uint8_t oldest = gf_release_of(&worker->settings)->oldest;
+    uint8_t version = gf_policy_version(view);
+
+    return version > oldest ? version : oldest;
+}
+
 void gf_outlook_renew(struct gf_worker *worker, struct gf_view *view,
                       const struct gf_round_report *report)
 {
@@ -81,6 +91,7 @@ void gf_outlook_renew(struct gf_worker *worker, struct gf_view *view,
     gf_peers_tell(worker, &status);
     gf_peers_look(worker, view);
     view->voters = report->standing.voters;
+    view->version = version_of(worker, view);
     view->readable = !(status.flags & (GF_NODE_LOADING | GF_NODE_BROKEN));
     view->throttled = view->role == GF_ROLE_LEADER && gf_policy_throttles(view);
     view->lacks_disks = view->role == GF_ROLE_LEADER && gf_policy_lacks_disks(view);

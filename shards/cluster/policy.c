@@ -110,6 +110,21 @@ bool gf_policy_lacks_disks(const struct gf_view *view)
            __builtin_popcount(good) <= __builtin_popcount(view->voters) / 2;
 }
 
+uint8_t gf_policy_version(const struct gf_view *view)
+{
+    uint8_t version = view->seats[view->self].version;
+
+    for (; version > 0; version--) {
+        uint32_t seats = 0;
+
+        for (uint32_t i = 0; i < view->seats_count; i++)
+            seats |= (uint32_t)(view->seats[i].version >= version) << i;
+        if (__builtin_popcount(seats & view->voters) > __builtin_popcount(view->voters) / 2)
+            break;
+    }
+    return version;
+}
+
 bool gf_policy_wants_sync(const struct gf_view *view)
 {
     for (uint32_t i = 0; i < view->seats_count; i++) {

@@ -25,5 +25,8 @@ struct gf_course gf_policy_course(const struct gf_view *view, uint32_t heir);
 bool gf_policy_throttles(const struct gf_view *view);
 bool gf_policy_lacks_disks(const struct gf_view *view);
 
+/* gf_policy_version - the highest that a majority of the voters has stored; or 0. */
+uint8_t gf_policy_version(const struct gf_view *view);
+
 /* gf_policy_wants_sync - some node promises `sync` to its clients, or did when it was last seen. */
 bool gf_policy_wants_sync(const struct gf_view *view);

@@ -157,6 +157,14 @@ static void report_log(const struct gf_worker *worker, struct gf_round_core *cor
         report->flags |= GF_NODE_OVER_MEMORY;
 }
 
+static void view_take(struct gf_worker *worker, const struct gf_view *view)
+{
+    worker->view = *view;
+    worker->attention &= ~(uint32_t)GF_ATTENTION_VERSION;
+    if (!gf_view_has_version(view, view->seats[view->self].speaks))
+        worker->attention |= GF_ATTENTION_VERSION;
+}
+
 void gf_round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
 {
     struct gf_round *round = gf_container(fanout, struct gf_round, fanout);
@@ -165,7 +173,7 @@ void gf_round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
     enum gf_role role = round->view.role;
     uint32_t former_leader = worker->view.last_leader;
 
-    worker->view = round->view;
+    view_take(worker, &round->view);
     gf_switch_master_tell(worker, former_leader);
     if (order_applies(worker, core, round->order))
         order_run(worker, round, core);

@@ -171,6 +171,7 @@ static void info_seats(const struct gf_report *report, struct gf_buf *text)
     gf_info_line(text, "leader_node:%d", view->leader == GF_NO_SEAT ? -1 : (int)view->leader);
     gf_info_number(text, "leader_since_seconds", seconds_since(report, view->leader_since_ms));
     gf_info_number(text, "term", view->seats[view->self].status.term);
+    gf_info_number(text, "cluster_version", view->seats[view->self].version);
     for (uint32_t seat = 0; seat < view->seats_count; seat++)
         front = view->seats[seat].status.offset > front ? view->seats[seat].status.offset : front;
     for (uint32_t seat = 0; seat < view->seats_count; seat++) {
@@ -179,10 +180,10 @@ static void info_seats(const struct gf_report *report, struct gf_buf *text)
 
         gf_info_line(text,
                      "node%u:host=%s,port=%u,connected=%d,votes=%u,flags=%s,offset=%" PRIu64
-                     ",behind=%" PRIu64 ",lag_ms=%" PRIu64 ",since_seconds=%" PRIu64,
+                     ",behind=%" PRIu64 ",lag_ms=%" PRIu64 ",since_seconds=%" PRIu64 ",speaks=%u",
                      seat, node->host, node->port, node->connected, view->voters >> seat & 1,
                      troubles.data, node->status.offset, front - node->status.offset,
-                     node->status.lag_ms, seconds_since(report, node->since_ms));
+                     node->status.lag_ms, seconds_since(report, node->since_ms), node->speaks);
         gf_buf_deinit(&troubles);
     }
 }

@@ -53,6 +53,8 @@ struct gf_seat_view {
     uint16_t cores;
     uint16_t core_ports_first; /* 0: its cores have no ports */
     uint16_t announced_port;   /* its cluster-announce-port; or 0 */
+    uint8_t version;           /* of the cluster, as its disk has it; 0: never seen, or blank */
+    uint8_t speaks;            /* the newest version of its release; 0: never seen */
     bool connected;            /* true for this node itself */
     bool contested;            /* another member is connected to another id in this seat */
     uint64_t id;               /* 0: never seen */
@@ -68,6 +70,7 @@ struct gf_view {
     uint32_t last_leader;     /* the same, but it stays when that node is gone      */
     uint32_t voters;          /* a bit for each seat with a vote                    */
     uint64_t leader_since_ms; /* Unix time when `leader` last changed               */
+    uint8_t version;          /* of the cluster, as far as a leader may use it      */
     bool readable;            /* a follower's data is whole, and committed          */
     bool serves_sync;         /* fixed when this node takes office */
     bool throttled;           /* no follower keeps up: writes wait                  */
@@ -78,6 +81,12 @@ struct gf_view {
 static inline bool gf_view_is_cluster(const struct gf_view *view)
 {
     return view->seats_count > 0;
+}
+
+/* gf_view_has_version - this node may log what that version has added (release.h). */
+static inline bool gf_view_has_version(const struct gf_view *view, uint8_t version)
+{
+    return !gf_view_is_cluster(view) || view->version >= version;
 }
 
 /* gf_seat_core_port - what cluster clients are told. Without core ports, `core` is 0. */

@@ -3,14 +3,9 @@
 
 #include <stdio.h>
 
-#include "shards/log/entry.h"
+#include "shards/map/release.h"
 #include "shards/peers/host.h"
 #include "shards/server.h"
-
-/* A release with a new format of entries raises READS first. It may write that format only once the
- * cards of all seats say that they read it. */
-#define WRITES GF_ENTRY_VERSION
-#define READS GF_ENTRY_VERSION
 
 static bool listens_on(const char *ip, const char *bind)
 {
@@ -23,16 +18,17 @@ static bool listens_on(const char *ip, const char *bind)
 void gf_card_init(struct gf_card *card, const struct gf_peers *peers, int handle)
 {
     const struct gf_server *server = peers->worker->server;
+    const struct gf_release *release = gf_release_of(&peers->worker->settings);
     struct gf_driver *driver = peers->core->driver;
     struct gf_address local, remote;
 
     *card = (struct gf_card){
-        .writes = WRITES,
-        .reads = READS,
+        .oldest = release->oldest,
+        .newest = release->newest,
         .cores = peers->core->count,
         .core = peers->core->id,
         .core_ports_first = server->core_ports_first,
-        .membership = peers->identity->membership,
+        .membership = gf_peers_membership(peers),
     };
     driver->ops->addresses(driver, handle, &local, &remote);
     gf_host_of(&local, card->ip);
@@ -46,14 +42,26 @@ static bool is_same_cluster(const struct gf_membership *own, const struct gf_mem
            own->partitions == other->partitions && own->databases == other->databases;
 }
 
+/* A blank node takes a member's version. Otherwise the higher one wins. */
+static bool has_common_version(const struct gf_card *card, const struct gf_peers *peers)
+{
+    const struct gf_release other = {.oldest = card->oldest, .newest = card->newest};
+    bool is_member = peers->charter->cluster != 0;
+    uint8_t version = atomic_load(&peers->identity->version);
+
+    if (is_member == (card->membership.charter.cluster != 0) ? card->membership.version > version
+                                                             : !is_member)
+        version = card->membership.version;
+    return gf_release_speaks(&other, version) &&
+           gf_release_speaks(gf_release_of(&peers->worker->settings), version);
+}
+
 enum gf_refusal gf_card_judge(const struct gf_card *card, const struct gf_peers *peers)
 {
     const struct gf_membership *own = &peers->identity->membership;
     const struct gf_membership *other = &card->membership;
     bool are_members = own->charter.cluster != 0 && other->charter.cluster != 0;
 
-    if (card->writes > READS || WRITES > card->reads)
-        return GF_REFUSAL_OTHER_VERSION;
     if (are_members && !is_same_cluster(own, other))
         return GF_REFUSAL_OTHER_CLUSTER;
     if (own->list.count != other->list.count)
@@ -61,6 +69,8 @@ enum gf_refusal gf_card_judge(const struct gf_card *card, const struct gf_peers 
     /* The lists of members differ while an operator changes an address. */
     if (!are_members && !gf_peer_list_equal(&own->list, &other->list))
         return GF_REFUSAL_OTHER_LIST;
+    if (!has_common_version(card, peers))
+        return GF_REFUSAL_OTHER_VERSION;
     return own->charter.seat == other->charter.seat ? GF_REFUSAL_OTHER_SEAT : GF_REFUSAL_NONE;
 }
 
@@ -74,7 +84,8 @@ static const char *const reasons[GF_REFUSALS_COUNT] = {
     [GF_REFUSAL_OTHER_SIZE] = "the size of a cluster cannot change; it has the peers ",
     [GF_REFUSAL_OTHER_CLUSTER] =
         "it belongs to another cluster; a node can join only with an empty directory",
-    [GF_REFUSAL_OTHER_VERSION] = "one of the two versions of gofish cannot read the other's log",
+    [GF_REFUSAL_OTHER_VERSION] =
+        "one of the two releases of gofish does not speak the cluster's version; ",
 };
 
 const char *gf_card_explain(const struct gf_card *card, enum gf_refusal refusal,
@@ -87,6 +98,9 @@ const char *gf_card_explain(const struct gf_card *card, enum gf_refusal refusal,
         gf_peer_list_format(&other->list, detail);
     else if (refusal == GF_REFUSAL_OTHER_SEAT)
         snprintf(detail, sizeof(detail), "%s", other->list.seats[other->charter.seat].text);
+    else if (refusal == GF_REFUSAL_OTHER_VERSION)
+        snprintf(detail, sizeof(detail), "it has version %u, and speaks %u to %u", other->version,
+                 card->oldest, card->newest);
     snprintf(text, GF_PEER_WHY_MAX, "%s%.400s", reasons[refusal], detail);
     return text;
 }

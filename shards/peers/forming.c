@@ -3,6 +3,8 @@
 
 #include <inttypes.h>
 
+#include "shards/peers/links.h"
+#include "shards/server.h"
 #include "shards/worker.h"
 
 static bool store(struct gf_peers *peers, const struct gf_membership *membership)
@@ -26,11 +28,13 @@ static bool restart_as(struct gf_peers *peers, const struct gf_membership *membe
     return true;
 }
 
-bool gf_forming_found(struct gf_peers *peers, const uint64_t founders[GF_SEATS_MAX])
+bool gf_forming_found(struct gf_peers *peers, const uint64_t founders[GF_SEATS_MAX],
+                      uint8_t version)
 {
-    struct gf_membership next = peers->identity->membership;
+    struct gf_membership next = gf_peers_membership(peers);
 
     gf_membership_found(&next, peers->core->driver);
+    next.version = version;
     memcpy(next.charter.founders, founders, sizeof(next.charter.founders));
     return restart_as(peers, &next, GF_LOG_NOTICE, "all nodes are here; they form");
 }
@@ -48,7 +52,7 @@ bool gf_forming_join(struct gf_peers *peers, const struct gf_membership *member)
 
 bool gf_forming_rejoin(struct gf_peers *peers)
 {
-    struct gf_membership next = peers->identity->membership;
+    struct gf_membership next = gf_peers_membership(peers);
 
     gf_membership_renew_id(&next, peers->core->driver);
     next.is_stale = true;
@@ -58,7 +62,7 @@ bool gf_forming_rejoin(struct gf_peers *peers)
 
 bool gf_forming_secede(struct gf_peers *peers)
 {
-    struct gf_membership next = peers->identity->membership;
+    struct gf_membership next = gf_peers_membership(peers);
 
     gf_membership_found(&next, peers->core->driver);
     next.charter.alone = true;
@@ -67,8 +71,22 @@ bool gf_forming_secede(struct gf_peers *peers)
 
 bool gf_forming_end_alone(struct gf_peers *peers)
 {
-    struct gf_membership next = peers->identity->membership;
+    struct gf_membership next = gf_peers_membership(peers);
 
     next.charter.alone = false;
     return !peers->charter->alone || store(peers, &next);
+}
+
+bool gf_forming_raise(struct gf_peers *peers, uint8_t version)
+{
+    struct gf_membership next = gf_peers_membership(peers);
+
+    next.version = version;
+    next.charter.alone &= !peers->links->takes_lanes; /* gf_forming_end_alone has come before */
+    if (!store(peers, &next))
+        return false;
+    atomic_store(&peers->worker->server->identity->version, version);
+    gf_log_line(GF_LOG_NOTICE, "cluster: its version is now %u; older releases are refused",
+                version);
+    return true;
 }

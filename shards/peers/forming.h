@@ -1,13 +1,14 @@
 /* The changes of the charter while the server runs, on core 0.
  *
- * Each returns whether the disk has the change. All but the last then restart the server.
+ * Each returns whether the disk has the change. All but the last two then restart the server.
  */
 #pragma once
 
 #include "shards/peers/state.h"
 
-/* gf_forming_found - seat 0 has found all nodes blank. */
-bool gf_forming_found(struct gf_peers *peers, const uint64_t founders[GF_SEATS_MAX]);
+/* gf_forming_found - seat 0 has found all nodes blank. All of them speak `version`. */
+bool gf_forming_found(struct gf_peers *peers, const uint64_t founders[GF_SEATS_MAX],
+                      uint8_t version);
 
 /* gf_forming_join - a blank node has met a member. */
 bool gf_forming_join(struct gf_peers *peers, const struct gf_membership *member);
@@ -18,3 +19,6 @@ bool gf_forming_secede(struct gf_peers *peers);
 
 /* gf_forming_end_alone - the logs say who the members are, and no later start may overrule them. */
 bool gf_forming_end_alone(struct gf_peers *peers);
+
+/* gf_forming_raise - see version.h. */
+bool gf_forming_raise(struct gf_peers *peers, uint8_t version);

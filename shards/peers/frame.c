@@ -5,8 +5,10 @@
 #include "shards/peers/host.h"
 
 #define HEADER_SIZE 3
-#define BODY_MAX (GF_MEMBERSHIP_TEXT_MAX + 256)
+#define BODY_MAX 4096                /* half of it is room for later releases */
 #define TIME_MAX_US (UINT64_MAX / 4) /* sums of times do not overflow */
+
+_Static_assert(GF_MEMBERSHIP_TEXT_MAX + 256 <= BODY_MAX, "a card fits in a frame");
 
 struct reader {
     struct gf_bytes rest;
@@ -148,8 +150,8 @@ int gf_card_parse(struct gf_card *card, const struct gf_frame *frame,
     card->intent.core = (uint16_t)take_number(&reader, 2, GF_CORES_MAX - 1);
     card->intent.token = take_number(&reader, 8, UINT64_MAX);
     card->refusal = (enum gf_refusal)take_number(&reader, 1, GF_REFUSALS_COUNT - 1);
-    card->reads = (uint8_t)take_number(&reader, 1, UINT8_MAX);
-    card->writes = (uint8_t)take_number(&reader, 1, card->reads);
+    card->newest = (uint8_t)take_number(&reader, 1, UINT8_MAX);
+    card->oldest = (uint8_t)take_number(&reader, 1, card->newest);
     card->cores = (uint16_t)take_number(&reader, 2, GF_CORES_MAX);
     card->core = (uint16_t)take_number(&reader, 2, GF_CORES_MAX);
     card->core_ports_first = (uint16_t)take_number(&reader, 2, UINT16_MAX + 1u - card->cores);
@@ -172,8 +174,8 @@ void gf_card_put(struct gf_chain *out, enum gf_frame_kind kind, const struct gf_
     put_number(&writer, 2, card->intent.core);
     put_number(&writer, 8, card->intent.token);
     put_number(&writer, 1, card->refusal);
-    put_number(&writer, 1, card->reads);
-    put_number(&writer, 1, card->writes);
+    put_number(&writer, 1, card->newest);
+    put_number(&writer, 1, card->oldest);
     put_number(&writer, 2, card->cores);
     put_number(&writer, 2, card->core);
     put_number(&writer, 2, card->core_ports_first);
@@ -203,7 +205,8 @@ bool gf_pulse_parse(struct gf_pulse *pulse, struct gf_bytes body, uint32_t seats
     pulse->takes_lanes = take_number(&reader, 1, 1);
     pulse->announced_port = (uint16_t)take_number(&reader, 2, UINT16_MAX);
     take_host(&reader, pulse->announced, sizeof(pulse->announced));
-    return !reader.failed && reader.rest.size == 0 &&
+    pulse->version = (uint8_t)take_number(&reader, 1, UINT8_MAX);
+    return !reader.failed &&
            (status->first_leader < seats_count || status->first_leader == GF_NO_SEAT);
 }
 
@@ -223,5 +226,6 @@ void gf_pulse_put(struct gf_chain *out, const struct gf_pulse *pulse)
     put_number(&writer, 1, pulse->takes_lanes);
     put_number(&writer, 2, pulse->announced_port);
     put_host(&writer, pulse->announced);
+    put_number(&writer, 1, pulse->version);
     gf_frame_put(out, GF_FRAME_PULSE, written(&writer));
 }

@@ -10,6 +10,10 @@
  * A frame is its kind (1 byte), the size of its body (2), and the body. Numbers are little-endian.
  * A proof covers the kind, both nonces and the card, so it is of no use on another connection or in
  * the other direction. The answerer proves nothing to a caller that does not know the secret.
+ *
+ * The handshake is the same in all releases. A later one may add lines to the end of a card, and
+ * fields to the end of a pulse: they are passed over. Any other news, also on lanes and in a
+ * client's session, may go only to a peer whose card says that it speaks that version.
  */
 #pragma once
 
@@ -67,8 +71,8 @@ enum gf_refusal {
 struct gf_card {
     struct gf_intent intent; /* of a CALL */
     enum gf_refusal refusal; /* of an ANSWER */
-    uint8_t writes;          /* the version of the log entries that it writes */
-    uint8_t reads;           /* the newest one that it can read */
+    uint8_t oldest;          /* of the versions that its release speaks (map/release.h) */
+    uint8_t newest;
     uint16_t cores;
     uint16_t core; /* that sends this */
     uint16_t core_ports_first;
@@ -84,6 +88,7 @@ struct gf_pulse {
     bool takes_lanes;
     uint16_t announced_port;
     char announced[GF_NODE_NAME_MAX];
+    uint8_t version; /* of the cluster, as its disk has it; 0: it is blank */
 };
 
 /* gf_hello_continues - `bytes` can be the part of a hello that begins at `offset`. */

@@ -6,6 +6,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "shards/map/release.h"
 #include "shards/peers/host.h"
 #include "shards/server.h"
 
@@ -54,6 +55,7 @@ static int choose_as_blank(const struct choice *choice)
 
     if (wrong)
         return refuse(choice->why, "peers: %s", wrong);
+    membership->version = gf_release_of(choice->settings)->oldest;
     charter->seats_count = membership->list.count;
     charter->seat = gf_peer_list_find_self(&membership->list, choice->settings, choice->driver);
     if (charter->seat == GF_NO_SEAT)
@@ -196,6 +198,22 @@ static int choose_options(const struct choice *choice)
     return GF_OK;
 }
 
+static int check_version(const struct choice *choice)
+{
+    const struct gf_release *release = gf_release_of(choice->settings);
+    uint8_t version = choice->identity->membership.version;
+
+    if (gf_release_speaks(release, version))
+        return GF_OK;
+    return refuse(choice->why,
+                  "dir: %s belongs to a cluster of version %u, and this release of gofish speaks "
+                  "%u to %u; %s",
+                  choice->settings->dir, version, release->oldest, release->newest,
+                  version > release->newest
+                      ? "the version of a cluster never falls, so start a newer release"
+                      : "first update all nodes to a release in between");
+}
+
 /* Without its id, or without its logs, a member would break the promises that it has made. Other
  * trouble with the directory is reported when it is opened. */
 static int read_directory(const struct choice *choice)
@@ -209,6 +227,8 @@ static int read_directory(const struct choice *choice)
 
     if (error != GF_OK)
         *membership = (struct gf_membership){0};
+    if (is_member && check_version(choice) != GF_OK)
+        return GF_EINVAL;
     if (is_member ? data_error != GF_ENOENT : !datadir.is_member)
         return GF_OK;
     return refuse(choice->why,
@@ -293,6 +313,7 @@ int gf_identity_grow(struct gf_server *server, struct gf_driver *driver, char *r
 
     propose_terms(server, membership);
     gf_membership_found(membership, driver);
+    membership->version = gf_release_of(&server->settings)->newest; /* as its data may need */
     membership->charter.alone = true;
     server->identity->is_stored = true;
     return store(server, membership, driver, (struct why){.text = ret_why, .size = why_size});
@@ -336,6 +357,7 @@ int gf_identity_store(struct gf_server *server, struct gf_driver *driver, char *
     if (error != GF_OK)
         return error;
     server->charter = membership->charter;
+    atomic_init(&server->identity->version, membership->version);
     gf_log_line(GF_LOG_NOTICE, "cluster: this is %s, one of %u nodes, with id %" PRIu64,
                 membership->list.seats[server->charter.seat].text, membership->list.count,
                 server->charter.id);

@@ -7,13 +7,16 @@
  */
 #pragma once
 
+#include <stdatomic.h>
+
 #include "shards/peers/membership.h"
 #include "shards/peers/proof.h"
 
 struct gf_server;
 
 struct gf_identity {
-    struct gf_membership membership;
+    struct gf_membership membership; /* as at the start */
+    _Atomic uint8_t version;         /* what its version has become; core 0 raises it */
     struct gf_proof_key key;
     bool has_secret;
     bool is_stored; /* the disk has exactly this membership */

@@ -4,12 +4,14 @@
 #include <stdio.h>
 
 #include "shards/clients/cluster.h"
+#include "shards/map/release.h"
 #include "shards/peers/call.h"
 #include "shards/peers/carrier.h"
 #include "shards/peers/forming.h"
 #include "shards/peers/host.h"
 #include "shards/peers/line.h"
 #include "shards/peers/peers.h"
+#include "shards/peers/version.h"
 #include "shards/server.h"
 
 #define SECOND_NS UINT64_C(1000000000)
@@ -107,6 +109,7 @@ static void consider_forming(struct gf_links *links)
 {
     const struct gf_charter *charter = links->peers->charter;
     uint64_t founders[GF_SEATS_MAX] = {0};
+    uint8_t version = UINT8_MAX;
 
     if (charter->cluster != 0 || charter->seat != 0)
         return;
@@ -114,8 +117,10 @@ static void consider_forming(struct gf_links *links)
         if (!links->seats[seat].view.connected)
             return;
         founders[seat] = links->seats[seat].view.id;
+        if (links->seats[seat].view.speaks < version)
+            version = links->seats[seat].view.speaks;
     }
-    if (gf_forming_found(links->peers, founders))
+    if (gf_forming_found(links->peers, founders, version))
         gf_links_close(links);
 }
 
@@ -128,8 +133,10 @@ static const char *peer_take_pulse(void *owner, const struct gf_frame *frame)
 
     if (frame->kind != GF_FRAME_PULSE ||
         !gf_pulse_parse(&pulse, frame->body, links->peers->charter->seats_count) ||
-        pulse.ids[peer->seat] != peer->view.id)
+        pulse.ids[peer->seat] != peer->view.id || pulse.version > peer->view.speaks)
         return "it has sent a malformed message";
+    if (!gf_version_fits(peer, pulse.version))
+        return "the cluster's version has risen, and one of the two releases does not speak it";
     if (pulse.status.flags != peer->view.status.flags ||
         pulse.status.first_leader != peer->view.status.first_leader ||
         pulse.status.access != peer->view.status.access)
@@ -138,6 +145,7 @@ static const char *peer_take_pulse(void *owner, const struct gf_frame *frame)
     peer->pulse = pulse;
     peer->pulse_ns = links->peers->core->now_ns;
     peer->view.status = pulse.status;
+    peer->view.version = pulse.version;
     peer->view.announced_port = pulse.announced_port;
     snprintf(peer->view.announced, sizeof(peer->view.announced), "%s", pulse.announced);
     if (!peer->view.connected) {
@@ -147,6 +155,7 @@ static const char *peer_take_pulse(void *owner, const struct gf_frame *frame)
     if (is_news)
         publish(links);
     consider_forming(links);
+    gf_version_consider(links);
     return NULL;
 }
 
@@ -186,9 +195,12 @@ static void peer_connect(struct gf_peer *peer, const struct gf_card *card, struc
     peer->wire = wire;
     peer->contested_ns = 0;
     peer->view.id = card->membership.charter.id;
+    peer->view.version = peer->is_member ? card->membership.version : 0;
+    peer->view.speaks = card->newest;
     peer->view.cores = card->cores;
     peer->view.core_ports_first = card->core_ports_first;
     peer_learn_ip(peer, card);
+    gf_version_consider(links);
     publish(links);
     gf_links_pulse(links);
 }
@@ -350,6 +362,7 @@ void gf_links_pulse(struct gf_links *links)
         .status = own->status,
         .system_us = driver->ops->wall_us(driver),
         .takes_lanes = links->takes_lanes,
+        .version = own->version,
     };
 
     /* A status needs all cores, so one of them hangs. The others would keep their groups, and no
@@ -406,6 +419,8 @@ struct gf_links *gf_links_create(struct gf_peers *peers, struct gf_op *changed)
     }
     own->connected = true;
     own->id = peers->charter->id;
+    own->version = peers->charter->cluster != 0 ? peers->identity->membership.version : 0;
+    own->speaks = gf_release_of(&peers->worker->settings)->newest;
     own->cores = peers->core->count;
     own->core_ports_first = peers->worker->server->core_ports_first;
     own->status.flags = GF_NODE_LOADING;

@@ -9,8 +9,6 @@
 #include "shards/log/datadir.h"
 #include "shards/settings/settings.h"
 
-#define VERSION 1u
-
 struct lines {
     struct gf_bytes rest;
     bool failed;
@@ -67,7 +65,7 @@ bool gf_membership_parse(struct gf_membership *membership, struct gf_bytes text)
     struct gf_charter *charter = &membership->charter;
     struct lines lines = {.rest = text};
 
-    (void)take_number(&lines, "gofish-cluster", VERSION, VERSION);
+    membership->version = (uint8_t)take_number(&lines, "gofish-cluster", 1, UINT8_MAX);
     charter->id = take_number(&lines, "id", 1, UINT64_MAX);
     charter->cluster = take_number(&lines, "cluster", 0, UINT64_MAX);
     for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++)
@@ -81,7 +79,7 @@ bool gf_membership_parse(struct gf_membership *membership, struct gf_bytes text)
         return false;
     charter->seats_count = membership->list.count;
     charter->seat = gf_seat_of(charter->id);
-    return !lines.failed && lines.rest.size == 0 && charter_is_valid(charter) &&
+    return !lines.failed && charter_is_valid(charter) &&
            __builtin_popcountll(membership->partitions) == 1;
 }
 
@@ -96,7 +94,7 @@ struct gf_bytes gf_membership_format(const struct gf_membership *membership,
 {
     const struct gf_charter *charter = &membership->charter;
     char list[GF_PEER_LIST_TEXT_MAX];
-    size_t size = put_number(text, 0, "gofish-cluster", VERSION);
+    size_t size = put_number(text, 0, "gofish-cluster", membership->version);
 
     size = put_number(text, size, "id", charter->id);
     size = put_number(text, size, "cluster", charter->cluster);

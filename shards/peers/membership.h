@@ -1,7 +1,7 @@
 /* The file `cluster` of a data directory: the charter, and what all nodes must agree on. Nodes also
  * send each other this text when they connect.
  *
- *     gofish-cluster 1
+ *     gofish-cluster 1                the version of the cluster (version.h)
  *     id 7311869204460123145          its lowest bits are the seat
  *     cluster 1583392017733950211     0: the node is blank
  *     founder 902117406613204488      five lines, by seat; 0: none
@@ -11,6 +11,8 @@
  *     alone 0
  *     stale 0
  *     peers a:6379,b:6379,c:6379
+ *
+ * A later release may only add lines at the end. They are passed over, and lost at the next write.
  *
  * The file is replaced as a whole. Each start makes the file `gofish` agree with it, so a crash
  * between the two writes does no harm.
@@ -24,6 +26,7 @@
 
 struct gf_membership {
     struct gf_charter charter;
+    uint8_t version; /* of a blank node: the oldest that it speaks */
     uint64_t hash_seed;
     uint64_t partitions;
     uint64_t databases;

@@ -41,6 +41,15 @@ struct gf_peers {
     struct gf_links *links; /* on core 0; owned */
 };
 
+/* gf_peers_membership - with the version that the disk has now. */
+static inline struct gf_membership gf_peers_membership(const struct gf_peers *peers)
+{
+    struct gf_membership membership = peers->identity->membership;
+
+    membership.version = atomic_load(&peers->identity->version);
+    return membership;
+}
+
 static inline const struct gf_peer_name *gf_peers_name(const struct gf_peers *peers, uint32_t seat)
 {
     return &peers->identity->membership.list.seats[seat];

@@ -8,6 +8,7 @@
 #include "shards/clients/auth.h"
 #include "shards/clients/conn_log.h"
 #include "shards/clients/pause.h"
+#include "shards/map/release.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/subscriber_mode.h"
 #include "shards/requests/transaction.h"
@@ -278,12 +279,38 @@ static enum gf_admission_verdict check_gate(struct gf_admission *a)
     return a->worker->request_hooks->gate(a);
 }
 
+/* A transaction may have been queued while this node followed. */
+static bool is_held_back(const struct gf_admission *a)
+{
+    const struct gf_transaction *transaction = a->conn->transaction;
+
+    if (!transaction || !gf_transaction_is_exec(a->command))
+        return gf_release_holds_back(a->worker, a->command, a->words, a->words_count);
+    for (uint32_t i = 0; i < transaction->commands_count; i++) {
+        const struct gf_queued *queued = &transaction->commands[i];
+
+        if (gf_release_holds_back(a->worker, queued->command, queued->words, queued->words_count))
+            return true;
+    }
+    return false;
+}
+
+/* Some node of the cluster may run a release that could not apply the command. */
+static enum gf_admission_verdict check_version(struct gf_admission *a)
+{
+    if (!(a->worker->attention & GF_ATTENTION_VERSION) || !is_held_back(a))
+        return GF_ADMIT_GO;
+    gf_reply_error(a->reply, GF_MSG_CLUSTER_VERSION);
+    return GF_ADMIT_REFUSE;
+}
+
 static enum gf_admission_verdict checks_run(struct gf_admission *a)
 {
     static enum gf_admission_verdict (*const checks[])(struct gf_admission *) = {
-        check_debug,   check_sentinel, check_known,      check_arity,       check_authenticated,
-        check_cluster, check_loading,  check_subscribed, check_transaction, check_wait,
-        check_gate,    check_disk,     check_paused,     check_memory,      check_monitoring,
+        check_debug,         check_sentinel, check_known,   check_arity,
+        check_authenticated, check_cluster,  check_loading, check_subscribed,
+        check_transaction,   check_wait,     check_gate,    check_version,
+        check_disk,          check_paused,   check_memory,  check_monitoring,
     };
 
     for (size_t i = 0; i < GF_COUNT(checks); i++) {

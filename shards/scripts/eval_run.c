@@ -6,6 +6,7 @@
 #include "core/log.h"
 #include "modules/registry.h"
 #include "modules/row.h"
+#include "shards/map/release.h"
 #include "shards/requests/admission.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/request.h"
@@ -138,6 +139,7 @@ static bool has_block_option(const struct gf_call *call)
 
 static enum gf_message_id call_check(const struct gf_eval_run *run, const struct gf_call *call)
 {
+    const struct gf_worker *worker = run->batch->hold.worker;
     const struct gf_command *command = call->command;
 
     if (!command)
@@ -148,8 +150,11 @@ static enum gf_message_id call_check(const struct gf_eval_run *run, const struct
         return GF_MSG_SCRIPT_FORBIDDEN;
     if (has_block_option(call))
         return GF_MSG_SCRIPT_BLOCK;
-    if ((command->flags & GF_HOME) && gf_admit_lacks_cluster(run->batch->hold.worker, command))
+    if ((command->flags & GF_HOME) && gf_admit_lacks_cluster(worker, command))
         return GF_MSG_CLUSTER_OFF;
+    if (GF_UNLIKELY(worker->attention & GF_ATTENTION_VERSION) &&
+        gf_release_holds_back(worker, command, call->words, call->words_count))
+        return GF_MSG_CLUSTER_VERSION;
     if (!(command->flags & (GF_WRITE | GF_MAY_REPLICATE)))
         return GF_MSG_NONE;
     return run->script->read_only ? GF_MSG_SCRIPT_READ_ONLY : room_check(run, call);

@@ -19,6 +19,7 @@
 #include "shards/settings/redis_options.def"
 
 struct gf_driver;
+struct gf_release;
 
 #define GF_ANNOUNCED_HOST_MAX 255 /* bytes: the longest name in the DNS */
 
@@ -49,6 +50,8 @@ struct gf_settings {
     bool bind_is_given;            /* if not, a node listens where its peers expect it */
     bool partitions_is_chosen;     /* by the server, in place of 0 */
     bool durability_is_implied;    /* by appendonly, appendfsync and save */
+    /* No option sets this. The simulator's nodes play other releases (map/release.h); or NULL. */
+    const struct gf_release *release;
 };
 
 /* gf_settings_rows - the table behind flags, file, CONFIG and the reference page. */

@@ -177,6 +177,18 @@ class Members(Case):
         self.assertEqual(stored(node)["cluster"], before["cluster"])
         self.assertNotEqual(stored(node)["id"], before["id"])
 
+    def test_an_older_release_leaves_the_directory_alone(self):
+        node = self.formed()[0]
+        node.end()
+        path = pathlib.Path(node.directory, "cluster")
+        text = path.read_text() + "news 1\n"
+        path.write_text(text.replace("gofish-cluster 1", "gofish-cluster 2"))
+        self.check_refused(node, "a cluster of version 2, and this release of gofish speaks 1 to 1")
+        self.assertEqual(stored(node)["gofish-cluster"], "2")
+        path.write_text(text)
+        node.start()
+        self.check_copy(node)
+
     def test_an_old_copy_of_a_disk_joins_with_a_new_id(self):
         cluster = self.formed()
         node = cluster.others(cluster.wait_leader())[0]

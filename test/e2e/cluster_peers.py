@@ -53,11 +53,13 @@ class Peer:
     def signed(self, kind, card, secret=SECRET):
         return hmac.digest(secret, bytes([kind]) + self.nonces + card, "sha256") + card
 
-    def card(self, purpose=LINK, seat=1, version=1, cores=1):
-        text = (f"gofish-cluster 1\nid {self.id}\ncluster 0\n" + "founder 0\n" * 5 +
+    def card(self, purpose=LINK, seat=1, speaks=(1, 1), cluster=0, version=1, cores=1, more=""):
+        founders = [self.id if cluster and place == self.id & 7 else 0 for place in range(5)]
+        text = (f"gofish-cluster {version}\nid {self.id}\ncluster {cluster}\n" +
+                "".join(f"founder {founder}\n" for founder in founders) +
                 f"hash-seed 1\npartitions 64\ndatabases 16\nalone 0\nstale 0\npeers {self.peers}\n")
-        return struct.pack("<BBHQBBBHHHB", purpose, seat, 0, 1, 0, version, version, cores, 0, 0,
-                           0) + text.encode()
+        return struct.pack("<BBHQBBBHHHB", purpose, seat, 0, 1, 0, *reversed(speaks), cores, 0, 0,
+                           0) + (text + more).encode()
 
     def greet(self):
         self.nonces = os.urandom(16)
@@ -75,11 +77,11 @@ class Peer:
         assert (kind, body) == (ANSWER, self.signed(ANSWER, body[32:])), kind
         return body[32 + 12]
 
-    def pulse(self, *others):
+    def pulse(self, *others, more=b""):
         ids = [0] * 5
         for node_id in (self.id, *others):
             ids[node_id & 7] = node_id
-        self.send(PULSE, struct.pack("<IB10QBHB", 0, 7, 0, 0, 0, 0, 1, *ids, 0, 0, 0))
+        self.send(PULSE, struct.pack("<IB10QBHBB", 0, 7, 0, 0, 0, 0, 1, *ids, 0, 0, 0, 0) + more)
 
 
 class Protocol(unittest.TestCase):
@@ -155,8 +157,19 @@ class Protocol(unittest.TestCase):
         self.start()
         self.assertEqual(self.peer().call(seat=0), OTHER_SEAT)
         self.assertEqual(self.peer(0x19).call(), OTHER_SEAT)
-        self.assertEqual(self.peer().call(version=200), OTHER_VERSION)
+        self.assertEqual(self.peer().call(speaks=(2, 3), version=2), OTHER_VERSION)
+        self.assertEqual(self.peer().call(speaks=(1, 2), version=2, cluster=7), OTHER_VERSION)
+        self.node.wait_log("does not speak the cluster's version; it has version 2")
         self.assertEqual(self.peer().call(purpose=LANE), NOT_NOW)
+
+    def test_a_later_release_may_add_to_cards_and_pulses(self):
+        self.start()
+        peer = self.peer()
+        self.assertEqual(peer.call(speaks=(1, 2), more="news 1\n" * 200), WELCOME)
+        peer.pulse(more=b"news")
+        self.node.wait_log("is connected")
+        self.assertTrue(eventually(
+            lambda: b",speaks=2" in self.client.call("INFO", "replication").value, 30))
 
     def test_a_seat_has_one_node_until_that_lies(self):
         self.start()

@@ -3,7 +3,10 @@
 #include "fuzz/fuzz.h"
 #include "shards/peers/frame.h"
 
-#define SEED(literal) {.data = (literal), .size = sizeof(literal) - 1}
+#define SEED(literal)                                                                              \
+    {                                                                                              \
+        .data = (literal), .size = sizeof(literal) - 1                                             \
+    }
 #define ZERO "\0\0\0\0\0\0\0\0"
 
 const struct gf_bytes fuzz_seeds[] = {
@@ -12,7 +15,7 @@ const struct gf_bytes fuzz_seeds[] = {
          "\0\1\1\2\0\1\0\0\0\3::1gofish-cluster 1\nid 25\ncluster 7\nfounder 24\nfounder 25\n"
          "founder 0\nfounder 0\nfounder 0\nhash-seed 9\npartitions 64\ndatabases 16\nalone 0\n"
          "stale 0\npeers a:1,b:2,[::1]:3\n"),
-    SEED("\3\0\0\0\7" ZERO ZERO ZERO ZERO "\30\0\0\0\0\0\0\0" ZERO ZERO ZERO ZERO "\1\4host"),
+    SEED("\3\0\0\0\7" ZERO ZERO ZERO ZERO "\30\0\0\0\0\0\0\0" ZERO ZERO ZERO ZERO "\1\0\0\4host\1"),
     SEED("\1\20\0" ZERO ZERO "\4\0\0"),
     {0},
 };
@@ -52,11 +55,13 @@ static void try_pulse(struct gf_bytes input, struct gf_buf *flat)
 {
     struct gf_chain out = {0};
     struct gf_pulse pulse;
+    struct gf_bytes known;
 
     if (!gf_pulse_parse(&pulse, input, 3))
         return;
     gf_pulse_put(&out, &pulse);
-    GF_ASSERT(gf_bytes_equal(frame_of(&out, flat).body, input));
+    known = frame_of(&out, flat).body; /* without the fields of later releases */
+    GF_ASSERT(known.size <= input.size && memcmp(known.data, input.data, known.size) == 0);
 }
 
 /* The input gets a right proof, or the parser would never look at it. */

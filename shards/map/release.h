@@ -1,0 +1,46 @@
+/* The versions of a cluster that this release speaks, and the commands that need a later one.
+ *
+ * A node must be able to apply whatever its leader logs, and to read whatever a peer sends. So a
+ * release that adds a write command, an option of one, a shared setting, a step of an entry or a
+ * format of values raises `newest` in release.c, and holds the new thing back:
+ *
+ *   a command or an option   gets a row in release.c. Clients get an error until it may run.
+ *   anything else            is written only if gf_view_has_version says so.
+ *
+ * peers/version.h tells how a cluster's version rises.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/bytes.h"
+
+struct gf_command;
+struct gf_settings;
+struct gf_worker;
+
+struct gf_novelty {
+    const char *name; /* as in COMMAND LIST: "set", "config|set" */
+    uint8_t version;
+    /* Whether these words use what is new. NULL: the whole command is. */
+    bool (*applies)(const struct gf_bytes *words, uint32_t count);
+};
+
+struct gf_release {
+    uint8_t oldest; /* it can keep to what a release of this version understands */
+    uint8_t newest;
+    const struct gf_novelty *novelties; /* up to a row without a name */
+};
+
+const struct gf_release *gf_release_of(const struct gf_settings *settings);
+
+static inline bool gf_release_speaks(const struct gf_release *release, uint8_t version)
+{
+    return release->oldest <= version && version <= release->newest;
+}
+
+/* gf_release_holds_back - the cluster's version is too low for this request, whose arity is right.
+ * Without GF_ATTENTION_VERSION it never is. */
+bool gf_release_holds_back(const struct gf_worker *worker, const struct gf_command *command,
+                           const struct gf_bytes *words, uint32_t count);
