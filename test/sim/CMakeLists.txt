@@ -48,6 +48,7 @@ sim_test(sim_cluster_fixed   1..15    1..3     ${twice})
 sim_test(sim_cluster_seeds   101..200 101..108)
 sim_test(sim_cluster_leaders 201..220 201..202 --episode topple)
 sim_test(sim_cluster_votes   1..40    1..2     --episode slow-votes)
+sim_test(sim_cluster_update  1..6     1..1     --episode update)
 
 # The planted faults say something about the checker, not about a build; this one is quick to link.
 if(NOT GF_VERIFY OR GF_SYSTEM_ALLOC)

@@ -100,6 +100,14 @@ static void settings_load(const struct sim_member *member, struct gf_settings *s
         settings->command_slice_elements = member->cluster->slice_elements;
 }
 
+static void module_add(struct gf_server *server, const struct gf_module *module)
+{
+    char why[256];
+
+    GF_ASSERT(gf_plugin_set_add(&server->plugins_newest, module, "", why, sizeof(why)) == GF_OK);
+    server->plugins = server->plugins_newest;
+}
+
 static void member_start(struct sim_event *event)
 {
     struct sim_member *member = gf_container(event, struct sim_member, start);
@@ -111,7 +119,10 @@ static void member_start(struct sim_event *event)
     settings_load(member, &settings);
     machine->uptime_ns = sim_size(machine->world, 100000 * SIM_S);
     machine->disk.size_max = UINT64_MAX; /* the small files of a new directory always fit */
+    settings.release = member->release;
     member->runs = sim_node_start(&member->node, &settings);
+    if (member->runs && member->module)
+        module_add(&member->node.server, member->module);
     machine->disk.size_max = size_max;
     gf_settings_deinit(&settings);
     sim_member_rest(member, 0);

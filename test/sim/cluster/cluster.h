@@ -19,6 +19,8 @@ struct sim_member {
     bool is_old_copy; /* of its disk, and it has not noticed that yet */
     uint64_t rest_ns; /* between the end of this process and the start of the next */
     struct sim_event start;
+    const struct gf_release *release; /* at its next start; NULL: today's */
+    const struct gf_module *module;   /* the commands that this adds; or NULL */
 };
 
 struct sim_cluster {

@@ -261,6 +261,7 @@ static const struct episode {
     {.name = "old-disk", .play = restore_old_disk, .one_in = 12},
     {.name = "hand-over", .play = hand_over, .one_in = 6, .is_planned = true},
     {.name = "rolling", .play = restart_in_turn, .one_in = 16, .is_planned = true},
+    {.name = "update", .scene = sim_scene_update, .one_in = 60},
     {.name = "tear", .scene = sim_scene_tear, .one_in = 30},
     {.name = "lose-core", .scene = sim_scene_lose_core, .one_in = 30},
     {.name = "lose-pop", .scene = sim_scene_lose_pop, .one_in = 30},

@@ -7,6 +7,9 @@
 
 #include "sim/cluster/cluster.h"
 
+/* update.c */
+void sim_scene_update(struct sim_member *leader);
+
 /* joints.c */
 void sim_scene_tear(struct sim_member *leader);
 void sim_scene_lose_core(struct sim_member *leader);
