@@ -121,6 +121,11 @@ static int server_check(struct gf_server *server, struct gf_driver *driver, char
     return server_wait_for_port(server, driver, ret_why, why_size);
 }
 
+static bool is_blank(const struct gf_server *server)
+{
+    return server->charter.seats_count > 0 && server->charter.cluster == 0;
+}
+
 /* A single node's data becomes a cluster's only when its logs are flat. A run that moves logs takes
  * no part in the cluster, so its peers see it as down, never as blank. */
 static int server_take_seat(struct gf_server *server, struct gf_driver *driver, char *ret_why,
@@ -128,17 +133,14 @@ static int server_take_seat(struct gf_server *server, struct gf_driver *driver, 
 {
     const struct gf_datadir *datadir = &server->datadir;
     bool grows = gf_identity_must_grow(server);
-    int error = GF_OK;
+    int error;
 
     if (grows && (!datadir->is_flat || datadir->partitions != server->settings.partitions)) {
         gf_move_plan(server, GF_MOVE_GROWING);
         return GF_OK;
     }
-    if (grows)
-        error = gf_identity_grow(server, driver, ret_why, why_size);
-    if (error == GF_OK)
-        error = gf_identity_store(server, driver, ret_why, why_size);
-    if (error == GF_OK)
+    error = gf_identity_store(server, driver, ret_why, why_size);
+    if (error == GF_OK && !is_blank(server))
         gf_move_plan(server, GF_MOVE_MEMBER);
     if (server->move != GF_MOVE_NONE)
         server->charter = (struct gf_charter){0};
@@ -160,7 +162,7 @@ static int server_open_data(struct gf_server *server, struct gf_driver *driver, 
         error = server_take_seat(server, driver, ret_why, why_size);
     else if (error == GF_OK)
         gf_move_plan(server, GF_MOVE_SINGLE);
-    if (error == GF_OK && datadir->is_flat && server->move == GF_MOVE_NONE) {
+    if (error == GF_OK && datadir->is_flat && server->move == GF_MOVE_NONE && !is_blank(server)) {
         datadir->is_flat = false; /* this run appends to the logs */
         error = gf_datadir_change(&server->settings, datadir, driver, ret_why, why_size);
     }

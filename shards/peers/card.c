@@ -64,6 +64,8 @@ enum gf_refusal gf_card_judge(const struct gf_card *card, const struct gf_peers 
 
     if (are_members && !is_same_cluster(own, other))
         return GF_REFUSAL_OTHER_CLUSTER;
+    if (!are_members && !gf_membership_is_empty(own) && !gf_membership_is_empty(other))
+        return GF_REFUSAL_OTHER_DATA;
     if (own->list.count != other->list.count)
         return GF_REFUSAL_OTHER_SIZE;
     /* The lists of members differ while an operator changes an address. */
@@ -86,6 +88,8 @@ static const char *const reasons[GF_REFUSALS_COUNT] = {
         "it belongs to another cluster; a node can join only with an empty directory",
     [GF_REFUSAL_OTHER_VERSION] =
         "one of the two releases of gofish does not speak the cluster's version; ",
+    [GF_REFUSAL_OTHER_DATA] =
+        "both have data; that of a single node can only start a cluster of otherwise empty nodes",
 };
 
 const char *gf_card_explain(const struct gf_card *card, enum gf_refusal refusal,

@@ -35,7 +35,8 @@ bool gf_forming_found(struct gf_peers *peers, const uint64_t founders[GF_SEATS_M
 
     gf_membership_found(&next, peers->core->driver);
     next.version = version;
-    memcpy(next.charter.founders, founders, sizeof(next.charter.founders));
+    if (!next.charter.alone) /* the others lack its log, so they join as learners */
+        memcpy(next.charter.founders, founders, sizeof(next.charter.founders));
     return restart_as(peers, &next, GF_LOG_NOTICE, "all nodes are here; they form");
 }
 

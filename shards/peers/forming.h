@@ -6,7 +6,7 @@
 
 #include "shards/peers/state.h"
 
-/* gf_forming_found - seat 0 has found all nodes blank. All of them speak `version`. */
+/* gf_forming_found - all other nodes are empty, and speak `version`. */
 bool gf_forming_found(struct gf_peers *peers, const uint64_t founders[GF_SEATS_MAX],
                       uint8_t version);
 

@@ -298,25 +298,20 @@ static void propose_terms(const struct gf_server *server, struct gf_membership *
     membership->hash_seed = server->datadir.hash_seed;
     membership->partitions = server->settings.partitions;
     membership->databases = server->settings.databases;
+    membership->charter.alone = gf_identity_must_grow(server);
+    if (!membership->charter.alone)
+        return;
+    membership->version = gf_release_of(&server->settings)->newest; /* as its data may need */
+    gf_log_line(GF_LOG_NOTICE,
+                "cluster: the data in %s becomes the cluster's, once all other nodes are up with "
+                "empty directories",
+                server->settings.dir);
 }
 
 bool gf_identity_must_grow(const struct gf_server *server)
 {
     return server->identity && server->identity->membership.charter.cluster == 0 &&
            !server->datadir.is_new;
-}
-
-int gf_identity_grow(struct gf_server *server, struct gf_driver *driver, char *ret_why,
-                     size_t why_size)
-{
-    struct gf_membership *membership = &server->identity->membership;
-
-    propose_terms(server, membership);
-    gf_membership_found(membership, driver);
-    membership->version = gf_release_of(&server->settings)->newest; /* as its data may need */
-    membership->charter.alone = true;
-    server->identity->is_stored = true;
-    return store(server, membership, driver, (struct why){.text = ret_why, .size = why_size});
 }
 
 /* A start removes only the layouts next to the current one, so the old logs stay where they are. */

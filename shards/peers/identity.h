@@ -30,11 +30,7 @@ int gf_identity_choose(struct gf_server *server, struct gf_driver *driver, char 
 /* gf_identity_must_grow - the open directory has a single node's data, and is to be a cluster's. */
 bool gf_identity_must_grow(const struct gf_server *server);
 
-/* gf_identity_grow - stores the charter of a new cluster whose only member is this node. */
-int gf_identity_grow(struct gf_server *server, struct gf_driver *driver, char *ret_why,
-                     size_t why_size);
-
-/* gf_identity_store - the directory is open, and need not grow. Makes its files and server->datadir
- * agree with the identity, and sets server->charter. */
+/* gf_identity_store - the directory is open, and its logs are flat if it must grow. Makes its files
+ * and server->datadir agree with the identity, and sets server->charter. */
 int gf_identity_store(struct gf_server *server, struct gf_driver *driver, char *ret_why,
                       size_t why_size);

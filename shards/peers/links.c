@@ -104,17 +104,17 @@ static void peer_disconnect(void *owner, const char *why)
     publish(peer->links);
 }
 
-/* Blank nodes have links only to blank nodes. */
+/* Blank nodes have links only to blank nodes, and one with data only to empty ones. */
 static void consider_forming(struct gf_links *links)
 {
     const struct gf_charter *charter = links->peers->charter;
     uint64_t founders[GF_SEATS_MAX] = {0};
     uint8_t version = UINT8_MAX;
 
-    if (charter->cluster != 0 || charter->seat != 0)
+    if (charter->cluster != 0 || (charter->seat != 0 && !charter->alone))
         return;
     for (uint32_t seat = 0; seat < charter->seats_count; seat++) {
-        if (!links->seats[seat].view.connected)
+        if (!links->seats[seat].view.connected || links->seats[seat].has_data)
             return;
         founders[seat] = links->seats[seat].view.id;
         if (links->seats[seat].view.speaks < version)
@@ -194,6 +194,7 @@ static void peer_connect(struct gf_peer *peer, const struct gf_card *card, struc
     gf_wire_own(wire, &peer_hooks, peer);
     peer->wire = wire;
     peer->contested_ns = 0;
+    peer->has_data = !gf_membership_is_empty(&card->membership);
     peer->view.id = card->membership.charter.id;
     peer->view.version = peer->is_member ? card->membership.version : 0;
     peer->view.speaks = card->newest;

@@ -21,6 +21,7 @@ struct gf_peer {
     /* While there is a wire: */
     bool is_called;            /* this node has opened it */
     bool is_member;            /* the peer is not blank */
+    bool has_data;             /* it is a member, or brings a single node's data */
     bool has_sure_ip;          /* view.ip is the other end of the wire */
     struct gf_pulse pulse;     /* the last one; it stays */
     uint64_t pulse_ns;         /* when it came */

@@ -8,7 +8,7 @@
  *     hash-seed 10435296311862044183
  *     partitions 64
  *     databases 16
- *     alone 0
+ *     alone 0                         1 on a blank node: it brings a single node's data
  *     stale 0
  *     peers a:6379,b:6379,c:6379
  *
@@ -33,6 +33,11 @@ struct gf_membership {
     bool is_stale; /* the logs belong to an earlier id: the next start sets them aside */
     struct gf_peer_list list;
 };
+
+static inline bool gf_membership_is_empty(const struct gf_membership *membership)
+{
+    return membership->charter.cluster == 0 && !membership->charter.alone;
+}
 
 bool gf_membership_parse(struct gf_membership *membership, struct gf_bytes text);
 struct gf_bytes gf_membership_format(const struct gf_membership *membership,

@@ -48,6 +48,11 @@ class Case(unittest.TestCase):
 
         self.assertTrue(eventually(has_copy, 30), node.log())
 
+    def run_single(self, node, value):
+        node.restart("--durability", "sync")
+        self.assertEqual(node.call("SET", "key", value), resp.OK)
+        node.end()
+
     def check_refused(self, node, reason, *options):
         node.start(*options)
         self.assertEqual(node.wait_exit(), 1)
@@ -114,6 +119,20 @@ class Blank(Case):
         third.wait_log(f"{first.name} refuses this node: the secrets differ")
         self.assertEqual({stored(node)["cluster"] for node in cluster}, {"0"})
 
+    def test_two_single_nodes_do_not_become_two_clusters(self):
+        cluster = self.cluster(start=False)
+        for node in cluster[:2]:
+            self.run_single(node, node.name)
+        cluster.start()
+        for node in cluster[:2]:
+            node.wait_log("refuses this node: both have data")
+            self.assertTrue(node.call("SET", "key", "value").value.startswith(b"LOADING"))
+        cluster[0].end()
+        cluster[0].wipe()
+        cluster.start()
+        for node in cluster:
+            self.check_copy(node, cluster[1].name)
+
     def test_sigterm_overrules_the_restart(self):
         cluster = self.cluster()
         cluster[0].wait_log("they form")
@@ -176,6 +195,19 @@ class Members(Case):
         self.check_copy(node)
         self.assertEqual(stored(node)["cluster"], before["cluster"])
         self.assertNotEqual(stored(node)["id"], before["id"])
+
+    def test_a_single_node_does_not_lead_beside_its_cluster(self):
+        cluster = self.formed()
+        node = cluster[0]
+        node.end()
+        node.wipe()
+        self.run_single(node, "other")
+        node.start()
+        node.wait_log("refuses this node: both have data")
+        self.assertFalse(node.is_ready())
+        node.end()
+        node.restart("--durability", "sync")
+        self.assertEqual(node.call("GET", "key"), resp.bulk("other"))
 
     def test_an_older_release_leaves_the_directory_alone(self):
         node = self.formed()[0]
