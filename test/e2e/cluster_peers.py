@@ -8,6 +8,7 @@ import struct
 import tempfile
 import unittest
 
+from cluster_commands import tool
 from cluster_nodes import Cluster
 from support import resp
 from support.fixture import eventually, run
@@ -77,11 +78,12 @@ class Peer:
         assert (kind, body) == (ANSWER, self.signed(ANSWER, body[32:])), kind
         return body[32 + 12]
 
-    def pulse(self, *others, more=b""):
+    def pulse(self, *others, version=0, more=b""):
         ids = [0] * 5
         for node_id in (self.id, *others):
             ids[node_id & 7] = node_id
-        self.send(PULSE, struct.pack("<IB10QBHBB", 0, 7, 0, 0, 0, 0, 1, *ids, 0, 0, 0, 0) + more)
+        self.send(PULSE, struct.pack("<IB10QBHBB", 0, 7, 0, 0, 0, 0, 1, *ids, 0, 0, 0, version)
+                  + more)
 
 
 class Protocol(unittest.TestCase):
@@ -170,6 +172,23 @@ class Protocol(unittest.TestCase):
         self.node.wait_log("is connected")
         self.assertTrue(eventually(
             lambda: b",speaks=2" in self.client.call("INFO", "replication").value, 30))
+
+    def test_a_later_release_is_a_peer_until_its_version_rises(self):
+        self.start()
+        card = {"speaks": (1, 2), "cluster": 7}
+        founder = self.peer()
+        founder.greet()
+        founder.send(CALL, founder.signed(CALL, founder.card(**card)))   # the node joins at once
+        self.node.wait_log("cluster: this is", 2)
+        self.assertTrue(eventually(self.connect_client, 30))
+        peer = self.peer()
+        self.assertEqual(peer.call(**card), WELCOME)
+        peer.pulse(version=1)
+        self.assertTrue(eventually(lambda: "has version 1. It rises to 2" in tool(self.node)[1], 30))
+        self.assertIn(f"{self.node.name} is not updated", tool(self.node)[1])
+        peer.pulse(version=2)
+        self.node.wait_log("is gone: the cluster's version has risen")
+        self.assertEqual(self.peer().call(version=2, **card), OTHER_VERSION)
 
     def test_a_seat_has_one_node_until_that_lies(self):
         self.start()
