@@ -19,6 +19,7 @@ enum gf_role {
     GF_ROLE_DEPOSED,  /* no answer that is under way may leave; new requests wait   */
 };
 
+/* A pulse has room for 24 of them (peers/frame.c). */
 enum gf_node_flag {
     GF_NODE_LEADS = 1u << 0,    /* its role is GF_ROLE_LEADER                           */
     GF_NODE_VOTES = 1u << 1,    /* in every group                                       */

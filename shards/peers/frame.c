@@ -191,7 +191,8 @@ bool gf_pulse_parse(struct gf_pulse *pulse, struct gf_bytes body, uint32_t seats
     struct gf_node_status *status = &pulse->status;
     struct reader reader = {.rest = body};
 
-    status->flags = (uint32_t)take_number(&reader, 4, UINT32_MAX);
+    status->flags = (uint32_t)take_number(&reader, 3, UINT32_MAX);
+    pulse->version = (uint8_t)take_number(&reader, 1, UINT8_MAX);
     status->first_leader = (uint32_t)take_number(&reader, 1, GF_NO_SEAT);
     status->term = take_number(&reader, 8, UINT64_MAX);
     status->offset = take_number(&reader, 8, UINT64_MAX);
@@ -205,7 +206,6 @@ bool gf_pulse_parse(struct gf_pulse *pulse, struct gf_bytes body, uint32_t seats
     pulse->takes_lanes = take_number(&reader, 1, 1);
     pulse->announced_port = (uint16_t)take_number(&reader, 2, UINT16_MAX);
     take_host(&reader, pulse->announced, sizeof(pulse->announced));
-    pulse->version = (uint8_t)take_number(&reader, 1, UINT8_MAX);
     return !reader.failed &&
            (status->first_leader < seats_count || status->first_leader == GF_NO_SEAT);
 }
@@ -214,7 +214,8 @@ void gf_pulse_put(struct gf_chain *out, const struct gf_pulse *pulse)
 {
     struct writer writer = {0};
 
-    put_number(&writer, 4, pulse->status.flags);
+    put_number(&writer, 3, pulse->status.flags);
+    put_number(&writer, 1, pulse->version);
     put_number(&writer, 1, pulse->status.first_leader);
     put_number(&writer, 8, pulse->status.term);
     put_number(&writer, 8, pulse->status.offset);
@@ -226,6 +227,5 @@ void gf_pulse_put(struct gf_chain *out, const struct gf_pulse *pulse)
     put_number(&writer, 1, pulse->takes_lanes);
     put_number(&writer, 2, pulse->announced_port);
     put_host(&writer, pulse->announced);
-    put_number(&writer, 1, pulse->version);
     gf_frame_put(out, GF_FRAME_PULSE, written(&writer));
 }

@@ -82,7 +82,7 @@ class Peer:
         ids = [0] * 5
         for node_id in (self.id, *others):
             ids[node_id & 7] = node_id
-        self.send(PULSE, struct.pack("<IB10QBHBB", 0, 7, 0, 0, 0, 0, 1, *ids, 0, 0, 0, version)
+        self.send(PULSE, struct.pack("<3xBB10QBHB", version, 7, 0, 0, 0, 0, 1, *ids, 0, 0, 0)
                   + more)
 
 

@@ -15,7 +15,8 @@ const struct gf_bytes fuzz_seeds[] = {
          "\0\1\1\2\0\1\0\0\0\3::1gofish-cluster 1\nid 25\ncluster 7\nfounder 24\nfounder 25\n"
          "founder 0\nfounder 0\nfounder 0\nhash-seed 9\npartitions 64\ndatabases 16\nalone 0\n"
          "stale 0\npeers a:1,b:2,[::1]:3\n"),
-    SEED("\3\0\0\0\7" ZERO ZERO ZERO ZERO "\30\0\0\0\0\0\0\0" ZERO ZERO ZERO ZERO "\1\0\0\4host\1"),
+    SEED("\3\0\0\1\7" ZERO ZERO ZERO ZERO ZERO "\30\0\0\0\0\0\0\0" ZERO ZERO ZERO ZERO
+         "\1\0\0\4host"),
     SEED("\1\20\0" ZERO ZERO "\4\0\0"),
     {0},
 };
