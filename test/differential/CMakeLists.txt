@@ -26,6 +26,8 @@ set(also_differential_sliced  tsan)
 set(also_differential_scripts tsan release)
 set(also_restart              tsan)
 set(also_together             tsan release)
+set(also_differential_follower release)
+set(also_together_follower    release)
 
 # seeded_test(<name> <limit> <program> <cores> <streams of each seed> <seeds> <arguments...>)
 function(seeded_test name limit program cores streams seeds)
@@ -59,6 +61,9 @@ foreach(cores 1 2)
   seeded_test(together_valkey 180 together.py ${cores} ${GF_TOGETHER_SCHEDULES}
               ${cores}51..${cores}53 --reference valkey-server)
 endforeach()
+
+seeded_test(differential_follower 180 differential.py 2 12 281 --first 0 --scripts --through follower)
+seeded_test(together_follower 180 together.py 2 30 291 --first 0 --through follower)
 
 gf_add_test(differential_is_documented BUILDS debug LIMIT 60
             COMMAND ${GF_PYTHON} ${here}/accepted.py ${CMAKE_SOURCE_DIR}/test/README.md)

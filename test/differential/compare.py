@@ -57,6 +57,7 @@ class Pair:
         self.right = right
         self.sorts = False   # there was a SORT in this stream: small sorted sets may be large there
         self.adds_many = False   # there was a SADD of more than 512 members
+        self.role = b"master"   # of the server under test, in HELLO
         self.pipeline = ()   # the requests of the step, when the reference hung up in it
         # function(words) -> both replies, same connections; None in a pipeline
         self.ask = ask and (lambda words: self._asked(*ask(words)))
@@ -276,7 +277,9 @@ def _hello(pair):
     if right.value[:len(left.value)][::2] != keys:
         return False
     told = dict(zip(right.value[::2], right.value[1::2]))
-    same = [key for key in keys if key.value in (b"proto", b"mode", b"role", b"modules")]
+    same = [key for key in keys if key.value in (b"proto", b"mode", b"modules")]
+    if told[left.value[0]._replace(value=b"role")].value != pair.role:
+        return False
     return all(told[key] == value for key, value in zip(left.value[::2], left.value[1::2])
                if key in same) and told[keys[1]].kind == "$" and told[keys[3]].kind == ":"
 

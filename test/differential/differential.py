@@ -4,6 +4,7 @@
     differential.py --server build/release/gofish                    one minute, a fresh seed
     differential.py --server … --cores 2 --seeds 7 --streams 5000    by hand, long
     differential.py --server … --seeds 7 --first 123 --streams 1     one stream again
+    differential.py --server … --through follower                    a cluster of three
     differential.py --server redis-server --plant all                proves that faults are found
 
 Before the random ones come the streams that are written down (written.py).
@@ -19,6 +20,7 @@ import time
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 import streams                                        # noqa: E402
+import subject                                        # noqa: E402
 import written                                        # noqa: E402
 from faults import FAULTS                             # noqa: E402
 from players import Difference, Player                # noqa: E402
@@ -33,6 +35,7 @@ def options():
                                      usage="differential.py [--server PATH] [options]")
     parser.add_argument("--reference", default="redis-server", help="what to compare with")
     parser.add_argument("--cores", type=int, default=1)
+    subject.add_options(parser)
     seeds.add_options(parser, "stream")
     parser.add_argument("--steps", type=int, default=streams.STEPS, help="steps of a stream")
     parser.add_argument("--families", default=",".join(streams.FAMILIES))
@@ -61,13 +64,12 @@ class Run:
     def __init__(self, settings):
         self.settings = settings
         self.password = b"sesame" if settings.password else None
-        self.choice = streams.Choice(tuple(settings.families.split(",")),
-                                     frozenset(settings.without.upper().encode().split(b",")),
+        self.password_text = self.password and self.password.decode()
+        without = set(settings.without.upper().encode().split(b","))
+        if settings.through:
+            without.add(b"DEBUG")   # the nodes allow it, for their digests
+        self.choice = streams.Choice(tuple(settings.families.split(",")), frozenset(without),
                                      settings.scripts)
-
-    def start(self, binary, cores, extra=()):
-        password = self.password.decode() if self.password else None
-        return Server(binary, *extra, cores=cores, password=password)
 
     def all_streams(self, is_over):
         """Name, and how to play it again, and stream: those written down, then random ones."""
@@ -75,7 +77,7 @@ class Run:
         for name, stream in written.streams() if self.plays_written() else ():
             yield f"{name} (written.py)", stream
         for seed, index in seeds.series(settings, is_over):
-            yield f"{index} (--seeds {seed} --first {index} --streams 1 --cores {settings.cores})", \
+            yield f"{index} (--seeds {seed} --first {index} --streams 1 {subject.again(settings)})", \
                 streams.build(f"{seed}:{index}", settings.steps, self.password, self.choice)
 
     def plays_written(self):
@@ -89,6 +91,7 @@ class Run:
         told = None
         try:
             player.play(stream)
+            told = subject.disagreement(player.servers[1])
         except Difference as difference:
             told = str(difference)
         except (OSError, resp.Closed) as broken:
@@ -104,8 +107,8 @@ class Run:
         return told
 
     def start_subject(self):
-        return self.start(self.settings.binary, self.settings.cores,
-                          [*OFTEN, *self.settings.option])
+        return subject.start(self.settings, *OFTEN, *self.settings.option,
+                             password=self.password_text)
 
     @staticmethod
     def subject_of(problem):
@@ -134,8 +137,10 @@ class Run:
         def is_over():
             return time.monotonic() >= deadline or len(known) >= settings.keep_going
 
-        with self.start(settings.reference, 1, OFTEN) as reference:
+        with Server(settings.reference, *OFTEN, password=self.password_text) as reference:
             player = Player(reference, self.start_subject(), self.password, plant)
+            if settings.through == "follower":
+                player.role = b"replica"
             if b"SELECT" in self.choice.without:
                 player.databases = 1
             for name, stream in self.all_streams(is_over):
@@ -164,7 +169,7 @@ def run_planted(run):
 
 def main():
     settings = options()
-    print(f"seeds {','.join(settings.seeds)}: {settings.binary} --cores {settings.cores} "
+    print(f"seeds {','.join(settings.seeds)}: {settings.binary} {subject.again(settings)} "
           f"against {settings.reference}", flush=True)
     run = Run(settings)
     failures = run_planted(run) if settings.plant else run.run()

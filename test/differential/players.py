@@ -51,6 +51,7 @@ class Player:
     def __init__(self, reference, subject, password=None, plant=None):
         self.servers = [reference, subject]
         self.databases = AUDITED_DATABASES
+        self.role = b"master"
         self.password = password
         self.plant = plant or (lambda words: words)   # what the subject is told: faults.py
         self.initial = [self._settings(server) for server in self.servers]
@@ -171,6 +172,7 @@ class Player:
         ask = (lambda request: self._ask(step.connection, request)) if alone else None
         lag = max(self.longest_step, time.monotonic() - started)
         replies = Pair(words, left, right, ask, self.expiring, lag)
+        replies.role = self.role
         replies.sorts = self.sorts
         replies.adds_many = self.adds_many
         if {left.kind, right.kind} & {"nothing", "not RESP"}:

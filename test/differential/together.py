@@ -20,6 +20,7 @@ import time
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 import schedules                                               # noqa: E402
+import subject as subjects                                     # noqa: E402
 from accepted import AS_IN_7_2, MOVED_ON, SWAPPED_IN, Told, reason_together   # noqa: E402
 from shrink import shrink                                      # noqa: E402
 from streams import line, text                                 # noqa: E402
@@ -309,8 +310,9 @@ class Run:
 
     def start_subject(self):
         # With a log, a blocked client may be told a little later: when the disk has what woke it.
-        options = ["--durability", "none"] if flavour_of(self.settings.binary) == "gofish" else []
-        return Server(self.settings.binary, *options, cores=self.settings.cores)
+        durability = ["--durability", "async" if self.settings.through else "none"]
+        options = durability if flavour_of(self.settings.binary) == "gofish" else []
+        return subjects.start(self.settings, *options)
 
     def problem(self, schedule):
         """What is wrong with this schedule, or None: nothing when either reference does the same."""
@@ -332,6 +334,7 @@ class Run:
                 play.run()
                 for name, count in play.accepted.items():
                     self.accepted[name] = self.accepted.get(name, 0) + count
+            told = subjects.disagreement(self.subject)
         except Difference as difference:
             told = str(difference)
         except (OSError, resp.Closed, resp.Malformed) as broken:
@@ -379,7 +382,7 @@ class Run:
             for name, schedule in self.written():
                 self.play(name, schedule)
             for seed, index in seeds.series(settings, is_over):
-                self.play(f"--seeds {seed} --first {index} --streams 1 --cores {settings.cores} "
+                self.play(f"--seeds {seed} --first {index} --streams 1 {subjects.again(settings)} "
                           f"--reference {settings.reference}", schedules.drawn(f"{seed}:{index}"))
             self.subject.stop()
         if self.newer:
@@ -393,13 +396,14 @@ def main():
     parser = argparse.ArgumentParser(description="compare what several connections are told")
     parser.add_argument("--reference", default="redis-server")
     parser.add_argument("--cores", type=int, default=1)
+    subjects.add_options(parser)
     seeds.add_options(parser, "schedule")
     parser.add_argument("--keep-going", type=int, default=1, metavar="N")
     parser.add_argument("--only", default="", help="of those written down: a part of the name")
     settings = parser.parse_args(rest)
     settings.binary = binary
     seeds.settle(settings)
-    print(f"seeds {','.join(settings.seeds)}: {binary} --cores {settings.cores} "
+    print(f"seeds {','.join(settings.seeds)}: {binary} {subjects.again(settings)} "
           f"against {settings.reference}", flush=True)
     run = Run(settings)
     run.run()

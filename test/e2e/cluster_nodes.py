@@ -29,12 +29,12 @@ LEADS = "cluster: this node leads, in term"
 class Node(Server):
     """One node. It does not run before start()."""
 
-    def __init__(self, port, options, cores=1, password=None):
+    def __init__(self, port, options, cores=1, password=None, program=None):
         self.options = list(options)
         self.name = f"127.0.0.1:{port}"
         self.paused = False
         self._log_start = 0
-        super().__init__(binary(), cores=cores, port=port, password=password, start=False)
+        super().__init__(program or binary(), cores=cores, port=port, password=password, start=False)
 
     def start(self, *options):
         """With self.options and self.cores; `options` override them. It does not wait."""
@@ -102,7 +102,7 @@ class Cluster:
     """Use it in a `with` statement, or call stop(). `cores` is a number, or one for each node."""
 
     def __init__(self, *options, size=3, cores=1, election_ms=1000, password=None, start=True,
-                 secret=False):
+                 secret=False, program=None):
         self.secret_file = tempfile.NamedTemporaryFile(buffering=0)
         self.secret_file.write(b"known to the nodes")
         if secret:
@@ -113,7 +113,8 @@ class Cluster:
         options = ("--cluster-size", size, "--peers", self.peers, "--pin-cores", "no",
                    "--cluster-election-timeout", int(election_ms * PATIENCE), *options)
         counts = [cores] * size if isinstance(cores, int) else cores
-        self.nodes = [Node(port, options, count, password) for port, count in zip(ports, counts)]
+        self.nodes = [Node(port, options, count, password, program)
+                      for port, count in zip(ports, counts)]
         if start:
             self.start()
 

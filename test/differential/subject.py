@@ -1,0 +1,72 @@
+"""The server under test: a single node, or one node of a cluster of three (--through)."""
+
+import time
+
+from e2e.cluster_nodes import Cluster
+from support.server import PATIENCE, Server, ServerFailed
+
+AGREEMENT_S = 10 * PATIENCE   # for followers to apply what the leader has answered
+
+
+def add_options(parser):
+    parser.add_argument("--through", choices=("follower", "leader"), default=None,
+                        help="talk to this node of a cluster of three, and compare the replicas")
+
+
+def start(settings, *options, password=None):
+    if settings.through:
+        return Member(settings, options, password)
+    return Server(settings.binary, *options, cores=settings.cores, password=password)
+
+
+def again(settings):
+    """The options that start the same subject."""
+    return f"--cores {settings.cores}" + (f" --through {settings.through}" * bool(settings.through))
+
+
+def disagreement(server):
+    """How the replicas behind this server differ, or None."""
+    return server.disagreement() if isinstance(server, Member) else None
+
+
+class Member:
+    """It stands in for a Server. The leader must not change, so elections are slow."""
+
+    flavour = "gofish"
+
+    def __init__(self, settings, options, password):
+        self.cluster = Cluster("--enable-debug-command", "local", *options, cores=settings.cores,
+                               election_ms=2000, password=password, secret=True,
+                               program=settings.binary)
+        self.cluster.wait_ready()
+        leader = self.cluster.wait_leader()
+        self.node = leader if settings.through == "leader" else self.cluster.others(leader)[0]
+        self.port = self.node.port
+        self.client = self.node.client
+        self.stop = self.cluster.stop
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *exception):
+        self.cluster.__exit__(*exception)
+
+    def check_alive(self):
+        for node in self.cluster:
+            node.check_alive()
+            if "cannot be applied" in node.log():
+                raise ServerFailed(f"{node.name} cannot apply the log:\n{node.log()}")
+
+    def discard(self):
+        for node in self.cluster:
+            node.discard()
+
+    def disagreement(self):
+        deadline = time.monotonic() + AGREEMENT_S
+        while True:
+            digests = {node.name: node.call("DEBUG", "DIGEST") for node in self.cluster}
+            if len(set(digests.values())) == 1 and not digests[self.node.name].is_error():
+                return None
+            if time.monotonic() > deadline:
+                return f"replicas differ: {digests}"
+            time.sleep(0.002)
