@@ -130,6 +130,21 @@ uint64_t gf_access_digest(const struct gf_worker *worker)
     return digest;
 }
 
+bool gf_access_is_spreading(const struct gf_worker *worker)
+{
+    const struct gf_view *view = &worker->view;
+    uint64_t digest = gf_access_digest(worker);
+
+    for (uint32_t seat = 0; seat < view->seats_count; seat++) {
+        const struct gf_seat_view *node = &view->seats[seat];
+
+        if (seat != view->self && node->connected && node->status.access != digest &&
+            !(node->status.flags & (GF_NODE_LOADING | GF_NODE_BROKEN)))
+            return view->role == GF_ROLE_LEADER;
+    }
+    return false;
+}
+
 /* file_open makes a file that only its owner can read, and file_replace keeps that. */
 static int write_private(struct gf_driver *driver, const char *path, const struct gf_buf *content)
 {

@@ -47,6 +47,9 @@ void gf_access_store(struct gf_worker *worker);
 /* gf_access_digest - of the logged values; 0 if there are none. */
 uint64_t gf_access_digest(const struct gf_worker *worker);
 
+/* gf_access_is_spreading - this node leads, and a follower that serves has other values yet. */
+bool gf_access_is_spreading(const struct gf_worker *worker);
+
 /* gf_access_look - the core's view has been renewed. */
 void gf_access_look(struct gf_worker *worker);
 

@@ -9,6 +9,7 @@
  * changes. Only one such change runs at a time. It is answered when the old sockets are closed.
  *
  * In a cluster the leader logs shared settings (config_log.h), and answers when they are committed.
+ * For a password it also waits until the followers ask for it: the client's next command is AUTH.
  */
 #include "shards/settings/secret.h"
 
@@ -31,6 +32,8 @@
 #include "shards/settings/scope.h"
 #include "shards/map/following.h"
 #include "shards/worker.h"
+
+#define REST_NS 1000000u /* between two looks at the followers */
 
 /* By the name that clients use: '_' is for the command line and for variables. */
 static const struct gf_option *option_of(struct gf_bytes name)
@@ -125,7 +128,8 @@ struct config_set_fanout {
     struct config_pair *pairs;       /* owned */
     uint32_t pairs_count;
     struct rebind rebind;
-    bool applied; /* by all cores */
+    bool applied;              /* by all cores */
+    uint64_t patient_until_ns; /* with followers that lack the password */
 };
 
 static void config_set_apply(struct gf_worker *worker, const struct config_set_fanout *set)
@@ -173,6 +177,16 @@ static bool config_set_again(struct gf_fanout_command *fanout)
     return false;
 }
 
+static bool config_set_shared_again(struct gf_fanout_command *fanout)
+{
+    struct config_set_fanout *set = gf_container(fanout, struct config_set_fanout, fanout);
+
+    set->applied = true;
+    fanout->rest_ns = REST_NS;
+    return fanout->worker->core->now_ns < set->patient_until_ns &&
+           gf_access_is_spreading(fanout->worker);
+}
+
 static void rebind_end(struct rebind *rebind, struct gf_server *server)
 {
     if (rebind->holds_busy)
@@ -213,6 +227,7 @@ static const struct gf_fanout_command_kind config_set_shared_kind = {
     .slot_size = sizeof(bool),
     .settled = true,
     .on_core = config_set_on_core,
+    .again = config_set_shared_again,
     .deinit = config_set_deinit,
 };
 
@@ -359,6 +374,16 @@ static void log_pair(struct gf_conn *conn, const struct config_pair *pair)
                 gf_option_public_name(pair->row, name), size, size > 0 ? value.data : "");
 }
 
+/* A transaction does not wait, because it holds its keys. */
+static uint64_t patient_until_ns(const struct gf_session_exec *session)
+{
+    const struct gf_worker *worker = session->worker;
+
+    if (session->queued)
+        return 0;
+    return worker->core->now_ns + worker->settings.cluster_election_timeout * 1000000u;
+}
+
 static void config_set(struct gf_exec *x)
 {
     struct gf_server *server = gf_session_of(x)->worker->server;
@@ -380,6 +405,7 @@ static void config_set(struct gf_exec *x)
 
     set->version = atomic_fetch_add(&server->next_setting, 1) + 1;
     set->rebind = rebind;
+    set->patient_until_ns = patient_until_ns(gf_session_of(x));
     set->pairs_count = count;
     set->pairs = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*set->pairs));
     for (uint32_t i = 0; i < count; i++) {

@@ -144,7 +144,7 @@ class Followers(unittest.TestCase):
             node.start()
             node.password = "secret"   # only now, so that it is not on the command line
         self.until(lambda: values("requirepass") == [b"secret"] * 3)
-        self.assertEqual(values("timeout"), [b"2000"] * 3)
+        self.until(lambda: values("timeout") == [b"2000"] * 3)   # only the log has that
         for node in self.cluster:
             with node.client() as client:
                 self.assertIn(b"NOAUTH", resp.plain(client.call("GET", "first")))

@@ -188,6 +188,13 @@ class ThroughFollower(Case):
         self.assertRegex(ask(self.client, "CONFIG SET slowlog-max-len 7 loglevel notice"),
                          b"^ERR On a follower")
 
+    def test_new_password_holds_on_all_nodes_when_it_is_confirmed(self):
+        self.addCleanup(self.client.call, "CONFIG", "SET", "requirepass", "")
+        for password in "abcdefgh":
+            self.assertEqual(ask(self.client, f"CONFIG SET requirepass {password}"), OK)
+            self.assertEqual(ask(self.client, f"AUTH {password}"), OK)
+            self.assertRegex(self.other.call("PING").value, b"^NOAUTH")
+
     def test_port_of_a_core_redirects(self):
         slot = self.leader.call("CLUSTER", "KEYSLOT", "k").value
         port = next(owner[1] for first, last, owner, *_ in plain(self.leader.call("CLUSTER", "SLOTS"))
