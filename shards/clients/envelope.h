@@ -28,7 +28,8 @@ enum gf_client_state {
     GF_STATE_TRACKS = 1u << 3,
     GF_STATE_MONITORS = 1u << 4,
     GF_STATE_TARGET = 1u << 5, /* of another client's REDIRECT */
-    GF_STATES_ALL = (1u << 6) - 1,
+    GF_STATE_KILLED = 1u << 6, /* by CLIENT KILL: the client must not outlive the tunnel */
+    GF_STATES_ALL = (1u << 7) - 1,
 };
 
 struct gf_envelope {

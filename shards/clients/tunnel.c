@@ -35,7 +35,10 @@ static uint64_t answered(const struct gf_conn *conn)
 /* A closing connection has lost its state, but its client must not go on without it. */
 static uint8_t state(const struct gf_conn *conn)
 {
-    return gf_conn_is_open(conn) ? gf_client_state(conn) : conn->session.tunnel.state;
+    const struct gf_tunnel *tunnel = &conn->session.tunnel;
+    uint8_t bits = gf_conn_is_open(conn) ? gf_client_state(conn) : tunnel->state;
+
+    return tunnel->is_killed ? bits | GF_STATE_KILLED : bits;
 }
 
 bool gf_tunnel_has_news(const struct gf_conn *conn)

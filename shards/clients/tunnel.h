@@ -18,6 +18,7 @@ struct gf_tunnel {
     uint8_t via;       /* seat of the last */
     bool is_local;     /* the client is on the origin's machine */
     bool owes_session; /* the other end has asked for it */
+    bool is_killed;    /* GF_STATE_KILLED */
     uint8_t state;     /* of the last envelope */
     uint64_t answered; /* the same */
 };

@@ -47,6 +47,16 @@ static bool kill_wants(const struct kill_fanout *kill, struct gf_conn *conn)
     return !filter->local || strcmp(filter->local, gf_conn_local(conn)) == 0;
 }
 
+/* The other end would replace an idle tunnel without a word to its client, so it is told why. */
+static void kill_other(struct gf_conn *conn)
+{
+    bool is_idle = conn->requests_count == 0 && conn->pins == 0 && !conn->held &&
+                   gf_conn_output_size(conn) == 0;
+
+    gf_conn_log(conn, GF_INCIDENT_CLOSED, "closed: CLIENT KILL");
+    gf_conn_close(conn, gf_conn_is_tunnel(conn) && is_idle);
+}
+
 static void kill_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
     struct kill_fanout *kill = gf_container(fanout, struct kill_fanout, fanout);
@@ -60,10 +70,11 @@ static void kill_on_core(struct gf_worker *worker, struct gf_fanout_command *fan
         if (!kill_wants(kill, conn))
             continue;
         slot->killed++;
+        conn->session.tunnel.is_killed = true;
         if (conn == fanout->conn)
             slot->self = true;
         else
-            gf_conn_cut_off(conn, GF_INCIDENT_CLOSED, "CLIENT KILL");
+            kill_other(conn);
     }
 }
 

@@ -195,6 +195,15 @@ class ThroughFollower(Case):
             self.assertEqual(ask(self.client, f"AUTH {password}"), OK)
             self.assertRegex(self.other.call("PING").value, b"^NOAUTH")
 
+    def test_leader_kills_the_client_of_a_follower(self):
+        idle = self.connect(self.follower, "CLIENT SETNAME idle", "GET k")
+        for name, client in ("idle", idle), ("blocked", self.blocked(self.follower, "blocked")):
+            killed = self.leader.call("CLIENT", "KILL", "ID", listed(self.leader, name)["id"])
+            self.assertEqual(killed.value, 1)
+            self.wait(lambda gone=name: not listed(self.follower, gone))
+            self.assertEqual(client.read_until_closed(), b"")
+        self.assertEqual(ask(self.client, "INCR n"), 1)
+
     def test_port_of_a_core_redirects(self):
         slot = self.leader.call("CLUSTER", "KEYSLOT", "k").value
         port = next(owner[1] for first, last, owner, *_ in plain(self.leader.call("CLUSTER", "SLOTS"))
