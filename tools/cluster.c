@@ -4,19 +4,23 @@
  */
 #include <errno.h>
 #include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "protocol/reply.h"
 #include "tools/client.h"
 
 #define NODES_MAX 5
 #define TEXT_MAX 272 /* a host and its port */
+#define TIMEOUT_S 5
+#define TIMEOUT_MAX_S 3600
 #define STATUS_DEGRADED 3
 #define STATUS_NO_LEADER 4
 
 static const char usage[] =
-    "usage: %s [--host HOST] [--port PORT] [--password TEXT] [ACTION]\n\n"
+    "usage: %s [--host HOST] [--port PORT] [--password TEXT] [--timeout SECONDS] [ACTION]\n\n"
     "  status                 who leads, who follows, and how far behind (the default)\n"
     "  hand-over [HOST:PORT]  make a follower the leader\n"
     "  forget HOST:PORT       take the vote from a node that is down\n"
@@ -24,6 +28,7 @@ static const char usage[] =
     "      --yes              do not ask for confirmation\n"
     "      --force            even if this node has no vote, or another one has more data\n\n"
     "Any node can be asked; the default is 127.0.0.1 6379. REDISCLI_AUTH can hold the password.\n"
+    "It has 5 seconds, or --timeout, to give its first answer.\n"
     "Exit status: 0 done, 1 failed, 2 wrong arguments.\n"
     "Of status also: 3 a node needs attention, 4 there is no leader.\n";
 
@@ -32,6 +37,7 @@ struct arguments {
     const char *action;
     char *host; /* of the node that the action names; or NULL */
     const char *port;
+    unsigned timeout_s;
     bool yes;
     bool force;
 };
@@ -145,6 +151,31 @@ static struct cluster cluster_read(struct client *client)
     return cluster;
 }
 
+static void on_timeout(int number)
+{
+    static const char text[] = ": this node does not answer; ask another one\n";
+    const char *name = program_invocation_short_name;
+
+    (void)number;
+    (void)!write(STDERR_FILENO, name, strlen(name)); /* the exit status says it too */
+    (void)!write(STDERR_FILENO, text, sizeof(text) - 1);
+    _exit(CLIENT_FAILED);
+}
+
+/* A node that hangs or is cut off is a common reason to run this program. The alarm also covers the
+ * name lookup and the connect. */
+static struct cluster cluster_open(struct client *client, const struct arguments *arguments)
+{
+    struct cluster cluster;
+
+    (void)signal(SIGALRM, on_timeout); /* cannot fail for this signal */
+    alarm(arguments->timeout_s);
+    client_open(client, &arguments->server);
+    cluster = cluster_read(client);
+    alarm(0);
+    return cluster;
+}
+
 /* ---- status -------------------------------------------------------------------------------- */
 
 static const char *duration_text(int64_t seconds, char text[TEXT_MAX])
@@ -223,8 +254,17 @@ static int status(const struct cluster *cluster)
 
 /* ---- changes ------------------------------------------------------------------------------- */
 
-static void hand_over(struct client *client, const struct arguments *arguments)
+static void hand_over(struct client *client, const struct arguments *arguments,
+                      const struct cluster *cluster)
 {
+    char name[TEXT_MAX] = "";
+
+    if (arguments->host)
+        snprintf(name, sizeof(name), "%s:%s", arguments->host, arguments->port);
+    if (cluster->leader >= 0 && strcmp(name, cluster->nodes[cluster->leader].name) == 0) {
+        printf("%s leads already.\n", name);
+        return;
+    }
     call(client, (const char *[]){"FAILOVER", arguments->host ? "TO" : NULL, arguments->host,
                                   arguments->port, NULL});
     puts("The new leader is in office.");
@@ -307,6 +347,15 @@ static void target_parse(struct arguments *arguments, char *word)
     arguments->port = colon + 1;
 }
 
+static unsigned timeout_parse(const char *word)
+{
+    uint64_t seconds;
+
+    if (!gf_bytes_parse_u64(gf_bytes_of(word), &seconds) || seconds < 1 || seconds > TIMEOUT_MAX_S)
+        client_fail(CLIENT_USAGE, "--timeout takes a number from 1 to %d", TIMEOUT_MAX_S);
+    return (unsigned)seconds;
+}
+
 static bool is_action(const struct arguments *arguments, const char *name)
 {
     return strcmp(arguments->action ? arguments->action : "status", name) == 0;
@@ -314,7 +363,7 @@ static bool is_action(const struct arguments *arguments, const char *name)
 
 static struct arguments arguments_parse(int argc, char **argv)
 {
-    struct arguments arguments = {.server = CLIENT_OPTIONS_DEFAULT};
+    struct arguments arguments = {.server = CLIENT_OPTIONS_DEFAULT, .timeout_s = TIMEOUT_S};
     bool fits;
 
     for (int i = 1; i < argc; i++) {
@@ -324,6 +373,8 @@ static struct arguments arguments_parse(int argc, char **argv)
         }
         if (i + 1 < argc && client_option(&arguments.server, argv[i], argv[i + 1]))
             i++;
+        else if (i + 1 < argc && strcmp(argv[i], "--timeout") == 0)
+            arguments.timeout_s = timeout_parse(argv[++i]);
         else if (strcmp(argv[i], "--yes") == 0)
             arguments.yes = true;
         else if (strcmp(argv[i], "--force") == 0)
@@ -345,14 +396,12 @@ static struct arguments arguments_parse(int argc, char **argv)
 int main(int argc, char **argv)
 {
     struct arguments arguments = arguments_parse(argc, argv);
-    struct cluster cluster;
     struct client client;
+    struct cluster cluster = cluster_open(&client, &arguments);
     int exit_status = 0;
 
-    client_open(&client, &arguments.server);
-    cluster = cluster_read(&client);
     if (is_action(&arguments, "hand-over"))
-        hand_over(&client, &arguments);
+        hand_over(&client, &arguments, &cluster);
     else if (is_action(&arguments, "forget"))
         forget(&client, &arguments);
     else if (is_action(&arguments, "recover"))

@@ -2,7 +2,9 @@
 """The commands, probes and tools that show and steer a cluster."""
 
 import os
+import socket
 import sys
+import types
 import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -30,7 +32,8 @@ def info(node, section="replication"):
 
 def tool(node, *words, stdin=b""):
     program = os.path.join(os.path.dirname(binary()), "tools", "cluster")
-    status, output, errors = shell([program, "--port", node.port, *words], stdin=stdin)
+    status, output, errors = shell([program, "--port", node.port, "--timeout", 60, *words],
+                                   stdin=stdin)
     return status, output + errors
 
 
@@ -71,6 +74,11 @@ class SingleNode(Case):
             server.restart("--unixsocket", path)
             self.assertEqual(probes("--port", 0, "--unixsocket", path), [0, 0])
 
+    def test_tool_gives_up_on_a_node_that_hangs(self):
+        with socket.create_server(("127.0.0.1", 0)) as silent:
+            node = types.SimpleNamespace(port=silent.getsockname()[1])
+            self.check_tool(1, "does not answer", node, "--timeout", 1)
+
     def test_its_id_lasts_and_it_has_no_cluster(self):
         options = ("--cluster-enabled", "yes", "--durability", "async")
         with start_server(*options, cores=1) as server:
@@ -80,7 +88,8 @@ class SingleNode(Case):
                 self.assertIn(b"requires connected replicas", ask(client, "FAILOVER"))
                 self.assertIn(b"not part of a cluster", ask(client, RECOVER))
             self.check_tool(1, "not a node of a go-fish cluster", server)
-            for words in (["forget"], ["forget", "x"], ["status", "x:1"], ["x"], ["--x"]):
+            for words in (["forget"], ["forget", "x"], ["status", "x:1"], ["x"], ["--x"],
+                          ["--timeout", 0]):
                 self.check_tool(2, "cluster: ", server, *words)
             server.end()
             server.restart(*options)
@@ -120,6 +129,7 @@ class ThreeNodes(Case):
         self.assertEqual(info(self.follower, "persistence")["loading"], "0")
         self.assertEqual(probes("--port", self.other.port, "--peers", self.cluster.peers), [0, 0])
         self.check_tool(0, f"{self.leader.name} +leader", self.follower, "status")
+        self.check_tool(0, "leads already", self.follower, "hand-over", self.leader.name)
 
     def test_refusals(self):
         for line, reason in (
