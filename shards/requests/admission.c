@@ -185,10 +185,16 @@ static enum gf_admission_verdict check_memory(struct gf_admission *a)
     return waits ? GF_ADMIT_LATER : GF_ADMIT_GO;
 }
 
+/* A follower has answered QUEUED for it, so only the reply to EXEC can tell why it is refused. */
+static bool was_queued_elsewhere(const struct gf_admission *a)
+{
+    return gf_conn_is_tunnel(a->conn) && gf_transaction_takes(a->conn, a->command);
+}
+
 /* The log must have room for what a write changes. */
 static enum gf_admission_verdict check_disk(struct gf_admission *a)
 {
-    if (!(a->worker->attention & GF_ATTENTION_DISK) || !leads(a))
+    if (!(a->worker->attention & GF_ATTENTION_DISK) || !leads(a) || was_queued_elsewhere(a))
         return GF_ADMIT_GO;
     switch (gf_durable_admits(a->worker, flags_of(a))) {
     case GF_DURABLE_GO:
@@ -223,7 +229,7 @@ static enum gf_admission_verdict check_transaction(struct gf_admission *a)
         gf_reply_error(a->reply, GF_MSG_NOT_IN_MULTI);
         return GF_ADMIT_REFUSE;
     }
-    if (gf_transaction_ends(a->command))
+    if (gf_transaction_ends(a->command) || was_queued_elsewhere(a))
         return GF_ADMIT_GO;
     for (uint32_t i = 0; i < a->words_count; i++)
         size += a->words[i].size;

@@ -111,6 +111,12 @@ class ThroughFollower(Case):
                                  "EXEC", "CLIENT GETNAME", "GET k", "SELECT 0", "GET k"),
                          [OK, QUEUED, QUEUED, QUEUED, [OK] * 3, b"x", b"v", OK, None])
 
+    def test_exec_tells_why_the_leader_refuses_a_transaction(self):
+        self.assertEqual(ask_all(self.client, "MULTI", "SET k v"), [OK, QUEUED])
+        self.addCleanup(self.leader.call, "CONFIG", "SET", "maxmemory", 0)
+        self.leader.call("CONFIG", "SET", "maxmemory", 1)
+        self.assertRegex(ask(self.client, "EXEC"), b"^EXECABORT .* because of: OOM")
+
     def test_watch_lasts_until_the_transaction_ends(self):
         for between, expected in (((), None), (("MULTI", "DISCARD"), [b"PONG"]),
                                   (("MULTI", "NOSUCH", "EXEC"), [b"PONG"]), (("RESET",), [b"PONG"])):
