@@ -227,6 +227,11 @@ void gf_feed_answered(struct gf_replica *replica, uint32_t seat, const struct gf
     gf_feed_send(replica);
 }
 
+static bool is_waited_for(const struct gf_replica *replica, const struct gf_follower *follower)
+{
+    return is_fed(replica, follower) && !gf_lane_is_stuck(follower->lane);
+}
+
 uint64_t gf_feed_sent(const struct gf_replica *replica)
 {
     uint64_t sent = replica->history.last_index;
@@ -234,11 +239,23 @@ uint64_t gf_feed_sent(const struct gf_replica *replica)
     for (uint32_t seat = 0; seat < GF_SEATS_MAX && replica->leads; seat++) {
         const struct gf_follower *follower = &replica->followers[seat];
 
-        if (is_fed(replica, follower) && follower->next <= sent &&
-            !gf_lane_is_stuck(follower->lane))
+        if (is_waited_for(replica, follower) && follower->next <= sent)
             sent = follower->next - 1;
     }
     return sent;
+}
+
+uint64_t gf_feed_acked(const struct gf_replica *replica)
+{
+    uint64_t acked = replica->history.last_index;
+
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX && replica->leads; seat++) {
+        const struct gf_follower *follower = &replica->followers[seat];
+
+        if (is_waited_for(replica, follower) && follower->match < acked)
+            acked = follower->match;
+    }
+    return acked;
 }
 
 bool gf_feed_is_close(const struct gf_replica *replica, uint32_t seat)

@@ -28,7 +28,9 @@ void gf_feed_answered(struct gf_replica *replica, uint32_t seat, const struct gf
 /* gf_feed_catch_up - the `done` of gf_lane.catch_up. */
 void gf_feed_catch_up(struct gf_op *op, int result);
 
-/* gf_feed_sent - the index up to which all connected followers were sent the log. */
+/* gf_feed_sent - the index up to which all connected followers were sent the log, except
+ * those whose lanes are stuck. gf_feed_acked - ... and have it on their disks. */
 uint64_t gf_feed_sent(const struct gf_replica *replica);
+uint64_t gf_feed_acked(const struct gf_replica *replica);
 /* gf_feed_is_close - this follower lacks only entries of the last moments. */
 bool gf_feed_is_close(const struct gf_replica *replica, uint32_t seat);

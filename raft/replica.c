@@ -84,9 +84,11 @@ static void files_release(const struct gf_replicas *set)
 }
 
 /* A reader that is left behind has to begin again, so the base waits for it, within limits. */
-static void base_move(struct gf_replica *replica, uint64_t read_index)
+static void base_move(struct gf_replica *replica)
 {
     struct gf_group_history *history = &replica->history;
+    uint64_t sent = gf_feed_sent(replica);
+    uint64_t read_index = replica->played < sent ? replica->played : sent;
 
     if (read_index < history->next_base.index && history->bases_passed <= BASES_HELD_MAX &&
         !gf_wal_is_full(history->wal))
@@ -103,12 +105,13 @@ void gf_replica_tidy(struct gf_replica *replica)
     const struct gf_replicas *set = replica->set;
     struct gf_group_history *history = &replica->history;
     size_t share = set->course.tail_size / set->groups_count;
-    uint64_t sent = gf_feed_sent(replica);
-    uint64_t read_index = replica->played < sent ? replica->played : sent;
+    uint64_t acked = gf_feed_acked(replica);
 
     if (history->bases_passed > 0)
-        base_move(replica, read_index);
-    gf_history_trim(history, read_index, share / SPARE_PART);
+        base_move(replica);
+    /* Sent is not enough: the first entry that a follower lacks tells how far behind it is
+     * (gf_feed_is_close, gf_replicas_copies). */
+    gf_history_trim(history, replica->played < acked ? replica->played : acked, share / SPARE_PART);
     if (set->kept_size > set->course.tail_size)
         gf_history_trim(history, UINT64_MAX, share);
 }

@@ -1,6 +1,7 @@
 /* A group in a cluster, message by message. No entries are kept in memory beyond what must be, so
  * playing and catching up read from the log. */
 #include <criterion/criterion.h>
+#include <string.h>
 
 #include "raft/journal/replica_fixture.h"
 #include "raft/journal/wal_memory.h"
@@ -408,6 +409,28 @@ Test(replica, a_new_id_votes_after_it_has_caught_up_and_the_old_one_is_gone)
     replica_tick(&f, 1);
     cr_expect(gf_members_votes(members, id));
     cr_expect_eq(members->voters_count, 3);
+}
+
+/* Seat 2 is a little further away, so it is always one entry behind the commit. */
+Test(replica, a_follower_just_behind_the_majority_counts_under_steady_load)
+{
+    char text[4000] = {0};
+
+    memset(text, 'x', sizeof(text) - 1);
+    f.course.tail_size = 16 * sizeof(text);
+    gf_replicas_steer(f.set, &f.course);
+    lead();
+    ack_all(2);
+    append(text);
+    ack_all(1);
+    append(text);
+    ack_all(1);
+    answer(2, GF_RPC_ACK, f.history->last_index - 1);
+    cr_expect_eq(gf_replicas_copies(f.set, 1), 1u << 1 | 1u << 2, "WAIT");
+    cr_expect_eq(gf_replicas_standing(f.set).heirs, 1u << 1 | 1u << 2, "hand-over and promotion");
+    ack_all(2);
+    replica_tick(&f, 1);
+    cr_expect_eq(f.set->kept_size, 0);
 }
 
 /* ---- busy peers and large entries ------------------------------------------------------------ */
