@@ -97,7 +97,8 @@ struct gf_course gf_policy_course(const struct gf_view *view, uint32_t heir)
 
 bool gf_policy_throttles(const struct gf_view *view)
 {
-    uint32_t running = others_find(view, GF_NODE_VOTES, GF_NODE_LOADING | GF_NODE_BROKEN);
+    uint32_t running =
+        others_find(view, GF_NODE_VOTES, GF_NODE_LOADING | GF_NODE_BROKEN | GF_NODE_BAD_DISK);
 
     return running != 0 && (running & ~seats_find(view, GF_NODE_LAGGING, 0)) == 0;
 }

@@ -30,3 +30,21 @@ Test(policy, only_voters_count_for_the_version)
     cr_expect_eq(version_among("200", 0x1), 2, "the others have not joined yet");
     cr_expect_eq(version_among("221", 0x5), 1);
 }
+
+static bool throttles(uint32_t first_flags, uint32_t second_flags)
+{
+    struct gf_view view = {.seats_count = 3};
+
+    for (uint32_t seat = 0; seat < view.seats_count; seat++)
+        view.seats[seat].connected = true;
+    view.seats[1].status.flags = GF_NODE_VOTES | first_flags;
+    view.seats[2].status.flags = GF_NODE_VOTES | second_flags;
+    return gf_policy_throttles(&view);
+}
+
+Test(policy, a_follower_with_a_bad_disk_does_not_decide_the_throttle)
+{
+    cr_expect(throttles(GF_NODE_BAD_DISK, GF_NODE_LAGGING));
+    cr_expect_not(throttles(GF_NODE_BAD_DISK | GF_NODE_LAGGING, GF_NODE_LOADING));
+    cr_expect_not(throttles(GF_NODE_BAD_DISK | GF_NODE_LAGGING, 0));
+}
