@@ -200,6 +200,7 @@ static const char *log_receive(struct gf_replica *replica, const struct gf_lane 
     }
     gf_election_set_leader(replica, lane->seat);
     replica->leader_commit = message.commit;
+    replica->heard_commit = message.commit;
     /* Committed entries are the same everywhere. The library would let its commit index fall. */
     if (message.index < history->commit_index) {
         message.index = history->commit_index;

@@ -39,6 +39,7 @@ struct gf_replica {
     uint32_t silence;       /* ticks since the leader was heard; of a leader: since it checked */
     uint32_t patience;      /* ticks until it stands for election */
     uint64_t leader_commit; /* as last heard; of a leader: the first entry of its term */
+    uint64_t heard_commit;  /* as last heard, also after it has begun to lead */
     uint64_t awaited;       /* index of its entry in the batch in flight; 0: none */
     uint64_t played;        /* index */
     uint64_t loading_goal;  /* index at which this pass ends */
@@ -153,6 +154,14 @@ static inline void gf_replicas_flush(struct gf_replicas *set)
 static inline bool gf_replica_is_established(const struct gf_replica *replica)
 {
     return replica->leads && replica->history.commit_index >= replica->leader_commit;
+}
+
+/* gf_replica_known_commit - the last index that it knows to be committed, here or at its leader. */
+static inline uint64_t gf_replica_known_commit(const struct gf_replica *replica)
+{
+    uint64_t own = replica->history.commit_index;
+
+    return replica->heard_commit > own ? replica->heard_commit : own;
 }
 
 /* ---- replicas.c, for the journal ------------------------------------------------------------- */

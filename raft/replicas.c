@@ -54,7 +54,7 @@ static void loading_tick(struct gf_replica *replica)
 
 static void lag_tick(struct gf_replica *replica)
 {
-    uint64_t commit_index = replica->history.commit_index;
+    uint64_t commit_index = gf_replica_known_commit(replica);
     uint64_t ticks = replica->lag_goal > 0 ? replica->set->tick - replica->lag_since : 0;
 
     if (replica->played < replica->lag_goal) {

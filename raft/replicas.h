@@ -90,7 +90,7 @@ struct gf_standing {
     bool is_current;    /* every group knows its leader, and has most of what that has committed */
     bool is_voter;      /* in every group */
     bool is_stale;      /* this disk lacks entries that it has acknowledged: it is an old copy */
-    uint64_t lag_ms;    /* how long the oldest committed entry has waited to be played */
+    uint64_t lag_ms;    /* how long the oldest committed entry has waited to arrive and be played */
     uint64_t offset;    /* entries applied, in all groups */
     uint32_t voters;    /* a bit for each seat that has a voter in every group */
     uint32_t heirs;     /* ... whose node is close behind this one in every group that leads */

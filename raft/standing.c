@@ -36,7 +36,7 @@ static uint32_t heirs_of(const struct gf_replica *replica)
 
 static uint64_t lag_ms_of(const struct gf_replica *replica)
 {
-    if (replica->played >= replica->history.commit_index)
+    if (replica->played >= gf_replica_known_commit(replica))
         return 0;
     return replica->lag_ticks * replica->set->options.election_timeout_ms / GF_ELECTION_TICKS;
 }

@@ -242,6 +242,24 @@ Test(replica, lag_counts_from_the_commit_also_for_entries_on_the_disk)
     cr_expect_eq(gf_replicas_standing(f.set).lag_ms, 0);
 }
 
+/* Otherwise it would stand for election first, and the others would wait until it has caught up. */
+Test(replica, a_follower_lags_when_committed_entries_have_not_arrived)
+{
+    struct gf_rpc heartbeat = at(GF_RPC_HEARTBEAT, 2, 2);
+
+    heartbeat.commit = 2;
+    (void)replica_play(&f);
+    for (uint32_t i = 0; i <= GF_ELECTION_TICKS; i++) {
+        tell(1, heartbeat);
+        replica_tick(&f, 1);
+    }
+    cr_expect_eq(gf_replicas_standing(f.set).lag_ms, f.set->options.election_timeout_ms);
+    entry(2, 2, 0, "a");
+    commit(2);
+    (void)replica_play(&f);
+    cr_expect_eq(gf_replicas_standing(f.set).lag_ms, 0);
+}
+
 /* ---- elections ------------------------------------------------------------------------------- */
 
 Test(replica, a_vote_leaves_when_it_is_durable_and_is_given_once)
