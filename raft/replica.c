@@ -91,7 +91,7 @@ static void base_move(struct gf_replica *replica)
     uint64_t read_index = replica->played < sent ? replica->played : sent;
 
     if (read_index < history->next_base.index && history->bases_passed <= BASES_HELD_MAX &&
-        !gf_wal_is_full(history->wal))
+        !replica->set->needs_room && !gf_wal_is_full(history->wal))
         return;
     gf_history_rebase(history);
     if (replica->played < history->base.index)

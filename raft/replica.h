@@ -106,6 +106,7 @@ struct gf_replicas {
     bool runs; /* from gf_replicas_start to gf_replicas_leave */
     bool is_stale;
     bool rewrite_asked;
+    bool needs_room;
     uint64_t tenure;
     uint64_t tick;
     uint64_t seed;

@@ -169,6 +169,15 @@ bool gf_replicas_rewrite_asked(struct gf_replicas *replicas)
     return asked;
 }
 
+void gf_replicas_need_room(struct gf_replicas *replicas, bool needs_room)
+{
+    bool is_news = needs_room && !replicas->needs_room;
+
+    replicas->needs_room = needs_room;
+    if (is_news && replicas->runs)
+        groups_visit(replicas, gf_replica_tidy);
+}
+
 /* ---- start and end --------------------------------------------------------------------------- */
 
 struct gf_replicas *gf_replicas_create(struct gf_core *core, struct gf_wal *wal,

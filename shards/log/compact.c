@@ -415,6 +415,9 @@ static bool compact_is_idle(const struct gf_compact *compact)
 
 void gf_compact_look(struct gf_worker *worker)
 {
+    if (worker->durable.replicas)
+        gf_replicas_need_room(worker->durable.replicas,
+                              worker->record.on && gf_compact_needs_old_files(worker));
     if (worker->record.on && compact_is_idle(&worker->compact) && gf_compact_may_write(worker))
         compact_defer(worker);
 }

@@ -270,6 +270,11 @@ bool gf_compact_needs_room(const struct gf_worker *worker)
     return spare_size(worker) == 0;
 }
 
+bool gf_compact_needs_old_files(const struct gf_worker *worker)
+{
+    return !has_begun(worker) && spare_size(worker) == 0;
+}
+
 bool gf_compact_can_give(const struct gf_worker *worker)
 {
     return spare_size(worker) >= worker->settings.durability_segment_size;

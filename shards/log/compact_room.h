@@ -41,6 +41,10 @@ bool gf_compact_may_write(const struct gf_worker *worker);
  * there is more. */
 bool gf_compact_needs_room(const struct gf_worker *worker);
 
+/* gf_compact_needs_old_files - in a cluster: no round runs, and the next one needs the room of the
+ * files that wait for a slow follower. */
+bool gf_compact_needs_old_files(const struct gf_worker *worker);
+
 /* gf_compact_can_give - another core may have a segment's room that this one has: it has enough for
  * its next round without. */
 bool gf_compact_can_give(const struct gf_worker *worker);

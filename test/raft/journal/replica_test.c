@@ -403,6 +403,24 @@ Test(replica, a_follower_without_room_gets_no_more)
     cr_expect_gt(f.history->base.index, 1000);
 }
 
+Test(replica, old_files_do_not_wait_for_a_follower_when_their_room_is_needed)
+{
+    lead();
+    ack_all(2);
+    while (!f.peers[2].lane->is_starved) {
+        append("x");
+        ack_all(1);
+        tell(1, (struct gf_rpc){.type = GF_RPC_CREDIT, .index = f.peers[1].lane->sent});
+    }
+    (void)gf_journal_begin_anew(f.journal, 0);
+    gf_journal_end_anew(f.journal, 0);
+    append("all");
+    ack_all(1);
+    cr_expect_eq(f.history->base.index, 1);
+    gf_replicas_need_room(f.set, true);
+    cr_expect_eq(f.history->base.index, f.history->last_index - 1);
+}
+
 Test(replica, a_new_id_votes_after_it_has_caught_up_and_the_old_one_is_gone)
 {
     const struct gf_members *members = &f.history->members;
