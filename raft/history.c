@@ -328,8 +328,11 @@ void gf_history_commit(struct gf_group_history *history, uint64_t index)
                 .mark = entry->mark,
                 .members = history->committed_members,
             };
+            history->begun_size = 0;
         }
+        history->begun_size += entry->size;
         if (entry->kind & GF_KIND_ENDS) {
+            history->rewrite_size = history->begun_size;
             history->next_base = history->begun;
             history->bases_passed++;
             history->lacks_end = false;

@@ -102,6 +102,8 @@ struct gf_group_history {
     struct gf_base next_base; /* of the last complete rewrite */
     struct gf_base begun;     /* of the last one that has begun */
     uint32_t bases_passed;    /* complete rewrites since the base's own */
+    uint64_t begun_size;      /* bytes of the entries that were committed since `begun` */
+    uint64_t rewrite_size;    /* ... when the last complete rewrite ended */
     bool lacks_end;           /* of the rewrite that it begins with: it is not committed here */
 };
 

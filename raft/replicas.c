@@ -169,6 +169,15 @@ bool gf_replicas_rewrite_asked(struct gf_replicas *replicas)
     return asked;
 }
 
+uint64_t gf_replicas_rewrite_size(const struct gf_replicas *replicas)
+{
+    uint64_t size = 0;
+
+    for (uint32_t i = 0; i < replicas->groups_count; i++)
+        size += replicas->groups[i].history.rewrite_size;
+    return size;
+}
+
 void gf_replicas_need_room(struct gf_replicas *replicas, bool needs_room)
 {
     bool is_news = needs_room && !replicas->needs_room;

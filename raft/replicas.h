@@ -116,6 +116,9 @@ bool gf_replicas_has_stored(const struct gf_replicas *replicas, uint64_t positio
 void gf_replicas_ask_rewrite(struct gf_replicas *replicas);
 bool gf_replicas_rewrite_asked(struct gf_replicas *replicas);
 
+/* gf_replicas_rewrite_size - bytes of the entries of each group's last complete rewrite. */
+uint64_t gf_replicas_rewrite_size(const struct gf_replicas *replicas);
+
 /* gf_replicas_need_room - while this holds, files from before a rewrite wait for no slow follower.
  * It begins again at that rewrite. */
 void gf_replicas_need_room(struct gf_replicas *replicas, bool needs_room);

@@ -5,6 +5,7 @@
 
 #include "core/core.h"
 #include "raft/journal.h"
+#include "raft/replicas.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -293,11 +294,15 @@ bool gf_compact_is_scarce(const struct gf_worker *worker)
     return spare_size(worker) < UNSEEN_SIZE;
 }
 
-/* Its disk may be smaller than the leader's, so it also asks while a round still fits. */
+/* Its disk may be smaller than the leader's, so it also asks while a round still fits.
+ * A broken node has no data to go by: the last rewrite says how small the log can get. */
 bool gf_compact_is_overdue(const struct gf_worker *worker)
 {
     uint64_t past = gf_journal_past(worker->durable.journal);
     uint64_t ample = LOG_PER_DATA * (data_size(worker) + worker->settings.durability_segment_size);
 
+    if (worker->apply.is_broken &&
+        past <= LOG_PER_DATA * gf_replicas_rewrite_size(worker->durable.replicas))
+        return false;
     return past > 2 * size_limit(worker) || (past > ample && room_size(worker) < ample);
 }

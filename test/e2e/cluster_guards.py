@@ -51,6 +51,28 @@ class Case(unittest.TestCase):
         return client
 
 
+class Rewrites(Case):
+    def test_broken_follower_does_not_ask_for_rewrites_without_end(self):
+        module = os.path.join(os.path.dirname(binary()), "test", "module", "tally.so")
+        self.start("--durability-segment-size", "64kb", "--log-compression", "no",
+                   "--partitions", 4, "--load-module", module)
+        del self.follower.options[-2:]
+        self.restart(self.follower)
+        client = self.connect(self.leader, "TALLY.ADD a x 1", "TALLY.ADD b x 1")
+        self.follower.wait_log("THIS NODE IS BROKEN", 2)
+        client.pipeline([("SET", key, "x" * 20000) for key in range(150)])
+
+        def count():
+            return int(ask(client, "INFO persistence").split(b"aof_rewrites:")[1].split()[0])
+
+        def rests():
+            before = count()
+            self.assertLess(before, 15)
+            return before > 0 and not eventually(lambda: count() > before, 1)
+
+        self.until(rests)
+
+
 class Passwords(Case):
     def test_broken_follower_admits_nobody_by_the_old_password(self):
         module = os.path.join(os.path.dirname(binary()), "test", "module", "tally.so")
