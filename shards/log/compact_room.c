@@ -16,6 +16,7 @@
 #define LOG_SEGMENTS_MIN 4u
 #define SPARE_PART 16u /* of a segment, and of the data: what a round may take besides the keys */
 #define UNUSED_SIZE (256u << 10) /* at the end of a segment: the next entry does not fit there */
+#define NEXT_PART 8u             /* of a round: the next one may be so much larger */
 #define CERTAIN_PART 2u          /* the sizes of keys do not say more of the data's than that */
 #define GAIN_PART 4u             /* of the data: a round that gains less is not worth it */
 /* Bytes that may be written until somebody looks again: one batch is on its way, one collects. */
@@ -248,7 +249,8 @@ bool gf_compact_may_write(const struct gf_worker *worker)
 }
 
 /* Bytes that others may write now: this round needs its room, and when it has ended, and what was
- * before it has gone, the next one does. */
+ * before it has gone, the next one does. That one's size is estimated again when this one ends. If
+ * it then lacks the least bit of room, it never begins: hence the margin. */
 static uint64_t spare_size(const struct gf_worker *worker)
 {
     uint64_t first_mark = worker->compact.first_mark;
@@ -256,9 +258,10 @@ static uint64_t spare_size(const struct gf_worker *worker)
     uint64_t old = gf_journal_before(worker->durable.journal, runs ? first_mark : UINT64_MAX);
     uint64_t room = room_size(worker);
     uint64_t needed = size_left(worker) + worker->settings.durability_segment_size;
+    uint64_t next = round_size(worker) + round_size(worker) / NEXT_PART;
 
-    if (old < round_size(worker))
-        needed += round_size(worker) - old;
+    if (old < next)
+        needed += next - old;
     return room > needed ? room - needed : 0;
 }
 

@@ -371,6 +371,28 @@ Test(compact, keeps_its_room_from_a_crowd)
     end();
 }
 
+/* Writers take all the room that a slow round leaves them. When it ends, the keys turn out to take
+ * a little more of the log than was thought. */
+Test(compact, keeps_room_for_a_round_that_is_larger_than_the_last)
+{
+    struct gf_worker *worker;
+
+    disk_byte_ns = 0;
+    begin(80, 256 << 10);
+    worker = node_worker(&node, 0);
+    worker->settings.command_slice_elements = 1; /* a key in each turn */
+    for (unsigned i = 0; worker->compact.rounds < 4 * (uint64_t)worker->owned_count; i++) {
+        if (worker->compact.active)
+            worker->compact.ratio = 0.9;
+        if (i < 400)
+            send_set(&client, i, VALUE_SIZE / 4);
+        else
+            send_set(&client, 400, VALUE_SIZE_MAX);
+        cr_assert_not(is_refused(answer(&client)), "after %u", i);
+    }
+    end();
+}
+
 /* What does not fit is not begun: it would take the room that DEL needs. When keys are deleted, it
  * fits. */
 Test(compact, waits_until_it_fits)
