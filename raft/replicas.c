@@ -169,6 +169,11 @@ bool gf_replicas_rewrite_asked(struct gf_replicas *replicas)
     return asked;
 }
 
+uint64_t gf_replicas_rewrite_mark(const struct gf_replicas *replicas, uint16_t group)
+{
+    return gf_replica_find(replicas, group)->history.next_base.mark;
+}
+
 uint64_t gf_replicas_rewrite_size(const struct gf_replicas *replicas)
 {
     uint64_t size = 0;

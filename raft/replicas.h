@@ -116,6 +116,8 @@ bool gf_replicas_has_stored(const struct gf_replicas *replicas, uint64_t positio
 void gf_replicas_ask_rewrite(struct gf_replicas *replicas);
 bool gf_replicas_rewrite_asked(struct gf_replicas *replicas);
 
+/* gf_replicas_rewrite_mark - where the group's last complete rewrite begins in the journal. */
+uint64_t gf_replicas_rewrite_mark(const struct gf_replicas *replicas, uint16_t group);
 /* gf_replicas_rewrite_size - bytes of the entries of each group's last complete rewrite. */
 uint64_t gf_replicas_rewrite_size(const struct gf_replicas *replicas);
 

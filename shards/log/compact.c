@@ -137,6 +137,8 @@ static void compact_asked(struct gf_worker *worker)
 /* The disk has what was written anew: not before that is what came before it superfluous. */
 static void partitions_release(struct gf_worker *worker)
 {
+    if (worker->durable.replicas)
+        return; /* they release by themselves */
     for (uint32_t i = 0; i < worker->owned_count; i++) {
         uint16_t partition = worker->owned[i];
 
@@ -482,6 +484,12 @@ void gf_compact_start(struct gf_worker *worker)
     gf_compact_measure(worker);
     compact->marks = gf_alloc_zero(GF_MEMORY_OTHER, worker->server->router.partitions_count *
                                                         sizeof(*compact->marks));
+    if (!worker->durable.replicas)
+        return;
+    for (uint32_t i = 0; i < worker->owned_count; i++)
+        compact->marks[worker->owned[i]] =
+            gf_replicas_rewrite_mark(worker->durable.replicas, worker->owned[i]);
+    gf_compact_resume(worker);
 }
 
 void gf_compact_stop(struct gf_worker *worker)

@@ -59,6 +59,7 @@ struct gf_compact {
     uint64_t disk_free;        /* bytes, at the last look (compact_room.h)                     */
     uint64_t *marks;           /* of the last complete one, by partition; owned                */
     uint64_t rounds;           /* partitions so far                                            */
+    bool is_resumed;           /* the latest round was begun by an earlier leader */
     bool released;             /* what came before is, and goes with the write that is waited for */
     uint64_t data;             /* bytes in memory of the keys that this round has written      */
     int64_t booked;            /* ... of all data, by this core's account, when it began       */

@@ -117,7 +117,7 @@ static uint64_t old_size_max(const struct gf_worker *worker)
     uint64_t others = all > compact->own ? all - compact->own : 0;
     uint64_t size = keys_size(worker);
 
-    if (compact->rounds < worker->owned_count)
+    if (compact->rounds < worker->owned_count || compact->is_resumed)
         return UINT64_MAX;
     return compact->keys > size ? others + compact->keys - size : others;
 }
@@ -154,9 +154,47 @@ void gf_compact_measure_begin(struct gf_worker *worker)
     struct gf_compact *compact = &worker->compact;
 
     compact->begin = gf_journal_appended(worker->durable.journal);
+    compact->is_resumed = false;
     compact->own = 0;
     compact->data = 0;
     compact->booked = data_account(worker);
+}
+
+/* How many partitions were last written at `mark` or behind it. */
+static uint32_t written_since(const struct gf_worker *worker, uint64_t mark)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < worker->owned_count; i++)
+        count += worker->compact.marks[worker->owned[i]] >= mark;
+    return count;
+}
+
+/* Any mark may be where that round began. It takes the one from which the rest gains most. */
+void gf_compact_resume(struct gf_worker *worker)
+{
+    struct gf_compact *compact = &worker->compact;
+    const struct gf_journal *journal = worker->durable.journal;
+    uint64_t room = room_size(worker);
+    uint64_t best = 0;
+
+    if (room >= round_size(worker))
+        return;
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        uint64_t mark = compact->marks[worker->owned[i]];
+        uint32_t done = written_since(worker, mark);
+        uint64_t written = round_size(worker) / worker->owned_count * done;
+        uint64_t size = round_size(worker) - written;
+        uint64_t gain = gf_journal_before(journal, mark);
+
+        if (done == worker->owned_count || size > room || gain <= size + best)
+            continue;
+        best = gain - size;
+        compact->is_resumed = true;
+        compact->first_mark = mark;
+        compact->rounds = done;
+        compact->written = written;
+    }
 }
 
 /* What a command over several cores allocates and frees is booked where it runs, whosever the keys
@@ -193,10 +231,12 @@ void gf_compact_measure_log(struct gf_worker *worker)
     uint64_t least =
         all > compact->own ? (uint64_t)((double)size * (double)compact->own / (double)all) : size;
 
+    compact->base = size;
+    if (compact->is_resumed) /* it has seen only a part of the keys */
+        return;
     correct_account(worker, all > compact->own ? (int64_t)(all - compact->own) : 0);
     if (data_size(worker) > worker->settings.durability_segment_size)
         compact->ratio = (double)compact->keys / (double)data_size(worker);
-    compact->base = size;
     compact->extra = least > compact->keys ? least - compact->keys : 0;
 }
 

@@ -31,6 +31,10 @@ void gf_compact_measure(struct gf_worker *worker);
 void gf_compact_measure_begin(struct gf_worker *worker);
 void gf_compact_measure_log(struct gf_worker *worker);
 
+/* gf_compact_resume - a leader has taken office, and has its `marks`. Its predecessor may have used
+ * up the room of a round that it did not finish. If no whole round fits, that one goes on. */
+void gf_compact_resume(struct gf_worker *worker);
+
 /* gf_compact_partitions_left - those still to be written before all have been. */
 uint64_t gf_compact_partitions_left(const struct gf_worker *worker);
 

@@ -17,6 +17,7 @@
 #include "core/alloc.h"
 #include "core/core.h"
 #include "core/log.h"
+#include "shards/log/compact_room.h"
 #include "support/folder.h"
 #include "support/node_fixture.h"
 
@@ -390,6 +391,43 @@ Test(compact, keeps_room_for_a_round_that_is_larger_than_the_last)
             send_set(&client, 400, VALUE_SIZE_MAX);
         cr_assert_not(is_refused(answer(&client)), "after %u", i);
     }
+    end();
+}
+
+/* As a new leader does: of its predecessor's rewrites it knows only the marks. */
+static void take_office(struct gf_worker *worker)
+{
+    uint64_t *marks = worker->compact.marks;
+
+    worker->compact.marks = NULL;
+    gf_compact_stop(worker);
+    worker->compact = (struct gf_compact){0};
+    gf_compact_start(worker);
+    gf_free(GF_MEMORY_OTHER, worker->compact.marks);
+    worker->compact.marks = marks;
+    gf_compact_resume(worker);
+}
+
+/* Most of a round is written. The room that is left is enough for its rest, but for no new one. */
+Test(compact, a_new_leader_finishes_the_round_that_was_begun)
+{
+    struct gf_worker *worker;
+
+    begin(80, 256 << 10);
+    worker = node_worker(&node, 0);
+    for (unsigned i = 0; i < 400; i++) {
+        send_set(&client, i, VALUE_SIZE / 4);
+        cr_assert_not(is_refused(answer(&client)));
+    }
+    while (worker->compact.rounds < worker->owned_count * 3 / 4) {
+        if (worker->compact.active)
+            node_turn_all(&node, 1);
+        else
+            cr_assert_not(is_refused(set(400)));
+    }
+    take_office(node_enter(&node, 0));
+    for (unsigned i = 0; i < 200; i++)
+        cr_assert_not(is_refused(set(400)), "after %u", i);
     end();
 }
 
