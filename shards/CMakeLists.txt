@@ -198,6 +198,7 @@ gf_library(shards
   clients/ports.c
   clients/session_record.c
   clients/slow_event.c
+  clients/throttle.c
   clients/tunnel.c
 
   memory/background.c

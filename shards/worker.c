@@ -77,6 +77,7 @@ static const struct gf_library_hooks library_hooks = {
 /* clang-format off */
 static void (*const conn_leave[])(struct gf_conn *conn) = {
     gf_gate_leave,
+    gf_throttle_leave,
     gf_waiters_leave,
     gf_pipeline_leave,
     gf_transaction_end,
@@ -210,6 +211,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_list_init(&worker->requests_free);
     gf_list_init(&worker->outbox);
     gf_list_init(&worker->corked);
+    gf_throttle_init(&worker->throttle);
     gf_list_init(&worker->epoch.waiting);
     worker->cork_timer.fired = gf_conn_uncork_fired;
     gf_slowlog_init(&worker->slowlog);

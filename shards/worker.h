@@ -16,6 +16,7 @@
 #include "shards/clients/conn.h"
 #include "shards/clients/listener.h"
 #include "shards/clients/pause.h"
+#include "shards/clients/throttle.h"
 #include "shards/figures/clock_watch.h"
 #include "shards/figures/incident.h"
 #include "shards/figures/latency.h"
@@ -112,6 +113,7 @@ struct gf_worker {
     struct gf_background *background; /* expiry, growth, stalled clients; owned           */
     struct gf_maxmemory maxmemory;    /* what keeps the node under it                     */
     struct gf_timing timing;
+    struct gf_throttle throttle;  /* writes that wait for the log                     */
     struct gf_pause pause;        /* CLIENT PAUSE                                     */
     struct gf_monitors monitors;  /* MONITOR                                          */
     struct gf_trackings tracking; /* client-side caching                              */

@@ -125,6 +125,8 @@ struct gf_conn {
     struct gf_op resume; /* deferred: go on parsing `in`                         */
     struct gf_op closed; /* the driver's close                                   */
 
+    struct gf_link throttle_link; /* it is held for the log (throttle.h) */
+
     /* In a cluster (forward/). */
     struct gf_upstream *upstream; /* its connection to the leader; or NULL   */
     uint8_t upstream_state;       /* enum gf_client_state: what it has there */

@@ -200,6 +200,7 @@ static enum gf_admission_verdict check_disk(struct gf_admission *a)
     case GF_DURABLE_GO:
         return GF_ADMIT_GO;
     case GF_DURABLE_LATER:
+        gf_throttle_hold(a->conn);
         return GF_ADMIT_LATER;
     case GF_DURABLE_FULL:
         break;

@@ -116,16 +116,19 @@ static uint16_t core_for(const struct gf_conn *conn, const struct gf_eval *scrip
 }
 
 /* A script that may write waits for a slow disk and for eviction, as any write does. */
-static bool is_throttled(const struct gf_conn *conn, const struct gf_eval *script)
+static bool is_throttled(struct gf_conn *conn, const struct gf_eval *script)
 {
     struct gf_worker *worker = conn->worker;
 
     if (worker->attention == 0 || script->read_only)
         return false;
-    return ((worker->attention & GF_ATTENTION_DISK) &&
-            gf_durable_admits(worker, GF_WRITE) == GF_DURABLE_LATER) ||
-           ((worker->attention & GF_ATTENTION_MEMORY) &&
-            gf_maxmemory_delays(worker, conn->requests_count > 0));
+    if ((worker->attention & GF_ATTENTION_DISK) &&
+        gf_durable_admits(worker, GF_WRITE) == GF_DURABLE_LATER) {
+        gf_throttle_hold(conn);
+        return true;
+    }
+    return (worker->attention & GF_ATTENTION_MEMORY) &&
+           gf_maxmemory_delays(worker, conn->requests_count > 0);
 }
 
 static bool may_start(struct gf_conn *conn, const struct gf_eval *script, uint16_t core)

@@ -283,7 +283,28 @@ Test(durable, writes_wait_for_a_disk_that_has_stopped)
     end();
 }
 
-/* ... however rarely the core looks: it may have much to do, or little time. */
+/* Trying the write again in each turn would take a whole CPU from the disk, or from a follower. */
+Test(durable, a_write_that_waits_lets_the_core_sleep)
+{
+    const struct gf_conn *conn;
+
+    start(GF_DURABILITY_ASYNC);
+    holds_back = true;
+    node_client_format(&client, "SET %s 1\r\n", near);
+    node_client_expect(&client, "+OK\r\n");
+    while (!node_worker(&node, 0)->durable.disk[GF_DISK_BEHIND])
+        node_turn_all(&node, 1);
+    conn = gf_container(gf_list_peek_front(&node_worker(&node, 0)->conns), struct gf_conn, link);
+    node_client_format(&client, "SET %s 2\r\n", near);
+    while (conn->in.size == 0 || gf_op_is_deferred(&conn->resume))
+        node_turn_all(&node, 1);
+    cr_expect(conn->held);
+    disk_go_on();
+    node_client_expect(&client, "+OK\r\n");
+    end();
+}
+
+/* The second holds however rarely the core looks: it may have much to do, or little time. */
 Test(durable, writes_wait_in_time_though_turns_are_long)
 {
     start(GF_DURABILITY_ASYNC);
