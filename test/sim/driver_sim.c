@@ -321,16 +321,22 @@ static void send_copy(struct sim_driver *driver, struct port *port, struct gf_se
         memcpy(port->copy + at, op->parts[i].data, op->parts[i].size);
 }
 
-/* The sender promised to leave every byte alone until done. */
-static void send_verify(struct sim_driver *driver, const struct port *port)
+/* The sender promised to leave every byte alone until done. Compares those from `begin` up to
+ * `end`. */
+static void send_verify(struct sim_driver *driver, const struct port *port, size_t begin,
+                        size_t end)
 {
     struct gf_send_op *op = gf_container(port->writer, struct gf_send_op, op);
     size_t at = 0;
 
     for (uint32_t i = 0; i < op->parts_count; i++) {
+        size_t from = at > begin ? at : begin;
+        size_t to = at + op->parts[i].size < end ? at + op->parts[i].size : end;
+
         SIM_CHECK(driver->world, at + op->parts[i].size <= port->copy_size);
         SIM_CHECK(driver->world,
-                  memcmp(port->copy + at, op->parts[i].data, op->parts[i].size) == 0);
+                  from >= to ||
+                      memcmp(port->copy + from, op->parts[i].data + (from - at), to - from) == 0);
         at += op->parts[i].size;
     }
     SIM_CHECK(driver->world, at == port->copy_size);
@@ -386,9 +392,9 @@ static void port_writer_fire(struct sim_event *event)
         sim_op_ready(driver, op);
         return;
     }
-    send_verify(driver, port);
     if (size > port->copy_size - send->sent)
         size = port->copy_size - send->sent;
+    send_verify(driver, port, send->sent, send->sent + size);
     result = sim_write(port->socket, port->copy + send->sent, size);
     sim_note(driver->world, "send", op->handle, result);
     if (result == 0)
@@ -410,7 +416,7 @@ static void writer_deliver(struct sim_driver *driver, struct port *port)
     if ((op->state & SIM_OP_KIND) == SIM_OP_SEND) {
         struct gf_send_op *send = gf_container(op, struct gf_send_op, op);
 
-        send_verify(driver, port);
+        send_verify(driver, port, 0, port->copy_size);
         gf_free(GF_MEMORY_OTHER, port->copy);
         port->copy = NULL;
         /* The driver may change the parts: nobody may count on them now. */
