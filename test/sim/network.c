@@ -332,6 +332,14 @@ struct sim_socket *sim_connect(struct sim_world *world, struct sim_machine *from
     return &connection->ends[0];
 }
 
+void sim_make_local(struct sim_socket *socket)
+{
+    char *text = socket_peer(socket)->peer.text;
+
+    snprintf(text, sizeof(socket->local.text), "127.0.0.1%.6s", strchr(socket->local.text, ':'));
+    memcpy(socket->local.text, text, sizeof(socket->local.text));
+}
+
 void sim_machine_init(struct sim_machine *machine, struct sim_world *world, uint32_t id)
 {
     *machine = (struct sim_machine){.world = world, .id = id};

@@ -117,6 +117,9 @@ struct sim_socket *sim_handle_find(struct sim_machine *machine, int handle);
 struct sim_socket *sim_connect(struct sim_world *world, struct sim_machine *from,
                                struct sim_machine *to, uint16_t port);
 
+/* sim_make_local - the other end of this new connection sees it come from 127.0.0.1. */
+void sim_make_local(struct sim_socket *socket);
+
 /* sim_write - as much as the window takes, at most `size`. Returns bytes taken; 0 = wait for
  * writable; GF_EIO = the connection is broken. */
 int sim_write(struct sim_socket *socket, const char *data, size_t size);

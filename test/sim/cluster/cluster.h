@@ -21,6 +21,9 @@ struct sim_member {
     struct sim_event start;
     const struct gf_release *release; /* at its next start; NULL: today's */
     const struct gf_module *module;   /* the commands that this adds; or NULL */
+    /* While it is slow (sim_stage_slow_down): */
+    uint64_t work_ns;
+    void (*pause)(struct gf_pace *pace); /* the server's own */
 };
 
 struct sim_cluster {

@@ -271,6 +271,7 @@ static const struct episode {
     {.name = "late-answer", .scene = sim_scene_late_answer, .one_in = 30},
     {.name = "clocks-back", .scene = sim_scene_clocks_back, .one_in = 30},
     {.name = "amnesia", .scene = sim_scene_amnesia, .one_in = 30},
+    {.name = "quiet-crash", .scene = sim_scene_quiet_crash, .one_in = 30},
     {.name = "slow-votes", .scene = sim_scene_slow_votes, .one_in = 30},
     {.name = "long-log", .scene = sim_scene_long_log, .one_in = 400},
     {.name = "diverge", .scene = sim_scene_diverge, .one_in = 30},
@@ -280,7 +281,11 @@ static const struct episode {
     {.name = "slow-followers", .scene = sim_scene_slow_followers, .one_in = 30},
     {.name = "long-command", .scene = sim_scene_long_command, .one_in = 30},
     {.name = "large-entry", .scene = sim_scene_large_entry, .one_in = 30},
+    {.name = "late-commit", .scene = sim_scene_late_commit, .one_in = 30},
+    {.name = "flood", .scene = sim_scene_flood, .one_in = 60},
     {.name = "ask-follower", .scene = sim_scene_ask_follower, .one_in = 30},
+    {.name = "lose-reply", .scene = sim_scene_lose_reply, .one_in = 30},
+    {.name = "protected-mode", .scene = sim_scene_protected_mode, .one_in = 30},
 };
 
 static const struct episode *episode_find(const char *name)

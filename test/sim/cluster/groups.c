@@ -125,11 +125,6 @@ bool sim_groups_are_changing(const struct gf_replicas *replicas)
     return replicas->groups[0].history.members_index > replicas->groups[0].history.commit_index;
 }
 
-uint64_t sim_groups_term(const struct gf_replicas *replicas)
-{
-    return replicas->groups[0].history.term;
-}
-
 uint64_t sim_groups_counted(const struct gf_replicas *replicas)
 {
     return replicas->groups[0].history.commit_index -
@@ -140,6 +135,11 @@ void sim_groups_pad(struct gf_replicas *replicas, uint32_t count)
 {
     for (; count > 0 && replicas->groups[0].leads; count--)
         gf_replica_append(&replicas->groups[0], GF_ENTRY_BARRIER, GF_BYTES(""));
+}
+
+uint64_t sim_groups_term(const struct gf_replicas *replicas, uint16_t group)
+{
+    return gf_replica_find(replicas, group)->history.term;
 }
 
 uint64_t sim_groups_commit_index(const struct gf_replicas *replicas, uint16_t group)

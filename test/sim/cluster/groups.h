@@ -27,12 +27,12 @@ void sim_groups_print(const struct gf_replicas *replicas);
 bool sim_groups_are_voting(const struct gf_replicas *replicas);
 bool sim_groups_are_changing(const struct gf_replicas *replicas);
 
-/* Also of the first group: its term; the committed entries behind libraft's last snapshot. */
-uint64_t sim_groups_term(const struct gf_replicas *replicas);
+/* Also of the first group: the committed entries behind libraft's last snapshot. */
 uint64_t sim_groups_counted(const struct gf_replicas *replicas);
 /* sim_groups_pad - appends empty entries to the first group, if it leads. */
 void sim_groups_pad(struct gf_replicas *replicas, uint32_t count);
 
+uint64_t sim_groups_term(const struct gf_replicas *replicas, uint16_t group);
 uint64_t sim_groups_commit_index(const struct gf_replicas *replicas, uint16_t group);
 uint64_t sim_groups_last_index(const struct gf_replicas *replicas, uint16_t group);
 /* sim_groups_lane - that carries the group to this seat; or NULL. */

@@ -1,14 +1,10 @@
-/* Scenes with followers that differ, lag, or have much to do. */
+/* Scenes with followers that differ from their leader, or have missed something. */
 #include "shards/map/partition.h"
 #include "sim/cluster/faults.h"
 #include "sim/cluster/health.h"
 #include "sim/cluster/scenes/probe.h"
 #include "sim/cluster/scenes/scenes.h"
 #include "sim/cluster/scenes/stage.h"
-
-#define LAG_TIMEOUTS 5 /* after which the leader must have stopped writing */
-#define NARROW_WINDOW 1024u
-#define LARGE_SIZE (100 * NARROW_WINDOW)
 
 /* All followers lose a key from memory, so that a command fails on them. They must rebuild. */
 void sim_scene_diverge(struct sim_member *leader)
@@ -101,114 +97,4 @@ void sim_scene_resend(struct sim_member *leader)
     sim_ask(cluster, "INCR %s", key.name);
     sim_stage_settle(cluster);
     commit_watch(follower, key.partition);
-}
-
-static bool is_locked(const struct sim_member *member, uint16_t partition)
-{
-    return !gf_locks_free(&sim_stage_owner(member, partition)->locks, partition);
-}
-
-/* All followers store entries, but a lock keeps them from applying any. */
-void sim_scene_slow_followers(struct sim_member *leader)
-{
-    struct sim_cluster *cluster = leader->cluster;
-    const uint32_t size = cluster->size;
-    struct sim_key key = sim_stage_key(leader);
-    struct gf_claim claims[SIM_MACHINES_MAX];
-    struct sim_probe probe;
-
-    for (uint32_t i = 1; i < size; i++) {
-        struct sim_member *follower = sim_stage_follower(leader, i);
-
-        SIM_RUN_UNTIL(cluster, SIM_STAGE_PATIENCE, !is_locked(follower, key.partition));
-        claims[i] = (struct gf_claim){.partitions = &key.partition, .count = 1, .holds = true};
-        gf_locks_take(&sim_stage_enter(follower, key.partition)->locks, &claims[i]);
-        gf_core_enter(NULL);
-    }
-    sim_probe_open(&probe, leader);
-    for (uint32_t i = 0; i < LAG_TIMEOUTS; i++) {
-        sim_probe_send(&probe, "INCR %s", key.name);
-        sim_cluster_run(cluster, cluster->timeout_ns);
-    }
-    if (probe.is_answered)
-        sim_cluster_fail(cluster, "writes go on though no follower keeps up");
-    for (uint32_t i = 1; i < size; i++)
-        gf_locks_release(&sim_stage_enter(sim_stage_follower(leader, i), key.partition)->locks,
-                         &claims[i]);
-    gf_core_enter(NULL);
-    if (!sim_probe_wait(&probe, SIM_STAGE_PATIENCE))
-        sim_cluster_fail(cluster, "writes do not go on when the followers have caught up");
-    sim_probe_close(&probe);
-}
-
-/* Work takes no simulated time. But a follower that pauses holds a lock between two turns. */
-void sim_scene_long_command(struct sim_member *leader)
-{
-    struct sim_cluster *cluster = leader->cluster;
-    const struct sim_member *follower = sim_stage_follower(leader, 1);
-    struct sim_key key = sim_stage_key(leader);
-    struct sim_probe probe;
-
-    if (cluster->slice_elements == 0)
-        return;
-    sim_ask(cluster, "EVAL for\ti=1,600\tdo\tredis.call('SADD',KEYS[1],'m'..i)end 1 %s", key.name);
-    sim_cluster_run(cluster, cluster->timeout_ns);
-    sim_probe_open(&probe, leader);
-    sim_probe_send(&probe, "SUNIONSTORE %sx %s %sx", key.name, key.name, key.name);
-    SIM_RUN_UNTIL(cluster, SIM_STAGE_PATIENCE, is_locked(follower, key.partition));
-    if (!is_locked(follower, key.partition))
-        sim_cluster_fail(cluster, "a follower runs a long command in one turn");
-    sim_probe_close(&probe);
-    sim_ask(cluster, "DEL %s %sx", key.name, key.name);
-}
-
-static void bandwidth_set(struct sim_member *leader, size_t window, uint64_t delay_max_ns)
-{
-    for (uint32_t i = 1; i < leader->cluster->size; i++) {
-        struct sim_member *follower = sim_stage_follower(leader, i);
-
-        leader->cluster->network.routes[leader->seat][follower->seat].delay_max_ns = delay_max_ns;
-        for (int handle = 0; handle < SIM_HANDLES_MAX; handle++) {
-            struct sim_socket *socket = follower->node.machine.handles[handle];
-
-            if (!socket || !socket->connection)
-                continue;
-            if (socket->in.bytes.size < window && socket->in.bytes.size < socket->in.window)
-                socket->in.window = window;
-        }
-    }
-}
-
-/* One entry is under way for several election timeouts, and heartbeats queue behind it. */
-void sim_scene_large_entry(struct sim_member *leader)
-{
-    struct sim_cluster *cluster = leader->cluster;
-    struct sim_key key = sim_stage_key(leader);
-    struct sim_probe probe;
-
-    bandwidth_set(leader, NARROW_WINDOW, cluster->timeout_ns / 10);
-    sim_probe_open(&probe, leader);
-    sim_probe_send(&probe, "EVAL redis.call('SET',KEYS[1],string.rep('x',%u)) 1 %s;DEL %s",
-                   LARGE_SIZE, key.name, key.name);
-    SIM_RUN_UNTIL(cluster, 8, sim_cluster_leader(cluster) != leader);
-    if (sim_cluster_leader(cluster) != leader)
-        sim_cluster_fail(cluster, "a large entry costs the leader its office");
-    sim_probe_close(&probe);
-    bandwidth_set(leader, cluster->world->climate.window_max, 0);
-}
-
-/* The DEL takes the transaction to the leader, and CLIENT INFO with it. */
-void sim_scene_ask_follower(struct sim_member *leader)
-{
-    struct sim_probe probe;
-
-    sim_probe_open(&probe, sim_stage_follower(leader, 1));
-    sim_probe_send(&probe, "ROLE");
-    if (!sim_probe_wait(&probe, SIM_STAGE_PATIENCE) || strcmp(probe.text, "slave") != 0)
-        sim_cluster_fail(leader->cluster, "a follower does not answer for itself");
-    sim_probe_send(&probe, "MULTI;CLIENT INFO;DEL nothing;EXEC");
-    if (!sim_probe_wait(&probe, SIM_STAGE_PATIENCE) ||
-        !strstr(probe.text, probe.client.socket->local.text))
-        sim_cluster_fail(leader->cluster, "the leader knows a client by another address");
-    sim_probe_close(&probe);
 }

@@ -24,7 +24,7 @@ void sim_scene_stale_core(struct sim_member *leader)
     if (leader->node.server.cores_count == 1)
         return;
     stale = sim_stage_owner(leader, sim_stage_key_apart(leader, 0).partition);
-    term = sim_groups_term(stale->durable.replicas);
+    term = sim_groups_term(stale->durable.replicas, stale->owned[0]);
     for (uint32_t i = 0; i < stale->owned_count; i++)
         sim_stage_silence(leader, stale->owned[i], SIM_BOTH_WAYS);
     sim_stage_stall(leader, true);
@@ -34,7 +34,7 @@ void sim_scene_stale_core(struct sim_member *leader)
     sim_cluster_run(cluster, cluster->timeout_ns / 3);
     sim_stage_kill(successor);
     SIM_RUN_UNTIL(cluster, 2, is_in_office(leader));
-    if (is_in_office(leader) && sim_groups_term(stale->durable.replicas) == term)
+    if (is_in_office(leader) && sim_groups_term(stale->durable.replicas, stale->owned[0]) == term)
         sim_cluster_fail(cluster, "a node takes office with an outdated term");
 }
 
@@ -119,6 +119,44 @@ void sim_scene_amnesia(struct sim_member *leader)
     sim_member_replace_disk(wiped, NULL);
     sim_member_rest(wiped, 0);
     sim_cluster_run(cluster, 5 * cluster->timeout_ns);
+}
+
+/* Of all groups. It is equal on two nodes if they are equally far, since none is ahead of the
+ * leader in any. */
+static uint64_t groups_sum(const struct sim_member *member,
+                           uint64_t (*figure)(const struct gf_replicas *replicas, uint16_t group))
+{
+    uint64_t sum = 0;
+
+    for (uint16_t group = 0; group < member->cluster->partitions; group++)
+        sum += figure(sim_stage_owner(member, group)->durable.replicas, group);
+    return sum;
+}
+
+static bool is_at_rest(const struct sim_member *leader)
+{
+    for (uint32_t i = 1; i < leader->cluster->size; i++) {
+        if (groups_sum(sim_stage_follower(leader, i), sim_groups_commit_index) !=
+            groups_sum(leader, sim_groups_last_index))
+            return false;
+    }
+    return true;
+}
+
+/* The leader crashes when all logs are equal. One survivor must win all groups at once. A group
+ * that another has won needs a second term to get to the new leader. */
+void sim_scene_quiet_crash(struct sim_member *leader)
+{
+    struct sim_cluster *cluster = leader->cluster;
+    uint64_t terms;
+
+    sim_cluster_run(cluster, cluster->timeout_ns);
+    SIM_RUN_UNTIL(cluster, SIM_STAGE_PATIENCE, is_at_rest(leader));
+    terms = groups_sum(leader, sim_groups_term);
+    sim_stage_kill(leader);
+    if (groups_sum(sim_stage_await_leader(cluster, leader), sim_groups_term) >
+        terms + cluster->partitions)
+        sim_cluster_fail(cluster, "the survivors split the groups");
 }
 
 /* An election in which messages are much faster than disks. */

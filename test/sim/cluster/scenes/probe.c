@@ -39,6 +39,31 @@ static void request_ended(struct sim_request *request, const struct sim_reply *r
     gf_free(GF_MEMORY_OTHER, request);
 }
 
+static void command_send(struct sim_probe *probe, struct sim_command *command)
+{
+    probe->is_answered = false;
+    if (probe->client.socket) {
+        struct sim_request *request = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*request));
+
+        request->answered = request_ended;
+        sim_client_send(&probe->client, command, request);
+    }
+    sim_command_deinit(command);
+}
+
+void sim_probe_set(struct sim_probe *probe, const char *key, size_t size)
+{
+    struct sim_command command = {0};
+    char *value = memset(gf_alloc(GF_MEMORY_OTHER, size), 'x', size);
+
+    sim_cluster_say(probe->cluster, "probe sends: SET %s, %zu bytes", key, size);
+    sim_command_add(&command, GF_BYTES("SET"));
+    sim_command_add(&command, gf_bytes_of(key));
+    sim_command_add(&command, (struct gf_bytes){.data = value, .size = size});
+    gf_free(GF_MEMORY_OTHER, value);
+    command_send(probe, &command);
+}
+
 void sim_probe_send(struct sim_probe *probe, const char *format, ...)
 {
     char text[TEXT_MAX];
@@ -48,16 +73,12 @@ void sim_probe_send(struct sim_probe *probe, const char *format, ...)
     SIM_CHECK(probe->client.world, vsnprintf(text, sizeof(text), format, arguments) < TEXT_MAX);
     va_end(arguments);
     sim_cluster_say(probe->cluster, "probe sends: %s", text);
-    probe->is_answered = false;
-    for (char *rest = text; rest && probe->client.socket;) {
-        struct sim_request *request = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*request));
+    for (char *rest = text; rest;) {
         struct sim_command command = {0};
 
         for (char *words = strsep(&rest, ";"); words;)
             sim_command_add(&command, gf_bytes_of(strsep(&words, " ")));
-        request->answered = request_ended;
-        sim_client_send(&probe->client, &command, request);
-        sim_command_deinit(&command);
+        command_send(probe, &command);
     }
 }
 

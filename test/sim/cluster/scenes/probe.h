@@ -19,6 +19,9 @@ void sim_probe_close(struct sim_probe *probe);
 void sim_probe_send(struct sim_probe *probe, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
+/* sim_probe_set - sends a SET with a value of so many bytes. */
+void sim_probe_set(struct sim_probe *probe, const char *key, size_t size);
+
 /* sim_probe_wait - runs the cluster for at most so many election timeouts. Returns is_answered. */
 bool sim_probe_wait(struct sim_probe *probe, uint32_t timeouts);
 

@@ -22,6 +22,7 @@ void sim_scene_stale_core(struct sim_member *leader);
 void sim_scene_late_answer(struct sim_member *leader);
 void sim_scene_clocks_back(struct sim_member *leader);
 void sim_scene_amnesia(struct sim_member *leader);
+void sim_scene_quiet_crash(struct sim_member *leader);
 void sim_scene_slow_votes(struct sim_member *leader);
 void sim_scene_long_log(struct sim_member *leader);
 
@@ -30,10 +31,18 @@ void sim_scene_diverge(struct sim_member *leader);
 void sim_scene_late_entry(struct sim_member *leader);
 void sim_scene_full_follower(struct sim_member *leader);
 void sim_scene_resend(struct sim_member *leader);
+
+/* lag.c */
 void sim_scene_slow_followers(struct sim_member *leader);
 void sim_scene_long_command(struct sim_member *leader);
 void sim_scene_large_entry(struct sim_member *leader);
+void sim_scene_late_commit(struct sim_member *leader);
+void sim_scene_flood(struct sim_member *leader);
+
+/* forwarding.c */
 void sim_scene_ask_follower(struct sim_member *leader);
+void sim_scene_lose_reply(struct sim_member *leader);
+void sim_scene_protected_mode(struct sim_member *leader);
 
 /* sim_scene_crash_founders - the exception: it is played while the cluster forms. */
 void sim_scene_crash_founders(struct sim_cluster *cluster);

@@ -119,6 +119,29 @@ void sim_stage_stall(struct sim_member *member, bool is_stalled)
             is_stalled ? member->node.world->now_ns + LASTING_NS : 0;
 }
 
+static void pace_charge(struct gf_pace *pace)
+{
+    struct gf_worker *worker = gf_worker_of(gf_core_here());
+    struct sim_member *member = gf_container(worker->server, struct sim_member, node.server);
+    struct sim_task *task = &member->node.tasks[worker->core->id];
+
+    if (task->stalled_until_ns < task->world->now_ns)
+        task->stalled_until_ns = task->world->now_ns;
+    task->stalled_until_ns += member->work_ns;
+    member->pause(pace);
+}
+
+void sim_stage_slow_down(struct sim_member *follower, uint16_t partition, uint64_t work_ns)
+{
+    struct gf_pace *pace = sim_stage_owner(follower, partition)->replay.pace;
+
+    follower->work_ns = work_ns;
+    if (work_ns > 0 && pace->pause != pace_charge) {
+        follower->pause = pace->pause;
+        pace->pause = pace_charge;
+    }
+}
+
 void sim_stage_kill(struct sim_member *member)
 {
     sim_cluster_say(member->cluster, "FAULT kill, node %u", member->seat);

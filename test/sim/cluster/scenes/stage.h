@@ -53,6 +53,10 @@ void sim_stage_silence(struct sim_member *member, uint16_t partition, enum sim_d
 
 /* sim_stage_stall - stops all cores of the node, or lets them go on. */
 void sim_stage_stall(struct sim_member *member, bool is_stalled);
+/* sim_stage_slow_down - applying entries takes time on the follower's core that owns the partition:
+ * work_ns for each step of its pace, or 128 elements. The core's next turn comes that much later.
+ * 0 ends it. The cluster must have slice_elements, because no clock moves during a turn. */
+void sim_stage_slow_down(struct sim_member *follower, uint16_t partition, uint64_t work_ns);
 /* sim_stage_kill - the node crashes, and stays away for the rest of the scene. */
 void sim_stage_kill(struct sim_member *member);
 /* sim_stage_restart_followers - they crash, and build their data from their logs. */

@@ -1,0 +1,77 @@
+/* Scenes with a client that has come to a follower. */
+#include "sim/cluster/scenes/probe.h"
+#include "sim/cluster/scenes/scenes.h"
+#include "sim/cluster/scenes/stage.h"
+
+/* The DEL takes the transaction to the leader, and CLIENT INFO with it. */
+void sim_scene_ask_follower(struct sim_member *leader)
+{
+    struct sim_probe probe;
+
+    sim_probe_open(&probe, sim_stage_follower(leader, 1));
+    sim_probe_send(&probe, "ROLE");
+    if (!sim_probe_wait(&probe, SIM_STAGE_PATIENCE) || strcmp(probe.text, "slave") != 0)
+        sim_cluster_fail(leader->cluster, "a follower does not answer for itself");
+    sim_probe_send(&probe, "MULTI;CLIENT INFO;DEL nothing;EXEC");
+    if (!sim_probe_wait(&probe, SIM_STAGE_PATIENCE) ||
+        !strstr(probe.text, probe.client.socket->local.text))
+        sim_cluster_fail(leader->cluster, "the leader knows a client by another address");
+    sim_probe_close(&probe);
+}
+
+static uint64_t last_index(const struct sim_member *member, uint16_t partition)
+{
+    return sim_groups_last_index(sim_stage_owner(member, partition)->durable.replicas, partition);
+}
+
+/* The followers have the entry of an INCR, but the leader dies before it has answered. */
+void sim_scene_lose_reply(struct sim_member *leader)
+{
+    struct sim_cluster *cluster = leader->cluster;
+    struct sim_key key = sim_stage_key(leader);
+    uint64_t index = last_index(leader, key.partition);
+    struct sim_probe probe;
+
+    sim_probe_open(&probe, sim_stage_follower(leader, 1));
+    sim_probe_send(&probe, "INCR %s", key.name);
+    SIM_RUN_UNTIL(cluster, 1, last_index(leader, key.partition) > index);
+    sim_stage_cut(leader, SIM_INWARD);
+    sim_stage_settle(cluster);
+    sim_stage_kill(leader);
+    (void)sim_probe_wait(&probe, SIM_STAGE_PATIENCE);
+    sim_probe_close(&probe);
+    if (sim_ask(cluster, "GET %s", key.name) > 1)
+        sim_cluster_fail(cluster, "an INCR has run twice");
+}
+
+/* Returns whether a new client of this node gets its answer. A local one is on the node's host. */
+static bool is_served(struct sim_member *member, bool is_local, const char *request)
+{
+    struct sim_probe probe;
+
+    sim_probe_open(&probe, member);
+    if (is_local)
+        sim_make_local(probe.client.socket);
+    sim_probe_send(&probe, "%s", request);
+    (void)sim_probe_wait(&probe, SIM_STAGE_PATIENCE);
+    sim_probe_close(&probe);
+    return probe.is_answered;
+}
+
+/* Protected mode is set through one follower, and tried on another. To the leader, all clients of
+ * followers come from another host. */
+void sim_scene_protected_mode(struct sim_member *leader)
+{
+    struct sim_cluster *cluster = leader->cluster;
+    struct sim_member *follower = sim_stage_follower(leader, 1);
+
+    if (!is_served(sim_stage_follower(leader, 2), true, "CONFIG SET protected-mode yes"))
+        sim_cluster_fail(cluster, "a follower does not pass CONFIG SET on");
+    sim_cluster_run(cluster, cluster->timeout_ns);
+    if (is_served(follower, false, "DEL nothing"))
+        sim_cluster_fail(cluster, "protected mode lets a stranger in");
+    if (!is_served(follower, true, "DEL nothing") ||
+        !is_served(follower, true, "CONFIG SET protected-mode no"))
+        sim_cluster_fail(cluster, "protected mode keeps a local client out");
+    sim_cluster_run(cluster, cluster->timeout_ns);
+}
