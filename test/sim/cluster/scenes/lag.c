@@ -12,10 +12,21 @@
 #define FLOOD_PIECE 16384u
 #define FLOOD_TAILS 16
 #define MEMORY_TAILS 11 /* a batch is copied for the disk and for each lane; up to 8 were seen */
+#define LONG_TURN_NS (50 * SIM_US)
 #define TICKS_NS (250 * SIM_MS) /* the age of a write is noted at a tick, and judged at another */
 /* In election timeouts: */
 #define LOAD_TIMEOUTS 10
 #define BACKLOG_TIMEOUTS 50 /* SLOWNESS times the two or three that it takes to notice the lag */
+
+/* A core tries a waiting write again in every turn. Short turns would make millions of steps.
+ * Returns the value to restore. */
+static uint64_t turns_lengthen(struct sim_cluster *cluster)
+{
+    uint64_t before_ns = cluster->world->climate.turn_max_ns;
+
+    cluster->world->climate.turn_max_ns = LONG_TURN_NS;
+    return before_ns;
+}
 
 /* ---- slow work ------------------------------------------------------------------------------- */
 
@@ -48,7 +59,7 @@ void sim_scene_slow_followers(struct sim_member *leader)
     const uint64_t work_ns = cluster->timeout_ns / 16;
     struct sim_probe probe;
     struct sim_key key;
-    uint64_t end_ns;
+    uint64_t end_ns, turn_ns;
 
     if (cluster->slice_elements == 0)
         return;
@@ -56,12 +67,14 @@ void sim_scene_slow_followers(struct sim_member *leader)
     followers_slow_down(leader, key.partition, work_ns);
     sim_probe_open(&probe, leader);
     sim_probe_send(&probe, "CLIENT DURABILITY ASYNC");
+    turn_ns = turns_lengthen(cluster);
     end_ns = cluster->world->now_ns + LOAD_TIMEOUTS * cluster->timeout_ns;
     while (cluster->world->now_ns < end_ns) {
         if (probe.client.requests_count == 0)
             set_copy(&probe, &key);
         sim_cluster_run(cluster, COPY_STEPS * work_ns / SLOWNESS);
     }
+    cluster->world->climate.turn_max_ns = turn_ns;
     sim_probe_close(&probe);
     sim_stage_kill(leader);
     SIM_RUN_UNTIL(cluster, BACKLOG_TIMEOUTS, sim_cluster_leader(cluster));
@@ -157,6 +170,7 @@ void sim_scene_late_commit(struct sim_member *leader)
     const uint64_t pause_ns = cluster->timeout_ns / 10;
     struct sim_key key = sim_stage_key(leader);
     struct sim_probe probe;
+    uint64_t turn_ns = turns_lengthen(cluster);
     int64_t acknowledged = 0, lost;
 
     lanes_narrow(leader, cluster->size - 1);
@@ -170,6 +184,7 @@ void sim_scene_late_commit(struct sim_member *leader)
         sim_cluster_run(cluster, pause_ns);
         acknowledged += probe.is_answered;
     }
+    cluster->world->climate.turn_max_ns = turn_ns;
     sim_stage_cut(leader, SIM_BOTH_WAYS);
     sim_stage_kill(leader);
     sim_probe_close(&probe);
@@ -199,10 +214,12 @@ void sim_scene_flood(struct sim_member *leader)
     struct sim_key key = sim_stage_key(leader);
     int64_t tail_size = (int64_t)sim_stage_owner(leader, key.partition)->durable.waiting_max;
     int64_t limit = log_memory(leader) + MEMORY_TAILS * tail_size;
+    uint64_t turn_ns;
     struct sim_probe probe;
 
     if (cluster->maxmemory_mb == 0 || cluster->tail_size > 0)
         return; /* the limit is 64 MiB, or the simulator keeps changing it */
+    turn_ns = turns_lengthen(cluster);
     lanes_narrow(leader, sim_one_in(cluster->world, 2) ? 1 : cluster->size - 1);
     sim_probe_open(&probe, leader);
     sim_probe_send(&probe, "CLIENT DURABILITY ASYNC");
@@ -212,6 +229,7 @@ void sim_scene_flood(struct sim_member *leader)
             sim_cluster_fail(cluster, "the leader's memory grows with the backlog");
         sim_probe_set(&probe, key.name, FLOOD_PIECE);
     }
+    cluster->world->climate.turn_max_ns = turn_ns;
     sim_probe_close(&probe);
     lanes_widen(leader);
     sim_ask(cluster, "DEL %s", key.name);
