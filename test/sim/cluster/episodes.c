@@ -286,6 +286,7 @@ static const struct episode {
     {.name = "ask-follower", .scene = sim_scene_ask_follower, .one_in = 30},
     {.name = "lose-reply", .scene = sim_scene_lose_reply, .one_in = 30},
     {.name = "protected-mode", .scene = sim_scene_protected_mode, .one_in = 30},
+    {.name = "password", .scene = sim_scene_password, .one_in = 30},
 };
 
 static const struct episode *episode_find(const char *name)

@@ -1,4 +1,5 @@
 /* Scenes with a client that has come to a follower. */
+#include "sim/cluster/health.h"
 #include "sim/cluster/scenes/probe.h"
 #include "sim/cluster/scenes/scenes.h"
 #include "sim/cluster/scenes/stage.h"
@@ -73,5 +74,29 @@ void sim_scene_protected_mode(struct sim_member *leader)
     if (!is_served(follower, true, "DEL nothing") ||
         !is_served(follower, true, "CONFIG SET protected-mode no"))
         sim_cluster_fail(cluster, "protected mode keeps a local client out");
+    sim_cluster_run(cluster, cluster->timeout_ns);
+}
+
+static void password_check(struct sim_member *member)
+{
+    if (is_served(member, false, "DEL nothing"))
+        sim_cluster_fail(member->cluster, "a client without the password is served");
+    if (!is_served(member, false, "AUTH word;DEL nothing"))
+        sim_cluster_fail(member->cluster, "a client with the password is refused");
+}
+
+/* A password is set through a follower. It must hold on all nodes, also after a failover. */
+void sim_scene_password(struct sim_member *leader)
+{
+    struct sim_cluster *cluster = leader->cluster;
+
+    if (!is_served(sim_stage_follower(leader, 1), false, "CONFIG SET requirepass word"))
+        sim_cluster_fail(cluster, "a follower does not pass CONFIG SET on");
+    sim_cluster_run(cluster, cluster->timeout_ns);
+    sim_member_crash(leader, true, sim_cluster_span(cluster, 3));
+    SIM_RUN_UNTIL(cluster, SIM_STAGE_PATIENCE, !sim_health_of_nodes(cluster));
+    for (uint32_t seat = 0; seat < cluster->size; seat++)
+        password_check(&cluster->members[seat]);
+    sim_ask(cluster, "AUTH word;CONFIG SET requirepass "); /* the last word is empty */
     sim_cluster_run(cluster, cluster->timeout_ns);
 }

@@ -128,7 +128,7 @@ static uint64_t groups_sum(const struct sim_member *member,
 {
     uint64_t sum = 0;
 
-    for (uint16_t group = 0; group < member->cluster->partitions; group++)
+    for (uint16_t group = 0; group < (uint16_t)member->cluster->partitions; group++)
         sum += figure(sim_stage_owner(member, group)->durable.replicas, group);
     return sum;
 }

@@ -43,6 +43,7 @@ void sim_scene_flood(struct sim_member *leader);
 void sim_scene_ask_follower(struct sim_member *leader);
 void sim_scene_lose_reply(struct sim_member *leader);
 void sim_scene_protected_mode(struct sim_member *leader);
+void sim_scene_password(struct sim_member *leader);
 
 /* sim_scene_crash_founders - the exception: it is played while the cluster forms. */
 void sim_scene_crash_founders(struct sim_cluster *cluster);
