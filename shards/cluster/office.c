@@ -226,6 +226,10 @@ static enum gf_order after_yielding(struct gf_office *office)
         return GF_ORDER_REPORT;
     if (office->stopping_ns != 0)
         return depose(office, "it stops, and its commands do not end");
+    /* With a bare majority in reach, they wait for this disk, and would do so for ever. */
+    if ((own_seat(office)->status.flags & GF_NODE_BAD_DISK) && !office->report.is_settled &&
+        office->heir != GF_NO_SEAT)
+        return depose(office, "its disk takes no writes, and its commands do not end");
     gf_log_line(GF_LOG_WARNING, "cluster: the hand-over is given up: commands do not end");
     office->gave_up_ns = now_ns(office);
     office->heir = GF_NO_SEAT;

@@ -273,6 +273,7 @@ static const struct episode {
     {.name = "amnesia", .scene = sim_scene_amnesia, .one_in = 30},
     {.name = "quiet-crash", .scene = sim_scene_quiet_crash, .one_in = 30},
     {.name = "slow-votes", .scene = sim_scene_slow_votes, .one_in = 30},
+    {.name = "full-leader", .scene = sim_scene_full_leader, .one_in = 30},
     {.name = "long-log", .scene = sim_scene_long_log, .one_in = 400},
     {.name = "diverge", .scene = sim_scene_diverge, .one_in = 30},
     {.name = "late-entry", .scene = sim_scene_late_entry, .one_in = 30},

@@ -171,6 +171,27 @@ void sim_scene_slow_votes(struct sim_member *leader)
     (void)sim_stage_await_leader(cluster, leader);
 }
 
+/* The leader reaches a bare majority, so each commit needs its own disk. That fills up while a
+ * joint holds its locks. The others are well, and must take over. */
+void sim_scene_full_leader(struct sim_member *leader)
+{
+    struct sim_cluster *cluster = leader->cluster;
+    struct sim_disk *disk = &leader->node.machine.disk;
+    struct sim_key key = sim_stage_key(leader);
+    struct sim_probe probe;
+
+    for (uint32_t i = 1; i <= cluster->size / 2; i++)
+        cluster->network.routes[leader->seat][sim_stage_follower(leader, i)->seat].is_cut = true;
+    cluster->may_refuse_writes = true;
+    disk->copies = true;
+    disk->size_max = disk->size;
+    sim_probe_open(&probe, leader);
+    sim_probe_send(&probe, "MSET %s 1 %s 1", key.name, sim_stage_key(leader).name);
+    (void)sim_probe_wait(&probe, 5);
+    sim_ask(cluster, "SET %s 2", key.name);
+    sim_probe_close(&probe);
+}
+
 /* libraft counts the entries behind its last snapshot in 32 bits. */
 void sim_scene_long_log(struct sim_member *leader)
 {

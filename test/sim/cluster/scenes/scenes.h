@@ -24,6 +24,7 @@ void sim_scene_clocks_back(struct sim_member *leader);
 void sim_scene_amnesia(struct sim_member *leader);
 void sim_scene_quiet_crash(struct sim_member *leader);
 void sim_scene_slow_votes(struct sim_member *leader);
+void sim_scene_full_leader(struct sim_member *leader);
 void sim_scene_long_log(struct sim_member *leader);
 
 /* followers.c */
