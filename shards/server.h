@@ -101,6 +101,7 @@ struct gf_server {
     _Atomic uint64_t saving_ms;            /* Unix time when the first of them began           */
     _Atomic int64_t saving_took_s;         /* the last time; -1: there was none                */
     _Atomic uint64_t disk_delays;          /* how often writes have begun to wait for the disk */
+    _Atomic bool has_hasty;                /* a client has asked not to wait for the disk      */
     _Atomic uint32_t stopping;             /* SHUTDOWN or a signal: 1 = in progress            */
     _Atomic bool restarts;                 /* ... and then the server is started again         */
     _Atomic bool has_left;                 /* ... its cluster, on all cores                    */

@@ -7,6 +7,7 @@
 #include "shards/clients/conn.h"
 #include "shards/clients/envelope.h"
 #include "shards/requests/session.h"
+#include "shards/server.h"
 #include "shards/worker.h"
 
 bool gf_client_type_parse(struct gf_bytes word, enum gf_client_type *ret_type)
@@ -195,6 +196,8 @@ static void client_durability(struct gf_exec *x)
     }
     session->conn->session.hasty = asked.durability < GF_DURABILITY_SYNC;
     session->conn->session.was_hasty |= session->conn->session.hasty;
+    if (session->conn->session.hasty)
+        atomic_store(&session->worker->server->has_hasty, true);
     gf_reply_ok(x->reply);
 }
 

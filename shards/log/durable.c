@@ -101,8 +101,8 @@ static void limit_waiting(struct gf_worker *worker)
 
 /* With `async`, clients are told of writes that the disk does not have yet. When it has stopped,
  * that must not go on for longer than the second that may be lost. On a busy machine, or with large
- * values, ticks are rare: it is the time that counts. In a cluster it is half an election timeout,
- * and holds with `sync` too: single connections may have chosen `async`. */
+ * values, ticks are rare: it is the time that counts. In a cluster it is half an election timeout.
+ * With `sync`, single connections may have chosen `async`; in a cluster, also on another node. */
 static bool is_late(const struct gf_worker *worker)
 {
     const struct gf_durable *durable = &worker->durable;
@@ -114,7 +114,7 @@ static bool is_late(const struct gf_worker *worker)
     for (uint32_t i = 0; i < GF_DURABLE_TICKS; i++)
         late |= settled < durable->written[i].position &&
                 worker->core->now_ns - durable->written[i].when_ns >= late_ns;
-    return late && (!durable->sync || durable->replicas);
+    return late && (!durable->sync || durable->replicas || atomic_load(&worker->server->has_hasty));
 }
 
 static void note_written(struct gf_worker *worker)

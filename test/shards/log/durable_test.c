@@ -267,11 +267,10 @@ Test(durable, what_is_written_anew_says_of_which_epoch_it_is)
 }
 
 /* A second's writes may be lost, so there are no more than a second's. */
-Test(durable, writes_wait_for_a_disk_that_has_stopped)
+static void expect_writes_to_wait(void)
 {
     char text[40];
 
-    start(GF_DURABILITY_ASYNC);
     snprintf(text, sizeof(text), "SET %s 1\r\n", near);
     holds_back = true;
     node_client_send(&client, text);
@@ -281,6 +280,20 @@ Test(durable, writes_wait_for_a_disk_that_has_stopped)
     cr_assert_not(is_answered_at_once(text, "+OK\r\n"));
     node_client_expect(&client, "+OK\r\n");
     end();
+}
+
+Test(durable, writes_wait_for_a_disk_that_has_stopped)
+{
+    start(GF_DURABILITY_ASYNC);
+    expect_writes_to_wait();
+}
+
+Test(durable, a_client_in_haste_waits_for_a_disk_that_has_stopped)
+{
+    start(GF_DURABILITY_SYNC);
+    node_client_send(&client, "CLIENT DURABILITY async\r\n");
+    node_client_expect(&client, "+OK\r\n");
+    expect_writes_to_wait();
 }
 
 /* Trying the write again in each turn would take a whole CPU from the disk, or from a follower. */
