@@ -317,13 +317,15 @@ static const struct episode *episode_draw(struct sim_world *world)
 /* ---- a run ----------------------------------------------------------------------------------- */
 
 /* One node serves alone and then brings its data into the cluster. Only it votes at first, so
- * no disk may be wiped. */
+ * no disk may be wiped, and its clock must be right: a cluster's never goes back. */
 static void begin_alone(struct sim_users *users)
 {
     struct sim_cluster *cluster = users->cluster;
     struct sim_member *first = &cluster->members[sim_below(cluster->world, cluster->size)];
     uint64_t since_ns = cluster->world->now_ns;
 
+    if (cluster->bad_clock == first->seat)
+        cluster->bad_clock = (first->seat + 1) % cluster->size;
     first->peers = 1;
     while (!first->runs || !sim_node_is_serving(&first->node))
         bear(cluster, since_ns, "a single node does not start");
