@@ -38,7 +38,7 @@ static void reply_slots_node(struct gf_reply *reply, const struct gf_topology_no
         gf_reply_bulk_text(reply, host->endpoint);
     else
         gf_reply_null(reply);
-    gf_reply_int(reply, node->slots_port);
+    gf_reply_int(reply, node->port);
     gf_reply_bulk_text(reply, node->id);
     gf_reply_map(reply, (uint64_t)adds_ip + adds_name);
     if (adds_ip)

@@ -46,13 +46,9 @@ static uint16_t ports_count(const struct gf_worker *worker, uint32_t seat)
     return node->core_ports_first != 0 && node->cores > 0 ? node->cores : 1;
 }
 
-/* CLUSTER SLOTS names a replica by its main port, so a new master has an address that is new too.
- * redis-py 4.3 keeps the role of an address for ever, and fails if it knows no master. Behind
- * cluster-announce-port, the main port may be out of reach. */
 static void seat_describe(struct gf_topology_node *node, const struct gf_seat_view *seat)
 {
     node->port = gf_seat_core_port(seat, node->core);
-    node->slots_port = node->is_master || seat->announced_port != 0 ? node->port : seat->port;
     node->is_connected = seat->connected;
     node->is_loading = (seat->status.flags & (GF_NODE_LOADING | GF_NODE_BROKEN)) != 0;
     node->offset = seat->status.offset;
@@ -76,7 +72,6 @@ static void seat_add(struct gf_topology *topology, struct gf_conn *conn, uint32_
             .core = core,
             .master = core % topology->masters_count,
             .port = gf_cluster_port(worker, core),
-            .slots_port = gf_cluster_port(worker, core),
             .is_master = is_master,
             .is_connected = true,
             .host = &topology->hosts[seat],

@@ -19,7 +19,6 @@ struct gf_topology_node {
     uint16_t core;
     uint16_t master; /* the leader's core; a master's own */
     uint16_t port;
-    uint16_t slots_port; /* in CLUSTER SLOTS */
     bool is_master;
     bool is_connected;
     bool is_loading;

@@ -155,9 +155,7 @@ class ThreeNodes(Case):
             self.assertEqual(ask(self.follower, "CLUSTER SLOTS"), ranges)
             self.assertEqual([slot for first, last, *_ in ranges
                               for slot in range(first, last + 1)], list(range(16384)))
-            ids |= {(entry[2][1], entry[2][2]) for entry in ranges}
-            self.assertEqual({node[1] for entry in ranges for node in entry[3:]},
-                             {self.follower.port, self.other.port})
+            ids |= {(node[1], node[2]) for entry in ranges for node in entry[2:]}
             lines = ask(self.other, "CLUSTER NODES").decode().splitlines()
             masters = [line.split()[0] for line in lines if "master" in line]
             self.assertEqual((len(lines), len(masters)), (6, leader.cores))

@@ -31,11 +31,15 @@ def work(name, client):
     for number in itertools.count():
         key = f"{name}:{number}"
         try:
+            client = client or cluster_client()
             client.set(key, key)
             values = {client.get(key), client.eval(SCRIPT, 1, key)}
             say(name, "ok" if values == {key.encode()} else "wrong", key)
         except (redis.RedisError, redis.exceptions.RedisClusterException) as error:
             say(name, "error", repr(error))
+        except IndexError as error:   # RedisCluster 4.3 keeps the old roles, and finds no master
+            say(name, "error", repr(error))
+            client = None
         time.sleep(0.01)
 
 
