@@ -97,7 +97,7 @@ def _not_in_this_build(pair):
 def _log_by_default(pair):
     if (pair.name, pair.sub) == (b"config", b"get"):
         return bool({word.lower() for word in pair.words[2:]} & {b"appendonly", b"appendfsync"})
-    return _set_error(pair, b"works with --durability ")
+    return _set_error(pair, b"works with --durability async", b"works with --durability sync")
 
 
 def _output_limit(pair):
