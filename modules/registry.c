@@ -20,7 +20,7 @@
 
 #define SLOT_BITS_MIN 6
 #define SLOTS_PER_NAME 16    /* sparse enough that a few thousand seeds suffice for 250 names */
-#define SEEDS_PER_SIZE 20000 /* then the table doubles; some 10 ms */
+#define SEEDS_PER_SIZE 20000 /* then the table doubles; a few ms */
 #define ROWS_SPARE 512       /* rows of modules that are loaded while the server runs */
 
 /* fold8 - upper case for the ASCII letters among eight bytes. Each byte is compared in its low
@@ -83,20 +83,23 @@ static inline struct gf_name_key name_fold(struct gf_bytes name)
     return key;
 }
 
-static inline uint64_t name_slot_index(struct gf_name_key key, uint64_t size, uint64_t seed,
-                                       uint32_t slot_bits)
+static inline uint64_t name_mix(struct gf_name_key key, uint64_t size)
 {
     uint64_t mixed = key.first ^ (key.last << 31 | key.last >> 33) ^ size;
 
     /* The high half of a product depends on all bits below; folding it once spreads the rest. */
-    mixed ^= mixed >> 32;
+    return mixed ^ (mixed >> 32);
+}
+
+static inline uint64_t slot_index(uint64_t mixed, uint64_t seed, uint32_t slot_bits)
+{
     return (mixed * seed) >> (64 - slot_bits);
 }
 
 const struct gf_command *gf_registry_find(const struct gf_registry *registry, struct gf_bytes name)
 {
     struct gf_name_key key = name_fold(name);
-    uint64_t index = name_slot_index(key, name.size, registry->seed, registry->slot_bits);
+    uint64_t index = slot_index(name_mix(key, name.size), registry->seed, registry->slot_bits);
     const struct gf_name_slot *slot = &registry->slots[index];
 
     if (slot->size != name.size || slot->key.first != key.first || slot->key.last != key.last)
@@ -107,11 +110,11 @@ const struct gf_command *gf_registry_find(const struct gf_registry *registry, st
 }
 
 /* seed_separates - no two names meet. Visited slots are marked with the attempt's number. */
-static bool seed_separates(struct gf_registry *registry, uint64_t seed, uint64_t attempt)
+static bool seed_separates(struct gf_registry *registry, const uint64_t *mixed, uint64_t seed,
+                           uint64_t attempt)
 {
     for (uint32_t i = 0; i < registry->count; i++) {
-        struct gf_bytes name = gf_bytes_of(registry->rows[registry->tops[i]].name);
-        uint64_t index = name_slot_index(name_fold(name), name.size, seed, registry->slot_bits);
+        uint64_t index = slot_index(mixed[i], seed, registry->slot_bits);
 
         if (registry->slots[index].size == attempt)
             return false;
@@ -127,7 +130,7 @@ static void seed_place(struct gf_registry *registry, uint64_t seed)
         const struct gf_command *row = &registry->rows[registry->tops[i]];
         struct gf_bytes name = gf_bytes_of(row->name);
         struct gf_name_key key = name_fold(name);
-        uint64_t index = name_slot_index(key, name.size, seed, registry->slot_bits);
+        uint64_t index = slot_index(name_mix(key, name.size), seed, registry->slot_bits);
 
         GF_ASSERT(registry->slots[index].row == NULL);
         registry->slots[index] = (struct gf_name_slot){.key = key, .row = row, .size = name.size};
@@ -138,8 +141,14 @@ static void seed_place(struct gf_registry *registry, uint64_t seed)
 /* Names are unique and their keys differ (the check says so), so some seed separates them. */
 static void registry_place_names(struct gf_registry *registry)
 {
+    uint64_t *mixed = gf_alloc(GF_MEMORY_OTHER, registry->shared->capacity * sizeof(*mixed));
     uint64_t state = registry->count;
 
+    for (uint32_t i = 0; i < registry->count; i++) {
+        struct gf_bytes name = gf_bytes_of(registry->rows[registry->tops[i]].name);
+
+        mixed[i] = name_mix(name_fold(name), name.size);
+    }
     registry->slot_bits = SLOT_BITS_MIN;
     while ((1u << registry->slot_bits) < registry->count * SLOTS_PER_NAME)
         registry->slot_bits++;
@@ -151,9 +160,10 @@ static void registry_place_names(struct gf_registry *registry)
         for (uint64_t attempt = 1; attempt <= SEEDS_PER_SIZE; attempt++) {
             uint64_t seed = gf_random_next(&state) | 1;
 
-            if (!seed_separates(registry, seed, attempt))
+            if (!seed_separates(registry, mixed, seed, attempt))
                 continue;
             seed_place(registry, seed);
+            gf_free(GF_MEMORY_OTHER, mixed);
             return;
         }
         gf_free(GF_MEMORY_OTHER, registry->slots);
