@@ -49,7 +49,7 @@ def is_free(port: int) -> bool:
 def free_ports(count: int) -> int:
     """The first of `count` adjacent ports that nobody has, below those that clients get."""
     for _ in range(100):
-        first = random.randrange(20000, 32000)
+        first = random.randrange(20000, 24000)
         if all(map(is_free, range(first, first + count))):
             return first
     raise Failure("no free ports")

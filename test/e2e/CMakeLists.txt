@@ -69,7 +69,6 @@ e2e_once(atomicity       300 "${everywhere}")
 e2e_once(partitions      180 "${everywhere}" --cores 2)
 e2e_once(stored_data     180 release)
 
-set_tests_properties(operations_1 operations_2 PROPERTIES RUN_SERIAL ON) # they measure idleness
 set_tests_properties(atomicity PROPERTIES PROCESSORS 2) # slow when its cores wait for a CPU
 set_tests_properties(node_clients_1 node_clients_2 node_apps_1 node_apps_2 script_apps
                      cluster_clients

@@ -13,7 +13,7 @@ import time
 import unittest
 
 from support import resp
-from support.server import PATIENCE, Server, binary_from, flavour_of, free_port
+from support.server import PATIENCE, SANITIZED, Server, binary_from, flavour_of, free_port
 
 _chosen = {"binary": None, "cores": 1}
 
@@ -56,6 +56,11 @@ def eventually(condition, timeout=5.0):
             return True
         time.sleep(0.02)
     return condition()
+
+
+def affordable(count):
+    """So many keys or requests; a fifth under sanitizers, where they keep a server busy as long."""
+    return count // 5 if SANITIZED else count
 
 
 def start_cluster_server():

@@ -12,10 +12,13 @@ still there, and restart() goes on with it.
 """
 
 import atexit
+import contextlib
 import ctypes
 import faulthandler
+import functools
+import itertools
 import os
-import random
+import pathlib
 import re
 import shutil
 import signal
@@ -41,7 +44,11 @@ PATIENCE = float(os.environ.get("GF_PATIENCE", "1"))
 # A sanitizer's memory follows rules of its own: what is freed stays in its quarantine or shadow.
 SANITIZED = os.environ.get("GF_SANITIZED") == "1"
 
+# The ports of tests, and those of cores 10000 above, are below those of outgoing connections.
+FIRST_PORT, BLOCK_SIZE, BLOCK_COUNT = 14000, 200, 30
+
 _running = []
+_next_place = itertools.count()
 
 
 class ServerFailed(Exception):
@@ -58,14 +65,29 @@ def _is_free(port):
     return True
 
 
-def free_port(count=1, first=23000, last=29000):
-    """The first of `count` ports in a row on which nobody listens at this moment; unless told
-    otherwise below the range that the kernel gives to outgoing connections."""
-    chooser = random.SystemRandom()
-    for _ in range(200):
-        port = chooser.randrange(first, last)
-        if all(_is_free(port + i) for i in range(count)):
-            return port
+@functools.cache
+def _claim_ports(start):
+    """A block of ports that no other test program uses: a UDP socket on the first tells them so.
+
+    That nobody listens on a port says little: it may be that of a node which is down for a moment.
+    """
+    claim = socket.socket(type=socket.SOCK_DGRAM)
+    atexit.register(claim.close)
+    for first in range(start, start + BLOCK_COUNT * BLOCK_SIZE, BLOCK_SIZE):
+        with contextlib.suppress(OSError):
+            claim.bind(("127.0.0.1", first))
+            return range(first, first + BLOCK_SIZE)
+    raise RuntimeError("other test programs have all ports")
+
+
+def free_port(count=1, start=FIRST_PORT):
+    """The first of `count` ports in a row that nobody has. They are given out in turn."""
+    block = _claim_ports(start)
+    taken = {server.port + i for server in _running for i in range(1 + server.cores)}
+    for _ in block:
+        ports = [block[next(_next_place) % BLOCK_SIZE] for _ in range(count)]
+        if ports == sorted(ports) and taken.isdisjoint(ports) and all(map(_is_free, ports)):
+            return ports[0]
     raise RuntimeError("no free port found")
 
 
@@ -224,6 +246,14 @@ class Server:
         with open(f"/proc/{self.pid}/stat", "rb") as stat:
             fields = stat.read().rsplit(b")", 1)[1].split()
         return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+    def wakeups(self):
+        """How often its threads have gone to sleep so far."""
+        count = 0
+        for path in pathlib.Path(f"/proc/{self.pid}/task").glob("*/status"):
+            with contextlib.suppress(OSError):   # the thread has ended
+                count += int(re.search(r"\nvoluntary_ctxt_switches:\s*(\d+)", path.read_text())[1])
+        return count
 
     def rss_bytes(self):
         with open(f"/proc/{self.pid}/statm", "rb") as statm:
