@@ -216,13 +216,15 @@ class Cores(CatalogCase):
         self.assertGreater(int(self.info()["used_memory_lua"]), 10000)
 
     def test_the_memory_of_lua_is_limited(self):
-        greedy = library("a", "f") + "local s = 'x' for i = 1, 23 do s = s .. s end"
-        for option, size in (("lua-memory-limit", "4mb"), ("maxmemory", "120mb")):
+        greedy = "local s = 'x' for i = 1, %d do s = s .. s end"
+        load = ("FUNCTION", "LOAD", library("a", "f") + greedy % 20)   # small: a load has 500 ms
+        for option, size, words in (("lua-memory-limit", "1mb", load),
+                                    ("maxmemory", "120mb", ("EVAL", greedy % 23, 0))):
             self.check(OK, "CONFIG", "SET", option, size)
-            reply = self.client.call("FUNCTION", "LOAD", greedy)
+            reply = self.client.call(*words)
             self.check(OK, "CONFIG", "SET", option, 0)
             self.assertIn(b"memory", reply.value)
-        self.check(bulk("a"), "FUNCTION", "LOAD", greedy)
+            self.assertFalse(self.client.call(*words).is_error())
 
 
 class Replies(CatalogCase):
