@@ -43,8 +43,10 @@ function(gf_unit_suites program source)
   get_filename_component(folder ${path} DIRECTORY)
   file(READ ${source} text)
   set(builds debug asan)
-  # A test with real files has threads too: the epoll driver does file I/O on them.
-  if(folder STREQUAL core OR text MATCHES "pthread_create|/thread\\.h|/folder\\.h|mk[ds]temp")
+  # A test with real files has threads too: the epoll driver does file I/O on them, unless the test
+  # takes that over.
+  if(folder STREQUAL core OR (text MATCHES "pthread_create|/thread\\.h|/folder\\.h|mk[ds]temp"
+                              AND NOT text MATCHES "\\.file_write_at = "))
     list(APPEND builds tsan)
   endif()
 

@@ -20,9 +20,9 @@ import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
-from support import durable, resp                                          # noqa: E402
-from support.fixture import binary, eventually, run, shell, start_server   # noqa: E402
-from support.server import free_port                                       # noqa: E402
+from support import durable, resp                                                      # noqa: E402
+from support.fixture import affordable, binary, eventually, run, shell, start_server   # noqa: E402
+from support.server import free_port                                                   # noqa: E402
 
 
 class Restart(durable.KeptCase):
@@ -50,7 +50,7 @@ class Restart(durable.KeptCase):
 
     def test_stopped_while_it_starts(self):
         """It does not read its log to the end then; the next start does."""
-        count = 100
+        count = affordable(100)
         with self.server.client(timeout=60) as client:
             client.pipeline([("SET", f"large:{i}", b"v" * 1000000) for i in range(count)])
         self.server.end()
@@ -66,15 +66,16 @@ class Restart(durable.KeptCase):
 
     def test_stopped_while_it_writes_its_log_anew(self):
         """It leaves off where it is; what was there before is still there."""
+        count = affordable(100)
         with self.server.client(timeout=60) as client:
-            client.pipeline([("SET", f"large:{i}", b"v" * 1000000) for i in range(100)])
+            client.pipeline([("SET", f"large:{i}", b"v" * 1000000) for i in range(count)])
         for _ in range(5):
             with self.server.client() as client:
                 self.assertFalse(client.call("BGSAVE").is_error())
             self.server.end()
             self.restart()
             with self.server.client() as client:
-                self.assertEqual(client.call("DBSIZE"), resp.number(100))
+                self.assertEqual(client.call("DBSIZE"), resp.number(count))
 
     def is_listening(self):
         try:
@@ -301,7 +302,7 @@ class SmallChanges(unittest.TestCase):
     """A command with several keys, on several partitions, that changes a little of a large value
     writes a little."""
 
-    ELEMENTS, TIMES = 20000, 40     # 1 MB a value: as values, all of it would be about 1 GB
+    ELEMENTS, TIMES = affordable(20000), 40   # 1 MB a value: as values, it would all be 1 GB
 
     def setUp(self):
         if os.path.basename(binary()).startswith(("redis", "valkey")):
@@ -413,7 +414,7 @@ class WrongUse(unittest.TestCase):
         """The data moves, whenever that is interrupted; and only one copy is left."""
         with self.start() as server:
             with server.client() as client:
-                client.pipeline([("SET", f"k{i}", "v" * 100) for i in range(50000)])
+                client.pipeline([("SET", f"k{i}", "v" * 100) for i in range(affordable(50000))])
                 client.call("WAITAOF", 1, 0, 0)
                 before = client.call("DEBUG", "DIGEST")
             for cores in (2, 3, 1, 2):

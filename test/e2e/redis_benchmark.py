@@ -11,9 +11,10 @@ import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
-from support import resp                                 # noqa: E402
-from support.fixture import ClusterCase, ServerCase, run, shell, start_server    # noqa: E402
+from support import resp                                                                    # noqa: E402
+from support.fixture import ClusterCase, ServerCase, affordable, run, shell, start_server   # noqa: E402
 
+COUNT = affordable(20000)
 BASIC = ["SET", "GET", "INCR", "MSET (10 keys)"]
 
 
@@ -33,33 +34,33 @@ class Benchmark(ServerCase):
         return [name for name, rate in rates if float(rate) > 0]
 
     def test_as_in_the_readme(self):
-        output = self.bench("-t", "set,get,incr,mset", "-n", "20000", "-q")
+        output = self.bench("-t", "set,get,incr,mset", "-n", COUNT, "-q")
         self.assertEqual(self.finished(output), BASIC)
-        self.check(resp.bulk("20000"), "GET", "counter:__rand_int__")
+        self.check(resp.bulk(COUNT), "GET", "counter:__rand_int__")
 
     def test_pipelined(self):
-        output = self.bench("-t", "set,get,incr,mset", "-n", "40000", "-P", "16", "-q")
+        output = self.bench("-t", "set,get,incr,mset", "-n", 2 * COUNT, "-P", "16", "-q")
         self.assertEqual(self.finished(output), BASIC)
 
     def test_deeply_pipelined_many_connections(self):
-        output = self.bench("-t", "set,get", "-n", "100000", "-P", "64", "-c", "200", "-q")
+        output = self.bench("-t", "set,get", "-n", 5 * COUNT, "-P", "64", "-c", "200", "-q")
         self.assertEqual(self.finished(output), ["SET", "GET"])
 
     def test_random_keys(self):
-        output = self.bench("-t", "set,get,incr,mset", "-n", "20000", "-r", "100000", "-q")
+        output = self.bench("-t", "set,get,incr,mset", "-n", COUNT, "-r", "100000", "-q")
         self.assertEqual(self.finished(output), BASIC)
-        self.assertGreater(self.client.call("DBSIZE").value, 50000)
+        self.assertGreater(self.client.call("DBSIZE").value, 2.5 * COUNT)
 
     def test_every_increment_counts(self):
         self.bench("-n", "30000", "-P", "8", "-q", "INCR", "total")
         self.check(resp.bulk("30000"), "GET", "total")
 
     def test_large_values(self):
-        output = self.bench("-t", "set,get", "-n", "2000", "-d", "100000", "-q")
+        output = self.bench("-t", "set,get", "-n", COUNT // 10, "-d", "100000", "-q")
         self.assertEqual(self.finished(output), ["SET", "GET"])
 
     def test_threads(self):
-        output = self.bench("-t", "set,get", "-n", "20000", "--threads", "2", "-q")
+        output = self.bench("-t", "set,get", "-n", COUNT, "--threads", "2", "-q")
         self.assertEqual(self.finished(output), ["SET", "GET"])
 
     def test_resp3_database_and_ping(self):

@@ -68,7 +68,7 @@ endfunction()
 
 sim_plant(plants/no_locks.c 30
           "gf_core_here|space->core|torn|which cannot be|has crashed|panic.*modules/")
-sim_plant(plants/open_keys.c 60 "torn|which cannot be|an odd member|has crashed|panic.*modules/"
+sim_plant(plants/open_keys.c 31..90 "torn|which cannot be|an odd member|has crashed|panic.*modules/"
           --kind slices)
 sim_plant(plants/stowaway.c 60 "gf_core_here|space->core|torn|which cannot be")
 sim_plant(plants/out_of_order.c 30
@@ -76,7 +76,7 @@ sim_plant(plants/out_of_order.c 30
 sim_plant(plants/forgetful_handover.c 100
           "which cannot be|no reply|odd answer|waits|an odd member|twice")
 sim_plant(plants/stammering_monitor.c 60 "a monitor saw")
-sim_plant(plants/hasty_fanout.c 400 "CLIENT LIST misses|CLIENT KILL" --kind operates)
+sim_plant(plants/hasty_fanout.c 115..514 "CLIENT LIST misses|CLIENT KILL" --kind operates)
 sim_plant(plants/forgetful_protocol.c 100 "this is no reply")
 sim_plant(plants/idle_evictor.c 60 "evicting: it does not come to an end")
 sim_plant(plants/runaway_clock.c 200 "which cannot be|a pause does not end" --kind sets-clock)

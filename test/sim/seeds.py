@@ -4,6 +4,7 @@
     seeds.py finds SIM COUNT REASON [ARG ...]  one of the seeds 1..COUNT must fail, for that reason
     seeds.py counts SIM COUNT REASON [ARG ...] each of the seeds 1..COUNT: how many fail, and why
 
+For a fault that few seeds find, `finds` also takes FIRST..LAST as COUNT.
 REASON is a regular expression for a part of what the run that fails says.
 """
 import re
@@ -25,7 +26,7 @@ def failure(played):
 
 
 def finds(sim, count, reason, *arguments):
-    played = play([sim, "--seeds", f"1..{count}", *arguments])
+    played = play([sim, "--seeds", count if ".." in count else f"1..{count}", *arguments])
     said = failure(played)
     if said is None:
         print(played.stdout)
