@@ -13,6 +13,11 @@ async function work(name, client, evaluate) {
     try {
       await client.set(key, key);
       const values = [await client.get(key), await evaluate(key)];
+      // While it knows no master, it reads from any replica. A script always runs on the leader.
+      if (name === "ioredis/cluster" && values[0] === null) {
+        console.log(name, "error", "a stale read");
+        values.shift();
+      }
       console.log(name, values.every((value) => value === key) ? "ok" : "wrong", key);
     } catch (error) {
       console.log(name, "error", JSON.stringify(String(error)));
