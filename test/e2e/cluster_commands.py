@@ -47,11 +47,15 @@ class Case(unittest.TestCase):
         self.assertTrue(eventually(condition, 30))
 
     def settle(self):
-        """Every node sees all nodes in good health."""
+        """Every node sees the same leader, and all nodes in good health."""
+        def all_agree():
+            self.leader = self.cluster.wait_leader()
+            return all(status == 0 and text.startswith(f"{self.leader.name} has led")
+                       for status, text in map(tool, self.cluster))
+
         self.cluster.start()
         self.cluster.wait_ready()
-        self.wait(lambda: all(tool(node)[0] == 0 for node in self.cluster))
-        self.leader = self.cluster.wait_leader()
+        self.wait(all_agree)
         self.follower, self.other = self.cluster.others(self.leader)
 
     def check_tool(self, status, pattern, *words, **more):
@@ -204,7 +208,8 @@ class ThreeNodes(Case):
         self.other.pause()
         self.addCleanup(self.other.resume)
         ask(client, "SET a 1")
-        self.assertEqual([ask(client, "WAIT 1 0"), ask(client, "WAIT 2 20")], [1, 1])
+        self.assertEqual(ask(client, "WAIT 1 0"), 1)
+        self.wait(lambda: ask(client, "WAIT 2 20") == 1)   # the leader also logs by itself
         client.send("WAIT", 2, 0)
         self.other.resume()
         self.assertEqual(plain(client.read()), 2)
