@@ -65,6 +65,7 @@ class Data(unittest.TestCase):
             cluster.start()
             for node in cluster:
                 node.wait_log("cores: the data has moved")
+            cluster.wait_ready()
             leader = cluster.wait_leader()
             self.assertTrue(stored.contents(leader) == contents)
             self.check_export(cluster.others(leader)[0], contents)

@@ -10,7 +10,9 @@ import unittest
 from cluster_nodes import Cluster, Node
 from support import resp
 from support.fixture import eventually, run
-from support.server import free_port
+from support.server import PATIENCE, free_port
+
+ELECTION_MS = 500
 
 
 def stored(node, name="cluster"):
@@ -20,7 +22,7 @@ def stored(node, name="cluster"):
 
 class Case(unittest.TestCase):
     def cluster(self, *options, **settings):
-        return self.enterContext(Cluster(*options, election_ms=500, **settings))
+        return self.enterContext(Cluster(*options, election_ms=ELECTION_MS, **settings))
 
     def formed(self):
         cluster = self.cluster()
@@ -82,7 +84,8 @@ class Blank(Case):
         first, second, last = cluster
         second.start("--partitions", 32)
         first.start("--partitions", 2, "--databases", 3)
-        first.wait_log(f"waiting to form; {last.name} is missing")
+        for node in first, second:
+            node.wait_log(f"waiting to form; {last.name} is missing")
         self.assertTrue(first.call("GET", "key").value.startswith(b"LOADING"))
         before = stored(second)["id"]
         second.kill()
@@ -139,6 +142,7 @@ class Blank(Case):
         cluster[0].end()
         chosen = stored(cluster[0])["cluster"]
         cluster.start()
+        cluster.wait_ready()
         self.write(cluster)
         self.assertEqual(stored(cluster.wait_leader())["cluster"], chosen)
 
@@ -152,7 +156,7 @@ class Members(Case):
         backwards = ("--peers", ",".join(reversed(cluster.peers.split(","))))
         for node.options in (five, backwards, ()):
             node.end()
-            node.start()
+            node.start("--cluster-election-timeout", int(ELECTION_MS * PATIENCE))
             node.wait_log(f"this node stays a member of {cluster.peers}")
             node.wait_log("is connected", 2)
         with Node(port, five) as extra:
@@ -232,6 +236,8 @@ class Members(Case):
         node.start()
         self.write(cluster, "later")
         self.check_copy(node, "later")
+        # The leader knows an old copy by what the node has acknowledged.
+        self.assertEqual(cluster.wait_leader().call("WAIT", 2, 0), resp.number(2))
         node.end()
         shutil.rmtree(logs)
         shutil.move(backup, logs)
