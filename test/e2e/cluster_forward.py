@@ -5,6 +5,7 @@ import os
 import socket
 import sys
 import threading
+import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -13,9 +14,11 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from e2e.cluster_nodes import Cluster                # noqa: E402
 from support.fixture import eventually, run          # noqa: E402
 from support.resp import Client, Closed, encode, plain # noqa: E402
+from support.server import PATIENCE                  # noqa: E402
 
 OK, QUEUED = b"OK", b"QUEUED"
 DOWN = b"CLUSTERDOWN The cluster is down"
+ELECTION_MS = 500
 
 
 def ask(client, line):
@@ -52,7 +55,7 @@ def listed(node, name):
 
 def setUpModule():
     Case.cluster = Cluster("--cluster-enabled", "yes", "--rename-command", "STRLEN", "LENGTH",
-                           cores=2, election_ms=500, secret=True)
+                           cores=2, election_ms=ELECTION_MS, secret=True)
     unittest.addModuleCleanup(Case.cluster.stop)
 
 
@@ -197,7 +200,11 @@ class ThroughFollower(Case):
     def test_new_password_holds_on_all_nodes_when_it_is_confirmed(self):
         self.addCleanup(self.client.call, "CONFIG", "SET", "requirepass", "")
         for password in "abcdefgh":
+            limit = time.monotonic() + ELECTION_MS / 1000 * PATIENCE
             self.assertEqual(ask(self.client, f"CONFIG SET requirepass {password}"), OK)
+            if time.monotonic() > limit - 0.01:   # the leader waits no longer for a slow follower
+                self.wait(lambda word=password: all(attempt(node, "AUTH", word) == OK
+                                                    for node in self.cluster))
             self.assertEqual(ask(self.client, f"AUTH {password}"), OK)
             self.assertRegex(self.other.call("PING").value, b"^NOAUTH")
 
