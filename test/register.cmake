@@ -46,7 +46,7 @@ function(gf_unit_suites program source)
   # A test with real files has threads too: the epoll driver does file I/O on them, unless the test
   # takes that over.
   if(folder STREQUAL core OR (text MATCHES "pthread_create|/thread\\.h|/folder\\.h|mk[ds]temp"
-                              AND NOT text MATCHES "\\.file_write_at = "))
+                              AND NOT text MATCHES "\\.file_read_at = "))
     list(APPEND builds tsan)
   endif()
 
