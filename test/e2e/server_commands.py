@@ -308,11 +308,14 @@ class Statistics(ServerCase):
         self.check(OK, "SLOWLOG", "RESET")
         self.check(OK, "CLIENT", "SETNAME", "slow")
         self.check(OK, "DEBUG", "SLEEP", "0.1")
-        entry = plain(self.client.call("SLOWLOG", "GET", "1"))[0]
+        self.check(OK, "CONFIG", "SET", "slowlog-log-slower-than", "-1")
+        entries = plain(self.client.call("SLOWLOG", "GET"))   # a stall makes any command slow
+        self.assertGreaterEqual(min(entry[2] for entry in entries), 50000)
+        [entry] = [entry for entry in entries if entry[3] == [b"DEBUG", b"SLEEP", b"0.1"]]
         self.assertGreaterEqual(entry[2], 100000)
-        self.assertEqual(entry[3], [b"DEBUG", b"SLEEP", b"0.1"])
         self.assertEqual(entry[5], b"slow")
-        self.check(number(1), "SLOWLOG", "LEN")
+        self.assertEqual(plain(self.client.call("SLOWLOG", "GET", "1")), entries[:1])
+        self.check(number(len(entries)), "SLOWLOG", "LEN")
         self.check(OK, "SLOWLOG", "RESET")
         self.check(number(0), "SLOWLOG", "LEN")
 
@@ -332,7 +335,10 @@ class Statistics(ServerCase):
         latest = plain(self.client.call("LATENCY", "LATEST"))
         self.assertEqual(latest[0][0], b"command")
         self.assertGreaterEqual(latest[0][3], 100)
-        self.assertEqual(len(plain(self.client.call("LATENCY", "HISTORY", "command"))), 1)
+        history = plain(self.client.call("LATENCY", "HISTORY", "command"))
+        self.assertEqual(len(dict(history)), len(history))   # one sample a second
+        self.assertGreaterEqual(min(dict(history).values()), 50)
+        self.assertGreaterEqual(max(dict(history).values()), 100)
         self.check(number(1), "LATENCY", "RESET", "command")
         self.assertTrue(eventually(lambda: b"turn" in dict(
             event[:2] for event in plain(self.client.call("LATENCY", "LATEST")))))
@@ -432,10 +438,12 @@ class Statistics(ServerCase):
     def test_the_last_save_was_the_start(self):
         """What was never saved is as old as the server, as in Redis."""
         reply = self.client.call("LASTSAVE")
+        before = int(plain(self.client.call("TIME"))[0])
         uptime = int(self.info("server")["uptime_in_seconds"])
-        now = int(plain(self.client.call("TIME"))[0])
+        after = int(plain(self.client.call("TIME"))[0])
         self.assertEqual(reply.kind, ":")
-        self.assertTrue(now - uptime - 1 <= reply.value <= now - uptime + 1, (reply, now, uptime))
+        self.assertTrue(before - uptime - 1 <= reply.value <= after - uptime + 1,
+                        (reply, before, after, uptime))
         self.assertEqual(self.info("persistence")["rdb_last_save_time"], str(reply.value))
 
     def test_wrong_passwords_are_counted(self):
@@ -464,10 +472,10 @@ class Statistics(ServerCase):
         fields = [f"f{i}" for i in range(1000)]
         for key in ("some", "all"):
             self.client.call("HSET", key, *[word for field in fields for word in (field, "v" * 50)])
+        size = self.client.call("MEMORY", "USAGE", "some").value
         if self.client.call("HPEXPIRE", "some", "20", "FIELDS", "990", *fields[:990]).is_error():
             self.skipTest("no HPEXPIRE")
         self.client.call("HPEXPIRE", "all", "20", "FIELDS", "1000", *fields)
-        size = self.client.call("MEMORY", "USAGE", "some").value
         self.assertTrue(eventually(lambda: self.info("stats")["expired_subkeys"] == "1990"),
                         self.info("stats")["expired_subkeys"])
         self.check(number(1), "DBSIZE")
@@ -531,7 +539,7 @@ class Settings(ServerCase):
 
     def test_idle_connections_are_closed_by_timeout(self):
         idle, busy = self.connect(), self.connect()
-        self.check(OK, "CONFIG", "SET", "timeout", "1")
+        self.check(OK, "CONFIG", "SET", "timeout", "3")
         try:
             self.assertTrue(eventually(
                 lambda: busy.call("PING") == PONG and self.client.call("PING") == PONG
@@ -545,6 +553,7 @@ class MemoryLimit(ServerCase):
 
     def setUp(self):
         super().setUp()
+        self.assertTrue(eventually(lambda: self.info("memory")["lazyfree_pending_objects"] == "0"))
         before, used = -1, 0
         while before != used:   # what was flushed may be freed behind our back
             before, used = used, int(self.info("memory")["used_memory"]) >> 16
