@@ -28,7 +28,7 @@ from support.fixture import ServerCase, eventually, run         # noqa: E402
 BEST = "board:best"
 DAY_S = 24 * 3600
 DAYS_KEPT = 9
-WEEK_KEPT_MS = 1000
+WEEK_KEPT_MS = 60000
 
 
 def day_board(day):
@@ -77,13 +77,13 @@ class Leaderboard:
         return self.redis.zrange(BEST, high, low, desc=True, byscore=True, offset=offset, num=count,
                                  withscores=True)
 
-    def week(self, day):
+    def week(self, day, kept_ms=WEEK_KEPT_MS):
         """The name of the board of seven days; it is right for the moment at which it is made."""
         name = f"board:week:{day}"
         with self.redis.pipeline() as transaction:
             transaction.zunionstore(name, [day_board(day - back) for back in range(7)],
                                     aggregate="SUM")
-            transaction.pexpire(name, WEEK_KEPT_MS)
+            transaction.pexpire(name, kept_ms)
             transaction.execute()
         return name
 
@@ -187,6 +187,7 @@ class Days(LeaderboardCase):
         self.board.game_over("ada", 10, self.today)
         name = self.board.week(self.today)
         self.assertTrue(0 < self.redis.pttl(name) <= WEEK_KEPT_MS)
+        self.board.week(self.today, kept_ms=50)
         self.assertTrue(eventually(lambda: not self.redis.exists(name), 10))
 
 

@@ -48,10 +48,10 @@ class Modes(TrackingCase):
     def test_expiry_and_flush(self):
         tracker = self.open("on")
         writer = self.open()
-        writer.call("SET", "k", "v", "PX", "50")
-        tracker.call("GET", "k")
+        # In a transaction the key cannot expire before it is read.
+        tracker.pipeline([("MULTI",), ("SET", "k", "v", "PX", "50"), ("GET", "k"), ("EXEC",)])
         self.assertEqual(self.invalidated(tracker), [b"k"])
-        tracker.call("GET", "k")
+        self.assertIsNone(tracker.call("GET", "k").value)
         writer.call("FLUSHALL")
         self.assertIsNone(self.invalidated(tracker))
 
@@ -60,10 +60,11 @@ class Modes(TrackingCase):
         tracker = self.open("on")
         writer = self.open()
         writer.call("HSET", "h", "a", "1", "b", "2")
-        if writer.call("HPEXPIRE", "h", "500", "FIELDS", "1", "a").is_error():
+        if tracker.pipeline([("MULTI",), ("HPEXPIRE", "h", "50", "FIELDS", "1", "a"),
+                             ("HGETALL", "h"), ("EXEC",)])[-1].is_error():
             self.skipTest("no HPEXPIRE")
-        tracker.call("HGETALL", "h")
         self.assertEqual(self.invalidated(tracker), [b"h"])
+        self.assertEqual(writer.call("HLEN", "h"), number(1))
 
     def test_broadcast(self):
         tracker = self.open("on", "BCAST", "PREFIX", "user:", "NOLOOP")
@@ -152,18 +153,17 @@ class Cache(TrackingCase):
         stop.set()
         for thread in threads:
             thread.join()
-        for tracker, cache in zip(trackers, caches):
+
+        def stale(tracker, cache):
+            """The keys with old values, after the pushes that have come so far."""
             tracker.send("PING")
             pending = [None]
             while pending:
                 self.take(tracker.read(), pending, cache)
-            time.sleep(0.05)
-            tracker.send("PING")
-            pending = [None]
-            while pending:
-                self.take(tracker.read(), pending, cache)
-            for key, value in cache.items():
-                self.assertEqual(int(value or 0), values.get(key, 0), key)
+            return [key for key, value in cache.items() if int(value or 0) != values.get(key, 0)]
+
+        for pair in zip(trackers, caches):
+            self.assertTrue(eventually(lambda: not stale(*pair)), stale(*pair))
         self.assertTrue(any(caches))
 
     def take(self, reply, pending, cache):
