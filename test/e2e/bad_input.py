@@ -121,9 +121,12 @@ class Slow(BadInputCase):
         self.others_are_served()
         # A promised megabyte is not a megabyte: only what arrived may be kept.
         self.check_growth(before, 200 * MEGABYTE)
+        self.assertTrue(eventually(self.is_at_rest, 10))   # at first it may still be accepting them
+
+    def is_at_rest(self):
         started = self.server.cpu_seconds()
         time.sleep(1)
-        self.assertLess(self.server.cpu_seconds() - started, 0.3)
+        return self.server.cpu_seconds() - started < 0.3
 
     def test_byte_by_byte(self):
         request = resp.encode(["SET", "drip", "drop"]) + resp.encode(["GET", "drip"])
@@ -252,7 +255,8 @@ class Storms(BadInputCase):
             request = resp.encode(["INCR", "storm"]) * 20
             while time.monotonic() < stop:
                 try:
-                    sock = socket.create_connection(("127.0.0.1", self.server.port), timeout=10)
+                    sock = socket.create_connection(("127.0.0.1", self.server.port),
+                                                    timeout=10 * PATIENCE)
                     sock.sendall(request[:chooser.randint(1, len(request))])
                     if chooser.random() < 0.5:
                         self.reset(sock)

@@ -98,14 +98,18 @@ class Blocking(ServerCase):
 
     def test_timeouts(self):
         client = self.connect()
+
+        def is_punctual(keys, timeout):
+            """No wait ends early. A stall can make any single one late."""
+            begin = time.monotonic()
+            self.assertEqual(client.call("BLPOP", *keys, timeout), NULL_ARRAY)
+            took = time.monotonic() - begin
+            self.assertGreaterEqual(took, timeout - 0.001)
+            return self.server.flavour != "gofish" or took < timeout + 0.1 * PATIENCE
+
         for keys in (KEYS[:1], KEYS[1:2], KEYS):
             for timeout in (0.05, 0.123):
-                begin = time.monotonic()
-                self.assertEqual(client.call("BLPOP", *keys, timeout), NULL_ARRAY)
-                took = time.monotonic() - begin
-                self.assertGreaterEqual(took, timeout - 0.001)
-                if self.server.flavour == "gofish":
-                    self.assertLess(took, timeout + 0.1 * PATIENCE)
+                self.assertTrue(eventually(lambda: is_punctual(keys, timeout)), (keys, timeout))
         self.assertIsNone(client.call("BLMOVE", *KEYS[:2], "LEFT", "LEFT", "0.01").value)
 
     def test_the_dead_take_nothing(self):

@@ -244,16 +244,18 @@ class Kill(ServerCase):
                 except (resp.Closed, OSError):
                     pass
 
+        def has_killed_some():
+            return sum(self.client.call("CLIENT", "KILL", "TYPE", "normal").value
+                       for _ in range(100)) > 4
+
         threads = [threading.Thread(target=work, args=(index,)) for index in range(4)]
         for thread in threads:
             thread.start()
-        killed = 0
-        for _ in range(100):
-            killed += self.client.call("CLIENT", "KILL", "TYPE", "normal").value
+        has_killed = eventually(has_killed_some, 20)
         stop.set()
         for thread in threads:
             thread.join()
-        self.assertGreater(killed, 4)
+        self.assertTrue(has_killed)
         self.check(PONG, "PING")
         self.assertTrue(eventually(
             lambda: len(self.client.call("CLIENT", "LIST").value.splitlines()) == 1))

@@ -13,6 +13,7 @@ from support.server import SANITIZED                     # noqa: E402
 
 KEYS = 200000 if SANITIZED else 1000000   # about a second
 AT_ONCE = 1000   # keys of an MSET; in the log each is a command of its own
+STARTS = 5       # at most: a test that stalls can miss a whole one
 
 FIELDS = ("loading_start_time", "loading_total_bytes", "loading_rdb_used_mem",
           "loading_loaded_bytes", "loading_loaded_perc", "loading_eta_seconds")
@@ -29,6 +30,8 @@ class Loading(durable.KeptCase, unittest.TestCase):
                     ("MSET", *(word for i in range(start, start + AT_ONCE) for word in (f"k{i}", i)))
                     for start in range(first, first + 100 * AT_ONCE, AT_ONCE)])
                 self.assertEqual(set(replies), {resp.OK})
+
+    def load(self):
         self.server.end()
         self.server.restart(*durable.options(binary(), self.level), ready=False)
 
@@ -46,8 +49,9 @@ class Loading(durable.KeptCase, unittest.TestCase):
         return True
 
     def follow(self):
-        """All of INFO until it is loaded."""
+        """All of INFO, from a new start until it is loaded."""
         seen = []
+        self.load()
         self.assertTrue(eventually(self.is_listening, 20))
         while not seen or seen[-1]["loading"] == "1":
             ping, info = self.info()
@@ -57,8 +61,11 @@ class Loading(durable.KeptCase, unittest.TestCase):
         return seen
 
     def test_progress(self):
-        seen = self.follow()
-        seen.pop()   # its numbers are a little older than what it says of loading
+        for _ in range(STARTS):
+            seen = self.follow()
+            seen.pop()   # its numbers are a little older than what it says of loading
+            if len(seen) > 1 and seen[-1]["loading_loaded_bytes"] != "0":
+                break
         _, last = self.info()
         self.assertFalse([name for name in last if name.startswith("loading_")])
         self.assertGreater(int(last["replayed_commands"]), KEYS - 1)
@@ -81,8 +88,9 @@ class Loading(durable.KeptCase, unittest.TestCase):
         self.assertRegex(lines[0], rf"loading: {KEYS} keys from \d+\.\d MiB in \d+\.\d s$")
         self.assertIn(" ready on port ", lines[1])
 
-    def test_one_key(self):
-        """While it loads, a key is there, or its core still reads; nobody is told that it is gone."""
+    def answers_to_get(self):
+        """Their kinds and errors, from a new start until it is loaded."""
+        self.load()
         self.assertTrue(eventually(self.is_listening, 20))
         answers = set()
         loading = True
@@ -94,6 +102,14 @@ class Loading(durable.KeptCase, unittest.TestCase):
                     answers.add(reply if reply.is_error() else reply.kind)
                     if not reply.is_error():
                         self.assertEqual(reply, resp.bulk(i))
+        return answers
+
+    def test_one_key(self):
+        """While it loads, a key is there, or its core still reads; nobody is told that it is gone."""
+        for _ in range(STARTS):
+            answers = self.answers_to_get()
+            if len(answers) > 1:
+                break
         self.assertEqual(len(answers), 2, answers)
 
 

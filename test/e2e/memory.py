@@ -78,6 +78,7 @@ class Storm:
         self.blob = self.chooser.randbytes(1024) * (sizes[1] // 1024 + 1)
         self.refused = 0
         self.written = 0
+        self.sent_size = 0
 
     def close(self):
         self.connection.close()
@@ -104,6 +105,7 @@ class Storm:
             raise AssertionError(f"unexpected reply: {replies[:200]}")
         self.refused += refused
         self.written += count - refused
+        self.sent_size += len(data)
         return len(data)
 
     def blow(self, size=STORM_SIZE, seconds=STORM_SECONDS):
@@ -135,8 +137,12 @@ class MaxMemory(unittest.TestCase):
     def storms(self, policy, *names, seconds=STORM_SECONDS, durability="none"):
         server = self.start(policy, durability=durability)
         options = EXPIRING if policy.startswith("volatile") else ()
+        sent_size = 0
         for number, name in enumerate(names):
+            if number == len(names) - 1 and sent_size < LIMIT:
+                seconds = PATIENT_SECONDS   # a slow machine has to fill the server, too
             storm = self.blow(server, f"{name}{number}", SIZES[name], options, seconds)
+            sent_size += storm.sent_size
             self.assertEqual(storm.refused, 0, name)
             self.assertGreater(storm.written, 0)
         # The limit is used, too: evicting everything would be easy.
@@ -215,7 +221,7 @@ class MaxMemory(unittest.TestCase):
                 for first in range(0, kept, 1000):
                     client.pipeline([["SET", f"kept:{i}", "x" * 500]
                                      for i in range(first, first + 1000)])
-                storm = self.blow(server, policy, SIZES["medium"], (b"EX", b"1000"))
+                storm = self.blow(server, policy, SIZES["medium"], EXPIRING, PATIENT_SECONDS)
                 self.assertEqual(storm.refused, 0)
                 self.assertLess(client.call("DBSIZE").value, kept + storm.written)
                 for first in range(0, kept, 1000):
