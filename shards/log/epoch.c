@@ -134,11 +134,11 @@ static void begin_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
     }
 }
 
-/* One log would be enough; but not every core has a partition. */
+/* One log would be enough; but not every core has a partition, or still writes. */
 static void tell_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
 {
     (void)fanout;
-    if (worker->owned_count > 0)
+    if (worker->owned_count > 0 && worker->record.on)
         gf_record_safe(worker, worker->owned[0]);
 }
 
