@@ -45,7 +45,7 @@ def starter(directory, script):
 
 
 def sleeps(server):
-    """Whether, within a second, its threads wake for little but their ten ticks, and none spins."""
+    """Watches it for a second: its threads wake rarely (a core ticks ten times), and none spins."""
     began, cpu_seconds, wakeups = time.monotonic(), server.cpu_seconds(), server.wakeups()
     time.sleep(1)
     cpu_seconds, wakeups = server.cpu_seconds() - cpu_seconds, server.wakeups() - wakeups

@@ -57,7 +57,7 @@ endif()
 
 # sim_plant(<file> <seeds> <reason> [ARG ...]) - a simulator whose server has the fault in <file>,
 # which takes the place of the file of the same symbols in gf_shards; so many seeds must find it, and
-# say so. ARGs are the simulator's.
+# say so. <seeds> may also be FIRST..LAST. ARGs are the simulator's.
 function(sim_plant file seeds reason)
   get_filename_component(fault ${file} NAME_WE)
   add_executable(sim_${fault} main.c ${file})

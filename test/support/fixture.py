@@ -59,7 +59,7 @@ def eventually(condition, timeout=5.0):
 
 
 def affordable(count):
-    """So many keys or requests; a fifth under sanitizers, where they keep a server busy as long."""
+    """A number of keys or requests, cut to a fifth under sanitizers, which are slow."""
     return count // 5 if SANITIZED else count
 
 
