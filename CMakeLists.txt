@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(gofish VERSION 0.1.0 LANGUAGES C)
+project(gofish VERSION 0.2.0 LANGUAGES C)
 
 set(CMAKE_C_STANDARD 11)
 set(CMAKE_C_STANDARD_REQUIRED ON)
@@ -23,6 +23,8 @@ option(GF_OWN_RUNNER "unit tests without Criterion's runner, for ThreadSanitizer
 
 add_compile_options(-Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wswitch-enum
                     -Wvla -Werror -fno-strict-aliasing -fno-omit-frame-pointer)
+# A fused multiply-add rounds once, and only some processors have it: replicas would differ.
+add_compile_options(-ffp-contract=off)
 # gcc clears and copies structs of 100 to 500 bytes with `rep stos` and `rep movs`, which take longer to
 # start than all the stores they stand for.
 include(CheckCCompilerFlag)

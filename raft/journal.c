@@ -613,7 +613,7 @@ struct gf_journal *gf_journal_open(struct gf_core *core, const struct gf_journal
         .node = options->node,
         .segment_size = options->segment_size,
         .read_ahead_size = options->read_ahead_size,
-        .version = GF_SEGMENT_VERSION - options->for_older,
+        .version = options->format != 0 ? options->format : GF_SEGMENT_VERSION,
         .only_read = options->only_read,
     };
     size_t dir_size = strlen(options->dir) + 1;

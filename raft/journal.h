@@ -56,9 +56,8 @@ struct gf_journal_options {
     uint32_t interval_ms; /* how long an open entry may wait; 0 = until the disk is free */
     uint32_t segment_size;
     size_t read_ahead_size; /* bytes at most, while it is opened; 0 = what is fastest */
-    bool for_older; /* its entries hold nothing that the version before this one does not know, so
-                     * that may read them (raft/segment.h) */
-    bool only_read; /* nothing in `dir` is changed; when it is open, it can be closed */
+    uint32_t format;        /* that new segments say they have (raft/segment.h); 0 = the newest */
+    bool only_read;         /* nothing in `dir` is changed; when it is open, it can be closed */
     /* NULL on a single node. In a cluster, opening applies nothing (raft/replicas.h). */
     const struct gf_replicas_options *replicas;
 };

@@ -1,4 +1,4 @@
-/* The format of a segment: a file of a core's log. Version 3; all numbers little endian.
+/* The format of a segment: a file of a core's log. Version 4; all numbers little endian.
  *
  *     header        GF_SEGMENT_HEADER_SIZE bytes
  *     frame         whole blocks of GF_FILE_BLOCK bytes, the rest of the last one zeros
@@ -54,7 +54,7 @@
  *
  * Names: <number, 16 digits>.log, and .new while it is made: what has the first name has a header.
  *
- * Versions 1 and 2 are the same, but for what may be in an entry, which is its owner's, and version
+ * Versions 1 to 3 are the same, but for what may be in an entry, which is its owner's, and version
  * 1 does not say the file's size: whoever knows only an older one could not use a newer one, so he
  * must not begin to read. Segments of all can be in one log.
  */
@@ -68,7 +68,7 @@
 #include "raft/record.h"
 
 #define GF_SEGMENT_HEADER_SIZE GF_FILE_BLOCK
-#define GF_SEGMENT_VERSION 3u
+#define GF_SEGMENT_VERSION 4u
 #define GF_FRAME_HEADER_SIZE 64u
 #define GF_FRAME_SIZE_MAX (1u << 20) /* bytes, whole blocks */
 #define GF_RECORD_HEADER_SIZE 24u
