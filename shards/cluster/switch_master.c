@@ -25,7 +25,7 @@ void gf_switch_master_tell(struct gf_worker *worker, uint32_t former)
     gf_buf_add_text(&text, worker->settings.sentinel_master_name);
     address_add(&text, worker, former == GF_NO_SEAT ? view->self : former);
     address_add(&text, worker, view->last_leader);
-    gf_publish_here(worker, GF_BYTES("+switch-master"),
+    gf_publish_here(worker, GF_SUBSCRIPTION_CHANNEL, GF_BYTES("+switch-master"),
                     (struct gf_bytes){.data = text.data, .size = text.size});
     gf_buf_deinit(&text);
 }

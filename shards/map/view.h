@@ -29,10 +29,12 @@ enum gf_node_flag {
     GF_NODE_BAD_DISK = 1u << 5, /* full, or very slow                                   */
     GF_NODE_BROKEN = 1u << 6,   /* it cannot apply an entry                             */
     GF_NODE_STOPPING = 1u << 7,
-    GF_NODE_OVER_MEMORY = 1u << 8,  /* a follower above its maxmemory                      */
-    GF_NODE_INCOMPLETE = 1u << 9,   /* its log is not open, or holds only a part of the data */
-    GF_NODE_WANTS_SYNC = 1u << 10,  /* its own durability is `sync` */
-    GF_NODE_SERVES_SYNC = 1u << 11, /* it leads, and its answers wait for a majority */
+    GF_NODE_OVER_MEMORY = 1u << 8,     /* a follower above its maxmemory                      */
+    GF_NODE_INCOMPLETE = 1u << 9,      /* its log is not open, or holds only a part of the data */
+    GF_NODE_WANTS_SYNC = 1u << 10,     /* its own durability is `sync` */
+    GF_NODE_SERVES_SYNC = 1u << 11,    /* it leads, and its answers wait for a majority */
+    GF_NODE_LEAVING = 1u << 12,        /* it stops as soon as the majority can spare it */
+    GF_NODE_OTHER_PASSWORD = 1u << 13, /* it refuses the password that most nodes take */
 };
 
 /* What a node keeps telling the others. */
@@ -42,7 +44,9 @@ struct gf_node_status {
     uint64_t term;         /* of group 0 */
     uint64_t offset;       /* entries that it has applied, in all groups */
     uint64_t lag_ms;
-    uint64_t access; /* gf_access_digest */
+    uint64_t access;        /* gf_access_digest */
+    uint64_t passwords[2];  /* digests of those that it takes; 0: not known */
+    uint16_t sentinel_port; /* 0: none */
 };
 
 struct gf_seat_view {

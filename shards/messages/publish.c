@@ -198,10 +198,11 @@ void gf_publish_event(struct gf_worker *worker, uint16_t key_owner, struct gf_by
     gf_publication_start(worker, publication);
 }
 
-void gf_publish_here(struct gf_worker *worker, struct gf_bytes channel, struct gf_bytes message)
+void gf_publish_here(struct gf_worker *worker, int kind, struct gf_bytes channel,
+                     struct gf_bytes message)
 {
-    struct gf_publication *publication = gf_publication_create(
-        worker, GF_SUBSCRIPTION_CHANNEL, worker->core->id, channel.size + message.size);
+    struct gf_publication *publication =
+        gf_publication_create(worker, kind, worker->core->id, channel.size + message.size);
 
     if (!publication)
         return;

@@ -132,8 +132,12 @@ void gf_publication_send(struct gf_worker *worker, struct gf_publication *public
 void gf_publish_event(struct gf_worker *worker, uint16_t key_owner, struct gf_bytes channel,
                       struct gf_bytes message);
 
-/* gf_publish_here - the same for this core's subscribers only. It waits for no commit. */
-void gf_publish_here(struct gf_worker *worker, struct gf_bytes channel, struct gf_bytes message);
+/* gf_publish_here - the same for this core's subscribers only. It waits for no commit.
+ *
+ * kind       GF_SUBSCRIPTION_CHANNEL or GF_SUBSCRIPTION_SENTINEL_CHANNEL
+ */
+void gf_publish_here(struct gf_worker *worker, int kind, struct gf_bytes channel,
+                     struct gf_bytes message);
 
 /* gf_publish_is_wanted - some core has subscriptions that a message of `kind` may reach. */
 bool gf_publish_is_wanted(const struct gf_worker *worker, int kind);

@@ -27,6 +27,9 @@ enum gf_subscription_kind {
     GF_SUBSCRIPTION_CHANNEL, /* SUBSCRIBE  */
     GF_SUBSCRIPTION_PATTERN, /* PSUBSCRIBE */
     GF_SUBSCRIPTION_SHARD,   /* SSUBSCRIBE */
+    /* The first two on sentinel-port, whose clients must not hear what other clients publish. */
+    GF_SUBSCRIPTION_SENTINEL_CHANNEL,
+    GF_SUBSCRIPTION_SENTINEL_PATTERN,
     GF_SUBSCRIPTION_KINDS,
 };
 
