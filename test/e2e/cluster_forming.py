@@ -7,7 +7,7 @@ import shutil
 import tempfile
 import unittest
 
-from cluster_nodes import Cluster, Node
+from cluster_nodes import VERSION, Cluster, Node
 from support import resp
 from support.fixture import eventually, run
 from support.server import PATIENCE, free_port
@@ -95,6 +95,7 @@ class Blank(Case):
         for node in cluster:
             self.check_copy(node)
             self.assertEqual({**stored(node), "id": 0}, {**stored(first), "id": 0})
+            self.assertEqual(stored(node)["gofish-cluster"], str(VERSION))
             datadir = stored(node, "gofish")
             self.assertEqual((datadir["gofish-data"], datadir["partitions"]), ("2", "2"))
             self.assertEqual(datadir["hash-seed"], stored(first, "gofish")["hash-seed"])
@@ -218,9 +219,10 @@ class Members(Case):
         node.end()
         path = pathlib.Path(node.directory, "cluster")
         text = path.read_text() + "news 1\n"
-        path.write_text(text.replace("gofish-cluster 1", "gofish-cluster 2"))
-        self.check_refused(node, "a cluster of version 2, and this release of gofish speaks 1 to 1")
-        self.assertEqual(stored(node)["gofish-cluster"], "2")
+        path.write_text(text.replace(f"gofish-cluster {VERSION}", f"gofish-cluster {VERSION + 1}"))
+        self.check_refused(node, f"a cluster of version {VERSION + 1}, "
+                                 f"and this release of gofish speaks 1 to {VERSION}")
+        self.assertEqual(stored(node)["gofish-cluster"], str(VERSION + 1))
         path.write_text(text)
         node.start()
         self.check_copy(node)

@@ -9,7 +9,7 @@ import tempfile
 import unittest
 
 from cluster_commands import tool
-from cluster_nodes import Cluster
+from cluster_nodes import VERSION, Cluster
 from support import resp
 from support.fixture import eventually, run
 from support.server import PATIENCE
@@ -18,6 +18,7 @@ CHALLENGE, CALL, ANSWER, DENIED, PULSE = range(1, 6)
 LINK, LANE, CLIENT = range(3)
 WELCOME, NOT_NOW, CONNECTED, NAME_IN_USE, OTHER_SEAT, _, _, _, OTHER_VERSION = range(9)
 HELLO = b"*3\r\n$4\r\nPEER\r\n$1\r\n1\r\n$16\r\n"
+LATER = VERSION + 1
 SECRET = b"longer than a block of SHA-256 " * 3 + b"."
 
 
@@ -159,23 +160,24 @@ class Protocol(unittest.TestCase):
         self.start()
         self.assertEqual(self.peer().call(seat=0), OTHER_SEAT)
         self.assertEqual(self.peer(0x19).call(), OTHER_SEAT)
-        self.assertEqual(self.peer().call(speaks=(2, 3), version=2), OTHER_VERSION)
-        self.assertEqual(self.peer().call(speaks=(1, 2), version=2, cluster=7), OTHER_VERSION)
-        self.node.wait_log("does not speak the cluster's version; it has version 2")
+        self.assertEqual(self.peer().call(speaks=(LATER, LATER), version=LATER), OTHER_VERSION)
+        self.assertEqual(self.peer().call(speaks=(1, LATER), version=LATER, cluster=7),
+                         OTHER_VERSION)
+        self.node.wait_log(f"does not speak the cluster's version; it has version {LATER}")
         self.assertEqual(self.peer().call(purpose=LANE), NOT_NOW)
 
     def test_a_later_release_may_add_to_cards_and_pulses(self):
         self.start()
         peer = self.peer()
-        self.assertEqual(peer.call(speaks=(1, 2), more="news 1\n" * 200), WELCOME)
+        self.assertEqual(peer.call(speaks=(1, LATER), more="news 1\n" * 200), WELCOME)
         peer.pulse(more=b"news")
         self.node.wait_log("is connected")
         self.assertTrue(eventually(
-            lambda: b",speaks=2" in self.client.call("INFO", "replication").value, 30))
+            lambda: b",speaks=%d" % LATER in self.client.call("INFO", "replication").value, 30))
 
     def test_a_later_release_is_a_peer_until_its_version_rises(self):
         self.start()
-        card = {"speaks": (1, 2), "cluster": 7}
+        card = {"speaks": (1, LATER), "cluster": 7}
         founder = self.peer()
         founder.greet()
         founder.send(CALL, founder.signed(CALL, founder.card(**card)))   # the node joins at once
@@ -184,11 +186,12 @@ class Protocol(unittest.TestCase):
         peer = self.peer()
         self.assertEqual(peer.call(**card), WELCOME)
         peer.pulse(version=1)
-        self.assertTrue(eventually(lambda: "has version 1. It rises to 2" in tool(self.node)[1], 30))
+        self.assertTrue(eventually(
+            lambda: f"has version 1. It rises to {LATER}" in tool(self.node)[1], 30))
         self.assertIn(f"{self.node.name} is not updated", tool(self.node)[1])
-        peer.pulse(version=2)
+        peer.pulse(version=LATER)
         self.node.wait_log("is gone: the cluster's version has risen")
-        self.assertEqual(self.peer().call(version=2, **card), OTHER_VERSION)
+        self.assertEqual(self.peer().call(version=LATER, **card), OTHER_VERSION)
 
     def test_a_seat_has_one_node_until_that_lies(self):
         self.start()

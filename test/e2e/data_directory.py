@@ -240,7 +240,7 @@ class Inspect(unittest.TestCase):
         """Keys that were written anew. With --log-compression no, the version before can read it."""
         keys = {f"key:{i}": "v" * 1000 for i in range(500)}
         self.server.end()
-        for compression, version in (("yes", 3), ("no", 2)):
+        for compression, version in (("yes", 4), ("no", 2)):
             self.server.restart(*OPTIONS, "--log-compression", compression)
             with self.server.client() as client:
                 client.call("MSET", *(word for pair in keys.items() for word in pair))

@@ -8,6 +8,8 @@
 #include "sim/cluster/scenes/scenes.h"
 #include "sim/cluster/scenes/stage.h"
 
+#define FUTURE 200 /* a version that no real release speaks */
+
 static void novel(struct gf_exec *x)
 {
     gf_registry_find(x->registry, GF_BYTES("INCR"))->run(x);
@@ -32,12 +34,12 @@ static bool has_option(const struct gf_bytes *words, uint32_t count)
 }
 
 static const struct gf_novelty novelties[] = {
-    {.name = "novel", .version = 2},
-    {.name = "set", .version = 2, .applies = has_option},
+    {.name = "novel", .version = FUTURE},
+    {.name = "set", .version = FUTURE, .applies = has_option},
     {0},
 };
 
-static const struct gf_release future = {.oldest = 1, .newest = 2, .novelties = novelties};
+static const struct gf_release future = {.oldest = 1, .newest = FUTURE, .novelties = novelties};
 
 /* ---- nodes ----------------------------------------------------------------------------------- */
 
