@@ -74,7 +74,7 @@ gf_library(shards
   cluster/outlook.c
   cluster/policy.c
   cluster/round.c
-  cluster/switch_master.c
+  cluster/sentinel_events.c
 
   scripts/batch.c
   scripts/call.c
@@ -142,6 +142,7 @@ gf_library(shards
   requests/request_pool.c
   requests/route.c
   requests/scan_relay.c
+  requests/sentinel_mode.c
   requests/session.c
   requests/slice.c
   requests/slice_pace.c

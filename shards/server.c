@@ -57,6 +57,13 @@ static uint64_t server_core_ports(const struct gf_settings *settings)
                                     : settings->port + CORE_PORTS_ABOVE_PORT;
 }
 
+/* Sockets of one process can share a port, so no probe finds this conflict. */
+static bool server_has_extra_port(const struct gf_settings *settings, uint64_t first,
+                                  uint64_t count)
+{
+    return settings->sentinel_port - first < count || settings->balancer_port - first < count;
+}
+
 /* The ports that nobody asked for are given up when something else has one of them: only
  * cluster-aware clients miss them. */
 static uint16_t server_free_core_ports(const struct gf_server *server, struct gf_driver *driver)
@@ -73,7 +80,7 @@ static uint16_t server_free_core_ports(const struct gf_server *server, struct gf
     for (uint64_t port = first; port < end; port++) {
         bool exists = port <= PORT_MAX;
 
-        if (exists &&
+        if (exists && !server_has_extra_port(settings, port, 1) &&
             gf_ports_probe(server->bind_numeric, (uint16_t)port, driver, why, sizeof(why)) == GF_OK)
             continue;
         gf_log_line(GF_LOG_NOTICE,
@@ -87,18 +94,40 @@ static uint16_t server_free_core_ports(const struct gf_server *server, struct gf
 
 /* A server that was killed a moment ago may still have the port: the kernel takes its rings down
  * after the process has ended. */
-static int server_wait_for_port(const struct gf_server *server, struct gf_driver *driver,
-                                char *ret_why, size_t why_size)
+static int server_wait_for_port(const struct gf_server *server, uint64_t port,
+                                struct gf_driver *driver, char *ret_why, size_t why_size)
 {
     int error = GF_EADDRINUSE;
 
     for (uint32_t tries = 0; error == GF_EADDRINUSE && tries < PORT_TRIES; tries++) {
         if (tries > 0 && driver->ops->sleep)
             driver->ops->sleep(driver, PORT_REST_NS);
-        error = gf_ports_probe(server->bind_numeric, (uint16_t)server->settings.port, driver,
-                               ret_why, why_size);
+        error = gf_ports_probe(server->bind_numeric, (uint16_t)port, driver, ret_why, why_size);
     }
     return error;
+}
+
+static int server_check_extra_ports(const struct gf_server *server, struct gf_driver *driver,
+                                    char *ret_why, size_t why_size)
+{
+    const struct gf_settings *settings = &server->settings;
+    const char *why = NULL;
+
+    if (settings->sentinel_port != 0 && (!server->identity || !settings->sentinel_master_name[0]))
+        why = "sentinel-port: it needs peers, and a sentinel-master-name";
+    else if (settings->core_port_base != 0 &&
+             server_has_extra_port(settings, settings->core_port_base, server->cores_count))
+        why = "core-port-base: the ports of the cores include sentinel-port or balancer-port";
+    else if (server_wait_for_port(server, settings->sentinel_port, driver, ret_why, why_size) !=
+             GF_OK)
+        why = "sentinel-port: cannot listen on it; is another server running?";
+    else if (server_wait_for_port(server, settings->balancer_port, driver, ret_why, why_size) !=
+             GF_OK)
+        why = "balancer-port: cannot listen on it; is another server running?";
+    else
+        return GF_OK;
+    snprintf(ret_why, why_size, "%s", why);
+    return GF_EINVAL;
 }
 
 /* What the settings ask of this machine. */
@@ -107,6 +136,7 @@ static int server_check(struct gf_server *server, struct gf_driver *driver, char
 {
     const struct gf_settings *settings = &server->settings;
     uint16_t cores = server->cores_count;
+    int error;
 
     if (settings->partitions < cores) {
         snprintf(ret_why, why_size, "partitions: %u cores need at least as many partitions", cores);
@@ -118,7 +148,8 @@ static int server_check(struct gf_server *server, struct gf_driver *driver, char
         return GF_EINVAL;
     if (gf_ports_resolve(settings->bind, driver, server->bind_numeric, ret_why, why_size) != GF_OK)
         return GF_EINVAL;
-    return server_wait_for_port(server, driver, ret_why, why_size);
+    error = server_wait_for_port(server, settings->port, driver, ret_why, why_size);
+    return error != GF_OK ? error : server_check_extra_ports(server, driver, ret_why, why_size);
 }
 
 static bool is_blank(const struct gf_server *server)

@@ -18,15 +18,27 @@ static bool password_is(struct gf_bytes given, const char *wanted)
     return difference == 0;
 }
 
-bool gf_auth_needed(const struct gf_worker *worker)
+static const char *password_of(const struct gf_worker *worker, const struct gf_session *session)
 {
-    return worker->settings.requirepass[0] != '\0';
+    return session->on_sentinel_port ? worker->settings.sentinel_password
+                                     : worker->settings.requirepass;
+}
+
+bool gf_auth_needed(const struct gf_worker *worker, const struct gf_session *session)
+{
+    return password_of(worker, session)[0] != '\0';
+}
+
+bool gf_auth_is_provisional(const struct gf_worker *worker, const struct gf_session *session)
+{
+    return worker->access.is_unconfirmed && !session->on_sentinel_port;
 }
 
 bool gf_auth_check(struct gf_conn *conn, struct gf_bytes user, struct gf_bytes password)
 {
     struct gf_worker *worker = conn->worker;
-    bool right = !gf_auth_needed(worker) || password_is(password, worker->settings.requirepass);
+    const char *wanted = password_of(worker, &conn->session);
+    bool right = !wanted[0] || password_is(password, wanted);
 
     right = gf_bytes_equal(user, GF_BYTES("default")) && right;
     worker->counters.passwords_wrong += !right;
@@ -71,7 +83,7 @@ void gf_auth_set(struct gf_conn *conn, bool authenticated)
 {
     authenticated |= conn->session.from_peer; /* the client's own node checks that */
     if (authenticated && !conn->session.authenticated)
-        conn->session.is_provisional = conn->worker->access.is_unconfirmed;
+        conn->session.is_provisional = gf_auth_is_provisional(conn->worker, &conn->session);
     conn->session.authenticated = authenticated;
     conn->parser.authenticated = authenticated;
     if (authenticated)

@@ -1,5 +1,6 @@
 /* Authentication, and access to restricted commands. There is one user, "default". Its password is
- * the option `requirepass`. Without a password, every client starts authenticated.
+ * the option `requirepass`, or `sentinel-password` on the Sentinel's port. Without a password,
+ * every client starts authenticated.
  */
 #pragma once
 
@@ -9,14 +10,18 @@
 #include "core/bytes.h"
 
 struct gf_conn;
+struct gf_session;
 struct gf_worker;
 
 /* gf_auth_check - the name and password of the user; counts wrong ones. The time it takes says
  * nothing about how much of the password was right. */
 bool gf_auth_check(struct gf_conn *conn, struct gf_bytes user, struct gf_bytes password);
 
-/* gf_auth_needed - a new connection has to authenticate itself. */
-bool gf_auth_needed(const struct gf_worker *worker);
+/* gf_auth_needed - the port of this session has a password. */
+bool gf_auth_needed(const struct gf_worker *worker, const struct gf_session *session);
+
+/* gf_auth_is_provisional - if the client gets in now, it may be by an outdated password. */
+bool gf_auth_is_provisional(const struct gf_worker *worker, const struct gf_session *session);
 
 /* gf_auth_set - from now on it is, or is not, authenticated. */
 void gf_auth_set(struct gf_conn *conn, bool authenticated);

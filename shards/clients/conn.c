@@ -7,6 +7,15 @@
 #include "core/error.h"
 #include "shards/worker.h"
 
+/* The Sentinel's port may be open to anybody, so its requests stay small. */
+static const struct gf_parser_limits sentinel_limits = {
+    .bulk_size_max = 16384,
+    .words_max = 64,
+    .inline_size_max = 16384,
+    .words_max_unauthenticated = 10,
+    .bulk_size_max_unauthenticated = 16384,
+};
+
 /* Only this core writes the count, so it needs no atomic addition. */
 static void count_conns(struct gf_worker *worker, int by)
 {
@@ -31,7 +40,8 @@ struct gf_conn *gf_conn_open(struct gf_worker *worker, int handle, const struct 
     conn->worker = worker;
     conn->handle = handle;
     conn->session = *session;
-    gf_parser_init(&conn->parser, &worker->parser_limits);
+    gf_parser_init(&conn->parser,
+                   session->on_sentinel_port ? &sentinel_limits : &worker->parser_limits);
     conn->parser.authenticated = session->authenticated;
     gf_reply_init(&conn->reply, &conn->out, session->resp);
     gf_list_init(&conn->requests);
@@ -44,6 +54,8 @@ struct gf_conn *gf_conn_open(struct gf_worker *worker, int handle, const struct 
         conn->attention |= GF_ATTENTION_AUTH;
     if (session->reply_mode != GF_REPLY_ON)
         conn->attention |= GF_ATTENTION_REPLY;
+    if (session->on_sentinel_port)
+        conn->attention |= GF_ATTENTION_SENTINEL;
     if (session->no_touch)
         conn->attention |= GF_ATTENTION_NO_TOUCH;
 

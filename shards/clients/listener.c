@@ -17,7 +17,13 @@
 
 #define IDS_PER_SEAT UINT64_C(1000000000000) /* each node of a cluster has its own range */
 
-enum listener_kind { LISTENER_MAIN_PORT, LISTENER_CORE_PORT, LISTENER_UNIX };
+enum listener_kind {
+    LISTENER_MAIN_PORT = GF_PORT_MAIN,
+    LISTENER_CORE_PORT = GF_PORT_CORE,
+    LISTENER_SENTINEL_PORT = GF_PORT_SENTINEL,
+    LISTENER_BALANCER_PORT = GF_PORT_BALANCER,
+    LISTENER_UNIX,
+};
 
 struct listener {
     struct gf_link link; /* in gf_listeners.open, until it begins to close */
@@ -59,9 +65,12 @@ static void conn_refuse(struct gf_conn *conn, enum gf_message_id why, const char
     gf_conn_close(conn, true);
 }
 
+/* With requirepass, an open sentinel-port is the operator's choice. */
 static bool is_kept_out(const struct gf_conn *conn)
 {
-    return conn->worker->settings.protected_mode && conn->session.authenticated &&
+    const struct gf_settings *settings = &conn->worker->settings;
+
+    return settings->protected_mode && !settings->requirepass[0] && conn->session.authenticated &&
            !gf_auth_is_local(conn);
 }
 
@@ -84,7 +93,6 @@ static struct gf_session session_begin(struct gf_worker *worker)
         .id = worker->view.self * IDS_PER_SEAT +
               atomic_fetch_add_explicit(&worker->server->next_client, 1, memory_order_relaxed) + 1,
         .resp = 2,
-        .authenticated = !gf_auth_needed(worker),
         .leader_since_ms = worker->view.leader_since_ms,
         .created_ms = gf_conn_turn_ms(worker),
         .active_ms = gf_conn_turn_ms(worker),
@@ -120,7 +128,10 @@ static void listener_accept_done(struct gf_op *op, int result)
         return;
     }
     session = session_begin(worker);
-    session.is_provisional = worker->access.is_unconfirmed;
+    session.on_sentinel_port = listener->kind == LISTENER_SENTINEL_PORT;
+    session.on_balancer_port = listener->kind == LISTENER_BALANCER_PORT;
+    session.authenticated = !gf_auth_needed(worker, &session);
+    session.is_provisional = gf_auth_is_provisional(worker, &session);
     session.on_core_port = listener->kind == LISTENER_CORE_PORT;
     session.on_unix_socket = listener->kind == LISTENER_UNIX;
     worker->counters.connections_received++;
@@ -154,8 +165,7 @@ static void listener_add(struct gf_worker *worker, int handle, enum listener_kin
 static void listeners_add(struct gf_worker *worker, const struct gf_ports *ports)
 {
     for (uint32_t i = 0; i < ports->count; i++)
-        listener_add(worker, ports->items[i].handle,
-                     ports->items[i].is_core_port ? LISTENER_CORE_PORT : LISTENER_MAIN_PORT);
+        listener_add(worker, ports->items[i].handle, (enum listener_kind)ports->items[i].kind);
 }
 
 /* `visit` may close the listener. */

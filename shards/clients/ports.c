@@ -129,22 +129,36 @@ static bool overlaps_old(const struct opening *opening, const char *host)
 }
 
 /* Whether this is the server's first socket on that address and port. It must then make sure that
- * no other server is there. At the start, gf_ports_probe has done that for the main port. */
-static bool is_first(const struct opening *opening, const char *host, bool is_core_port)
+ * no other server is there. At the start, gf_ports_probe has done that for the shared ports. */
+static bool is_first(const struct opening *opening, const char *host, enum gf_port_kind kind)
 {
-    if (is_core_port)
+    if (kind == GF_PORT_CORE)
         return !overlaps_old(opening, host);
     if (!opening->old || opening->core > 0)
         return false;
-    return opening->settings->port != opening->old->port || !overlaps_old(opening, host);
+    return (kind == GF_PORT_MAIN && opening->settings->port != opening->old->port) ||
+           !overlaps_old(opening, host);
 }
 
-static int open_port(struct opening *opening, const char *host, bool is_core_port)
+/* 0: the server has no port of this kind. */
+static uint16_t port_of(const struct opening *opening, enum gf_port_kind kind)
+{
+    uint16_t cores_first = opening->worker->server->core_ports_first;
+    const uint64_t ports[GF_PORT_KINDS] = {
+        [GF_PORT_MAIN] = opening->settings->port,
+        [GF_PORT_CORE] = cores_first != 0 ? cores_first + opening->core : 0,
+        [GF_PORT_SENTINEL] = opening->settings->sentinel_port,
+        [GF_PORT_BALANCER] = opening->settings->balancer_port,
+    };
+
+    return (uint16_t)ports[kind];
+}
+
+static int open_port(struct opening *opening, const char *host, enum gf_port_kind kind)
 {
     struct gf_driver *driver = opening->worker->core->driver;
-    uint16_t core_port = (uint16_t)(opening->worker->server->core_ports_first + opening->core);
-    uint16_t port = is_core_port ? core_port : (uint16_t)opening->settings->port;
-    bool exclusive = is_first(opening, host, is_core_port);
+    uint16_t port = port_of(opening, kind);
+    bool exclusive = is_first(opening, host, kind);
     int handle = driver->ops->listen(driver, host, port, !exclusive);
 
     if (handle >= 0 && exclusive && driver->ops->listen_undo) {
@@ -154,11 +168,12 @@ static int open_port(struct opening *opening, const char *host, bool is_core_por
     if (handle < 0) {
         snprintf(opening->why, opening->why_size, "cannot listen on %s port %u: %s%s", host, port,
                  listen_error_text(handle),
-                 is_core_port ? "; choose other ports for the cores with --core-port-base" : "");
+                 kind == GF_PORT_CORE ? "; choose other ports for the cores with --core-port-base"
+                                      : "");
         return handle;
     }
     opening->ports->items[opening->ports->count++] =
-        (struct gf_port){.handle = handle, .is_core_port = is_core_port};
+        (struct gf_port){.handle = handle, .kind = kind};
     return GF_OK;
 }
 
@@ -173,11 +188,13 @@ static int open_ports(struct opening *opening)
     if (error != GF_OK || opening->settings->port == 0)
         return error;
     for (uint32_t i = 0; i < count; i++) {
-        error = open_port(opening, addresses[i].host, false);
+        error = open_port(opening, addresses[i].host, GF_PORT_MAIN);
         if (error == GF_EADDRINUSE)
             return error; /* an optional address may be missing, but not another server's */
-        if (error == GF_OK && opening->worker->server->core_ports_first != 0)
-            error = open_port(opening, addresses[i].host, true);
+        for (enum gf_port_kind kind = GF_PORT_CORE; kind < GF_PORT_KINDS; kind++) {
+            if (error == GF_OK && port_of(opening, kind) != 0)
+                error = open_port(opening, addresses[i].host, kind);
+        }
         if (error != GF_OK && !addresses[i].optional)
             return error;
     }

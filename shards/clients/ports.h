@@ -1,4 +1,4 @@
-/* The TCP sockets that `bind` and `port` ask for: probing and opening them. listener.h accepts
+/* The TCP sockets that `bind` and the ports ask for: probing and opening them. listener.h accepts
  * clients on them.
  *
  * All sockets have SO_REUSEPORT. That lets the cores share the main port, and it lets CONFIG SET
@@ -18,13 +18,15 @@ struct gf_worker;
 #define GF_BIND_HOST_MAX 128 /* bytes of an address or a host name, with its NUL */
 #define GF_BIND_TEXT_MAX (GF_BIND_ADDRESSES_MAX * GF_BIND_HOST_MAX + 1)
 
-/* The listening sockets of one core: for each address, the main port and the core's own. */
+enum gf_port_kind { GF_PORT_MAIN, GF_PORT_CORE, GF_PORT_SENTINEL, GF_PORT_BALANCER, GF_PORT_KINDS };
+
+/* The listening sockets of one core: for each address, one of each kind that is in use. */
 struct gf_ports {
     uint32_t count;
     struct gf_port {
         int handle;
-        bool is_core_port;
-    } items[2 * GF_BIND_ADDRESSES_MAX];
+        enum gf_port_kind kind;
+    } items[GF_PORT_KINDS * GF_BIND_ADDRESSES_MAX];
 };
 
 /* gf_ports_resolve - `bind` with addresses in place of its host names. Main thread; may block.

@@ -15,7 +15,8 @@ enum {
     READ_ONLY = 8,
     IS_LOCAL = 16,
     WAS_HASTY = 32,
-    FLAGS_ALL = 63,
+    ON_BALANCER_PORT = 64, /* since version 2 */
+    FLAGS_ALL = 127,
 };
 
 struct __attribute__((packed)) head {
@@ -41,7 +42,8 @@ void gf_session_record_write(const struct gf_session *session, struct gf_buf *ou
         .reply_mode = (uint8_t)session->reply_mode,
         .flags = (uint8_t)(session->no_evict * NO_EVICT | session->no_touch * NO_TOUCH |
                            session->hasty * HASTY | session->read_only * READ_ONLY |
-                           session->tunnel.is_local * IS_LOCAL | session->was_hasty * WAS_HASTY),
+                           session->tunnel.is_local * IS_LOCAL | session->was_hasty * WAS_HASTY |
+                           session->on_balancer_port * ON_BALANCER_PORT),
         .origin = session->tunnel.origin,
         .hops = session->tunnel.hops,
         .via = session->tunnel.via,
@@ -106,6 +108,7 @@ bool gf_session_record_read(struct gf_bytes record, uint32_t databases,
         .hasty = head.flags & HASTY,
         .was_hasty = head.flags & WAS_HASTY,
         .read_only = head.flags & READ_ONLY,
+        .on_balancer_port = head.flags & ON_BALANCER_PORT,
         .tunnel.is_local = head.flags & IS_LOCAL,
         .tunnel.origin = head.origin,
         .tunnel.hops = head.hops,

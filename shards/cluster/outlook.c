@@ -21,6 +21,7 @@ static struct gf_node_status status_of(const struct gf_worker *worker, enum gf_r
         .offset = standing->offset,
         .lag_ms = standing->lag_ms,
         .access = gf_access_digest(worker),
+        .sentinel_port = (uint16_t)worker->settings.sentinel_port,
     };
 
     if (role == GF_ROLE_LEADER)

@@ -2,7 +2,7 @@
 #include "shards/cluster/round.h"
 
 #include "shards/cluster/node.h"
-#include "shards/cluster/switch_master.h"
+#include "shards/cluster/sentinel_events.h"
 #include "shards/forward/gate.h"
 #include "shards/log/promise.h"
 #include "shards/log/verdicts.h"
@@ -171,10 +171,10 @@ void gf_round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
     struct gf_round_core *core = &round->cores[worker->core->id];
     struct gf_course course = round->course;
     enum gf_role role = round->view.role;
-    uint32_t former_leader = worker->view.last_leader;
+    struct gf_sentinel_picture before = gf_sentinel_picture_of(&worker->view);
 
     view_take(worker, &round->view);
-    gf_switch_master_tell(worker, former_leader);
+    gf_sentinel_events_publish(worker, before);
     if (order_applies(worker, core, round->order))
         order_run(worker, round, core);
     gf_gate_look(worker);

@@ -35,7 +35,7 @@ static bool is_the_user(struct gf_bytes name)
 
 static void acl_list(struct gf_exec *x)
 {
-    bool password = gf_auth_needed(gf_session_of(x)->worker);
+    bool password = gf_auth_needed(gf_session_of(x)->worker, &gf_session_of(x)->conn->session);
 
     gf_reply_array(x->reply, 1);
     gf_reply_bulk_text(x->reply, password ? "user " USER " on ~* &* +@all"
@@ -44,7 +44,7 @@ static void acl_list(struct gf_exec *x)
 
 static void acl_getuser(struct gf_exec *x)
 {
-    bool password = gf_auth_needed(gf_session_of(x)->worker);
+    bool password = gf_auth_needed(gf_session_of(x)->worker, &gf_session_of(x)->conn->session);
     struct gf_reply *reply = x->reply;
 
     if (!is_the_user(x->args->words[2])) {

@@ -20,7 +20,7 @@ static void auth(struct gf_exec *x)
         gf_reply_error(x->reply, GF_MSG_SYNTAX);
         return;
     }
-    if (x->args->count == 2 && !gf_auth_needed(session->worker)) {
+    if (x->args->count == 2 && !gf_auth_needed(session->worker, &session->conn->session)) {
         gf_reply_error(x->reply, GF_MSG_NO_PASSWORD);
         return;
     }
@@ -105,12 +105,20 @@ static bool hello_options(struct gf_exec *x)
     return good;
 }
 
+/* A follower passes HELLO on while its client gets pushes. The answer is about that follower. */
+static bool is_on_master(const struct gf_conn *conn)
+{
+    if (gf_conn_is_tunnel(conn) && conn->session.tunnel.origin != conn->worker->view.self)
+        return conn->session.on_balancer_port;
+    return gf_role_says_master(conn);
+}
+
 /* Keys and texts are bulk strings: redis-cli insists on that. */
 static void hello_answer(struct gf_exec *x, const struct gf_session *session)
 {
     struct gf_reply *reply = x->reply;
 
-    gf_reply_map(reply, 7);
+    gf_reply_map(reply, session->on_sentinel_port ? 6 : 7);
     gf_reply_bulk_text(reply, "server");
     gf_reply_bulk_text(reply, "redis");
     gf_reply_bulk_text(reply, "version");
@@ -120,10 +128,15 @@ static void hello_answer(struct gf_exec *x, const struct gf_session *session)
     gf_reply_bulk_text(reply, "id");
     gf_reply_int(reply, (int64_t)session->id);
     gf_reply_bulk_text(reply, "mode");
+    if (session->on_sentinel_port) {
+        gf_reply_bulk_text(reply, "sentinel");
+        gf_reply_bulk_text(reply, "modules");
+        gf_reply_array(reply, 0);
+        return;
+    }
     gf_reply_bulk_text(reply, "standalone");
     gf_reply_bulk_text(reply, "role");
-    gf_reply_bulk_text(reply,
-                       gf_role_is_master(&gf_session_of(x)->worker->view) ? "master" : "replica");
+    gf_reply_bulk_text(reply, is_on_master(gf_session_of(x)->conn) ? "master" : "replica");
     gf_reply_bulk_text(reply, "modules");
     gf_modules_reply(x);
 }

@@ -25,8 +25,12 @@ static void worker_set_access(const struct gf_worker *worker, struct gf_keyspace
 static void authenticate_all(struct gf_worker *worker)
 {
     for (struct gf_link *link = gf_list_peek_front(&worker->conns); link;
-         link = gf_list_next(&worker->conns, link))
-        gf_auth_set(gf_container(link, struct gf_conn, link), true);
+         link = gf_list_next(&worker->conns, link)) {
+        struct gf_conn *conn = gf_container(link, struct gf_conn, link);
+
+        if (!conn->session.on_sentinel_port)
+            gf_auth_set(conn, true);
+    }
 }
 
 void gf_worker_apply_settings(struct gf_worker *worker)

@@ -26,6 +26,7 @@
 #include "shards/clients/ports.h"
 #include "shards/commands/config_apply.h"
 #include "shards/commands/config_log.h"
+#include "shards/commands/role_command.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"
@@ -78,6 +79,8 @@ static uint64_t reply_setting(struct gf_exec *x, const char *name, const struct 
 {
     const struct gf_settings *settings = &gf_session_of(x)->worker->settings;
     char number[GF_SETTINGS_VALUE_SIZE];
+    char text[GF_ROLE_SETTING_SIZE];
+    const char *by_role = gf_role_setting(gf_session_of(x)->conn, row, text);
     struct gf_bytes asked;
 
     if (row->offset == offsetof(struct gf_settings, renamed_commands))
@@ -85,7 +88,8 @@ static uint64_t reply_setting(struct gf_exec *x, const char *name, const struct 
     if (!asked_name(x->args, gf_bytes_of(name), &asked))
         return 0;
     gf_reply_bulk(x->reply, asked);
-    gf_reply_bulk(x->reply, gf_settings_value(settings, row, number));
+    gf_reply_bulk(x->reply,
+                  by_role ? gf_bytes_of(by_role) : gf_settings_value(settings, row, number));
     return 1;
 }
 

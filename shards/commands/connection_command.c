@@ -67,7 +67,7 @@ static void reset(struct gf_exec *x)
     }
     gf_client_set_text(&conn->session.name, GF_BYTES(""));
     gf_conn_set_resp(conn, 2);
-    gf_auth_set(conn, !gf_auth_needed(session->worker));
+    gf_auth_set(conn, !gf_auth_needed(session->worker, &conn->session));
     gf_reply_status(x->reply, GF_BYTES("RESET"));
 }
 

@@ -6,6 +6,8 @@
 #include "core/assert.h"
 #include "modules/command/command.h"
 #include "shards/commands/info.h"
+#include "shards/clients/conn.h"
+#include "shards/commands/sentinel_command.h"
 #include "shards/requests/session.h"
 #include "shards/settings/settings.h"
 
@@ -126,6 +128,13 @@ static uint64_t sections_of(struct gf_bytes word)
     return 0;
 }
 
+static void title_write(struct gf_buf *text, const char *title)
+{
+    if (text->size > 0)
+        gf_info_line(text, "%s", "");
+    gf_info_line(text, "# %s", title);
+}
+
 static void info_write(const struct gf_report *report, uint64_t set, struct gf_reply *reply)
 {
     struct gf_buf text = {0};
@@ -133,12 +142,37 @@ static void info_write(const struct gf_report *report, uint64_t set, struct gf_r
     for (size_t i = 0; i < GF_COUNT(sections); i++) {
         if ((set & UINT64_C(1) << i) == 0)
             continue;
-        if (text.size > 0)
-            gf_info_line(&text, "%s", "");
-        gf_info_line(&text, "# %s", sections[i].title);
+        title_write(&text, sections[i].title);
         sections[i].write(report, &text);
     }
     gf_reply_verbatim(reply, "txt", (struct gf_bytes){.data = text.data, .size = text.size});
+    gf_buf_deinit(&text);
+}
+
+static bool asks_for(const struct gf_args *args, const char *name)
+{
+    uint64_t usual = sections_shown_by(SHOWN_DEFAULT);
+
+    for (uint32_t i = 1; i < args->count; i++) {
+        if (gf_bytes_is(args->words[i], name) || (sections_of(args->words[i]) & usual) == usual)
+            return true;
+    }
+    return args->count == 1;
+}
+
+static void info_of_sentinel(struct gf_exec *x)
+{
+    struct gf_buf text = {0};
+
+    if (asks_for(x->args, "server")) {
+        title_write(&text, "Server");
+        gf_sentinel_info_server(gf_session_of(x)->worker, &text);
+    }
+    if (asks_for(x->args, "sentinel")) {
+        title_write(&text, "Sentinel");
+        gf_sentinel_info(gf_session_of(x)->worker, &text);
+    }
+    gf_reply_verbatim(x->reply, "txt", (struct gf_bytes){.data = text.data, .size = text.size});
     gf_buf_deinit(&text);
 }
 
@@ -148,7 +182,10 @@ static void info(struct gf_exec *x)
 
     for (uint32_t i = 1; i < x->args->count; i++)
         set |= sections_of(x->args->words[i]);
-    gf_report_gather(x, set, info_write);
+    if (gf_session_of(x)->conn->session.on_sentinel_port)
+        info_of_sentinel(x);
+    else
+        gf_report_gather(x, set, info_write);
 }
 
 static const struct gf_history info_history[] = {

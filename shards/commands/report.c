@@ -252,6 +252,7 @@ static void report_answer(struct gf_fanout_command *fanout, struct gf_reply *rep
     struct gf_report report = {
         .worker = worker,
         .settings = &worker->settings,
+        .conn = fanout->conn,
         .now_ms = gf_core_now_ms(worker->core),
         .cores_count = fanout->cores_count,
         .cores = cores,

@@ -10,6 +10,7 @@
 #include "shards/map/router.h"
 #include "shards/messages/pubsub.h"
 
+struct gf_conn;
 struct gf_exec;
 struct gf_reply;
 struct gf_settings;
@@ -46,6 +47,7 @@ struct gf_report_core {
 struct gf_report {
     struct gf_worker *worker;           /* the core that asked */
     const struct gf_settings *settings; /* its copy */
+    const struct gf_conn *conn;         /* the client that asked */
     uint64_t now_ms;                    /* Unix time */
     uint32_t cores_count;
     struct gf_report_core **cores; /* by id */

@@ -5,8 +5,10 @@
 #include "shards/commands/role_command.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "shards/commands/info.h"
+#include "shards/commands/sentinel_command.h"
 #include "shards/commands/topology.h"
 #include "shards/forward/gate.h"
 #include "shards/requests/session.h"
@@ -29,14 +31,37 @@ static struct master master_of(const struct gf_worker *worker)
                            worker->view.seats[seat].port};
 }
 
-/* A bit for each connected node that follows this one. */
+bool gf_role_says_master(const struct gf_conn *conn)
+{
+    return conn->session.on_balancer_port || gf_role_is_master(&conn->worker->view);
+}
+
+const char *gf_role_setting(const struct gf_conn *conn, const struct gf_option *row,
+                            char text[GF_ROLE_SETTING_SIZE])
+{
+    struct master master;
+
+    if (!gf_view_is_cluster(&conn->worker->view))
+        return NULL;
+    if (row->offset == offsetof(struct gf_settings, replica_read_only))
+        return "no"; /* a follower passes writes on */
+    if (row->offset != offsetof(struct gf_settings, replicaof) || gf_role_says_master(conn))
+        return NULL;
+    master = master_of(conn->worker);
+    snprintf(text, GF_ROLE_SETTING_SIZE, "%s %u", master.host, master.port);
+    return text;
+}
+
+/* A bit for each connected node that follows the leader. */
 static uint32_t replicas_of(const struct gf_view *view)
 {
+    bool is_own = gf_role_is_master(view) || view->last_leader == GF_NO_SEAT;
+    uint32_t master = is_own ? view->self : view->last_leader;
     uint32_t seats = 0;
 
     for (uint32_t seat = 0; seat < view->seats_count; seat++)
-        seats |= (uint32_t)(seat != view->self && view->seats[seat].connected) << seat;
-    return gf_role_is_master(view) ? seats : 0;
+        seats |= (uint32_t)(seat != master && view->seats[seat].connected) << seat;
+    return seats;
 }
 
 static uint64_t own_offset(const struct gf_view *view)
@@ -83,12 +108,14 @@ static void role_of_replica(const struct gf_worker *worker, struct gf_reply *rep
 
 static void role(struct gf_exec *x)
 {
-    const struct gf_worker *worker = gf_session_of(x)->worker;
+    const struct gf_conn *conn = gf_session_of(x)->conn;
 
-    if (gf_role_is_master(&worker->view))
-        role_of_master(worker, x->reply);
+    if (conn->session.on_sentinel_port)
+        gf_sentinel_role(x);
+    else if (gf_role_says_master(conn))
+        role_of_master(conn->worker, x->reply);
     else
-        role_of_replica(worker, x->reply);
+        role_of_replica(conn->worker, x->reply);
 }
 
 /* ---- INFO replication ---------------------------------------------------------------------- */
@@ -119,10 +146,8 @@ static void info_master(const struct gf_report *report, struct gf_buf *text)
     gf_info_number(text, "replica_announced", 1);
 }
 
-static void info_replicas(const struct gf_worker *worker, struct gf_buf *text)
+static void info_replicas(const struct gf_worker *worker, uint32_t replicas, struct gf_buf *text)
 {
-    uint32_t replicas = replicas_of(&worker->view);
-
     gf_info_number(text, "connected_slaves", (uint64_t)__builtin_popcount(replicas));
     for (uint32_t i = 0; replicas != 0; i++, replicas &= replicas - 1) {
         uint32_t seat = (uint32_t)__builtin_ctz(replicas);
@@ -192,13 +217,14 @@ void gf_info_replication(const struct gf_report *report, struct gf_buf *text)
 {
     const struct gf_server *server = report->worker->server;
     const struct gf_view *view = &report->worker->view;
+    bool is_master = gf_role_says_master(report->conn);
     char cluster_id[GF_NODE_ID_SIZE + 1];
 
     gf_topology_id(server, GF_NO_SEAT, 0, cluster_id);
-    gf_info_line(text, "role:%s", gf_role_is_master(view) ? "master" : "slave");
-    if (!gf_role_is_master(view))
+    gf_info_line(text, "role:%s", is_master ? "master" : "slave");
+    if (!is_master)
         info_master(report, text);
-    info_replicas(report->worker, text);
+    info_replicas(report->worker, is_master ? replicas_of(view) : 0, text);
     gf_info_line(text, "master_failover_state:%s",
                  view->role == GF_ROLE_YIELDING ? "failover-in-progress" : "no-failover");
     gf_info_line(text, "master_replid:%s", gf_view_is_cluster(view) ? cluster_id : server->run_id);

@@ -1,14 +1,22 @@
 /* SENTINEL: each node of a cluster answers as a Sentinel that watches one master, its leader.
  *
- * On a single node, admission treats the command as unknown. cluster/switch_master.h has the
- * message that clients subscribe to.
+ * On a single node, admission treats the command as unknown. cluster/sentinel_events.h has the
+ * messages that clients subscribe to.
+ *
+ * A client is told the other Sentinels by the kind of port that it uses: their main ports, or their
+ * sentinel-ports.
  */
+#include "shards/commands/sentinel_command.h"
+
 #include <stdio.h>
 
 #include "modules/command/command.h"
+#include "protocol/version.h"
+#include "shards/commands/info.h"
 #include "shards/commands/office_command.h"
 #include "shards/commands/topology.h"
 #include "shards/requests/session.h"
+#include "shards/server.h"
 #include "shards/worker.h"
 
 #define COMMON_FIELDS 6u
@@ -44,30 +52,58 @@ static bool knows_master(struct gf_exec *x)
     return false;
 }
 
-static uint32_t others_count(const struct gf_view *view, uint32_t except)
+/* A bit for each seat. */
+static uint32_t others_of(const struct gf_view *view, uint32_t except)
 {
-    uint32_t count = 0;
+    uint32_t seats = 0;
 
     for (uint32_t seat = 0; seat < view->seats_count; seat++)
-        count += seat != except && gf_topology_lists(view, seat);
-    return count;
+        seats |= (uint32_t)(seat != except && gf_topology_lists(view, seat)) << seat;
+    return seats;
 }
 
-/* name NULL: its address. */
-static void reply_common(struct gf_exec *x, uint32_t seat, const char *name, const char *flags)
+static uint32_t others_count(const struct gf_view *view, uint32_t except)
+{
+    return (uint32_t)__builtin_popcount(others_of(view, except));
+}
+
+static uint32_t other_sentinels(const struct gf_view *view, bool on_sentinel_port)
+{
+    uint32_t seats = others_of(view, view->self);
+
+    for (uint32_t seat = 0; seat < view->seats_count && on_sentinel_port; seat++) {
+        if (view->seats[seat].status.sentinel_port == 0)
+            seats &= ~(1u << seat);
+    }
+    return seats;
+}
+
+static bool is_on_sentinel_port(struct gf_exec *x)
+{
+    return gf_session_of(x)->conn->session.on_sentinel_port;
+}
+
+struct instance {
+    uint32_t seat;
+    uint16_t port;
+    const char *name; /* NULL: its address */
+    const char *flags;
+};
+
+static void reply_common(struct gf_exec *x, struct instance instance)
 {
     const struct gf_worker *worker = gf_session_of(x)->worker;
-    const char *host = gf_cluster_seat_host(worker, seat).endpoint;
+    const char *host = gf_cluster_seat_host(worker, instance.seat).endpoint;
     char address[GF_NODE_NAME_MAX + sizeof(":65535")];
     char id[GF_NODE_ID_SIZE + 1];
 
-    snprintf(address, sizeof(address), "%s:%u", host, worker->view.seats[seat].port);
-    gf_topology_id(worker->server, seat, 0, id);
-    reply_text(x->reply, "name", name ? name : address);
+    snprintf(address, sizeof(address), "%s:%u", host, instance.port);
+    gf_topology_id(worker->server, instance.seat, 0, id);
+    reply_text(x->reply, "name", instance.name ? instance.name : address);
     reply_text(x->reply, "ip", host);
-    reply_number(x->reply, "port", worker->view.seats[seat].port);
+    reply_number(x->reply, "port", instance.port);
     reply_text(x->reply, "runid", id);
-    reply_text(x->reply, "flags", flags);
+    reply_text(x->reply, "flags", instance.flags);
     reply_number(x->reply, "down-after-milliseconds", worker->settings.cluster_election_timeout);
 }
 
@@ -75,14 +111,20 @@ static void reply_master(struct gf_exec *x)
 {
     const struct gf_worker *worker = gf_session_of(x)->worker;
     const struct gf_view *view = &worker->view;
+    uint32_t sentinels = other_sentinels(view, is_on_sentinel_port(x));
+    struct instance master = {
+        .seat = view->last_leader,
+        .port = view->seats[view->last_leader].port,
+        .name = worker->settings.sentinel_master_name,
+        .flags = gf_topology_is_down(worker) ? "s_down,o_down,master" : "master",
+    };
 
     gf_reply_map(x->reply, COMMON_FIELDS + 5);
-    reply_common(x, view->last_leader, worker->settings.sentinel_master_name,
-                 gf_topology_is_down(worker) ? "s_down,o_down,master" : "master");
+    reply_common(x, master);
     reply_text(x->reply, "role-reported", "master");
     reply_number(x->reply, "config-epoch", view->seats[view->last_leader].status.term);
     reply_number(x->reply, "num-slaves", others_count(view, view->last_leader));
-    reply_number(x->reply, "num-other-sentinels", others_count(view, view->self));
+    reply_number(x->reply, "num-other-sentinels", (uint64_t)__builtin_popcount(sentinels));
     reply_number(x->reply, "quorum", others_count(view, GF_NO_SEAT) / 2 + 1);
 }
 
@@ -93,9 +135,14 @@ static void reply_replica(struct gf_exec *x, uint32_t seat)
     const struct gf_seat_view *node = &view->seats[seat];
     const char *flags = node->status.flags & GF_NODE_LOADING ? "s_down,slave" : "slave";
     bool is_linked = node->connected && node->status.first_leader != GF_NO_SEAT;
+    struct instance replica = {
+        .seat = seat,
+        .port = node->port,
+        .flags = node->connected ? flags : "s_down,slave,disconnected",
+    };
 
     gf_reply_map(x->reply, COMMON_FIELDS + 6);
-    reply_common(x, seat, NULL, node->connected ? flags : "s_down,slave,disconnected");
+    reply_common(x, replica);
     reply_text(x->reply, "role-reported", "slave");
     reply_text(x->reply, "master-link-status", is_linked ? "ok" : "err");
     reply_text(x->reply, "master-host", gf_cluster_seat_host(worker, view->last_leader).endpoint);
@@ -106,22 +153,23 @@ static void reply_replica(struct gf_exec *x, uint32_t seat)
 
 static void reply_sentinel(struct gf_exec *x, uint32_t seat)
 {
-    bool is_connected = gf_session_of(x)->worker->view.seats[seat].connected;
+    const struct gf_seat_view *node = &gf_session_of(x)->worker->view.seats[seat];
+    struct instance sentinel = {
+        .seat = seat,
+        .port = is_on_sentinel_port(x) ? node->status.sentinel_port : node->port,
+        .flags = node->connected ? "sentinel" : "s_down,sentinel,disconnected",
+    };
 
     gf_reply_map(x->reply, COMMON_FIELDS);
-    reply_common(x, seat, NULL, is_connected ? "sentinel" : "s_down,sentinel,disconnected");
+    reply_common(x, sentinel);
 }
 
-static void reply_others(struct gf_exec *x, uint32_t except,
-                         void (*reply_one)(struct gf_exec *x, uint32_t seat))
+static void reply_seats(struct gf_exec *x, uint32_t seats,
+                        void (*reply_one)(struct gf_exec *x, uint32_t seat))
 {
-    const struct gf_view *view = &gf_session_of(x)->worker->view;
-
-    gf_reply_array(x->reply, others_count(view, except));
-    for (uint32_t seat = 0; seat < view->seats_count; seat++) {
-        if (seat != except && gf_topology_lists(view, seat))
-            reply_one(x, seat);
-    }
+    gf_reply_array(x->reply, (uint64_t)__builtin_popcount(seats));
+    for (; seats != 0; seats &= seats - 1)
+        reply_one(x, (uint32_t)__builtin_ctz(seats));
 }
 
 /* During an election it names the last leader, as Sentinel does. After a null, ioredis would keep
@@ -157,14 +205,18 @@ static void masters(struct gf_exec *x)
 
 static void replicas(struct gf_exec *x)
 {
+    const struct gf_view *view = &gf_session_of(x)->worker->view;
+
     if (knows_master(x))
-        reply_others(x, gf_session_of(x)->worker->view.last_leader, reply_replica);
+        reply_seats(x, others_of(view, view->last_leader), reply_replica);
 }
 
 static void sentinels(struct gf_exec *x)
 {
+    const struct gf_view *view = &gf_session_of(x)->worker->view;
+
     if (knows_master(x))
-        reply_others(x, gf_session_of(x)->worker->view.self, reply_sentinel);
+        reply_seats(x, other_sentinels(view, is_on_sentinel_port(x)), reply_sentinel);
 }
 
 static void check_quorum(struct gf_exec *x)
@@ -200,6 +252,46 @@ static void failover(struct gf_exec *x)
 {
     if (knows_master(x))
         gf_failover_to_any(x);
+}
+
+/* ---- ROLE and INFO ------------------------------------------------------------------------- */
+
+void gf_sentinel_role(struct gf_exec *x)
+{
+    gf_reply_array(x->reply, 2);
+    gf_reply_bulk_text(x->reply, "sentinel");
+    gf_reply_array(x->reply, 1);
+    gf_reply_bulk_text(x->reply, gf_session_of(x)->worker->settings.sentinel_master_name);
+}
+
+/* It leaves out paths and figures, because the port may have no password. */
+void gf_sentinel_info_server(const struct gf_worker *worker, struct gf_buf *text)
+{
+    gf_info_line(text, "redis_version:" GF_REDIS_VERSION);
+    gf_info_line(text, "server_name:go-fish");
+    gf_info_line(text, "gofish_version:" GOFISH_VERSION);
+    gf_info_line(text, "redis_mode:sentinel");
+    gf_info_line(text, "run_id:%s", worker->server->run_id);
+    gf_info_number(text, "tcp_port", worker->settings.sentinel_port);
+    gf_info_number(text, "uptime_in_seconds",
+                   (worker->core->now_ns - worker->server->started_ns) / 1000000000u);
+}
+
+void gf_sentinel_info(const struct gf_worker *worker, struct gf_buf *text)
+{
+    const struct gf_view *view = &worker->view;
+    uint32_t leader = view->last_leader;
+
+    gf_info_number(text, "sentinel_masters", leader != GF_NO_SEAT);
+    GF_INFO_ZEROS(text, "sentinel_tilt", "sentinel_running_scripts",
+                  "sentinel_scripts_queue_length");
+    if (leader == GF_NO_SEAT)
+        return;
+    gf_info_line(text, "master0:name=%s,status=%s,address=%s:%u,slaves=%u,sentinels=%d",
+                 worker->settings.sentinel_master_name,
+                 gf_topology_is_down(worker) ? "odown" : "ok",
+                 gf_cluster_seat_host(worker, leader).endpoint, view->seats[leader].port,
+                 others_count(view, leader), __builtin_popcount(other_sentinels(view, true)) + 1);
 }
 
 /* clang-format off */

@@ -44,7 +44,7 @@ bool gf_place_only_hears_sentinel(const struct gf_conn *conn)
 {
     const struct gf_list *channels;
 
-    if (!conn->subscriber)
+    if (!conn->subscriber || conn->session.on_sentinel_port)
         return true;
     channels = &conn->subscriber->subscriptions[GF_SUBSCRIPTION_CHANNEL];
     for (struct gf_link *link = gf_list_peek_front(channels); link;
@@ -235,6 +235,8 @@ static enum gf_place of_transaction(const struct gf_conn *conn)
 enum gf_place gf_place_of(const struct gf_conn *conn, const struct gf_command *command,
                           const struct gf_bytes *words, uint32_t count)
 {
+    if (conn->session.on_sentinel_port)
+        return leader_if(strcmp(command->name, "FAILOVER") == 0);
     if (gf_transaction_takes(conn, command))
         return GF_PLACE_HERE; /* it is only queued */
     if (conn->transaction && gf_transaction_is_exec(command))

@@ -54,6 +54,7 @@ static void take_identity(struct gf_conn *conn, struct gf_session *other)
 {
     conn->session.id = other->id;
     conn->session.tunnel = other->tunnel;
+    conn->session.on_balancer_port = other->on_balancer_port;
     (void)gf_conn_local(conn); /* looks up both addresses, for the only time */
     if (other->peer)
         take_text(&conn->session.peer, &other->peer);

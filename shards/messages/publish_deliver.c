@@ -21,14 +21,21 @@ static void encoded_clear(struct gf_deliveries *deliveries)
     gf_chain_clear(&deliveries->encoded[1]);
 }
 
+static bool is_pattern(const struct gf_channel *channel)
+{
+    return channel->kind == GF_SUBSCRIPTION_PATTERN ||
+           channel->kind == GF_SUBSCRIPTION_SENTINEL_PATTERN;
+}
+
 /* The message as it goes to subscribers of `channel`. */
 static const struct gf_chain *encoded_get(struct gf_deliveries *deliveries,
                                           const struct gf_publication *publication, uint8_t resp)
 {
-    static const char *const words[] = {"message", "pmessage", "smessage"};
+    static const char *const words[GF_SUBSCRIPTION_KINDS] = {"message", "pmessage", "smessage",
+                                                             "message", "pmessage"};
     const struct gf_channel *channel = deliveries->channel;
     struct gf_chain *chain = &deliveries->encoded[resp - 2];
-    bool pattern = channel->kind == GF_SUBSCRIPTION_PATTERN;
+    bool pattern = is_pattern(channel);
     struct gf_reply reply;
 
     if (!gf_chain_empty(chain))
@@ -80,14 +87,17 @@ static const struct gf_publication *publication_first(const struct gf_deliveries
 static void cursor_next_channel(struct gf_worker *worker)
 {
     struct gf_deliveries *deliveries = &worker->pubsub.deliveries;
-    const struct gf_list *patterns = &worker->pubsub.channels[GF_SUBSCRIPTION_PATTERN];
     const struct gf_publication *publication = publication_first(deliveries);
+    bool is_sentinels = publication->kind == GF_SUBSCRIPTION_SENTINEL_CHANNEL;
+    const struct gf_list *patterns =
+        &worker->pubsub
+             .channels[is_sentinels ? GF_SUBSCRIPTION_SENTINEL_PATTERN : GF_SUBSCRIPTION_PATTERN];
     const struct gf_channel *channel = deliveries->channel;
     struct gf_link *from = gf_list_peek_front(patterns);
 
-    if (publication->kind != GF_SUBSCRIPTION_CHANNEL)
+    if (publication->kind != GF_SUBSCRIPTION_CHANNEL && !is_sentinels)
         from = NULL;
-    else if (channel && channel->kind == GF_SUBSCRIPTION_PATTERN)
+    else if (channel && is_pattern(channel))
         from = gf_list_next(patterns, &channel->link);
     cursor_set(deliveries, pattern_from(patterns, from, publication));
 }

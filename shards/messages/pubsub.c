@@ -17,6 +17,23 @@ static uint32_t interest_of(enum gf_subscription_kind kind)
     return kind == GF_SUBSCRIPTION_SHARD;
 }
 
+/* The Sentinel's messages never leave their core. */
+static bool has_publishers(enum gf_subscription_kind kind)
+{
+    return kind < GF_SUBSCRIPTION_SENTINEL_CHANNEL;
+}
+
+/* A client of sentinel-port has channels and patterns of its own kinds. */
+static enum gf_subscription_kind kind_for(const struct gf_conn *conn,
+                                          enum gf_subscription_kind kind)
+{
+    if (conn->session.on_sentinel_port && kind == GF_SUBSCRIPTION_CHANNEL)
+        return GF_SUBSCRIPTION_SENTINEL_CHANNEL;
+    if (conn->session.on_sentinel_port && kind == GF_SUBSCRIPTION_PATTERN)
+        return GF_SUBSCRIPTION_SENTINEL_PATTERN;
+    return kind;
+}
+
 /* Written on this core only; a publisher that reads it later sees the subscription or has published
  * before it: the confirmation has not left this core yet. */
 static void interest_count(struct gf_pubsub *pubsub, enum gf_subscription_kind kind, int by)
@@ -24,7 +41,8 @@ static void interest_count(struct gf_pubsub *pubsub, enum gf_subscription_kind k
     _Atomic uint32_t *interest = &pubsub->interest[interest_of(kind)];
     uint32_t count = atomic_load_explicit(interest, memory_order_relaxed);
 
-    atomic_store_explicit(interest, count + (uint32_t)by, memory_order_seq_cst);
+    if (has_publishers(kind))
+        atomic_store_explicit(interest, count + (uint32_t)by, memory_order_seq_cst);
 }
 
 bool gf_pubsub_has_interest(const struct gf_worker *worker, uint16_t core,
@@ -152,7 +170,7 @@ static void subscriber_end_if_idle(struct gf_conn *conn)
 bool gf_pubsub_subscribe(struct gf_conn *conn, enum gf_subscription_kind kind, struct gf_bytes name)
 {
     struct gf_worker *worker = conn->worker;
-    struct gf_channel *channel = channel_get(worker, kind, name);
+    struct gf_channel *channel = channel_get(worker, kind_for(conn, kind), name);
     struct gf_subscription *subscription;
 
     GF_ASSERT(gf_conn_is_open(conn));
@@ -165,10 +183,10 @@ bool gf_pubsub_subscribe(struct gf_conn *conn, enum gf_subscription_kind kind, s
     subscription->since = worker->pubsub.sequence;
     gf_name_table_add(&worker->pubsub.pairs, &subscription->named, pair_hash(conn, channel));
     gf_list_push_back(&channel->subscriptions, &subscription->channel_link);
-    gf_list_push_back(&conn->subscriber->subscriptions[kind], &subscription->conn_link);
+    gf_list_push_back(&conn->subscriber->subscriptions[channel->kind], &subscription->conn_link);
     channel->count++;
-    conn->subscriber->counts[kind]++;
-    interest_count(&worker->pubsub, kind, 1);
+    conn->subscriber->counts[channel->kind]++;
+    interest_count(&worker->pubsub, channel->kind, 1);
     return true;
 }
 
@@ -193,7 +211,7 @@ static void subscription_end(struct gf_subscription *subscription)
 bool gf_pubsub_unsubscribe(struct gf_conn *conn, enum gf_subscription_kind kind,
                            struct gf_bytes name)
 {
-    struct gf_channel *channel = gf_pubsub_find(conn->worker, kind, name);
+    struct gf_channel *channel = gf_pubsub_find(conn->worker, kind_for(conn, kind), name);
     struct gf_subscription *subscription = channel ? pair_find(conn, channel) : NULL;
 
     if (!subscription)
@@ -218,14 +236,16 @@ void gf_pubsub_leave(struct gf_conn *conn)
 struct gf_subscription *gf_pubsub_first(const struct gf_conn *conn, enum gf_subscription_kind kind)
 {
     struct gf_link *link =
-        conn->subscriber ? gf_list_peek_front(&conn->subscriber->subscriptions[kind]) : NULL;
+        conn->subscriber
+            ? gf_list_peek_front(&conn->subscriber->subscriptions[kind_for(conn, kind)])
+            : NULL;
 
     return link ? gf_container(link, struct gf_subscription, conn_link) : NULL;
 }
 
 uint32_t gf_pubsub_count(const struct gf_conn *conn, enum gf_subscription_kind kind)
 {
-    return conn->subscriber ? conn->subscriber->counts[kind] : 0;
+    return conn->subscriber ? conn->subscriber->counts[kind_for(conn, kind)] : 0;
 }
 
 /* ---- life ---------------------------------------------------------------------------------- */
@@ -278,7 +298,8 @@ void gf_pubsub_check(const struct gf_worker *worker)
             const struct gf_channel *channel = gf_container(link, struct gf_channel, link);
 
             channel_check(channel);
-            interest[interest_of((enum gf_subscription_kind)kind)] += channel->count;
+            if (has_publishers(channel->kind))
+                interest[interest_of(channel->kind)] += channel->count;
             channels++;
         }
     }

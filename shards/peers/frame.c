@@ -188,6 +188,7 @@ void gf_card_put(struct gf_chain *out, enum gf_frame_kind kind, const struct gf_
 
 bool gf_pulse_parse(struct gf_pulse *pulse, struct gf_bytes body, uint32_t seats_count)
 {
+    static const char no_tail[GF_PULSE_TAIL_SIZE];
     struct gf_node_status *status = &pulse->status;
     struct reader reader = {.rest = body};
 
@@ -206,6 +207,11 @@ bool gf_pulse_parse(struct gf_pulse *pulse, struct gf_bytes body, uint32_t seats
     pulse->takes_lanes = take_number(&reader, 1, 1);
     pulse->announced_port = (uint16_t)take_number(&reader, 2, UINT16_MAX);
     take_host(&reader, pulse->announced, sizeof(pulse->announced));
+    if (reader.rest.size < GF_PULSE_TAIL_SIZE)
+        reader.rest = (struct gf_bytes){.data = no_tail, .size = sizeof(no_tail)};
+    status->sentinel_port = (uint16_t)take_number(&reader, 2, UINT16_MAX);
+    status->passwords[0] = take_number(&reader, 8, UINT64_MAX);
+    status->passwords[1] = take_number(&reader, 8, UINT64_MAX);
     return !reader.failed &&
            (status->first_leader < seats_count || status->first_leader == GF_NO_SEAT);
 }
@@ -227,5 +233,8 @@ void gf_pulse_put(struct gf_chain *out, const struct gf_pulse *pulse)
     put_number(&writer, 1, pulse->takes_lanes);
     put_number(&writer, 2, pulse->announced_port);
     put_host(&writer, pulse->announced);
+    put_number(&writer, 2, pulse->status.sentinel_port);
+    put_number(&writer, 8, pulse->status.passwords[0]);
+    put_number(&writer, 8, pulse->status.passwords[1]);
     gf_frame_put(out, GF_FRAME_PULSE, written(&writer));
 }

@@ -10,6 +10,7 @@
 #include "shards/clients/pause.h"
 #include "shards/map/release.h"
 #include "shards/requests/execute.h"
+#include "shards/requests/sentinel_mode.h"
 #include "shards/requests/subscriber_mode.h"
 #include "shards/requests/transaction.h"
 #include "shards/worker.h"
@@ -329,6 +330,25 @@ static enum gf_admission_verdict checks_run(struct gf_admission *a)
     return GF_ADMIT_GO;
 }
 
+/* A Sentinel has no data, so it answers whatever state the node's data is in. */
+static enum gf_admission_verdict admit_to_sentinel(struct gf_admission *a)
+{
+    static enum gf_admission_verdict (*const checks[])(struct gf_admission *) = {
+        gf_sentinel_mode_check_offered,
+        check_known,
+        check_arity,
+        check_authenticated,
+        check_subscribed,
+        gf_sentinel_mode_check_allowed,
+        check_gate,
+    };
+    enum gf_admission_verdict verdict = GF_ADMIT_GO;
+
+    for (size_t i = 0; i < GF_COUNT(checks) && verdict == GF_ADMIT_GO; i++)
+        verdict = checks[i](a);
+    return verdict;
+}
+
 /* A refused EXEC answers EXECABORT, with the original error as the reason. */
 static enum gf_admission_verdict admit_exec(struct gf_admission *a)
 {
@@ -358,6 +378,8 @@ static enum gf_admission_verdict admit_exec(struct gf_admission *a)
 
 enum gf_admission_verdict gf_admit(struct gf_admission *a)
 {
+    if (GF_UNLIKELY(a->conn->attention & GF_ATTENTION_SENTINEL))
+        return admit_to_sentinel(a);
     if (GF_UNLIKELY(a->command && gf_transaction_is_exec(a->command)))
         return admit_exec(a);
     return checks_run(a);

@@ -162,6 +162,12 @@ static bool is_script(const struct gf_worker *worker, const struct gf_command *c
     return command->run == worker->request_hooks->script_run;
 }
 
+/* A Sentinel's PING must not wait for a lock or for the log. */
+static bool runs_with_session(const struct gf_conn *conn, const struct gf_command *command)
+{
+    return (command->flags & GF_HOME) || (conn->attention & GF_ATTENTION_SENTINEL);
+}
+
 /* It runs here, when all before it have been answered. */
 static bool must_drain(const struct gf_conn *conn, const struct gf_command *command)
 {
@@ -173,7 +179,7 @@ static bool must_drain(const struct gf_conn *conn, const struct gf_command *comm
         return true;
     if (is_publish(conn->worker, command))
         return false;
-    return (command->flags & GF_HOME) != 0 || gf_session_is_subscribed_ping(conn, command);
+    return runs_with_session(conn, command) || gf_session_is_subscribed_ping(conn, command);
 }
 
 static void resolve(struct gf_admission *a, const struct gf_ahead *ahead)
@@ -215,7 +221,7 @@ static inline bool run_admitted(const struct gf_admission *a, const struct gf_ah
         ran = publish(a, &admitted);
     else if (gf_session_is_subscribed_ping(conn, a->command))
         run_with_session(conn, a, gf_subscriber_mode_ping);
-    else if (a->command->flags & GF_HOME)
+    else if (runs_with_session(conn, a->command))
         run_with_session(conn, a, a->command->run);
     else if ((ran = gf_route(conn, &admitted, a->words)))
         show_monitors(a);

@@ -243,6 +243,11 @@ static int check_durability(const struct gf_settings *settings, char *ret_why, s
     return GF_OK;
 }
 
+static bool is_apart(uint64_t port, const struct gf_settings *settings, uint64_t other)
+{
+    return port == 0 || (settings->port != 0 && port != settings->port && port != other);
+}
+
 int gf_settings_check(const struct gf_settings *settings, char *ret_why, size_t why_size)
 {
     uint32_t notify_flags;
@@ -253,6 +258,13 @@ int gf_settings_check(const struct gf_settings *settings, char *ret_why, size_t 
     }
     if (settings->port == 0 && settings->unixsocket[0] == '\0') {
         snprintf(ret_why, why_size, "port: 0 turns TCP off, so it needs a unixsocket");
+        return GF_EINVAL;
+    }
+    if (!is_apart(settings->sentinel_port, settings, settings->balancer_port) ||
+        !is_apart(settings->balancer_port, settings, settings->sentinel_port)) {
+        snprintf(ret_why, why_size,
+                 "port: it cannot be 0 beside sentinel-port or balancer-port, and all three must "
+                 "differ");
         return GF_EINVAL;
     }
     if (!gf_notify_parse(settings->notify_keyspace_events, &notify_flags)) {
