@@ -120,6 +120,14 @@ void gf_memory_start(void)
 
 #else
 
+/* mimalloc 2.1.2 renamed the delay, and multiplies it for the memory of arenas. */
+#define MIMALLOC_PURGES (MI_MALLOC_VERSION >= 212)
+#if MIMALLOC_PURGES
+#define OPTION_DELAY mi_option_purge_delay
+#else
+#define OPTION_DELAY mi_option_decommit_delay
+#endif
+
 static bool size_is_extent(enum gf_memory_kind kind, size_t size)
 {
     return size >= GF_EXTENT_SIZE_MIN && size <= GF_EXTENT_SIZE_MAX && kind != GF_MEMORY_OTHER;
@@ -166,11 +174,11 @@ static void release_switch(bool on)
     if (on) {
         atomic_fetch_add(&delay.threads, 1);
     } else if (atomic_fetch_sub(&delay.threads, 1) == 1) {
-        mi_option_set(mi_option_decommit_delay, delay.ms);
+        mi_option_set(OPTION_DELAY, delay.ms);
         atomic_thread_fence(memory_order_seq_cst); /* another thread may have begun meanwhile */
     }
     if (atomic_load(&delay.threads) > 0)
-        mi_option_set(mi_option_decommit_delay, 0);
+        mi_option_set(OPTION_DELAY, 0);
 }
 
 void gf_memory_purge(void)
@@ -182,11 +190,14 @@ void gf_memory_purge(void)
 
 /* Each piece that goes back is a system call, up to a hundred in a row: while millions of blocks
  * are freed, others would wait for 10 ms (bench/beside). Later, the pieces have grown together. The
- * environment's MIMALLOC_DECOMMIT_DELAY has precedence. */
+ * environment's MIMALLOC_PURGE_DELAY (before 2.1.2: MIMALLOC_DECOMMIT_DELAY) has precedence. */
 void gf_memory_start(void)
 {
-    mi_option_set_default(mi_option_decommit_delay, GF_MEMORY_KEPT_MS);
-    delay.ms = mi_option_get(mi_option_decommit_delay);
+#if MIMALLOC_PURGES
+    mi_option_set_default(mi_option_arena_purge_mult, 1);
+#endif
+    mi_option_set_default(OPTION_DELAY, GF_MEMORY_KEPT_MS);
+    delay.ms = mi_option_get(OPTION_DELAY);
 }
 
 #endif
