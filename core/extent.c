@@ -121,6 +121,9 @@ static void extents_init(void)
     struct note *notes;
     char *range;
 
+    /* The server refuses larger pages. The tools do without extents there. */
+    if (sysconf(_SC_PAGESIZE) != 1 << PAGE_SHIFT)
+        return;
     while (!(range = reserve((size_t)CLASSES << shift))) {
         if (--shift < RANGE_SHIFT_MIN)
             return;

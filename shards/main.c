@@ -10,6 +10,7 @@
 #include "core/daemon.h"
 #include "core/driver.h"
 #include "core/log.h"
+#include "core/pages.h"
 #include "core/thread.h"
 #include "shards/figures/build.h"
 #include "shards/map/plugin.h"
@@ -174,6 +175,19 @@ static int serve(const struct gf_settings *settings, struct start *start)
     return error;
 }
 
+/* The kernel rounds a release up to its own page, and would clear the data next to a free one. */
+static bool page_size_fits(void)
+{
+    long size = sysconf(_SC_PAGESIZE);
+
+    if (size != GF_PAGE_SIZE)
+        fprintf(stderr,
+                "gofish: this kernel has pages of %ld KiB, but gofish returns memory in pages of "
+                "4 KiB and would lose data: boot a kernel with pages of 4 KiB\n",
+                size / 1024);
+    return size == GF_PAGE_SIZE;
+}
+
 static int run(const struct gf_settings *settings, const char *config_path,
                struct gf_driver *driver)
 {
@@ -245,7 +259,8 @@ int main(int argc, char **argv)
         break;
     case GF_SETTINGS_RUN:
         if (probe == GF_PROBE_NONE)
-            status = run(&settings, config_path, source.driver);
+            status =
+                page_size_fits() ? run(&settings, config_path, source.driver) : EXIT_STATUS_FAILED;
         else if (!gf_probe_run(probe, &settings, source.driver))
             status = EXIT_STATUS_FAILED;
         break;

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The server and its machine: a clock that is set, CPUs that are shared, the end of the process."""
+"""The server and its machine: a clock that is set, CPUs that are shared, large pages, the exit."""
 
 import contextlib
 import os
@@ -9,6 +9,7 @@ import sys
 import tempfile
 import time
 import unittest
+from pathlib import Path
 from unittest import mock
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -34,6 +35,16 @@ int clock_gettime(clockid_t clock, struct timespec *time)
     return result;
 }
 """
+# Says that a page has $PAGE_SIZE bytes.
+LARGE_PAGES = """
+#include <stdlib.h>
+#include <unistd.h>
+
+long sysconf(int name)
+{
+    return name == _SC_PAGESIZE ? atol(getenv("PAGE_SIZE")) : __sysconf(name);
+}
+"""
 DURABLE = ("--durability", "async")
 VOLATILE = ("--durability", "none")
 
@@ -44,12 +55,17 @@ def server_time(server):
     return int(seconds) + int(microseconds) / 1e6
 
 
+def compile_library(case, source):
+    """The path of a library to preload, which lasts as long as the test."""
+    library = os.path.join(case.enterContext(tempfile.TemporaryDirectory()), "preloaded.so")
+    subprocess.run(["cc", "-shared", "-fPIC", "-x", "c", "-", "-o", library],
+                   input=source, text=True, check=True)
+    return library
+
+
 class Clock(unittest.TestCase):
     def setUp(self):
-        folder = self.enterContext(tempfile.TemporaryDirectory())
-        library = os.path.join(folder, "clock.so")
-        subprocess.run(["cc", "-shared", "-fPIC", "-x", "c", "-", "-o", library],
-                       input=SHIFTED_CLOCK, text=True, check=True)
+        library = compile_library(self, SHIFTED_CLOCK)
         file = self.enterContext(tempfile.NamedTemporaryFile())
         self.shift = file.truncate
         self.enterContext(mock.patch.dict(os.environ, LD_PRELOAD=library, CLOCK_FILE=file.name))
@@ -105,15 +121,36 @@ class Pinning(unittest.TestCase):
                 masks.append(os.sched_getaffinity(int(task)))
         return sorted({min(mask) for mask in masks if len(mask) == 1})
 
+    @staticmethod
+    def may_be_restricted():
+        """This process has a filter of system calls, or some cgroup has a CPU quota."""
+        cgroups = Path("/sys/fs/cgroup")
+        quotas = [*cgroups.rglob("cpu.max"), *cgroups.rglob("cpu.cfs_quota_us")]
+        return ("Seccomp:\t2" in Path("/proc/self/status").read_text()
+                or any(quota.read_text()[0].isdigit() for quota in quotas))
+
     def test_a_server_on_some_of_the_cpus_is_not_pinned(self):
         with start_server(cores=1) as server:
             self.assertEqual(self.pinned(server), [])
 
     def test_a_server_on_all_of_its_cpus_is_pinned(self):
         with start_server("--loglevel", "verbose", cores=2) as server:
-            if "pin-cores: " in server.stderr():
+            if "pin-cores: " in server.stderr() and self.may_be_restricted():
                 self.skipTest("a CPU quota, or a filter of system calls")
             self.assertEqual(self.pinned(server), self.cpus)
+
+
+class PageSize(unittest.TestCase):
+    def test_large_pages_are_refused(self):
+        """Releasing 4 KiB would clear the keys in the rest of such a page."""
+        library = compile_library(self, LARGE_PAGES)
+        for kib in (16, 64):
+            with mock.patch.dict(os.environ, LD_PRELOAD=library, PAGE_SIZE=str(kib << 10)):
+                server = start_server(ready=False)
+            self.addCleanup(server.discard)
+            self.assertEqual(server.wait_exit(), 1)
+            self.assertIn(f"pages of {kib} KiB", server.stderr())
+            self.assertEqual(os.listdir(server.directory), ["stderr"])
 
 
 class Exit(unittest.TestCase):
