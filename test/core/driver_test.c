@@ -3,6 +3,7 @@
 #include <criterion/criterion.h>
 #include <criterion/parameterized.h>
 #include <fcntl.h>
+#include <netinet/in.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -560,14 +561,26 @@ DRIVER_TEST(says_why_it_cannot_listen)
     close(second);
 }
 
+static bool machine_has_ipv6(void)
+{
+    struct sockaddr_in6 loopback = {.sin6_family = AF_INET6, .sin6_addr = IN6ADDR_LOOPBACK_INIT};
+    int fd = socket(AF_INET6, SOCK_STREAM, 0);
+    bool is_bound = fd >= 0 && bind(fd, (struct sockaddr *)&loopback, sizeof(loopback)) == 0;
+
+    if (fd >= 0)
+        close(fd);
+    return is_bound;
+}
+
 DRIVER_TEST(speaks_ipv6)
 {
     struct gf_address local;
     struct gf_address peer;
     int handle = world.b->ops->listen(world.b, "::1", 0, false);
 
-    if (handle < 0)
+    if (!machine_has_ipv6())
         cr_skip_test("no IPv6 here");
+    cr_assert_geq(handle, 0);
     world.b->ops->addresses(world.b, handle, &local, &peer);
     cr_assert_eq(strncmp(local.text, "[::1]:", 6), 0);
     int client = world_connect("::1", address_port(&local));

@@ -21,7 +21,7 @@ import unittest
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from support import durable, resp                                                      # noqa: E402
-from support.fixture import affordable, binary, eventually, run, shell, start_server   # noqa: E402
+from support.fixture import affordable, binary, eventually, lacks, run, shell, start_server   # noqa: E402
 from support.server import free_port                                                   # noqa: E402
 
 
@@ -88,10 +88,10 @@ class Restart(durable.KeptCase):
         """Who asks for it has it on the disk at any level."""
         for turn in range(1, 4):
             with self.server.client() as client:
+                if lacks(client, "WAITAOF"):
+                    self.skipTest("WAITAOF came with 7.2")
                 client.pipeline([("INCR", f"n{i}") for i in range(100)])
                 reply = client.call("WAITAOF", 1, 0, 0)
-                if reply.is_error() and b"unknown command" in reply.value:
-                    self.skipTest("WAITAOF came with 7.2")
                 self.assertEqual(reply, resp.array(resp.number(1), resp.number(0)))
             self.server.kill()
             self.restart()

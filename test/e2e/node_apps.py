@@ -9,7 +9,7 @@ import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
-from support.fixture import run, start_server    # noqa: E402
+from support.fixture import lacks, run, start_server   # noqa: E402
 from support.node import install, run_program    # noqa: E402
 
 # So little that a log's own memory would be most of it.
@@ -23,7 +23,10 @@ class NodeApps(unittest.TestCase):
 
     def test_session_store(self):
         with start_server() as server, start_server(*SMALL) as small:
-            run_program(self, "session_store.mjs", PORT=server.port, SMALL_PORT=small.port)
+            with server.client() as client:
+                too_old = lacks(client, "HGETDEL")
+            run_program(self, "session_store.mjs", PORT=server.port, SMALL_PORT=small.port,
+                        LACKS_HGETDEL=int(too_old))
 
     def test_rate_limiter(self):
         with start_server() as server:

@@ -12,7 +12,7 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 import redis                                                               # noqa: E402
 
-from support.fixture import ServerCase, eventually, run                    # noqa: E402
+from support.fixture import ServerCase, eventually, lacks, run             # noqa: E402
 from support.resp import array, bulk, number                               # noqa: E402
 
 
@@ -149,11 +149,12 @@ class Notifications(PubSubCase):
     def test_fields_that_expire(self):
         """One event however many fields go at once; with the last one the key goes."""
         client = self.open()
+        if lacks(client, "HPEXPIRE"):
+            self.skipTest("no HPEXPIRE")
         client.call("CONFIG", "SET", "notify-keyspace-events", "Ehg")
         subscriber = self.subscriber("PSUBSCRIBE", "__key*__:*")
         client.call("HSET", "h", "a", "1", "b", "2", "c", "3")
-        if client.call("HPEXPIRE", "h", "1", "FIELDS", "2", "a", "b").is_error():
-            self.skipTest("no HPEXPIRE")
+        client.call("HPEXPIRE", "h", "1", "FIELDS", "2", "a", "b")
         self.assertEqual(self.events(subscriber, 3), [b"hset", b"hexpire", b"hexpired"])
         client.call("HPEXPIRE", "h", "1", "FIELDS", "1", "c")
         self.assertEqual(self.events(subscriber, 3), [b"hexpire", b"hexpired", b"del"])

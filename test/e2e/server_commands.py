@@ -10,7 +10,7 @@ import time
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from support import resp                                      # noqa: E402
-from support.fixture import ServerCase, eventually, run       # noqa: E402
+from support.fixture import ServerCase, eventually, lacks, run   # noqa: E402
 from support.resp import NULL, NULL_BULK, OK, PONG, array, bulk, error, number, plain   # noqa: E402
 
 
@@ -468,13 +468,14 @@ class Statistics(ServerCase):
 
     def test_expired_fields_are_removed_and_counted(self):
         """Of hashes that nobody changes, too; and a hash goes with its last field."""
+        if lacks(self.client, "HPEXPIRE"):
+            self.skipTest("no HPEXPIRE")
         self.check(OK, "CONFIG", "RESETSTAT")
         fields = [f"f{i}" for i in range(1000)]
         for key in ("some", "all"):
             self.client.call("HSET", key, *[word for field in fields for word in (field, "v" * 50)])
         size = self.client.call("MEMORY", "USAGE", "some").value
-        if self.client.call("HPEXPIRE", "some", "20", "FIELDS", "990", *fields[:990]).is_error():
-            self.skipTest("no HPEXPIRE")
+        self.client.call("HPEXPIRE", "some", "20", "FIELDS", "990", *fields[:990])
         self.client.call("HPEXPIRE", "all", "20", "FIELDS", "1000", *fields)
         self.assertTrue(eventually(lambda: self.info("stats")["expired_subkeys"] == "1990"),
                         self.info("stats")["expired_subkeys"])

@@ -12,7 +12,7 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 import redis                                                               # noqa: E402
 
-from support.fixture import ServerCase, eventually, run                    # noqa: E402
+from support.fixture import ServerCase, eventually, lacks, run             # noqa: E402
 from support.resp import array, bulk, number, status                       # noqa: E402
 
 
@@ -60,9 +60,10 @@ class Modes(TrackingCase):
         tracker = self.open("on")
         writer = self.open()
         writer.call("HSET", "h", "a", "1", "b", "2")
-        if tracker.pipeline([("MULTI",), ("HPEXPIRE", "h", "50", "FIELDS", "1", "a"),
-                             ("HGETALL", "h"), ("EXEC",)])[-1].is_error():
+        if lacks(writer, "HPEXPIRE"):
             self.skipTest("no HPEXPIRE")
+        tracker.pipeline([("MULTI",), ("HPEXPIRE", "h", "50", "FIELDS", "1", "a"),
+                          ("HGETALL", "h"), ("EXEC",)])
         self.assertEqual(self.invalidated(tracker), [b"h"])
         self.assertEqual(writer.call("HLEN", "h"), number(1))
 

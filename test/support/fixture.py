@@ -39,6 +39,12 @@ def binary():
     return _chosen["binary"]
 
 
+def lacks(client, command):
+    """True for another server that is too old for the command. go-fish is never excused."""
+    return (flavour_of(binary()) != "gofish"
+            and resp.plain(client.call("COMMAND", "INFO", command)) == [None])
+
+
 def shell(arguments, timeout=30, stdin=b"", environment=None):
     """Run a program to its end; gives (exit status, stdout, stderr) as text."""
     done = subprocess.run([str(word) for word in arguments], input=stdin, capture_output=True,

@@ -88,13 +88,11 @@ class Sessions {
 }
 
 describe("sessions", { timeout: 60000 }, () => {
-  let client, sessions, fieldsExpire;
+  let client, sessions;
 
   before(async () => {
     client = await connect(process.env.PORT);
     sessions = new Sessions(client);
-    const known = await client.sendCommand(["COMMAND", "INFO", "HEXPIRE", "HGETDEL"]);
-    fieldsExpire = known.every((row) => row !== null);
   });
   after(() => client.close());
   beforeEach(() => client.flushAll());
@@ -139,7 +137,7 @@ describe("sessions", { timeout: 60000 }, () => {
   });
 
   test("a token is good once, and not for long", async (t) => {
-    if (!fieldsExpire) return t.skip("no HGETDEL");
+    if (process.env.LACKS_HGETDEL === "1") return t.skip("no HGETDEL");
     const id = await sessions.create("ada");
     const token = await sessions.newToken(id);
     const left = await client.hTTL(`session:${id}`, "token");
