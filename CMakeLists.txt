@@ -21,8 +21,12 @@ option(GF_SYSTEM_ALLOC "the system's malloc instead of mimalloc, for sanitizers"
 option(GF_TESTS "build tests and benches" ON)
 option(GF_OWN_RUNNER "unit tests without Criterion's runner, for ThreadSanitizer" OFF)
 
+# Warnings are errors with the compiler of CI. A warning that only a newer one gives stops no user.
+if(CMAKE_C_COMPILER_ID STREQUAL GNU AND CMAKE_C_COMPILER_VERSION VERSION_LESS 13)
+  set(werror -Werror)
+endif()
 add_compile_options(-Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wswitch-enum
-                    -Wvla -Werror -fno-strict-aliasing -fno-omit-frame-pointer)
+                    -Wvla ${werror} -fno-strict-aliasing -fno-omit-frame-pointer)
 # A fused multiply-add rounds once, and only some processors have it: replicas would differ.
 add_compile_options(-ffp-contract=off)
 # gcc clears and copies structs of 100 to 500 bytes with `rep stos` and `rep movs`, which take longer to

@@ -20,6 +20,7 @@ from support.fixture import ClusterCase, ServerCase, run, shell      # noqa: E40
 from support.server import PATIENCE                                  # noqa: E402
 
 CONTROL_SEQUENCE = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
+BIGGEST = """Biggest string found '?"the-biggest"'?"""   # redis-cli 7.0 quotes the key twice
 
 
 class CliCase(ServerCase):
@@ -111,7 +112,7 @@ class Modes(CliCase):
         self.client.call("SET", "the-biggest", "x" * 5000)
         output = self.cli("--bigkeys", timeout=60)
         self.assertIn("Sampled 3001 keys in the keyspace!", output)
-        self.assertIn('Biggest string found \'"the-biggest"\' has 5000 bytes', output)
+        self.assertRegex(output, f"{BIGGEST} has 5000 bytes")
         self.assertIn("3001 strings with ", output)
 
     def test_memkeys(self):
@@ -119,7 +120,7 @@ class Modes(CliCase):
         self.client.call("SET", "the-biggest", "x" * 5000)
         output = self.cli("--memkeys", timeout=60)
         self.assertIn("Sampled 1001 keys in the keyspace!", output)
-        self.assertRegex(output, "Biggest string found '\"the-biggest\"' has [5-9][0-9]{3} bytes")
+        self.assertRegex(output, BIGGEST + " has [5-9][0-9]{3} bytes")
 
     def test_hotkeys(self):
         self.client.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lfu")

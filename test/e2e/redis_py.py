@@ -244,7 +244,9 @@ class Passwords(unittest.TestCase):
             self.assertTrue(named.ping())
             with self.assertRaises(redis.AuthenticationError):
                 redis.Redis(port=server.port).ping()
-            with self.assertRaisesRegex(redis.ResponseError, "invalid username-password pair"):
+            # The class depends on the version of redis-py.
+            with self.assertRaisesRegex((redis.ResponseError, redis.AuthenticationError),
+                                        "invalid username-password pair"):
                 redis.Redis(port=server.port, password="wrong").ping()
             right.close()
             named.close()
