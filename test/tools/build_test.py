@@ -4,6 +4,8 @@
     test/tools/build_test.py BUILD_DIRECTORY
 """
 import json
+import os
+import re
 import shutil
 import subprocess
 import sys
@@ -42,11 +44,39 @@ class Build(unittest.TestCase):
         steps = json.loads((self.folder / "compile_commands.json").read_text())
         self.assertEqual({"-O3" in step["command"].split() for step in steps}, {True})
 
-    def test_the_scripts_show_that_they_build(self):
+    def test_the_version_is_the_same_everywhere(self):
+        version = run(Path(sys.argv[1], "gofish"), "--version").stdout.split()[1]
+        self.assertEqual(re.search(r"^## (\S+)", (ROOT / "CHANGES.md").read_text(), re.M)[1], version)
+        texts = "".join(path.read_text(errors="replace") for path in (ROOT / "tools/k8s").rglob("*")
+                        if path.is_file())
+        self.assertEqual(set(re.findall(r"(?:/gofish:|appVersion: )(\d+\.\d+\.\d+)", texts)),
+                         {version})
+
+    def small_project(self):
+        """Returns its copy of tools/, whose setup installs nothing."""
         tools = shutil.copytree(ROOT / "tools", self.folder / "tools", symlinks=True)
         shutil.copy(ROOT / "CMakePresets.json", self.folder)
         (tools / "setup").write_text("#!/bin/sh\n")
         (self.folder / "CMakeLists.txt").write_text(SMALL_PROJECT)
+        (self.folder / "main.c").write_text(ECHO)
+        return tools
+
+    def test_run_asks_for_redis_cli(self):
+        tools = self.small_project()
+        (tools / "setup").write_text('#!/bin/sh\necho "setup $1" >&2\n')
+        self.assertIn("setup --run", run(tools / "run").stderr)
+
+    @unittest.skipUnless(os.geteuid() == 0, "only root builds in the clone of another user")
+    def test_what_root_builds_belongs_to_the_owner_of_the_clone(self):
+        tools = self.small_project()
+        os.chown(self.folder, 65534, 65534)
+        for command in ([tools / "run"], [tools / "test", "--list"]):
+            run(*command, check=False)
+            owners = {path.lstat().st_uid for path in self.folder.glob("build/**/*")}
+            self.assertEqual(owners, {65534})
+
+    def test_the_scripts_show_that_they_build(self):
+        tools = self.small_project()
         (self.folder / "main.c").write_text("#error a mistake\n")
         failed = run(tools / "run", check=False)
         self.assertEqual((failed.returncode, failed.stdout), (1, ""))

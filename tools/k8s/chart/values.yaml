@@ -1,4 +1,4 @@
-image: localhost/gofish:0.1.0
+image: localhost/gofish:0.2.0
 imagePullSecrets: []
 
 # 3 or 5. It cannot change after the installation.
