@@ -9,7 +9,7 @@ function(gf_bench folder)
     return()
   endif()
   string(REGEX REPLACE /.* "" library ${folder})
-  set(builds debug asan)
+  set(builds quick asan)
   if(folder STREQUAL core) # only these start threads
     list(APPEND builds tsan)
   endif()

@@ -4,13 +4,16 @@ find_path(CRITERION_INCLUDE criterion/criterion.h REQUIRED)
 find_library(CRITERION_LIBRARY criterion REQUIRED)
 
 # gf_add_test(<name> BUILDS <preset>... LIMIT <seconds> [LABELS <label>...] [NEEDS <target>...]
-#             COMMAND <word>...)
+#             [WAITS] COMMAND <word>...)
 #
-# BUILDS   where CI runs the test (test/README.md says how to choose). They become labels.
+# BUILDS   where CI runs the test (test/README.md says how to choose). They become labels. `quick` is
+#          the debug build of a plain `tools/test`; the others belong to `tools/test --thorough`.
+#          `full` leaves the test to `tools/soak --full`.
 # LIMIT    the time limit without sanitizers. Tests with a high limit start first.
 # NEEDS    what to build first, besides the program and each $<TARGET_FILE:...> in the command.
+# WAITS    the test mostly waits, so it takes one of ctest's slots instead of two.
 function(gf_add_test name)
-  cmake_parse_arguments(PARSE_ARGV 1 test "" LIMIT "BUILDS;LABELS;NEEDS;COMMAND")
+  cmake_parse_arguments(PARSE_ARGV 1 test WAITS LIMIT "BUILDS;LABELS;NEEDS;COMMAND")
   add_test(NAME ${name} COMMAND ${test_COMMAND})
 
   list(GET test_COMMAND 0 program)
@@ -29,8 +32,12 @@ function(gf_add_test name)
     set(limit 900)
     list(APPEND environment GF_PATIENCE=4 GF_SANITIZED=1)
   endif()
+  set(slots 2)
+  if(test_WAITS)
+    set(slots 1)
+  endif()
   list(APPEND test_LABELS ${test_BUILDS})
-  set_tests_properties(${name} PROPERTIES TIMEOUT ${limit} COST ${test_LIMIT}
+  set_tests_properties(${name} PROPERTIES TIMEOUT ${limit} COST ${test_LIMIT} PROCESSORS ${slots}
                        LABELS "${test_LABELS}" REQUIRED_FILES "${files}"
                        ENVIRONMENT "${environment};GF_TIMEOUT_S=${limit}")
 endfunction()
@@ -42,7 +49,7 @@ function(gf_unit_suites program source)
   file(RELATIVE_PATH path ${CMAKE_SOURCE_DIR}/test ${source})
   get_filename_component(folder ${path} DIRECTORY)
   file(READ ${source} text)
-  set(builds debug asan)
+  set(builds quick asan)
   # A test with real files has threads too: the epoll driver does file I/O on them, unless the test
   # takes that over.
   if(folder STREQUAL core OR (text MATCHES "pthread_create|/thread\\.h|/folder\\.h|mk[ds]temp"

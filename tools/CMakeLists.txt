@@ -30,11 +30,11 @@ function(tool_test name build script)
               COMMAND ${GF_PYTHON} ${CMAKE_SOURCE_DIR}/${script} ${ARGN})
 endfunction()
 
-tool_test(tidy debug tools/tidy)
+tool_test(tidy quick tools/tidy)
 tool_test(tidy_finds_mistakes debug test/tools/tidy_test.py)
 tool_test(lint_finds_mistakes debug test/tools/lint_test.py)
 tool_test(format_takes_changes debug test/tools/format_test.py)
-tool_test(docs_are_fresh debug tools/docs --check --program $<TARGET_FILE:pages>)
+tool_test(docs_are_fresh quick tools/docs --check --program $<TARGET_FILE:pages>)
 tool_test(docs_finds_stale_pages debug test/tools/docs_test.py $<TARGET_FILE:pages>)
 tool_test(soak debug tools/soak --build ${CMAKE_BINARY_DIR} --minutes 0 --first 100001
           ^parser_fuzz ^settings_fuzz NEEDS parser_fuzz settings_fuzz)
@@ -42,7 +42,11 @@ tool_test(soak_tells_failures debug test/tools/soak_test.py ${CMAKE_BINARY_DIR} 
 tool_test(build_and_install release test/tools/build_test.py ${CMAKE_BINARY_DIR}
           NEEDS gofish rdb_import rdb_export inspect cluster)
 tool_test(runner debug test/tools/runner_test.py)
+tool_test(setup quick test/tools/setup_test.py)
+if(NOT GF_VERIFY) # the linters need no build, and so run in one
+  gf_add_test(linters BUILDS release LIMIT 1800 COMMAND nice ${CMAKE_SOURCE_DIR}/tools/lint)
+endif()
 if(NOT GF_SYSTEM_ALLOC)
   get_property(programs GLOBAL PROPERTY GF_UNIT_PROGRAMS)
-  tool_test(suites_are_registered debug test/tools/suites_test.py ${CMAKE_BINARY_DIR} ${programs})
+  tool_test(suites_are_registered quick test/tools/suites_test.py ${CMAKE_BINARY_DIR} ${programs})
 endif()

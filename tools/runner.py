@@ -1,18 +1,21 @@
 """Runs tests, after building the programs that they need.
 
-    tools/test                    what CI runs: tools/lint, and each test in the builds that it names
+    tools/test                    a part of every kind of test, in one build: at most 10 minutes
+    tools/test --thorough         the rest of what CI runs, in four builds, and the linters
     tools/test ring               the tests that match, in the debug build if it has them
     tools/test --preset asan      every test that this build has; with a pattern, those that match
-    tools/test --list [PATTERN]   the tests and their builds; nothing is built
+    tools/test --list [PATTERN]   the tests and where they run; nothing is built
 
 A pattern is a label (e2e, differential, sim, fuzz) or a regular expression that matches from the
 start of a word in a test's name: `ring` finds unit_core_ring, but not the tests of strings.
 
-The last line is `N passed, N failed`. Lint counts as one test, and so does a build that fails.
-The exit status is 0 only if something ran and nothing failed. A failed test is not repeated.
+A test's output is printed as soon as the test fails, and the test is not repeated. The last line is
+`N passed, N failed`; a build that fails counts as one test. The exit status is 0 only if something
+ran and nothing failed. build/test-times.tsv keeps the latest time of each test and step.
 """
 import argparse
 import json
+import os
 import platform
 import re
 import subprocess
@@ -25,9 +28,15 @@ from dataclasses import dataclass
 from pathlib import Path
 from xml.etree import ElementTree
 
-BUILD = Path(__file__).resolve().parent.parent / "build"
-PRESETS = ("debug", "release", "asan", "tsan")   # the quickest first
-JOBS = 3   # for two cores: many tests spend most of their time waiting
+TOOLS = Path(__file__).resolve().parent
+BUILD = TOOLS.parent / "build"
+TIMES = BUILD / "test-times.tsv"
+# Tests that often wait come first, because the next build uses the CPU time that they leave.
+PRESETS = ("release", "tsan", "asan", "debug")
+QUICK = "quick"   # the label of what runs without --thorough, in the debug build
+FULL = "full"     # the label of what CI leaves to tools/soak --full
+JOBS = 3          # for two cores
+SLOTS_PER_JOB = 2   # a test that mostly waits takes one slot (test/register.cmake)
 SLOWEST_SHOWN = 15
 
 
@@ -65,6 +74,15 @@ class Report:
         start = time.monotonic()
         yield
         self.steps.append((time.monotonic() - start, name))
+        self.save_times()
+
+    def save_times(self) -> None:
+        """Keeps the lines of earlier runs about other tests."""
+        lines = TIMES.read_text().splitlines() if TIMES.exists() else []
+        times = {name: float(seconds) for seconds, name in (line.split("\t") for line in lines)}
+        times.update((name, seconds) for seconds, name in self.tests + self.steps)
+        slowest_first = sorted(times, key=lambda name: -times[name])
+        TIMES.write_text("".join(f"{times[name]:.1f}\t{name}\n" for name in slowest_first))
 
     def count(self, name: str, outcome: str) -> None:
         self.outcomes[outcome] += 1
@@ -119,10 +137,21 @@ def names_in(plan: Plan) -> set[str]:
     return {test.name for tests in plan.values() for test in tests}
 
 
-def plan_ci() -> Plan:
+def labelled(tests: list[Test], label: str) -> list[Test]:
+    return [test for test in tests if label in test.labels]
+
+
+def plan_quick() -> Plan:
+    return {"debug": labelled(tests_of("debug"), QUICK)}
+
+
+def plan_thorough() -> Plan:
     known = {preset: tests_of(preset) for preset in PRESETS}
-    plan = {preset: [test for test in known[preset] if preset in test.labels] for preset in PRESETS}
-    if forgotten := names_in(known) - names_in(plan):
+    quick = labelled(known["debug"], QUICK)
+    plan = {preset: labelled(known[preset], preset) for preset in PRESETS}
+    plan["debug"] = [test for test in plan["debug"] if test not in quick]
+    elsewhere = {QUICK: quick, **{preset: labelled(known[preset], FULL) for preset in PRESETS}}
+    if forgotten := names_in(known) - names_in(plan) - names_in(elsewhere):
         raise Failure(f"no build runs {', '.join(sorted(forgotten))} (see test/register.cmake)")
     return plan
 
@@ -143,15 +172,27 @@ def print_list(plan: Plan) -> None:
     labels = {test.name: test.labels for tests in plan.values() for test in tests}
     width = max(map(len, labels))
     for name in sorted(labels):
-        print(name.ljust(width), *(preset for preset in PRESETS if preset in labels[name]))
+        runs = (run for run in (QUICK, *sorted(PRESETS), FULL) if run in labels[name])
+        print(name.ljust(width), *runs)
 
 
-def build(preset: str, tests: list[Test], jobs: int) -> None:
+def build_command(preset: str, tests: list[Test], jobs: int) -> list[str]:
     folder = (BUILD / preset).resolve()
     targets = {str(Path(program).resolve().relative_to(folder))
                for test in tests for program in test.programs}
-    if targets:
-        output_of("cmake", "--build", "--preset", preset, f"-j{jobs}", "--target", *sorted(targets))
+    jobs = max(jobs, len(os.sched_getaffinity(0)))
+    return ["ninja", "-C", str(folder), f"-j{jobs}", *(sorted(targets) or ["build.ninja"])]
+
+
+@contextmanager
+def in_spare_time(command: list[str]) -> Iterator[None]:
+    """Runs a build on CPUs that would be idle. The next run of the command does what is left."""
+    with subprocess.Popen(["chrt", "--idle", "0", *command], stdout=subprocess.DEVNULL,
+                          stderr=subprocess.DEVNULL) as process:
+        try:
+            yield
+        finally:
+            process.terminate()
 
 
 def launcher(preset: str) -> list[str]:
@@ -172,8 +213,8 @@ def run(preset: str, tests: list[Test], jobs: int, report: Report) -> None:
     junit = BUILD / f"{preset}-tests.xml"
     junit.unlink(missing_ok=True)
     numbers = ",".join(str(test.number) for test in tests)
-    subprocess.call([*launcher(preset), "ctest", "--preset", preset, "-j", str(jobs),
-                     "--no-label-summary", "--output-junit", junit,
+    subprocess.call([*launcher(preset), "ctest", "--preset", preset, "--no-label-summary",
+                     "-j", str(SLOTS_PER_JOB * jobs), "--output-junit", junit,
                      "-I", f"0,0,0,{numbers}"])   # an empty range, then single tests
     cases = list(ElementTree.parse(junit).iter("testcase")) if junit.exists() else []
     for case in cases:
@@ -185,13 +226,17 @@ def run(preset: str, tests: list[Test], jobs: int, report: Report) -> None:
 
 
 def carry_out(plan: Plan, jobs: int, report: Report) -> None:
-    for preset, tests in plan.items():
-        if not tests:
-            continue
+    plan = {preset: tests for preset, tests in plan.items() if tests}
+    if any(QUICK not in test.labels for tests in plan.values() for test in tests):
+        if subprocess.call([TOOLS / "setup", "--thorough"]) != 0:
+            raise Failure("tools/setup --thorough")
+    builds = [build_command(preset, tests, jobs) for preset, tests in plan.items()]
+    for (preset, tests), build, next_build in zip(plan.items(), builds, [*builds[1:], ["true"]]):
+        name = QUICK if tests == labelled(tests, QUICK) and preset == "debug" else preset
         try:
-            with report.step(f"building {preset}"):
-                build(preset, tests, jobs)
-            with report.step(f"testing {preset}"):
+            with report.step(f"building {name}"):
+                output_of(*build)
+            with report.step(f"testing {name}"), in_spare_time(next_build):
                 run(preset, tests, jobs, report)
         except Failure as failure:
             report.count(str(failure), "failed")
@@ -203,9 +248,13 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("pattern", nargs="?", default="", metavar="PATTERN")
     parser.add_argument("--preset", action="append", default=[], choices=PRESETS,
                         help="may be repeated")
+    parser.add_argument("--thorough", action="store_true")
     parser.add_argument("--list", action="store_true")
-    parser.add_argument("--jobs", type=int, default=JOBS, help=f"tests at a time (default {JOBS})")
+    parser.add_argument("--jobs", type=int, default=JOBS,
+                        help=f"busy tests at a time, or twice as many that wait (default {JOBS})")
     options = parser.parse_args()
+    if options.thorough and (options.pattern or options.preset):
+        parser.error("--thorough takes no pattern and no preset")
     try:
         re.compile(options.pattern)
     except re.error as error:
@@ -221,11 +270,10 @@ def main() -> int:
             print_list(plan_matching(options.pattern, options.preset))
             return 0
         if options.pattern or options.preset:
-            carry_out(plan_matching(options.pattern, options.preset), options.jobs, report)
+            plan = plan_matching(options.pattern, options.preset)
         else:
-            carry_out(plan_ci(), options.jobs, report)
-            with report.step("lint"):
-                report.count("tools/lint", "failed" if subprocess.call("tools/lint") else "passed")
+            plan = plan_thorough() if options.thorough else plan_quick()
+        carry_out(plan, options.jobs, report)
     except Failure as failure:
         report.count(str(failure), "failed")
     return report.finish()

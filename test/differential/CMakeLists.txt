@@ -25,6 +25,8 @@ set(also_differential         tsan release)
 set(also_differential_sliced  tsan)
 set(also_differential_scripts tsan release)
 set(also_restart              tsan)
+set(also_restart_scripts      quick)
+set(also_together_valkey      quick)
 set(also_together             tsan release)
 set(also_differential_follower release)
 set(also_together_follower    release)
@@ -35,7 +37,10 @@ function(seeded_test name limit program cores streams seeds)
   if(cores GREATER 1)
     set(builds asan ${also_${name}})
   endif()
-  gf_add_test(${name}_${cores} BUILDS ${builds} LIMIT ${limit} LABELS differential soak
+  if(program MATCHES "restart|wire")
+    set(waits WAITS)
+  endif()
+  gf_add_test(${name}_${cores} BUILDS ${builds} LIMIT ${limit} LABELS differential soak ${waits}
               COMMAND ${GF_PYTHON} ${here}/${program} --server $<TARGET_FILE:gofish> --cores ${cores}
                       --streams ${streams} --seeds ${seeds} ${ARGN})
 endfunction()
@@ -65,7 +70,7 @@ endforeach()
 seeded_test(differential_follower 180 differential.py 2 12 281 --first 0 --scripts --through follower)
 seeded_test(together_follower 180 together.py 2 30 291 --first 0 --through follower)
 
-gf_add_test(differential_is_documented BUILDS debug LIMIT 60
+gf_add_test(differential_is_documented BUILDS quick LIMIT 60
             COMMAND ${GF_PYTHON} ${here}/accepted.py ${CMAKE_SOURCE_DIR}/test/README.md)
 
 # self_test(<name> <program> <argument>...) - a test of the comparison itself, on redis-server alone.

@@ -3,9 +3,21 @@
 #   ctest -L differential   against redis-server
 # By hand: test/e2e/redis_cli.py --server build/release/gofish [--cores 2] [names of tests]
 
+# These programs keep a CPU busy. The others mostly wait, so twice as many run at a time.
+set(busy atomicity cache cluster_clients crash large_values loading memory redis_benchmark script_keys
+         start_memory)
+# A plain `tools/test` runs these as well, in the debug build.
+set(quick blocking_2 cluster_commands cluster_joints durability_2 pubsub_2 redis_cli_2 redis_py_2)
+
 # e2e_test(<name> <program> <limit> <builds> <argument>...) - the arguments may end with NEEDS ...
 function(e2e_test name program limit builds)
-  gf_add_test(${name} BUILDS ${builds} LIMIT ${limit} LABELS e2e
+  if(NOT program IN_LIST busy)
+    set(waits WAITS)
+  endif()
+  if(name IN_LIST quick)
+    list(APPEND builds quick)
+  endif()
+  gf_add_test(${name} BUILDS ${builds} LIMIT ${limit} LABELS e2e ${waits}
               COMMAND ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${program}.py
                       --server $<TARGET_FILE:gofish> ${ARGN})
 endfunction()
@@ -22,29 +34,30 @@ function(e2e_pair program limit builds)
   e2e_test(${program}_2 ${program} ${limit} "${builds}" --cores 2 ${ARGN})
 endfunction()
 
+# Programs about a client library or a file format leave tsan to `tools/soak --full`.
 set(sanitizers asan tsan)
 set(everywhere release asan tsan) # where full speed brings other orders of events, or more checks
 set(tools --tools $<TARGET_FILE_DIR:inspect>)
 
-e2e_pair(redis_cli       180 "${sanitizers}")
+e2e_pair(redis_cli       180 asan)
 e2e_pair(redis_benchmark 180 "${everywhere}")
-e2e_pair(redis_py        120 "${sanitizers}")
-e2e_pair(job_queue       120 "${sanitizers}")
+e2e_pair(redis_py        120 asan)
+e2e_pair(job_queue       120 asan)
 e2e_pair(work_queue      120 "${everywhere}")
-e2e_pair(leaderboard     120 "${sanitizers}")
-e2e_pair(node_clients    300 "${sanitizers}")
-e2e_pair(node_apps       300 "${sanitizers}")
+e2e_pair(leaderboard     120 asan)
+e2e_pair(node_clients    300 asan)
+e2e_pair(node_apps       300 asan)
 e2e_pair(blocking        120 "${everywhere}")
 e2e_pair(script_keys     240 "${everywhere}")
 e2e_pair(connection      120 "${sanitizers}")
 e2e_pair(pubsub          120 "${everywhere}")
 e2e_pair(tracking        120 "${everywhere}")
 e2e_pair(server_commands 120 "${sanitizers}")
-e2e_pair(rdb_files       180 "${sanitizers}" ${tools} NEEDS rdb_import rdb_export)
+e2e_pair(rdb_files       180 asan ${tools} NEEDS rdb_import rdb_export)
 e2e_pair(plugins         120 "${sanitizers}" NEEDS tally)
 e2e_pair(durability      180 "${sanitizers}")
 e2e_pair(loading         180 "${sanitizers}")
-e2e_pair(data_directory  120 "${sanitizers}" ${tools} NEEDS inspect)
+e2e_pair(data_directory  120 asan ${tools} NEEDS inspect)
 e2e_pair(crash           300 "${everywhere}")
 e2e_pair(bad_input       240 "${everywhere}")
 e2e_pair(operations      240 "${everywhere}")
@@ -63,14 +76,14 @@ e2e_once(cluster_ports   180 "${everywhere}")
 e2e_once(info            180 "${everywhere}" --cores 2)
 e2e_once(configuration   180 "${everywhere}" --cores 2)
 e2e_once(server_log      180 "${everywhere}" --cores 2)
-e2e_once(dump_restore    180 "${everywhere}" --cores 2)
+e2e_once(dump_restore    180 "release;asan" --cores 2)
 e2e_once(catalog         180 "${everywhere}" --cores 2)
-e2e_once(script_apps     300 "${everywhere}" --cores 2)
+e2e_once(script_apps     300 "release;asan" --cores 2)
 e2e_once(atomicity       300 "${everywhere}")
 e2e_once(partitions      180 "${everywhere}" --cores 2)
 e2e_once(stored_data     180 release)
 
-set_tests_properties(atomicity PROPERTIES PROCESSORS 2) # slow when its cores wait for a CPU
+set_tests_properties(atomicity PROPERTIES PROCESSORS 4) # slow when its cores wait for a CPU
 set_tests_properties(node_clients_1 node_clients_2 node_apps_1 node_apps_2 script_apps
                      cluster_clients
                      PROPERTIES RESOURCE_LOCK node_clients) # one of them fetches the clients
@@ -83,7 +96,8 @@ endif()
 # Sanitizers bring their own allocator, whose resident memory follows other rules, and keep what is
 # freed: gigabytes in the tests of large values.
 if(NOT GF_SYSTEM_ALLOC)
-  e2e_pair(memory       300 release)
+  e2e_test(memory_1 memory 300 full --cores 1)
+  e2e_test(memory_2 memory 300 release --cores 2)
   e2e_pair(large_values 240 release)
   e2e_once(start_memory 240 release --cores 2)
   e2e_once(cache        300 release --cores 2)

@@ -13,7 +13,7 @@ function(gf_fuzz file library rounds)
     target_link_options(${target} PRIVATE -fsanitize=fuzzer)
   else()
     target_sources(${target} PRIVATE main.c)
-    gf_add_test(${target} BUILDS debug asan LIMIT 300 LABELS fuzz soak
+    gf_add_test(${target} BUILDS quick asan LIMIT 300 LABELS fuzz soak
                 COMMAND ${target} --seeds 1..${rounds})
   endif()
 endfunction()

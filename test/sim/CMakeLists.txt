@@ -13,8 +13,11 @@ add_library(sim_world OBJECT world.c clock.c kind.c network.c disk.c driver_sim.
 target_include_directories(sim_world PUBLIC ${CMAKE_SOURCE_DIR}/test)
 target_link_libraries(sim_world PUBLIC gf_shards)
 
-add_executable(sim main.c)
-target_link_libraries(sim PRIVATE sim_world)
+add_library(sim_main OBJECT main.c)
+target_link_libraries(sim_main PUBLIC sim_world)
+
+add_executable(sim)
+target_link_libraries(sim PRIVATE sim_main sim_world)
 set_target_properties(sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 
 # sim_test(<name> <seeds> <seeds with sanitizers> <argument>...) - sanitizers are tens of times slower.
@@ -22,7 +25,7 @@ function(sim_test name seeds few_seeds)
   if(GF_SYSTEM_ALLOC)
     set(seeds ${few_seeds})
   endif()
-  gf_add_test(${name} BUILDS debug asan LIMIT 900 LABELS sim soak
+  gf_add_test(${name} BUILDS quick asan LIMIT 900 LABELS sim soak
               COMMAND ${sim_program} --seeds ${seeds} ${ARGN})
 endfunction()
 
@@ -60,8 +63,8 @@ endif()
 # say so. <seeds> may also be FIRST..LAST. ARGs are the simulator's.
 function(sim_plant file seeds reason)
   get_filename_component(fault ${file} NAME_WE)
-  add_executable(sim_${fault} main.c ${file})
-  target_link_libraries(sim_${fault} PRIVATE sim_world)
+  add_executable(sim_${fault} ${file})
+  target_link_libraries(sim_${fault} PRIVATE sim_main sim_world)
   gf_add_test(sim_finds_${fault} BUILDS debug LIMIT 900 LABELS sim
               COMMAND ${sim_script} finds $<TARGET_FILE:sim_${fault}> ${seeds} ${reason} ${ARGN})
 endfunction()
@@ -111,7 +114,7 @@ sim_plant(plants/early_unlock.c 30 "torn|half a deal|exactly one token|lineariza
 
 # sim_fault(<fault> <reason>) - one of the simulator's own.
 function(sim_fault fault reason)
-  gf_add_test(sim_finds_${fault} BUILDS debug LIMIT 900 LABELS sim
+  gf_add_test(sim_finds_${fault} BUILDS quick LIMIT 900 LABELS sim
               COMMAND ${sim_script} finds $<TARGET_FILE:sim> 30 ${reason} --plant ${fault})
 endfunction()
 

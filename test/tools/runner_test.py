@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""tools/test and test/register.cmake, checked on a small project."""
+""".ci/run, tools/test and test/register.cmake, checked on a small project."""
+import re
 import shutil
 import subprocess
 import tempfile
@@ -16,7 +17,9 @@ include("{ROOT}/test/register.cmake")
 add_executable(good good.c)
 add_executable(broken broken.c)
 gf_add_test(strings BUILDS asan tsan LIMIT 60 COMMAND true)
-gf_add_test(core_ring BUILDS debug LIMIT 90 COMMAND good)
+gf_add_test(core_ring BUILDS quick LIMIT 90 COMMAND good)
+gf_add_test(plant BUILDS debug LIMIT 60 WAITS COMMAND good)
+gf_add_test(long BUILDS full LIMIT 60 COMMAND true)
 if(NOT GF_VERIFY)
   gf_add_test(machine BUILDS release LIMIT 60 LABELS e2e COMMAND env $<TARGET_FILE:good>)
 endif()
@@ -30,30 +33,48 @@ class Runner(unittest.TestCase):
         cls.folder = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         shutil.copytree(ROOT / "tools", cls.folder / "tools", symlinks=True)
         shutil.copy(ROOT / "CMakePresets.json", cls.folder)
-        (cls.folder / "tools/setup").write_text("#!/bin/sh\n")
+        shutil.copytree(ROOT / ".ci", cls.folder / ".ci")
+        (cls.folder / "tools/setup").write_text('#!/bin/sh\necho "setup $1"\n')
         (cls.folder / "good.c").write_text("int main(void) { return 0; }\n")
         (cls.folder / "broken.c").write_text("#error a mistake\n")
 
-    def expect(self, status, end, *options, more="", lint="true"):
+    def expect(self, status, end, *options, more="", program="tools/test"):
         (self.folder / "CMakeLists.txt").write_text(PROJECT + more)
-        (self.folder / "tools/lint").write_text(f"#!/bin/sh\n{lint}\n")
-        done = subprocess.run([self.folder / "tools/test", *options], stdout=subprocess.PIPE,
+        done = subprocess.run([self.folder / program, *options], stdout=subprocess.PIPE,
                               text=True, check=False)
         self.assertEqual((done.returncode, done.stdout[-len(end):]), (status, end), done.stdout)
         return done.stdout
 
-    def test_ci_runs_lint_and_each_test_in_its_builds(self):
-        said = self.expect(0, "total\n5 passed, 0 failed\n")
-        for name in ("strings (asan)", "strings (tsan)", "core_ring (debug)", "machine (release)"):
-            self.assertIn(name, said)
+    def test_a_plain_run_has_one_build_and_few_packages(self):
+        said = self.expect(0, "total\n1 passed, 0 failed\n", more=BROKEN)
+        self.assertEqual(re.findall(r"tools/test: building (\w+)|setup (\S+)", said),
+                         [("", "--test"), ("quick", "")])
+
+    def test_ci_runs_each_test_once_in_its_builds_and_keeps_the_times(self):
+        times = self.folder / "build/test-times.tsv"
+        times.unlink(missing_ok=True)
+        said = self.expect(0, "\n5 passed, 0 failed\n", program=".ci/run")
+        self.assertIn("setup --thorough", said)
+        for name in ("strings (asan)", "strings (tsan)", "core_ring (debug)", "plant (debug)",
+                     "machine (release)"):
+            self.assertEqual(said.count(name), 1, name)
+            self.assertIn(f"\t{name}\n", times.read_text())
+
+    def test_ci_goes_on_after_a_quick_failure_and_fails(self):
+        more = ("gf_add_test(wrong BUILDS quick LIMIT 60 COMMAND cat no_such_file)\n"
+                "gf_add_test(excused BUILDS asan LIMIT 60 COMMAND false)\n"
+                "set_tests_properties(excused PROPERTIES SKIP_RETURN_CODE 1)\n")
+        said = self.expect(1, "\n5 passed, 1 failed, 1 skipped\n", more=more, program=".ci/run")
+        self.assertLess(said.index("no_such_file"), said.index("building release"))
 
     def test_each_kind_of_failure_counts_and_stops_nothing_else(self):
         more = (BROKEN + "gf_add_test(wrong BUILDS asan LIMIT 60 COMMAND false)\n"
                 "gf_add_test(absent BUILDS asan LIMIT 60 COMMAND ./absent)\n")
-        self.assertIn("a mistake", self.expect(1, "\n3 passed, 4 failed\n", more=more, lint="false"))
+        self.assertIn("a mistake", self.expect(1, "\n3 passed, 3 failed\n", "--thorough", more=more))
 
     def test_a_test_without_a_build_is_an_error(self):
-        said = self.expect(1, "\n0 passed, 1 failed\n", more="add_test(forgotten true)\n")
+        said = self.expect(1, "\n0 passed, 1 failed\n", "--thorough",
+                           more="add_test(forgotten true)\n")
         self.assertIn("no build runs forgotten", said)
 
     def test_a_pattern_matches_words_and_builds_only_what_they_need(self):
@@ -66,11 +87,11 @@ class Runner(unittest.TestCase):
         self.assertIn("no test matches", self.expect(1, "\n0 passed, 1 failed\n", "nothing"))
 
     def test_a_preset_runs_all_that_it_has(self):
-        self.expect(0, "\n3 passed, 0 failed\n", "--preset", "release")
+        self.expect(0, "\n5 passed, 0 failed\n", "--preset", "release")
 
     def test_the_list_builds_nothing(self):
-        self.expect(0, "core_ring debug\nmachine   release\nstrings   asan tsan\nunbuilt   debug\n",
-                    "--list", more=BROKEN)
+        self.expect(0, "core_ring quick\nlong      full\nmachine   release\nplant     debug\n"
+                       "strings   asan tsan\nunbuilt   debug\n", "--list", more=BROKEN)
 
 
 if __name__ == "__main__":
