@@ -41,7 +41,7 @@ struct gf_op {
 
 /* Accept connections until the handle is closed. done(result) comes once per connection with
  * result = its handle (close-on-exec, non-blocking, TCP_NODELAY set), or a negative error: with
- * GF_EMFILE the driver rests 100 ms before it tries again; GF_ECANCELED is the last one. */
+ * GF_EMFILE the driver rests for a moment, while callers wait; GF_ECANCELED is the last one. */
 struct gf_accept_op {
     struct gf_op op;
 };
@@ -109,6 +109,7 @@ struct gf_driver_options {
     uint32_t queue_size;        /* operations that can be started in one turn before a flush */
     uint32_t tcp_keepalive_s;   /* 0 = off; for accepted and connected sockets */
     uint32_t backlog;           /* of listening sockets */
+    uint32_t accept_ceiling, connect_ceiling; /* GF_EMFILE unless a lower handle is free; or 0 */
 };
 
 struct gf_driver_ops {

@@ -26,7 +26,6 @@
 #include "core/driver_posix.h"
 
 #define EVENTS_MAX 256
-#define ACCEPTS_MAX 64 /* per event; the rest comes with the next turn's */
 #define NS_PER_S 1000000000ull
 #define NS_PER_MS 1000000ull
 
@@ -156,24 +155,24 @@ static void epoll_accept_rest(struct epoll_driver *epoll, struct gf_op *op)
 
 static uint32_t epoll_accept(struct epoll_driver *epoll, int handle)
 {
-    for (uint32_t count = 0; count < ACCEPTS_MAX; count++) {
+    for (uint32_t count = 0; count < GF_ACCEPTS_MAX; count++) {
         struct gf_op *op = gf_posix_handle_at(&epoll->posix, handle)->reader;
         int peer;
 
         if (!op) /* closed by the done before */
             return count;
-        peer = accept4(handle, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+        peer = gf_posix_accept(&epoll->posix, handle);
         if (peer >= 0) {
             op->done(op, peer);
-        } else if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
+        } else if (peer == -EMFILE) {
             epoll_accept_rest(epoll, op);
             return count + 1;
-        } else if (errno == EAGAIN) {
+        } else if (peer == -EAGAIN) {
             return count;
         }
         /* Anything else is about the one connection, which is gone. */
     }
-    return ACCEPTS_MAX;
+    return GF_ACCEPTS_MAX;
 }
 
 static uint32_t epoll_rested(struct epoll_driver *epoll)

@@ -3,6 +3,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <grp.h>
 #include <limits.h>
 #include <netdb.h>
@@ -308,12 +309,40 @@ void gf_posix_listen_keepalive(struct gf_driver *driver, int handle, uint32_t ke
     keepalive_set(handle, keepalive_s);
 }
 
+/* The system always gives out the lowest free handle. */
+static bool has_handle_below(const struct gf_posix_driver *posix, uint32_t ceiling)
+{
+    int lowest;
+
+    if (ceiling == 0)
+        return true;
+    lowest = fcntl(posix->wake_fd, F_DUPFD_CLOEXEC, 0);
+    if (lowest < 0)
+        return false;
+    close(lowest);
+    return (uint32_t)lowest < ceiling;
+}
+
+int gf_posix_accept(const struct gf_posix_driver *posix, int listener)
+{
+    int handle;
+
+    if (!has_handle_below(posix, posix->options.accept_ceiling))
+        return -EMFILE;
+    handle = accept4(listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    if (handle >= 0)
+        return handle;
+    return errno == ENFILE || errno == ENOBUFS || errno == ENOMEM ? -EMFILE : -errno;
+}
+
 int gf_posix_connect(struct gf_posix_driver *posix, const char *host, uint16_t port)
 {
     union address address;
-    int handle = stream_open(host, port, &address);
+    int handle = GF_EMFILE;
     int error;
 
+    if (has_handle_below(posix, posix->options.connect_ceiling))
+        handle = stream_open(host, port, &address);
     if (handle < 0)
         return handle;
     stream_options_set(posix, handle);

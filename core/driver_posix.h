@@ -13,8 +13,10 @@
 #include "core/driver.h"
 #include "core/list.h"
 
-/* How long an accept rests after "too many open files": without a rest it would fail in a loop. */
-#define GF_ACCEPT_REST_NS 100000000ull
+/* How long an accept rests after "too many open files": without a rest it would fail in a loop.
+ * In a burst, refused connections give their handles back within this time. */
+#define GF_ACCEPT_REST_NS 2000000ull
+#define GF_ACCEPTS_MAX 16 /* on one socket in one turn */
 
 /* How late the done of a send that succeeded at once may be delivered when nothing else happens.
  * Waiting for the next event instead of returning from the kernel for it saves a system call per
@@ -87,6 +89,10 @@ static inline void gf_posix_awake(struct gf_posix_driver *posix)
 
 /* gf_posix_error - our code for an errno. */
 int gf_posix_error(int system_error);
+
+/* gf_posix_accept - never blocks. Returns a handle, or a negative errno. -EMFILE stands for every
+ * shortage, also of handles below the accept_ceiling. */
+int gf_posix_accept(const struct gf_posix_driver *posix, int listener);
 
 /* gf_posix_connect - start to connect. Returns an error, or a handle that is writable when it is
  * decided. */

@@ -1,6 +1,6 @@
 /* The driver on io_uring, the default.
  *
- * Happy path: accepts and receives are multishot, so each is submitted once in the life of a
+ * Happy path: a receive is multishot, so it is submitted once in the life of a
  * handle; received bytes land in buffers of one provided ring and are handed on without a copy; all
  * sends of a turn go to the kernel with the one system call that also waits. An unpipelined request
  * costs exactly that one call.
@@ -12,8 +12,11 @@
  * per turn. What a quick send could not send is sent again as an ordinary one, which waits for the
  * peer. Waiting with quick sends submitted is bounded by GF_SEND_DONE_DELAY_NS.
  *
+ * An accept only waits in the ring, and then takes the connections one by one. A multishot accept
+ * would let a burst take every file of the process before the core hears of the first connection.
+ *
  * Failure: no receive buffer left ends a multishot receive; it is submitted again, by when this
- * turn has given buffers back. Too many open files ends a multishot accept; it rests on a kernel
+ * turn has given buffers back. With too many open files, an accept rests on a kernel
  * timeout. A completion queue that overflows loses nothing: the kernel keeps the rest and gives it
  * to the next call; quick sends are then not judged before the queue is whole again.
  *
@@ -217,7 +220,7 @@ static void uring_accept_submit(struct uring_driver *uring, struct gf_op *op)
 {
     struct io_uring_sqe *sqe = uring_submission(uring, op, TAG_OP);
 
-    io_uring_prep_multishot_accept(sqe, op->handle, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    io_uring_prep_poll_add(sqe, op->handle, POLLIN);
 }
 
 static void uring_accept_start(struct gf_driver *driver, int handle, struct gf_accept_op *op)
@@ -237,30 +240,24 @@ static void uring_accept_rest(struct uring_driver *uring, struct gf_op *op)
     op->done(op, GF_EMFILE);
 }
 
-static void uring_accept_done(struct uring_driver *uring, struct gf_op *op, int result,
-                              uint32_t flags)
+/* The listening socket is readable, or is being closed. Any `done` may close it, too. */
+static void uring_accept_done(struct uring_driver *uring, struct gf_op *op)
 {
-    bool ended = !(flags & IORING_CQE_F_MORE);
+    int result = 0;
 
-    if (ended && (op->state & STATE_CANCELED)) {
+    for (uint32_t i = 0; i < GF_ACCEPTS_MAX && result >= 0 && !(op->state & STATE_CANCELED); i++) {
+        result = gf_posix_accept(&uring->posix, op->handle);
         if (result >= 0)
             op->done(op, result);
+    }
+    if (op->state & STATE_CANCELED)
         uring_reader_end(uring, op, GF_ECANCELED);
-        return;
-    }
-    if (result == -EMFILE || result == -ENFILE || result == -ENOBUFS || result == -ENOMEM) {
+    else if (result == -EMFILE)
         uring_accept_rest(uring, op);
-        return;
-    }
-    if (result == -EINVAL || result == -EBADF || result == -ENOTSOCK || result == -EOPNOTSUPP) {
+    else if (result == -EINVAL || result == -EBADF || result == -ENOTSOCK || result == -EOPNOTSUPP)
         uring_reader_end(uring, op, gf_posix_error(-result)); /* not a listening socket */
-        return;
-    }
-    if (ended)
-        uring_accept_submit(uring, op);
-    /* Other errors are about one connection, which is gone. */
-    if (result >= 0)
-        op->done(op, result);
+    else
+        uring_accept_submit(uring, op); /* other errors are about one connection, which is gone */
 }
 
 /* A rest is over: by its timeout, or by a close. */
@@ -558,7 +555,7 @@ static uint32_t uring_completion(struct uring_driver *uring, uint64_t user_data,
         uring_send_done(uring, op, result);
         return 1;
     case STATE_ACCEPT:
-        uring_accept_done(uring, op, result, flags);
+        uring_accept_done(uring, op);
         return 1;
     case STATE_RESTING:
         uring_accept_rested(uring, op);

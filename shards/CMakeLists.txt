@@ -194,7 +194,9 @@ gf_library(shards
   clients/conn_send.c
   clients/conn_timeout.c
   clients/envelope.c
+  clients/file_budget.c
   clients/listener.c
+  clients/lobby.c
   clients/pause.c
   clients/ports.c
   clients/session_record.c

@@ -14,13 +14,10 @@
 #include "core/thread.h"
 #include "shards/figures/build.h"
 #include "shards/map/plugin.h"
-#include "shards/peers/door.h"
 #include "shards/probe.h"
 #include "shards/server.h"
 
 #define MISTAKES_SIZE 32768 /* some 200 wrong options */
-#define FILES_OF_SERVER 32u
-#define FILES_OF_CORE 32u /* listening sockets, its log, connections that are being refused */
 
 /* Debug and sanitizer builds free every key at the end, so that leaks show. */
 #if defined(GF_VERIFY_ENABLED) || defined(__SANITIZE_ADDRESS__)
@@ -70,29 +67,19 @@ static const char *system_text(char *text, size_t size)
     return text;
 }
 
-/* Each peer has a link, a line, and at most a lane for each partition. */
-static uint64_t files_of_peers(const struct gf_server *server)
+static struct gf_file_budget file_budget(const struct gf_server *server)
 {
-    if (server->charter.seats_count == 0)
-        return 0;
-    return server->charter.seats_count * (server->settings.partitions + 2) +
-           GF_DOOR_GUESTS_MAX * (uint64_t)server->cores_count;
-}
+    uint64_t limit = gf_files_max();
+    uint32_t seats = server->charter.seats_count;
+    struct gf_file_budget budget = gf_file_budget_of(
+        limit, server->cores_count, seats > 0 ? seats - 1 : 0, server->router.partitions_count);
 
-/* Connections must leave files for the logs: one that cannot be opened ends the process. */
-static uint64_t clients_max(const struct gf_server *server)
-{
-    uint64_t files = gf_files_max();
-    uint64_t own =
-        FILES_OF_SERVER + FILES_OF_CORE * (uint64_t)server->cores_count + files_of_peers(server);
-    uint64_t clients = files > 2 * own ? files - own : files / 2;
-
-    if (clients < server->settings.maxclients)
+    if (budget.clients_max < server->settings.maxclients)
         gf_log_line(GF_LOG_WARNING,
                     "the system lets this process have %" PRIu64 " files: that is %" PRIu64
                     " clients, not the %" PRIu64 " of maxclients; raise it with ulimit -Hn",
-                    files, clients, (uint64_t)server->settings.maxclients);
-    return clients;
+                    limit, budget.clients_max, (uint64_t)server->settings.maxclients);
+    return budget;
 }
 
 /* What lasts as long as the process, through all restarts of the server. */
@@ -160,7 +147,7 @@ static int serve(const struct gf_settings *settings, struct start *start)
     server.memory_size = gf_machine_memory_limit();
     server.build = &gf_build;
     server.process_id = (uint64_t)getpid();
-    server.clients_max = clients_max(&server);
+    server.files = file_budget(&server);
     server.leaves_data = LEAVES_DATA;
     server.log = start->log;
     server.daemon = &start->daemon;

@@ -9,6 +9,8 @@
 #include "shards/peers/peer_list.h"
 #include "shards/settings/settings.h"
 
+#define TRIES_MAX 10u
+
 enum gf_probe gf_probe_named(const char *word)
 {
     if (strcmp(word, "alive") == 0)
@@ -41,6 +43,18 @@ static void host_find(const struct gf_settings *settings, struct gf_driver *driv
     host_of_bind(seat == GF_NO_SEAT ? settings->bind : list.seats[seat].host, ret_host);
 }
 
+/* A full server waits only a moment for the request (clients/lobby.h), and this process may have
+ * been slower. */
+static const char *health_ask(const char *address, uint16_t port, char ret_line[GF_ASK_LINE_MAX])
+{
+    for (uint32_t tries = 1;; tries++) {
+        const char *failure = gf_driver_ask(address, port, "HEALTH\r\n", ret_line);
+
+        if (failure || tries == TRIES_MAX || !strstr(ret_line, "max number of clients"))
+            return failure;
+    }
+}
+
 bool gf_probe_run(enum gf_probe probe, const struct gf_settings *settings, struct gf_driver *driver)
 {
     char host[GF_NODE_NAME_MAX];
@@ -49,7 +63,7 @@ bool gf_probe_run(enum gf_probe probe, const struct gf_settings *settings, struc
     const char *failure;
 
     host_find(settings, driver, host);
-    failure = gf_driver_ask(address, (uint16_t)settings->port, "HEALTH\r\n", line);
+    failure = health_ask(address, (uint16_t)settings->port, line);
     if (failure) {
         fprintf(stderr, "gofish: no answer from %s port %u: %s\n", address,
                 (unsigned)settings->port, failure);

@@ -386,6 +386,8 @@ static int server_make_driver(struct gf_server *server, struct gf_driver **ret_d
         .queue_size = 1024,
         .tcp_keepalive_s = (uint32_t)settings->tcp_keepalive,
         .backlog = (uint32_t)settings->tcp_backlog,
+        .accept_ceiling = server->files.accept_ceiling,
+        .connect_ceiling = server->files.connect_ceiling,
     };
 
     if (settings->io_driver != GF_IO_AUTO)

@@ -15,6 +15,7 @@
 #include "core/thread.h"
 #include "modules/keyspace/heap.h"
 #include "modules/registry.h"
+#include "shards/clients/file_budget.h"
 #include "shards/clients/ports.h"
 #include "shards/log/datadir.h"
 #include "shards/log/epoch.h"
@@ -74,8 +75,8 @@ struct gf_server {
     const char *system;      /* name and release of the OS, or NULL; borrowed    */
     uint64_t memory_size;    /* bytes that this process may use: of the machine,
                                           or its control group's limit                     */
-    uint64_t clients_max;    /* more, and the log may have no files; 0 = no limit */
     const char *driver_name; /* what won: "io_uring" or "epoll"                  */
+    struct gf_file_budget files;
     /* Makes a core's driver on that core; set by gf_server_init, the simulator sets its own.  */
     int (*make_driver)(struct gf_server *server, struct gf_driver **ret_driver);
     uint16_t core_ports_first;             /* port of core 0; 0 = cores have no ports          */

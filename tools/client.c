@@ -19,6 +19,7 @@
 #include "tools/progress.h"
 
 #define READ_SIZE 65536
+#define PROBE_TRIES_MAX 10
 
 void client_fail(int status, const char *format, ...)
 {
@@ -230,6 +231,32 @@ static void authenticate(struct client *client, const struct client_options *opt
 void client_open(struct client *client, const struct client_options *options)
 {
     *client = (struct client){.fd = connect_any(options), .failure = CLIENT_FAILED};
+    if (options->password)
+        authenticate(client, options);
+}
+
+static bool begins_with(struct gf_bytes text, const char *prefix)
+{
+    return text.size >= strlen(prefix) && memcmp(text.data, prefix, strlen(prefix)) == 0;
+}
+
+/* A full server waits only a moment for the request, and this process may have been slower. */
+void client_open_as_probe(struct client *client, const struct client_options *options)
+{
+    for (int tries = 1;; tries++) {
+        struct gf_chain request = {0};
+        struct gf_bytes answer;
+
+        *client = (struct client){.fd = connect_any(options), .failure = CLIENT_FAILED};
+        gf_chain_append(&request, GF_BYTES("HEALTH\r\n"));
+        client_send(client, &request);
+        answer = client_read(client).text;
+        if (!begins_with(answer, "ERR max number of clients") && !begins_with(answer, "DENIED"))
+            break;
+        if (tries == PROBE_TRIES_MAX)
+            client_fail(CLIENT_FAILED, "%.*s", (int)answer.size, answer.data);
+        client_close(client);
+    }
     if (options->password)
         authenticate(client, options);
 }

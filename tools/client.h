@@ -50,6 +50,8 @@ bool client_option(struct client_options *options, const char *name, const char 
 
 /* client_open - connect, and give the password if there is one. */
 void client_open(struct client *client, const struct client_options *options);
+/* client_open_as_probe - the same, but it begins with HEALTH, and so gets in above maxclients. */
+void client_open_as_probe(struct client *client, const struct client_options *options);
 void client_close(struct client *client);
 
 /* client_wait - until the server has read its own data. Says so once, if it has to wait. */

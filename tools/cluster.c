@@ -170,7 +170,7 @@ static struct cluster cluster_open(struct client *client, const struct arguments
 
     (void)signal(SIGALRM, on_timeout); /* cannot fail for this signal */
     alarm(arguments->timeout_s);
-    client_open(client, &arguments->server);
+    client_open_as_probe(client, &arguments->server);
     cluster = cluster_read(client);
     alarm(0);
     return cluster;

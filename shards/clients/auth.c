@@ -66,6 +66,15 @@ bool gf_auth_is_local(const struct gf_conn *conn)
     return false;
 }
 
+/* With requirepass, an open sentinel-port is the operator's choice. */
+bool gf_auth_keeps_out(const struct gf_conn *conn)
+{
+    const struct gf_settings *settings = &conn->worker->settings;
+
+    return settings->protected_mode && !settings->requirepass[0] && conn->session.authenticated &&
+           !gf_auth_is_local(conn);
+}
+
 bool gf_auth_allows(const struct gf_conn *conn, uint64_t access)
 {
     switch ((enum gf_debug_access)access) {

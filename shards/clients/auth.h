@@ -29,6 +29,9 @@ void gf_auth_set(struct gf_conn *conn, bool authenticated);
 /* gf_auth_is_local - the client runs on this machine; the connection is open. */
 bool gf_auth_is_local(const struct gf_conn *conn);
 
+/* gf_auth_keeps_out - protected-mode refuses this new connection. */
+bool gf_auth_keeps_out(const struct gf_conn *conn);
+
 /* gf_auth_allows - by the value of enable-debug-command or enable-module-command. */
 bool gf_auth_allows(const struct gf_conn *conn, uint64_t access);
 

@@ -126,6 +126,8 @@ struct gf_conn {
     struct gf_op closed; /* the driver's close                                   */
 
     struct gf_link throttle_link; /* it is held for the log (throttle.h) */
+    struct gf_link lobby_link;    /* it has no place as a client (lobby.h) */
+    uint8_t lobby_state;          /* enum gf_lobby_state */
 
     /* In a cluster (forward/). */
     struct gf_upstream *upstream; /* its connection to the leader; or NULL   */

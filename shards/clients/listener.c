@@ -11,7 +11,6 @@
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
 #include "shards/clients/ports.h"
-#include "shards/figures/stats.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -34,57 +33,34 @@ struct listener {
     enum listener_kind kind;
 };
 
+uint32_t gf_listener_clients_count(const struct gf_worker *worker)
+{
+    uint32_t all = atomic_load(&worker->conns_count);
+    uint32_t in_lobby = atomic_load(&worker->listeners.lobby.count);
+
+    return all > in_lobby ? all - in_lobby : 0; /* that core may have gone on between the loads */
+}
+
 static uint32_t clients_of_node(const struct gf_server *server)
 {
     uint32_t sum = 0;
 
     for (uint16_t core = 0; core < server->cores_count; core++)
-        sum += atomic_load_explicit(&server->workers[core].conns_count, memory_order_relaxed);
+        sum += gf_listener_clients_count(&server->workers[core]);
     return sum;
 }
 
 uint64_t gf_listener_clients_max(const struct gf_worker *worker)
 {
-    uint64_t files = worker->server->clients_max;
+    uint64_t files = worker->server->files.clients_max;
     uint64_t wanted = worker->settings.maxclients;
 
-    if (gf_view_is_cluster(&worker->view))
-        files -= files / 2; /* each client may need a connection to the leader */
     return files != 0 && files < wanted ? files : wanted;
-}
-
-/* It is told why, and closed. */
-static void conn_refuse(struct gf_conn *conn, enum gf_message_id why, const char *reason)
-{
-    gf_conn_log(conn, GF_INCIDENT_REFUSED, "refused: %s", reason);
-    conn->worker->counters.connections_rejected++;
-    gf_reply_error(&conn->reply, why);
-    gf_reply_end(&conn->reply);
-    conn->reply.failed = false;
-    gf_stats_count_error(conn->worker, why);
-    gf_conn_close(conn, true);
-}
-
-/* With requirepass, an open sentinel-port is the operator's choice. */
-static bool is_kept_out(const struct gf_conn *conn)
-{
-    const struct gf_settings *settings = &conn->worker->settings;
-
-    return settings->protected_mode && !settings->requirepass[0] && conn->session.authenticated &&
-           !gf_auth_is_local(conn);
 }
 
 static bool is_over_maxclients(const struct gf_worker *worker)
 {
     return clients_of_node(worker->server) > gf_listener_clients_max(worker);
-}
-
-void gf_listener_refuse(struct gf_conn *conn)
-{
-    if (is_over_maxclients(conn->worker) || !is_kept_out(conn))
-        conn_refuse(conn, GF_MSG_MAX_CLIENTS, "maxclients is reached");
-    else
-        conn_refuse(conn, GF_MSG_PROTECTED, "protected-mode admits only local clients");
 }
 
 static struct gf_session session_begin(struct gf_worker *worker)
@@ -102,7 +78,7 @@ static struct gf_session session_begin(struct gf_worker *worker)
 struct gf_conn *gf_listener_admit_peer(struct gf_worker *worker, int handle)
 {
     struct gf_session session = session_begin(worker);
-    uint64_t files = worker->server->clients_max;
+    uint64_t files = worker->server->files.connections_max;
 
     if (worker->listeners.stopping || (files != 0 && clients_of_node(worker->server) >= files))
         return NULL;
@@ -116,8 +92,7 @@ static void listener_accept_done(struct gf_op *op, int result)
     struct gf_accept_op *accept = gf_container(op, struct gf_accept_op, op);
     struct listener *listener = gf_container(accept, struct listener, accept);
     struct gf_worker *worker = listener->worker;
-    const struct gf_screen *screen =
-        listener->kind == LISTENER_MAIN_PORT ? worker->listeners.screen : NULL;
+    bool may_be_peer = listener->kind == LISTENER_MAIN_PORT && worker->listeners.screen;
     struct gf_session session;
     struct gf_conn *conn;
 
@@ -136,17 +111,13 @@ static void listener_accept_done(struct gf_op *op, int result)
     session.on_unix_socket = listener->kind == LISTENER_UNIX;
     worker->counters.connections_received++;
     conn = gf_conn_open(worker, result, &session);
-    if (is_over_maxclients(worker) || is_kept_out(conn)) {
-        if (screen)
-            screen->unwanted(conn);
-        else
-            gf_listener_refuse(conn);
-        return;
-    }
-    gf_conn_log(conn, GF_INCIDENT_CONNECTION, "connected");
-    if (screen)
-        screen->admitted(conn);
-    if (session.on_unix_socket)
+    if (is_over_maxclients(worker) || gf_auth_keeps_out(conn))
+        gf_lobby_add(conn, may_be_peer);
+    else
+        gf_conn_log(conn, GF_INCIDENT_CONNECTION, "connected");
+    if (may_be_peer)
+        worker->listeners.screen(conn);
+    if (session.on_unix_socket && conn->lobby_state == GF_LOBBY_NONE)
         worker->listeners.spread(conn);
 }
 
@@ -209,6 +180,7 @@ void gf_listeners_init(struct gf_worker *worker, void (*spread)(struct gf_conn *
 {
     worker->listeners = (struct gf_listeners){.spread = spread};
     gf_list_init(&worker->listeners.open);
+    gf_lobby_init(&worker->listeners.lobby);
 }
 
 int gf_listeners_start(struct gf_worker *worker, char *ret_why, size_t why_size)
@@ -285,6 +257,8 @@ void gf_listeners_replace(struct gf_worker *worker, const struct gf_ports *ports
 void gf_listeners_stop(struct gf_worker *worker)
 {
     worker->listeners.stopping = true;
+    gf_timer_stop(worker->core, &worker->listeners.lobby.timer);
+    gf_lobby_expire(worker, 0);
     listeners_each(worker, listener_close);
 }
 

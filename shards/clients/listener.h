@@ -3,7 +3,7 @@
  *
  * A Unix socket cannot be shared that way. Core 0 accepts its clients and spreads them.
  *
- * A connection above maxclients is told so and closed.
+ * A connection above maxclients goes to the lobby.
  */
 #pragma once
 
@@ -11,18 +11,11 @@
 #include <stdint.h>
 
 #include "core/driver.h"
+#include "shards/clients/lobby.h"
 
 struct gf_conn;
 struct gf_ports;
 struct gf_worker;
-
-/* In a cluster, any new TCP connection may come from a peer. */
-struct gf_screen {
-    void (*admitted)(struct gf_conn *conn);
-    /* Takes a connection that would be refused. Unless it is a peer's, gf_listener_refuse
-     * follows. */
-    void (*unwanted)(struct gf_conn *conn);
-};
 
 struct gf_listeners {
     struct gf_list open;    /* owned */
@@ -30,7 +23,9 @@ struct gf_listeners {
     bool accepting;
     bool stopping;
     void (*spread)(struct gf_conn *conn);
-    const struct gf_screen *screen; /* or NULL */
+    /* In a cluster, any new connection to the main port may come from a peer. Or NULL. */
+    void (*screen)(struct gf_conn *conn);
+    struct gf_lobby lobby;
 };
 
 /* gf_listeners_init - `spread` chooses a core for each new client of the Unix socket. */
@@ -47,8 +42,8 @@ int gf_listeners_start(struct gf_worker *worker, char *ret_why, size_t why_size)
  * limit of open files leaves for them, if that is less. */
 uint64_t gf_listener_clients_max(const struct gf_worker *worker);
 
-/* gf_listener_refuse - tells an unwanted connection why, and closes it. */
-void gf_listener_refuse(struct gf_conn *conn);
+/* gf_listener_clients_count - the connections of this core that count toward that. On any core. */
+uint32_t gf_listener_clients_count(const struct gf_worker *worker);
 
 /* gf_listener_admit_peer - a client connection that a peer has opened. Takes the handle, unless it
  * returns NULL: the core is stopping, or the process is short of files. */

@@ -88,8 +88,11 @@ static uint64_t reply_setting(struct gf_exec *x, const char *name, const struct 
     if (!asked_name(x->args, gf_bytes_of(name), &asked))
         return 0;
     gf_reply_bulk(x->reply, asked);
-    gf_reply_bulk(x->reply,
-                  by_role ? gf_bytes_of(by_role) : gf_settings_value(settings, row, number));
+    if (row->offset == offsetof(struct gf_settings, maxclients))
+        gf_reply_bulk_int(x->reply, (int64_t)gf_listener_clients_max(gf_session_of(x)->worker));
+    else
+        gf_reply_bulk(x->reply,
+                      by_role ? gf_bytes_of(by_role) : gf_settings_value(settings, row, number));
     return 1;
 }
 

@@ -2,11 +2,10 @@
  *
  * The door sees the first bytes of every connection before the parser does. At the first byte that
  * is not part of a hello it steps aside for good. So a peer gets in whatever the node does with
- * commands: asking for a password, loading, pausing or forwarding.
+ * commands: asking for a password, loading, pausing, forwarding, or refusing clients.
  *
  * A guest is a connection that the door watches over, for a limited time:
  *
- *     UNWANTED   it would be refused as a client, and has not spoken yet
  *     STOPPING   it has sent a hello; its gf_conn stops receiving
  *     PROVING    it is a wire now, and has been challenged
  */
@@ -19,7 +18,9 @@
 #include "shards/peers/wire.h"
 #include "shards/worker.h"
 
-enum guest_state { GUEST_UNWANTED, GUEST_STOPPING, GUEST_PROVING };
+#define GUESTS_MAX 256u /* on one core; then the oldest goes */
+
+enum guest_state { GUEST_STOPPING, GUEST_PROVING };
 
 struct guest {
     struct gf_peers *peers;
@@ -43,7 +44,7 @@ static void guest_free(struct guest *guest)
 
 static void step_aside(struct gf_conn *conn)
 {
-    conn->recv.op.done = conn->worker->conn_hooks->received;
+    conn->recv.op.done = gf_lobby_recv_done;
 }
 
 static void guest_dismiss(struct guest *guest)
@@ -52,10 +53,7 @@ static void guest_dismiss(struct guest *guest)
 
     if (conn) {
         step_aside(conn);
-        if (guest->state == GUEST_UNWANTED && gf_conn_is_open(conn))
-            gf_listener_refuse(conn);
-        else
-            gf_conn_close(conn, false);
+        gf_conn_close(conn, false);
     }
     gf_wire_close(guest->wire);
     guest_free(guest);
@@ -84,7 +82,7 @@ static struct guest *guest_add(struct gf_conn *conn)
     struct gf_peers *peers = conn->worker->peers;
     struct guest *guest = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*guest));
 
-    if (peers->guests_count == GF_DOOR_GUESTS_MAX)
+    if (peers->guests_count == GUESTS_MAX)
         guest_dismiss(guest_oldest(peers));
     guest->peers = peers;
     guest->conn = conn;
@@ -192,7 +190,7 @@ static void door_recv_done(struct gf_op *op, int result)
         gf_buf_add(&conn->in, bytes);
         conn->in_since_ns = conn->worker->core->now_ns;
         if (conn->in.size == GF_HELLO_SIZE)
-            guest_take_hello(guest ? guest : guest_add(conn));
+            guest_take_hello(guest_add(conn));
     } else if (is_open && result == GF_ECANCELED && guest && guest->state == GUEST_STOPPING) {
         guest_challenge(guest);
     } else {
@@ -203,29 +201,22 @@ static void door_recv_done(struct gf_op *op, int result)
     }
 }
 
-static void door_admitted(struct gf_conn *conn)
+static void door_screen(struct gf_conn *conn)
 {
     conn->recv.op.done = door_recv_done;
 }
-
-static void door_unwanted(struct gf_conn *conn)
-{
-    conn->recv.op.done = door_recv_done;
-    guest_add(conn)->state = GUEST_UNWANTED;
-}
-
-static const struct gf_screen screen = {.admitted = door_admitted, .unwanted = door_unwanted};
 
 void gf_door_open(struct gf_peers *peers)
 {
     gf_list_init(&peers->guests);
-    peers->worker->listeners.screen = &screen;
+    peers->worker->listeners.screen = door_screen;
 }
 
 void gf_door_tick(struct gf_peers *peers)
 {
     if (gf_peers_any_is_busy(peers->worker)) /* a guest's seat is not known yet */
         return;
+    gf_lobby_expire(peers->worker, peers->patience_ns);
     while (peers->guests_count > 0 && guest_oldest(peers)->deadline_ns <= peers->core->now_ns)
         guest_dismiss(guest_oldest(peers));
 }

@@ -55,6 +55,8 @@ void gf_handover_consider(struct gf_conn *conn)
         return;
     if (conn->session.on_core_port)
         return; /* its client chose this core */
+    if (conn->lobby_state != GF_LOBBY_NONE)
+        return; /* on another core it would count as a client */
     if (conn->moving) {
         gf_handover_try(conn);
         return;

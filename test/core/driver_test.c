@@ -15,6 +15,7 @@
 
 #include "core/alloc.h"
 #include "core/driver.h"
+#include "core/driver_posix.h"
 #include "core/error.h"
 #include "support/drivers.h"
 
@@ -593,7 +594,6 @@ DRIVER_TEST(speaks_ipv6)
 
 #define SPARE_DESCRIPTORS 8
 
-/* The limit is lowered before the accept starts: io_uring takes it from there. */
 DRIVER_TEST(rests_when_there_are_too_many_open_files)
 {
     int spares[SPARE_DESCRIPTORS];
@@ -627,6 +627,36 @@ DRIVER_TEST(rests_when_there_are_too_many_open_files)
     RUN_UNTIL(world.ends_count == 1); /* it tries again by itself */
     close(world.connect_result);
     close(world.ends[0].handle);
+}
+
+/* However many callers wait, the higher handles remain for files. */
+DRIVER_TEST(keeps_connections_below_the_ceilings)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET,
+                                  .sin_addr.s_addr = htonl(INADDR_LOOPBACK),
+                                  .sin_port = htons(world.port)};
+    int callers[] = {socket(AF_INET, SOCK_STREAM, 0), socket(AF_INET, SOCK_STREAM, 0)};
+    int lowest = dup(0);
+
+    close(lowest);
+    ((struct gf_posix_driver *)world.a)->options.accept_ceiling = (uint32_t)lowest + 1;
+    ((struct gf_posix_driver *)world.b)->options.connect_ceiling = (uint32_t)lowest + 1;
+    for (size_t i = 0; i < GF_COUNT(callers); i++)
+        cr_assert_eq(connect(callers[i], (struct sockaddr *)&address, sizeof(address)), 0);
+    RUN_UNTIL(world.accept_last == GF_EMFILE);
+    cr_assert_eq(world.ends_count, 1);
+
+    world.connect.done = connected;
+    world.connect_result = PENDING;
+    world.b->ops->connect(world.b, "127.0.0.1", world.port, &world.connect);
+    RUN_UNTIL(world.connect_result != PENDING);
+    cr_assert_eq(world.connect_result, GF_EMFILE);
+
+    close(callers[0]);
+    RUN_UNTIL(world.ends_count == 2); /* the second caller has waited */
+    close(callers[1]);
+    close(world.ends[0].handle);
+    close(world.ends[1].handle);
 }
 
 DRIVER_TEST(reads_and_replaces_whole_files)

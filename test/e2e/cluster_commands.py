@@ -78,6 +78,16 @@ class SingleNode(Case):
             server.restart("--unixsocket", path)
             self.assertEqual(probes("--port", 0, "--unixsocket", path), [0, 0])
 
+    def test_probes_get_in_above_maxclients(self):
+        with start_server("--maxclients", 1, cores=1) as server:
+            self.wait(lambda: ask(self.enterContext(server.client()), "PING") == b"PONG")
+            for _ in range(200):   # more than the lobby keeps
+                self.enterContext(server.client()).send("HEALTH")
+            self.assertEqual(probes("--port", server.port), [0, 0])
+            self.check_tool(1, "not a node of a go-fish cluster", server)
+            with server.client() as client:
+                self.assertIn(b"max number of clients", ask(client, "PING"))
+
     def test_tool_gives_up_on_a_node_that_hangs(self):
         with socket.create_server(("127.0.0.1", 0)) as silent:
             node = types.SimpleNamespace(port=silent.getsockname()[1])

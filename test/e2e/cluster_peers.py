@@ -114,6 +114,7 @@ class Protocol(unittest.TestCase):
     def test_peers_get_in_where_clients_do_not(self):
         self.start("--maxclients", 1, "--requirepass", "other")
         self.assertIn(b"max number of clients", self.node.call("PING").value)
+        self.assertRegex(tool(self.node, "--password", "other")[1], "NO LEADER")
         self.assertEqual(self.peer().call(), WELCOME)
         forwarder = self.peer()
         self.assertEqual(forwarder.call(purpose=CLIENT), WELCOME)

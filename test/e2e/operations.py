@@ -502,15 +502,12 @@ class Starting(unittest.TestCase):
                 with server.client() as client:
                     idle = [socket.create_connection(("127.0.0.1", server.port))
                             for _ in range(400)]
-                    # Those that are being refused have a file for a moment (docs/durability.md).
-                    idle[-1].settimeout(20 * PATIENCE)
-                    self.assertIn(b"max number of clients", idle[-1].recv(100))
-                    self.assertTrue(eventually(
-                        lambda: len(os.listdir(f"/proc/{server.pid}/fd")) < 280, 20))
                     for _ in range(40):
                         self.assertEqual(client.call("SET", "k", "v" * 100_000), resp.OK)
                     told = client.call("INFO", "clients").value.decode()
                     self.assertLess(int(re.search(r"maxclients:(\d+)", told)[1]), 300)
+                    self.assertEqual(resp.plain(client.call("CONFIG", "GET", "maxclients"))[1],
+                                     re.search(r"maxclients:(\d+)", told)[1].encode())
                     for connection in idle:
                         connection.close()
                 self.assertRegex(server.stderr(), "300 files.*ulimit")

@@ -168,6 +168,8 @@ Test(listener, tells_one_client_too_many)
         fds[i] = dial(port);
         node_turn_all(&node, 5);
     }
+    while (recv(fds[2], answer, 1, MSG_PEEK | MSG_DONTWAIT) < 0) /* the lobby lets it speak first */
+        node_turn_all(&node, 1);
     node_turn_all(&node, 5);
     cr_assert_eq(recv(fds[2], answer, sizeof(answer) - 1, MSG_WAITALL), (ssize_t)strlen(refusal));
     cr_assert_str_eq(answer, refusal);
