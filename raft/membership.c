@@ -45,7 +45,9 @@ static bool members_change(const struct gf_replica *replica, struct gf_members *
 {
     uint64_t forgotten = replica->set->course.forgotten;
 
-    if (forgotten != replica->set->options.id && gf_members_has(members, forgotten)) {
+    /* A sole voter would commit that change by itself, and every write after it. */
+    if (forgotten != replica->set->options.id && gf_members_has(members, forgotten) &&
+        (members->voters_count > 2 || !gf_members_votes(members, forgotten))) {
         gf_members_remove(members, forgotten);
         return true;
     }

@@ -89,6 +89,7 @@ struct gf_standing {
     bool is_incomplete; /* a log is empty, or begins with a rewrite whose end it lacks */
     bool is_current;    /* every group knows its leader, and has most of what that has committed */
     bool is_voter;      /* in every group */
+    bool has_quorum;    /* every group has lanes to a majority of the voters that its log names */
     bool is_stale;      /* this disk lacks entries that it has acknowledged: it is an old copy */
     uint64_t lag_ms;    /* how long the oldest committed entry has waited to arrive and be played */
     uint64_t offset;    /* entries applied, in all groups */

@@ -23,6 +23,20 @@ static uint32_t voters_of(const struct gf_replica *replica)
     return seats;
 }
 
+/* An election goes by the last members in the log, committed or not (thesis, section 4.1). */
+static bool has_quorum(const struct gf_replica *replica)
+{
+    const struct gf_members *members = &replica->history.members;
+    uint32_t count = gf_members_votes(members, replica->set->options.id);
+
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
+        const struct gf_follower *follower = &replica->followers[seat];
+
+        count += follower->lane && gf_members_votes(members, follower->id);
+    }
+    return count > members->voters_count / 2;
+}
+
 static uint32_t heirs_of(const struct gf_replica *replica)
 {
     uint32_t seats = 0;
@@ -49,6 +63,7 @@ static void standing_add(struct gf_standing *standing, const struct gf_replica *
     standing->leads_any |= replica->leads;
     standing->leads_all &= gf_replica_is_established(replica);
     standing->has_played &= !replica->is_wiped && replica->played >= end;
+    standing->has_quorum &= has_quorum(replica);
     standing->is_loading |= replica->is_loading;
     standing->is_incomplete |= history->last_index == 0 || history->lacks_end;
     standing->is_current &=
@@ -79,6 +94,7 @@ struct gf_standing gf_replicas_standing(const struct gf_replicas *replicas)
         .leads_all = true,
         .has_played = true,
         .is_current = true,
+        .has_quorum = true,
         .is_stale = replicas->is_stale,
         .voters = ALL_SEATS,
         .heirs = ALL_SEATS,

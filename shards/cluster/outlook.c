@@ -92,6 +92,7 @@ void gf_outlook_renew(struct gf_worker *worker, struct gf_view *view,
     gf_peers_tell(worker, &status);
     gf_peers_look(worker, view);
     view->voters = report->standing.voters;
+    view->has_quorum = report->standing.has_quorum;
     view->version = version_of(worker, view);
     view->readable = !(status.flags & (GF_NODE_LOADING | GF_NODE_BROKEN));
     view->throttled = view->role == GF_ROLE_LEADER && gf_policy_throttles(view);

@@ -198,6 +198,7 @@ static void standing_add(struct gf_standing *sum, const struct gf_standing *core
     sum->leads_all &= core->leads_all;
     sum->is_current &= core->is_current;
     sum->is_voter &= core->is_voter;
+    sum->has_quorum &= core->has_quorum;
     sum->is_stale |= core->is_stale;
     sum->lag_ms = core->lag_ms > sum->lag_ms ? core->lag_ms : sum->lag_ms;
     sum->offset += core->offset;

@@ -268,6 +268,9 @@ static bool forget_begin(struct gf_worker *worker, struct errand *errand)
 {
     if (worker->view.seats[errand->seat].connected)
         return errand_end(errand, "that node is connected; stop it first");
+    if ((worker->view.voters & (1u << errand->seat)) &&
+        __builtin_popcount(worker->view.voters) <= 2)
+        return errand_end(errand, "only one node would keep its vote");
     if (!gf_office_forget(worker, errand->seat))
         return errand_end(errand, "the leader is changing");
     errand->step = forget_watch;
@@ -315,20 +318,30 @@ void gf_cluster_forget_run(struct gf_exec *x)
 
 /* ---- CLUSTER RECOVER ----------------------------------------------------------------------- */
 
+/* A node that was forgotten while it was down still says that it votes. And if a leader died in the
+ * middle of FORGET, some groups may elect a leader while others cannot. The node with the newest
+ * log of such a group has no quorum, so there is always a node that accepts. */
 static const char *why_not_recover(const struct gf_view *view, bool is_forced)
 {
     uint32_t flags = view->seats[view->self].status.flags;
+    bool has_candidate = false;
     uint32_t voters = 0;
 
     for (uint32_t seat = 0; seat < view->seats_count; seat++) {
-        const struct gf_seat_view *node = &view->seats[seat];
+        const struct gf_node_status *status = &view->seats[seat].status;
 
-        if (node->connected && node->status.first_leader != GF_NO_SEAT)
+        if (!view->seats[seat].connected)
+            continue;
+        if (status->flags & GF_NODE_LEADS)
             return "the cluster has a leader";
-        voters += node->connected && (node->status.flags & GF_NODE_VOTES);
+        has_candidate |= status->first_leader != GF_NO_SEAT && status->first_leader != view->self;
+        voters += (status->flags & GF_NODE_VOTES) != 0;
     }
-    if (voters > view->seats_count / 2)
-        return "a majority of the nodes is connected";
+    if (view->has_quorum && (has_candidate || voters > view->seats_count / 2 ||
+                             view->seats[view->self].status.first_leader == view->self))
+        return "a majority of the nodes is connected; if they elect no leader, ask another of them";
+    if (has_candidate && !is_forced)
+        return "another node is about to lead; if it never does, FORCE goes on without it";
     if (flags & GF_NODE_INCOMPLETE)
         return "the log of this node is incomplete, or has not been read yet";
     if (flags & GF_NODE_BROKEN)

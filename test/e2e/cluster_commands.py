@@ -272,6 +272,20 @@ class LostMajority(Case):
             self.wait(lambda: info(leader, "clients")["blocked_clients"] == "1")
             last.end()
 
+    def test_there_is_a_way_out_when_the_forgotten_node_returns_and_the_leader_is_lost(self):
+        self.cluster = self.enterContext(Cluster(election_ms=300))
+        self.settle()
+        survivor, forgotten = self.follower, self.other
+        forgotten.kill()
+        self.wait(lambda: tool(survivor, "forget", forgotten.name)[0] == 0)
+        self.assertEqual(ask(survivor, "SET a 1"), OK)
+        self.leader.kill()
+        forgotten.start()
+        forgotten.wait_log("this node has a vote")
+        self.wait(lambda: b"ask another" in ask(forgotten, RECOVER + " FORCE"))
+        self.check_tool(0, "empty their", survivor, "recover", "--yes")
+        self.assertEqual(ask(self.cluster.wait_leader(), "GET a"), b"1")
+
     def test_the_last_node_founds_a_new_cluster(self):
         self.cluster = self.enterContext(Cluster("--cluster-enabled", "yes", election_ms=500,
                                                  start=False))
