@@ -154,6 +154,8 @@ static enum gf_order after_following(struct gf_office *office)
         office->heir = heir_find(office);
         office->since_ns = office->stopping_ns != 0 ? office->since_ns : now_ns(office);
     }
+    if (office->round.view.awaits_copy)
+        return GF_ORDER_REPORT;
     return is_ready && office->heir == GF_NO_SEAT ? take_step(office) : GF_ORDER_REPORT;
 }
 

@@ -58,6 +58,9 @@ static void leader_change(struct gf_worker *worker, struct gf_view *view, uint32
     else
         gf_log_line(GF_LOG_NOTICE, "cluster: this node follows %s:%u", view->seats[leader].host,
                     view->seats[leader].port);
+    if (leader == view->self && gf_policy_syncs_one_disk(view))
+        gf_log_line(GF_LOG_WARNING, "cluster: WRITES ARE ACKNOWLEDGED FROM ONE DISK until a second "
+                                    "node has caught up");
     if (atomic_exchange(&server->loading, 0) != 0)
         gf_server_say_ready(server);
 }
@@ -72,6 +75,17 @@ static void flags_change(struct gf_worker *worker, uint32_t before, uint32_t now
         gf_log_line(GF_LOG_NOTICE, "cluster: this node has a vote");
     if (~before & now & GF_NODE_BAD_DISK)
         gf_log_line(GF_LOG_WARNING, "cluster: the disk of this node is full, or does not answer");
+}
+
+/* Only RECOVER makes a sole voter lead with `sync`: there, the operator has accepted the risk. */
+static void copies_change(const struct gf_worker *worker, struct gf_view *view)
+{
+    bool awaits_copy = worker->server->charter.has_grown && gf_policy_syncs_one_disk(view);
+
+    if (awaits_copy && !view->awaits_copy)
+        gf_log_line(GF_LOG_WARNING, "cluster: only this node has the data; with durability sync, "
+                                    "clients wait until a second node has caught up");
+    view->awaits_copy = awaits_copy;
 }
 
 /* A release cannot keep to less than its oldest version, and no peer has a lower one. */
@@ -92,7 +106,8 @@ void gf_outlook_renew(struct gf_worker *worker, struct gf_view *view,
     gf_peers_tell(worker, &status);
     gf_peers_look(worker, view);
     view->voters = report->standing.voters;
-    view->has_quorum = report->standing.has_quorum;
+    copies_change(worker, view);
+    view->has_quorum = report->standing.has_quorum && !view->awaits_copy;
     view->version = version_of(worker, view);
     view->readable = !(status.flags & (GF_NODE_LOADING | GF_NODE_BROKEN));
     view->throttled = view->role == GF_ROLE_LEADER && gf_policy_throttles(view);

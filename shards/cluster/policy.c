@@ -134,3 +134,8 @@ bool gf_policy_wants_sync(const struct gf_view *view)
     }
     return false;
 }
+
+bool gf_policy_syncs_one_disk(const struct gf_view *view)
+{
+    return view->voters == 1u << view->self && gf_policy_wants_sync(view);
+}

@@ -30,3 +30,6 @@ uint8_t gf_policy_version(const struct gf_view *view);
 
 /* gf_policy_wants_sync - some node promises `sync` to its clients, or did when it was last seen. */
 bool gf_policy_wants_sync(const struct gf_view *view);
+
+/* gf_policy_syncs_one_disk - `sync` is wanted, but this node alone is a majority. */
+bool gf_policy_syncs_one_disk(const struct gf_view *view);

@@ -248,6 +248,8 @@ static const char *why_not_ready(const struct gf_worker *worker)
 
     if (atomic_load(&worker->server->stopping) != 0)
         return "is stopping";
+    if (view->awaits_copy)
+        return "waits for a second node to copy its data";
     if (view->leader == GF_NO_SEAT)
         return "knows no leader";
     if (flags & GF_NODE_BROKEN)

@@ -78,6 +78,7 @@ struct gf_view {
     uint8_t version;          /* of the cluster, as far as a leader may use it      */
     bool readable;            /* a follower's data is whole, and committed          */
     bool has_quorum;          /* the connected nodes are enough for this one to lead */
+    bool awaits_copy;         /* it alone has a vote, and must not lead for `sync` */
     bool serves_sync;         /* fixed when this node takes office */
     bool throttled;           /* no follower keeps up: writes wait                  */
     bool lacks_disks;         /* no majority can write: data may not grow           */

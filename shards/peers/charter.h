@@ -17,4 +17,5 @@ struct gf_charter {
     uint64_t cluster;                /* 0: the node is blank; it opens no log */
     uint64_t founders[GF_SEATS_MAX]; /* the first members of every group */
     bool alone;                      /* see gf_replicas_options; until all logs say so */
+    bool has_grown;                  /* from a single node, and was not recovered since */
 };

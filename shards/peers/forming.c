@@ -35,6 +35,7 @@ bool gf_forming_found(struct gf_peers *peers, const uint64_t founders[GF_SEATS_M
 
     gf_membership_found(&next, peers->core->driver);
     next.version = version;
+    next.charter.has_grown = next.charter.alone;
     if (!next.charter.alone) /* the others lack its log, so they join as learners */
         memcpy(next.charter.founders, founders, sizeof(next.charter.founders));
     return restart_as(peers, &next, GF_LOG_NOTICE, "all nodes are here; they form");
@@ -67,6 +68,7 @@ bool gf_forming_secede(struct gf_peers *peers)
 
     gf_membership_found(&next, peers->core->driver);
     next.charter.alone = true;
+    next.charter.has_grown = false;
     return restart_as(peers, &next, GF_LOG_WARNING, "this node goes on alone, as the new");
 }
 

@@ -9,6 +9,8 @@
 #include "shards/log/datadir.h"
 #include "shards/settings/settings.h"
 
+#define GROWN "grown 1\n"
+
 struct lines {
     struct gf_bytes rest;
     bool failed;
@@ -77,6 +79,8 @@ bool gf_membership_parse(struct gf_membership *membership, struct gf_bytes text)
     membership->is_stale = take_number(&lines, "stale", 0, 1);
     if (gf_peer_list_parse(&membership->list, take_line(&lines, "peers"), 0))
         return false;
+    charter->has_grown =
+        lines.rest.size >= strlen(GROWN) && !memcmp(lines.rest.data, GROWN, strlen(GROWN));
     charter->seats_count = membership->list.count;
     charter->seat = gf_seat_of(charter->id);
     return !lines.failed && charter_is_valid(charter) &&
@@ -106,7 +110,8 @@ struct gf_bytes gf_membership_format(const struct gf_membership *membership,
     size = put_number(text, size, "alone", charter->alone);
     size = put_number(text, size, "stale", membership->is_stale);
     gf_peer_list_format(&membership->list, list);
-    size += (size_t)snprintf(text + size, GF_MEMBERSHIP_TEXT_MAX - size, "peers %s\n", list);
+    size += (size_t)snprintf(text + size, GF_MEMBERSHIP_TEXT_MAX - size, "peers %s\n%s", list,
+                             charter->has_grown ? GROWN : "");
     GF_ASSERT(size < GF_MEMBERSHIP_TEXT_MAX);
     return (struct gf_bytes){.data = text, .size = size};
 }

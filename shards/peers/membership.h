@@ -11,6 +11,7 @@
  *     alone 0                         1 on a blank node: it brings a single node's data
  *     stale 0
  *     peers a:6379,b:6379,c:6379
+ *     grown 1                         only in a cluster that began with a single node's data
  *
  * A later release may only add lines at the end. They are passed over, and lost at the next write.
  *

@@ -137,6 +137,26 @@ class Blank(Case):
         for node in cluster:
             self.check_copy(node, cluster[1].name)
 
+    def test_a_growing_node_waits_for_a_second_disk(self):
+        cluster = self.cluster(start=False)
+        first, *others = cluster
+        self.run_single(first, "value")
+        for node in others:   # they can never store a charter, so they stay blank
+            node.start()
+            node.wait_log("waiting to form")
+            os.remove(os.path.join(node.directory, "cluster"))
+            os.mkdir(os.path.join(node.directory, "cluster"))
+        first.start()
+        for _ in range(2):
+            first.wait_log("until a second node has caught up")
+            self.assertTrue(first.call("SET", "key", "lost").is_error())
+            self.assertIn(b"a second node", first.call("HEALTH").value)
+            first.kill()
+            first.start()
+        os.rmdir(os.path.join(others[0].directory, "cluster"))
+        self.check_copy(others[0])
+        self.write(cluster, "later")
+
     def test_sigterm_overrules_the_restart(self):
         cluster = self.cluster()
         cluster[0].wait_log("they form")
