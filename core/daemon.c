@@ -20,7 +20,7 @@
 /* ---- supervisors --------------------------------------------------------------------------- */
 
 /* Sends lines as sd_notify(3) has them. A name with @ in front is no file. Returns 0 or errno. */
-static int notify(const char *lines)
+static int notify(const char *lines, int flags)
 {
     const struct timeval patience = {.tv_sec = NOTIFY_PATIENCE_S};
     struct sockaddr_un address = {.sun_family = AF_UNIX};
@@ -38,7 +38,7 @@ static int notify(const char *lines)
     if (file < 0)
         return errno;
     (void)setsockopt(file, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience));
-    if (sendto(file, lines, strlen(lines), MSG_NOSIGNAL, (const struct sockaddr *)&address,
+    if (sendto(file, lines, strlen(lines), MSG_NOSIGNAL | flags, (const struct sockaddr *)&address,
                (socklen_t)(offsetof(struct sockaddr_un, sun_path) + size)) < 0)
         error = errno;
     close(file);
@@ -61,7 +61,7 @@ static enum gf_supervisor supervisor_find(enum gf_supervisor wanted)
         gf_log_line(GF_LOG_WARNING, "supervised: upstart did not start this: no UPSTART_JOB");
         return GF_SUPERVISOR_NONE;
     }
-    if (wanted == GF_SUPERVISOR_SYSTEMD && (error = notify("STATUS=Starting\n")) != 0) {
+    if (wanted == GF_SUPERVISOR_SYSTEMD && (error = notify("STATUS=Starting\n", 0)) != 0) {
         gf_log_line(GF_LOG_WARNING, "supervised: systemd cannot be told that this runs: %s",
                     getenv("NOTIFY_SOCKET") ? strerror(error) : "no NOTIFY_SOCKET");
         return GF_SUPERVISOR_NONE;
@@ -88,7 +88,7 @@ void gf_daemon_loading(const struct gf_daemon *daemon, const char *how_far)
     if (!is_supervised(daemon, GF_SUPERVISOR_SYSTEMD))
         return;
     snprintf(lines, sizeof(lines), "EXTEND_TIMEOUT_USEC=60000000\nSTATUS=%s\n", how_far);
-    (void)notify(lines); /* the next one may get through */
+    (void)notify(lines, MSG_DONTWAIT); /* the next one may get through */
 }
 
 void gf_daemon_serving(const struct gf_daemon *daemon)
@@ -98,7 +98,7 @@ void gf_daemon_serving(const struct gf_daemon *daemon)
     if (is_supervised(daemon, GF_SUPERVISOR_UPSTART))
         (void)kill(getpid(), SIGSTOP); /* upstart lets it go on */
     if (is_supervised(daemon, GF_SUPERVISOR_SYSTEMD) &&
-        (error = notify("READY=1\nSTATUS=Ready to accept connections\n")) != 0)
+        (error = notify("READY=1\nSTATUS=Ready to accept connections\n", 0)) != 0)
         gf_log_line(GF_LOG_WARNING, "supervised: systemd cannot be told that this is ready: %s",
                     strerror(error));
 }
@@ -106,7 +106,8 @@ void gf_daemon_serving(const struct gf_daemon *daemon)
 void gf_daemon_stopping(const struct gf_daemon *daemon)
 {
     if (is_supervised(daemon, GF_SUPERVISOR_SYSTEMD))
-        (void)notify("STOPPING=1\nSTATUS=Finishing what clients asked\n"); /* it will see the end */
+        (void)notify("STOPPING=1\nSTATUS=Finishing what clients asked\n",
+                     0); /* it will see the end */
 }
 
 /* ---- the background ------------------------------------------------------------------------ */

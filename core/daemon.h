@@ -20,7 +20,7 @@ enum gf_supervisor {
 };
 
 struct gf_daemon {
-    int parent; /* waits at the other end of this pipe; -1: there is none */
+    int parent;                    /* waits at the other end of this pipe; -1: there is none */
     enum gf_supervisor supervisor; /* who is there: not AUTO */
 };
 
@@ -40,8 +40,8 @@ void gf_daemon_ready(struct gf_daemon *daemon, int errors);
 /* gf_daemon_supervisor - "systemd", "upstart" or "no"; `daemon` may be NULL. */
 const char *gf_daemon_supervisor(const struct gf_daemon *daemon);
 
-/* For the supervisor, from any thread; `daemon` may be NULL. Each may wait for a moment when the
- * supervisor is busy.
+/* For the supervisor, from any thread; `daemon` may be NULL. The last two may wait for a moment
+ * when the supervisor is busy.
  *
  * gf_daemon_loading - it gets on: `how_far` is for people. A start that says this at least every
  *                     minute may take longer than the supervisor would wait.

@@ -75,6 +75,7 @@ gf_library(shards
   cluster/policy.c
   cluster/round.c
   cluster/sentinel_events.c
+  cluster/supervisor.c
 
   scripts/batch.c
   scripts/call.c

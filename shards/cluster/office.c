@@ -6,6 +6,7 @@
 #include "shards/cluster/node.h"
 #include "shards/cluster/outlook.h"
 #include "shards/cluster/policy.h"
+#include "shards/cluster/supervisor.h"
 #include "shards/log/verdicts.h"
 #include "shards/peers/peers.h"
 #include "shards/server.h"
@@ -48,6 +49,7 @@ struct gf_office {
     struct gf_round_report report;
     struct gf_timer rest; /* idle during a round */
     struct gf_op poke;
+    struct gf_supervisor_notes supervisor;
 };
 
 static uint64_t now_ns(const struct gf_office *office)
@@ -329,6 +331,7 @@ static void round_done(struct gf_worker *worker, struct gf_fanout *fanout)
     office->report = gf_round_sum(&office->round);
     gf_outlook_renew(worker, &office->round.view, &office->report);
     gf_outlook_set_clock(worker, &office->report, office->state < TAKING);
+    gf_supervisor_tell(worker, &office->supervisor);
     office->round.order = decide(office);
     office->is_poked |= own_seat(office)->status.first_leader != before.first_leader ||
                         office->round.view.leader != leader_before;

@@ -4,8 +4,10 @@
 import os
 import pathlib
 import shutil
+import socket
 import tempfile
 import unittest
+import unittest.mock
 
 from cluster_nodes import VERSION, Cluster, Node
 from support import resp
@@ -188,6 +190,26 @@ class Members(Case):
             extra.start()
             extra.wait_log("refuses this node: this name is in use")
             self.assertEqual(stored(extra)["cluster"], "0")
+
+    def test_systemd_gives_more_time_until_there_is_a_leader(self):
+        def wait_told(line):
+            while line not in (lines := manager.recv(4096).decode().splitlines()):
+                self.assertNotIn("READY=1", lines)
+            return lines
+
+        cluster = self.formed()
+        for node in cluster:
+            node.kill()
+        path = os.path.join(cluster[0].directory, "notify")
+        manager = self.enterContext(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
+        manager.settimeout(20 * PATIENCE)
+        manager.bind(path)
+        with unittest.mock.patch.dict(os.environ, NOTIFY_SOCKET=path):
+            cluster[0].start("--supervised", "systemd")
+        for _ in range(2):
+            self.assertIn("EXTEND_TIMEOUT_USEC=60000000", wait_told("STATUS=Waiting for a leader"))
+        cluster.start()
+        wait_told("READY=1")
 
     def test_a_seat_gets_another_address(self):
         cluster = self.formed()
