@@ -157,7 +157,7 @@ void gf_feed_catch_up(struct gf_op *op, int result)
          size += GF_RPC_HEADER_MAX + record.payload.size)
         record_send(lane, &record);
     if (found == GF_SCAN_FAILED)
-        lane->set->owner->unreadable(lane->set->owner);
+        lane->set->owner->unreadable(lane->set->owner, gf_scan_error(lane->scan));
     if (found == GF_SCAN_END)
         scan_end(lane);
     if (found == GF_SCAN_RECORD || (found == GF_SCAN_END && !lane->scan_is_idle))

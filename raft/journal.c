@@ -480,14 +480,17 @@ static void journal_committed(struct gf_replicas_owner *owner)
     journal_settle(gf_container(owner, struct gf_journal, replicas_owner));
 }
 
-static void journal_unreadable(struct gf_replicas_owner *owner)
+/* No advice to drop the log: this node may be feeding a follower from the only copy. */
+static void journal_unreadable(struct gf_replicas_owner *owner, int error)
 {
     struct gf_journal *journal = gf_container(owner, struct gf_journal, replicas_owner);
 
-    snprintf(journal->reason, sizeof(journal->reason),
-             "the log in %s cannot be read back: check the disk, and start with an empty directory",
-             journal->dir);
-    journal_failed(&journal->wal_owner, GF_ECORRUPT, journal->reason);
+    snprintf(journal->reason, sizeof(journal->reason), "the log in %s cannot be read back (%s): %s",
+             journal->dir, gf_error_text(error),
+             error == GF_EMFILE || error == GF_ENOMEM
+                 ? "its files are not damaged; raise that limit, and start the node again"
+                 : "check the disk, and the directory with tools/inspect");
+    journal_failed(&journal->wal_owner, error, journal->reason);
 }
 
 struct gf_replicas *gf_journal_replicas(const struct gf_journal *journal)

@@ -108,6 +108,7 @@ static bool disk_next(struct gf_replicas *set, struct gf_play *ret_play)
 {
     enum gf_scan_result found;
     struct gf_record record;
+    int error;
 
     if (!set->scan || set->scan_is_stale)
         scan_begin(set);
@@ -119,9 +120,10 @@ static bool disk_next(struct gf_replicas *set, struct gf_play *ret_play)
     }
     if (found == GF_SCAN_WAIT)
         return false;
+    error = gf_scan_error(set->scan);
     scan_end(set);
-    if (found == GF_SCAN_FAILED || set->scan_is_idle)
-        set->owner->unreadable(set->owner);
+    if (error != GF_OK || set->scan_is_idle)
+        set->owner->unreadable(set->owner, error != GF_OK ? error : GF_ECORRUPT);
     else
         gf_replicas_defer(set, set->options.playable);
     return false;

@@ -86,8 +86,8 @@ struct gf_lane {
 
 /* What replication tells its journal. */
 struct gf_replicas_owner {
-    void (*committed)(struct gf_replicas_owner *owner);  /* the batch in flight */
-    void (*unreadable)(struct gf_replicas_owner *owner); /* a scan has failed */
+    void (*committed)(struct gf_replicas_owner *owner);             /* the batch in flight */
+    void (*unreadable)(struct gf_replicas_owner *owner, int error); /* a scan has failed */
 };
 
 struct gf_replicas {

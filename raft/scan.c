@@ -38,7 +38,7 @@ struct gf_scan {
     uint64_t position;   /* earlier frames are skipped */
     struct gf_segments_end end;
     bool is_waiting;
-    bool has_failed;
+    int error; /* the first one */
 
     /* What is read next. */
     uint64_t number;
@@ -104,8 +104,9 @@ static void piece_done(struct gf_op *op, int result)
 
     scan->in_flight--;
     piece->has_arrived = true;
-    if (result != GF_OK || piece->read.read != piece->read.size)
-        scan->has_failed = true;
+    if (scan->error == GF_OK)
+        scan->error =
+            result == GF_OK && piece->read.read != piece->read.size ? GF_ECORRUPT : result;
     if (!scan->ready && scan->in_flight == 0)
         scan_free(scan);
     else if (scan->ready && scan->is_waiting && piece == piece_current(scan))
@@ -119,6 +120,8 @@ static bool segment_open(struct gf_scan *scan, const struct gf_segments_item *it
     gf_segment_path(path, scan->segments->dir, item->number, true);
     scan->handle = driver_of(scan)->ops->file_open(driver_of(scan), path, GF_FILE_DIRECT);
     scan->salt = item->salt;
+    if (scan->handle < 0)
+        scan->error = scan->handle;
     return scan->handle >= 0;
 }
 
@@ -162,7 +165,7 @@ static void stretch_read(struct gf_scan *scan, const struct gf_segments_item *it
 /* Keeps all pieces busy, and unpins the segments that are done. */
 static void scan_read_ahead(struct gf_scan *scan)
 {
-    while (!scan->has_failed && scan->number <= scan->end.number &&
+    while (scan->error == GF_OK && scan->number <= scan->end.number &&
            scan->started - scan->finished < GF_READER_PIECES) {
         const struct gf_segments_item *item = gf_segments_find(scan->segments, scan->number);
 
@@ -170,8 +173,6 @@ static void scan_read_ahead(struct gf_scan *scan)
             scan->number++;
         else if (scan->handle >= 0 || segment_open(scan, item))
             stretch_read(scan, item);
-        else
-            scan->has_failed = true;
     }
     if (scan->finished < scan->started)
         gf_segments_pin(scan->segments, &scan->pin, piece_current(scan)->number);
@@ -196,7 +197,7 @@ static void frame_take(struct gf_scan *scan, struct piece *piece)
 
     if (gf_frame_read(blocks, piece->salt, &scan->frame) != GF_FRAME_GOOD ||
         scan->frame.position != piece->position) {
-        scan->has_failed = true;
+        scan->error = GF_ECORRUPT;
         return;
     }
     piece->position++;
@@ -217,7 +218,7 @@ static bool record_take(struct gf_scan *scan, struct gf_record *ret_record)
         error = gf_large_add(&scan->large, &scan->frame, ret_record);
         *ret_record = scan->large.record;
     }
-    scan->has_failed = error != GF_OK;
+    scan->error = error;
     return error == GF_OK && scan->large.left == 0;
 }
 
@@ -226,7 +227,7 @@ enum gf_scan_result gf_scan_next(struct gf_scan *scan, struct gf_record *ret_rec
 {
     if (scan->large.data && scan->large.left == 0)
         gf_large_drop(&scan->large);
-    while (!scan->has_failed) {
+    while (scan->error == GF_OK) {
         struct piece *piece = piece_current(scan);
 
         if (scan->finished == scan->started)
@@ -242,6 +243,11 @@ enum gf_scan_result gf_scan_next(struct gf_scan *scan, struct gf_record *ret_rec
             return GF_SCAN_RECORD;
     }
     return GF_SCAN_FAILED;
+}
+
+int gf_scan_error(const struct gf_scan *scan)
+{
+    return scan->error;
 }
 
 /* ---- Opening and closing ---- */

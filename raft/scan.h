@@ -18,7 +18,7 @@ enum gf_scan_result {
     GF_SCAN_RECORD, /* its payload is valid until the next call for this scan */
     GF_SCAN_WAIT,
     GF_SCAN_END,
-    GF_SCAN_FAILED, /* the disk fails, or a frame is damaged */
+    GF_SCAN_FAILED, /* see gf_scan_error */
 };
 
 /* gf_scan_open - `ready` is deferred (GF_PHASE_WORK, unless it already is) when a GF_SCAN_WAIT is
@@ -26,6 +26,9 @@ enum gf_scan_result {
 struct gf_scan *gf_scan_open(struct gf_wal *wal, uint64_t position, struct gf_op *ready);
 
 enum gf_scan_result gf_scan_next(struct gf_scan *scan, struct gf_record *ret_record);
+
+/* gf_scan_error - GF_OK; GF_ECORRUPT: a frame is damaged; GF_ENOMEM; or the driver's error. */
+int gf_scan_error(const struct gf_scan *scan);
 
 /* gf_scan_close - at any time; NULL is fine. `ready` is not touched again. The log is busy
  * (gf_wal_busy) until the reads in flight have ended. All scans are closed before their log. */

@@ -39,8 +39,8 @@ struct gf_settings;
 
 /* A member that forgets entries or votes can make its cluster lose acknowledged writes. */
 #define GF_DATADIR_MEMBER_ADVICE                                                                   \
-    "This is a cluster member: while the other nodes have the data, do not repair or restore its " \
-    "files. Empty the directory, and the node gets all data again"
+    "This is a cluster member: do not repair or restore its files. Empty the directory only if "   \
+    "the other nodes have a leader without this node; it then gets all data again"
 
 struct gf_datadir {
     uint64_t node;       /* id of the data; 0 = there is none */

@@ -214,6 +214,12 @@ static int check_version(const struct choice *choice)
                       : "first update all nodes to a release in between");
 }
 
+/* The process is short of something, or may not read: that says nothing about the file. */
+static bool is_unknown(int error)
+{
+    return error != GF_OK && error != GF_ENOENT && error != GF_ECORRUPT;
+}
+
 /* Without its id, or without its logs, a member would break the promises that it has made. Other
  * trouble with the directory is reported when it is opened. */
 static int read_directory(const struct choice *choice)
@@ -225,16 +231,16 @@ static int read_directory(const struct choice *choice)
     int data_error = gf_datadir_read(choice->driver, dir, &datadir);
     bool is_member = error == GF_OK && membership->charter.cluster != 0;
 
+    if (error == GF_EMFILE || error == GF_ENOMEM || (is_unknown(error) && data_error == GF_OK))
+        return refuse(choice->why, "dir: cannot read %s/cluster: %s", dir, gf_error_text(error));
     if (error != GF_OK)
         *membership = (struct gf_membership){0};
     if (is_member && check_version(choice) != GF_OK)
         return GF_EINVAL;
     if (is_member ? data_error != GF_ENOENT : !datadir.is_member)
         return GF_OK;
-    return refuse(choice->why,
-                  "dir: %s/%s is missing or damaged; empty the directory, and the node gets all "
-                  "data from its cluster again",
-                  dir, is_member ? "gofish" : "cluster");
+    return refuse(choice->why, "dir: %s/%s is missing or damaged. " GF_DATADIR_MEMBER_ADVICE, dir,
+                  is_member ? "gofish" : "cluster");
 }
 
 /* Each core needs a partition, and a member cannot ask for more of them. */

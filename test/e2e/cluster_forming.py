@@ -233,6 +233,12 @@ class Members(Case):
             self.check_refused(node, f"{path} is missing or damaged")
             os.rename(path + ".away", path)
         path = pathlib.Path(node.directory, "cluster")
+        path.rename(f"{path}.away")
+        path.mkdir()   # a file that cannot be read may still be good
+        self.check_refused(node, f"cannot read {path}")
+        self.assertNotIn("mpty the directory", node.log())
+        path.rmdir()
+        os.rename(f"{path}.away", path)
         path.write_text(path.read_text().replace(before["cluster"], "7"))
         node.start()
         node.wait_log("it belongs to another cluster")

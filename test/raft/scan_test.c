@@ -123,6 +123,32 @@ Test(scan, of_an_empty_log_ends_at_once)
     wal_fixture_close(&fixture);
 }
 
+static int open_nothing(struct gf_driver *driver, const char *path, uint32_t flags)
+{
+    (void)driver;
+    (void)path;
+    (void)flags;
+    return GF_EMFILE;
+}
+
+/* An operator who is told of damage may throw a good log away. */
+Test(scan, tells_a_lack_of_files_from_damage)
+{
+    const struct gf_driver_ops *real = fixture.core.driver->ops;
+    struct gf_driver_ops short_of_files = *real;
+    struct reading reading;
+
+    short_of_files.file_open = open_nothing;
+    log_open();
+    write_batches(1);
+    fixture.core.driver->ops = &short_of_files;
+    reading_open(&reading, 1);
+    fixture.core.driver->ops = real;
+    cr_assert_eq(gf_scan_error(reading.scan), GF_EMFILE);
+    cr_assert_eq(reading_finish(&reading), GF_SCAN_FAILED);
+    wal_fixture_close(&fixture);
+}
+
 /* The damage shows which part of the segment is read. */
 Test(scan, begins_near_its_position)
 {
