@@ -6,6 +6,7 @@
 #include "shards/clients/cluster.h"
 #include "shards/map/release.h"
 #include "shards/peers/call.h"
+#include "shards/peers/card.h"
 #include "shards/peers/carrier.h"
 #include "shards/peers/forming.h"
 #include "shards/peers/host.h"
@@ -179,6 +180,30 @@ static void peer_learn_ip(struct gf_peer *peer, const struct gf_card *card)
         snprintf(peer->view.ip, sizeof(peer->view.ip), "%s", ip);
 }
 
+/* An address on loopback never replaces one that other machines reach. */
+static void own_ip_learn(struct gf_links *links, const struct gf_wire *wire)
+{
+    struct gf_card own;
+
+    gf_card_init(&own, links->peers, wire->handle);
+    if (own.ip[0] && (!gf_host_is_loopback(own.ip) || !links->reached_ip[0] ||
+                      gf_host_is_loopback(links->reached_ip)))
+        memcpy(links->reached_ip, own.ip, sizeof(links->reached_ip));
+}
+
+/* Debian's hosts file maps the machine's own name to 127.0.1.1. Any other answer of the resolver is
+ * kept: behind NAT, it is better than this node's end of a link. */
+const char *gf_links_public_ip(const struct gf_links *links, uint32_t seat)
+{
+    const struct gf_seat_view *own = &links->seats[links->peers->charter->seat].view;
+    const struct gf_seat_view *view = &links->seats[seat].view;
+
+    if (strcmp(view->host, own->host) != 0 || gf_host_is_numeric(view->host) ||
+        !gf_host_is_loopback(view->ip))
+        return view->ip;
+    return links->reached_ip[0] || links->peers->identity->has_secret ? links->reached_ip : view->ip;
+}
+
 static void peer_connect(struct gf_peer *peer, const struct gf_card *card, struct gf_wire *wire)
 {
     struct gf_links *links = peer->links;
@@ -201,6 +226,7 @@ static void peer_connect(struct gf_peer *peer, const struct gf_card *card, struc
     peer->view.cores = card->cores;
     peer->view.core_ports_first = card->core_ports_first;
     peer_learn_ip(peer, card);
+    own_ip_learn(links, wire);
     gf_version_consider(links);
     publish(links);
     gf_links_pulse(links);

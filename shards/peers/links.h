@@ -39,6 +39,7 @@ struct gf_links {
     struct gf_peers *peers;
     struct gf_op *changed;
     struct gf_peer seats[GF_SEATS_MAX];
+    char reached_ip[GF_ADDRESS_TEXT_MAX]; /* this node's end of a link; or empty */
     bool takes_lanes;
     bool are_closed;
     uint64_t untold_ns; /* since gf_peers_tell, or since this node was busy; counted in ticks */
@@ -62,6 +63,9 @@ void gf_links_take_lanes(struct gf_links *links);
 
 /* gf_links_is_contested - a peer is connected to another id in this seat. */
 bool gf_links_is_contested(const struct gf_links *links, uint32_t seat);
+
+/* gf_links_public_ip - the address of a seat for clients; empty if only its name is of use. */
+const char *gf_links_public_ip(const struct gf_links *links, uint32_t seat);
 
 /* A peer calls. gf_links_accept takes the wire, if gf_links_judge had no objection. */
 enum gf_refusal gf_links_judge(const struct gf_links *links, const struct gf_card *card);

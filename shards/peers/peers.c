@@ -1,6 +1,8 @@
 /* Starts, ticks and stops the parts of this room, and answers questions about the nodes. */
 #include "shards/peers/peers.h"
 
+#include <stdio.h>
+
 #include "core/beacon.h"
 #include "shards/peers/call.h"
 #include "shards/peers/carrier.h"
@@ -138,6 +140,8 @@ void gf_peers_look(const struct gf_worker *worker, struct gf_view *view)
 
     for (uint32_t seat = 0; seat < worker->peers->charter->seats_count; seat++) {
         view->seats[seat] = links->seats[seat].view;
+        snprintf(view->seats[seat].ip, sizeof(view->seats[seat].ip), "%s",
+                 gf_links_public_ip(links, seat));
         view->seats[seat].contested = gf_links_is_contested(links, seat);
     }
 }

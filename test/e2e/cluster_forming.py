@@ -11,7 +11,7 @@ import unittest.mock
 
 from cluster_nodes import VERSION, Cluster, Node
 from support import resp
-from support.fixture import eventually, run
+from support.fixture import eventually, run, shell
 from support.server import PATIENCE, free_port
 
 ELECTION_MS = 500
@@ -112,6 +112,30 @@ class Blank(Case):
             pathlib.Path(node.directory, "secret").write_text("sesame")
             node.start("--peers", cluster.peers.replace("127.0.0.1", "localhost"))
         self.write(cluster)
+
+    def test_a_node_announces_the_address_at_which_its_peers_reach_it(self):
+        """Debian's hosts file maps the machine's own name to 127.0.1.1."""
+        if shell(["unshare", "-rm", "mount", "--bind", "/etc/hosts", "/etc/hosts"])[0] != 0:
+            self.skipTest("mount namespaces are not allowed here")
+        cluster = self.cluster("--bind", "127.0.0.1", secret=True, start=False)
+        peers = ",".join(f"fish-{node.port}:{node.port}" for node in cluster)
+        for node in cluster:
+            hosts, starter = (pathlib.Path(node.directory, name) for name in ("hosts", "starter"))
+            hosts.write_text("".join(f"127.0.{int(other is node)}.1 fish-{other.port}\n"
+                                     for other in cluster))
+            starter.write_text(f"""#!/bin/sh
+                exec unshare -rm sh -c 'mount --bind "$0" /etc/hosts && exec "$@"' \\
+                    "{hosts}" "{node.binary}" "$@"
+                """)
+            starter.chmod(0o700)
+            node.binary = str(starter)
+            node.start("--peers", peers, "--node-name", f"fish-{node.port}")
+        cluster.wait_ready()
+        for node in cluster:
+            def told():
+                return resp.plain(node.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster"))[0]
+
+            self.assertTrue(eventually(lambda: told() == b"127.0.0.1", 30), told())
 
     def test_other_lists_and_secrets_are_named(self):
         cluster = self.cluster(start=False)
