@@ -63,6 +63,7 @@ gf_library(shards
   peers/line.c
   peers/links.c
   peers/membership.c
+  peers/module_list.c
   peers/peer_list.c
   peers/peers.c
   peers/proof.c

@@ -108,6 +108,7 @@ void gf_outlook_renew(struct gf_worker *worker, struct gf_view *view,
     view->voters = report->standing.voters;
     copies_change(worker, view);
     view->has_quorum = report->standing.has_quorum && !view->awaits_copy;
+    view->held_modules = gf_policy_held_modules(view);
     view->version = version_of(worker, view);
     view->readable = !(status.flags & (GF_NODE_LOADING | GF_NODE_BROKEN));
     view->throttled = view->role == GF_ROLE_LEADER && gf_policy_throttles(view);

@@ -139,3 +139,23 @@ bool gf_policy_syncs_one_disk(const struct gf_view *view)
 {
     return view->voters == 1u << view->self && gf_policy_wants_sync(view);
 }
+
+uint32_t gf_policy_held_modules(const struct gf_view *view)
+{
+    uint32_t lacked = 0;
+    uint32_t held = 0;
+
+    for (uint32_t i = 0; i < view->seats_count; i++)
+        lacked |= view->seats[i].lacked_modules;
+    for (; lacked != 0; lacked &= lacked - 1) {
+        uint32_t module = lacked & -lacked;
+        uint32_t seats = 0;
+
+        for (uint32_t i = 0; i < view->seats_count; i++)
+            seats |= (uint32_t)(view->seats[i].id != 0 && !(view->seats[i].lacked_modules & module))
+                     << i;
+        if ((uint32_t)__builtin_popcount(seats) <= view->seats_count / 2)
+            held |= module;
+    }
+    return held;
+}

@@ -174,6 +174,7 @@ static struct gf_buf troubles_of(const struct gf_seat_view *node)
         flags & GF_NODE_OVER_MEMORY ? "over-memory" : NULL,
         flags & GF_NODE_STOPPING ? "stopping" : NULL,
         node->contested ? "contested" : NULL,
+        node->lacked_modules || node->has_more_modules ? "other-modules" : NULL,
     };
     struct gf_buf text = {0};
 

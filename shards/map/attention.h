@@ -22,6 +22,6 @@ enum gf_attention {
     GF_ATTENTION_SCRIPTS = 1u << 13,   /* conn: it has scripts under way                  */
     GF_ATTENTION_GATE = 1u << 14,      /* worker: it does not lead; conn: it is passed on */
     GF_ATTENTION_REBUILD = 1u << 15,   /* worker: some core rebuilds its data (apply.h) */
-    GF_ATTENTION_VERSION = 1u << 16,   /* worker: the cluster is older than this release  */
+    GF_ATTENTION_VERSION = 1u << 16,   /* worker: some commands are held back (release.h) */
     GF_ATTENTION_SENTINEL = 1u << 17,  /* conn: it came in on sentinel-port */
 };

@@ -22,8 +22,24 @@ static uint8_t version_for_clients(const struct gf_view *view)
     return view->role == GF_ROLE_FOLLOWER ? view->seats[view->self].version : view->version;
 }
 
-bool gf_release_holds_back(const struct gf_worker *worker, const struct gf_command *command,
-                           const struct gf_bytes *words, uint32_t count)
+/* RESTORE makes a value of a module's type without any of its commands. */
+static bool module_is_needed(const struct gf_module *module, const char *row_name,
+                             const struct gf_bytes *words)
+{
+    struct gf_bytes name = {.data = row_name, .size = strcspn(row_name, "|")};
+
+    if (gf_bytes_is(name, "RESTORE") || gf_bytes_is(name, "RESTORE-ASKING"))
+        return module->type && words[3].size > 0 && (uint8_t)words[3].data[0] == module->type->id;
+    for (uint32_t i = 0; i < module->commands_count; i++) {
+        if (gf_bytes_is(name, module->commands[i].name))
+            return true;
+    }
+    return false;
+}
+
+enum gf_message_id gf_release_holds_back(const struct gf_worker *worker,
+                                         const struct gf_command *command,
+                                         const struct gf_bytes *words, uint32_t count)
 {
     const struct gf_registry *registry = worker->plugins->registry;
     uint8_t version = version_for_clients(&worker->view);
@@ -34,7 +50,11 @@ bool gf_release_holds_back(const struct gf_worker *worker, const struct gf_comma
          row++) {
         if (row->version > version && strcmp(row->name, name) == 0 &&
             (!row->applies || row->applies(words, count)))
-            return true;
+            return GF_MSG_CLUSTER_VERSION;
     }
-    return false;
+    for (uint32_t held = worker->view.held_modules; held != 0; held &= held - 1) {
+        if (module_is_needed(worker->plugins->plugins[__builtin_ctz(held)].module, name, words))
+            return GF_MSG_CLUSTER_MODULE;
+    }
+    return GF_MSG_NONE;
 }

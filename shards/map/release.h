@@ -15,6 +15,7 @@
 #include <stdint.h>
 
 #include "core/bytes.h"
+#include "protocol/messages.h"
 
 struct gf_command;
 struct gf_settings;
@@ -40,7 +41,9 @@ static inline bool gf_release_speaks(const struct gf_release *release, uint8_t v
     return release->oldest <= version && version <= release->newest;
 }
 
-/* gf_release_holds_back - the cluster's version is too low for this request, whose arity is right.
- * Without GF_ATTENTION_VERSION it never is. */
-bool gf_release_holds_back(const struct gf_worker *worker, const struct gf_command *command,
-                           const struct gf_bytes *words, uint32_t count);
+/* gf_release_holds_back - why other nodes could not apply this request, whose arity is right: the
+ * cluster's version is too low, or most nodes lack its module. Or GF_MSG_NONE, as always without
+ * GF_ATTENTION_VERSION. */
+enum gf_message_id gf_release_holds_back(const struct gf_worker *worker,
+                                         const struct gf_command *command,
+                                         const struct gf_bytes *words, uint32_t count);

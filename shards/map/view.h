@@ -62,6 +62,8 @@ struct gf_seat_view {
     uint8_t speaks;            /* the newest version of its release; 0: never seen */
     bool connected;            /* true for this node itself */
     bool contested;            /* another member is connected to another id in this seat */
+    bool has_more_modules;     /* it has loaded one that this node lacks */
+    uint32_t lacked_modules;   /* a bit for each of this node's plugins that it lacks */
     uint64_t id;               /* 0: never seen */
     uint64_t since_ms;         /* Unix time when `connected` last changed */
     struct gf_node_status status;
@@ -75,6 +77,7 @@ struct gf_view {
     uint32_t last_leader;     /* the same, but it stays when that node is gone      */
     uint32_t voters;          /* a bit for each seat with a vote                    */
     uint64_t leader_since_ms; /* Unix time when `leader` last changed               */
+    uint32_t held_modules;    /* a bit for each plugin that no majority has loaded */
     uint8_t version;          /* of the cluster, as far as a leader may use it      */
     bool readable;            /* a follower's data is whole, and committed          */
     bool has_quorum;          /* the connected nodes are enough for this one to lead */

@@ -29,6 +29,7 @@ void gf_card_init(struct gf_card *card, const struct gf_peers *peers, int handle
         .core = peers->core->id,
         .core_ports_first = server->core_ports_first,
         .membership = gf_peers_membership(peers),
+        .modules = gf_module_list_of(peers->worker->plugins),
     };
     driver->ops->addresses(driver, handle, &local, &remote);
     gf_host_of(&local, card->ip);
@@ -84,9 +85,9 @@ static const char *const reasons[GF_REFUSALS_COUNT] = {
     [GF_REFUSAL_OTHER_SEAT] = "an address leads to the wrong node; the other end calls itself ",
     [GF_REFUSAL_OTHER_LIST] = "the lists of peers differ; it has ",
     [GF_REFUSAL_OTHER_SIZE] = "the size of a cluster cannot change; it has the peers ",
-    [GF_REFUSAL_OTHER_CLUSTER] =
-        "it belongs to another cluster; check --peers and --dir on both nodes. A node can join only "
-        "with an empty directory, so first find out whose data is wanted",
+    [GF_REFUSAL_OTHER_CLUSTER] = "it belongs to another cluster; check --peers and --dir on both "
+                                 "nodes. A node can join only "
+                                 "with an empty directory, so first find out whose data is wanted",
     [GF_REFUSAL_OTHER_VERSION] =
         "one of the two releases of gofish does not speak the cluster's version; ",
     [GF_REFUSAL_OTHER_DATA] =

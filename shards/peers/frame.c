@@ -8,7 +8,8 @@
 #define BODY_MAX 4096                /* half of it is room for later releases */
 #define TIME_MAX_US (UINT64_MAX / 4) /* sums of times do not overflow */
 
-_Static_assert(GF_MEMBERSHIP_TEXT_MAX + 256 <= BODY_MAX, "a card fits in a frame");
+_Static_assert(GF_MEMBERSHIP_TEXT_MAX + GF_MODULE_LIST_TEXT_MAX + 256 <= BODY_MAX,
+               "a card fits in a frame");
 
 struct reader {
     struct gf_bytes rest;
@@ -160,6 +161,7 @@ int gf_card_parse(struct gf_card *card, const struct gf_frame *frame,
         return GF_EINVAL;
     if (card->core >= card->cores || card->cores > card->membership.partitions)
         return GF_EINVAL;
+    card->modules = gf_module_list_parse(reader.rest);
     return GF_OK;
 }
 
@@ -168,6 +170,7 @@ void gf_card_put(struct gf_chain *out, enum gf_frame_kind kind, const struct gf_
 {
     struct writer writer = {.size = GF_PROOF_SIZE};
     char text[GF_MEMBERSHIP_TEXT_MAX];
+    char modules[GF_MODULE_LIST_TEXT_MAX];
 
     put_number(&writer, 1, card->intent.purpose);
     put_number(&writer, 1, card->intent.seat);
@@ -181,6 +184,7 @@ void gf_card_put(struct gf_chain *out, enum gf_frame_kind kind, const struct gf_
     put_number(&writer, 2, card->core_ports_first);
     put_host(&writer, card->ip);
     put_bytes(&writer, gf_membership_format(&card->membership, text));
+    put_bytes(&writer, gf_module_list_format(&card->modules, modules));
     card_prove(&(struct gf_frame){.kind = kind, .body = written(&writer)}, key, nonces,
                writer.data);
     gf_frame_put(out, kind, written(&writer));

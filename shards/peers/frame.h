@@ -19,6 +19,7 @@
 
 #include "core/buf.h"
 #include "shards/peers/membership.h"
+#include "shards/peers/module_list.h"
 #include "shards/peers/proof.h"
 
 #define GF_NONCE_SIZE 16
@@ -80,6 +81,7 @@ struct gf_card {
     uint16_t core_ports_first;
     char ip[GF_ADDRESS_TEXT_MAX]; /* of its end of this connection, if it listens there; or empty */
     struct gf_membership membership;
+    struct gf_module_list modules;
 };
 
 /* What it keeps saying on a link. */

@@ -201,7 +201,29 @@ const char *gf_links_public_ip(const struct gf_links *links, uint32_t seat)
     if (strcmp(view->host, own->host) != 0 || gf_host_is_numeric(view->host) ||
         !gf_host_is_loopback(view->ip))
         return view->ip;
-    return links->reached_ip[0] || links->peers->identity->has_secret ? links->reached_ip : view->ip;
+    return links->reached_ip[0] || links->peers->identity->has_secret ? links->reached_ip
+                                                                      : view->ip;
+}
+
+/* A difference is no reason to refuse: a module is added or removed one node at a time. */
+static void peer_compare_modules(struct gf_peer *peer, const struct gf_card *card)
+{
+    const struct gf_plugin_set *plugins = peer->links->peers->worker->plugins;
+    struct gf_module_list own = gf_module_list_of(plugins);
+
+    peer->view.lacked_modules = gf_module_list_lacked(&own, &card->modules);
+    peer->view.has_more_modules = gf_module_list_lacked(&card->modules, &own) != 0;
+    for (uint32_t i = 0; i < plugins->count; i++) {
+        if (peer->view.lacked_modules & (1u << i))
+            gf_log_line(GF_LOG_WARNING,
+                        "cluster: %s lacks the module %s; all nodes need the same --load-module",
+                        name_of(peer), plugins->plugins[i].module->name);
+    }
+    if (peer->view.has_more_modules)
+        gf_log_line(GF_LOG_WARNING,
+                    "cluster: %s has a module that this node lacks, and names it in its log; all "
+                    "nodes need the same --load-module",
+                    name_of(peer));
 }
 
 static void peer_connect(struct gf_peer *peer, const struct gf_card *card, struct gf_wire *wire)
@@ -227,6 +249,7 @@ static void peer_connect(struct gf_peer *peer, const struct gf_card *card, struc
     peer->view.core_ports_first = card->core_ports_first;
     peer_learn_ip(peer, card);
     own_ip_learn(links, wire);
+    peer_compare_modules(peer, card);
     gf_version_consider(links);
     publish(links);
     gf_links_pulse(links);

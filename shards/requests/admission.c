@@ -288,27 +288,30 @@ static enum gf_admission_verdict check_gate(struct gf_admission *a)
 }
 
 /* A transaction may have been queued while this node followed. */
-static bool is_held_back(const struct gf_admission *a)
+static enum gf_message_id why_held_back(const struct gf_admission *a)
 {
     const struct gf_transaction *transaction = a->conn->transaction;
+    enum gf_message_id why = GF_MSG_NONE;
 
     if (!transaction || !gf_transaction_is_exec(a->command))
         return gf_release_holds_back(a->worker, a->command, a->words, a->words_count);
-    for (uint32_t i = 0; i < transaction->commands_count; i++) {
+    for (uint32_t i = 0; i < transaction->commands_count && why == GF_MSG_NONE; i++) {
         const struct gf_queued *queued = &transaction->commands[i];
 
-        if (gf_release_holds_back(a->worker, queued->command, queued->words, queued->words_count))
-            return true;
+        why = gf_release_holds_back(a->worker, queued->command, queued->words, queued->words_count);
     }
-    return false;
+    return why;
 }
 
-/* Some node of the cluster may run a release that could not apply the command. */
+/* Other nodes of the cluster may be unable to apply the command. */
 static enum gf_admission_verdict check_version(struct gf_admission *a)
 {
-    if (!(a->worker->attention & GF_ATTENTION_VERSION) || !is_held_back(a))
+    enum gf_message_id why =
+        a->worker->attention & GF_ATTENTION_VERSION ? why_held_back(a) : GF_MSG_NONE;
+
+    if (why == GF_MSG_NONE)
         return GF_ADMIT_GO;
-    gf_reply_error(a->reply, GF_MSG_CLUSTER_VERSION);
+    gf_reply_error(a->reply, why);
     return GF_ADMIT_REFUSE;
 }
 

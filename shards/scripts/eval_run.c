@@ -152,9 +152,13 @@ static enum gf_message_id call_check(const struct gf_eval_run *run, const struct
         return GF_MSG_SCRIPT_BLOCK;
     if ((command->flags & GF_HOME) && gf_admit_lacks_cluster(worker, command))
         return GF_MSG_CLUSTER_OFF;
-    if (GF_UNLIKELY(worker->attention & GF_ATTENTION_VERSION) &&
-        gf_release_holds_back(worker, command, call->words, call->words_count))
-        return GF_MSG_CLUSTER_VERSION;
+    if (GF_UNLIKELY(worker->attention & GF_ATTENTION_VERSION)) {
+        enum gf_message_id why =
+            gf_release_holds_back(worker, command, call->words, call->words_count);
+
+        if (why != GF_MSG_NONE)
+            return why;
+    }
     if (!(command->flags & (GF_WRITE | GF_MAY_REPLICATE)))
         return GF_MSG_NONE;
     return run->script->read_only ? GF_MSG_SCRIPT_READ_ONLY : room_check(run, call);

@@ -6,7 +6,7 @@ import pathlib
 import unittest
 
 from cluster_nodes import Cluster
-from support.fixture import binary, eventually, run
+from support.fixture import binary, eventually, run, start_server
 from support.resp import Client, Closed, plain
 
 OK = b"OK"
@@ -71,6 +71,30 @@ class Rewrites(Case):
             return before > 0 and not eventually(lambda: count() > before, 1)
 
         self.until(rests)
+
+
+class Modules(Case):
+    def test_a_module_is_held_back_until_a_majority_has_it(self):
+        module = os.path.join(os.path.dirname(binary()), "test", "module", "tally.so")
+        with start_server("--load-module", module) as server, server.client() as client:
+            client.call("TALLY.ADD", "a", "x", 1)
+            payload = client.call("DUMP", "a").value
+        self.cluster = self.enterContext(Cluster(start=False))
+        leader, *others = self.cluster
+        leader.options += ["--load-module", module]
+        self.cluster.start()
+        self.cluster.wait_ready()
+        while self.cluster.wait_leader() is not leader:
+            leader.call("FAILOVER", "TO", "127.0.0.1", leader.port)
+        leader.wait_log(f"{others[0].name} lacks the module tally")
+        others[0].wait_log(f"{leader.name} has a module that this node lacks")
+        self.until(lambda: b"other-modules" in leader.call("INFO", "replication").value)
+        for words in (("TALLY.ADD", "a", "x", 1), ("RESTORE", "a", 0, payload),
+                      ("EVAL", "return redis.call('tally.add', KEYS[1], 'x', 1)", 1, "a")):
+            self.assertIn(b"lack the module", leader.call(*words).value)
+        others[0].end()
+        others[0].start("--load-module", module)
+        self.until(lambda: leader.call("TALLY.ADD", "a", "x", 1).value == 1)
 
 
 class Passwords(Case):
