@@ -134,13 +134,15 @@ static int open_nothing(struct gf_driver *driver, const char *path, uint32_t fla
 /* An operator who is told of damage may throw a good log away. */
 Test(scan, tells_a_lack_of_files_from_damage)
 {
-    const struct gf_driver_ops *real = fixture.core.driver->ops;
-    struct gf_driver_ops short_of_files = *real;
+    const struct gf_driver_ops *real;
+    struct gf_driver_ops short_of_files;
     struct reading reading;
 
-    short_of_files.file_open = open_nothing;
     log_open();
     write_batches(1);
+    real = fixture.core.driver->ops;
+    short_of_files = *real;
+    short_of_files.file_open = open_nothing;
     fixture.core.driver->ops = &short_of_files;
     reading_open(&reading, 1);
     fixture.core.driver->ops = real;

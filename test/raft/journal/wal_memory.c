@@ -290,6 +290,12 @@ enum gf_scan_result gf_scan_next(struct gf_scan *scan, struct gf_record *ret_rec
                : GF_SCAN_END;
 }
 
+int gf_scan_error(const struct gf_scan *scan)
+{
+    (void)scan;
+    return GF_OK;
+}
+
 void gf_scan_close(struct gf_scan *scan)
 {
     gf_free(GF_MEMORY_LOG, scan);
