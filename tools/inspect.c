@@ -50,6 +50,7 @@ struct inspect {
     struct look look;
     struct gf_datadir datadir;
     struct gf_membership membership; /* zeroed for a single node */
+    bool is_unread;                  /* a file could not be judged, so it may be good */
     bool is_used;
     struct log_check check; /* of the core's log that is looked at */
     struct log_table table;
@@ -155,6 +156,12 @@ static struct gf_datadir logs_find(const struct inspect *inspect)
     return datadir;
 }
 
+static void error_note(struct inspect *inspect, int error)
+{
+    inspect->is_unread |=
+        error == GF_EMFILE || error == GF_ENOMEM || error == GF_EACCES || error == GF_EUNSUPPORTED;
+}
+
 /* What the directory says about itself; where it says nothing, what can be seen. Returns whether it
  * says it. */
 static bool datadir_read(struct inspect *inspect)
@@ -168,6 +175,7 @@ static bool datadir_read(struct inspect *inspect)
         fprintf(stderr, "inspect: %s cannot be read: %s\n", inspect->dir, gf_error_text(error));
         exit(STATUS_DAMAGED);
     }
+    error_note(inspect, error);
     *datadir = logs_find(inspect);
     if (datadir->cores == 0)
         usage_fail("%s is no data directory of gofish", inspect->dir);
@@ -188,6 +196,7 @@ static bool membership_read(struct inspect *inspect)
     inspect->datadir.is_member |= inspect->membership.charter.cluster != 0;
     if (error == GF_OK || !inspect->datadir.is_member)
         return true;
+    error_note(inspect, error);
     fprintf(stderr, "%s/cluster: %s. A server does not start without it.\n", inspect->dir,
             gf_error_text(error));
     return false;
@@ -249,6 +258,7 @@ static bool log_print_table(struct inspect *inspect, const char *path)
     bool is_good;
 
     log_read(inspect, path);
+    error_note(inspect, inspect->table.error);
     is_good = inspect->table.error == GF_OK;
     printf("\n%s\n", path);
     log_table_print(&inspect->table, inspect->is_used);
@@ -262,6 +272,7 @@ static bool log_print_records(struct inspect *inspect, const struct gf_registry 
 {
     int error = log_records_print(&inspect->look.core, registry, core, path, &inspect->filter);
 
+    error_note(inspect, error);
     if (error != GF_OK)
         fprintf(stderr, "%s: %s\n", path, gf_error_text(error));
     return error == GF_OK;
@@ -326,7 +337,7 @@ int main(int argc, char **argv)
     if (!inspect.prints_records)
         datadir_print(&inspect);
     is_good &= logs_print(&inspect);
-    if (!is_good && inspect.datadir.is_member)
+    if (!is_good && !inspect.is_unread && inspect.datadir.is_member)
         fputs("\n" GF_DATADIR_MEMBER_ADVICE ".\n", stderr);
     look_close(&inspect.look);
     return is_good ? EXIT_SUCCESS : STATUS_DAMAGED;

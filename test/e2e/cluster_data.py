@@ -88,6 +88,11 @@ class Data(unittest.TestCase):
 
     def check_damage(self, node):
         """A single node's log could be cut off, but a member would forget its promises."""
+        file = pathlib.Path(node.directory, "gofish")
+        text = file.read_text()
+        file.write_text("gofish-data 99\n")   # what only a newer release can read may be good
+        self.assertNotIn("Empty the directory", self.tool("inspect", node.directory, status=1))
+        file.write_text(text)
         for path in pathlib.Path(node.directory).glob("logs-2/core-0/*.log"):
             with path.open("r+b") as file:
                 file.seek(4096)
