@@ -12,7 +12,7 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-static const char *const names[] = {"requirepass", "protected-mode"};
+static const char *const names[] = {"requirepass", "protected-mode", "second-password"};
 
 static const struct gf_option *row_at(size_t index)
 {
@@ -90,6 +90,18 @@ static bool content_apply(const struct gf_server *server, struct gf_settings *se
     return at == size;
 }
 
+/* Whoever puts a new password into the options must learn that it opens nothing. */
+static void warn_of_overruled(const struct gf_settings *own, const struct gf_settings *logged)
+{
+    for (size_t i = 0; i < GF_COUNT(names); i++) {
+        if (gf_settings_differ(own, logged, row_at(i)))
+            gf_log_line(GF_LOG_WARNING,
+                        "cluster: %s of this node's options is ignored: CONFIG SET has given the "
+                        "cluster another value, and only CONFIG SET can change that",
+                        names[i]);
+    }
+}
+
 int gf_access_read(struct gf_server *server, struct gf_driver *driver, char *ret_why,
                    size_t why_size)
 {
@@ -102,6 +114,8 @@ int gf_access_read(struct gf_server *server, struct gf_driver *driver, char *ret
     gf_settings_copy(&trial, &server->settings);
     if (error == GF_OK && !content_apply(server, &trial, &logged))
         error = GF_ECORRUPT;
+    if (error == GF_OK)
+        warn_of_overruled(&server->settings, &trial);
     if (error == GF_OK || error == GF_ENOENT)
         error = gf_access_check(&trial, ret_why, why_size);
     else
@@ -179,6 +193,63 @@ void gf_access_store(struct gf_worker *worker)
                     path, gf_error_text(error));
 }
 
+/* ---- passwords that differ between nodes --------------------------------------------------- */
+
+static void digests_of(const struct gf_worker *worker, const struct gf_settings *settings,
+                       uint64_t ret_digests[2])
+{
+    const char *first = settings->requirepass;
+    const char *second =
+        first[0] && settings->second_password[0] ? settings->second_password : first;
+
+    ret_digests[0] = gf_auth_digest(worker, gf_bytes_of(first));
+    ret_digests[1] = gf_auth_digest(worker, gf_bytes_of(second));
+}
+
+static bool includes(const uint64_t digests[2], uint64_t digest)
+{
+    return digests[0] == digest || digests[1] == digest;
+}
+
+/* A blank node has a seed of its own, so its digests would match nobody's. */
+void gf_access_passwords(const struct gf_worker *worker, uint64_t ret_digests[2])
+{
+    ret_digests[0] = ret_digests[1] = 0;
+    if (worker->server->charter.cluster != 0)
+        digests_of(worker, &worker->settings, ret_digests);
+}
+
+/* The nodes that take a password, a bit for each. A node with other logged values does not count:
+ * one of the two is only behind the log. */
+static uint32_t seats_opened_by(const struct gf_view *view, uint64_t digest)
+{
+    uint32_t seats = 0;
+
+    for (uint32_t seat = 0; seat < view->seats_count && digest != 0; seat++) {
+        const struct gf_node_status *status = &view->seats[seat].status;
+
+        if (status->access == view->seats[view->self].status.access &&
+            includes(status->passwords, digest))
+            seats |= 1u << seat;
+    }
+    return seats;
+}
+
+/* In a tie the lowest seat wins, because a StatefulSet updates that one last. */
+bool gf_access_lacks_common_password(const struct gf_view *view)
+{
+    uint32_t most = 0;
+
+    for (uint32_t seat = 0; seat < view->seats_count; seat++) {
+        for (size_t i = 0; i < GF_COUNT(view->seats[seat].status.passwords); i++) {
+            uint32_t seats = seats_opened_by(view, view->seats[seat].status.passwords[i]);
+
+            most = __builtin_popcount(seats) > __builtin_popcount(most) ? seats : most;
+        }
+    }
+    return view->seats[view->self].status.passwords[0] != 0 && !(most & (1u << view->self));
+}
+
 /* ---- provisional clients ------------------------------------------------------------------- */
 
 void gf_access_look(struct gf_worker *worker)
@@ -204,11 +275,14 @@ static bool admits_only_locals(const struct gf_settings *settings)
 
 void gf_access_review(struct gf_worker *worker, const struct gf_settings *next)
 {
-    bool asks_again = strcmp(worker->settings.requirepass, next->requirepass) != 0;
+    bool asks_again = strcmp(worker->settings.requirepass, next->requirepass) != 0 ||
+                      strcmp(worker->settings.second_password, next->second_password) != 0;
     bool shuts_out = admits_only_locals(next) && !admits_only_locals(&worker->settings);
+    uint64_t digests[2];
 
     if (!asks_again && !shuts_out)
         return;
+    digests_of(worker, next, digests);
     for (struct gf_link *link = gf_list_peek_front(&worker->conns); link;
          link = gf_list_next(&worker->conns, link)) {
         struct gf_conn *conn = gf_container(link, struct gf_conn, link);
@@ -217,7 +291,7 @@ void gf_access_review(struct gf_worker *worker, const struct gf_settings *next)
             continue;
         if (shuts_out && !gf_auth_is_local(conn))
             gf_conn_cut_off(conn, GF_INCIDENT_REFUSED, "protected-mode admits only local clients");
-        else if (asks_again)
+        else if (asks_again && !includes(digests, conn->session.password_digest))
             gf_auth_set(conn, false);
     }
 }

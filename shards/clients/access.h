@@ -1,4 +1,4 @@
-/* The settings that decide who may use a cluster: requirepass and protected-mode.
+/* The settings that decide who may use a cluster: requirepass, second-password and protected-mode.
  *
  * They can change through the log, and a node may be behind that log. Two things close the gap:
  *
@@ -7,6 +7,9 @@
  * - The leader publishes a digest of its logged values. A client that comes in while this node
  *   cannot confirm that digest is provisional. The gate holds it back while the digests differ, and
  *   it is judged again when the values change.
+ *
+ * A value that the log lacks comes from each node's own options, which may differ. So the nodes
+ * also compare digests of the passwords that they take.
  */
 #pragma once
 
@@ -18,6 +21,7 @@ struct gf_driver;
 struct gf_option;
 struct gf_server;
 struct gf_settings;
+struct gf_view;
 struct gf_worker;
 
 /* Of one core; all zero on a single node. */
@@ -49,6 +53,13 @@ uint64_t gf_access_digest(const struct gf_worker *worker);
 
 /* gf_access_is_spreading - this node leads, and a follower that serves has other values yet. */
 bool gf_access_is_spreading(const struct gf_worker *worker);
+
+/* gf_access_passwords - for gf_node_status.passwords. Having no password counts as one. */
+void gf_access_passwords(const struct gf_worker *worker, uint64_t ret_digests[2]);
+
+/* gf_access_lacks_common_password - this node refuses the password that opens the most nodes. So
+ * one password opens all nodes for which this is false. */
+bool gf_access_lacks_common_password(const struct gf_view *view);
 
 /* gf_access_look - the core's view has been renewed. */
 void gf_access_look(struct gf_worker *worker);

@@ -3,8 +3,10 @@
 
 #include "core/assert.h"
 #include "core/core.h"
+#include "core/hash.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
+#include "shards/server.h"
 #include "shards/worker.h"
 
 /* Looks at every byte of `given`, right or wrong. */
@@ -34,15 +36,24 @@ bool gf_auth_is_provisional(const struct gf_worker *worker, const struct gf_sess
     return worker->access.is_unconfirmed && !session->on_sentinel_port;
 }
 
+uint64_t gf_auth_digest(const struct gf_worker *worker, struct gf_bytes password)
+{
+    return gf_hash64(password.data, password.size, worker->server->hash_seed);
+}
+
 bool gf_auth_check(struct gf_conn *conn, struct gf_bytes user, struct gf_bytes password)
 {
     struct gf_worker *worker = conn->worker;
     const char *wanted = password_of(worker, &conn->session);
+    const char *second = conn->session.on_sentinel_port ? "" : worker->settings.second_password;
     bool right = !wanted[0] || password_is(password, wanted);
 
+    right |= second[0] && password_is(password, second);
     right = gf_bytes_equal(user, GF_BYTES("default")) && right;
     worker->counters.passwords_wrong += !right;
-    if (!right) /* without the user name: it may be a password in the wrong place */
+    if (right)
+        conn->session.password_digest = gf_auth_digest(worker, password);
+    else /* without the user name: it may be a password in the wrong place */
         gf_conn_log(conn, GF_INCIDENT_AUTH_FAILED, "failed to authenticate");
     return right;
 }

@@ -1,6 +1,6 @@
 /* Authentication, and access to restricted commands. There is one user, "default". Its password is
- * the option `requirepass`, or `sentinel-password` on the Sentinel's port. Without a password,
- * every client starts authenticated.
+ * the option `requirepass` or `second-password`, and `sentinel-password` on the Sentinel's port.
+ * Without a password, every client starts authenticated.
  */
 #pragma once
 
@@ -16,6 +16,9 @@ struct gf_worker;
 /* gf_auth_check - the name and password of the user; counts wrong ones. The time it takes says
  * nothing about how much of the password was right. */
 bool gf_auth_check(struct gf_conn *conn, struct gf_bytes user, struct gf_bytes password);
+
+/* gf_auth_digest - all members of a cluster get the same for one password. */
+uint64_t gf_auth_digest(const struct gf_worker *worker, struct gf_bytes password);
 
 /* gf_auth_needed - the port of this session has a password. */
 bool gf_auth_needed(const struct gf_worker *worker, const struct gf_session *session);

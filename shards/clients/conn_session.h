@@ -23,6 +23,7 @@ struct gf_session {
     bool was_hasty; /* at any time since leader_since_ms was set */
     bool monitor;
     enum gf_reply_mode reply_mode;
+    uint64_t password_digest; /* of the one that it has given; or 0 */
     uint64_t leader_since_ms; /* of the view, when it connected or last sent WAIT */
     uint64_t created_ms;      /* clock of the turn (not the wall's, which may be set)    */
     uint64_t active_ms;       /* last request; the same                                  */

@@ -40,6 +40,9 @@ static struct gf_node_status status_of(const struct gf_worker *worker, enum gf_r
         status.flags |= GF_NODE_LAGGING;
     if (atomic_load(&worker->server->stopping) != 0)
         status.flags |= GF_NODE_STOPPING;
+    gf_access_passwords(worker, status.passwords);
+    if (gf_access_lacks_common_password(&worker->view))
+        status.flags |= GF_NODE_OTHER_PASSWORD;
     return status;
 }
 
@@ -73,6 +76,10 @@ static void flags_change(struct gf_worker *worker, uint32_t before, uint32_t now
         gf_log_line(GF_LOG_NOTICE, "cluster: this node has all the data");
     if (~before & now & GF_NODE_VOTES)
         gf_log_line(GF_LOG_NOTICE, "cluster: this node has a vote");
+    if (~before & now & GF_NODE_OTHER_PASSWORD)
+        gf_log_line(GF_LOG_WARNING,
+                    "cluster: requirepass of this node differs from that of the others, so it is "
+                    "not ready; change a password by way of second-password");
     if (~before & now & GF_NODE_BAD_DISK)
         gf_log_line(GF_LOG_WARNING, "cluster: the disk of this node is full, or does not answer");
 }

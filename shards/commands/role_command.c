@@ -173,6 +173,7 @@ static struct gf_buf troubles_of(const struct gf_seat_view *node)
         flags & GF_NODE_BROKEN ? "broken" : NULL,
         flags & GF_NODE_OVER_MEMORY ? "over-memory" : NULL,
         flags & GF_NODE_STOPPING ? "stopping" : NULL,
+        flags & GF_NODE_OTHER_PASSWORD ? "other-password" : NULL,
         node->contested ? "contested" : NULL,
         node->lacked_modules || node->has_more_modules ? "other-modules" : NULL,
     };
@@ -257,6 +258,8 @@ static const char *why_not_ready(const struct gf_worker *worker)
         return "cannot apply the log";
     if (gf_gate_is_loading(worker) || (flags & GF_NODE_LOADING))
         return "is loading its data";
+    if (flags & GF_NODE_OTHER_PASSWORD)
+        return "has another password than the other nodes";
     if (view->role == GF_ROLE_LEADER)
         return NULL;
     if (!(flags & GF_NODE_VOTES))
@@ -264,7 +267,7 @@ static const char *why_not_ready(const struct gf_worker *worker)
     return flags & GF_NODE_CURRENT ? NULL : "is behind the leader";
 }
 
-/* It needs no password, so that changing the password does not fail the probes of all nodes. */
+/* It needs no password, so that CONFIG SET requirepass does not fail the probes of all nodes. */
 static void health(struct gf_exec *x)
 {
     const char *why = why_not_ready(gf_session_of(x)->worker);

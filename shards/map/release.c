@@ -4,8 +4,18 @@
 #include "modules/registry.h"
 #include "shards/worker.h"
 
-/* Such as {.name = "hgetdel", .version = 2}. A row can go once `oldest` has reached it. */
+static bool sets_second_password(const struct gf_bytes *words, uint32_t count)
+{
+    for (uint32_t i = 2; i < count; i += 2) {
+        if (gf_bytes_is(words[i], "second-password"))
+            return true;
+    }
+    return false;
+}
+
+/* A row can go once `oldest` has reached it. */
 static const struct gf_novelty novelties[] = {
+    {.name = "config|set", .version = 2, .applies = sets_second_password},
     {0},
 };
 

@@ -153,6 +153,43 @@ class Passwords(Case):
         self.assertEqual(ask(early, "PING"), b"PONG")
 
 
+class PasswordChange(Case):
+    def opened_by(self, password):
+        return [visit(node, f"AUTH {password}") == OK for node in self.cluster]
+
+    def test_two_passwords_work_while_the_nodes_restart(self):
+        self.start(password="old", election_ms=300)
+        for used, first, second in ("old", "old", "new"), ("new", "new", ""):
+            for node in self.cluster:
+                node.password = first
+                self.restart(node, "--second-password", second)
+                self.assertEqual(self.opened_by(used), [True] * 3)
+                self.assertNotIn("differs", node.log())
+        self.assertEqual(self.opened_by("old"), [False] * 3)
+
+    def test_config_set_changes_both_and_a_start_says_that_they_hold(self):
+        self.start(password="old")
+        admin = self.connect(self.follower, "AUTH old", "CONFIG SET second-password new")
+        self.until(lambda: self.opened_by("old") + self.opened_by("new") == [True] * 6)
+        admin.call("CONFIG", "SET", "requirepass", "new", "second-password", "")
+        self.until(lambda: self.opened_by("old") == [False] * 3)
+        self.other.end()
+        self.other.password = "third"
+        self.other.start()
+        self.other.wait_log("warning cluster: requirepass of this node's options is ignored")
+        self.until(lambda: self.opened_by("new") == [True] * 3)
+
+    def test_node_with_another_password_is_not_ready(self):
+        self.start(password="old")
+        self.other.end()
+        self.other.password = "new"
+        self.other.start()
+        self.other.wait_log("requirepass of this node differs")
+        self.until(lambda: b"another password" in visit(self.other, "HEALTH"))
+        self.until(lambda: b"other-password" in visit(self.leader, "AUTH old", "INFO replication"))
+        self.until(lambda: self.leader.is_ready() and self.follower.is_ready())
+
+
 class Durability(Case):
     def test_leader_gives_what_the_strictest_node_promises(self):
         self.start("--durability", "async")
