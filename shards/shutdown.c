@@ -27,6 +27,24 @@ bool gf_shutdown_is_signaled(uint32_t timeout_ms)
     return signal_number != 0 && signal_number != SIGHUP;
 }
 
+/* The first look comes after an election timeout, by when the node has heard of others that were
+ * signaled at the same moment. A further signal, SHUTDOWN or a restart ends the wait. */
+static void wait_until_spared(struct gf_server *server)
+{
+    uint32_t rest_ms = (uint32_t)server->settings.cluster_election_timeout;
+    bool has_told = false;
+
+    atomic_store(&server->is_leaving, true);
+    while (atomic_load(&server->stopping) == 0 && !gf_shutdown_is_signaled(rest_ms) &&
+           atomic_load(&server->is_needed)) {
+        if (!has_told)
+            gf_log_line(GF_LOG_WARNING, "cluster: this node stops when the others have a majority "
+                                        "without it; SHUTDOWN or another signal stops it now");
+        has_told = true;
+        gf_log_follow(server->log);
+    }
+}
+
 bool gf_shutdown_wait(struct gf_server *server)
 {
     while (!gf_shutdown_is_signaled(LOG_FOLLOW_MS)) {
@@ -34,6 +52,8 @@ bool gf_shutdown_wait(struct gf_server *server)
             return false;
         gf_log_follow(server->log);
     }
+    if (server->settings.sigterm_keeps_majority && server->charter.seats_count > 0)
+        wait_until_spared(server);
     atomic_store(&server->stopping, 1);
     gf_log_line(GF_LOG_NOTICE, "stopping: finishing what clients asked");
     gf_daemon_stopping(server->daemon);

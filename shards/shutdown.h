@@ -1,5 +1,6 @@
 /* Ending the node in order, on SIGTERM, SIGINT or SHUTDOWN.
  *
+ *   0  with sigterm-keeps-majority, a signal waits until the cluster can spare the node
  *   1  stopping is set; a node of a cluster hands over and leaves (cluster/office.h)
  *   2  no new clients; what clients asked is finished and answered, then they are closed; after
  *      GF_SHUTDOWN_GRACE_MS they are closed as they are

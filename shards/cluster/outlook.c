@@ -40,6 +40,8 @@ static struct gf_node_status status_of(const struct gf_worker *worker, enum gf_r
         status.flags |= GF_NODE_LAGGING;
     if (atomic_load(&worker->server->stopping) != 0)
         status.flags |= GF_NODE_STOPPING;
+    if (atomic_load(&worker->server->is_leaving))
+        status.flags |= GF_NODE_LEAVING;
     gf_access_passwords(worker, status.passwords);
     if (gf_access_lacks_common_password(&worker->view))
         status.flags |= GF_NODE_OTHER_PASSWORD;
@@ -120,6 +122,7 @@ void gf_outlook_renew(struct gf_worker *worker, struct gf_view *view,
     view->readable = !(status.flags & (GF_NODE_LOADING | GF_NODE_BROKEN));
     view->throttled = view->role == GF_ROLE_LEADER && gf_policy_throttles(view);
     view->lacks_disks = view->role == GF_ROLE_LEADER && gf_policy_lacks_disks(view);
+    atomic_store(&worker->server->is_needed, gf_policy_needs_self(view));
     if (gf_policy_leader(view) != view->leader)
         leader_change(worker, view, gf_policy_leader(view));
 }

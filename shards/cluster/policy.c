@@ -111,6 +111,24 @@ bool gf_policy_lacks_disks(const struct gf_view *view)
            __builtin_popcount(good) <= __builtin_popcount(view->voters) / 2;
 }
 
+static bool is_majority(const struct gf_view *view, uint32_t seats)
+{
+    return __builtin_popcount(seats & view->voters) > __builtin_popcount(view->voters) / 2;
+}
+
+bool gf_policy_needs_self(const struct gf_view *view)
+{
+    uint32_t self = 1u << view->self;
+    uint32_t running = others_find(view, 0, GF_NODE_STOPPING);
+    uint32_t leaving = others_find(view, GF_NODE_LEAVING, 0);
+    uint32_t able = others_find(view, GF_NODE_VOTES | GF_NODE_CURRENT, UNABLE | GF_NODE_LOADING) |
+                    others_find(view, GF_NODE_LEADS, UNABLE);
+
+    if (!(view->voters & self) || (running & ~leaving) == 0 || !is_majority(view, running | self))
+        return false;
+    return !is_majority(view, able & (~leaving | (self - 1)));
+}
+
 uint8_t gf_policy_version(const struct gf_view *view)
 {
     uint8_t version = view->seats[view->self].version;

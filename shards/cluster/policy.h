@@ -25,6 +25,10 @@ struct gf_course gf_policy_course(const struct gf_view *view, uint32_t heir);
 bool gf_policy_throttles(const struct gf_view *view);
 bool gf_policy_lacks_disks(const struct gf_view *view);
 
+/* gf_policy_needs_self - the nodes that stay have a majority only with this node. Of nodes that are
+ * leaving, the highest seat goes first; if all are, all go. */
+bool gf_policy_needs_self(const struct gf_view *view);
+
 /* gf_policy_version - the highest that a majority of the voters has stored; or 0. */
 uint8_t gf_policy_version(const struct gf_view *view);
 

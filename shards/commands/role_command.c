@@ -173,6 +173,7 @@ static struct gf_buf troubles_of(const struct gf_seat_view *node)
         flags & GF_NODE_BROKEN ? "broken" : NULL,
         flags & GF_NODE_OVER_MEMORY ? "over-memory" : NULL,
         flags & GF_NODE_STOPPING ? "stopping" : NULL,
+        (flags & (GF_NODE_LEAVING | GF_NODE_STOPPING)) == GF_NODE_LEAVING ? "leaving" : NULL,
         flags & GF_NODE_OTHER_PASSWORD ? "other-password" : NULL,
         node->contested ? "contested" : NULL,
         node->lacked_modules || node->has_more_modules ? "other-modules" : NULL,

@@ -190,6 +190,19 @@ class PasswordChange(Case):
         self.until(lambda: self.leader.is_ready() and self.follower.is_ready())
 
 
+class Stopping(Case):
+    def test_sigterm_waits_for_the_node_that_is_down(self):
+        self.start("--sigterm-keeps-majority", "yes", election_ms=300)
+        self.other.kill()
+        self.until(lambda: b"connected=0" in visit(self.follower, "INFO replication"))
+        self.follower.process.terminate()
+        self.follower.wait_log("stops when the others have a majority")
+        self.until(lambda: visit(self.follower, "SET k v") == OK)
+        self.other.start()
+        self.assertEqual(self.follower.wait_exit(30), 0)
+        self.until(lambda: visit(self.other, "GET k") == b"v")
+
+
 class Durability(Case):
     def test_leader_gives_what_the_strictest_node_promises(self):
         self.start("--durability", "async")

@@ -48,3 +48,43 @@ Test(policy, a_follower_with_a_bad_disk_does_not_decide_the_throttle)
     cr_expect_not(throttles(GF_NODE_BAD_DISK | GF_NODE_LAGGING, GF_NODE_LOADING));
     cr_expect_not(throttles(GF_NODE_BAD_DISK | GF_NODE_LAGGING, 0));
 }
+
+/* A letter for each node: ready, behind, leaving, stopping or down. */
+static bool is_needed(const char *nodes, uint32_t self)
+{
+    struct gf_view view = {.self = self};
+
+    for (const char *node = nodes; *node; node++, view.seats_count++) {
+        struct gf_seat_view *seat = &view.seats[view.seats_count];
+
+        view.voters |= 1u << view.seats_count;
+        seat->connected = *node != 'd';
+        seat->status.flags = GF_NODE_VOTES | (*node == 'b' ? 0 : GF_NODE_CURRENT) |
+                             (*node == 'l' ? GF_NODE_LEAVING : 0) |
+                             (*node == 's' ? GF_NODE_STOPPING : 0);
+    }
+    return gf_policy_needs_self(&view);
+}
+
+Test(policy, a_node_stays_while_the_majority_needs_it)
+{
+    cr_expect_not(is_needed("rrl", 2));
+    cr_expect(is_needed("drl", 2));
+    cr_expect(is_needed("brl", 2));
+    cr_expect(is_needed("srl", 2));
+    cr_expect_not(is_needed("drrrl", 4));
+    cr_expect(is_needed("ddrrl", 4));
+}
+
+Test(policy, of_two_nodes_that_leave_together_one_stays)
+{
+    cr_expect_not(is_needed("rll", 2));
+    cr_expect(is_needed("rll", 1));
+}
+
+Test(policy, no_node_stays_for_a_cluster_that_ends_or_has_no_majority)
+{
+    cr_expect_not(is_needed("lll", 0));
+    cr_expect_not(is_needed("dll", 1));
+    cr_expect_not(is_needed("dddrl", 4));
+}
