@@ -62,6 +62,9 @@ enum gf_rdb_type {
     GF_RDB_STREAM_3 = 21, /* and when consumers were active */
     /* From here on, Redis and Valkey give the same numbers to different types. Valkey: */
     GF_RDB_HASH_2 = 22, /* field, value, expiry in 8 bytes or -1 */
+    /* The release candidates of Redis 7.4: */
+    GF_RDB_HASH_EXPIRING_RC = 22,          /* expiry or 0, as a length; field, value */
+    GF_RDB_HASH_LISTPACK_EXPIRING_RC = 23, /* field, value, expiry or 0 */
     /* Redis. Both hashes begin with their earliest expiry, in 8 bytes: */
     GF_RDB_HASH_EXPIRING = 24,          /* 1 + expiry - the earliest, or 0; field, value */
     GF_RDB_HASH_LISTPACK_EXPIRING = 25, /* field, value, expiry or 0 */

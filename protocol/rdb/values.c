@@ -146,7 +146,8 @@ static void fields_read(struct reading *reading)
 static void expiring_fields_read(struct reading *reading)
 {
     struct gf_rdb_cursor *cursor = reading->cursor;
-    uint64_t earliest_ms = gf_rdb_read_number(cursor, 8);
+    bool is_absolute = reading->reader->type == GF_RDB_HASH_EXPIRING_RC;
+    uint64_t earliest_ms = is_absolute ? 1 : gf_rdb_read_number(cursor, 8);
 
     for (uint64_t left = gf_rdb_read_count(cursor, 3); left > 0 && gf_rdb_ok(cursor); left--) {
         uint64_t distance = gf_rdb_read_length(cursor);
@@ -177,7 +178,8 @@ static bool block_next(const struct reading *reading, struct gf_rdb_packed *pack
         element->score = score_parse(second);
     else
         element->value = second;
-    if (reading->reader->type == GF_RDB_HASH_LISTPACK_EXPIRING)
+    if (reading->reader->type == GF_RDB_HASH_LISTPACK_EXPIRING ||
+        reading->reader->type == GF_RDB_HASH_LISTPACK_EXPIRING_RC)
         element->expire_ms = (uint64_t)gf_rdb_packed_number(packed);
     return gf_rdb_ok(&packed->cursor);
 }
@@ -242,7 +244,8 @@ static const struct form forms[] = {
     [GF_RDB_STREAM_2] = {.kind = GF_RDB_KIND_STREAM},
     [GF_RDB_SET_LISTPACK] = {GF_RDB_KIND_SET, block_read, GF_RDB_PACKED_LISTPACK},
     [GF_RDB_STREAM_3] = {.kind = GF_RDB_KIND_STREAM},
-    [GF_RDB_HASH_2] = {.kind = GF_RDB_KIND_HASH, .read = fields_read},
+    [GF_RDB_HASH_EXPIRING_RC] = {.kind = GF_RDB_KIND_HASH, .read = expiring_fields_read},
+    [GF_RDB_HASH_LISTPACK_EXPIRING_RC] = {GF_RDB_KIND_HASH, block_read, GF_RDB_PACKED_LISTPACK},
     [GF_RDB_HASH_EXPIRING] = {.kind = GF_RDB_KIND_HASH, .read = expiring_fields_read},
     [GF_RDB_HASH_LISTPACK_EXPIRING] = {GF_RDB_KIND_HASH, expiring_block_read,
                                        GF_RDB_PACKED_LISTPACK},
@@ -250,14 +253,19 @@ static const struct form forms[] = {
     [GF_RDB_STREAM_5] = {.kind = GF_RDB_KIND_STREAM},
 };
 
+static const struct form *form_of(const struct gf_rdb_reader *reader)
+{
+    static const struct form unknown = {.kind = GF_RDB_KIND_UNKNOWN};
+    static const struct form valkey_hash = {.kind = GF_RDB_KIND_HASH, .read = fields_read};
+
+    if (reader->is_valkey && reader->type > GF_RDB_STREAM_3)
+        return reader->type == GF_RDB_HASH_2 ? &valkey_hash : &unknown;
+    return reader->type < GF_COUNT(forms) ? &forms[reader->type] : &unknown;
+}
+
 enum gf_rdb_kind gf_rdb_value_kind(const struct gf_rdb_reader *reader)
 {
-    bool is_common = reader->type <= GF_RDB_STREAM_3;
-    bool is_valkey = reader->type == GF_RDB_HASH_2;
-
-    if (reader->type >= GF_COUNT(forms) || (!is_common && is_valkey != reader->is_valkey))
-        return GF_RDB_KIND_UNKNOWN;
-    return forms[reader->type].kind;
+    return form_of(reader)->kind;
 }
 
 void gf_rdb_elements_read(struct gf_rdb_reader *reader, gf_rdb_visit *visit, void *context)
@@ -266,7 +274,7 @@ void gf_rdb_elements_read(struct gf_rdb_reader *reader, gf_rdb_visit *visit, voi
         .reader = reader, .cursor = &reader->cursor, .visit = visit, .context = context};
 
     GF_ASSERT(gf_rdb_value_kind(reader) != GF_RDB_KIND_UNKNOWN);
-    reading.form = &forms[reader->type];
+    reading.form = form_of(reader);
     GF_ASSERT(reading.form->read != NULL);
     reading.form->read(&reading);
 }

@@ -101,6 +101,16 @@ class Copies(ServerCase):
         self.check(resp.OK, "RESTORE", "key", 0, payload, "REPLACE")
         self.check(resp.number(0), "EXISTS", "key")
 
+    def test_hashes_of_the_release_candidates_of_redis_7_4(self):
+        """Redis 8.8 still loads them. Their times are absolute, and the earliest is not in front."""
+        later_ms = 10 ** 13
+        for kind, value in (
+                (22, b"\3\0\1a\1v" + old.length(later_ms) + b"\1b\1v\5\1c\1v"),
+                (23, old.string(old.listpack([b"c", b"v", 5, b"b", b"v", later_ms, b"a", b"v", 0])))):
+            self.check(resp.OK, "RESTORE", "key", 0, old.payload(12, kind, value), "REPLACE")
+            self.check(resp.array(*map(resp.number, (-1, later_ms, -2))),
+                       "HPEXPIRETIME", "key", "FIELDS", 3, "a", "b", "c")
+
     def test_the_counters_of_a_stream_do_not_wrap(self):
         """A stream with more entries than were ever added would not load again."""
         empty = bytes(8) + old.length(2 ** 64 - 1) + b"\0"

@@ -225,7 +225,7 @@ class Files(unittest.TestCase):
         """They are refused only at a type that is not known. Redis's are not Valkey's."""
         good = old.record(old.STRING, b"key", old.string(b"value"))
         with start_server() as server:
-            for version, unknown in (15, 22), (79, 99), (81, 24), (999, 23):
+            for version, unknown in (15, 40), (79, 99), (81, 24), (999, 23):
                 self.write(good, version=version)
                 self.assertIn("1 keys loaded", self.tool("rdb-import", server, "--replace"))
                 self.write(good, old.record(unknown, b"new", bytes(9)), version=version)

@@ -98,10 +98,13 @@ def intset(size, numbers):
 
 
 def listpack(items):
-    """Of numbers below 128 and texts below 64 bytes."""
+    """Of numbers that are not negative, and texts below 64 bytes."""
     body = b""
     for item in items:
-        element = bytes([item]) if isinstance(item, int) else bytes([0x80 | len(item)]) + item
+        if isinstance(item, int):
+            element = bytes([item]) if item < 128 else b"\xf4" + struct.pack("<q", item)
+        else:
+            element = bytes([0x80 | len(item)]) + item
         body += element + bytes([len(element)])
     return struct.pack("<IH", 7 + len(body), len(items)) + body + b"\xff"
 
