@@ -31,6 +31,7 @@ gf_library(shards
   commands/module_command.c
   commands/office_command.c
   commands/pubsub_info.c
+  commands/renaming.c
   commands/report.c
   commands/role_command.c
   commands/script_command.c
@@ -240,13 +241,19 @@ gf_library(shards
   map/scan_space.c
   map/slot.c
 
+  settings/default_user.c
+  settings/directive.c
+  settings/foreign.c
+  settings/loader.c
   settings/notify_flags.c
+  settings/old_line.c
   settings/output_limit.c
   settings/scope.c
   settings/secret.c
   settings/settings.c
   settings/settings_load.c
   settings/settings_text.c
+  settings/word_list.c
 )
 
 find_path(LZ4_INCLUDE lz4.h REQUIRED)

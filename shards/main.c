@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "core/alloc.h"
+#include "core/buf.h"
 #include "core/daemon.h"
 #include "core/driver.h"
 #include "core/log.h"
@@ -45,6 +46,17 @@ static void print_mistakes(char *lines)
 {
     while (lines)
         fprintf(stderr, "gofish: %s\n", strsep(&lines, "\n"));
+}
+
+static void log_warnings(const struct gf_buf *warnings)
+{
+    struct gf_bytes rest = {.data = warnings->data, .size = warnings->size};
+
+    while (rest.size > 0) {
+        struct gf_bytes line = gf_settings_line_next(&rest);
+
+        gf_log_line(GF_LOG_WARNING, "%.*s", (int)line.size, line.data);
+    }
 }
 
 /* The path of this program, for INFO; empty when the system does not tell. */
@@ -176,8 +188,9 @@ static bool page_size_fits(void)
 }
 
 static int run(const struct gf_settings *settings, const char *config_path,
-               struct gf_driver *driver)
+               const struct gf_settings_source *source)
 {
+    struct gf_driver *driver = source->driver;
     struct gf_log log;
     struct start start = {
         .driver = driver,
@@ -195,10 +208,7 @@ static int run(const struct gf_settings *settings, const char *config_path,
         return EXIT_STATUS_FAILED;
     }
     gf_log_use(&log);
-    gf_settings_log_unknown_variables(environ);
-    if (settings->syslog_enabled)
-        gf_log_line(GF_LOG_WARNING, "syslog-enabled has no effect: the log goes only to %s",
-                    settings->logfile[0] ? settings->logfile : "stderr");
+    log_warnings(source->warnings);
     gf_daemon_start(&start.daemon, (enum gf_supervisor)settings->supervised, settings->daemonize);
     do {
         error = serve(settings, &start);
@@ -213,7 +223,9 @@ static int run(const struct gf_settings *settings, const char *config_path,
 int main(int argc, char **argv)
 {
     struct gf_driver_options options = {.recv_buffer_size = 4096, .recv_buffer_count = 1};
-    struct gf_settings_source source = {.argc = argc, .argv = argv, .environment = environ};
+    struct gf_buf warnings = {0};
+    struct gf_settings_source source = {
+        .argc = argc, .argv = argv, .environment = environ, .warnings = &warnings};
     struct gf_settings settings;
     enum gf_probe probe = argc > 1 ? gf_probe_named(argv[1]) : GF_PROBE_NONE;
     enum gf_settings_action action;
@@ -246,12 +258,12 @@ int main(int argc, char **argv)
         break;
     case GF_SETTINGS_RUN:
         if (probe == GF_PROBE_NONE)
-            status =
-                page_size_fits() ? run(&settings, config_path, source.driver) : EXIT_STATUS_FAILED;
+            status = page_size_fits() ? run(&settings, config_path, &source) : EXIT_STATUS_FAILED;
         else if (!gf_probe_run(probe, &settings, source.driver))
             status = EXIT_STATUS_FAILED;
         break;
     }
+    gf_buf_deinit(&warnings);
     gf_settings_deinit(&settings);
     source.driver->ops->destroy(source.driver);
     return status;

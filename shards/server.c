@@ -16,6 +16,8 @@
 #include "shards/clients/ports.h"
 #include "shards/cluster/node.h"
 #include "shards/memory/footprint.h"
+#include "shards/commands/renaming.h"
+#include "shards/settings/word_list.h"
 #include "shards/modules.h"
 #include "shards/peers/identity.h"
 #include "shards/shutdown.h"
@@ -274,66 +276,13 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
     return GF_OK;
 }
 
-/* The text up to the next space, which is taken off `rest`; empty at the end. */
-static struct gf_bytes word_next(struct gf_bytes *rest)
-{
-    struct gf_bytes word = {0};
-
-    while (rest->size > 0 && rest->data[0] == ' ')
-        *rest = (struct gf_bytes){.data = rest->data + 1, .size = rest->size - 1};
-    word.data = rest->data;
-    while (word.size < rest->size && word.data[word.size] != ' ')
-        word.size++;
-    *rest = (struct gf_bytes){.data = rest->data + word.size, .size = rest->size - word.size};
-    return word;
-}
-
-/* Disables the commands that are listed by their own names, or else those listed by other names.
- * An unknown name is no error: Redis has commands that this server lacks. */
-static void disable_commands(struct gf_server *server, bool by_own_name)
-{
-    struct gf_registry *registry = server->plugins_newest->registry;
-    struct gf_bytes rest = gf_bytes_of(server->settings.disabled_commands);
-    struct gf_bytes name;
-
-    while ((name = word_next(&rest)).size > 0) {
-        bool is_own_name = gf_registry_find(registry, name) != NULL;
-
-        if (is_own_name == by_own_name && !gf_registry_disable(registry, name))
-            gf_log_line(GF_LOG_NOTICE, "disabled-commands: there is no command %.*s",
-                        (int)name.size, name.data);
-    }
-}
-
-static int rename_commands(struct gf_server *server, char *ret_why, size_t why_size)
-{
-    struct gf_registry *registry = server->plugins_newest->registry;
-    struct gf_bytes rest = gf_bytes_of(server->settings.renamed_commands);
-    struct gf_bytes name;
-
-    while ((name = word_next(&rest)).size > 0) {
-        struct gf_bytes new_name = word_next(&rest);
-        int error = new_name.size > 0 ? gf_registry_rename(registry, name, new_name) : GF_EINVAL;
-
-        if (error == GF_ENOENT) {
-            gf_log_line(GF_LOG_NOTICE, "rename-command: there is no command %.*s", (int)name.size,
-                        name.data);
-        } else if (error != GF_OK) {
-            snprintf(ret_why, why_size, "rename-command %.*s: the new name is %s", (int)name.size,
-                     name.data, error == GF_EEXIST ? "taken" : "missing");
-            return GF_EINVAL;
-        }
-    }
-    return GF_OK;
-}
-
 int gf_server_load(struct gf_server *server, char *ret_why, size_t why_size)
 {
     struct gf_bytes rest = gf_bytes_of(server->settings.load_module);
     struct gf_bytes word;
     int error = GF_OK;
 
-    while (error == GF_OK && (word = word_next(&rest)).size > 0) {
+    while (error == GF_OK && (word = gf_word_list_next(&rest)).size > 0) {
         const struct gf_module *module;
         char *path = gf_alloc_zero(GF_MEMORY_OTHER, word.size + 1);
 
@@ -343,10 +292,9 @@ int gf_server_load(struct gf_server *server, char *ret_why, size_t why_size)
             error = gf_plugin_set_add(&server->plugins_newest, module, path, ret_why, why_size);
         gf_free(GF_MEMORY_OTHER, path);
     }
-    disable_commands(server, true); /* first: their names become free for others */
     if (error == GF_OK)
-        error = rename_commands(server, ret_why, why_size);
-    disable_commands(server, false);
+        error = gf_renaming_apply(server->plugins_newest->registry, &server->settings, ret_why,
+                                  why_size);
     server->plugins = server->plugins_newest;
     return error;
 }

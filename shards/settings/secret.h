@@ -8,6 +8,7 @@ struct gf_bytes;
 struct gf_command;
 struct gf_option;
 
+/* gf_settings_is_secret - `row` may be NULL. */
 bool gf_settings_is_secret(const struct gf_option *row);
 
 /* gf_config_is_secret - the index-th word of a request must not be shown to anybody: a password

@@ -18,6 +18,7 @@
 #include "shards/settings/options.def"
 #include "shards/settings/redis_options.def"
 
+struct gf_buf;
 struct gf_driver;
 struct gf_release;
 
@@ -93,6 +94,7 @@ struct gf_settings_source {
     char **argv;
     char **environment;       /* NAME=value, ends with NULL */
     struct gf_driver *driver; /* reads the config file */
+    struct gf_buf *warnings; /* NULL, or empty: after a success, has a line for each, for the log */
 };
 
 /* gf_settings_load - defaults, file, environment, command line, and the checks across options.
@@ -105,11 +107,12 @@ int gf_settings_load(struct gf_settings *settings, const struct gf_settings_sour
                      enum gf_settings_action *ret_action, const char **ret_config_path,
                      char *ret_why, size_t why_size);
 
-/* gf_settings_log_unknown_variables - warns of each GOFISH_ variable that names no option. */
-void gf_settings_log_unknown_variables(char **environment);
+/* gf_settings_skip_bom - the text of a file without the UTF-8 byte order mark at its start. */
+struct gf_bytes gf_settings_skip_bom(struct gf_bytes text);
 
-/* gf_settings_bom_size - bytes of the UTF-8 byte order mark at the start of a file; 0 if none. */
-size_t gf_settings_bom_size(struct gf_bytes text);
+/* gf_settings_line_next - takes a line and its end (LF, CR LF or CR) off `rest`. Returns the line
+ * without its end. */
+struct gf_bytes gf_settings_line_next(struct gf_bytes *rest);
 
 /* gf_settings_read - what the text of a config file says, without the lines that are wrong.
  * `driver` reads the files that it includes. Returns GF_OK or GF_EINVAL. */

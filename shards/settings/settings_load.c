@@ -1,14 +1,10 @@
 /* Where options come from at start: the config file, variables, the command line.
  *
  * A line of the file is a name and words, split as a client's inline commands are, which is how
- * Redis reads its own. Most options take one word. `include`, `rename-command` and `save` are
- * directives with rules of their own.
- *
- * Loading goes on after a mistake, so that one start reports all of them.
+ * Redis reads its own. directive.h says what they mean; only `include` is handled here.
  */
 #include "shards/settings/settings.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -19,242 +15,131 @@
 #include "core/error.h"
 #include "protocol/inline.h"
 #include "protocol/parser.h"
+#include "shards/settings/default_user.h"
+#include "shards/settings/directive.h"
+#include "shards/settings/foreign.h"
+#include "shards/settings/old_line.h"
+#include "shards/settings/secret.h"
 
-#define VALUE_SHOWN_MAX 64 /* bytes of a wrong value in its error message */
-#define INCLUDES_MAX 16    /* files that include each other, one in the other */
+#define INCLUDES_MAX 16 /* files that include each other, one in the other */
 #define WHY_SIZE 512
 #define MORE_MISTAKES "... and more"
 
-struct loader {
-    struct gf_settings *settings;
-    struct gf_driver *driver; /* reads files */
-    const char *source;       /* the file or variable that is being read; NULL: the command line */
-    uint32_t line;            /* of that file; 0: it is a variable */
-    uint32_t depth;           /* files that are open */
-    bool gave_up;             /* files include each other: no further one is read */
-    bool names_durability;    /* `durability` itself was given */
-    bool saves_nothing;       /* the last `save` was empty */
-    struct gf_buf mistakes;   /* one line for each */
-};
-
-/* Notes a mistake at the place that is being read. */
-static __attribute__((format(printf, 2, 3))) void complain(struct loader *loader,
-                                                           const char *format, ...)
-{
-    char text[WHY_SIZE] = "";
-    va_list args;
-
-    if (loader->line > 0)
-        snprintf(text, sizeof(text), "%s line %u: ", loader->source, loader->line);
-    else if (loader->source)
-        snprintf(text, sizeof(text), "environment %.*s: ", (int)strcspn(loader->source, "="),
-                 loader->source);
-    gf_buf_add_text(&loader->mistakes, loader->mistakes.size > 0 ? "\n" : "");
-    gf_buf_add_text(&loader->mistakes, text);
-    va_start(args, format);
-    vsnprintf(text, sizeof(text), format, args);
-    va_end(args);
-    gf_buf_add_text(&loader->mistakes, text);
-}
-
-/* The words behind a name, on a line or behind a flag. */
-struct values {
-    const struct gf_bytes *words;
-    uint32_t count;
-};
-
-/* Sets one row from text, with the option's public name and the text in front of any complaint. */
-static void set_option(struct loader *loader, struct gf_bytes name, struct gf_bytes value)
-{
-    const struct gf_option *row = gf_settings_find(name);
-    char why[256];
-    char public_name[64];
-
-    if (!row)
-        complain(loader, "unknown option '%.*s'; --help lists them", (int)name.size, name.data);
-    else if (gf_settings_set(loader->settings, row, value, why, sizeof(why)) != GF_OK)
-        complain(loader, "%s '%.*s': %s%s", gf_option_public_name(row, public_name),
-                 (int)(value.size < VALUE_SHOWN_MAX ? value.size : VALUE_SHOWN_MAX), value.data,
-                 why, row->type == GF_OPTION_SIZE ? ", for example 512mb" : "");
-    loader->names_durability |= gf_bytes_is(name, "durability");
-}
-
-/* Never without data: a value may be empty. */
-static struct gf_bytes buf_bytes(const struct gf_buf *buf)
-{
-    return (struct gf_bytes){.data = buf->size > 0 ? buf->data : "", .size = buf->size};
-}
-
-/* Where only the default works, any number will do: the complaint is to be about that. */
-bool gf_settings_takes_words(struct gf_bytes name)
-{
-    static const char *const lists[] = {
-        "bind",
-        "client-output-buffer-limit",
-        "disabled-commands",
-        "load-module",
-        "oom-score-adj-values",
-        "rename-command",
-        "renamed-commands",
-        "save",
-        "shutdown-on-sigint",
-        "shutdown-on-sigterm",
-    };
-    const struct gf_option *row = gf_settings_find(name);
-
-    for (size_t i = 0; i < GF_COUNT(lists); i++) {
-        if (gf_bytes_is(name, lists[i]))
-            return true;
-    }
-    return row && gf_option_is_constant(row);
-}
-
-/* What an option is set to by these words. */
-static void take_option(struct loader *loader, struct gf_bytes name, struct values values)
-{
-    bool has_hashes = gf_bytes_is(name, "user"); /* of passwords: they begin with # */
-    const char *mistake = NULL;
-    struct gf_buf text = {0};
-
-    for (uint32_t i = 0; i < values.count; i++) {
-        if (i > 0 && !has_hashes && values.words[i].size > 0 && values.words[i].data[0] == '#')
-            mistake = "is followed by a comment, which needs a line of its own";
-        gf_buf_add_text(&text, i > 0 ? " " : "");
-        gf_buf_add(&text, values.words[i]);
-    }
-    if (values.count == 0)
-        mistake = "needs a value";
-    else if (!mistake && values.count > 1 && !gf_settings_takes_words(name))
-        mistake = "takes one value; one with spaces must be in quotes";
-    if (mistake && gf_settings_find(name))
-        complain(loader, "%.*s %s", (int)name.size, name.data, mistake);
-    else
-        set_option(loader, name, buf_bytes(&text));
-    gf_buf_deinit(&text);
-}
-
-/* Adds words to an option whose value is `list` so far. */
-static void extend_option(struct loader *loader, const char *name, const char *list,
-                          struct values values)
-{
-    struct gf_buf text = {0};
-
-    gf_buf_add_text(&text, list);
-    for (uint32_t i = 0; i < values.count; i++) {
-        gf_buf_add_text(&text, text.size > 0 ? " " : "");
-        gf_buf_add(&text, values.words[i]);
-    }
-    set_option(loader, gf_bytes_of(name), buf_bytes(&text));
-    gf_buf_deinit(&text);
-}
-
-static bool is_one_word(struct gf_bytes text)
-{
-    return text.size > 0 && !memchr(text.data, ' ', text.size);
-}
-
-static void take_renamed(struct loader *loader, struct values values)
-{
-    const struct gf_settings *settings = loader->settings;
-    struct values command = {.words = values.words, .count = 1};
-
-    if (values.count == 2 && values.words[1].size == 0)
-        extend_option(loader, "disabled-commands", settings->disabled_commands, command);
-    else if (values.count == 2 && is_one_word(values.words[0]) && is_one_word(values.words[1]))
-        extend_option(loader, "renamed-commands", settings->renamed_commands, values);
-    else
-        complain(loader, "rename-command takes a command and a new name without spaces, or \"\"");
-}
-
-/* The log has each change sooner than any snapshot would. Only "never" makes a difference. */
-static void take_save(struct loader *loader, struct values values)
-{
-    loader->saves_nothing = true;
-    for (uint32_t i = 0; i < values.count; i++) {
-        loader->saves_nothing &= values.words[i].size == 0;
-        if (gf_bytes_match(GF_BYTES("*[^0-9 ]*"), values.words[i], false)) {
-            complain(loader, "save takes numbers of seconds and changes, or \"\"");
-            return;
-        }
-    }
-}
-
-/* CONFIG REWRITE of Redis adds such a line to every file. It restricts nothing. */
-static bool is_unrestricted_default_user(struct values values)
-{
-    static const char *const words[] = {"default", "on", "nopass", "~*", "+@all"};
-    size_t next = 0;
-
-    for (uint32_t i = 0; i < values.count; i++) {
-        struct gf_bytes word = values.words[i];
-
-        if (next < GF_COUNT(words) && gf_bytes_is(word, words[next]))
-            next++;
-        else if (!gf_bytes_is(word, "&*") && !gf_bytes_is(word, "sanitize-payload"))
-            return false;
-    }
-    return next == GF_COUNT(words);
-}
-
-static void take_included(struct loader *loader, struct values values);
+static void take_included(struct gf_loader *loader, struct gf_values values);
 
 /* A line of a file, a variable, or a flag. */
-static void take(struct loader *loader, struct gf_bytes name, struct values values)
+static void take(struct gf_loader *loader, struct gf_bytes name, struct gf_values values)
 {
-    if (gf_bytes_is(name, "save"))
-        take_save(loader, values);
-    else if (gf_bytes_is(name, "rename-command"))
-        take_renamed(loader, values);
-    else if (gf_bytes_is(name, "include"))
+    if (gf_bytes_is(name, "include"))
         take_included(loader, values);
-    else if (!gf_bytes_is(name, "user") || !is_unrestricted_default_user(values))
-        take_option(loader, name, values);
+    else
+        gf_directive_take(loader, name, values);
 }
 
 /* ---- the config file ----------------------------------------------------------------------- */
 
-/* One line: "name value", a comment, or nothing. */
-static void take_line(struct loader *loader, struct gf_bytes line)
+/* "name value ...", by the rules of Redis. */
+static void take_words(struct gf_loader *loader, struct gf_bytes line)
 {
     uint32_t capacity = (uint32_t)(line.size / 2 + 1);
     struct gf_words words = {0};
 
-    while (line.size > 0 && memchr(" \t\r", line.data[0], 3)) {
+    words.items = gf_alloc(GF_MEMORY_BUFFERS, capacity * sizeof(*words.items));
+    words.capacity = capacity;
+    if (!gf_inline_split(line, &words))
+        gf_loader_complain(loader, "a quote is missing, or one is inside a word");
+    else if (words.count > 0)
+        take(loader, words.items[0],
+             (struct gf_values){.words = words.items + 1, .count = words.count - 1});
+    gf_words_deinit(&words);
+}
+
+/* Whether an old value is taken. If it is not, the mistake of the first reading is enough. */
+static bool take_old_value(struct gf_loader *loader, struct gf_bytes name, struct gf_bytes value)
+{
+    size_t mistakes_size = loader->mistakes.size;
+
+    gf_directive_take(loader, name, (struct gf_values){.words = &value, .count = 1});
+    if (loader->mistakes.size > mistakes_size) {
+        loader->mistakes.size = mistakes_size;
+        return false;
+    }
+    gf_loader_warn(loader, "%.*s %s", (int)name.size, name.data,
+                   value.size == 0 ? "has no value, and is read as empty; write \"\""
+                                   : "is read as the whole rest of the line, with any quotes and "
+                                     "comments; put the value in double quotes, with \\ before "
+                                     "each \" and \\");
+    return true;
+}
+
+/* Another password or data directory than before an upgrade must not go unnoticed. A value with
+ * these two characters cannot be written so that both readings agree. */
+static void compare_old_value(struct gf_loader *loader, struct gf_bytes name, struct gf_bytes old)
+{
+    const struct gf_settings *settings = loader->settings;
+    const char *value = gf_bytes_is(name, "dir") ? settings->dir : settings->requirepass;
+
+    if ((gf_bytes_is(name, "dir") || gf_bytes_is(name, "requirepass")) && !strpbrk(value, "\"\\") &&
+        !gf_bytes_equal(old, gf_bytes_of(value)))
+        gf_loader_warn(loader,
+                       "%.*s: quotes and backslashes are read as in Redis, while the first release "
+                       "kept them in the value; write the value in plain double quotes",
+                       (int)name.size, name.data);
+}
+
+/* One line: "name value", a comment, or nothing. */
+static void take_line(struct gf_loader *loader, struct gf_bytes line)
+{
+    size_t mistakes_size = loader->mistakes.size;
+    struct gf_bytes name;
+    struct gf_bytes value;
+
+    while (line.size > 0 && memchr(" \t", line.data[0], 2)) {
         line.data++;
         line.size--;
     }
     if (line.size == 0 || line.data[0] == '#')
         return;
-    words.items = gf_alloc(GF_MEMORY_BUFFERS, capacity * sizeof(*words.items));
-    words.capacity = capacity;
-    if (!gf_inline_split(line, &words))
-        complain(loader, "a quote is missing, or one is inside a word");
-    else if (words.count > 0)
-        take(loader, words.items[0],
-             (struct values){.words = words.items + 1, .count = words.count - 1});
-    gf_words_deinit(&words);
+    take_words(loader, line);
+    if (!gf_old_line_read(line, &name, &value))
+        return;
+    if (loader->mistakes.size == mistakes_size)
+        compare_old_value(loader, name, value);
+    else if (take_old_value(loader, name, value))
+        loader->mistakes.size = mistakes_size;
 }
 
-size_t gf_settings_bom_size(struct gf_bytes text)
+struct gf_bytes gf_settings_line_next(struct gf_bytes *rest)
 {
-    return text.size >= 3 && memcmp(text.data, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+    struct gf_bytes line = {.data = rest->data};
+    size_t taken;
+
+    while (line.size < rest->size && !memchr("\r\n", line.data[line.size], 2))
+        line.size++;
+    taken = line.size;
+    taken += taken < rest->size && line.data[taken] == '\r';
+    taken += taken < rest->size && line.data[taken] == '\n';
+    *rest = (struct gf_bytes){.data = rest->data + taken, .size = rest->size - taken};
+    return line;
 }
 
-static void take_text(struct loader *loader, const char *path, struct gf_bytes text)
+struct gf_bytes gf_settings_skip_bom(struct gf_bytes text)
+{
+    if (text.size < 3 || memcmp(text.data, "\xef\xbb\xbf", 3) != 0)
+        return text;
+    return (struct gf_bytes){.data = text.data + 3, .size = text.size - 3};
+}
+
+static void take_text(struct gf_loader *loader, const char *path, struct gf_bytes text)
 {
     const char *outer_source = loader->source;
     uint32_t outer_line = loader->line;
-    size_t start = gf_settings_bom_size(text);
+    struct gf_bytes rest = gf_settings_skip_bom(text);
 
     loader->source = path;
     loader->depth++;
-    for (loader->line = 1; start < text.size && !loader->gave_up; loader->line++) {
-        const char *end = memchr(text.data + start, '\n', text.size - start);
-        size_t size = end ? (size_t)(end - (text.data + start)) : text.size - start;
-
-        take_line(loader, (struct gf_bytes){.data = text.data + start, .size = size});
-        start += size + 1;
-    }
+    for (loader->line = 1; rest.size > 0 && !loader->gave_up; loader->line++)
+        take_line(loader, gf_settings_line_next(&rest));
     loader->depth--;
     loader->source = outer_source;
     loader->line = outer_line;
@@ -262,7 +147,7 @@ static void take_text(struct loader *loader, const char *path, struct gf_bytes t
 
 int gf_settings_read(struct gf_settings *settings, struct gf_driver *driver, struct gf_bytes text)
 {
-    struct loader loader = {.settings = settings, .driver = driver};
+    struct gf_loader loader = {.settings = settings, .driver = driver};
     int error;
 
     take_text(&loader, "", text);
@@ -271,39 +156,40 @@ int gf_settings_read(struct gf_settings *settings, struct gf_driver *driver, str
     else
         gf_settings_derive_durability(settings, loader.saves_nothing);
     error = loader.mistakes.size > 0 ? GF_EINVAL : GF_OK;
-    gf_buf_deinit(&loader.mistakes);
+    gf_loader_deinit(&loader);
     return error;
 }
 
-static void take_file(struct loader *loader, const char *path)
+static void take_file(struct gf_loader *loader, const char *path)
 {
     char *data;
     size_t size;
     int error;
 
     if (loader->depth == INCLUDES_MAX) {
-        complain(loader, "include: the files include each other");
+        gf_loader_complain(loader, "include: the files include each other");
         loader->gave_up = true;
         return;
     }
     error = loader->driver->ops->file_read(loader->driver, path, &data, &size);
     if (error != GF_OK) {
-        complain(loader, "cannot read %s: %s", path,
-                 error == GF_EINVAL ? "it is not a file" : gf_error_text(error));
+        gf_loader_complain(loader, "cannot read %s: %s", path,
+                           error == GF_EINVAL ? "it is not a file" : gf_error_text(error));
         return;
     }
+    loader->files_count++;
     take_text(loader, path, (struct gf_bytes){.data = data, .size = size});
     gf_free(GF_MEMORY_OTHER, data);
 }
 
 /* A folder that is searched for the files of an `include` with wildcards. */
 struct folder {
-    struct loader *loader;
+    struct gf_loader *loader;
     const char *path;    /* with the / at its end; empty: where the server was started */
     const char *pattern; /* the rest of the path */
 };
 
-static void take_folder(struct loader *loader, const char *path, const char *pattern);
+static void take_folder(struct gf_loader *loader, const char *path, const char *pattern);
 
 static void take_matching(void *context, const char *name)
 {
@@ -327,14 +213,14 @@ static void take_matching(void *context, const char *name)
 
 /* A pattern may match nothing, and a wildcard for folders may match a file. But a folder that the
  * server may not read could hide a password. */
-static void take_folder(struct loader *loader, const char *path, const char *pattern)
+static void take_folder(struct gf_loader *loader, const char *path, const char *pattern)
 {
     struct folder folder = {.loader = loader, .path = path, .pattern = pattern};
     const char *name = path[0] ? path : ".";
     int error = loader->driver->ops->dir_list(loader->driver, name, take_matching, &folder);
 
-    if (error == GF_EACCES)
-        complain(loader, "cannot read %s: %s", name, gf_error_text(error));
+    if (error == GF_EACCES || error == GF_EMFILE || error == GF_ENOMEM)
+        gf_loader_complain(loader, "cannot read %s: %s", name, gf_error_text(error));
 }
 
 static char *text_create(const char *data, size_t size)
@@ -342,14 +228,15 @@ static char *text_create(const char *data, size_t size)
     return memcpy(gf_alloc_zero(GF_MEMORY_OTHER, size + 1), data, size);
 }
 
-static void take_included(struct loader *loader, struct values values)
+static void take_included(struct gf_loader *loader, struct gf_values values)
 {
+    uint32_t files_count = loader->files_count;
     const char *pattern;
     char *folder = NULL;
     char *path;
 
     if (values.count != 1 || values.words[0].size == 0) {
-        complain(loader, "include takes one file, or a pattern for several");
+        gf_loader_complain(loader, "include takes one file, or a pattern for several");
         return;
     }
     path = text_create(values.words[0].data, values.words[0].size);
@@ -359,6 +246,8 @@ static void take_included(struct loader *loader, struct values values)
             pattern--;
         folder = text_create(path, (size_t)(pattern - path));
         take_folder(loader, folder, pattern);
+        if (loader->files_count == files_count)
+            gf_loader_warn(loader, "include: no file matches %s", path);
     } else {
         take_file(loader, path);
     }
@@ -369,9 +258,9 @@ static void take_included(struct loader *loader, struct values values)
 /* ---- variables and flags ------------------------------------------------------------------- */
 
 /* Kubernetes puts such variables into every pod, for each service whose name begins with gofish. */
-static bool is_service_link(const char *variable, struct gf_bytes name)
+static bool is_service_link(struct gf_bytes name, const char *value)
 {
-    return gf_bytes_match(GF_BYTES("*_PORT=*://*"), gf_bytes_of(variable), false) ||
+    return (gf_bytes_match(GF_BYTES("*PORT"), name, false) && strstr(value, "://")) ||
            gf_bytes_match(GF_BYTES("*PORT_[0-9]*"), name, false) ||
            gf_bytes_match(GF_BYTES("*SERVICE_*"), name, false);
 }
@@ -386,34 +275,25 @@ static struct gf_bytes variable_name(const char *variable)
         return GF_BYTES("");
     name.data = variable + strlen(prefix);
     name.size = strcspn(name.data, "=");
-    return is_service_link(variable, name) ? GF_BYTES("") : name;
+    return is_service_link(name, name.data + name.size + 1) ? GF_BYTES("") : name;
 }
 
-static void take_environment(struct loader *loader, char **environment)
+static void take_environment(struct gf_loader *loader, char **environment)
 {
     for (; environment && *environment; environment++) {
         struct gf_bytes name = variable_name(*environment);
         struct gf_bytes value;
 
-        if (!gf_settings_find(name))
+        if (name.size == 0)
             continue;
         value = gf_bytes_of(name.data + name.size + 1);
         loader->source = *environment;
-        take(loader, name, (struct values){.words = &value, .count = 1});
+        if (gf_settings_find(name))
+            take(loader, name, (struct gf_values){.words = &value, .count = 1});
+        else
+            gf_loader_warn(loader, "it is ignored: there is no such option; --help lists them");
     }
     loader->source = NULL;
-}
-
-void gf_settings_log_unknown_variables(char **environment)
-{
-    for (; *environment; environment++) {
-        struct gf_bytes name = variable_name(*environment);
-
-        if (name.size > 0 && !gf_settings_find(name))
-            gf_log_line(GF_LOG_WARNING,
-                        "GOFISH_%.*s is ignored: there is no such option; --help lists them",
-                        (int)name.size, name.data);
-    }
 }
 
 /* `gofish redis.conf`: a file of options, as redis-server takes it. */
@@ -435,11 +315,13 @@ static uint32_t flag_words(const struct gf_settings_source *source, int index, s
     }
     if (gf_settings_takes_words(name) || (row && row->type == GF_OPTION_BOOL && count == 0))
         return count;
-    return count > 0 || index < source->argc ? 1 : 0; /* a password may begin with -- */
+    /* A password may begin with --. */
+    return count > 0 ||
+           (index < source->argc && !gf_directive_is_flag(gf_bytes_of(source->argv[index])));
 }
 
 /* --name word ..., and a BOOL alone is `yes`. */
-static void take_flag(struct loader *loader, struct gf_bytes name, char **argv, uint32_t count)
+static void take_flag(struct gf_loader *loader, struct gf_bytes name, char **argv, uint32_t count)
 {
     const struct gf_option *row = gf_settings_find(name);
     struct gf_bytes *words = gf_alloc(GF_MEMORY_OTHER, (count + 1) * sizeof(*words));
@@ -448,38 +330,47 @@ static void take_flag(struct loader *loader, struct gf_bytes name, char **argv, 
         words[i] = gf_bytes_of(argv[i]);
     if (count == 0 && row && row->type == GF_OPTION_BOOL)
         words[count++] = GF_BYTES("yes");
-    take(loader, name, (struct values){.words = words, .count = count});
+    take(loader, name, (struct gf_values){.words = words, .count = count});
     gf_free(GF_MEMORY_OTHER, words);
 }
 
+/* "name" of --name, --name=value and "--name value". Empty if the argument is no flag. */
+static struct gf_bytes flag_name(const char *argument)
+{
+    if (strncmp(argument, "--", 2) != 0)
+        return GF_BYTES("");
+    return (struct gf_bytes){.data = argument + 2, .size = strcspn(argument + 2, " =")};
+}
+
+/* The argument is not shown: it may be a password, or the second word of one. */
+static void refuse_argument(struct gf_loader *loader, int index)
+{
+    gf_loader_complain(
+        loader,
+        "unexpected argument number %d: options begin with --, a value with spaces needs "
+        "quotes, a config file is the first word",
+        index);
+}
+
 /* --name value, --name=value, or "--name value" as one argument. */
-static void take_flags(struct loader *loader, const struct gf_settings_source *source)
+static void take_flags(struct gf_loader *loader, const struct gf_settings_source *source)
 {
     for (int i = 1; i < source->argc; i++) {
-        char *flag = source->argv[i];
-        char *equals = strchr(flag, '=');
-        struct gf_bytes name;
+        struct gf_bytes name = flag_name(source->argv[i]);
+        char *behind = source->argv[i] + (name.size > 0 ? 2 + name.size : 0);
 
         if (is_config_path(source, i))
             continue;
-        if (strncmp(flag, "--", 2) != 0) {
-            complain(
-                loader,
-                "unexpected argument '%s': options begin with --, a config file is the first word",
-                flag);
+        if (name.size == 0) {
+            refuse_argument(loader, i);
             return;
         }
-        if (flag[strcspn(flag, " =")] == ' ') {
-            take_line(loader, gf_bytes_of(flag + 2));
-            continue;
-        }
-        name = gf_bytes_of(flag + 2);
-        if (equals)
-            name.size = (size_t)(equals - flag - 2);
-        if (gf_bytes_is(name, "config")) {
-            i += equals ? 0 : 1;
-        } else if (equals) {
-            take_flag(loader, name, (char *[]){equals + 1}, 1);
+        if (*behind == ' ') {
+            take_words(loader, gf_bytes_of(name.data));
+        } else if (gf_bytes_is(name, "config")) {
+            i += *behind == '=' ? 0 : 1;
+        } else if (*behind == '=') {
+            take_flag(loader, name, (char *[]){behind + 1}, 1);
         } else {
             uint32_t count = flag_words(source, i + 1, name);
 
@@ -489,38 +380,63 @@ static void take_flags(struct loader *loader, const struct gf_settings_source *s
     }
 }
 
-/* --help, --version and --config are looked for first: they decide what else is read. */
-static int settings_scan_flags(const struct gf_settings_source *source,
-                               enum gf_settings_action *ret_action, const char **ret_config_path,
-                               char *ret_why, size_t why_size)
+/* The config file that the argument at `index` names; NULL: it is about something else. */
+static const char *config_path_at(struct gf_loader *loader, const struct gf_settings_source *source,
+                                  int index)
 {
-    *ret_action = GF_SETTINGS_RUN;
-    *ret_config_path = NULL;
+    struct gf_bytes name = flag_name(source->argv[index]);
+
+    if (is_config_path(source, index))
+        return source->argv[index];
+    if (!gf_bytes_is(name, "config") || name.data[name.size] == ' ')
+        return NULL;
+    if (name.data[name.size] == '=')
+        return name.data + name.size + 1;
+    if (flag_words(source, index + 1, name) == 1)
+        return source->argv[index + 1];
+    gf_loader_complain(loader, "--config needs a file");
+    return NULL;
+}
+
+/* CONFIG REWRITE needs one file that says everything, so a second one is refused. */
+static const char *config_path_find(struct gf_loader *loader,
+                                    const struct gf_settings_source *source)
+{
+    const char *found = NULL;
+
+    for (int i = 1; i < source->argc; i++) {
+        const char *path = config_path_at(loader, source, i);
+
+        if (path && found && strcmp(path, found) != 0)
+            gf_loader_complain(loader,
+                               "only one config file is read; name the other in an `include` line");
+        else if (path)
+            found = path;
+    }
+    return found;
+}
+
+static enum gf_settings_action action_find(const struct gf_settings_source *source)
+{
+    enum gf_settings_action action = GF_SETTINGS_RUN;
+
     for (int i = 1; i < source->argc; i++) {
         const char *flag = source->argv[i];
+        struct gf_bytes name = flag_name(flag);
 
-        if (strcmp(flag, "--help") == 0 || strcmp(flag, "-h") == 0) {
-            *ret_action = GF_SETTINGS_HELP;
-        } else if (strcmp(flag, "--version") == 0 || strcmp(flag, "-v") == 0) {
-            *ret_action = GF_SETTINGS_VERSION;
-        } else if (is_config_path(source, i)) {
-            *ret_config_path = flag;
-        } else if (strncmp(flag, "--config=", 9) == 0) {
-            *ret_config_path = flag + 9;
-        } else if (strcmp(flag, "--config") == 0) {
-            if (i + 1 == source->argc) {
-                snprintf(ret_why, why_size, "--config needs a file");
-                return GF_EINVAL;
-            }
-            *ret_config_path = source->argv[++i];
-        }
+        if (strcmp(flag, "--help") == 0 || strcmp(flag, "-h") == 0)
+            action = GF_SETTINGS_HELP;
+        else if (strcmp(flag, "--version") == 0 || strcmp(flag, "-v") == 0)
+            action = GF_SETTINGS_VERSION;
+        else if (gf_settings_is_secret(gf_settings_find(name)) && name.data[name.size] == '\0')
+            i++; /* a password may be -v */
     }
-    return GF_OK;
+    return action;
 }
 
 /* Variables and flags, and what follows for durability. An explicit `durability` overrules Redis's
  * words in the file; without one, the words of all sources decide together. */
-static void take_overrides(struct loader *loader, const struct gf_settings_source *source)
+static void take_overrides(struct gf_loader *loader, const struct gf_settings_source *source)
 {
     struct gf_settings *settings = loader->settings;
     int appendonly = settings->appendonly;
@@ -538,7 +454,7 @@ static void take_overrides(struct loader *loader, const struct gf_settings_sourc
     gf_settings_derive_durability(settings, loader->saves_nothing);
 }
 
-static void load(struct loader *loader, const struct gf_settings_source *source,
+static void load(struct gf_loader *loader, const struct gf_settings_source *source,
                  const char *config_path)
 {
     struct gf_settings *settings = loader->settings;
@@ -547,10 +463,12 @@ static void load(struct loader *loader, const struct gf_settings_source *source,
     if (config_path)
         take_file(loader, config_path);
     take_overrides(loader, source);
+    gf_default_user_check(loader);
+    gf_foreign_check(loader);
     if (gf_settings_check(settings, why, sizeof(why)) != GF_OK)
-        complain(loader, "%s", why);
+        gf_loader_complain(loader, "%s", why);
     if (settings->bind[strspn(settings->bind, " ")] == '\0')
-        complain(loader, "bind: names no address to listen on; try --bind 127.0.0.1");
+        gf_loader_complain(loader, "bind: names no address to listen on; try --bind 127.0.0.1");
 }
 
 static void mistakes_format(const struct gf_buf *mistakes, char *text, size_t capacity)
@@ -566,18 +484,22 @@ int gf_settings_load(struct gf_settings *settings, const struct gf_settings_sour
                      enum gf_settings_action *ret_action, const char **ret_config_path,
                      char *ret_why, size_t why_size)
 {
-    struct loader loader = {.settings = settings, .driver = source->driver};
-    int error = settings_scan_flags(source, ret_action, ret_config_path, ret_why, why_size);
+    struct gf_loader loader = {.settings = settings, .driver = source->driver};
+    int error = GF_OK;
 
     gf_settings_init(settings);
-    if (error == GF_OK && *ret_action == GF_SETTINGS_RUN)
+    *ret_action = action_find(source);
+    *ret_config_path = config_path_find(&loader, source);
+    if (*ret_action == GF_SETTINGS_RUN)
         load(&loader, source, *ret_config_path);
     if (loader.mistakes.size > 0) {
         mistakes_format(&loader.mistakes, ret_why, why_size);
-        error = GF_EINVAL;
-    }
-    gf_buf_deinit(&loader.mistakes);
-    if (error != GF_OK)
         gf_settings_deinit(settings);
+        error = GF_EINVAL;
+    } else if (source->warnings) {
+        *source->warnings = loader.warnings;
+        loader.warnings = (struct gf_buf){0};
+    }
+    gf_loader_deinit(&loader);
     return error;
 }

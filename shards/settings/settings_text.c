@@ -6,6 +6,7 @@
 
 #include "core/alloc.h"
 #include "core/buf.h"
+#include "shards/settings/word_list.h"
 
 #define HELP_WIDTH 78 /* of a line of names */
 
@@ -142,33 +143,55 @@ static void append_value(struct gf_buf *buf, struct gf_bytes value, bool is_list
 }
 
 /* "name value", as Redis, too, would read it back. */
-static void append_setting(struct gf_buf *buf, const struct gf_settings *settings,
-                           const struct gf_option *row)
+static void append_line(struct gf_buf *buf, const struct gf_option *row, struct gf_bytes value)
 {
     char name[64];
-    char number[GF_SETTINGS_VALUE_SIZE];
 
     gf_buf_add_text(buf, gf_option_public_name(row, name));
     gf_buf_add_text(buf, " ");
-    append_value(buf, gf_settings_value(settings, row, number),
-                 gf_settings_takes_words(gf_bytes_of(name)));
+    append_value(buf, value, gf_settings_takes_words(gf_bytes_of(name)));
     gf_buf_add_text(buf, "\n");
 }
 
-/* The option that a line sets, or NULL for comments, empty lines and what is not known. Lines that
- * say when Redis is to save are left for it. */
+static void append_setting(struct gf_buf *buf, const struct gf_settings *settings,
+                           const struct gf_option *row)
+{
+    char number[GF_SETTINGS_VALUE_SIZE];
+
+    append_line(buf, row, gf_settings_value(settings, row, number));
+}
+
+/* Of an option whose lines add up: the items that the file does not have. */
+static void append_items(struct gf_buf *buf, const struct gf_settings *settings,
+                         const struct gf_settings *said, const struct gf_option *row)
+{
+    char number[GF_SETTINGS_VALUE_SIZE]; /* unused: the values are texts */
+    struct gf_buf items = {0};
+
+    gf_word_list_add_missing(&items, row, gf_settings_value(settings, row, number),
+                             gf_settings_value(said, row, number));
+    if (items.size > 0)
+        append_line(buf, row, (struct gf_bytes){.data = items.data, .size = items.size});
+    gf_buf_deinit(&items);
+}
+
+/* The option that a line sets, or NULL for a line that always stays: a comment, what is not known,
+ * a line that adds to others, and one that says when Redis is to save. */
 static const struct gf_option *line_option(struct gf_bytes line)
 {
+    const struct gf_option *row;
     size_t size = 0;
 
     while (line.size > 0 && (line.data[0] == ' ' || line.data[0] == '\t')) {
         line.data++;
         line.size--;
     }
-    while (size < line.size && !memchr(" \t\r", line.data[size], 3))
+    while (size < line.size && !memchr(" \t", line.data[size], 2))
         size++;
     line.size = size;
-    return gf_bytes_is(line, "save") ? NULL : gf_settings_find(line);
+    /* A `user` line holds the password, and must not outlast it. */
+    row = gf_settings_find(gf_bytes_is(line, "user") ? GF_BYTES("requirepass") : line);
+    return !row || gf_bytes_is(line, "save") || gf_word_list_item_words(row) > 0 ? NULL : row;
 }
 
 /* What the file does not say, or takes back further down or in a file that it includes. */
@@ -182,8 +205,10 @@ static void append_missing(struct gf_buf *buf, const struct gf_settings *setting
     gf_settings_init(&said);
     (void)gf_settings_read(&said, driver, (struct gf_bytes){.data = buf->data, .size = buf->size});
     for (size_t i = 0; i < count; i++) {
-        if (gf_settings_differ(settings, &said, &rows[i]) &&
-            !gf_settings_follows_durability(&rows[i]))
+        if (gf_word_list_item_words(&rows[i]) > 0)
+            append_items(buf, settings, &said, &rows[i]);
+        else if (gf_settings_differ(settings, &said, &rows[i]) &&
+                 !gf_settings_follows_durability(&rows[i]))
             append_setting(buf, settings, &rows[i]);
     }
     gf_settings_deinit(&said);
@@ -197,23 +222,21 @@ char *gf_settings_rewrite(const struct gf_settings *settings, struct gf_driver *
     const struct gf_option *rows = gf_settings_rows(&count);
     bool *seen = gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(*seen));
     struct gf_settings said;
-    size_t start = gf_settings_bom_size(old);
+    struct gf_bytes rest = gf_settings_skip_bom(old);
 
     gf_settings_init(&said);
     (void)gf_settings_read(&said, driver, old);
 
-    while (start < old.size) {
-        const char *end = memchr(old.data + start, '\n', old.size - start);
-        size_t size = end ? (size_t)(end - (old.data + start)) : old.size - start;
-        struct gf_bytes line = {.data = old.data + start, .size = size};
+    while (rest.size > 0) {
+        struct gf_bytes line = gf_settings_line_next(&rest);
+        size_t size = (size_t)(rest.data - line.data); /* with its end */
         const struct gf_option *row = line_option(line);
         bool is_true = !row || (!gf_settings_differ(settings, &said, row) &&
                                 !gf_settings_follows_durability(row));
 
-        start += size + 1;
         if (is_true) {
-            gf_buf_add(&buf, line);
-            gf_buf_add_text(&buf, "\n");
+            gf_buf_add(&buf, (struct gf_bytes){.data = line.data, .size = size});
+            gf_buf_add_text(&buf, size > line.size ? "" : "\n");
         } else if (!seen[row - rows]) {
             seen[row - rows] = true;
             append_setting(&buf, settings, row);

@@ -17,7 +17,7 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from support import resp                                                    # noqa: E402
 from support.fixture import binary, eventually, run, shell, start_server    # noqa: E402
-from support.server import PATIENCE, free_port                              # noqa: E402
+from support.server import PATIENCE, Server, free_port                      # noqa: E402
 
 SAMPLES = Path(__file__).resolve().parent / "data" / "conf"
 RELEASED = SAMPLES.parent / "4e293eb-log-2.tar.xz"
@@ -89,16 +89,36 @@ class Files(FolderCase):
         path = self.write("user default on nopass ~* &* +@all -flushall\n")
         self.assertIn("There is one user", self.mistakes("--config", path))
 
+    def test_a_file_with_a_password_that_redis_has_rewritten(self):
+        for program in ("redis-server", "valkey-server"):
+            path = self.write("requirepass sesame\n")
+            starter = self.write(f'#!/bin/sh\nexec {program} {path} "$@"\n', program)
+            starter.chmod(0o755)
+            with Server(str(starter)) as other, other.client() as client:
+                client.call("AUTH", "sesame")
+                self.assertEqual(client.call("CONFIG", "REWRITE"), resp.OK)
+            self.assertRegex(path.read_text(), "user default on .*#")
+            with start_server("--config", path) as server, server.client() as client:
+                self.assertIn("NOAUTH", str(client.call("GET", "k")))
+                self.assertEqual(client.call("AUTH", "sesame"), resp.OK)
+
+    def test_a_line_of_the_first_release_gets_a_warning(self):
+        with start_server("--config", self.write("requirepass it's\n")) as server, \
+                server.client() as client:
+            self.assertEqual(client.call("AUTH", "it's"), resp.OK)
+            self.assertRegex(server.stderr(), " warning .*line 1: requirepass is read as")
+            self.assertNotIn("it's", server.stderr())
+
     def test_all_mistakes_are_reported_at_once(self):
         other = self.write("\nbogus 1\n", "other.conf")
         path = self.write(f"tls-port 6380\ntimeout 1\nreplicaof 127.0.0.1 1\ninclude {other}\n"
                           "aclfile users.acl\nsave 60 1 # often\nbind 127.0.0.1 # only here\n"
-                          "requirepass sesame # mine\nunixsocketperm 680\n")
+                          "masterauth sesame # mine\nunixsocketperm 680\n")
         errors = self.mistakes("--config", path, "--timeout", "long")
         self.assertEqual(re.findall(r"^gofish: .*/(\w+).conf line (\d): (\S+)", errors, re.M), [
             ("redis", "1", "tls-port"), ("redis", "3", "replicaof"), ("other", "2", "unknown"),
             ("redis", "5", "aclfile"), ("redis", "6", "save"), ("redis", "7", "bind"),
-            ("redis", "8", "requirepass"), ("redis", "9", "unixsocketperm")])
+            ("redis", "8", "masterauth"), ("redis", "9", "unixsocketperm")])
         self.assertIn("\ngofish: timeout 'long'", errors)
         self.assertNotIn("sesame", errors)
         self.assertIn("and more", self.mistakes("--config", self.write("bogus 1\n" * 1000)))
@@ -192,6 +212,24 @@ class Renamed(FolderCase):
 
     def test_a_name_that_is_taken_is_refused(self):
         self.assertIn("GET: the new name is taken", self.mistakes("--rename-command", "GET", "set"))
+
+    def test_a_name_that_is_no_command_is_refused(self):
+        for expected, *options in (
+                ("no command FLUSHAL", "--rename-command", "FLUSHAL", ""),
+                ("no command FLUSHAL", "--rename-command", "FLUSHAL", "sesame"),
+                ("no command config", "--disabled-commands", "KEYS,config|set"),
+                ("CONFIG must come before", "--rename-command", "sesame", "CONFIG"),
+                ("GET: the new name is taken", "--renamed-commands", "GET sesame sesame SET")):
+            errors = self.mistakes(*options)
+            self.assertIn(expected, errors)
+            self.assertNotIn("sesame", errors)
+
+    def test_commands_of_redis_and_repetitions_are_no_mistake(self):
+        with self.start('SYNC ""', "MIGRATE m", 'KEYS ""', 'keys ""', "KEYS k") as server, \
+                server.client() as client:
+            for name in ("KEYS", "k"):
+                self.assertIn("unknown command", str(client.call(name, "*")))
+            self.assertIn("rename-command KEYS has no effect", server.stderr())
 
 
 class UnixSocket(FolderCase):

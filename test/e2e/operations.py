@@ -340,7 +340,7 @@ class Starting(unittest.TestCase):
                 ("tls-port 6380", "There is no TLS"),
                 ("replicaof 10.0.0.1 6379", "Replicas come from the option peers"),
                 ("timeout 5 # seconds", "followed by a comment"),
-                ('requirepass "secret', "quote")):
+                ('unixsocket "path', "quote")):
             with self.subTest(line=line), tempfile.NamedTemporaryFile("w") as config:
                 config.write(f"databases 16\n{line}\n")
                 config.flush()

@@ -38,6 +38,8 @@ const struct gf_bytes fuzz_seeds[] = {
     GF_BYTES("finclude file\n"),
     GF_BYTES("frequirepass 'a\\'b'\nlogfile \"\\x41 \\\\\"\nbind 127.0.0.1 -::1\n"),
     GF_BYTES("a--requirepass\0a\nmaxclients 5\0"),
+    GF_BYTES("f#\rrequirepass it's\ruser default on >a ~* +@all\rlogfile\rload-module a a\r"),
+    GF_BYTES("a--rename-command\0A\0a\0--disabled-commands\0B,C\0--maxmemory-clients\0005%\0"),
     {0},
 };
 

@@ -102,9 +102,9 @@ Test(settings, lines_are_split_as_redis_splits_them)
         {"requirepass \"\"", ""},
     };
     const char *const wrong[] = {
-        "requirepass",
-        "requirepass secret # of mine",
-        "requirepass \"secret",
+        "node-name",
+        "node-name one # of mine",
+        "node-name \"one",
         "timeout 5 6",
     };
 

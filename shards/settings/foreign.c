@@ -1,0 +1,135 @@
+/* The lines of foreign.h, as of Redis 8.8 and Valkey 9.1. */
+#include "shards/settings/foreign.h"
+
+#include "shards/settings/settings.h"
+
+static const struct foreign {
+    const char *name;
+    const char *only; /* the value that asks for nothing; NULL: any does */
+} options[] = {
+    {.name = "aof-disable-auto-gc"},
+    {.name = "aof-load-corrupt-tail-max-size"},
+    {.name = "cluster-announce-client-ipv4", .only = ""},
+    {.name = "cluster-announce-client-ipv6", .only = ""},
+    {.name = "cluster-announce-client-port", .only = "0"},
+    {.name = "cluster-announce-client-tls-port", .only = "0"},
+    {.name = "cluster-compatibility-sample-ratio"},
+    {.name = "cluster-config-save-behavior"},
+    {.name = "cluster-databases"},
+    {.name = "cluster-message-gossip-perc"},
+    {.name = "cluster-ping-interval"},
+    {.name = "cluster-slot-migration-handoff-max-lag-bytes"},
+    {.name = "cluster-slot-migration-log-max-len"},
+    {.name = "cluster-slot-migration-max-archived-tasks"},
+    {.name = "cluster-slot-migration-sync-buffer-drain-timeout"},
+    {.name = "cluster-slot-migration-write-pause-timeout"},
+    {.name = "debug-context"},
+    {.name = "enable-debug-assert"},
+    {.name = "hash-seed"},
+    {.name = "import-mode", .only = "no"},
+    {.name = "io-threads-always-active"},
+    {.name = "key-load-delay"},
+    {.name = "key-memory-histograms"},
+    {.name = "lazyexpire-nested-arbitrary-keys"},
+    {.name = "loading-process-events-interval-bytes"},
+    {.name = "lookahead"},
+    {.name = "lua-enable-deprecated-api", .only = "no"},
+    {.name = "lua-enable-insecure-api", .only = "no"},
+    {.name = "lua-replicate-commands"},
+    {.name = "min-io-threads-avoid-copy-reply"},
+    {.name = "min-string-size-avoid-copy-reply"},
+    {.name = "min-string-size-avoid-copy-reply-threaded"},
+    {.name = "mptcp"},
+    {.name = "rdb-key-save-delay"},
+    {.name = "rdma-bind"},
+    {.name = "rdma-completion-vector"},
+    {.name = "rdma-port", .only = "0"},
+    {.name = "rdma-rx-size"},
+    {.name = "repl-rdb-channel"},
+    {.name = "slot-migration-max-failover-repl-bytes"},
+    {.name = "slowlog-entry-max-argc"},
+    {.name = "slowlog-entry-max-string-len"},
+    {.name = "stream-idmp-duration"},
+    {.name = "stream-idmp-maxsize"},
+    {.name = "tls-auth-clients-user"},
+    {.name = "tls-auto-reload-interval"},
+    {.name = "use-exit-on-panic"},
+    {.name = "vset-force-single-threaded-execution"},
+    {.name = "watchdog-period"},
+};
+
+static const struct foreign *foreign_find(struct gf_bytes name)
+{
+    for (size_t i = 0; i < GF_COUNT(options); i++) {
+        if (gf_bytes_is(name, options[i].name))
+            return &options[i];
+    }
+    return NULL;
+}
+
+bool gf_foreign_is_option(struct gf_bytes name)
+{
+    return foreign_find(name) != NULL;
+}
+
+static void warn_of(struct gf_loader *loader, const struct gf_option *row)
+{
+    char name[64];
+
+    gf_loader_warn(loader, "%s has no effect. %s", gf_option_public_name(row, name), row->doc);
+}
+
+/* "1gb" or "5%". */
+static bool limit_parse(struct gf_bytes value, uint64_t *ret_number)
+{
+    if (value.size == 0 || value.data[value.size - 1] != '%')
+        return gf_bytes_parse_memory(value, ret_number);
+    value.size--;
+    return gf_bytes_parse_u64(value, ret_number) && *ret_number <= 100;
+}
+
+bool gf_foreign_take(struct gf_loader *loader, struct gf_bytes name, struct gf_bytes value)
+{
+    const struct gf_option *row = gf_settings_find(name);
+    uint64_t limit;
+
+    if (!row) {
+        const struct foreign *option = foreign_find(name);
+
+        if (option->only && !gf_bytes_is(value, option->only))
+            gf_loader_complain(loader, "%s: only '%s' works in this build", option->name,
+                               option->only);
+        return true;
+    }
+    if (row->offset == offsetof(struct gf_settings, replicaof))
+        return gf_bytes_is(value, "no one");
+    if (row->offset == offsetof(struct gf_settings, maxmemory_clients) &&
+        limit_parse(value, &limit)) {
+        if (limit > 0)
+            warn_of(loader, row);
+        return true;
+    }
+    if (row->offset == offsetof(struct gf_settings, latency_tracking_info_percentiles) &&
+        !gf_bytes_match(GF_BYTES("*[^0-9. ]*"), value, false)) {
+        if (!gf_bytes_is(value, row->initial.text))
+            warn_of(loader, row);
+        return true;
+    }
+    return false;
+}
+
+void gf_foreign_check(struct gf_loader *loader)
+{
+    static const char *const promises[] = {"bind-source-addr", "syslog-enabled", "tls-cluster",
+                                           "tls-replication"};
+
+    for (size_t i = 0; i < GF_COUNT(promises); i++) {
+        const struct gf_option *row = gf_settings_find(gf_bytes_of(promises[i]));
+
+        if (!gf_option_is_initial(row, loader->settings))
+            warn_of(loader, row);
+    }
+    if (loader->asks_for_sync && loader->settings->durability != GF_DURABILITY_SYNC)
+        gf_loader_warn(loader, "appendfsync always has no effect: answers do not wait for the "
+                               "disk. They do with durability sync");
+}
