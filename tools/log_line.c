@@ -7,6 +7,8 @@
 #include "core/assert.h"
 #include "modules/keyspace/payload.h"
 #include "raft/group.h"
+#include "shards/settings/secret.h"
+#include "shards/settings/settings.h"
 #include "tools/print.h"
 
 /* ---- for people ---------------------------------------------------------------------------- */
@@ -22,12 +24,21 @@ static void seen_print(const struct gf_entry_seen *seen)
     printf(" [%" PRIu32 "]", seen->db);
 }
 
+/* The log of a cluster holds the CONFIG SET of its password. */
+static struct gf_bytes word_shown(const struct gf_entry_reader *entry, uint32_t index)
+{
+    bool is_secret = index >= 3 && gf_bytes_is(entry->words[0], "CONFIG") &&
+                     gf_settings_is_secret(gf_settings_find(entry->words[index - 1]));
+
+    return is_secret ? GF_BYTES("(redacted)") : entry->words[index];
+}
+
 static void command_print(const struct gf_entry_reader *entry)
 {
     seen_print(&entry->seen);
     for (uint32_t i = 0; i < entry->words_count; i++) {
         putchar(' ');
-        print_word(entry->words[i]);
+        print_word(word_shown(entry, i));
     }
 }
 
@@ -196,7 +207,7 @@ static void command_print_json(const struct gf_entry_reader *entry)
     seen_print_json(&entry->seen);
     for (uint32_t i = 0; i < entry->words_count; i++) {
         printf(i > 0 ? "," : ",\"words\":[");
-        print_json(entry->words[i]);
+        print_json(word_shown(entry, i));
     }
     putchar(']');
 }

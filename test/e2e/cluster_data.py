@@ -57,6 +57,7 @@ class Data(unittest.TestCase):
             stored.write(leader, 1)
             stored.rewrite(leader)
             stored.write(leader, 2)
+            leader.call("CONFIG", "SET", "requirepass", "")
             contents = stored.contents(leader)
             for node in cluster:
                 node.kill()
@@ -74,6 +75,8 @@ class Data(unittest.TestCase):
 
     def check_inspect(self, node):
         self.assertIn(f"{node.name}, one of 3 nodes", self.tool("inspect", node.directory))
+        self.assertIn(["CONFIG", "SET", "requirepass", "(redacted)"],
+                      [record.get("words") for record in self.records(node)])
         self.assertLessEqual({"commit", "anew", "written", "command", "joint"},
                              {record["type"] for record in self.records(node)})
 
