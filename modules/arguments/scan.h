@@ -1,15 +1,16 @@
 /* The cursor of SCAN and its relatives, and the state of one SCAN call that visits several
  * cores.
  *
- *     63              14 13          0
+ *     45              14 13          0
  *    +------------------+------------+
  *    |     position     |   place    |
  *    +------------------+------------+
  *
- * `position` is gf_keyspace_scan's (below 2^48). `place` is the partition's in the order of the
- * scan (shards/map/router.h: core by core). A finished partition leads to position 0 of the next
- * one, and only the last one leads to 0. Nobody keeps state for a scan: the number is all of it, so
- * any core can go on with it.
+ * `position` is the upper 32 of the 48 bits of gf_keyspace_scan's cursor. So a cursor has at most
+ * 14 digits, and survives in a double and in the text that Lua makes of a number. `place` is the
+ * partition's in the order of the scan (shards/map/router.h: core by core). A finished partition
+ * leads to position 0 of the next one, and only the last one leads to 0. Nobody keeps state for a
+ * scan: the number is all of it, so any core can go on with it.
  */
 #pragma once
 
@@ -21,6 +22,7 @@
 
 #define GF_SCAN_PLACE_BITS 14 /* there are at most as many partitions as slots */
 #define GF_SCAN_POSITION_BITS 48
+#define GF_SCAN_DROPPED_BITS 16 /* the lowest of a position, which clients do not get */
 
 /* gf_scan_cursor_parse - a cursor as clients may write it: decimal, with leading zeroes or a sign,
  * and nothing at all is 0; Redis reads them with strtoul.
@@ -36,14 +38,19 @@ static inline uint32_t gf_scan_cursor_place(uint64_t cursor)
     return (uint32_t)(cursor & ((1u << GF_SCAN_PLACE_BITS) - 1));
 }
 
+/* gf_scan_cursor_position - for gf_keyspace_scan. Release 0.1 gave out whole positions, and a scan
+ * that it began goes on after an update. */
 static inline uint64_t gf_scan_cursor_position(uint64_t cursor)
 {
-    return cursor >> GF_SCAN_PLACE_BITS;
+    uint64_t position = cursor >> GF_SCAN_PLACE_BITS;
+
+    return position > UINT32_MAX ? position : position << GF_SCAN_DROPPED_BITS;
 }
 
+/* gf_scan_cursor - rounds the position down. */
 static inline uint64_t gf_scan_cursor(uint64_t position, uint32_t place)
 {
-    return position << GF_SCAN_PLACE_BITS | place;
+    return position >> GF_SCAN_DROPPED_BITS << GF_SCAN_PLACE_BITS | place;
 }
 
 /* gf_scan_is_long - see gf_exec_is_long: one call of HSCAN, SSCAN or ZSCAN looks at `wanted` of

@@ -9,6 +9,7 @@
 #include "core/assert.h"
 #include "core/random.h"
 #include "modules/arguments/scan.h"
+#include "modules/keyspace/cursor.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/module.h"
 #include "modules/registry.h"
@@ -96,6 +97,7 @@ struct scan {
     uint64_t rounds;   /* calls of gf_keyspace_scan left */
     uint64_t pause_at; /* keys seen at which others get their turn; UINT64_MAX: never */
     bool paused;
+    const struct gf_object *last; /* that was seen */
     /* The cursor is answered before the keys and is known after them. */
     struct gf_bytes *found; /* views of keys; found_inline, or owned */
     size_t found_count;
@@ -126,6 +128,7 @@ static void scan_visit(void *context, struct gf_object *object)
     struct scan *scan = context;
 
     scan->visited++;
+    scan->last = object;
     if (scan->no_memory || !filter_passes(&scan->filter, object))
         return;
     if (scan->found_count == scan->found_capacity && !scan_found_grow(scan)) {
@@ -148,6 +151,18 @@ static uint32_t scan_next(const struct scan *scan)
     return end - scan->visited < UINT32_MAX ? (uint32_t)(end - scan->visited) : UINT32_MAX;
 }
 
+/* A client's cursor for this position would lead back to the last key that was seen. */
+static bool scan_would_repeat(const struct scan *scan, const struct gf_keyspace *keyspace,
+                              uint64_t position)
+{
+    uint64_t rounded = gf_scan_cursor_position(gf_scan_cursor(position, 0));
+    uint64_t seed = gf_keyspace_context_of(keyspace)->hash_seed;
+
+    /* Only a scan that has seen a key stops at a position that needs rounding. */
+    return rounded != position &&
+           gf_cursor_of(gf_keyspace_hash(seed, gf_object_key(scan->last))) >= rounded;
+}
+
 /* Goes on in one keyspace; returns the next position in it, 0 at its end. */
 static uint64_t scan_keyspace(struct scan *scan, struct gf_keyspace *keyspace, uint64_t position,
                               uint64_t now_ms)
@@ -161,6 +176,8 @@ static uint64_t scan_keyspace(struct scan *scan, struct gf_keyspace *keyspace, u
         scan->paused = scan->pause_at != UINT64_MAX && !scan_has_enough(scan) &&
                        (position != 0 || scan->visited >= scan->pause_at);
     } while (position != 0 && !scan->paused && !scan_has_enough(scan));
+    while (scan_would_repeat(scan, keyspace, position))
+        position = gf_keyspace_scan(keyspace, position, 1, now_ms, scan_visit, scan);
     return position;
 }
 

@@ -3,6 +3,7 @@
 
 #include <stddef.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "modules/arguments/scan.h"
 
@@ -102,8 +103,71 @@ Test(scan, cursor_has_a_position_and_a_partition)
     uint64_t cursor = gf_scan_cursor(((uint64_t)1 << GF_SCAN_POSITION_BITS) - 1, 16383);
 
     cr_assert_eq(gf_scan_cursor_place(cursor), 16383);
-    cr_assert_eq(gf_scan_cursor_position(cursor), ((uint64_t)1 << GF_SCAN_POSITION_BITS) - 1);
+    cr_assert_eq(gf_scan_cursor_position(cursor), UINT64_C(0xffffffff0000));
+    cr_assert_lt(cursor, UINT64_C(100000000000000)); /* Lua prints 14 digits */
     cr_assert_eq(gf_scan_cursor(0, 3), 3);
+}
+
+/* A scan that began before an update loses no key. */
+Test(scan, cursor_with_a_whole_position_keeps_its_meaning)
+{
+    uint64_t position = UINT64_C(0x123456789abc);
+
+    cr_assert_eq(gf_scan_cursor_position(position << GF_SCAN_PLACE_BITS | 3), position);
+}
+
+static int number_compare(const void *a, const void *b)
+{
+    return (*(const uint64_t *)a > *(const uint64_t *)b) -
+           (*(const uint64_t *)a < *(const uint64_t *)b);
+}
+
+/* Sets the keys among half a million whose hashes share their upper half with another one's.
+ * Returns how many. */
+static uint32_t twins_set(struct exec_fixture *fixture)
+{
+    static uint64_t keys[500000]; /* upper half of the hash, and the key's number */
+    uint32_t count = 0;
+    char line[60];
+
+    for (uint32_t i = 0; i < GF_COUNT(keys); i++) {
+        snprintf(line, sizeof(line), "%u", i);
+        keys[i] = gf_keyspace_hash(fixture->context.hash_seed, gf_bytes_of(line)) >> 32 << 32 | i;
+    }
+    qsort(keys, GF_COUNT(keys), sizeof(keys[0]), number_compare);
+    for (uint32_t i = 1; i + 1 < GF_COUNT(keys); i++) {
+        if (keys[i] >> 32 != keys[i - 1] >> 32 && keys[i] >> 32 != keys[i + 1] >> 32)
+            continue;
+        snprintf(line, sizeof(line), "SET %u v", (uint32_t)keys[i]);
+        EXEC_EXPECT(fixture, line, "+OK\r\n");
+        count++;
+    }
+    return count;
+}
+
+/* No cursor lies between such keys. Stopping there would repeat the first one for ever. */
+Test(scan, keys_with_the_same_cursor_come_together)
+{
+    struct exec_fixture fixture;
+    uint64_t cursor = 0, size, count, most = 0;
+    uint64_t left;
+    char line[60];
+
+    exec_fixture_init(&fixture);
+    left = twins_set(&fixture);
+    do {
+        snprintf(line, sizeof(line), "SCAN %llu COUNT 1", (unsigned long long)cursor);
+        const char *answer = number_read(exec_run(&fixture, line) + 5, &size);
+
+        (void)number_read(number_read(answer, &cursor) + 1, &count);
+        cr_assert_lt(cursor, UINT64_C(1) << 53);
+        cr_assert_leq(count, left);
+        left -= count;
+        most = count > most ? count : most;
+    } while (cursor != 0);
+    cr_assert_eq(left, 0);
+    cr_assert_eq(most, 2);
+    exec_fixture_deinit(&fixture);
 }
 
 Test(scan, small_databases_take_one_call)
