@@ -48,7 +48,8 @@
     X(GF_TWO_DATABASES, 27, "") /* MOVE: changes its one key in another database, too */           \
     X(GF_LOOKS_UP, 28, "")      /* writes what it reads of its keys: they are hits or misses */    \
     X(GF_DISABLED, 29, "")      /* disabled or renamed: only the log may use its name */           \
-    X(GF_POPS, 30, "")          /* GF_BLOCKING: waits until a key exists, takes from the first */
+    X(GF_POPS, 30, "")          /* GF_BLOCKING: waits until a key exists, takes from the first */  \
+    X(GF_INEXACT, 31, "")       /* uses libm or long double: its result is logged, not its words */
 
 enum gf_command_flag {
 #define GF_COMMAND_FLAG(flag, bit, name) flag = 1u << (bit),

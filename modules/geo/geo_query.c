@@ -446,7 +446,9 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "GEOSEARCHSTORE", .run = geosearchstore,
-        .flags = GF_WRITE | GF_LOOKS_UP | GF_GROWS | GF_SLICED | GF_POSTPONES, .arity = -8,
+        .flags = GF_WRITE | GF_LOOKS_UP | GF_GROWS | GF_SLICED | GF_POSTPONES |
+                 GF_INEXACT,
+        .arity = -8,
         .key_first = 1, .key_last = 2, .key_step = 1,
         .key_specs = geosearchstore_keys, .key_specs_count = GF_COUNT(geosearchstore_keys),
         UNITS_HISTORY,
@@ -457,7 +459,9 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "GEORADIUS", .run = georadius,
-        .flags = GF_WRITE | GF_LOOKS_UP | GF_GROWS | GF_MOVABLE | GF_SLICED | GF_POSTPONES, .arity = -6,
+        .flags = GF_WRITE | GF_LOOKS_UP | GF_GROWS | GF_MOVABLE | GF_SLICED | GF_POSTPONES |
+                 GF_INEXACT,
+        .arity = -6,
         .key_first = 1, .key_last = 1, .key_step = 1, .find_keys = radius_keys_find,
         .key_specs = georadius_keys, .key_specs_count = GF_COUNT(georadius_keys),
         ANY_AND_UNITS_HISTORY,
@@ -469,7 +473,9 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "GEORADIUSBYMEMBER", .run = georadiusbymember,
-        .flags = GF_WRITE | GF_LOOKS_UP | GF_GROWS | GF_MOVABLE | GF_SLICED | GF_POSTPONES, .arity = -5,
+        .flags = GF_WRITE | GF_LOOKS_UP | GF_GROWS | GF_MOVABLE | GF_SLICED | GF_POSTPONES |
+                 GF_INEXACT,
+        .arity = -5,
         .key_first = 1, .key_last = 1, .key_step = 1, .find_keys = radius_keys_find,
         .key_specs = georadiusbymember_keys, .key_specs_count = GF_COUNT(georadiusbymember_keys),
         UNITS_HISTORY,

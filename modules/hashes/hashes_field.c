@@ -168,6 +168,8 @@ static bool value_change(struct gf_hash *hash, struct gf_bytes field,
                          const struct gf_dict_draft *draft, const char *event)
 {
     if (gf_hash_put(hash, field, draft) != GF_DICT_NO_MEMORY) {
+        GF_EXEC_DID(hash->x, GF_BYTES("HSETEX"), hash->key, GF_BYTES("KEEPTTL"), GF_BYTES("FIELDS"),
+                    GF_BYTES("1"), field, draft->value);
         gf_hash_changed(hash, event);
         return true;
     }
@@ -385,7 +387,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "HINCRBYFLOAT", .run = hincrbyfloat, .arity = 4,
-        .flags = GF_WRITE | GF_GROWS | GF_FAST,
+        .flags = GF_WRITE | GF_GROWS | GF_FAST | GF_INEXACT,
         .key_first = 1, .key_last = 1, .key_step = 1, .element = 2,
         .key_flags = GF_KEY_RW | GF_KEY_ACCESS | GF_KEY_UPDATE,
         .since = "2.6.0", .group = "hash", .complexity = "O(1)",

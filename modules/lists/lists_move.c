@@ -229,7 +229,8 @@ static const struct gf_command commands[] = {
                 {.name = "destination", .type = GF_ARG_KEY}),
     },
     {
-        .name = "BLMOVE", .run = blmove, .flags = GF_WRITE | GF_GROWS | GF_BLOCKING | GF_POPS, .arity = 6,
+        .name = "BLMOVE", .run = blmove,
+        .flags = GF_WRITE | GF_GROWS | GF_BLOCKING | GF_POPS | GF_INEXACT, .arity = 6,
         .key_first = 1, .key_last = 2, .key_step = 1,
         .key_specs = move_keys, .key_specs_count = GF_COUNT(move_keys),
         .since = "6.2.0", .group = "list",
@@ -242,7 +243,8 @@ static const struct gf_command commands[] = {
                 {.name = "timeout", .type = GF_ARG_DOUBLE}),
     },
     {
-        .name = "BRPOPLPUSH", .run = brpoplpush, .flags = GF_WRITE | GF_GROWS | GF_BLOCKING | GF_POPS, .arity = 4,
+        .name = "BRPOPLPUSH", .run = brpoplpush,
+        .flags = GF_WRITE | GF_GROWS | GF_BLOCKING | GF_POPS | GF_INEXACT, .arity = 4,
         .key_first = 1, .key_last = 2, .key_step = 1,
         .key_specs = move_keys, .key_specs_count = GF_COUNT(move_keys),
         .deprecated_since = "6.2.0",

@@ -161,7 +161,8 @@ static const struct gf_command commands[] = {
                 {.name = "count", .type = GF_ARG_INTEGER, .flags = GF_ARG_OPTIONAL, .token = "COUNT"}),
     },
     {
-        .name = "BLPOP", .run = blpop, .flags = GF_WRITE | GF_BLOCKING | GF_POPS, .arity = -3,
+        .name = "BLPOP", .run = blpop,
+        .flags = GF_WRITE | GF_BLOCKING | GF_POPS | GF_INEXACT, .arity = -3,
         .key_first = 1, .key_last = -2, .key_step = 1,
         .key_flags = GF_KEY_RW | GF_KEY_ACCESS | GF_KEY_DELETE,
         .history = wait_history, .history_count = GF_COUNT(wait_history),
@@ -172,7 +173,8 @@ static const struct gf_command commands[] = {
                 {.name = "timeout", .type = GF_ARG_DOUBLE}),
     },
     {
-        .name = "BRPOP", .run = brpop, .flags = GF_WRITE | GF_BLOCKING | GF_POPS, .arity = -3,
+        .name = "BRPOP", .run = brpop,
+        .flags = GF_WRITE | GF_BLOCKING | GF_POPS | GF_INEXACT, .arity = -3,
         .key_first = 1, .key_last = -2, .key_step = 1,
         .key_flags = GF_KEY_RW | GF_KEY_ACCESS | GF_KEY_DELETE,
         .history = wait_history, .history_count = GF_COUNT(wait_history),
@@ -184,7 +186,9 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "BLMPOP", .run = blmpop,
-        .flags = GF_WRITE | GF_BLOCKING | GF_POPS | GF_MOVABLE | GF_SLICED | GF_POSTPONES, .arity = -5,
+        .flags = GF_WRITE | GF_BLOCKING | GF_POPS | GF_MOVABLE | GF_SLICED | GF_POSTPONES |
+                 GF_INEXACT,
+        .arity = -5,
         .find_keys = blmpop_keys_find,
         .key_specs = blmpop_keys, .key_specs_count = GF_COUNT(blmpop_keys),
         .since = "7.0.0", .group = "list",

@@ -166,7 +166,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "INCRBYFLOAT", .run = incrbyfloat,
-        .flags = GF_WRITE | GF_GROWS | GF_FAST, .arity = 3,
+        .flags = GF_WRITE | GF_GROWS | GF_FAST | GF_INEXACT, .arity = 3,
         .key_first = 1, .key_last = 1, .key_step = 1,
         .key_flags = GF_KEY_RW | GF_KEY_ACCESS | GF_KEY_UPDATE,
         .since = "2.6.0", .group = "string", .complexity = "O(1)",

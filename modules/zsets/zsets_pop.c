@@ -269,7 +269,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "BZPOPMIN", .run = bzpopmin,
-        .flags = GF_WRITE | GF_NOSCRIPT | GF_BLOCKING | GF_POPS | GF_FAST, .arity = -3,
+        .flags = GF_WRITE | GF_NOSCRIPT | GF_BLOCKING | GF_POPS | GF_FAST | GF_INEXACT, .arity = -3,
         .key_first = 1, .key_last = -2, .key_step = 1,
         .key_flags = GF_KEY_RW | GF_KEY_ACCESS | GF_KEY_DELETE,
         .history = bzpopmin_history, .history_count = GF_COUNT(bzpopmin_history),
@@ -281,7 +281,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "BZPOPMAX", .run = bzpopmax,
-        .flags = GF_WRITE | GF_NOSCRIPT | GF_BLOCKING | GF_POPS | GF_FAST, .arity = -3,
+        .flags = GF_WRITE | GF_NOSCRIPT | GF_BLOCKING | GF_POPS | GF_FAST | GF_INEXACT, .arity = -3,
         .key_first = 1, .key_last = -2, .key_step = 1,
         .key_flags = GF_KEY_RW | GF_KEY_ACCESS | GF_KEY_DELETE,
         .history = bzpopmax_history, .history_count = GF_COUNT(bzpopmax_history),
@@ -293,7 +293,9 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "BZMPOP", .run = bzmpop,
-        .flags = GF_WRITE | GF_BLOCKING | GF_POPS | GF_MOVABLE | GF_SLICED | GF_POSTPONES, .arity = -5,
+        .flags = GF_WRITE | GF_BLOCKING | GF_POPS | GF_MOVABLE | GF_SLICED | GF_POSTPONES |
+                 GF_INEXACT,
+        .arity = -5,
         .find_keys = bzmpop_keys_find,
         .key_specs = bzmpop_keys, .key_specs_count = GF_COUNT(bzmpop_keys),
         .since = "7.0.0", .group = "sorted-set",

@@ -222,12 +222,13 @@ static void add_object(const struct gf_worker *worker, const struct page *page,
 }
 
 /* What a key is now. */
-static void add_key(struct gf_worker *worker, uint32_t db, struct gf_bytes key, uint64_t now_ms)
+static void add_key(struct gf_worker *worker, uint32_t db, struct gf_bytes key, uint64_t now_ms,
+                    bool tied)
 {
     uint16_t partition = (uint16_t)gf_router_partition(&worker->server->router, key);
     const struct gf_object *object = object_find(worker, partition, db, key, now_ms);
     const struct gf_entry_seen seen = {.now_ms = now_ms, .db = db};
-    struct page page = page_of(worker, partition, true);
+    struct page page = page_of(worker, partition, tied);
 
     if (object)
         add_object(worker, &page, &seen, object, false);
@@ -237,11 +238,12 @@ static void add_key(struct gf_worker *worker, uint32_t db, struct gf_bytes key, 
 
 /* ---- what a command has changed ------------------------------------------------------------ */
 
-static void add_effect(struct gf_worker *worker, struct gf_effect *effect, uint64_t now_ms)
+static void add_effect(struct gf_worker *worker, struct gf_effect *effect, uint64_t now_ms,
+                       bool tied)
 {
     uint32_t partition = gf_router_partition(&worker->server->router, effect->key);
     const struct gf_entry_seen seen = {.now_ms = now_ms, .db = effect->db};
-    struct page page = page_of(worker, (uint16_t)partition, true);
+    struct page page = page_of(worker, (uint16_t)partition, tied);
 
     gf_entry_add(page.entry, page.state, &seen, effect->words_count);
     for (uint32_t i = effect->words_count; i > 0; i--)
@@ -249,16 +251,16 @@ static void add_effect(struct gf_worker *worker, struct gf_effect *effect, uint6
 }
 
 /* Writes down what was done to the changed keys, and forgets it. */
-static void notes_flush(struct gf_worker *worker, struct gf_record_notes *notes)
+static void notes_flush(struct gf_worker *worker, struct gf_record_notes *notes, bool tied)
 {
     struct gf_effect effect;
     size_t place = 0;
 
     while (gf_effects_next(&notes->effects, &place, &effect)) {
         if (effect.words_count > 0)
-            add_effect(worker, &effect, notes->x->now_ms);
+            add_effect(worker, &effect, notes->x->now_ms, tied);
         else
-            add_key(worker, effect.db, effect.key, notes->x->now_ms);
+            add_key(worker, effect.db, effect.key, notes->x->now_ms, tied);
     }
     gf_effects_clear(&notes->effects);
 }
@@ -315,7 +317,7 @@ static void record_databases(struct gf_worker *worker, const struct gf_partition
 
     GF_ASSERT(may_spread(worker));
     if (worker->record.notes)
-        notes_flush(worker, worker->record.notes);
+        notes_flush(worker, worker->record.notes, true);
     page = page_of(worker, partition->id, true);
     page_add(&page, &seen, words, count);
     gf_durable_changed(worker, NULL);
@@ -392,10 +394,11 @@ static void record_words(struct gf_worker *worker, const struct gf_run *run,
     page_add(&page, &seen, run->words, run->words_count);
 }
 
-/* It looks at one key, and changes no other; MOVE has one, and changes it in two databases. */
-static bool has_one_place(const struct gf_command *command)
+/* It looks at one key, changes no other, and does so alike on every machine. MOVE has one key, and
+ * changes it in two databases. */
+static bool is_plain(const struct gf_command *command)
 {
-    return gf_command_has_one_key(command) && !(command->flags & GF_TWO_DATABASES);
+    return gf_command_has_one_key(command) && !(command->flags & (GF_TWO_DATABASES | GF_INEXACT));
 }
 
 /* A part of its keys may not be in the log again yet, behind which it is written. Of what other
@@ -412,7 +415,8 @@ static bool may_record_words(const struct gf_worker *worker, const struct gf_run
                              uint32_t partition)
 {
     return partition != GF_NO_PARTITION && !run->reply->failed &&
-           (has_one_place(run->command) || !may_be_half(worker, run, partition));
+           (is_plain(run->command) ||
+            (!(run->command->flags & GF_INEXACT) && !may_be_half(worker, run, partition)));
 }
 
 /* Its changes are told to record_take and record_did. */
@@ -446,7 +450,7 @@ static void notes_end(struct gf_worker *worker, struct gf_record_notes *notes)
 
 static bool needs_notes(const struct gf_command *command)
 {
-    return !has_one_place(command) && !gf_command_is_sum(command);
+    return !is_plain(command) && !gf_command_is_sum(command);
 }
 
 void gf_record_prefetch(const struct gf_worker *worker, uint16_t partition)
@@ -491,7 +495,7 @@ static void record_keys(struct gf_worker *worker, const struct gf_run *run, cons
 
     for (uint32_t i = (uint32_t)command->key_first; i <= last; i += (uint32_t)command->key_step) {
         if (values)
-            add_key(worker, run->db, run->words[i], x->now_ms);
+            add_key(worker, run->db, run->words[i], x->now_ms, true);
         else
             record_key_alone(worker, run, x, i);
     }
@@ -509,7 +513,7 @@ void gf_record_end(struct gf_worker *worker, const struct gf_run *run, const str
     if (x->changed && !limited && may_record_words(worker, run, partition))
         record_words(worker, run, x, partition);
     else if (needs_notes(run->command))
-        notes_flush(worker, notes);
+        notes_flush(worker, notes, partition == GF_NO_PARTITION || run->own_log);
     else if (x->changed)
         record_keys(worker, run, x, limited || run->reply->failed);
     if (needs_notes(run->command))

@@ -6,6 +6,8 @@
  *                                       partition: what was done to it, as a command with that key
  *                                       alone (GF_EXEC_DID); or its value, or that it is gone, as
  *                                       DEL. Each log can be replayed without the others
+ *   GF_INEXACT                          the same, whatever its keys: processors differ in libm and
+ *                                       in long double
  *   whole databases                     FLUSHDB, SWAPDB, to the log of each partition
  *   evicted keys                        DEL
  *

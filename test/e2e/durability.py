@@ -363,6 +363,49 @@ class SmallChanges(unittest.TestCase):
                 self.assertEqual(client.call("DEBUG", "DIGEST"), digest)
 
 
+class Floats(unittest.TestCase):
+    """Another processor would compute other last bits, so the log holds no such computation."""
+
+    WRITES = [
+        ("INCRBYFLOAT", "{a}n", "0.1"), ("INCRBYFLOAT", "{a}whole", "1"),
+        ("HINCRBYFLOAT", "{a}h", "f", "0.1"), ("HINCRBYFLOAT", "{a}h", "new", "1e-3"),
+        ("GEOSEARCHSTORE", "{a}1", "{a}g", "FROMLONLAT", 13, 52, "BYRADIUS", 900, "km", "STOREDIST"),
+        ("GEORADIUS", "{a}g", 13, 52, 900, "km", "STORE", "{a}2"),
+        ("GEORADIUSBYMEMBER", "{a}g", "x", 900, "km", "STOREDIST", "{a}3"),
+        ("BLMOVE", "{a}l", "{a}l", "LEFT", "RIGHT", "1e-4000")]
+
+    def state(self, server):
+        with server.client() as client:
+            return client.pipeline([
+                ("DEBUG", "DIGEST"), ("PEXPIRETIME", "{a}n"), ("PEXPIRETIME", "{a}h"),
+                ("HPEXPIRETIME", "{a}h", "FIELDS", 2, "f", "new"), ("PEXPIRETIME", "{a}l"),
+                ("OBJECT", "ENCODING", "{a}whole")])
+
+    def test_are_logged_by_their_results(self):
+        if os.path.basename(binary()).startswith(("redis", "valkey")):
+            self.skipTest("about go-fish's log")
+        options = durable.options(binary(), "sync")
+        with start_server(*options) as server:
+            with server.client() as client:
+                replies = client.pipeline([
+                    ("SET", "{a}n", 1, "EX", 9999), ("HSETEX", "{a}h", "EX", 8888, "FIELDS", 1, "f", 1),
+                    ("GEOADD", "{a}g", 13.4, 52.5, "x", 11.6, 48.1, "y"), ("RPUSH", "{a}l", "e"),
+                    ("EXPIRE", "{a}h", 9999), ("EXPIRE", "{a}l", 9999),
+                    *self.WRITES, ("MULTI",), *self.WRITES, ("INCR", "far"), ("EXEC",),
+                    *[("EVAL", "return redis.call(unpack(ARGV))", 0, *words) for words in self.WRITES]])
+                self.assertEqual([reply for reply in replies if reply.is_error()], [])
+            state = self.state(server)
+            server.kill()
+            logged = b""
+            for path in pathlib.Path(server.directory).rglob("*.log"):
+                with path.open("rb") as file:
+                    logged += file.read(1 << 20)
+            self.assertIn(b"GEOADD", logged)
+            self.assertEqual([name for name, *_ in self.WRITES if name.encode() in logged], [])
+            server.restart(*options)
+            self.assertEqual(self.state(server), state)
+
+
 class WrongUse(unittest.TestCase):
     """One line says what is wrong with the directory and what to do; the data stays as it is."""
 

@@ -99,6 +99,8 @@ static const char *const lines[] = {
     "SMOVE s%u s%u a",
     "SMOVE s%u s%u %u",
     "SMOVE s%u s%u b%u",
+    "HSETEX h%u EX 100 FIELDS 1 f%u 1.5",
+    "HINCRBYFLOAT h%u f%u 0.%u",
     "XADD x%u * field %u",
     "XGROUP CREATE x%u g 0 MKSTREAM",
     "XGROUP DELCONSUMER x%u g c%u",
@@ -108,15 +110,15 @@ static const char *const lines[] = {
     "XREADGROUP GROUP g c STREAMS x%u x%u 0 >",
 };
 
-/* Commands with several keys that change a little of each. */
+/* Commands that change a little of each key, and whose words the log cannot always use. */
 static struct {
     const char *name;
     uint32_t said;
 } expected[] = {
-    {.name = "BLPOP"},    {.name = "BRPOP"},      {.name = "LMPOP"},     {.name = "BLMPOP"},
-    {.name = "LMOVE"},    {.name = "BLMOVE"},     {.name = "RPOPLPUSH"}, {.name = "BRPOPLPUSH"},
-    {.name = "SMOVE"},    {.name = "ZMPOP"},      {.name = "BZMPOP"},    {.name = "BZPOPMIN"},
-    {.name = "BZPOPMAX"}, {.name = "XREADGROUP"},
+    {.name = "BLPOP"},    {.name = "BRPOP"},      {.name = "LMPOP"},        {.name = "BLMPOP"},
+    {.name = "LMOVE"},    {.name = "BLMOVE"},     {.name = "RPOPLPUSH"},    {.name = "BRPOPLPUSH"},
+    {.name = "SMOVE"},    {.name = "ZMPOP"},      {.name = "BZMPOP"},       {.name = "BZPOPMIN"},
+    {.name = "BZPOPMAX"}, {.name = "XREADGROUP"}, {.name = "HINCRBYFLOAT"},
 };
 
 static void count(struct gf_bytes name)
