@@ -107,6 +107,7 @@ gf_library(shards
   catalog/program.c
   catalog/script_cache.c
   catalog/script_change.c
+  catalog/script_record.c
   catalog/script_text.c
 
   messages/monitor.c

@@ -10,6 +10,7 @@
 #include "shards/catalog/catalog.h"
 #include "shards/catalog/library_change.h"
 #include "shards/catalog/library_record.h"
+#include "shards/catalog/script_record.h"
 #include "shards/clients/listener.h"
 #include "shards/cluster/node.h"
 #include "shards/commands/config_apply.h"
@@ -38,9 +39,15 @@ static const struct gf_request_hooks request_hooks = {
     .tunnel = gf_tunnel_request,
 };
 
+static uint64_t keyless_size(const struct gf_worker *keeper)
+{
+    return gf_libraries_size(keeper) + gf_script_record_size(keeper);
+}
+
 static void keyless_rewrite(struct gf_worker *keeper)
 {
     gf_libraries_rewrite(keeper);
+    gf_script_record_rewrite(keeper);
     gf_config_log_rewrite(keeper);
 }
 
@@ -48,12 +55,15 @@ static bool keyless_replay(struct gf_worker *keeper, const struct gf_bytes *word
 {
     if (gf_bytes_is(words[0], "FUNCTION"))
         return gf_library_record_replay(keeper, words, count);
+    if (gf_bytes_is(words[0], "SCRIPT") || gf_bytes_is(words[0], "EVAL"))
+        return gf_script_record_replay(keeper, words, count);
     return gf_config_log_replay(keeper, words, count);
 }
 
 static void keyless_forget(struct gf_worker *keeper)
 {
     gf_library_record_forget(keeper);
+    gf_script_record_forget(keeper);
     gf_config_log_forget(keeper);
 }
 
@@ -64,7 +74,7 @@ static void keyless_adopt(struct gf_worker *worker, const struct gf_worker *keep
 }
 
 static const struct gf_library_hooks library_hooks = {
-    .size = gf_libraries_size,
+    .size = keyless_size,
     .rewrite = keyless_rewrite,
     .replay = keyless_replay,
     .forget = keyless_forget,

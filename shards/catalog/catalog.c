@@ -4,6 +4,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
+#include "shards/catalog/script_record.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -78,6 +79,7 @@ void gf_catalog_tick(struct gf_worker *worker)
 {
     if (worker->catalog->lua)
         gf_lua_collect(worker->catalog->lua);
+    gf_script_record_catch_up(worker);
 }
 
 /* ---- flushed scripts ----------------------------------------------------------------------- */

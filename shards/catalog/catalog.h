@@ -20,6 +20,8 @@ struct gf_catalog {
     struct gf_op sweep;    /* deferred while flushed scripts wait to be freed */
     uint32_t changes_live; /* that this core has started (change.h) */
 
+    bool has_unlogged_scripts; /* on the keeper: the log has missed a change (script_record.h) */
+
     /* On the keeper: gf_library_change.link. The first is in the log, and waits for the disk. */
     struct gf_list library_changes;
 
@@ -51,7 +53,7 @@ struct gf_lua_code *gf_catalog_compile(struct gf_worker *worker, struct gf_bytes
 /* gf_catalog_apply_settings - lua-memory-limit or maxmemory may have changed. */
 void gf_catalog_apply_settings(struct gf_worker *worker);
 
-/* gf_catalog_tick - collect some of the interpreter's garbage. */
+/* gf_catalog_tick - collect some of the interpreter's garbage; log scripts that the log lacks. */
 void gf_catalog_tick(struct gf_worker *worker);
 
 /* gf_catalog_sweep - free the flushed scripts, some in each turn. */

@@ -48,7 +48,8 @@ static void spread_done(struct gf_worker *keeper, struct gf_fanout *round)
 
 void gf_change_spread(struct gf_worker *keeper, struct gf_change *change)
 {
-    change->round = (struct gf_fanout){.on_core = spread_on_core, .done = spread_done};
+    change->round = (struct gf_fanout){
+        .on_core = spread_on_core, .done = spread_done, .settled = change->awaits_commit};
     gf_fanout_start(keeper, &change->round);
 }
 

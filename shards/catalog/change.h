@@ -20,6 +20,7 @@
 struct gf_change {
     struct gf_outgoing outgoing; /* first */
     struct gf_fanout round;
+    bool awaits_commit; /* set by `decide`: `done` comes when the keeper's log is committed, too */
     /* Changes the keeper's catalog and calls gf_change_spread, in one step: at once or later. */
     void (*decide)(struct gf_worker *keeper, struct gf_change *change);
     /* Runs on several cores at once, so it only reads the change. */

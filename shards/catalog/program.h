@@ -20,7 +20,7 @@ struct gf_program {
     struct gf_bytes name; /* the SHA of a script, the name of a function          */
     uint32_t flags;       /* enum gf_script_flag                                  */
     bool is_function;
-    _Atomic bool everywhere; /* every core's catalog has heard of it                 */
+    _Atomic bool everywhere; /* every core has heard of it, and so has a majority    */
     _Atomic uint32_t habits; /* what its runs have done so far (job.h); 0 at first   */
     _Atomic enum gf_program_proof proof;
 };

@@ -3,8 +3,10 @@
 
 #include "core/alloc.h"
 #include "core/hash.h"
+#include "modules/lua/shebang.h"
 #include "shards/catalog/catalog.h"
 #include "shards/catalog/change.h"
+#include "shards/catalog/script_record.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/worker.h"
 
@@ -15,6 +17,7 @@ struct script_change {
     struct gf_script_text *offered;    /* by the home core */
     struct gf_script_text *added;      /* `offered`, or an equal one that the keeper had before */
     struct gf_script_text *evicted;    /* or NULL */
+    bool pins;
 };
 
 static void change_apply(struct gf_worker *worker, const struct gf_change *base)
@@ -27,29 +30,48 @@ static void change_apply(struct gf_worker *worker, const struct gf_change *base)
         gf_catalog_sweep(worker->catalog);
         return;
     }
-    gf_script_cache_add(cache, change->added, change->command != NULL);
+    gf_script_cache_add(cache, change->added, change->pins);
     if (change->evicted)
         gf_script_cache_remove(cache, gf_script_cache_find(cache, change->evicted));
+}
+
+/* Returns whether the cache has not had the script, or not as a pinned one. */
+static bool change_add(struct gf_worker *keeper, struct script_change *change)
+{
+    struct gf_script_cache *cache = &keeper->catalog->scripts;
+    const struct gf_cached_script *equal = gf_script_cache_find(cache, change->offered);
+    bool is_new = !equal || equal->state < (change->pins ? GF_CACHED_PINNED : GF_CACHED_EVICTABLE);
+
+    change->added = gf_script_text_acquire(equal ? equal->script : change->offered);
+    change_apply(keeper, &change->change);
+    return is_new;
+}
+
+static void change_evict(struct gf_worker *keeper, struct script_change *change,
+                         struct gf_cached_script *victim)
+{
+    change->evicted = gf_script_text_acquire(victim->script);
+    gf_script_cache_remove(&keeper->catalog->scripts, victim);
 }
 
 static void change_decide(struct gf_worker *keeper, struct gf_change *base)
 {
     struct script_change *change = (struct script_change *)base;
-    struct gf_script_cache *cache = &keeper->catalog->scripts;
     struct gf_cached_script *victim;
 
-    if (change->offered) {
-        const struct gf_cached_script *equal = gf_script_cache_find(cache, change->offered);
-
-        change->added = gf_script_text_acquire(equal ? equal->script : change->offered);
+    if (!change->offered) {
+        change_apply(keeper, base);
+        gf_script_record_flush(keeper);
+    } else if (change_add(keeper, change)) {
+        victim = change->pins ? NULL : gf_script_cache_victim(&keeper->catalog->scripts);
+        if (victim) {
+            change_evict(keeper, change, victim);
+            keeper->counters.scripts_evicted++;
+        }
+        gf_script_record_add(keeper, change->added, change->pins, change->evicted);
     }
-    change_apply(keeper, base);
-    victim = gf_script_cache_victim(cache);
-    if (victim) {
-        change->evicted = gf_script_text_acquire(victim->script);
-        gf_script_cache_remove(cache, victim);
-        keeper->counters.scripts_evicted++;
-    }
+    gf_script_record_catch_up(keeper);
+    base->awaits_commit = gf_script_record_is_on(keeper);
     gf_change_spread(keeper, base);
 }
 
@@ -71,16 +93,24 @@ static void change_done(struct gf_worker *home, struct gf_change *base)
 }
 
 /* Takes over the reference to `script`. */
-static void change_start(struct gf_worker *home, struct gf_script_text *script,
-                         struct gf_fanout_command *command)
+static struct script_change *change_create(struct gf_script_text *script, bool pins)
 {
     struct script_change *change = gf_alloc(GF_MEMORY_OTHER, sizeof(*change));
 
     *change = (struct script_change){
         .change = {.decide = change_decide, .apply = change_apply, .done = change_done},
-        .command = command,
         .offered = script,
+        .pins = pins,
     };
+    return change;
+}
+
+static void change_start(struct gf_worker *home, struct gf_script_text *script,
+                         struct gf_fanout_command *command)
+{
+    struct script_change *change = change_create(script, command != NULL);
+
+    change->command = command;
     if (command)
         gf_fanout_command_hold(command);
     gf_change_start(home, &change->change);
@@ -133,4 +163,43 @@ void gf_script_change_pin(struct gf_fanout_command *command, struct gf_script_te
 void gf_script_change_flush(struct gf_fanout_command *command)
 {
     change_start(command->worker, NULL, command);
+}
+
+/* ---- on a follower ------------------------------------------------------------------------- */
+
+/* The keeper has applied the change already. */
+static void change_share(struct gf_worker *keeper, struct script_change *change)
+{
+    change->change.decide = gf_change_spread;
+    gf_change_start(keeper, &change->change);
+}
+
+bool gf_script_change_replay(struct gf_worker *keeper, struct gf_bytes text, bool pins,
+                             struct gf_bytes evicted_sha)
+{
+    struct gf_bytes body = text;
+    struct gf_buf error = {0};
+    struct gf_cached_script *victim;
+    struct script_change *change;
+    uint32_t flags;
+
+    if (!gf_lua_shebang_parse_script(&body, &flags, &error)) {
+        gf_buf_deinit(&error);
+        return false;
+    }
+    change = change_create(gf_script_text_create(text, text_hash(keeper, text), flags), pins);
+    (void)change_add(keeper, change); /* a rewrite repeats known scripts */
+    victim = gf_script_cache_find_sha(&keeper->catalog->scripts, evicted_sha);
+    if (victim)
+        change_evict(keeper, change, victim);
+    change_share(keeper, change);
+    return true;
+}
+
+void gf_script_change_replay_flush(struct gf_worker *keeper)
+{
+    struct script_change *change = change_create(NULL, false);
+
+    change_apply(keeper, &change->change);
+    change_share(keeper, change);
 }

@@ -1,4 +1,5 @@
-/* Adding a script on all cores, and flushing all scripts. */
+/* Adding a script on all cores, and flushing all scripts. In a cluster, a change is done when a
+ * majority has it too (script_record.h), whatever the durability. */
 #pragma once
 
 #include "shards/catalog/script_text.h"
@@ -24,3 +25,12 @@ struct gf_script_text *gf_script_change_check(struct gf_worker *worker, struct g
 /* SCRIPT LOAD and SCRIPT FLUSH. Both hold `command`, and finish it when all cores are done. */
 void gf_script_change_pin(struct gf_fanout_command *command, struct gf_script_text *script);
 void gf_script_change_flush(struct gf_fanout_command *command);
+
+/* For script_record.h, on the keeper: what the leader has decided. No Lua runs.
+ *
+ * evicted_sha   may be empty, or unknown
+ * Returns       false: no leader takes such a text
+ */
+bool gf_script_change_replay(struct gf_worker *keeper, struct gf_bytes text, bool pins,
+                             struct gf_bytes evicted_sha);
+void gf_script_change_replay_flush(struct gf_worker *keeper);

@@ -3,6 +3,7 @@
 #include "modules/command/command.h"
 #include "shards/catalog/catalog.h"
 #include "shards/catalog/script_change.h"
+#include "shards/requests/answer.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/worker.h"
@@ -16,6 +17,7 @@ static void load_answer(struct gf_fanout_command *fanout, struct gf_reply *reply
 {
     const struct load_fanout *load = gf_container(fanout, struct load_fanout, fanout);
 
+    gf_answer_confirm(fanout->conn); /* nothing is logged for a script that was pinned already */
     gf_reply_bulk(reply, (struct gf_bytes){.data = load->sha, .size = sizeof(load->sha)});
 }
 
@@ -51,10 +53,17 @@ static void script_flush(struct gf_exec *x)
         gf_script_change_flush(gf_fanout_command_create(x, &flush_kind));
 }
 
+/* In a cluster, a script does not count before a majority has it. */
 static const struct gf_cached_script *find_word(struct gf_exec *x, uint32_t index)
 {
-    return gf_script_cache_find_sha(&gf_session_of(x)->worker->catalog->scripts,
-                                    x->args->words[index]);
+    const struct gf_worker *worker = gf_session_of(x)->worker;
+    const struct gf_cached_script *cached =
+        gf_script_cache_find_sha(&worker->catalog->scripts, x->args->words[index]);
+
+    gf_answer_confirm(gf_session_of(x)->conn);
+    if (cached && gf_view_is_cluster(&worker->view))
+        return atomic_load(&cached->script->program.everywhere) ? cached : NULL;
+    return cached;
 }
 
 static void script_exists(struct gf_exec *x)
@@ -124,7 +133,7 @@ static const struct gf_command subcommands[] = {
     {
         .name = "LOAD", .run = script_load, .flags = SCRIPT_FLAGS | GF_STALE_OK, .arity = 3,
         .since = "2.6.0", .group = "scripting", .complexity = "O(N), N = bytes of the script",
-        .summary = "Caches a script until SCRIPT FLUSH or a restart, and answers its SHA.",
+        .summary = "Caches a script until SCRIPT FLUSH or the restart of a single node, and answers its SHA.",
         .tips = "request_policy:all_nodes|response_policy:all_succeeded",
         GF_ARGS({.name = "script", .type = GF_ARG_STRING}),
     },

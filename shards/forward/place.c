@@ -187,7 +187,7 @@ static const struct row {
     {.name = "TIME"},
 };
 
-/* Only the leader has cached scripts, waiters, and the readers of keys. */
+/* Only the leader has the latest scripts, waiters, and the readers of keys. */
 static enum gf_place of_read(const struct request *r)
 {
     uint32_t flags = r->command->flags;

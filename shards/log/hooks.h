@@ -1,8 +1,8 @@
 /* What the log needs from rooms above. worker.c fills in the table.
  *
  * Function libraries belong to no key. They are kept in the log of one partition, so they are
- * rewritten with that partition and move with it to another core. So are the settings of a cluster.
- * Only the owner of that partition, the keeper, calls the hooks, except for `adopt`.
+ * rewritten with that partition and move with it to another core. So are the settings and scripts
+ * of a cluster. Only the owner of that partition, the keeper, calls the hooks, except for `adopt`.
  */
 #pragma once
 
@@ -15,11 +15,11 @@ struct gf_bytes;
 struct gf_worker;
 
 struct gf_library_hooks {
-    /* Bytes of all libraries in memory. */
+    /* Bytes of all libraries and scripts that a rewrite logs. */
     uint64_t (*size)(const struct gf_worker *worker);
-    /* A rewrite of the partition begins: logs all libraries and settings. */
+    /* A rewrite of the partition begins: logs all libraries, scripts and settings. */
     void (*rewrite)(struct gf_worker *worker);
-    /* Replays a FUNCTION or CONFIG record. false: it is damaged. */
+    /* Replays a FUNCTION, SCRIPT, EVAL or CONFIG record. false: it is damaged. */
     bool (*replay)(struct gf_worker *worker, const struct gf_bytes *words, uint32_t count);
     /* The replay of the partition starts over. */
     void (*forget)(struct gf_worker *worker);

@@ -67,7 +67,7 @@ void gf_eval_yield(struct gf_slice *slice)
         run_watch_time(run);
     else
         gf_hold_set_long(hold, true);
-    gf_hold_yield(hold);
+    gf_hold_yield(hold, 0);
     if (run && hold->killed)
         run_abort_unless_go(run, GF_HOLD_KILLED);
 }
@@ -320,6 +320,15 @@ static void run_learn(const struct gf_eval_run *run, bool failed)
                 (int)run->script->program->name.size, run->script->program->name.data);
 }
 
+/* After the answer, the SHA must work on every connection, and with the next leader. */
+static void program_await(struct gf_hold *hold, struct gf_program *program)
+{
+    const uint64_t commit_look_ns = 250000;
+
+    while (!atomic_load(&program->everywhere))
+        gf_hold_yield(hold, gf_view_is_cluster(&hold->worker->view) ? commit_look_ns : 0);
+}
+
 enum gf_hold_verdict gf_eval_run(struct gf_batch *batch, const struct gf_eval *script,
                                  struct gf_request *request, uint64_t *ret_duration_ns)
 {
@@ -365,7 +374,6 @@ enum gf_hold_verdict gf_eval_run(struct gf_batch *batch, const struct gf_eval *s
     if (run.host.error_of_call)
         reply.failure = GF_MSG_NONE; /* errorstats has it already */
     gf_eval_book(worker, script, &reply, *ret_duration_ns);
-    while (!atomic_load(&script->program->everywhere))
-        gf_hold_yield(hold); /* after the answer, its SHA must work on every connection */
+    program_await(hold, script->program);
     return GF_HOLD_GO;
 }

@@ -127,8 +127,8 @@ enum gf_hold_verdict gf_hold_want_all(struct gf_hold *hold);
  * it has written, and never fails for that. */
 enum gf_hold_verdict gf_hold_want_token(struct gf_hold *hold);
 
-/* gf_hold_yield - the slice is over: pause, let the core have a turn, and go on. */
-void gf_hold_yield(struct gf_hold *hold);
+/* gf_hold_yield - the slice is over: pause, let the core have a turn or `delay_ns`, and go on. */
+void gf_hold_yield(struct gf_hold *hold, uint64_t delay_ns);
 
 /* gf_hold_set_long - others should expect to wait for it. Until the commit. */
 void gf_hold_set_long(struct gf_hold *hold, bool is_long);

@@ -134,12 +134,12 @@ void gf_hold_resume(struct gf_hold *hold)
     keys_settle(hold);
 }
 
-void gf_hold_yield(struct gf_hold *hold)
+void gf_hold_yield(struct gf_hold *hold, uint64_t delay_ns)
 {
     if (hold->has_token)
         atomic_store(&hold->worker->server->holds.token_busy, hold->busy);
     gf_hold_step_all(hold, GF_LEG_PAUSE);
-    gf_hold_sleep(hold, 0);
+    gf_hold_sleep(hold, delay_ns);
     gf_hold_resume(hold);
 }
 

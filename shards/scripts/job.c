@@ -189,7 +189,7 @@ bool gf_scripts_dispatch(struct gf_conn *conn, const struct gf_command *command,
     struct gf_request *request = gf_answer_park(conn, &reply);
 
     if (!gf_eval_open(conn, &script, &reply)) {
-        gf_answer_confirm(conn); /* a later leader may have that function */
+        gf_answer_confirm(conn); /* a later leader may have that program */
         gf_eval_book(conn->worker, &script, &reply, 0);
         gf_answer_parked(conn, request);
         gf_conn_complete(conn, request);

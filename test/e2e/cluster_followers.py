@@ -1,6 +1,7 @@
 #!/usr/bin/python3
-"""What followers hold: data, expiry, eviction, libraries, settings, and SCAN's cursors."""
+"""What followers hold: data, expiry, eviction, programs, settings, and SCAN's cursors."""
 
+import hashlib
 import unittest
 
 from cluster_nodes import Cluster
@@ -43,6 +44,12 @@ class Followers(unittest.TestCase):
 
     def replace_leader(self):
         self.leader.end()
+        self.find_leader()
+
+    def hand_over(self):
+        self.cluster.wait_ready()
+        self.until(lambda: ask(self.leader, "FAILOVER") == b"OK" or not self.leader.leads())
+        self.cluster.wait_leader(other_than=self.leader)
         self.find_leader()
 
     def write(self, *requests):
@@ -120,6 +127,37 @@ class Followers(unittest.TestCase):
             cursor, more = ask(self.leader, "SCAN", cursor)
             seen += more
         self.assertEqual(sorted(seen), sorted(keys))
+
+    def test_scripts_are_known_to_the_next_leader(self):
+        def sha(text):
+            return hashlib.sha1(text.encode()).hexdigest()
+
+        def check(*texts):
+            every = [flushed, loaded, used, evicted, last]
+            for _ in range(4):   # connections land on different cores
+                self.assertEqual(ask(self.leader, "SCRIPT", "EXISTS", *map(sha, every)),
+                                 [int(text in texts) for text in every])
+            self.assertIn(b"read-only", ask(self.leader, "EVALSHA", sha(loaded), 0))
+
+        flushed, used, evicted, last = (f"return '{name}'" for name in "abcd")
+        loaded = "#!lua flags=no-writes\nreturn redis.call('DEL', 'key')"
+        self.start()
+        self.write(("SCRIPT", "LOAD", flushed), ("SCRIPT", "FLUSH"), ("SCRIPT", "LOAD", loaded),
+                   ("EVAL", used, 0), ("EVAL", evicted, 0))
+        for first in 0, 250:   # the cache has room for 500
+            self.write(*[("EVAL", f"return {first + i}", 0) for i in range(250)],
+                       ("EVALSHA", sha(used), 0))
+        self.hand_over()
+        check(loaded, used)
+        self.rewrite()
+        for node in self.followers:
+            node.kill()
+            node.start()
+        self.cluster.wait_ready()
+        self.find_leader()
+        self.write(("SCRIPT", "LOAD", used), ("EVAL_RO", last, 0))
+        self.replace_leader()
+        check(loaded, used, last)
 
     def test_shared_settings_reach_all_nodes_and_outlive_rewrites_and_restarts(self):
         def values(name):

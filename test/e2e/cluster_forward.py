@@ -297,11 +297,15 @@ class LeaderChanges(Case):
 
     def test_majority_is_lost(self):
         direct, idle = self.connect(self.leader), self.connect(self.leader)
+        loads, asks = self.connect(self.leader), self.connect(self.leader)
         self.follower.kill()
         self.other.kill()
         direct.send("SET", "k", "v")
-        direct.sock.shutdown(socket.SHUT_WR)
-        self.assertRegex(direct.read_until_closed(), b"^$|^-CLUSTERDOWN")
+        loads.send("SCRIPT", "LOAD", "return 'lost'")
+        asks.send("SCRIPT", "EXISTS", "0" * 40)
+        for client in direct, loads, asks:
+            client.sock.shutdown(socket.SHUT_WR)
+            self.assertRegex(client.read_until_closed(), b"^$|^-CLUSTERDOWN")
         self.wait(lambda: attempt(self.leader, "GET", "k") == DOWN)   # so all cores have left office
         self.assertEqual(ask(idle, "GET k"), DOWN)
         self.assertEqual(ask(idle, "PING"), b"PONG")
