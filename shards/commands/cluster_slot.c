@@ -29,7 +29,6 @@ struct slot_fanout {
     /* The owner's while it is asked, home's in between. */
     uint64_t cursor;
     uint64_t found;
-    bool queued; /* in a transaction or a script */
     uint32_t misses;
     bool finished;
     bool no_memory;
@@ -66,9 +65,9 @@ static void slot_on_core(struct gf_worker *worker, struct gf_fanout_command *fan
     if (worker->server->router.owners[walk->partition] != worker->core->id)
         return;
     if (!walk->caller.has_all_keys && gf_locks_is_away(&worker->locks, walk->partition) &&
-        !(walk->queued && worker->partitions[walk->partition]->owner == worker->core->id)) {
+        !(fanout->queued && worker->partitions[walk->partition]->owner == worker->core->id)) {
         /* A later round finds it back, unless the transaction that asks has borrowed it. */
-        walk->finished = walk->queued && ++walk->misses == MISSES_MAX;
+        walk->finished = fanout->queued && ++walk->misses == MISSES_MAX;
         return;
     }
     keyspace = worker->partitions[walk->partition]->databases[walk->db];
@@ -127,7 +126,7 @@ static struct slot_fanout *slot_fanout_create(struct gf_exec *x, uint16_t slot)
 
     walk->slot = slot;
     walk->partition = slot >> gf_session_of(x)->worker->server->router.slot_shift;
-    walk->queued = gf_session_of(x)->queued;
+    walk->fanout.reads_keys = true;
     walk->caller = gf_scripts_caller(gf_session_of(x)->conn);
     walk->db = x->db;
     walk->wanted = UINT64_MAX;

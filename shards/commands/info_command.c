@@ -8,6 +8,7 @@
 #include "shards/commands/info.h"
 #include "shards/clients/conn.h"
 #include "shards/commands/sentinel_command.h"
+#include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/settings/settings.h"
 
@@ -179,13 +180,16 @@ static void info_of_sentinel(struct gf_exec *x)
 static void info(struct gf_exec *x)
 {
     uint64_t set = x->args->count == 1 ? sections_shown_by(SHOWN_DEFAULT) : 0;
+    bool asks_for_keys = false; /* by name: monitoring must get through when the log stands still */
 
-    for (uint32_t i = 1; i < x->args->count; i++)
+    for (uint32_t i = 1; i < x->args->count; i++) {
         set |= sections_of(x->args->words[i]);
+        asks_for_keys |= gf_bytes_is(x->args->words[i], "keyspace");
+    }
     if (gf_session_of(x)->conn->session.on_sentinel_port)
         info_of_sentinel(x);
     else
-        gf_report_gather(x, set, info_write);
+        gf_report_gather(x, set, info_write)->reads_keys = asks_for_keys;
 }
 
 static const struct gf_history info_history[] = {

@@ -296,9 +296,9 @@ static const struct gf_fanout_command_kind report_kind = {
     .deinit = report_deinit,
 };
 
-void gf_report_gather(struct gf_exec *x, uint64_t options,
-                      void (*write)(const struct gf_report *report, uint64_t options,
-                                    struct gf_reply *reply))
+struct gf_fanout_command *gf_report_gather(struct gf_exec *x, uint64_t options,
+                                           void (*write)(const struct gf_report *report,
+                                                         uint64_t options, struct gf_reply *reply))
 {
     struct gf_fanout_command *fanout = gf_fanout_command_create(x, &report_kind);
     struct report_fanout *asked = gf_container(fanout, struct report_fanout, fanout);
@@ -308,6 +308,7 @@ void gf_report_gather(struct gf_exec *x, uint64_t options,
     asked->has_all_keys = gf_scripts_caller(fanout->conn).has_all_keys;
     asked->write = write;
     gf_fanout_command_start(fanout);
+    return fanout;
 }
 
 static int64_t at_least(int64_t size, int64_t limit)

@@ -57,9 +57,9 @@ struct gf_report {
 
 /* gf_report_gather - gather a report, then `write` it; `options` is given to it, too. Called by a
  * GF_HOME command, which then returns without an answer. */
-void gf_report_gather(struct gf_exec *x, uint64_t options,
-                      void (*write)(const struct gf_report *report, uint64_t options,
-                                    struct gf_reply *reply));
+struct gf_fanout_command *gf_report_gather(struct gf_exec *x, uint64_t options,
+                                           void (*write)(const struct gf_report *report,
+                                                         uint64_t options, struct gf_reply *reply));
 
 /* The memory of the node, in bytes; never negative. */
 struct gf_report_memory {

@@ -187,11 +187,20 @@ static const struct row {
     {.name = "TIME"},
 };
 
+/* OBJECT IDLETIME, OBJECT FREQ, DEBUG OBJECT. Only the leader sees the reads of all clients. */
+static bool tells_of_use(const struct gf_command *command)
+{
+    return strcmp(command->name, "IDLETIME") == 0 || strcmp(command->name, "FREQ") == 0 ||
+           strcmp(command->name, "OBJECT") == 0;
+}
+
 /* Only the leader has the latest scripts, waiters, and the readers of keys. */
 static enum gf_place of_read(const struct request *r)
 {
     uint32_t flags = r->command->flags;
 
+    if (r->command->key_first > 1 && tells_of_use(r->command))
+        return GF_PLACE_LEADER;
     if (flags & GF_ADMIN)
         return GF_PLACE_OWN_DATA; /* DEBUG DIGEST */
     if ((flags & (GF_HOME | GF_BLOCKING)) || r->conn->upstream_state != 0)

@@ -42,11 +42,13 @@ static bool fanout_waits(struct gf_worker *worker, const struct gf_fanout *fanou
                          struct gf_settle *settle,
                          void (*done)(struct gf_worker *worker, struct gf_settle *settle))
 {
-    if (!fanout->settled)
-        return false;
     *settle = (struct gf_settle){.done = done};
     /* An epoch is not safe before every log says which earlier ones its start has given up. */
-    settle->position = fanout->ends_epoch ? gf_durable_written(worker) : gf_durable_changes(worker);
+    if (fanout->settled)
+        settle->position =
+            fanout->ends_epoch ? gf_durable_written(worker) : gf_durable_changes(worker);
+    else if (fanout->confirms && worker->record.on)
+        settle->position = gf_durable_seen(worker);
     return gf_durable_wait(worker, settle);
 }
 

@@ -27,6 +27,7 @@ struct gf_fanout {
     bool settled;            /* a core answers when all that its log holds by then is on the
                                   disk; at once where there is no log. And `done` comes when
                                   nothing of it can be lost any more (epoch.h) ... */
+    bool confirms;           /* a core answers when a read of all its keys could (durable.h) */
     bool ends_epoch;         /* it makes an epoch safe, so it waits for none */
     uint64_t epoch;          /* the last one of what had been written */
     struct gf_timer timer;   /* while that is not safe */

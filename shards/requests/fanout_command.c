@@ -7,6 +7,7 @@
 #include "shards/clients/conn.h"
 #include "shards/clients/slow_event.h"
 #include "shards/requests/session.h"
+#include "shards/server.h"
 #include "shards/worker.h"
 
 struct gf_fanout_command *gf_fanout_command_create(struct gf_exec *x,
@@ -27,6 +28,7 @@ struct gf_fanout_command *gf_fanout_command_create(struct gf_exec *x,
     fanout->duration_ns = gf_timing_measure(session->worker, &session->span);
     session->books_itself = true;
     fanout->cores_count = session->worker->core->count;
+    fanout->queued = session->queued;
     fanout->discard = session->conn->reply.discard;
     fanout->step = kind->whole ? GF_FANOUT_COMMAND_STOP : GF_FANOUT_COMMAND_RUN;
     fanout->slot_stride = stride;
@@ -69,6 +71,8 @@ static void fanout_on_core(struct gf_worker *worker, struct gf_fanout *round)
             GF_ASSERT(worker->handovers_stopped > 0);
             worker->handovers_stopped--;
         }
+        break;
+    case GF_FANOUT_COMMAND_CONFIRM:
         break;
     }
 }
@@ -156,10 +160,56 @@ void gf_fanout_command_finish(struct gf_fanout_command *fanout)
     gf_conn_unpin(conn);
 }
 
+static void writes_await(struct gf_fanout_command *fanout, uint16_t core);
+
+static void writes_ended(struct gf_worker *worker, struct gf_partition_task *task)
+{
+    (void)worker;
+    (void)task;
+}
+
+static void writes_await_done(struct gf_worker *worker, struct gf_partition_task *task)
+{
+    (void)worker;
+    writes_await(gf_container(task, struct gf_fanout_command, writes), task->outgoing.to + 1);
+}
+
+/* Goes through the cores from this one on, and then asks all logs. A transaction cannot wait for
+ * locks, because it may hold them itself. */
+static void writes_await(struct gf_fanout_command *fanout, uint16_t core)
+{
+    const struct gf_worker *workers = fanout->worker->server->workers;
+
+    if (core == fanout->cores_count || fanout->queued) {
+        fanout->step = GF_FANOUT_COMMAND_CONFIRM;
+        fanout->round.confirms = true;
+        gf_fanout_start(fanout->worker, &fanout->round);
+        return;
+    }
+    fanout->writes = (struct gf_partition_task){
+        .partitions = workers[core].owned, /* which never change */
+        .partitions_count = workers[core].owned_count,
+        .names = true,
+        .run = writes_ended,
+        .done = writes_await_done,
+    };
+    gf_partition_task_start(fanout->worker, &fanout->writes, core);
+}
+
+static bool fanout_must_confirm(const struct gf_fanout_command *fanout)
+{
+    return fanout->reads_keys && fanout->worker->record.on && fanout->worker->durable.sync &&
+           fanout_is_read(fanout) && !fanout->conn->session.hasty;
+}
+
 static void fanout_done(struct gf_worker *worker, struct gf_fanout *round)
 {
     struct gf_fanout_command *fanout = gf_container(round, struct gf_fanout_command, round);
 
+    if (fanout->step == GF_FANOUT_COMMAND_CONFIRM) {
+        gf_fanout_command_finish(fanout);
+        return;
+    }
     if (fanout_steps_on(fanout) ||
         (fanout_is_read(fanout) && fanout->kind->again && fanout->kind->again(fanout))) {
         if (fanout->rest_ns > 0)
@@ -168,7 +218,10 @@ static void fanout_done(struct gf_worker *worker, struct gf_fanout *round)
             gf_fanout_start(worker, round);
         return;
     }
-    gf_fanout_command_finish(fanout);
+    if (fanout_must_confirm(fanout))
+        writes_await(fanout, 0);
+    else
+        gf_fanout_command_finish(fanout);
 }
 
 /* A follower ends the tunnel of a client that has gone only if it knows that the client waits. */

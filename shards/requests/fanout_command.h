@@ -8,6 +8,9 @@
  * With `whole`, on_core sees every connection of the node. Hand-overs stop first, and those under
  * way arrive. Each core allows them again after its on_core, so a connection may be seen twice.
  *
+ * With `reads_keys` and durability `sync`, the answer waits as that of DBSIZE would: first for the
+ * writes that were half done when on_core ran, then for the logs.
+ *
  * The command enters commandstats and the slow log after its answer, with the time that all cores
  * worked on it. So CONFIG RESETSTAT and SLOWLOG RESET are the first entry after the reset.
  *
@@ -29,6 +32,7 @@
 #include <stdint.h>
 
 #include "shards/log/fanout.h"
+#include "shards/requests/partition_task.h"
 
 struct gf_fanout_command;
 struct gf_command;
@@ -39,9 +43,10 @@ struct gf_slowlog_entry;
 
 /* The steps of a `whole` command. Others begin at GF_FANOUT_COMMAND_RUN. */
 enum gf_fanout_command_step {
-    GF_FANOUT_COMMAND_STOP,   /* every core stops handing over                    */
-    GF_FANOUT_COMMAND_SETTLE, /* again and again until nothing is under way       */
-    GF_FANOUT_COMMAND_RUN,    /* on_core                                          */
+    GF_FANOUT_COMMAND_STOP,    /* every core stops handing over                    */
+    GF_FANOUT_COMMAND_SETTLE,  /* again and again until nothing is under way       */
+    GF_FANOUT_COMMAND_RUN,     /* on_core                                          */
+    GF_FANOUT_COMMAND_CONFIRM, /* of `reads_keys`: every core waits for its log    */
 };
 
 /* The constant description of one such command. */
@@ -68,14 +73,17 @@ struct gf_fanout_command {
     _Atomic uint64_t duration_ns;   /* of the work so far; every core adds its own */
     uint32_t cores_count;
     enum gf_fanout_command_step step;
-    bool discard;  /* CLIENT REPLY says: nobody wants the answer */
-    bool close;    /* set by answer: hang up when the answer is sent */
-    bool answered; /* early, by gf_fanout_command_answer */
-    char *slots;   /* of all cores, each on cache lines of its own; owned, zeroed. The last byte
+    bool reads_keys; /* set by the command: its answer tells which keys there are, or how many */
+    bool queued;     /* in a transaction or a script */
+    bool discard;    /* CLIENT REPLY says: nobody wants the answer */
+    bool close;      /* set by answer: hang up when the answer is sent */
+    bool answered;   /* early, by gf_fanout_command_answer */
+    char *slots;     /* of all cores, each on cache lines of its own; owned, zeroed. The last byte
                      of each: hand-overs are under way from there */
     size_t slot_stride;
     uint64_t rest_ns; /* set by a command that polls: the pause before its next round */
     struct gf_timer rest;
+    struct gf_partition_task writes; /* of `reads_keys`: waits for them, core by core */
 };
 
 /* gf_fanout_command_create - allocate kind->size bytes; the caller's fields are zero. `x` belongs

@@ -39,6 +39,7 @@ void gf_partition_task_arrive(struct gf_worker *worker, struct gf_partition_task
         .partitions = task->partitions,
         .hashes = task->hashes,
         .count = task->partitions_count,
+        .names = task->names,
         .granted = task_granted,
     };
     if (gf_locks_claim(&worker->locks, &task->claim))

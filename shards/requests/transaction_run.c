@@ -198,8 +198,11 @@ static bool commands_run(struct gf_worker *worker, struct gf_request *request)
 
     if (!transaction->begun) {
         transaction->begun = true;
-        if (!gf_transaction_open_reply(worker, transaction, request))
+        if (!gf_transaction_open_reply(worker, transaction, request)) {
+            if (worker->record.on) /* the abort tells of a change */
+                gf_request_wait_for(request, gf_durable_seen(worker));
             return true;
+        }
     }
     while (transaction->next < transaction->commands_count) {
         struct gf_queued *queued = &transaction->commands[transaction->next++];

@@ -108,6 +108,15 @@ class Followers(unittest.TestCase):
         self.assertGreater(ask(self.leader, "DBSIZE"), 1000)
         self.assertEqual([figure(node, "evicted_keys") for node in self.followers], [0, 0])
 
+    def test_the_leader_tells_how_a_key_is_used(self):
+        self.start()
+        self.write(("RESTORE", "key", 0, ask(self.leader, "DUMP", "first"), "IDLETIME", 9000))
+        self.check_equal()
+        self.write(("GET", "key"))
+        for node in self.followers:
+            self.assertLess(read(node, "OBJECT", "IDLETIME", "key"), 9000)
+            self.assertLess(int(ask(node, "DEBUG", "OBJECT", "key").rsplit(b":")[-1]), 9000)
+
     def test_functions_and_cursors_survive_a_change_of_leader(self):
         self.start()
         self.write(("FUNCTION", "LOAD", LIBRARY % ("one", "kept")),

@@ -152,6 +152,52 @@ Test(durable, haste_is_nobody_elses)
     end();
 }
 
+/* Counts and aborts tell of a write, too. */
+Test(durable, no_answer_tells_of_a_write_that_the_disk_lacks)
+{
+    static const char *const requests[] = {
+        "DBSIZE",
+        "KEYS *",
+        "SCAN 0",
+        "RANDOMKEY",
+        "MEMORY USAGE foo",
+        "OBJECT ENCODING foo",
+        "LLEN foo",
+        "INFO keyspace",
+        "EXEC",
+        "CLUSTER COUNTKEYSINSLOT 12182",
+        "CLUSTER GETKEYSINSLOT 12182 1",
+    };
+
+    start(GF_DURABILITY_SYNC);
+    node_client_send(&client, "CLIENT DURABILITY async\r\n");
+    node_client_expect(&client, "+OK\r\n");
+    for (size_t i = 0; i < 2 * GF_COUNT(requests); i++) {
+        const char *request = requests[i / 2];
+        struct node_client reader;
+
+        node_client_open(&reader, &node, i % 2);
+        if (strcmp(request, "EXEC") == 0) {
+            node_client_send(&reader, "WATCH foo\r\nMULTI\r\n");
+            node_client_expect(&reader, "+OK\r\n+OK\r\n");
+        }
+        holds_back = true;
+        node_client_send(&client, "SET foo 1\r\n");
+        node_client_expect(&client, "+OK\r\n");
+        node_client_format(&reader, "%s\r\n", request);
+        node_turn_all(&node, ROUNDS);
+        node_client_read(&reader);
+        cr_expect_eq(reader.in_size, 0, "it has not waited: %s", request);
+        disk_go_on();
+        while (reader.in_size == 0) {
+            node_turn_all(&node, 1);
+            node_client_read(&reader);
+        }
+        node_client_close(&reader);
+    }
+    end();
+}
+
 /* Its keys are locked until all cores have it on the disk: after a crash it is whole. But with
  * `async` nobody was promised that he need wait for it. */
 Test(durable, a_command_over_several_cores_is_answered_before_the_disk_has_it)
