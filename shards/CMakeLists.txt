@@ -172,6 +172,7 @@ gf_library(shards
   log/entry.c
   log/epoch.c
   log/fanout.c
+  log/heat.c
   log/joint_commit.c
   log/loading.c
   log/move.c

@@ -47,6 +47,7 @@ static void (*const jobs[])(struct gf_worker *worker) = {
     trim_requests,
     gf_maxmemory_tick,
     gf_tracking_tick,
+    gf_heat_tick,
     gf_durable_tick,
     gf_tracking_settle,
     gf_catalog_tick,

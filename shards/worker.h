@@ -28,6 +28,7 @@
 #include "shards/log/durable.h"
 #include "shards/log/embargo.h"
 #include "shards/log/epoch.h"
+#include "shards/log/heat.h"
 #include "shards/log/hooks.h"
 #include "shards/log/loading.h"
 #include "shards/log/progress.h"
@@ -159,6 +160,7 @@ struct gf_worker {
     struct gf_access access;
     struct gf_config_log *config_log; /* NULL until its first use */
     struct gf_embargo embargo;
+    struct gf_heat heat;
     struct gf_peers *peers;
     struct gf_gate *gate;
     struct gf_office *office; /* of core 0 */

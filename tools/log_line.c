@@ -6,6 +6,7 @@
 
 #include "core/assert.h"
 #include "modules/keyspace/payload.h"
+#include "modules/keyspace/uses.h"
 #include "raft/group.h"
 #include "shards/settings/secret.h"
 #include "shards/settings/settings.h"
@@ -109,6 +110,10 @@ static void entry_print(const struct log_line *line, const struct gf_type *const
         printf("no answer depends on a time after ");
         print_time(entry->epoch);
         break;
+    case GF_ENTRY_USED:
+        printf("%zu keys of database %" PRIu32 " were used", entry->value.bytes.size / GF_USE_SIZE,
+               entry->seen.db);
+        break;
     case GF_ENTRY_ANEW:
         printf("written anew from here on: what was before is not needed");
         break;
@@ -182,7 +187,7 @@ static const char *line_type(const struct log_line *line)
         [GF_ENTRY_VOID] = "void",       [GF_ENTRY_ANEW] = "anew",
         [GF_ENTRY_WALKED] = "walked",   [GF_ENTRY_WRITTEN] = "written",
         [GF_ENTRY_DAMAGED] = "damaged", [GF_ENTRY_EXPIRED] = "expired",
-        [GF_ENTRY_CLOCK] = "clock",
+        [GF_ENTRY_CLOCK] = "clock",     [GF_ENTRY_USED] = "used",
     };
     static const char *const records[] = {
         [GF_RECORD_HARDSTATE] = "term", [GF_RECORD_TRUNCATE] = "truncate",

@@ -11,10 +11,14 @@
  *
  *    bits 0-7   counter          bits 8-27   ticks (20 bits: comes round after 12 days)
  */
+#include <endian.h>
+#include <string.h>
+
 #include "core/assert.h"
 #include "core/random.h"
 #include "modules/keyspace/event_class.h"
 #include "modules/keyspace/keyspace_parts.h"
+#include "modules/keyspace/uses.h"
 
 #define LFU_INIT 5u /* a new key's counter: not the first to go */
 #define LFU_COUNTER_MAX 255u
@@ -77,23 +81,89 @@ void gf_object_access_init(const struct gf_keyspace_context *context, struct gf_
         object->access = lru_ticks(now_ms) & GF_ACCESS_MASK;
 }
 
-/* The chance of an increment is 1 / (uses above the initial counter * log factor + 1). */
+/* The chance of an increment is 1 / (uses above the initial counter * log factor + 1). Returns
+ * whether there was one. */
+static bool lfu_count(struct gf_keyspace *keyspace, struct gf_object *object, uint64_t now_ms)
+{
+    uint32_t counter = lfu_decayed(keyspace->context, object, now_ms);
+    uint64_t above = counter > LFU_INIT ? counter - LFU_INIT : 0;
+    uint64_t odds = above * keyspace->context->lfu_log_factor + 1;
+    bool grows = counter < LFU_COUNTER_MAX && gf_random_next(&keyspace->random) % odds == 0;
+
+    lfu_store(object, counter + grows, now_ms);
+    return grows;
+}
+
+/* Not inlined: most uses are not noted, and would save registers for it. */
+static __attribute__((noinline)) void use_note(struct gf_keyspace *keyspace,
+                                               const struct gf_object *object)
+{
+    char note[GF_USE_SIZE];
+    uint64_t hash;
+
+    if (keyspace->uses_since_ms == 0 || keyspace->uses.size >= GF_USES_SIZE_MAX)
+        return;
+    hash = htole64(gf_table_hash(&keyspace->table, object));
+    memcpy(note, &hash, sizeof(hash));
+    note[sizeof(hash)] = (char)(keyspace->context->lfu ? object->access & LFU_COUNTER_MAX : 0);
+    gf_buf_add(&keyspace->uses, (struct gf_bytes){.data = note, .size = sizeof(note)});
+}
+
+/* `age` is in ticks of 2^shift ms. */
+static bool is_first_use(const struct gf_keyspace *keyspace, uint32_t age, uint32_t shift,
+                         uint64_t now_ms)
+{
+    return age > (now_ms >> shift) - (keyspace->uses_since_ms >> shift);
+}
+
 void gf_object_access_count(struct gf_keyspace *keyspace, struct gf_object *object, uint64_t now_ms)
 {
-    const struct gf_keyspace_context *context = keyspace->context;
-    uint32_t counter;
+    uint32_t age;
 
-    if (context->untouched)
+    if (keyspace->context->untouched)
         return;
-    counter = lfu_decayed(context, object, now_ms);
-    if (counter < LFU_COUNTER_MAX) {
-        uint64_t above = counter > LFU_INIT ? counter - LFU_INIT : 0;
-        uint64_t odds = above * context->lfu_log_factor + 1;
-
-        if (gf_random_next(&keyspace->random) % odds == 0)
-            counter++;
+    if (keyspace->context->lfu) {
+        age = lfu_age(object, now_ms);
+        if (lfu_count(keyspace, object, now_ms) ||
+            is_first_use(keyspace, age, LFU_TICK_SHIFT, now_ms))
+            use_note(keyspace, object);
+        return;
     }
-    lfu_store(object, counter, now_ms);
+    age = (lru_ticks(now_ms) - object->access) & GF_ACCESS_MASK;
+    if (age == 0)
+        return; /* a hot key's line stays clean */
+    object->access = lru_ticks(now_ms) & GF_ACCESS_MASK;
+    if (is_first_use(keyspace, age, GF_ACCESS_TICK_SHIFT, now_ms))
+        use_note(keyspace, object);
+}
+
+struct gf_buf gf_keyspace_take_uses(struct gf_keyspace *keyspace, uint64_t since_ms)
+{
+    struct gf_buf notes = keyspace->uses;
+
+    keyspace->uses = (struct gf_buf){0};
+    keyspace->uses_since_ms = since_ms;
+    return notes;
+}
+
+void gf_keyspace_apply_use(struct gf_keyspace *keyspace, const char note[GF_USE_SIZE],
+                           uint64_t now_ms)
+{
+    uint8_t counter = (uint8_t)note[GF_USE_SIZE - 1];
+    struct gf_table_place place;
+    struct gf_object *object;
+    uint64_t hash;
+
+    memcpy(&hash, note, sizeof(hash));
+    if (!gf_table_find_hash(&keyspace->table, le64toh(hash), &place))
+        return;
+    object = gf_bucket_object(place.bucket, place.slot);
+    if (!keyspace->context->lfu)
+        gf_object_set_idle_ms(object, 0, now_ms);
+    else if (counter > 0)
+        lfu_store(object, counter, now_ms);
+    else
+        (void)lfu_count(keyspace, object, now_ms); /* the other node does not count */
 }
 
 uint64_t gf_object_idle_ms(const struct gf_object *object, uint64_t now_ms)

@@ -37,6 +37,7 @@ void gf_keyspace_destroy(struct gf_keyspace *keyspace)
     while (keyspace->table.count > 0)
         (void)gf_keyspace_clear_slice(keyspace, UINT32_MAX);
     gf_table_deinit(&keyspace->table);
+    gf_buf_deinit(&keyspace->uses);
     gf_slab_enter(&keyspace->heap->slab);
     gf_list_remove(&keyspace->heap_link);
     gf_slab_leave(&keyspace->heap->slab);

@@ -43,6 +43,7 @@ struct gf_keyspace_context {
     uint64_t hash_seed;      /* of the whole node (later: cluster); fixed when data is created */
     bool lfu;                /* access counts instead of access times (maxmemory-policy *-lfu) */
     bool untouched;          /* accesses leave no trace; while a CLIENT NO-TOUCH command runs */
+    uint16_t notes_uses;     /* not 0: the server may ask for the keys that were used */
     uint32_t lfu_log_factor; /* lfu-log-factor */
     uint32_t lfu_decay_min;  /* lfu-decay-time, minutes */
     /* Called before an object goes by itself; GF_EVENT_EXPIRED or GF_EVENT_EVICTED. Must not touch
@@ -53,8 +54,7 @@ struct gf_keyspace_context {
      * object goes next. Must not touch keyspaces. NULL: nobody listens. */
     void (*purged)(const struct gf_keyspace_context *context, const struct gf_keyspace *keyspace,
                    const struct gf_object *object, uint64_t count, bool ended);
-    struct gf_heap *heap; /* modules/keyspace/heap.h; shared by all keyspaces of a core; NULL: each
-                             * keyspace has its own (wasteful, for tests) */
+    struct gf_heap *heap; /* of all keyspaces of a core (heap.h); NULL: each has its own */
 };
 
 struct gf_keyspace *gf_keyspace_create(const struct gf_keyspace_context *context);

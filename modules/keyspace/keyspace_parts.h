@@ -2,6 +2,7 @@
  * through many), access.c (who was used when), heap.c (moving objects). Private to them. */
 #pragma once
 
+#include "core/buf.h"
 #include "core/list.h"
 #include "modules/keyspace/catch_up.h"
 #include "modules/keyspace/heap.h"
@@ -25,6 +26,8 @@ struct gf_keyspace {
     uint32_t clear_line;  /* and the next clear slice */
     bool heap_owned;
     const struct gf_walk_clock *walk_clock; /* or NULL; borrowed */
+    uint64_t uses_since_ms;                 /* uses.h; 0: none are noted */
+    struct gf_buf uses;                     /* ... the notes; owned */
 };
 
 /* gf_keyspace_value_is_gone - the slow half of gf_keyspace_is_expired: gf_type.gone. */
@@ -63,7 +66,7 @@ static inline void gf_keyspace_going(const struct gf_keyspace *keyspace,
 void gf_keyspace_object_free(struct gf_keyspace *keyspace, struct gf_object *object);
 
 /* gf_object_access_init, gf_object_access_touch - a new object's, a used one's access field;
- * gf_object_access_count - the slow half of it: counted, or not to be touched at all. */
+ * gf_object_access_count - the slow half of it: counted, noted, or not to be touched at all. */
 void gf_object_access_init(const struct gf_keyspace_context *context, struct gf_object *object,
                            uint64_t now_ms);
 void gf_object_access_count(struct gf_keyspace *keyspace, struct gf_object *object,
@@ -72,10 +75,23 @@ void gf_object_access_count(struct gf_keyspace *keyspace, struct gf_object *obje
 #define GF_ACCESS_TICK_SHIFT 6 /* one tick of the access clock is 64 ms */
 #define GF_ACCESS_MASK ((1u << GF_OBJECT_ACCESS_BITS) - 1)
 
+/* gf_access_is_slow - `lfu`, `untouched` or `notes_uses` is set; in one test. */
+static inline bool gf_access_is_slow(const struct gf_keyspace_context *context)
+{
+    uint32_t all;
+
+    _Static_assert(offsetof(struct gf_keyspace_context, notes_uses) ==
+                       offsetof(struct gf_keyspace_context, lfu) + 2,
+                   "the three are neighbours");
+    __builtin_memcpy(&all, (const char *)context + offsetof(struct gf_keyspace_context, lfu),
+                     sizeof(all));
+    return all != 0;
+}
+
 static inline void gf_object_access_touch(struct gf_keyspace *keyspace, struct gf_object *object,
                                           uint64_t now_ms)
 {
-    if (GF_UNLIKELY(keyspace->context->lfu | keyspace->context->untouched)) {
+    if (GF_UNLIKELY(gf_access_is_slow(keyspace->context))) {
         gf_object_access_count(keyspace, object, now_ms);
     } else {
         uint32_t ticks = (uint32_t)(now_ms >> GF_ACCESS_TICK_SHIFT) & GF_ACCESS_MASK;

@@ -29,11 +29,13 @@ static void serve(struct gf_worker *worker, struct gf_round_core *core)
     gf_journal_serve(worker->durable.journal);
     worker->durable.sync = worker->view.serves_sync;
     gf_record_start(worker);
+    gf_heat_tick(worker);
     gf_compact_start(worker);
 }
 
 static void writing_stop(struct gf_worker *worker)
 {
+    gf_heat_tick(worker);
     gf_promise_end(worker);
     gf_durable_end(worker);
     worker->durable.sync = false;

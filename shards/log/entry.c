@@ -35,6 +35,7 @@ enum entry_step {
     STEP_ABORT,
     STEP_FORGET,
     STEP_CLOCK,
+    STEP_USED,
 };
 
 /* ---- writing ------------------------------------------------------------------------------- */
@@ -286,6 +287,15 @@ void gf_entry_add_clock(struct gf_buf *entry, struct gf_entry_state *state, uint
     char *at = put_begin(entry_reserve(entry, HEAD_SIZE_MAX), entry, state);
 
     entry_commit(entry, put_number(put_byte(at, STEP_CLOCK), time_ms));
+}
+
+void gf_entry_add_used(struct gf_buf *entry, struct gf_entry_state *state,
+                       const struct gf_entry_seen *seen, struct gf_bytes notes)
+{
+    char *at = entry_reserve(entry, HEAD_SIZE_MAX + notes.size);
+
+    at = put_seen(put_begin(at, entry, state), state, seen);
+    entry_commit(entry, put_word(put_byte(at, STEP_USED), notes));
 }
 
 void gf_entry_add_anew(struct gf_buf *entry, struct gf_entry_state *state)
@@ -544,6 +554,9 @@ enum gf_entry_result gf_entry_next(struct gf_entry_reader *reader)
             return load_outcome(reader, GF_ENTRY_FORGET);
         case STEP_CLOCK:
             return load_epoch(reader, GF_ENTRY_CLOCK);
+        case STEP_USED:
+            reader->value.bytes = gf_load_bytes(loader);
+            return gf_loader_ok(loader) ? GF_ENTRY_USED : GF_ENTRY_DAMAGED;
         case STEP_EPOCH:
             return load_epoch(reader, GF_ENTRY_EPOCH);
         case STEP_SAFE:

@@ -23,6 +23,7 @@
  *   FORGET      8 bytes             of the DONEs so far, only those still matter whose numbers are
  *                                   this one or up to 2^40 above it; in a cluster (open_joints.h)
  *   CLOCK       number              no answer depends on a later time; in a cluster (promise.h)
+ *   USED        size, bytes         these keys were used; in a cluster (heat.h)
  *   EPOCH       number              what follows belongs to what other logs, or partitions, have of
  *                                   this epoch (epoch.h), and counts when a log has a SAFE for it
  *   SAFE        number              all disks have all of this epoch, and of those before
@@ -129,6 +130,8 @@ void gf_entry_add_value(struct gf_buf *entry, struct gf_entry_state *state,
 
 void gf_entry_add_expired(struct gf_buf *entry, struct gf_entry_state *state, uint64_t until_ms);
 void gf_entry_add_clock(struct gf_buf *entry, struct gf_entry_state *state, uint64_t time_ms);
+void gf_entry_add_used(struct gf_buf *entry, struct gf_entry_state *state,
+                       const struct gf_entry_seen *seen, struct gf_bytes notes);
 
 /* gf_entry_add_anew, _walked, _written - see above; cursor: of gf_keyspace_scan. */
 void gf_entry_add_anew(struct gf_buf *entry, struct gf_entry_state *state);
@@ -172,6 +175,7 @@ enum gf_entry_result {
     GF_ENTRY_SAFE,    /* the same */
     GF_ENTRY_VOID,    /* the same */
     GF_ENTRY_CLOCK,   /* `epoch` is set to the time */
+    GF_ENTRY_USED,    /* `seen` and `value.bytes` are set */
     GF_ENTRY_ANEW,
     GF_ENTRY_WALKED, /* `walk` is set */
     GF_ENTRY_WRITTEN,

@@ -577,6 +577,15 @@ void gf_record_expired(struct gf_worker *worker, uint16_t partition, uint64_t un
     state->expired_at = gf_journal_appended(journal);
 }
 
+void gf_record_used(struct gf_worker *worker, uint16_t partition, uint32_t db,
+                    struct gf_bytes notes)
+{
+    const struct gf_entry_seen seen = {.now_ms = gf_core_now_ms(worker->core), .db = db};
+    struct page page = bare_page(worker, partition);
+
+    gf_entry_add_used(page.entry, page.state, &seen, notes);
+}
+
 /* ---- all keys of a partition ---------------------------------------------------------------- */
 
 void gf_record_anew(struct gf_worker *worker, uint16_t partition)

@@ -109,6 +109,10 @@ void gf_record_caught_up(struct gf_worker *worker, struct gf_staged_entry **stag
 /* gf_record_expired - some of what had expired by until_ms has left memory; while `on`. */
 void gf_record_expired(struct gf_worker *worker, uint16_t partition, uint64_t until_ms);
 
+/* gf_record_used - notes of heat.h, about keys of a partition that lives here; while `on`. */
+void gf_record_used(struct gf_worker *worker, uint16_t partition, uint32_t db,
+                    struct gf_bytes notes);
+
 /* For compact.h, of a partition that lives here: it begins; a value; before some values, and behind
  * them, to compress them; how far it is; its end; and which joints count, before the files go that
  * say so. */

@@ -81,6 +81,8 @@ static bool step_run(struct gf_worker *worker, struct gf_partition_space *space,
     case GF_ENTRY_CLOCK:
         replay->logs[partition].promised_ms = reader->epoch;
         return true;
+    case GF_ENTRY_USED:
+        return gf_heat_replay(worker, partition, &reader->seen, reader->value.bytes);
     case GF_ENTRY_WALKED:
         replay->logs[partition].walk = reader->walk;
         return true;

@@ -108,6 +108,29 @@ class Followers(unittest.TestCase):
         self.assertGreater(ask(self.leader, "DBSIZE"), 1000)
         self.assertEqual([figure(node, "evicted_keys") for node in self.followers], [0, 0])
 
+    def check_hot_keys_stay(self, policy, *coldness):
+        """Hot keys are the oldest of all, until they are read."""
+        hot, cold = [f"hot{i}" for i in range(300)], [f"cold{i}" for i in range(3000)]
+        self.start("--maxmemory-policy", policy)
+        self.write(("SET", "first", "v" * 4000))
+        value = ask(self.leader, "DUMP", "first")
+        self.write(*[("RESTORE", key, 0, value, *coldness) for key in hot],
+                   *[("SET", key, "v" * 4000) for key in cold])
+        self.until(lambda: policy.endswith("lfu") or ask(self.leader, "OBJECT", "IDLETIME", cold[-1]))
+        self.write(*[("STRLEN", key) for key in hot] * 10)
+        self.hand_over()
+        self.write(("CONFIG", "SET", "maxmemory", figure(self.leader, "used_memory") - 4000000))
+        self.until(lambda: ask(self.leader, "SET", "first", 1) and
+                   figure(self.leader, "evicted_keys") > 500)
+        self.write(("CONFIG", "SET", "maxmemory", 0))
+        self.assertGreater(ask(self.leader, "EXISTS", *hot), 0.95 * len(hot))
+
+    def test_the_next_leader_knows_recent_keys(self):
+        self.check_hot_keys_stay("allkeys-lru", "IDLETIME", 9000)
+
+    def test_the_next_leader_knows_frequent_keys(self):
+        self.check_hot_keys_stay("allkeys-lfu", "FREQ", 0)
+
     def test_the_leader_tells_how_a_key_is_used(self):
         self.start()
         self.write(("RESTORE", "key", 0, ask(self.leader, "DUMP", "first"), "IDLETIME", 9000))

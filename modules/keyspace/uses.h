@@ -1,0 +1,28 @@
+/* The keys that were used lately, as one keyspace tells them to its copy on another node.
+ *
+ * A key is noted at its first use since a given time, and whenever its LFU counter grows. So a hot
+ * key costs one note for each such period, however often it is read. A note is:
+ *
+ *   OFFSET  SIZE  MEANING
+ *   0       8     the key's hash, low bytes first
+ *   8       1     its LFU counter; 0 without LFU
+ */
+#pragma once
+
+#include <stdint.h>
+
+#include "core/buf.h"
+#include "core/bytes.h"
+
+#define GF_USE_SIZE 9u
+#define GF_USES_SIZE_MAX (1u << 20) /* bytes that wait in one keyspace; more are not noted */
+
+struct gf_keyspace;
+
+/* gf_keyspace_take_uses - gives the notes so far. From now on, a key is noted if it was last used
+ * before `since_ms`; 0: none is. The context's `notes_uses` must be set meanwhile. */
+struct gf_buf gf_keyspace_take_uses(struct gf_keyspace *keyspace, uint64_t since_ms);
+
+/* gf_keyspace_apply_use - the key of this note, if it is there, was used at `now_ms`. */
+void gf_keyspace_apply_use(struct gf_keyspace *keyspace, const char note[GF_USE_SIZE],
+                           uint64_t now_ms);
