@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Any node serves any client, also while the leader changes."""
 
+import contextlib
 import os
 import socket
 import sys
@@ -300,11 +301,12 @@ class LeaderChanges(Case):
         loads, asks = self.connect(self.leader), self.connect(self.leader)
         self.follower.kill()
         self.other.kill()
-        direct.send("SET", "k", "v")
-        loads.send("SCRIPT", "LOAD", "return 'lost'")
-        asks.send("SCRIPT", "EXISTS", "0" * 40)
-        for client in direct, loads, asks:
-            client.sock.shutdown(socket.SHUT_WR)
+        requests = {direct: "SET k v", loads: "SCRIPT LOAD return'lost'", asks: "SCRIPT EXISTS 0"}
+        for client, line in requests.items():
+            send_all(client, line)
+            with contextlib.suppress(OSError):   # the node may have closed it already
+                client.sock.shutdown(socket.SHUT_WR)
+        for client in requests:
             self.assertRegex(client.read_until_closed(), b"^$|^-CLUSTERDOWN")
         self.wait(lambda: attempt(self.leader, "GET", "k") == DOWN)   # so all cores have left office
         self.assertEqual(ask(idle, "GET k"), DOWN)
