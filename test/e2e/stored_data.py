@@ -7,6 +7,7 @@ The archives are in data/, and data/make.py has made those with every type.
 import json
 import os
 import pathlib
+import re
 import shutil
 import sys
 import tarfile
@@ -14,8 +15,9 @@ import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
-from support import resp, stored                  # noqa: E402
-from support.fixture import run, start_server     # noqa: E402
+from cluster_nodes import VERSION, Cluster                    # noqa: E402
+from support import resp, stored                              # noqa: E402
+from support.fixture import eventually, run, start_server     # noqa: E402
 
 DATA = pathlib.Path(__file__).resolve().parent / "data"
 
@@ -25,6 +27,7 @@ class Released:
 
     archive = None
     version = None
+    partitions = 256
 
     def setUp(self):
         self.server = start_server(*stored.OPTIONS, cores=2)
@@ -74,11 +77,12 @@ class Released:
 
     def test_keeps_its_partitions_unless_others_are_given(self):
         self.unpack()
-        for options, count in (((), b"256"), (("--partitions", 64), b"64")):
+        for options, count in (((), self.partitions), (("--partitions", 32), 32)):
             self.server.restart(*stored.OPTIONS, "--cluster-enabled", "no", *options)
             self.check()
             with self.server.client() as client:
-                self.assertEqual(resp.plain(client.call("CONFIG", "GET", "partitions"))[1], count)
+                self.assertEqual(client.call("CONFIG", "GET", "partitions").value[1],
+                                 resp.bulk(count))
             self.server.end()
         self.start()
 
@@ -101,6 +105,54 @@ class Compressed(Released, unittest.TestCase):
 class NotCompressed(Released, unittest.TestCase):
     archive = "4e293eb-log-1.tar.xz"
     version = 1
+
+
+class SecondRelease(Released, unittest.TestCase):
+    archive = "c7430c1-log-3.tar.xz"
+    version = 3
+    partitions = 64
+
+
+class Members(unittest.TestCase):
+    """The three directories of a cluster of version 1, whose nodes were killed."""
+
+    def unpack(self, cluster):
+        """The members get the ports of this run. Returns the contents."""
+        with tarfile.open(DATA / "c7430c1-cluster.tar.xz") as archive:
+            files = {member.name: archive.extractfile(member).read() for member in archive}
+        contents = json.loads(files.pop("contents.json"))
+        for name, data in files.items():
+            path = pathlib.Path(cluster[int(name[0])].directory, name[2:])
+            if path.name == "cluster":
+                data = re.sub(rb"(?m)^peers .*", b"peers " + cluster.peers.encode(), data)
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_bytes(data)
+        return contents
+
+    def check(self, cluster, contents):
+        cluster.start()
+        cluster.wait_ready()
+        leader = cluster.wait_leader()
+        self.assertTrue(stored.contents(leader) == contents)
+        self.assertEqual(leader.call("FCALL", "answer", 0), resp.number(42))
+        self.assertEqual(leader.call("CONFIG", "GET", "timeout").value[1], resp.bulk(7000))
+        digest = leader.call("DEBUG", "DIGEST")
+        for node in cluster:
+            self.assertTrue(eventually(
+                lambda node=node: node.call("DEBUG", "DIGEST") == digest and
+                b"cluster_version:%d" % VERSION in node.call("INFO", "replication").value, 30))
+        return leader
+
+    def test_open_take_writes_and_are_rewritten(self):
+        with Cluster(*stored.OPTIONS, "--durability", "sync", "--enable-debug-command", "yes",
+                     cores=(1, 2, 2), start=False) as cluster:
+            leader = self.check(cluster, self.unpack(cluster))
+            stored.write(leader, 3)
+            stored.rewrite(leader)
+            contents = stored.contents(leader)
+            for node in cluster:
+                node.kill()
+            self.check(cluster, contents)
 
 
 class InterruptedRewrite(unittest.TestCase):

@@ -9,6 +9,7 @@ from support.fixture import eventually
 OPTIONS = ("--durability", "async", "--durability-segment-size", "256kb")
 DATABASES = (0, 1, 2)
 FAR_MS = 7258118400000      # the year 2200
+LIBRARY = "#!lua name=kept\nredis.register_function('answer', function() return 42 end)"
 
 
 def _collections(name, members):
@@ -116,19 +117,21 @@ def _describe(client, key):
             "value": _text(_value(client, key, kind))}
 
 
-def _each_key(server, look):
+def _each_key(server, look, without=()):
     found = {}
     with server.client() as client:
         for database in DATABASES:
             _call(client, "SELECT", database)
             for key in sorted(_call(client, "KEYS", "*")):
-                found[f"{database} {key.decode()}"] = look(client, key)
+                if not key.decode().startswith(without):
+                    found[f"{database} {key.decode()}"] = look(client, key)
     return found
 
 
-def contents(server):
-    """By "database key": type, expiry and value, in what JSON can hold."""
-    return _each_key(server, _describe)
+def contents(server, without=()):
+    """By "database key": type, expiry and value, in what JSON can hold. `without` has the prefixes of
+    keys to leave out."""
+    return _each_key(server, _describe, without)
 
 
 def dumps(server):
