@@ -1,5 +1,5 @@
 # Three nodes of go-fish: kubectl apply -f gofish.yaml
-# The two values of the Secret are public. Change BOTH in your copy, unless this is only a trial.
+# The two values in the Secret are public. Change BOTH in your copy, unless this is only a trial.
 # Generated from the chart by tools/k8s/render.
 ---
 apiVersion: policy/v1
@@ -18,6 +18,8 @@ metadata:
 stringData:
   cluster-secret: "change-this-secret"
   password: "change-this-password"
+  second-password: ""
+  sentinel-password: ""
 ---
 # Gives each pod a name. The nodes must find each other before any of them is ready.
 apiVersion: v1
@@ -28,16 +30,20 @@ spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector: {app: gofish}
-  ports: [{name: redis, port: 6379}]
+  ports:
+    - {name: redis, port: 6379}
+    - {name: sentinel, port: 26379}
 ---
-# Applications connect here. Every ready node serves reads and writes.
+# Applications connect here. Every ready node serves reads and writes, and calls itself master.
 apiVersion: v1
 kind: Service
 metadata:
   name: gofish-client
 spec:
   selector: {app: gofish}
-  ports: [{name: redis, port: 6379}]
+  ports:
+    - {name: redis, port: 6379, targetPort: redis} # by name, so that it also fits older pods
+    - {name: sentinel, port: 26379, targetPort: sentinel}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -46,7 +52,7 @@ metadata:
 spec:
   serviceName: gofish
   replicas: 3
-  podManagementPolicy: Parallel # no pod gets ready alone; updates still go one by one
+  podManagementPolicy: Parallel # no pod gets ready alone
   minReadySeconds: 5
   selector:
     matchLabels: {app: gofish}
@@ -56,7 +62,9 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 30 # for preStop, the hand-over and the last sync
+      # An update also stops a pod while another one is down. That pod then goes on serving, until
+      # the majority can spare it. Otherwise a stop takes seconds.
+      terminationGracePeriodSeconds: 604800
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -87,6 +95,9 @@ spec:
             - --peers=gofish-{0..2}.gofish.$(NAMESPACE).svc:6379
             - --cluster-secret-file=/etc/gofish/cluster-secret
             - --dir=/data
+            - --balancer-port=6380
+            - --sentinel-port=26379
+            - --sigterm-keeps-majority=yes
             - --cores=1
             - --maxmemory=768mb
           env:
@@ -96,9 +107,18 @@ spec:
             - name: GOFISH_REQUIREPASS
               valueFrom:
                 secretKeyRef: {name: gofish, key: password}
+            - name: GOFISH_SECOND_PASSWORD
+              valueFrom:
+                secretKeyRef: {name: gofish, key: second-password, optional: true}
+            - name: GOFISH_SENTINEL_PASSWORD
+              valueFrom:
+                secretKeyRef: {name: gofish, key: sentinel-password, optional: true}
             - name: REDISCLI_AUTH # for gofish-cluster
               value: $(GOFISH_REQUIREPASS)
-          ports: [{name: redis, containerPort: 6379}]
+          ports:
+            - {name: node, containerPort: 6379}
+            - {name: redis, containerPort: 6380}
+            - {name: sentinel, containerPort: 26379}
           resources:
             limits:
               memory: 1Gi
@@ -114,6 +134,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 30
           lifecycle:
             preStop:
               sleep: {seconds: 3} # until the service sends no new connections here

@@ -8,7 +8,12 @@ size: 3
 # An empty one is generated at the installation, and kept by upgrades.
 password: ""
 clusterSecret: ""
-# Instead of both: the name of your own Secret, with the keys `password` and `cluster-secret`.
+# It works as well as `password`, while that is being changed: ../README.md has the steps.
+secondPassword: ""
+# For port 26379. Empty = none, which is what many Sentinel clients expect.
+sentinelPassword: ""
+# Instead of all four: the name of your own Secret, with the keys `password` and `cluster-secret`,
+# and optionally `second-password` and `sentinel-password`.
 existingSecret: ""
 
 # Any options of docs/options.md. Put "yes", "no" and numbers in quotes.

@@ -7,13 +7,17 @@ spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector: {app: {{ .Release.Name }}}
-  ports: [{name: redis, port: 6379}]
+  ports:
+    - {name: redis, port: 6379}
+    - {name: sentinel, port: 26379}
 ---
-# Applications connect here. Every ready node serves reads and writes.
+# Applications connect here. Every ready node serves reads and writes, and calls itself master.
 apiVersion: v1
 kind: Service
 metadata:
   name: {{ .Release.Name }}-client
 spec:
   selector: {app: {{ .Release.Name }}}
-  ports: [{name: redis, port: 6379}]
+  ports:
+    - {name: redis, port: 6379, targetPort: redis} # by name, so that it also fits older pods
+    - {name: sentinel, port: 26379, targetPort: sentinel}

@@ -16,17 +16,22 @@ metadata:
 spec:
   serviceName: {{ $name }}
   replicas: {{ $size }}
-  podManagementPolicy: Parallel # no pod gets ready alone; updates still go one by one
+  podManagementPolicy: Parallel # no pod gets ready alone
   minReadySeconds: 5
   selector:
     matchLabels: {app: {{ $name }}}
   template:
     metadata:
       labels: {app: {{ $name }}}
+      {{- if not .Values.existingSecret }}
+      annotations: {checksum/secret: "{{ include "gofish.secret" . | sha256sum }}"}
+      {{- end }}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 30 # for preStop, the hand-over and the last sync
+      # An update also stops a pod while another one is down. That pod then goes on serving, until
+      # the majority can spare it. Otherwise a stop takes seconds.
+      terminationGracePeriodSeconds: 604800
       {{- range $key, $value := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" }}
       {{- if $value }}
       {{ $key }}: {{- toYaml $value | nindent 8 }}
@@ -64,6 +69,9 @@ spec:
             - --peers={{ $name }}-{0..{{ sub $size 1 }}}.{{ $name }}.$(NAMESPACE).svc:6379
             - --cluster-secret-file=/etc/gofish/cluster-secret
             - --dir=/data
+            - --balancer-port=6380
+            - --sentinel-port=26379
+            - --sigterm-keeps-majority=yes
             {{- range $option, $value := .Values.options }}
             - {{ printf "--%s=%v" $option $value | toYaml }}
             {{- end }}
@@ -74,9 +82,18 @@ spec:
             - name: GOFISH_REQUIREPASS
               valueFrom:
                 secretKeyRef: {name: {{ $secret }}, key: password}
+            - name: GOFISH_SECOND_PASSWORD
+              valueFrom:
+                secretKeyRef: {name: {{ $secret }}, key: second-password, optional: true}
+            - name: GOFISH_SENTINEL_PASSWORD
+              valueFrom:
+                secretKeyRef: {name: {{ $secret }}, key: sentinel-password, optional: true}
             - name: REDISCLI_AUTH # for gofish-cluster
               value: $(GOFISH_REQUIREPASS)
-          ports: [{name: redis, containerPort: 6379}]
+          ports:
+            - {name: node, containerPort: 6379}
+            - {name: redis, containerPort: 6380}
+            - {name: sentinel, containerPort: 26379}
           resources: {{- toYaml .Values.resources | nindent 12 }}
           readinessProbe:
             exec: {command: [gofish, ready]}
@@ -87,6 +104,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 30
           lifecycle:
             preStop:
               sleep: {seconds: 3} # until the service sends no new connections here
