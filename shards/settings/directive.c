@@ -118,13 +118,19 @@ static void set_option(struct gf_loader *loader, const struct gf_option *row, st
 
 /* ---- lists that add up --------------------------------------------------------------------- */
 
-static uint32_t words_count(struct gf_bytes text)
+/* Without a shell, as in a pod specification, the quotes of an empty word arrive as they are. */
+static bool is_no_name(struct gf_bytes text)
 {
-    uint32_t count = 0;
+    return text.size == 0 || gf_bytes_is(text, "\"\"") || gf_bytes_is(text, "''");
+}
 
-    while (gf_word_list_next(&text).size > 0)
-        count++;
-    return count;
+static bool is_pairs(struct gf_bytes text)
+{
+    while (gf_word_list_next(&text).size > 0) {
+        if (is_no_name(gf_word_list_next(&text)))
+            return false;
+    }
+    return true;
 }
 
 static void add_items(struct gf_loader *loader, const struct gf_option *row, struct gf_buf *items)
@@ -138,8 +144,9 @@ static void add_items(struct gf_loader *loader, const struct gf_option *row, str
             memchr(",\t", items->data[i], 2))
             items->data[i] = ' ';
     }
-    if (words_count(buf_bytes(items)) % gf_word_list_item_words(row) != 0) {
-        gf_loader_complain(loader, "renamed-commands takes pairs of a command and its new name");
+    if (gf_word_list_item_words(row) == 2 && !is_pairs(buf_bytes(items))) {
+        gf_loader_complain(loader, "renamed-commands takes pairs of a command and its new name; "
+                                   "disabled-commands is for those without one");
         return;
     }
     gf_buf_add(&list, known);
@@ -169,6 +176,7 @@ bool gf_settings_takes_words(struct gf_bytes name)
 /* What is wrong with the words of an option, whatever they say; NULL: nothing. */
 static const char *form_mistake(struct gf_bytes name, struct gf_values values)
 {
+    const struct gf_option *row = gf_settings_find(name);
     bool has_hashes = gf_bytes_is(name, "user"); /* of passwords: they begin with # */
 
     if (values.count == 0)
@@ -176,6 +184,8 @@ static const char *form_mistake(struct gf_bytes name, struct gf_values values)
     for (uint32_t i = 1; i < values.count; i++) {
         if (!has_hashes && values.words[i].size > 0 && values.words[i].data[0] == '#')
             return "is followed by a comment, which needs a line of its own";
+        if (values.words[i].size == 0 && row && gf_word_list_item_words(row) == 2)
+            return "has an empty word; disabled-commands is for commands without a new name";
         if (gf_directive_is_flag(values.words[i]))
             return "is followed by another flag, which must be an argument of its own";
     }
@@ -223,12 +233,6 @@ static void take_option(struct gf_loader *loader, struct gf_bytes name, struct g
 static bool is_one_word(struct gf_bytes text)
 {
     return text.size > 0 && !memchr(text.data, ' ', text.size);
-}
-
-/* Without a shell, as in a pod specification, the quotes of an empty word arrive as they are. */
-static bool is_no_name(struct gf_bytes text)
-{
-    return text.size == 0 || gf_bytes_is(text, "\"\"") || gf_bytes_is(text, "''");
 }
 
 static void take_renamed(struct gf_loader *loader, struct gf_values values)

@@ -123,6 +123,8 @@ Test(settings_load, lists_add_up)
         {.start = {.file = "load-module a.so\nload-module b,c.so", .flags = {"--load-module=a.so d.so"}},
          GIVES("load-module", "a.so b,c.so d.so")},
         {FILE_OF("renamed-commands A\nrenamed-commands sesame"), .said = "takes pairs"},
+        {FILE_OF("renamed-commands A \"\" B \"\""), .said = "disabled-commands is for"},
+        {.start = {.variable = "GOFISH_RENAMED_COMMANDS=A \"\""}, .said = "disabled-commands is for"},
     };
 
     expect_all(rows, GF_COUNT(rows));
