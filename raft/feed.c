@@ -258,6 +258,40 @@ uint64_t gf_feed_acked(const struct gf_replica *replica)
     return acked;
 }
 
+bool gf_feed_is_behind(const struct gf_lane *lane)
+{
+    for (uint32_t i = 0; i < lane->set->groups_count; i++) {
+        const struct gf_replica *replica = &lane->set->groups[i];
+        const struct gf_follower *follower = &replica->followers[lane->seat];
+
+        if (follower->lane == lane && is_fed(replica, follower) &&
+            follower->next <= replica->history.commit_index)
+            return true;
+    }
+    return false;
+}
+
+void gf_feed_count(const struct gf_replica *replica, size_t size)
+{
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
+        if (replica->followers[seat].lane)
+            gf_flow_add(&replica->followers[seat].lane->flow, GF_RPC_HEADER_MAX + size);
+    }
+}
+
+int64_t gf_feed_allowance(const struct gf_replicas *set, uint64_t open_size)
+{
+    int64_t least = INT64_MAX;
+
+    for (struct gf_link *link = gf_list_peek_front(&set->lanes); link;
+         link = gf_list_next(&set->lanes, link)) {
+        int64_t allowance = gf_flow_allowance(&gf_container(link, struct gf_lane, link)->flow);
+
+        least = allowance < least ? allowance : least;
+    }
+    return least < INT64_MAX ? least - (int64_t)open_size : least;
+}
+
 bool gf_feed_is_close(const struct gf_replica *replica, uint32_t seat)
 {
     const struct gf_follower *follower = &replica->followers[seat];

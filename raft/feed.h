@@ -32,5 +32,11 @@ void gf_feed_catch_up(struct gf_op *op, int result);
  * those whose lanes are stuck. gf_feed_acked - ... and have it on their disks. */
 uint64_t gf_feed_sent(const struct gf_replica *replica);
 uint64_t gf_feed_acked(const struct gf_replica *replica);
+/* gf_feed_is_behind - some committed entry has yet to be sent on this lane. */
+bool gf_feed_is_behind(const struct gf_lane *lane);
+/* gf_feed_count - an entry of this size was appended. gf_feed_allowance - the least of the lanes'
+ * allowances (flow.h), once the open entries are appended. */
+void gf_feed_count(const struct gf_replica *replica, size_t size);
+int64_t gf_feed_allowance(const struct gf_replicas *set, uint64_t open_size);
 /* gf_feed_is_close - this follower lacks only entries of the last moments. */
 bool gf_feed_is_close(const struct gf_replica *replica, uint32_t seat);

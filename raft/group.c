@@ -146,6 +146,15 @@ const char *gf_group_restore(struct gf_group *group, const struct gf_record *rec
     return "has a record of a kind that this version does not know";
 }
 
+void gf_group_note_mark(struct gf_group *group, const struct gf_record *record,
+                        const struct gf_wal *wal)
+{
+    if (record->type == GF_RECORD_HARDSTATE)
+        group->state_mark = gf_wal_position(wal);
+    if (record->type == GF_RECORD_BEGIN)
+        group->begun_mark = group->state_mark;
+}
+
 /* -- campaign, lead ---------------------------------------------------------------------------- */
 
 void gf_group_write_hard_state(struct gf_group *group)

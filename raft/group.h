@@ -57,6 +57,8 @@ struct gf_group {
     struct gf_buf open;       /* the entry that collects; empty when there is none           */
     struct raft *raft;        /* owned; NULL before it leads                                 */
     uint64_t needed;          /* position of the wal: nothing before it is about this group   */
+    uint64_t state_mark;      /* ... of the last hard state that was read                    */
+    uint64_t begun_mark;      /* ... and of the one in front of the last beginning           */
     struct gf_wal *wal;       /* borrowed: where its records go                              */
     uint64_t node;            /* who we are                                                  */
     uint64_t term;            /* as the log has it                                           */
@@ -82,6 +84,10 @@ void gf_group_deinit(struct gf_group *group);
  * Returns    NULL, or what is wrong with it, as the rest of a sentence about the group.
  */
 const char *gf_group_restore(struct gf_group *group, const struct gf_record *record);
+
+/* gf_group_note_mark - for the same records: finds out where gf_group_begin was last called. */
+void gf_group_note_mark(struct gf_group *group, const struct gf_record *record,
+                        const struct gf_wal *wal);
 
 /* gf_group_campaign - write a term that never was, and our vote for ourselves; the first entry,
  * too, when the log is empty. It must be durable before gf_group_lead, unless the group is

@@ -25,6 +25,7 @@
 #include "core/alloc.h"
 #include "core/core.h"
 #include "core/error.h"
+#include "raft/feed.h"
 #include "raft/gather.h"
 #include "raft/group.h"
 #include "raft/segment.h"
@@ -152,6 +153,7 @@ static int journal_record(struct gf_wal_owner *owner, const struct gf_record *re
                  wrong);
         return GF_ECORRUPT;
     }
+    gf_group_note_mark(group, record, journal->wal);
     if (!journal->replicas && record->type == GF_RECORD_ENTRY && record->kind == GF_ENTRY_COMMAND &&
         record->index == group->last_index) {
         if (record->term > term_before && journal->owner->restarted) /* each run has its term */
@@ -552,6 +554,13 @@ uint64_t gf_journal_begin_anew(struct gf_journal *journal, uint16_t id)
     return mark;
 }
 
+uint64_t gf_journal_begun(const struct gf_journal *journal, uint16_t id)
+{
+    const struct gf_group *group = journal_find(journal, id);
+
+    return group ? group->begun_mark : 0;
+}
+
 void gf_journal_end_anew(struct gf_journal *journal, uint16_t id)
 {
     journal_find(journal, id)->open_flags |= GF_KIND_ENDS;
@@ -725,6 +734,12 @@ uint64_t gf_journal_waiting(const struct gf_journal *journal)
 uint64_t gf_journal_appended(const struct gf_journal *journal)
 {
     return journal->appended + journal_open_size(journal);
+}
+
+int64_t gf_journal_allowance(const struct gf_journal *journal)
+{
+    return journal->replicas ? gf_feed_allowance(journal->replicas, journal_open_size(journal))
+                             : INT64_MAX;
 }
 
 size_t gf_journal_room(const struct gf_journal *journal)

@@ -99,6 +99,8 @@ uint64_t gf_journal_begin_anew(struct gf_journal *journal, uint16_t group_id);
 void gf_journal_end_anew(struct gf_journal *journal, uint16_t group_id);
 void gf_journal_release(struct gf_journal *journal, uint16_t group_id, uint64_t mark);
 void gf_journal_trim(struct gf_journal *journal);
+/* gf_journal_begun - while it is opened: the group's last mark that has been read; or 0. */
+uint64_t gf_journal_begun(const struct gf_journal *journal, uint16_t group_id);
 /* gf_journal_before - bytes of the files that go when no group needs what lies before `mark`. */
 uint64_t gf_journal_before(const struct gf_journal *journal, uint64_t mark);
 
@@ -172,6 +174,20 @@ void gf_journal_abandon(struct gf_journal *journal);
 /* gf_journal_ask - the position of the next batch, which leaves even if it stays empty. When it is
  * settled, this node was still the leader after this call. */
 uint64_t gf_journal_ask(struct gf_journal *journal);
+
+/* gf_journal_allowance - bytes that may be appended now, so that a follower which is behind still
+ * catches up (raft/flow.h). INT64_MAX: there is no such follower, as on a single node. */
+int64_t gf_journal_allowance(const struct gf_journal *journal);
+
+static inline bool gf_journal_paces_writes(const struct gf_journal *journal)
+{
+    return gf_journal_allowance(journal) < INT64_MAX;
+}
+
+static inline bool gf_journal_outruns_follower(const struct gf_journal *journal)
+{
+    return gf_journal_allowance(journal) < 0;
+}
 
 /* gf_journal_written - batches that this node's own disk has taken; it grows unless that hangs. */
 uint64_t gf_journal_written(const struct gf_journal *journal);

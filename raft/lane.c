@@ -15,7 +15,7 @@
 #define WINDOW_MIN 16384u
 #define PIECE_SIZE (1u << 20) /* of a large entry */
 
-static size_t window_size(const struct gf_replicas *set)
+size_t gf_lane_window(const struct gf_replicas *set)
 {
     return WINDOW_MIN + set->course.tail_size / WINDOW_PART;
 }
@@ -55,7 +55,7 @@ void gf_lane_send(struct gf_lane *lane, const struct gf_rpc *message, const char
 /* An entry is large if it fills the window. So no other entry has to be copied behind it. */
 void gf_lane_send_kept(struct gf_lane *lane, const struct gf_rpc *message, struct gf_kept *entry)
 {
-    if (entry->size <= PIECE_SIZE || entry->size < window_size(lane->set) || lane->large) {
+    if (entry->size <= PIECE_SIZE || entry->size < gf_lane_window(lane->set) || lane->large) {
         gf_lane_send(lane, message, entry->data);
         return;
     }
@@ -86,7 +86,7 @@ void gf_lane_refill(struct gf_lane *lane)
 
 bool gf_lane_has_room(struct gf_lane *lane)
 {
-    bool has_room = lane->sent - lane->credit < window_size(lane->set);
+    bool has_room = lane->sent - lane->credit < gf_lane_window(lane->set);
 
     lane->is_starved |= !has_room;
     return has_room;
@@ -99,9 +99,16 @@ static void credit_send(struct gf_lane *lane)
 
 void gf_lane_give_credit(struct gf_lane *lane)
 {
-    if (lane->credited == lane->received || gf_wal_waiting(lane->set->wal) > window_size(lane->set))
+    struct gf_replicas *set = lane->set;
+    int64_t allowance = gf_flow_allowance(&set->flow);
+    int64_t size = (int64_t)(lane->received - lane->credited);
+
+    if (size > allowance)
+        size = allowance;
+    if (size <= 0 || gf_wal_waiting(set->wal) > gf_lane_window(set))
         return;
-    lane->credited = lane->received;
+    gf_flow_add(&set->flow, (uint64_t)size);
+    lane->credited += (uint64_t)size;
     credit_send(lane);
 }
 
@@ -137,6 +144,7 @@ void gf_lane_tick(struct gf_lane *lane)
     if (lane->has_data)
         lane_vouch(lane);
     lane->has_data = false;
+    gf_flow_tick(&lane->flow, gf_feed_is_behind(lane), gf_lane_window(lane->set));
     gf_lane_give_credit(lane);
     if (lane->set->tick % (2 * (uint64_t)GF_HEARTBEAT_TICKS) == 0)
         credit_send(lane); /* a lane between two followers has no other sign of life */
@@ -159,6 +167,7 @@ static const char *credit_receive(struct gf_lane *lane, uint64_t credit)
         lane->starved_ticks = 0;
         gf_replicas_defer(lane->set, &lane->catch_up);
     }
+    gf_flow_take(&lane->flow, credit - lane->credit, gf_lane_window(lane->set));
     lane->credit = credit;
     return NULL;
 }
@@ -228,7 +237,7 @@ const char *gf_lane_receive(struct gf_lane *lane, struct gf_bytes bytes)
 
     while (bytes.size > 0 && !wrong)
         wrong = lane->payload ? payload_receive(lane, &bytes) : header_receive(lane, &bytes);
-    if (!wrong && lane->received - lane->credited > window_size(lane->set) / 4)
+    if (!wrong && lane->received - lane->credited > gf_lane_window(lane->set) / 4)
         gf_lane_give_credit(lane);
     return wrong;
 }

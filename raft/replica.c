@@ -60,6 +60,7 @@ static void held_send(struct gf_replica *replica)
 void gf_replica_submit(struct gf_replica *replica, struct gf_kept *entry)
 {
     GF_ASSERT(replica->leads);
+    gf_feed_count(replica, entry->size);
     gf_consensus_submit(replica, entry);
     gf_kept_release(entry);
     gf_feed_send(replica);

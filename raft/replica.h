@@ -6,6 +6,7 @@
 #pragma once
 
 #include "core/core.h"
+#include "raft/flow.h"
 #include "raft/history.h"
 #include "raft/lane.h"
 #include "raft/replicas.h"
@@ -47,6 +48,9 @@ struct gf_replica {
     uint64_t lag_goal;     /* a commit index that is being timed ... */
     uint64_t lag_since;    /* ... from this tick on */
     uint64_t lag_ticks;    /* that the last one took to be played, or this one so far */
+    uint64_t log_goal;     /* a commit index of the leader that this log is to reach ... */
+    uint64_t log_since;    /* ... heard at this tick */
+    uint64_t current_end;  /* tick until which the last goal that it reached makes it current */
     uint64_t led_term;     /* the last one in which it knew a leader */
     uint64_t invited_tick; /* of the last TAKE_OVER */
     struct gf_link playable_link;
@@ -79,6 +83,7 @@ struct gf_lane {
     /* For followers that are behind (feed.c): */
     bool is_starved; /* an entry waits for credit */
     uint32_t starved_ticks;
+    struct gf_flow flow; /* of this node's writes, and the peer's credit */
     struct gf_op catch_up;
     struct gf_scan *scan; /* owned; or NULL */
     bool scan_is_idle;    /* it has found nothing to send */
@@ -130,7 +135,10 @@ struct gf_replicas {
     struct gf_scan *scan;    /* owned; or NULL */
     bool needs_scan;
     bool scan_is_idle;
-    bool scan_is_stale; /* a group has gone back */
+    bool scan_is_stale;   /* a group has gone back */
+    struct gf_flow flow;  /* of the credit that this node gives, and its playing */
+    uint64_t commits;     /* the sum of the commit indexes that its groups know of ... */
+    uint64_t commit_tick; /* ... and when that last grew */
 };
 
 static inline struct gf_replica *gf_replica_find(const struct gf_replicas *set, uint16_t id)
@@ -175,6 +183,8 @@ struct gf_replicas *gf_replicas_create(struct gf_core *core, struct gf_wal *wal,
 void gf_replicas_prepare(struct gf_replicas *set);
 void gf_replicas_start(struct gf_replicas *set);
 void gf_replicas_durable(struct gf_replicas *set);
+/* gf_replicas_played - so many bytes of entries were given to the owner. */
+void gf_replicas_played(struct gf_replicas *set, size_t size);
 /* gf_replicas_leave - all lanes are closed, and no entry is being applied. */
 void gf_replicas_leave(struct gf_replicas *set);
 void gf_replicas_destroy(struct gf_replicas *set);
@@ -203,6 +213,9 @@ void gf_replica_tidy(struct gf_replica *replica);
 
 /* ---- lane.c ---------------------------------------------------------------------------------- */
 
+/* gf_lane_window - bytes of entries that may be in flight on each lane. */
+size_t gf_lane_window(const struct gf_replicas *set);
+
 /* gf_lane_send - `payload` has message->size bytes. */
 void gf_lane_send(struct gf_lane *lane, const struct gf_rpc *message, const char *payload);
 /* gf_lane_send_kept - the same, but the lane may keep a reference instead of copying it all. */
@@ -215,6 +228,6 @@ static inline bool gf_lane_is_stuck(const struct gf_lane *lane)
     return lane->starved_ticks > 10 * GF_ELECTION_TICKS;
 }
 
-/* gf_lane_give_credit - for what has come, unless the disk is behind. */
+/* gf_lane_give_credit - for what has come, unless the disk or the playing is behind. */
 void gf_lane_give_credit(struct gf_lane *lane);
 void gf_lane_tick(struct gf_lane *lane);

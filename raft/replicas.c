@@ -14,6 +14,7 @@
 
 #define JITTER_TICKS 5u
 #define LOADING_PASSES 3u
+#define CURRENT_TICKS (6 * (uint64_t)GF_ELECTION_TICKS) /* twice the lag that is always current */
 
 static void lanes_visit(struct gf_replicas *set, void (*visit)(struct gf_lane *lane))
 {
@@ -66,6 +67,32 @@ static void lag_tick(struct gf_replica *replica)
     replica->lag_since = replica->set->tick;
 }
 
+/* Under load, a follower always lacks the last commits. It is current if it has earlier ones. */
+static void current_tick(struct gf_replica *replica)
+{
+    if (replica->history.last_index < replica->log_goal)
+        return;
+    if (replica->log_goal > 0)
+        replica->current_end = replica->log_since + CURRENT_TICKS;
+    replica->log_goal = replica->leader != GF_NO_SEAT ? replica->leader_commit : 0;
+    replica->log_since = replica->set->tick;
+}
+
+/* While nothing is committed, the majority may be waiting for this node's log. */
+static void flow_tick(struct gf_replicas *set)
+{
+    uint64_t commits = 0;
+    bool is_behind;
+
+    for (uint32_t i = 0; i < set->groups_count; i++)
+        commits += gf_replica_known_commit(&set->groups[i]);
+    if (commits != set->commits)
+        set->commit_tick = set->tick;
+    set->commits = commits;
+    is_behind = set->needs_scan && !set->serves && set->tick < set->commit_tick + GF_ELECTION_TICKS;
+    gf_flow_tick(&set->flow, is_behind, gf_lane_window(set));
+}
+
 static void group_tick(struct gf_replica *replica)
 {
     gf_history_check(&replica->history);
@@ -78,6 +105,7 @@ static void group_tick(struct gf_replica *replica)
     }
     loading_tick(replica);
     lag_tick(replica);
+    current_tick(replica);
     gf_replica_tidy(replica);
     if (replica->set->tick % GF_HEARTBEAT_TICKS == 0)
         commit_note(replica);
@@ -97,6 +125,7 @@ static void ticker_fired(struct gf_timer *timer)
         return;
     set->tick++;
     set->jitter = (uint32_t)(gf_random_next(&set->seed) % JITTER_TICKS);
+    flow_tick(set);
     lanes_visit(set, gf_lane_tick);
     groups_visit(set, group_tick);
     gf_serve_tick(set);
@@ -120,6 +149,15 @@ void gf_replicas_durable(struct gf_replicas *set)
         return;
     groups_visit(set, gf_replica_durable);
     lanes_visit(set, gf_lane_give_credit);
+}
+
+void gf_replicas_played(struct gf_replicas *set, size_t size)
+{
+    if (set->flow.ticks == 0)
+        return;
+    gf_flow_take(&set->flow, GF_RPC_HEADER_MAX + size, gf_lane_window(set));
+    if (set->flow.is_paced && set->flow.allowance >= (int64_t)gf_lane_window(set) / 4)
+        lanes_visit(set, gf_lane_give_credit);
 }
 
 /* ---- for the server -------------------------------------------------------------------------- */

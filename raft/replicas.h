@@ -87,7 +87,7 @@ struct gf_standing {
     bool has_played;    /* all that is committed; in groups that lead, all that there is */
     bool is_loading;    /* the log is being played from its start */
     bool is_incomplete; /* a log is empty, or begins with a rewrite whose end it lacks */
-    bool is_current;    /* every group knows its leader, and has most of what that has committed */
+    bool is_current;    /* every group knows its leader, and lacks only its most recent commits */
     bool is_voter;      /* in every group */
     bool has_quorum;    /* every group has lanes to a majority of the voters that its log names */
     bool is_stale;      /* this disk lacks entries that it has acknowledged: it is an old copy */

@@ -67,7 +67,8 @@ static void standing_add(struct gf_standing *standing, const struct gf_replica *
     standing->is_loading |= replica->is_loading;
     standing->is_incomplete |= history->last_index == 0 || history->lacks_end;
     standing->is_current &=
-        replica->leader != GF_NO_SEAT && history->last_index >= replica->leader_commit;
+        replica->leader != GF_NO_SEAT && (history->last_index >= replica->leader_commit ||
+                                          replica->set->tick < replica->current_end);
     if (lag_ms_of(replica) > standing->lag_ms)
         standing->lag_ms = lag_ms_of(replica);
     standing->offset += replica->played;

@@ -260,6 +260,57 @@ Test(replica, a_follower_lags_when_committed_entries_have_not_arrived)
     cr_expect_eq(gf_replicas_standing(f.set).lag_ms, 0);
 }
 
+/* One tick of a load: an entry arrives, and the leader has committed up to `commit_index`. */
+static void load_tick(uint64_t commit_index)
+{
+    struct gf_rpc message = at(GF_RPC_ENTRY, 2, f.history->last_index + 1);
+
+    message.kind = GF_ENTRY_COMMAND;
+    message.commit = commit_index;
+    cr_assert_null(replica_tell(&f, 1, message, GF_BYTES("x")));
+    replica_sync(&f);
+    replica_tick(&f, 1);
+}
+
+/* The other follower is a little faster. Readiness depends on this. */
+Test(replica, a_follower_is_current_while_it_keeps_up)
+{
+    for (uint32_t i = 0; i < 10 * GF_ELECTION_TICKS; i++) {
+        load_tick(f.history->last_index + 4);
+        cr_assert(i < 4 || gf_replicas_standing(f.set).is_current, "at tick %u", i);
+    }
+    for (uint32_t i = 0; i < 7 * GF_ELECTION_TICKS; i++)
+        load_tick(f.history->last_index + 1000);
+    cr_expect_not(gf_replicas_standing(f.set).is_current);
+}
+
+static const char *kilobyte(void)
+{
+    static char text[1025];
+
+    return memset(text, 'x', sizeof(text) - 1);
+}
+
+/* Its leader sends all that it has credit for, and the follower plays four entries in a tick. */
+Test(replica, a_follower_gives_no_more_credit_than_lets_it_catch_up)
+{
+    const struct gf_lane *lane = f.peers[1].lane;
+    struct gf_play play;
+
+    for (uint32_t tick = 0; tick < 3 * GF_ELECTION_TICKS || f.set->flow.is_paced; tick++) {
+        cr_assert_lt(tick, 30 * GF_ELECTION_TICKS);
+        for (int i = 0; i < 8 && lane->received - lane->credited < gf_lane_window(f.set); i++)
+            entry(2, f.history->last_index + 1, 0, kilobyte());
+        commit(f.history->last_index);
+        for (int i = 0; i < 4; i++) {
+            while (!gf_replicas_next(f.set, &play) && f.replica->played < f.history->commit_index)
+                replica_sync(&f);
+        }
+        replica_tick(&f, 1);
+    }
+    cr_expect_lt(f.history->last_index - f.replica->played, 30);
+}
+
 /* ---- elections ------------------------------------------------------------------------------- */
 
 Test(replica, a_vote_leaves_when_it_is_durable_and_is_given_once)
@@ -401,6 +452,49 @@ Test(replica, a_follower_without_room_gets_no_more)
         ack_all(1);
     }
     cr_expect_gt(f.history->base.index, 1000);
+}
+
+/* One tick in which a client writes up to eight entries. Seat 1 takes them all, and seat 2 takes
+ * `size` bytes. Returns how many were written. */
+static uint32_t storm_tick(uint64_t size)
+{
+    const struct gf_lane *slow = f.peers[2].lane;
+    uint64_t credit = slow->credit + size < slow->sent ? slow->credit + size : slow->sent;
+    uint32_t count = 0;
+
+    tell(2, (struct gf_rpc){.type = GF_RPC_CREDIT, .index = credit});
+    for (; count < 8 && !gf_journal_outruns_follower(f.journal); count++) {
+        append(kilobyte());
+        ack_all(1);
+        tell(1, (struct gf_rpc){.type = GF_RPC_CREDIT, .index = f.peers[1].lane->sent});
+    }
+    replica_tick(&f, 1);
+    ack_all(1);
+    return count;
+}
+
+Test(replica, writes_wait_until_a_slower_follower_has_caught_up)
+{
+    uint32_t count = 0;
+
+    lead();
+    ack_all(2);
+    while (!gf_journal_paces_writes(f.journal))
+        cr_assert_lt(count += storm_tick(4096), 200);
+    for (uint32_t tick = 0; gf_journal_paces_writes(f.journal); tick++) {
+        cr_assert_lt(tick, 10 * GF_ELECTION_TICKS);
+        count += storm_tick(4096) ? 0 : 1000;
+    }
+    cr_expect_lt(count, 1000, "writes do not stop");
+    cr_expect_eq(f.replica->followers[2].next, f.history->last_index + 1);
+}
+
+Test(replica, writes_do_not_wait_for_a_follower_that_crawls)
+{
+    lead();
+    ack_all(2);
+    for (uint32_t tick = 0; tick < 4 * GF_ELECTION_TICKS; tick++)
+        cr_assert_eq(storm_tick(512), 8);
 }
 
 Test(replica, old_files_do_not_wait_for_a_follower_when_their_room_is_needed)
