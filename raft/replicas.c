@@ -212,13 +212,9 @@ uint64_t gf_replicas_rewrite_mark(const struct gf_replicas *replicas, uint16_t g
     return gf_replica_find(replicas, group)->history.next_base.mark;
 }
 
-uint64_t gf_replicas_rewrite_size(const struct gf_replicas *replicas)
+uint64_t gf_replicas_rewrite_size(const struct gf_replicas *replicas, uint16_t group)
 {
-    uint64_t size = 0;
-
-    for (uint32_t i = 0; i < replicas->groups_count; i++)
-        size += replicas->groups[i].history.rewrite_size;
-    return size;
+    return gf_replica_find(replicas, group)->history.rewrite_size;
 }
 
 void gf_replicas_need_room(struct gf_replicas *replicas, bool needs_room)

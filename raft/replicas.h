@@ -119,8 +119,8 @@ bool gf_replicas_rewrite_asked(struct gf_replicas *replicas);
 
 /* gf_replicas_rewrite_mark - where the group's last complete rewrite begins in the journal. */
 uint64_t gf_replicas_rewrite_mark(const struct gf_replicas *replicas, uint16_t group);
-/* gf_replicas_rewrite_size - bytes of the entries of each group's last complete rewrite. */
-uint64_t gf_replicas_rewrite_size(const struct gf_replicas *replicas);
+/* gf_replicas_rewrite_size - bytes of its entries. */
+uint64_t gf_replicas_rewrite_size(const struct gf_replicas *replicas, uint16_t group);
 
 /* gf_replicas_need_room - while this holds, files from before a rewrite wait for no slow follower.
  * It begins again at that rewrite. */

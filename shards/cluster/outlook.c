@@ -122,6 +122,7 @@ void gf_outlook_renew(struct gf_worker *worker, struct gf_view *view,
     view->readable = !(status.flags & (GF_NODE_LOADING | GF_NODE_BROKEN));
     view->throttled = view->role == GF_ROLE_LEADER && gf_policy_throttles(view);
     view->lacks_disks = view->role == GF_ROLE_LEADER && gf_policy_lacks_disks(view);
+    view->has_roomy_followers = gf_policy_has_roomy_followers(view);
     atomic_store(&worker->server->is_needed, gf_policy_needs_self(view));
     if (gf_policy_leader(view) != view->leader)
         leader_change(worker, view, gf_policy_leader(view));

@@ -129,6 +129,11 @@ bool gf_policy_needs_self(const struct gf_view *view)
     return !is_majority(view, able & (~leaving | (self - 1)));
 }
 
+bool gf_policy_has_roomy_followers(const struct gf_view *view)
+{
+    return is_majority(view, others_find(view, 0, GF_NODE_TIGHT_DISK | GF_NODE_BAD_DISK));
+}
+
 uint8_t gf_policy_version(const struct gf_view *view)
 {
     uint8_t version = view->seats[view->self].version;

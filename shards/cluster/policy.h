@@ -29,6 +29,10 @@ bool gf_policy_lacks_disks(const struct gf_view *view);
  * leaving, the highest seat goes first; if all are, all go. */
 bool gf_policy_needs_self(const struct gf_view *view);
 
+/* gf_policy_has_roomy_followers - the other nodes with room for a rewrite are a majority. Then the
+ * leader keeps no reserve on its disk, but hands over when that is full. */
+bool gf_policy_has_roomy_followers(const struct gf_view *view);
+
 /* gf_policy_version - the highest that a majority of the voters has stored; or 0. */
 uint8_t gf_policy_version(const struct gf_view *view);
 

@@ -4,6 +4,7 @@
 #include "shards/cluster/node.h"
 #include "shards/cluster/sentinel_events.h"
 #include "shards/forward/gate.h"
+#include "shards/log/compact_room.h"
 #include "shards/log/promise.h"
 #include "shards/log/verdicts.h"
 #include "shards/peers/peers.h"
@@ -142,6 +143,8 @@ static void report_log(const struct gf_worker *worker, struct gf_round_core *cor
     report->is_steady = report->standing.tenure == core->tenure;
     report->is_settled = gf_journal_settled(journal) == gf_journal_position(journal);
     report->flags = disk_is_bad(worker, core) ? GF_NODE_BAD_DISK : 0;
+    if (gf_view_has_version(&worker->view, 2) && gf_compact_is_tight(worker))
+        report->flags |= GF_NODE_TIGHT_DISK;
     report->is_stuck = is_stuck(worker, core);
     if (core->serves)
         return;

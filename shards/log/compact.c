@@ -21,9 +21,10 @@
 #define SCAN_KEYS 64u               /* between two looks at the clock */
 #define SCAN_SIZE (32u << 10)       /* ... or so many bytes, and one value: they are compressed */
 #define WAITING_SIZE_MAX (1u << 20) /* bytes for the disk: then the disk's turn comes first */
+#define PRESSED_SIZE_MAX (8u << 20) /* ... while writers are about to outrun the round */
 #define SIZE_SAMPLES 5u             /* elements that say how large the others are */
 #define EPOCH_LOOK_NS 1000000u      /* between two looks at whether an epoch is safe */
-#define RATIO 1.2                   /* bytes of the log for one of the data, before that is known */
+#define FLOW_LOOK_NS 1000000u       /* ... and at whether a follower has caught up */
 #define NO_STOP UINT64_MAX          /* a cursor behind all keys */
 
 struct visit {
@@ -94,11 +95,13 @@ static void partition_begin(struct gf_worker *worker, uint16_t partition)
     compact->partition = partition;
     compact->walk = (struct gf_entry_walk){0};
     compact->mark = gf_journal_begin_anew(worker->durable.journal, partition);
-    if (gf_compact_partitions_left(worker) == worker->owned_count) {
+    if (!compact->is_running) {
         compact->first_mark = compact->mark;
         gf_compact_measure_begin(worker);
         log_rewrite(worker, compact->asked ? "begins on request" : "begins");
     }
+    compact->data_before = compact->data;
+    compact->before = compact->written;
     gf_record_anew(worker, partition);
     if (worker->durable.replicas)
         gf_promise_restate(worker, partition);
@@ -243,6 +246,16 @@ static bool file_can_go(const struct gf_worker *worker)
     return gf_journal_before(worker->durable.journal, oldest) > 0;
 }
 
+/* Writers share the limit on what waits for the disk, so the round leaves them a part of it. */
+static uint64_t waiting_limit(const struct gf_worker *worker)
+{
+    uint64_t size = worker->durable.waiting_max / 4 * 3;
+
+    if (size < WAITING_SIZE_MAX || !gf_compact_is_pressed(worker))
+        return WAITING_SIZE_MAX;
+    return size < PRESSED_SIZE_MAX ? size : PRESSED_SIZE_MAX;
+}
+
 static enum step compact_step(struct gf_worker *worker)
 {
     struct gf_compact *compact = &worker->compact;
@@ -257,7 +270,7 @@ static enum step compact_step(struct gf_worker *worker)
         compact->wanted -= compact->wanted > 0;
     }
     /* One slice for each batch at least: what waits may be that of clients. */
-    if (!compact->has_waited && gf_journal_waiting(worker->durable.journal) > WAITING_SIZE_MAX)
+    if (!compact->has_waited && gf_journal_waiting(worker->durable.journal) > waiting_limit(worker))
         return STEP_DISK;
     stop = walk_stop(worker);
     if (stop == compact->walk.cursor)
@@ -301,8 +314,10 @@ static void compact_settled(struct gf_worker *worker, struct gf_settle *settle)
             return;
         partitions_release(worker);
         compact->released = true;
-        if (round_is_over(worker)) /* until then, the list behind the last round stays */
+        if (round_is_over(worker)) { /* until then, the list behind the last round stays */
             gf_record_joints(worker, compact->partition);
+            gf_compact_measure_keys(worker);
+        }
         gf_record_safe(worker, compact->partition);
         gf_record_written(worker, compact->partition); /* said twice: files go with a write */
         compact->own += gf_journal_appended(journal) - start;
@@ -328,7 +343,9 @@ static void compact_go_on(struct gf_worker *worker, bool is_late)
     struct gf_compact *compact = &worker->compact;
     uint64_t commands = worker->counters.commands_processed;
 
-    if (commands == compact->commands || is_late)
+    if (gf_journal_outruns_follower(worker->durable.journal))
+        gf_timer_start(worker->core, &compact->rest, FLOW_LOOK_NS);
+    else if (commands == compact->commands || is_late)
         compact_defer(worker);
     else /* counted from the turn's beginning, as the slice is */
         gf_timer_start(worker->core, &compact->rest, SHARE * SLICE_NS);
@@ -391,8 +408,12 @@ static void compact_done(struct gf_op *op, int result)
 static void compact_rested(struct gf_timer *timer)
 {
     struct gf_compact *compact = gf_container(timer, struct gf_compact, rest);
+    struct gf_worker *worker = gf_container(compact, struct gf_worker, compact);
 
-    compact_defer(gf_container(compact, struct gf_worker, compact));
+    if (gf_journal_outruns_follower(worker->durable.journal))
+        gf_timer_start(worker->core, timer, FLOW_LOOK_NS);
+    else
+        compact_defer(worker);
 }
 
 static void compact_epoch_look(struct gf_timer *timer)
@@ -402,10 +423,20 @@ static void compact_epoch_look(struct gf_timer *timer)
     compact_settled(gf_container(compact, struct gf_worker, compact), &compact->settle);
 }
 
+/* What was written in vain counts as written by clients. So SWAPDB has to wait in the end. */
 void gf_compact_swapped(struct gf_worker *worker, uint16_t partition)
 {
-    if (gf_compact_is_writing(&worker->compact, partition))
-        partition_begin(worker, partition);
+    struct gf_compact *compact = &worker->compact;
+    uint64_t start;
+
+    if (!gf_compact_is_writing(compact, partition))
+        return;
+    start = gf_journal_appended(worker->durable.journal);
+    compact->own -= compact->written - compact->before;
+    compact->written = compact->before;
+    compact->data = compact->data_before;
+    partition_begin(worker, partition);
+    compact->own += gf_journal_appended(worker->durable.journal) - start;
 }
 
 static bool compact_is_idle(const struct gf_compact *compact)
@@ -476,7 +507,6 @@ void gf_compact_start(struct gf_worker *worker)
     struct gf_compact *compact = &worker->compact;
 
     compact->op.done = compact_done;
-    compact->ratio = RATIO;
     compact->base = gf_journal_size(worker->durable.journal);
     compact->settle.done = compact_settled;
     compact->rest.fired = compact_rested;
@@ -484,12 +514,11 @@ void gf_compact_start(struct gf_worker *worker)
     gf_compact_measure(worker);
     compact->marks = gf_alloc_zero(GF_MEMORY_OTHER, worker->server->router.partitions_count *
                                                         sizeof(*compact->marks));
-    if (!worker->durable.replicas)
-        return;
-    for (uint32_t i = 0; i < worker->owned_count; i++)
-        compact->marks[worker->owned[i]] =
-            gf_replicas_rewrite_mark(worker->durable.replicas, worker->owned[i]);
     gf_compact_resume(worker);
+    if (!compact->is_running || !round_is_over(worker))
+        return;
+    compact->partition = worker->owned[0]; /* only the old files are left to be released */
+    gf_timer_start(worker->core, &compact->tied, EPOCH_LOOK_NS);
 }
 
 void gf_compact_stop(struct gf_worker *worker)
@@ -509,5 +538,6 @@ void gf_compact_stop(struct gf_worker *worker)
     if (!gf_link_is_free(&compact->claim.link))
         gf_locks_cancel(&worker->locks, &compact->claim);
     atomic_fetch_sub(&worker->server->saving, compact->asked);
-    *compact = (struct gf_compact){.misbooked = compact->misbooked};
+    *compact = (struct gf_compact){
+        .disk_free = compact->disk_free, .misbooked = compact->misbooked, .ratio = compact->ratio};
 }

@@ -19,7 +19,8 @@
  *
  * BGSAVE starts a new log file, so that all older files can be removed.
  *
- * A rewrite needs disk space for a second copy of the data: see compact_room.h.
+ * A rewrite needs disk space for a second copy of the data, and writers must not outrun it: see
+ * compact_room.h.
  *
  * A command over several keys reads some that may not have been written yet: of the partition that
  * is being written, changed keys go to the log with their values then (record.h).
@@ -59,11 +60,14 @@ struct gf_compact {
     uint64_t disk_free;        /* bytes, at the last look (compact_room.h)                     */
     uint64_t *marks;           /* of the last complete one, by partition; owned                */
     uint64_t rounds;           /* partitions so far                                            */
-    bool is_resumed;           /* the latest round was begun by an earlier leader */
+    bool is_running;           /* from a round's first ANEW until its old files are released   */
+    bool is_resumed;           /* the latest round was begun by an earlier run, or leader      */
     bool released;             /* what came before is, and goes with the write that is waited for */
     uint64_t data;             /* bytes in memory of the keys that this round has written      */
     int64_t booked;            /* ... of all data, by this core's account, when it began       */
     int64_t misbooked;         /* bytes too many in that account                               */
+    uint64_t data_before;      /* `data` when the partition began                              */
+    uint64_t keys_count;       /* of this core, at the last look at a tight disk               */
     uint64_t save_keys_total;  /* keys of this core when `asked` was set                    */
     uint64_t save_keys_written; /* keys written since then                                   */
     /* Bytes of the log: */
@@ -72,8 +76,9 @@ struct gf_compact {
     uint64_t begin;   /* gf_journal_appended when this round began                    */
     uint64_t own;     /* appended by this round                                       */
     uint64_t written; /* ... for its keys                                             */
+    uint64_t before;  /* ... for the keys of the partitions before this one           */
     uint64_t keys;    /* ... for those of the last complete one                       */
-    double ratio;     /* ... for each byte of the data, then                          */
+    double ratio;     /* ... for each byte of the data, then; 0: not known            */
 };
 
 void gf_compact_start(struct gf_worker *worker);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "core/core.h"
+#include "modules/keyspace/keyspace.h"
 #include "raft/journal.h"
 #include "raft/replicas.h"
 #include "shards/server.h"
@@ -21,12 +22,41 @@
 #define GAIN_PART 4u             /* of the data: a round that gains less is not worth it */
 /* Bytes that may be written until somebody looks again: one batch is on its way, one collects. */
 #define UNSEEN_SIZE (128u << 20)
+#define RATIO 1.2       /* bytes of the log for one of the data, before that is known */
+#define RATIO_MAX 1000u /* no log is believed that says more */
+#define PPM 1000000u
+#define RESERVE_PERCENT                                                                            \
+    30u                  /* of a round: a quarter of the keys, whose tables have not shrunk yet */
+#define DELETE_SIZE 32u  /* bytes of the log for a DEL, about */
+#define DELETES_PART 10u /* of a round, for the rest of the blocks in which DELs lie */
+#define REMOVAL_NS 500000000u /* after another core's round, until its old files are gone */
+
+static int64_t booked(const struct gf_core *core)
+{
+    return atomic_load_explicit(&core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed);
+}
+
+static int64_t others_booked(const struct gf_worker *worker)
+{
+    int64_t size = 0;
+
+    for (uint16_t id = 0; id < worker->server->cores_count; id++)
+        size += id != worker->core->id ? booked(&worker->server->cores[id]) : 0;
+    return size;
+}
+
+/* Of all cores. Unlike one core's account, their sum is right. */
+static uint64_t mean_data_size(const struct gf_worker *worker)
+{
+    int64_t size = booked(worker->core) + others_booked(worker);
+
+    return size > 0 ? (uint64_t)size / worker->server->cores_count : 0;
+}
 
 /* Bytes that this core's data takes in memory, about. */
 static int64_t data_account(const struct gf_worker *worker)
 {
-    return atomic_load_explicit(&worker->core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed) -
-           worker->compact.misbooked;
+    return booked(worker->core) - worker->compact.misbooked;
 }
 
 static uint64_t data_size(const struct gf_worker *worker)
@@ -39,24 +69,22 @@ static uint64_t data_size(const struct gf_worker *worker)
     return size;
 }
 
-void gf_compact_measure(struct gf_worker *worker)
-{
-    struct gf_driver *driver = worker->core->driver;
-    uint64_t *size = &worker->compact.disk_free;
-
-    if (driver->ops->disk_free(driver, worker->settings.dir, size) != GF_OK)
-        *size = 0;
-}
-
 uint64_t gf_compact_partitions_left(const struct gf_worker *worker)
 {
     return worker->owned_count - worker->compact.rounds % worker->owned_count;
 }
 
-/* Bytes of the log that all keys take. */
+/* Bytes of the log that so much data takes. */
+static uint64_t keys_size_of(const struct gf_worker *worker, uint64_t data)
+{
+    double ratio = worker->compact.ratio;
+
+    return (uint64_t)((double)data * (ratio > 0 ? ratio : RATIO));
+}
+
 static uint64_t keys_size(const struct gf_worker *worker)
 {
-    return (uint64_t)((double)data_size(worker) * worker->compact.ratio);
+    return keys_size_of(worker, data_size(worker));
 }
 
 /* Some partitions have been written anew, or a part of one; nothing is gained before all are. */
@@ -71,17 +99,22 @@ static bool is_ending(const struct gf_worker *worker)
     return !has_begun(worker) && !gf_link_is_free(&worker->compact.settle.link);
 }
 
-/* Bytes that a round takes. */
-static uint64_t round_size(const struct gf_worker *worker)
+/* Bytes that a round over so much data takes. */
+static uint64_t round_size_of(const struct gf_worker *worker, uint64_t data)
 {
     uint64_t segment_size = worker->settings.durability_segment_size;
-    uint64_t size = keys_size(worker);
+    uint64_t size = keys_size_of(worker, data);
     uint64_t unused = segment_size / 4 < UNUSED_SIZE ? segment_size / 4 : UNUSED_SIZE;
 
     return size + size / SPARE_PART + segment_size / SPARE_PART + size / segment_size * unused;
 }
 
-/* ... and still has to write; all of them before it begins. */
+static uint64_t round_size(const struct gf_worker *worker)
+{
+    return round_size_of(worker, data_size(worker));
+}
+
+/* Bytes that this round still has to write; all of them before it begins. */
 static uint64_t size_left(const struct gf_worker *worker)
 {
     uint64_t size = round_size(worker);
@@ -94,7 +127,7 @@ static uint64_t size_left(const struct gf_worker *worker)
 
 /* Bytes that can still be appended: they have their place on the disk, or this core's share of it
  * is free, in whole segments. */
-static uint64_t room_size(const struct gf_worker *worker)
+static uint64_t room_of_share(const struct gf_worker *worker, uint32_t shares)
 {
     const struct gf_journal *journal = worker->durable.journal;
     uint64_t segment_size = worker->settings.durability_segment_size;
@@ -102,10 +135,15 @@ static uint64_t room_size(const struct gf_worker *worker)
     uint64_t placed = gf_journal_placed(journal);
     uint64_t size = worker->compact.disk_free;
 
-    size = size / worker->server->cores_count / segment_size * segment_size;
+    size = size / shares / segment_size * segment_size;
     if (size > UINT64_MAX - placed)
         return UINT64_MAX; /* no limit */
     return size + placed > waiting ? size + placed - waiting : 0;
+}
+
+static uint64_t room_size(const struct gf_worker *worker)
+{
+    return room_of_share(worker, worker->server->cores_count);
 }
 
 /* Bytes that can be old at most: when all has been written once, only what others wrote since that
@@ -144,9 +182,51 @@ static uint64_t size_limit(const struct gf_worker *worker)
 {
     uint64_t limit = LOG_SEGMENTS_MIN * worker->settings.durability_segment_size +
                      LOG_PER_DATA * data_size(worker);
-    uint64_t least = keys_size(worker) + worker->compact.extra; /* it does not get smaller */
+    uint64_t keys = worker->compact.ratio > 0 ? keys_size(worker) : data_size(worker);
+    uint64_t least = keys + worker->compact.extra; /* it does not get smaller */
 
     return limit > 2 * least ? limit : 2 * least;
+}
+
+/* It leaves out the partitions that are lent to other cores. */
+static uint64_t keys_count(const struct gf_worker *worker)
+{
+    uint64_t count = 0;
+
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        const struct gf_partition *partition = worker->partitions[worker->owned[i]];
+
+        if (gf_locks_is_away(&worker->locks, worker->owned[i]))
+            continue;
+        for (uint32_t db = 0; db < partition->databases_count; db++)
+            count += partition->databases[db] ? gf_keyspace_count(partition->databases[db]) : 0;
+    }
+    return count;
+}
+
+/* A core that runs commands for other cores books their keys, and they book the evictions. Its own
+ * account would then outgrow its log for ever. But no core has more data than the whole node. */
+static void limit_account(struct gf_worker *worker)
+{
+    int64_t others = others_booked(worker);
+
+    if (others < 0 && worker->compact.misbooked < -others)
+        worker->compact.misbooked = -others;
+}
+
+void gf_compact_measure(struct gf_worker *worker)
+{
+    struct gf_driver *driver = worker->core->driver;
+    struct gf_compact *compact = &worker->compact;
+
+    if (driver->ops->disk_free(driver, worker->settings.dir, &compact->disk_free) != GF_OK)
+        compact->disk_free = 0;
+    limit_account(worker);
+    if (gf_compact_is_tight(worker))
+        compact->keys_count = keys_count(worker);
+    if (compact->is_running)
+        atomic_store_explicit(&worker->durable.rewriting_ns, worker->core->now_ns,
+                              memory_order_relaxed);
 }
 
 void gf_compact_measure_begin(struct gf_worker *worker)
@@ -154,48 +234,117 @@ void gf_compact_measure_begin(struct gf_worker *worker)
     struct gf_compact *compact = &worker->compact;
 
     compact->begin = gf_journal_appended(worker->durable.journal);
+    atomic_store(&worker->durable.rewriting_ns, worker->core->now_ns);
+    compact->is_running = true;
     compact->is_resumed = false;
     compact->own = 0;
     compact->data = 0;
     compact->booked = data_account(worker);
 }
 
-/* How many partitions were last written at `mark` or behind it. */
-static uint32_t written_since(const struct gf_worker *worker, uint64_t mark)
-{
-    uint32_t count = 0;
+/* ---- an interrupted round -------------------------------------------------------------------- */
 
-    for (uint32_t i = 0; i < worker->owned_count; i++)
-        count += worker->compact.marks[worker->owned[i]] >= mark;
-    return count;
+/* The last complete rewrite of a partition. */
+static struct gf_replay_span rewrite_of(const struct gf_worker *worker, uint16_t partition)
+{
+    const struct gf_replicas *replicas = worker->durable.replicas;
+
+    if (!replicas)
+        return worker->replay.logs[partition].written;
+    return (struct gf_replay_span){.mark = gf_replicas_rewrite_mark(replicas, partition),
+                                   .size = gf_replicas_rewrite_size(replicas, partition)};
 }
 
-/* Any mark may be where that round began. It takes the one from which the rest gains most. */
+/* The partitions that were last written at `mark` or behind it. */
+struct written {
+    uint32_t count;
+    uint64_t size;
+};
+
+static struct written written_since(const struct gf_worker *worker, uint64_t mark)
+{
+    struct written written = {0};
+
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        struct gf_replay_span rewrite = rewrite_of(worker, worker->owned[i]);
+
+        written.count += rewrite.mark >= mark;
+        written.size += rewrite.mark >= mark ? rewrite.size : 0;
+    }
+    return written;
+}
+
+/* Bytes that the other partitions take, by the lower of two cautious guesses: what the whole round
+ * was expected to take, and what the log has taken for each partition so far. */
+static uint64_t rest_size(const struct gf_worker *worker, uint64_t mark, struct written written)
+{
+    const struct gf_journal *journal = worker->durable.journal;
+    uint64_t round = round_size(worker);
+    uint64_t expected = round > written.size ? round - written.size : 0;
+    uint64_t each = (gf_journal_size(journal) - gf_journal_before(journal, mark)) / written.count;
+    uint64_t seen = each * (worker->owned_count - written.count);
+
+    return expected < seen ? expected : seen;
+}
+
+/* Any mark may be where that round began. Returns the one from which the rest gains most; or 0. */
+static uint64_t resume_mark(const struct gf_worker *worker)
+{
+    uint64_t room = room_size(worker);
+    uint64_t best_gain = 0;
+    uint64_t best_mark = 0;
+
+    if (room >= round_size(worker))
+        return 0;
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        uint64_t mark = rewrite_of(worker, worker->owned[i]).mark;
+        struct written written = written_since(worker, mark);
+        bool is_complete = written.count == worker->owned_count;
+        uint64_t size = rest_size(worker, mark, written);
+        uint64_t gain = gf_journal_before(worker->durable.journal, mark);
+
+        if ((is_complete && worker->durable.replicas) || size > room || gain <= size + best_gain)
+            continue;
+        best_gain = gain - size;
+        best_mark = mark;
+    }
+    return best_mark;
+}
+
+/* After a move, the marks are those of other logs. And a log for older versions cannot say SAFE
+ * again, which the rewrites of earlier runs may depend on (epoch.h). */
+static bool may_resume(const struct gf_worker *worker)
+{
+    return worker->durable.replicas ||
+           (worker->server->former.cores_count == 0 &&
+            (worker->settings.log_compression || worker->replay.seen == 0));
+}
+
+/* A single node takes no marks of earlier rounds. So it releases no file before this round's end,
+ * where it lists its joints again. */
 void gf_compact_resume(struct gf_worker *worker)
 {
     struct gf_compact *compact = &worker->compact;
-    const struct gf_journal *journal = worker->durable.journal;
-    uint64_t room = room_size(worker);
-    uint64_t best = 0;
+    uint64_t first_mark = may_resume(worker) ? resume_mark(worker) : 0;
+    struct written written;
 
-    if (room >= round_size(worker))
-        return;
     for (uint32_t i = 0; i < worker->owned_count; i++) {
-        uint64_t mark = compact->marks[worker->owned[i]];
-        uint32_t done = written_since(worker, mark);
-        uint64_t written = round_size(worker) / worker->owned_count * done;
-        uint64_t size = round_size(worker) - written;
-        uint64_t gain = gf_journal_before(journal, mark);
+        uint64_t mark = rewrite_of(worker, worker->owned[i]).mark;
 
-        if (done == worker->owned_count || size > room || gain <= size + best)
-            continue;
-        best = gain - size;
-        compact->is_resumed = true;
-        compact->first_mark = mark;
-        compact->rounds = done;
-        compact->written = written;
+        if (worker->durable.replicas || (first_mark != 0 && mark >= first_mark))
+            compact->marks[worker->owned[i]] = mark;
     }
+    if (first_mark == 0)
+        return;
+    written = written_since(worker, first_mark);
+    gf_compact_measure_begin(worker);
+    compact->is_resumed = true;
+    compact->first_mark = first_mark;
+    compact->rounds = written.count;
+    compact->written = written.count < worker->owned_count ? written.size : 0;
 }
+
+/* ---- what a round has shown ------------------------------------------------------------------ */
 
 /* What a command over several cores allocates and frees is booked where it runs, whosever the keys
  * are. When all keys have been met, it is known how large they are. Much has to be wrong: what
@@ -209,6 +358,29 @@ static void correct_account(struct gf_worker *worker, int64_t meanwhile)
     if (llabs(wrong) >
         meanwhile + llabs(data_account(worker) - compact->booked) + data / CERTAIN_PART)
         compact->misbooked += wrong;
+}
+
+void gf_compact_measure_keys(struct gf_worker *worker)
+{
+    struct gf_compact *compact = &worker->compact;
+    uint64_t all = gf_journal_appended(worker->durable.journal) - compact->begin;
+
+    if (compact->is_resumed) /* it has seen only a part of the keys */
+        return;
+    correct_account(worker, all > compact->own ? (int64_t)(all - compact->own) : 0);
+    if (data_size(worker) > worker->settings.durability_segment_size)
+        compact->ratio = (double)compact->keys / (double)data_size(worker);
+}
+
+uint64_t gf_compact_ratio_ppm(const struct gf_worker *worker)
+{
+    return (uint64_t)(worker->compact.ratio * PPM);
+}
+
+void gf_compact_learn_ratio(struct gf_worker *worker, uint64_t ratio_ppm)
+{
+    if (ratio_ppm > 0 && ratio_ppm / PPM < RATIO_MAX)
+        worker->compact.ratio = (double)ratio_ppm / PPM;
 }
 
 /* Between two rounds. In a cluster, files from before the last one may wait for a slow follower. */
@@ -232,13 +404,12 @@ void gf_compact_measure_log(struct gf_worker *worker)
         all > compact->own ? (uint64_t)((double)size * (double)compact->own / (double)all) : size;
 
     compact->base = size;
-    if (compact->is_resumed) /* it has seen only a part of the keys */
-        return;
-    correct_account(worker, all > compact->own ? (int64_t)(all - compact->own) : 0);
-    if (data_size(worker) > worker->settings.durability_segment_size)
-        compact->ratio = (double)compact->keys / (double)data_size(worker);
-    compact->extra = least > compact->keys ? least - compact->keys : 0;
+    compact->is_running = false;
+    if (!compact->is_resumed)
+        compact->extra = least > compact->keys ? least - compact->keys : 0;
 }
+
+/* ---- who may write --------------------------------------------------------------------------- */
 
 static bool is_too_large(const struct gf_worker *worker)
 {
@@ -258,6 +429,27 @@ static bool is_stuck(const struct gf_worker *worker)
     return room - waiting < segment_size / 4 && room - waiting < size_left(worker);
 }
 
+/* A round of another core has taken room that it will give back. */
+static bool others_rewrite(const struct gf_worker *worker)
+{
+    for (uint16_t id = 0; id < worker->server->cores_count; id++) {
+        uint64_t last_ns = atomic_load_explicit(&worker->server->workers[id].durable.rewriting_ns,
+                                                memory_order_relaxed);
+
+        if (id != worker->core->id && last_ns != 0 && last_ns + REMOVAL_NS > worker->core->now_ns)
+            return true;
+    }
+    return false;
+}
+
+/* At the reserve, the cores take turns with all of it: one may have most of the data. */
+static uint64_t room_for_round(const struct gf_worker *worker)
+{
+    bool takes_all = worker->durable.disk[GF_DISK_FULL] && !others_rewrite(worker);
+
+    return room_of_share(worker, takes_all ? 1 : worker->server->cores_count);
+}
+
 static bool is_due(const struct gf_worker *worker)
 {
     bool is_wanted = worker->compact.wanted > 0 || is_too_large(worker);
@@ -267,7 +459,7 @@ static bool is_due(const struct gf_worker *worker)
 
     if (!is_wanted && gain <= keys_size(worker) / GAIN_PART)
         return false;
-    room = room_size(worker);
+    room = room_for_round(worker);
     return room >= size && (is_wanted || gain >= room - size);
 }
 
@@ -314,9 +506,101 @@ bool gf_compact_needs_room(const struct gf_worker *worker)
     return spare_size(worker) == 0;
 }
 
+/* Bytes by which the log has grown faster than the round allows. Keys can take more room in the log
+ * than in memory. */
+static uint64_t excess_size(const struct gf_worker *worker)
+{
+    const struct gf_compact *compact = &worker->compact;
+    uint64_t all = gf_journal_appended(worker->durable.journal) - compact->begin;
+    uint64_t allowed = LOG_PER_DATA * (compact->data > compact->own ? compact->data : compact->own);
+
+    return compact->is_running && all > allowed ? all - allowed : 0;
+}
+
+bool gf_compact_is_pressed(const struct gf_worker *worker)
+{
+    return excess_size(worker) > worker->settings.durability_segment_size / 2;
+}
+
+bool gf_compact_is_outrun(const struct gf_worker *worker)
+{
+    return excess_size(worker) > worker->settings.durability_segment_size &&
+           (!has_begun(worker) || gf_compact_may_write(worker));
+}
+
+/* ---- the reserve ----------------------------------------------------------------------------- */
+
+/* Bytes of the log for deleting three quarters of the keys. Where each answer waits for its batch,
+ * a DEL can take a whole block. That is provided for as long as it is cheap. */
+static uint64_t deletes_size(const struct gf_worker *worker, uint64_t round)
+{
+    uint64_t count = worker->compact.keys_count / 4 * 3;
+    uint64_t blocks = worker->durable.sync ? count * GF_FILE_BLOCK : 0;
+    uint64_t cheap = round / DELETES_PART;
+
+    return count * DELETE_SIZE + (blocks < cheap ? blocks : cheap);
+}
+
+/* The cores have equal shares of the disk, so each reserves for an equal share of the data. In a
+ * cluster, the leader must be at its reserve before the followers' disks count as full: then only a
+ * quarter of a segment may be rewritten (gf_compact_may_write). */
+static uint64_t reserve_size(const struct gf_worker *worker)
+{
+    uint64_t round = round_size_of(worker, mean_data_size(worker));
+
+    return round / 100 * RESERVE_PERCENT + deletes_size(worker, round) +
+           (worker->durable.replicas ? worker->settings.durability_segment_size / 3 : 0);
+}
+
+bool gf_compact_is_tight(const struct gf_worker *worker)
+{
+    return room_size(worker) < round_size(worker) + 2 * worker->settings.durability_segment_size;
+}
+
+/* It takes a quarter more room to end than to begin, so that not every DEL and SET turns it. */
+bool gf_compact_is_at_reserve(const struct gf_worker *worker)
+{
+    const struct gf_compact *compact = &worker->compact;
+    uint64_t room = room_size(worker);
+    uint64_t reserve;
+
+    if (!worker->record.on || compact->is_running || worker->loading.moves ||
+        worker->view.has_roomy_followers || room >= round_size(worker))
+        return false;
+    room += gf_journal_before(worker->durable.journal, compact->first_mark);
+    reserve = reserve_size(worker);
+    if (worker->durable.disk[GF_DISK_FULL])
+        return room < reserve + reserve / 4;
+    return room < reserve && !others_rewrite(worker);
+}
+
+uint64_t gf_compact_needed_size(const struct gf_worker *worker)
+{
+    uint64_t segment_size = worker->settings.durability_segment_size;
+
+    return (reserve_size(worker) / 4 * 5 / segment_size + 1) * segment_size;
+}
+
+uint32_t gf_compact_excess_percent(const struct gf_worker *worker)
+{
+    uint64_t room = room_size(worker);
+    uint64_t round = round_size(worker);
+    uint64_t deletes = worker->compact.keys_count * DELETE_SIZE;
+
+    if (room >= round)
+        return 0;
+    /* Deleting a part p leaves room - p * deletes for a round of (1 - p) * round. */
+    return room > deletes ? 100 - (uint32_t)((room - deletes) * 100 / (round - deletes)) : 100;
+}
+
+/* ---- other cores, and other nodes ------------------------------------------------------------ */
+
 bool gf_compact_needs_old_files(const struct gf_worker *worker)
 {
-    return !has_begun(worker) && spare_size(worker) == 0;
+    uint64_t bound = 2 * (size_limit(worker) - worker->settings.durability_segment_size);
+
+    return gf_journal_size(worker->durable.journal) > bound ||
+           (!has_begun(worker) && spare_size(worker) == 0);
 }
 
 bool gf_compact_can_give(const struct gf_worker *worker)
@@ -328,7 +612,7 @@ bool gf_compact_is_late(const struct gf_worker *worker)
 {
     uint64_t limit = size_limit(worker);
 
-    return worker->loading.moves || gf_compact_is_scarce(worker) ||
+    return worker->loading.moves || gf_compact_is_pressed(worker) || gf_compact_is_scarce(worker) ||
            gf_journal_size(worker->durable.journal) > limit + limit / 2;
 }
 
@@ -344,8 +628,7 @@ bool gf_compact_is_overdue(const struct gf_worker *worker)
     uint64_t past = gf_journal_past(worker->durable.journal);
     uint64_t ample = LOG_PER_DATA * (data_size(worker) + worker->settings.durability_segment_size);
 
-    if (worker->apply.is_broken &&
-        past <= LOG_PER_DATA * gf_replicas_rewrite_size(worker->durable.replicas))
+    if (worker->apply.is_broken && past <= LOG_PER_DATA * written_since(worker, 0).size)
         return false;
-    return past > 2 * size_limit(worker) || (past > ample && room_size(worker) < ample);
+    return past > size_limit(worker) / 2 * 3 || (past > ample && room_size(worker) < ample);
 }

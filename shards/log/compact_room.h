@@ -1,4 +1,5 @@
-/* Decides when a log is rewritten (compact.h), and reserves the disk space for it.
+/* Decides when a log is rewritten (compact.h), how fast others may write meanwhile, and reserves
+ * the disk space for it.
  *
  * A round writes all keys once; only when it has ended do the old segments go. So the disk must
  * have room for the data once more, and a log that has taken that room can never be made shorter
@@ -13,7 +14,12 @@
  * During a round, writes wait if they would take its space. When that may happen soon, the disk is
  * called scarce, and only then is every write checked (durable.h).
  *
- * A round that cannot fit does not start. The last space is kept for commands that delete.
+ * Writes also wait if they outrun the round. For each byte of data that it has passed, the log may
+ * grow by two, the round's own included. A round begins at twice the data, so the log stays within
+ * four times the data, and is back at twice the data when the old segments have gone.
+ *
+ * A round that cannot fit does not start. The last space is a reserve: enough to delete three
+ * quarters of the keys, and to rewrite the rest.
  */
 #pragma once
 
@@ -26,13 +32,19 @@ struct gf_worker;
  * below goes by what it was then. */
 void gf_compact_measure(struct gf_worker *worker);
 
-/* gf_compact_measure_begin - a round begins. gf_compact_measure_log - all has just been written
- * anew: how much was it, and how long is the log, at least? */
+/* gf_compact_measure_begin - a round begins. gf_compact_measure_keys - it has written all keys: how
+ * large are they? gf_compact_measure_log - it has ended: how long is the log, at least? */
 void gf_compact_measure_begin(struct gf_worker *worker);
+void gf_compact_measure_keys(struct gf_worker *worker);
 void gf_compact_measure_log(struct gf_worker *worker);
 
-/* gf_compact_resume - a leader has taken office, and has its `marks`. Its predecessor may have used
- * up the room of a round that it did not finish. If no whole round fits, that one goes on. */
+/* gf_compact_ratio_ppm - bytes that a round takes for a million bytes of data; 0: not known. The
+ * log keeps it for the next run or leader, which is told by gf_compact_learn_ratio. */
+uint64_t gf_compact_ratio_ppm(const struct gf_worker *worker);
+void gf_compact_learn_ratio(struct gf_worker *worker, uint64_t ratio_ppm);
+
+/* gf_compact_resume - the log was replayed, or a leader has taken office. The predecessor may have
+ * used up the room of a round that it did not finish. If no whole round fits, that one goes on. */
 void gf_compact_resume(struct gf_worker *worker);
 
 /* gf_compact_partitions_left - those still to be written before all have been. */
@@ -45,16 +57,31 @@ bool gf_compact_may_write(const struct gf_worker *worker);
  * there is more. */
 bool gf_compact_needs_room(const struct gf_worker *worker);
 
-/* gf_compact_needs_old_files - in a cluster: no round runs, and the next one needs the room of the
- * files that wait for a slow follower. */
+/* gf_compact_is_outrun - writes wait until the round has got further. gf_compact_is_pressed - they
+ * soon will. */
+bool gf_compact_is_outrun(const struct gf_worker *worker);
+bool gf_compact_is_pressed(const struct gf_worker *worker);
+
+/* gf_compact_is_tight - the room is hardly enough for a round. gf_compact_is_at_reserve - no round
+ * runs, and only the reserve is left: the data may not grow. */
+bool gf_compact_is_tight(const struct gf_worker *worker);
+bool gf_compact_is_at_reserve(const struct gf_worker *worker);
+
+/* The ways out of a full disk. gf_compact_needed_size - so many free bytes will do for this core.
+ * gf_compact_excess_percent - so much of the data has to be deleted before a round fits. */
+uint64_t gf_compact_needed_size(const struct gf_worker *worker);
+uint32_t gf_compact_excess_percent(const struct gf_worker *worker);
+
+/* gf_compact_needs_old_files - in a cluster: the files that wait for a slow follower must go,
+ * because the log is at its bound, or the next round needs their room. */
 bool gf_compact_needs_old_files(const struct gf_worker *worker);
 
 /* gf_compact_can_give - another core may have a segment's room that this one has: it has enough for
  * its next round without. */
 bool gf_compact_can_give(const struct gf_worker *worker);
 
-/* gf_compact_is_late - a round that runs has no time to lose: the log grows faster than it should,
- * or room is scarce. */
+/* gf_compact_is_late - a round that runs has no time to lose: it is pressed, the log is far too
+ * large, or room is scarce. */
 bool gf_compact_is_late(const struct gf_worker *worker);
 
 /* gf_compact_is_scarce - it might before anybody looks again. */

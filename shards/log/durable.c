@@ -1,6 +1,7 @@
 /* A core's log: read, written, waited for. See durable.h. */
 #include "shards/log/durable.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "core/alloc.h"
@@ -127,21 +128,36 @@ static void note_written(struct gf_worker *worker)
         .position = gf_journal_position(durable->journal), .when_ns = worker->core->now_ns};
 }
 
+/* Deleting frees no room before a rewrite of the rest fits. */
+static void advise_deleting(const struct gf_worker *worker, char *text, size_t size)
+{
+    uint32_t percent = gf_compact_excess_percent(worker);
+
+    if (percent == 0)
+        snprintf(text, size, ", or delete keys");
+    else if (percent < 100)
+        snprintf(text, size, ", or delete %u %% of the data", percent);
+    else
+        snprintf(text, size, ", or delete all data with FLUSHALL");
+}
+
 static void say_full(struct gf_worker *worker, bool full)
 {
     bool blocked = gf_journal_is_blocked(worker->durable.journal);
+    char advice[64] = "";
 
     if (!full) {
         gf_log_line(GF_LOG_NOTICE, "the disk has room again: writes go on");
         return;
     }
     gf_compact_measure(worker);
+    if (!blocked)
+        advise_deleting(worker, advice, sizeof(advice));
     gf_log_line(GF_LOG_WARNING,
                 "the disk is full: writes%s are refused (MISCONF), reads go on; %.1f MiB are free, "
                 "each core needs %.1f MiB; make room where %s is%s",
                 blocked ? "" : " that need memory", (double)worker->compact.disk_free / (1 << 20),
-                (double)worker->settings.durability_segment_size / (1 << 20), worker->settings.dir,
-                blocked ? "" : ", or delete keys");
+                (double)gf_compact_needed_size(worker) / (1 << 20), worker->settings.dir, advice);
 }
 
 /* This core has found that it is so, or is not any more. What is told is the first core's turn, or
@@ -180,6 +196,19 @@ static void flush_early(const struct gf_durable *durable, uint64_t waiting)
         gf_journal_flush(durable->journal);
 }
 
+/* Some core says so. */
+static bool disk_is(const struct gf_worker *worker, enum gf_disk_state state)
+{
+    return atomic_load_explicit(&worker->server->disk[state], memory_order_relaxed) > 0;
+}
+
+/* On a full disk, the rewrite may be waiting for the very writes that make room. */
+static bool outruns(const struct gf_worker *worker)
+{
+    return gf_journal_outruns_follower(worker->durable.journal) ||
+           (gf_compact_is_outrun(worker) && !disk_is(worker, GF_DISK_FULL));
+}
+
 static void disk_look(struct gf_worker *worker)
 {
     struct gf_durable *durable = &worker->durable;
@@ -187,14 +216,15 @@ static void disk_look(struct gf_worker *worker)
     uint64_t waiting = gf_journal_waiting(durable->journal);
     bool scarce = gf_compact_is_scarce(worker);
     const bool now[GF_DISK_STATES] = {
-        [GF_DISK_SCARCE] = scarce || worker->view.lacks_disks,
+        [GF_DISK_SCARCE] = scarce || worker->view.lacks_disks || gf_compact_is_pressed(worker) ||
+                           gf_journal_paces_writes(durable->journal),
         /* What has no place on it waits for somebody who makes room: it is full, not behind. */
         [GF_DISK_BEHIND] =
             worker->view.throttled ||
             ((waiting > durable->waiting_max || is_late(worker)) && waiting <= room) ||
             (scarce && room == SIZE_MAX && has_no_sure_place(worker)) ||
-            (scarce && gf_compact_needs_room(worker)),
-        [GF_DISK_FULL] = room != SIZE_MAX,
+            (scarce && gf_compact_needs_room(worker)) || outruns(worker),
+        [GF_DISK_FULL] = room != SIZE_MAX || (scarce && gf_compact_is_at_reserve(worker)),
         [GF_DISK_SHORT] = room < worker->settings.durability_segment_size / ROOM_MIN_PART,
         [GF_DISK_BLOCKED] = gf_journal_is_blocked(durable->journal),
     };
@@ -204,12 +234,6 @@ static void disk_look(struct gf_worker *worker)
         if (now[i] != durable->disk[i])
             disk_set(worker, i, now[i]);
     }
-}
-
-/* Some core says so. */
-static bool disk_is(const struct gf_worker *worker, enum gf_disk_state state)
-{
-    return atomic_load_explicit(&worker->server->disk[state], memory_order_relaxed) > 0;
 }
 
 /* Writes that replace values fill the log without growing the data, which is all that they
@@ -432,7 +456,7 @@ void gf_durable_start(struct gf_worker *worker)
 void gf_durable_started(struct gf_worker *worker)
 {
     worker->durable.start_size = gf_journal_appended(worker->durable.journal);
-    if (gf_journal_room(worker->durable.journal) != SIZE_MAX)
+    if (gf_journal_room(worker->durable.journal) != SIZE_MAX || gf_compact_is_tight(worker))
         gf_durable_look(worker); /* before the first write is admitted */
 }
 

@@ -55,10 +55,10 @@ struct gf_written {
 /* What may be the matter with the disk, as a core's log sees it. A write may end in any core's log:
  * what one of them says counts for all. */
 enum gf_disk_state {
-    GF_DISK_SCARCE,  /* a log may soon need all of its room (compact_room.h): writes are checked */
-    GF_DISK_BEHIND,  /* too much waits for it, or needs its last room    */
-    GF_DISK_FULL,    /* no place for another segment                     */
-    GF_DISK_SHORT,   /* ... and hardly any left in this one              */
+    GF_DISK_SCARCE,  /* writes may soon have to wait (compact_room.h): each one is checked */
+    GF_DISK_BEHIND,  /* writes wait: for the disk, a rewrite or a follower */
+    GF_DISK_FULL,    /* only the reserve is left, or no place for another segment */
+    GF_DISK_SHORT,   /* no place for another segment, and hardly any in this one */
     GF_DISK_BLOCKED, /* ... or it takes no write at all                 */
     GF_DISK_STATES
 };
@@ -78,6 +78,7 @@ struct gf_durable {
     struct gf_written written[GF_DURABLE_TICKS]; /* at the last ticks, oldest first */
     uint64_t settled; /* whoever waited for this position, or an earlier one, was told */
     _Atomic uint64_t settled_shared;          /* the same, for other cores */
+    _Atomic uint64_t rewriting_ns;            /* when a rewrite last ran here, for other cores */
     struct gf_list waits[GF_DURABLE_BATCHES]; /* gf_settle.link, by position */
     uint64_t *marks;      /* by hash of key: position of the last change; owned */
     uint64_t changed;     /* position of the last change of several keys, or all */

@@ -314,11 +314,13 @@ void gf_entry_add_walked(struct gf_buf *entry, struct gf_entry_state *state,
     entry_commit(entry, put_number(at, walk->cursor));
 }
 
-void gf_entry_add_written(struct gf_buf *entry, struct gf_entry_state *state)
+void gf_entry_add_written(struct gf_buf *entry, struct gf_entry_state *state, uint64_t ratio_ppm)
 {
-    char *at = entry_reserve(entry, HEAD_SIZE_MAX);
+    char *at = put_begin(entry_reserve(entry, HEAD_SIZE_MAX), entry, state);
 
-    entry_commit(entry, put_byte(put_begin(at, entry, state), STEP_WRITTEN));
+    if (ratio_ppm != 0)
+        at = put_u64(put_byte(at, STEP_SEED), ratio_ppm);
+    entry_commit(entry, put_byte(at, STEP_WRITTEN));
 }
 
 size_t gf_entry_mark(struct gf_buf *entry, struct gf_entry_state *state)

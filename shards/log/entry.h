@@ -35,7 +35,9 @@
  *   ANEW                            what follows, up to WRITTEN, is all there is to know
  *   WALKED      database, cursor    all keys before that have been written; of the others, it does
  *                                   not matter yet what happens to them
- *   WRITTEN                         all keys have been written
+ *   WRITTEN                         all keys have been written. A SEED in front of it, which older
+ *                                   versions pass over, is the ratio of the core's last round: the
+ *                                   bytes of log for a million bytes of data (compact_room.h)
  *   COMPRESSED  size; size, bytes   so many bytes of KEY, TIME and DATABASE, as a block of LZ4;
  *                                   not in logs of version 1 (raft/segment.h)
  *
@@ -137,7 +139,7 @@ void gf_entry_add_used(struct gf_buf *entry, struct gf_entry_state *state,
 void gf_entry_add_anew(struct gf_buf *entry, struct gf_entry_state *state);
 void gf_entry_add_walked(struct gf_buf *entry, struct gf_entry_state *state,
                          const struct gf_entry_walk *walk);
-void gf_entry_add_written(struct gf_buf *entry, struct gf_entry_state *state);
+void gf_entry_add_written(struct gf_buf *entry, struct gf_entry_state *state, uint64_t ratio_ppm);
 
 /* gf_entry_mark - KEYs follow, and nothing else. gf_entry_compress - all since `mark` becomes a
  * block, if that is smaller by an eighth. What is larger than GF_COMPRESS_SIZE_MAX, because of a
@@ -177,8 +179,8 @@ enum gf_entry_result {
     GF_ENTRY_CLOCK,   /* `epoch` is set to the time */
     GF_ENTRY_USED,    /* `seen` and `value.bytes` are set */
     GF_ENTRY_ANEW,
-    GF_ENTRY_WALKED, /* `walk` is set */
-    GF_ENTRY_WRITTEN,
+    GF_ENTRY_WALKED,  /* `walk` is set */
+    GF_ENTRY_WRITTEN, /* `seen.seed` is set to the ratio, or to 0 */
     GF_ENTRY_END,
     GF_ENTRY_DAMAGED, /* not written by gf_entry_add */
 };

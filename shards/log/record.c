@@ -10,6 +10,7 @@
 #include "modules/registry.h"
 #include "raft/journal.h"
 #include "shards/log/compact.h"
+#include "shards/log/compact_room.h"
 #include "shards/log/epoch.h"
 #include "shards/log/joint_commit.h"
 #include "shards/log/open_joints.h"
@@ -635,7 +636,7 @@ void gf_record_written(struct gf_worker *worker, uint16_t partition)
 {
     struct page page = log_page(worker, partition);
 
-    gf_entry_add_written(page.entry, page.state);
+    gf_entry_add_written(page.entry, page.state, gf_compact_ratio_ppm(worker));
 }
 
 void gf_record_joints(struct gf_worker *worker, uint16_t partition)

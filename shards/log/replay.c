@@ -34,7 +34,14 @@ void gf_replay_restarted(struct gf_worker *worker, uint16_t partition)
 struct held {
     struct gf_link link;
     struct gf_buf entry; /* owned */
+    uint64_t mark;       /* see entry_mark */
 };
+
+/* Where the partition's latest rewrite begins, as far as the log has been read. */
+static uint64_t entry_mark(const struct gf_worker *worker, uint16_t partition)
+{
+    return worker->durable.journal ? gf_journal_begun(worker->durable.journal, partition) : 0;
+}
 
 /* Forgets the first one. Returns false: there was none. */
 static bool held_pop(struct gf_replay *replay, struct gf_replay_log *log)
@@ -66,6 +73,7 @@ static bool held_run(struct gf_worker *worker, uint16_t partition)
         const struct gf_buf *entry = &gf_container(link, struct held, link)->entry;
         struct gf_bytes bytes = {.data = entry->data, .size = entry->size};
 
+        log->entry.mark = gf_container(link, struct held, link)->mark;
         switch (gf_replay_steps(worker, partition, bytes, &log->steps)) {
         case GF_REPLAY_DONE:
             (void)held_pop(&worker->replay, log);
@@ -95,6 +103,7 @@ static bool entry_hold(struct gf_worker *worker, uint16_t partition, struct gf_b
         gf_replay_note_epoch(replay, what, replay->inner.epoch);
     }
     gf_buf_add(&held->entry, entry);
+    held->mark = entry_mark(worker, partition);
     replay->held_count += gf_list_empty(&log->held);
     gf_list_push_back(&log->held, &held->link);
     return what == GF_ENTRY_END && held_run(worker, partition);
@@ -129,6 +138,7 @@ static bool run_end(struct gf_worker *worker, uint16_t partition, struct gf_byte
     } while (all_counts && !gf_list_empty(&log->held));
     held_free(replay, log);
     gf_replay_reset(worker, partition, GF_REPLAY_CUT);
+    log->begun.mark = 0;
     log->restarted = false;
     return true;
 }
@@ -143,6 +153,7 @@ static bool entry_take(struct gf_worker *worker, uint16_t partition, struct gf_b
         return false;
     if (GF_UNLIKELY(!gf_list_empty(&log->held)))
         return entry_hold(worker, partition, entry);
+    log->entry.mark = entry_mark(worker, partition);
     switch (gf_replay_steps(worker, partition, entry, &steps)) {
     case GF_REPLAY_DONE:
         return true;

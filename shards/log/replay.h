@@ -36,6 +36,12 @@ enum gf_replay_state {
     GF_REPLAY_ANEW,  /* keys that were written since: commands on others are passed over    */
 };
 
+/* A part of a partition's log. */
+struct gf_replay_span {
+    uint64_t mark; /* of the rewrite that it belongs to (gf_journal_begin_anew); 0: of none */
+    uint64_t size; /* bytes */
+};
+
 struct gf_replay_log {
     struct gf_limits limits;
     enum gf_replay_state state;
@@ -48,6 +54,10 @@ struct gf_replay_log {
     uint32_t steps;            /* ... of the first of them, that have run          */
     uint64_t epoch;            /* ... that it waits for                            */
     bool decided;              /* ... in the end, what of that counts              */
+    /* For a single node that finishes an interrupted round (gf_compact_resume): */
+    struct gf_replay_span entry;   /* the entry that runs           */
+    struct gf_replay_span begun;   /* the rewrite that is under way */
+    struct gf_replay_span written; /* the last complete rewrite     */
 };
 
 /* Of one core, while it reads its log. When it has read all of it, others may read this, too, until

@@ -2,6 +2,7 @@
 #include "shards/log/replay_steps.h"
 
 #include "core/extent.h"
+#include "shards/log/compact_room.h"
 #include "shards/log/replay_command.h"
 #include "shards/log/replay_joint.h"
 #include "shards/memory/expiry.h"
@@ -48,6 +49,18 @@ static void expired_run(struct gf_worker *worker, uint16_t partition, uint64_t u
     log->read_size = 0;
 }
 
+static void written_run(struct gf_worker *worker, struct gf_replay_log *log, uint64_t ratio_ppm)
+{
+    /* Unless the file with its ANEW is gone: then there is another one further on. */
+    if (log->state == GF_REPLAY_ANEW)
+        log->state = GF_REPLAY_WHOLE;
+    if (log->begun.mark != 0)
+        log->written = (struct gf_replay_span){.mark = log->begun.mark,
+                                               .size = log->begun.size + log->entry.size};
+    log->begun.mark = 0;
+    gf_compact_learn_ratio(worker, ratio_ppm);
+}
+
 /* Does what was read last. */
 static bool step_run(struct gf_worker *worker, struct gf_partition_space *space,
                      enum gf_entry_result what)
@@ -77,6 +90,8 @@ static bool step_run(struct gf_worker *worker, struct gf_partition_space *space,
         return true;
     case GF_ENTRY_ANEW:
         gf_replay_reset(worker, partition, GF_REPLAY_ANEW);
+        replay->logs[partition].begun =
+            (struct gf_replay_span){.mark = replay->logs[partition].entry.mark};
         return true;
     case GF_ENTRY_CLOCK:
         replay->logs[partition].promised_ms = reader->epoch;
@@ -87,9 +102,7 @@ static bool step_run(struct gf_worker *worker, struct gf_partition_space *space,
         replay->logs[partition].walk = reader->walk;
         return true;
     case GF_ENTRY_WRITTEN:
-        /* Unless the file with its ANEW is gone: then there is another one further on. */
-        if (replay->logs[partition].state == GF_REPLAY_ANEW)
-            replay->logs[partition].state = GF_REPLAY_WHOLE;
+        written_run(worker, &replay->logs[partition], reader->seen.seed);
         return true;
     case GF_ENTRY_EPOCH:
     case GF_ENTRY_SAFE:
@@ -120,6 +133,7 @@ enum gf_replay_result gf_replay_steps(struct gf_worker *worker, uint16_t partiti
     struct gf_partition_space space;
 
     gf_replay_space_init(worker, partition, &space);
+    log->entry.size = entry.size;
     gf_entry_read(reader, entry, &log->limits);
     gf_read_ahead_begin(worker, partition, entry);
     for (uint32_t step = 0;; step++) {
@@ -129,6 +143,7 @@ enum gf_replay_result gf_replay_steps(struct gf_worker *worker, uint16_t partiti
         what = gf_entry_next(reader);
         if (what == GF_ENTRY_END) {
             log->read_size += entry.size;
+            log->begun.size += entry.size;
             if (!replay->pace)
                 partition_tidy(worker->partitions[partition]);
             return GF_REPLAY_DONE;

@@ -35,6 +35,7 @@ enum gf_node_flag {
     GF_NODE_SERVES_SYNC = 1u << 11,    /* it leads, and its answers wait for a majority */
     GF_NODE_LEAVING = 1u << 12,        /* it stops as soon as the majority can spare it */
     GF_NODE_OTHER_PASSWORD = 1u << 13, /* it refuses the password that most nodes take */
+    GF_NODE_TIGHT_DISK = 1u << 16,     /* a rewrite would hardly fit; since version 2 */
 };
 
 /* What a node keeps telling the others. */
@@ -85,6 +86,7 @@ struct gf_view {
     bool serves_sync;         /* fixed when this node takes office */
     bool throttled;           /* no follower keeps up: writes wait                  */
     bool lacks_disks;         /* no majority can write: data may not grow           */
+    bool has_roomy_followers; /* a majority can do without the leader's disk        */
     struct gf_seat_view seats[GF_SEATS_MAX];
 };
 

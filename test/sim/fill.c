@@ -57,6 +57,8 @@ void sim_fill_follow(const struct sim_fill *fill)
     for (uint16_t core = 0; core < fill->node->server.cores_count; core++) {
         const struct gf_durable *durable = &fill->node->server.workers[core].durable;
 
+        if (durable->disk[GF_DISK_FULL] && fill->node->machine.disk.size_max != UINT64_MAX)
+            fill->node->world->full_ns = fill->node->world->now_ns; /* only the reserve is left */
         if (durable->open && /* others may still read their logs */
             gf_journal_room(durable->journal) < fill->node->world->kind.segment_size / RESERVE_PART)
             fill->node->world->short_ns = fill->node->world->now_ns;

@@ -31,6 +31,24 @@ Test(policy, only_voters_count_for_the_version)
     cr_expect_eq(version_among("221", 0x5), 1);
 }
 
+static bool has_roomy_followers(uint32_t first_flags, uint32_t second_flags)
+{
+    struct gf_view view = {.seats_count = 3, .voters = 0x7};
+
+    for (uint32_t seat = 0; seat < view.seats_count; seat++)
+        view.seats[seat].connected = true;
+    view.seats[1].status.flags = first_flags;
+    view.seats[2].status.flags = second_flags;
+    return gf_policy_has_roomy_followers(&view);
+}
+
+Test(policy, a_leader_keeps_a_reserve_unless_a_majority_has_room_without_it)
+{
+    cr_expect(has_roomy_followers(0, 0));
+    cr_expect_not(has_roomy_followers(0, GF_NODE_TIGHT_DISK));
+    cr_expect_not(has_roomy_followers(GF_NODE_BAD_DISK, 0));
+}
+
 static bool throttles(uint32_t first_flags, uint32_t second_flags)
 {
     struct gf_view view = {.seats_count = 3};

@@ -130,7 +130,7 @@ Test(apply, no_read_sees_a_partition_before_its_rewrite_is_complete)
                        key, key, far_key, key, far_key);
     expect_loading(5);
     node_client_expect(&client, "+PONG\r\n");
-    gf_entry_add_written(&entry, &state);
+    gf_entry_add_written(&entry, &state, 0);
     play(GF_PLAY_ENTRY);
     expect_value("$-1\r\n");
 }

@@ -41,6 +41,7 @@ static bool disk_copies; /* on write: when it is full, it takes no write at all 
 static uint32_t disk_byte_ns = 1;
 static uint32_t segment_size;
 static bool together; /* every write is one over both cores, in an epoch (epoch.h) */
+static bool compresses;
 static uint64_t clock_ns;
 static char line_said[512];       /* the last line of the log */
 static unsigned lines_of_disk;    /* how many have spoken of the disk */
@@ -179,7 +180,7 @@ static void configure(struct gf_settings *settings)
 {
     settings->durability = together ? GF_DURABILITY_ASYNC : GF_DURABILITY_SYNC;
     settings->durability_segment_size = segment_size;
-    settings->log_compression = together; /* without, the log is as large as its values */
+    settings->log_compression = together || compresses; /* else it is as large as its values */
     gf_free(GF_MEMORY_OTHER, settings->dir);
     settings->dir = gf_alloc(GF_MEMORY_OTHER, sizeof(folder));
     memcpy(settings->dir, folder, sizeof(folder));
@@ -394,40 +395,149 @@ Test(compact, keeps_room_for_a_round_that_is_larger_than_the_last)
     end();
 }
 
-/* As a new leader does: of its predecessor's rewrites it knows only the marks. */
-static void take_office(struct gf_worker *worker)
+/* Sets the keys from 0 on. Returns the bytes of their values. */
+static uint64_t fill(unsigned count, int value_size)
 {
-    uint64_t *marks = worker->compact.marks;
-
-    worker->compact.marks = NULL;
-    gf_compact_stop(worker);
-    worker->compact = (struct gf_compact){0};
-    gf_compact_start(worker);
-    gf_free(GF_MEMORY_OTHER, worker->compact.marks);
-    worker->compact.marks = marks;
-    gf_compact_resume(worker);
+    for (unsigned i = 0; i < count; i++) {
+        send_set(&client, i, value_size);
+        cr_assert_not(is_refused(answer(&client)));
+    }
+    return count * (uint64_t)value_size;
 }
 
-/* Most of a round is written. The room that is left is enough for its rest, but for no new one. */
-Test(compact, a_new_leader_finishes_the_round_that_was_begun)
+static void expect_writes_go_on(void)
+{
+    for (unsigned i = 0; i < 200; i++)
+        cr_assert_not(is_refused(set(400)), "after %u", i);
+}
+
+static void save(void)
+{
+    ask("BGSAVE\r\n");
+    while (node_worker(&node, 0)->compact.asked)
+        node_turn_all(&node, 1);
+}
+
+/* The round takes a small key in each turn, and a client writes far more than that. */
+Test(compact, writers_do_not_outrun_a_round)
+{
+    struct gf_worker *worker;
+    uint64_t data;
+
+    disk_byte_ns = 0;
+    begin(1000, 256 << 10);
+    worker = node_worker(&node, 0);
+    worker->settings.command_slice_elements = 1;
+    data = fill(900, 2000) + VALUE_SIZE;
+    data += data / 8; /* for the keys, and what the allocator adds */
+    while (worker->compact.rounds < 2 * (uint64_t)worker->owned_count) {
+        cr_assert_not(is_refused(set(900)));
+        cr_assert_leq(gf_journal_size(worker->durable.journal), 4 * data + 6 * segment_size);
+    }
+    end();
+}
+
+/* Each SWAPDB makes the partition begin again. */
+Test(compact, a_round_ends_in_a_storm_of_swapdb)
+{
+    struct gf_worker *worker;
+
+    disk_byte_ns = 0;
+    begin(1000, 256 << 10);
+    worker = node_worker(&node, 0);
+    worker->settings.command_slice_elements = 1;
+    fill(900, 2000);
+    ask("BGSAVE\r\n");
+    for (unsigned i = 0; worker->compact.asked; i++) {
+        cr_assert_lt(i, 2000);
+        cr_assert_str_eq(ask("SWAPDB 0 1\r\n"), "+OK\r\n");
+    }
+    end();
+}
+
+/* The other core has freed what this one has allocated for it, far more than there is data. */
+Test(compact, begins_though_the_data_of_others_is_booked_here)
+{
+    begin_on(2, 400, 256 << 10);
+    for (uint16_t id = 0; id < 2; id++) {
+        node_enter(&node, id);
+        gf_memory_add(GF_MEMORY_DATA, id == 0 ? 1 << 30 : -(1 << 30));
+    }
+    for (unsigned i = 0; i < 400; i++)
+        cr_assert_not(is_refused(set(i % 10)));
+    cr_expect_gt(node_worker(&node, 0)->compact.rounds, 0);
+    for (uint16_t id = 0; id < 2; id++) {
+        node_enter(&node, id);
+        gf_memory_add(GF_MEMORY_DATA, id == 0 ? -(1 << 30) : 1 << 30);
+    }
+    end();
+}
+
+/* Stops a round when so many eighths of the partitions are written. The room that is left is enough
+ * for its rest, but for no new one. */
+static void interrupt_round(uint32_t eighths)
 {
     struct gf_worker *worker;
 
     begin(80, 256 << 10);
     worker = node_worker(&node, 0);
-    for (unsigned i = 0; i < 400; i++) {
-        send_set(&client, i, VALUE_SIZE / 4);
-        cr_assert_not(is_refused(answer(&client)));
+    fill(400, VALUE_SIZE / 4);
+    while (!worker->compact.active)
+        cr_assert_not(is_refused(set(400)));
+    worker->settings.command_slice_elements = 1;
+    while (worker->compact.rounds < worker->owned_count * eighths / 8)
+        node_turn_all(&node, 1);
+    start_again(1);
+    expect_writes_go_on();
+    start_again(1);
+    cr_expect_str_eq(ask("DBSIZE\r\n"), ":401\r\n");
+    end();
+}
+
+Test(compact, a_start_finishes_the_round_that_was_begun)
+{
+    interrupt_round(6);
+}
+
+Test(compact, a_start_releases_the_files_of_a_round_that_was_written)
+{
+    interrupt_round(8);
+}
+
+/* The disk has room for the compressed keys, but not for as many bytes as they take in memory. */
+Test(compact, a_start_knows_how_large_a_round_is)
+{
+    compresses = true;
+    begin(400, 256 << 10);
+    fill(400, VALUE_SIZE / 4);
+    save();
+    disk_size = 12 * segment_size;
+    expect_writes_go_on();
+    start_again(1);
+    expect_writes_go_on();
+    end();
+}
+
+/* No file can go before the rest of the keys is written anew, so that needs a reserve. */
+Test(compact, deleting_three_quarters_of_the_keys_ends_a_full_disk)
+{
+    unsigned count = 0;
+
+    begin(60, 256 << 10);
+    listen();
+    do
+        send_set(&client, count++, VALUE_SIZE / 4);
+    while (!is_refused(answer(&client)));
+    cr_expect_gt(used(), disk_size / 2);
+    cr_expect(strstr(line_said, "% of the data"), "%s", line_said);
+    for (unsigned i = 0; i < count * 3 / 4; i += 3) {
+        char text[48];
+
+        snprintf(text, sizeof(text), "DEL k%03u k%03u k%03u\r\n", i, i + 1, i + 2);
+        cr_assert_str_eq(ask(text), ":3\r\n");
     }
-    while (worker->compact.rounds < worker->owned_count * 3 / 4) {
-        if (worker->compact.active)
-            node_turn_all(&node, 1);
-        else
-            cr_assert_not(is_refused(set(400)));
-    }
-    take_office(node_enter(&node, 0));
-    for (unsigned i = 0; i < 200; i++)
-        cr_assert_not(is_refused(set(400)), "after %u", i);
+    cr_assert(set_at_last(400), "it is refused for ever");
+    expect_writes_go_on();
     end();
 }
 

@@ -113,7 +113,7 @@ Test(replay, passes_over_the_end_of_what_was_written_anew)
     struct gf_buf entry = {0};
 
     gf_replay_cut(node_enter(&node, 0), partitions[0]);
-    gf_entry_add_written(&entry, &state);
+    gf_entry_add_written(&entry, &state, 0);
     read_entry(0, &entry);
     read_epoch(0, GF_ENTRY_SAFE, 1, "a");
     expect_value("$-1\r\n");
