@@ -43,6 +43,7 @@ function(seeded_test name limit program cores streams seeds)
   gf_add_test(${name}_${cores} BUILDS ${builds} LIMIT ${limit} LABELS differential soak ${waits}
               COMMAND ${GF_PYTHON} ${here}/${program} --server $<TARGET_FILE:gofish> --cores ${cores}
                       --streams ${streams} --seeds ${seeds} ${ARGN})
+  set_tests_properties(${name}_${cores} PROPERTIES SKIP_RETURN_CODE 77)
 endfunction()
 
 foreach(cores 1 2)

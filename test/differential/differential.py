@@ -50,6 +50,7 @@ def options():
     settings = parser.parse_args(rest)
     settings.binary = binary
     seeds.settle(settings)
+    subject.require_reference(settings)
     return settings
 
 

@@ -1,16 +1,29 @@
 """The server under test: a single node, or one node of a cluster of three (--through)."""
 
+import subprocess
+import sys
 import time
 
 from e2e.cluster_nodes import Cluster
-from support.server import PATIENCE, Server, ServerFailed
+from support.server import PATIENCE, Server, ServerFailed, flavour_of
 
 AGREEMENT_S = 10 * PATIENCE   # for followers to apply what the leader has answered
+SKIPPED = 77                  # the exit status
 
 
 def add_options(parser):
     parser.add_argument("--through", choices=("follower", "leader"), default=None,
                         help="talk to this node of a cluster of three, and compare the replicas")
+
+
+def require_reference(settings):
+    """Ends the program as skipped unless Redis is 7.0, whose differences accepted.py knows."""
+    if settings.reference != "redis-server" or flavour_of(settings.binary) != "gofish":
+        return
+    version = subprocess.check_output([settings.reference, "--version"], text=True)
+    if " v=7.0." not in version:
+        print(f"skipped: the comparison needs redis-server 7.0, and the PATH has {version}")
+        sys.exit(SKIPPED)
 
 
 def start(settings, *options, password=None):

@@ -403,6 +403,7 @@ def main():
     settings = parser.parse_args(rest)
     settings.binary = binary
     seeds.settle(settings)
+    subjects.require_reference(settings)
     print(f"seeds {','.join(settings.seeds)}: {binary} {subjects.again(settings)} "
           f"against {settings.reference}", flush=True)
     run = Run(settings)

@@ -237,6 +237,7 @@ def main():
     settings = parser.parse_args(rest)
     settings.binary = binary
     seeds.settle(settings)
+    subjects.require_reference(settings)
     print(f"seeds {','.join(settings.seeds)}: {binary} {subjects.again(settings)}", flush=True)
 
     with Server(settings.reference) as reference, subjects.start(settings) as subject:

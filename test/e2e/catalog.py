@@ -93,7 +93,8 @@ class AsRedis(CatalogCase):
             ("LIST", "LIBRARYNAME", "D*"), ("LIST", "withcode", "libraryname", "b"), ("LIST", "x"),
             ("LIST", "LIBRARYNAME"), ("LIST", "LIBRARYNAME", ""), ("LIST", "WITHCODE", "WITHCODE"),
             ("DELETE", "B"), ("DELETE", "b"), ("DELETE", "b"), ("FLUSH", "x"), ("FLUSH", "x", "y"),
-            ("FLUSH", "ASYNC"), ("LIST",), ("DUMP",))])
+            ("FLUSH", "ASYNC"), ("LIST",))])
+        self.check(bulk(dump()), "FUNCTION", "DUMP")   # a newer Redis writes another version
 
     def test_restore(self):
         two = dump(library("a", "f"), library("b", "g"))

@@ -5,11 +5,16 @@
 
 require "sidekiq"
 
-Redis.silence_deprecations = true # Debian's Sidekiq is older than its client library
 Sidekiq.logger.level = Logger::WARN
+if Sidekiq::VERSION.to_i < 7
+  Redis.silence_deprecations = true # Debian 12's Sidekiq is older than its client library
+  options = Sidekiq.options
+else
+  options = Sidekiq.default_configuration
+end
 
 # By default, the scheduler sleeps for ten seconds at the start and about five between polls.
-Sidekiq.options[:poll_interval_average] = 0.1
+options[:poll_interval_average] = 0.1
 
 class Note
   include Sidekiq::Worker
