@@ -66,6 +66,7 @@ gf_library(modules
   streams/stream.c
   streams/stream_block.c
   streams/stream_group.c
+  streams/stream_pieces.c
   streams/stream_rdb.c
   streams/stream_save.c
   streams/stream_value.c
@@ -112,6 +113,7 @@ gf_library(modules
   lists/lists_form.c
   lists/lists_middle.c
   lists/lists_move.c
+  lists/lists_pieces.c
   lists/lists_range.c
   lists/lists_wait.c
   lists/run.c
@@ -137,6 +139,7 @@ gf_library(modules
   strings/strings_lcs.c
   strings/strings_many.c
   strings/strings_number.c
+  strings/strings_pieces.c
   strings/strings_range.c
   strings/strings_type.c
 
@@ -155,6 +158,7 @@ gf_library(modules
   shapes/dict.c
   shapes/dict_expire.c
   shapes/dict_grow.c
+  shapes/dict_pieces.c
   shapes/dict_store.c
   shapes/dict_walk.c
   shapes/ints.c
@@ -175,6 +179,7 @@ gf_library(modules
   keyspace/keyspace.c
   keyspace/object.c
   keyspace/payload.c
+  keyspace/pieces.c
   keyspace/purge.c
   keyspace/table.c
   keyspace/table_size.c

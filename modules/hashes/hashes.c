@@ -6,6 +6,7 @@
 #include "core/alloc.h"
 #include "core/hash.h"
 #include "modules/keyspace/dump.h"
+#include "modules/shapes/dict_pieces.h"
 
 static const char *hash_encoding_name(const struct gf_object *object)
 {
@@ -180,14 +181,19 @@ static bool packed_load(struct gf_loader *loader, uint8_t encoding, struct gf_va
     return true;
 }
 
+static bool encoding_fits(const struct gf_dict *dict, uint8_t encoding)
+{
+    /* Without the bit nobody would ask when its fields go. */
+    return (encoding & ~(GF_HASH_TABLE | GF_ENCODING_GOES)) == GF_HASH_DICT &&
+           (dict->first_expire_ms == UINT64_MAX || (encoding & GF_ENCODING_GOES) != 0);
+}
+
 static bool dict_load(struct gf_loader *loader, uint8_t encoding, struct gf_value *ret_value)
 {
     struct gf_dict *dict = gf_alloc(GF_MEMORY_DATA, sizeof(*dict));
     bool loaded = gf_dict_load(dict, GF_DICT_BYTES, loader);
 
-    /* Without the bit nobody would ask when its fields go. */
-    if (!loaded || gf_dict_count(dict) == 0 ||
-        (dict->first_expire_ms != UINT64_MAX && (encoding & GF_ENCODING_GOES) == 0)) {
+    if (!loaded || gf_dict_count(dict) == 0 || !encoding_fits(dict, encoding)) {
         if (loaded)
             gf_dict_deinit(dict);
         gf_free(GF_MEMORY_DATA, dict);
@@ -208,6 +214,23 @@ static bool hash_load(struct gf_loader *loader, struct gf_value *ret_value)
         return dict_load(loader, (uint8_t)encoding, ret_value);
     return packed_load(loader, (uint8_t)encoding, ret_value);
 }
+
+static bool hash_load_piece(struct gf_loader *loader, struct gf_value *draft)
+{
+    return gf_dict_load_piece(loader, GF_DICT_BYTES, draft);
+}
+
+static bool hash_finish(struct gf_loader *loader, struct gf_value *draft)
+{
+    return gf_dict_finish(loader, draft) && encoding_fits(draft->pointer, draft->encoding);
+}
+
+const struct gf_piece_type gf_hash_pieces = {
+    .attach = gf_dict_attach,
+    .save = gf_dict_save_piece,
+    .load = hash_load_piece,
+    .finish = hash_finish,
+};
 
 const struct gf_type gf_hash_type = {
     .name = "hash",

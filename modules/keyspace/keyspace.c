@@ -8,6 +8,7 @@
 #include "core/extent.h"
 #include "core/hash.h"
 #include "modules/keyspace/keyspace_parts.h"
+#include "modules/keyspace/pieces.h"
 #include "modules/keyspace/type.h"
 
 #define FREE_AT_ONCE_MAX 64u        /* elements; larger structures are freed in slices */
@@ -125,10 +126,20 @@ void gf_keyspace_retire(struct gf_keyspace *keyspace, uint8_t type_id, void *val
     gf_heap_retire(keyspace->heap, type, value);
 }
 
+/* The object's value goes, or changes without a patch. */
+static void tap_lose(struct gf_keyspace *keyspace, const struct gf_object *object)
+{
+    if (GF_UNLIKELY(keyspace->tap != NULL) && gf_tap_of(keyspace, object))
+        gf_tap_detach(keyspace);
+}
+
 void gf_keyspace_object_free(struct gf_keyspace *keyspace, struct gf_object *object)
 {
-    if (object->flags & GF_OBJECT_POINTER)
-        gf_keyspace_retire(keyspace, object->type, gf_object_pointer(object));
+    if (object->flags & (GF_OBJECT_POINTER | GF_OBJECT_BLOCK)) {
+        tap_lose(keyspace, object);
+        if (object->flags & GF_OBJECT_POINTER)
+            gf_keyspace_retire(keyspace, object->type, gf_object_pointer(object));
+    }
     gf_object_destroy(&keyspace->heap->slab, object);
 }
 
@@ -166,6 +177,7 @@ static struct gf_object *object_change(struct gf_keyspace *keyspace,
     struct gf_object *old = gf_bucket_object(place->bucket, place->slot);
     struct gf_object *object;
 
+    tap_lose(keyspace, old);
     volatile_remove(keyspace, old);
     if (gf_object_overwrite(old, draft)) {
         volatile_add(keyspace, old);
@@ -330,9 +342,8 @@ static size_t slack_of(const struct gf_object *object, size_t size)
     return size / 8 > SLACK_MAX && size <= GF_EXTENT_SIZE_MAX ? SLACK_MAX : size / 8;
 }
 
-struct gf_object *gf_keyspace_resize(struct gf_keyspace *keyspace, uint64_t hash,
-                                     struct gf_object *object, size_t size, uint8_t encoding,
-                                     char **ret_data)
+static struct gf_object *object_resize(struct gf_keyspace *keyspace, uint64_t hash,
+                                       struct gf_object *object, size_t size, char **ret_data)
 {
     size_t before = gf_object_bytes(object).size;
     size_t slack = size > before ? slack_of(object, size) : 0;
@@ -352,10 +363,27 @@ struct gf_object *gf_keyspace_resize(struct gf_keyspace *keyspace, uint64_t hash
             return NULL;
         data = (char *)gf_object_bytes(object).data;
     }
-    GF_ASSERT((encoding & GF_ENCODING_GOES) == (object->encoding & GF_ENCODING_GOES));
-    object->encoding = encoding & 15u;
     *ret_data = data;
     return object;
+}
+
+struct gf_object *gf_keyspace_resize(struct gf_keyspace *keyspace, uint64_t hash,
+                                     struct gf_object *object, size_t size, uint8_t encoding,
+                                     char **ret_data)
+{
+    GF_ASSERT((encoding & GF_ENCODING_GOES) == (object->encoding & GF_ENCODING_GOES));
+    tap_lose(keyspace, object);
+    object = object_resize(keyspace, hash, object, size, ret_data);
+    if (object)
+        object->encoding = encoding & 15u;
+    return object;
+}
+
+struct gf_object *gf_keyspace_grow_tapped(struct gf_keyspace *keyspace, uint64_t hash,
+                                          struct gf_object *object, size_t size, char **ret_data)
+{
+    GF_ASSERT(size >= gf_object_bytes(object).size);
+    return object_resize(keyspace, hash, object, size, ret_data);
 }
 
 void gf_keyspace_set_int(struct gf_keyspace *keyspace, struct gf_object *object, int64_t value)
@@ -440,6 +468,7 @@ void gf_keyspace_take(struct gf_keyspace *keyspace, uint64_t hash, struct gf_obj
     struct gf_value value = {.type = object->type, .encoding = object->encoding};
 
     *ret_expire_ms = gf_object_expire_ms(object);
+    tap_lose(keyspace, object);
     (void)object_unlink(keyspace, hash, &place);
     if (object->flags & GF_OBJECT_POINTER) {
         value.pointer = gf_object_pointer(object);

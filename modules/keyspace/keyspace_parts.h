@@ -28,6 +28,7 @@ struct gf_keyspace {
     const struct gf_walk_clock *walk_clock; /* or NULL; borrowed */
     uint64_t uses_since_ms;                 /* uses.h; 0: none are noted */
     struct gf_buf uses;                     /* ... the notes; owned */
+    struct gf_tap *tap;                     /* or NULL; owned (pieces.h) */
 };
 
 /* gf_keyspace_value_is_gone - the slow half of gf_keyspace_is_expired: gf_type.gone. */

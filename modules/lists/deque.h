@@ -25,6 +25,7 @@
 #include "modules/lists/run.h"
 
 struct gf_pace;
+struct gf_tap;
 
 struct gf_deque_block {
     struct gf_run *run; /* owned; its data is behind it */
@@ -43,6 +44,7 @@ struct gf_deque {
     uint32_t used;                 /* blocks */
     uint64_t count;                /* elements */
     uint64_t weight;               /* bytes they would have in a listpack: gf_run.weight */
+    struct gf_tap *tap;            /* of the list (lists_pieces.h); or NULL */
     bool mark;                     /* whoever has the deque may use it */
 };
 

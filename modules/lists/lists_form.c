@@ -1,6 +1,7 @@
 /* A list in either of its forms: found, read, changed, stored. */
 #include "core/assert.h"
 #include "modules/lists/lists.h"
+#include "modules/lists/lists_pieces.h"
 
 #define SMALL_DATA_MAX (GF_LIST_SMALL_MAX - GF_LIST_HEADER_SIZE)
 #define SMALL_AGAIN_WEIGHT 500u /* a big list of this weight becomes small again */
@@ -263,7 +264,11 @@ bool gf_list_push(struct gf_list_value *list, struct gf_bytes text, bool front)
         if (!list_become_big(list))
             return false;
     }
-    return gf_deque_push(list->deque, &item, front);
+    if (!gf_deque_push(list->deque, &item, front))
+        return false;
+    if (GF_UNLIKELY(list->deque->tap != NULL) && front)
+        gf_list_tell_inserted(list->deque, 0, text);
+    return true;
 }
 
 void gf_list_peek(struct gf_list_value *list, bool front, struct gf_element *ret_element)
@@ -279,6 +284,8 @@ void gf_list_peek(struct gf_list_value *list, bool front, struct gf_element *ret
 void gf_list_pop(struct gf_list_value *list, bool front, struct gf_element *element)
 {
     if (list->deque != NULL) {
+        if (GF_UNLIKELY(list->deque->tap != NULL))
+            gf_list_tell_dropping(list->deque, 1, front);
         gf_deque_pop(list->deque, front, element);
         return;
     }
@@ -289,6 +296,8 @@ void gf_list_pop(struct gf_list_value *list, bool front, struct gf_element *elem
 void gf_list_drop(struct gf_list_value *list, uint64_t count, bool front, struct gf_pace *pace)
 {
     if (list->deque != NULL) {
+        if (list->deque->tap)
+            gf_list_tell_dropping(list->deque, count, front);
         gf_deque_drop(list->deque, count, front, pace);
         return;
     }
@@ -307,7 +316,11 @@ bool gf_list_insert(struct gf_list_value *list, uint64_t index, struct gf_bytes 
         if (!list_become_big(list))
             return false;
     }
-    return gf_deque_insert(list->deque, index, &item);
+    if (!gf_deque_insert(list->deque, index, &item))
+        return false;
+    if (list->deque->tap)
+        gf_list_tell_inserted(list->deque, index, text);
+    return true;
 }
 
 bool gf_list_replace(struct gf_list_value *list, uint64_t index, struct gf_bytes text)
@@ -323,12 +336,18 @@ bool gf_list_replace(struct gf_list_value *list, uint64_t index, struct gf_bytes
         if (!list_become_big(list))
             return false;
     }
-    return gf_deque_replace(list->deque, index, &item);
+    if (!gf_deque_replace(list->deque, index, &item))
+        return false;
+    if (list->deque->tap)
+        gf_list_tell_replaced(list->deque, index, text);
+    return true;
 }
 
 void gf_list_remove_marked(struct gf_list_value *list, uint32_t number, const uint64_t *marks)
 {
     if (list->deque != NULL) {
+        if (list->deque->tap)
+            gf_list_tell_removing(list->deque, number, marks);
         gf_deque_remove_marked(list->deque, number, marks);
         return;
     }

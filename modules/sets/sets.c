@@ -3,6 +3,7 @@
 
 #include "core/alloc.h"
 #include "core/hash.h"
+#include "modules/shapes/dict_pieces.h"
 
 static const char *set_encoding_name(const struct gf_object *object)
 {
@@ -73,6 +74,23 @@ static uint64_t set_digest(const struct gf_object *object, uint64_t seed)
     }
     return sum;
 }
+
+static bool set_load_piece(struct gf_loader *loader, struct gf_value *draft)
+{
+    return gf_dict_load_piece(loader, GF_DICT_KEYS, draft);
+}
+
+static bool set_finish(struct gf_loader *loader, struct gf_value *draft)
+{
+    return gf_dict_finish(loader, draft) && draft->encoding == GF_SET_TABLE;
+}
+
+const struct gf_piece_type gf_set_pieces = {
+    .attach = gf_dict_attach,
+    .save = gf_dict_save_piece,
+    .load = set_load_piece,
+    .finish = set_finish,
+};
 
 static const struct gf_type set_type = {
     .name = "set",

@@ -302,8 +302,7 @@ static void far_free(const struct gf_packed_view *view)
     gf_free(GF_MEMORY_DATA, view->far);
 }
 
-/* Make the bucket at `index` able to hold an entry with that expiry. */
-static bool expiry_prepare(struct gf_dict *dict, uint32_t index, uint64_t expire_ms)
+bool gf_dict_expiry_prepare(struct gf_dict *dict, uint32_t index, uint64_t expire_ms)
 {
     if (GF_LIKELY(expire_ms == 0))
         return true;
@@ -326,7 +325,7 @@ bool gf_dict_append(struct gf_dict *dict, uint32_t index, const struct gf_packed
 
     if (*slot && (*slot)->count == GF_DICT_BUCKET_COUNT_MAX)
         return false;
-    if (!expiry_prepare(dict, index, expire_ms))
+    if (!gf_dict_expiry_prepare(dict, index, expire_ms))
         return false;
     parts.expiring = expire_ms != 0 || gf_dict_bucket_expiring(*slot);
     parts.key = *key;
@@ -354,23 +353,17 @@ bool gf_dict_append(struct gf_dict *dict, uint32_t index, const struct gf_packed
     return true;
 }
 
-/* Other things behind the key at `place`. */
-static bool entry_change(struct gf_dict *dict, struct gf_dict_place *place,
-                         const struct gf_packed_draft *key, const struct gf_dict_draft *draft)
+bool gf_dict_change_at(struct gf_dict *dict, const struct gf_dict_place *place,
+                       const struct gf_dict_draft *draft)
 {
-    bool expiring = gf_dict_bucket_expiring(*place->bucket);
     struct gf_dict_entry old;
     struct parts parts;
     const char *value;
     size_t offset;
     char *at;
 
-    if (draft->expire_ms != 0 && !expiring) {
-        if (!expiry_prepare(dict, place->index, draft->expire_ms))
-            return false;
-        gf_dict_locate(dict, key, place); /* the bucket was rewritten */
-    }
-    parts.expiring = expiring || draft->expire_ms != 0;
+    parts.expiring = gf_dict_bucket_expiring(*place->bucket);
+    GF_ASSERT(parts.expiring || draft->expire_ms == 0);
     if (!rest_draft(dict, draft, &parts))
         return false;
     at = (*place->bucket)->entries + place->offset;
@@ -393,8 +386,24 @@ static bool entry_change(struct gf_dict *dict, struct gf_dict_place *place,
     return true;
 }
 
-static void place_read(const struct gf_dict *dict, const struct gf_dict_place *place,
-                       struct gf_dict_entry *ret_entry)
+/* Other things behind the key at `place`, which may move. */
+static bool entry_change(struct gf_dict *dict, struct gf_dict_place *place,
+                         const struct gf_packed_draft *key, const struct gf_dict_draft *draft)
+{
+    if (draft->expire_ms != 0 && !gf_dict_bucket_expiring(*place->bucket)) {
+        if (!gf_dict_expiry_prepare(dict, place->index, draft->expire_ms))
+            return false;
+        gf_dict_locate(dict, key, place); /* the bucket was rewritten */
+    }
+    if (!gf_dict_change_at(dict, place, draft))
+        return false;
+    if (GF_UNLIKELY(dict->tap != NULL))
+        gf_dict_tell_changed(dict, place);
+    return true;
+}
+
+void gf_dict_place_read(const struct gf_dict *dict, const struct gf_dict_place *place,
+                        struct gf_dict_entry *ret_entry)
 {
     gf_dict_entry_read(dict, gf_dict_bucket_expiring(*place->bucket),
                        (*place->bucket)->entries + place->offset, ret_entry);
@@ -417,18 +426,20 @@ enum gf_dict_put_result gf_dict_put(struct gf_dict *dict, struct gf_bytes key,
         if (dict->kind != GF_DICT_KEYS && !entry_change(dict, &place, &key_draft, draft))
             return GF_DICT_NO_MEMORY;
         if (ret_entry)
-            place_read(dict, &place, ret_entry);
+            gf_dict_place_read(dict, &place, ret_entry);
         return GF_DICT_CHANGED;
     }
     if (!gf_dict_append(dict, place.index, &key_draft, draft))
         return GF_DICT_NO_MEMORY;
+    if (GF_UNLIKELY(dict->tap != NULL))
+        gf_dict_tell_added(dict, place.index);
     if (dict->count > (uint64_t)dict->buckets_count * GF_DICT_LOAD) {
         gf_dict_split(dict);
         if (ret_entry)
             gf_dict_locate(dict, &key_draft, &place);
     }
     if (ret_entry)
-        place_read(dict, &place, ret_entry);
+        gf_dict_place_read(dict, &place, ret_entry);
     return GF_DICT_ADDED;
 }
 
@@ -447,7 +458,7 @@ bool gf_dict_set_expire(struct gf_dict *dict, struct gf_bytes key, uint64_t expi
     GF_ASSERT(found);
     if (expire_ms == 0 && !(*place.bucket)->expiring)
         return true;
-    if (!expiry_prepare(dict, place.index, expire_ms))
+    if (!gf_dict_expiry_prepare(dict, place.index, expire_ms))
         return false;
     gf_dict_locate(dict, &key_draft, &place);
     at = gf_packed_skip((*place.bucket)->entries + place.offset, 2);
@@ -458,6 +469,8 @@ bool gf_dict_set_expire(struct gf_dict *dict, struct gf_bytes key, uint64_t expi
     gf_packed_write(to, &expiry);
     gf_dict_expiry_changed(dict, (uint64_t)old.number, expire_ms);
     gf_dict_expiries_note(dict, place.index);
+    if (GF_UNLIKELY(dict->tap != NULL))
+        gf_dict_tell_changed(dict, &place);
     return true;
 }
 
@@ -470,7 +483,7 @@ void gf_dict_entry_free(const struct gf_dict *dict, const struct gf_dict_entry *
         far_free(&entry->value);
 }
 
-void gf_dict_remove_at(struct gf_dict *dict, const struct gf_dict_place *place)
+void gf_dict_take_out(struct gf_dict *dict, const struct gf_dict_place *place)
 {
     struct gf_dict_bucket *bucket = *place->bucket;
     bool expiring = bucket->expiring;
@@ -493,6 +506,13 @@ void gf_dict_remove_at(struct gf_dict *dict, const struct gf_dict_place *place)
         gf_dict_expiry_changed(dict, entry.expire_ms, 0);
         gf_dict_expiries_note(dict, place->index);
     }
+}
+
+void gf_dict_remove_at(struct gf_dict *dict, const struct gf_dict_place *place)
+{
+    if (GF_UNLIKELY(dict->tap != NULL))
+        gf_dict_tell_removing(dict, place);
+    gf_dict_take_out(dict, place);
     if (dict->count < (uint64_t)dict->buckets_count * GF_DICT_LOAD_MIN)
         gf_dict_merge(dict);
 }

@@ -38,6 +38,7 @@ struct gf_saver;
 struct gf_loader;
 struct gf_pace;
 struct gf_dict_segment;
+struct gf_tap;
 
 #define GF_DICT_NEAR_MAX 250 /* bytes of a key or value kept in a bucket */
 
@@ -63,6 +64,7 @@ struct gf_dict {
     uint64_t first_expire_ms;          /* no entry's time comes before; UINT64_MAX: none has one */
     uint64_t last_expire_ms;           /* no entry's time comes after; 0: none has one */
     struct gf_dict_segment **segments; /* owned; the directory */
+    struct gf_tap *tap;                /* is told of changes (dict_pieces.h); or NULL */
     uint32_t buckets_count;            /* n; 0 when empty */
     uint32_t living;                   /* the bucket where gf_dict_is_over found an entry last */
     uint16_t largest;                  /* since it was empty no bucket had more entries */

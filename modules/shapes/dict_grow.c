@@ -153,6 +153,15 @@ static void bucket_move(const struct gf_dict *dict, const struct division *divis
     from->size = (from->size - division->size) & GF_DICT_BUCKET_SIZE_MAX;
 }
 
+static void division_tell(const struct gf_dict *dict, const struct division *division,
+                          uint32_t from)
+{
+    for (uint32_t i = gf_dict_bucket_count(dict, from); dict->tap && i-- > 0;) {
+        if (division->moves[i / BITS] >> (i % BITS) & 1)
+            gf_dict_tell_gone(dict, from, i);
+    }
+}
+
 /* Divide what is at `from` between there and `to`, which is empty. False when there is no
  * memory. */
 static bool slots_divide(struct gf_dict *dict, uint32_t from, uint32_t to)
@@ -164,6 +173,7 @@ static bool slots_divide(struct gf_dict *dict, uint32_t from, uint32_t to)
     if (division.count == 0)
         return true;
     if (division.count == bucket->count) {
+        division_tell(dict, &division, from);
         *gf_dict_slot(dict, to) = bucket;
         *slot = NULL;
         return true;
@@ -171,6 +181,7 @@ static bool slots_divide(struct gf_dict *dict, uint32_t from, uint32_t to)
     *gf_dict_slot(dict, to) = gf_alloc_try(GF_MEMORY_DATA, sizeof(*bucket) + division.size);
     if (!*gf_dict_slot(dict, to))
         return false;
+    division_tell(dict, &division, from);
     bucket_move(dict, &division, bucket, *gf_dict_slot(dict, to));
     *slot = gf_dict_bucket_resize(bucket, bucket->size);
     return true;
@@ -248,14 +259,18 @@ static bool slots_merge(struct gf_dict *dict, uint32_t from, uint32_t to)
 void gf_dict_merge(struct gf_dict *dict)
 {
     uint32_t from = dict->buckets_count - 1;
+    uint32_t moved = gf_dict_bucket_count(dict, from);
+    uint32_t to;
 
     if (from == 0) {
         if (dict->count == 0)
             gf_dict_drop_bucket(dict);
         return;
     }
-    if (*gf_dict_slot(dict, from) &&
-        !slots_merge(dict, from, from - (UINT32_C(1) << (31 - (uint32_t)__builtin_clz(from)))))
+    to = from - (UINT32_C(1) << (31 - (uint32_t)__builtin_clz(from)));
+    if (moved > 0 && !slots_merge(dict, from, to))
         return; /* a bucket too many is no harm */
     gf_dict_drop_bucket(dict);
+    if (GF_UNLIKELY(dict->tap != NULL))
+        gf_dict_tell_merged(dict, to, moved);
 }

@@ -1,5 +1,6 @@
 /* What the files of the dict share: dict.c (single entries, growth), dict_walk.c (everything that
- * goes through many), dict_grow.c, dict_expire.c, dict_store.c (copies, saves). Private to them. */
+ * goes through many), dict_grow.c, dict_expire.c, dict_store.c (copies, saves),
+ * dict_pieces.c. Private to them. */
 #pragma once
 
 #include "core/assert.h"
@@ -86,8 +87,22 @@ const char *gf_dict_entry_read(const struct gf_dict *dict, bool expiring, const 
 bool gf_dict_locate(const struct gf_dict *dict, const struct gf_packed_draft *key,
                     struct gf_dict_place *ret_place);
 
-/* gf_dict_remove_at - remove the entry at `place`; the table may shrink. */
+void gf_dict_place_read(const struct gf_dict *dict, const struct gf_dict_place *place,
+                        struct gf_dict_entry *ret_entry);
+
+/* gf_dict_expiry_prepare - the bucket can hold an entry with that expiry from now on. Offsets in it
+ * may change. False when there is no memory. */
+bool gf_dict_expiry_prepare(struct gf_dict *dict, uint32_t index, uint64_t expire_ms);
+
+/* gf_dict_change_at - other things behind the key at `place`, whose bucket is prepared for the
+ * expiry. False when there is no memory. */
+bool gf_dict_change_at(struct gf_dict *dict, const struct gf_dict_place *place,
+                       const struct gf_dict_draft *draft);
+
+/* gf_dict_remove_at - remove the entry at `place`; the table may shrink. gf_dict_take_out - it
+ * does not, and no tap is told. */
 void gf_dict_remove_at(struct gf_dict *dict, const struct gf_dict_place *place);
+void gf_dict_take_out(struct gf_dict *dict, const struct gf_dict_place *place);
 
 /* gf_dict_expiry_changed - of one entry; 0 = never, or no such entry. */
 static inline void gf_dict_expiry_changed(struct gf_dict *dict, uint64_t old_ms, uint64_t new_ms)
@@ -139,3 +154,35 @@ uint64_t gf_dict_bucket_first_expire(const struct gf_dict *dict,
 
 /* gf_dict_segment_room - buckets the segment-th segment has room for. */
 uint32_t gf_dict_segment_room(const struct gf_dict *dict, uint32_t segment);
+
+/* gf_dict_entry_save, gf_dict_entry_load - what an entry means; with its expiry if `expiring`. What
+ * is loaded borrows from the loader's bytes. */
+void gf_dict_entry_save(const struct gf_dict *dict, const struct gf_dict_entry *entry,
+                        bool expiring, struct gf_saver *saver);
+bool gf_dict_entry_load(const struct gf_dict *dict, bool expiring, struct gf_loader *loader,
+                        struct gf_packed_draft *ret_key, struct gf_dict_draft *ret_draft);
+
+/* gf_dict_loaded - all entries are there, and `largest` was saved with them. False: no dict that
+ * was saved is like this one. */
+bool gf_dict_loaded(struct gf_dict *dict, uint64_t largest);
+
+/* What a dict that has a tap tells it; each of these may lose the tap:
+ *
+ *   added      the bucket has a new last entry
+ *   changed    the entry has another value, score or expiry
+ *   removing   the entry is about to go
+ *   gone       the entry at this position has left the bucket, or is about to
+ *   merged     the last bucket has gone, and `moved` entries are at the end of this one
+ */
+void gf_dict_tell_added(const struct gf_dict *dict, uint32_t index);
+void gf_dict_tell_changed(const struct gf_dict *dict, const struct gf_dict_place *place);
+void gf_dict_tell_removing(const struct gf_dict *dict, const struct gf_dict_place *place);
+void gf_dict_tell_gone(const struct gf_dict *dict, uint32_t index, uint32_t position);
+void gf_dict_tell_merged(const struct gf_dict *dict, uint32_t index, uint32_t moved);
+
+static inline uint32_t gf_dict_bucket_count(const struct gf_dict *dict, uint32_t index)
+{
+    const struct gf_dict_bucket *bucket = *gf_dict_slot(dict, index);
+
+    return bucket ? bucket->count : 0;
+}

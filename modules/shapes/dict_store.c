@@ -205,6 +205,18 @@ static void packed_save(struct gf_saver *saver, const struct gf_packed_view *vie
     gf_save_bytes(saver, gf_packed_text(view, text));
 }
 
+void gf_dict_entry_save(const struct gf_dict *dict, const struct gf_dict_entry *entry,
+                        bool expiring, struct gf_saver *saver)
+{
+    packed_save(saver, &entry->key);
+    if (dict->kind == GF_DICT_BYTES)
+        packed_save(saver, &entry->value);
+    else if (dict->kind == GF_DICT_SCORES)
+        gf_save_double(saver, entry->score);
+    if (expiring)
+        gf_save_u64(saver, entry->expire_ms);
+}
+
 static void bucket_save(const struct gf_dict *dict, const struct gf_dict_bucket *bucket,
                         struct gf_saver *saver)
 {
@@ -214,13 +226,7 @@ static void bucket_save(const struct gf_dict *dict, const struct gf_dict_bucket 
         struct gf_dict_entry entry;
 
         at = gf_dict_entry_read(dict, bucket->expiring, at, &entry);
-        packed_save(saver, &entry.key);
-        if (dict->kind == GF_DICT_BYTES)
-            packed_save(saver, &entry.value);
-        else if (dict->kind == GF_DICT_SCORES)
-            gf_save_double(saver, entry.score);
-        if (bucket->expiring)
-            gf_save_u64(saver, entry.expire_ms);
+        gf_dict_entry_save(dict, &entry, bucket->expiring, saver);
     }
 }
 
@@ -240,14 +246,11 @@ void gf_dict_save(const struct gf_dict *dict, struct gf_saver *saver)
 
 /* Loading. */
 
-/* One entry that is not there yet. It goes to the bucket that it was saved from, unless another
- * server has saved it: that has another hash seed. */
-static bool entry_load(struct gf_dict *dict, bool expiring, struct gf_loader *loader)
+bool gf_dict_entry_load(const struct gf_dict *dict, bool expiring, struct gf_loader *loader,
+                        struct gf_packed_draft *ret_key, struct gf_dict_draft *ret_draft)
 {
     struct gf_bytes key = gf_load_bytes(loader);
-    struct gf_packed_draft key_draft;
     struct gf_dict_draft draft = {0};
-    struct gf_dict_place place;
 
     if (dict->kind == GF_DICT_BYTES)
         draft.value = gf_load_bytes(loader);
@@ -257,10 +260,21 @@ static bool entry_load(struct gf_dict *dict, bool expiring, struct gf_loader *lo
         draft.expire_ms = gf_load_u64(loader);
     if (!gf_loader_ok(loader) || key.size > GF_PACKED_SIZE_MAX || draft.expire_ms > INT64_MAX)
         return false;
-    gf_packed_draft(key, &key_draft);
-    if (gf_dict_locate(dict, &key_draft, &place))
-        return false;
-    return gf_dict_append(dict, place.index, &key_draft, &draft);
+    gf_packed_draft(key, ret_key);
+    *ret_draft = draft;
+    return true;
+}
+
+/* One entry that is not there yet. It goes to the bucket that it was saved from, unless another
+ * server has saved it: that has another hash seed. */
+static bool entry_load(struct gf_dict *dict, bool expiring, struct gf_loader *loader)
+{
+    struct gf_packed_draft key;
+    struct gf_dict_draft draft;
+    struct gf_dict_place place;
+
+    return gf_dict_entry_load(dict, expiring, loader, &key, &draft) &&
+           !gf_dict_locate(dict, &key, &place) && gf_dict_append(dict, place.index, &key, &draft);
 }
 
 static bool bucket_load(struct gf_dict *dict, uint32_t index, struct gf_loader *loader)
@@ -290,6 +304,11 @@ static bool buckets_load(struct gf_dict *dict, uint64_t buckets_count, struct gf
     for (uint32_t index = 0; index < dict->buckets_count; index++)
         if (!bucket_load(dict, index, loader))
             return false;
+    return gf_dict_loaded(dict, largest);
+}
+
+bool gf_dict_loaded(struct gf_dict *dict, uint64_t largest)
+{
     if (largest > GF_DICT_BUCKET_COUNT_MAX)
         return false;
     /* Far fewer entries than a table of this size ever has: looking for one would take for ever. */

@@ -7,6 +7,7 @@
 #include "core/assert.h"
 #include "modules/exec.h"
 #include "modules/streams/stream_group.h"
+#include "modules/streams/stream_pieces.h"
 
 #define TRIM_BLOCK_STEPS 8u  /* of gf_pace_step: a block goes */
 #define TRIM_STEP_ENTRIES 4u /* entries that make one, where it is not known how large blocks are */
@@ -94,6 +95,8 @@ bool gf_stream_append(struct gf_stream *stream, struct gf_id id,
     uint64_t size = 0;
 
     GF_ASSERT(gf_id_compare(stream->last_id, id) < 0);
+    if (GF_UNLIKELY(stream->tap != NULL))
+        gf_stream_tell_appending(stream);
     if (slot && gf_id_compare(slot->block->last, id) >= 0)
         gf_stream_block_strip(slot->block);
     for (uint32_t i = 0; i < words->count; i++)
@@ -122,7 +125,7 @@ static struct gf_stream_slot *slot_of(const struct gf_stream *stream, struct gf_
     return gf_id_cursor_at(&stream->blocks, gf_id_tree_seek_back(&stream->blocks, id));
 }
 
-static void slot_drop(struct gf_stream *stream, struct gf_stream_slot *slot)
+void gf_stream_slot_drop(struct gf_stream *stream, struct gf_stream_slot *slot)
 {
     gf_free(GF_MEMORY_DATA, slot->block);
     (void)gf_id_tree_remove(&stream->blocks, slot->first);
@@ -135,8 +138,10 @@ bool gf_stream_remove(struct gf_stream *stream, struct gf_id id)
     if (!slot || !gf_stream_block_remove(slot->block, id))
         return false;
     if (slot->block->live == 0)
-        slot_drop(stream, slot);
+        gf_stream_slot_drop(stream, slot);
     stream->length--;
+    if (stream->tap)
+        gf_stream_tell_removed(stream, id);
     return true;
 }
 
@@ -172,7 +177,7 @@ uint64_t gf_stream_trim(struct gf_stream *stream, const struct gf_stream_trim *t
         if (trim->limit > 0 && length - stream->length + live > trim->limit)
             break;
         if (trim_takes_block(stream, trim, slot->block)) {
-            slot_drop(stream, slot);
+            gf_stream_slot_drop(stream, slot);
             stream->length -= live;
             gf_pace_step(pace, TRIM_BLOCK_STEPS);
             continue;
@@ -186,7 +191,7 @@ uint64_t gf_stream_trim(struct gf_stream *stream, const struct gf_stream_trim *t
         }
         /* All that is left of it may have been removed, with a last id that is high enough. */
         if (slot->block->live == 0)
-            slot_drop(stream, slot);
+            gf_stream_slot_drop(stream, slot);
         break;
     }
     return length - stream->length;

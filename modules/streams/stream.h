@@ -17,6 +17,7 @@
 struct gf_limits;
 struct gf_pace;
 struct gf_stream_group;
+struct gf_tap;
 
 /* Where a block is: the tree's record. */
 struct gf_stream_slot {
@@ -36,6 +37,7 @@ struct gf_stream {
     struct gf_id last_id;            /* of the last entry added, or as XSETID says */
     struct gf_id max_deleted;        /* the highest id that was removed by XDEL */
     struct gf_stream_group **groups; /* owned; by name */
+    struct gf_tap *tap;              /* is told of changes (stream_pieces.h); or NULL */
     uint32_t groups_count;
 };
 
@@ -54,6 +56,9 @@ bool gf_stream_append(struct gf_stream *stream, struct gf_id id,
 
 /* gf_stream_remove - the entry with this id is gone; false when there is none. */
 bool gf_stream_remove(struct gf_stream *stream, struct gf_id id);
+
+/* gf_stream_slot_drop - the block is freed and forgotten; the caller corrects `length`. */
+void gf_stream_slot_drop(struct gf_stream *stream, struct gf_stream_slot *slot);
 
 enum gf_stream_trim_kind {
     GF_STREAM_TRIM_NONE,

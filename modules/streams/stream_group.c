@@ -7,6 +7,7 @@
 #include "core/assert.h"
 #include "modules/exec.h"
 #include "modules/streams/stream.h"
+#include "modules/streams/stream_pieces.h"
 
 /* Both kinds of lists are arrays of pointers, ordered by name. */
 
@@ -88,6 +89,7 @@ struct gf_stream_group *gf_stream_group_add(struct gf_stream *stream, struct gf_
     if (!group)
         return NULL;
     *group = (struct gf_stream_group){.entries_read = GF_STREAM_READ_UNKNOWN,
+                                      .tap = stream->tap,
                                       .name_size = (uint32_t)name.size};
     gf_id_tree_init(&group->pending, sizeof(struct gf_stream_pending));
     memcpy(group->name, name.data, name.size);
@@ -142,6 +144,9 @@ struct gf_stream *gf_stream_group_remove(struct gf_stream *stream, struct gf_str
 {
     struct gf_stream *rest = gf_stream_create();
 
+    if (group->tap)
+        gf_stream_tell_group_going(group);
+    group->tap = NULL;
     list_remove((void **)stream->groups, stream->groups_count, group);
     stream->groups_count--;
     rest->groups = (struct gf_stream_group **)list_insert(NULL, 0, 0, group);
@@ -189,6 +194,8 @@ void gf_stream_consumer_remove(struct gf_stream_group *group, struct gf_stream_c
 {
     const struct gf_id *last;
 
+    if (group->tap)
+        gf_stream_tell_consumer_going(group, consumer);
     while ((last = gf_id_tree_last(&consumer->pending)) != NULL) {
         struct gf_id id = *last;
 
@@ -234,6 +241,7 @@ bool gf_stream_pending_remove(struct gf_stream_group *group, struct gf_id id)
         return false;
     removed = gf_id_tree_remove(&pending->consumer->pending, id);
     GF_ASSERT(removed);
+    gf_stream_tell_acknowledged(group, id);
     return gf_id_tree_remove(&group->pending, id);
 }
 

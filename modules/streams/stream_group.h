@@ -15,6 +15,7 @@
 
 struct gf_pace;
 struct gf_stream;
+struct gf_tap;
 
 #define GF_STREAM_READ_UNKNOWN (-1)
 
@@ -41,6 +42,9 @@ struct gf_stream_group {
     int64_t entries_read;                  /* as far as known, or GF_STREAM_READ_UNKNOWN */
     struct gf_id_tree pending;             /* of struct gf_stream_pending */
     struct gf_stream_consumer **consumers; /* owned; by name */
+    struct gf_tap *tap;                    /* its stream's */
+    struct gf_id unsaved_id;               /* ... which has saved what is pending below this id */
+    bool is_saved;                         /* ... or all of it */
     uint32_t consumers_count;
     uint32_t name_size;
     char name[];

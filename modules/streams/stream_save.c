@@ -26,19 +26,19 @@
 
 /* Saving. */
 
-static void save_id(struct gf_saver *saver, struct gf_id id)
+void gf_stream_save_id(struct gf_saver *saver, struct gf_id id)
 {
     gf_save_u64(saver, id.ms);
     gf_save_u64(saver, id.seq);
 }
 
-static void save_block(const struct gf_stream_slot *slot, struct gf_saver *saver)
+void gf_stream_save_block(const struct gf_stream_slot *slot, struct gf_saver *saver)
 {
     const struct gf_stream_block *block = slot->block;
 
-    save_id(saver, slot->first);
-    save_id(saver, block->base);
-    save_id(saver, block->last);
+    gf_stream_save_id(saver, slot->first);
+    gf_stream_save_id(saver, block->base);
+    gf_stream_save_id(saver, block->last);
     gf_save_u64(saver, block->live);
     gf_save_u64(saver, block->total);
     gf_save_u64(saver, block->weight);
@@ -67,13 +67,10 @@ static uint32_t consumer_index(const struct gf_stream_group *group,
     return low;
 }
 
-static void save_group(const struct gf_stream_group *group, struct gf_saver *saver)
+void gf_stream_save_group_head(const struct gf_stream_group *group, struct gf_saver *saver)
 {
-    struct gf_id_cursor cursor = {.leaf = group->pending.first};
-    const struct gf_stream_pending *pending;
-
     gf_save_bytes(saver, gf_stream_group_name(group));
-    save_id(saver, group->last_id);
+    gf_stream_save_id(saver, group->last_id);
     gf_save_i64(saver, group->entries_read);
     gf_save_u64(saver, group->consumers_count);
     for (uint32_t i = 0; i < group->consumers_count; i++) {
@@ -81,9 +78,17 @@ static void save_group(const struct gf_stream_group *group, struct gf_saver *sav
         gf_save_u64(saver, group->consumers[i]->seen_ms);
         gf_save_i64(saver, group->consumers[i]->active_ms);
     }
+}
+
+static void save_group(const struct gf_stream_group *group, struct gf_saver *saver)
+{
+    struct gf_id_cursor cursor = {.leaf = group->pending.first};
+    const struct gf_stream_pending *pending;
+
+    gf_stream_save_group_head(group, saver);
     gf_save_u64(saver, group->pending.count);
     while ((pending = gf_id_cursor_at(&group->pending, cursor)) != NULL) {
-        save_id(saver, pending->id);
+        gf_stream_save_id(saver, pending->id);
         gf_save_u64(saver, pending->delivery_ms);
         gf_save_u64(saver, pending->deliveries);
         gf_save_u64(saver, consumer_index(group, pending->consumer));
@@ -91,17 +96,22 @@ static void save_group(const struct gf_stream_group *group, struct gf_saver *sav
     }
 }
 
+void gf_stream_save_head(const struct gf_stream *stream, struct gf_saver *saver)
+{
+    gf_save_u64(saver, stream->entries_added);
+    gf_stream_save_id(saver, stream->last_id);
+    gf_stream_save_id(saver, stream->max_deleted);
+}
+
 void gf_stream_save(const struct gf_stream *stream, struct gf_saver *saver)
 {
     struct gf_id_cursor cursor = {.leaf = stream->blocks.first};
     const struct gf_stream_slot *slot;
 
-    gf_save_u64(saver, stream->entries_added);
-    save_id(saver, stream->last_id);
-    save_id(saver, stream->max_deleted);
+    gf_stream_save_head(stream, saver);
     gf_save_u64(saver, stream->blocks.count);
     while ((slot = gf_id_cursor_at(&stream->blocks, cursor)) != NULL) {
-        save_block(slot, saver);
+        gf_stream_save_block(slot, saver);
         gf_id_cursor_next(&cursor);
     }
     gf_save_u64(saver, stream->groups_count);
@@ -111,7 +121,7 @@ void gf_stream_save(const struct gf_stream *stream, struct gf_saver *saver)
 
 /* Loading. */
 
-static struct gf_id load_id(struct gf_loader *loader)
+struct gf_id gf_stream_load_id(struct gf_loader *loader)
 {
     uint64_t ms = gf_load_u64(loader);
     uint64_t seq = gf_load_u64(loader);
@@ -152,18 +162,17 @@ static struct gf_stream_block *block_of(const struct gf_stream_block *head, stru
     return block;
 }
 
-/* load_block - the next block, behind those that end with `last`. */
-static struct gf_stream_block *load_block(struct gf_loader *loader, struct gf_id last,
-                                          struct gf_id *ret_first)
+struct gf_stream_block *gf_stream_load_block(struct gf_loader *loader, struct gf_id last,
+                                             struct gf_id *ret_first)
 {
     struct gf_stream_block head = {.live = 0};
     struct gf_stream_block *block;
     struct gf_bytes fields;
     struct gf_bytes entries;
-    struct gf_id below = *ret_first = load_id(loader);
+    struct gf_id below = *ret_first = gf_stream_load_id(loader);
 
-    head.base = load_id(loader);
-    head.last = load_id(loader);
+    head.base = gf_stream_load_id(loader);
+    head.last = gf_stream_load_id(loader);
     head.live = load_u32(loader, UINT32_MAX);
     head.total = load_u32(loader, UINT32_MAX);
     head.weight = load_u32(loader, WEIGHT_MAX);
@@ -185,25 +194,43 @@ static struct gf_stream_block *load_block(struct gf_loader *loader, struct gf_id
     return block;
 }
 
+bool gf_stream_load_last_block(struct gf_stream *stream, struct gf_loader *loader)
+{
+    struct gf_stream_slot *slot = gf_id_tree_last(&stream->blocks);
+    struct gf_id first;
+    struct gf_stream_block *block =
+        gf_stream_load_block(loader, slot ? slot->block->last : GF_ID_MIN, &first);
+
+    if (!block)
+        return false;
+    slot = gf_id_tree_add(&stream->blocks, first);
+    slot->block = block;
+    stream->length += block->live;
+    return true;
+}
+
+void gf_stream_load_head(struct gf_stream *stream, struct gf_loader *loader)
+{
+    stream->entries_added = gf_load_u64(loader);
+    stream->last_id = gf_stream_load_id(loader);
+    stream->max_deleted = gf_stream_load_id(loader);
+}
+
+bool gf_stream_head_fits(const struct gf_stream *stream)
+{
+    return stream->entries_added >= stream->length &&
+           gf_id_compare(gf_stream_edge_id(stream), stream->last_id) <= 0;
+}
+
 static bool load_blocks(struct gf_stream *stream, struct gf_loader *loader)
 {
     uint64_t count = gf_load_count(loader, BLOCK_SIZE_MIN);
-    struct gf_id last = GF_ID_MIN;
 
     for (uint64_t i = 0; i < count; i++) {
-        struct gf_id first;
-        struct gf_stream_block *block = load_block(loader, last, &first);
-        struct gf_stream_slot *slot;
-
-        if (!block)
+        if (!gf_stream_load_last_block(stream, loader))
             return false;
-        slot = gf_id_tree_add(&stream->blocks, first);
-        slot->block = block;
-        stream->length += block->live;
-        last = block->last;
     }
-    return gf_loader_ok(loader) && stream->entries_added >= stream->length &&
-           gf_id_compare(gf_stream_edge_id(stream), stream->last_id) <= 0;
+    return gf_loader_ok(loader) && gf_stream_head_fits(stream);
 }
 
 static bool load_consumers(struct gf_stream_group *group, struct gf_loader *loader)
@@ -231,7 +258,7 @@ static bool load_pending(struct gf_stream_group *group, struct gf_loader *loader
     uint64_t count = gf_load_count(loader, PENDING_SIZE_MIN);
 
     for (uint64_t i = 0; i < count; i++) {
-        struct gf_id id = load_id(loader);
+        struct gf_id id = gf_stream_load_id(loader);
         uint64_t delivery_ms = gf_load_u64(loader);
         uint64_t deliveries = gf_load_u64(loader);
         uint64_t consumer = gf_load_u64(loader);
@@ -261,7 +288,7 @@ static bool load_groups(struct gf_stream *stream, struct gf_loader *loader)
         group = gf_stream_group_add(stream, name);
         if (!group)
             return false;
-        group->last_id = load_id(loader);
+        group->last_id = gf_stream_load_id(loader);
         group->entries_read = gf_load_i64(loader);
         if (!load_consumers(group, loader) || !load_pending(group, loader))
             return false;
@@ -273,9 +300,7 @@ struct gf_stream *gf_stream_load(struct gf_loader *loader)
 {
     struct gf_stream *stream = gf_stream_create();
 
-    stream->entries_added = gf_load_u64(loader);
-    stream->last_id = load_id(loader);
-    stream->max_deleted = load_id(loader);
+    gf_stream_load_head(stream, loader);
     if (load_blocks(stream, loader) && load_groups(stream, loader))
         return stream;
     gf_stream_destroy(stream);

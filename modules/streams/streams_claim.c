@@ -3,6 +3,7 @@
  * An entry that is pending but no longer in the stream is not handed on; it stops being pending.
  */
 #include "core/alloc.h"
+#include "modules/streams/stream_pieces.h"
 #include "modules/streams/streams.h"
 
 #define CLAIM_STEPS 4u               /* of gf_exec_pause: one entry */
@@ -71,6 +72,7 @@ static void take(struct gf_exec *x, struct claim *claim, struct gf_stream_pendin
         pending->deliveries = (uint64_t)options->deliveries;
     else if (!options->just_id)
         pending->deliveries++;
+    gf_stream_tell_delivered(claim->group, pending);
     claim->consumer->active_ms = (int64_t)x->now_ms;
     claim->given++;
     if (options->just_id)

@@ -8,6 +8,7 @@
  * XREADGROUP is made when there is an answer.
  */
 #include "core/alloc.h"
+#include "modules/streams/stream_pieces.h"
 #include "modules/streams/streams.h"
 
 #define ID_TEXT_SIZE (2 * GF_I64_TEXT_MAX + 1)
@@ -250,6 +251,7 @@ static void deliver(struct gf_exec *x, const struct reading *r, const struct sou
         pending = gf_stream_pending_add(group, id, consumer);
     pending->delivery_ms = x->now_ms;
     pending->deliveries = 1;
+    gf_stream_tell_delivered(group, pending);
     consumer->active_ms = (int64_t)x->now_ms;
 }
 
@@ -298,6 +300,7 @@ static void reply_history(struct gf_exec *x, const struct reading *r, const stru
             GF_ASSERT(pending != NULL);
             pending->delivery_ms = x->now_ms;
             pending->deliveries++;
+            gf_stream_tell_delivered(source->group, pending);
             gf_streams_reply_entry(x->reply, &entry);
         } else {
             gf_reply_array(x->reply, 2);

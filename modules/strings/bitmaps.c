@@ -42,7 +42,7 @@ static void setbit(struct gf_exec *x)
 
     size_t before = object != NULL ? gf_string_bytes(object, text).size : 0;
     size_t size = offset / 8 < before ? before : offset / 8 + 1;
-    char *data = gf_string_make_raw(x, key, object, size);
+    char *data = gf_string_edit(x, key, object, size);
 
     if (data == NULL)
         return;
@@ -50,6 +50,7 @@ static void setbit(struct gf_exec *x)
     bool old = gf_bits_get((struct gf_bytes){.data = data, .size = size}, offset, 1);
 
     gf_bits_set(data, offset, 1, bit);
+    gf_string_edited(x, key, data, offset / 8, 1);
     if (size > before || old != bit)
         gf_exec_changed(x, x->db, key, GF_EVENT_STRING, "setbit");
     gf_reply_int(x->reply, old);

@@ -176,18 +176,21 @@ static void fields_write(struct gf_exec *x, struct gf_bytes key, struct gf_objec
     size_t before = object != NULL ? gf_string_bytes(object, text).size : 0;
     size_t size =
         (size_t)((fields->end + 7) / 8) > before ? (size_t)((fields->end + 7) / 8) : before;
-    char *data = gf_string_make_raw(x, key, object, size);
+    char *data = gf_string_edit(x, key, object, size);
     bool changed = size > before;
 
     if (data == NULL)
         return;
     gf_reply_array(x->reply, fields->count);
     while (field_next(x, &field)) {
-        if (field.verb == FIELD_GET)
+        if (field.verb == FIELD_GET) {
             gf_reply_int(x->reply,
                          field_get(&field, (struct gf_bytes){.data = data, .size = size}));
-        else
-            changed |= field_write(x, &field, data, size);
+        } else if (field_write(x, &field, data, size)) {
+            gf_string_edited(x, key, data, field.offset / 8,
+                             (field.offset % 8 + field.width + 7) / 8);
+            changed = true;
+        }
     }
     if (changed)
         gf_exec_changed(x, x->db, key, GF_EVENT_STRING, "setbit");

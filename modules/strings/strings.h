@@ -128,4 +128,11 @@ static inline bool gf_string_put(struct gf_exec *x, struct gf_bytes key, struct 
 char *gf_string_make_raw(struct gf_exec *x, struct gf_bytes key, struct gf_object *object,
                          size_t size);
 
+/* gf_string_edit - the same for a command that changes a little of what may be long, and makes it
+ * no shorter. After each write to the old bytes it calls gf_string_edited, so that a string which
+ * is being saved in pieces need not begin again. */
+char *gf_string_edit(struct gf_exec *x, struct gf_bytes key, struct gf_object *object, size_t size);
+void gf_string_edited(struct gf_exec *x, struct gf_bytes key, const char *data, size_t offset,
+                      size_t size);
+
 extern const struct gf_type gf_string_type;

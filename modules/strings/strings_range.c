@@ -63,7 +63,7 @@ static void append(struct gf_exec *x)
     if (!size_is_allowed(x, size, more.size))
         return;
 
-    char *data = gf_string_make_raw(x, key, object, size + more.size);
+    char *data = gf_string_edit(x, key, object, size + more.size);
     if (data == NULL)
         return;
     gf_pace_copy(&x->pace, data + size, more);
@@ -149,11 +149,12 @@ static void setrange(struct gf_exec *x)
         if (!range_make(x, key, (size_t)offset, part))
             return;
     } else {
-        char *data = gf_string_make_raw(x, key, object, size);
+        char *data = gf_string_edit(x, key, object, size);
 
         if (data == NULL)
             return;
         gf_pace_copy(&x->pace, data + offset, part);
+        gf_string_edited(x, key, data, (size_t)offset, part.size);
     }
     gf_exec_changed(x, x->db, key, GF_EVENT_STRING, "setrange");
     gf_reply_int(x->reply, (int64_t)size);

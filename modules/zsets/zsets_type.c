@@ -3,6 +3,7 @@
 #include "core/assert.h"
 #include "core/hash.h"
 #include "modules/keyspace/dump.h"
+#include "modules/shapes/dict_pieces.h"
 #include "modules/zsets/zsets.h"
 
 static const char *zset_encoding_name(const struct gf_object *object)
@@ -182,6 +183,33 @@ static bool zset_load(struct gf_loader *loader, struct gf_value *ret_value)
         return false;
     }
 }
+
+_Static_assert(offsetof(struct gf_zset_tree, scores) == 0, "a tree goes in pieces as its dict");
+
+static bool zset_load_piece(struct gf_loader *loader, struct gf_value *draft)
+{
+    if (!draft->pointer)
+        draft->pointer = gf_zset_tree_create(loader->hash_seed);
+    return gf_dict_load_piece(loader, GF_DICT_SCORES, draft);
+}
+
+static bool zset_finish(struct gf_loader *loader, struct gf_value *draft)
+{
+    struct gf_zset_tree *tree = draft->pointer;
+
+    if (!gf_dict_finish(loader, draft) || draft->encoding != GF_ZSET_TREE ||
+        !scores_are_numbers(&tree->scores, loader->pace))
+        return false;
+    gf_zset_tree_sort(tree, loader->pace);
+    return true;
+}
+
+const struct gf_piece_type gf_zset_pieces = {
+    .attach = gf_dict_attach,
+    .save = gf_dict_save_piece,
+    .load = zset_load_piece,
+    .finish = zset_finish,
+};
 
 /* Every pair of the order has its score in the table. */
 static void tree_check(const struct gf_zset_tree *tree)

@@ -1,0 +1,387 @@
+/* A stream in pieces, and the patches of its changes. See stream_pieces.h. */
+#include "modules/streams/stream_pieces.h"
+
+#include "core/alloc.h"
+#include "core/pace.h"
+#include "modules/streams/stream_save.h"
+
+enum operation {
+    OP_BLOCK = 1,     /* block                behind the others */
+    OP_FIRST_BLOCK,   /* block                in the place of the first */
+    OP_DROP_BELOW,    /* id                   the blocks that begin below it go */
+    OP_DROP_FROM,     /* id                   ... or those that do not */
+    OP_REMOVE,        /* id */
+    OP_PENDING,       /* group, id, consumer, when, how often */
+    OP_ACKNOWLEDGE,   /* group, id */
+    OP_DROP_CONSUMER, /* group, consumer */
+    OP_DROP_GROUP,    /* group */
+};
+
+/* The draft has the blocks that begin below this id. */
+static struct gf_id cursor_of(const struct gf_tap *tap)
+{
+    return (struct gf_id){.ms = tap->cursor[0], .seq = tap->cursor[1]};
+}
+
+static void cursor_set(struct gf_tap *tap, struct gf_id id)
+{
+    tap->cursor[0] = id.ms;
+    tap->cursor[1] = id.seq;
+}
+
+static bool is_saved(const struct gf_tap *tap, struct gf_id id)
+{
+    return gf_id_compare(id, cursor_of(tap)) < 0;
+}
+
+static void id_operation_save(struct gf_saver *saver, enum operation operation, struct gf_id id)
+{
+    gf_save_u64(saver, operation);
+    gf_stream_save_id(saver, id);
+}
+
+static void group_operation_save(struct gf_saver *saver, enum operation operation,
+                                 const struct gf_stream_group *group)
+{
+    gf_save_u64(saver, operation);
+    gf_save_bytes(saver, gf_stream_group_name(group));
+}
+
+static void pending_save(struct gf_saver *saver, const struct gf_stream_group *group,
+                         const struct gf_stream_pending *pending)
+{
+    group_operation_save(saver, OP_PENDING, group);
+    gf_stream_save_id(saver, pending->id);
+    gf_save_bytes(saver, gf_stream_consumer_name(pending->consumer));
+    gf_save_u64(saver, pending->delivery_ms);
+    gf_save_u64(saver, pending->deliveries);
+}
+
+/* ---- patches --------------------------------------------------------------------------------- */
+
+/* XDEL or XTRIM may have made a saved block the last one, or left none. */
+void gf_stream_tell_appending(const struct gf_stream *stream)
+{
+    const struct gf_stream_slot *last = gf_id_tree_last(&stream->blocks);
+    struct gf_id first = last ? last->first : GF_ID_MIN;
+    struct gf_saver *saver = is_saved(stream->tap, first) ? gf_tap_patch(stream->tap, 0) : NULL;
+
+    if (!saver)
+        return;
+    id_operation_save(saver, OP_DROP_FROM, first);
+    cursor_set(stream->tap, first);
+}
+
+void gf_stream_tell_removed(const struct gf_stream *stream, struct gf_id id)
+{
+    struct gf_saver *saver = is_saved(stream->tap, id) ? gf_tap_patch(stream->tap, 0) : NULL;
+
+    if (saver)
+        id_operation_save(saver, OP_REMOVE, id);
+}
+
+/* NULL: the draft is not affected. */
+static struct gf_saver *pending_patch(const struct gf_stream_group *group, struct gf_id id,
+                                      size_t size)
+{
+    if (!group->tap || (!group->is_saved && gf_id_compare(id, group->unsaved_id) >= 0))
+        return NULL;
+    return gf_tap_patch(group->tap, group->name_size + sizeof(id) + size);
+}
+
+void gf_stream_tell_delivered(const struct gf_stream_group *group,
+                              const struct gf_stream_pending *pending)
+{
+    struct gf_saver *saver = pending_patch(group, pending->id, pending->consumer->name_size);
+
+    if (saver)
+        pending_save(saver, group, pending);
+}
+
+void gf_stream_tell_acknowledged(const struct gf_stream_group *group, struct gf_id id)
+{
+    struct gf_saver *saver = pending_patch(group, id, 0);
+
+    if (!saver)
+        return;
+    group_operation_save(saver, OP_ACKNOWLEDGE, group);
+    gf_stream_save_id(saver, id);
+}
+
+void gf_stream_tell_consumer_going(const struct gf_stream_group *group,
+                                   const struct gf_stream_consumer *consumer)
+{
+    struct gf_saver *saver = gf_tap_patch(group->tap, group->name_size + consumer->name_size);
+
+    if (!saver)
+        return;
+    group_operation_save(saver, OP_DROP_CONSUMER, group);
+    gf_save_bytes(saver, gf_stream_consumer_name(consumer));
+}
+
+void gf_stream_tell_group_going(const struct gf_stream_group *group)
+{
+    struct gf_saver *saver = gf_tap_patch(group->tap, group->name_size);
+
+    if (saver)
+        group_operation_save(saver, OP_DROP_GROUP, group);
+}
+
+/* ---- saving ---------------------------------------------------------------------------------- */
+
+static void stream_attach(void *value, struct gf_tap *tap)
+{
+    struct gf_stream *stream = value;
+
+    stream->tap = tap;
+    for (uint32_t i = 0; i < stream->groups_count; i++) {
+        stream->groups[i]->tap = tap;
+        stream->groups[i]->unsaved_id = GF_ID_MIN;
+        stream->groups[i]->is_saved = false;
+    }
+}
+
+/* Returns whether the draft has all blocks but the last. */
+static bool blocks_save(const struct gf_stream *stream, struct gf_saver *saver, size_t end)
+{
+    const struct gf_stream_slot *last = gf_id_tree_last(&stream->blocks);
+    struct gf_id_cursor cursor = gf_id_tree_seek(&stream->blocks, cursor_of(stream->tap));
+    const struct gf_stream_slot *slot = gf_id_cursor_at(&stream->blocks, cursor);
+
+    while (slot && slot != last) {
+        if (gf_chain_size(saver->chain) >= end)
+            return false;
+        gf_save_u64(saver, OP_BLOCK);
+        gf_stream_save_block(slot, saver);
+        gf_id_cursor_next(&cursor);
+        slot = gf_id_cursor_at(&stream->blocks, cursor);
+        cursor_set(stream->tap, slot->first);
+    }
+    return true;
+}
+
+/* Returns whether the draft has all that is pending in the group. */
+static bool group_save(struct gf_stream_group *group, struct gf_saver *saver, size_t end)
+{
+    struct gf_id_cursor cursor = gf_id_tree_seek(&group->pending, group->unsaved_id);
+    const struct gf_stream_pending *pending;
+
+    while ((pending = gf_id_cursor_at(&group->pending, cursor)) != NULL) {
+        group->unsaved_id = pending->id;
+        if (gf_chain_size(saver->chain) >= end)
+            return false;
+        pending_save(saver, group, pending);
+        gf_id_cursor_next(&cursor);
+    }
+    group->is_saved = true;
+    return true;
+}
+
+static void ends_save(const struct gf_stream *stream, struct gf_saver *saver)
+{
+    const struct gf_stream_slot *first = gf_id_tree_first(&stream->blocks);
+    const struct gf_stream_slot *last = gf_id_tree_last(&stream->blocks);
+
+    if (first && is_saved(stream->tap, first->first)) {
+        gf_save_u64(saver, OP_FIRST_BLOCK);
+        gf_stream_save_block(first, saver);
+    }
+    if (last && !is_saved(stream->tap, last->first)) {
+        gf_save_u64(saver, OP_BLOCK);
+        gf_stream_save_block(last, saver);
+    }
+}
+
+static bool stream_save_piece(const struct gf_object *object, struct gf_tap *tap,
+                              struct gf_saver *saver, size_t end)
+{
+    const struct gf_stream *stream = gf_object_pointer(object);
+    const struct gf_stream_slot *first = gf_id_tree_first(&stream->blocks);
+    bool is_last = blocks_save(stream, saver, end);
+
+    (void)tap; /* the stream's */
+    for (uint32_t i = 0; is_last && i < stream->groups_count; i++)
+        is_last = stream->groups[i]->is_saved || group_save(stream->groups[i], saver, end);
+    id_operation_save(saver, OP_DROP_BELOW, first ? first->first : GF_ID_MAX);
+    if (is_last)
+        ends_save(stream, saver);
+    gf_save_u64(saver, GF_PIECE_END);
+    if (!is_last)
+        return false;
+    gf_stream_save_head(stream, saver);
+    gf_save_u64(saver, stream->groups_count);
+    for (uint32_t i = 0; i < stream->groups_count; i++)
+        gf_stream_save_group_head(stream->groups[i], saver);
+    return true;
+}
+
+/* ---- loading --------------------------------------------------------------------------------- */
+
+static bool first_block_load(struct gf_stream *stream, struct gf_loader *loader)
+{
+    struct gf_stream_slot *slot = gf_id_tree_first(&stream->blocks);
+    struct gf_id first;
+    struct gf_stream_block *block = gf_stream_load_block(loader, GF_ID_MIN, &first);
+
+    if (!block || !slot || gf_id_compare(slot->first, first) != 0 ||
+        gf_id_compare(slot->block->last, block->last) != 0) {
+        gf_free(GF_MEMORY_DATA, block);
+        return false;
+    }
+    stream->length = stream->length - slot->block->live + block->live;
+    gf_free(GF_MEMORY_DATA, slot->block);
+    slot->block = block;
+    return true;
+}
+
+static void blocks_drop(struct gf_stream *stream, bool below, struct gf_loader *loader)
+{
+    struct gf_id id = gf_stream_load_id(loader);
+    struct gf_stream_slot *slot;
+
+    while ((slot = below ? gf_id_tree_first(&stream->blocks) : gf_id_tree_last(&stream->blocks)) &&
+           (gf_id_compare(slot->first, id) < 0) == below) {
+        stream->length -= slot->block->live;
+        gf_stream_slot_drop(stream, slot);
+        gf_pace_step(loader->pace, 1);
+    }
+}
+
+/* A group comes into the draft when it is first named. NULL: no memory. */
+static struct gf_stream_group *group_load(struct gf_stream *stream, struct gf_loader *loader)
+{
+    struct gf_bytes name = gf_load_bytes(loader);
+    struct gf_stream_group *group;
+
+    if (!gf_loader_ok(loader))
+        return NULL;
+    group = gf_stream_group_find(stream, name);
+    return group ? group : gf_stream_group_add(stream, name);
+}
+
+/* So does a consumer. */
+static struct gf_stream_consumer *consumer_load(struct gf_stream_group *group,
+                                                struct gf_loader *loader)
+{
+    struct gf_bytes name = gf_load_bytes(loader);
+    struct gf_stream_consumer *consumer;
+
+    if (!gf_loader_ok(loader))
+        return NULL;
+    consumer = gf_stream_consumer_find(group, name);
+    return consumer ? consumer : gf_stream_consumer_add(group, name, 0);
+}
+
+static bool pending_load(struct gf_stream_group *group, struct gf_loader *loader)
+{
+    struct gf_id id = gf_stream_load_id(loader);
+    struct gf_stream_consumer *consumer = consumer_load(group, loader);
+    struct gf_stream_pending *pending = gf_stream_pending_find(group, id);
+
+    if (!consumer)
+        return false;
+    if (pending)
+        gf_stream_pending_give(pending, consumer);
+    else
+        pending = gf_stream_pending_add(group, id, consumer);
+    pending->delivery_ms = gf_load_u64(loader);
+    pending->deliveries = gf_load_u64(loader);
+    return true;
+}
+
+static bool group_operation_load(struct gf_stream *stream, uint64_t operation,
+                                 struct gf_loader *loader)
+{
+    struct gf_stream_group *group = group_load(stream, loader);
+    struct gf_stream_consumer *consumer;
+
+    if (!group)
+        return false;
+    switch (operation) {
+    case OP_PENDING:
+        return pending_load(group, loader);
+    case OP_ACKNOWLEDGE:
+        (void)gf_stream_pending_remove(group, gf_stream_load_id(loader));
+        return true;
+    case OP_DROP_CONSUMER:
+        consumer = consumer_load(group, loader);
+        if (consumer)
+            gf_stream_consumer_remove(group, consumer, loader->pace);
+        return consumer != NULL;
+    case OP_DROP_GROUP:
+        gf_stream_destroy(gf_stream_group_remove(stream, group));
+        return true;
+    default:
+        return false;
+    }
+}
+
+static bool operation_load(struct gf_stream *stream, uint64_t operation, struct gf_loader *loader)
+{
+    switch (operation) {
+    case OP_BLOCK:
+        return gf_stream_load_last_block(stream, loader);
+    case OP_FIRST_BLOCK:
+        return first_block_load(stream, loader);
+    case OP_DROP_BELOW:
+    case OP_DROP_FROM:
+        blocks_drop(stream, operation == OP_DROP_BELOW, loader);
+        return true;
+    case OP_REMOVE:
+        (void)gf_stream_remove(stream, gf_stream_load_id(loader));
+        return true;
+    default:
+        return group_operation_load(stream, operation, loader);
+    }
+}
+
+static bool stream_load_piece(struct gf_loader *loader, struct gf_value *draft)
+{
+    uint64_t operation;
+
+    if (!draft->pointer)
+        draft->pointer = gf_stream_create();
+    while ((operation = gf_load_u64(loader)) != GF_PIECE_END) {
+        if (!operation_load(draft->pointer, operation, loader))
+            return false;
+    }
+    return gf_loader_ok(loader);
+}
+
+static bool group_head_load(struct gf_stream *stream, struct gf_loader *loader)
+{
+    struct gf_stream_group *group = group_load(stream, loader);
+
+    if (!group)
+        return false;
+    group->last_id = gf_stream_load_id(loader);
+    group->entries_read = gf_load_i64(loader);
+    for (uint64_t left = gf_load_count(loader, 1); left > 0; left--) {
+        struct gf_stream_consumer *consumer = consumer_load(group, loader);
+
+        if (!consumer)
+            return false;
+        consumer->seen_ms = gf_load_u64(loader);
+        consumer->active_ms = gf_load_i64(loader);
+    }
+    return true;
+}
+
+static bool stream_finish(struct gf_loader *loader, struct gf_value *draft)
+{
+    struct gf_stream *stream = draft->pointer;
+
+    gf_stream_load_head(stream, loader);
+    for (uint64_t left = gf_load_count(loader, 1); left > 0; left--) {
+        if (!group_head_load(stream, loader))
+            return false;
+    }
+    return gf_stream_head_fits(stream);
+}
+
+const struct gf_piece_type gf_stream_pieces = {
+    .attach = stream_attach,
+    .save = stream_save_piece,
+    .load = stream_load_piece,
+    .finish = stream_finish,
+};

@@ -1,0 +1,25 @@
+/* A stream in pieces (modules/keyspace/pieces.h): its blocks, then what is pending in each group.
+ *
+ * The last block and the first one change all the time. So they go with the last piece, as do the
+ * ids and times of the stream, its groups and their consumers. Any other change of a stream that
+ * has a tap is told here.
+ */
+#pragma once
+
+#include "modules/keyspace/pieces.h"
+#include "modules/streams/stream.h"
+#include "modules/streams/stream_group.h"
+
+/* Before the change: */
+void gf_stream_tell_appending(const struct gf_stream *stream);
+void gf_stream_tell_group_going(const struct gf_stream_group *group);
+void gf_stream_tell_consumer_going(const struct gf_stream_group *group,
+                                   const struct gf_stream_consumer *consumer);
+
+/* After it: */
+void gf_stream_tell_removed(const struct gf_stream *stream, struct gf_id id);
+
+/* An entry is no longer pending; a pending one is new or has changed. Both need no tap. */
+void gf_stream_tell_acknowledged(const struct gf_stream_group *group, struct gf_id id);
+void gf_stream_tell_delivered(const struct gf_stream_group *group,
+                              const struct gf_stream_pending *pending);

@@ -1,0 +1,300 @@
+/* Values of every type, saved in pieces while random commands change them. */
+#include "modules/keyspace/pieces.h"
+
+#include <criterion/criterion.h>
+#include <stdio.h>
+
+#include "core/random.h"
+#include "modules/builtin/builtin.h"
+#include "support/exec_fixture.h"
+#include "support/exec_reload.h"
+
+#define ROUNDS 40
+#define FILL_COMMANDS 150
+#define PATCHES_SIZE_MAX (1u << 20)
+#define COMMANDS(...) ((const char *const[]){__VA_ARGS__, NULL})
+
+/* In a command, '#' stands for a number below 400, '?' for one below 3, and '@' for 300 bytes. */
+struct script {
+    const char *const *fills;
+    const char *const *changes;
+    const char *order; /* answers the elements in the order in which they are stored; or NULL */
+};
+
+static struct exec_fixture fixture;
+static uint64_t seed = 1;
+static struct gf_value draft;
+static struct gf_buf piece_bytes;
+
+static struct gf_keyspace *keyspace(void)
+{
+    return fixture.space.find(&fixture.space, 0, GF_BYTES("k"));
+}
+
+static void setup(void)
+{
+    exec_fixture_init(&fixture);
+    fixture.limits.stream_node_max_entries = 5;
+    fixture.limits.set_max_listpack_entries = 4;
+    fixture.limits.zset_max_listpack_entries = 4;
+    fixture.limits.hash_max_listpack_entries = 4;
+}
+
+static void teardown(void)
+{
+    gf_draft_drop(keyspace(), &draft);
+    gf_buf_deinit(&piece_bytes);
+    exec_fixture_deinit(&fixture);
+}
+
+TestSuite(pieces, .init = setup, .fini = teardown);
+
+static uint64_t draw(uint64_t limit)
+{
+    return gf_random_next(&seed) % limit;
+}
+
+static void run_one_of(const char *const *patterns)
+{
+    char line[2048];
+    size_t size = 0;
+    size_t count = 1;
+
+    while (patterns[count])
+        count++;
+    for (const char *at = patterns[draw(count)]; *at; at++) {
+        if (strchr("#?@", *at))
+            size += (size_t)snprintf(line + size, sizeof(line) - size, "%0*u", *at == '@' ? 300 : 1,
+                                     (unsigned)draw(*at == '?' ? 3 : 400));
+        else
+            line[size++] = *at;
+    }
+    line[size] = '\0';
+    fixture.now_ms++;
+    (void)exec_run(&fixture, line);
+}
+
+/* Returns the type of the value; NULL if it is too small for a tap. */
+static const struct gf_piece_type *attach(size_t patches_size_max)
+{
+    const struct gf_object *object = exec_find(&fixture, "k");
+
+    gf_draft_drop(keyspace(), &draft);
+    if (!object || !(object->flags & (GF_OBJECT_POINTER | GF_OBJECT_BLOCK)))
+        return NULL;
+    gf_tap_attach(keyspace(), object, gf_builtin_pieces(object->type), patches_size_max);
+    return gf_builtin_pieces(object->type);
+}
+
+/* Into piece_bytes. Returns whether it is the last. */
+static bool piece_save(size_t size)
+{
+    struct gf_chain chain = {0};
+    struct gf_piece piece = gf_tap_save(gf_keyspace_tap(keyspace()), &chain, size);
+
+    piece_bytes.size = 0;
+    gf_chain_seal(&chain);
+    for (const struct gf_chunk *chunk = chain.first; chunk; chunk = chunk->next)
+        gf_buf_add(&piece_bytes, (struct gf_bytes){.data = chunk->data, .size = chunk->used});
+    gf_chain_clear(&chain);
+    return piece.is_last;
+}
+
+static bool piece_load(const struct gf_piece_type *type, bool is_last)
+{
+    struct gf_loader loader = {.at = piece_bytes.data,
+                               .end = piece_bytes.data + piece_bytes.size,
+                               .hash_seed = fixture.context.hash_seed};
+
+    return gf_piece_load(type, &loader, is_last, &draft);
+}
+
+static void draft_give(void)
+{
+    uint64_t hash = gf_keyspace_hash(fixture.context.hash_seed, GF_BYTES("k"));
+
+    cr_assert(
+        gf_keyspace_give(keyspace(), hash, GF_BYTES("k"), &draft, GF_KEEP_EXPIRE, fixture.now_ms));
+}
+
+/* A hash's payload says which buckets once had an expiry, so its order is asked for instead. */
+static void describe(const struct script *script, struct gf_buf *ret_text)
+{
+    if (script->order)
+        gf_buf_add(ret_text, gf_bytes_of(exec_run(&fixture, script->order)));
+    else
+        cr_assert(exec_payload(&fixture, GF_BYTES("k"), ret_text));
+    gf_buf_add(ret_text, gf_bytes_of(exec_run(&fixture, "DEBUG DIGEST-VALUE k")));
+    gf_buf_add(ret_text, gf_bytes_of(exec_run(&fixture, "OBJECT ENCODING k")));
+}
+
+/* The draft takes the value's place, and nobody can tell. */
+static void expect_same(const struct script *script)
+{
+    struct gf_buf before = {0};
+    struct gf_buf after = {0};
+
+    describe(script, &before);
+    draft_give();
+    describe(script, &after);
+    cr_assert(before.size == after.size && memcmp(before.data, after.data, before.size) == 0);
+    gf_buf_deinit(&before);
+    gf_buf_deinit(&after);
+}
+
+/* Returns how many pieces the value took; 0 if its tap was lost. */
+static uint32_t round_run(const struct script *script)
+{
+    const char *const *commands = draw(4) == 0 ? script->fills : script->changes;
+    const struct gf_piece_type *type = attach(PATCHES_SIZE_MAX);
+    size_t size = 1 + draw(400);
+
+    for (uint32_t count = 1; type && gf_keyspace_tap(keyspace()); count++) {
+        bool is_last = piece_save(size + count * count / 4); /* at last it outruns the commands */
+
+        cr_assert(piece_load(type, is_last));
+        if (is_last) {
+            expect_same(script);
+            return count;
+        }
+        for (uint64_t left = draw(6); left > 0; left--)
+            run_one_of(commands);
+    }
+    return 0;
+}
+
+/* A piece with a wrong byte is refused, or gives a value that commands can use. */
+static void damaged_round_run(const struct script *script)
+{
+    const struct gf_piece_type *type = attach(PATCHES_SIZE_MAX);
+
+    while (type && gf_keyspace_tap(keyspace())) {
+        bool is_last = piece_save(4000);
+
+        if (piece_bytes.size > 1 && draw(4) == 0)
+            piece_bytes.data[1 + draw(piece_bytes.size - 1)] = (char)draw(draw(2) ? 10 : 128);
+        if (!piece_load(type, is_last))
+            return;
+        if (is_last)
+            draft_give();
+        run_one_of(script->changes);
+    }
+}
+
+static void script_run(const struct script *script)
+{
+    uint32_t in_many = 0;
+
+    for (uint32_t round = 0; round < ROUNDS; round++) {
+        (void)exec_run(&fixture, "DEL k");
+        for (uint32_t i = 0; i < FILL_COMMANDS; i++)
+            run_one_of(script->fills);
+        in_many += round_run(script) > 3;
+        for (uint32_t i = 0; i < 5; i++)
+            damaged_round_run(script);
+    }
+    cr_expect_gt(in_many, ROUNDS / 2);
+}
+
+Test(pieces, string_is_what_it_was_at_the_last_piece)
+{
+    script_run(&(struct script){
+        .fills = COMMANDS("APPEND k @", "APPEND k #"),
+        .changes =
+            COMMANDS("APPEND k #", "SETRANGE k #?? #", "SETRANGE k #?? @", "SETBIT k #??? 1",
+                     "BITFIELD k INCRBY u13 #?? # SET i64 #??? #", "EXPIRE k 9999", "PERSIST k"),
+    });
+}
+
+Test(pieces, hash_is_what_it_was_at_the_last_piece)
+{
+    script_run(&(struct script){
+        .fills = COMMANDS("HSET k f# # f# # g# #", "HSET k f# @", "HSET k @ #"),
+        .changes = COMMANDS("HSET k f# #", "HDEL k f# f# f# f# f# f# f# g# g# g# g# g# g# g# g#",
+                            "HINCRBY k f# 1", "HPEXPIRE k # FIELDS 4 f# f# f# g#",
+                            "HPERSIST k FIELDS 2 f# f#", "HSETEX k PX # FIELDS 1 f# @"),
+        .order = "HKEYS k",
+    });
+}
+
+Test(pieces, set_has_the_same_order_so_that_spop_chooses_alike)
+{
+    script_run(&(struct script){
+        .fills = COMMANDS("SADD k m# m# # n#", "SADD k @"),
+        .changes = COMMANDS("SADD k m#", "SPOP k", "SPOP k 1?", "SREM k m# m# # n# n#"),
+    });
+}
+
+Test(pieces, sorted_set_is_what_it_was_at_the_last_piece)
+{
+    script_run(&(struct script){
+        .fills = COMMANDS("ZADD k # m# # m# # n#", "ZADD k # @"),
+        .changes = COMMANDS("ZADD k # m#", "ZINCRBY k 0.5 m#", "ZPOPMIN k ?", "ZREM k m# n#",
+                            "ZREMRANGEBYRANK k 1? 2?"),
+    });
+}
+
+Test(pieces, list_is_what_it_was_at_the_last_piece)
+{
+    script_run(&(struct script){
+        .fills = COMMANDS("RPUSH k # e# # ?", "LPUSH k @ #"),
+        .changes = COMMANDS("LPUSH k # #", "RPUSH k #", "LPOP k ?", "RPOP k 1?", "LSET k # e#",
+                            "LSET k # @", "LINSERT k BEFORE # @", "LINSERT k AFTER ? #",
+                            "LREM k 0 #", "LREM k -9 ?", "LTRIM k ? -2?", "LMOVE k k RIGHT LEFT"),
+    });
+}
+
+Test(pieces, stream_and_its_groups_are_what_they_were_at_the_last_piece)
+{
+    script_run(&(struct script){
+        .fills = COMMANDS("XADD k 1-* f #", "XADD k 1-* f #", "XADD k 1-* f # g @",
+                          "XGROUP CREATE k g? 0", "XREADGROUP GROUP g? c? COUNT 9 STREAMS k >"),
+        .changes = COMMANDS("XADD k 1-* f #", "XDEL k 1-?? 1-?? 1-# 1-# 1-# 1-# 1-# 1-#",
+                            "XTRIM k MINID 1-??", "XTRIM k MAXLEN ~ #", "XACK k g? 1-?? 1-#",
+                            "XREADGROUP GROUP g? c? COUNT 3 STREAMS k >",
+                            "XREADGROUP GROUP g? c? COUNT 3 STREAMS k 0",
+                            "XCLAIM k g? c? 0 1-?? 1-# FORCE", "XAUTOCLAIM k g? c? 0 1-# COUNT 3",
+                            "XGROUP DELCONSUMER k g? c?", "XGROUP CREATE k g? 0",
+                            "XGROUP DESTROY k g?", "XGROUP SETID k g? 1-??"),
+    });
+}
+
+/* XDEL makes a block that the draft has the last one, and XADD then changes it. */
+Test(pieces, stream_may_go_on_in_a_block_that_was_saved)
+{
+    const struct gf_piece_type *type;
+
+    for (uint32_t i = 0; i < 11; i++)
+        (void)exec_run(&fixture, "XADD k 1-* f v");
+    (void)exec_run(&fixture, "XGROUP CREATE k g 0");
+    (void)exec_run(&fixture, "XREADGROUP GROUP g c STREAMS k >");
+    type = attach(PATCHES_SIZE_MAX);
+    cr_assert(piece_load(type, piece_save(100)));
+    cr_assert_eq(gf_keyspace_tap(keyspace())->cursor[1], 10);
+    EXEC_EXPECT(&fixture, "XDEL k 1-10 1-9 1-8", ":3\r\n");
+    fixture.limits.stream_node_max_entries = 50;
+    EXEC_EXPECT(&fixture, "XADD k 2-0 f v", "$3\r\n2-0\r\n");
+    cr_assert(piece_save(10000));
+    cr_assert(piece_load(type, true));
+    expect_same(&(struct script){0});
+}
+
+/* The writer must notice, or the draft would get pieces of two values. */
+Test(pieces, tap_is_lost_with_its_value_and_beyond_its_patches)
+{
+    static const char *const ends[] = {
+        "DEL k", "SET k v", "RENAME k l", "MOVE k 1", "COPY other k REPLACE", "SETRANGE k 0 @",
+    };
+
+    for (size_t i = 0; i < GF_COUNT(ends); i++) {
+        (void)exec_run(&fixture, "SETRANGE k 90000 v");
+        (void)exec_run(&fixture, "SETRANGE other 90000 w");
+        cr_assert(attach(200));
+        cr_assert_not(piece_save(1000));
+        (void)exec_run(&fixture, "SETRANGE k 0 little");
+        (void)exec_run(&fixture, "DEL l");
+        cr_assert(gf_keyspace_tap(keyspace()));
+        run_one_of(COMMANDS(ends[i]));
+        cr_expect_null(gf_keyspace_tap(keyspace()), "%s", ends[i]);
+    }
+}
