@@ -42,6 +42,7 @@ gf_server_bench(bench_compare_load 120 compare --load $<TARGET_FILE:load> --clie
                 --beside mset_hot)
 gf_server_bench(bench_beside       120 beside --load $<TARGET_FILE:load>)
 gf_server_bench(bench_cluster      240 cluster --load $<TARGET_FILE:load>)
+gf_server_bench(bench_big_key      120 big_key)
 gf_server_bench(bench_scripts      120 scripts)
 gf_server_bench(bench_hit_ratio_1  300 hit_ratio --cores 1)
 gf_server_bench(bench_hit_ratio_2  300 hit_ratio --cores 2)

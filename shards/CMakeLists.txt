@@ -163,6 +163,7 @@ gf_library(shards
 
   log/apply.c
   log/compact.c
+  log/compact_keys.c
   log/compact_room.c
   log/compress.c
   log/datadir.c

@@ -50,7 +50,13 @@ static void value_print(const struct gf_entry_reader *entry, const struct gf_typ
     seen_print(&entry->seen);
     putchar(' ');
     print_word(value->key);
-    printf(" holds %zu bytes of type ", value->bytes.size);
+    if (value->is_piece)
+        printf(" gets %s piece, ", value->is_last    ? "its last"
+                                   : value->is_first ? "its first"
+                                                     : "a");
+    else
+        printf(" holds ");
+    printf("%zu bytes of type ", value->bytes.size);
     print_word(gf_payload_type_name(types, value->bytes));
     if (value->expire_ms > 0) {
         printf(" until ");
@@ -228,6 +234,9 @@ static void value_print_json(const struct gf_entry_reader *entry,
     printf(",\"holds\":");
     print_json(gf_payload_type_name(types, value->bytes));
     printf(",\"size\":%zu,\"expire_ms\":%" PRIu64, value->bytes.size, value->expire_ms);
+    if (value->is_piece)
+        printf(",\"first_piece\":%s,\"last_piece\":%s", value->is_first ? "true" : "false",
+               value->is_last ? "true" : "false");
 }
 
 static void joint_print_json(const struct gf_entry_joint *joint)

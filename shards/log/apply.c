@@ -144,7 +144,7 @@ static void partition_forget(struct gf_worker *worker, const struct gf_play *pla
 {
     struct gf_replay_log *log = &worker->replay.logs[play->group];
 
-    *log = (struct gf_replay_log){.state = GF_REPLAY_CUT};
+    *log = (struct gf_replay_log){.state = GF_REPLAY_CUT, .draft = log->draft};
     gf_list_init(&log->held);
     gf_replay_reset(worker, play->group,
                     play->kind == GF_PLAY_CUT ? GF_REPLAY_CUT : GF_REPLAY_WHOLE);

@@ -4,11 +4,10 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
-#include "modules/keyspace/cursor.h"
 #include "modules/keyspace/keyspace.h"
-#include "modules/registry.h"
 #include "raft/journal.h"
 #include "raft/replicas.h"
+#include "shards/log/compact_keys.h"
 #include "shards/log/compact_room.h"
 #include "shards/log/promise.h"
 #include "shards/log/record.h"
@@ -18,41 +17,10 @@
 #define SLICE_NS 50000u             /* of one turn */
 #define LATE_SLICE_NS 200000u       /* ... when there is no time to lose */
 #define SHARE 4u                    /* one in so many of a core's time, while others use it */
-#define SCAN_KEYS 64u               /* between two looks at the clock */
-#define SCAN_SIZE (32u << 10)       /* ... or so many bytes, and one value: they are compressed */
 #define WAITING_SIZE_MAX (1u << 20) /* bytes for the disk: then the disk's turn comes first */
 #define PRESSED_SIZE_MAX (8u << 20) /* ... while writers are about to outrun the round */
-#define SIZE_SAMPLES 5u             /* elements that say how large the others are */
 #define EPOCH_LOOK_NS 1000000u      /* between two looks at whether an epoch is safe */
 #define FLOW_LOOK_NS 1000000u       /* ... and at whether a follower has caught up */
-#define NO_STOP UINT64_MAX          /* a cursor behind all keys */
-
-struct visit {
-    struct gf_worker *worker;
-    uint32_t db;
-    uint64_t end;  /* bytes for the disk: then it is enough */
-    uint64_t stop; /* cursor of the next key that is locked */
-};
-
-static uint64_t cursor_of(const struct gf_worker *worker, const struct gf_object *object)
-{
-    return gf_cursor_of(gf_keyspace_hash(worker->server->hash_seed, gf_object_key(object)));
-}
-
-static bool visit_key(void *context, struct gf_object *object)
-{
-    const struct visit *visit = context;
-    struct gf_worker *worker = visit->worker;
-    const struct gf_type *const *types = gf_registry_types(worker->plugins->registry);
-
-    if (visit->stop != NO_STOP && cursor_of(worker, object) >= visit->stop)
-        return false;
-    worker->compact.data +=
-        gf_type_memory(types[gf_object_type(object)], object, SIZE_SAMPLES, NULL);
-    gf_record_object(worker, worker->compact.partition, visit->db, object);
-    worker->compact.save_keys_written++;
-    return gf_journal_waiting(worker->durable.journal) < visit->end;
-}
 
 static void compact_defer(struct gf_worker *worker)
 {
@@ -94,6 +62,7 @@ static void partition_begin(struct gf_worker *worker, uint16_t partition)
     compact->active = true;
     compact->partition = partition;
     compact->walk = (struct gf_entry_walk){0};
+    compact->is_in_pieces = false;
     compact->mark = gf_journal_begin_anew(worker->durable.journal, partition);
     if (!compact->is_running) {
         compact->first_mark = compact->mark;
@@ -150,60 +119,6 @@ static void partitions_release(struct gf_worker *worker)
                                worker->compact.marks[partition]);
     }
     gf_journal_trim(worker->durable.journal);
-}
-
-/* The cursor up to which keys may be written now. Sets `claimed` to the key that is in the way; any
- * key will do to wait for a partition that is away. */
-static uint64_t walk_stop(struct gf_worker *worker)
-{
-    struct gf_compact *compact = &worker->compact;
-    uint16_t partition = compact->partition;
-
-    compact->claimed = compact->walk.cursor << GF_CURSOR_SHIFT;
-    if (gf_locks_is_away(&worker->locks, partition))
-        return compact->walk.cursor;
-    if (!worker->partitions[partition]->databases[compact->walk.db] ||
-        !gf_locks_next_held(&worker->locks, partition, compact->claimed, &compact->claimed))
-        return NO_STOP;
-    return gf_cursor_of(compact->claimed);
-}
-
-/* Some keys of a database more, of those before `stop`, and how far that is. */
-static void keys_write(struct gf_worker *worker, struct gf_keyspace *keyspace,
-                       struct gf_entry_walk *walk, uint64_t stop)
-{
-    const struct gf_journal *journal = worker->durable.journal;
-    uint32_t elements = (uint32_t)worker->settings.command_slice_elements;
-    uint16_t partition = worker->compact.partition;
-    size_t mark = gf_record_mark(worker, partition);
-    uint64_t start = gf_journal_waiting(journal);
-    struct visit visit = {.worker = worker, .db = walk->db, .end = start + SCAN_SIZE, .stop = stop};
-
-    walk->cursor = gf_keyspace_scan_while(keyspace, walk->cursor, elements ? elements : SCAN_KEYS,
-                                          gf_core_now_ms(worker->core), visit_key, &visit);
-    if (stop != NO_STOP && (walk->cursor == 0 || walk->cursor > stop))
-        walk->cursor = stop; /* also when the locked key is not there: it may just have gone */
-    if (worker->settings.log_compression)
-        gf_record_compress(worker, partition, mark);
-    worker->compact.written += gf_journal_waiting(journal) - start;
-}
-
-/* Some keys more. Returns false when there are none left. */
-static bool partition_write(struct gf_worker *worker, uint64_t stop)
-{
-    struct gf_compact *compact = &worker->compact;
-    const struct gf_partition *partition = worker->partitions[compact->partition];
-    struct gf_entry_walk *walk = &compact->walk;
-    struct gf_keyspace *keyspace = partition->databases[walk->db];
-
-    if (keyspace)
-        keys_write(worker, keyspace, walk, stop);
-    if (!keyspace || walk->cursor == 0) /* one that was flushed ends at any cursor */
-        *walk = (struct gf_entry_walk){.db = walk->db + 1};
-    if (walk->db == partition->databases_count)
-        return false;
-    gf_record_walked(worker, compact->partition, walk);
-    return true;
 }
 
 /* What was asked for begins with a file: then nothing that is old shares one with it, and all of
@@ -272,11 +187,11 @@ static enum step compact_step(struct gf_worker *worker)
     /* One slice for each batch at least: what waits may be that of clients. */
     if (!compact->has_waited && gf_journal_waiting(worker->durable.journal) > waiting_limit(worker))
         return STEP_DISK;
-    stop = walk_stop(worker);
+    stop = gf_compact_keys_stop(worker);
     if (stop == compact->walk.cursor)
         return STEP_LOCK;
     compact->has_waited = false;
-    if (partition_write(worker, stop))
+    if (gf_compact_keys_write(worker, stop))
         return STEP_GO;
     partition_end(worker);
     return round_is_over(worker) || file_can_go(worker) ? STEP_END : STEP_GO;
@@ -529,6 +444,7 @@ void gf_compact_stop(struct gf_worker *worker)
     gf_timer_stop(worker->core, &compact->rest);
     gf_timer_stop(worker->core, &compact->tied);
     gf_durable_cancel(&compact->settle);
+    gf_compact_keys_abandon(worker);
     gf_free(GF_MEMORY_OTHER, compact->marks);
     compact->marks = NULL;
     compact->active = false;

@@ -10,9 +10,9 @@
  *                       in the log for everybody who still needs the old entries; who begins to
  *                       read at ANEW runs it only if `k` has been written by then (replay.h)
  *
- * So there is no second file format, no fork, no copy of what is about to change, and no memory is
- * needed besides one value's bytes. A value stands in the log as it is when its turn comes. What is
- * written of them at once is compressed (entry.h).
+ * So there is no second file format, no fork, and no copy of what is about to change. A value
+ * stands in the log as it is when its turn comes, a large one in pieces (compact_keys.h). What is
+ * written at once is compressed (entry.h).
  *
  * A locked key may have changes that are not in the log yet, or may not count. The walk stops in
  * front of it and queues for that key like a command; all other keys stay free meanwhile.
@@ -44,6 +44,8 @@ struct gf_compact {
     bool active;
     uint16_t partition;        /* that one                                                     */
     struct gf_entry_walk walk; /* ... how far it is                                          */
+    bool is_in_pieces;         /* ... the key there is being written in pieces */
+    uint8_t restarts;          /* ... and has begun again so often */
     bool asked;                /* by BGSAVE, or a start with other cores                       */
     bool rolls;                /* ... and waits for what is old, to begin in a new file        */
     uint32_t wanted;           /* partitions to write, however small the log is                */

@@ -13,6 +13,8 @@
 #define HEAD_SIZE_MAX 64   /* bytes of all steps in front of a command's words */
 #define WORDS_FIRST 16
 #define LIMITS_COUNT 12
+#define PIECE_FIRST 1u
+#define PIECE_LAST 2u
 #define GAIN_PART 8 /* a block is smaller by so much, or there is none */
 
 enum entry_step {
@@ -36,6 +38,7 @@ enum entry_step {
     STEP_FORGET,
     STEP_CLOCK,
     STEP_USED,
+    STEP_PIECE,
 };
 
 /* ---- writing ------------------------------------------------------------------------------- */
@@ -234,8 +237,12 @@ void gf_entry_add_value(struct gf_buf *entry, struct gf_entry_state *state,
     char *at = entry_reserve(entry, HEAD_SIZE_MAX + NUMBER_SIZE_MAX + value->key.size);
 
     at = put_seen(put_begin(at, entry, state), state, seen);
-    at = put_number(put_byte(at, value->anew ? STEP_KEY : STEP_VALUE), value->expire_ms);
-    entry_commit(entry, put_word(at, value->key));
+    if (value->is_piece)
+        at = put_number(put_byte(at, STEP_PIECE),
+                        value->is_first * PIECE_FIRST + value->is_last * PIECE_LAST);
+    else
+        at = put_byte(at, value->anew ? STEP_KEY : STEP_VALUE);
+    entry_commit(entry, put_word(put_number(at, value->expire_ms), value->key));
 }
 
 void gf_entry_add_joint(struct gf_buf *entry, struct gf_entry_state *state,
@@ -416,11 +423,15 @@ static void load_words(struct gf_entry_reader *reader)
         reader->words[i] = load_word(&reader->loader);
 }
 
-static enum gf_entry_result load_value(struct gf_entry_reader *reader, bool anew)
+static enum gf_entry_result load_value(struct gf_entry_reader *reader, enum entry_step step)
 {
     struct gf_loader *loader = &reader->loader;
+    uint64_t place = step == STEP_PIECE ? gf_load_u64(loader) : 0;
 
-    reader->value.anew = anew;
+    reader->value.anew = step != STEP_VALUE;
+    reader->value.is_piece = step == STEP_PIECE;
+    reader->value.is_first = place & PIECE_FIRST;
+    reader->value.is_last = place & PIECE_LAST;
     reader->value.expire_ms = gf_load_u64(loader);
     reader->value.key = gf_load_bytes(loader);
     reader->value.bytes = gf_load_bytes(loader);
@@ -500,7 +511,8 @@ static int load_step(struct gf_entry_reader *reader)
 {
     int step = load_byte(&reader->loader);
 
-    if (reader->outer.end && step != STEP_TIME && step != STEP_DATABASE && step != STEP_KEY)
+    if (reader->outer.end && step != STEP_TIME && step != STEP_DATABASE && step != STEP_KEY &&
+        step != STEP_PIECE)
         return 0;
     return step;
 }
@@ -542,9 +554,11 @@ enum gf_entry_result gf_entry_next(struct gf_entry_reader *reader)
             load_words(reader);
             return gf_loader_ok(loader) ? GF_ENTRY_RAN : GF_ENTRY_DAMAGED;
         case STEP_VALUE:
-            return load_value(reader, false);
+            return load_value(reader, STEP_VALUE);
         case STEP_KEY:
-            return load_value(reader, true);
+            return load_value(reader, STEP_KEY);
+        case STEP_PIECE:
+            return load_value(reader, STEP_PIECE);
         case STEP_JOINT:
             load_joint(reader);
             return gf_loader_ok(loader) ? GF_ENTRY_JOINT : GF_ENTRY_DAMAGED;

@@ -38,8 +38,11 @@
  *   WRITTEN                         all keys have been written. A SEED in front of it, which older
  *                                   versions pass over, is the ratio of the core's last round: the
  *                                   bytes of log for a million bytes of data (compact_room.h)
- *   COMPRESSED  size; size, bytes   so many bytes of KEY, TIME and DATABASE, as a block of LZ4;
- *                                   not in logs of version 1 (raft/segment.h)
+ *   PIECE       1 if the first + 2  a KEY whose value comes in pieces (modules/keyspace/pieces.h).
+ *               if the last; then   It counts at the last one. A first piece, or a WALKED, ends
+ *               as VALUE            the pieces before it. Since log format 4 and cluster version 2
+ *   COMPRESSED  size; size, bytes   so many bytes of KEY, PIECE, TIME and DATABASE, as a block of
+ *                                   LZ4; not in logs of version 1 (raft/segment.h)
  *
  * A number is written 7 bits at a time, low ones first; the highest bit of a byte says that another
  * follows. The 8 bytes of the others come low ones first, too.
@@ -106,7 +109,10 @@ struct gf_entry_value {
     struct gf_bytes key;
     struct gf_bytes bytes; /* read only: modules/keyspace/payload.h */
     uint64_t expire_ms;    /* 0 = never */
-    bool anew;             /* KEY, not VALUE */
+    bool anew;             /* KEY or PIECE, not VALUE */
+    bool is_piece;         /* ... and `bytes` are one of modules/keyspace/pieces.h */
+    bool is_first;
+    bool is_last;
 };
 
 /* How far a partition has been written anew. */
@@ -126,7 +132,7 @@ struct gf_entry_joint {
 void gf_entry_add_joint(struct gf_buf *entry, struct gf_entry_state *state,
                         const struct gf_entry_joint *joint);
 
-/* gf_entry_add_value - begin a VALUE, or a KEY; gf_entry_add_chain follows. */
+/* gf_entry_add_value - begin a VALUE, a KEY or a PIECE; gf_entry_add_chain follows. */
 void gf_entry_add_value(struct gf_buf *entry, struct gf_entry_state *state,
                         const struct gf_entry_seen *seen, const struct gf_entry_value *value);
 
@@ -141,9 +147,9 @@ void gf_entry_add_walked(struct gf_buf *entry, struct gf_entry_state *state,
                          const struct gf_entry_walk *walk);
 void gf_entry_add_written(struct gf_buf *entry, struct gf_entry_state *state, uint64_t ratio_ppm);
 
-/* gf_entry_mark - KEYs follow, and nothing else. gf_entry_compress - all since `mark` becomes a
- * block, if that is smaller by an eighth. What is larger than GF_COMPRESS_SIZE_MAX, because of a
- * large value, stays as it is: others would have to wait for it. */
+/* gf_entry_mark - KEYs or PIECEs follow, and nothing else. gf_entry_compress - all since `mark`
+ * becomes a block, if that is smaller by an eighth. What is larger than GF_COMPRESS_SIZE_MAX,
+ * because of a large value, stays as it is: others would have to wait for it. */
 size_t gf_entry_mark(struct gf_buf *entry, struct gf_entry_state *state);
 void gf_entry_compress(struct gf_buf *entry, size_t mark);
 

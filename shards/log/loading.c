@@ -22,7 +22,7 @@
 
 #define MEET_NS 1000000 /* between two looks at how far the other cores are */
 #define FORMAT_UNCOMPRESSED 2u
-#define FORMAT_OF_MEMBERS 3u
+#define FORMAT_WITHOUT_PIECES 3u
 #define ASYNC_INTERVAL_MS 100
 #define ASYNC_CLUSTER_INTERVAL_MS 5 /* so much of the last writes may be lost with the leader */
 
@@ -88,16 +88,16 @@ static uint32_t former_groups(const struct gf_router *former, uint16_t core, uin
     return count;
 }
 
-/* The logs of all former cores come first. */
 /* An older release refuses a newer format. A member is kept from it by the cluster's version
  * instead, so that the member can be rolled back until all nodes are updated. */
 static uint32_t log_format(const struct gf_settings *settings, bool is_member)
 {
-    if (is_member)
-        return FORMAT_OF_MEMBERS;
-    return settings->log_compression ? 0 : FORMAT_UNCOMPRESSED;
+    if (!is_member && !settings->log_compression)
+        return FORMAT_UNCOMPRESSED;
+    return is_member || settings->log_piece_size == 0 ? FORMAT_WITHOUT_PIECES : 0;
 }
 
+/* The logs of all former cores come first. */
 void gf_loading_open_log(struct gf_worker *worker, const struct gf_replicas_options *replicas)
 {
     const struct gf_server *server = worker->server;

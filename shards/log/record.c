@@ -7,6 +7,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "modules/keyspace/payload.h"
+#include "modules/keyspace/pieces.h"
 #include "modules/registry.h"
 #include "raft/journal.h"
 #include "shards/log/compact.h"
@@ -610,6 +611,29 @@ void gf_record_object(struct gf_worker *worker, uint16_t partition, uint32_t db,
     struct page page = bare_page(worker, partition);
 
     add_object(worker, &page, &seen, object, true);
+}
+
+const struct gf_object *gf_record_piece(struct gf_worker *worker, uint16_t partition, uint32_t db,
+                                        struct gf_tap *tap)
+{
+    const struct gf_entry_seen seen = {.now_ms = gf_core_now_ms(worker->core), .db = db};
+    struct gf_chain bytes = {0};
+    struct gf_piece piece = gf_tap_save(tap, &bytes, worker->settings.log_piece_size);
+    const struct gf_entry_value value = {
+        .key = gf_object_key(piece.object),
+        .expire_ms = gf_object_expire_ms(piece.object),
+        .anew = true,
+        .is_piece = true,
+        .is_first = piece.is_first,
+        .is_last = piece.is_last,
+    };
+    struct page page = bare_page(worker, partition);
+
+    gf_chain_seal(&bytes);
+    gf_entry_add_value(page.entry, page.state, &seen, &value);
+    gf_entry_add_chain(page.entry, &bytes);
+    gf_chain_clear(&bytes);
+    return piece.is_last ? piece.object : NULL;
 }
 
 size_t gf_record_mark(struct gf_worker *worker, uint16_t partition)

@@ -36,6 +36,7 @@ struct gf_exec;
 struct gf_joint;
 struct gf_object;
 struct gf_run;
+struct gf_tap;
 struct gf_worker;
 
 /* What one partition's log is to hold of a command over several cores. */
@@ -119,6 +120,9 @@ void gf_record_used(struct gf_worker *worker, uint16_t partition, uint32_t db,
 void gf_record_anew(struct gf_worker *worker, uint16_t partition);
 void gf_record_object(struct gf_worker *worker, uint16_t partition, uint32_t db,
                       const struct gf_object *object);
+/* gf_record_piece - the next piece of a value. Returns the value's object after the last one. */
+const struct gf_object *gf_record_piece(struct gf_worker *worker, uint16_t partition, uint32_t db,
+                                        struct gf_tap *tap);
 size_t gf_record_mark(struct gf_worker *worker, uint16_t partition);
 void gf_record_compress(struct gf_worker *worker, uint16_t partition, size_t mark);
 void gf_record_walked(struct gf_worker *worker, uint16_t partition,

@@ -6,6 +6,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "shards/log/record.h"
+#include "shards/log/replay_command.h"
 #include "shards/log/replay_joint.h"
 #include "shards/log/replay_steps.h"
 #include "shards/server.h"
@@ -238,8 +239,10 @@ void gf_replay_init(struct gf_replay *replay, const struct gf_worker *worker)
 void gf_replay_deinit(struct gf_replay *replay)
 {
     gf_replay_joints_deinit(replay);
-    for (uint32_t i = 0; i < replay->logs_count; i++)
+    for (uint32_t i = 0; i < replay->logs_count; i++) {
         held_free(replay, &replay->logs[i]);
+        gf_replay_drop_draft(gf_container(replay, struct gf_worker, replay), (uint16_t)i);
+    }
     gf_buf_deinit(&replay->done);
     gf_buf_deinit(&replay->earlier);
     gf_entry_reader_deinit(&replay->reader);

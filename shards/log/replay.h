@@ -24,6 +24,7 @@
 #include "core/buf.h"
 #include "core/bytes.h"
 #include "core/list.h"
+#include "modules/keyspace/keyspace.h"
 #include "shards/log/entry.h"
 #include "shards/log/read_ahead.h"
 
@@ -46,6 +47,7 @@ struct gf_replay_log {
     struct gf_limits limits;
     enum gf_replay_state state;
     struct gf_entry_walk walk; /* ANEW: how far its keys were written */
+    struct gf_value draft;     /* of the key whose pieces are being read; owned */
     uint64_t read_size;        /* bytes that have run since the last EXPIRED       */
     uint64_t expired_ms;       /* of the last EXPIRED                              */
     uint64_t promised_ms;      /* of the last CLOCK                                */

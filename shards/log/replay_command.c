@@ -4,9 +4,11 @@
 #include <stdio.h>
 
 #include "core/core.h"
+#include "modules/builtin/builtin.h"
 #include "modules/keyspace/cursor.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/keyspace/payload.h"
+#include "modules/keyspace/pieces.h"
 #include "shards/memory/expiry.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -119,6 +121,52 @@ static void refuse(struct gf_worker *worker, struct gf_bytes what, uint32_t db)
              (int)(what.size < 32 ? what.size : 32), what.data, db);
 }
 
+static bool value_give(const struct gf_entry_reader *reader, struct gf_keyspace *keyspace,
+                       uint64_t hash, struct gf_value *value)
+{
+    if (gf_keyspace_give(keyspace, hash, reader->value.key, value, reader->value.expire_ms,
+                         reader->seen.now_ms))
+        return true;
+    gf_value_deinit(value, gf_keyspace_context_of(keyspace));
+    return false;
+}
+
+void gf_replay_drop_draft(struct gf_worker *worker, uint16_t partition)
+{
+    struct gf_value *draft = &worker->replay.logs[partition].draft;
+
+    if (gf_draft_is_begun(draft))
+        gf_draft_drop(gf_partition_keyspace(worker->partitions[partition], 0), draft);
+}
+
+/* Who has all keys passes over the pieces of a value that it has. */
+static bool piece_load(struct gf_worker *worker, const struct gf_entry_reader *reader,
+                       uint16_t partition, uint64_t hash)
+{
+    const struct gf_entry_value *entry = &reader->value;
+    struct gf_replay_log *log = &worker->replay.logs[partition];
+    struct gf_keyspace *keyspace =
+        gf_partition_keyspace(worker->partitions[partition], reader->seen.db);
+    const struct gf_piece_type *type =
+        entry->bytes.size > 0 ? gf_builtin_pieces((uint8_t)entry->bytes.data[0]) : NULL;
+    struct gf_loader loader = {.at = entry->bytes.data,
+                               .end = entry->bytes.data + entry->bytes.size,
+                               .pace = worker->replay.pace,
+                               .hash_seed = worker->server->hash_seed};
+
+    if (entry->is_first)
+        gf_replay_drop_draft(worker, partition);
+    else if (!gf_draft_is_begun(&log->draft))
+        return log->state == GF_REPLAY_WHOLE;
+    if (entry->is_first && log->state == GF_REPLAY_WHOLE &&
+        gf_keyspace_peek(keyspace, hash, entry->key, reader->seen.now_ms))
+        return true;
+    if (!type || is_foreign(worker, partition, entry->key) ||
+        !gf_piece_load(type, &loader, entry->is_last, &log->draft))
+        return false;
+    return !entry->is_last || value_give(reader, keyspace, hash, &log->draft);
+}
+
 bool gf_replay_value(struct gf_worker *worker, const struct gf_entry_reader *reader,
                      uint16_t partition)
 {
@@ -140,6 +188,8 @@ bool gf_replay_value(struct gf_worker *worker, const struct gf_entry_reader *rea
         return true;
     worker->replay.commands++;
     gf_clock_watch_logged(&worker->clock_watch, reader->seen.now_ms);
+    if (entry->is_piece)
+        return piece_load(worker, reader, partition, hash);
     keyspace = gf_partition_keyspace(worker->partitions[partition], reader->seen.db);
     /* A follower has every key that its leader rewrites. */
     if (pace && entry->anew && log->state == GF_REPLAY_WHOLE &&
@@ -151,10 +201,7 @@ bool gf_replay_value(struct gf_worker *worker, const struct gf_entry_reader *rea
         refuse(worker, (struct gf_bytes)GF_BYTES("a value"), reader->seen.db);
         return false;
     }
-    if (gf_keyspace_give(keyspace, hash, entry->key, &value, entry->expire_ms, reader->seen.now_ms))
-        return true;
-    gf_value_deinit(&value, gf_keyspace_context_of(keyspace));
-    return false;
+    return value_give(reader, keyspace, hash, &value);
 }
 
 static bool command_counts(const struct gf_worker *worker, const struct gf_entry_reader *reader,

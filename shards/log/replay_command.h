@@ -12,9 +12,12 @@
 
 #define GF_REPLAY_STEP_ELEMENTS 4u /* of a gf_pace: they take about as long as a small command */
 
-/* gf_replay_value - stores the value that `reader` has just read. */
+/* gf_replay_value - stores the value that `reader` has just read, or adds a piece to its draft. */
 bool gf_replay_value(struct gf_worker *worker, const struct gf_entry_reader *reader,
                      uint16_t partition);
+
+/* gf_replay_drop_draft - no more pieces of the partition's draft will come, if it has one. */
+void gf_replay_drop_draft(struct gf_worker *worker, uint16_t partition);
 
 /* gf_replay_command - runs the command that `reader` has just read. */
 bool gf_replay_command(struct gf_worker *worker, const struct gf_entry_reader *reader,

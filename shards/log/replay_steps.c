@@ -15,6 +15,7 @@ void gf_replay_reset(struct gf_worker *worker, uint16_t partition, enum gf_repla
 {
     struct gf_replay_log *log = &worker->replay.logs[partition];
 
+    gf_replay_drop_draft(worker, partition);
     if (log->state == GF_REPLAY_WHOLE)
         return;
     log->state = state;
@@ -99,9 +100,11 @@ static bool step_run(struct gf_worker *worker, struct gf_partition_space *space,
     case GF_ENTRY_USED:
         return gf_heat_replay(worker, partition, &reader->seen, reader->value.bytes);
     case GF_ENTRY_WALKED:
+        gf_replay_drop_draft(worker, partition);
         replay->logs[partition].walk = reader->walk;
         return true;
     case GF_ENTRY_WRITTEN:
+        gf_replay_drop_draft(worker, partition);
         written_run(worker, &replay->logs[partition], reader->seen.seed);
         return true;
     case GF_ENTRY_EPOCH:

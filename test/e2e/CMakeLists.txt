@@ -4,7 +4,7 @@
 # By hand: test/e2e/redis_cli.py --server build/release/gofish [--cores 2] [names of tests]
 
 # These programs keep a CPU busy. The others mostly wait, so twice as many run at a time.
-set(busy atomicity cache cluster_clients crash large_values loading memory redis_benchmark script_keys
+set(busy atomicity big_keys cache cluster_clients crash large_values loading memory redis_benchmark script_keys
          start_memory)
 # A plain `tools/test` runs these as well, in the debug build.
 set(quick blocking_2 cluster_commands cluster_joints durability_2 pubsub_2 redis_cli_2 redis_py_2)
@@ -99,6 +99,7 @@ if(NOT GF_SYSTEM_ALLOC)
   e2e_test(memory_1 memory 300 full --cores 1)
   e2e_test(memory_2 memory 300 release --cores 2)
   e2e_pair(large_values 240 release)
+  e2e_once(big_keys     300 release --cores 2)
   e2e_once(start_memory 240 release --cores 2)
   e2e_once(cache        300 release --cores 2)
   set_tests_properties(large_values_1 large_values_2 PROPERTIES RESOURCE_LOCK gigabytes)

@@ -35,6 +35,11 @@ const struct gf_bytes fuzz_seeds[] = {
     GF_BYTES("0\10abcdefgh\2\0\1\12\1\5\2\4INCR\1a|\11abcdefgh|\16\5;DEL a;\17\5\20\1"),
     GF_BYTES("0\3\177\1\1\1\1\1\1\1\1\1\1\1;RPUSH a b c d;PFADD d x;\2\3\4abcdefgh;SET a b"),
     GF_BYTES("1\12\7\0\1a\4\0\1\1v\13\1\0;INCR a;\14|\6\0\1b\4\0\1\1v|\15\3\4\60\2\1\2"),
+    /* A string, a list, a set and a stream in pieces. */
+    GF_BYTES("1\12\25\1\0\1a\11\0\1\4\2\0\2ab\0\25\2\0\1a\7\0\2\2\2cd\0\14|"
+             "\25\3\0\1b\15\1\1\1x\1\1y\4\0\1\0\1;RPUSH b z"),
+    GF_BYTES("1\12\25\3\0\1a\16\2\1\3\1x\3\1y\5\0\0\2\2;SPOP a|"
+             "\25\3\0\1b\21\5\6\1g\1\1\1c\0\1\0\1\1\1\0\0\0;XACK b g 1-1"),
     {0},
 };
 

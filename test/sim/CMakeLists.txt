@@ -9,7 +9,7 @@ add_library(sim_world OBJECT world.c clock.c kind.c network.c disk.c driver_sim.
             driver_sim_file.c driver_sim_host.c fill.c node.c reply.c client.c
             history.c watch.c listen.c roster.c model.c model_apply.c model_volatile.c model_evict.c
             model_scan.c workload.c workload_shared.c workload_deals.c
-            workload_ledgers.c workload_recover.c kept.c outage.c rewrite.c script.c)
+            workload_ledgers.c workload_recover.c kept.c outage.c rewrite.c script.c twins.c)
 target_include_directories(sim_world PUBLIC ${CMAKE_SOURCE_DIR}/test)
 target_link_libraries(sim_world PUBLIC gf_shards)
 
@@ -41,6 +41,7 @@ sim_test(sim_crashes_late  101..130 101..106 --kind crashes --kind late)
 sim_test(sim_fills         101..125 101..106 --kind fills --kind crashes)
 sim_test(sim_rewrites      101..115 101..103 --kind rewrites)
 sim_test(sim_rewrites_late 116..130 104..106 --kind rewrites --kind late)
+sim_test(sim_pieces        101..110 101..102 --kind pieces)
 sim_test(sim_scripts       109..113,115,116 109..110 --kind scripts)
 sim_test(sim_scripts_crash 113..120 104..105 --kind scripts --kind crashes --kind slices)
 sim_test(sim_scripts_late  121..128 106..107 --kind scripts --kind crashes --kind late)
@@ -108,6 +109,7 @@ sim_plant(plants/endless_rewrite.c 200 "cannot be run" --kind rewrites)
 sim_plant(plants/hasty_walk.c 100
           "after a crash|keys are not what they were|torn|which cannot be|cannot be run|panic"
           --kind rewrites)
+sim_plant(plants/deaf_tap.c 60 "twins of type|keys are not what they were|cannot be run" --kind pieces)
 sim_plant(plants/sulking_disk.c 60 "but the disk has room" --kind fills)
 sim_plant(plants/early_unlock.c 30 "torn|half a deal|exactly one token|linearizable|race|EXEC did not"
           --kind scripts)

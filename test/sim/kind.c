@@ -21,7 +21,7 @@ bool sim_kind_add(struct sim_kind *kind, const char *name)
                  {"scripts", &kind->scripts},       {"waits", &kind->waits},
                  {"keeps", &kind->keeps},           {"late", &kind->late},
                  {"crashes", &kind->crashes},       {"fills", &kind->fills},
-                 {"rewrites", &kind->rewrites}};
+                 {"rewrites", &kind->rewrites},     {"pieces", &kind->pieces}};
 
     for (size_t i = 0; i < GF_COUNT(parts); i++) {
         if (strcmp(parts[i].name, name) != 0)
@@ -84,6 +84,7 @@ void sim_kind_settle(struct sim_world *world, struct gf_settings *settings)
     static const uint64_t elements[] = {1, 2, 5, 30};
     struct sim_kind *kind = &world->kind;
 
+    kind->rewrites = kind->rewrites || kind->pieces;
     kind->crashes = kind->crashes || kind->rewrites;
     kind->slices = kind->slices || kind->rewrites; /* a few keys a turn: much happens in between */
     kind->keeps = kind->keeps || kind->late || kind->crashes || kind->fills;
@@ -105,6 +106,11 @@ void sim_kind_settle(struct sim_world *world, struct gf_settings *settings)
         return;
     settings->command_slice_elements = elements[sim_below(world, GF_COUNT(elements))];
     settings->set_max_listpack_entries = 4; /* sets of a few members are tables */
+    if (!kind->pieces)
+        return;
+    settings->log_piece_size = 16 * settings->command_slice_elements;
+    settings->hash_max_listpack_value = 4;
+    settings->stream_node_max_entries = 3;
 }
 
 const char *sim_kind_policy(struct sim_world *world)
@@ -121,7 +127,7 @@ void sim_kind_format(const struct sim_world *world, char *text, size_t size)
 {
     const struct sim_kind *kind = &world->kind;
 
-    snprintf(text, size, "%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s", kind->sets_clock ? " sets-clock" : "",
+    snprintf(text, size, "%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s", kind->sets_clock ? " sets-clock" : "",
              kind->evicts_all ? " evicts-all"
              : kind->evicts   ? " evicts"
                               : "",
@@ -130,5 +136,6 @@ void sim_kind_format(const struct sim_world *world, char *text, size_t size)
              kind->listens ? " listens" : "", kind->slices ? " slices" : "",
              kind->waits ? " waits" : "", kind->keeps ? " keeps" : "", kind->late ? " late" : "",
              kind->crashes ? " crashes" : "", kind->fills ? " fills" : "",
-             kind->rewrites ? " rewrites" : "", kind->scripts ? " scripts" : "");
+             kind->rewrites ? " rewrites" : "", kind->scripts ? " scripts" : "",
+             kind->pieces ? " pieces" : "");
 }

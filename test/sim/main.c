@@ -7,7 +7,7 @@
  *   sim --kind KIND ...                   every run does that, too, and the same again: sets-clock,
  *                                         evicts, monitors, speaks3, operates, stops, listens,
  *                                         slices, waits, keeps, late, crashes, fills, rewrites,
- *                                         scripts
+ *                                         scripts, pieces
  *
  * A run that fails says why and how to repeat it, and ends the process by SIGABRT.
  */

@@ -6,6 +6,7 @@
 #include "sim/fill.h"
 #include "sim/kind.h"
 #include "sim/rewrite.h"
+#include "sim/twins.h"
 
 #define CRASHES_MAX 6
 #define STEPS_MAX 12000       /* of the world, between two */
@@ -150,6 +151,7 @@ static void outage_end(struct sim_outages *outages)
 {
     struct sim_world *world = outages->world;
 
+    sim_twins_check(outages->node);
     if (outages->repeats && sim_node_digest(outages->node) != outages->digest)
         sim_fail(world, "it has started twice, and its keys are not what they were");
     outages->repeats = world->kind.rewrites && outages->left > 0 && sim_one_in(world, 8);

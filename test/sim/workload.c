@@ -14,6 +14,7 @@
 #include "sim/kind.h"
 #include "sim/rewrite.h"
 #include "sim/roster.h"
+#include "sim/twins.h"
 
 #define SAVES_ONE_IN 300     /* commands, where there is a log */
 #define QUEUED_PIECES 100    /* pieces not yet written, then no more commands */
@@ -261,6 +262,8 @@ static void player_play(struct sim_player *player)
         sim_shared_hammer(&workload->shared, &player->client, player->hot);
     else if (shared && player->manner == SIM_OPERATOR)
         sim_shared_operate(&workload->shared, &player->client);
+    else if (shared && player->manner == SIM_POLITE && world->kind.pieces && !sim_one_in(world, 4))
+        sim_twins_play(&player->client);
     else if (shared && player->manner == SIM_POLITE && world->kind.rewrites && sim_one_in(world, 4))
         sim_rewrites_play(&player->client);
     else if (shared && player->manner == SIM_POLITE)

@@ -99,6 +99,7 @@ struct sim_kind {
     bool crashes;          /* the node does, again and again                              */
     bool fills;            /* its disk becomes full, and has room again                   */
     bool rewrites;         /* its logs are written anew all the time, and it stops meanwhile */
+    bool pieces;           /* ... and large values go in small pieces */
     uint32_t segment_size; /* of its log */
 };
 

@@ -40,6 +40,20 @@ static const char *const writes[] = {
     "MULTI;SELECT 2;FLUSHDB;SELECT 0;EXEC",
 };
 
+/* Where rewrites go in pieces: small changes of values that take many. '@' has 200 digits. */
+static const char *const patches[] = {
+    "SADD set:? a# b# c# d# e# f#",
+    "SPOP set:? 2",
+    "ZADD big:zset # m?? # m?? # @",
+    "ZPOPMIN big:zset",
+    "HSET big:hash f?? @ f?? @ f?? @ f?? @",
+    "HPEXPIRE big:hash # FIELDS 1 f??",
+    "RPUSH big:list @ @ @ #;LTRIM big:list -30 -1",
+    "LPUSH big:list #;LSET big:list ? #",
+    "XADD big:stream MAXLEN 20 1-* f #;XGROUP CREATE big:stream g 0",
+    "XREADGROUP GROUP g c? COUNT 2 STREAMS big:stream >;XACK big:stream g 1-? 1-??",
+};
+
 static const char *const reads[] = {
     "SINTERCARD 2 set:? set:?",
     "SRANDMEMBER set:?",
@@ -51,13 +65,16 @@ static const char *const reads[] = {
 
 static void pattern_send(struct sim_call *call, const char *pattern)
 {
-    char text[256];
+    char text[1024];
     size_t size = 0;
 
     for (; *pattern; pattern++) {
         if (*pattern == '#')
             size += (size_t)snprintf(text + size, sizeof(text) - size, "%u",
                                      1 + sim_call_draw(call, 999));
+        else if (*pattern == '@')
+            size += (size_t)snprintf(text + size, sizeof(text) - size, "%0200u",
+                                     sim_call_draw(call, 999));
         else if (*pattern == '?')
             text[size++] = (char)('0' + sim_call_draw(call, 3));
         else
@@ -74,7 +91,10 @@ static void churn_prepare(struct sim_call *call)
 
 static void churn_write(struct sim_call *call)
 {
-    pattern_send(call, writes[sim_call_draw(call, GF_COUNT(writes))]);
+    if (call->world->kind.pieces && sim_call_draw(call, 2) == 0)
+        pattern_send(call, patches[sim_call_draw(call, GF_COUNT(patches))]);
+    else
+        pattern_send(call, writes[sim_call_draw(call, GF_COUNT(writes))]);
 }
 
 static void churn_read(struct sim_call *call)

@@ -6,6 +6,7 @@
 
 #include "sim/driver_sim.h"
 
+#define PIECE_SIZE 8u /* bytes: any table, long list or stream takes many pieces */
 #define DRIFT_MAX_PPM 3000
 #define INVARIANTS_STEPS 128 /* between two checks of all nodes */
 
@@ -98,6 +99,10 @@ static void settings_load(const struct sim_member *member, struct gf_settings *s
     sim_machine_deinit(&machine);
     if (member->cluster->slice_elements > 0)
         settings->command_slice_elements = member->cluster->slice_elements;
+    if (machine.world->kind.pieces) {
+        settings->log_piece_size = PIECE_SIZE;
+        settings->stream_node_max_entries = 2;
+    }
 }
 
 static void module_add(struct gf_server *server, const struct gf_module *module)

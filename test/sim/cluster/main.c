@@ -35,6 +35,7 @@ static uint64_t run_once(const struct options *options, uint64_t seed)
     sim_clock_init(&clock, &world);
     world.trace = options->trace;
     world.kind.crashes = !sim_one_in(&world, 10) || options->episode;
+    world.kind.pieces = !options->episode && world.seed % 2 == 1;
     sim_cluster_init(&cluster, &world, options->log || options->trace);
     sim_users_init(&users, &cluster);
     sim_episodes_play(&users, options->episode);

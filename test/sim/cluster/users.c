@@ -9,7 +9,7 @@
 
 #define HASTE_MAX 6
 #define PAUSE_TIMEOUTS 4
-#define TEXT_MAX 512
+#define TEXT_MAX 1024
 
 /* A user's id is its role. */
 enum role {

@@ -1,0 +1,187 @@
+/* Writes the keys of a rewrite, whole or in pieces. See compact_keys.h. */
+#include "shards/log/compact_keys.h"
+
+#include "core/core.h"
+#include "modules/builtin/builtin.h"
+#include "modules/keyspace/cursor.h"
+#include "modules/keyspace/pieces.h"
+#include "modules/keyspace/type.h"
+#include "raft/journal.h"
+#include "shards/log/record.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define SCAN_KEYS 64u         /* between two looks at the clock */
+#define SCAN_SIZE (32u << 10) /* ... or so many bytes, and one value: they are compressed */
+#define SIZE_SAMPLES 5u       /* elements that say how large the others are */
+#define NO_STOP UINT64_MAX    /* a cursor behind all keys */
+#define WHOLE_PIECES 32u      /* a value of up to so many pieces is written whole */
+#define ELEMENT_SIZE 256u     /* bytes reckoned for each element, in case the samples mislead */
+#define PATCH_PIECES 128u     /* patches between two pieces may be as large as so many of them */
+#define RESTARTS_MAX 32u
+#define PIECES_VERSION 2u /* of a cluster */
+
+struct visit {
+    struct gf_worker *worker;
+    uint64_t end;                    /* bytes for the disk: then it is enough */
+    uint64_t stop;                   /* cursor of the next key that is locked, or large */
+    uint64_t last;                   /* cursor of the key before; 0: none */
+    const struct gf_object *written; /* its last piece has just been; or NULL */
+    const struct gf_object *large;   /* at `stop`; or NULL */
+};
+
+static bool goes_in_pieces(const struct gf_worker *worker, const struct gf_type *type,
+                           const struct gf_object *object, size_t memory)
+{
+    uint64_t whole_size_max = worker->settings.log_piece_size * WHOLE_PIECES;
+
+    if (!(object->flags & (GF_OBJECT_POINTER | GF_OBJECT_BLOCK)) || whole_size_max == 0 ||
+        !gf_builtin_pieces(type->id) || !gf_view_has_version(&worker->view, PIECES_VERSION))
+        return false;
+    if (object->flags & GF_OBJECT_BLOCK)
+        return type->id == GF_TYPE_STRING && gf_object_encoding(object) == GF_STRING_RAW &&
+               memory > whole_size_max;
+    return memory > whole_size_max ||
+           type->length(gf_object_pointer(object)) * ELEMENT_SIZE > whole_size_max;
+}
+
+/* The walk cannot stop between two keys with the same cursor. The second is written whole. */
+static bool visit_key(void *context, struct gf_object *object)
+{
+    struct visit *visit = context;
+    struct gf_worker *worker = visit->worker;
+    struct gf_compact *compact = &worker->compact;
+    const struct gf_type *type =
+        gf_registry_types(worker->plugins->registry)[gf_object_type(object)];
+    uint64_t cursor =
+        gf_cursor_of(gf_keyspace_hash(worker->server->hash_seed, gf_object_key(object)));
+    size_t memory;
+
+    if (cursor >= visit->stop)
+        return false;
+    memory = gf_type_memory(type, object, SIZE_SAMPLES, NULL);
+    if (cursor != visit->last && goes_in_pieces(worker, type, object, memory)) {
+        visit->stop = cursor;
+        visit->large = object;
+        return false;
+    }
+    if (object != visit->written)
+        gf_record_object(worker, compact->partition, compact->walk.db, object);
+    visit->last = cursor;
+    compact->data += memory;
+    compact->save_keys_written++;
+    return gf_journal_waiting(worker->durable.journal) < visit->end;
+}
+
+uint64_t gf_compact_keys_stop(struct gf_worker *worker)
+{
+    struct gf_compact *compact = &worker->compact;
+    uint16_t partition = compact->partition;
+
+    compact->claimed = compact->walk.cursor << GF_CURSOR_SHIFT;
+    if (gf_locks_is_away(&worker->locks, partition))
+        return compact->walk.cursor;
+    if (!worker->partitions[partition]->databases[compact->walk.db] ||
+        !gf_locks_next_held(&worker->locks, partition, compact->claimed, &compact->claimed))
+        return NO_STOP;
+    return gf_cursor_of(compact->claimed);
+}
+
+/* Each time that the same key begins again, it may have twice the patches. So it ends some time. */
+static void pieces_begin(struct gf_worker *worker, struct gf_keyspace *keyspace,
+                         const struct gf_object *object, bool is_again)
+{
+    struct gf_compact *compact = &worker->compact;
+
+    compact->restarts = is_again ? compact->restarts + (compact->restarts < RESTARTS_MAX) : 0;
+    gf_tap_attach(keyspace, object, gf_builtin_pieces(gf_object_type(object)),
+                  worker->settings.log_piece_size * PATCH_PIECES << compact->restarts);
+}
+
+/* Some keys of a database more, of those before `stop`, and how far that is. */
+static void keys_write(struct gf_worker *worker, struct gf_keyspace *keyspace, uint64_t stop,
+                       const struct gf_object *written)
+{
+    struct gf_compact *compact = &worker->compact;
+    struct gf_entry_walk *walk = &compact->walk;
+    uint32_t elements = (uint32_t)worker->settings.command_slice_elements;
+    uint64_t from = walk->cursor;
+    struct visit visit = {.worker = worker,
+                          .end = gf_journal_waiting(worker->durable.journal) + SCAN_SIZE,
+                          .stop = stop,
+                          .last = written ? from : 0,
+                          .written = written};
+
+    walk->cursor = gf_keyspace_scan_while(keyspace, from, elements ? elements : SCAN_KEYS,
+                                          gf_core_now_ms(worker->core), visit_key, &visit);
+    if (visit.stop != NO_STOP && (walk->cursor == 0 || walk->cursor > visit.stop))
+        walk->cursor = visit.stop; /* also when a locked key is not there: it may just have gone */
+    if (visit.large)
+        pieces_begin(worker, keyspace, visit.large, compact->is_in_pieces && visit.stop == from);
+    compact->is_in_pieces = visit.large != NULL;
+}
+
+/* The tap of the key at the cursor. NULL: there is none, it is lost, or its key has expired. A
+ * rewrite that has ended early may have left another one. */
+static struct gf_tap *tap_find(const struct gf_worker *worker, struct gf_keyspace *keyspace)
+{
+    struct gf_tap *tap = gf_keyspace_tap(keyspace);
+
+    if (tap && worker->compact.is_in_pieces &&
+        gf_keyspace_peek(keyspace, tap->hash, tap->key, gf_core_now_ms(worker->core)))
+        return tap;
+    gf_tap_detach(keyspace);
+    return NULL;
+}
+
+/* Returns false after a piece that is not the last. */
+static bool database_write(struct gf_worker *worker, struct gf_keyspace *keyspace, uint64_t stop)
+{
+    struct gf_compact *compact = &worker->compact;
+    size_t mark = gf_record_mark(worker, compact->partition);
+    uint64_t start = gf_journal_waiting(worker->durable.journal);
+    struct gf_tap *tap = tap_find(worker, keyspace);
+    const struct gf_object *written =
+        tap ? gf_record_piece(worker, compact->partition, compact->walk.db, tap) : NULL;
+    bool goes_on = !tap || written;
+
+    if (goes_on)
+        keys_write(worker, keyspace, stop, written);
+    if (worker->settings.log_compression)
+        gf_record_compress(worker, compact->partition, mark);
+    compact->written += gf_journal_waiting(worker->durable.journal) - start;
+    return goes_on;
+}
+
+bool gf_compact_keys_write(struct gf_worker *worker, uint64_t stop)
+{
+    struct gf_compact *compact = &worker->compact;
+    const struct gf_partition *partition = worker->partitions[compact->partition];
+    struct gf_entry_walk *walk = &compact->walk;
+    struct gf_keyspace *keyspace = partition->databases[walk->db];
+
+    if (keyspace && !database_write(worker, keyspace, stop))
+        return true;
+    if (!keyspace || walk->cursor == 0) { /* one that was flushed ends at any cursor */
+        *walk = (struct gf_entry_walk){.db = walk->db + 1};
+        compact->is_in_pieces = false;
+    }
+    if (walk->db == partition->databases_count)
+        return false;
+    gf_record_walked(worker, compact->partition, walk);
+    return true;
+}
+
+/* The tap of a partition that is away stays. It is lost when its patches reach their limit. */
+void gf_compact_keys_abandon(struct gf_worker *worker)
+{
+    struct gf_compact *compact = &worker->compact;
+    struct gf_keyspace *keyspace;
+
+    if (!compact->is_in_pieces || gf_locks_is_away(&worker->locks, compact->partition))
+        return;
+    keyspace = worker->partitions[compact->partition]->databases[compact->walk.db];
+    if (keyspace)
+        gf_tap_detach(keyspace);
+    compact->is_in_pieces = false;
+}

@@ -1,0 +1,99 @@
+#!/usr/bin/python3
+"""A rewrite, a follower and a start need no second copy of a big value."""
+
+import os
+import random
+import re
+import sys
+import unittest
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+
+from cluster_nodes import Cluster                           # noqa: E402
+from support.fixture import eventually, run, start_server   # noqa: E402
+from support.resp import plain                              # noqa: E402
+
+OPTIONS = ("--enable-debug-command", "yes", "--maxmemory", "160mb", "--maxmemory-policy",
+           "allkeys-lru")
+ELEMENTS = 16000
+ELEMENT_SIZE = 5000
+SLACK = 32 << 20   # bytes: buffers of the log, and reading ahead; a copy would take 80 MB
+
+# For each type: the command that adds an element, and one that changes what has been saved.
+TYPES = {
+    "string": (lambda n, text: ("APPEND", "big", text), lambda n: ("SETRANGE", "big", n, n)),
+    "list": (lambda n, text: ("RPUSH", "big", text), lambda n: ("LSET", "big", n % 50, n)),
+    "set": (lambda n, text: ("SADD", "big", text),
+            lambda n: ("SPOP", "big") if n % 16 == 0 else ("SADD", "big", n)),
+    "zset": (lambda n, text: ("ZADD", "big", n, text), lambda n: ("ZINCRBY", "big", 1, n % 500)),
+    "hash": (lambda n, text: ("HSET", "big", n, text), lambda n: ("HSET", "big", n % 500, n)),
+    "stream": (lambda n, text: ("XADD", "big", f"1-{n + 1}", "f", text),
+               lambda n: ("XDEL", "big", f"1-{n % 500}")),
+}
+
+
+def peak_of(server):
+    with open(f"/proc/{server.pid}/status", encoding="ascii") as status:
+        return int(re.search(r"VmHWM:\s+(\d+)", status.read())[1]) << 10
+
+
+class BigKeys(unittest.TestCase):
+    def fill(self, client, name):
+        """Beside a thousand small keys, which must stay."""
+        add = TYPES[name][0]
+        client.pipeline([("SET", f"small:{n}", n) for n in range(1000)])
+        for first in range(0, ELEMENTS, 100):
+            replies = client.pipeline([add(n, random.randbytes(ELEMENT_SIZE))
+                                       for n in range(first, first + 100)])
+            self.assertFalse([reply for reply in replies if reply.is_error()])
+
+    def rewrite(self, client, name):
+        """Changes the key all the while."""
+        change = TYPES[name][1]
+        count = 0
+
+        def is_done():
+            nonlocal count
+            client.pipeline([change(n) for n in range(count, count + 20)])
+            count += 20
+            return b"_in_progress:1" not in plain(client.call("INFO", "persistence"))
+
+        self.assertFalse(client.call("BGREWRITEAOF").is_error())
+        self.assertTrue(eventually(is_done, 60))
+        self.assertEqual(plain(client.call("DBSIZE")), 1001)
+
+    def test_rewrite_and_start_of_each_type(self):
+        for name in TYPES:
+            with self.subTest(name), start_server(*OPTIONS, "--durability", "async") as server:
+                with server.client(timeout=60) as client:
+                    self.fill(client, name)
+                    limit = peak_of(server) + SLACK
+                    self.rewrite(client, name)
+                    self.assertLess(peak_of(server), limit)
+                    digest = client.call("DEBUG", "DIGEST")
+                server.end()
+                server.restart(*OPTIONS, "--durability", "async")
+                self.assertLess(peak_of(server), limit)
+                with server.client(timeout=60) as client:
+                    self.assertEqual(client.call("DEBUG", "DIGEST"), digest)
+
+    def test_followers_and_an_emptied_node(self):
+        with Cluster(*OPTIONS) as cluster:
+            cluster.wait_ready()
+            leader = cluster.wait_leader()
+            with leader.client(timeout=60) as client:
+                self.fill(client, "hash")
+                limit = peak_of(leader) + SLACK
+                self.rewrite(client, "hash")
+            emptied = cluster.others(leader)[0]
+            emptied.kill()
+            emptied.wipe()
+            emptied.start()
+            cluster.wait_ready()
+            self.assertTrue(eventually(
+                lambda: len({node.call("DEBUG", "DIGEST") for node in cluster}) == 1, 30))
+            self.assertLess(max(map(peak_of, cluster)), limit)
+
+
+if __name__ == "__main__":
+    run()
