@@ -4,6 +4,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "modules/hashes/hashes.h"
+#include "modules/keyspace/freed.h"
 #include "modules/lookups.h"
 
 /* A hash that is no "listpack" any more still is one block up to here: most are small, but have a
@@ -107,6 +108,7 @@ void gf_hash_purge(struct gf_hash *hash)
     hash->object = purge.object;
     if (purge.count == 0)
         return;
+    gf_keyspace_note_freed(x->keyspace, x->now_ms);
     if (x->lookups)
         x->lookups->fields_expired += purge.count;
     gf_exec_event(x, x->db, hash->key, GF_EVENT_HASH, "hexpired");

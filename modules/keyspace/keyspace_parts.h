@@ -20,6 +20,7 @@ struct gf_keyspace {
     struct gf_link heap_link;                      /* heap->keyspaces */
     uint64_t made_hash;                            /* of the last key that a put made */
     uint64_t made_ms;                              /* when; 0 = asked for already */
+    uint64_t freed_ms;                             /* see freed.h */
     bool made_over_expired;
     uint32_t expire_line; /* where the next expiry slice goes on */
     uint32_t purge_line;  /* the next purge slice */

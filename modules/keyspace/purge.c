@@ -7,6 +7,7 @@
  */
 #include "core/assert.h"
 #include "modules/keyspace/event_class.h"
+#include "modules/keyspace/freed.h"
 #include "modules/keyspace/keyspace_parts.h"
 #include "modules/keyspace/type.h"
 
@@ -21,11 +22,27 @@ struct slice {
     bool more;      /* some value had more than its share */
 };
 
-static void purged_tell(const struct gf_keyspace *keyspace, const struct gf_object *object,
-                        uint64_t count, bool gone)
+void gf_keyspace_note_freed(struct gf_keyspace *keyspace, uint64_t now_ms)
 {
+    if (now_ms > keyspace->freed_ms)
+        keyspace->freed_ms = now_ms;
+}
+
+uint64_t gf_keyspace_take_freed_ms(struct gf_keyspace *keyspace)
+{
+    uint64_t freed_ms = keyspace->freed_ms;
+
+    keyspace->freed_ms = 0;
+    return freed_ms;
+}
+
+static void purged_tell(const struct gf_purge *purge, bool gone)
+{
+    struct gf_keyspace *keyspace = purge->keyspace;
+
+    gf_keyspace_note_freed(keyspace, purge->now_ms);
     if (keyspace->context->purged)
-        keyspace->context->purged(keyspace->context, keyspace, object, count, gone);
+        keyspace->context->purged(keyspace->context, keyspace, purge->object, purge->count, gone);
 }
 
 /* A value that has ended as a whole is freed as one: in slices, when it is a big structure. */
@@ -38,7 +55,7 @@ static void gone_remove(struct slice *slice, struct gf_purge *purge)
         purge->count = type->length(gf_object_pointer(purge->object));
     else
         type->purge(purge);
-    purged_tell(keyspace, purge->object, purge->count, true);
+    purged_tell(purge, true);
     gf_keyspace_remove(keyspace, purge->hash, purge->object);
     slice->steps++;
 }
@@ -62,7 +79,7 @@ static bool value_purge(struct slice *slice, const struct gf_table_entry *entry)
     type->purge(&purge);
     if (purge.count == 0)
         return purge.more;
-    purged_tell(keyspace, purge.object, purge.count, false);
+    purged_tell(&purge, false);
     slice->steps += purge.more ? PURGE_SHARE : 1;
     slice->more = slice->more || purge.more;
     return purge.more;
@@ -112,6 +129,7 @@ enum gf_catch_up gf_keyspace_catch_up(struct gf_keyspace *keyspace, uint64_t has
     struct gf_object *object = gf_table_find(&keyspace->table, hash, key, NULL);
 
     if (object && gf_object_is_over(object, now_ms)) {
+        gf_keyspace_note_freed(keyspace, now_ms);
         gf_keyspace_going(keyspace, object, GF_EVENT_EXPIRED);
         gf_keyspace_remove(keyspace, hash, object);
         return GF_CATCH_UP_EXPIRED;

@@ -3,6 +3,7 @@
 #include "core/random.h"
 #include "modules/keyspace/cursor.h"
 #include "modules/keyspace/event_class.h"
+#include "modules/keyspace/freed.h"
 #include "modules/keyspace/keyspace_parts.h"
 #include "modules/keyspace/type.h"
 
@@ -203,6 +204,8 @@ uint32_t gf_keyspace_expire_slice(struct gf_keyspace *keyspace, uint32_t budget,
         if (bucket_has_expired(bucket, now_ms))
             removed += bucket_remove_expired(keyspace, bucket, now_ms);
     }
+    if (removed > 0)
+        gf_keyspace_note_freed(keyspace, now_ms);
     return removed;
 }
 
