@@ -68,6 +68,7 @@ gf_library(shards
   peers/peer_list.c
   peers/peers.c
   peers/proof.c
+  peers/recall.c
   peers/version.c
   peers/welcome.c
   peers/wire.c

@@ -15,7 +15,7 @@ static struct gf_node_status status_of(const struct gf_worker *worker, enum gf_r
 {
     const struct gf_standing *standing = &report->standing;
     struct gf_node_status status = {
-        .flags = report->flags,
+        .flags = report->flags | gf_peers_uncalled(worker) * GF_NODE_CANNOT_CALL,
         .first_leader = standing->first_leader,
         .term = standing->first_term,
         .offset = standing->offset,
@@ -32,6 +32,8 @@ static struct gf_node_status status_of(const struct gf_worker *worker, enum gf_r
         status.flags |= GF_NODE_WANTS_SYNC;
     if (role == GF_ROLE_DEPOSED)
         status.flags |= GF_NODE_LOADING;
+    if (gf_view_uncalled_by(&worker->view, worker->view.self) != 0)
+        status.flags |= GF_NODE_UNCALLABLE;
     if (standing->is_voter)
         status.flags |= GF_NODE_VOTES;
     if (standing->is_current)
@@ -70,6 +72,18 @@ static void leader_change(struct gf_worker *worker, struct gf_view *view, uint32
         gf_server_say_ready(server);
 }
 
+static void uncallable_say(const struct gf_view *view)
+{
+    const struct gf_seat_view *own = &view->seats[view->self];
+    const struct gf_seat_view *peer =
+        &view->seats[__builtin_ctz(gf_view_uncalled_by(view, view->self))];
+
+    gf_log_line(GF_LOG_WARNING,
+                "cluster: %s:%u cannot call this node at %s:%u, so another node is to lead: check "
+                "port, bind and the firewall",
+                peer->host, peer->port, own->host, own->port);
+}
+
 static void flags_change(struct gf_worker *worker, uint32_t before, uint32_t now)
 {
     if ((before ^ now) & GF_NODE_LOADING)
@@ -84,6 +98,10 @@ static void flags_change(struct gf_worker *worker, uint32_t before, uint32_t now
                     "not ready; change a password by way of second-password");
     if (~before & now & GF_NODE_BAD_DISK)
         gf_log_line(GF_LOG_WARNING, "cluster: the disk of this node is full, or does not answer");
+    if (~before & now & GF_NODE_UNCALLABLE)
+        uncallable_say(&worker->view);
+    if (before & ~now & GF_NODE_UNCALLABLE)
+        gf_log_line(GF_LOG_NOTICE, "cluster: no connected peer fails to call this node any more");
 }
 
 /* Only RECOVER makes a sole voter lead with `sync`: there, the operator has accepted the risk. */

@@ -2,7 +2,7 @@
 #include "shards/cluster/policy.h"
 
 #define UNABLE (GF_NODE_BROKEN | GF_NODE_STOPPING)
-#define UNFIT (UNABLE | GF_NODE_LOADING | GF_NODE_LAGGING | GF_NODE_BAD_DISK)
+#define UNFIT (UNABLE | GF_NODE_LOADING | GF_NODE_LAGGING | GF_NODE_BAD_DISK | GF_NODE_UNCALLABLE)
 
 /* The connected nodes that have all flags of `with`, and none of `without`. */
 static uint32_t seats_find(const struct gf_view *view, uint32_t with, uint32_t without)

@@ -175,6 +175,7 @@ static struct gf_buf troubles_of(const struct gf_seat_view *node)
         flags & GF_NODE_STOPPING ? "stopping" : NULL,
         (flags & (GF_NODE_LEAVING | GF_NODE_STOPPING)) == GF_NODE_LEAVING ? "leaving" : NULL,
         flags & GF_NODE_OTHER_PASSWORD ? "other-password" : NULL,
+        flags & GF_NODE_UNCALLABLE ? "uncallable" : NULL,
         node->contested ? "contested" : NULL,
         node->lacked_modules || node->has_more_modules ? "other-modules" : NULL,
     };
@@ -242,6 +243,14 @@ void gf_info_replication(const struct gf_report *report, struct gf_buf *text)
 
 /* ---- HEALTH, REPLICAOF --------------------------------------------------------------------- */
 
+/* If only some peers fail, the fault may be theirs. */
+static bool is_called_by_nobody(const struct gf_view *view)
+{
+    uint32_t uncalled_by = gf_view_uncalled_by(view, view->self);
+
+    return uncalled_by != 0 && (view->seats[view->self].links & ~uncalled_by) == 0;
+}
+
 /* A rolling update stops the next node when this one is ready. So a member must not only serve: it
  * must be able to stand in for that node. NULL: it is ready. */
 static const char *why_not_ready(const struct gf_worker *worker)
@@ -261,8 +270,12 @@ static const char *why_not_ready(const struct gf_worker *worker)
         return "is loading its data";
     if (flags & GF_NODE_OTHER_PASSWORD)
         return "has another password than the other nodes";
+    if (is_called_by_nobody(view))
+        return "cannot be called by its peers: check its port, bind and the firewall";
     if (view->role == GF_ROLE_LEADER)
         return NULL;
+    if (flags & GF_NODE_CANNOT_CALL << view->leader)
+        return "cannot call the leader";
     if (!(flags & GF_NODE_VOTES))
         return "has no vote yet";
     return flags & GF_NODE_CURRENT ? NULL : "is behind the leader";

@@ -13,10 +13,10 @@
 
 /* What a node does with requests. cluster/office.h has the transitions. */
 enum gf_role {
-    GF_ROLE_LEADER,   /* it runs them; so does a single node                        */
-    GF_ROLE_FOLLOWER, /* it passes them on, if there is a leader                    */
-    GF_ROLE_YIELDING, /* it finishes those under way; new ones wait for who is next */
-    GF_ROLE_DEPOSED,  /* no answer that is under way may leave; new requests wait   */
+    GF_ROLE_LEADER,    /* it runs them; so does a single node                        */
+    GF_ROLE_FOLLOWER,  /* it passes them on, if there is a leader                    */
+    GF_ROLE_YIELDING,  /* it finishes those under way; new ones wait for who is next */
+    GF_ROLE_DEPOSED,   /* no answer that is under way may leave; new requests wait   */
 };
 
 /* A pulse has room for 24 of them (peers/frame.c). */
@@ -36,7 +36,11 @@ enum gf_node_flag {
     GF_NODE_LEAVING = 1u << 12,        /* it stops as soon as the majority can spare it */
     GF_NODE_OTHER_PASSWORD = 1u << 13, /* it refuses the password that most nodes take */
     GF_NODE_TIGHT_DISK = 1u << 16,     /* a rewrite would hardly fit; since version 2 */
+    GF_NODE_UNCALLABLE = 1u << 18,     /* a peer cannot open connections to it */
+    GF_NODE_CANNOT_CALL = 1u << 19,    /* shifted by a seat: it cannot call that node */
 };
+
+_Static_assert(GF_NODE_CANNOT_CALL << GF_SEATS_MAX <= 1u << 24, "each seat has a flag");
 
 /* What a node keeps telling the others. */
 struct gf_node_status {
@@ -61,6 +65,7 @@ struct gf_seat_view {
     uint16_t announced_port;   /* its cluster-announce-port; or 0 */
     uint8_t version;           /* of the cluster, as its disk has it; 0: never seen, or blank */
     uint8_t speaks;            /* the newest version of its release; 0: never seen */
+    uint8_t links;             /* a bit for each other seat that it is connected to */
     bool connected;            /* true for this node itself */
     bool contested;            /* another member is connected to another id in this seat */
     bool has_more_modules;     /* it has loaded one that this node lacks */
@@ -99,6 +104,18 @@ static inline bool gf_view_is_cluster(const struct gf_view *view)
 static inline bool gf_view_has_version(const struct gf_view *view, uint8_t version)
 {
     return !gf_view_is_cluster(view) || view->version >= version;
+}
+
+/* gf_view_uncalled_by - a bit for each connected node that cannot call the one in this seat. */
+static inline uint32_t gf_view_uncalled_by(const struct gf_view *view, uint32_t seat)
+{
+    uint32_t seats = 0;
+
+    for (uint32_t i = 0; i < view->seats_count; i++) {
+        if (view->seats[i].connected && (view->seats[i].status.flags & GF_NODE_CANNOT_CALL << seat))
+            seats |= 1u << i;
+    }
+    return seats;
 }
 
 /* gf_seat_core_port - what cluster clients are told. Without core ports, `core` is 0. */

@@ -13,6 +13,7 @@
 #include "shards/peers/card.h"
 #include "shards/peers/host.h"
 #include "shards/peers/peers.h"
+#include "shards/peers/recall.h"
 
 #define ACTIVE_MAX 32 /* calls to one seat; more would crowd its door */
 
@@ -107,6 +108,8 @@ static void call_end(struct gf_call *call, struct gf_call_result result)
 
     if (!result.why)
         call->wire = NULL;
+    else if (call->intent.purpose == GF_PURPOSE_CLIENT && !result.card)
+        gf_recall_soon(call->peers, call->intent.seat);
     gf_call_cancel(call);
     done(owner, &result);
 }
@@ -164,7 +167,8 @@ static const char *call_take_answer(struct gf_call *call, const struct gf_frame 
         refusal = GF_REFUSAL_OTHER_SEAT;
     if (refusal != GF_REFUSAL_NONE)
         call_end(call, (struct gf_call_result){.why = gf_card_explain(&card, refusal, text),
-                                               .lasts = gf_refusal_lasts(refusal)});
+                                               .lasts = gf_refusal_lasts(refusal),
+                                               .card = &card});
     else if (call->intent.purpose == GF_PURPOSE_CLIENT || call->intent.purpose == GF_PURPOSE_LINE)
         gf_wire_release(call->wire);
     else

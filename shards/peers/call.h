@@ -7,11 +7,11 @@ struct gf_call;
 
 /* All of it is borrowed for the callback, except that the owner takes the wire or the handle. */
 struct gf_call_result {
-    const char *why; /* it has failed; or NULL */
-    bool lasts;      /* ... and will fail again until an operator acts */
-    const struct gf_card *card;
-    struct gf_wire *wire; /* of a link or a lane */
-    int handle;           /* of a client connection or a line */
+    const char *why;            /* it has failed; or NULL */
+    bool lasts;                 /* ... and will fail again until an operator acts */
+    const struct gf_card *card; /* of a link, a lane or a refusal */
+    struct gf_wire *wire;       /* of a link or a lane */
+    int handle;                 /* of a client connection or a line */
 };
 
 /* gf_call_start - `done` runs once, never inside this call. The call is gone then. */

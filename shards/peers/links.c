@@ -92,6 +92,7 @@ static void peer_disconnect(void *owner, const char *why)
     gf_call_cancel(peer->call);
     gf_wire_close(peer->wire);
     gf_line_close(peer);
+    gf_recall_stop(peer);
     peer->call = NULL;
     peer->wire = NULL;
     peer->has_sure_ip = false;
@@ -147,6 +148,9 @@ static const char *peer_take_pulse(void *owner, const struct gf_frame *frame)
     peer->pulse_ns = links->peers->core->now_ns;
     peer->view.status = pulse.status;
     peer->view.version = pulse.version;
+    peer->view.links = 0;
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++)
+        peer->view.links |= (uint8_t)((pulse.ids[seat] != 0 && seat != peer->seat) << seat);
     peer->view.announced_port = pulse.announced_port;
     snprintf(peer->view.announced, sizeof(peer->view.announced), "%s", pulse.announced);
     if (!peer->view.connected) {
@@ -250,6 +254,7 @@ static void peer_connect(struct gf_peer *peer, const struct gf_card *card, struc
     peer_learn_ip(peer, card);
     own_ip_learn(links, wire);
     peer_compare_modules(peer, card);
+    gf_recall_start(peer);
     gf_version_consider(links);
     publish(links);
     gf_links_pulse(links);
@@ -376,6 +381,7 @@ static void peer_tick(struct gf_peer *peer)
     if (peer->seat == peers->charter->seat)
         return;
     gf_line_tick(peer);
+    gf_recall_tick(peer);
     if (peer->wire)
         gf_wire_tick(peer->wire, peers->patience_ns, gf_peers_is_busy(peers->worker, peer->seat));
     if (peer->wire)

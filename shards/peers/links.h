@@ -6,6 +6,7 @@
 #pragma once
 
 #include "shards/log/fanout.h"
+#include "shards/peers/recall.h"
 #include "shards/peers/state.h"
 #include "shards/peers/wire.h"
 
@@ -28,6 +29,7 @@ struct gf_peer {
     uint64_t contested_ns;     /* for how long */
     struct gf_call *line_call; /* the handshake of its line, on either side */
     struct gf_wire *line_wire;
+    struct gf_recall recall;
 
     uint64_t call_ns;          /* no call before this time */
     uint64_t accept_ns;        /* no call is accepted before this time */

@@ -137,13 +137,26 @@ void gf_peers_tell(struct gf_worker *worker, const struct gf_node_status *status
 void gf_peers_look(const struct gf_worker *worker, struct gf_view *view)
 {
     const struct gf_links *links = worker->peers->links;
+    uint8_t own_links = 0;
 
     for (uint32_t seat = 0; seat < worker->peers->charter->seats_count; seat++) {
         view->seats[seat] = links->seats[seat].view;
         snprintf(view->seats[seat].ip, sizeof(view->seats[seat].ip), "%s",
                  gf_links_public_ip(links, seat));
         view->seats[seat].contested = gf_links_is_contested(links, seat);
+        if (seat != view->self && view->seats[seat].connected)
+            own_links |= (uint8_t)(1u << seat);
     }
+    view->seats[view->self].links = own_links;
+}
+
+uint32_t gf_peers_uncalled(const struct gf_worker *worker)
+{
+    uint32_t seats = 0;
+
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++)
+        seats |= (uint32_t)worker->peers->links->seats[seat].recall.has_failed << seat;
+    return seats;
 }
 
 uint64_t gf_peers_time_us(const struct gf_worker *worker)

@@ -36,6 +36,9 @@ void gf_peers_tell(struct gf_worker *worker, const struct gf_node_status *status
 /* gf_peers_look - fills in view->seats, this node's own included. */
 void gf_peers_look(const struct gf_worker *worker, struct gf_view *view);
 
+/* gf_peers_uncalled - a bit for each connected node that this one cannot call (recall.h). */
+uint32_t gf_peers_uncalled(const struct gf_worker *worker);
+
 /* gf_peers_time_us - the median of the nodes' system clocks now, as Unix time; of two in the
  * middle, the earlier. A node that has gone still counts, as its clock last stood. */
 uint64_t gf_peers_time_us(const struct gf_worker *worker);

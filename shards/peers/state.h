@@ -1,6 +1,8 @@
 /* What the files of this room share on one core. */
 #pragma once
 
+#include <stdatomic.h>
+
 #include "core/core.h"
 #include "shards/peers/identity.h"
 
@@ -38,7 +40,8 @@ struct gf_peers {
     struct gf_list guests; /* of door.c, oldest first */
     uint32_t guests_count;
     struct gf_list carriers[GF_SEATS_MAX];
-    struct gf_links *links; /* on core 0; owned */
+    struct gf_links *links;   /* on core 0; owned */
+    _Atomic uint32_t doubted; /* on core 0: a bit for each seat that some core has failed to dial */
 };
 
 /* gf_peers_membership - with the version that the disk has now. */
