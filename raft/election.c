@@ -2,6 +2,7 @@
 #include "raft/election.h"
 
 #include "raft/consensus.h"
+#include "raft/serve.h"
 
 /* A follower votes for others a little before it would stand itself: ticks are not in phase. */
 #define LOYAL_TICKS (GF_ELECTION_TICKS - 2)
@@ -51,18 +52,60 @@ static void campaign(struct gf_replica *replica)
     gf_consensus_campaign(replica);
 }
 
+static bool has_quorum(const struct gf_replica *replica)
+{
+    const struct gf_members *members = &replica->history.members;
+    uint32_t count = gf_members_votes(members, replica->set->options.id);
+
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++)
+        count += (replica->answered >> seat & 1) &&
+                 gf_members_votes(members, replica->followers[seat].id);
+    return count > members->voters_count / 2;
+}
+
+void gf_election_answered(struct gf_replica *replica, uint32_t seat)
+{
+    const struct gf_follower *follower = &replica->followers[seat];
+
+    replica->answered |= 1u << seat;
+    replica->lacks_quorum = replica->lacks_quorum && !has_quorum(replica);
+    gf_consensus_acked(replica, follower->id, follower->match);
+}
+
+/* Stepping down without a majority (thesis, section 6.2) is not needed for safety. It would lose
+ * the entries that the owner has yet to append, so it waits until the owner gives up. */
+static void leader_tick(struct gf_replica *replica)
+{
+    bool is_due = replica->silence % GF_ELECTION_TICKS == 0;
+
+    if (is_due) {
+        replica->lacks_quorum = !has_quorum(replica);
+        replica->answered = 0;
+    }
+    if (replica->lacks_quorum ? !gf_serve_is_in_office(replica->set) : is_due)
+        gf_consensus_check_quorum(replica);
+}
+
+static bool may_stand(const struct gf_replicas *set)
+{
+    return !set->course.abstains && set->tick >= set->woken_tick + GF_ELECTION_TICKS;
+}
+
 void gf_election_tick(struct gf_replica *replica)
 {
     replica->silence++;
     if (replica->leads) {
-        if (replica->silence % GF_ELECTION_TICKS == 0)
-            gf_consensus_check_quorum(replica);
+        leader_tick(replica);
         return;
     }
     if (replica->silence >= LOYAL_TICKS)
         leader_note(replica, GF_NO_SEAT);
     /* Time that the own disk takes for a vote does not count against the election. */
-    if (!gf_replica_is_mute(replica) && --replica->patience == 0)
+    if (gf_replica_is_mute(replica))
+        return;
+    if (replica->patience > 1)
+        replica->patience--;
+    else if (may_stand(replica->set))
         campaign(replica);
 }
 

@@ -3,6 +3,9 @@
  * The nodes stand in the order of their ranks, and all groups of a node at the same tick. So one
  * node wins all groups at once, except those in which its log is behind. In those, the node that
  * refuses its vote stands at once, and hands the group over afterwards.
+ *
+ * A node does not stand by itself while it abstains (gf_course), nor just after it has stood still:
+ * the leader may be well, and would lose its office for nothing.
  */
 #pragma once
 
@@ -15,6 +18,9 @@ void gf_election_set_leader(struct gf_replica *replica, uint32_t seat);
 void gf_election_suspect(struct gf_replica *replica);
 
 void gf_election_tick(struct gf_replica *replica);
+
+/* gf_election_answered - on a leader: the follower in this seat is alive. */
+void gf_election_answered(struct gf_replica *replica, uint32_t seat);
 
 /* gf_election_canvassed - a CANVASS of any term. */
 void gf_election_canvassed(struct gf_replica *replica, uint64_t peer, const struct gf_rpc *message);

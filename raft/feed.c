@@ -1,11 +1,12 @@
 /* Sends entries from memory and from the disk. See feed.h. */
 #include "raft/feed.h"
 
-#include "raft/consensus.h"
+#include "raft/election.h"
 #include "raft/scan.h"
 
 #define CLOSE_TICKS 4u
-#define TURN_SIZE (256u << 10) /* bytes that a scan looks at in one turn */
+#define ABSENCE_TICKS (10 * GF_ELECTION_TICKS) /* a node that is away for less may have paused */
+#define TURN_SIZE (256u << 10)                 /* bytes that a scan looks at in one turn */
 
 static bool is_fed(const struct gf_replica *replica, const struct gf_follower *follower)
 {
@@ -220,7 +221,7 @@ void gf_feed_answered(struct gf_replica *replica, uint32_t seat, const struct gf
 
     if (message->type == GF_RPC_ACK && message->index > follower->match)
         follower->match = message->index;
-    gf_consensus_acked(replica, follower->id, follower->match);
+    gf_election_answered(replica, seat);
     if (follower->next > 0 || message->index == 0)
         return;
     follower->next = message->index + 1;
@@ -232,6 +233,13 @@ static bool is_waited_for(const struct gf_replica *replica, const struct gf_foll
     return is_fed(replica, follower) && !gf_lane_is_stuck(follower->lane);
 }
 
+/* Without its next entries, it would have to forget the partition. */
+static bool is_expected_back(const struct gf_replica *replica, const struct gf_follower *follower)
+{
+    return !is_fed(replica, follower) && follower->heard_tick != 0 &&
+           replica->set->tick < follower->heard_tick + ABSENCE_TICKS;
+}
+
 uint64_t gf_feed_sent(const struct gf_replica *replica)
 {
     uint64_t sent = replica->history.last_index;
@@ -239,6 +247,8 @@ uint64_t gf_feed_sent(const struct gf_replica *replica)
     for (uint32_t seat = 0; seat < GF_SEATS_MAX && replica->leads; seat++) {
         const struct gf_follower *follower = &replica->followers[seat];
 
+        if (is_expected_back(replica, follower))
+            return 0;
         if (is_waited_for(replica, follower) && follower->next <= sent)
             sent = follower->next - 1;
     }

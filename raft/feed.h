@@ -29,7 +29,8 @@ void gf_feed_answered(struct gf_replica *replica, uint32_t seat, const struct gf
 void gf_feed_catch_up(struct gf_op *op, int result);
 
 /* gf_feed_sent - the index up to which all connected followers were sent the log, except
- * those whose lanes are stuck. gf_feed_acked - ... and have it on their disks. */
+ * those whose lanes are stuck. It is 0 for some seconds after a follower has gone.
+ * gf_feed_acked - the index up to which the connected ones have the log on their disks. */
 uint64_t gf_feed_sent(const struct gf_replica *replica);
 uint64_t gf_feed_acked(const struct gf_replica *replica);
 /* gf_feed_is_behind - some committed entry has yet to be sent on this lane. */

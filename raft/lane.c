@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "core/alloc.h"
-#include "raft/consensus.h"
 #include "raft/election.h"
 #include "raft/feed.h"
 #include "raft/replica.h"
@@ -134,7 +133,7 @@ void gf_lane_excuse(struct gf_lane *lane)
         const struct gf_follower *follower = &replica->followers[lane->seat];
 
         if (replica->leads && follower->lane == lane)
-            gf_consensus_acked(replica, follower->id, follower->match);
+            gf_election_answered(replica, lane->seat);
     }
     lane_vouch(lane);
 }
@@ -263,7 +262,8 @@ struct gf_lane *gf_lane_open(struct gf_replicas *replicas, struct gf_lane_owner 
         uint64_t match = follower->id == peer ? follower->match : 0;
 
         GF_ASSERT(!follower->lane);
-        *follower = (struct gf_follower){.lane = lane, .id = peer, .match = match};
+        *follower = (struct gf_follower){
+            .lane = lane, .id = peer, .match = match, .heard_tick = follower->heard_tick};
         if (replica->leads)
             gf_feed_heartbeat(replica, lane->seat);
     }

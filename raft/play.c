@@ -18,6 +18,7 @@ void gf_play_offer(struct gf_replica *replica)
 void gf_play_wipe(struct gf_replica *replica)
 {
     replica->played = replica->history.next_base.index;
+    replica->is_ahead = false;
     replica->is_wiped = true;
     replica->is_loading = true;
     replica->loading_goal = 0;
@@ -30,6 +31,11 @@ void gf_replicas_rewind(struct gf_replicas *replicas)
 {
     for (uint32_t i = 0; i < replicas->groups_count; i++)
         gf_play_wipe(&replicas->groups[i]);
+}
+
+void gf_replicas_rewind_group(struct gf_replicas *replicas, uint16_t group)
+{
+    gf_play_wipe(gf_replica_find(replicas, group));
 }
 
 /* Counts the group's next entry as played. Returns whether it is one for the owner. */

@@ -122,7 +122,10 @@ static void role_change(struct gf_replica *replica)
     const struct gf_group_history *history = &replica->history;
 
     replica->leads = !replica->leads;
+    replica->lacks_quorum = false;
+    replica->answered = 0;
     replica->set->tenure++;
+    gf_serve_give_up(replica);
     gf_election_set_leader(replica, replica->leads ? replica->set->seat : GF_NO_SEAT);
     if (!replica->leads)
         return;
@@ -281,6 +284,7 @@ const char *gf_replica_receive(struct gf_replica *replica, const struct gf_lane 
     uint64_t term = replica->history.term;
     const char *wrong = NULL;
 
+    replica->followers[lane->seat].heard_tick = replica->set->tick;
     if (message->type == GF_RPC_CANVASS) {
         gf_election_canvassed(replica, lane->peer, message);
     } else if (message->type == GF_RPC_VOTE && (message->kind & GF_VOTE_PRE)) {

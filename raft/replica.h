@@ -21,6 +21,7 @@ struct gf_journal_options;
 struct gf_follower {
     struct gf_lane *lane; /* or NULL */
     uint64_t id;          /* of the node that was connected last */
+    uint64_t heard_tick;  /* of its last message; or 0 */
     /* While the group leads: */
     uint64_t next;      /* index to send; 0: the node has yet to say where its log stands */
     uint64_t match;     /* index that its disk has */
@@ -36,6 +37,9 @@ struct gf_replica {
     bool holds;             /* some follower has a held message */
     bool is_wiped;          /* the owner has yet to be told to forget the partition */
     bool is_loading;        /* it has not caught up since then */
+    bool is_ahead;          /* the owner's data has changes that may never be committed */
+    bool lacks_quorum;      /* it leads, but no majority has answered for an election timeout */
+    uint32_t answered;      /* a bit for each seat that has answered since the leader checked */
     uint32_t leader;        /* seat; or GF_NO_SEAT */
     uint32_t silence;       /* ticks since the leader was heard; of a leader: since it checked */
     uint32_t patience;      /* ticks until it stands for election */
@@ -114,6 +118,8 @@ struct gf_replicas {
     bool needs_room;
     uint64_t tenure;
     uint64_t tick;
+    uint64_t tick_ns;    /* when it was */
+    uint64_t woken_tick; /* the first one after this core last stood still; or 0 */
     uint64_t seed;
     uint32_t jitter; /* ticks; drawn at each tick, so that all groups campaign together */
     size_t kept_size;
@@ -162,7 +168,8 @@ static inline void gf_replicas_flush(struct gf_replicas *set)
 /* gf_replica_is_established - it leads, and knows all that is committed (Raft, section 5.4.2). */
 static inline bool gf_replica_is_established(const struct gf_replica *replica)
 {
-    return replica->leads && replica->history.commit_index >= replica->leader_commit;
+    return replica->leads && !replica->lacks_quorum &&
+           replica->history.commit_index >= replica->leader_commit;
 }
 
 /* gf_replica_known_commit - the last index that it knows to be committed, here or at its leader. */

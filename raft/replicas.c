@@ -43,14 +43,16 @@ static void commit_note(struct gf_replica *replica)
  * has come meanwhile. If it is still behind after that, it counts as slow. */
 static void loading_tick(struct gf_replica *replica)
 {
+    uint64_t own = replica->history.commit_index;
+    uint64_t goal = replica->leader_commit > own ? replica->leader_commit : own;
+
     if (!replica->is_loading || replica->is_wiped || replica->leader_commit == 0)
         return;
     if (replica->played >= replica->loading_goal) {
-        replica->loading_goal = replica->leader_commit;
+        replica->loading_goal = goal;
         replica->loading_passes++;
     }
-    replica->is_loading =
-        replica->played < replica->leader_commit && replica->loading_passes <= LOADING_PASSES;
+    replica->is_loading = replica->played < goal && replica->loading_passes <= LOADING_PASSES;
 }
 
 static void lag_tick(struct gf_replica *replica)
@@ -113,6 +115,7 @@ static void group_tick(struct gf_replica *replica)
 
 static void ticker_start(struct gf_replicas *set)
 {
+    set->tick_ns = set->core->now_ns;
     gf_timer_start(set->core, &set->ticker,
                    (uint64_t)set->options.election_timeout_ms * 1000000u / GF_ELECTION_TICKS);
 }
@@ -124,6 +127,8 @@ static void ticker_fired(struct gf_timer *timer)
     if (set->is_stale)
         return;
     set->tick++;
+    if (set->core->now_ns - set->tick_ns > set->options.election_timeout_ms * UINT64_C(1000000))
+        set->woken_tick = set->tick;
     set->jitter = (uint32_t)(gf_random_next(&set->seed) % JITTER_TICKS);
     flow_tick(set);
     lanes_visit(set, gf_lane_tick);

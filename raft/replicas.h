@@ -7,8 +7,12 @@
  *   serving   All groups lead. The owner runs commands first, and appends them through the journal.
  *             Its data is ahead of the log. A batch is settled when a majority has all of it.
  *
+ * While the core serves, a group that hears no majority keeps its term: the batch in flight can
+ * still be committed, and the owner decides how long to wait (gf_standing.lacks_quorum).
+ *
  * If a group stops leading while the core serves, no batch is settled any more. The owner gives up
- * (gf_journal_abandon), and plays the whole log again (gf_replicas_rewind).
+ * (gf_journal_abandon). When it resigns, the groups whose data is ahead of their committed entries
+ * are played again from the start. The others go on from where they are.
  */
 #pragma once
 
@@ -30,6 +34,8 @@ struct gf_replicas_options {
     /* This node becomes the only member, and all of its log counts. For a node that grows into a
      * cluster, or that has lost the majority for good. */
     bool alone;
+    /* Whether the owner had changed its data when it appended this entry. */
+    bool (*changes_data)(struct gf_bytes entry);
     /* The owner's; they are deferred (GF_PHASE_WORK) when ... */
     struct gf_op *playable; /* ... gf_replicas_next has something again */
     struct gf_op *changed;  /* ... a group has another leader; or NULL  */
@@ -55,6 +61,7 @@ bool gf_replicas_next(struct gf_replicas *replicas, struct gf_play *ret_play);
 
 /* gf_replicas_rewind - all groups are played again, beginning with EMPTY or CUT. */
 void gf_replicas_rewind(struct gf_replicas *replicas);
+void gf_replicas_rewind_group(struct gf_replicas *replicas, uint16_t group);
 
 /* gf_replicas_confirm - appends an empty entry to all groups, which lead. A leader that is cut off
  * takes a while to notice; one that gets this committed still led at the time of the call. */
@@ -72,6 +79,7 @@ struct gf_course {
     uint32_t first_seat; /* group 0 is handed to this seat; or GF_NO_SEAT */
     uint32_t rest_seat;  /* the same for all other groups                 */
     uint32_t rank;       /* nodes stand for election in this order, from 0 */
+    bool abstains;       /* ... but this one only against a candidate with a worse log */
     /* The id that belongs in each seat. It becomes a voter, in place of any other. 0: no change. */
     uint64_t members[GF_SEATS_MAX];
     uint64_t forgotten; /* an id that is to be no member any more; or 0 */
@@ -84,6 +92,7 @@ struct gf_standing {
     uint64_t tenure; /* changes whenever a group begins or stops leading */
     bool leads_any;
     bool leads_all;     /* ... each with a committed entry of its own term */
+    bool lacks_quorum;  /* a group leads, but no majority answers it */
     bool has_played;    /* all that is committed; in groups that lead, all that there is */
     bool is_loading;    /* the log is being played from its start */
     bool is_incomplete; /* a log is empty, or begins with a rewrite whose end it lacks */
@@ -93,8 +102,11 @@ struct gf_standing {
     bool is_stale;      /* this disk lacks entries that it has acknowledged: it is an old copy */
     uint64_t lag_ms;    /* how long the oldest committed entry has waited to arrive and be played */
     uint64_t offset;    /* entries applied, in all groups */
-    uint32_t voters;    /* a bit for each seat that has a voter in every group */
-    uint32_t heirs;     /* ... whose node is close behind this one in every group that leads */
+    uint64_t unplayed;  /* entries that are committed here, and not applied */
+    uint64_t backlog;   /* the same, with those that have yet to arrive */
+    uint32_t loading_count; /* groups that are being played from their start */
+    uint32_t voters;        /* a bit for each seat that has a voter in every group */
+    uint32_t heirs;         /* ... whose node is close behind this one in every group that leads */
     /* Of group 0, if it lives here: */
     uint64_t first_term;
     uint32_t first_leader;            /* seat; or GF_NO_SEAT */

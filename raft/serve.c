@@ -5,11 +5,6 @@
 
 #define COPY_SIZE_MAX (2u << 20) /* the journal reuses the memory of smaller entries */
 
-static bool is_in_office(const struct gf_replicas *set)
-{
-    return set->serves && set->tenure == set->served_tenure;
-}
-
 static void settle_done(struct gf_op *op, int result)
 {
     struct gf_replicas *set = gf_container(op, struct gf_replicas, settle);
@@ -28,10 +23,27 @@ void gf_serve_begin(struct gf_replicas *set)
         set->groups[i].is_loading = false;
 }
 
+static void entry_lose(struct gf_replica *replica, struct gf_bytes entry)
+{
+    replica->is_ahead = replica->is_ahead || replica->set->options.changes_data(entry);
+}
+
+/* An entry that was committed after another group had stopped leading may have left memory. */
+void gf_serve_give_up(struct gf_replica *replica)
+{
+    const struct gf_kept *entry = gf_history_find(&replica->history, replica->awaited);
+
+    if (entry)
+        entry_lose(replica, gf_kept_payload(entry));
+    else
+        replica->is_ahead |= replica->awaited != 0;
+    replica->awaited = 0;
+}
+
 void gf_serve_cancel(struct gf_replicas *set)
 {
     for (uint32_t i = 0; i < set->groups_count; i++)
-        set->groups[i].awaited = 0;
+        gf_serve_give_up(&set->groups[i]);
     set->served_tenure = UINT64_MAX;
     set->awaited_count = 0;
     set->confirmed = 0;
@@ -42,8 +54,12 @@ void gf_serve_end(struct gf_replicas *set)
 {
     GF_ASSERT(set->awaited_count == 0);
     set->serves = false;
-    for (uint32_t i = 0; i < set->groups_count; i++)
-        gf_play_offer(&set->groups[i]);
+    for (uint32_t i = 0; i < set->groups_count; i++) {
+        if (set->groups[i].is_ahead)
+            gf_play_wipe(&set->groups[i]);
+        else
+            gf_play_offer(&set->groups[i]);
+    }
 }
 
 /* ---- entries --------------------------------------------------------------------------------- */
@@ -55,8 +71,10 @@ void gf_serve_add(struct gf_replica *replica, uint8_t flags, struct gf_buf *payl
     uint8_t kind = GF_ENTRY_COMMAND | flags;
     struct gf_kept *entry;
 
-    if (!is_in_office(replica->set))
+    if (!gf_serve_is_in_office(replica->set)) {
+        entry_lose(replica, bytes);
         return;
+    }
     entry = bytes.size > COPY_SIZE_MAX ? gf_kept_take(kind, replica->history.term, payload)
                                        : gf_kept_copy(kind, replica->history.term, bytes);
     entry->position = position;
@@ -69,7 +87,7 @@ void gf_serve_committed(struct gf_replica *replica)
 {
     struct gf_replicas *set = replica->set;
 
-    if (!is_in_office(set))
+    if (!gf_serve_is_in_office(set))
         return;
     replica->played = replica->history.commit_index; /* they ran before they were appended */
     if (replica->awaited == 0 || replica->history.commit_index < replica->awaited)
@@ -89,7 +107,7 @@ static bool reaches(const struct gf_group_history *history, uint64_t index, uint
 
 uint32_t gf_replicas_copies(const struct gf_replicas *replicas, uint64_t position)
 {
-    uint32_t seats = is_in_office(replicas) ? (1u << GF_SEATS_MAX) - 1 : 0;
+    uint32_t seats = gf_serve_is_in_office(replicas) ? (1u << GF_SEATS_MAX) - 1 : 0;
 
     for (uint32_t i = 0; i < replicas->groups_count; i++) {
         const struct gf_replica *replica = &replicas->groups[i];
@@ -112,7 +130,7 @@ bool gf_replicas_has_stored(const struct gf_replicas *replicas, uint64_t positio
         if (!reaches(history, history->persisted_index, position))
             return false;
     }
-    return is_in_office(replicas) && position <= replicas->position;
+    return gf_serve_is_in_office(replicas) && position <= replicas->position;
 }
 
 /* ---- questions ------------------------------------------------------------------------------- */
@@ -134,7 +152,7 @@ void gf_serve_confirmed(struct gf_replica *replica, uint64_t peer, uint64_t ques
     struct gf_replicas *set = replica->set;
     const struct gf_members *members = &replica->history.members;
 
-    if (!is_in_office(set) || set->confirmed == 0 || question != set->position ||
+    if (!gf_serve_is_in_office(set) || set->confirmed == 0 || question != set->position ||
         replica != &set->groups[0] || !gf_members_votes(members, peer))
         return;
     set->confirmed |= 1u << gf_seat_of(peer);
@@ -146,7 +164,7 @@ void gf_serve_confirmed(struct gf_replica *replica, uint64_t peer, uint64_t ques
 
 void gf_serve_send(struct gf_replicas *set, uint64_t position)
 {
-    if (!is_in_office(set))
+    if (!gf_serve_is_in_office(set))
         return;
     set->position = position;
     if (set->awaited_count > 0)
@@ -159,6 +177,6 @@ void gf_serve_send(struct gf_replicas *set, uint64_t position)
 void gf_serve_tick(struct gf_replicas *set)
 {
     gf_serve_confirmed(&set->groups[0], set->options.id, set->position);
-    if (is_in_office(set) && set->confirmed != 0)
+    if (gf_serve_is_in_office(set) && set->confirmed != 0)
         question_send(set);
 }

@@ -12,10 +12,20 @@
 void gf_serve_begin(struct gf_replicas *set);
 /* gf_serve_cancel - nothing is appended or settled any more. */
 void gf_serve_cancel(struct gf_replicas *set);
+/* gf_serve_end - the groups play again: from their start, if they are ahead. */
 void gf_serve_end(struct gf_replicas *set);
 
+/* gf_serve_is_in_office - the core serves, and all its groups have led ever since it began. */
+static inline bool gf_serve_is_in_office(const struct gf_replicas *set)
+{
+    return set->serves && set->tenure == set->served_tenure;
+}
+
+/* gf_serve_give_up - the group's entry in flight, if there is one, counts as lost. */
+void gf_serve_give_up(struct gf_replica *replica);
+
 /* gf_serve_add - an entry of the next batch. gf_serve_send - that batch is complete; the owner's
- * `committed` follows. Both do nothing once a group has stopped leading. A large `payload` loses
+ * `committed` follows. Nothing is sent once a group has stopped leading. A large `payload` loses
  * its memory to the entry. */
 void gf_serve_add(struct gf_replica *replica, uint8_t flags, struct gf_buf *payload,
                   uint64_t position);

@@ -62,6 +62,7 @@ static void standing_add(struct gf_standing *standing, const struct gf_replica *
 
     standing->leads_any |= replica->leads;
     standing->leads_all &= gf_replica_is_established(replica);
+    standing->lacks_quorum |= replica->lacks_quorum;
     standing->has_played &= !replica->is_wiped && replica->played >= end;
     standing->has_quorum &= has_quorum(replica);
     standing->is_loading |= replica->is_loading;
@@ -72,6 +73,9 @@ static void standing_add(struct gf_standing *standing, const struct gf_replica *
     if (lag_ms_of(replica) > standing->lag_ms)
         standing->lag_ms = lag_ms_of(replica);
     standing->offset += replica->played;
+    standing->unplayed += history->commit_index - replica->played;
+    standing->backlog += gf_replica_known_commit(replica) - replica->played;
+    standing->loading_count += replica->is_loading;
     standing->voters &= voters_of(replica);
     standing->heirs &= standing->voters & heirs_of(replica);
 }

@@ -79,6 +79,7 @@ gf_library(shards
   cluster/round.c
   cluster/sentinel_events.c
   cluster/supervisor.c
+  cluster/rebuild.c
 
   scripts/batch.c
   scripts/call.c
@@ -182,6 +183,7 @@ gf_library(shards
   log/open_joints.c
   log/progress.c
   log/promise.c
+  log/ahead.c
   log/read_ahead.c
   log/record.c
   log/replay.c

@@ -5,6 +5,7 @@
 #include "raft/replicas.h"
 #include "shards/cluster/office.h"
 #include "shards/forward/gate.h"
+#include "shards/log/ahead.h"
 #include "shards/peers/peers.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -56,6 +57,7 @@ static void replicas_start(struct gf_worker *worker, struct gf_op *changed)
         .election_timeout_ms = (uint32_t)worker->settings.cluster_election_timeout,
         .entry_size_max = server->memory_size > 0 ? server->memory_size : UINT32_MAX,
         .alone = server->charter.alone,
+        .changes_data = gf_ahead_entry_changes,
         .playable = &worker->apply.playable,
         .changed = changed,
     };

@@ -7,6 +7,7 @@
 #include "shards/cluster/outlook.h"
 #include "shards/cluster/policy.h"
 #include "shards/cluster/supervisor.h"
+#include "shards/cluster/rebuild.h"
 #include "shards/log/verdicts.h"
 #include "shards/peers/peers.h"
 #include "shards/server.h"
@@ -15,9 +16,11 @@
 #define REST_MAX_NS 50000000u /* between two rounds */
 #define REST_MIN_NS 250000u   /* ... while clients wait for the next state */
 /* In election timeouts: */
-#define YIELD_LIMIT 2u /* for commands to end, and again for their entries to be committed */
-#define STOP_LIMIT 3u  /* for the others to take over */
-#define RETRY_REST 10u /* of an unfit leader, between two attempts to hand over */
+#define YIELD_LIMIT 2u     /* for commands to end, and again for their entries to be committed */
+#define STOP_LIMIT 3u      /* for the others to take over */
+#define BLOCK_LIMIT 2u     /* for which a suspended leader may keep followers from an election */
+#define SUSPEND_LIMIT 120u /* for which it keeps its uncommitted changes from READONLY clients */
+#define RETRY_REST 10u     /* of an unfit leader, between two attempts to hand over */
 
 enum state {
     STARTING,
@@ -25,6 +28,7 @@ enum state {
     JUDGING,
     TAKING,
     LEADING,
+    SUSPENDED,
     YIELDING,
     DEPOSED,
     UNWINDING,
@@ -41,10 +45,12 @@ struct gf_office {
     uint64_t hurry_ns;    /* when something last happened */
     uint64_t yielded_ns;  /* when it last tried to; or 0 */
     uint64_t gave_up_ns;  /* when yielding last failed; or 0 */
+    uint64_t alone_ns;    /* while suspended: when the others last could not elect anybody */
     uint32_t heir;        /* seat; or GF_NO_SEAT */
     uint64_t forgotten;
     bool was_drained; /* in the round before */
     bool is_poked;    /* during the round */
+    struct gf_rebuild rebuild;
     struct gf_round round;
     struct gf_round_report report;
     struct gf_timer rest; /* idle during a round */
@@ -222,6 +228,32 @@ static bool is_drained(struct gf_office *office)
     return was_drained && office->report.is_drained;
 }
 
+static enum gf_order suspend(struct gf_office *office)
+{
+    GF_ASSERT(office->state == LEADING || office->state == YIELDING);
+    gf_log_line(GF_LOG_WARNING, "cluster: this node hears no majority, and takes no requests");
+    office->heir = GF_NO_SEAT;
+    office->alone_ns = now_ns(office);
+    return enter_as(office, SUSPENDED, GF_ROLE_SUSPENDED);
+}
+
+/* With nothing uncommitted, it loses nothing by following, and can answer READONLY clients. */
+static enum gf_order after_suspended(struct gf_office *office)
+{
+    const struct gf_view *view = &office->round.view;
+    bool is_idle = office->report.is_drained && office->report.is_settled;
+
+    if (!office->report.standing.lacks_quorum)
+        return enter_as(office, LEADING, GF_ROLE_LEADER);
+    if (!gf_policy_others_can_elect(view))
+        office->alone_ns = now_ns(office);
+    if (office->stopping_ns != 0 || gf_policy_is_outdated(view) ||
+        is_past(office, office->alone_ns, BLOCK_LIMIT) ||
+        is_past(office, office->since_ns, is_idle ? 1 : SUSPEND_LIMIT))
+        return depose(office, "it has lost its majority");
+    return GF_ORDER_REPORT;
+}
+
 static enum gf_order after_yielding(struct gf_office *office)
 {
     if (is_drained(office))
@@ -266,6 +298,8 @@ static enum gf_order after_closing(struct gf_office *office)
 static enum gf_order after_resigning(struct gf_office *office)
 {
     office->forgotten = 0;
+    if (office->round.view.role == GF_ROLE_DEPOSED)
+        gf_rebuild_announce(office->worker, &office->report.standing);
     return enter_as(office, FOLLOWING, GF_ROLE_FOLLOWER);
 }
 
@@ -276,7 +310,7 @@ static enum gf_order (*const deciders[])(struct gf_office *office) = {
     [STARTING] = after_starting,   [FOLLOWING] = after_following, [JUDGING] = after_judging,
     [TAKING] = after_taking,       [LEADING] = after_leading,     [YIELDING] = after_yielding,
     [DEPOSED] = after_deposed,     [UNWINDING] = after_unwinding, [CLOSING] = after_closing,
-    [RESIGNING] = after_resigning,
+    [RESIGNING] = after_resigning, [SUSPENDED] = after_suspended,
 };
 
 static enum gf_order decide(struct gf_office *office)
@@ -288,6 +322,9 @@ static enum gf_order decide(struct gf_office *office)
         return depose(office, "it has lost its majority");
     if (is_in_office && office->report.is_stuck && office->round.view.lacks_disks)
         return depose(office, "no majority of disks takes its writes");
+    if (office->report.standing.lacks_quorum &&
+        (office->state == LEADING || office->state == YIELDING))
+        return suspend(office);
     return deciders[office->state](office);
 }
 
@@ -308,7 +345,7 @@ static void round_start(struct gf_timer *timer)
     struct gf_round *round = &office->round;
 
     gf_outlook_renew(office->worker, &round->view, &office->report);
-    round->course = gf_policy_course(&round->view, office->heir);
+    round->course = gf_policy_course(&round->view, &office->report.standing, office->heir);
     if (office->forgotten != 0 && round->view.seats[gf_seat_of(office->forgotten)].connected)
         office->forgotten = 0;
     round->course.forgotten = office->forgotten;
@@ -332,6 +369,7 @@ static void round_done(struct gf_worker *worker, struct gf_fanout *fanout)
     gf_outlook_renew(worker, &office->round.view, &office->report);
     gf_outlook_set_clock(worker, &office->report, office->state < TAKING);
     gf_supervisor_tell(worker, &office->supervisor);
+    gf_rebuild_look(worker, &office->rebuild, &office->report.standing);
     office->round.order = decide(office);
     office->is_poked |= own_seat(office)->status.first_leader != before.first_leader ||
                         office->round.view.leader != leader_before;

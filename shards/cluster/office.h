@@ -3,6 +3,9 @@
  * The office lives on core 0. In each round it sends an order to all cores, and gets their reports
  * (round.h). The next state follows from those:
  *
+ *                                                      SUSPENDED
+ *                                                          ^ | a majority answers again
+ *                                                          | v
  *   STARTING --> FOLLOWING --> (JUDGING) --> TAKING --> LEADING <--> YIELDING
  *                    ^                                     |            | nothing is under way
  *                    |                     a group is lost v            v
@@ -10,7 +13,10 @@
  *                    '---------------- RESIGNING <----------------------'
  *
  * A node that yields has all its changes committed, and follows with the data that it has. One that
- * is deposed may have run commands that the log will never have, so it rebuilds its data.
+ * is deposed may have run commands that the log will never have, so it rebuilds their partitions.
+ *
+ * A leader that hears no majority is SUSPENDED: it takes no requests, but keeps its terms and its
+ * uncommitted changes. It is deposed when it is in the way of another, or has waited too long.
  *
  * On close: a leader yields first. The ordinary shutdown begins when the node has left.
  */

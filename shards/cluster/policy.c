@@ -83,16 +83,51 @@ static uint32_t rank_find(const struct gf_view *view)
                                         (gf_policy_is_unfit(own) ? fit | lower : fit & lower));
 }
 
-struct gf_course gf_policy_course(const struct gf_view *view, uint32_t heir)
+/* A node with entries to apply could not serve any sooner if it were elected now. But it would
+ * depose a leader that has only paused, and may be the last node with all its data. */
+static bool cannot_serve(const struct gf_view *view, const struct gf_standing *standing)
+{
+    return standing->unplayed > 0 || (view->seats[view->self].status.flags & GF_NODE_BROKEN);
+}
+
+struct gf_course gf_policy_course(const struct gf_view *view, const struct gf_standing *standing,
+                                  uint32_t heir)
 {
     struct gf_course course = {
-        .first_seat = heir, .rest_seat = gatherer_find(view), .rank = rank_find(view)};
+        .first_seat = heir,
+        .rest_seat = gatherer_find(view),
+        .rank = rank_find(view),
+        .abstains = cannot_serve(view, standing),
+    };
 
     for (uint32_t i = 0; i < view->seats_count; i++) {
         if (view->seats[i].connected && !view->seats[i].contested)
             course.members[i] = view->seats[i].id;
     }
     return course;
+}
+
+bool gf_policy_is_outdated(const struct gf_view *view)
+{
+    for (uint32_t i = 0; i < view->seats_count; i++) {
+        if (view->seats[i].connected &&
+            view->seats[i].status.term > view->seats[view->self].status.term)
+            return true;
+    }
+    return false;
+}
+
+/* A node that has yet to open its log cannot vote. */
+bool gf_policy_others_can_elect(const struct gf_view *view)
+{
+    uint32_t seats = 0;
+
+    for (uint32_t i = 0; i < view->seats_count; i++) {
+        if (view->seats[i].connected)
+            seats |= 1u << i | view->seats[i].links;
+    }
+    seats &= view->voters & ~seats_find(view, GF_NODE_INCOMPLETE, 0);
+    return __builtin_popcount(seats) > __builtin_popcount(view->voters) / 2;
 }
 
 bool gf_policy_throttles(const struct gf_view *view)

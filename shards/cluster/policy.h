@@ -18,7 +18,13 @@ bool gf_policy_is_unfit(const struct gf_seat_view *seat);
 uint32_t gf_policy_heir(const struct gf_view *view, uint32_t candidates);
 
 /* gf_policy_course - heir: who is to get group 0; or GF_NO_SEAT. */
-struct gf_course gf_policy_course(const struct gf_view *view, uint32_t heir);
+struct gf_course gf_policy_course(const struct gf_view *view, const struct gf_standing *standing,
+                                  uint32_t heir);
+
+/* For a leader that hears no majority. gf_policy_is_outdated - a peer knows a later term.
+ * gf_policy_others_can_elect - a majority is within reach of this node or of its peers. */
+bool gf_policy_is_outdated(const struct gf_view *view);
+bool gf_policy_others_can_elect(const struct gf_view *view);
 
 /* gf_policy_throttles - some follower applies entries too slowly, and none fast enough.
  * gf_policy_lacks_disks - without the nodes whose disks are bad, there is no majority. */

@@ -5,6 +5,7 @@
 #include "shards/cluster/sentinel_events.h"
 #include "shards/forward/gate.h"
 #include "shards/log/compact_room.h"
+#include "shards/log/ahead.h"
 #include "shards/log/promise.h"
 #include "shards/log/verdicts.h"
 #include "shards/peers/peers.h"
@@ -29,9 +30,19 @@ static void serve(struct gf_worker *worker, struct gf_round_core *core)
     gf_apply_pause(worker);
     gf_journal_serve(worker->durable.journal);
     worker->durable.sync = worker->view.serves_sync;
+    worker->durable.promise = (struct gf_promise){0};
+    gf_ahead_begin(worker);
     gf_record_start(worker);
     gf_heat_tick(worker);
     gf_compact_start(worker);
+}
+
+static void abandon(struct gf_worker *worker, struct gf_round_core *core)
+{
+    if (!core->is_abandoned)
+        core->promised_ms = worker->durable.promise.committed_ms;
+    core->is_abandoned = true;
+    gf_journal_abandon(worker->durable.journal);
 }
 
 static void writing_stop(struct gf_worker *worker)
@@ -48,7 +59,7 @@ static void resign(struct gf_worker *worker, struct gf_round_core *core)
     gf_journal_resign(worker->durable.journal);
     gf_apply_resume(worker);
     if (core->is_abandoned)
-        gf_replicas_rewind(worker->durable.replicas);
+        gf_ahead_rewind_expired(worker, core->promised_ms);
     core->serves = false;
     core->is_abandoned = false;
 }
@@ -90,8 +101,7 @@ static void order_run(struct gf_worker *worker, struct gf_round *round, struct g
         gf_journal_freeze(worker->durable.journal);
         break;
     case GF_ORDER_ABANDON:
-        core->is_abandoned = true;
-        gf_journal_abandon(worker->durable.journal);
+        abandon(worker, core);
         break;
     case GF_ORDER_CLOSE:
         writing_stop(worker);
@@ -187,7 +197,7 @@ void gf_round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
         .standing.first_leader = GF_NO_SEAT,
         .flags = GF_NODE_LOADING | GF_NODE_INCOMPLETE,
         .is_drained =
-            (role == GF_ROLE_YIELDING || role == GF_ROLE_DEPOSED) && gf_gate_is_drained(worker),
+            role != GF_ROLE_LEADER && role != GF_ROLE_FOLLOWER && gf_gate_is_drained(worker),
         .may_stop = atomic_load(&worker->server->stopping) != 0 && gf_gate_may_stop(worker),
     };
     if (!worker->durable.open)
@@ -201,12 +211,16 @@ static void standing_add(struct gf_standing *sum, const struct gf_standing *core
 {
     sum->leads_any |= core->leads_any;
     sum->leads_all &= core->leads_all;
+    sum->lacks_quorum |= core->lacks_quorum;
     sum->is_current &= core->is_current;
     sum->is_voter &= core->is_voter;
     sum->has_quorum &= core->has_quorum;
     sum->is_stale |= core->is_stale;
     sum->lag_ms = core->lag_ms > sum->lag_ms ? core->lag_ms : sum->lag_ms;
     sum->offset += core->offset;
+    sum->unplayed += core->unplayed;
+    sum->backlog += core->backlog;
+    sum->loading_count += core->loading_count;
     sum->voters &= core->voters;
     sum->heirs &= core->heirs;
 }

@@ -44,11 +44,12 @@ struct gf_round_core {
     uint64_t tenure; /* as pinned */
     bool serves;
     bool is_abandoned;
-    uint64_t written;    /* batches on its disk */
-    uint64_t waiting;    /* bytes for it; a large batch takes many writes */
-    uint64_t written_ns; /* when the disk last made progress, or nothing was waiting */
-    uint64_t settled;    /* batches on a majority's disks */
-    uint64_t settled_ns; /* when that last grew, or nothing was waiting */
+    uint64_t promised_ms; /* ... and what it had committed of its promise by then */
+    uint64_t written;     /* batches on its disk */
+    uint64_t waiting;     /* bytes for it; a large batch takes many writes */
+    uint64_t written_ns;  /* when the disk last made progress, or nothing was waiting */
+    uint64_t settled;     /* batches on a majority's disks */
+    uint64_t settled_ns;  /* when that last grew, or nothing was waiting */
 };
 
 struct gf_round {

@@ -95,8 +95,10 @@ static void change_role(struct gf_gate *gate, enum gf_role role)
         sweep_fired(&gate->sweep);
         break;
     case GF_ROLE_DEPOSED:
+    case GF_ROLE_SUSPENDED:
         conns_each(worker, cut_off_if_waiting);
-        sweep_fired(&gate->sweep);
+        if (role == GF_ROLE_DEPOSED)
+            sweep_fired(&gate->sweep);
         break;
     }
 }

@@ -9,11 +9,11 @@
 void gf_gate_start(struct gf_worker *worker);
 void gf_gate_stop(struct gf_worker *worker);
 
-/* gf_gate_look - worker->view has been renewed. When this returns in the role GF_ROLE_DEPOSED, no
- * answer or push that is under way can reach a client of this core any more. */
+/* gf_gate_look - worker->view has been renewed. When this returns on a node that is deposed or
+ * suspended, no answer or push that is under way can reach a client of this core any more. */
 void gf_gate_look(struct gf_worker *worker);
 
-/* gf_gate_is_drained - while it yields or is deposed: nothing that this core has admitted can
+/* gf_gate_is_drained - while it leaves office: nothing that this core has admitted can
  * still use data, on any core. */
 bool gf_gate_is_drained(const struct gf_worker *worker);
 

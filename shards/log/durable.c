@@ -10,7 +10,6 @@
 #include "core/log.h"
 #include "shards/log/compact.h"
 #include "shards/log/compact_room.h"
-#include "shards/log/promise.h"
 #include "shards/map/command_run.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -76,6 +75,8 @@ static void durable_settled(struct gf_journal_owner *owner)
             settle->done(worker, settle);
         }
     }
+    if (durable->replicas)
+        gf_promise_settled(worker);
     gf_epochs_limit(worker);
     if (has_news(durable))
         gf_durable_look(worker);

@@ -28,6 +28,7 @@
 #include "core/list.h"
 #include "core/timer.h"
 #include "raft/journal.h"
+#include "shards/log/promise.h"
 
 struct gf_command;
 struct gf_run;
@@ -80,9 +81,9 @@ struct gf_durable {
     _Atomic uint64_t settled_shared;          /* the same, for other cores */
     _Atomic uint64_t rewriting_ns;            /* when a rewrite last ran here, for other cores */
     struct gf_list waits[GF_DURABLE_BATCHES]; /* gf_settle.link, by position */
-    uint64_t *marks;      /* by hash of key: position of the last change; owned */
-    uint64_t changed;     /* position of the last change of several keys, or all */
-    uint64_t promised_ms; /* in a cluster: see promise.h */
+    uint64_t *marks;           /* by hash of key: position of the last change; owned */
+    uint64_t changed;          /* position of the last change of several keys, or all */
+    struct gf_promise promise; /* in a cluster */
 };
 
 /* gf_durable_init - all but the journal. A node of a cluster opens that by itself. */

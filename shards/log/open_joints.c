@@ -5,6 +5,7 @@
 #include "core/assert.h"
 #include "shards/log/joint_commit.h"
 #include "shards/log/record.h"
+#include "shards/log/replay_joint.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -180,8 +181,12 @@ void gf_open_joints_stop(struct gf_worker *worker)
     gf_list_splice_back(&open->decided, &open->undecided);
     while ((link = gf_list_pop_front(&open->decided)))
         gf_free(GF_MEMORY_LOG, share_of(link));
-    for (uint32_t i = 0; i < worker->server->router.partitions_count; i++)
-        gf_outcomes_deinit(&open->partitions[i].outcomes);
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        struct gf_outcomes *replayed = gf_replay_outcomes(&worker->replay, worker->owned[i]);
+
+        gf_outcomes_deinit(replayed);
+        *replayed = open->partitions[worker->owned[i]].outcomes;
+    }
     gf_free(GF_MEMORY_OTHER, open);
     worker->record.open_joints = NULL;
 }

@@ -13,17 +13,28 @@ static void clock_log(struct gf_worker *worker, uint16_t partition, uint64_t tim
 
 static void promise_make(struct gf_worker *worker)
 {
-    worker->durable.promised_ms =
+    struct gf_promise *promise = &worker->durable.promise;
+
+    promise->until_ms =
         gf_core_now_ms(worker->core) + worker->settings.cluster_election_timeout / LEAD_PART;
-    clock_log(worker, worker->owned[0], worker->durable.promised_ms);
+    clock_log(worker, worker->owned[0], promise->until_ms);
+    promise->position = gf_journal_position(worker->durable.journal);
 }
 
 void gf_promise_renew(struct gf_worker *worker)
 {
     /* Another core may have read a borrowed key in a turn that began after this one. */
     gf_core_read_clocks(worker->core);
-    if (worker->record.on && gf_core_now_ms(worker->core) > worker->durable.promised_ms)
+    if (worker->record.on && gf_core_now_ms(worker->core) > worker->durable.promise.until_ms)
         promise_make(worker);
+}
+
+void gf_promise_settled(struct gf_worker *worker)
+{
+    struct gf_promise *promise = &worker->durable.promise;
+
+    if (worker->durable.settled >= promise->position)
+        promise->committed_ms = promise->until_ms;
 }
 
 void gf_promise_restate(struct gf_worker *worker, uint16_t partition)
@@ -38,7 +49,6 @@ void gf_promise_end(struct gf_worker *worker)
 {
     clock_log(worker, worker->owned[0], gf_core_now_ms(worker->core));
     gf_clock_watch_logged(&worker->clock_watch, gf_core_now_ms(worker->core));
-    worker->durable.promised_ms = 0;
 }
 
 uint64_t gf_promise_logged_ms(const struct gf_worker *worker)

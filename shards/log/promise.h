@@ -14,8 +14,16 @@
 
 struct gf_worker;
 
-/* gf_promise_renew - a batch is about to leave. */
+/* Of one core that leads; zeroed when it takes office. */
+struct gf_promise {
+    uint64_t until_ms;     /* of its last CLOCK step                       */
+    uint64_t position;     /* of the journal, at which that is committed   */
+    uint64_t committed_ms; /* no later leader begins with an earlier clock */
+};
+
+/* gf_promise_renew - a batch is about to leave. gf_promise_settled - one is settled. */
 void gf_promise_renew(struct gf_worker *worker);
+void gf_promise_settled(struct gf_worker *worker);
 
 /* gf_promise_restate - a rewrite of this partition has begun. */
 void gf_promise_restate(struct gf_worker *worker, uint16_t partition);

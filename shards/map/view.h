@@ -17,6 +17,7 @@ enum gf_role {
     GF_ROLE_FOLLOWER,  /* it passes them on, if there is a leader                    */
     GF_ROLE_YIELDING,  /* it finishes those under way; new ones wait for who is next */
     GF_ROLE_DEPOSED,   /* no answer that is under way may leave; new requests wait   */
+    GF_ROLE_SUSPENDED, /* the same, but its commands still count, and it may lead on */
 };
 
 /* A pulse has room for 24 of them (peers/frame.c). */

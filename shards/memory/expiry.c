@@ -38,21 +38,36 @@ static double keys_per_slice(const struct gf_keyspace *keyspace)
     return lines > SLICE_BUCKETS ? count * SLICE_BUCKETS / lines : count;
 }
 
+/* A leader may have been replaced without knowing it, and must then rebuild what it has freed
+ * beyond its committed promise (log/ahead.h). It risks that only for the removal that begins a
+ * batch, and so renews the promise. */
+static uint64_t leader_time_ms(const struct gf_worker *worker)
+{
+    const struct gf_durable *durable = &worker->durable;
+    uint64_t now_ms = gf_core_now_ms(worker->core);
+
+    if (!durable->replicas || !worker->record.on || now_ms <= durable->promise.committed_ms ||
+        gf_journal_position(durable->journal) == durable->settled)
+        return now_ms;
+    return durable->promise.committed_ms;
+}
+
 /* No command that is under way, or yet to be applied, sees a time before this one. */
 static uint64_t safe_time_ms(const struct gf_worker *worker, uint16_t id)
 {
     uint64_t until_ms = gf_locks_held_since(&worker->locks, id, gf_core_now_ms(worker->core));
+    uint64_t limit_ms =
+        gf_worker_follows(worker) ? worker->replay.logs[id].expired_ms : leader_time_ms(worker);
 
-    if (gf_worker_follows(worker) && worker->replay.logs[id].expired_ms < until_ms)
-        return worker->replay.logs[id].expired_ms;
-    return until_ms;
+    return limit_ms < until_ms ? limit_ms : until_ms;
 }
 
 /* A leader frees only what it can tell its successor about, whose clock may be behind. */
 static bool must_keep_all(const struct gf_worker *worker)
 {
     return gf_view_is_cluster(&worker->view) && worker->record.on &&
-           (gf_journal_room(worker->durable.journal) != SIZE_MAX || worker->shutdown.since_ms != 0);
+           (gf_journal_room(worker->durable.journal) != SIZE_MAX ||
+            worker->shutdown.since_ms != 0 || worker->view.role == GF_ROLE_DEPOSED);
 }
 
 static bool partition_search(struct gf_worker *worker, struct gf_partition *partition)

@@ -46,6 +46,11 @@ void replica_connect(struct replica_fixture *f, uint64_t id)
     peer->lane = gf_lane_open(f->set, &peer->owner, id, &f->history->group, 1);
 }
 
+static bool is_no_note(struct gf_bytes entry)
+{
+    return !gf_bytes_is(entry, "note");
+}
+
 static void journal_open(struct replica_fixture *f)
 {
     const struct gf_replicas_options replicas = {
@@ -53,6 +58,7 @@ static void journal_open(struct replica_fixture *f)
         .founders = {PEER_ID(0), PEER_ID(1), PEER_ID(2)},
         .election_timeout_ms = UINT32_MAX,
         .entry_size_max = 1u << 20,
+        .changes_data = is_no_note,
         .playable = &f->playable,
     };
     const struct gf_journal_options options = {

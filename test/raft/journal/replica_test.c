@@ -361,11 +361,39 @@ Test(replica, votes_that_take_longer_than_an_election_win_in_the_end)
     cr_expect(f.replica->leads);
 }
 
-Test(replica, a_leader_that_nobody_answers_steps_down)
+Test(replica, a_leader_that_nobody_answers_steps_down_when_its_owner_gives_up)
 {
     lead();
     replica_tick(&f, 2 * GF_ELECTION_TICKS);
+    cr_expect(gf_replicas_standing(f.set).lacks_quorum);
+    cr_expect(!gf_replicas_standing(f.set).leads_all);
+    gf_journal_freeze(f.journal);
+    replica_tick(&f, 2);
     cr_expect(!gf_replicas_standing(f.set).leads_any);
+}
+
+Test(replica, a_leader_goes_on_when_its_majority_is_back)
+{
+    lead();
+    append("in flight");
+    append("open");
+    replica_tick(&f, 10 * GF_ELECTION_TICKS);
+    ack_all(1);
+    cr_expect(!gf_replicas_standing(f.set).lacks_quorum);
+    ack_all(1);
+    cr_expect_eq(gf_journal_settled(f.journal), 2);
+}
+
+Test(replica, a_node_that_abstains_stands_as_soon_as_it_may)
+{
+    f.course.abstains = true;
+    gf_replicas_steer(f.set, &f.course);
+    replica_tick(&f, 10 * GF_ELECTION_TICKS);
+    cr_expect_eq(replica_heard(&f, 1, GF_RPC_CANVASS).type, GF_RPC_NONE);
+    f.course.abstains = false;
+    gf_replicas_steer(f.set, &f.course);
+    replica_tick(&f, 1);
+    cr_expect_eq(replica_heard(&f, 1, GF_RPC_CANVASS).type, GF_RPC_CANVASS);
 }
 
 /* ---- serving --------------------------------------------------------------------------------- */
@@ -406,6 +434,37 @@ Test(replica, what_another_leader_commits_settles_nothing)
     entry(3, 3, 0, "theirs");
     commit(3);
     cr_expect_eq(gf_journal_settled(f.journal), 0);
+}
+
+/* It has committed "a", and another leader replaces its next entry. Returns what it plays then. */
+static const char *depose(const char *in_flight, const char *open)
+{
+    lead();
+    append("a");
+    ack_all(1);
+    append(in_flight);
+    append(open);
+    entry(3, 4, 0, "theirs");
+    gf_journal_freeze(f.journal);
+    gf_journal_abandon(f.journal);
+    commit(4);
+    gf_journal_resign(f.journal);
+    return replica_play(&f);
+}
+
+Test(replica, a_deposed_leader_without_changes_plays_on)
+{
+    cr_expect_str_eq(depose("note", "note"), "theirs ");
+}
+
+Test(replica, a_deposed_leader_with_a_change_in_flight_plays_all_again)
+{
+    cr_expect_str_eq(depose("change", "note"), "<empty> a theirs ");
+}
+
+Test(replica, a_deposed_leader_with_a_change_that_it_never_appended_plays_all_again)
+{
+    cr_expect_str_eq(depose("note", "change"), "<empty> a theirs ");
 }
 
 Test(replica, a_follower_gets_what_it_missed_or_else_all_from_the_base)
@@ -497,6 +556,21 @@ Test(replica, writes_do_not_wait_for_a_follower_that_crawls)
         cr_assert_eq(storm_tick(512), 8);
 }
 
+/* It may only have paused, and would have to forget all that it has. */
+Test(replica, old_files_wait_a_while_for_a_follower_that_has_gone)
+{
+    lead();
+    ack_all(2);
+    replica_connect(&f, PEER_ID(2));
+    (void)gf_journal_begin_anew(f.journal, 0);
+    gf_journal_end_anew(f.journal, 0);
+    append("all");
+    ack_all(1);
+    cr_expect_eq(f.history->base.index, 1);
+    replica_tick(&f, 10 * GF_ELECTION_TICKS);
+    cr_expect_eq(f.history->base.index, f.history->last_index - 1);
+}
+
 Test(replica, old_files_do_not_wait_for_a_follower_when_their_room_is_needed)
 {
     lead();
@@ -575,10 +649,10 @@ Test(replica, an_excuse_keeps_the_leader_but_settles_nothing)
         gf_lane_excuse(f.peers[1].lane);
         replica_tick(&f, 1);
     }
-    cr_expect(f.replica->leads);
+    cr_expect(!f.replica->lacks_quorum);
     cr_expect_lt(gf_journal_settled(f.journal), position);
     replica_tick(&f, 2 * GF_ELECTION_TICKS);
-    cr_expect(!f.replica->leads);
+    cr_expect(f.replica->lacks_quorum);
 }
 
 Test(replica, a_follower_keeps_answering_a_leader_that_is_excused)
