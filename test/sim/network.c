@@ -105,7 +105,7 @@ static void connected_arrive(struct sim_socket *socket)
             listener->port == socket->port && socket->process == machine->processes)
             listeners[count++] = listener;
     }
-    if (count == 0) {
+    if (count == 0 || (machine->refuses_machines && socket_peer(socket)->machine)) {
         socket->closed = true;
         arrival_send(socket_peer(socket), ARRIVAL_RESET, 0);
         return;

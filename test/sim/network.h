@@ -49,6 +49,7 @@ struct sim_machine {
     uint32_t processes;          /* that are gone: who wanted to connect to them is told     */
     struct sim_network *network; /* borrowed; NULL: it is alone */
     uint32_t place;              /* in the network */
+    bool refuses_machines;       /* only clients can connect to it */
     /* How its clocks differ from the world's: */
     int64_t drift_ppm;
     uint64_t uptime_ns;

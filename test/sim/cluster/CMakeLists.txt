@@ -1,7 +1,7 @@
 add_library(sim_cluster_world OBJECT cluster.c health.c groups.c faults.c episodes.c users.c
             registers.c appends.c transfers.c queues.c lifetimes.c churn.c main.c
             scenes/probe.c scenes/stage.c scenes/joints.c scenes/leaders.c scenes/followers.c
-            scenes/lag.c scenes/forwarding.c scenes/update.c)
+            scenes/lag.c scenes/forwarding.c scenes/update.c scenes/pauses.c)
 target_include_directories(sim_cluster_world SYSTEM PRIVATE ${RAFT_INCLUDE})
 target_link_libraries(sim_cluster_world PUBLIC sim_world)
 

@@ -151,6 +151,20 @@ static void topple_leaders(struct sim_users *users)
     recover(users);
 }
 
+/* One pause follows the other under load: of the leader, or of all its followers. */
+static void pause_in_turn(struct sim_users *users)
+{
+    struct sim_cluster *cluster = users->cluster;
+
+    for (uint64_t left = 1 + sim_below(cluster->world, STRIKES_MAX); left > 0; left--) {
+        strike(users, sim_faults_pause);
+        sim_cluster_run(cluster, sim_cluster_span(cluster, 2));
+        sim_users_hurry(users); /* these requests are the first that it sees when it wakes up */
+        sim_cluster_run(cluster, sim_cluster_span(cluster, 5));
+    }
+    recover(users);
+}
+
 /* The majority must go on by itself. */
 static void lose_minority(struct sim_users *users)
 {
@@ -256,6 +270,7 @@ static const struct episode {
 } episodes[] = {
     {.name = "storm", .play = storm, .one_in = 1},
     {.name = "topple", .play = topple_leaders, .one_in = 2},
+    {.name = "pauses", .play = pause_in_turn, .one_in = 4},
     {.name = "minority", .play = lose_minority, .one_in = 3},
     {.name = "failover", .play = fail_over, .one_in = 8},
     {.name = "old-disk", .play = restore_old_disk, .one_in = 12},
@@ -266,6 +281,7 @@ static const struct episode {
     {.name = "lose-core", .scene = sim_scene_lose_core, .one_in = 30},
     {.name = "lose-pop", .scene = sim_scene_lose_pop, .one_in = 30},
     {.name = "half-done", .scene = sim_scene_half_done, .one_in = 30},
+    {.name = "lose-done", .scene = sim_scene_lose_done, .one_in = 30},
     {.name = "cut-rewrite", .scene = sim_scene_cut_rewrite, .one_in = 30},
     {.name = "stale-core", .scene = sim_scene_stale_core, .one_in = 30},
     {.name = "late-answer", .scene = sim_scene_late_answer, .one_in = 30},
@@ -275,6 +291,10 @@ static const struct episode {
     {.name = "slow-votes", .scene = sim_scene_slow_votes, .one_in = 30},
     {.name = "full-leader", .scene = sim_scene_full_leader, .one_in = 30},
     {.name = "long-log", .scene = sim_scene_long_log, .one_in = 400},
+    {.name = "pause-leader", .scene = sim_scene_pause_leader, .one_in = 30},
+    {.name = "pause-followers", .scene = sim_scene_pause_followers, .one_in = 30},
+    {.name = "pause-last", .scene = sim_scene_pause_last, .one_in = 30},
+    {.name = "one-way", .scene = sim_scene_one_way, .one_in = 30},
     {.name = "diverge", .scene = sim_scene_diverge, .one_in = 30},
     {.name = "late-entry", .scene = sim_scene_late_entry, .one_in = 30},
     {.name = "full-follower", .scene = sim_scene_full_follower, .one_in = 30},

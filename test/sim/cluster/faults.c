@@ -207,6 +207,27 @@ static void stall(struct sim_member *victim)
     stall_until(victim, victim->node.world->now_ns + span(victim));
 }
 
+/* Evenly drawn, unlike a span: most of these last long enough for an election. */
+static uint64_t pause_end_ns(const struct sim_cluster *cluster)
+{
+    return cluster->world->now_ns + sim_below(cluster->world, LONG_TIMEOUTS * cluster->timeout_ns);
+}
+
+static void pause_node(struct sim_member *victim)
+{
+    stall_until(victim, pause_end_ns(victim->cluster));
+}
+
+static void pause_others(struct sim_member *victim)
+{
+    uint64_t end_ns = pause_end_ns(victim->cluster);
+
+    for (uint32_t seat = 0; seat < victim->cluster->size; seat++) {
+        if (seat != victim->seat)
+            stall_until(&victim->cluster->members[seat], end_ns);
+    }
+}
+
 static void stall_for_good(struct sim_member *victim)
 {
     stall_until(victim, victim->node.world->now_ns + LASTING_NS);
@@ -342,32 +363,15 @@ static void strike_one_of(struct sim_member *victim, const struct fault *faults,
 void sim_faults_strike(struct sim_member *victim)
 {
     static const struct fault faults[] = {
-        FAULT(isolate),
-        FAULT(split),
-        FAULT(bridge),
-        FAULT(cut_one_way),
-        FAULT(slow_routes),
-        FAULT(silence_connections),
-        FAULT(reset_connections),
-        FAULT(crash),
-        FAULT(crash_briefly),
-        FAULT(cut_power),
-        FAULT(terminate),
-        FAULT(end_all),
-        FAULT(change_cores),
-        FAULT(stall),
-        FAULT(stall_core),
-        FAULT(wipe),
-        FAULT(crash_in_write),
-        FAULT(fail_write),
-        FAULT(slow_disk),
-        FAULT(fill_disk),
-        FAULT(set_clock),
-        FAULT(hand_over),
-        FAULT(change_peers),
-        FAULT(fill_memory),
-        FAULT(forget),
-        FAULT(wipe),
+        FAULT(isolate),           FAULT(split),       FAULT(bridge),
+        FAULT(cut_one_way),       FAULT(slow_routes), FAULT(silence_connections),
+        FAULT(reset_connections), FAULT(crash),       FAULT(crash_briefly),
+        FAULT(cut_power),         FAULT(terminate),   FAULT(end_all),
+        FAULT(change_cores),      FAULT(stall),       FAULT(stall_core),
+        FAULT(pause_others),      FAULT(wipe),        FAULT(crash_in_write),
+        FAULT(fail_write),        FAULT(slow_disk),   FAULT(fill_disk),
+        FAULT(set_clock),         FAULT(hand_over),   FAULT(change_peers),
+        FAULT(fill_memory),       FAULT(forget),      FAULT(wipe),
     };
 
     strike_one_of(victim, faults, GF_COUNT(faults));
@@ -379,6 +383,14 @@ void sim_faults_depose(struct sim_member *victim)
         FAULT(isolate),    FAULT(cut_one_way),         FAULT(crash_briefly),          FAULT(stall),
         FAULT(stall_core), FAULT(silence_connections), FAULT(isolate_with_slow_disk),
     };
+
+    strike_one_of(victim, faults, GF_COUNT(faults));
+}
+
+void sim_faults_pause(struct sim_member *victim)
+{
+    static const struct fault faults[] = {FAULT(pause_node), FAULT(pause_node),
+                                          FAULT(pause_others)};
 
     strike_one_of(victim, faults, GF_COUNT(faults));
 }

@@ -15,6 +15,8 @@ void sim_faults_depose(struct sim_member *victim);
 
 /* sim_faults_disable - a lasting fault that leaves the other nodes and their routes alone. */
 void sim_faults_disable(struct sim_member *victim);
+/* sim_faults_pause - the victim stands still for a while, or all other nodes do. */
+void sim_faults_pause(struct sim_member *victim);
 
 /* sim_faults_fill_memory - its maxmemory is tiny until it is healed. */
 void sim_faults_fill_memory(struct sim_member *victim);

@@ -115,6 +115,15 @@ void sim_groups_print(const struct gf_replicas *replicas)
         replica_print(&replicas->groups[i]);
 }
 
+uint64_t sim_groups_loading(const struct gf_replicas *replicas)
+{
+    uint64_t groups = 0;
+
+    for (uint32_t i = 0; i < replicas->groups_count; i++)
+        groups |= (uint64_t)replicas->groups[i].is_loading << replicas->groups[i].history.group;
+    return groups;
+}
+
 bool sim_groups_are_voting(const struct gf_replicas *replicas)
 {
     return gf_replica_is_mute(&replicas->groups[0]);

@@ -178,6 +178,32 @@ void sim_scene_half_done(struct sim_member *leader)
     pair_check(&pair);
 }
 
+/* The same DONE never reaches the second key's log, and its leader is elected again. It has not
+ * rebuilt the first key's partition, and must still know that the joint counts. */
+void sim_scene_lose_done(struct sim_member *leader)
+{
+    struct sim_cluster *cluster = leader->cluster;
+    const struct gf_durable *durable;
+    struct pair pair;
+
+    if (!pair_open(&pair, leader, true))
+        return;
+    durable = &sim_stage_owner(leader, pair.second.partition)->durable;
+    pair_write(&pair);
+    SIM_RUN_UNTIL(cluster, 1,
+                  pair_copies(&pair) > 1 &&
+                      durable->settled == gf_journal_position(durable->journal));
+    gf_journal_freeze(sim_stage_enter(leader, pair.second.partition)->durable.journal);
+    gf_core_enter(NULL);
+    sim_stage_settle(cluster);
+    for (uint32_t i = 1; i < cluster->size; i++)
+        sim_stage_stall(sim_stage_follower(leader, i), true);
+    sim_cluster_run(cluster, 4 * cluster->timeout_ns);
+    for (uint32_t i = 1; i < cluster->size; i++)
+        sim_stage_stall(sim_stage_follower(leader, i), false);
+    pair_check(&pair);
+}
+
 /* A rewrite stops at the key of an undecided joint, and ends with its leader. The next leader
  * renames a key across that place, and rewrites the log again. */
 void sim_scene_cut_rewrite(struct sim_member *leader)

@@ -15,6 +15,7 @@ void sim_scene_tear(struct sim_member *leader);
 void sim_scene_lose_core(struct sim_member *leader);
 void sim_scene_lose_pop(struct sim_member *leader);
 void sim_scene_half_done(struct sim_member *leader);
+void sim_scene_lose_done(struct sim_member *leader);
 void sim_scene_cut_rewrite(struct sim_member *leader);
 
 /* leaders.c */
@@ -26,6 +27,12 @@ void sim_scene_quiet_crash(struct sim_member *leader);
 void sim_scene_slow_votes(struct sim_member *leader);
 void sim_scene_full_leader(struct sim_member *leader);
 void sim_scene_long_log(struct sim_member *leader);
+
+/* pauses.c */
+void sim_scene_pause_leader(struct sim_member *leader);
+void sim_scene_pause_followers(struct sim_member *leader);
+void sim_scene_pause_last(struct sim_member *leader);
+void sim_scene_one_way(struct sim_member *leader);
 
 /* followers.c */
 void sim_scene_diverge(struct sim_member *leader);
