@@ -242,6 +242,7 @@ gf_library(shards
   map/outbox.c
   map/partition.c
   map/plugin.c
+  map/prefix_set.c
   map/release.c
   map/router.c
   map/scan_space.c

@@ -14,11 +14,13 @@
 /* A union of more sets than this is collected even to be answered: looking whether a member was in
  * any of the sets before takes a look-up in each. */
 #define UNION_LOOKS_MAX 4
+#define PUT_LOOKS 8 /* collecting one member takes as long as so many look-ups */
 
 /* The sets of the command, as they stand in it. */
 struct sources {
     const struct gf_object **objects; /* inside, or owned; NULL: an empty set */
     uint32_t count;
+    uint64_t hash_seed; /* for a table of their members */
     const struct gf_object *inside[SOURCES_INSIDE];
 };
 
@@ -33,6 +35,7 @@ static bool sources_read(struct gf_exec *x, struct sources *sources, uint32_t co
 {
     sources->objects = sources->inside;
     sources->count = count;
+    sources->hash_seed = gf_keyspace_context_of(x->keyspace)->hash_seed;
     if (count > SOURCES_INSIDE)
         sources->objects = gf_alloc_try(GF_MEMORY_OTHER, count * sizeof(*sources->objects));
     if (sources->objects == NULL) {
@@ -139,20 +142,45 @@ static void unite(const struct sources *sources, struct result *result)
     }
 }
 
+/* Collects the members of all sets but the first, if that is cheaper than a look into each of them
+ * for every member of the first. False when it is not, or there is no memory. */
+static bool others_collect(const struct sources *sources, struct gf_dict *dict,
+                           struct gf_pace *pace)
+{
+    const struct sources others = {.objects = sources->objects + 1, .count = sources->count - 1};
+    struct result result = {.dict = dict, .limit = UINT64_MAX, .pace = pace};
+    /* NOLINTNEXTLINE(clang-analyzer-core.CallAndMessage): there is at least one source */
+    uint64_t first_count = gf_set_count(sources->objects[0]);
+    uint64_t count = first_count;
+
+    for (uint32_t i = 0; i < others.count; i++)
+        count += gf_set_count(others.objects[i]);
+    if (count * PUT_LOOKS >= first_count * others.count)
+        return false;
+    unite(&others, &result);
+    return !result.no_memory;
+}
+
 /* Members of the first set that are in none of the others. */
 static void subtract(const struct sources *sources, struct result *result)
 {
+    char text[GF_PACKED_TEXT_MAX];
     struct gf_packed_view member;
     struct gf_set_walk walk;
+    struct gf_dict others;
+    bool is_collected;
     bool more = true;
 
-    /* NOLINTNEXTLINE(clang-analyzer-core.CallAndMessage): there is at least one source */
+    gf_dict_init(&others, GF_DICT_KEYS, sources->hash_seed);
+    is_collected = others_collect(sources, &others, result->pace);
     gf_set_walk_init(&walk, sources->objects[0]);
     while (more && gf_set_walk_next(&walk, &member)) {
-        if (!any_has(sources, 1, sources->count, &member))
+        if (is_collected ? !gf_dict_find(&others, gf_packed_text(&member, text), NULL)
+                         : !any_has(sources, 1, sources->count, &member))
             more = result_take(result, &member);
-        gf_pace_step(result->pace, sources->count);
+        gf_pace_step(result->pace, is_collected ? 2 : sources->count);
     }
+    gf_dict_free_paced(&others, result->pace);
 }
 
 /* ---- answered ------------------------------------------------------------------------------- */

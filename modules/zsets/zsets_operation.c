@@ -4,6 +4,8 @@
 #include "core/assert.h"
 #include "modules/sets/sets.h"
 
+#define PUT_LOOKS 8 /* gathering one member takes as long as so many look-ups */
+
 /* Members of a source, with their scores. */
 struct source_walk {
     const struct gf_zset_source *source;
@@ -139,18 +141,43 @@ static bool is_in_others(const struct gf_zset_operation *operation, struct gf_by
     return false;
 }
 
+/* Gathers the members of all sources but the first, if that is cheaper than a look into each of
+ * them for every member of the first. False when it is not, or there is no memory. */
+static bool others_gather(const struct gf_zset_operation *operation, struct gf_dict *others)
+{
+    uint64_t count = 0;
+
+    for (uint32_t i = 0; i < operation->sources_count; i++)
+        count += operation->sources[i].count;
+    if (count * PUT_LOOKS >= operation->sources[0].count * (operation->sources_count - 1))
+        return false;
+    for (uint32_t i = 1; i < operation->sources_count; i++) {
+        if (operation->sources[i].count > 0 &&
+            !union_add(operation, &operation->sources[i], others))
+            return false;
+    }
+    return true;
+}
+
 static bool run_diff(const struct gf_zset_operation *operation, struct gf_dict *result)
 {
     struct source_walk walk;
     struct gf_order_pair pair;
+    struct gf_dict others;
+    bool is_gathered;
+    bool good = true;
 
+    gf_dict_init(&others, GF_DICT_SCORES, result->hash_seed);
+    is_gathered = others_gather(operation, &others);
     walk_init(&walk, &operation->sources[0]);
-    while (walk_next(&walk, &pair)) {
-        if (!is_in_others(operation, pair.member) && !gather(result, pair.member, pair.score))
-            return false;
-        gf_pace_step(operation->pace, operation->sources_count);
+    while (good && walk_next(&walk, &pair)) {
+        if (is_gathered ? !gf_dict_find(&others, pair.member, NULL)
+                        : !is_in_others(operation, pair.member))
+            good = gather(result, pair.member, pair.score);
+        gf_pace_step(operation->pace, is_gathered ? 2 : operation->sources_count);
     }
-    return true;
+    gf_dict_free_paced(&others, operation->pace);
+    return good;
 }
 
 bool gf_zset_operate(const struct gf_zset_operation *operation, struct gf_dict *result)

@@ -1,5 +1,5 @@
 /* CLIENT TRACKING, CACHING, TRACKINGINFO, GETREDIR. */
-#include <string.h>
+#include <stdlib.h>
 
 #include "core/alloc.h"
 #include "core/assert.h"
@@ -9,24 +9,24 @@
 #include "shards/messages/tracking.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
+#include "shards/requests/words.h"
 #include "shards/worker.h"
 
-/* What CLIENT TRACKING ON asks for. The prefixes are views of the words until they are copied. */
+/* What CLIENT TRACKING ON asks for. */
+struct wish {
+    struct gf_tracking options;
+    struct gf_bytes *prefixes; /* views of the words; in a fanout, owned copies */
+    uint32_t prefixes_count;
+};
+
 struct tracking_fanout {
     struct gf_fanout_command fanout; /* first */
-    struct gf_tracking options;      /* its prefixes: owned */
+    struct wish wish;
 };
 
 struct tracking_slot {
     bool found; /* the connection to redirect to is here */
 };
-
-static void prefixes_deinit(struct gf_tracking *options)
-{
-    for (uint32_t i = 0; i < options->prefixes_count; i++)
-        gf_free(GF_MEMORY_OTHER, (void *)(uintptr_t)options->prefixes[i].data);
-    gf_free(GF_MEMORY_OTHER, options->prefixes);
-}
 
 /* ---- the words ----------------------------------------------------------------------------- */
 
@@ -51,9 +51,10 @@ static bool redirect_read(struct gf_exec *x, struct gf_tracking *options)
     return true;
 }
 
-/* The options from word 3 on; false: the error is answered. options->prefixes has room for all. */
-static bool options_read(struct gf_exec *x, struct gf_tracking *options)
+/* The options from word 3 on; false: the error is answered. wish->prefixes has room for all. */
+static bool options_read(struct gf_exec *x, struct wish *wish)
 {
+    struct gf_tracking *options = &wish->options;
     struct gf_args *args = x->args;
 
     args->index = 3;
@@ -64,7 +65,7 @@ static bool options_read(struct gf_exec *x, struct gf_tracking *options)
             if (!redirect_read(x, options))
                 return false;
         } else if (more && gf_args_skip_if(args, "PREFIX")) {
-            options->prefixes[options->prefixes_count++] = gf_args_next(args);
+            wish->prefixes[wish->prefixes_count++] = gf_args_next(args);
         } else if (gf_args_skip_if(args, "BCAST")) {
             options->bcast = true;
         } else if (gf_args_skip_if(args, "OPTIN")) {
@@ -82,10 +83,11 @@ static bool options_read(struct gf_exec *x, struct gf_tracking *options)
 }
 
 /* What is wrong with the options, by themselves or after what the connection has; or NONE. */
-static enum gf_message_id options_complaint(const struct gf_tracking *options,
-                                            const struct gf_tracking *now)
+static enum gf_message_id options_complaint(const struct wish *wish, const struct gf_tracking *now)
 {
-    if (!options->bcast && options->prefixes_count > 0)
+    const struct gf_tracking *options = &wish->options;
+
+    if (!options->bcast && wish->prefixes_count > 0)
         return GF_MSG_TRACKING_PREFIX;
     if (now && now->bcast != options->bcast)
         return GF_MSG_TRACKING_SWITCH_BCAST;
@@ -98,34 +100,61 @@ static enum gf_message_id options_complaint(const struct gf_tracking *options,
     return GF_MSG_NONE;
 }
 
-static bool prefixes_overlap(struct gf_bytes a, struct gf_bytes b)
+static int prefix_compare(const void *a, const void *b)
 {
-    size_t size = a.size < b.size ? a.size : b.size;
+    const struct gf_bytes *const *left = a;
+    const struct gf_bytes *const *right = b;
 
-    return size == 0 || memcmp(a.data, b.data, size) == 0;
+    return gf_bytes_compare(**left, **right);
 }
 
-/* No key may match two prefixes of one connection. Answers the error. */
-static bool prefixes_are_good(struct gf_exec *x, const struct gf_tracking *options,
+/* The first of the wish's prefixes that overlaps another of them; or the end of them. When they are
+ * sorted, a prefix is followed by all that begin with it. */
+static const struct gf_bytes *first_overlapping(const struct wish *wish)
+{
+    uint32_t count = wish->prefixes_count;
+    const struct gf_bytes **sorted = gf_alloc(GF_MEMORY_OTHER, count * sizeof(struct gf_bytes *));
+    const struct gf_bytes *first = wish->prefixes + count;
+
+    for (uint32_t i = 0; i < count; i++)
+        sorted[i] = &wish->prefixes[i];
+    qsort(sorted, count, sizeof(struct gf_bytes *), prefix_compare);
+    for (uint32_t shortest = 0, i = 1; i < count; i++) {
+        if (!gf_prefixes_overlap(*sorted[shortest], *sorted[i])) {
+            shortest = i;
+            continue;
+        }
+        first = sorted[shortest] < first ? sorted[shortest] : first;
+        first = sorted[i] < first ? sorted[i] : first;
+    }
+    gf_free(GF_MEMORY_OTHER, sorted);
+    return first;
+}
+
+/* No key may match two prefixes of one connection. Answers the error, for the first such pair. */
+static bool prefixes_are_good(struct gf_exec *x, const struct wish *wish,
                               const struct gf_tracking *now)
 {
-    for (uint32_t i = 0; i < options->prefixes_count; i++) {
-        struct gf_bytes prefix = options->prefixes[i];
+    const struct gf_bytes *overlapping = first_overlapping(wish);
+    const struct gf_bytes empty = GF_BYTES("");
 
-        for (uint32_t j = 0; now && j < now->prefixes_count; j++) {
-            if (prefixes_overlap(prefix, now->prefixes[j])) {
-                gf_reply_error_format(x->reply, GF_MSG_TRACKING_OVERLAP_OLD, prefix,
-                                      now->prefixes[j]);
-                return false;
-            }
+    for (uint32_t i = 0; i < wish->prefixes_count; i++) {
+        const struct gf_bytes *prefix = &wish->prefixes[i];
+        const struct gf_bytes *other = NULL;
+
+        if (now)
+            other = now->takes_all ? &empty : gf_prefix_set_overlap(&now->prefixes, *prefix);
+        if (other) {
+            gf_reply_error_format(x->reply, GF_MSG_TRACKING_OVERLAP_OLD, *prefix, *other);
+            return false;
         }
-        for (uint32_t j = i + 1; j < options->prefixes_count; j++) {
-            if (prefixes_overlap(prefix, options->prefixes[j])) {
-                gf_reply_error_format(x->reply, GF_MSG_TRACKING_OVERLAP, prefix,
-                                      options->prefixes[j]);
-                return false;
-            }
-        }
+        if (prefix != overlapping)
+            continue;
+        other = prefix + 1;
+        while (!gf_prefixes_overlap(*prefix, *other))
+            other++;
+        gf_reply_error_format(x->reply, GF_MSG_TRACKING_OVERLAP, *prefix, *other);
+        return false;
     }
     return true;
 }
@@ -135,7 +164,7 @@ static bool prefixes_are_good(struct gf_exec *x, const struct gf_tracking *optio
 static void tracking_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
     const struct gf_tracking *options =
-        &gf_container(fanout, struct tracking_fanout, fanout)->options;
+        &gf_container(fanout, struct tracking_fanout, fanout)->wish.options;
     struct tracking_slot *slot = gf_fanout_command_slot(fanout, worker->core->id);
     struct gf_link *link = gf_list_peek_front(&worker->conns);
 
@@ -154,7 +183,8 @@ static void tracking_on_core(struct gf_worker *worker, struct gf_fanout_command 
 /* The other cores tell of every change from now on, so that nothing is missed behind the OK. */
 static void tracking_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
-    struct gf_tracking *options = &gf_container(fanout, struct tracking_fanout, fanout)->options;
+    struct wish *wish = &gf_container(fanout, struct tracking_fanout, fanout)->wish;
+    struct gf_tracking *options = &wish->options;
     bool found = options->redirect == 0;
 
     for (uint32_t core = 0; core < fanout->cores_count; core++) {
@@ -168,7 +198,7 @@ static void tracking_answer(struct gf_fanout_command *fanout, struct gf_reply *r
         return;
     }
     if (gf_conn_is_open(fanout->conn))
-        gf_tracking_on(fanout->conn, options);
+        gf_tracking_on(fanout->conn, options, wish->prefixes, wish->prefixes_count);
     gf_reply_ok(reply);
 }
 
@@ -176,8 +206,8 @@ static void tracking_deinit(struct gf_fanout_command *fanout)
 {
     struct tracking_fanout *tracking = gf_container(fanout, struct tracking_fanout, fanout);
 
-    gf_tracking_expect(fanout->worker, -(int)tracking->options.bcast);
-    prefixes_deinit(&tracking->options);
+    gf_tracking_expect(fanout->worker, -(int)tracking->wish.options.bcast);
+    gf_free(GF_MEMORY_BUFFERS, tracking->wish.prefixes);
 }
 
 static const struct gf_fanout_command_kind tracking_kind = {
@@ -189,75 +219,57 @@ static const struct gf_fanout_command_kind tracking_kind = {
     .deinit = tracking_deinit,
 };
 
-static void tracking_fanout_start(struct gf_exec *x, const struct gf_tracking *options)
+static void tracking_fanout_start(struct gf_exec *x, const struct wish *wish)
 {
     struct tracking_fanout *fanout =
         gf_container(gf_fanout_command_create(x, &tracking_kind), struct tracking_fanout, fanout);
 
-    fanout->options = *options;
-    fanout->options.prefixes =
-        gf_alloc(GF_MEMORY_OTHER, (options->prefixes_count + 1) * sizeof(*options->prefixes));
-    for (uint32_t i = 0; i < options->prefixes_count; i++) {
-        struct gf_bytes from = options->prefixes[i];
-        char *copy = gf_alloc(GF_MEMORY_OTHER, from.size + 1);
-
-        if (from.size > 0)
-            memcpy(copy, from.data, from.size);
-        fanout->options.prefixes[i] = (struct gf_bytes){.data = copy, .size = from.size};
-    }
-    gf_tracking_expect(gf_session_of(x)->worker, options->bcast);
+    fanout->wish = *wish;
+    fanout->wish.prefixes = gf_words_copy(wish->prefixes, wish->prefixes_count);
+    gf_tracking_expect(gf_session_of(x)->worker, wish->options.bcast);
     gf_fanout_command_start(&fanout->fanout);
 }
 
-/* Whether one of its prefixes is that of every key. */
-static bool takes_all(const struct gf_tracking *tracking)
-{
-    for (uint32_t i = 0; tracking && i < tracking->prefixes_count; i++) {
-        if (tracking->prefixes[i].size == 0)
-            return true;
-    }
-    return false;
-}
-
-/* options->prefixes has room for one when there is none. */
-static void turn_on(struct gf_exec *x, struct gf_tracking *options)
+/* wish->prefixes has room for one when there is none. */
+static void turn_on(struct gf_exec *x, struct wish *wish)
 {
     struct gf_conn *conn = gf_session_of(x)->conn;
-    enum gf_message_id complaint = options_complaint(options, conn->tracking);
+    enum gf_message_id complaint = options_complaint(wish, conn->tracking);
+    bool takes_all = conn->tracking && conn->tracking->takes_all;
 
     if (complaint != GF_MSG_NONE) {
         gf_reply_error(x->reply, complaint);
         return;
     }
-    if (!prefixes_are_good(x, options, conn->tracking))
+    if (!prefixes_are_good(x, wish, conn->tracking))
         return;
-    if (options->bcast && options->prefixes_count == 0 && !takes_all(conn->tracking))
-        options->prefixes[options->prefixes_count++] = GF_BYTES("");
-    if (options->bcast || options->redirect != 0) {
-        tracking_fanout_start(x, options);
+    if (wish->options.bcast && wish->prefixes_count == 0 && !takes_all)
+        wish->prefixes[wish->prefixes_count++] = GF_BYTES("");
+    if (wish->options.bcast || wish->options.redirect != 0) {
+        tracking_fanout_start(x, wish);
         return;
     }
-    gf_tracking_on(conn, options);
+    gf_tracking_on(conn, &wish->options, NULL, 0);
     gf_reply_ok(x->reply);
 }
 
 static void client_tracking(struct gf_exec *x)
 {
     struct gf_bytes word = x->args->words[2];
-    struct gf_tracking options = {0};
+    struct wish wish = {0};
 
-    options.prefixes = gf_alloc(GF_MEMORY_OTHER, x->args->count * sizeof(*options.prefixes));
-    if (!options_read(x, &options)) {
+    wish.prefixes = gf_alloc(GF_MEMORY_OTHER, x->args->count * sizeof(*wish.prefixes));
+    if (!options_read(x, &wish)) {
         /* answered */
     } else if (gf_bytes_is(word, "ON")) {
-        turn_on(x, &options);
+        turn_on(x, &wish);
     } else if (gf_bytes_is(word, "OFF")) {
         gf_tracking_off(gf_session_of(x)->conn);
         gf_reply_ok(x->reply);
     } else {
         gf_reply_error(x->reply, GF_MSG_SYNTAX);
     }
-    gf_free(GF_MEMORY_OTHER, options.prefixes);
+    gf_free(GF_MEMORY_OTHER, wish.prefixes);
 }
 
 /* ---- the others ---------------------------------------------------------------------------- */
@@ -310,6 +322,17 @@ static void reply_flags(struct gf_reply *reply, const struct gf_tracking *tracki
     gf_reply_close(reply, open, count);
 }
 
+static void reply_prefixes(struct gf_reply *reply, const struct gf_tracking *tracking)
+{
+    const struct gf_bytes *prefix = NULL;
+
+    gf_reply_array(reply, tracking ? tracking->prefixes.count + tracking->takes_all : 0);
+    if (tracking && tracking->takes_all)
+        gf_reply_bulk_text(reply, "");
+    while (tracking && (prefix = gf_prefix_set_after(&tracking->prefixes, prefix)))
+        gf_reply_bulk(reply, *prefix);
+}
+
 static void client_trackinginfo(struct gf_exec *x)
 {
     const struct gf_tracking *tracking = gf_session_of(x)->conn->tracking;
@@ -320,9 +343,7 @@ static void client_trackinginfo(struct gf_exec *x)
     gf_reply_bulk_text(x->reply, "redirect");
     gf_reply_int(x->reply, tracking ? (int64_t)tracking->redirect : -1);
     gf_reply_bulk_text(x->reply, "prefixes");
-    gf_reply_array(x->reply, tracking ? tracking->prefixes_count : 0);
-    for (uint32_t i = 0; tracking && i < tracking->prefixes_count; i++)
-        gf_reply_bulk(x->reply, tracking->prefixes[i]);
+    reply_prefixes(x->reply, tracking);
 }
 
 static void client_getredir(struct gf_exec *x)

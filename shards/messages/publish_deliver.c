@@ -12,7 +12,7 @@
 
 #define COPY_COST_SIZE 4096u         /* so many bytes of a message cost as much as another copy */
 #define OUTPUT_LOOK_SIZE (64 * 1024) /* output above this is compared with its limit at once    */
-#define KEYS_PER_COPY 8u /* so many keys, matched with a prefix, cost as much as one copy */
+#define KEYS_PER_COPY 8u /* so many keys, matched for one client, cost as much as one copy */
 #define FENCE_TURNS 2u   /* one may only accept a connection, the next reads it */
 
 static void encoded_clear(struct gf_deliveries *deliveries)
@@ -203,7 +203,7 @@ static bool deliver_some(struct gf_worker *worker, struct gf_publish_leg *leg, u
 static uint64_t deliver_broadcasts(struct gf_worker *worker)
 {
     const struct gf_list *queue = &worker->pubsub.deliveries.queue;
-    uint64_t prefixes = worker->tracking.prefixes_count;
+    uint64_t clients = atomic_load_explicit(&worker->tracking.bcast_count, memory_order_relaxed);
     const struct gf_publication *batch[GF_TRACKING_BATCH];
     struct gf_link *link = gf_list_peek_front(queue);
     uint32_t count = 0;
@@ -217,7 +217,7 @@ static uint64_t deliver_broadcasts(struct gf_worker *worker)
             continue;
         leg->batched = true;
         batch[count++] = leg->publication;
-        cost = prefixes + prefixes * count / KEYS_PER_COPY;
+        cost = clients + clients * count / KEYS_PER_COPY;
     }
     gf_tracking_deliver_batch(worker, batch, count);
     return cost;

@@ -138,14 +138,22 @@ static void tracking_take(struct gf_event_sink *sink, const struct gf_event *eve
         broadcast(worker, event->key, event->client, false);
 }
 
-static void forget_first(struct gf_partition *partition)
+/* The first key from `*bucket` on, wrapping round; the table is not empty. A caller that removes
+ * many keys keeps `*bucket`, and so passes each bucket once. */
+static struct gf_tracked *tracked_from(const struct gf_partition *partition, uint32_t *bucket)
 {
-    uint32_t bucket = 0;
+    const struct gf_key_table *table = &partition->tracked;
 
-    while (!partition->tracked.buckets[bucket])
-        bucket++;
-    tracked_free(partition,
-                 gf_container(partition->tracked.buckets[bucket], struct gf_tracked, node));
+    while (!table->buckets[*bucket & (table->buckets_count - 1)])
+        ++*bucket;
+    return gf_container(table->buckets[*bucket & (table->buckets_count - 1)], struct gf_tracked,
+                        node);
+}
+
+static void forget_all(struct gf_partition *partition)
+{
+    for (uint32_t bucket = 0; partition->tracked.count > 0;)
+        tracked_free(partition, tracked_from(partition, &bucket));
 }
 
 /* Told for every partition and database of a command; one null is enough for all of them. */
@@ -156,8 +164,7 @@ static void tracking_cleared(struct gf_event_sink *sink, struct gf_partition *pa
     struct gf_publication *publication;
 
     (void)db;
-    while (partition->tracked.count > 0)
-        forget_first(partition);
+    forget_all(partition);
     if (worker->tracking.flush_seed == worker->seed || !any_core_has(worker, false))
         return;
     worker->tracking.flush_seed = worker->seed; /* every command draws a new one */
@@ -208,6 +215,7 @@ static void evict(struct gf_worker *worker, uint64_t excess)
 {
     uint64_t seed = worker->core->turns;
     uint32_t start = (uint32_t)(gf_random_next(&seed) % worker->owned_count);
+    uint32_t bucket = (uint32_t)gf_random_next(&seed);
 
     for (uint32_t i = 0; i < worker->owned_count && excess > 0; i++) {
         uint16_t id = worker->owned[(start + i) % worker->owned_count];
@@ -215,15 +223,8 @@ static void evict(struct gf_worker *worker, uint64_t excess)
 
         if (partition->owner != worker->core->id)
             continue;
-        for (uint32_t bucket = 0; partition->tracked.count > 0 && excess > 0; bucket++) {
-            struct gf_key_node *first = partition->tracked.buckets[bucket];
-
-            if (!first)
-                continue;
-            invalidate(worker, partition, gf_container(first, struct gf_tracked, node), 0);
-            excess--;
-            bucket = UINT32_MAX; /* the table may be another now: from its start */
-        }
+        for (; partition->tracked.count > 0 && excess > 0; excess--)
+            invalidate(worker, partition, tracked_from(partition, &bucket), 0);
     }
 }
 
@@ -262,11 +263,7 @@ void gf_tracking_deinit(struct gf_worker *worker)
     GF_ASSERT(gf_list_empty(&worker->tracking.list));
     GF_ASSERT(worker->tracking.clients.count == 0);
     GF_ASSERT(worker->tracking.targets.count == 0);
-    for (uint32_t i = 0; i < worker->owned_count; i++) {
-        struct gf_partition *partition = worker->partitions[worker->owned[i]];
-
-        while (partition->tracked.count > 0)
-            forget_first(partition);
-    }
+    for (uint32_t i = 0; i < worker->owned_count; i++)
+        forget_all(worker->partitions[worker->owned[i]]);
     gf_events_remove(&worker->events, &worker->tracking.sink);
 }

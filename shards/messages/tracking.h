@@ -75,9 +75,11 @@ struct gf_trackings {
 void gf_tracking_init(struct gf_worker *worker);
 void gf_tracking_deinit(struct gf_worker *worker);
 
-/* gf_tracking_on - start tracking or change its options. The prefixes are copied. gf_tracking_off
- * stops it. gf_tracking_leave is for a connection that closes, and also ends redirections to it. */
-void gf_tracking_on(struct gf_conn *conn, const struct gf_tracking *options);
+/* gf_tracking_on - start tracking or change its options, and add copies of `count` prefixes.
+ * gf_tracking_off stops it. gf_tracking_leave is for a connection that closes, and also ends
+ * redirections to it. */
+void gf_tracking_on(struct gf_conn *conn, const struct gf_tracking *options,
+                    const struct gf_bytes *prefixes, uint32_t count);
 void gf_tracking_off(struct gf_conn *conn);
 void gf_tracking_leave(struct gf_conn *conn);
 

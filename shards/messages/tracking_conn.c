@@ -9,6 +9,7 @@
 #include "shards/messages/pubsub.h"
 #include "shards/messages/push.h"
 #include "shards/messages/tracking.h"
+#include "shards/server.h"
 #include "shards/worker.h"
 
 static const char channel_name[] = "__redis__:invalidate";
@@ -148,24 +149,37 @@ static int change_compare(const void *a, const void *b)
     return gf_bytes_compare((*left)->channel, (*right)->channel);
 }
 
-/* One push with the keys of a sorted batch that begin with `prefix`, each once. */
-static void tell_prefix(const struct gf_tracking *tracking, struct gf_bytes prefix,
-                        const struct gf_publication **batch, uint32_t count)
+/* One push with the keys at the front of a sorted batch that begin with `prefix`, each once.
+ * Returns how many changes have that prefix. */
+static uint32_t tell_prefix(const struct gf_tracking *tracking, struct gf_bytes prefix,
+                            const struct gf_publication **batch, uint32_t count)
 {
     struct gf_bytes items[GF_TRACKING_BATCH];
     struct keys keys = {.items = items};
+    uint32_t i = 0;
 
-    for (uint32_t i = 0; i < count; i++) {
+    for (; i < count && gf_prefixes_overlap(prefix, batch[i]->channel); i++) {
         struct gf_bytes key = batch[i]->channel;
-        bool matches = key.size >= prefix.size && memcmp(key.data, prefix.data, prefix.size) == 0;
 
-        if (!matches || !wants_change(tracking, batch[i]))
-            continue;
-        if (keys.count == 0 || !gf_bytes_equal(items[keys.count - 1], key))
+        if (wants_change(tracking, batch[i]) &&
+            (keys.count == 0 || !gf_bytes_equal(items[keys.count - 1], key)))
             items[keys.count++] = key;
     }
     if (keys.count > 0)
         tell_client(tracking->conn->worker, tracking, keys);
+    return i;
+}
+
+static void tell_prefixes(const struct gf_tracking *tracking, const struct gf_publication **batch,
+                          uint32_t count)
+{
+    if (tracking->takes_all)
+        (void)tell_prefix(tracking, GF_BYTES(""), batch, count);
+    for (uint32_t i = 0; i < count && tracking->prefixes.count > 0;) {
+        const struct gf_bytes *prefix = gf_prefix_set_match(&tracking->prefixes, batch[i]->channel);
+
+        i += prefix ? tell_prefix(tracking, *prefix, batch + i, count - i) : 1;
+    }
 }
 
 void gf_tracking_deliver_batch(struct gf_worker *worker, const struct gf_publication **batch,
@@ -177,12 +191,8 @@ void gf_tracking_deliver_batch(struct gf_worker *worker, const struct gf_publica
     if (worker->tracking.prefixes_count == 0)
         return;
     qsort(batch, count, sizeof(*batch), change_compare);
-    for (struct gf_link *link = gf_list_peek_front(list); link; link = gf_list_next(list, link)) {
-        const struct gf_tracking *tracking = gf_container(link, struct gf_tracking, link);
-
-        for (uint32_t i = 0; i < tracking->prefixes_count; i++)
-            tell_prefix(tracking, tracking->prefixes[i], batch, count);
-    }
+    for (struct gf_link *link = gf_list_peek_front(list); link; link = gf_list_next(list, link))
+        tell_prefixes(gf_container(link, struct gf_tracking, link), batch, count);
 }
 
 /* ---- flushes ------------------------------------------------------------------------------- */
@@ -313,43 +323,22 @@ void gf_tracking_expect(struct gf_worker *worker, int by)
 
 static void prefixes_free(struct gf_worker *worker, struct gf_tracking *tracking)
 {
-    worker->tracking.prefixes_count -= tracking->prefixes_count;
-    for (uint32_t i = 0; i < tracking->prefixes_count; i++)
-        gf_free(GF_MEMORY_OTHER, (void *)(uintptr_t)tracking->prefixes[i].data);
-    gf_free(GF_MEMORY_OTHER, tracking->prefixes);
-    tracking->prefixes = NULL;
-    tracking->prefixes_count = 0;
+    worker->tracking.prefixes_count -= tracking->prefixes.count + tracking->takes_all;
+    gf_prefix_set_deinit(&tracking->prefixes);
 }
 
-/* More prefixes than before: a second CLIENT TRACKING ON adds its own. */
-static void prefixes_add(struct gf_worker *worker, struct gf_tracking *tracking,
-                         const struct gf_tracking *options)
+static void prefix_add(struct gf_worker *worker, struct gf_tracking *tracking,
+                       struct gf_bytes prefix)
 {
-    uint32_t count = tracking->prefixes_count + options->prefixes_count;
-    struct gf_bytes *prefixes = gf_alloc(GF_MEMORY_OTHER, (count + 1) * sizeof(*prefixes));
-
-    for (uint32_t i = 0; i < count; i++) {
-        bool old = i < tracking->prefixes_count;
-        struct gf_bytes from =
-            old ? tracking->prefixes[i] : options->prefixes[i - tracking->prefixes_count];
-        char *copy;
-
-        if (old) {
-            prefixes[i] = from;
-            continue;
-        }
-        copy = gf_alloc(GF_MEMORY_OTHER, from.size + 1);
-        if (from.size > 0)
-            memcpy(copy, from.data, from.size);
-        prefixes[i] = (struct gf_bytes){.data = copy, .size = from.size};
-    }
-    gf_free(GF_MEMORY_OTHER, tracking->prefixes);
-    tracking->prefixes = prefixes;
-    tracking->prefixes_count = count;
-    worker->tracking.prefixes_count += options->prefixes_count;
+    if (prefix.size == 0)
+        tracking->takes_all = true;
+    else
+        gf_prefix_set_add(&tracking->prefixes, prefix, worker->server->hash_seed);
+    worker->tracking.prefixes_count++;
 }
 
-void gf_tracking_on(struct gf_conn *conn, const struct gf_tracking *options)
+void gf_tracking_on(struct gf_conn *conn, const struct gf_tracking *options,
+                    const struct gf_bytes *prefixes, uint32_t count)
 {
     struct gf_worker *worker = conn->worker;
     struct gf_tracking *tracking = conn->tracking;
@@ -373,7 +362,8 @@ void gf_tracking_on(struct gf_conn *conn, const struct gf_tracking *options)
     tracking->broken = false;
     tracking->redirect = options->redirect;
     tracking->redirect_core = options->redirect_core;
-    prefixes_add(worker, tracking, options);
+    for (uint32_t i = 0; i < count; i++)
+        prefix_add(worker, tracking, prefixes[i]);
 }
 
 void gf_tracking_off(struct gf_conn *conn)

@@ -13,6 +13,7 @@
 #include "core/list.h"
 #include "shards/map/key_table.h"
 #include "shards/map/name_table.h"
+#include "shards/map/prefix_set.h"
 
 struct gf_command;
 struct gf_conn;
@@ -48,8 +49,8 @@ struct gf_tracking {
     bool broken;       /* the connection of `redirect` is gone                    */
     uint64_t redirect; /* CLIENT ID; 0 = none                                */
     uint16_t redirect_core;
-    struct gf_bytes *prefixes; /* owned, with their bytes; an empty one: every key */
-    uint32_t prefixes_count;
+    bool takes_all;                /* it has the empty prefix, which may overlap the others */
+    struct gf_prefix_set prefixes; /* the others */
 };
 
 /* Identifies a flush over several cores, so that clients are told of it once. */

@@ -6,6 +6,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
+#include "core/hash.h"
 #include "shards/clients/conn.h"
 #include "shards/requests/partition_task.h"
 #include "shards/requests/session.h"
@@ -181,6 +182,7 @@ void gf_watch_init(struct gf_worker *worker)
 void gf_watch_deinit(struct gf_worker *worker)
 {
     GF_ASSERT(worker->watch.count == 0);
+    gf_name_table_deinit(&worker->watch.watches);
     gf_events_remove(&worker->events, &worker->watch.sink);
 }
 
@@ -276,8 +278,10 @@ static void task_start(struct gf_worker *worker, struct gf_list *watches, uint16
         link = gf_list_next(watches, link);
         if (owners[watch->partition] != core)
             continue;
-        if (!job)
+        if (!job) {
             gf_list_remove(&watch->link);
+            gf_name_table_remove(&worker->watch.watches, &watch->named);
+        }
         partitions[task->count] = watch->partition;
         hashes[task->count] = watch->hash;
         task->watches[task->count++] = watch;
@@ -306,17 +310,22 @@ void gf_watch_forget(struct gf_conn *conn)
 
 /* ---- WATCH --------------------------------------------------------------------------------- */
 
-static bool list_has(const struct gf_list *watches, const struct gf_watch *wanted)
+/* Enters the watch into the core's table. false: its list has that key already. */
+static bool watch_enter(struct gf_worker *worker, struct gf_watch *wanted)
 {
-    for (struct gf_link *link = gf_list_peek_front(watches); link;
-         link = gf_list_next(watches, link)) {
-        const struct gf_watch *watch = watch_of(link);
+    const uint64_t place[] = {wanted->list, wanted->db};
+    uint64_t hash = gf_hash64(place, sizeof(place), wanted->hash);
+    struct gf_named *named = gf_name_table_find(&worker->watch.watches, hash);
 
-        if (watch->hash == wanted->hash && watch->db == wanted->db &&
+    for (; named; named = gf_name_table_next(named)) {
+        const struct gf_watch *watch = gf_container(named, struct gf_watch, named);
+
+        if (watch->list == wanted->list && watch->db == wanted->db &&
             gf_bytes_equal(watch->key, wanted->key))
-            return true;
+            return false;
     }
-    return false;
+    gf_name_table_add(&worker->watch.watches, &wanted->named, hash);
+    return true;
 }
 
 static struct gf_watch *watch_create(const struct gf_worker *worker, uint32_t db,
@@ -341,6 +350,8 @@ void gf_watch_add(struct gf_exec *x)
     struct gf_worker *worker = session->worker;
     struct gf_conn *conn = session->conn;
     struct watch_job *job = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*job));
+    struct gf_link *first = gf_list_peek_front(&conn->watches);
+    uint64_t list = first ? watch_of(first)->list : ++worker->watch.lists;
 
     job->worker = worker;
     job->conn = conn;
@@ -351,10 +362,11 @@ void gf_watch_add(struct gf_exec *x)
     for (uint32_t i = 1; i < x->args->count; i++) {
         struct gf_watch *watch = watch_create(worker, x->db, x->args->words[i]);
 
-        if (list_has(&conn->watches, watch) || list_has(&job->added, watch))
-            gf_free(GF_MEMORY_OTHER, watch);
-        else
+        watch->list = list;
+        if (watch_enter(worker, watch))
             gf_list_push_back(&job->added, &watch->link);
+        else
+            gf_free(GF_MEMORY_OTHER, watch);
     }
     gf_conn_pin(conn);
     for (uint16_t core = 0; core < worker->core->count; core++)

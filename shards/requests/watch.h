@@ -22,6 +22,7 @@
 #include "core/list.h"
 #include "shards/map/events.h"
 #include "shards/map/key_table.h"
+#include "shards/map/name_table.h"
 
 struct gf_conn;
 struct gf_exec;
@@ -37,7 +38,9 @@ struct gf_watched {
 
 /* One key that a connection watches. The home core owns this, and lends it to tasks and to EXEC. */
 struct gf_watch {
+    struct gf_named named; /* first; gf_watch_sink.watches */
     struct gf_link link;
+    uint64_t list; /* the same number for all watches of one list */
     uint64_t hash;
     uint32_t db;
     uint16_t partition;
@@ -51,7 +54,9 @@ struct gf_watch {
 struct gf_watch_sink {
     struct gf_event_sink sink;
     struct gf_worker *worker;
-    uint32_t count; /* keys watched in this core's partitions */
+    uint32_t count;               /* keys watched in this core's partitions */
+    struct gf_name_table watches; /* of this core's connections, by list, database and key */
+    uint64_t lists;               /* numbers given to lists of watches */
 };
 
 void gf_watch_init(struct gf_worker *worker);
