@@ -299,6 +299,32 @@ static void *block_required(void *block)
     return block;
 }
 
+static void outsize_add(int64_t bytes)
+{
+    if (account_here)
+        atomic_fetch_add_explicit(&account_here->outsize, bytes, memory_order_relaxed);
+}
+
+/* The mark says that the extent is in the `outsize` of an account. */
+static void extent_book(enum gf_memory_kind kind, void *extent)
+{
+    size_t size = gf_extent_size(extent);
+    size_t size_min = account_here ? account_here->outsize_min : 0;
+    bool is_outsize = kind != GF_MEMORY_DATA && size_min > 0 && size >= size_min;
+
+    gf_extent_mark(extent, is_outsize);
+    if (is_outsize)
+        outsize_add((int64_t)size);
+    gf_memory_add(kind, (int64_t)size);
+}
+
+static void extent_unbook(enum gf_memory_kind kind, size_t size, bool is_outsize)
+{
+    gf_memory_add(kind, -(int64_t)size);
+    if (is_outsize)
+        outsize_add(-(int64_t)size);
+}
+
 /* A booked extent, or a block of the allocator when there are no addresses for one. */
 static __attribute__((noinline)) void *large_take(enum gf_memory_kind kind, size_t size,
                                                   size_t alignment)
@@ -307,7 +333,7 @@ static __attribute__((noinline)) void *large_take(enum gf_memory_kind kind, size
 
     if (!extent)
         return block_booked(kind, block_spoiled(block_take_aligned(size, alignment), size));
-    gf_memory_add(kind, (int64_t)gf_extent_size(extent));
+    extent_book(kind, extent);
     return extent;
 }
 
@@ -388,10 +414,13 @@ static void *block_convert(enum gf_memory_kind kind, void *block, size_t size)
 static void *extent_resize(enum gf_memory_kind kind, void *extent, size_t size)
 {
     size_t size_before = gf_extent_size(extent);
+    bool was_outsize = gf_extent_is_marked(extent);
     void *resized = gf_extent_resize(extent, size);
 
-    if (resized)
-        gf_memory_add(kind, (int64_t)gf_extent_size(resized) - (int64_t)size_before);
+    if (resized) {
+        extent_unbook(kind, size_before, was_outsize);
+        extent_book(kind, resized);
+    }
     return resized;
 }
 
@@ -443,7 +472,7 @@ void gf_free(enum gf_memory_kind kind, void *block)
     if (!block)
         return;
     if (GF_UNLIKELY(gf_extent_holds(block))) {
-        gf_memory_add(kind, -(int64_t)gf_extent_size(block));
+        extent_unbook(kind, gf_extent_size(block), gf_extent_is_marked(block));
         gf_extent_give(block);
         return;
     }

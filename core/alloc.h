@@ -14,25 +14,27 @@
 #include <stdint.h>
 
 /*          name      what it holds */
-#define GF_MEMORY_KINDS(X)                                        \
-    X(DATA,     data,     "keys, values and their tables")        \
-    X(BUFFERS,  buffers,  "what clients send and have not read")  \
-    X(LOG,      log,      "log entries not yet on disk")          \
-    X(SNAPSHOT, snapshot, "pre-images and snapshot blocks")       \
-    X(OTHER,    other,    "everything else")
+#define GF_MEMORY_KINDS(X)                                                                         \
+    X(DATA, data, "keys, values and their tables")                                                 \
+    X(BUFFERS, buffers, "what clients send and have not read")                                     \
+    X(LOG, log, "log entries not yet on disk")                                                     \
+    X(SNAPSHOT, snapshot, "pre-images and snapshot blocks")                                        \
+    X(OTHER, other, "everything else")
 
 enum gf_memory_kind {
 #define GF_MEMORY_KIND(name, lower, text) GF_MEMORY_##name,
     GF_MEMORY_KINDS(GF_MEMORY_KIND)
 #undef GF_MEMORY_KIND
-    GF_MEMORY_KINDS_COUNT
+        GF_MEMORY_KINDS_COUNT
 };
 
 /* One core's account. Written by that core only (relaxed), read by any. */
 struct gf_memory_account {
     _Alignas(64) _Atomic int64_t bytes[GF_MEMORY_KINDS_COUNT];
-    _Atomic int64_t spare; /* bytes of free blocks in pages of this core, booked nowhere; a recent
+    _Atomic int64_t spare;   /* bytes of free blocks in pages of this core, booked nowhere; a recent
                             * figure */
+    _Atomic int64_t outsize; /* of `bytes`: in single blocks that hold no data ... */
+    size_t outsize_min;      /* ... and had at least this size when they were taken; 0: none has */
 };
 
 /* gf_memory_account_use - book this thread's allocations to `account` from now on; NULL books them

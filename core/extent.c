@@ -42,6 +42,7 @@ struct note {
         uint32_t next;  /* of a free slot: index of the next on the stack, or NONE */
         uint32_t clean; /* of a taken one: pages from here on had none when it was last fitted */
     };
+    bool is_marked;
 };
 
 struct class
@@ -438,9 +439,11 @@ void gf_extent_give(void *extent)
     (void)kept_release(keep_max(), budget); /* gf_extent_settle does the rest */
 }
 
+/* Another thread may have the only slot in hand: its memory is still to come. */
 bool gf_extent_settle(void)
 {
-    return kept_release(keep_max(), PAGES_AT_ONCE);
+    return kept_release(keep_max(), PAGES_AT_ONCE) ||
+           atomic_load_explicit(&extents.kept, memory_order_relaxed) > keep_max();
 }
 
 void gf_extent_trim(void)
@@ -501,6 +504,16 @@ size_t gf_extent_size(const void *extent)
 size_t gf_extent_clean_offset(const void *extent)
 {
     return size_of(place_note(place_of(extent))->clean);
+}
+
+void gf_extent_mark(void *extent, bool is_marked)
+{
+    place_note(place_of(extent))->is_marked = is_marked;
+}
+
+bool gf_extent_is_marked(const void *extent)
+{
+    return place_note(place_of(extent))->is_marked;
 }
 
 size_t gf_extent_free_size(void)

@@ -106,7 +106,16 @@ struct gf_limits {
     uint64_t hll_sparse_max_bytes;
     uint64_t stream_node_max_bytes;
     uint64_t stream_node_max_entries;
+    /* Bytes that a few words may make of one value; 0 = any number. Not logged, and 0 on replay: a
+     * command that it refuses has changed nothing. */
+    uint64_t value_size_max;
 };
+
+/* gf_exec_has_room - a value of `size` bytes would not by itself be more than maxmemory. */
+static inline bool gf_exec_has_room(const struct gf_exec *x, uint64_t size)
+{
+    return x->limits->value_size_max == 0 || size <= x->limits->value_size_max;
+}
 
 /* gf_exec_keyspace - the keyspace of any key of the command, in the selected database. */
 static inline struct gf_keyspace *gf_exec_keyspace(struct gf_exec *x, struct gf_bytes key)

@@ -116,15 +116,17 @@ static bool push(struct gf_exec *x, struct gf_list_value *list, struct gf_bytes 
     return gf_list_push(list, text, false);
 }
 
-/* Pushes what is answered for one element; false when there is no memory. */
+/* Pushes what is answered for one element; false when there is no memory. `*size` adds up the
+ * bytes: the same large value may be fetched for every element. */
 static bool push_gets(struct gf_exec *x, const struct sort *sort, struct gf_bytes element,
-                      struct gf_list_value *list)
+                      struct gf_list_value *list, uint64_t *size)
 {
     struct gf_sort_value value;
 
     for (uint32_t i = 0; i < sort->gets_count; i++) {
         gf_sort_value_find(x, sort->gets[i], element, sort->items.room, &value);
-        if (!push(x, list, value.found ? value.bytes : GF_BYTES("")))
+        *size += 1 + (value.found ? value.bytes.size : 0);
+        if (!gf_exec_has_room(x, *size) || !push(x, list, value.found ? value.bytes : GF_BYTES("")))
             return false;
     }
     return true;
@@ -132,10 +134,13 @@ static bool push_gets(struct gf_exec *x, const struct sort *sort, struct gf_byte
 
 static bool push_all(struct gf_exec *x, const struct sort *sort, struct gf_list_value *list)
 {
+    uint64_t size = 0;
+
     for (uint64_t i = sort->first; i < sort->first + sort->count; i++) {
         struct gf_bytes element = gf_sort_text(&sort->items, i);
 
-        if (sort->gets_count > 0 ? !push_gets(x, sort, element, list) : !push(x, list, element))
+        if (sort->gets_count > 0 ? !push_gets(x, sort, element, list, &size)
+                                 : !push(x, list, element))
             return false;
         gf_exec_pause(x, 1);
     }

@@ -7,6 +7,20 @@
 #include "core/pace.h"
 
 #define U64_SIZE_MAX 10 /* bytes of LEB128 that 64 bits take */
+#define RESERVED_MAX (1u << 29)
+
+/* The chunks of a long value grow with it: a few large buffers evict no keys, many small ones do
+ * (docs/memory.md). */
+static char *saver_reserve(struct gf_saver *saver, size_t size)
+{
+    struct gf_chain *chain = saver->chain;
+
+    if (GF_LIKELY((size_t)(chain->end - chain->cursor) >= size))
+        return chain->cursor;
+    if (size < gf_chain_size(chain) / 2)
+        size = gf_chain_size(chain) / 2;
+    return gf_chain_reserve(chain, size < RESERVED_MAX ? size : RESERVED_MAX);
+}
 
 void gf_save_u64(struct gf_saver *saver, uint64_t value)
 {
@@ -14,7 +28,7 @@ void gf_save_u64(struct gf_saver *saver, uint64_t value)
     char *place;
 
     gf_pace_step(saver->pace, 1);
-    place = gf_chain_reserve(saver->chain, U64_SIZE_MAX);
+    place = saver_reserve(saver, U64_SIZE_MAX);
     for (; value >= 0x80; value >>= 7)
         place[size++] = (char)(value | 0x80);
     place[size++] = (char)value;
@@ -29,7 +43,7 @@ void gf_save_i64(struct gf_saver *saver, int64_t value)
 
 void gf_save_double(struct gf_saver *saver, double value)
 {
-    char *place = gf_chain_reserve(saver->chain, sizeof(value));
+    char *place = saver_reserve(saver, sizeof(value));
     uint64_t bits;
 
     memcpy(&bits, &value, sizeof(bits));
@@ -41,8 +55,10 @@ void gf_save_double(struct gf_saver *saver, double value)
 void gf_save_bytes(struct gf_saver *saver, struct gf_bytes bytes)
 {
     gf_save_u64(saver, bytes.size);
-    if (bytes.size > 0)
-        gf_pace_append(saver->pace, saver->chain, bytes);
+    if (bytes.size == 0)
+        return;
+    (void)saver_reserve(saver, bytes.size);
+    gf_pace_append(saver->pace, saver->chain, bytes);
 }
 
 void gf_loader_fail(struct gf_loader *loader)

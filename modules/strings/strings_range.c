@@ -20,6 +20,10 @@ char *gf_string_make_raw(struct gf_exec *x, struct gf_bytes key, struct gf_objec
     char text[GF_I64_TEXT_MAX];
     char *data;
 
+    if (!gf_exec_has_room(x, size) && (made || size > gf_string_bytes(object, text).size)) {
+        gf_reply_error(x->reply, GF_MSG_OOM);
+        return NULL;
+    }
     if (object == NULL || gf_object_encoding(object) == GF_STRING_INT) {
         /* A number is no text yet: its digits become the value first. */
         struct gf_value value = {
@@ -109,11 +113,12 @@ static void getrange(struct gf_exec *x)
 static bool range_make(struct gf_exec *x, struct gf_bytes key, size_t offset, struct gf_bytes part)
 {
     struct gf_value value = {.type = GF_TYPE_STRING, .encoding = GF_STRING_RAW};
-    char *block = gf_alloc_zero_try(GF_MEMORY_DATA, offset + part.size);
+    size_t size = offset + part.size;
+    char *block = gf_exec_has_room(x, size) ? gf_alloc_zero_try(GF_MEMORY_DATA, size) : NULL;
 
     if (block != NULL) {
         gf_pace_copy(&x->pace, block + offset, part);
-        value.bytes = (struct gf_bytes){.data = block, .size = offset + part.size};
+        value.bytes = (struct gf_bytes){.data = block, .size = size};
         if (gf_keyspace_give(x->keyspace, x->key_hash, key, &value, 0, x->now_ms) != NULL)
             return true;
         gf_free(GF_MEMORY_DATA, block);

@@ -21,6 +21,10 @@
 #define LOG_COPIES 2        /* of a value on its way to the disk: in an entry, in a batch */
 #define EXCESS_STEP 1024    /* bytes by which each step of eviction lowers the excess */
 #define PURGE_SIZE_MIN (4 << 20)
+#define OUTSIZE_MIN (1 << 20)
+#define VALUE_SIZE_MIN (8 << 20)      /* any limit allows it: no server starts with less */
+#define REPLY_SIZE_FREE (256 << 10)   /* an output of this size is never refused */
+#define OVERDRAFT_SIZE_MIN (64 << 20) /* see OVERDRAFT_PART */
 
 /* Parts of maxmemory: 128 means a 128th. */
 #define URGENT_PART 256       /* over by more: every core evicts */
@@ -35,6 +39,10 @@
 #define NEAR_PART 4           /* with less room, what is resident is looked at between ticks */
 #define PURGE_PART 16 /* more outside of the accounts than before: the allocator is purged */
 #define SPARE_PART_MAX 2
+#define OUTSIZE_PART 32    /* a buffer of this size evicts nothing */
+#define PASSING_PART_MAX 4 /* all other buffers evict no more */
+#define OVERDRAFT_PART 4   /* that replies may take beyond the limit */
+#define MODEST_PART 16     /* an output below this may take twice the overdraft */
 #define OUTSIDE_PART_MAX 4
 #define RELIEF_PART_MAX 8      /* that a leader keeps free for the sake of its followers */
 #define RELIEF_PART_UP 512     /* ... more at each tick while one of them is over its limit */
@@ -70,6 +78,22 @@ static int64_t core_data(const struct gf_worker *worker)
     return atomic_load_explicit(&worker->core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed);
 }
 
+static int64_t node_outsize(const struct gf_server *server)
+{
+    int64_t sum = 0;
+
+    for (uint16_t core = 0; core < server->cores_count; core++)
+        sum += atomic_load_explicit(&server->cores[core].memory.outsize, memory_order_relaxed);
+    return sum;
+}
+
+/* While a command pauses in the middle of a large value, objects cannot move. The holes that
+ * eviction leaves meanwhile are free pages soon, so they must not call for more eviction. */
+static bool holes_are_passing(const struct gf_worker *worker)
+{
+    return worker->heap->pinned > 0 && node_outsize(worker->server) > 0;
+}
+
 /* Memory that is held but booked nowhere: free blocks, free pages, free extents. */
 static int64_t node_spare(const struct gf_worker *worker)
 {
@@ -78,7 +102,7 @@ static int64_t node_spare(const struct gf_worker *worker)
     int64_t sum = (int64_t)(gf_pages_held_size(server->pages) - gf_pages_used_size(server->pages) +
                             gf_extent_free_size());
 
-    if (!gf_heap_is_lent(worker->heap))
+    if (!gf_heap_is_lent(worker->heap) && !holes_are_passing(worker))
         atomic_store_explicit(&own->spare, (int64_t)gf_heap_free_size(worker->heap),
                               memory_order_relaxed);
     for (uint16_t core = 0; core < server->cores_count; core++)
@@ -115,11 +139,44 @@ static void measure_outside(struct gf_worker *worker)
     int64_t low = resident - at_least(before, after);
     int64_t high = resident - at_most(before, after);
 
+    if (holes_are_passing(worker))
+        low = 0;
     memory->blind = resident == 0;
     memory->outside = at_least(at_most(at_least(memory->outside, low), high), 0);
     memory->outside_low = at_most(memory->outside_low, memory->outside);
     memory->measured_ns = gf_core_clock_ns(worker->core);
     gf_footprint_limit_allocator(worker);
+}
+
+static bool is_outsize(const struct gf_worker *worker, int64_t size)
+{
+    size_t size_min = worker->core->memory.outsize_min;
+
+    return size_min > 0 && size >= (int64_t)size_min;
+}
+
+/* Bytes of buffers for which no key is evicted. An outsize request counts once while it arrives:
+ * its value will take that much. */
+static int64_t node_exempt(const struct gf_worker *worker)
+{
+    const struct gf_server *server = worker->server;
+    int64_t passing;
+    int64_t outsize;
+    int64_t arriving = 0;
+
+    if (worker->maxmemory.evictor.policy == GF_NOEVICTION)
+        return 0;
+    passing = node_memory_of(server, GF_MEMORY_BUFFERS) + node_memory_of(server, GF_MEMORY_LOG) +
+              node_memory_of(server, GF_MEMORY_SNAPSHOT);
+    outsize = node_outsize(server);
+    for (uint16_t core = 0; core < server->cores_count && outsize > 0; core++) {
+        int64_t size =
+            atomic_load_explicit(&server->workers[core].maxmemory.arriving, memory_order_relaxed);
+
+        arriving += is_outsize(worker, size) ? size : 0;
+    }
+    return at_least(at_least(outsize - arriving, 0),
+                    passing - memory_limit(worker) / PASSING_PART_MAX);
 }
 
 /* Bytes that the node may still take; negative when it holds too much. What is resident beyond the
@@ -129,7 +186,7 @@ static int64_t node_room(const struct gf_worker *worker)
 {
     const struct gf_maxmemory *memory = &worker->maxmemory;
     int64_t limit = memory_limit(worker);
-    int64_t room = limit - gf_server_memory(worker->server);
+    int64_t room = limit - at_least(gf_server_memory(worker->server) - node_exempt(worker), 0);
     int64_t outside = at_most(memory->outside, limit / OUTSIDE_PART_MAX);
 
     if (memory->blind)
@@ -258,7 +315,8 @@ bool gf_maxmemory_delays(struct gf_worker *worker, bool has_requests)
 }
 
 /* Room is shared out evenly; where it ends, and where the reserve begins, a write asks what is to
- * be done. Without room the next one does, whatever is evicted until then. */
+ * be done. Without room the next one does, whatever is evicted until then. So does every one
+ * while buffers hold much of the memory: not all of them count, and queues need a bound. */
 static void share_room(struct gf_worker *worker, int64_t room)
 {
     int64_t reserve = node_reserve(worker);
@@ -266,7 +324,7 @@ static void share_room(struct gf_worker *worker, int64_t room)
     room += worker->maxmemory.excess;
     if (room > reserve)
         room -= reserve;
-    room = at_most(room, memory_limit(worker) / CEILING_PART_MAX);
+    room = is_crowded(worker) ? -1 : at_most(room, memory_limit(worker) / CEILING_PART_MAX);
     worker->memory_ceiling = room >= 0 ? core_data(worker) + room / worker->core->count : INT64_MIN;
 }
 
@@ -328,8 +386,20 @@ static enum progress step(struct gf_worker *worker, int64_t missing, bool is_urg
     return may_evict(worker) ? evict(worker, missing, is_urgent) : PROGRESS_NONE;
 }
 
-static bool make_room(struct gf_worker *worker, int64_t needed, uint64_t end_ns)
+/* What a write that brings `size` bytes is to find free. Without eviction it is refused only when
+ * the limit has been reached already. */
+static int64_t needed_by(const struct gf_worker *worker, size_t size)
 {
+    if (!may_evict(worker))
+        return 0;
+    if (is_outsize(worker, (int64_t)size))
+        return (int64_t)size;
+    return at_most((int64_t)size * stored_copies(worker), memory_limit(worker) / NEEDED_PART_MAX);
+}
+
+static bool make_room(struct gf_worker *worker, size_t size, uint64_t end_ns)
+{
+    int64_t needed = needed_by(worker, size);
     enum progress progress = PROGRESS_MADE;
     int64_t room = 0;
 
@@ -347,29 +417,25 @@ static bool make_room(struct gf_worker *worker, int64_t needed, uint64_t end_ns)
     }
     share_room(worker, room);
     set_waiting(worker, progress != PROGRESS_NONE && must_wait(worker, room));
+    /* `needed` would help, but need not be; unless the words themselves were not counted. */
     if (progress == PROGRESS_NONE)
-        return room >= 0; /* `needed` would help, but need not be */
+        return room >= (is_outsize(worker, (int64_t)size) ? needed : 0);
     if (room - needed < node_reserve(worker))
         gf_background_poke(worker);
     return true;
 }
 
-/* What a write that brings `size` bytes is to find free. Without eviction it is refused only when
- * the limit has been reached already. */
-static int64_t needed_by(const struct gf_worker *worker, size_t size)
-{
-    if (!may_evict(worker))
-        return 0;
-    return at_most((int64_t)size * stored_copies(worker), memory_limit(worker) / NEEDED_PART_MAX);
-}
-
 bool gf_maxmemory_make_room(struct gf_worker *worker, size_t size)
 {
     uint64_t begin_ns = gf_core_clock_ns(worker->core);
-    bool made = make_room(worker, needed_by(worker, size), begin_ns + COMMAND_NS);
-    uint64_t waited_ns = gf_core_clock_ns(worker->core) - begin_ns;
     uint64_t threshold_ms = worker->settings.latency_monitor_threshold;
+    uint64_t waited_ns;
+    bool made;
 
+    if (is_outsize(worker, (int64_t)size))
+        atomic_store_explicit(&worker->maxmemory.arriving, 0, memory_order_relaxed);
+    made = make_room(worker, size, begin_ns + COMMAND_NS);
+    waited_ns = gf_core_clock_ns(worker->core) - begin_ns;
     if (waited_ns > worker->maxmemory.longest_ns)
         worker->maxmemory.longest_ns = waited_ns;
     if (threshold_ms > 0 && waited_ns / NS_PER_MS >= threshold_ms)
@@ -391,14 +457,58 @@ bool gf_maxmemory_admits(struct gf_worker *worker, size_t size)
     return false;
 }
 
-/* A follower cannot evict, and the leader decides at EXEC. Until then, buffers alone must fit. */
+/* Bytes that client buffers may hold before clients are refused: what the rest leaves of `limit`,
+ * and an overdraft, so that a full server still answers. */
+static int64_t buffers_size_max(struct gf_worker *worker, int64_t limit, int64_t overdrafts)
+{
+    int64_t rest = node_memory_of(worker->server, GF_MEMORY_DATA) +
+                   node_memory_of(worker->server, GF_MEMORY_OTHER);
+
+    return at_least(limit - rest, 0) +
+           overdrafts * at_least(limit / OVERDRAFT_PART, OVERDRAFT_SIZE_MIN);
+}
+
+/* The bytes that are asked for are not counted yet, so any stored value can be read. The largest
+ * outputs are refused first. */
+bool gf_maxmemory_may_reply(struct gf_worker *worker, size_t size)
+{
+    int64_t limit = memory_limit(worker);
+    int64_t buffers;
+
+    if (limit == 0) /* with two overdrafts, nearly all that the process may use */
+        limit = (int64_t)(worker->server->memory_size / 8 * 5);
+    if (size <= REPLY_SIZE_FREE || limit == 0)
+        return true;
+    limit = at_most(limit, INT64_MAX / 2);
+    buffers = node_memory_of(worker->server, GF_MEMORY_BUFFERS);
+    if ((int64_t)size > limit / MODEST_PART)
+        return buffers <= buffers_size_max(worker, limit, 1);
+    return buffers <= buffers_size_max(worker, limit, 2);
+}
+
+uint64_t gf_maxmemory_value_size_max(const struct gf_worker *worker)
+{
+    uint64_t limit = worker->settings.maxmemory;
+
+    return limit == 0 || limit > VALUE_SIZE_MIN ? limit : VALUE_SIZE_MIN;
+}
+
+uint64_t gf_maxmemory_free_size(struct gf_worker *worker)
+{
+    return (uint64_t)at_least(node_room(worker) - node_exempt(worker) - node_reserve(worker), 0);
+}
+
+/* In a cache not all buffers count, so they must fit beside the rest that cannot be evicted. A
+ * follower cannot evict, and its leader decides at EXEC. */
 bool gf_maxmemory_may_queue(struct gf_worker *worker, size_t size)
 {
-    if (gf_maxmemory_make_room(worker, size))
-        return true;
-    return gf_worker_follows(worker) && worker->maxmemory.evictor.policy != GF_NOEVICTION &&
-           node_memory_of(worker->server, GF_MEMORY_BUFFERS) + (int64_t)size <=
-               memory_limit(worker);
+    bool is_cache = worker->maxmemory.evictor.policy != GF_NOEVICTION;
+    int64_t held = node_memory_of(worker->server, GF_MEMORY_BUFFERS) +
+                   node_memory_of(worker->server, GF_MEMORY_OTHER);
+
+    if (is_cache && held + (int64_t)size > memory_limit(worker))
+        return false;
+    return gf_maxmemory_make_room(worker, size) || (is_cache && gf_worker_follows(worker));
 }
 
 bool gf_maxmemory_make_room_ahead(struct gf_worker *worker, uint64_t end_ns)
@@ -475,6 +585,35 @@ void gf_maxmemory_expect(struct gf_worker *worker, size_t size)
     gf_maxmemory_check(worker);
 }
 
+void gf_maxmemory_arriving(struct gf_worker *worker, size_t size)
+{
+    _Atomic int64_t *arriving = &worker->maxmemory.arriving;
+
+    if ((int64_t)size > atomic_load_explicit(arriving, memory_order_relaxed))
+        atomic_store_explicit(arriving, (int64_t)size, memory_order_relaxed);
+    gf_maxmemory_check(worker);
+}
+
+/* One large request says nothing about the next; two do. */
+void gf_maxmemory_arrived(struct gf_worker *worker, size_t size)
+{
+    struct gf_maxmemory *memory = &worker->maxmemory;
+    int64_t arriving = atomic_load_explicit(&memory->arriving, memory_order_relaxed);
+    int64_t before = memory->arrived;
+
+    if ((int64_t)size >= arriving)
+        atomic_store_explicit(&memory->arriving, 0, memory_order_relaxed);
+    if (arriving <= GF_CONN_IN_LARGE / 2 || is_outsize(worker, (int64_t)size))
+        return;
+    memory->arrived = at_least(before, (int64_t)size);
+    gf_maxmemory_expect(worker, (size_t)at_most((int64_t)size, 2 * before));
+}
+
+static int64_t faded(int64_t size)
+{
+    return size - size / EXPECTED_FADES;
+}
+
 void gf_maxmemory_tick(struct gf_worker *worker)
 {
     struct gf_maxmemory *memory = &worker->maxmemory;
@@ -483,7 +622,10 @@ void gf_maxmemory_tick(struct gf_worker *worker)
     gf_footprint_apply(worker);
     gf_eviction_tick(worker);
     relief_adjust(worker);
-    memory->expected -= memory->expected / EXPECTED_FADES;
+    memory->expected = faded(memory->expected);
+    memory->arrived = faded(memory->arrived);
+    if (node_outsize(worker->server) == 0)
+        memory->arriving = faded(memory->arriving); /* its client may have left */
     memory->measured_ns = 0;
     worker->pressure.spent = false; /* others may have something to evict again */
     gf_maxmemory_check(worker);
@@ -504,6 +646,8 @@ void gf_maxmemory_apply(struct gf_worker *worker)
     if (memory->is_new)
         memory->relief = 0;
     memory->limit = worker->settings.maxmemory;
+    worker->core->memory.outsize_min =
+        memory->limit == 0 ? 0 : (size_t)at_least(memory_limit(worker) / OUTSIZE_PART, OUTSIZE_MIN);
     memory->measured_ns = 0;
     memory->is_over = false;
     worker->heap->slab.is_tight = false;

@@ -7,6 +7,10 @@
  * the node is far over the limit. Garbage is freed first (reclaim.h): while any core has some, no
  * key is evicted and no write is refused.
  *
+ * Buffers pass, and an evicted key does not come back. So under a policy that evicts, buffers count
+ * for at most a quarter of the limit. An outsize one, of more than a 32nd, does not count at all:
+ * it is a copy of one large value on its way to or from a client, the disk or a follower.
+ *
  * A limit that is set below what the node holds leaves an excess. The background evicts it, and
  * writes are held to the limit plus the excess, which only falls. So a write makes room for itself,
  * and does not wait for the rest.
@@ -39,7 +43,9 @@ struct gf_maxmemory {
     uint64_t limit;           /* the maxmemory that was last applied */
     int64_t excess;           /* bytes over the limit that writes need not make room for */
     int64_t relief;           /* bytes that a leader keeps free because a follower is too full */
-    int64_t expected;         /* bytes of the largest request that arrived lately                */
+    int64_t expected;         /* bytes of the large requests that keep arriving                  */
+    int64_t arrived;          /* bytes of the largest one that arrived lately                    */
+    _Atomic int64_t arriving; /* bytes so far of the largest one that is not complete            */
     uint64_t longest_ns;      /* that one write waited for room; CONFIG RESETSTAT                */
     uint32_t stuck_ticks;     /* in a row, at which ... */
     bool is_stuck;            /* ... the last step of eviction found none of the keys */
@@ -91,8 +97,23 @@ bool gf_maxmemory_make_room_ahead(struct gf_worker *worker, uint64_t end_ns);
 /* gf_maxmemory_check - memory other than data has grown, which no write would notice. */
 void gf_maxmemory_check(struct gf_worker *worker);
 
-/* gf_maxmemory_expect - a request is arriving that has `size` bytes already: evict ahead. */
+/* gf_maxmemory_expect - requests of `size` bytes keep arriving: evict ahead. */
 void gf_maxmemory_expect(struct gf_worker *worker, size_t size);
+
+/* gf_maxmemory_arriving - a large request has `size` bytes so far: make room for its value.
+ * gf_maxmemory_arrived - `size` bytes of one connection's requests have been dispatched. */
+void gf_maxmemory_arriving(struct gf_worker *worker, size_t size);
+void gf_maxmemory_arrived(struct gf_worker *worker, size_t size);
+
+/* gf_maxmemory_may_reply - the node has memory for one client's output to grow to `size` bytes. */
+bool gf_maxmemory_may_reply(struct gf_worker *worker, size_t size);
+
+/* gf_maxmemory_value_size_max - for gf_limits. */
+uint64_t gf_maxmemory_value_size_max(const struct gf_worker *worker);
+
+/* gf_maxmemory_free_size - bytes that the node can take without evicting or refusing anything.
+ * There must be a limit. */
+uint64_t gf_maxmemory_free_size(struct gf_worker *worker);
 
 /* gf_maxmemory_is_exceeded - the node was over its limit at the last tick, with no garbage left. */
 bool gf_maxmemory_is_exceeded(const struct gf_worker *worker);

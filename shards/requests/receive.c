@@ -19,6 +19,8 @@ static void conn_process_in(struct gf_conn *conn)
     if (conn->held || conn->moving || conn->state != GF_CONN_OPEN || conn->in.size == 0)
         return;
     used = gf_dispatch(conn, conn->in.data, conn->in.size);
+    if (GF_UNLIKELY(used > GF_CONN_IN_LARGE))
+        gf_maxmemory_arrived(conn->worker, used);
     if (GF_UNLIKELY(conn->worker->keeper != NULL)) {
         GF_ASSERT(used == conn->in.size);
         conn->worker->keeper = NULL;
@@ -51,7 +53,7 @@ static __attribute__((noinline)) void conn_expect(struct gf_conn *conn)
 {
     bool waits = conn->held || conn->moving || gf_op_is_deferred(&conn->resume);
 
-    gf_maxmemory_expect(conn->worker, waits ? 0 : conn->in.size);
+    gf_maxmemory_arriving(conn->worker, waits ? 0 : conn->in.size);
 }
 
 static void conn_take_bytes(struct gf_conn *conn, const char *data, size_t size)

@@ -35,10 +35,19 @@ static uint64_t clock_by_looks(struct gf_driver *driver)
     return clock_ns += 10000;
 }
 
-static void book_buffers(int64_t size)
+static enum gf_memory_kind ballast_kind = GF_MEMORY_OTHER;
+
+static void book_ballast(int64_t size)
 {
     (void)node_enter(&node, 0);
-    gf_memory_add(GF_MEMORY_BUFFERS, size);
+    gf_memory_add(ballast_kind, size);
+}
+
+static void make_ballast_buffers(void)
+{
+    book_ballast(-BALLAST);
+    ballast_kind = GF_MEMORY_BUFFERS;
+    book_ballast(BALLAST);
 }
 
 static void start(void)
@@ -52,13 +61,13 @@ static void start(void)
     ops.now_ns = clock_by_looks;
     for (uint16_t core = 0; core < 2; core++)
         node.server.cores[core].driver->ops = &ops;
-    book_buffers(BALLAST);
+    book_ballast(BALLAST);
     node_client_open(&client, &node, 0);
 }
 
 static void end(void)
 {
-    book_buffers(-BALLAST);
+    book_ballast(-BALLAST);
     node_client_close(&client);
     pair_end();
 }
@@ -162,6 +171,7 @@ Test(maxmemory, writes_do_not_wait_for_all_that_a_lowered_limit_evicts)
 /* But what is queued cannot be evicted, and must not grow without a limit. */
 Test(maxmemory, full_buffers_do_not_refuse_a_write_that_fits)
 {
+    make_ballast_buffers();
     leave_room(-MIB);
     set_keys("new", 20);
     node_client_send(&client, "MULTI\r\n");
@@ -169,6 +179,15 @@ Test(maxmemory, full_buffers_do_not_refuse_a_write_that_fits)
     pass_ticks(2);
     node_client_send(&client, "SET k v\r\nDISCARD\r\n");
     node_client_expect(&client, OOM "+OK\r\n");
+}
+
+Test(maxmemory, buffers_do_not_empty_a_cache)
+{
+    make_ballast_buffers();
+    set_keys("old", 200);
+    leave_room(-4 * MIB);
+    pass_ticks(5);
+    cr_assert_eq(evicted(), 0);
 }
 
 Test(maxmemory, a_write_that_cannot_fit_is_refused)
@@ -180,6 +199,7 @@ Test(maxmemory, a_write_that_cannot_fit_is_refused)
 /* Core 1 does not turn, and buffers hold most of the memory already. */
 Test(maxmemory, writes_do_not_pile_up_before_a_busy_core)
 {
+    make_ballast_buffers();
     leave_room(MIB);
     for (uint32_t i = 0; i < 20; i++) {
         node_client_format(&client, "SET %s v\r\n", far);
