@@ -131,22 +131,31 @@ bool gf_lua_has_room(const struct gf_lua *lua)
     return lua->size < lua->size_limit / 2;
 }
 
+static size_t room_size(const struct gf_lua *lua)
+{
+    return lua->size < lua->size_limit ? lua->size_limit - lua->size : 0;
+}
+
 /* The next urgent collection comes when about a quarter of the remaining room is used. */
 static void urgent_schedule(struct gf_lua *lua)
 {
-    size_t room = lua->size < lua->size_limit ? lua->size_limit - lua->size : 0;
-
-    lua->size_urgent = lua->size + room / 4 + lua->size_limit / 32;
+    lua->size_urgent = lua->size + room_size(lua) / 4 + lua->size_limit / 32;
 }
 
+/* The limit may change all the time. So a change can bring the urgent collection nearer, but never
+ * puts it off. */
 void gf_lua_set_limit(struct gf_lua *lua, size_t size)
 {
+    size_t size_urgent = lua->size_limit > 0 ? lua->size_urgent : SIZE_MAX;
+
     if (size == lua->size_limit)
         return;
     lua->size_limit = size;
     lua->libs.block_size_max =
         size / BLOCK_LIMIT_PART > BLOCK_LIMIT_MIN ? size / BLOCK_LIMIT_PART : BLOCK_LIMIT_MIN;
-    urgent_schedule(lua);
+    if (size_urgent > lua->size + room_size(lua) / 2)
+        size_urgent = lua->size + room_size(lua) / 4;
+    lua->size_urgent = size_urgent;
 }
 
 /* Other runs may finish the cycle during a pause, again and again. So this takes no more steps than

@@ -8,8 +8,9 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-/* The automatic limit of an interpreter's memory. */
-#define LIMIT_PART 4u /* of the server's memory, for all cores together */
+/* The automatic limit of an interpreter's memory is its share, or what is free if that is more. */
+#define LIMIT_PART 4u   /* of the server's memory: the shares of all cores together */
+#define SPARED_PART 16u /* of maxmemory: free memory that scripts leave to the others */
 #define LIMIT_MIN (8u << 20)
 #define LIMIT_MAX (512u << 20)
 
@@ -20,7 +21,8 @@
 
 /* ---- the interpreter ----------------------------------------------------------------------- */
 
-static size_t memory_limit(const struct gf_worker *worker)
+/* The memory that the interpreter may take, however full the server is. */
+static size_t share_size(const struct gf_worker *worker)
 {
     const struct gf_settings *settings = &worker->settings;
     uint64_t memory_size = settings->maxmemory ? settings->maxmemory : worker->server->memory_size;
@@ -34,14 +36,35 @@ static size_t memory_limit(const struct gf_worker *worker)
     return share > LIMIT_MIN ? share : LIMIT_MIN;
 }
 
+/* What the interpreter holds, and what it could add. Without maxmemory, other processes may need
+ * the machine: half of it is theirs. */
+static size_t reachable_size(struct gf_worker *worker)
+{
+    uint64_t held = gf_lua_memory(worker->catalog->lua);
+    uint64_t limit = worker->settings.maxmemory;
+    uint64_t free_size = limit ? gf_maxmemory_free_size(worker) : worker->server->memory_size / 2;
+    uint64_t spared = limit ? limit / SPARED_PART : (uint64_t)gf_server_memory(worker->server);
+    uint64_t size = held + (free_size > spared ? free_size - spared : 0);
+
+    return limit || size < LIMIT_MAX ? size : LIMIT_MAX;
+}
+
+void gf_catalog_limit_lua(struct gf_worker *worker)
+{
+    size_t size = share_size(worker);
+    size_t reachable;
+
+    if (!worker->catalog->lua)
+        return;
+    reachable = worker->settings.lua_memory_limit == 0 ? reachable_size(worker) : 0;
+    gf_lua_set_limit(worker->catalog->lua, reachable > size ? reachable : size);
+}
+
 void gf_catalog_apply_settings(struct gf_worker *worker)
 {
-    struct gf_catalog *catalog = worker->catalog;
-
-    if (!catalog->lua)
-        return;
-    gf_lua_set_limit(catalog->lua, memory_limit(worker));
-    catalog->scripts.compiled_size_limit = memory_limit(worker) / COMPILED_PART;
+    gf_catalog_limit_lua(worker);
+    if (worker->catalog->lua)
+        worker->catalog->scripts.compiled_size_limit = share_size(worker) / COMPILED_PART;
 }
 
 struct gf_lua *gf_catalog_lua(struct gf_worker *worker)
@@ -77,6 +100,7 @@ struct gf_lua_code *gf_catalog_compile(struct gf_worker *worker, struct gf_bytes
 
 void gf_catalog_tick(struct gf_worker *worker)
 {
+    gf_catalog_limit_lua(worker);
     if (worker->catalog->lua)
         gf_lua_collect(worker->catalog->lua);
     gf_script_record_catch_up(worker);

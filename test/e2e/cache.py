@@ -86,6 +86,37 @@ class Cache(unittest.TestCase):
         self.client.call("FLUSHALL")
         self.assert_memory_serves_keys_again()
 
+    def test_a_large_value_evicts_about_its_size(self):
+        size = 16 * MB
+        for durability, command in ("async", ("SET", "big")), ("none", ("HSET", "big", "field")):
+            with self.subTest(durability):
+                self.start(durability=durability)
+                self.set_keys("key", 11000, KB_VALUE * 10)
+                keys = self.keys()
+                self.assertFalse(self.client.call(*command, bytes(size)).is_error())
+                self.assertTrue(eventually(lambda: self.server.rss_bytes() < 1.05 * LIMIT,
+                                           PATIENT_SECONDS))
+                self.assertLess((keys - self.keys()) * 10 * len(KB_VALUE), 1.6 * size)
+
+    def test_the_log_evicts_nothing_for_a_value_that_fits(self):
+        self.start(durability="sync")
+        self.set_keys("key", 3000, KB_VALUE * 10)
+        self.client.call("SET", "big:0", os.urandom(40 * MB))
+        for i in range(3):
+            self.assertEqual(self.client.call("RENAME", f"big:{i}", f"big:{i + 1}"), resp.OK)
+        self.assertEqual(len(self.client.call("GET", "big:3").value), 40 * MB)
+        self.assertEqual(self.keys(), 3001)
+
+    def test_a_script_may_use_what_is_free(self):
+        self.start(limit=2 * LIMIT)
+        self.write(300, lambda i: ("SADD", "tag", *(f"{i:030}{j:010}" for j in range(1000))))
+        self.assertEqual(self.client.call("EVAL", "return #redis.call('SMEMBERS', KEYS[1])", 1, "tag"),
+                         resp.number(300000))
+        greedy = "local t = {} for i = 1, 1e6 do t[i] = string.rep('x', 10000) .. i end"
+        self.assertIn(b"not enough memory", self.client.call("EVAL", greedy, 0).value)
+        self.assertEqual(self.keys(), 1)
+        self.assertLess(self.server.peak_rss_bytes(), 1.05 * 2 * LIMIT)
+
     def test_a_lowered_limit_evicts_no_more_than_it_must(self):
         self.start(limit=0)
         self.set_keys("key", 300000, b"x" * 200)

@@ -259,6 +259,10 @@ class Server:
         with open(f"/proc/{self.pid}/statm", "rb") as statm:
             return int(statm.read().split()[1]) * os.sysconf("SC_PAGE_SIZE")
 
+    def peak_rss_bytes(self):
+        with open(f"/proc/{self.process.pid}/status", encoding="ascii") as status:
+            return int(status.read().split("VmHWM:")[1].split()[0]) * 1024
+
     def wait_exit(self, timeout=15.0):
         """The exit status; the server is to end by itself."""
         try:
