@@ -108,15 +108,14 @@ void gf_chain_seal(struct gf_chain *chain)
         chain->last->used = (uint32_t)(chain->cursor - chain->last->data);
 }
 
-/* A new last chunk of that capacity behind whatever there is. */
-static void chain_add_chunk(struct gf_chain *chain, size_t capacity)
+/* A new last chunk of that capacity behind whatever there is. NULL: there is no memory. */
+static char *chain_add_chunk(struct gf_chain *chain, size_t capacity)
 {
-    struct gf_chunk *chunk = gf_alloc(GF_MEMORY_BUFFERS, sizeof(*chunk) + capacity);
+    struct gf_chunk *chunk = gf_alloc_try(GF_MEMORY_BUFFERS, sizeof(*chunk) + capacity);
 
-    chunk->next = NULL;
-    chunk->used = 0;
-    chunk->borrowed = false;
-    chunk->capacity = (uint32_t)capacity;
+    if (GF_UNLIKELY(!chunk))
+        return NULL;
+    *chunk = (struct gf_chunk){.capacity = (uint32_t)capacity};
     if (chain->last) {
         gf_chain_seal(chain);
         chain->sealed_size += chain->last->used;
@@ -127,19 +126,36 @@ static void chain_add_chunk(struct gf_chain *chain, size_t capacity)
     chain->last = chunk;
     chain->cursor = chunk->data;
     chain->end = chunk->data + capacity;
+    return chain->cursor;
 }
 
-char *gf_chain_grow(struct gf_chain *chain, size_t size)
+char *gf_chain_try_grow(struct gf_chain *chain, size_t size)
 {
     bool first = chain->last && chain->last->borrowed;
     size_t least = first ? CHUNK_CAPACITY_FIRST : CHUNK_CAPACITY;
-    size_t capacity = size < least ? least : size;
 
     GF_ASSERT(size <= UINT32_MAX);
     if (chain->last && chain->cursor == chain->last->data)
         chain_drop_last(chain);
-    chain_add_chunk(chain, capacity);
-    return chain->cursor;
+    return chain_add_chunk(chain, size < least ? least : size);
+}
+
+char *gf_chain_grow(struct gf_chain *chain, size_t size)
+{
+    char *room = gf_chain_try_grow(chain, size);
+
+    if (GF_UNLIKELY(!room))
+        gf_panic(__FILE__, __LINE__, "out of memory");
+    return room;
+}
+
+void gf_chain_cut(struct gf_chain *chain)
+{
+    if (gf_chain_is_cut(chain))
+        return;
+    gf_chain_clear(chain);
+    gf_chain_append(chain, GF_BYTES("-"));
+    chain->first->cut = true;
 }
 
 void gf_chain_append(struct gf_chain *chain, struct gf_bytes bytes)
@@ -165,7 +181,9 @@ void gf_chain_splice(struct gf_chain *chain, struct gf_chain *from)
     GF_ASSERT(chain != from);
 
     gf_chain_seal(from);
-    if (gf_chain_empty(from)) {
+    if (GF_UNLIKELY(gf_chain_is_cut(from)))
+        gf_chain_cut(chain);
+    if (gf_chain_empty(from) || gf_chain_is_cut(chain)) {
         gf_chain_clear(from);
         return;
     }

@@ -46,6 +46,7 @@ struct gf_chunk {
     uint32_t used;     /* bytes written; of the last chunk of a chain, see gf_chain.cursor */
     uint32_t capacity; /* bytes in data */
     bool borrowed;     /* not the chain's to free: see gf_chain_init_inside */
+    bool cut;          /* of a first chunk: see gf_chain_cut */
     _Alignas(8) char data[];
 };
 
@@ -57,8 +58,8 @@ struct gf_chunk {
 struct gf_chain {
     struct gf_chunk *first; /* owned; NULL when empty */
     struct gf_chunk *last;
-    char *cursor; /* next free byte of `last`; NULL when empty */
-    char *end;    /* end of `last` */
+    char *cursor;       /* next free byte of `last`; NULL when empty */
+    char *end;          /* end of `last` */
     size_t sealed_size; /* bytes in all chunks but the last */
 };
 
@@ -80,9 +81,11 @@ static inline void gf_chain_init_inside(struct gf_chain *chain, struct gf_chunk 
 /* gf_chain_grow - slow path of gf_chain_reserve: a new last chunk with at least `size` bytes. */
 char *gf_chain_grow(struct gf_chain *chain, size_t size);
 
-/* gf_chain_reserve - where the next bytes go; at least `size` contiguous bytes. Never NULL: reply
- * sizes are bounded by values that exist, and memory for them is a promise of the memory limit.
- * The caller writes and then commits what it wrote. */
+/* gf_chain_try_grow - the same, but NULL when there is no memory: for sizes that a client chose. */
+char *gf_chain_try_grow(struct gf_chain *chain, size_t size);
+
+/* gf_chain_reserve - where the next bytes go; at least `size` contiguous bytes. Never NULL: without
+ * memory the process ends. The caller writes and then commits what it wrote. */
 static inline char *gf_chain_reserve(struct gf_chain *chain, size_t size)
 {
     if (GF_LIKELY((size_t)(chain->end - chain->cursor) >= size))
@@ -111,6 +114,15 @@ void gf_chain_append(struct gf_chain *chain, struct gf_bytes bytes);
 /* gf_chain_splice - move all of `from` to the end of `chain`: small contents are copied, chunks of
  * big ones change hands. `from` is empty afterwards. */
 void gf_chain_splice(struct gf_chain *chain, struct gf_chain *from);
+
+/* gf_chain_cut - free the contents, and remember that bytes are missing. Until it is cleared, the
+ * chain is not empty, holds nothing of use, and cuts every chain that it is spliced to. */
+void gf_chain_cut(struct gf_chain *chain);
+
+static inline bool gf_chain_is_cut(const struct gf_chain *chain)
+{
+    return chain->first && chain->first->cut;
+}
 
 /* gf_chain_seal - writes `used` of the last chunk, so that every chunk can be read by its
  * `used`. */

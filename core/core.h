@@ -55,6 +55,8 @@ struct gf_core {
     struct gf_memory_account memory;
     gf_mesh_receive *receive; /* the mesh's door upward; set before the first turn */
     void *owner;              /* the upper layer's world on this core (struct gf_shard_core) */
+    /* The owner's verdict on a buffer of `size` bytes for a client (protocol/reply_budget.h). */
+    bool (*may_buffer)(struct gf_core *core, uint8_t budget, size_t size);
     /* How long turns took, without their waits: so long nobody else on this core was served. */
     struct gf_histogram turn_times;
     uint64_t turn_longest_ns; /* of them, since the owner last put this to 0 */

@@ -18,6 +18,7 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "core/core.h"
 #include "core/list.h"
 #include "protocol/line.h"
 #include "protocol/owed.h"
@@ -26,6 +27,8 @@
 #define ERROR_ARG_MAX 128     /* bytes of an argument that "unknown command" repeats */
 #define ERROR_ARG_LIMIT 65536 /* and any other text; Redis has no limit there */
 #define COPY_MAX 8192         /* bytes of a string that are worth leaving a chunk's rest empty */
+#define ASKED_MIN 1024        /* bytes of a chain that no budget refuses */
+#define PIECE_MAX (1u << 30)  /* bytes of a string in one chunk */
 
 void gf_reply_init(struct gf_reply *reply, struct gf_chain *chain, uint8_t resp)
 {
@@ -36,27 +39,87 @@ void gf_reply_init(struct gf_reply *reply, struct gf_chain *chain, uint8_t resp)
 
 void gf_reply_end(struct gf_reply *reply)
 {
-    if (!gf_reply_is_cut(reply))
+    if (gf_reply_is_cut(reply))
+        gf_owed_reset(reply);
+    else
         gf_owed_check_end(reply);
 }
 
 /* What every verb does. */
 
+void gf_reply_cut(struct gf_reply *reply)
+{
+    gf_chain_cut(reply->chain);
+    reply->discard = true;
+}
+
+static bool budget_allows(const struct gf_reply *reply, size_t size)
+{
+    struct gf_reply_budget *budget;
+    struct gf_core *core;
+
+    if (reply->budgeted == GF_BUDGET_NONE)
+        return true;
+    if (reply->budgeted == GF_BUDGET_CHAIN) {
+        budget = gf_container(reply->chain, struct gf_reply_budget, chain);
+        return budget->allows(budget, size);
+    }
+    core = gf_core_here();
+    return core->may_buffer(core, reply->budgeted, size);
+}
+
 /* may_grow - whether `size` more bytes are wanted. Cuts a reply that would exceed its budget. */
 static bool may_grow(struct gf_reply *reply, size_t size)
 {
-    if (GF_UNLIKELY(reply->budgeted)) {
-        struct gf_reply_budget *budget = gf_container(reply->chain, struct gf_reply_budget, chain);
-
-        reply->discard |= !budget->allows(budget, gf_chain_size(reply->chain) + size);
-    }
+    size += gf_chain_size(reply->chain);
+    if (size > ASKED_MIN && !reply->discard &&
+        (gf_chain_is_cut(reply->chain) || !budget_allows(reply, size)))
+        gf_reply_cut(reply);
     return !reply->discard;
 }
 
+/* take_chunk - a new chunk for at least `size` bytes. NULL: the reply is cut. */
+static char *take_chunk(struct gf_reply *reply, size_t size)
+{
+    char *room;
+
+    if (reply->budgeted == GF_BUDGET_NONE)
+        return gf_chain_grow(reply->chain, size);
+    room = gf_chain_try_grow(reply->chain, size);
+    if (GF_UNLIKELY(!room))
+        gf_reply_cut(reply);
+    return room;
+}
+
+/* A cut chain takes this one short element, so that no verb has to check. */
 static __attribute__((noinline)) char *grow(struct gf_reply *reply, size_t size)
 {
-    (void)may_grow(reply, size); /* a cut takes effect after this short element */
-    return gf_chain_grow(reply->chain, size);
+    char *room = NULL;
+
+    if (!reply->chain->first && size <= ASKED_MIN)
+        return gf_chain_grow(reply->chain, size);
+    if (may_grow(reply, size))
+        room = take_chunk(reply, size);
+    return room ? room : gf_chain_reserve(reply->chain, size);
+}
+
+/* copy_long - bytes that the budget has allowed: they fill the last chunk, then new ones. */
+static void copy_long(struct gf_reply *reply, struct gf_bytes bytes, struct gf_pace *pace)
+{
+    struct gf_chain *chain = reply->chain;
+
+    while (bytes.size > 0 && !reply->discard) {
+        size_t room = (size_t)(chain->end - chain->cursor);
+        struct gf_bytes piece = {.data = bytes.data, .size = bytes.size < room ? bytes.size : room};
+
+        gf_pace_copy(pace, chain->cursor, piece);
+        gf_chain_commit(chain, piece.size);
+        bytes.data += piece.size;
+        bytes.size -= piece.size;
+        if (bytes.size > 0)
+            (void)take_chunk(reply,
+                             bytes.size < PIECE_MAX ? bytes.size + 2 : PIECE_MAX); /* CR LF */
+    }
 }
 
 /* reserve - gf_chain_reserve that asks the budget for each new chunk. */
@@ -180,12 +243,12 @@ void gf_reply_int(struct gf_reply *reply, int64_t value)
 static void write_long(struct gf_reply *reply, char type, struct gf_bytes prefix,
                        struct gf_bytes bytes)
 {
-    if (!may_grow(reply, bytes.size))
+    if (!may_grow(reply, prefix.size + bytes.size))
         return;
     write_line(reply, type, prefix.size + bytes.size);
-    gf_chain_append(reply->chain, prefix);
-    gf_chain_append(reply->chain, bytes);
-    gf_chain_append(reply->chain, GF_BYTES("\r\n"));
+    copy_long(reply, prefix, NULL);
+    copy_long(reply, bytes, NULL);
+    copy_long(reply, GF_BYTES("\r\n"), NULL);
 }
 
 /* write_sized - type, size, CR LF, prefix, bytes, CR LF: one reserve, one copy. */
@@ -278,16 +341,22 @@ char *gf_reply_bulk_room(struct gf_reply *reply, size_t size)
     return p;
 }
 
-void gf_reply_bulk_chain(struct gf_reply *reply, struct gf_chain *chain)
+void gf_reply_bulk_paced(struct gf_reply *reply, struct gf_bytes bytes, struct gf_pace *pace)
 {
     gf_owed_pay(reply, 1);
-    if (!may_grow(reply, gf_chain_size(chain))) {
-        gf_chain_clear(chain);
+    if (!may_grow(reply, bytes.size))
         return;
-    }
-    write_line(reply, '$', gf_chain_size(chain));
-    gf_chain_splice(reply->chain, chain);
-    gf_chain_append(reply->chain, GF_BYTES("\r\n"));
+    write_line(reply, '$', bytes.size);
+    copy_long(reply, bytes, pace);
+    copy_long(reply, GF_BYTES("\r\n"), NULL);
+}
+
+void gf_reply_bulk_chain(struct gf_reply *reply, struct gf_chain *chain)
+{
+    if (!reply->discard)
+        write_line(reply, '$', gf_chain_size(chain));
+    gf_reply_splice(reply, chain, 1);
+    copy_long(reply, GF_BYTES("\r\n"), NULL);
 }
 
 void gf_reply_bulk_joined(struct gf_reply *reply, struct gf_bytes first, struct gf_bytes second)
@@ -451,7 +520,7 @@ void gf_reply_close(struct gf_reply *reply, struct gf_reply_open open, uint64_t 
     char *end;
 
     gf_owed_close(reply, elements);
-    if (open.chunk == NULL || gf_reply_is_cut(reply))
+    if (open.chunk == NULL || gf_chain_is_cut(reply->chain))
         return;
     GF_ASSERT(!reply->discard);
     header = open.chunk->data + open.offset;
@@ -572,6 +641,15 @@ void gf_reply_error_unknown(struct gf_reply *reply, const struct gf_bytes *words
 void gf_reply_raw(struct gf_reply *reply, struct gf_bytes bytes, uint64_t elements)
 {
     gf_owed_pay(reply, elements);
-    if (may_grow(reply, bytes.size))
-        gf_chain_append(reply->chain, bytes);
+    if ((size_t)(reply->chain->end - reply->chain->cursor) >= bytes.size ||
+        may_grow(reply, bytes.size))
+        copy_long(reply, bytes, NULL);
+}
+
+void gf_reply_splice(struct gf_reply *reply, struct gf_chain *chain, uint64_t elements)
+{
+    gf_owed_pay(reply, elements);
+    if (may_grow(reply, gf_chain_size(chain)))
+        gf_chain_splice(reply->chain, chain);
+    gf_chain_clear(chain);
 }

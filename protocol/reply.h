@@ -24,7 +24,7 @@ struct gf_reply {
     uint8_t resp;               /* 2 or 3 */
     bool discard;               /* write nothing */
     bool failed;                /* an error was answered (for statistics); the owner resets it */
-    bool budgeted;              /* `chain` is part of a gf_reply_budget; only the server sets it */
+    uint8_t budgeted;           /* who limits the size of `chain`; only the server sets it */
     enum gf_message_id failure; /* which one; GF_MSG_NONE: it came from another core */
 #ifdef GF_VERIFY_ENABLED
     uint32_t depth;

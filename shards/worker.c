@@ -212,6 +212,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_core_assert_here(core->id);
     *worker = (struct gf_worker){.core = core, .server = server, .plugins = server->plugins};
     core->owner = worker;
+    core->may_buffer = gf_conn_may_buffer;
     core->receive = gf_inbox_receive;
     worker->conn_hooks = &conn_hooks;
     gf_settings_copy(&worker->settings, &server->settings);

@@ -100,6 +100,7 @@ struct gf_worker {
     uint32_t requests_free_count;
     uint32_t requests_live;
     struct gf_request *keeper; /* of the buffer that is being dispatched; or NULL  */
+    struct gf_burst burst;
     struct gf_counters counters;
     struct gf_key_counts key_counts;
     struct gf_stats stats;

@@ -8,6 +8,7 @@
 #include "modules/lua/internals.h"
 #include "modules/lua/memory.h"
 #include "protocol/line.h"
+#include "protocol/reply_budget.h"
 
 #define DEPTH_MAX 1000 /* ends a table that contains itself */
 #define LEVEL_SLOTS 6  /* of Lua's stack, for one level of nesting */
@@ -304,9 +305,9 @@ void gf_lua_draft_send(struct gf_lua_draft *draft, struct gf_reply *reply)
     /* The first chunk is inside the draft, and is copied. The others change hands. */
     gf_chain_seal(&draft->chain);
     gf_reply_raw(reply, (struct gf_bytes){.data = first->data, .size = first->used}, 1);
-    if (first->next && !reply->discard) {
+    if (first->next) {
         gf_chain_consume(&draft->chain, first->used);
-        gf_chain_splice(reply->chain, &draft->chain);
+        gf_reply_splice(reply, &draft->chain, 0);
     }
     if (draft->failure != GF_MSG_NONE) {
         reply->failed = true;

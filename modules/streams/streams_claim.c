@@ -5,6 +5,7 @@
 #include "core/alloc.h"
 #include "modules/streams/stream_pieces.h"
 #include "modules/streams/streams.h"
+#include "protocol/reply_budget.h"
 
 #define CLAIM_STEPS 4u               /* of gf_exec_pause: one entry */
 #define AUTOCLAIM_COUNT 100          /* entries, unless COUNT says so */
@@ -264,6 +265,7 @@ static void reply_sweep(struct gf_exec *x, struct claim *claim, struct sweep *sw
 
     gf_reply_init(&inner, &taken, reply->resp);
     inner.discard = reply->discard;
+    inner.budgeted = reply->budgeted == GF_BUDGET_CHAIN ? GF_BUDGET_NONE : reply->budgeted;
     x->reply = &inner;
 
     struct gf_reply_open array = gf_reply_array_open(&inner);
@@ -275,8 +277,7 @@ static void reply_sweep(struct gf_exec *x, struct claim *claim, struct sweep *sw
 
     gf_reply_array(reply, 3);
     gf_streams_reply_id(reply, sweep->next);
-    gf_chain_splice(reply->chain, &taken);
-    gf_reply_raw(reply, GF_BYTES(""), 1);
+    gf_reply_splice(reply, &taken, 1);
     gf_reply_array(reply, sweep->gone_count);
     for (uint64_t i = 0; i < sweep->gone_count; i++) {
         gf_streams_reply_id(reply, sweep->gone[i]);

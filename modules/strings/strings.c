@@ -7,19 +7,16 @@
 
 #include "core/alloc.h"
 #include "modules/arguments/expire.h"
+#include "protocol/reply_budget.h"
 
 void gf_string_answer_long(struct gf_exec *x, struct gf_bytes bytes)
 {
-    struct gf_chain copy = {0};
-
     if (gf_string_is_long(x, bytes.size))
         return;
-    if (x->pace.pause == NULL) {
+    if (x->pace.pause == NULL)
         gf_reply_bulk(x->reply, bytes);
-        return;
-    }
-    gf_pace_append(&x->pace, &copy, bytes);
-    gf_reply_bulk_chain(x->reply, &copy);
+    else
+        gf_reply_bulk_paced(x->reply, bytes, &x->pace);
 }
 
 bool gf_string_put_paced(struct gf_exec *x, struct gf_bytes key, struct gf_bytes bytes,

@@ -53,11 +53,10 @@ struct gf_lua_code *gf_catalog_compile(struct gf_worker *worker, struct gf_bytes
 /* gf_catalog_apply_settings - lua-memory-limit or maxmemory may have changed. */
 void gf_catalog_apply_settings(struct gf_worker *worker);
 
-/* gf_catalog_tick - collect some of the interpreter's garbage; log scripts that the log lacks. */
 /* gf_catalog_limit_lua - fit the interpreter's limit to the memory that is free now. */
 void gf_catalog_limit_lua(struct gf_worker *worker);
 
-/* gf_catalog_tick - collect some of the interpreter's garbage. */
+/* gf_catalog_tick - collect some of the interpreter's garbage; log scripts that the log lacks. */
 void gf_catalog_tick(struct gf_worker *worker);
 
 /* gf_catalog_sweep - free the flushed scripts, some in each turn. */

@@ -43,7 +43,7 @@ struct gf_conn *gf_conn_open(struct gf_worker *worker, int handle, const struct 
     gf_parser_init(&conn->parser,
                    session->on_sentinel_port ? &sentinel_limits : &worker->parser_limits);
     conn->parser.authenticated = session->authenticated;
-    gf_reply_init(&conn->reply, &conn->out, session->resp);
+    gf_reply_init_budgeted(&conn->reply, &conn->out, session->resp, GF_BUDGET_CLIENT);
     gf_list_init(&conn->requests);
     gf_list_init(&conn->watches);
     conn->recv.op.done = worker->conn_hooks->received;

@@ -32,12 +32,13 @@
 #include "core/driver.h"
 #include "core/list.h"
 #include "protocol/parser.h"
-#include "protocol/reply.h"
+#include "protocol/reply_budget.h"
 #include "shards/clients/conn_hooks.h"
 #include "shards/clients/conn_session.h"
 #include "shards/log/durable.h"
 #include "shards/map/attention.h"
 
+struct gf_core;
 struct gf_multi;
 struct gf_request;
 struct gf_timer;
@@ -203,8 +204,17 @@ void gf_conn_close_if_drained(struct gf_conn *conn);
 /* gf_conn_forget - the handle is gone or given away: off the books, freed when nothing pins it. */
 void gf_conn_forget(struct gf_conn *conn);
 
-/* gf_conn_limit_output - close it if more output waits than it may have. Returns whether it did. */
+/* gf_conn_limit_output - close it if more output waits than it may have, or if a reply was cut.
+ * Returns whether it did. */
 bool gf_conn_limit_output(struct gf_conn *conn);
+
+/* gf_conn_may_buffer - gf_core.may_buffer: the hard output limit and the node's memory allow it. */
+bool gf_conn_may_buffer(struct gf_core *core, uint8_t budget, size_t size);
+
+static inline enum gf_budget gf_conn_budget(const struct gf_conn *conn)
+{
+    return conn->subscriber ? GF_BUDGET_SUBSCRIBER : GF_BUDGET_CLIENT;
+}
 
 /* gf_conns_tick - checks a bounded number of this core's connections for timeouts. */
 void gf_conns_tick(struct gf_worker *worker);

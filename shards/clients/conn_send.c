@@ -14,7 +14,9 @@
  *
  * Too much output closes the connection: more than the hard limit at once, or more than the soft
  * limit for its number of seconds. That is looked at when output collects behind a send, between
- * the batches of a long pipeline, and at every tick.
+ * the batches of a long pipeline, and at every tick. The hard limit also holds while a reply is
+ * written, on any core: the reply is cut then, and the cut closes the connection when it reaches
+ * `out`.
  */
 #include "core/assert.h"
 #include "core/core.h"
@@ -32,21 +34,42 @@ size_t gf_conn_output_size(const struct gf_conn *conn)
     return gf_chain_size(&conn->out) + gf_chain_size(&conn->leaving) - sent;
 }
 
+static const struct gf_output_limit *limit_of(const struct gf_worker *worker, enum gf_budget budget)
+{
+    return &worker->output_limits[budget == GF_BUDGET_CLIENT ? GF_OUTPUT_NORMAL : GF_OUTPUT_PUBSUB];
+}
+
+bool gf_conn_may_buffer(struct gf_core *core, uint8_t budget, size_t size)
+{
+    struct gf_worker *worker = gf_worker_of(core);
+    uint64_t hard_size = limit_of(worker, (enum gf_budget)budget)->hard_size;
+
+    return (hard_size == 0 || size <= hard_size) && gf_maxmemory_may_reply(worker, size);
+}
+
+static void close_for_output(struct gf_conn *conn, const char *reason)
+{
+    conn->worker->counters.output_limit_disconnects++;
+    gf_conn_cut_off(conn, GF_INCIDENT_CUT_OFF, reason);
+}
+
 bool gf_conn_limit_output(struct gf_conn *conn)
 {
-    enum gf_output_class class = conn->subscriber ? GF_OUTPUT_PUBSUB : GF_OUTPUT_NORMAL;
-    const struct gf_output_limit *limit = &conn->worker->output_limits[class];
+    const struct gf_output_limit *limit = limit_of(conn->worker, gf_conn_budget(conn));
     size_t size = gf_conn_output_size(conn);
     uint64_t now_ns = conn->worker->core->now_ns;
 
+    if (gf_chain_is_cut(&conn->out) && conn->state <= GF_CONN_DRAINING) {
+        close_for_output(conn, "output over client-output-buffer-limit, or no memory for it");
+        return true;
+    }
     if (limit->soft_size == 0 || size <= limit->soft_size)
         conn->out_since_ns = 0;
     else if (conn->out_since_ns == 0)
         conn->out_since_ns = now_ns;
     if ((limit->hard_size > 0 && size > limit->hard_size) ||
         (conn->out_since_ns != 0 && now_ns - conn->out_since_ns > limit->soft_ns)) {
-        conn->worker->counters.output_limit_disconnects++;
-        gf_conn_cut_off(conn, GF_INCIDENT_CUT_OFF, "output over client-output-buffer-limit");
+        close_for_output(conn, "output over client-output-buffer-limit");
         return true;
     }
     return false;
@@ -135,12 +158,15 @@ void gf_conn_flush_done(struct gf_op *op, int result)
 #ifdef GF_VERIFY_ENABLED
     gf_conn_check(conn);
 #endif
-    if (GF_UNLIKELY(conn->broken))
+    if (GF_UNLIKELY(gf_chain_is_cut(&conn->out)) && gf_conn_limit_output(conn))
+        return;
+    if (GF_UNLIKELY(conn->broken)) {
         gf_chain_clear(&conn->out);
-    else if (gf_conn_has_output(conn) && !conn->sending && !conn_cork(conn)) {
+    } else if (gf_conn_has_output(conn) && !conn->sending && !conn_cork(conn)) {
         gf_conn_uncork(conn);
         conn->uncorked = false;
         conn_leave(conn);
+        return;
     }
     if (conn->sending && gf_chain_size(&conn->out) > 0 && gf_conn_limit_output(conn))
         return;

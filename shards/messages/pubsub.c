@@ -151,6 +151,7 @@ static void subscriber_begin(struct gf_conn *conn)
     for (int kind = 0; kind < GF_SUBSCRIPTION_KINDS; kind++)
         gf_list_init(&subscriber->subscriptions[kind]);
     conn->subscriber = subscriber;
+    conn->reply.budgeted = (uint8_t)gf_conn_budget(conn);
     conn->attention |= GF_ATTENTION_SUBSCRIBED;
     conn->worker->pubsub.subscribers++;
 }
@@ -163,6 +164,7 @@ static void subscriber_end_if_idle(struct gf_conn *conn)
     }
     gf_free(GF_MEMORY_OTHER, conn->subscriber);
     conn->subscriber = NULL;
+    conn->reply.budgeted = (uint8_t)gf_conn_budget(conn);
     conn->attention &= ~(uint32_t)GF_ATTENTION_SUBSCRIBED;
     conn->worker->pubsub.subscribers--;
 }

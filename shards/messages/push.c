@@ -3,7 +3,7 @@
 
 #include <stddef.h>
 
-#include "protocol/reply.h"
+#include "protocol/reply_budget.h"
 #include "shards/clients/conn.h"
 #include "shards/requests/answer.h"
 #include "shards/requests/request.h"
@@ -14,7 +14,7 @@ struct gf_request *gf_push_begin(struct gf_conn *conn, struct gf_reply *ret_repl
     struct gf_request *request;
 
     if (conn->requests_count == 0) {
-        gf_reply_init(ret_reply, &conn->out, conn->session.resp);
+        gf_reply_init_budgeted(ret_reply, &conn->out, conn->session.resp, gf_conn_budget(conn));
         return NULL;
     }
     request = gf_answer_park(conn, ret_reply);

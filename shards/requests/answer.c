@@ -1,6 +1,7 @@
 /* Answers that wait for their turn. See answer.h. */
 #include "shards/requests/answer.h"
 
+#include "protocol/reply_budget.h"
 #include "shards/clients/conn.h"
 #include "shards/figures/stats.h"
 #include "shards/requests/request.h"
@@ -10,7 +11,7 @@ struct gf_request *gf_answer_park(struct gf_conn *conn, struct gf_reply *ret_rep
 {
     struct gf_request *request = gf_request_acquire(conn->worker, conn);
 
-    gf_reply_init(ret_reply, &request->reply, conn->session.resp);
+    gf_reply_init_budgeted(ret_reply, &request->reply, conn->session.resp, gf_conn_budget(conn));
     return request;
 }
 
@@ -20,6 +21,31 @@ void gf_answer_parked(struct gf_conn *conn, struct gf_request *request)
     request->answered = true;
     gf_list_push_back(&conn->requests, &request->link);
     conn->requests_count++;
+    if (GF_UNLIKELY(request->reply.sealed_size > 0))
+        gf_answer_limit_parked(conn, request);
+}
+
+void gf_answer_limit_parked(struct gf_conn *conn, struct gf_request *request)
+{
+    size_t size = gf_conn_output_size(conn);
+
+    if (gf_chain_size(&request->reply) <= GF_CHUNK_SIZE)
+        return;
+    for (struct gf_link *link = gf_list_peek_front(&conn->requests); link;
+         link = gf_list_next(&conn->requests, link)) {
+        const struct gf_request *parked = gf_container(link, struct gf_request, link);
+
+        if (parked->answered && !parked->discard)
+            size += gf_chain_size(&parked->reply);
+    }
+    if (size <= gf_chain_size(&request->reply)) /* alone: its own budget has allowed it */
+        return;
+    if (!gf_chain_is_cut(&conn->out) &&
+        gf_conn_may_buffer(conn->worker->core, (uint8_t)gf_conn_budget(conn), size))
+        return;
+    gf_request_drop_reply(request);
+    gf_chain_cut(&conn->out);
+    gf_conn_flush_later(conn);
 }
 
 void gf_answer_error(struct gf_conn *conn, enum gf_message_id message)

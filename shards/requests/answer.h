@@ -21,3 +21,7 @@ void gf_answer_error(struct gf_conn *conn, enum gf_message_id message);
 /* gf_answer_confirm - the next answer speaks of data, though no command on keys has made it. In a
  * cluster with `sync`, it waits until a majority has confirmed that this node still leads. */
 void gf_answer_confirm(struct gf_conn *conn);
+
+/* gf_answer_limit_parked - call when `request` of conn->requests has its answer. Long answers that
+ * wait for their turn count towards the output limit: beyond it, the connection's output is cut. */
+void gf_answer_limit_parked(struct gf_conn *conn, struct gf_request *request);

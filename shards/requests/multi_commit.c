@@ -2,6 +2,7 @@
  * into the logs, and unlock. See multi.h. */
 #include "core/assert.h"
 #include "core/core.h"
+#include "protocol/reply_budget.h"
 #include "shards/clients/conn.h"
 #include "shards/figures/stats.h"
 #include "shards/figures/timing.h"
@@ -43,7 +44,7 @@ static void member_merge(struct gf_worker *worker, const struct gf_member *membe
         if (part->duration_ns > request->duration_ns)
             request->duration_ns = part->duration_ns;
     }
-    gf_reply_init(&reply, &request->reply, request->resp);
+    gf_reply_init_budgeted(&reply, &request->reply, request->resp, GF_BUDGET_CLIENT);
     gf_merge(&reply, &input);
     gf_reply_end(&reply);
     request->state = GF_REQUEST_DONE;

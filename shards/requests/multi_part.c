@@ -2,6 +2,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "modules/keyspace/heap.h"
+#include "protocol/reply_budget.h"
 #include "shards/map/detached.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/joint_parts.h"
@@ -51,7 +52,7 @@ static uint64_t part_run_one(struct gf_worker *worker, struct gf_part *part, str
         run.partition = gf_router_partition(&worker->server->router, key);
         run.key_hash = gf_keyspace_hash(worker->server->hash_seed, key);
     }
-    gf_reply_init(&reply, &one->reply, request->resp);
+    gf_reply_init_budgeted(&reply, &one->reply, request->resp, GF_BUDGET_CLIENT);
     worker->tracking.flush = one->flush;
     worker->tracking.changed = &one->changed;
     gf_run_command(worker, &run);

@@ -3,6 +3,7 @@
 
 #include "core/assert.h"
 #include "shards/clients/conn.h"
+#include "shards/requests/answer.h"
 #include "shards/requests/handover.h"
 #include "shards/requests/receive.h"
 #include "shards/requests/request.h"
@@ -12,6 +13,8 @@ void gf_conn_complete(struct gf_conn *conn, struct gf_request *request)
     struct gf_link *link;
 
     GF_ASSERT(request->answered);
+    if (GF_UNLIKELY(request->reply.sealed_size > 0))
+        gf_answer_limit_parked(conn, request);
     while ((link = gf_list_peek_front(&conn->requests))) {
         struct gf_request *first = gf_container(link, struct gf_request, link);
 

@@ -4,6 +4,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "modules/registry.h"
+#include "protocol/reply_budget.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/slow_event.h"
 #include "shards/figures/stats.h"
@@ -44,7 +45,7 @@ void gf_request_make_run(struct gf_worker *worker, struct gf_request *request,
         .staged = request->multi ? gf_multi_staged(request->multi) : NULL,
         .trip = trip,
     };
-    gf_reply_init(reply, &request->reply, request->resp);
+    gf_reply_init_budgeted(reply, &request->reply, request->resp, GF_BUDGET_CLIENT);
 }
 
 static bool request_do_errand(struct gf_worker *worker, struct gf_request *request)
@@ -177,9 +178,27 @@ static void request_settled(struct gf_worker *worker, struct gf_settle *settle)
     request_return(worker, request);
 }
 
+/* A whole pipeline can run here before its home core sees the first reply. */
+static __attribute__((noinline)) void burst_limit(struct gf_worker *worker,
+                                                  struct gf_request *request)
+{
+    struct gf_burst *burst = &worker->burst;
+    uint64_t turn = atomic_load_explicit(&worker->core->turns, memory_order_relaxed);
+    bool is_first;
+
+    if (burst->client != request->client || burst->turn != turn)
+        *burst = (struct gf_burst){.client = request->client, .turn = turn};
+    is_first = burst->size == 0; /* its own budget has allowed it */
+    burst->size += gf_chain_size(&request->reply);
+    if (!is_first && !gf_conn_may_buffer(worker->core, GF_BUDGET_CLIENT, burst->size))
+        gf_chain_cut(&request->reply);
+}
+
 /* It has run here, and goes home when what it answers is on the disk. */
 static void request_finish(struct gf_worker *worker, struct gf_request *request)
 {
+    if (GF_UNLIKELY(request->reply.sealed_size > 0))
+        burst_limit(worker, request);
     if (GF_LIKELY(request->position == 0)) {
         request_return(worker, request);
         return;

@@ -69,6 +69,13 @@ struct gf_errand {
     bool may_ride;
 };
 
+/* The long replies that a core has built for one client in one turn. None has been sent yet. */
+struct gf_burst {
+    uint64_t client;
+    uint64_t turn;
+    size_t size;
+};
+
 /* The fields are grouped in cache lines by the core that writes them. A small command moves two or
  * three lines to the owner, and two back. The other lines never leave the home core. */
 struct gf_request {

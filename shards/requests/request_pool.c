@@ -157,6 +157,12 @@ void gf_request_move_reply(struct gf_request *request, struct gf_chain *chain)
     struct gf_chunk *inside = gf_request_reply_chunk(request);
     struct gf_chain *reply = &request->reply;
 
+    if (GF_LIKELY(reply->last == inside && !request->discard)) {
+        gf_chain_append(chain, (struct gf_bytes){.data = inside->data,
+                                                 .size = (size_t)(reply->cursor - inside->data)});
+        reply->cursor = inside->data;
+        return;
+    }
     if (!request->discard) {
         gf_chain_seal(reply);
         if (reply->first == inside) {

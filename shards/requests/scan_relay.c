@@ -46,7 +46,7 @@ static void answer_all(struct gf_scan_relay *relay, struct gf_request *request)
 {
     char text[HEADER_SIZE];
 
-    if (!relay->scan.answered)
+    if (!relay->scan.answered || gf_chain_is_cut(&request->reply))
         return;
     take_keys(relay, request);
     gf_chain_append(&request->reply, header_format(text, relay->scan.cursor, relay->found));
@@ -69,6 +69,7 @@ static bool may_go_on(struct gf_worker *worker, const struct gf_request *request
     uint16_t owner;
 
     if (!relay->scan.more || !request->conn || request->discard ||
+        gf_chain_is_cut(&request->reply) ||
         relay->stops >= worker->server->router.runs_count + STOPS_MORE)
         return false;
     owner = worker->server->router.owners[next_partition(worker, relay)];

@@ -5,6 +5,7 @@
 
 #include "core/assert.h"
 #include "core/core.h"
+#include "protocol/reply_budget.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/slow_event.h"
 #include "shards/figures/timing.h"
@@ -110,7 +111,7 @@ static void run_on_keys(struct gf_worker *worker, struct gf_request *request,
             GF_ASSERT(request->multi || run.partition == request->partition);
     }
     space_of(worker, request, queued->command, &plan.first_partition, &space);
-    gf_reply_init(&reply, &request->reply, transaction->resp);
+    gf_reply_init_budgeted(&reply, &request->reply, transaction->resp, GF_BUDGET_CLIENT);
     gf_run_command(worker, &run);
     gf_request_wait_for(request, run.position);
     if (request->message.home == worker->core->id)

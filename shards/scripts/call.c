@@ -44,8 +44,7 @@ static void command_run(struct gf_batch *batch, struct gf_call *call,
         .admitted = true,
     };
 
-    gf_reply_init(&reply, call->reply, call->resp);
-    reply.budgeted = call->budgeted;
+    gf_reply_init_budgeted(&reply, call->reply, call->resp, call->budget);
     if (late)
         gf_late_keys_before(&batch->hold, call);
     gf_run_command(worker, &run);
@@ -170,12 +169,12 @@ static void run_on_conn(struct gf_batch *batch, const struct gf_call *call, stru
     batch->call = call;
     batch->call_conn = conn;
     conn->reply.chain = call->reply;
-    conn->reply.budgeted = call->budgeted;
+    conn->reply.budgeted = (uint8_t)call->budget;
     batch->hold.in_session = true;
     gf_hold_await(&batch->hold, session_run);
     batch->hold.in_session = false;
     conn->reply.chain = &conn->out;
-    conn->reply.budgeted = false;
+    conn->reply.budgeted = (uint8_t)gf_conn_budget(conn);
     conn->executing = NULL;
 }
 

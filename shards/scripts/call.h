@@ -1,6 +1,7 @@
 /* One command within a batch, on its fiber: a redis.call, or a command of an EXEC with scripts. */
 #pragma once
 
+#include "protocol/reply_budget.h"
 #include "shards/scripts/batch.h"
 
 struct gf_conn;
@@ -12,7 +13,7 @@ struct gf_call {
     uint32_t words_count;
     uint32_t db;
     uint8_t resp;
-    bool budgeted; /* `reply` is part of a gf_reply_budget */
+    enum gf_budget budget; /* of `reply` */
     struct gf_chain *reply;
     uint64_t duration_ns; /* out */
 };

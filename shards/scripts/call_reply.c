@@ -76,7 +76,7 @@ struct gf_bytes gf_call_reply_finish(struct gf_call_reply *reply, struct gf_pace
 
     if ((char *)chain->last == reply->inside && !reply->is_refused)
         return inside_bytes(chain);
-    if (budget_allows(&reply->budget, size))
+    if (!gf_chain_is_cut(chain) && budget_allows(&reply->budget, size))
         reply->joined = gf_alloc_try(GF_MEMORY_BUFFERS, size);
     chain_drain(chain, reply->joined, pace);
     if (reply->joined) {

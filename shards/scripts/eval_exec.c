@@ -60,6 +60,7 @@ static void command_run(struct gf_batch *batch, struct gf_job *job, const struct
         .words_count = queued->words_count,
         .db = request->db,
         .resp = request->resp,
+        .budget = GF_BUDGET_CLIENT,
         .reply = &request->reply,
     };
     enum gf_hold_verdict verdict = GF_HOLD_GO;

@@ -6,6 +6,7 @@
 #include "core/log.h"
 #include "modules/registry.h"
 #include "modules/row.h"
+#include "protocol/reply_budget.h"
 #include "shards/map/release.h"
 #include "shards/requests/admission.h"
 #include "shards/requests/execute.h"
@@ -68,6 +69,7 @@ void gf_eval_yield(struct gf_slice *slice)
     else
         gf_hold_set_long(hold, true);
     gf_hold_yield(hold, 0);
+    gf_catalog_limit_lua(hold->worker);
     if (run && hold->killed)
         run_abort_unless_go(run, GF_HOLD_KILLED);
 }
@@ -238,7 +240,7 @@ static struct gf_bytes host_call(struct gf_lua_host *host, const struct gf_bytes
         .words_count = count,
         .db = run->db,
         .resp = resp,
-        .budgeted = true,
+        .budget = GF_BUDGET_CHAIN,
         .reply = &run->call_reply->budget.chain,
     };
     enum gf_message_id error = call_check(run, &call);
@@ -357,7 +359,7 @@ enum gf_hold_verdict gf_eval_run(struct gf_batch *batch, const struct gf_eval *s
 
     run_declare_keys(&run);
     gf_slice_wind(worker, &run.host.pace);
-    gf_reply_init(&reply, &request->reply, request->resp);
+    gf_reply_init_budgeted(&reply, &request->reply, request->resp, GF_BUDGET_CLIENT);
     gf_call_reply_init(&call_reply, gf_catalog_lua(worker));
     batch->run = &run;
     gf_program_run(worker, script->program, script->words + GF_EVAL_KEY_FIRST, script->keys_count,

@@ -6,16 +6,18 @@ redis-server by test/differential/wire.py.)
 
 import os
 import random
+import resource
 import socket
 import struct
 import sys
 import threading
 import time
+import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from support import resp                                            # noqa: E402
-from support.fixture import ServerCase, eventually, run             # noqa: E402
+from support.fixture import ServerCase, eventually, run, start_server  # noqa: E402
 from support.server import PATIENCE, SANITIZED                      # noqa: E402
 
 MEGABYTE = 1 << 20
@@ -216,6 +218,123 @@ class Greedy(BadInputCase):
             pass   # back-pressure or an end: both are bounds
         self.others_are_served()
         self.check_growth(before, 150 * MEGABYTE)
+
+
+class HugeReplies(unittest.TestCase):
+    """A short request asks for 500 MB. Its client is closed before the reply is built."""
+
+    VALUE = b"x" * (MEGABYTE // 2)
+    COUNT = 1000
+    KEYS = [f"key:{i}" for i in range(8)]   # of several cores
+    REQUESTS = {
+        **{f"MGET {key}": [("MGET", *[key] * 1000)] for key in KEYS[:4]},
+        **{f"GETs of {key}": [("GET", key)] * 1000 for key in KEYS[:4]},
+        "MGET over cores": [("MGET", *KEYS * (COUNT // len(KEYS)))],
+        "HMGET": [("HMGET", "hash", *["field"] * COUNT)],
+        "HRANDFIELD": [("HRANDFIELD", "hash", -2 ** 40, "WITHVALUES")],
+        "SRANDMEMBER": [("SRANDMEMBER", "set", -COUNT)],
+        "ZRANDMEMBER": [("ZRANDMEMBER", "zset", -2 ** 40)],
+        "SORT": [("SORT", "list", "GET", "key:*")],
+        "EXEC": [("MULTI",), *[("GET", "key:0")] * COUNT, ("EXEC",)],
+        "EXEC of scripts": [("MULTI",), *[("EVAL", "return redis.call('GET', KEYS[1])", 1, "key:0"),
+                                          ("GET", "key:1")] * (COUNT // 2), ("EXEC",)],
+        "GETs over cores": [("GET", key) for key in KEYS] * (COUNT // len(KEYS)),
+    }
+
+    def start(self, *options):
+        self.server = start_server("--durability", "none", *options)
+        self.addCleanup(self.server.stop)
+        self.client = self.server.client()
+        self.addCleanup(self.client.close)
+        self.client.pipeline([*[("SET", key, self.VALUE) for key in self.KEYS],
+                              ("HSET", "hash", "field", self.VALUE), ("SADD", "set", self.VALUE),
+                              ("ZADD", "zset", 1, self.VALUE), ("RPUSH", "list", *[0] * self.COUNT)])
+
+    def figure(self, name):
+        return int(self.client.call("INFO").value.split(f"\n{name}:".encode())[1].split()[0])
+
+    def check_closed(self, requests):
+        closed = self.figure("client_output_buffer_limit_disconnections")
+        with self.server.client() as greedy:
+            greedy.send_raw(b"".join(map(resp.encode, requests)))
+            self.assertTrue(eventually(
+                lambda: self.figure("client_output_buffer_limit_disconnections") > closed, 30))
+        self.assertEqual(self.client.call("GET", "key:0"), resp.bulk(self.VALUE))
+
+    def check_peak(self, limit):
+        if not SANITIZED:
+            self.assertLess(self.server.peak_rss_bytes(), limit)
+
+    def test_the_hard_limit_holds_while_a_reply_is_built(self):
+        self.start("--client-output-buffer-limit", "normal 4mb 0 0")
+        for name, requests in self.REQUESTS.items():
+            with self.subTest(name):
+                self.check_closed(requests)
+                self.check_peak(200 * MEGABYTE)
+
+    def test_maxmemory_bounds_a_reply(self):
+        self.start("--maxmemory", "32mb", "--client-output-buffer-limit", "normal 0 0 0")
+        for name in "MGET over cores", "ZRANDMEMBER", "EXEC":
+            with self.subTest(name):
+                self.check_closed(self.REQUESTS[name])
+                self.check_peak(200 * MEGABYTE)
+
+    @unittest.skipIf(SANITIZED, "a sanitizer needs its address space")
+    def test_a_reply_that_the_system_has_no_memory_for(self):
+        self.start("--client-output-buffer-limit", "normal 0 0 0")
+        with open(f"/proc/{self.server.process.pid}/status", encoding="ascii") as status:
+            size = int(status.read().split("VmData:")[1].split()[0]) * 1024 + 100 * MEGABYTE
+        resource.prlimit(self.server.process.pid, resource.RLIMIT_DATA, (size, size))
+        self.check_closed([("SRANDMEMBER", "set", -10 * self.COUNT)])
+
+    def test_a_cut_transaction_is_whole(self):
+        self.start("--client-output-buffer-limit", "normal 1mb 0 0")
+        self.check_closed([("MULTI",), ("INCR", "n"), *[("GET", "key:0")] * 3, ("INCR", "n"),
+                           ("EXEC",)])
+        self.assertEqual(self.client.call("GET", "n"), resp.bulk("2"))
+
+    def test_a_few_words_make_no_value_larger_than_maxmemory(self):
+        self.start("--maxmemory", "32mb", "--maxmemory-policy", "allkeys-lru")
+        keys = self.client.call("DBSIZE")
+        for request in (("SETRANGE", "new", 400 * MEGABYTE, "x"), ("SETBIT", "key:0", 2 ** 31, 1),
+                        ("SETRANGE", "key:0", 400 * MEGABYTE, "x"),
+                        ("BITFIELD", "new", "SET", "u8", 2 ** 31, 1),
+                        ("SORT", "list", "GET", "key:*", "STORE", "new")):
+            self.assertRegex(self.client.call(*request).value, b"^OOM ", request)
+            if request[0] != "SORT":
+                self.assertEqual(self.client.call("DBSIZE"), keys)
+
+
+class ManyKeys(BadInputCase):
+    """Work that grew with the square of these counts would take many minutes."""
+
+    def setUp(self):
+        super().setUp()
+        self.many = self.connect(protocol=3, timeout=30)
+        self.keys = [f"key:{i}:" for i in range(60000 if SANITIZED else 300000)]
+
+    def test_watch(self):
+        for changes in False, True:
+            self.assertEqual(self.many.call("WATCH", *self.keys, *self.keys[:10]), resp.OK)
+            if changes:
+                self.client.call("SET", self.keys[5], 1)
+            self.assertEqual(self.many.pipeline([("MULTI",), ("EXEC",)])[1].value is None, changes)
+
+    def test_prefixes(self):
+        words = [word for key in self.keys for word in ("PREFIX", key)]
+        self.assertEqual(self.many.call("CLIENT", "TRACKING", "ON", "BCAST", *words), resp.OK)
+        self.assertTrue(self.many.call("CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "key:77")
+                        .value.startswith(b"ERR Prefix 'key:77' overlaps with an existing prefix"))
+        self.client.call("MSET", "key:7", 1, "key:77:x", 1, "kez", 1)
+        self.assertEqual(resp.plain(self.many.read()), [b"invalidate", [b"key:77:x"]])
+
+    def test_differences(self):
+        keys = self.keys[:len(self.keys) // 2]
+        self.many.call("SADD", "all", *keys)
+        self.many.call("SADD", keys[0], *keys[1:])
+        self.assertEqual(self.many.call("SDIFFSTORE", "rest", "all", *keys[::-1]), resp.number(1))
+        self.assertEqual(resp.plain(self.many.call("ZDIFF", len(keys) + 1, "all", *keys[::-1])),
+                         [keys[0].encode()])
 
 
 class QueryBuffer(BadInputCase):

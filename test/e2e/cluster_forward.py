@@ -176,6 +176,15 @@ class ThroughFollower(Case):
         for expected in OK, *[value] * 40, OK:
             self.assertTrue(self.client.read().value == expected)
 
+    def test_a_reply_over_the_limit_closes_only_its_client(self):
+        self.addCleanup(self.leader.call, "CONFIG", "SET", "client-output-buffer-limit",
+                        "normal 1gb 256mb 60")
+        self.leader.call("CONFIG", "SET", "client-output-buffer-limit", "normal 1mb 0 0")
+        greedy = self.connect(self.follower, "HSET h field value")
+        greedy.send("HRANDFIELD", "h", -10 ** 6)
+        self.assertEqual(greedy.read_until_closed(), b"")
+        self.assertEqual(ask(self.client, "HLEN h"), 1)
+
     def test_subscriber_that_does_not_read_is_closed(self):
         ask_all(self.client, "CLIENT SETNAME slow", "SUBSCRIBE c")
         self.wait(lambda: self.leader.call("PUBLISH", "c", bytes(8 << 20)).value == 0)
