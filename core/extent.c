@@ -506,6 +506,14 @@ size_t gf_extent_clean_offset(const void *extent)
     return size_of(place_note(place_of(extent))->clean);
 }
 
+void gf_extent_discard(const void *address, size_t size)
+{
+    size_t skipped = -(uintptr_t)address % size_of(1);
+
+    if (gf_extent_holds(address) && size > skipped)
+        pages_release((char *)(uintptr_t)address + skipped, (size - skipped) >> PAGE_SHIFT);
+}
+
 void gf_extent_mark(void *extent, bool is_marked)
 {
     place_note(place_of(extent))->is_marked = is_marked;

@@ -38,6 +38,10 @@ size_t gf_extent_size(const void *extent);
  * but for what it held before. */
 size_t gf_extent_clean_offset(const void *extent);
 
+/* gf_extent_discard - nobody will read these bytes again: the pages that lie wholly among them go
+ * back to the system now, and stay booked. Does nothing to bytes that are not in an extent. */
+void gf_extent_discard(const void *address, size_t size);
+
 /* gf_extent_mark - one bit that the user keeps with a taken extent; undefined until it is set. */
 void gf_extent_mark(void *extent, bool is_marked);
 bool gf_extent_is_marked(const void *extent);

@@ -5,9 +5,13 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "core/extent.h"
+#include "raft/history.h"
 #include "raft/segment.h"
 
 #define CAPACITY_MIN (64u << 10)
+#define LATE_FRAMES 4u /* a longer record is copied late, so many frames for each write */
+#define PIECE_OFFSET (GF_FRAME_HEADER_SIZE + GF_RECORD_HEADER_SIZE)
 #define DOUBLING_LIMIT (1u << 20) /* above it the memory grows by a half, not by a whole */
 
 void gf_batch_init(struct gf_batch *batch, uint32_t frame_size_max)
@@ -20,6 +24,8 @@ void gf_batch_init(struct gf_batch *batch, uint32_t frame_size_max)
 
 void gf_batch_deinit(struct gf_batch *batch)
 {
+    gf_kept_release(batch->holder);
+    batch->holder = NULL;
     gf_free(GF_MEMORY_LOG, batch->data);
     batch->data = NULL;
     batch->capacity = 0;
@@ -70,16 +76,24 @@ static void frame_begin(struct gf_batch *batch)
 /* One that no frame can hold. */
 static void batch_append_pieces(struct gf_batch *batch, const struct gf_record *record)
 {
-    size_t piece_max = batch->frame_size_max - GF_FRAME_HEADER_SIZE - GF_RECORD_HEADER_SIZE;
+    size_t piece_max = batch->frame_size_max - PIECE_OFFSET;
+    bool is_late =
+        record->holder && !batch->holder && record->payload.size > LATE_FRAMES * piece_max;
     struct gf_record piece = *record;
     size_t left = record->payload.size;
 
     batch_reserve(batch, (left / piece_max + 1) * batch->frame_size_max);
+    if (is_late) {
+        batch->holder = record->holder;
+        batch->holder->references++;
+        batch->holder_at = batch->size;
+    }
     while (left > 0) {
         piece.payload.size = left < piece_max ? left : piece_max;
         left -= piece.payload.size;
         frame_begin(batch);
-        batch->size += gf_record_write(&piece, batch->data + batch->size);
+        batch->size += is_late ? gf_record_write_header(&piece, batch->data + batch->size)
+                               : gf_record_write(&piece, batch->data + batch->size);
         batch->records_count = 1;
         frame_end(batch, left, left + piece.payload.size < record->payload.size);
         piece.payload.data += piece.payload.size;
@@ -110,8 +124,36 @@ void gf_batch_finish(struct gf_batch *batch)
     GF_ASSERT(batch->size % GF_FILE_BLOCK == 0);
 }
 
+/* All frames of the late record but its last have the greatest size. */
+bool gf_batch_fill(struct gf_batch *batch, size_t from, size_t at)
+{
+    size_t piece_max = batch->frame_size_max - PIECE_OFFSET;
+    size_t offset;
+    size_t left;
+
+    if (GF_LIKELY(!batch->holder) || at < batch->holder_at)
+        return true;
+    offset = (at - batch->holder_at) / batch->frame_size_max * piece_max;
+    if (offset >= batch->holder->size || (at - batch->holder_at) % batch->frame_size_max != 0)
+        return true;
+    if (at - from >= (size_t)LATE_FRAMES * batch->frame_size_max)
+        return false;
+    left = batch->holder->size - offset;
+    memcpy(batch->data + at + PIECE_OFFSET, batch->holder->data + offset,
+           left < piece_max ? left : piece_max);
+    return true;
+}
+
+void gf_batch_written(struct gf_batch *batch, size_t from, size_t size)
+{
+    if (GF_UNLIKELY(batch->holder != NULL))
+        gf_extent_discard(batch->data + from, size);
+}
+
 void gf_batch_clear(struct gf_batch *batch)
 {
+    if (GF_UNLIKELY(batch->holder != NULL))
+        gf_batch_deinit(batch); /* it is booked, but has no memory behind it */
     if (batch->size > batch->used_max)
         batch->used_max = batch->size;
     batch->size = 0;

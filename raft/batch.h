@@ -2,6 +2,10 @@
  *
  * One frame, unless it gets too large for one. Headers are made good by who writes the batch: only
  * he knows position and salt.
+ *
+ * A record of many frames is not copied when it is appended, if it has a holder. Its frames are
+ * filled just before they are written and give their memory back afterwards, a few at a time. So a
+ * large entry is not in memory twice. A batch does that for one record.
  */
 #pragma once
 
@@ -19,6 +23,8 @@ struct gf_batch {
     uint32_t records_count;  /* in that one; 0 = there is none that more could go into */
     uint32_t frames_count;   /* before that one */
     uint32_t frame_size_max; /* bytes, whole blocks */
+    struct gf_kept *holder;  /* of the record that is copied late; a reference, or NULL */
+    size_t holder_at;        /* where its first frame begins */
 };
 
 /* gf_batch_init - Nothing is allocated before the first record. */
@@ -30,6 +36,11 @@ void gf_batch_append(struct gf_batch *batch, const struct gf_record *record);
 
 /* gf_batch_finish - the last frame gets no more records; `data` can be written up to `size`. */
 void gf_batch_finish(struct gf_batch *batch);
+
+/* gf_batch_fill - the frame at `at` is to be written, in a write that begins at `from`. False: that
+ * write is long enough. gf_batch_written - nobody needs these frames any more. */
+bool gf_batch_fill(struct gf_batch *batch, size_t from, size_t at);
+void gf_batch_written(struct gf_batch *batch, size_t from, size_t size);
 
 /* gf_batch_clear - empty again, with its memory for the next one.
  * gf_batch_trim - now and then: what was hardly used since the last time is given back. */

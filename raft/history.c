@@ -289,7 +289,8 @@ void gf_history_append(struct gf_group_history *history, struct gf_kept *entry)
                                               .kind = entry->kind,
                                               .index = index,
                                               .term = entry->term,
-                                              .payload = gf_kept_payload(entry)});
+                                              .payload = gf_kept_payload(entry),
+                                              .holder = entry});
 }
 
 void gf_history_truncate(struct gf_group_history *history, uint64_t index)

@@ -5,6 +5,8 @@
 
 #include "core/bytes.h"
 
+struct gf_kept;
+
 enum gf_record_type {
     GF_RECORD_ENTRY = 1, /* of a group's log: index, term, payload                       */
     GF_RECORD_HARDSTATE, /* of a group: term, and in `index` who it voted for            */
@@ -23,4 +25,5 @@ struct gf_record {
     uint64_t index;
     uint64_t term;
     struct gf_bytes payload; /* any size; larger ones than a segment lie in several      */
+    struct gf_kept *holder;  /* that owns the payload, and lets the log refer to it; or NULL */
 };

@@ -224,7 +224,7 @@ enum gf_frame_state gf_frame_read(struct gf_bytes data, uint64_t salt, struct gf
 
 /* ---- Records ---- */
 
-size_t gf_record_write(const struct gf_record *record, char *data)
+size_t gf_record_write_header(const struct gf_record *record, char *data)
 {
     uint16_t group = htole16(record->group);
     char *at = put_u32(data, (uint32_t)record->payload.size);
@@ -234,10 +234,15 @@ size_t gf_record_write(const struct gf_record *record, char *data)
     *at++ = (char)record->kind;
     memcpy(at, &group, sizeof(group));
     at = put_u64(at + sizeof(group), record->index);
-    at = put_u64(at, record->term);
-    if (record->payload.size > 0)
-        memcpy(at, record->payload.data, record->payload.size);
+    (void)put_u64(at, record->term);
     return GF_RECORD_HEADER_SIZE + record->payload.size;
+}
+
+size_t gf_record_write(const struct gf_record *record, char *data)
+{
+    if (record->payload.size > 0)
+        memcpy(data + GF_RECORD_HEADER_SIZE, record->payload.data, record->payload.size);
+    return gf_record_write_header(record, data);
 }
 
 int gf_record_read(struct gf_bytes *records, struct gf_record *ret_record)
@@ -262,6 +267,7 @@ int gf_record_read(struct gf_bytes *records, struct gf_record *ret_record)
     record.index = take_u64(&at);
     record.term = take_u64(&at);
     record.payload.data = at;
+    record.holder = NULL;
     records->data = at + record.payload.size;
     records->size -= GF_RECORD_HEADER_SIZE + record.payload.size;
     *ret_record = record;

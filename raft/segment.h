@@ -134,6 +134,8 @@ enum gf_frame_state gf_frame_read(struct gf_bytes data, uint64_t salt, struct gf
 
 /* gf_record_write - header and payload. Returns their size. */
 size_t gf_record_write(const struct gf_record *record, char *data);
+/* gf_record_write_header - the same, but the place of the payload is left as it is. */
+size_t gf_record_write_header(const struct gf_record *record, char *data);
 /* gf_record_read - takes a record off the front of a frame's; its payload is a view. GF_ECORRUPT:
  * there is none. */
 int gf_record_read(struct gf_bytes *records, struct gf_record *ret_record);

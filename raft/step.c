@@ -7,7 +7,10 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "raft/group.h"
+#include "raft/history.h"
 #include "raft/wal.h"
+
+#define TAKEN_SIZE_MIN (2u << 20) /* the journal reuses the memory of smaller entries */
 
 _Static_assert(GF_ENTRY_COMMAND == (int)RAFT_COMMAND, "kinds of entries are written to disk");
 _Static_assert(GF_ENTRY_BARRIER == (int)RAFT_BARRIER, "kinds of entries are written to disk");
@@ -162,7 +165,10 @@ static void step_write_entries(struct gf_group *group, const struct raft_update 
     GF_ASSERT(update->entries.index == group->last_index + 1);
     for (unsigned i = 0; i < update->entries.n; i++) {
         const struct raft_entry *entry = &update->entries.batch[i];
+        struct gf_kept *holder = NULL;
 
+        if (entry->buf.len > TAKEN_SIZE_MIN && entry->buf.base == group->open.data)
+            holder = gf_kept_take(GF_ENTRY_COMMAND, entry->term, &group->open);
         group->last_index++;
         group->last_term = entry->term;
         gf_wal_append(group->wal, &(struct gf_record){
@@ -172,7 +178,9 @@ static void step_write_entries(struct gf_group *group, const struct raft_update 
                                       .index = group->last_index,
                                       .term = entry->term,
                                       .payload = {entry->buf.base, entry->buf.len},
+                                      .holder = holder,
                                   });
+        gf_kept_release(holder);
     }
 }
 

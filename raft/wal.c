@@ -301,6 +301,7 @@ static void wal_write_done(struct gf_op *op, int result)
     struct gf_wal *wal = gf_container(op, struct gf_wal, write.op);
 
     if (result == GF_OK) {
+        gf_batch_written(batch_closed(wal), wal->written, wal->write.size);
         wal->written += wal->write.size;
         wal->tail.end += wal->write.size;
     }
@@ -310,7 +311,7 @@ static void wal_write_done(struct gf_op *op, int result)
 /* Numbers and seals the frames that fit into the segment. Returns their size. */
 static size_t frames_seal(struct gf_wal *wal)
 {
-    const struct gf_batch *batch = batch_closed(wal);
+    struct gf_batch *batch = batch_closed(wal);
     uint64_t room = gf_tail_left(&wal->tail);
     uint64_t durable = wal->position;
     size_t at = wal->written;
@@ -318,7 +319,8 @@ static size_t frames_seal(struct gf_wal *wal)
     while (at < batch->size) {
         struct gf_frame frame = gf_frame_peek(batch->data + at);
 
-        if (at - wal->written + gf_frame_room(frame.size) > room)
+        if (at - wal->written + gf_frame_room(frame.size) > room ||
+            !gf_batch_fill(batch, wal->written, at))
             break;
         frame.before = (uint32_t)(wal->position - wal->batch_position);
         frame.behind = batch->frames_count - frame.before - 1;

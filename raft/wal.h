@@ -80,7 +80,8 @@ void gf_wal_cancel(struct gf_wal *wal);
 void gf_wal_progress(const struct gf_wal *wal, uint64_t *ret_given, uint64_t *ret_total);
 
 /* gf_wal_append - put a copy of the record into the batch that collects. Where there is no memory
- * for it, the process ends. After a failure it is forgotten. */
+ * for it, the process ends. After a failure it is forgotten. The holder of a large payload may get
+ * a reference instead, until the batch is written. */
 void gf_wal_append(struct gf_wal *wal, const struct gf_record *record);
 
 /* gf_wal_collecting - the number of that batch: 1, 2, 3 … since it was opened. It is durable when

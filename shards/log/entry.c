@@ -7,10 +7,13 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/error.h"
+#include "core/extent.h"
 #include "shards/log/compress.h"
 
 #define NUMBER_SIZE_MAX 10 /* bytes of 64 bits, 7 at a time */
 #define HEAD_SIZE_MAX 64   /* bytes of all steps in front of a command's words */
+#define MOVE_PIECE (1u << 20)
+#define MOVE_KEPT 4096u /* bytes at the start of a moved word that stay readable */
 #define WORDS_FIRST 16
 #define LIMITS_COUNT 12
 #define PIECE_FIRST 1u
@@ -137,21 +140,49 @@ void gf_entry_add_word(struct gf_buf *entry, struct gf_bytes word)
     entry_commit(entry, put_word(entry_reserve(entry, NUMBER_SIZE_MAX + word.size), word));
 }
 
+void gf_entry_move_word(struct gf_buf *entry, struct gf_bytes word)
+{
+    char *at = put_number(entry_reserve(entry, NUMBER_SIZE_MAX + word.size), word.size);
+
+    for (size_t done = 0; done < word.size; done += MOVE_PIECE) {
+        size_t size = word.size - done < MOVE_PIECE ? word.size - done : MOVE_PIECE;
+
+        memcpy(at + done, word.data + done, size);
+        if (size == MOVE_PIECE)
+            gf_extent_discard(word.data + done + MOVE_KEPT, size - MOVE_KEPT);
+    }
+    entry_commit(entry, at + word.size);
+}
+
 void gf_entry_add_words(struct gf_buf *entry, struct gf_entry_state *state,
                         const struct gf_entry_seen *seen, const struct gf_bytes *words,
                         uint32_t count)
+{
+    if (gf_entry_try_add_words(entry, state, seen, words, count))
+        return;
+    gf_entry_add(entry, state, seen, count);
+    for (uint32_t i = 0; i < count; i++)
+        gf_entry_add_word(entry, words[i]);
+}
+
+bool gf_entry_try_add_words(struct gf_buf *entry, struct gf_entry_state *state,
+                            const struct gf_entry_seen *seen, const struct gf_bytes *words,
+                            uint32_t count)
 {
     size_t size = HEAD_SIZE_MAX;
     char *at;
 
     for (uint32_t i = 0; i < count; i++)
         size += NUMBER_SIZE_MAX + words[i].size;
-    at = entry_reserve(entry, size);
+    if (GF_UNLIKELY(entry->capacity - entry->size < size))
+        return false;
+    at = entry->data + entry->size;
     at = put_seen(put_begin(at, entry, state), state, seen);
     at = put_command(at, seen, count);
     for (uint32_t i = 0; i < count; i++)
         at = put_word(at, words[i]);
     entry_commit(entry, at);
+    return true;
 }
 
 void gf_entry_add_chain(struct gf_buf *entry, const struct gf_chain *word)

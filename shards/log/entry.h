@@ -94,6 +94,13 @@ void gf_entry_add_word(struct gf_buf *entry, struct gf_bytes word);
 void gf_entry_add_words(struct gf_buf *entry, struct gf_entry_state *state,
                         const struct gf_entry_seen *seen, const struct gf_bytes *words,
                         uint32_t count);
+/* gf_entry_try_add_words - the same, unless the entry would have to grow. */
+bool gf_entry_try_add_words(struct gf_buf *entry, struct gf_entry_state *state,
+                            const struct gf_entry_seen *seen, const struct gf_bytes *words,
+                            uint32_t count);
+/* gf_entry_move_word - gf_entry_add_word for a word that is spent: a large one gives its memory
+ * back while it is copied. Only its first 4 KiB may be read afterwards. */
+void gf_entry_move_word(struct gf_buf *entry, struct gf_bytes word);
 /* gf_entry_add_chain - a word that lies in pieces; sealed. */
 void gf_entry_add_chain(struct gf_buf *entry, const struct gf_chain *word);
 

@@ -98,6 +98,18 @@ class Cache(unittest.TestCase):
                                            PATIENT_SECONDS))
                 self.assertLess((keys - self.keys()) * 10 * len(KB_VALUE), 1.6 * size)
 
+    def test_a_large_value_is_in_memory_twice_on_its_way_to_the_disk(self):
+        self.start(limit=0, durability="sync")
+        value = os.urandom(64 * MB + 12345)
+        before = self.server.rss_bytes()
+        self.client.pipeline([("SET", "small", 1), ("SET", "big", value), ("INCR", "small")])
+        self.assertLess(self.server.peak_rss_bytes() - before, 2.5 * len(value))
+        self.server.kill()
+        self.server.restart()
+        self.connect()
+        self.assertTrue(self.client.call("MGET", "big", "small") ==
+                        resp.array(resp.bulk(value), resp.bulk("2")))
+
     def test_the_log_evicts_nothing_for_a_value_that_fits(self):
         self.start(durability="sync")
         self.set_keys("key", 3000, KB_VALUE * 10)
