@@ -20,7 +20,8 @@
 #define WAITING_SIZE_MAX (1u << 20) /* bytes for the disk: then the disk's turn comes first */
 #define PRESSED_SIZE_MAX (8u << 20) /* ... while writers are about to outrun the round */
 #define EPOCH_LOOK_NS 1000000u      /* between two looks at whether an epoch is safe */
-#define FLOW_LOOK_NS 1000000u       /* ... and at whether a follower has caught up */
+#define FLOW_LOOK_NS 1000000u       /* ... and at whether a slow follower allows more */
+#define FLOW_YIELD_NS 20000000u     /* ... if writers may go first: they look twice as often */
 
 static void compact_defer(struct gf_worker *worker)
 {
@@ -251,6 +252,15 @@ static void compact_settled(struct gf_worker *worker, struct gf_settle *settle)
     compact_defer(worker);
 }
 
+static bool waits_for_follower(struct gf_worker *worker)
+{
+    if (!gf_journal_outruns_follower(worker->durable.journal))
+        return false;
+    gf_timer_start(worker->core, &worker->compact.rest,
+                   gf_compact_is_pressed(worker) ? FLOW_LOOK_NS : FLOW_YIELD_NS);
+    return true;
+}
+
 /* Another slice: at once when nobody else has wanted the core meanwhile, or there is no time to
  * lose. */
 static void compact_go_on(struct gf_worker *worker, bool is_late)
@@ -258,9 +268,9 @@ static void compact_go_on(struct gf_worker *worker, bool is_late)
     struct gf_compact *compact = &worker->compact;
     uint64_t commands = worker->counters.commands_processed;
 
-    if (gf_journal_outruns_follower(worker->durable.journal))
-        gf_timer_start(worker->core, &compact->rest, FLOW_LOOK_NS);
-    else if (commands == compact->commands || is_late)
+    if (waits_for_follower(worker))
+        return;
+    if (commands == compact->commands || is_late)
         compact_defer(worker);
     else /* counted from the turn's beginning, as the slice is */
         gf_timer_start(worker->core, &compact->rest, SHARE * SLICE_NS);
@@ -325,9 +335,7 @@ static void compact_rested(struct gf_timer *timer)
     struct gf_compact *compact = gf_container(timer, struct gf_compact, rest);
     struct gf_worker *worker = gf_container(compact, struct gf_worker, compact);
 
-    if (gf_journal_outruns_follower(worker->durable.journal))
-        gf_timer_start(worker->core, timer, FLOW_LOOK_NS);
-    else
+    if (!waits_for_follower(worker))
         compact_defer(worker);
 }
 
@@ -413,6 +421,8 @@ void gf_compact_now(struct gf_worker *worker)
     worker->compact.asked = true;
     /* One that runs already is enough, and ends with all of them. */
     worker->compact.wanted = (uint32_t)gf_compact_partitions_left(worker) - worker->compact.active;
+    if (worker->compact.is_running && worker->compact.is_resumed) /* that keeps older entries */
+        worker->compact.wanted += worker->owned_count;
     if (compact_is_idle(&worker->compact))
         compact_defer(worker);
 }

@@ -79,6 +79,7 @@ struct gf_compact {
     uint64_t own;     /* appended by this round                                       */
     uint64_t written; /* ... for its keys                                             */
     uint64_t before;  /* ... for the keys of the partitions before this one           */
+    uint64_t largest; /* ... for those of any one partition, at most                  */
     uint64_t keys;    /* ... for those of the last complete one                       */
     double ratio;     /* ... for each byte of the data, then; 0: not known            */
 };

@@ -188,6 +188,21 @@ static uint64_t size_limit(const struct gf_worker *worker)
     return limit > 2 * least ? limit : 2 * least;
 }
 
+/* Between two rounds. In a cluster, files from before the last one may wait for a slow follower. */
+static uint64_t log_size(const struct gf_worker *worker)
+{
+    const struct gf_journal *journal = worker->durable.journal;
+    uint64_t mark = worker->compact.first_mark;
+
+    return gf_journal_size(journal) -
+           (worker->durable.replicas ? gf_journal_before(journal, mark) : 0);
+}
+
+static bool is_too_large(const struct gf_worker *worker)
+{
+    return log_size(worker) > size_limit(worker);
+}
+
 /* It leaves out the partitions that are lent to other cores. */
 static uint64_t keys_count(const struct gf_worker *worker)
 {
@@ -224,6 +239,8 @@ void gf_compact_measure(struct gf_worker *worker)
     limit_account(worker);
     if (gf_compact_is_tight(worker))
         compact->keys_count = keys_count(worker);
+    if (compact->active && compact->written - compact->before > compact->largest)
+        compact->largest = compact->written - compact->before;
     if (compact->is_running)
         atomic_store_explicit(&worker->durable.rewriting_ns, worker->core->now_ns,
                               memory_order_relaxed);
@@ -294,7 +311,7 @@ static uint64_t resume_mark(const struct gf_worker *worker)
     uint64_t best_gain = 0;
     uint64_t best_mark = 0;
 
-    if (room >= round_size(worker))
+    if (room >= round_size(worker) && !is_too_large(worker))
         return 0;
     for (uint32_t i = 0; i < worker->owned_count; i++) {
         uint64_t mark = rewrite_of(worker, worker->owned[i]).mark;
@@ -383,16 +400,6 @@ void gf_compact_learn_ratio(struct gf_worker *worker, uint64_t ratio_ppm)
         worker->compact.ratio = (double)ratio_ppm / PPM;
 }
 
-/* Between two rounds. In a cluster, files from before the last one may wait for a slow follower. */
-static uint64_t log_size(const struct gf_worker *worker)
-{
-    const struct gf_journal *journal = worker->durable.journal;
-    uint64_t mark = worker->compact.first_mark;
-
-    return gf_journal_size(journal) -
-           (worker->durable.replicas ? gf_journal_before(journal, mark) : 0);
-}
-
 /* What clients wrote meanwhile is in the log as well: as much of it as of what was appended. */
 void gf_compact_measure_log(struct gf_worker *worker)
 {
@@ -410,11 +417,6 @@ void gf_compact_measure_log(struct gf_worker *worker)
 }
 
 /* ---- who may write --------------------------------------------------------------------------- */
-
-static bool is_too_large(const struct gf_worker *worker)
-{
-    return log_size(worker) > size_limit(worker);
-}
 
 /* The disk became full all the same: somebody else has taken the room. What is left is for those
  * who delete. */
@@ -442,12 +444,28 @@ static bool others_rewrite(const struct gf_worker *worker)
     return false;
 }
 
-/* At the reserve, the cores take turns with all of it: one may have most of the data. */
+/* At the reserve, the cores take turns with all of it: one may have most of the data. In a cluster,
+ * a round must be in its last quarter of a segment when the disks count as full, with half a
+ * segment left (gf_compact_may_write). */
 static uint64_t room_for_round(const struct gf_worker *worker)
 {
     bool takes_all = worker->durable.disk[GF_DISK_FULL] && !others_rewrite(worker);
+    uint64_t room = room_of_share(worker, takes_all ? 1 : worker->server->cores_count);
+    uint64_t quarter = worker->settings.durability_segment_size / 4;
 
-    return room_of_share(worker, takes_all ? 1 : worker->server->cores_count);
+    if (!worker->durable.replicas || room <= quarter)
+        return room;
+    return room > 2 * quarter ? room - quarter : quarter;
+}
+
+/* A partition that is half written when the node stops, or loses the lead, is written again. */
+static uint64_t restart_size(const struct gf_worker *worker)
+{
+    uint64_t keys = keys_size(worker);
+    uint64_t mean = keys / worker->owned_count;
+    uint64_t largest = worker->compact.largest < keys ? worker->compact.largest : keys;
+
+    return largest > mean ? largest : mean;
 }
 
 static bool is_due(const struct gf_worker *worker)
@@ -460,7 +478,7 @@ static bool is_due(const struct gf_worker *worker)
     if (!is_wanted && gain <= keys_size(worker) / GAIN_PART)
         return false;
     room = room_for_round(worker);
-    return room >= size && (is_wanted || gain >= room - size);
+    return room >= size && (is_wanted || gain + restart_size(worker) >= room - size);
 }
 
 /* At the start it fits, or the process ends. */
@@ -583,7 +601,7 @@ uint64_t gf_compact_needed_size(const struct gf_worker *worker)
 
 uint32_t gf_compact_excess_percent(const struct gf_worker *worker)
 {
-    uint64_t room = room_size(worker);
+    uint64_t room = room_for_round(worker);
     uint64_t round = round_size(worker);
     uint64_t deletes = worker->compact.keys_count * DELETE_SIZE;
 

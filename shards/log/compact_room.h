@@ -44,7 +44,8 @@ uint64_t gf_compact_ratio_ppm(const struct gf_worker *worker);
 void gf_compact_learn_ratio(struct gf_worker *worker, uint64_t ratio_ppm);
 
 /* gf_compact_resume - the log was replayed, or a leader has taken office. The predecessor may have
- * used up the room of a round that it did not finish. If no whole round fits, that one goes on. */
+ * used up the room of a round that it did not finish. If the log is too large, or no whole round
+ * fits, that one goes on. */
 void gf_compact_resume(struct gf_worker *worker);
 
 /* gf_compact_partitions_left - those still to be written before all have been. */

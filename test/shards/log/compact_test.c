@@ -42,6 +42,7 @@ static uint32_t disk_byte_ns = 1;
 static uint32_t segment_size;
 static bool together; /* every write is one over both cores, in an epoch (epoch.h) */
 static bool compresses;
+static uint32_t partitions; /* 0: as the fixture likes */
 static uint64_t clock_ns;
 static char line_said[512];       /* the last line of the log */
 static unsigned lines_of_disk;    /* how many have spoken of the disk */
@@ -180,6 +181,7 @@ static void configure(struct gf_settings *settings)
 {
     settings->durability = together ? GF_DURABILITY_ASYNC : GF_DURABILITY_SYNC;
     settings->durability_segment_size = segment_size;
+    settings->partitions = partitions > 0 ? partitions : settings->partitions;
     settings->log_compression = together || compresses; /* else it is as large as its values */
     gf_free(GF_MEMORY_OTHER, settings->dir);
     settings->dir = gf_alloc(GF_MEMORY_OTHER, sizeof(folder));
@@ -411,25 +413,20 @@ static void expect_writes_go_on(void)
         cr_assert_not(is_refused(set(400)), "after %u", i);
 }
 
-static void save(void)
+/* A round takes one small key in each turn. Returns the bytes of the values. */
+static uint64_t begin_slow_rounds(void)
 {
-    ask("BGSAVE\r\n");
-    while (node_worker(&node, 0)->compact.asked)
-        node_turn_all(&node, 1);
-}
-
-/* The round takes a small key in each turn, and a client writes far more than that. */
-Test(compact, writers_do_not_outrun_a_round)
-{
-    struct gf_worker *worker;
-    uint64_t data;
-
     disk_byte_ns = 0;
     begin(1000, 256 << 10);
-    worker = node_worker(&node, 0);
-    worker->settings.command_slice_elements = 1;
-    data = fill(900, 2000) + VALUE_SIZE;
-    data += data / 8; /* for the keys, and what the allocator adds */
+    node_worker(&node, 0)->settings.command_slice_elements = 1;
+    return fill(900, 2000);
+}
+
+Test(compact, writers_do_not_outrun_a_round)
+{
+    uint64_t data = (begin_slow_rounds() + VALUE_SIZE) / 8 * 9; /* with keys, and as allocated */
+    const struct gf_worker *worker = node_worker(&node, 0);
+
     while (worker->compact.rounds < 2 * (uint64_t)worker->owned_count) {
         cr_assert_not(is_refused(set(900)));
         cr_assert_leq(gf_journal_size(worker->durable.journal), 4 * data + 6 * segment_size);
@@ -440,52 +437,45 @@ Test(compact, writers_do_not_outrun_a_round)
 /* Each SWAPDB makes the partition begin again. */
 Test(compact, a_round_ends_in_a_storm_of_swapdb)
 {
-    struct gf_worker *worker;
-
-    disk_byte_ns = 0;
-    begin(1000, 256 << 10);
-    worker = node_worker(&node, 0);
-    worker->settings.command_slice_elements = 1;
-    fill(900, 2000);
+    begin_slow_rounds();
     ask("BGSAVE\r\n");
-    for (unsigned i = 0; worker->compact.asked; i++) {
+    for (unsigned i = 0; node_worker(&node, 0)->compact.asked; i++) {
         cr_assert_lt(i, 2000);
         cr_assert_str_eq(ask("SWAPDB 0 1\r\n"), "+OK\r\n");
     }
     end();
 }
 
+static void misbook(int64_t size)
+{
+    for (uint16_t id = 0; id < 2; id++) {
+        node_enter(&node, id);
+        gf_memory_add(GF_MEMORY_DATA, id == 0 ? size : -size);
+    }
+}
+
 /* The other core has freed what this one has allocated for it, far more than there is data. */
 Test(compact, begins_though_the_data_of_others_is_booked_here)
 {
     begin_on(2, 400, 256 << 10);
-    for (uint16_t id = 0; id < 2; id++) {
-        node_enter(&node, id);
-        gf_memory_add(GF_MEMORY_DATA, id == 0 ? 1 << 30 : -(1 << 30));
-    }
+    misbook(1 << 30);
     for (unsigned i = 0; i < 400; i++)
         cr_assert_not(is_refused(set(i % 10)));
     cr_expect_gt(node_worker(&node, 0)->compact.rounds, 0);
-    for (uint16_t id = 0; id < 2; id++) {
-        node_enter(&node, id);
-        gf_memory_add(GF_MEMORY_DATA, id == 0 ? -(1 << 30) : 1 << 30);
-    }
+    misbook(-(1 << 30));
     end();
 }
 
-/* Stops a round when so many eighths of the partitions are written. The room that is left is enough
- * for its rest, but for no new one. */
-static void interrupt_round(uint32_t eighths)
+/* Stops a round when it has written so many bytes, or all keys. */
+static void interrupt_round(uint64_t size)
 {
-    struct gf_worker *worker;
+    struct gf_worker *worker = node_worker(&node, 0);
 
-    begin(80, 256 << 10);
-    worker = node_worker(&node, 0);
     fill(400, VALUE_SIZE / 4);
     while (!worker->compact.active)
         cr_assert_not(is_refused(set(400)));
     worker->settings.command_slice_elements = 1;
-    while (worker->compact.rounds < worker->owned_count * eighths / 8)
+    while (worker->compact.written < size && worker->compact.rounds < worker->owned_count)
         node_turn_all(&node, 1);
     start_again(1);
     expect_writes_go_on();
@@ -494,14 +484,25 @@ static void interrupt_round(uint32_t eighths)
     end();
 }
 
+/* The room that is left is enough for the rest of the round, but for no new one. */
 Test(compact, a_start_finishes_the_round_that_was_begun)
 {
-    interrupt_round(6);
+    begin(80, 256 << 10);
+    interrupt_round(5 << 20);
 }
 
 Test(compact, a_start_releases_the_files_of_a_round_that_was_written)
 {
-    interrupt_round(8);
+    begin(80, 256 << 10);
+    interrupt_round(UINT64_MAX);
+}
+
+/* What is written of the only partition is of no use to the next run. */
+Test(compact, begins_while_there_is_room_to_be_interrupted)
+{
+    partitions = 1;
+    begin(27, 1 << 20);
+    interrupt_round(5800000);
 }
 
 /* The disk has room for the compressed keys, but not for as many bytes as they take in memory. */
@@ -510,7 +511,9 @@ Test(compact, a_start_knows_how_large_a_round_is)
     compresses = true;
     begin(400, 256 << 10);
     fill(400, VALUE_SIZE / 4);
-    save();
+    ask("BGSAVE\r\n");
+    while (node_worker(&node, 0)->compact.asked)
+        node_turn_all(&node, 1);
     disk_size = 12 * segment_size;
     expect_writes_go_on();
     start_again(1);
