@@ -166,6 +166,8 @@ gf_library(shards
   log/apply.c
   log/compact.c
   log/compact_keys.c
+  log/compact_reserve.c
+  log/compact_resume.c
   log/compact_room.c
   log/compress.c
   log/datadir.c

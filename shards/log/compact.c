@@ -8,6 +8,7 @@
 #include "raft/journal.h"
 #include "raft/replicas.h"
 #include "shards/log/compact_keys.h"
+#include "shards/log/compact_resume.h"
 #include "shards/log/compact_room.h"
 #include "shards/log/promise.h"
 #include "shards/log/record.h"

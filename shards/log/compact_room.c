@@ -6,7 +6,7 @@
 #include "core/core.h"
 #include "modules/keyspace/keyspace.h"
 #include "raft/journal.h"
-#include "raft/replicas.h"
+#include "shards/log/compact_resume.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -25,10 +25,6 @@
 #define RATIO 1.2       /* bytes of the log for one of the data, before that is known */
 #define RATIO_MAX 1000u /* no log is believed that says more */
 #define PPM 1000000u
-#define RESERVE_PERCENT                                                                            \
-    30u                  /* of a round: a quarter of the keys, whose tables have not shrunk yet */
-#define DELETE_SIZE 32u  /* bytes of the log for a DEL, about */
-#define DELETES_PART 10u /* of a round, for the rest of the blocks in which DELs lie */
 #define REMOVAL_NS 500000000u /* after another core's round, until its old files are gone */
 
 static int64_t booked(const struct gf_core *core)
@@ -109,15 +105,20 @@ static uint64_t round_size_of(const struct gf_worker *worker, uint64_t data)
     return size + size / SPARE_PART + segment_size / SPARE_PART + size / segment_size * unused;
 }
 
-static uint64_t round_size(const struct gf_worker *worker)
+uint64_t gf_compact_round_size(const struct gf_worker *worker)
 {
     return round_size_of(worker, data_size(worker));
+}
+
+uint64_t gf_compact_mean_round_size(const struct gf_worker *worker)
+{
+    return round_size_of(worker, mean_data_size(worker));
 }
 
 /* Bytes that this round still has to write; all of them before it begins. */
 static uint64_t size_left(const struct gf_worker *worker)
 {
-    uint64_t size = round_size(worker);
+    uint64_t size = gf_compact_round_size(worker);
     uint64_t written = worker->compact.written;
 
     if (is_ending(worker))
@@ -141,7 +142,7 @@ static uint64_t room_of_share(const struct gf_worker *worker, uint32_t shares)
     return size + placed > waiting ? size + placed - waiting : 0;
 }
 
-static uint64_t room_size(const struct gf_worker *worker)
+uint64_t gf_compact_room_size(const struct gf_worker *worker)
 {
     return room_of_share(worker, worker->server->cores_count);
 }
@@ -198,7 +199,7 @@ static uint64_t log_size(const struct gf_worker *worker)
            (worker->durable.replicas ? gf_journal_before(journal, mark) : 0);
 }
 
-static bool is_too_large(const struct gf_worker *worker)
+bool gf_compact_is_too_large(const struct gf_worker *worker)
 {
     return log_size(worker) > size_limit(worker);
 }
@@ -257,108 +258,6 @@ void gf_compact_measure_begin(struct gf_worker *worker)
     compact->own = 0;
     compact->data = 0;
     compact->booked = data_account(worker);
-}
-
-/* ---- an interrupted round -------------------------------------------------------------------- */
-
-/* The last complete rewrite of a partition. */
-static struct gf_replay_span rewrite_of(const struct gf_worker *worker, uint16_t partition)
-{
-    const struct gf_replicas *replicas = worker->durable.replicas;
-
-    if (!replicas)
-        return worker->replay.logs[partition].written;
-    return (struct gf_replay_span){.mark = gf_replicas_rewrite_mark(replicas, partition),
-                                   .size = gf_replicas_rewrite_size(replicas, partition)};
-}
-
-/* The partitions that were last written at `mark` or behind it. */
-struct written {
-    uint32_t count;
-    uint64_t size;
-};
-
-static struct written written_since(const struct gf_worker *worker, uint64_t mark)
-{
-    struct written written = {0};
-
-    for (uint32_t i = 0; i < worker->owned_count; i++) {
-        struct gf_replay_span rewrite = rewrite_of(worker, worker->owned[i]);
-
-        written.count += rewrite.mark >= mark;
-        written.size += rewrite.mark >= mark ? rewrite.size : 0;
-    }
-    return written;
-}
-
-/* Bytes that the other partitions take, by the lower of two cautious guesses: what the whole round
- * was expected to take, and what the log has taken for each partition so far. */
-static uint64_t rest_size(const struct gf_worker *worker, uint64_t mark, struct written written)
-{
-    const struct gf_journal *journal = worker->durable.journal;
-    uint64_t round = round_size(worker);
-    uint64_t expected = round > written.size ? round - written.size : 0;
-    uint64_t each = (gf_journal_size(journal) - gf_journal_before(journal, mark)) / written.count;
-    uint64_t seen = each * (worker->owned_count - written.count);
-
-    return expected < seen ? expected : seen;
-}
-
-/* Any mark may be where that round began. Returns the one from which the rest gains most; or 0. */
-static uint64_t resume_mark(const struct gf_worker *worker)
-{
-    uint64_t room = room_size(worker);
-    uint64_t best_gain = 0;
-    uint64_t best_mark = 0;
-
-    if (room >= round_size(worker) && !is_too_large(worker))
-        return 0;
-    for (uint32_t i = 0; i < worker->owned_count; i++) {
-        uint64_t mark = rewrite_of(worker, worker->owned[i]).mark;
-        struct written written = written_since(worker, mark);
-        bool is_complete = written.count == worker->owned_count;
-        uint64_t size = rest_size(worker, mark, written);
-        uint64_t gain = gf_journal_before(worker->durable.journal, mark);
-
-        if ((is_complete && worker->durable.replicas) || size > room || gain <= size + best_gain)
-            continue;
-        best_gain = gain - size;
-        best_mark = mark;
-    }
-    return best_mark;
-}
-
-/* After a move, the marks are those of other logs. And a log for older versions cannot say SAFE
- * again, which the rewrites of earlier runs may depend on (epoch.h). */
-static bool may_resume(const struct gf_worker *worker)
-{
-    return worker->durable.replicas ||
-           (worker->server->former.cores_count == 0 &&
-            (worker->settings.log_compression || worker->replay.seen == 0));
-}
-
-/* A single node takes no marks of earlier rounds. So it releases no file before this round's end,
- * where it lists its joints again. */
-void gf_compact_resume(struct gf_worker *worker)
-{
-    struct gf_compact *compact = &worker->compact;
-    uint64_t first_mark = may_resume(worker) ? resume_mark(worker) : 0;
-    struct written written;
-
-    for (uint32_t i = 0; i < worker->owned_count; i++) {
-        uint64_t mark = rewrite_of(worker, worker->owned[i]).mark;
-
-        if (worker->durable.replicas || (first_mark != 0 && mark >= first_mark))
-            compact->marks[worker->owned[i]] = mark;
-    }
-    if (first_mark == 0)
-        return;
-    written = written_since(worker, first_mark);
-    gf_compact_measure_begin(worker);
-    compact->is_resumed = true;
-    compact->first_mark = first_mark;
-    compact->rounds = written.count;
-    compact->written = written.count < worker->owned_count ? written.size : 0;
 }
 
 /* ---- what a round has shown ------------------------------------------------------------------ */
@@ -431,8 +330,7 @@ static bool is_stuck(const struct gf_worker *worker)
     return room - waiting < segment_size / 4 && room - waiting < size_left(worker);
 }
 
-/* A round of another core has taken room that it will give back. */
-static bool others_rewrite(const struct gf_worker *worker)
+bool gf_compact_others_rewrite(const struct gf_worker *worker)
 {
     for (uint16_t id = 0; id < worker->server->cores_count; id++) {
         uint64_t last_ns = atomic_load_explicit(&worker->server->workers[id].durable.rewriting_ns,
@@ -447,9 +345,9 @@ static bool others_rewrite(const struct gf_worker *worker)
 /* At the reserve, the cores take turns with all of it: one may have most of the data. In a cluster,
  * a round must be in its last quarter of a segment when the disks count as full, with half a
  * segment left (gf_compact_may_write). */
-static uint64_t room_for_round(const struct gf_worker *worker)
+uint64_t gf_compact_room_for_round(const struct gf_worker *worker)
 {
-    bool takes_all = worker->durable.disk[GF_DISK_FULL] && !others_rewrite(worker);
+    bool takes_all = worker->durable.disk[GF_DISK_FULL] && !gf_compact_others_rewrite(worker);
     uint64_t room = room_of_share(worker, takes_all ? 1 : worker->server->cores_count);
     uint64_t quarter = worker->settings.durability_segment_size / 4;
 
@@ -470,14 +368,14 @@ static uint64_t restart_size(const struct gf_worker *worker)
 
 static bool is_due(const struct gf_worker *worker)
 {
-    bool is_wanted = worker->compact.wanted > 0 || is_too_large(worker);
+    bool is_wanted = worker->compact.wanted > 0 || gf_compact_is_too_large(worker);
     uint64_t gain = gain_size(worker);
     uint64_t size = size_left(worker);
     uint64_t room;
 
     if (!is_wanted && gain <= keys_size(worker) / GAIN_PART)
         return false;
-    room = room_for_round(worker);
+    room = gf_compact_room_for_round(worker);
     return room >= size && (is_wanted || gain + restart_size(worker) >= room - size);
 }
 
@@ -506,9 +404,9 @@ static uint64_t spare_size(const struct gf_worker *worker)
     uint64_t first_mark = worker->compact.first_mark;
     bool runs = has_begun(worker) || is_ending(worker);
     uint64_t old = gf_journal_before(worker->durable.journal, runs ? first_mark : UINT64_MAX);
-    uint64_t room = room_size(worker);
+    uint64_t room = gf_compact_room_size(worker);
     uint64_t needed = size_left(worker) + worker->settings.durability_segment_size;
-    uint64_t next = round_size(worker) + round_size(worker) / NEXT_PART;
+    uint64_t next = gf_compact_round_size(worker) + gf_compact_round_size(worker) / NEXT_PART;
 
     if (old < next)
         needed += next - old;
@@ -546,71 +444,6 @@ bool gf_compact_is_outrun(const struct gf_worker *worker)
            (!has_begun(worker) || gf_compact_may_write(worker));
 }
 
-/* ---- the reserve ----------------------------------------------------------------------------- */
-
-/* Bytes of the log for deleting three quarters of the keys. Where each answer waits for its batch,
- * a DEL can take a whole block. That is provided for as long as it is cheap. */
-static uint64_t deletes_size(const struct gf_worker *worker, uint64_t round)
-{
-    uint64_t count = worker->compact.keys_count / 4 * 3;
-    uint64_t blocks = worker->durable.sync ? count * GF_FILE_BLOCK : 0;
-    uint64_t cheap = round / DELETES_PART;
-
-    return count * DELETE_SIZE + (blocks < cheap ? blocks : cheap);
-}
-
-/* The cores have equal shares of the disk, so each reserves for an equal share of the data. In a
- * cluster, the leader must be at its reserve before the followers' disks count as full: then only a
- * quarter of a segment may be rewritten (gf_compact_may_write). */
-static uint64_t reserve_size(const struct gf_worker *worker)
-{
-    uint64_t round = round_size_of(worker, mean_data_size(worker));
-
-    return round / 100 * RESERVE_PERCENT + deletes_size(worker, round) +
-           (worker->durable.replicas ? worker->settings.durability_segment_size / 3 : 0);
-}
-
-bool gf_compact_is_tight(const struct gf_worker *worker)
-{
-    return room_size(worker) < round_size(worker) + 2 * worker->settings.durability_segment_size;
-}
-
-/* It takes a quarter more room to end than to begin, so that not every DEL and SET turns it. */
-bool gf_compact_is_at_reserve(const struct gf_worker *worker)
-{
-    const struct gf_compact *compact = &worker->compact;
-    uint64_t room = room_size(worker);
-    uint64_t reserve;
-
-    if (!worker->record.on || compact->is_running || worker->loading.moves ||
-        worker->view.has_roomy_followers || room >= round_size(worker))
-        return false;
-    room += gf_journal_before(worker->durable.journal, compact->first_mark);
-    reserve = reserve_size(worker);
-    if (worker->durable.disk[GF_DISK_FULL])
-        return room < reserve + reserve / 4;
-    return room < reserve && !others_rewrite(worker);
-}
-
-uint64_t gf_compact_needed_size(const struct gf_worker *worker)
-{
-    uint64_t segment_size = worker->settings.durability_segment_size;
-
-    return (reserve_size(worker) / 4 * 5 / segment_size + 1) * segment_size;
-}
-
-uint32_t gf_compact_excess_percent(const struct gf_worker *worker)
-{
-    uint64_t room = room_for_round(worker);
-    uint64_t round = round_size(worker);
-    uint64_t deletes = worker->compact.keys_count * DELETE_SIZE;
-
-    if (room >= round)
-        return 0;
-    /* Deleting a part p leaves room - p * deletes for a round of (1 - p) * round. */
-    return room > deletes ? 100 - (uint32_t)((room - deletes) * 100 / (round - deletes)) : 100;
-}
-
 /* ---- other cores, and other nodes ------------------------------------------------------------ */
 
 bool gf_compact_needs_old_files(const struct gf_worker *worker)
@@ -634,6 +467,12 @@ bool gf_compact_is_late(const struct gf_worker *worker)
            gf_journal_size(worker->durable.journal) > limit + limit / 2;
 }
 
+bool gf_compact_is_tight(const struct gf_worker *worker)
+{
+    return gf_compact_room_size(worker) <
+           gf_compact_round_size(worker) + 2 * worker->settings.durability_segment_size;
+}
+
 bool gf_compact_is_scarce(const struct gf_worker *worker)
 {
     return spare_size(worker) < UNSEEN_SIZE;
@@ -646,7 +485,8 @@ bool gf_compact_is_overdue(const struct gf_worker *worker)
     uint64_t past = gf_journal_past(worker->durable.journal);
     uint64_t ample = LOG_PER_DATA * (data_size(worker) + worker->settings.durability_segment_size);
 
-    if (worker->apply.is_broken && past <= LOG_PER_DATA * written_since(worker, 0).size)
+    if (worker->apply.is_broken && past <= LOG_PER_DATA * gf_compact_written_size(worker))
         return false;
-    return past > size_limit(worker) / 2 * 3 || (past > ample && room_size(worker) < ample);
+    return past > size_limit(worker) / 2 * 3 ||
+           (past > ample && gf_compact_room_size(worker) < ample);
 }

@@ -18,8 +18,7 @@
  * grow by two, the round's own included. A round begins at twice the data, so the log stays within
  * four times the data, and is back at twice the data when the old segments have gone.
  *
- * A round that cannot fit does not start. The last space is a reserve: enough to delete three
- * quarters of the keys, and to rewrite the rest.
+ * A round that cannot fit does not start. The last space is a reserve (compact_reserve.h).
  */
 #pragma once
 
@@ -43,10 +42,24 @@ void gf_compact_measure_log(struct gf_worker *worker);
 uint64_t gf_compact_ratio_ppm(const struct gf_worker *worker);
 void gf_compact_learn_ratio(struct gf_worker *worker, uint64_t ratio_ppm);
 
-/* gf_compact_resume - the log was replayed, or a leader has taken office. The predecessor may have
- * used up the room of a round that it did not finish. If the log is too large, or no whole round
- * fits, that one goes on. */
-void gf_compact_resume(struct gf_worker *worker);
+/* gf_compact_round_size - bytes that a whole round takes. gf_compact_mean_round_size - the same if
+ * all cores had the same amount of data. */
+uint64_t gf_compact_round_size(const struct gf_worker *worker);
+uint64_t gf_compact_mean_round_size(const struct gf_worker *worker);
+
+/* gf_compact_room_size - bytes that this core can still append. gf_compact_room_for_round - those
+ * that a round may count on if it begins now. */
+uint64_t gf_compact_room_size(const struct gf_worker *worker);
+uint64_t gf_compact_room_for_round(const struct gf_worker *worker);
+
+/* gf_compact_is_too_large - the log is much larger than its data. */
+bool gf_compact_is_too_large(const struct gf_worker *worker);
+
+/* gf_compact_is_tight - the room is hardly enough for a round. */
+bool gf_compact_is_tight(const struct gf_worker *worker);
+
+/* gf_compact_others_rewrite - a round of another core has taken room that it will give back. */
+bool gf_compact_others_rewrite(const struct gf_worker *worker);
 
 /* gf_compact_partitions_left - those still to be written before all have been. */
 uint64_t gf_compact_partitions_left(const struct gf_worker *worker);
@@ -62,16 +75,6 @@ bool gf_compact_needs_room(const struct gf_worker *worker);
  * soon will. */
 bool gf_compact_is_outrun(const struct gf_worker *worker);
 bool gf_compact_is_pressed(const struct gf_worker *worker);
-
-/* gf_compact_is_tight - the room is hardly enough for a round. gf_compact_is_at_reserve - no round
- * runs, and only the reserve is left: the data may not grow. */
-bool gf_compact_is_tight(const struct gf_worker *worker);
-bool gf_compact_is_at_reserve(const struct gf_worker *worker);
-
-/* The ways out of a full disk. gf_compact_needed_size - so many free bytes will do for this core.
- * gf_compact_excess_percent - so much of the data has to be deleted before a round fits. */
-uint64_t gf_compact_needed_size(const struct gf_worker *worker);
-uint32_t gf_compact_excess_percent(const struct gf_worker *worker);
 
 /* gf_compact_needs_old_files - in a cluster: the files that wait for a slow follower must go,
  * because the log is at its bound, or the next round needs their room. */

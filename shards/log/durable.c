@@ -9,6 +9,7 @@
 #include "core/core.h"
 #include "core/log.h"
 #include "shards/log/compact.h"
+#include "shards/log/compact_reserve.h"
 #include "shards/log/compact_room.h"
 #include "shards/map/command_run.h"
 #include "shards/server.h"
