@@ -73,6 +73,8 @@ static void partition_begin(struct gf_worker *worker, uint16_t partition)
     }
     compact->data_before = compact->data;
     compact->before = compact->written;
+    compact->pieces = 0;
+    compact->pieces_data = 0;
     gf_record_anew(worker, partition);
     if (worker->durable.replicas)
         gf_promise_restate(worker, partition);
@@ -347,7 +349,6 @@ static void compact_epoch_look(struct gf_timer *timer)
     compact_settled(gf_container(compact, struct gf_worker, compact), &compact->settle);
 }
 
-/* What was written in vain counts as written by clients. So SWAPDB has to wait in the end. */
 void gf_compact_swapped(struct gf_worker *worker, uint16_t partition)
 {
     struct gf_compact *compact = &worker->compact;
@@ -356,9 +357,8 @@ void gf_compact_swapped(struct gf_worker *worker, uint16_t partition)
     if (!gf_compact_is_writing(compact, partition))
         return;
     start = gf_journal_appended(worker->durable.journal);
-    compact->own -= compact->written - compact->before;
-    compact->written = compact->before;
-    compact->data = compact->data_before;
+    gf_compact_lose(compact, compact->written - compact->before,
+                    compact->data - compact->data_before);
     partition_begin(worker, partition);
     compact->own += gf_journal_appended(worker->durable.journal) - start;
 }

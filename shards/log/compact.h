@@ -69,6 +69,8 @@ struct gf_compact {
     int64_t booked;            /* ... of all data, by this core's account, when it began       */
     int64_t misbooked;         /* bytes too many in that account                               */
     uint64_t data_before;      /* `data` when the partition began                              */
+    uint64_t pieces_data;      /* ... of the key that is being written in pieces, so far       */
+    uint64_t lost_data;        /* ... of keys that had to begin again, beyond what is `wasted` */
     uint64_t keys_count;       /* of this core, at the last look at a tight disk               */
     uint64_t save_keys_total;  /* keys of this core when `asked` was set                    */
     uint64_t save_keys_written; /* keys written since then                                   */
@@ -77,7 +79,9 @@ struct gf_compact {
     uint64_t extra;   /* that a round takes besides its keys: the log is no shorter   */
     uint64_t begin;   /* gf_journal_appended when this round began                    */
     uint64_t own;     /* appended by this round                                       */
+    uint64_t wasted;  /* ... because of clients: patches, and what had to begin again */
     uint64_t written; /* ... for its keys                                             */
+    uint64_t pieces;  /* ... for the key that is being written in pieces              */
     uint64_t before;  /* ... for the keys of the partitions before this one           */
     uint64_t largest; /* ... for those of any one partition, at most                  */
     uint64_t keys;    /* ... for those of the last complete one                       */

@@ -7,6 +7,7 @@
 #include "modules/keyspace/pieces.h"
 #include "modules/keyspace/type.h"
 #include "raft/journal.h"
+#include "shards/log/compact_room.h"
 #include "shards/log/record.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -134,6 +135,35 @@ static struct gf_tap *tap_find(const struct gf_worker *worker, struct gf_keyspac
     return NULL;
 }
 
+/* After its last piece, a key counts like any other. */
+static void pieces_end(struct gf_compact *compact, bool are_lost)
+{
+    if (are_lost)
+        gf_compact_lose(compact, compact->pieces, compact->pieces_data);
+    else
+        compact->data -= compact->pieces_data;
+    compact->pieces = 0;
+    compact->pieces_data = 0;
+}
+
+/* Only new elements are progress, which earns writers the right to write (compact_room.h).
+ *
+ * size       bytes of the piece in the log
+ * patches    bytes of its patches, before they were compressed
+ */
+static void piece_count(struct gf_worker *worker, uint64_t size, uint64_t patches)
+{
+    struct gf_compact *compact = &worker->compact;
+    uint64_t elements = worker->settings.log_piece_size;
+    uint64_t useful = size * elements / (elements + patches);
+
+    compact->wasted += size - useful;
+    compact->written += useful;
+    compact->pieces += useful;
+    compact->data += elements;
+    compact->pieces_data += elements;
+}
+
 /* Returns false after a piece that is not the last. */
 static bool database_write(struct gf_worker *worker, struct gf_keyspace *keyspace, uint64_t stop)
 {
@@ -141,16 +171,24 @@ static bool database_write(struct gf_worker *worker, struct gf_keyspace *keyspac
     size_t mark = gf_record_mark(worker, compact->partition);
     uint64_t start = gf_journal_waiting(worker->durable.journal);
     struct gf_tap *tap = tap_find(worker, keyspace);
+    uint64_t patches = tap ? tap->patches_size : 0;
     const struct gf_object *written =
         tap ? gf_record_piece(worker, compact->partition, compact->walk.db, tap) : NULL;
     bool goes_on = !tap || written;
+    uint64_t size;
 
     if (goes_on)
         keys_write(worker, keyspace, stop, written);
     if (worker->settings.log_compression)
         gf_record_compress(worker, compact->partition, mark);
-    compact->written += gf_journal_waiting(worker->durable.journal) - start;
-    return goes_on;
+    size = gf_journal_waiting(worker->durable.journal) - start;
+    if (!goes_on) {
+        piece_count(worker, size, patches);
+        return false;
+    }
+    pieces_end(compact, !written);
+    compact->written += size;
+    return true;
 }
 
 bool gf_compact_keys_write(struct gf_worker *worker, uint64_t stop)

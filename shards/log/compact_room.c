@@ -147,13 +147,20 @@ uint64_t gf_compact_room_size(const struct gf_worker *worker)
     return room_of_share(worker, worker->server->cores_count);
 }
 
+/* Bytes that the latest round would have appended without clients. `own` is a slice behind. */
+static uint64_t useful_size(const struct gf_compact *compact)
+{
+    return compact->own > compact->wasted ? compact->own - compact->wasted : 0;
+}
+
 /* Bytes that can be old at most: when all has been written once, only what others wrote since that
  * began, and what went of the data. */
 static uint64_t old_size_max(const struct gf_worker *worker)
 {
     const struct gf_compact *compact = &worker->compact;
     uint64_t all = gf_journal_appended(worker->durable.journal) - compact->begin;
-    uint64_t others = all > compact->own ? all - compact->own : 0;
+    uint64_t useful = useful_size(compact);
+    uint64_t others = all > useful ? all - useful : 0;
     uint64_t size = keys_size(worker);
 
     if (compact->rounds < worker->owned_count || compact->is_resumed)
@@ -256,6 +263,8 @@ void gf_compact_measure_begin(struct gf_worker *worker)
     compact->is_running = true;
     compact->is_resumed = false;
     compact->own = 0;
+    compact->wasted = 0;
+    compact->lost_data = 0;
     compact->data = 0;
     compact->booked = data_account(worker);
 }
@@ -280,10 +289,11 @@ void gf_compact_measure_keys(struct gf_worker *worker)
 {
     struct gf_compact *compact = &worker->compact;
     uint64_t all = gf_journal_appended(worker->durable.journal) - compact->begin;
+    uint64_t useful = useful_size(compact);
 
     if (compact->is_resumed) /* it has seen only a part of the keys */
         return;
-    correct_account(worker, all > compact->own ? (int64_t)(all - compact->own) : 0);
+    correct_account(worker, all > useful ? (int64_t)(all - useful) : 0);
     if (data_size(worker) > worker->settings.durability_segment_size)
         compact->ratio = (double)compact->keys / (double)data_size(worker);
 }
@@ -305,9 +315,9 @@ void gf_compact_measure_log(struct gf_worker *worker)
     struct gf_compact *compact = &worker->compact;
     const struct gf_journal *journal = worker->durable.journal;
     uint64_t all = gf_journal_appended(journal) - compact->begin;
+    uint64_t useful = useful_size(compact);
     uint64_t size = log_size(worker);
-    uint64_t least =
-        all > compact->own ? (uint64_t)((double)size * (double)compact->own / (double)all) : size;
+    uint64_t least = all > useful ? (uint64_t)((double)size * (double)useful / (double)all) : size;
 
     compact->base = size;
     compact->is_running = false;
@@ -428,9 +438,19 @@ static uint64_t excess_size(const struct gf_worker *worker)
 {
     const struct gf_compact *compact = &worker->compact;
     uint64_t all = gf_journal_appended(worker->durable.journal) - compact->begin;
-    uint64_t allowed = LOG_PER_DATA * (compact->data > compact->own ? compact->data : compact->own);
+    uint64_t useful = useful_size(compact);
+    uint64_t allowed = LOG_PER_DATA * (compact->data > useful ? compact->data : useful);
+    uint64_t spent = all + compact->lost_data;
 
-    return compact->is_running && all > allowed ? all - allowed : 0;
+    return compact->is_running && spent > allowed ? spent - allowed : 0;
+}
+
+void gf_compact_lose(struct gf_compact *compact, uint64_t size, uint64_t data)
+{
+    compact->written -= size;
+    compact->data -= data;
+    compact->wasted += size;
+    compact->lost_data += data > size ? data - size : 0;
 }
 
 bool gf_compact_is_pressed(const struct gf_worker *worker)

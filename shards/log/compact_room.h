@@ -25,6 +25,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct gf_compact;
 struct gf_worker;
 
 /* gf_compact_measure - how much of the disk is free: a system call, so not for every write. All
@@ -70,6 +71,10 @@ bool gf_compact_may_write(const struct gf_worker *worker);
 /* gf_compact_needs_room - a round takes all the room there is: others write when it is done, and
  * there is more. */
 bool gf_compact_needs_room(const struct gf_worker *worker);
+
+/* gf_compact_lose - a write has made the round begin again with `data` bytes, which took `size` in
+ * the log. They count as written by clients, so such writes have to wait in the end. */
+void gf_compact_lose(struct gf_compact *compact, uint64_t size, uint64_t data);
 
 /* gf_compact_is_outrun - writes wait until the round has got further. gf_compact_is_pressed - they
  * soon will. */

@@ -106,6 +106,50 @@ Test(compact_walk, begins_at_the_front_of_the_database_behind_a_flushed_one)
     node_client_expect(&client, "+OK\r\n:200\r\n");
 }
 
+/* Rewrites a string of 2 MiB, while a client sends a command in every turn in which it may. Returns
+ * the bytes that were appended meanwhile. */
+static uint64_t rewrite_in_storm(const char *command, uint64_t piece_size)
+{
+    const struct gf_journal *journal;
+    uint64_t before;
+
+    start(1, 1);
+    journal = node_worker(&node, 0)->durable.journal;
+    node_client_send(&client, "CLIENT DURABILITY ASYNC\r\nSETRANGE big 2097151 x\r\n");
+    node_client_expect(&client, "+OK\r\n:2097152\r\n");
+    before = gf_journal_appended(journal);
+    node_worker(&node, 0)->settings.log_piece_size = piece_size;
+    gf_compact_now(node_enter(&node, 0));
+    while (!node_worker(&node, 0)->compact.active)
+        node_turn_all(&node, 1);
+    for (uint32_t i = 0; node_worker(&node, 0)->compact.rounds == 0; i++) {
+        cr_assert_lt(i, 10000);
+        node_client_send(&client, command);
+        for (client.in_size = 0; client.in_size == 0; node_client_read(&client))
+            node_turn_all(&node, 1);
+    }
+    return gf_journal_appended(journal) - before;
+}
+
+Test(compact_walk, ends_though_a_large_value_is_replaced_all_the_time)
+{
+    (void)rewrite_in_storm("DEL big\r\nSETRANGE big 2097151 x\r\n", 32 << 10);
+}
+
+/* Each change is in the log twice: as a command, and as a patch of the next piece. */
+Test(compact_walk, keeps_its_bound_while_a_large_value_is_changed_all_the_time)
+{
+    static char command[3000] = "SETRANGE big 0 ";
+    uint32_t random = 1;
+
+    for (size_t i = strlen(command); i < sizeof(command) - 3; i++) {
+        random = random * 1664525u + 1013904223u;
+        command[i] = (char)('0' + (random >> 27));
+    }
+    memcpy(command + sizeof(command) - 3, "\r\n", 2);
+    cr_expect_lt(rewrite_in_storm(command, 512), 11 << 19, "twice the data, and a segment");
+}
+
 Test(compact_walk, keeps_a_library_that_waits_for_the_disk_when_it_begins)
 {
     const struct gf_catalog *catalog;
