@@ -220,7 +220,7 @@ class Cores(CatalogCase):
         greedy = "local s = 'x' for i = 1, %d do s = s .. s end"
         load = ("FUNCTION", "LOAD", library("a", "f") + greedy % 20)   # small: a load has 500 ms
         for option, size, words in (("lua-memory-limit", "1mb", load),
-                                    ("maxmemory", "120mb", ("EVAL", greedy % 23, 0))):
+                                    ("maxmemory", "40mb", ("EVAL", greedy % 24, 0))):
             self.check(OK, "CONFIG", "SET", option, size)
             reply = self.client.call(*words)
             self.check(OK, "CONFIG", "SET", option, 0)
