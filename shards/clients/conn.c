@@ -67,7 +67,9 @@ struct gf_conn *gf_conn_open(struct gf_worker *worker, int handle, const struct 
 
 int gf_conn_reserve_in(struct gf_conn *conn, size_t size)
 {
-    if (conn->in.size + size > conn->worker->settings.client_query_buffer_limit) {
+    if (conn->in.size + size > conn->worker->settings.client_query_buffer_limit ||
+        (conn->in.size > GF_CONN_IN_HIGH &&
+         !gf_maxmemory_may_receive(conn->worker, conn->in.size + size))) {
         conn->worker->counters.query_limit_disconnects++;
         return GF_EFULL;
     }

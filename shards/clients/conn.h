@@ -195,7 +195,7 @@ uint64_t gf_conn_age_ms(const struct gf_conn *conn);
 uint64_t gf_conn_idle_ms(const struct gf_conn *conn);
 
 /* gf_conn_reserve_in - room for `size` more bytes in `in`; GF_EFULL above
- * client-query-buffer-limit, GF_ENOMEM when there is no memory. */
+ * client-query-buffer-limit or far above maxmemory, GF_ENOMEM when there is no memory. */
 int gf_conn_reserve_in(struct gf_conn *conn, size_t size);
 
 /* gf_conn_close_if_drained - the close that gf_conn_close(after_reply) put off, if it is time. */

@@ -23,7 +23,7 @@
 #define PURGE_SIZE_MIN (4 << 20)
 #define OUTSIZE_MIN (1 << 20)
 #define VALUE_SIZE_MIN (8 << 20)      /* any limit allows it: no server starts with less */
-#define REPLY_SIZE_FREE (256 << 10)   /* an output of this size is never refused */
+#define BUFFER_SIZE_FREE (256 << 10)  /* a client is never refused a buffer of this size */
 #define OVERDRAFT_SIZE_MIN (64 << 20) /* see OVERDRAFT_PART */
 
 /* Parts of maxmemory: 128 means a 128th. */
@@ -468,22 +468,29 @@ static int64_t buffers_size_max(struct gf_worker *worker, int64_t limit, int64_t
            overdrafts * at_least(limit / OVERDRAFT_PART, OVERDRAFT_SIZE_MIN);
 }
 
-/* The bytes that are asked for are not counted yet, so any stored value can be read. The largest
+/* Without maxmemory: with two overdrafts, nearly all that the process may use. 0: not known. */
+static int64_t clients_limit(const struct gf_worker *worker)
+{
+    int64_t limit = at_most(memory_limit(worker), INT64_MAX / 2);
+
+    return limit != 0 ? limit : (int64_t)(worker->server->memory_size / 8 * 5);
+}
+
+/* The bytes that are asked for are not counted yet, so any stored string can be read. The largest
  * outputs are refused first. */
 bool gf_maxmemory_may_reply(struct gf_worker *worker, size_t size)
 {
-    int64_t limit = memory_limit(worker);
-    int64_t buffers;
+    int64_t limit = clients_limit(worker);
 
-    if (limit == 0) /* with two overdrafts, nearly all that the process may use */
-        limit = (int64_t)(worker->server->memory_size / 8 * 5);
-    if (size <= REPLY_SIZE_FREE || limit == 0)
-        return true;
-    limit = at_most(limit, INT64_MAX / 2);
-    buffers = node_memory_of(worker->server, GF_MEMORY_BUFFERS);
-    if ((int64_t)size > limit / MODEST_PART)
-        return buffers <= buffers_size_max(worker, limit, 1);
-    return buffers <= buffers_size_max(worker, limit, 2);
+    return size <= BUFFER_SIZE_FREE || limit == 0 ||
+           node_memory_of(worker->server, GF_MEMORY_BUFFERS) <=
+               buffers_size_max(worker, limit, (int64_t)size > limit / MODEST_PART ? 1 : 2);
+}
+
+bool gf_maxmemory_may_receive(struct gf_worker *worker, size_t size)
+{
+    return size <= BUFFER_SIZE_FREE || clients_limit(worker) == 0 ||
+           (int64_t)size <= buffers_size_max(worker, clients_limit(worker), 2);
 }
 
 uint64_t gf_maxmemory_value_size_max(const struct gf_worker *worker)

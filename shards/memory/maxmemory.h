@@ -108,6 +108,9 @@ void gf_maxmemory_arrived(struct gf_worker *worker, size_t size);
 /* gf_maxmemory_may_reply - the node has memory for one client's output to grow to `size` bytes. */
 bool gf_maxmemory_may_reply(struct gf_worker *worker, size_t size);
 
+/* gf_maxmemory_may_receive - the same for one client's unfinished request. */
+bool gf_maxmemory_may_receive(struct gf_worker *worker, size_t size);
+
 /* gf_maxmemory_value_size_max - for gf_limits. */
 uint64_t gf_maxmemory_value_size_max(const struct gf_worker *worker);
 

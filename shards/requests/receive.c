@@ -67,7 +67,8 @@ static void conn_take_bytes(struct gf_conn *conn, const char *data, size_t size)
         bool more_of_old = conn->in.size > 0;
 
         if (gf_conn_reserve_in(conn, rest.size) != GF_OK) {
-            gf_conn_cut_off(conn, GF_INCIDENT_CUT_OFF, "input over client-query-buffer-limit");
+            gf_conn_cut_off(conn, GF_INCIDENT_CUT_OFF,
+                            "input over client-query-buffer-limit, or no memory for it");
             return;
         }
         GF_ASSERT(gf_buf_append(&conn->in, rest) == GF_OK);

@@ -287,6 +287,14 @@ class HugeReplies(unittest.TestCase):
         resource.prlimit(self.server.process.pid, resource.RLIMIT_DATA, (size, size))
         self.check_closed([("SRANDMEMBER", "set", -10 * self.COUNT)])
 
+    def test_maxmemory_bounds_a_request(self):
+        self.start("--maxmemory", "32mb")
+        with self.server.client() as greedy, self.assertRaises(ConnectionError):
+            greedy.sock.sendall(b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$%d\r\n" % (500 * MEGABYTE))
+            for _ in range(self.COUNT):
+                greedy.sock.sendall(self.VALUE)
+        self.check_peak(200 * MEGABYTE)
+
     def test_a_cut_transaction_is_whole(self):
         self.start("--client-output-buffer-limit", "normal 1mb 0 0")
         self.check_closed([("MULTI",), ("INCR", "n"), *[("GET", "key:0")] * 3, ("INCR", "n"),
