@@ -318,6 +318,15 @@ void gf_cluster_forget_run(struct gf_exec *x)
 
 /* ---- CLUSTER RECOVER ----------------------------------------------------------------------- */
 
+/* For a moment, a node still names a leader to which it has lost its link. */
+static bool knows_candidate(const struct gf_view *view, uint32_t seat)
+{
+    uint32_t first = view->seats[seat].status.first_leader;
+
+    return first != GF_NO_SEAT && first != view->self &&
+           (first == seat || (view->seats[seat].links >> first & 1));
+}
+
 /* A node that was forgotten while it was down still says that it votes. And if a leader died in the
  * middle of FORGET, some groups may elect a leader while others cannot. The node with the newest
  * log of such a group has no quorum, so there is always a node that accepts. */
@@ -334,7 +343,7 @@ static const char *why_not_recover(const struct gf_view *view, bool is_forced)
             continue;
         if (status->flags & GF_NODE_LEADS)
             return "the cluster has a leader";
-        has_candidate |= status->first_leader != GF_NO_SEAT && status->first_leader != view->self;
+        has_candidate |= knows_candidate(view, seat);
         voters += (status->flags & GF_NODE_VOTES) != 0;
     }
     if (view->has_quorum && (has_candidate || voters > view->seats_count / 2 ||
