@@ -115,12 +115,16 @@ void sim_groups_print(const struct gf_replicas *replicas)
         replica_print(&replicas->groups[i]);
 }
 
-uint64_t sim_groups_loading(const struct gf_replicas *replicas)
+uint64_t sim_groups_loading(const struct gf_replicas *replicas, const uint64_t *limits)
 {
     uint64_t groups = 0;
 
-    for (uint32_t i = 0; i < replicas->groups_count; i++)
-        groups |= (uint64_t)replicas->groups[i].is_loading << replicas->groups[i].history.group;
+    for (uint32_t i = 0; i < replicas->groups_count; i++) {
+        const struct gf_group_history *history = &replicas->groups[i].history;
+
+        if (replicas->groups[i].is_loading && history->base.index <= limits[history->group])
+            groups |= UINT64_C(1) << history->group;
+    }
     return groups;
 }
 

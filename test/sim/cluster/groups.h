@@ -23,8 +23,9 @@ const char *sim_groups_check(const struct gf_replicas *replicas, struct sim_grou
                              uint32_t nodes, uint32_t process);
 void sim_groups_print(const struct gf_replicas *replicas);
 
-/* sim_groups_loading - a bit for each group that is played from its start. */
-uint64_t sim_groups_loading(const struct gf_replicas *replicas);
+/* sim_groups_loading - a bit for each group that is played from its start, if that is at an index
+ * of at most limits[group]. */
+uint64_t sim_groups_loading(const struct gf_replicas *replicas, const uint64_t *limits);
 
 /* Of the core's first group: a vote is on its way to the disk; a change of members is open. */
 bool sim_groups_are_voting(const struct gf_replicas *replicas);

@@ -15,17 +15,22 @@ static uint32_t pause_draw(const struct sim_cluster *cluster)
     return 1 + (uint32_t)sim_below(cluster->world, PAUSE_TIMEOUTS);
 }
 
-/* Runs the cluster. Returns how many partitions the node has rebuilt meanwhile. */
+/* Runs the cluster. Returns how many partitions the node has rebuilt meanwhile from its own log.
+ * Those do not count whose next entries a leader has released, because its log was too large. */
 static uint32_t rebuilds_count(const struct sim_member *member, uint32_t timeouts)
 {
     struct sim_cluster *cluster = member->cluster;
     uint64_t end_ns = cluster->world->now_ns + timeouts * cluster->timeout_ns;
+    uint64_t committed[SIM_CLUSTER_PARTITIONS_MAX] = {0};
     uint64_t partitions = 0;
 
+    for (uint16_t id = 0; id < cluster->partitions; id++)
+        committed[id] = sim_groups_commit_index(sim_stage_owner(member, id)->durable.replicas, id);
     while (cluster->world->now_ns < end_ns) {
         sim_cluster_step(cluster);
         for (uint16_t core = 0; core < member->node.server.cores_count; core++)
-            partitions |= sim_groups_loading(member->node.server.workers[core].durable.replicas);
+            partitions |=
+                sim_groups_loading(member->node.server.workers[core].durable.replicas, committed);
     }
     return (uint32_t)__builtin_popcountll(partitions);
 }
@@ -114,6 +119,13 @@ static void rebuild_begin(struct sim_member *follower)
     gf_core_enter(NULL);
 }
 
+static void progress_check(struct sim_member *member)
+{
+    SIM_RUN_UNTIL(member->cluster, SIM_STAGE_PATIENCE, strstr(member->node.said, "loading: "));
+    if (!strstr(member->node.said, "loading: "))
+        sim_cluster_fail(member->cluster, "a rebuild does not log its progress");
+}
+
 /* Earlier pauses have left all followers rebuilding. Now the last node with its data pauses, and
  * runs a write when it wakes up. */
 void sim_scene_pause_last(struct sim_member *leader)
@@ -131,6 +143,7 @@ void sim_scene_pause_last(struct sim_member *leader)
     if (rebuilds_count(leader, 2) > 0)
         sim_cluster_fail(cluster, "the last node with its data rebuilds");
     write_check(leader);
+    progress_check(sim_stage_follower(leader, 1));
     sim_probe_close(&probe);
     for (uint32_t i = 1; i < cluster->size; i++)
         gf_apply_resume(sim_stage_enter(sim_stage_follower(leader, i), 0));
