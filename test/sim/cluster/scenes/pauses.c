@@ -24,7 +24,7 @@ static uint32_t rebuilds_count(const struct sim_member *member, uint32_t timeout
     uint64_t committed[SIM_CLUSTER_PARTITIONS_MAX] = {0};
     uint64_t partitions = 0;
 
-    for (uint16_t id = 0; id < cluster->partitions; id++)
+    for (uint16_t id = 0; id < (uint16_t)cluster->partitions; id++)
         committed[id] = sim_groups_commit_index(sim_stage_owner(member, id)->durable.replicas, id);
     while (cluster->world->now_ns < end_ns) {
         sim_cluster_step(cluster);
