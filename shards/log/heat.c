@@ -9,8 +9,9 @@
 #define PERIOD_MS 30000u
 #define KEYS_PER_CHANGE 8u /* a period ends after one change for so many keys ... */
 #define KEYS_PER_NOTE 4u   /* ... or one note */
-#define NOTES_PER_MS 32u   /* that time pays for: 280 KiB a second */
+#define NOTES_PER_MS 8u    /* that time pays for: 70 KiB a second */
 #define NOTES_PER_CHANGE 4u
+#define CREDIT_PER_KEY 2 /* notes that can be paid in advance */
 #define NOTE_ELEMENTS 2u /* that take about as long as applying a note */
 
 static bool is_wanted(const struct gf_worker *worker)
@@ -29,22 +30,27 @@ static bool log_takes_notes(const struct gf_worker *worker)
            gf_journal_room(worker->durable.journal) == SIZE_MAX;
 }
 
-static bool period_is_over(const struct gf_worker *worker, uint64_t keys)
+/* Begins the first period, or the next one if this one is over. */
+static void period_renew(struct gf_worker *worker, int64_t keys)
 {
-    const struct gf_heat *heat = &worker->heat;
+    struct gf_heat *heat = &worker->heat;
     uint64_t age_ms = gf_core_now_ms(worker->core) - heat->since_ms;
     uint64_t changes = worker->key_counts.changes - heat->changes;
+    int64_t credit = keys * CREDIT_PER_KEY;
 
-    if (heat->notes > age_ms * NOTES_PER_MS + changes * NOTES_PER_CHANGE)
-        return false;
-    return age_ms >= PERIOD_MS || heat->saw_rewrite ||
-           changes * KEYS_PER_CHANGE + heat->notes * KEYS_PER_NOTE > keys;
-}
+    if (heat->since_ms != 0) {
+        uint64_t paid = age_ms * NOTES_PER_MS + changes * NOTES_PER_CHANGE;
+        int64_t left = heat->credit + (int64_t)(paid - heat->notes);
+        bool is_over = age_ms >= PERIOD_MS || heat->saw_rewrite ||
+                       changes * KEYS_PER_CHANGE + heat->notes * KEYS_PER_NOTE > (uint64_t)keys;
 
-static void period_begin(struct gf_worker *worker)
-{
-    worker->heat = (struct gf_heat){.since_ms = gf_core_now_ms(worker->core),
-                                    .changes = worker->key_counts.changes};
+        if (left < 0 || !is_over)
+            return;
+        credit = left < credit ? left : credit;
+    }
+    *heat = (struct gf_heat){.since_ms = gf_core_now_ms(worker->core),
+                             .changes = worker->key_counts.changes,
+                             .credit = credit};
 }
 
 /* Logs the partition's notes, and tells it the period; 0: it is to note no more. */
@@ -90,8 +96,7 @@ void gf_heat_tick(struct gf_worker *worker)
         return;
     }
     gf_eviction_count(worker);
-    if (heat->since_ms == 0 || period_is_over(worker, atomic_load(&worker->maxmemory.keys)))
-        period_begin(worker);
+    period_renew(worker, atomic_load(&worker->maxmemory.keys));
     heat->saw_rewrite |= worker->compact.active;
     (void)partitions_collect(worker, heat->since_ms); /* the next tick finds the others */
 }

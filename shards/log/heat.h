@@ -8,7 +8,7 @@
  * overtaken it, so a period ends when an eighth of the keys may have been written, or a quarter
  * read. It also ends after half a minute, and with a rewrite, whose keys carry no time of use.
  * It never ends before its notes have been paid for, by time or by writes: that bounds their share
- * of the log.
+ * of the log. What is paid in advance covers a burst, such as one read of every key.
  */
 #pragma once
 
@@ -25,7 +25,8 @@ struct gf_heat {
     uint64_t since_ms; /* when the period began; 0: no keyspace notes anything */
     uint64_t changes;  /* gf_key_counts.changes then */
     uint64_t notes;    /* logged in the period */
-    bool saw_rewrite;  /* ... and one ran in it */
+    int64_t credit;    /* notes that were paid for when it began */
+    bool saw_rewrite;  /* one ran in the period */
 };
 
 /* gf_heat_tick - log the notes. Also called when a leader's log opens, and before it closes. */
