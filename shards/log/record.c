@@ -386,18 +386,19 @@ static uint32_t only_partition(const struct gf_worker *worker, const struct gf_r
 /* After a client's own command has run, only monitors read its arguments; the slow log shows their
  * beginnings. So a large value need not be in memory a third time. */
 static __attribute__((noinline)) void record_long_words(const struct gf_worker *worker,
-                                                        struct page page, struct gf_entry_seen seen,
+                                                        const struct page *page,
+                                                        const struct gf_entry_seen *seen,
                                                         const struct gf_run *run)
 {
     bool is_spent = gf_command_has_one_key(run->command) && !run->admitted && !run->part &&
                     !run->wait && !(worker->attention & GF_ATTENTION_MONITOR);
 
-    gf_entry_add(page.entry, page.state, &seen, run->words_count);
+    gf_entry_add(page->entry, page->state, seen, run->words_count);
     for (uint32_t i = 0; i < run->words_count; i++) {
         if (is_spent && i > (uint32_t)run->command->key_first)
-            gf_entry_move_word(page.entry, run->words[i]);
+            gf_entry_move_word(page->entry, run->words[i]);
         else
-            gf_entry_add_word(page.entry, run->words[i]);
+            gf_entry_add_word(page->entry, run->words[i]);
     }
 }
 
@@ -412,7 +413,7 @@ static void record_words(struct gf_worker *worker, const struct gf_run *run,
     struct page page = page_of(worker, (uint16_t)partition, run->own_log); /* of a transaction */
 
     if (!gf_entry_try_add_words(page.entry, page.state, &seen, run->words, run->words_count))
-        record_long_words(worker, page, seen, run);
+        record_long_words(worker, &page, &seen, run);
 }
 
 /* It looks at one key, changes no other, and does so alike on every machine. MOVE has one key, and
