@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "core/alloc.h"
+#include "raft/history.h"
 #include "raft/segment.h"
 
 #define FRAME_SIZE_MAX (16u * GF_FILE_BLOCK)
@@ -84,4 +85,50 @@ Test(batch, is_never_trimmed_while_it_holds_something)
     gf_batch_trim(&batch);
     cr_expect(gt(u64, batch.capacity, LARGE_SIZE));
     cr_expect(gt(u64, batch.size, SMALL_SIZE));
+}
+
+static void append_between_others(struct gf_batch *to, struct gf_record record)
+{
+    const struct gf_record other = {.type = GF_RECORD_ENTRY, .payload = GF_BYTES("other")};
+
+    gf_batch_init(to, 2 * GF_FILE_BLOCK);
+    gf_batch_append(to, &other);
+    gf_batch_append(to, &record);
+    gf_batch_append(to, &record);
+    gf_batch_append(to, &other);
+    gf_batch_finish(to);
+}
+
+/* Wherever the record ends in its last frame, the disk gets the same bytes. */
+Test(batch, a_record_that_is_copied_late_gives_the_same_frames)
+{
+    for (size_t size = 40000; size < 50000; size += 509) {
+        struct gf_kept *holder = gf_kept_create(0, 1, size);
+        struct gf_record record = {.type = GF_RECORD_ENTRY, .payload = gf_kept_payload(holder)};
+        struct gf_batch early;
+        struct gf_batch late;
+
+        for (size_t i = 0; i < size; i++)
+            holder->data[i] = (char)(i % 251);
+        append_between_others(&early, record);
+        record.holder = holder;
+        append_between_others(&late, record);
+        gf_kept_release(holder);
+        cr_assert_eq(late.holder, holder);
+        cr_assert_eq(late.size, early.size);
+        for (size_t from = 0, at = 0, room; at < late.size; at += room) {
+            room = gf_frame_room(gf_frame_peek(late.data + at).size);
+            if (!gf_batch_fill(&late, from, at)) {
+                gf_batch_written(&late, from, at - from);
+                from = at;
+                cr_assert(gf_batch_fill(&late, from, at));
+            }
+            cr_assert_eq(memcmp(late.data + at + GF_FRAME_HEADER_SIZE,
+                                early.data + at + GF_FRAME_HEADER_SIZE,
+                                room - GF_FRAME_HEADER_SIZE),
+                         0);
+        }
+        gf_batch_deinit(&early);
+        gf_batch_deinit(&late);
+    }
 }
