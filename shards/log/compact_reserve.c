@@ -3,12 +3,20 @@
 
 #include "raft/journal.h"
 #include "shards/log/compact_room.h"
+#include "shards/server.h"
 #include "shards/worker.h"
 
 #define RESERVE_PERCENT                                                                            \
-    30u                  /* of a round: a quarter of the keys, whose tables have not shrunk yet */
-#define DELETE_SIZE 32u  /* bytes of the log for a DEL, about */
-#define DELETES_PART 10u /* of a round, for the rest of the blocks in which DELs lie */
+    30u                 /* of a round: a quarter of the keys, whose tables have not shrunk yet */
+#define DELETE_SIZE 64u /* bytes of the log for a key in a DEL over many partitions, as measured */
+#define JOINT_SIZE 48u  /* ... more, where that needs a joint commit */
+#define PIPELINED_SIZE 32u /* ... in a pipeline of DELs with one key each */
+#define DELETES_PART 10u   /* of a round, for the rest of the blocks in which DELs lie */
+
+static uint64_t delete_size(const struct gf_worker *worker)
+{
+    return DELETE_SIZE + (worker->durable.sync || worker->durable.replicas ? JOINT_SIZE : 0);
+}
 
 /* Bytes of the log for deleting three quarters of the keys. Where each answer waits for its batch,
  * a DEL can take a whole block. That is provided for as long as it is cheap. */
@@ -18,7 +26,7 @@ static uint64_t deletes_size(const struct gf_worker *worker, uint64_t round)
     uint64_t blocks = worker->durable.sync ? count * GF_FILE_BLOCK : 0;
     uint64_t cheap = round / DELETES_PART;
 
-    return count * DELETE_SIZE + (blocks < cheap ? blocks : cheap);
+    return count * delete_size(worker) + (blocks < cheap ? blocks : cheap);
 }
 
 /* The cores have equal shares of the disk, so each reserves for an equal share of the data. In a
@@ -58,9 +66,9 @@ uint64_t gf_compact_needed_size(const struct gf_worker *worker)
 
 uint32_t gf_compact_excess_percent(const struct gf_worker *worker)
 {
-    uint64_t room = gf_compact_room_for_round(worker);
+    uint64_t room = gf_compact_room_for_round(worker, worker->server->cores_count);
     uint64_t round = gf_compact_round_size(worker);
-    uint64_t deletes = worker->compact.keys_count * DELETE_SIZE;
+    uint64_t deletes = worker->compact.keys_count * PIPELINED_SIZE;
 
     if (room >= round)
         return 0;

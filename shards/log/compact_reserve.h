@@ -14,6 +14,7 @@ struct gf_worker;
 bool gf_compact_is_at_reserve(const struct gf_worker *worker);
 
 /* The ways out of a full disk. gf_compact_needed_size - so many free bytes will do for this core.
- * gf_compact_excess_percent - so much of the data has to be deleted before a round fits. */
+ * gf_compact_excess_percent - so much of the data has to be deleted, in the cheapest way,
+ * before a round fits. */
 uint64_t gf_compact_needed_size(const struct gf_worker *worker);
 uint32_t gf_compact_excess_percent(const struct gf_worker *worker);

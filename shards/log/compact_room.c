@@ -352,13 +352,11 @@ bool gf_compact_others_rewrite(const struct gf_worker *worker)
     return false;
 }
 
-/* At the reserve, the cores take turns with all of it: one may have most of the data. In a cluster,
- * a round must be in its last quarter of a segment when the disks count as full, with half a
- * segment left (gf_compact_may_write). */
-uint64_t gf_compact_room_for_round(const struct gf_worker *worker)
+/* In a cluster, a round must be in its last quarter of a segment when the disks count as full, with
+ * half a segment left (gf_compact_may_write). */
+uint64_t gf_compact_room_for_round(const struct gf_worker *worker, uint32_t shares)
 {
-    bool takes_all = worker->durable.disk[GF_DISK_FULL] && !gf_compact_others_rewrite(worker);
-    uint64_t room = room_of_share(worker, takes_all ? 1 : worker->server->cores_count);
+    uint64_t room = room_of_share(worker, shares);
     uint64_t quarter = worker->settings.durability_segment_size / 4;
 
     if (!worker->durable.replicas || room <= quarter)
@@ -382,10 +380,13 @@ static bool is_due(const struct gf_worker *worker)
     uint64_t gain = gain_size(worker);
     uint64_t size = size_left(worker);
     uint64_t room;
+    bool takes_all;
 
     if (!is_wanted && gain <= keys_size(worker) / GAIN_PART)
         return false;
-    room = gf_compact_room_for_round(worker);
+    /* At the reserve, the cores take turns with all of it: one may have most of the data. */
+    takes_all = worker->durable.disk[GF_DISK_FULL] && !gf_compact_others_rewrite(worker);
+    room = gf_compact_room_for_round(worker, takes_all ? 1 : worker->server->cores_count);
     return room >= size && (is_wanted || gain + restart_size(worker) >= room - size);
 }
 

@@ -49,9 +49,9 @@ uint64_t gf_compact_round_size(const struct gf_worker *worker);
 uint64_t gf_compact_mean_round_size(const struct gf_worker *worker);
 
 /* gf_compact_room_size - bytes that this core can still append. gf_compact_room_for_round - those
- * that a round may count on if it begins now. */
+ * that a round may count on if it begins now, and so many cores share the free space. */
 uint64_t gf_compact_room_size(const struct gf_worker *worker);
-uint64_t gf_compact_room_for_round(const struct gf_worker *worker);
+uint64_t gf_compact_room_for_round(const struct gf_worker *worker, uint32_t shares);
 
 /* gf_compact_is_too_large - the log is much larger than its data. */
 bool gf_compact_is_too_large(const struct gf_worker *worker);

@@ -138,7 +138,8 @@ static void advise_deleting(const struct gf_worker *worker, char *text, size_t s
     if (percent == 0)
         snprintf(text, size, ", or delete keys");
     else if (percent < 100)
-        snprintf(text, size, ", or delete %u %% of the data", percent);
+        snprintf(text, size, ", or delete %u %% of the data with pipelined DELs of one key each",
+                 percent);
     else
         snprintf(text, size, ", or delete all data with FLUSHALL");
 }
@@ -146,7 +147,7 @@ static void advise_deleting(const struct gf_worker *worker, char *text, size_t s
 static void say_full(struct gf_worker *worker, bool full)
 {
     bool blocked = gf_journal_is_blocked(worker->durable.journal);
-    char advice[64] = "";
+    char advice[80] = "";
 
     if (!full) {
         gf_log_line(GF_LOG_NOTICE, "the disk has room again: writes go on");
