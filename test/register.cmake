@@ -69,7 +69,9 @@ function(gf_unit_suites program source)
     # With several jobs Criterion itself leaks, and LeakSanitizer counts that.
     gf_add_test(${name} BUILDS ${builds} LIMIT 300 COMMAND ${program} --jobs 1 --filter ${suite}/*)
     # A leak is reported when a test's process ends, too late for Criterion to count it.
-    set_tests_properties(${name} PROPERTIES FAIL_REGULAR_EXPRESSION LeakSanitizer)
+    # Nor does it count a crash in a teardown.
+    set_tests_properties(${name} PROPERTIES FAIL_REGULAR_EXPRESSION
+                         "LeakSanitizer;crashed during its setup or teardown")
   endforeach()
 endfunction()
 

@@ -133,8 +133,13 @@ static void teardown(void)
         node_turn_all(&node, 1);
     for (uint16_t id = 0; id < CORES; id++)
         settle(id);
-    for (uint16_t id = 0; id < CORES; id++)
-        gf_durable_end(node_enter(&node, id));
+    for (uint16_t id = 0; id < CORES; id++) {
+        struct gf_worker *worker = node_enter(&node, id);
+
+        gf_replay_deinit(&worker->replay);
+        gf_replay_init(&worker->replay, worker); /* a member has one, which takes the outcomes */
+        gf_durable_end(worker);
+    }
     node_end(&node);
     folder_remove(folder);
 }
