@@ -64,6 +64,9 @@ struct gf_space {
     void (*clear)(struct gf_space *space, uint32_t db);
     void (*swap)(struct gf_space *space, uint32_t a, uint32_t b);
     uint32_t partitions; /* of the node, given to the command or not: 0 .. partitions - 1 */
+    /* The largest value that a few words may make; 0 = any. It is 0 on replay, because a command
+     * that it refuses has changed nothing. */
+    uint32_t value_mib_max;
 };
 
 /* Everything a command may see. */
@@ -106,15 +109,12 @@ struct gf_limits {
     uint64_t hll_sparse_max_bytes;
     uint64_t stream_node_max_bytes;
     uint64_t stream_node_max_entries;
-    /* Bytes that a few words may make of one value; 0 = any number. Not logged, and 0 on replay: a
-     * command that it refuses has changed nothing. */
-    uint64_t value_size_max;
 };
 
 /* gf_exec_has_room - a value of `size` bytes would not by itself be more than maxmemory. */
 static inline bool gf_exec_has_room(const struct gf_exec *x, uint64_t size)
 {
-    return x->limits->value_size_max == 0 || size <= x->limits->value_size_max;
+    return x->space->value_mib_max == 0 || size <= (uint64_t)x->space->value_mib_max << 20;
 }
 
 /* gf_exec_keyspace - the keyspace of any key of the command, in the selected database. */

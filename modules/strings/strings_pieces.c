@@ -8,7 +8,7 @@
 
 enum operation {
     OP_RESERVE = 1, /* size            room for so many bytes */
-    OP_WRITE,    /* offset, bytes   over those that the draft has, or right behind them */
+    OP_WRITE,       /* offset, bytes   over those that the draft has, or right behind them */
 };
 
 static void write_save(struct gf_saver *saver, const char *data, size_t offset, size_t size)
@@ -24,7 +24,8 @@ char *gf_string_edit(struct gf_exec *x, struct gf_bytes key, struct gf_object *o
 
     if (GF_LIKELY(!object || !gf_tap_of(x->keyspace, object)))
         return gf_string_make_raw(x, key, object, size);
-    if (!gf_keyspace_grow_tapped(x->keyspace, x->key_hash, object, size, &data)) {
+    if ((size > gf_object_bytes(object).size && !gf_exec_has_room(x, size)) ||
+        !gf_keyspace_grow_tapped(x->keyspace, x->key_hash, object, size, &data)) {
         gf_reply_error(x->reply, GF_MSG_OOM);
         return NULL;
     }
@@ -99,7 +100,7 @@ static bool string_load_piece(struct gf_loader *loader, struct gf_value *draft)
 
     while ((operation = gf_load_u64(loader)) != GF_PIECE_END) {
         if (operation == OP_RESERVE ? !reserve_load(loader, &draft->bytes)
-                                 : operation != OP_WRITE || !write_load(loader, &draft->bytes))
+                                    : operation != OP_WRITE || !write_load(loader, &draft->bytes))
             return false;
     }
     return gf_loader_ok(loader) && gf_draft_is_begun(draft);

@@ -56,8 +56,8 @@ void gf_worker_apply_settings(struct gf_worker *worker)
         .hll_sparse_max_bytes = settings->hll_sparse_max_bytes,
         .stream_node_max_bytes = settings->stream_node_max_bytes,
         .stream_node_max_entries = settings->stream_node_max_entries,
-        .value_size_max = gf_maxmemory_value_size_max(worker),
     };
+    worker->space.space.value_mib_max = gf_maxmemory_value_mib_max(worker);
     worker->at_once = settings->command_slice_elements > 0 ? 0 : GF_SLICE_ELEMENTS;
     worker->record.limits++; /* the logs have to say so */
     (void)gf_output_limit_parse(settings->client_output_buffer_limit, worker->output_limits);

@@ -209,8 +209,7 @@ static void limits_to_numbers(const struct gf_limits *limits, uint64_t *numbers)
         limits->stream_node_max_bytes,   limits->stream_node_max_entries,
     };
 
-    _Static_assert(sizeof(values) == offsetof(struct gf_limits, value_size_max),
-                   "every option is there");
+    _Static_assert(sizeof(values) == sizeof(struct gf_limits), "every option is there");
     _Static_assert(GF_COUNT(values) == LIMITS_COUNT, "as many as are read");
     memcpy(numbers, values, sizeof(values));
 }

@@ -271,6 +271,7 @@ void gf_replay_space_init(struct gf_worker *worker, uint16_t partition,
     *ret_space = worker->space;
     ret_space->space.find = space_find;
     ret_space->space.swap = space_swap;
+    ret_space->space.value_mib_max = 0;
     ret_space->given = &worker->replay.partition;
     ret_space->given_count = 1;
     ret_space->events = NULL;

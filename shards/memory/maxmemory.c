@@ -493,11 +493,13 @@ bool gf_maxmemory_may_receive(struct gf_worker *worker, size_t size)
            (int64_t)size <= buffers_size_max(worker, clients_limit(worker), 2);
 }
 
-uint64_t gf_maxmemory_value_size_max(const struct gf_worker *worker)
+uint32_t gf_maxmemory_value_mib_max(const struct gf_worker *worker)
 {
     uint64_t limit = worker->settings.maxmemory;
 
-    return limit == 0 || limit > VALUE_SIZE_MIN ? limit : VALUE_SIZE_MIN;
+    if (limit == 0 || limit >> 20 >= UINT32_MAX)
+        return 0;
+    return (uint32_t)((limit > VALUE_SIZE_MIN ? limit : VALUE_SIZE_MIN) >> 20);
 }
 
 uint64_t gf_maxmemory_free_size(struct gf_worker *worker)

@@ -111,8 +111,8 @@ bool gf_maxmemory_may_reply(struct gf_worker *worker, size_t size);
 /* gf_maxmemory_may_receive - the same for one client's unfinished request. */
 bool gf_maxmemory_may_receive(struct gf_worker *worker, size_t size);
 
-/* gf_maxmemory_value_size_max - for gf_limits. */
-uint64_t gf_maxmemory_value_size_max(const struct gf_worker *worker);
+/* gf_maxmemory_value_mib_max - for gf_space. */
+uint32_t gf_maxmemory_value_mib_max(const struct gf_worker *worker);
 
 /* gf_maxmemory_free_size - bytes that the node can take without evicting or refusing anything.
  * There must be a limit. */
