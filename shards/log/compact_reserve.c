@@ -6,12 +6,15 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-#define RESERVE_PERCENT                                                                            \
-    30u                 /* of a round: a quarter of the keys, whose tables have not shrunk yet */
-#define DELETE_SIZE 64u /* bytes of the log for a key in a DEL over many partitions, as measured */
-#define JOINT_SIZE 48u  /* ... more, where that needs a joint commit */
-#define PIPELINED_SIZE 32u /* ... in a pipeline of DELs with one key each */
-#define DELETES_PART 10u   /* of a round, for the rest of the blocks in which DELs lie */
+/* Of a round: */
+#define RESERVE_PERCENT 30u     /* a quarter of the keys, whose tables have not shrunk yet */
+#define RESERVE_PERCENT_MAX 80u /* so writes go on, at the latest, when a whole round fits */
+#define DELETES_PART 10u        /* for the rest of the blocks in which DELs lie */
+
+/* Bytes of the log for deleting a key, as measured: */
+#define PIPELINED_SIZE 32u /* in a pipeline of DELs with one key each */
+#define DELETE_SIZE 64u    /* in a DEL over many partitions */
+#define JOINT_SIZE 48u     /* ... more, where that needs a joint commit */
 
 static uint64_t delete_size(const struct gf_worker *worker)
 {
@@ -35,9 +38,12 @@ static uint64_t deletes_size(const struct gf_worker *worker, uint64_t round)
 static uint64_t reserve_size(const struct gf_worker *worker)
 {
     uint64_t round = gf_compact_mean_round_size(worker);
+    uint64_t size_max = gf_compact_round_size(worker) / 100 * RESERVE_PERCENT_MAX;
+    uint64_t size = round / 100 * RESERVE_PERCENT + deletes_size(worker, round);
 
-    return round / 100 * RESERVE_PERCENT + deletes_size(worker, round) +
-           (worker->durable.replicas ? worker->settings.durability_segment_size / 3 : 0);
+    if (worker->durable.replicas)
+        size += worker->settings.durability_segment_size / 3;
+    return size < size_max ? size : size_max;
 }
 
 /* It takes a quarter more room to end than to begin, so that not every DEL and SET turns it. */
