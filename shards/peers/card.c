@@ -85,9 +85,9 @@ static const char *const reasons[GF_REFUSALS_COUNT] = {
     [GF_REFUSAL_OTHER_SEAT] = "an address leads to the wrong node; the other end calls itself ",
     [GF_REFUSAL_OTHER_LIST] = "the lists of peers differ; it has ",
     [GF_REFUSAL_OTHER_SIZE] = "the size of a cluster cannot change; it has the peers ",
-    [GF_REFUSAL_OTHER_CLUSTER] = "it belongs to another cluster; check --peers and --dir on both "
-                                 "nodes. A node can join only "
-                                 "with an empty directory, so first find out whose data is wanted",
+    [GF_REFUSAL_OTHER_CLUSTER] =
+        ("it belongs to another cluster; check --peers and --dir on both nodes. A node can join "
+         "only with an empty directory, so first find out whose data is wanted"),
     [GF_REFUSAL_OTHER_VERSION] =
         "one of the two releases of gofish does not speak the cluster's version; ",
     [GF_REFUSAL_OTHER_DATA] =
