@@ -22,9 +22,12 @@ static void conn_process_in(struct gf_conn *conn)
     if (GF_UNLIKELY(used > GF_CONN_IN_LARGE))
         gf_maxmemory_arrived(conn->worker, used);
     if (GF_UNLIKELY(conn->worker->keeper != NULL)) {
-        GF_ASSERT(used == conn->in.size);
+        struct gf_bytes rest = {.data = conn->in.data + used, .size = conn->in.size - used};
+
         conn->worker->keeper = NULL;
         conn->in = (struct gf_buf){0}; /* the request's now */
+        if (rest.size > 0)
+            gf_buf_add(&conn->in, rest);
     } else if (used == conn->in.size || conn->state != GF_CONN_OPEN) {
         gf_buf_deinit(&conn->in);
     } else {

@@ -158,9 +158,9 @@ struct gf_request *gf_request_acquire_for(struct gf_worker *worker, const struct
 /* gf_request_set_words - copy the words (views into a receive buffer) into the request. */
 void gf_request_set_words(struct gf_request *request, const struct gf_bytes *words, uint32_t count);
 
-/* gf_request_keep_words - the same, while the connection is being dispatched. Long words at the end
- * of the receive buffer are not copied: the request takes the buffer over, as soon as all requests
- * in it have been dispatched (gf_worker.keeper). */
+/* gf_request_keep_words - the same, while the connection is being dispatched. Long words that are
+ * most of the receive buffer are not copied: the request takes the buffer over when the dispatch
+ * ends, and the connection keeps a copy of the rest (gf_worker.keeper). */
 void gf_request_keep_words(struct gf_request *request, const struct gf_bytes *words,
                            uint32_t count);
 

@@ -95,13 +95,14 @@ struct gf_request *gf_request_acquire_for(struct gf_worker *worker, const struct
     return request;
 }
 
-/* The words end where the buffer does: nothing behind them needs it. */
-static bool words_end(const struct gf_buf *in, const struct gf_bytes *words, uint32_t count)
+/* The words are more than half of the buffer, so only one request in it can have such words. */
+static bool words_fill(const struct gf_buf *in, const struct gf_bytes *words, uint32_t count)
 {
-    const struct gf_bytes *last = &words[count - 1];
+    uintptr_t begin = (uintptr_t)words[0].data - (uintptr_t)in->data;
+    uintptr_t end = (uintptr_t)words[count - 1].data + words[count - 1].size - (uintptr_t)in->data;
 
     return in->size >= WORDS_KEPT_MIN && count * sizeof(*words) <= GF_REQUEST_INSIDE &&
-           last->data + last->size + strlen("\r\n") == in->data + in->size;
+           begin < end && end <= in->size && end - begin > in->size / 2;
 }
 
 void gf_request_keep_words(struct gf_request *request, const struct gf_bytes *words, uint32_t count)
@@ -109,11 +110,11 @@ void gf_request_keep_words(struct gf_request *request, const struct gf_bytes *wo
     struct gf_worker *worker = request->conn->worker;
     struct gf_buf *in = &request->conn->in;
 
-    GF_ASSERT(!worker->keeper);
-    if (!words_end(in, words, count)) {
+    if (!words_fill(in, words, count)) {
         gf_request_set_words(request, words, count);
         return;
     }
+    GF_ASSERT(!worker->keeper);
     request->words = memcpy(request->inside, words, count * sizeof(*words));
     request->words_count = count;
     request->block = in->data;
