@@ -177,8 +177,8 @@ class Followers(unittest.TestCase):
         self.write(("SCRIPT", "LOAD", flushed), ("SCRIPT", "FLUSH"), ("SCRIPT", "LOAD", loaded),
                    ("EVAL", used, 0), ("EVAL", evicted, 0))
         for first in 0, 250:   # the cache has room for 500
-            self.write(*[("EVAL", f"return {first + i}", 0) for i in range(250)],
-                       ("EVALSHA", sha(used), 0))
+            self.write(*[("EVAL", f"return {first + i}", 0) for i in range(250)])
+            self.write(("EVALSHA", sha(used), 0))   # in their pipeline it could count as earlier
         self.hand_over()
         check(loaded, used)
         self.rewrite()
