@@ -212,7 +212,9 @@ class Comparison:
 def run_fixed(comparison):
     tail = [b"*2\r\n$4\r\nECHO\r\n$4\r\ntail\r\n"]
     for name, pieces in CONVERSATIONS.items():
-        comparison.compare(name, pieces + tail)
+        # A server that reads the tail together with such a line finds the line's end in it.
+        if name not in ("inline too long", "array size line too long", "bulk size line too long"):
+            comparison.compare(name, pieces + tail)
         comparison.compare(name + " (then the end)", pieces)
 
 
