@@ -169,6 +169,24 @@ static struct gf_object *put_new(struct gf_keyspace *keyspace, uint64_t hash,
     return object;
 }
 
+static bool object_overwrite(struct gf_keyspace *keyspace, const struct gf_table_place *place,
+                             struct gf_object *object, const struct gf_object_draft *draft)
+{
+    bool is_done;
+
+    /* Most values are short and never expire: no account, bucket or tap needs to know. */
+    if (object->flags == 0 && draft->expire_ms == 0 &&
+        !((object->encoding | draft->encoding) & GF_ENCODING_GOES))
+        return gf_object_overwrite(object, draft);
+    tap_lose(keyspace, object);
+    volatile_remove(keyspace, object);
+    is_done = gf_object_overwrite(object, draft);
+    volatile_add(keyspace, object);
+    if (is_done)
+        gf_table_replace(place, object); /* the bucket learns of an expiry */
+    return is_done;
+}
+
 /* Make the object at `place` hold `draft`, in place or as another object. */
 static struct gf_object *object_change(struct gf_keyspace *keyspace,
                                        const struct gf_table_place *place,
@@ -177,14 +195,8 @@ static struct gf_object *object_change(struct gf_keyspace *keyspace,
     struct gf_object *old = gf_bucket_object(place->bucket, place->slot);
     struct gf_object *object;
 
-    tap_lose(keyspace, old);
-    volatile_remove(keyspace, old);
-    if (gf_object_overwrite(old, draft)) {
-        volatile_add(keyspace, old);
-        gf_table_replace(place, old); /* the bucket learns of an expiry */
+    if (object_overwrite(keyspace, place, old, draft))
         return old;
-    }
-    volatile_add(keyspace, old);
     object = gf_object_create(&keyspace->heap->slab, draft);
     if (object)
         object_swap(keyspace, place, old, object);
