@@ -108,6 +108,7 @@ void sim_kind_settle(struct sim_world *world, struct gf_settings *settings)
     settings->set_max_listpack_entries = 4; /* sets of a few members are tables */
     if (!kind->pieces)
         return;
+    kind->monitors = false; /* their check knows no transactions */
     settings->log_piece_size = 16 * settings->command_slice_elements;
     settings->hash_max_listpack_value = 4;
     settings->stream_node_max_entries = 3;
