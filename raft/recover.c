@@ -451,7 +451,8 @@ static void recover_go_on(struct gf_recover *r)
         recover_end(r, r->error);
     } else if (r->is_giving) {
         recover_end_giving(r);
-    } else if (r->end == 0) {
+    } else if (r->begin == 0 && r->first > 0) {
+        /* Only a whole batch says which segments were released: they must not be read again. */
         recover_read(r, r->first - 1);
     } else {
         r->is_giving = true;

@@ -76,6 +76,36 @@ static void batches_write(uint32_t count)
     }
 }
 
+/* A spare file holds records that later ones have made void, such as the epochs of a former run.
+ * The last segment may have nothing but the front of a batch, which does not say what is needed. */
+Test(wal_old, reads_no_released_segment_when_the_last_one_is_torn)
+{
+    for (uint32_t turns = 1; turns < 60; turns++) {
+        uint64_t first;
+
+        log_end();
+        log_start();
+        cr_assert_eq(wal_fixture_open(&fixture), GF_OK);
+        batches_write(40);
+        wal_fixture_release(&fixture);
+        batches_write(1);
+        wal_fixture_release(&fixture);
+        batches_write(1);
+        wal_fixture_close(&fixture);
+        cr_assert_eq(wal_fixture_open(&fixture), GF_OK);
+        first = fixture.first;
+        cr_assert_gt(first, 1);
+        wal_fixture_append(&fixture, 1000);
+        gf_wal_write(fixture.wal);
+        for (uint32_t i = 0; i < turns; i++)
+            wal_fixture_turn(&fixture);
+        wal_fixture_crash(&fixture, false);
+        cr_assert_eq(wal_fixture_open(&fixture), GF_OK);
+        cr_assert_eq(fixture.first, first, "after %u turns", turns);
+        wal_fixture_close(&fixture);
+    }
+}
+
 /* Somebody tidies up. */
 Test(wal_old, does_without_a_spare_file_that_is_gone)
 {
