@@ -262,7 +262,7 @@ static void client_read_fire(struct sim_event *event)
     if (result < 0 || (result == 0 && sim_at_end(client->socket))) {
         sim_note(client->world, "client loses", client->id, result);
         if (result == 0 && client->finished && client->requests_count > 0 && client->must_answer &&
-            !client->accused && !sim_client_waits(client))
+            client->accused == 0 && !sim_client_waits(client))
             sim_fail(client->world, "client %d: the end came before %u answers", client->id,
                      client->requests_count);
         sim_client_close(client, false);
@@ -321,7 +321,7 @@ void sim_client_connect(struct sim_client *client, struct sim_machine *machine, 
     client->resp = 2;
     client->finishing = false;
     client->finished = false;
-    client->accused = false;
+    client->accused = 0;
     client->condemned_tick = 0;
     client->server_id = 0;
     client->track = NULL;

@@ -42,7 +42,7 @@ struct sim_request {
     uint8_t resp;       /* HELLO: the protocol from its answer on; 0 = the same   */
     uint64_t sent_tick; /* before it took effect; valid when sent                 */
     uint64_t sent_ns;
-    uint64_t waits_ns;  /* it may go unanswered for so long: it waits for keys; 0 = not   */
+    uint64_t waits_ns; /* it may go unanswered for so long: it waits for keys; 0 = not   */
     void (*on_sent)(struct sim_request *request); /* or NULL                           */
     /* reply: NULL when the connection ended before; valid during the call             */
     void (*answered)(struct sim_request *request, const struct sim_reply *reply);
@@ -72,12 +72,12 @@ struct sim_client {
     void (*line)(struct sim_client *client, struct gf_bytes text);
     /* A reply that answers nothing: a message to a subscriber. false: it is none. Or NULL.  */
     bool (*message)(struct sim_client *client, const struct sim_reply *reply);
-    struct sim_track *track;     /* of this connection, for monitors; borrowed; or NULL    */
-    uint64_t server_id;          /* CLIENT ID of this connection; 0 = not known            */
-    bool accused;                /* somebody asked CLIENT KILL for it: its end may come    */
-    uint64_t condemned_tick;     /* ... and that has been answered; 0 = not                */
-    uint64_t replies;            /* so far                                                 */
-    uint64_t replied_ns;         /* the last one                                           */
+    struct sim_track *track; /* of this connection, for monitors; borrowed; or NULL    */
+    uint64_t server_id;      /* CLIENT ID of this connection; 0 = not known            */
+    uint32_t accused;        /* how often CLIENT KILL was asked for it: its end may come */
+    uint64_t condemned_tick; /* ... and that has been answered; 0 = not                */
+    uint64_t replies;        /* so far                                                 */
+    uint64_t replied_ns;     /* the last one                                           */
 };
 
 void sim_client_init(struct sim_client *client, struct sim_world *world, int id, uint64_t *ticks);

@@ -45,8 +45,7 @@ static void question_send(struct question *question, struct sim_client *client, 
 /* The same connection, and nothing ends it. */
 static bool other_is_whole(const struct question *question)
 {
-    return question->other->server_id == question->other_id &&
-           sim_client_is_whole(question->other);
+    return question->other->server_id == question->other_id && sim_client_is_whole(question->other);
 }
 
 static void id_answered(struct sim_request *request, const struct sim_reply *reply)
@@ -113,7 +112,8 @@ static void kill_answered(struct sim_request *request, const struct sim_reply *r
     if (reply) {
         if (reply->kind != SIM_REPLY_INTEGER || reply->integer > 1)
             sim_fail(other->world, "CLIENT KILL ID kills more than one");
-        if (reply->integer == 0 && other_is_whole(question))
+        /* Of two that kill the same one, the second finds nobody, before the socket is closed. */
+        if (reply->integer == 0 && other_is_whole(question) && other->accused == 1)
             sim_fail(other->world, "CLIENT KILL does not find client %d, id %" PRIu64, other->id,
                      question->other_id);
         if (reply->integer == 1 && other->server_id == question->other_id)
@@ -124,7 +124,7 @@ static void kill_answered(struct sim_request *request, const struct sim_reply *r
 
 void sim_roster_kill(struct sim_client *client, struct sim_client *other)
 {
-    other->accused = true;
+    other->accused++;
     question_send(question_create(other, kill_answered), client, "KILL", true);
 }
 
