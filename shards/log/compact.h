@@ -38,54 +38,66 @@
 
 struct gf_worker;
 
-/* Of one core; zeroed: nothing is written anew. */
+/* The rewrites of one core. A round rewrites each of its partitions once. Zeroed: none runs. */
 struct gf_compact {
-    struct gf_op op; /* deferred while a partition is being written                  */
+    /* The rounds. A mark is the place in the log of a rewrite's ANEW. */
+    bool is_running;     /* from a round's first ANEW until its old files are released */
+    bool is_resumed;     /* an earlier run or leader began the latest round */
+    uint32_t wanted;     /* partitions to rewrite, however small the log is */
+    uint64_t rounds;     /* partitions rewritten so far, in all rounds */
+    uint64_t first_mark; /* of the latest round's first partition */
+    uint64_t *marks;     /* of each partition's last complete rewrite; owned */
+
+    /* The partition that is being rewritten. */
     bool active;
-    uint16_t partition;        /* that one                                                     */
-    struct gf_entry_walk walk; /* ... how far it is                                          */
-    bool is_in_pieces;         /* ... the key there is being written in pieces */
-    uint8_t restarts;          /* ... and has begun again so often */
-    bool asked;                /* by BGSAVE, or a start with other cores                       */
-    bool rolls;                /* ... and waits for what is old, to begin in a new file        */
-    uint32_t wanted;           /* partitions to write, however small the log is                */
-    struct gf_settle settle;   /* until the disk has what was written                          */
-    struct gf_claim claim;     /* until the key that is next is free                           */
-    uint64_t claimed;          /* ... its hash                                                 */
-    struct gf_timer rest;      /* until others have had the core                               */
-    struct gf_timer tied;      /* ... or until other disks have what belongs to it             */
-    uint64_t epoch;            /* ... up to this one                                           */
-    uint64_t commands;         /* that had run by the last slice                               */
-    bool has_waited;           /* for the disk, since then                                     */
-    uint64_t mark;             /* place in the log of its ANEW                                 */
-    uint64_t first_mark;       /* ... and of the first one's of this round                     */
-    uint64_t disk_free;        /* bytes, at the last look (compact_room.h)                     */
-    uint64_t *marks;           /* of the last complete one, by partition; owned                */
-    uint64_t rounds;           /* partitions so far                                            */
-    bool is_running;           /* from a round's first ANEW until its old files are released   */
-    bool is_resumed;           /* the latest round was begun by an earlier run, or leader      */
-    bool released;             /* what came before is, and goes with the write that is waited for */
-    uint64_t data;             /* bytes in memory of the keys that this round has written      */
-    int64_t booked;            /* ... of all data, by this core's account, when it began       */
-    int64_t misbooked;         /* bytes too many in that account                               */
-    uint64_t data_before;      /* `data` when the partition began                              */
-    uint64_t pieces_data;      /* ... of the key that is being written in pieces, so far       */
-    uint64_t lost_data;        /* ... of keys that had to begin again, beyond what is `wasted` */
-    uint64_t keys_count;       /* of this core, at the last look at a tight disk               */
-    uint64_t save_keys_total;  /* keys of this core when `asked` was set                    */
-    uint64_t save_keys_written; /* keys written since then                                   */
-    /* Bytes of the log: */
-    uint64_t base;    /* when all had just been written anew, or read at the start    */
-    uint64_t extra;   /* that a round takes besides its keys: the log is no shorter   */
-    uint64_t begin;   /* gf_journal_appended when this round began                    */
-    uint64_t own;     /* appended by this round                                       */
-    uint64_t wasted;  /* ... because of clients: patches, and what had to begin again */
-    uint64_t written; /* ... for its keys                                             */
-    uint64_t pieces;  /* ... for the key that is being written in pieces              */
-    uint64_t before;  /* ... for the keys of the partitions before this one           */
-    uint64_t largest; /* ... for those of any one partition, at most                  */
-    uint64_t keys;    /* ... for those of the last complete one                       */
-    double ratio;     /* ... for each byte of the data, then; 0: not known            */
+    uint16_t partition;
+    uint64_t mark;
+    struct gf_entry_walk walk; /* how far the rewrite is */
+    bool is_in_pieces;         /* the key at `walk` is being written in pieces */
+    uint8_t restarts;          /* how often that key had to begin again */
+
+    /* What the rewrite waits for between two slices; one of these at a time. */
+    struct gf_op op;         /* the next turn of the core */
+    struct gf_timer rest;    /* clients to have their share of the core, or a slow follower */
+    struct gf_settle settle; /* the disk */
+    struct gf_timer tied;    /* the disks of other cores to have `epoch` */
+    struct gf_claim claim;   /* the lock of the key `claimed` */
+    uint64_t epoch;          /* the last one that the rewritten keys depend on */
+    uint64_t claimed;        /* hash of the next locked key */
+    uint64_t commands;       /* the core's count of commands at the last slice */
+    bool has_waited;         /* the rewrite has waited for the disk since the last slice */
+    bool rolls;              /* `settle` waits for older entries, then a new file begins */
+    bool released;           /* `settle` waits for the write with which old files go */
+
+    /* A request: BGSAVE, or a start with other cores. */
+    bool asked;
+    uint64_t save_keys_total;   /* keys of this core at the request */
+    uint64_t save_keys_written; /* keys written since the request */
+
+    /* The latest round's progress, in bytes of the log. */
+    uint64_t begin;   /* gf_journal_appended when the round began */
+    uint64_t own;     /* all that the round has appended */
+    uint64_t wasted;  /* the part of `own` that clients caused: patches, and keys written again */
+    uint64_t written; /* the part of `own` that holds keys; 0 once all are written */
+    uint64_t before;  /* `written` when the partition began */
+    uint64_t pieces;  /* the part of `written` for the key that is in pieces */
+
+    /* The same progress, in bytes of memory. */
+    uint64_t data;        /* of the keys that the round has written */
+    uint64_t data_before; /* `data` when the partition began */
+    uint64_t pieces_data; /* the part of `data` for the key that is in pieces */
+    uint64_t lost_data;   /* of keys that had to begin again, beyond what `wasted` counts */
+
+    /* Measurements, in bytes, by which compact_room.h plans the next round. */
+    uint64_t base;       /* the log after the last round, or at the start */
+    uint64_t keys;       /* `written` of the last complete round */
+    uint64_t extra;      /* what that round left in the log besides its keys */
+    uint64_t largest;    /* the most that the keys of one partition have taken in the log */
+    double ratio;        /* bytes of the log for one byte of data; 0: not known */
+    int64_t booked;      /* the core's account of its data when the latest round began */
+    int64_t misbooked;   /* by how much that account is too high */
+    uint64_t disk_free;  /* at the last look */
+    uint64_t keys_count; /* keys of this core, at the last look at a tight disk */
 };
 
 void gf_compact_start(struct gf_worker *worker);
