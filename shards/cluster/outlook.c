@@ -96,6 +96,10 @@ static void flags_change(struct gf_worker *worker, uint32_t before, uint32_t now
         gf_log_line(GF_LOG_WARNING,
                     "cluster: requirepass of this node differs from that of the others, so it is "
                     "not ready; change a password by way of second-password");
+    if ((~before & now & GF_NODE_BROKEN) && gf_view_other_module(&worker->view))
+        gf_log_line(GF_LOG_WARNING,
+                    "cluster: restart this node with its peers' module %s, and keep its directory",
+                    gf_view_other_module(&worker->view));
     if (~before & now & GF_NODE_BAD_DISK)
         gf_log_line(GF_LOG_WARNING, "cluster: the disk of this node is full, or does not answer");
     if (~before & now & GF_NODE_UNCALLABLE)

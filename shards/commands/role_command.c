@@ -177,7 +177,7 @@ static struct gf_buf troubles_of(const struct gf_seat_view *node)
         flags & GF_NODE_OTHER_PASSWORD ? "other-password" : NULL,
         flags & GF_NODE_UNCALLABLE ? "uncallable" : NULL,
         node->contested ? "contested" : NULL,
-        node->lacked_modules || node->has_more_modules ? "other-modules" : NULL,
+        node->lacked_modules || node->other_module[0] ? "other-modules" : NULL,
     };
     struct gf_buf text = {0};
 
@@ -284,8 +284,16 @@ static const char *why_not_ready(const struct gf_worker *worker)
 /* It needs no password, so that CONFIG SET requirepass does not fail the probes of all nodes. */
 static void health(struct gf_exec *x)
 {
+    const struct gf_view *view = &gf_session_of(x)->worker->view;
     const char *why = why_not_ready(gf_session_of(x)->worker);
+    const char *module = gf_view_other_module(view);
+    char text[128];
 
+    if (module && (view->seats[view->self].status.flags & GF_NODE_BROKEN)) {
+        snprintf(text, sizeof(text), "cannot apply the log: restart it with its peers' module %s",
+                 module);
+        why = text;
+    }
     if (why)
         gf_reply_error_explain(x->reply, GF_MSG_NOT_READY, why, "");
     else

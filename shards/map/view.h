@@ -10,6 +10,7 @@
 #include "raft/seat.h"
 
 #define GF_NODE_NAME_MAX 256
+#define GF_MODULE_NAME_MAX 24 /* of a peer's module, with the zero byte */
 
 /* What a node does with requests. cluster/office.h has the transitions. */
 enum gf_role {
@@ -69,10 +70,11 @@ struct gf_seat_view {
     uint8_t links;             /* a bit for each other seat that it is connected to */
     bool connected;            /* true for this node itself */
     bool contested;            /* another member is connected to another id in this seat */
-    bool has_more_modules;     /* it has loaded one that this node lacks */
     uint32_t lacked_modules;   /* a bit for each of this node's plugins that it lacks */
     uint64_t id;               /* 0: never seen */
     uint64_t since_ms;         /* Unix time when `connected` last changed */
+    /* A module that it has, and this node lacks or has with other commands; or empty. */
+    char other_module[GF_MODULE_NAME_MAX];
     struct gf_node_status status;
 };
 
@@ -117,6 +119,16 @@ static inline uint32_t gf_view_uncalled_by(const struct gf_view *view, uint32_t 
             seats |= 1u << i;
     }
     return seats;
+}
+
+/* gf_view_other_module - the first gf_seat_view.other_module; or NULL. */
+static inline const char *gf_view_other_module(const struct gf_view *view)
+{
+    for (uint32_t i = 0; i < view->seats_count; i++) {
+        if (view->seats[i].other_module[0])
+            return view->seats[i].other_module;
+    }
+    return NULL;
 }
 
 /* gf_seat_core_port - what cluster clients are told. Without core ports, `core` is 0. */

@@ -5,7 +5,7 @@
 #include "shards/peers/host.h"
 
 #define HEADER_SIZE 3
-#define BODY_MAX 4096                /* half of it is room for later releases */
+#define BODY_MAX 4096                /* some of it is room for later releases */
 #define TIME_MAX_US (UINT64_MAX / 4) /* sums of times do not overflow */
 
 _Static_assert(GF_MEMBERSHIP_TEXT_MAX + GF_MODULE_LIST_TEXT_MAX + 256 <= BODY_MAX,

@@ -209,25 +209,40 @@ const char *gf_links_public_ip(const struct gf_links *links, uint32_t seat)
                                                                       : view->ip;
 }
 
-/* A difference is no reason to refuse: a module is added or removed one node at a time. */
-static void peer_compare_modules(struct gf_peer *peer, const struct gf_card *card)
+static void say_module(const char *who, const char *what, const struct gf_listed_module *module)
 {
-    const struct gf_plugin_set *plugins = peer->links->peers->worker->plugins;
-    struct gf_module_list own = gf_module_list_of(plugins);
+    gf_log_line(GF_LOG_WARNING,
+                "cluster: %s %s the module %s; all nodes need the same --load-module", who, what,
+                module->name);
+}
 
-    peer->view.lacked_modules = gf_module_list_lacked(&own, &card->modules);
-    peer->view.has_more_modules = gf_module_list_lacked(&card->modules, &own) != 0;
-    for (uint32_t i = 0; i < plugins->count; i++) {
-        if (peer->view.lacked_modules & (1u << i))
-            gf_log_line(GF_LOG_WARNING,
-                        "cluster: %s lacks the module %s; all nodes need the same --load-module",
-                        name_of(peer), plugins->plugins[i].module->name);
+/* A difference is no reason to refuse: modules are changed one node at a time. */
+static void peer_compare_modules(struct gf_peer *peer, const struct gf_module_list *theirs)
+{
+    struct gf_module_list own = gf_module_list_of(peer->links->peers->worker->plugins);
+
+    peer->view.lacked_modules = 0;
+    peer->view.other_module[0] = '\0';
+    if (!theirs->is_known)
+        return;
+    for (uint32_t i = 0; i < own.count; i++) {
+        if (gf_module_list_find(theirs, &own.modules[i]))
+            continue;
+        peer->view.lacked_modules |= 1u << i;
+        say_module(name_of(peer), "lacks", &own.modules[i]);
     }
-    if (peer->view.has_more_modules)
-        gf_log_line(GF_LOG_WARNING,
-                    "cluster: %s has a module that this node lacks, and names it in its log; all "
-                    "nodes need the same --load-module",
-                    name_of(peer));
+    for (uint32_t i = 0; i < theirs->count; i++) {
+        const struct gf_listed_module *module = &theirs->modules[i];
+        const struct gf_listed_module *same = gf_module_list_find(&own, module);
+
+        if (same && same->commands == module->commands)
+            continue;
+        memcpy(peer->view.other_module, module->name, sizeof(module->name));
+        if (same)
+            say_module(name_of(peer), "has other commands in", module);
+        else
+            say_module("this node", "lacks", module);
+    }
 }
 
 static void peer_connect(struct gf_peer *peer, const struct gf_card *card, struct gf_wire *wire)
@@ -253,7 +268,7 @@ static void peer_connect(struct gf_peer *peer, const struct gf_card *card, struc
     peer->view.core_ports_first = card->core_ports_first;
     peer_learn_ip(peer, card);
     own_ip_learn(links, wire);
-    peer_compare_modules(peer, card);
+    peer_compare_modules(peer, &card->modules);
     gf_recall_start(peer);
     gf_version_consider(links);
     publish(links);

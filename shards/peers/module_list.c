@@ -11,17 +11,65 @@
 
 _Static_assert(GF_PLUGINS_MAX <= 32, "a set of modules is 32 bits");
 
+static void name_set(struct gf_listed_module *module, struct gf_bytes name)
+{
+    size_t size = name.size < GF_MODULE_NAME_MAX ? name.size : GF_MODULE_NAME_MAX - 1;
+
+    for (size_t i = 0; i < size; i++)
+        module->name[i] = (char)(name.data[i] > ' ' && name.data[i] <= '~' ? name.data[i] : '?');
+    module->name[size] = '\0';
+}
+
+/* It covers what decides whether a node can run a logged command. */
+static uint64_t row_hash(const struct gf_command *row, uint64_t seed)
+{
+    char shape[64];
+    int size = snprintf(shape, sizeof(shape), "%d %d %d %d %d", row->arity, row->key_first,
+                        row->key_last, row->key_step, (row->flags & GF_WRITE) != 0);
+
+    return gf_hash64(shape, (size_t)size, gf_hash64(row->name, strlen(row->name), seed));
+}
+
+/* A sum, so that the order of the rows does not matter. */
+static uint32_t commands_hash(const struct gf_module *module)
+{
+    uint64_t sum = 0;
+
+    for (uint32_t i = 0; i < module->commands_count; i++) {
+        const struct gf_command *row = &module->commands[i];
+        uint64_t hash = row_hash(row, 0);
+
+        sum += hash;
+        for (uint32_t k = 0; k < row->subcommands_count; k++)
+            sum += row_hash(&row->subcommands[k], hash);
+    }
+    return (uint32_t)sum;
+}
+
 struct gf_module_list gf_module_list_of(const struct gf_plugin_set *plugins)
 {
     struct gf_module_list list = {.is_known = true, .count = plugins->count};
 
     for (uint32_t i = 0; i < plugins->count; i++) {
         const struct gf_module *module = plugins->plugins[i].module;
+        struct gf_listed_module *listed = &list.modules[i];
         uint64_t type_id = module->type ? module->type->id : 0;
 
-        list.hashes[i] = (uint32_t)gf_hash64(module->name, strlen(module->name), type_id);
+        name_set(listed, gf_bytes_of(module->name));
+        listed->identity = (uint32_t)gf_hash64(module->name, strlen(module->name), type_id);
+        listed->commands = commands_hash(module);
     }
     return list;
+}
+
+/* `at` is at a space, or at the end of the line. There, the word is empty. */
+static struct gf_bytes take_word(const char **at)
+{
+    struct gf_bytes word = {.data = *at + (**at == ' ')};
+
+    word.size = strcspn(word.data, " \n");
+    *at = word.data + word.size;
+    return word;
 }
 
 struct gf_module_list gf_module_list_parse(struct gf_bytes lines)
@@ -35,13 +83,15 @@ struct gf_module_list gf_module_list_parse(struct gf_bytes lines)
     at += strlen("\n" LABEL);
     end = memchr(at, '\n', (size_t)(lines.data + lines.size - at));
     while (end && *at == ' ' && list.count < GF_PLUGINS_MAX) {
-        struct gf_bytes word = {.data = at + 1, .size = strcspn(at + 1, " \n")};
-        uint64_t hash;
+        struct gf_listed_module *listed = &list.modules[list.count++];
+        uint64_t identity, commands;
 
-        if (!gf_bytes_parse_u64(word, &hash))
-            break;
-        list.hashes[list.count++] = (uint32_t)hash;
-        at = word.data + word.size;
+        name_set(listed, take_word(&at));
+        if (!gf_bytes_parse_u64(take_word(&at), &identity) ||
+            !gf_bytes_parse_u64(take_word(&at), &commands))
+            return (struct gf_module_list){0};
+        listed->identity = (uint32_t)identity;
+        listed->commands = (uint32_t)commands;
     }
     list.is_known = at == end;
     return list;
@@ -52,24 +102,19 @@ struct gf_bytes gf_module_list_format(const struct gf_module_list *list,
 {
     size_t size = (size_t)snprintf(text, GF_MODULE_LIST_TEXT_MAX, LABEL);
 
-    for (uint32_t i = 0; i < list->count; i++)
-        size += (size_t)snprintf(text + size, GF_MODULE_LIST_TEXT_MAX - size, " %" PRIu32,
-                                 list->hashes[i]);
+    for (const struct gf_listed_module *at = list->modules; at < list->modules + list->count; at++)
+        size += (size_t)snprintf(text + size, GF_MODULE_LIST_TEXT_MAX - size,
+                                 " %s %" PRIu32 " %" PRIu32, at->name, at->identity, at->commands);
     text[size++] = '\n';
     return (struct gf_bytes){.data = text, .size = list->is_known ? size : 0};
 }
 
-uint32_t gf_module_list_lacked(const struct gf_module_list *list,
-                               const struct gf_module_list *other)
+const struct gf_listed_module *gf_module_list_find(const struct gf_module_list *list,
+                                                   const struct gf_listed_module *module)
 {
-    uint32_t lacked = 0;
-
-    for (uint32_t i = 0; list->is_known && other->is_known && i < list->count; i++) {
-        bool is_there = false;
-
-        for (uint32_t k = 0; k < other->count; k++)
-            is_there |= other->hashes[k] == list->hashes[i];
-        lacked |= (uint32_t)!is_there << i;
+    for (uint32_t i = 0; i < list->count; i++) {
+        if (list->modules[i].identity == module->identity)
+            return &list->modules[i];
     }
-    return lacked;
+    return NULL;
 }

@@ -1,19 +1,29 @@
-/* The modules that a node has loaded, as the last line of its card: "modules 1578056257 2619520".
+/* The modules that a node has loaded, as the last line of its card:
  *
- * Each number is a hash of a module's name and of its type's id. So a module can be replaced by a
- * later build in a rolling update. Release 0.1 sends no such line, and passes over it.
+ *     modules tally 1578056257 2619520 bloom 99105561 4410317
+ *
+ * Each module has its name, a hash of its name and its type's id, and a hash of its commands. The
+ * first hash stays when a later build replaces the module in a rolling update. Release 0.1 sends no
+ * such line, and passes over it.
  */
 #pragma once
 
 #include "core/bytes.h"
 #include "shards/map/plugin.h"
+#include "shards/map/view.h"
 
-#define GF_MODULE_LIST_TEXT_MAX (16 + 11 * GF_PLUGINS_MAX)
+#define GF_MODULE_LIST_TEXT_MAX (16 + (GF_MODULE_NAME_MAX + 2 * 11) * GF_PLUGINS_MAX)
+
+struct gf_listed_module {
+    char name[GF_MODULE_NAME_MAX]; /* for people: it may be cut, and has no spaces */
+    uint32_t identity;
+    uint32_t commands;
+};
 
 struct gf_module_list {
     bool is_known;
     uint32_t count;
-    uint32_t hashes[GF_PLUGINS_MAX]; /* in the order of gf_plugin_set.plugins */
+    struct gf_listed_module modules[GF_PLUGINS_MAX]; /* in the order of gf_plugin_set.plugins */
 };
 
 struct gf_module_list gf_module_list_of(const struct gf_plugin_set *plugins);
@@ -23,6 +33,6 @@ struct gf_module_list gf_module_list_parse(struct gf_bytes lines);
 struct gf_bytes gf_module_list_format(const struct gf_module_list *list,
                                       char text[GF_MODULE_LIST_TEXT_MAX]);
 
-/* gf_module_list_lacked - a bit for each module of `list` that `other` is known to lack. */
-uint32_t gf_module_list_lacked(const struct gf_module_list *list,
-                               const struct gf_module_list *other);
+/* gf_module_list_find - any build of the same module; or NULL. */
+const struct gf_listed_module *gf_module_list_find(const struct gf_module_list *list,
+                                                   const struct gf_listed_module *module);

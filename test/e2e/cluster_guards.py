@@ -3,6 +3,7 @@
 
 import os
 import pathlib
+import tempfile
 import unittest
 
 from cluster_nodes import Cluster
@@ -87,7 +88,7 @@ class Modules(Case):
         while self.cluster.wait_leader() is not leader:
             leader.call("FAILOVER", "TO", "127.0.0.1", leader.port)
         leader.wait_log(f"{others[0].name} lacks the module tally")
-        others[0].wait_log(f"{leader.name} has a module that this node lacks")
+        others[0].wait_log("this node lacks the module tally")
         self.until(lambda: b"other-modules" in leader.call("INFO", "replication").value)
         for words in (("TALLY.ADD", "a", "x", 1), ("RESTORE", "a", 0, payload),
                       ("EVAL", "return redis.call('tally.add', KEYS[1], 'x', 1)", 1, "a")):
@@ -95,6 +96,35 @@ class Modules(Case):
         others[0].end()
         others[0].start("--load-module", module)
         self.until(lambda: leader.call("TALLY.ADD", "a", "x", 1).value == 1)
+
+    def test_a_follower_names_the_module_that_it_lacks_and_catches_up_with_it(self):
+        module = os.path.join(os.path.dirname(binary()), "test", "module", "tally.so")
+        self.start("--enable-debug-command", "yes", "--load-module", module, election_ms=300)
+        del self.follower.options[-2:]
+        self.restart(self.follower)
+        client = self.connect(self.leader, "TALLY.ADD a x 1", "BGREWRITEAOF")
+        self.follower.wait_log("restart this node with its peers' module tally")
+        self.until(lambda: b"aof_rewrite_in_progress:0" in ask(client, "INFO persistence"))
+        self.assertEqual(ask(client, "TALLY.ADD a x 2"), 3)
+        self.follower.end()
+        self.follower.start()
+        self.until(lambda: b"module tally" in (visit(self.follower, "HEALTH") or b""))
+        self.until(lambda: visit(self.leader, "SET k v", "WAIT 2 1000") == 2)   # it stores the log
+        self.restart(self.follower, "--load-module", module)
+        self.until(lambda: visit(self.follower, "READONLY", "TALLY.GET a x") == 3)
+        self.until(lambda: visit(self.follower, "DEBUG DIGEST") == visit(self.other, "DEBUG DIGEST"))
+
+    def test_a_build_with_other_commands_is_noticed(self):
+        module = pathlib.Path(os.path.dirname(binary()), "test", "module", "tally.so")
+        other = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "tally.so")
+        other.write_bytes(module.read_bytes().replace(b"TALLY.DEL", b"TALLY.REM"))
+        self.start("--load-module", module, election_ms=300)
+        self.assertNotIn(b"other-modules", visit(self.leader, "INFO replication"))
+        self.follower.options[-1] = other
+        self.restart(self.follower)
+        self.leader.wait_log(f"{self.follower.name} has other commands in the module tally")
+        self.until(lambda: b"other-modules" in visit(self.leader, "INFO replication"))
+        self.until(lambda: visit(self.follower, "TALLY.ADD a x 1") == 1)
 
 
 class Passwords(Case):
