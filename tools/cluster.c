@@ -208,7 +208,8 @@ static void nodes_print(const struct cluster *cluster)
         printf("%-*s  %-8s  %7s  %-5s  %10" PRId64 "  %6" PRId64 "  %s\n", width, node->name,
                node->is_connected ? state : "DOWN", duration_text(node->since_s, since),
                node->votes ? "yes" : "no", node->behind, node->lag_ms,
-               node->is_connected ? node->flags : "unreachable");
+               node->is_connected || strcmp(node->flags, "none") != 0 ? node->flags
+                                                                      : "unreachable");
     }
 }
 

@@ -162,7 +162,7 @@ static enum gf_order after_following(struct gf_office *office)
         office->heir = heir_find(office);
         office->since_ns = office->stopping_ns != 0 ? office->since_ns : now_ns(office);
     }
-    if (office->round.view.awaits_copy)
+    if (office->round.view.awaits_copy || gf_policy_may_have_rival(&office->round.view))
         return GF_ORDER_REPORT;
     return is_ready && office->heir == GF_NO_SEAT ? take_step(office) : GF_ORDER_REPORT;
 }
@@ -320,6 +320,8 @@ static enum gf_order decide(struct gf_office *office)
 
     if (is_in_office && !office->report.is_steady)
         return depose(office, "it has lost its majority");
+    if (is_in_office && office->round.view.yields_to_rival)
+        return depose(office, "a second database may take writes");
     if (is_in_office && office->report.is_stuck && office->round.view.lacks_disks)
         return depose(office, "no majority of disks takes its writes");
     if (office->report.standing.lacks_quorum &&

@@ -198,6 +198,29 @@ bool gf_policy_syncs_one_disk(const struct gf_view *view)
     return view->voters == 1u << view->self && gf_policy_wants_sync(view);
 }
 
+static bool has_most_seats(const struct gf_view *view)
+{
+    return (uint32_t)__builtin_popcount(seats_find(view, 0, 0)) > view->seats_count / 2;
+}
+
+bool gf_policy_yields_to_rival(const struct gf_view *view)
+{
+    for (uint32_t i = 0; i < view->seats_count; i++) {
+        if (view->seats[i].is_rival)
+            return !has_most_seats(view);
+    }
+    return false;
+}
+
+bool gf_policy_may_have_rival(const struct gf_view *view)
+{
+    for (uint32_t i = 0; i < view->seats_count; i++) {
+        if (view->seats[i].is_rival || view->seats[i].is_unasked)
+            return !has_most_seats(view);
+    }
+    return false;
+}
+
 uint32_t gf_policy_held_modules(const struct gf_view *view)
 {
     uint32_t lacked = 0;

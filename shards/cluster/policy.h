@@ -48,6 +48,12 @@ bool gf_policy_wants_sync(const struct gf_view *view);
 /* gf_policy_syncs_one_disk - `sync` is wanted, but this node alone is a majority. */
 bool gf_policy_syncs_one_disk(const struct gf_view *view);
 
+/* Of two clusters that CLUSTER RECOVER has split, at most one has a majority of the seats. Only
+ * that one may lead. Without such a majority:
+ * gf_policy_yields_to_rival - a rival is known. gf_policy_may_have_rival - or a seat is unasked. */
+bool gf_policy_yields_to_rival(const struct gf_view *view);
+bool gf_policy_may_have_rival(const struct gf_view *view);
+
 /* gf_policy_held_modules - a bit for each module that some node lacks, unless a majority is known
  * to have it. A follower breaks at the first entry that needs a module which it lacks. */
 uint32_t gf_policy_held_modules(const struct gf_view *view);

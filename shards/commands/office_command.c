@@ -18,7 +18,7 @@
 /* In election timeouts: */
 #define BEGIN_LIMIT 2u   /* for a follower to become fit, unless FAILOVER has a TIMEOUT */
 #define END_LIMIT 10u    /* for a change that has begun */
-#define RECOVER_DELAY 6u /* without a leader; a node that has just started finds its peers first */
+#define RECOVER_DELAY 6u /* since the start, and since the loss of a leader or a peer */
 
 struct errand {
     struct gf_fanout_command fanout; /* first */
@@ -339,6 +339,8 @@ static const char *why_not_recover(const struct gf_view *view, bool is_forced)
     for (uint32_t seat = 0; seat < view->seats_count; seat++) {
         const struct gf_node_status *status = &view->seats[seat].status;
 
+        if (view->seats[seat].is_rival)
+            return "another node has recovered already; empty this node's directory to join it";
         if (!view->seats[seat].connected)
             continue;
         if (status->flags & GF_NODE_LEADS)
@@ -360,6 +362,18 @@ static const char *why_not_recover(const struct gf_view *view, bool is_forced)
     return NULL;
 }
 
+/* A peer that has just gone may be restarting as the founder of a new cluster. */
+static uint64_t last_loss_ms(const struct gf_view *view)
+{
+    uint64_t last_ms = view->leader_since_ms;
+
+    for (uint32_t seat = 0; seat < view->seats_count; seat++) {
+        if (!view->seats[seat].connected && view->seats[seat].since_ms > last_ms)
+            last_ms = view->seats[seat].since_ms;
+    }
+    return last_ms;
+}
+
 static bool recover(struct gf_worker *worker, struct errand *errand)
 {
     uint64_t delay_ms = RECOVER_DELAY * worker->settings.cluster_election_timeout;
@@ -368,7 +382,7 @@ static bool recover(struct gf_worker *worker, struct errand *errand)
     if (why)
         return errand_end(errand, why);
     errand->failure = "the other nodes may still answer";
-    if (gf_core_now_ms(worker->core) < worker->view.leader_since_ms + delay_ms)
+    if (gf_core_now_ms(worker->core) < last_loss_ms(&worker->view) + delay_ms)
         return false;
     gf_peers_secede(worker);
     return errand_end(errand, atomic_load(&worker->server->restarts)

@@ -160,7 +160,7 @@ static void info_replicas(const struct gf_worker *worker, uint32_t replicas, str
     }
 }
 
-/* What is wrong with a connected node. The result ends with a zero byte. */
+/* What is wrong with a node, apart from being down. The result ends with a zero byte. */
 static struct gf_buf troubles_of(const struct gf_seat_view *node)
 {
     uint32_t flags = node->status.flags;
@@ -187,6 +187,8 @@ static struct gf_buf troubles_of(const struct gf_seat_view *node)
         if (words[i])
             gf_buf_add_text(&text, words[i]);
     }
+    if (node->is_rival)
+        gf_buf_add_text(&text, "rival");
     gf_buf_add(&text, text.size > 0 ? GF_BYTES("\0") : GF_BYTES("none\0"));
     return text;
 }
@@ -260,6 +262,8 @@ static const char *why_not_ready(const struct gf_worker *worker)
 
     if (atomic_load(&worker->server->stopping) != 0)
         return "is stopping";
+    if (view->yields_to_rival)
+        return "has met a second database that a recovery has made: see its log";
     if (view->awaits_copy)
         return "waits for a second node to copy its data";
     if (view->leader == GF_NO_SEAT)

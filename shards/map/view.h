@@ -70,6 +70,8 @@ struct gf_seat_view {
     uint8_t links;             /* a bit for each other seat that it is connected to */
     bool connected;            /* true for this node itself */
     bool contested;            /* another member is connected to another id in this seat */
+    bool is_rival;             /* it was last heard in another cluster with this one's data */
+    bool is_unasked;           /* no call to it has ended yet, so it may be a rival */
     uint32_t lacked_modules;   /* a bit for each of this node's plugins that it lacks */
     uint64_t id;               /* 0: never seen */
     uint64_t since_ms;         /* Unix time when `connected` last changed */
@@ -91,6 +93,7 @@ struct gf_view {
     bool readable;            /* a follower's data is whole, and committed          */
     bool has_quorum;          /* the connected nodes are enough for this one to lead */
     bool awaits_copy;         /* it alone has a vote, and must not lead for `sync` */
+    bool yields_to_rival;     /* a rival is known, and this side must not lead */
     bool serves_sync;         /* fixed when this node takes office */
     bool throttled;           /* no follower keeps up: writes wait                  */
     bool lacks_disks;         /* no majority can write: data may not grow           */

@@ -29,6 +29,7 @@ void gf_card_init(struct gf_card *card, const struct gf_peers *peers, int handle
         .core = peers->core->id,
         .core_ports_first = server->core_ports_first,
         .membership = gf_peers_membership(peers),
+        .knows_leader = peers->worker->view.leader != GF_NO_SEAT,
         .modules = gf_module_list_of(peers->worker->plugins),
     };
     driver->ops->addresses(driver, handle, &local, &remote);
@@ -75,6 +76,18 @@ enum gf_refusal gf_card_judge(const struct gf_card *card, const struct gf_peers 
     if (!has_common_version(card, peers))
         return GF_REFUSAL_OTHER_VERSION;
     return own->charter.seat == other->charter.seat ? GF_REFUSAL_OTHER_SEAT : GF_REFUSAL_NONE;
+}
+
+/* The survivors that a recovery has left behind are no rivals, unless they elect a leader. */
+bool gf_card_is_of_rival(const struct gf_card *card, const struct gf_peers *peers)
+{
+    const struct gf_membership *own = &peers->identity->membership;
+    const struct gf_membership *other = &card->membership;
+
+    return gf_card_judge(card, peers) == GF_REFUSAL_OTHER_CLUSTER &&
+           other->hash_seed == own->hash_seed && other->list.count == own->list.count &&
+           other->charter.seat != own->charter.seat &&
+           (other->recoveries >= own->recoveries || card->knows_leader);
 }
 
 static const char *const reasons[GF_REFUSALS_COUNT] = {

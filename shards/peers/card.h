@@ -10,6 +10,10 @@ void gf_card_init(struct gf_card *card, const struct gf_peers *peers, int handle
 /* gf_card_judge - whether the two nodes belong together. Both sides come to the same result. */
 enum gf_refusal gf_card_judge(const struct gf_card *card, const struct gf_peers *peers);
 
+/* gf_card_is_of_rival - CLUSTER RECOVER has split that node's cluster from this one, and that
+ * cluster may take writes. */
+bool gf_card_is_of_rival(const struct gf_card *card, const struct gf_peers *peers);
+
 /* gf_card_explain - a refusal by either side, for people. `card` is that of the other node. */
 const char *gf_card_explain(const struct gf_card *card, enum gf_refusal refusal,
                             char text[GF_PEER_WHY_MAX]);

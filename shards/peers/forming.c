@@ -69,6 +69,7 @@ bool gf_forming_secede(struct gf_peers *peers)
     gf_membership_found(&next, peers->core->driver);
     next.charter.alone = true;
     next.charter.has_grown = false;
+    next.recoveries++;
     return restart_as(peers, &next, GF_LOG_WARNING, "this node goes on alone, as the new");
 }
 

@@ -5,6 +5,7 @@
 #include "shards/peers/host.h"
 
 #define HEADER_SIZE 3
+#define LED_LINE "led 1\n"
 #define BODY_MAX 4096                /* some of it is room for later releases */
 #define TIME_MAX_US (UINT64_MAX / 4) /* sums of times do not overflow */
 
@@ -161,6 +162,8 @@ int gf_card_parse(struct gf_card *card, const struct gf_frame *frame,
         return GF_EINVAL;
     if (card->core >= card->cores || card->cores > card->membership.partitions)
         return GF_EINVAL;
+    card->knows_leader =
+        memmem(reader.rest.data, reader.rest.size, "\n" LED_LINE, strlen("\n" LED_LINE)) != NULL;
     card->modules = gf_module_list_parse(reader.rest);
     return GF_OK;
 }
@@ -184,6 +187,8 @@ void gf_card_put(struct gf_chain *out, enum gf_frame_kind kind, const struct gf_
     put_number(&writer, 2, card->core_ports_first);
     put_host(&writer, card->ip);
     put_bytes(&writer, gf_membership_format(&card->membership, text));
+    if (card->knows_leader)
+        put_bytes(&writer, GF_BYTES(LED_LINE));
     put_bytes(&writer, gf_module_list_format(&card->modules, modules));
     card_prove(&(struct gf_frame){.kind = kind, .body = written(&writer)}, key, nonces,
                writer.data);

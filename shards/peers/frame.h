@@ -81,6 +81,7 @@ struct gf_card {
     uint16_t core_ports_first;
     char ip[GF_ADDRESS_TEXT_MAX]; /* of its end of this connection, if it listens there; or empty */
     struct gf_membership membership;
+    bool knows_leader; /* the line "led 1" */
     struct gf_module_list modules;
 };
 

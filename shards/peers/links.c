@@ -260,6 +260,8 @@ static void peer_connect(struct gf_peer *peer, const struct gf_card *card, struc
     gf_wire_own(wire, &peer_hooks, peer);
     peer->wire = wire;
     peer->contested_ns = 0;
+    peer->view.is_rival = false;
+    peer->view.is_unasked = false;
     peer->has_data = !gf_membership_is_empty(&card->membership);
     peer->view.id = card->membership.charter.id;
     peer->view.version = peer->is_member ? card->membership.version : 0;
@@ -275,17 +277,35 @@ static void peer_connect(struct gf_peer *peer, const struct gf_card *card, struc
     gf_links_pulse(links);
 }
 
+/* Only a link to that seat ends the note. A rival that falls silent may still take writes. */
+void gf_links_note_rival(struct gf_links *links, const struct gf_card *card)
+{
+    struct gf_peer *peer = &links->seats[card->membership.charter.seat];
+
+    if (!gf_card_is_of_rival(card, links->peers) || peer->wire || peer->view.is_rival)
+        return;
+    peer->view.is_rival = true;
+    gf_log_line(GF_LOG_WARNING,
+                "cluster: THERE ARE TWO DATABASES: a recovery has split %s from this cluster. Stop "
+                "the nodes whose data is not wanted, and start them with empty directories",
+                name_of(peer));
+    tell_office(links);
+}
+
 static void peer_call_done(void *owner, const struct gf_call_result *result)
 {
     struct gf_peer *peer = owner;
     const struct gf_peers *peers = peer->links->peers;
 
     peer->call = NULL;
+    peer->view.is_unasked = false;
     if (!result->why) {
         peer->is_called = true;
         peer_connect(peer, result->card, result->wire);
         return;
     }
+    if (result->card)
+        gf_links_note_rival(peer->links, result->card);
     if (result->lasts)
         peer->call_ns = peers->core->now_ns + REFUSED_REST_NS;
     if (result->lasts && strcmp(peer->why, result->why) != 0)
@@ -487,6 +507,7 @@ struct gf_links *gf_links_create(struct gf_peers *peers, struct gf_op *changed)
         peer->view.port = gf_peers_name(peers, seat)->port;
         peer->view.since_ms = gf_core_now_ms(peers->core);
         peer->view.status.first_leader = GF_NO_SEAT;
+        peer->view.is_unasked = seat != peers->charter->seat;
     }
     own->connected = true;
     own->id = peers->charter->id;

@@ -73,5 +73,8 @@ const char *gf_links_public_ip(const struct gf_links *links, uint32_t seat);
 enum gf_refusal gf_links_judge(const struct gf_links *links, const struct gf_card *card);
 void gf_links_accept(struct gf_links *links, const struct gf_card *card, struct gf_wire *wire);
 
+/* gf_links_note_rival - a handshake with this node was refused. See gf_card_is_of_rival. */
+void gf_links_note_rival(struct gf_links *links, const struct gf_card *card);
+
 /* gf_links_close - for good; fine to say again. */
 void gf_links_close(struct gf_links *links);

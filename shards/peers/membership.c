@@ -9,8 +9,6 @@
 #include "shards/log/datadir.h"
 #include "shards/settings/settings.h"
 
-#define GROWN "grown 1\n"
-
 struct lines {
     struct gf_bytes rest;
     bool failed;
@@ -38,6 +36,18 @@ static uint64_t take_number(struct lines *lines, const char *name, uint64_t min,
 
     if (!gf_bytes_parse_u64(take_line(lines, name), &value) || value < min || value > max)
         lines->failed = true;
+    return value;
+}
+
+/* 0 if the next line has another name. */
+static uint64_t take_optional(struct lines *lines, const char *name)
+{
+    struct lines ahead = {.rest = lines->rest};
+    uint64_t value = take_number(&ahead, name, 0, UINT64_MAX);
+
+    if (ahead.failed)
+        return 0;
+    lines->rest = ahead.rest;
     return value;
 }
 
@@ -79,8 +89,8 @@ bool gf_membership_parse(struct gf_membership *membership, struct gf_bytes text)
     membership->is_stale = take_number(&lines, "stale", 0, 1);
     if (gf_peer_list_parse(&membership->list, take_line(&lines, "peers"), 0))
         return false;
-    charter->has_grown =
-        lines.rest.size >= strlen(GROWN) && !memcmp(lines.rest.data, GROWN, strlen(GROWN));
+    charter->has_grown = take_optional(&lines, "grown");
+    membership->recoveries = take_optional(&lines, "recoveries");
     charter->seats_count = membership->list.count;
     charter->seat = gf_seat_of(charter->id);
     return !lines.failed && charter_is_valid(charter) &&
@@ -110,8 +120,11 @@ struct gf_bytes gf_membership_format(const struct gf_membership *membership,
     size = put_number(text, size, "alone", charter->alone);
     size = put_number(text, size, "stale", membership->is_stale);
     gf_peer_list_format(&membership->list, list);
-    size += (size_t)snprintf(text + size, GF_MEMBERSHIP_TEXT_MAX - size, "peers %s\n%s", list,
-                             charter->has_grown ? GROWN : "");
+    size += (size_t)snprintf(text + size, GF_MEMBERSHIP_TEXT_MAX - size, "peers %s\n", list);
+    if (charter->has_grown)
+        size = put_number(text, size, "grown", 1);
+    if (membership->recoveries > 0)
+        size = put_number(text, size, "recoveries", membership->recoveries);
     GF_ASSERT(size < GF_MEMBERSHIP_TEXT_MAX);
     return (struct gf_bytes){.data = text, .size = size};
 }

@@ -12,6 +12,7 @@
  *     stale 0
  *     peers a:6379,b:6379,c:6379
  *     grown 1                         only in a cluster that began with a single node's data
+ *     recoveries 1                    only in a cluster that CLUSTER RECOVER has founded
  *
  * A later release may only add lines at the end. They are passed over, and lost at the next write.
  *
@@ -31,7 +32,8 @@ struct gf_membership {
     uint64_t hash_seed;
     uint64_t partitions;
     uint64_t databases;
-    bool is_stale; /* the logs belong to an earlier id: the next start sets them aside */
+    uint64_t recoveries; /* that this cluster descends from; they all keep the hash seed */
+    bool is_stale;       /* the logs belong to an earlier id: the next start sets them aside */
     struct gf_peer_list list;
 };
 

@@ -37,6 +37,8 @@ static void refuse(struct gf_peers *peers, const struct gf_visit *visit, enum gf
         gf_incident_log(peers->worker, GF_INCIDENT_REFUSED, "cluster: %s at %s is refused: %s",
                         other->list.seats[other->charter.seat].text, visit->ip,
                         gf_card_explain(&visit->card, refusal, text));
+    if (refusal == GF_REFUSAL_OTHER_CLUSTER && peers->links)
+        gf_links_note_rival(peers->links, &visit->card);
     put_answer(peers, visit, refusal, gf_wire_out(wire));
     gf_wire_finish(wire);
 }
@@ -65,9 +67,11 @@ static enum gf_refusal purpose_judge(const struct gf_peers *peers, const struct 
 static void welcome_here(struct gf_peers *peers, const struct gf_visit *visit)
 {
     const struct gf_card *card = &visit->card;
-    enum gf_refusal refusal = purpose_judge(peers, card);
+    enum gf_refusal refusal = gf_card_judge(card, peers);
     struct gf_wire *wire;
 
+    if (refusal == GF_REFUSAL_NONE)
+        refusal = purpose_judge(peers, card);
     if (refusal != GF_REFUSAL_NONE) {
         refuse(peers, visit, refusal);
         return;
@@ -121,7 +125,9 @@ void gf_welcome(struct gf_peers *peers, const struct gf_visit *visit)
     enum gf_refusal refusal = gf_card_judge(&visit->card, peers);
     uint16_t core = intent->purpose == GF_PURPOSE_LANE ? intent->core : 0;
 
-    if (refusal != GF_REFUSAL_NONE)
+    if (refusal == GF_REFUSAL_OTHER_CLUSTER && peers->core->id != 0)
+        transfer_start(peers, visit, 0); /* it may come from a rival */
+    else if (refusal != GF_REFUSAL_NONE)
         refuse(peers, visit, refusal);
     else if (intent->seat != peers->charter->seat)
         refuse(peers, visit, GF_REFUSAL_OTHER_SEAT);

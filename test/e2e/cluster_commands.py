@@ -286,6 +286,68 @@ class LostMajority(Case):
         self.check_tool(0, "empty their", survivor, "recover", "--yes")
         self.assertEqual(ask(self.cluster.wait_leader(), "GET a"), b"1")
 
+    def stop_all(self, size):
+        self.cluster = self.enterContext(Cluster(size=size, cores=2, election_ms=200))
+        self.cluster.wait_ready()
+        self.wait(lambda: ask(self.cluster[0], "SET a old") == OK)
+        for node in self.cluster:
+            with node.client() as client:
+                ask(client, "READONLY")
+                self.wait(lambda: ask(client, "GET a") == b"old")
+        for node in self.cluster:
+            node.kill()
+
+    def start(self, *nodes):
+        for node in nodes:
+            node.start()
+            node.wait_log("this node has a vote")
+
+    def recover(self, node, value):
+        self.wait(lambda: ask(node, RECOVER + " FORCE") == OK)
+        self.wait(node.leads)
+        self.assertEqual(ask(node, f"SET a {value}"), OK)
+
+    def check_yields(self, node):
+        node.wait_log("THERE ARE TWO DATABASES")
+        self.wait(lambda: b"second database" in ask(node, "HEALTH"))
+        self.wait(lambda: not node.leads())
+        self.assertRegex(ask(node, "SET a late"), b"^(CLUSTERDOWN|LOADING)")
+
+    def test_only_one_of_two_survivors_recovers(self):
+        self.stop_all(5)
+        first, second = self.cluster[:2]
+        self.start(first, second)
+        self.recover(first, "first")
+        self.assertIn(b"recovered already", ask(second, RECOVER + " FORCE"))
+        self.check_tool(4, f"{first.name} +DOWN .* rival", second)
+        self.assertEqual(ask(first, "GET a"), b"first")
+
+    def test_two_recovered_nodes_that_meet_wait_for_the_operator(self):
+        self.stop_all(3)
+        first, second, _ = self.cluster
+        self.start(first)
+        self.recover(first, "first")
+        first.kill()
+        self.start(second)
+        self.recover(second, "second")
+        first.start()
+        self.check_yields(first)
+        self.check_yields(second)
+        self.assertNotIn("this node leads", first.log())
+        first.kill()
+        first.wipe()
+        first.start()
+        self.assertEqual(ask(self.cluster.wait_leader(), "GET a"), b"second")
+
+    def test_a_recovered_node_yields_to_the_majority_that_returns(self):
+        self.stop_all(3)
+        alone, *others = self.cluster
+        self.start(alone)
+        self.recover(alone, "alone")
+        self.start(*others)
+        self.check_yields(alone)
+        self.assertEqual(ask(self.cluster.wait_leader(), "GET a"), b"old")
+
     def test_the_last_node_founds_a_new_cluster(self):
         self.cluster = self.enterContext(Cluster("--cluster-enabled", "yes", election_ms=500,
                                                  start=False))
