@@ -35,6 +35,7 @@ static const struct gf_request_hooks request_hooks = {
     .script_run = gf_scripts_row_run,
     .script = gf_scripts_dispatch,
     .script_exec = gf_scripts_exec,
+    .script_is_missing = gf_scripts_is_missing,
     .gate = gf_gate_admit,
     .tunnel = gf_tunnel_request,
 };

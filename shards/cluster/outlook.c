@@ -142,6 +142,7 @@ void gf_outlook_renew(struct gf_worker *worker, struct gf_view *view,
     view->yields_to_rival = gf_policy_yields_to_rival(view);
     view->held_modules = gf_policy_held_modules(view);
     view->version = version_of(worker, view);
+    view->has_followed |= report->clock_ms != 0;
     view->readable = !(status.flags & (GF_NODE_LOADING | GF_NODE_BROKEN));
     view->throttled = view->role == GF_ROLE_LEADER && gf_policy_throttles(view);
     view->lacks_disks = view->role == GF_ROLE_LEADER && gf_policy_lacks_disks(view);

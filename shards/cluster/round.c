@@ -1,6 +1,7 @@
 /* What a core does on the office's orders. See round.h. */
 #include "shards/cluster/round.h"
 
+#include "shards/catalog/script_record.h"
 #include "shards/cluster/node.h"
 #include "shards/cluster/sentinel_events.h"
 #include "shards/forward/gate.h"
@@ -48,6 +49,7 @@ static void abandon(struct gf_worker *worker, struct gf_round_core *core)
 static void writing_stop(struct gf_worker *worker)
 {
     gf_heat_tick(worker);
+    gf_script_record_catch_up(worker);
     gf_promise_end(worker);
     gf_durable_end(worker);
     worker->durable.sync = false;

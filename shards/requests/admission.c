@@ -315,13 +315,34 @@ static enum gf_admission_verdict check_version(struct gf_admission *a)
     return GF_ADMIT_REFUSE;
 }
 
+/* An earlier leader may have had a script that it could not log (catalog/script_record.h). Without
+ * that script, half of the transaction would run. The connection is closed, because some clients
+ * send the text of a script only once on each connection. */
+static enum gf_admission_verdict check_scripts(struct gf_admission *a)
+{
+    const struct gf_transaction *transaction = a->conn->transaction;
+
+    if (!transaction || !transaction->has_scripts || transaction->broken ||
+        !a->worker->view.has_followed || !leads(a) || !gf_transaction_is_exec(a->command) ||
+        !a->worker->request_hooks->script_is_missing(a->conn))
+        return GF_ADMIT_GO;
+    if (a->conn->requests_count > 0) {
+        gf_conn_drain(a->conn); /* an earlier request may add the script */
+        return GF_ADMIT_LATER;
+    }
+    gf_reply_error(a->reply, GF_MSG_NO_SCRIPT);
+    gf_conn_log(a->conn, GF_INCIDENT_CLOSED, "closed: its transaction needs an unknown script");
+    gf_conn_close(a->conn, true);
+    return GF_ADMIT_REFUSE;
+}
+
 static enum gf_admission_verdict checks_run(struct gf_admission *a)
 {
     static enum gf_admission_verdict (*const checks[])(struct gf_admission *) = {
-        check_debug,         check_sentinel, check_known,   check_arity,
-        check_authenticated, check_cluster,  check_loading, check_subscribed,
-        check_transaction,   check_wait,     check_gate,    check_version,
-        check_disk,          check_paused,   check_memory,  check_monitoring,
+        check_debug,      check_sentinel, check_known,      check_arity,       check_authenticated,
+        check_cluster,    check_loading,  check_subscribed, check_transaction, check_wait,
+        check_gate,       check_version,  check_disk,       check_paused,      check_memory,
+        check_monitoring, check_scripts,
     };
 
     for (size_t i = 0; i < GF_COUNT(checks); i++) {

@@ -36,6 +36,8 @@ struct gf_request_hooks {
                    const struct gf_bytes *words, uint32_t count);
     /* Starts an EXEC that has one of them among its commands. */
     void (*script_exec)(struct gf_request *request);
+    /* Whether such an EXEC would meet an EVALSHA that gets NOSCRIPT. */
+    bool (*script_is_missing)(const struct gf_conn *conn);
     /* Decides which node runs a request. Called only with GF_ATTENTION_GATE. */
     enum gf_admission_verdict (*gate)(const struct gf_admission *a);
     /* Runs a peer's request that is no command. false: it is unknown. */

@@ -10,7 +10,7 @@
 
 #define TAGGED_SHIFT 8
 
-static enum gf_program_source source_of(const struct gf_command *command)
+enum gf_program_source gf_eval_source_of(const struct gf_command *command)
 {
     if (command->name[0] == 'F')
         return GF_PROGRAM_BY_NAME;
@@ -76,7 +76,7 @@ static struct gf_program *program_find(struct gf_worker *worker, const struct gf
 
 bool gf_eval_open(const struct gf_conn *conn, struct gf_eval *script, struct gf_reply *reply)
 {
-    enum gf_program_source source = source_of(script->command);
+    enum gf_program_source source = gf_eval_source_of(script->command);
     enum gf_message_id error = keys_count_read(script, source);
     const struct gf_bytes *words = script->words;
 

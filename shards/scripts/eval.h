@@ -52,6 +52,8 @@ struct gf_eval_run {
     struct gf_call_reply *call_reply;
 };
 
+enum gf_program_source gf_eval_source_of(const struct gf_command *command);
+
 /* gf_eval_open - check the words, and find the program. false: `reply` has the error. */
 bool gf_eval_open(const struct gf_conn *conn, struct gf_eval *script, struct gf_reply *reply);
 

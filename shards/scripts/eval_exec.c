@@ -3,6 +3,8 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "modules/row.h"
+#include "shards/catalog/caseless.h"
+#include "shards/catalog/catalog.h"
 #include "shards/clients/slow_event.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/plan.h"
@@ -112,6 +114,57 @@ static enum gf_hold_verdict exec_run(struct gf_batch *batch, struct gf_job *job)
     }
     transaction->duration_ns = gf_slice_duration_ns(hold->worker, &hold->slice) - before_ns;
     return GF_HOLD_GO;
+}
+
+/* ---- missing scripts ----------------------------------------------------------------------- */
+
+/* The texts that a transaction adds to the cache. The limit keeps the search linear. */
+struct new_scripts {
+    uint32_t count;
+    char shas[64][GF_SHA_TEXT_SIZE];
+};
+
+static bool sha_is_known(const struct gf_worker *worker, const struct new_scripts *added,
+                         struct gf_bytes sha)
+{
+    for (uint32_t i = 0; i < added->count; i++) {
+        if (gf_caseless_equal(sha, (struct gf_bytes){added->shas[i], GF_SHA_TEXT_SIZE}))
+            return true;
+    }
+    return gf_script_cache_find_sha(&worker->catalog->scripts, sha) != NULL;
+}
+
+/* Of EVAL and SCRIPT LOAD; otherwise NULL. */
+static const struct gf_bytes *text_of(const struct gf_queued *queued)
+{
+    if (is_script(queued))
+        return gf_eval_source_of(queued->command) == GF_PROGRAM_BY_TEXT ? &queued->words[1] : NULL;
+    return gf_bytes_is(queued->words[0], "SCRIPT") && gf_bytes_is(queued->words[1], "LOAD")
+               ? &queued->words[2]
+               : NULL;
+}
+
+bool gf_scripts_is_missing(const struct gf_conn *conn)
+{
+    const struct gf_transaction *transaction = conn->transaction;
+    struct new_scripts added = {0};
+
+    for (uint32_t i = 0; i < transaction->commands_count && added.count < GF_COUNT(added.shas);
+         i++) {
+        const struct gf_queued *queued = &transaction->commands[i];
+        const struct gf_bytes *text = text_of(queued);
+        char *sha = added.shas[added.count];
+
+        if (text) {
+            gf_lua_sha(*text, sha);
+            added.count +=
+                !sha_is_known(conn->worker, &added, (struct gf_bytes){sha, GF_SHA_TEXT_SIZE});
+        } else if (is_script(queued) && gf_eval_source_of(queued->command) == GF_PROGRAM_BY_SHA &&
+                   !sha_is_known(conn->worker, &added, queued->words[1])) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* ---- the start ----------------------------------------------------------------------------- */

@@ -60,6 +60,10 @@ bool gf_scripts_dispatch(struct gf_conn *conn, const struct gf_command *command,
 /* gf_scripts_exec - start the request of an EXEC that has a script among its commands. */
 void gf_scripts_exec(struct gf_request *request);
 
+/* gf_scripts_is_missing - the connection's transaction has an EVALSHA whose script is neither
+ * cached nor added by an earlier command of it. */
+bool gf_scripts_is_missing(const struct gf_conn *conn);
+
 /* What a session command must know if a script calls it. */
 struct gf_script_caller {
     uint64_t now_us; /* the time of day, which stands still during a script */
