@@ -163,8 +163,8 @@ struct gf_driver_ops {
 
     /* Files, whole, at start-up and on an operator's command only (they block): the config file,
      * and what a data directory says about itself. file_read gives a gf_alloc'd block of kind
-     * OTHER. file_replace writes a new file beside the old one with the same permissions, syncs it,
-     * renames it over, and syncs the directory: the old or the new, never half. */
+     * OTHER. file_replace writes a new file beside the old one with the same permissions (or
+     * 0600), syncs it, renames it over, and syncs the directory: the old or the new, never half. */
     int (*file_read)(struct gf_driver *driver, const char *path, char **ret_data, size_t *ret_size);
     int (*file_replace)(struct gf_driver *driver, const char *path, struct gf_bytes content);
 

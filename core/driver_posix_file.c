@@ -16,7 +16,7 @@
 
 #define NS_PER_S 1000000000ull
 #define NS_PER_US 1000ull
-#define FILE_MODE 0644           /* of a file that was not there before */
+#define FILE_MODE 0600           /* of a new file: it may hold a password */
 #define FILE_SIZE_MAX (1u << 30) /* of a file that is read whole */
 
 static uint64_t clock_read_ns(clockid_t clock)

@@ -3,6 +3,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
@@ -19,6 +20,7 @@
 #include "shards/server.h"
 
 #define MISTAKES_SIZE 32768 /* some 200 wrong options */
+#define PIDFILE_MODE 0644   /* monitors of other users read it */
 
 /* Debug and sanitizer builds free every key at the end, so that leaks show. */
 #if defined(GF_VERIFY_ENABLED) || defined(__SANITIZE_ADDRESS__)
@@ -116,7 +118,9 @@ static void write_pidfile(struct start *start)
     error = start->driver->ops->file_replace(start->driver, start->pidfile,
                                              (struct gf_bytes){.data = text, .size = size});
     start->has_pidfile = error == GF_OK;
-    if (error != GF_OK)
+    if (error == GF_OK)
+        (void)chmod(start->pidfile, PIDFILE_MODE); /* the server runs without it, too */
+    else
         gf_log_line(GF_LOG_WARNING, "cannot write the pidfile %s: %s", start->pidfile,
                     gf_error_text(error));
 }

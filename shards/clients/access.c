@@ -159,19 +159,6 @@ bool gf_access_is_spreading(const struct gf_worker *worker)
     return false;
 }
 
-/* file_open makes a file that only its owner can read, and file_replace keeps that. */
-static int write_private(struct gf_driver *driver, const char *path, const struct gf_buf *content)
-{
-    int handle = driver->ops->file_open(driver, path, GF_FILE_WRITE | GF_FILE_CREATE);
-
-    if (handle >= 0)
-        driver->ops->file_close(driver, handle);
-    else if (handle != GF_EEXIST)
-        return handle;
-    return driver->ops->file_replace(
-        driver, path, (struct gf_bytes){.data = content->data, .size = content->size});
-}
-
 void gf_access_store(struct gf_worker *worker)
 {
     struct gf_driver *driver = worker->core->driver;
@@ -183,7 +170,9 @@ void gf_access_store(struct gf_worker *worker)
     if (digest == worker->access.stored)
         return;
     content = content_of(worker);
-    error = write_private(driver, path_of(&worker->settings, path), &content);
+    error =
+        driver->ops->file_replace(driver, path_of(&worker->settings, path),
+                                  (struct gf_bytes){.data = content.data, .size = content.size});
     gf_buf_deinit(&content);
     if (error == GF_OK)
         worker->access.stored = digest;

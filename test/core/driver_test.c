@@ -695,7 +695,7 @@ DRIVER_TEST(keeps_a_replaced_files_permissions)
     unlink(path);
     cr_assert_eq(world.a->ops->file_replace(world.a, path, GF_BYTES("a\n")), GF_OK);
     cr_assert_eq(stat(path, &state), 0);
-    cr_expect_eq(state.st_mode & 07777 & ~0644u, 0); /* a new one: whatever the umask leaves */
+    cr_expect_eq(state.st_mode & 07777, 0600, "a new file is private");
     unlink(path);
 }
 

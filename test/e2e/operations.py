@@ -377,6 +377,18 @@ class Starting(unittest.TestCase):
             self.refused("include each other", write("self.conf", f"include {directory}/self.conf"))
             self.refused("line 1: cannot read /no/such", write("no.conf", "include /no/such"))
 
+    def test_a_config_file_that_is_made_again_is_private(self):
+        self.needs_gofish()
+        with tempfile.TemporaryDirectory() as directory:
+            path = os.path.join(directory, "redis.conf")
+            with open(path, "w", encoding="ascii") as file:
+                file.write("requirepass word\n")
+            with start_server("--config", path) as server, server.client() as client:
+                os.remove(path)
+                self.assertEqual(client.pipeline([("AUTH", "word"), ("CONFIG", "REWRITE")]),
+                                 [resp.OK, resp.OK])
+            self.assertEqual(os.stat(path).st_mode & 0o777, 0o600)
+
     def test_commands_that_are_switched_off(self):
         """As charts of Redis do by default. What they did before is still in the log."""
         self.needs_gofish()
@@ -438,6 +450,7 @@ class Starting(unittest.TestCase):
             with open(pidfile, encoding="ascii") as file:
                 pid = int(file.read())
             try:
+                self.assertEqual(os.stat(pidfile).st_mode & 0o777, 0o644)
                 with resp.Client(port) as client:
                     self.assertEqual(client.call("PING"), resp.PONG)
                 # A panic would be seen.
