@@ -148,6 +148,10 @@ static int server_check(struct gf_server *server, struct gf_driver *driver, char
         snprintf(ret_why, why_size, "second-password: it needs requirepass");
         return GF_EINVAL;
     }
+    if (settings->sentinel_second_password[0] && !settings->sentinel_password[0]) {
+        snprintf(ret_why, why_size, "sentinel-second-password: it needs sentinel-password");
+        return GF_EINVAL;
+    }
     if (gf_cluster_check_ports(settings, cores, ret_why, why_size) != GF_OK)
         return GF_EINVAL;
     if (gf_footprint_check(settings, cores, ret_why, why_size) != GF_OK)

@@ -45,7 +45,8 @@ bool gf_auth_check(struct gf_conn *conn, struct gf_bytes user, struct gf_bytes p
 {
     struct gf_worker *worker = conn->worker;
     const char *wanted = password_of(worker, &conn->session);
-    const char *second = conn->session.on_sentinel_port ? "" : worker->settings.second_password;
+    const char *second = conn->session.on_sentinel_port ? worker->settings.sentinel_second_password
+                                                        : worker->settings.second_password;
     bool right = !wanted[0] || password_is(password, wanted);
 
     right |= second[0] && password_is(password, second);

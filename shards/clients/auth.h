@@ -1,5 +1,5 @@
 /* Authentication, and access to restricted commands. There is one user, "default". Its password is
- * the option `requirepass` or `second-password`, and `sentinel-password` on the Sentinel's port.
+ * the option `requirepass` or `second-password`. The Sentinel's port has two options of its own.
  * Without a password, every client starts authenticated.
  */
 #pragma once

@@ -9,9 +9,9 @@
 
 /* What others must not see, whether it can be set here or not. */
 static const char *const secrets[] = {
-    "requirepass",      "second-password",   "sentinel-password",        "masterauth",
-    "masteruser",       "tls-key-file-pass", "tls-client-key-file-pass", "user",
-    "renamed-commands", "loadmodule",
+    "requirepass", "second-password",  "sentinel-password", "sentinel-second-password",
+    "masterauth",  "masteruser",       "tls-key-file-pass", "tls-client-key-file-pass",
+    "user",        "renamed-commands", "loadmodule",
 };
 
 bool gf_settings_is_secret(const struct gf_option *row)

@@ -146,18 +146,23 @@ class OpenSentinel(Case):
 
 
 class SentinelWithPassword(Case):
-    options = ("--sentinel-password", "watch")
+    options = ("--sentinel-password", "watch", "--sentinel-second-password", "next")
 
     def test_only_its_own_password_opens_it(self):
         client = self.connect(self.follower, SENTINEL)
         admin = self.connect(self.follower, 0, "CONFIG SET requirepass data")
         self.assertRegex(ask(client, "AUTH data"), b"^WRONGPASS")
-        self.assertRegex(ask(self.connect(self.follower, 0), "AUTH watch"), b"^WRONGPASS")
+        for line in "AUTH watch", "AUTH next":
+            self.assertRegex(ask(self.connect(self.follower, 0), line), b"^WRONGPASS")
         self.assertEqual(plain(admin.call("CONFIG", "SET", "requirepass", "")), OK)
         self.assertRegex(ask(client, "SENTINEL MASTERS"), b"^NOAUTH")
         self.assertEqual(ask(client, "HELLO 3 AUTH default watch")[b"mode"], b"sentinel")
         ask(client, "RESET")
         self.assertRegex(ask(client, "PING"), b"^NOAUTH")
+
+    def test_a_second_password_opens_it_too(self):
+        client = self.connect(self.follower, SENTINEL, "AUTH next", "SENTINEL MASTERS")
+        self.assertRegex(ask(client, "AUTH other"), b"^WRONGPASS")
 
     def test_it_orders_a_failover(self):
         client = self.connect(self.follower, SENTINEL, "AUTH watch")

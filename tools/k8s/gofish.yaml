@@ -20,6 +20,7 @@ stringData:
   password: "change-this-password"
   second-password: ""
   sentinel-password: ""
+  sentinel-second-password: ""
 ---
 # Gives each pod a name. The nodes must find each other before any of them is ready.
 apiVersion: v1
@@ -113,6 +114,9 @@ spec:
             - name: GOFISH_SENTINEL_PASSWORD
               valueFrom:
                 secretKeyRef: {name: gofish, key: sentinel-password, optional: true}
+            - name: GOFISH_SENTINEL_SECOND_PASSWORD
+              valueFrom:
+                secretKeyRef: {name: gofish, key: sentinel-second-password, optional: true}
             - name: REDISCLI_AUTH # for gofish-cluster
               value: $(GOFISH_REQUIREPASS)
           ports:

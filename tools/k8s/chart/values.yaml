@@ -12,8 +12,9 @@ clusterSecret: ""
 secondPassword: ""
 # For port 26379. Empty = none, which is what many Sentinel clients expect.
 sentinelPassword: ""
-# Instead of all four: the name of your own Secret, with the keys `password` and `cluster-secret`,
-# and optionally `second-password` and `sentinel-password`.
+sentinelSecondPassword: ""
+# Instead of all five: the name of your own Secret, with the keys `password` and `cluster-secret`,
+# and optionally `second-password`, `sentinel-password` and `sentinel-second-password`.
 existingSecret: ""
 
 # Any options of docs/options.md. Put "yes", "no" and numbers in quotes.

@@ -10,6 +10,7 @@ same for every template that asks. */}}
         "password" (coalesce .Values.password $old.password (randAlphaNum 32) | toString)
         "second-password" (.Values.secondPassword | default "" | toString)
         "sentinel-password" (.Values.sentinelPassword | default "" | toString)
+        "sentinel-second-password" (.Values.sentinelSecondPassword | default "" | toString)
         "cluster-secret" (coalesce .Values.clusterSecret (get $old "cluster-secret") (randAlphaNum 32) | toString) }}
   {{- $before := compact (list $old.password (get $old "second-password")) }}
   {{- if and $before (not (has $new.password $before)) (not (has (get $new "second-password") $before)) }}

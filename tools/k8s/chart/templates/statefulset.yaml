@@ -88,6 +88,9 @@ spec:
             - name: GOFISH_SENTINEL_PASSWORD
               valueFrom:
                 secretKeyRef: {name: {{ $secret }}, key: sentinel-password, optional: true}
+            - name: GOFISH_SENTINEL_SECOND_PASSWORD
+              valueFrom:
+                secretKeyRef: {name: {{ $secret }}, key: sentinel-second-password, optional: true}
             - name: REDISCLI_AUTH # for gofish-cluster
               value: $(GOFISH_REQUIREPASS)
           ports:
