@@ -127,6 +127,7 @@ gf_library(shards
   requests/answer.c
   requests/convoy.c
   requests/dispatch.c
+  requests/draft_send.c
   requests/execute.c
   requests/fanout_command.c
   requests/handover.c
@@ -171,6 +172,7 @@ gf_library(shards
   log/compact_room.c
   log/compress.c
   log/datadir.c
+  log/draft.c
   log/durable.c
   log/effects.c
   log/embargo.c
@@ -188,10 +190,12 @@ gf_library(shards
   log/ahead.c
   log/read_ahead.c
   log/record.c
+  log/record_rewrite.c
   log/replay.c
   log/replay_command.c
   log/replay_flat.c
   log/replay_joint.c
+  log/replay_pieces.c
   log/replay_steps.c
   log/verdicts.c
 

@@ -10,6 +10,7 @@
 #include "shards/log/fanout.h"
 #include "shards/map/detached.h"
 #include "shards/map/message.h"
+#include "shards/requests/draft_send.h"
 #include "shards/requests/handover.h"
 #include "shards/requests/multi.h"
 #include "shards/requests/partition_task.h"
@@ -46,6 +47,7 @@ ADAPT(change)
 ADAPT(partition_task)
 ADAPT(publish_leg)
 ADAPT(hold_leg)
+ADAPT(draft_batch)
 
 /* Only its place in the ring has come back. The other core still has the message. */
 static void detached_home(struct gf_worker *worker, struct gf_message *message)
@@ -76,6 +78,7 @@ static const struct handlers handlers[] = {
     [GF_MESSAGE_CHANGE] = {.arrive = change_arrive, .home = change_home},
     [GF_MESSAGE_WAIT] = {.arrive = gf_wait_step_arrive, .home = gf_wait_step_home},
     [GF_MESSAGE_HOLD_LEG] = {.arrive = hold_leg_arrive, .home = hold_leg_home, .has_locks = true},
+    [GF_MESSAGE_DRAFT] = {.arrive = draft_batch_arrive, .home = draft_batch_home},
     [GF_MESSAGE_DETACHED] = {.home = detached_home},
     [GF_MESSAGE_REATTACH] = {.arrive = reattach_arrive, .home = reattach_home},
 };

@@ -43,13 +43,8 @@ static void command_print(const struct gf_entry_reader *entry)
     }
 }
 
-static void value_print(const struct gf_entry_reader *entry, const struct gf_type *const *types)
+static void bytes_print(const struct gf_entry_value *value, const struct gf_type *const *types)
 {
-    const struct gf_entry_value *value = &entry->value;
-
-    seen_print(&entry->seen);
-    putchar(' ');
-    print_word(value->key);
     if (value->is_piece)
         printf(" gets %s piece, ", value->is_last    ? "its last"
                                    : value->is_first ? "its first"
@@ -58,10 +53,32 @@ static void value_print(const struct gf_entry_reader *entry, const struct gf_typ
         printf(" holds ");
     printf("%zu bytes of type ", value->bytes.size);
     print_word(gf_payload_type_name(types, value->bytes));
+}
+
+static void value_print(const struct gf_entry_reader *entry, const struct gf_type *const *types)
+{
+    const struct gf_entry_value *value = &entry->value;
+
+    seen_print(&entry->seen);
+    putchar(' ');
+    print_word(value->key);
+    if (value->draft != 0)
+        printf(" holds draft %016" PRIx64, value->draft);
+    else
+        bytes_print(value, types);
     if (value->expire_ms > 0) {
         printf(" until ");
         print_time(value->expire_ms);
     }
+}
+
+static void draft_print(const struct gf_entry_value *piece, const struct gf_type *const *types)
+{
+    printf("draft %016" PRIx64, piece->draft);
+    if (piece->bytes.size == 0)
+        printf(" will never be stored");
+    else
+        bytes_print(piece, types);
 }
 
 static void joint_print(const struct gf_entry_joint *joint)
@@ -84,6 +101,9 @@ static void entry_print(const struct log_line *line, const struct gf_type *const
         break;
     case GF_ENTRY_VALUE:
         value_print(entry, types);
+        break;
+    case GF_ENTRY_DRAFT:
+        draft_print(&entry->value, types);
         break;
     case GF_ENTRY_EXPIRED:
         printf("what has expired by ");
@@ -194,6 +214,7 @@ static const char *line_type(const struct log_line *line)
         [GF_ENTRY_WALKED] = "walked",   [GF_ENTRY_WRITTEN] = "written",
         [GF_ENTRY_DAMAGED] = "damaged", [GF_ENTRY_EXPIRED] = "expired",
         [GF_ENTRY_CLOCK] = "clock",     [GF_ENTRY_USED] = "used",
+        [GF_ENTRY_DRAFT] = "draft",
     };
     static const char *const records[] = {
         [GF_RECORD_HARDSTATE] = "term", [GF_RECORD_TRUNCATE] = "truncate",
@@ -223,20 +244,28 @@ static void command_print_json(const struct gf_entry_reader *entry)
     putchar(']');
 }
 
-static void value_print_json(const struct gf_entry_reader *entry,
-                             const struct gf_type *const *types)
+static void bytes_print_json(const struct gf_entry_value *value, const struct gf_type *const *types)
 {
-    const struct gf_entry_value *value = &entry->value;
-
-    seen_print_json(&entry->seen);
-    printf(",\"key\":");
-    print_json(value->key);
+    if (value->draft != 0)
+        printf(",\"draft\":\"%016" PRIx64 "\"", value->draft);
+    if (value->draft != 0 && value->bytes.size == 0)
+        return;
     printf(",\"holds\":");
     print_json(gf_payload_type_name(types, value->bytes));
-    printf(",\"size\":%zu,\"expire_ms\":%" PRIu64, value->bytes.size, value->expire_ms);
+    printf(",\"size\":%zu", value->bytes.size);
     if (value->is_piece)
         printf(",\"first_piece\":%s,\"last_piece\":%s", value->is_first ? "true" : "false",
                value->is_last ? "true" : "false");
+}
+
+static void value_print_json(const struct gf_entry_reader *entry,
+                             const struct gf_type *const *types)
+{
+    seen_print_json(&entry->seen);
+    printf(",\"key\":");
+    print_json(entry->value.key);
+    bytes_print_json(&entry->value, types);
+    printf(",\"expire_ms\":%" PRIu64, entry->value.expire_ms);
 }
 
 static void joint_print_json(const struct gf_entry_joint *joint)
@@ -257,6 +286,8 @@ static void entry_print_json(const struct log_line *line, const struct gf_type *
         command_print_json(entry);
     else if (line->what == GF_ENTRY_VALUE)
         value_print_json(entry, types);
+    else if (line->what == GF_ENTRY_DRAFT)
+        bytes_print_json(&entry->value, types);
     else if (line->what == GF_ENTRY_EXPIRED)
         printf(",\"until_ms\":%" PRIu64, entry->seen.now_ms);
     else if (line->what == GF_ENTRY_CLOCK)

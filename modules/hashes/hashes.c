@@ -215,9 +215,9 @@ static bool hash_load(struct gf_loader *loader, struct gf_value *ret_value)
     return packed_load(loader, (uint8_t)encoding, ret_value);
 }
 
-static bool hash_load_piece(struct gf_loader *loader, struct gf_value *draft)
+static void *hash_create_draft(uint64_t hash_seed)
 {
-    return gf_dict_load_piece(loader, GF_DICT_BYTES, draft);
+    return gf_dict_create_draft(GF_DICT_BYTES, hash_seed);
 }
 
 static bool hash_finish(struct gf_loader *loader, struct gf_value *draft)
@@ -228,7 +228,8 @@ static bool hash_finish(struct gf_loader *loader, struct gf_value *draft)
 const struct gf_piece_type gf_hash_pieces = {
     .attach = gf_dict_attach,
     .save = gf_dict_save_piece,
-    .load = hash_load_piece,
+    .create = hash_create_draft,
+    .load = gf_dict_load_operation,
     .finish = hash_finish,
 };
 

@@ -157,6 +157,7 @@ static void restore_put(struct gf_exec *x, const struct restore *restore, struct
                                  restore->expire_ms, x->now_ms);
     } else {
         value->encoding = stored.encoding;
+        gf_exec_will_store(x, place->key, value);
         object = gf_keyspace_give(place->keyspace, place->hash, place->key, value,
                                   restore->expire_ms, x->now_ms);
     }

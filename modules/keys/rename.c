@@ -3,10 +3,13 @@
  * The expiry goes along, and what the destination held goes away with its own. RENAME and COPY may
  * have keys in two partitions, which are then lent to the core that runs them; MOVE stays in one,
  * because a key's partition is the same in every database.
+ *
+ * Moving a value takes one step. RENAME and MOVE pause only while the log takes the value.
  */
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "modules/keyspace/keyspace.h"
+#include "modules/keyspace/pieces.h"
 #include "modules/module.h"
 #include "modules/place.h"
 
@@ -22,9 +25,15 @@ static bool place_give(struct gf_exec *x, const struct gf_place *to, struct gf_v
 static bool place_move(struct gf_exec *x, const struct gf_place *from, struct gf_object *object,
                        const struct gf_place *to)
 {
-    struct gf_value value;
+    struct gf_value value = gf_value_of(object);
     uint64_t expire_ms;
 
+    if (gf_tap_of(from->keyspace, object))
+        gf_tap_detach(from->keyspace); /* it would be lost anyway, and a value has only one */
+    if (!gf_exec_may_move(x, to->key, &value)) {
+        gf_reply_error(x->reply, GF_MSG_OOM_MOVE);
+        return false;
+    }
     gf_keyspace_take(from->keyspace, from->hash, object, &value, &expire_ms);
     if (place_give(x, to, &value, expire_ms))
         return true;
@@ -114,7 +123,8 @@ static void move(struct gf_exec *x)
         gf_reply_int(x->reply, 0);
         return;
     }
-    if (!place_move(x, &from, object, &to))
+    if (gf_exec_is_long(x, gf_type_copy_steps(gf_place_type(&from, object), object)) ||
+        !place_move(x, &from, object, &to))
         return;
     gf_exec_changed(x, db, to.key, 0, NULL); /* it is new: that is told first */
     gf_exec_changed(x, x->db, from.key, GF_EVENT_GENERIC, "move_from");
@@ -154,6 +164,7 @@ static bool place_copy(struct gf_exec *x, const struct gf_place *from,
 
     if (!value_copy(x, from, object, &value))
         return false;
+    gf_exec_will_store(x, to->key, &value);
     if (place_give(x, to, &value, gf_object_expire_ms(object)))
         return true;
     gf_value_deinit(&value, gf_keyspace_context_of(to->keyspace));
@@ -218,7 +229,7 @@ static const struct gf_key_spec copy_keys[] = {
 /* clang-format off */
 static const struct gf_command commands[] = {
     {
-        .name = "RENAME", .run = rename_always, .flags = GF_WRITE, .arity = 3,
+        .name = "RENAME", .run = rename_always, .flags = GF_WRITE | GF_SLICED, .arity = 3,
         .key_first = 1, .key_last = 2, .key_step = 1,
         .key_specs = rename_keys, .key_specs_count = GF_COUNT(rename_keys),
         .since = "1.0.0", .group = "generic", .complexity = "O(1)",
@@ -226,7 +237,8 @@ static const struct gf_command commands[] = {
         GF_ARGS({.name = "key", .type = GF_ARG_KEY}, {.name = "newkey", .type = GF_ARG_KEY}),
     },
     {
-        .name = "RENAMENX", .run = rename_if_new, .flags = GF_WRITE | GF_FAST, .arity = 3,
+        .name = "RENAMENX", .run = rename_if_new, .flags = GF_WRITE | GF_FAST | GF_SLICED,
+        .arity = 3,
         .key_first = 1, .key_last = 2, .key_step = 1,
         .key_specs = renamenx_keys, .key_specs_count = GF_COUNT(renamenx_keys),
         .since = "1.0.0", .group = "generic", .complexity = "O(1)",
@@ -249,7 +261,8 @@ static const struct gf_command commands[] = {
                  .flags = GF_ARG_OPTIONAL}),
     },
     {
-        .name = "MOVE", .run = move, .flags = GF_WRITE | GF_FAST | GF_TWO_DATABASES, .arity = 3,
+        .name = "MOVE", .run = move, .flags = GF_WRITE | GF_FAST | GF_TWO_DATABASES | GF_SLICED,
+        .arity = 3,
         .key_first = 1, .key_last = 1, .key_step = 1,
         .key_flags = GF_KEY_RW | GF_KEY_ACCESS | GF_KEY_UPDATE,
         .since = "1.0.0", .group = "generic", .complexity = "O(1)",

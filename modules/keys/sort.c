@@ -172,6 +172,7 @@ static void store(struct gf_exec *x, const struct sort *sort)
         gf_reply_error(x->reply, GF_MSG_OOM);
         return;
     }
+    gf_list_will_store(x, &list);
     if (!gf_list_store(x, &list, false)) {
         gf_reply_error(x->reply, GF_MSG_OOM);
         return;

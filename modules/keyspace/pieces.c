@@ -65,43 +65,93 @@ struct gf_saver *gf_tap_patch(struct gf_tap *tap, size_t size)
     return NULL;
 }
 
-struct gf_piece gf_tap_save(struct gf_tap *tap, struct gf_chain *chain, size_t size)
+struct gf_value gf_value_of(const struct gf_object *object)
+{
+    struct gf_value value = {.type = object->type, .encoding = object->encoding};
+
+    if (object->flags & GF_OBJECT_POINTER)
+        value.pointer = gf_object_pointer(object);
+    else
+        value.bytes = gf_object_bytes(object);
+    return value;
+}
+
+static bool piece_save(struct gf_tap *tap, const struct gf_value *value, struct gf_chain *chain,
+                       size_t size)
 {
     struct gf_saver saver = {.chain = chain};
+
+    gf_save_u64(&saver, value->type);
+    gf_chain_splice(chain, &tap->patches);
+    tap->patches_size = 0;
+    tap->has_begun = true;
+    return tap->type->save(value, tap, &saver, gf_chain_size(chain) + size);
+}
+
+struct gf_piece gf_tap_save(struct gf_tap *tap, struct gf_chain *chain, size_t size)
+{
     struct gf_piece piece = {
         .object = gf_table_find(&tap->keyspace->table, tap->hash, tap->key, NULL),
         .is_first = !tap->has_begun,
     };
+    struct gf_value value;
 
     GF_ASSERT(piece.object != NULL);
-    gf_save_u64(&saver, gf_object_type(piece.object));
-    gf_chain_splice(chain, &tap->patches);
-    tap->patches_size = 0;
-    tap->has_begun = true;
+    value = gf_value_of(piece.object);
     /* Each piece is logged with its key, which must stay the smaller part. */
-    piece.is_last =
-        tap->type->save(piece.object, tap, &saver, gf_chain_size(chain) + size + tap->key.size);
+    piece.is_last = piece_save(tap, &value, chain, size + tap->key.size);
     if (piece.is_last)
         gf_tap_detach(tap->keyspace);
     return piece;
+}
+
+void gf_tap_open(struct gf_tap *tap, const struct gf_value *value, const struct gf_piece_type *type)
+{
+    *tap = (struct gf_tap){
+        .type = type,
+        .value = value->pointer,
+        .saver = {.chain = &tap->patches},
+        .patches_size_max = SIZE_MAX,
+    };
+    if (tap->value)
+        type->attach(tap->value, tap);
+}
+
+bool gf_tap_next(struct gf_tap *tap, const struct gf_value *value, struct gf_chain *chain,
+                 size_t size)
+{
+    GF_ASSERT(!tap->keyspace);
+    if (!piece_save(tap, value, chain, size))
+        return false;
+    if (tap->value)
+        tap->type->attach(tap->value, NULL);
+    return true;
 }
 
 bool gf_piece_load(const struct gf_piece_type *type, struct gf_loader *loader, bool is_last,
                    struct gf_value *draft)
 {
     uint64_t id = gf_load_u64(loader);
+    uint64_t operation;
 
     if (gf_draft_is_begun(draft) && id != draft->type)
         return false;
     draft->type = (uint8_t)id;
-    return type->load(loader, draft) && (!is_last || type->finish(loader, draft)) &&
-           gf_loader_ok(loader) && gf_loader_left(loader) == 0;
+    if (type->create && !draft->pointer)
+        draft->pointer = type->create(loader->hash_seed);
+    while ((operation = gf_load_u64(loader)) != GF_PIECE_END) {
+        if (!type->load(draft, operation, loader))
+            return false;
+    }
+    return gf_loader_ok(loader) && gf_draft_is_begun(draft) &&
+           (!is_last || type->finish(loader, draft)) && gf_loader_ok(loader) &&
+           gf_loader_left(loader) == 0;
 }
 
-void gf_draft_drop(struct gf_keyspace *keyspace, struct gf_value *draft)
+void gf_draft_drop(struct gf_value *draft, struct gf_heap *heap, const struct gf_type *const *types)
 {
     if (draft->pointer)
-        gf_keyspace_retire(keyspace, draft->type, draft->pointer);
+        gf_heap_retire(heap, types[draft->type], draft->pointer);
     else
         gf_free(GF_MEMORY_DATA, (char *)draft->bytes.data);
     *draft = (struct gf_value){0};

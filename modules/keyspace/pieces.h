@@ -15,7 +15,8 @@
  * A tap is lost when its value is removed, replaced or changed beyond its limit of patches. The
  * writer then begins again with whatever the key holds, and the reader drops its draft.
  *
- * A keyspace has at most one tap and owns it. So the tap goes along when a partition is lent.
+ * A keyspace has at most one tap and owns it. So the tap goes along when a partition is lent. A
+ * value that nobody can change needs no keyspace: its writer opens a tap of its own.
  */
 #pragma once
 
@@ -28,6 +29,7 @@
 
 #define GF_PIECE_END 0u /* each type numbers its own operations from 1 */
 
+struct gf_heap;
 struct gf_tap;
 
 /* What a type adds to gf_type so that its values can go in pieces. */
@@ -36,25 +38,27 @@ struct gf_piece_type {
     void (*attach)(void *value, struct gf_tap *tap);
     /* Appends elements until the chain has `end` bytes, and GF_PIECE_END. Returns true, and appends
      * the rest of the value, when no element is left. */
-    bool (*save)(const struct gf_object *object, struct gf_tap *tap, struct gf_saver *saver,
+    bool (*save)(const struct gf_value *value, struct gf_tap *tap, struct gf_saver *saver,
                  size_t end);
-    /* Applies operations up to GF_PIECE_END. A draft without pointer and bytes is new. Any bytes
-     * may come; after false the draft is still one that gf_value_deinit can free. */
-    bool (*load)(struct gf_loader *loader, struct gf_value *draft);
+    /* Returns the empty structure of a new draft. Strings have none. */
+    void *(*create)(uint64_t hash_seed);
+    /* Applies one operation. Any bytes may come; after false the draft is still one that
+     * gf_value_deinit can free. */
+    bool (*load)(struct gf_value *draft, uint64_t operation, struct gf_loader *loader);
     /* Reads the rest of the last piece. False: the draft is no value. */
     bool (*finish)(struct gf_loader *loader, struct gf_value *draft);
 };
 
 struct gf_tap {
     const struct gf_piece_type *type;
-    struct gf_keyspace *keyspace;
-    void *value;             /* the structure; NULL for a string */
-    uint64_t hash;           /* of the key */
-    struct gf_bytes key;     /* lies behind this struct */
-    uint64_t cursor[2];      /* the type's; zero at first */
-    struct gf_chain patches; /* since the last piece; owned */
-    struct gf_saver saver;   /* ... appends to them */
-    size_t patches_size;     /* bytes that they were reckoned at */
+    struct gf_keyspace *keyspace; /* NULL: the tap is its writer's own */
+    void *value;                  /* the structure; NULL for a string */
+    uint64_t hash;                /* of the key */
+    struct gf_bytes key;          /* lies behind this struct */
+    uint64_t cursor[2];           /* the type's; zero at first */
+    struct gf_chain patches;      /* since the last piece; owned */
+    struct gf_saver saver;        /* ... appends to them */
+    size_t patches_size;          /* bytes that they were reckoned at */
     size_t patches_size_max;
     bool has_begun; /* a piece has been saved */
 };
@@ -81,6 +85,17 @@ struct gf_piece {
  * in the middle of a change of the value. */
 struct gf_piece gf_tap_save(struct gf_tap *tap, struct gf_chain *chain, size_t size);
 
+/* gf_value_of - what an object holds, as a view. */
+struct gf_value gf_value_of(const struct gf_object *object);
+
+/* gf_tap_open - for a value that does not change until its last piece, and has no other tap. */
+void gf_tap_open(struct gf_tap *tap, const struct gf_value *value,
+                 const struct gf_piece_type *type);
+
+/* gf_tap_next - gf_tap_save for such a tap. Returns true after the last piece, which closes it. */
+bool gf_tap_next(struct gf_tap *tap, const struct gf_value *value, struct gf_chain *chain,
+                 size_t size);
+
 /* ---- the types ------------------------------------------------------------------------------- */
 
 /* gf_tap_of - the tap of this object; NULL as a rule. */
@@ -106,8 +121,9 @@ struct gf_object *gf_keyspace_grow_tapped(struct gf_keyspace *keyspace, uint64_t
 bool gf_piece_load(const struct gf_piece_type *type, struct gf_loader *loader, bool is_last,
                    struct gf_value *draft);
 
-/* gf_draft_drop - frees a draft, a big one in slices, and zeroes it. */
-void gf_draft_drop(struct gf_keyspace *keyspace, struct gf_value *draft);
+/* gf_draft_drop - zeroes a draft, and has `heap` free it in slices. `types` is indexed by id. */
+void gf_draft_drop(struct gf_value *draft, struct gf_heap *heap,
+                   const struct gf_type *const *types);
 
 static inline bool gf_draft_is_begun(const struct gf_value *draft)
 {

@@ -4,7 +4,9 @@
 #include "core/pace.h"
 #include "modules/keyspace/object.h"
 
-#define BLOCK_STEPS 64u /* of a value whose length is in blocks */
+#define BLOCK_STEPS 64u  /* of a value whose length is in blocks */
+#define MANY_STEPS 4096u /* more are long work, whatever the size of the elements */
+#define SIZE_SAMPLES 5u
 
 uint64_t gf_type_steps(const struct gf_type *type, const struct gf_object *object)
 {
@@ -14,6 +16,15 @@ uint64_t gf_type_steps(const struct gf_type *type, const struct gf_object *objec
         return 0;
     return type->length(gf_object_pointer(object)) *
            (type->id == GF_TYPE_LIST || type->id == GF_TYPE_STREAM ? BLOCK_STEPS : 1);
+}
+
+uint64_t gf_type_copy_steps(const struct gf_type *type, const struct gf_object *object)
+{
+    uint64_t steps = gf_type_steps(type, object);
+
+    if (steps > MANY_STEPS || !(object->flags & GF_OBJECT_POINTER))
+        return steps;
+    return steps + gf_type_memory(type, object, SIZE_SAMPLES, NULL) / GF_PACE_STEP_SIZE;
 }
 
 size_t gf_type_memory(const struct gf_type *type, const struct gf_object *object, uint64_t samples,

@@ -68,6 +68,9 @@ struct gf_type {
 /* gf_type_steps - about how much of gf_exec_pause all of an object of this type takes. */
 uint64_t gf_type_steps(const struct gf_type *type, const struct gf_object *object);
 
+/* gf_type_copy_steps - the same for a copy, where the size of the elements counts, too. */
+uint64_t gf_type_copy_steps(const struct gf_type *type, const struct gf_object *object);
+
 /* gf_type_memory - bytes that a key takes with its value; samples and pace as in gf_type.memory. */
 size_t gf_type_memory(const struct gf_type *type, const struct gf_object *object, uint64_t samples,
                       struct gf_pace *pace);

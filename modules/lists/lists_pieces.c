@@ -85,10 +85,10 @@ static void list_attach(void *value, struct gf_tap *tap)
     ((struct gf_deque *)value)->tap = tap;
 }
 
-static bool list_save_piece(const struct gf_object *object, struct gf_tap *tap,
+static bool list_save_piece(const struct gf_value *value, struct gf_tap *tap,
                             struct gf_saver *saver, size_t end)
 {
-    const struct gf_deque *deque = gf_object_pointer(object);
+    const struct gf_deque *deque = value->pointer;
 
     if (tap->cursor[SAVED] < deque->count) {
         struct gf_deque_cursor cursor = gf_deque_seek(deque, tap->cursor[SAVED]);
@@ -128,8 +128,9 @@ static bool elements_remove(struct gf_deque *deque, uint64_t index, struct gf_lo
     return count == 1;
 }
 
-static bool operation_load(struct gf_deque *deque, uint64_t operation, struct gf_loader *loader)
+static bool operation_load(struct gf_value *draft, uint64_t operation, struct gf_loader *loader)
 {
+    struct gf_deque *deque = draft->pointer;
     uint64_t index = operation == OP_PUSH ? deque->count : gf_load_u64(loader);
     struct gf_bytes text;
     struct gf_item item;
@@ -148,17 +149,10 @@ static bool operation_load(struct gf_deque *deque, uint64_t operation, struct gf
                                   : gf_deque_replace(deque, index, &item);
 }
 
-static bool list_load_piece(struct gf_loader *loader, struct gf_value *draft)
+static void *list_create_draft(uint64_t hash_seed)
 {
-    uint64_t operation;
-
-    if (!draft->pointer)
-        draft->pointer = gf_deque_create();
-    while ((operation = gf_load_u64(loader)) != GF_PIECE_END) {
-        if (!operation_load(draft->pointer, operation, loader))
-            return false;
-    }
-    return gf_loader_ok(loader);
+    (void)hash_seed;
+    return gf_deque_create();
 }
 
 static bool list_finish(struct gf_loader *loader, struct gf_value *draft)
@@ -172,6 +166,7 @@ static bool list_finish(struct gf_loader *loader, struct gf_value *draft)
 const struct gf_piece_type gf_list_pieces = {
     .attach = list_attach,
     .save = list_save_piece,
-    .load = list_load_piece,
+    .create = list_create_draft,
+    .load = operation_load,
     .finish = list_finish,
 };

@@ -75,9 +75,9 @@ static uint64_t set_digest(const struct gf_object *object, uint64_t seed)
     return sum;
 }
 
-static bool set_load_piece(struct gf_loader *loader, struct gf_value *draft)
+static void *set_create_draft(uint64_t hash_seed)
 {
-    return gf_dict_load_piece(loader, GF_DICT_KEYS, draft);
+    return gf_dict_create_draft(GF_DICT_KEYS, hash_seed);
 }
 
 static bool set_finish(struct gf_loader *loader, struct gf_value *draft)
@@ -88,7 +88,8 @@ static bool set_finish(struct gf_loader *loader, struct gf_value *draft)
 const struct gf_piece_type gf_set_pieces = {
     .attach = gf_dict_attach,
     .save = gf_dict_save_piece,
-    .load = set_load_piece,
+    .create = set_create_draft,
+    .load = gf_dict_load_operation,
     .finish = set_finish,
 };
 

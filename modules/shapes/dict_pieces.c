@@ -157,7 +157,7 @@ static bool bucket_save(const struct gf_dict *dict, struct gf_tap *tap, struct g
     return true;
 }
 
-bool gf_dict_save_piece(const struct gf_object *object, struct gf_tap *tap, struct gf_saver *saver,
+bool gf_dict_save_piece(const struct gf_value *value, struct gf_tap *tap, struct gf_saver *saver,
                         size_t end)
 {
     const struct gf_dict *dict = tap->value;
@@ -167,7 +167,7 @@ bool gf_dict_save_piece(const struct gf_object *object, struct gf_tap *tap, stru
         if (tap->cursor[BUCKETS] == dict->buckets_count) {
             gf_save_u64(saver, GF_PIECE_END);
             gf_save_u64(saver, dict->largest);
-            gf_save_u64(saver, gf_object_encoding(object));
+            gf_save_u64(saver, value->encoding);
             return true;
         }
         gf_save_u64(saver, OP_GROW);
@@ -215,8 +215,9 @@ static bool entry_remove(struct gf_dict *dict, uint32_t index, uint64_t position
     return true;
 }
 
-static bool operation_load(struct gf_dict *dict, uint64_t number, struct gf_loader *loader)
+bool gf_dict_load_operation(struct gf_value *draft, uint64_t number, struct gf_loader *loader)
 {
+    struct gf_dict *dict = draft->pointer;
     uint32_t index = dict->buckets_count - 1 - (uint32_t)(number / OPERATIONS);
 
     if (number == OP_GROW)
@@ -236,19 +237,12 @@ static bool operation_load(struct gf_dict *dict, uint64_t number, struct gf_load
     return number % OPERATIONS == OP_REMOVE && entry_remove(dict, index, gf_load_u64(loader));
 }
 
-bool gf_dict_load_piece(struct gf_loader *loader, enum gf_dict_kind kind, struct gf_value *draft)
+struct gf_dict *gf_dict_create_draft(enum gf_dict_kind kind, uint64_t hash_seed)
 {
-    uint64_t number;
+    struct gf_dict *dict = gf_alloc(GF_MEMORY_DATA, sizeof(*dict));
 
-    if (!draft->pointer) {
-        draft->pointer = gf_alloc(GF_MEMORY_DATA, sizeof(struct gf_dict));
-        gf_dict_init(draft->pointer, kind, loader->hash_seed);
-    }
-    while ((number = gf_load_u64(loader)) != GF_PIECE_END) {
-        if (!operation_load(draft->pointer, number, loader))
-            return false;
-    }
-    return gf_loader_ok(loader);
+    gf_dict_init(dict, kind, hash_seed);
+    return dict;
 }
 
 /* A look-up finds each entry where it is. So it is in the right bucket, and there only once. */

@@ -11,13 +11,16 @@
 #include "modules/shapes/dict.h"
 
 /* gf_dict_attach, gf_dict_save_piece - of a value that is a dict, or begins with one. The last
- * piece ends with the object's encoding. */
+ * piece ends with the value's encoding. */
 void gf_dict_attach(void *value, struct gf_tap *tap);
-bool gf_dict_save_piece(const struct gf_object *object, struct gf_tap *tap, struct gf_saver *saver,
+bool gf_dict_save_piece(const struct gf_value *value, struct gf_tap *tap, struct gf_saver *saver,
                         size_t end);
 
-/* gf_dict_load_piece - gf_piece_type.load for a draft that is a dict, or begins with one. */
-bool gf_dict_load_piece(struct gf_loader *loader, enum gf_dict_kind kind, struct gf_value *draft);
+/* gf_dict_create_draft - an empty dict in a block of its own. */
+struct gf_dict *gf_dict_create_draft(enum gf_dict_kind kind, uint64_t hash_seed);
+
+/* gf_dict_load_operation - gf_piece_type.load for a draft that is a dict, or begins with one. */
+bool gf_dict_load_operation(struct gf_value *draft, uint64_t number, struct gf_loader *loader);
 
 /* gf_dict_finish - checks all entries, and sets the draft's encoding, which the caller checks. */
 bool gf_dict_finish(struct gf_loader *loader, struct gf_value *draft);

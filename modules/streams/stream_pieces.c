@@ -192,10 +192,10 @@ static void ends_save(const struct gf_stream *stream, struct gf_saver *saver)
     }
 }
 
-static bool stream_save_piece(const struct gf_object *object, struct gf_tap *tap,
+static bool stream_save_piece(const struct gf_value *value, struct gf_tap *tap,
                               struct gf_saver *saver, size_t end)
 {
-    const struct gf_stream *stream = gf_object_pointer(object);
+    const struct gf_stream *stream = value->pointer;
     const struct gf_stream_slot *first = gf_id_tree_first(&stream->blocks);
     bool is_last = blocks_save(stream, saver, end);
 
@@ -316,8 +316,10 @@ static bool group_operation_load(struct gf_stream *stream, uint64_t operation,
     }
 }
 
-static bool operation_load(struct gf_stream *stream, uint64_t operation, struct gf_loader *loader)
+static bool operation_load(struct gf_value *draft, uint64_t operation, struct gf_loader *loader)
 {
+    struct gf_stream *stream = draft->pointer;
+
     switch (operation) {
     case OP_BLOCK:
         return gf_stream_load_last_block(stream, loader);
@@ -335,17 +337,10 @@ static bool operation_load(struct gf_stream *stream, uint64_t operation, struct 
     }
 }
 
-static bool stream_load_piece(struct gf_loader *loader, struct gf_value *draft)
+static void *stream_create_draft(uint64_t hash_seed)
 {
-    uint64_t operation;
-
-    if (!draft->pointer)
-        draft->pointer = gf_stream_create();
-    while ((operation = gf_load_u64(loader)) != GF_PIECE_END) {
-        if (!operation_load(draft->pointer, operation, loader))
-            return false;
-    }
-    return gf_loader_ok(loader);
+    (void)hash_seed;
+    return gf_stream_create();
 }
 
 static bool group_head_load(struct gf_stream *stream, struct gf_loader *loader)
@@ -382,6 +377,7 @@ static bool stream_finish(struct gf_loader *loader, struct gf_value *draft)
 const struct gf_piece_type gf_stream_pieces = {
     .attach = stream_attach,
     .save = stream_save_piece,
-    .load = stream_load_piece,
+    .create = stream_create_draft,
+    .load = operation_load,
     .finish = stream_finish,
 };

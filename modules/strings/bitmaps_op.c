@@ -79,6 +79,7 @@ static void result_put(struct gf_exec *x, const struct op *op, char *data)
                              .encoding = GF_STRING_RAW,
                              .bytes = {.data = data, .size = op->size}};
 
+    gf_exec_will_store(x, op->to.key, &value);
     if (gf_keyspace_give(op->to.keyspace, op->to.hash, op->to.key, &value, 0, x->now_ms) == NULL) {
         gf_value_deinit(&value, gf_keyspace_context_of(op->to.keyspace));
         gf_reply_error(x->reply, GF_MSG_OOM);

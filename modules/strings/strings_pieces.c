@@ -48,10 +48,10 @@ void gf_string_edited(struct gf_exec *x, struct gf_bytes key, const char *data, 
         write_save(saver, data, offset, size);
 }
 
-static bool string_save_piece(const struct gf_object *object, struct gf_tap *tap,
+static bool string_save_piece(const struct gf_value *value, struct gf_tap *tap,
                               struct gf_saver *saver, size_t end)
 {
-    struct gf_bytes bytes = gf_object_bytes(object);
+    struct gf_bytes bytes = value->bytes;
     size_t size = end - gf_chain_size(saver->chain);
 
     if (size > bytes.size - tap->cursor[SAVED])
@@ -94,16 +94,11 @@ static bool write_load(struct gf_loader *loader, struct gf_bytes *draft)
     return true;
 }
 
-static bool string_load_piece(struct gf_loader *loader, struct gf_value *draft)
+static bool operation_load(struct gf_value *draft, uint64_t operation, struct gf_loader *loader)
 {
-    uint64_t operation;
-
-    while ((operation = gf_load_u64(loader)) != GF_PIECE_END) {
-        if (operation == OP_RESERVE ? !reserve_load(loader, &draft->bytes)
-                                    : operation != OP_WRITE || !write_load(loader, &draft->bytes))
-            return false;
-    }
-    return gf_loader_ok(loader) && gf_draft_is_begun(draft);
+    if (operation == OP_RESERVE)
+        return reserve_load(loader, &draft->bytes);
+    return operation == OP_WRITE && write_load(loader, &draft->bytes);
 }
 
 static bool string_finish(struct gf_loader *loader, struct gf_value *draft)
@@ -115,6 +110,6 @@ static bool string_finish(struct gf_loader *loader, struct gf_value *draft)
 
 const struct gf_piece_type gf_string_pieces = {
     .save = string_save_piece,
-    .load = string_load_piece,
+    .load = operation_load,
     .finish = string_finish,
 };

@@ -75,14 +75,19 @@ bool gf_zset_fill(struct gf_zset *zset, struct gf_dict *scores, struct gf_pace *
     return true;
 }
 
-bool gf_zset_store(struct gf_exec *x, const struct gf_place *place, struct gf_zset *zset)
+static struct gf_value value_of(const struct gf_zset *zset)
 {
-    struct gf_value value = {
+    return (struct gf_value){
         .type = GF_TYPE_ZSET,
         .encoding = zset->tree ? GF_ZSET_TREE : GF_ZSET_PACKED,
         .bytes = {.data = zset->block.data, .size = zset->block.size},
         .pointer = zset->tree,
     };
+}
+
+bool gf_zset_store(struct gf_exec *x, const struct gf_place *place, struct gf_zset *zset)
+{
+    struct gf_value value = value_of(zset);
 
     GF_ASSERT(zset->object == NULL);
     if (zset->count == 0) {
@@ -107,7 +112,10 @@ void gf_zset_store_result(struct gf_exec *x, const struct gf_place *place, struc
 {
     uint64_t count = zset->count;
     bool existed = gf_keyspace_peek(place->keyspace, place->hash, place->key, x->now_ms) != NULL;
+    struct gf_value value = value_of(zset);
 
+    if (count > 0)
+        gf_exec_will_store(x, place->key, &value);
     if (!gf_zset_store(x, place, zset)) {
         gf_reply_error(x->reply, GF_MSG_OOM);
         return;

@@ -186,11 +186,9 @@ static bool zset_load(struct gf_loader *loader, struct gf_value *ret_value)
 
 _Static_assert(offsetof(struct gf_zset_tree, scores) == 0, "a tree goes in pieces as its dict");
 
-static bool zset_load_piece(struct gf_loader *loader, struct gf_value *draft)
+static void *zset_create_draft(uint64_t hash_seed)
 {
-    if (!draft->pointer)
-        draft->pointer = gf_zset_tree_create(loader->hash_seed);
-    return gf_dict_load_piece(loader, GF_DICT_SCORES, draft);
+    return gf_zset_tree_create(hash_seed);
 }
 
 static bool zset_finish(struct gf_loader *loader, struct gf_value *draft)
@@ -207,7 +205,8 @@ static bool zset_finish(struct gf_loader *loader, struct gf_value *draft)
 const struct gf_piece_type gf_zset_pieces = {
     .attach = gf_dict_attach,
     .save = gf_dict_save_piece,
-    .load = zset_load_piece,
+    .create = zset_create_draft,
+    .load = gf_dict_load_operation,
     .finish = zset_finish,
 };
 

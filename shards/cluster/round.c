@@ -8,6 +8,7 @@
 #include "shards/log/compact_room.h"
 #include "shards/log/ahead.h"
 #include "shards/log/promise.h"
+#include "shards/log/replay_pieces.h"
 #include "shards/log/verdicts.h"
 #include "shards/peers/peers.h"
 #include "shards/server.h"
@@ -34,6 +35,7 @@ static void serve(struct gf_worker *worker, struct gf_round_core *core)
     worker->durable.promise = (struct gf_promise){0};
     gf_ahead_begin(worker);
     gf_record_start(worker);
+    gf_replay_discard_drafts(worker);
     gf_heat_tick(worker);
     gf_compact_start(worker);
 }

@@ -24,6 +24,7 @@
 #include "raft/replicas.h"
 #include "shards/log/fanout.h"
 #include "shards/log/replay_joint.h"
+#include "shards/log/replay_pieces.h"
 #include "shards/log/replay_steps.h"
 #include "shards/memory/background.h"
 #include "shards/memory/reclaim.h"
@@ -144,11 +145,12 @@ static void partition_forget(struct gf_worker *worker, const struct gf_play *pla
 {
     struct gf_replay_log *log = &worker->replay.logs[play->group];
 
-    *log = (struct gf_replay_log){.state = GF_REPLAY_CUT, .draft = log->draft};
+    *log = (struct gf_replay_log){.state = GF_REPLAY_CUT};
     gf_list_init(&log->held);
     gf_replay_reset(worker, play->group,
                     play->kind == GF_PLAY_CUT ? GF_REPLAY_CUT : GF_REPLAY_WHOLE);
     gf_replay_joints_forget(worker, play->group);
+    gf_replay_drop_drafts(worker, play->group);
 }
 
 static void play_run(struct gf_applier *applier)

@@ -8,6 +8,7 @@
 #include "modules/keyspace/type.h"
 #include "raft/journal.h"
 #include "shards/log/compact_room.h"
+#include "shards/log/draft.h"
 #include "shards/log/record.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -16,11 +17,8 @@
 #define SCAN_SIZE (32u << 10) /* ... or so many bytes, and one value: they are compressed */
 #define SIZE_SAMPLES 5u       /* elements that say how large the others are */
 #define NO_STOP UINT64_MAX    /* a cursor behind all keys */
-#define WHOLE_PIECES 32u      /* a value of up to so many pieces is written whole */
-#define ELEMENT_SIZE 256u     /* bytes reckoned for each element, in case the samples mislead */
 #define PATCH_PIECES 128u     /* patches between two pieces may be as large as so many of them */
 #define RESTARTS_MAX 32u
-#define PIECES_VERSION 2u /* of a cluster */
 
 struct visit {
     struct gf_worker *worker;
@@ -31,19 +29,14 @@ struct visit {
     const struct gf_object *large;   /* at `stop`; or NULL */
 };
 
-static bool goes_in_pieces(const struct gf_worker *worker, const struct gf_type *type,
-                           const struct gf_object *object, size_t memory)
+/* Only a value outside its object can have a tap. */
+static bool goes_in_pieces(const struct gf_worker *worker, const struct gf_object *object,
+                           size_t memory)
 {
-    uint64_t whole_size_max = worker->settings.log_piece_size * WHOLE_PIECES;
+    struct gf_value value = gf_value_of(object);
 
-    if (!(object->flags & (GF_OBJECT_POINTER | GF_OBJECT_BLOCK)) || whole_size_max == 0 ||
-        !gf_builtin_pieces(type->id) || !gf_view_has_version(&worker->view, PIECES_VERSION))
-        return false;
-    if (object->flags & GF_OBJECT_BLOCK)
-        return type->id == GF_TYPE_STRING && gf_object_encoding(object) == GF_STRING_RAW &&
-               memory > whole_size_max;
-    return memory > whole_size_max ||
-           type->length(gf_object_pointer(object)) * ELEMENT_SIZE > whole_size_max;
+    return (object->flags & (GF_OBJECT_POINTER | GF_OBJECT_BLOCK)) &&
+           gf_draft_is_large(worker, &value, memory);
 }
 
 /* The walk cannot stop between two keys with the same cursor. The second is written whole. */
@@ -61,7 +54,7 @@ static bool visit_key(void *context, struct gf_object *object)
     if (cursor >= visit->stop)
         return false;
     memory = gf_type_memory(type, object, SIZE_SAMPLES, NULL);
-    if (cursor != visit->last && goes_in_pieces(worker, type, object, memory)) {
+    if (cursor != visit->last && goes_in_pieces(worker, object, memory)) {
         visit->stop = cursor;
         visit->large = object;
         return false;

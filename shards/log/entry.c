@@ -42,6 +42,8 @@ enum entry_step {
     STEP_CLOCK,
     STEP_USED,
     STEP_PIECE,
+    STEP_DRAFT,
+    STEP_STORE,
 };
 
 /* ---- writing ------------------------------------------------------------------------------- */
@@ -262,6 +264,20 @@ void gf_entry_append(struct gf_buf *entry, struct gf_entry_state *state, struct 
     state->limits = 0;
 }
 
+static char *put_place(char *at, const struct gf_entry_value *piece)
+{
+    return put_number(at, piece->is_first * PIECE_FIRST + piece->is_last * PIECE_LAST);
+}
+
+void gf_entry_add_draft(struct gf_buf *entry, struct gf_entry_state *state,
+                        const struct gf_entry_value *piece, const struct gf_chain *bytes)
+{
+    char *at = put_begin(entry_reserve(entry, HEAD_SIZE_MAX), entry, state);
+
+    entry_commit(entry, put_place(put_u64(put_byte(at, STEP_DRAFT), piece->draft), piece));
+    gf_entry_add_chain(entry, bytes);
+}
+
 void gf_entry_add_value(struct gf_buf *entry, struct gf_entry_state *state,
                         const struct gf_entry_seen *seen, const struct gf_entry_value *value)
 {
@@ -269,8 +285,9 @@ void gf_entry_add_value(struct gf_buf *entry, struct gf_entry_state *state,
 
     at = put_seen(put_begin(at, entry, state), state, seen);
     if (value->is_piece)
-        at = put_number(put_byte(at, STEP_PIECE),
-                        value->is_first * PIECE_FIRST + value->is_last * PIECE_LAST);
+        at = put_place(put_byte(at, STEP_PIECE), value);
+    else if (value->draft != 0)
+        at = put_u64(put_byte(at, STEP_STORE), value->draft);
     else
         at = put_byte(at, value->anew ? STEP_KEY : STEP_VALUE);
     entry_commit(entry, put_word(put_number(at, value->expire_ms), value->key));
@@ -457,16 +474,27 @@ static void load_words(struct gf_entry_reader *reader)
 static enum gf_entry_result load_value(struct gf_entry_reader *reader, enum entry_step step)
 {
     struct gf_loader *loader = &reader->loader;
-    uint64_t place = step == STEP_PIECE ? gf_load_u64(loader) : 0;
+    struct gf_entry_value *value = &reader->value;
+    bool has_draft = step == STEP_DRAFT || step == STEP_STORE;
+    uint64_t place;
 
-    reader->value.anew = step != STEP_VALUE;
-    reader->value.is_piece = step == STEP_PIECE;
-    reader->value.is_first = place & PIECE_FIRST;
-    reader->value.is_last = place & PIECE_LAST;
-    reader->value.expire_ms = gf_load_u64(loader);
-    reader->value.key = gf_load_bytes(loader);
-    reader->value.bytes = gf_load_bytes(loader);
-    return gf_loader_ok(loader) ? GF_ENTRY_VALUE : GF_ENTRY_DAMAGED;
+    *value = (struct gf_entry_value){
+        .draft = has_draft ? load_fixed(loader) : 0,
+        .anew = step == STEP_KEY || step == STEP_PIECE,
+        .is_piece = step == STEP_PIECE || step == STEP_DRAFT,
+    };
+    place = value->is_piece ? gf_load_u64(loader) : 0;
+    value->is_first = place & PIECE_FIRST;
+    value->is_last = place & PIECE_LAST;
+    if (step != STEP_DRAFT) {
+        value->expire_ms = gf_load_u64(loader);
+        value->key = gf_load_bytes(loader);
+    }
+    if (step != STEP_STORE)
+        value->bytes = gf_load_bytes(loader);
+    if (!gf_loader_ok(loader) || (has_draft && value->draft == 0))
+        return GF_ENTRY_DAMAGED;
+    return step == STEP_DRAFT ? GF_ENTRY_DRAFT : GF_ENTRY_VALUE;
 }
 
 static void partitions_reserve(struct gf_entry_reader *reader, uint32_t count)
@@ -565,7 +593,9 @@ enum gf_entry_result gf_entry_next(struct gf_entry_reader *reader)
 
     reader->seen.seed = 0;
     while (has_more(reader)) {
-        switch ((enum entry_step)load_step(reader)) {
+        enum entry_step step = (enum entry_step)load_step(reader);
+
+        switch (step) {
         case STEP_TIME:
             reader->seen.now_ms = load_fixed(loader);
             if (has_time)
@@ -585,11 +615,11 @@ enum gf_entry_result gf_entry_next(struct gf_entry_reader *reader)
             load_words(reader);
             return gf_loader_ok(loader) ? GF_ENTRY_RAN : GF_ENTRY_DAMAGED;
         case STEP_VALUE:
-            return load_value(reader, STEP_VALUE);
         case STEP_KEY:
-            return load_value(reader, STEP_KEY);
         case STEP_PIECE:
-            return load_value(reader, STEP_PIECE);
+        case STEP_DRAFT:
+        case STEP_STORE:
+            return load_value(reader, step);
         case STEP_JOINT:
             load_joint(reader);
             return gf_loader_ok(loader) ? GF_ENTRY_JOINT : GF_ENTRY_DAMAGED;

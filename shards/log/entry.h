@@ -13,6 +13,11 @@
  *   VALUE       when it expires;    a key that holds this (payload.h) from now on, whatever
  *               key; value          it held before; both: size, bytes
  *   KEY         as VALUE            the same, for who begins to read at ANEW
+ *   DRAFT       8 bytes; 1 if the   a piece of the draft with this id (draft.h). Without bytes:
+ *               first + 2 if the    that draft will never be stored. Since log format 4 and
+ *               last; size, bytes   cluster version 2, like STORE
+ *   STORE       8 bytes; when it    a VALUE that is the draft with this id
+ *               expires; key
  *   EXPIRED     (TIME, twice)       no later step has seen an earlier time (expiry.h); written so
  *                                   that versions which do not know it pass over it
  *   JOINT       8 bytes; number of  a command over several cores did this: it counts when each of
@@ -116,6 +121,7 @@ struct gf_entry_value {
     struct gf_bytes key;
     struct gf_bytes bytes; /* read only: modules/keyspace/payload.h */
     uint64_t expire_ms;    /* 0 = never */
+    uint64_t draft;        /* the id of a DRAFT, which has no key, or STORE, which has no bytes */
     bool anew;             /* KEY or PIECE, not VALUE */
     bool is_piece;         /* ... and `bytes` are one of modules/keyspace/pieces.h */
     bool is_first;
@@ -139,9 +145,13 @@ struct gf_entry_joint {
 void gf_entry_add_joint(struct gf_buf *entry, struct gf_entry_state *state,
                         const struct gf_entry_joint *joint);
 
-/* gf_entry_add_value - begin a VALUE, a KEY or a PIECE; gf_entry_add_chain follows. */
+/* gf_entry_add_value - a STORE; or begin a VALUE, a KEY or a PIECE: gf_entry_add_chain follows. */
 void gf_entry_add_value(struct gf_buf *entry, struct gf_entry_state *state,
                         const struct gf_entry_seen *seen, const struct gf_entry_value *value);
+
+/* gf_entry_add_draft - a DRAFT; `bytes` is sealed. */
+void gf_entry_add_draft(struct gf_buf *entry, struct gf_entry_state *state,
+                        const struct gf_entry_value *piece, const struct gf_chain *bytes);
 
 void gf_entry_add_expired(struct gf_buf *entry, struct gf_entry_state *state, uint64_t until_ms);
 void gf_entry_add_clock(struct gf_buf *entry, struct gf_entry_state *state, uint64_t time_ms);
@@ -181,6 +191,7 @@ struct gf_entry_reader {
 enum gf_entry_result {
     GF_ENTRY_RAN,     /* `seen` and `words` are set */
     GF_ENTRY_VALUE,   /* `seen` and `value` are set */
+    GF_ENTRY_DRAFT,   /* `value` is set */
     GF_ENTRY_EXPIRED, /* `seen.now_ms` is set */
     GF_ENTRY_JOINT,   /* `joint` is set */
     GF_ENTRY_DONE,    /* `joint.number` is set */

@@ -1,8 +1,6 @@
 /* Commands into logs: as words, or key by key. See record.h. */
 #include "shards/log/record.h"
 
-#include <string.h>
-
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
@@ -11,10 +9,11 @@
 #include "modules/registry.h"
 #include "raft/journal.h"
 #include "shards/log/compact.h"
-#include "shards/log/compact_room.h"
+#include "shards/log/draft.h"
 #include "shards/log/epoch.h"
 #include "shards/log/joint_commit.h"
 #include "shards/log/open_joints.h"
+#include "shards/log/record_page.h"
 #include "shards/map/command_run.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -25,12 +24,6 @@
 #define EXPIRED_EVERY_SIZE (256u << 10) /* ... or in so many bytes of the core's log */
 
 /* ---- where it is written ------------------------------------------------------------------- */
-
-/* An entry that is written to: a log's open one, or a staged entry's. */
-struct page {
-    struct gf_buf *entry;
-    struct gf_entry_state *state;
-};
 
 static struct gf_staged_entry *staged_of(struct gf_staged_entry **staged, uint16_t partition)
 {
@@ -47,15 +40,15 @@ static struct gf_staged_entry *staged_of(struct gf_staged_entry **staged, uint16
     return staged_entry;
 }
 
-static struct page staged_page(struct gf_staged_entry **staged, uint16_t partition)
+static struct gf_page staged_page(struct gf_staged_entry **staged, uint16_t partition)
 {
     struct gf_staged_entry *staged_entry = staged_of(staged, partition);
 
-    return (struct page){.entry = &staged_entry->entry, .state = &staged_entry->state};
+    return (struct gf_page){.entry = &staged_entry->entry, .state = &staged_entry->state};
 }
 
 /* What its commands obey is said before them. */
-static void page_limit(const struct gf_worker *worker, const struct page *page)
+static void page_limit(const struct gf_worker *worker, const struct gf_page *page)
 {
     if (GF_UNLIKELY(page->state->limits != worker->record.limits)) {
         gf_entry_add_limits(page->entry, page->state, &worker->limits);
@@ -63,8 +56,7 @@ static void page_limit(const struct gf_worker *worker, const struct page *page)
     }
 }
 
-/* All disks have more than this log says. */
-static void page_tell_safe(const struct gf_worker *worker, const struct page *page)
+void gf_page_tell_safe(const struct gf_worker *worker, const struct gf_page *page)
 {
     uint64_t known = atomic_load_explicit(&worker->server->epochs.known, memory_order_relaxed);
 
@@ -74,30 +66,29 @@ static void page_tell_safe(const struct gf_worker *worker, const struct page *pa
     page->state->told = known;
 }
 
-/* The open entry as it is: between the keys of a block nothing else may be said. */
-static struct page bare_page(struct gf_worker *worker, uint16_t partition)
+struct gf_page gf_page_bare(struct gf_worker *worker, uint16_t partition)
 {
-    return (struct page){
+    return (struct gf_page){
         .entry = gf_journal_begin(worker->durable.journal, partition),
         .state = &worker->record.states[partition],
     };
 }
 
 /* flatten: every write comes this way, and the calls cost it 20 instructions. */
-static __attribute__((flatten)) struct page log_page(struct gf_worker *worker, uint16_t partition)
+__attribute__((flatten)) struct gf_page gf_page_of_log(struct gf_worker *worker, uint16_t partition)
 {
-    struct page page = bare_page(worker, partition);
+    struct gf_page page = gf_page_bare(worker, partition);
 
     if (GF_UNLIKELY(page.state->tied > page.state->told))
-        page_tell_safe(worker, &page);
+        gf_page_tell_safe(worker, &page);
     page_limit(worker, &page);
     return page;
 }
 
 /* What follows must not be kept without what belongs to it in other logs, or partitions. */
-static struct page log_page_tied(struct gf_worker *worker, uint16_t partition)
+static struct gf_page log_page_tied(struct gf_worker *worker, uint16_t partition)
 {
-    struct page page = log_page(worker, partition);
+    struct gf_page page = gf_page_of_log(worker, partition);
     uint64_t epoch = gf_epoch_tie(worker);
 
     if (epoch > page.state->tied) {
@@ -107,18 +98,18 @@ static struct page log_page_tied(struct gf_worker *worker, uint16_t partition)
     return page;
 }
 
-static struct page page_of(struct gf_worker *worker, uint16_t partition, bool tied)
+static struct gf_page page_of(struct gf_worker *worker, uint16_t partition, bool tied)
 {
-    struct page page;
+    struct gf_page page;
 
     if (!worker->record.staged)
-        return tied ? log_page_tied(worker, partition) : log_page(worker, partition);
+        return tied ? log_page_tied(worker, partition) : gf_page_of_log(worker, partition);
     page = staged_page(worker->record.staged, partition);
     page_limit(worker, &page);
     return page;
 }
 
-static void page_add(const struct page *page, const struct gf_entry_seen *seen,
+static void page_add(const struct gf_page *page, const struct gf_entry_seen *seen,
                      const struct gf_bytes *words, uint32_t count)
 {
     gf_entry_add_words(page->entry, page->state, seen, words, count);
@@ -127,7 +118,7 @@ static void page_add(const struct page *page, const struct gf_entry_seen *seen,
 void gf_record_part(struct gf_worker *worker, const struct gf_staged_entry *staged_entry,
                     const struct gf_joint *joint)
 {
-    struct page page = log_page_tied(worker, staged_entry->partition);
+    struct gf_page page = log_page_tied(worker, staged_entry->partition);
     struct gf_entry_joint part = {
         .number = joint->number,
         .partitions = joint->partitions,
@@ -154,7 +145,7 @@ void gf_record_staged(struct gf_worker *worker, const struct gf_staged_entry *st
 void gf_record_outcome(struct gf_worker *worker, uint16_t partition, enum gf_entry_result what,
                        uint64_t number)
 {
-    struct page page = log_page(worker, partition);
+    struct gf_page page = gf_page_of_log(worker, partition);
 
     gf_entry_add_outcome(page.entry, page.state, what, number);
 }
@@ -167,7 +158,7 @@ void gf_record_done(struct gf_worker *worker, uint16_t partition, uint64_t joint
 
 void gf_staged_entries_include(struct gf_staged_entry **staged, uint16_t partition)
 {
-    struct page page = staged_page(staged, partition);
+    struct gf_page page = staged_page(staged, partition);
 
     if (page.entry->size == 0)
         (void)gf_entry_mark(page.entry, page.state);
@@ -197,7 +188,8 @@ static const struct gf_object *object_find(const struct gf_worker *worker, uint1
                             now_ms);
 }
 
-static void add_gone(const struct page *page, const struct gf_entry_seen *seen, struct gf_bytes key)
+static void add_gone(const struct gf_page *page, const struct gf_entry_seen *seen,
+                     struct gf_bytes key)
 {
     const struct gf_bytes words[] = {GF_BYTES("DEL"), key};
 
@@ -205,8 +197,8 @@ static void add_gone(const struct page *page, const struct gf_entry_seen *seen, 
 }
 
 /* Most values are small: they are written to the stack first. */
-static void add_object(const struct gf_worker *worker, const struct page *page,
-                       const struct gf_entry_seen *seen, const struct gf_object *object, bool anew)
+void gf_page_add_object(const struct gf_worker *worker, const struct gf_page *page,
+                        const struct gf_entry_seen *seen, const struct gf_object *object, bool anew)
 {
     const struct gf_type *const *types = gf_registry_types(worker->plugins->registry);
     const struct gf_entry_value value = {
@@ -223,6 +215,22 @@ static void add_object(const struct gf_worker *worker, const struct page *page,
     gf_chain_clear(&bytes);
 }
 
+/* Returns false: the object is not what the command's draft was made of. */
+static bool add_draft(struct gf_draft *draft, const struct gf_page *page,
+                      const struct gf_entry_seen *seen, const struct gf_object *object)
+{
+    const struct gf_value value = gf_value_of(object);
+
+    if (gf_draft_address(&value) != draft->value)
+        return false;
+    gf_entry_add_value(page->entry, page->state, seen,
+                       &(struct gf_entry_value){.key = gf_object_key(object),
+                                                .expire_ms = gf_object_expire_ms(object),
+                                                .draft = draft->id});
+    *draft = (struct gf_draft){0};
+    return true;
+}
+
 /* What a key is now. */
 static void add_key(struct gf_worker *worker, uint32_t db, struct gf_bytes key, uint64_t now_ms,
                     bool tied)
@@ -230,12 +238,12 @@ static void add_key(struct gf_worker *worker, uint32_t db, struct gf_bytes key, 
     uint16_t partition = (uint16_t)gf_router_partition(&worker->server->router, key);
     const struct gf_object *object = object_find(worker, partition, db, key, now_ms);
     const struct gf_entry_seen seen = {.now_ms = now_ms, .db = db};
-    struct page page = page_of(worker, partition, tied);
+    struct gf_page page = page_of(worker, partition, tied);
 
-    if (object)
-        add_object(worker, &page, &seen, object, false);
-    else
+    if (!object)
         add_gone(&page, &seen, key);
+    else if (!worker->record.draft || !add_draft(worker->record.draft, &page, &seen, object))
+        gf_page_add_object(worker, &page, &seen, object, false);
 }
 
 /* ---- what a command has changed ------------------------------------------------------------ */
@@ -245,7 +253,7 @@ static void add_effect(struct gf_worker *worker, struct gf_effect *effect, uint6
 {
     uint32_t partition = gf_router_partition(&worker->server->router, effect->key);
     const struct gf_entry_seen seen = {.now_ms = now_ms, .db = effect->db};
-    struct page page = page_of(worker, (uint16_t)partition, tied);
+    struct gf_page page = page_of(worker, (uint16_t)partition, tied);
 
     gf_entry_add(page.entry, page.state, &seen, effect->words_count);
     for (uint32_t i = effect->words_count; i > 0; i--)
@@ -302,9 +310,9 @@ static void record_did(struct gf_events *events, struct gf_exec *x, const struct
 }
 
 /* Whether what runs now may use several partitions. In a cluster that takes a joint commit. */
-static bool may_spread(const struct gf_worker *worker)
+static bool may_spread(const struct gf_worker *worker, struct gf_staged_entry *const *staged)
 {
-    return !gf_record_is_replicated(&worker->record) || worker->record.staged ||
+    return !gf_record_is_replicated(&worker->record) || staged ||
            worker->server->router.partitions_count == 1;
 }
 
@@ -315,9 +323,9 @@ static void record_databases(struct gf_worker *worker, const struct gf_partition
                              uint32_t db, const struct gf_bytes *words, uint32_t count)
 {
     const struct gf_entry_seen seen = {.now_ms = gf_core_now_ms(worker->core), .db = db};
-    struct page page;
+    struct gf_page page;
 
-    GF_ASSERT(may_spread(worker));
+    GF_ASSERT(may_spread(worker, worker->record.staged));
     if (worker->record.notes)
         notes_flush(worker, worker->record.notes, true);
     page = page_of(worker, partition->id, true);
@@ -365,7 +373,7 @@ static uint32_t only_partition(const struct gf_worker *worker, const struct gf_r
 
     if ((command->flags & GF_ALL_KEYS) ||
         (command->finds_more && command->finds_more(run->words, run->words_count))) {
-        GF_ASSERT(may_spread(worker));
+        GF_ASSERT(may_spread(worker, run->staged));
         return GF_NO_PARTITION;
     }
     count = gf_command_keys(command, run->words, run->words_count, indexes, KEYS_INSIDE);
@@ -375,7 +383,7 @@ static uint32_t only_partition(const struct gf_worker *worker, const struct gf_r
         uint32_t partition = gf_router_partition(&worker->server->router, run->words[indexes[i]]);
 
         if (i > 0 && partition != only) {
-            GF_ASSERT(may_spread(worker));
+            GF_ASSERT(may_spread(worker, run->staged));
             return GF_NO_PARTITION;
         }
         only = partition;
@@ -386,7 +394,7 @@ static uint32_t only_partition(const struct gf_worker *worker, const struct gf_r
 /* After a client's own command has run, only monitors read its arguments; the slow log shows their
  * beginnings. So a large value need not be in memory a third time. */
 static __attribute__((noinline)) void record_long_words(const struct gf_worker *worker,
-                                                        const struct page *page,
+                                                        const struct gf_page *page,
                                                         const struct gf_entry_seen *seen,
                                                         const struct gf_run *run)
 {
@@ -410,7 +418,7 @@ static void record_words(struct gf_worker *worker, const struct gf_run *run,
         .seed = x->seed,
         .db = run->db,
     };
-    struct page page = page_of(worker, (uint16_t)partition, run->own_log); /* of a transaction */
+    struct gf_page page = page_of(worker, (uint16_t)partition, run->own_log); /* of a transaction */
 
     if (!gf_entry_try_add_words(page.entry, page.state, &seen, run->words, run->words_count))
         record_long_words(worker, &page, &seen, run);
@@ -498,7 +506,7 @@ static void record_key_alone(struct gf_worker *worker, const struct gf_run *run,
     uint32_t first = (uint32_t)run->command->key_first;
     uint32_t step = (uint32_t)run->command->key_step;
     uint32_t partition = gf_router_partition(&worker->server->router, run->words[index]);
-    struct page page = page_of(worker, (uint16_t)partition, true);
+    struct gf_page page = page_of(worker, (uint16_t)partition, true);
 
     gf_entry_add(page.entry, page.state, &seen, first + step);
     for (uint32_t i = 0; i < first; i++)
@@ -544,10 +552,49 @@ void gf_record_end(struct gf_worker *worker, const struct gf_run *run, const str
     gf_durable_watch(worker);
 }
 
+bool gf_record_takes_words(const struct gf_worker *worker, const struct gf_run *run)
+{
+    bool has_one_key = gf_command_has_one_key(run->command);
+
+    return may_record_words(worker, run,
+                            has_one_key ? run->partition : only_partition(worker, run));
+}
+
+void gf_record_pieces(struct gf_worker *worker, uint16_t partition, struct gf_bytes entry)
+{
+    struct gf_page page = gf_page_of_log(worker, partition);
+
+    gf_entry_append(page.entry, page.state, entry);
+    gf_durable_watch(worker);
+}
+
+void gf_record_discard(struct gf_worker *worker, uint16_t partition, uint64_t draft)
+{
+    struct gf_page page = page_of(worker, partition, false);
+
+    gf_entry_add_draft(page.entry, page.state, &(struct gf_entry_value){.draft = draft},
+                       &(struct gf_chain){0});
+}
+
+void gf_record_end_draft(struct gf_worker *worker, const struct gf_run *run,
+                         const struct gf_exec *x, struct gf_record_notes *notes,
+                         struct gf_draft *draft)
+{
+    notes->limits = 0; /* as if the options had changed: it is logged by its values */
+    worker->record.draft = draft;
+    gf_record_end(worker, run, x, notes);
+    worker->record.draft = NULL;
+    worker->record.staged = run->staged;
+    if (draft->id != 0)
+        gf_record_discard(worker, draft->partition, draft->id);
+    worker->record.staged = NULL;
+    *draft = (struct gf_draft){0};
+}
+
 struct gf_buf *gf_record_command(struct gf_worker *worker, uint16_t partition, uint32_t words_count)
 {
     const struct gf_entry_seen seen = {.now_ms = gf_core_now_ms(worker->core)};
-    struct page page = log_page(worker, partition);
+    struct gf_page page = gf_page_of_log(worker, partition);
 
     gf_entry_add(page.entry, page.state, &seen, words_count);
     return page.entry;
@@ -557,7 +604,7 @@ void gf_record_evicted(struct gf_worker *worker, uint32_t db, struct gf_bytes ke
 {
     const struct gf_entry_seen seen = {.now_ms = gf_core_now_ms(worker->core), .db = db};
     uint32_t partition = gf_router_partition(&worker->server->router, key);
-    struct page page = log_page(worker, (uint16_t)partition);
+    struct gf_page page = gf_page_of_log(worker, (uint16_t)partition);
     uint64_t hash = gf_keyspace_hash(worker->server->hash_seed, key);
 
     add_gone(&page, &seen, key);
@@ -571,7 +618,7 @@ void gf_record_caught_up(struct gf_worker *worker, struct gf_staged_entry **stag
     const struct gf_object *object = object_find(worker, partition, db, key, now_ms);
     const struct gf_bytes purge[] = {GF_BYTES("PEXPIREAT"), key, GF_BYTES("0"), GF_BYTES("GT")};
     const struct gf_entry_seen seen = {.now_ms = object ? now_ms : then_ms, .db = db};
-    struct page page;
+    struct gf_page page;
 
     if (object && !gf_object_goes(object))
         return;
@@ -594,7 +641,7 @@ void gf_record_expired(struct gf_worker *worker, uint16_t partition, uint64_t un
     if (until_ms < state->expired_ms + (gf_view_is_cluster(&worker->view) ? 1 : EXPIRED_EVERY_MS) &&
         gf_journal_appended(journal) < state->expired_at + EXPIRED_EVERY_SIZE)
         return;
-    gf_entry_add_expired(log_page(worker, partition).entry, state, until_ms);
+    gf_entry_add_expired(gf_page_of_log(worker, partition).entry, state, until_ms);
     state->expired_ms = until_ms;
     state->expired_at = gf_journal_appended(journal);
 }
@@ -603,105 +650,9 @@ void gf_record_used(struct gf_worker *worker, uint16_t partition, uint32_t db,
                     struct gf_bytes notes)
 {
     const struct gf_entry_seen seen = {.now_ms = gf_core_now_ms(worker->core), .db = db};
-    struct page page = bare_page(worker, partition);
+    struct gf_page page = gf_page_bare(worker, partition);
 
     gf_entry_add_used(page.entry, page.state, &seen, notes);
-}
-
-/* ---- all keys of a partition ---------------------------------------------------------------- */
-
-void gf_record_anew(struct gf_worker *worker, uint16_t partition)
-{
-    struct page page = log_page(worker, partition);
-
-    /* It begins with what is there, of that epoch, too. The file with its EPOCH may go before this
-     * one does. */
-    if (page.state->tied > page.state->told)
-        gf_entry_add_epoch(page.entry, page.state, GF_ENTRY_EPOCH, page.state->tied);
-    gf_entry_add_anew(page.entry, page.state);
-    gf_entry_add_limits(page.entry, page.state, &worker->limits);
-    if (gf_record_is_replicated(&worker->record))
-        gf_open_joints_restate(worker, partition);
-}
-
-void gf_record_object(struct gf_worker *worker, uint16_t partition, uint32_t db,
-                      const struct gf_object *object)
-{
-    const struct gf_entry_seen seen = {.now_ms = gf_core_now_ms(worker->core), .db = db};
-    struct page page = bare_page(worker, partition);
-
-    add_object(worker, &page, &seen, object, true);
-}
-
-const struct gf_object *gf_record_piece(struct gf_worker *worker, uint16_t partition, uint32_t db,
-                                        struct gf_tap *tap)
-{
-    const struct gf_entry_seen seen = {.now_ms = gf_core_now_ms(worker->core), .db = db};
-    struct gf_chain bytes = {0};
-    struct gf_piece piece = gf_tap_save(tap, &bytes, worker->settings.log_piece_size);
-    const struct gf_entry_value value = {
-        .key = gf_object_key(piece.object),
-        .expire_ms = gf_object_expire_ms(piece.object),
-        .anew = true,
-        .is_piece = true,
-        .is_first = piece.is_first,
-        .is_last = piece.is_last,
-    };
-    struct page page = bare_page(worker, partition);
-
-    gf_chain_seal(&bytes);
-    gf_entry_add_value(page.entry, page.state, &seen, &value);
-    gf_entry_add_chain(page.entry, &bytes);
-    gf_chain_clear(&bytes);
-    return piece.is_last ? piece.object : NULL;
-}
-
-size_t gf_record_mark(struct gf_worker *worker, uint16_t partition)
-{
-    struct page page = log_page(worker, partition);
-
-    return gf_entry_mark(page.entry, page.state);
-}
-
-void gf_record_compress(struct gf_worker *worker, uint16_t partition, size_t mark)
-{
-    gf_entry_compress(bare_page(worker, partition).entry, mark);
-}
-
-void gf_record_walked(struct gf_worker *worker, uint16_t partition,
-                      const struct gf_entry_walk *walk)
-{
-    struct page page = log_page(worker, partition);
-
-    gf_entry_add_walked(page.entry, page.state, walk);
-}
-
-void gf_record_written(struct gf_worker *worker, uint16_t partition)
-{
-    struct page page = log_page(worker, partition);
-
-    gf_entry_add_written(page.entry, page.state, gf_compact_ratio_ppm(worker));
-}
-
-void gf_record_joints(struct gf_worker *worker, uint16_t partition)
-{
-    const struct gf_buf *joints = &worker->record.joints;
-    struct page page = log_page(worker, partition);
-    uint64_t number;
-
-    for (size_t place = 0; place < joints->size; place += sizeof(number)) {
-        memcpy(&number, joints->data + place, sizeof(number));
-        gf_entry_add_outcome(page.entry, page.state, GF_ENTRY_DONE, number);
-    }
-}
-
-void gf_record_safe(struct gf_worker *worker, uint16_t partition)
-{
-    struct page page;
-
-    worker->record.states[partition].told = 0; /* it may be the only log that says so: again */
-    page = log_page(worker, partition);
-    page_tell_safe(worker, &page); /* unless that has: nothing may be tied here */
 }
 
 void gf_record_void(struct gf_worker *worker, uint16_t partition, uint64_t epoch)

@@ -8,6 +8,7 @@
  *                                       DEL. Each log can be replayed without the others
  *   GF_INEXACT                          the same, whatever its keys: processors differ in libm and
  *                                       in long double
+ *   a large value that is stored        in pieces beforehand, where words would not do (draft.h)
  *   whole databases                     FLUSHDB, SWAPDB, to the log of each partition
  *   evicted keys                        DEL
  *
@@ -32,6 +33,7 @@
 #include "shards/log/entry.h"
 #include "shards/map/events.h"
 
+struct gf_draft;
 struct gf_exec;
 struct gf_joint;
 struct gf_object;
@@ -62,6 +64,7 @@ struct gf_record {
     uint32_t limits;                 /* how often the options that commands obey were set     */
     struct gf_entry_state *states;   /* of the logs, by partition; owned                      */
     struct gf_staged_entry **staged; /* instead of the logs; or NULL. Of who runs now         */
+    struct gf_draft *draft;          /* of the command that is being logged; or NULL          */
     struct gf_event_sink sink;       /* keys that change, while a command may change several  */
     struct gf_buf joints; /* that count (joint_commit.h); owned                           */
     struct gf_record_notes *notes;      /* of such commands that run, or pause; latest first     */
@@ -91,6 +94,19 @@ void gf_record_begin(struct gf_worker *worker, const struct gf_run *run, const s
                      struct gf_record_notes *notes);
 void gf_record_end(struct gf_worker *worker, const struct gf_run *run, const struct gf_exec *x,
                    struct gf_record_notes *notes);
+
+/* gf_record_takes_words - if the command ended now, its words would be logged. */
+bool gf_record_takes_words(const struct gf_worker *worker, const struct gf_run *run);
+
+/* gf_record_pieces - appends an entry of DRAFT steps to the log of a partition of this core, even
+ * while the partition is lent. gf_record_discard - that draft will never be stored. */
+void gf_record_pieces(struct gf_worker *worker, uint16_t partition, struct gf_bytes entry);
+void gf_record_discard(struct gf_worker *worker, uint16_t partition, uint64_t draft);
+
+/* gf_record_end_draft - gf_record_end of a command that has logged a draft. Zeroes `draft`. */
+void gf_record_end_draft(struct gf_worker *worker, const struct gf_run *run,
+                         const struct gf_exec *x, struct gf_record_notes *notes,
+                         struct gf_draft *draft);
 
 /* gf_record_command - begin a command without keys in the log of a partition that lives here; while
  * `on`. The caller adds the words to the returned entry at once, with gf_entry_add_word. */

@@ -6,8 +6,8 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "shards/log/record.h"
-#include "shards/log/replay_command.h"
 #include "shards/log/replay_joint.h"
+#include "shards/log/replay_pieces.h"
 #include "shards/log/replay_steps.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -224,6 +224,7 @@ void gf_replay_conclude(struct gf_worker *worker)
             gf_record_void(worker, (uint16_t)partition, worker->replay.safe);
     }
     gf_replay_joints_conclude(worker);
+    gf_replay_discard_drafts(worker);
 }
 
 void gf_replay_init(struct gf_replay *replay, const struct gf_worker *worker)
@@ -241,7 +242,7 @@ void gf_replay_deinit(struct gf_replay *replay)
     gf_replay_joints_deinit(replay);
     for (uint32_t i = 0; i < replay->logs_count; i++) {
         held_free(replay, &replay->logs[i]);
-        gf_replay_drop_draft(gf_container(replay, struct gf_worker, replay), (uint16_t)i);
+        gf_replay_drop_drafts(gf_container(replay, struct gf_worker, replay), (uint16_t)i);
     }
     gf_buf_deinit(&replay->done);
     gf_buf_deinit(&replay->earlier);

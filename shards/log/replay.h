@@ -24,7 +24,6 @@
 #include "core/buf.h"
 #include "core/bytes.h"
 #include "core/list.h"
-#include "modules/keyspace/keyspace.h"
 #include "shards/log/entry.h"
 #include "shards/log/read_ahead.h"
 
@@ -47,7 +46,6 @@ struct gf_replay_log {
     struct gf_limits limits;
     enum gf_replay_state state;
     struct gf_entry_walk walk; /* ANEW: how far its keys were written */
-    struct gf_value draft;     /* of the key whose pieces are being read; owned */
     uint64_t read_size;        /* bytes that have run since the last EXPIRED       */
     uint64_t expired_ms;       /* of the last EXPIRED                              */
     uint64_t promised_ms;      /* of the last CLOCK                                */
@@ -71,6 +69,7 @@ struct gf_replay {
     struct gf_replay_log *logs;      /* by partition; owned                            */
     uint32_t logs_count;
     struct gf_replay_joints *joints; /* by partition, from the first joint on; owned */
+    struct gf_replay_draft *drafts;  /* values in pieces (replay_pieces.h); owned      */
     struct gf_list aside;            /* gf_aside.link, in the order of the log         */
     struct gf_buf done;              /* joints that count (joint_commit.h)                    */
     struct gf_buf earlier;           /* ... as logs said that were read before this one */

@@ -4,11 +4,10 @@
 #include <stdio.h>
 
 #include "core/core.h"
-#include "modules/builtin/builtin.h"
 #include "modules/keyspace/cursor.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/keyspace/payload.h"
-#include "modules/keyspace/pieces.h"
+#include "shards/log/replay_pieces.h"
 #include "shards/memory/expiry.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -131,12 +130,15 @@ static bool value_give(const struct gf_entry_reader *reader, struct gf_keyspace 
     return false;
 }
 
-void gf_replay_drop_draft(struct gf_worker *worker, uint16_t partition)
+static bool draft_give(struct gf_worker *worker, const struct gf_entry_reader *reader,
+                       uint16_t partition, uint64_t hash)
 {
-    struct gf_value *draft = &worker->replay.logs[partition].draft;
+    struct gf_keyspace *keyspace =
+        gf_partition_keyspace(worker->partitions[partition], reader->seen.db);
+    struct gf_value value;
 
-    if (gf_draft_is_begun(draft))
-        gf_draft_drop(gf_partition_keyspace(worker->partitions[partition], 0), draft);
+    return gf_replay_take_draft(worker, partition, reader->value.draft, &value) &&
+           value_give(reader, keyspace, hash, &value);
 }
 
 /* Who has all keys passes over the pieces of a value that it has. */
@@ -144,27 +146,19 @@ static bool piece_load(struct gf_worker *worker, const struct gf_entry_reader *r
                        uint16_t partition, uint64_t hash)
 {
     const struct gf_entry_value *entry = &reader->value;
-    struct gf_replay_log *log = &worker->replay.logs[partition];
+    bool is_whole = worker->replay.logs[partition].state == GF_REPLAY_WHOLE;
     struct gf_keyspace *keyspace =
         gf_partition_keyspace(worker->partitions[partition], reader->seen.db);
-    const struct gf_piece_type *type =
-        entry->bytes.size > 0 ? gf_builtin_pieces((uint8_t)entry->bytes.data[0]) : NULL;
-    struct gf_loader loader = {.at = entry->bytes.data,
-                               .end = entry->bytes.data + entry->bytes.size,
-                               .pace = worker->replay.pace,
-                               .hash_seed = worker->server->hash_seed};
 
     if (entry->is_first)
-        gf_replay_drop_draft(worker, partition);
-    else if (!gf_draft_is_begun(&log->draft))
-        return log->state == GF_REPLAY_WHOLE;
-    if (entry->is_first && log->state == GF_REPLAY_WHOLE &&
+        gf_replay_drop_draft(worker, partition, GF_REWRITE_DRAFT);
+    else if (!gf_replay_has_draft(worker, partition, GF_REWRITE_DRAFT))
+        return is_whole;
+    if (entry->is_first && is_whole &&
         gf_keyspace_peek(keyspace, hash, entry->key, reader->seen.now_ms))
         return true;
-    if (!type || is_foreign(worker, partition, entry->key) ||
-        !gf_piece_load(type, &loader, entry->is_last, &log->draft))
-        return false;
-    return !entry->is_last || value_give(reader, keyspace, hash, &log->draft);
+    return gf_replay_piece(worker, partition, entry) &&
+           (!entry->is_last || draft_give(worker, reader, partition, hash));
 }
 
 bool gf_replay_value(struct gf_worker *worker, const struct gf_entry_reader *reader,
@@ -181,22 +175,26 @@ bool gf_replay_value(struct gf_worker *worker, const struct gf_entry_reader *rea
         refuse(worker, (struct gf_bytes)GF_BYTES("a key"), reader->seen.db);
         return false;
     }
-    if (!is_in_range(reader) || entry->expire_ms > INT64_MAX)
+    if (!is_in_range(reader) || entry->expire_ms > INT64_MAX ||
+        is_foreign(worker, partition, entry->key))
         return false;
     if (entry->anew ? log->state == GF_REPLAY_CUT
-                    : !counts(worker, log, reader->seen.db, &entry->key))
+                    : !counts(worker, log, reader->seen.db, &entry->key)) {
+        if (entry->draft != 0)
+            gf_replay_drop_draft(worker, partition, entry->draft);
         return true;
+    }
     worker->replay.commands++;
     gf_clock_watch_logged(&worker->clock_watch, reader->seen.now_ms);
     if (entry->is_piece)
         return piece_load(worker, reader, partition, hash);
+    if (entry->draft != 0)
+        return draft_give(worker, reader, partition, hash);
     keyspace = gf_partition_keyspace(worker->partitions[partition], reader->seen.db);
     /* A follower has every key that its leader rewrites. */
     if (pace && entry->anew && log->state == GF_REPLAY_WHOLE &&
         gf_keyspace_peek(keyspace, hash, entry->key, reader->seen.now_ms))
         return true;
-    if (is_foreign(worker, partition, entry->key))
-        return false;
     if (!gf_payload_read(gf_keyspace_context_of(keyspace), entry->bytes, pace, &value)) {
         refuse(worker, (struct gf_bytes)GF_BYTES("a value"), reader->seen.db);
         return false;

@@ -16,9 +16,6 @@
 bool gf_replay_value(struct gf_worker *worker, const struct gf_entry_reader *reader,
                      uint16_t partition);
 
-/* gf_replay_drop_draft - no more pieces of the partition's draft will come, if it has one. */
-void gf_replay_drop_draft(struct gf_worker *worker, uint16_t partition);
-
 /* gf_replay_command - runs the command that `reader` has just read. */
 bool gf_replay_command(struct gf_worker *worker, const struct gf_entry_reader *reader,
                        struct gf_partition_space *space);

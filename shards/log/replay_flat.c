@@ -42,7 +42,8 @@ bool gf_replay_flat(struct gf_worker *worker, struct gf_bytes entry)
 
     gf_entry_read(reader, entry, &worker->replay.logs[0].limits);
     while ((what = gf_entry_next(reader)) != GF_ENTRY_END) {
-        if (what == GF_ENTRY_DAMAGED || what == GF_ENTRY_JOINT || what == GF_ENTRY_EPOCH)
+        if (what == GF_ENTRY_DAMAGED || what == GF_ENTRY_JOINT || what == GF_ENTRY_EPOCH ||
+            what == GF_ENTRY_DRAFT)
             return false;
         if (what == GF_ENTRY_VALUE && !value_load(worker, reader))
             return false;

@@ -7,6 +7,7 @@
 #include "shards/log/joint_commit.h"
 #include "shards/log/record.h"
 #include "shards/log/replay_command.h"
+#include "shards/log/replay_pieces.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -85,6 +86,18 @@ static void aside_free(struct gf_aside *aside)
     gf_free(GF_MEMORY_OTHER, aside);
 }
 
+static bool step_run(struct gf_worker *worker, struct gf_partition_space *space,
+                     enum gf_entry_result what)
+{
+    const struct gf_entry_reader *reader = &worker->replay.inner;
+
+    if (what == GF_ENTRY_RAN)
+        return gf_replay_command(worker, reader, space);
+    if (what == GF_ENTRY_VALUE)
+        return gf_replay_value(worker, reader, *space->given);
+    return what == GF_ENTRY_DRAFT && gf_replay_draft_step(worker, *space->given, &reader->value);
+}
+
 /* It counts: runs its commands, of which none is about several cores. */
 static bool aside_run(struct gf_worker *worker, const struct gf_aside *aside)
 {
@@ -95,13 +108,12 @@ static bool aside_run(struct gf_worker *worker, const struct gf_aside *aside)
 
     gf_replay_space_init(worker, aside->partition, &space);
     gf_entry_read(&replay->inner, aside->entry, &limits);
-    while ((result = gf_entry_next(&replay->inner)) == GF_ENTRY_RAN || result == GF_ENTRY_VALUE) {
-        if (result == GF_ENTRY_RAN ? !gf_replay_command(worker, &replay->inner, &space)
-                                   : !gf_replay_value(worker, &replay->inner, aside->partition))
+    while ((result = gf_entry_next(&replay->inner)) != GF_ENTRY_END) {
+        if (!step_run(worker, &space, result))
             return false;
         gf_pace_step(replay->pace, GF_REPLAY_STEP_ELEMENTS);
     }
-    return result == GF_ENTRY_END;
+    return true;
 }
 
 static bool joints_have(const struct gf_buf *joints, uint64_t number)

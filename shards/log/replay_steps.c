@@ -5,6 +5,7 @@
 #include "shards/log/compact_room.h"
 #include "shards/log/replay_command.h"
 #include "shards/log/replay_joint.h"
+#include "shards/log/replay_pieces.h"
 #include "shards/memory/expiry.h"
 #include "shards/worker.h"
 
@@ -15,7 +16,7 @@ void gf_replay_reset(struct gf_worker *worker, uint16_t partition, enum gf_repla
 {
     struct gf_replay_log *log = &worker->replay.logs[partition];
 
-    gf_replay_drop_draft(worker, partition);
+    gf_replay_drop_draft(worker, partition, GF_REWRITE_DRAFT);
     if (log->state == GF_REPLAY_WHOLE)
         return;
     log->state = state;
@@ -75,6 +76,8 @@ static bool step_run(struct gf_worker *worker, struct gf_partition_space *space,
         return gf_replay_command(worker, reader, space);
     case GF_ENTRY_VALUE:
         return gf_replay_value(worker, reader, partition);
+    case GF_ENTRY_DRAFT:
+        return gf_replay_draft_step(worker, partition, &reader->value);
     case GF_ENTRY_EXPIRED:
         expired_run(worker, partition, reader->seen.now_ms);
         return true;
@@ -100,11 +103,11 @@ static bool step_run(struct gf_worker *worker, struct gf_partition_space *space,
     case GF_ENTRY_USED:
         return gf_heat_replay(worker, partition, &reader->seen, reader->value.bytes);
     case GF_ENTRY_WALKED:
-        gf_replay_drop_draft(worker, partition);
+        gf_replay_drop_draft(worker, partition, GF_REWRITE_DRAFT);
         replay->logs[partition].walk = reader->walk;
         return true;
     case GF_ENTRY_WRITTEN:
-        gf_replay_drop_draft(worker, partition);
+        gf_replay_drop_draft(worker, partition, GF_REWRITE_DRAFT);
         written_run(worker, &replay->logs[partition], reader->seen.seed);
         return true;
     case GF_ENTRY_EPOCH:

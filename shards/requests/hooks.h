@@ -34,7 +34,7 @@ struct gf_request_hooks {
     /* Starts one of them outside a transaction. false: the request must be tried again later. */
     bool (*script)(struct gf_conn *conn, const struct gf_command *command,
                    const struct gf_bytes *words, uint32_t count);
-    /* Starts an EXEC that has one of them among its commands. */
+    /* Starts an EXEC that has one of them among its commands, or needs their way of pausing. */
     void (*script_exec)(struct gf_request *request);
     /* Whether such an EXEC would meet an EVALSHA that gets NOSCRIPT. */
     bool (*script_is_missing)(const struct gf_conn *conn);

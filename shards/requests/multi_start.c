@@ -13,10 +13,13 @@
 
 #define RECENT_KEYS 64 /* slots of the filter for repeated keys */
 
-/* What runs in slices changes one key, in the end. */
+/* What runs in slices changes one key, in the end. RENAME also deletes another. */
 static bool request_changes(const struct gf_request *request)
 {
-    return !(request->command->flags & GF_SLICED) && gf_request_writes(request);
+    const struct gf_command *command = request->command;
+    bool moves = command->key_specs_count > 1 && (command->key_specs[0].flags & GF_KEY_DELETE);
+
+    return (!(command->flags & GF_SLICED) || moves) && gf_request_writes(request);
 }
 
 void gf_multi_add(struct gf_worker *worker, struct gf_multi *multi, struct gf_member *member,

@@ -9,6 +9,7 @@
 #include "modules/keyspace/keyspace.h"
 #include "modules/registry.h"
 #include "shards/figures/timing.h"
+#include "shards/requests/draft_send.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/multi.h"
 #include "shards/requests/plan.h"
@@ -28,15 +29,18 @@ struct gf_sliced {
     struct gf_run run;
     bool gives_back;       /* its partitions, between two slices  */
     struct gf_claim claim; /* until they are here                 */
+    uint64_t rest_ns;      /* before its next slice               */
+    struct gf_timer rest;
 };
 
 /* ---- worth it? ----------------------------------------------------------------------------- */
 
 /* About how many elements a command has to go through. */
-static uint64_t key_elements(const struct gf_worker *worker, uint32_t db, uint32_t id,
-                             uint64_t hash, struct gf_bytes key)
+static uint64_t key_elements(const struct gf_worker *worker, const struct gf_command *command,
+                             const struct gf_partition *partition, uint32_t db, uint64_t hash,
+                             struct gf_bytes key)
 {
-    const struct gf_partition *partition = worker->partitions[id];
+    const struct gf_type *type;
     const struct gf_object *object = NULL;
 
     gf_core_assert_here(partition->owner);
@@ -45,8 +49,9 @@ static uint64_t key_elements(const struct gf_worker *worker, uint32_t db, uint32
             gf_keyspace_peek(partition->databases[db], hash, key, gf_core_now_ms(worker->core));
     if (!object)
         return 0;
-    return gf_type_steps(gf_registry_types(worker->plugins->registry)[gf_object_type(object)],
-                         object);
+    type = gf_registry_types(worker->plugins->registry)[gf_object_type(object)];
+    return command->flags & GF_WRITE ? gf_type_copy_steps(type, object)
+                                     : gf_type_steps(type, object);
 }
 
 bool gf_slice_plan_is_worth(const struct gf_worker *worker, struct gf_plan *plan, uint32_t db)
@@ -59,8 +64,8 @@ bool gf_slice_plan_is_worth(const struct gf_worker *worker, struct gf_plan *plan
     if (GF_UNLIKELY(worker->settings.command_slice_elements > 0))
         return true;
     for (uint32_t i = 0; i < plan->keys_count && elements <= GF_SLICE_ELEMENTS; i++)
-        elements += key_elements(worker, db, plan->partitions[i], hashes[i],
-                                 plan->words[plan->key_words[i]]);
+        elements += key_elements(worker, plan->command, worker->partitions[plan->partitions[i]], db,
+                                 hashes[i], plan->words[plan->key_words[i]]);
     return elements > GF_SLICE_ELEMENTS;
 }
 
@@ -81,7 +86,8 @@ bool gf_slice_is_worth(const struct gf_worker *worker, const struct gf_command *
     for (uint32_t i = 0; i < keys && elements <= GF_SLICE_ELEMENTS; i++) {
         struct gf_bytes key = words[indexes[i]];
 
-        elements += key_elements(worker, db, gf_router_partition(&server->router, key),
+        elements += key_elements(worker, command,
+                                 worker->partitions[gf_router_partition(&server->router, key)], db,
                                  gf_keyspace_hash(server->hash_seed, key), key);
     }
     if (indexes != inside)
@@ -91,9 +97,12 @@ bool gf_slice_is_worth(const struct gf_worker *worker, const struct gf_command *
 
 /* ---- on the fiber -------------------------------------------------------------------------- */
 
-static void slice_yield(struct gf_slice *slice)
+static void slice_yield(struct gf_slice *pace, uint64_t rest_ns)
 {
-    gf_fiber_leave(gf_container(slice, struct gf_sliced, pace)->fiber);
+    struct gf_sliced *slice = gf_container(pace, struct gf_sliced, pace);
+
+    slice->rest_ns = rest_ns;
+    gf_fiber_leave(slice->fiber);
 }
 
 static void slice_main(void *context)
@@ -109,9 +118,22 @@ static void slice_main(void *context)
 
 /* ---- on the core's stack ------------------------------------------------------------------- */
 
+static void slice_rested(struct gf_timer *timer)
+{
+    struct gf_sliced *slice = gf_container(timer, struct gf_sliced, rest);
+
+    slice->rest_ns = 0;
+    gf_slice_held(slice->pace.worker, slice);
+}
+
 /* Its turn comes. */
 void gf_slice_held(struct gf_worker *worker, struct gf_sliced *slice)
 {
+    if (slice->rest_ns > 0) {
+        slice->rest.fired = slice_rested;
+        gf_timer_start(worker->core, &slice->rest, slice->rest_ns);
+        return;
+    }
     gf_list_push_back(&worker->slicing.waiting, &slice->link);
     if (!gf_op_is_deferred(&worker->slicing.op))
         gf_core_defer(worker->core, GF_PHASE_WORK, &worker->slicing.op);
@@ -261,6 +283,7 @@ void gf_slicing_init(struct gf_worker *worker)
     gf_fibers_init(&worker->slicing.fibers);
     gf_list_init(&worker->slicing.waiting);
     worker->slicing.op.done = slicing_done;
+    worker->events.events.will_store = gf_draft_send;
 }
 
 void gf_slicing_deinit(struct gf_worker *worker)

@@ -36,6 +36,7 @@
 #include "core/list.h"
 #include "modules/exec.h"
 #include "shards/figures/timing.h"
+#include "shards/log/draft.h"
 
 struct gf_command;
 struct gf_plan;
@@ -50,12 +51,14 @@ struct gf_worker;
 /* The time of some work on a fiber: of a request in slices, or of scripts. */
 struct gf_slice {
     struct gf_worker *worker;
-    void (*yield)(struct gf_slice *slice); /* on the fiber; returns when the next slice begins */
-    const struct gf_run *inner;            /* the command that runs                            */
-    uint64_t now_ms;                       /* ... and its time, which stands still             */
-    struct gf_timing_span span;            /* of the slice that runs                           */
-    uint64_t end_ns;                       /* ... which is over then                           */
-    uint64_t duration_ns;                  /* of those before                                  */
+    /* On the fiber; returns when the next slice begins, after rest_ns at the earliest. */
+    void (*yield)(struct gf_slice *slice, uint64_t rest_ns);
+    const struct gf_run *inner; /* the command that runs                            */
+    uint64_t now_ms;            /* ... and its time, which stands still             */
+    struct gf_timing_span span; /* of the slice that runs                           */
+    uint64_t end_ns;            /* ... which is over then                           */
+    uint64_t duration_ns;       /* of those before                                  */
+    struct gf_draft draft;      /* that the command has logged                      */
 };
 
 /* One core's commands in slices. */
@@ -90,6 +93,8 @@ void gf_slice_go(struct gf_worker *worker, struct gf_sliced *slice);
 
 /* gf_slice_begin_run - set the pace and the clock of `x`, before a command begins. */
 void gf_slice_begin_run(struct gf_worker *worker, const struct gf_run *run, struct gf_exec *x);
+/* gf_slice_pause - the command that runs ends its slice now, and rests for at least rest_ns. */
+void gf_slice_pause(struct gf_slice *slice, uint64_t rest_ns);
 /* gf_slice_duration_ns - of all slices until now. */
 uint64_t gf_slice_duration_ns(struct gf_worker *worker, struct gf_slice *slice);
 

@@ -30,21 +30,26 @@ static const void *cause_of(const struct gf_run *run)
 }
 
 /* What is true of the worker while this command runs, and not while others do. */
-static void slice_pause(struct gf_pace *pace)
+void gf_slice_pause(struct gf_slice *slice, uint64_t rest_ns)
+{
+    struct gf_worker *worker = slice->worker;
+
+    if (slice->inner->no_touch)
+        gf_run_set_untouched(worker, slice->inner, false);
+    worker->embargo.cause = NULL;
+    slice->yield(slice, rest_ns);
+    worker->embargo.cause = cause_of(slice->inner);
+    if (slice->inner->no_touch)
+        gf_run_set_untouched(worker, slice->inner, true);
+    worker->events.client = slice->inner->client;
+}
+
+static void pace_pause(struct gf_pace *pace)
 {
     struct gf_worker *worker = gf_worker_of(gf_core_here());
-    struct gf_slice *slice = worker->slicing.running;
 
-    if (gf_slice_is_over(slice)) {
-        if (slice->inner->no_touch)
-            gf_run_set_untouched(worker, slice->inner, false);
-        worker->embargo.cause = NULL;
-        slice->yield(slice);
-        worker->embargo.cause = cause_of(slice->inner);
-        if (slice->inner->no_touch)
-            gf_run_set_untouched(worker, slice->inner, true);
-        worker->events.client = slice->inner->client;
-    }
+    if (gf_slice_is_over(worker->slicing.running))
+        gf_slice_pause(worker->slicing.running, 0);
     gf_slice_wind(worker, pace);
 }
 
@@ -54,7 +59,7 @@ void gf_slice_begin_run(struct gf_worker *worker, const struct gf_run *run, stru
     run->slice->inner = run;
     worker->embargo.cause = cause_of(run);
     x->now_ms = run->slice->now_ms;
-    x->pace.pause = slice_pause;
+    x->pace.pause = pace_pause;
     gf_slice_wind(worker, &x->pace);
 }
 

@@ -4,6 +4,7 @@
 #include "modules/registry.h"
 #include "shards/clients/conn.h"
 #include "shards/figures/timing.h"
+#include "shards/log/draft.h"
 #include "shards/map/outbox.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/multi.h"
@@ -209,6 +210,30 @@ static void exec_start(struct gf_conn *conn, const struct gf_command *exec, stru
         start_on_one_core(conn, request, plan);
 }
 
+/* RENAME, COPY, the commands that store a result, and SET of a large value. */
+static bool may_log_draft(const struct gf_worker *worker, const struct gf_queued *queued)
+{
+    const struct gf_command *command = queued->command;
+
+    if ((command->flags & (GF_WRITE | GF_SLICED | GF_BLOCKING)) != (GF_WRITE | GF_SLICED))
+        return false;
+    return !gf_command_has_one_key(command) || (command->flags & GF_TWO_DATABASES) ||
+           gf_draft_words_are_large(worker, queued->words, queued->words_count);
+}
+
+/* With a session command, or one on all keys, only the scripts' way lets a transaction pause. A
+ * draft cannot be logged without pauses. */
+static bool goes_as_script(const struct gf_worker *worker, const struct gf_transaction *transaction)
+{
+    bool needs_pauses = false;
+
+    if (!worker->record.on || !(transaction->flags & (GF_HOME | GF_ALL_KEYS | GF_CURSOR)))
+        return transaction->has_scripts;
+    for (uint32_t i = 0; i < transaction->commands_count; i++)
+        needs_pauses |= may_log_draft(worker, &transaction->commands[i]);
+    return transaction->has_scripts || needs_pauses;
+}
+
 bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec, struct gf_bytes word)
 {
     struct gf_worker *worker = conn->worker;
@@ -229,7 +254,7 @@ bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec, st
     }
     while ((link = gf_list_pop_front(&conn->watches)))
         gf_list_push_back(&transaction->watches, link);
-    if (transaction->has_scripts) {
+    if (goes_as_script(worker, transaction)) {
         worker->request_hooks->script_exec(request_make(conn, exec, gf_transaction_detach(conn)));
         return true;
     }

@@ -86,4 +86,4 @@ void gf_eval_note_keys(const struct gf_eval_run *run, const struct gf_hold_key *
 enum gf_hold_verdict gf_eval_before_call(struct gf_eval_run *run, const struct gf_call *call);
 
 /* gf_eval_yield - the `yield` of a batch's slice. */
-void gf_eval_yield(struct gf_slice *slice);
+void gf_eval_yield(struct gf_slice *slice, uint64_t rest_ns);

@@ -1,4 +1,5 @@
 /* EXEC with scripts among its commands: the whole transaction is one job, on its connection's core.
+ * So is one that must pause although it has a session command (requests/transaction_start.c).
  */
 #include "core/assert.h"
 #include "core/core.h"
@@ -106,7 +107,7 @@ static enum gf_hold_verdict exec_run(struct gf_batch *batch, struct gf_job *job)
     hold->may_restart = false;
     for (uint32_t i = 0; i < transaction->commands_count; i++) {
         if (gf_slice_is_over(&hold->slice))
-            gf_eval_yield(&hold->slice);
+            gf_eval_yield(&hold->slice, 0);
         if (is_script(&transaction->commands[i]))
             script_run(batch, job, &transaction->commands[i], admitted);
         else

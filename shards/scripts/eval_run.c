@@ -59,7 +59,7 @@ static void run_watch_time(struct gf_eval_run *run)
                 (int)program->name.size, program->name.data, (unsigned long long)ran_ms);
 }
 
-void gf_eval_yield(struct gf_slice *slice)
+void gf_eval_yield(struct gf_slice *slice, uint64_t rest_ns)
 {
     struct gf_hold *hold = gf_container(slice, struct gf_hold, slice);
     struct gf_eval_run *run = gf_container(hold, struct gf_batch, hold)->run;
@@ -68,7 +68,7 @@ void gf_eval_yield(struct gf_slice *slice)
         run_watch_time(run);
     else
         gf_hold_set_long(hold, true);
-    gf_hold_yield(hold, 0);
+    gf_hold_yield(hold, rest_ns);
     gf_catalog_limit_lua(hold->worker);
     if (run && hold->killed)
         run_abort_unless_go(run, GF_HOLD_KILLED);
@@ -79,7 +79,7 @@ static void host_pause(struct gf_pace *pace)
     struct gf_hold *hold = &run_of(gf_container(pace, struct gf_lua_host, pace))->batch->hold;
 
     if (gf_slice_is_over(&hold->slice))
-        gf_eval_yield(&hold->slice);
+        gf_eval_yield(&hold->slice, 0);
     gf_slice_wind(hold->worker, pace);
 }
 

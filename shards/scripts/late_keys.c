@@ -61,7 +61,7 @@ static void key_before(struct gf_hold *hold, const struct gf_call *call, const s
             continue;
         while (key_catch_up(hold, key, key->partition->databases[db])) {
             if (gf_slice_is_over(&hold->slice))
-                hold->slice.yield(&hold->slice);
+                hold->slice.yield(&hold->slice, 0);
         }
         if (hold->worker->record.on && (call->command->flags & GF_WRITE))
             gf_record_caught_up(hold->worker, &hold->joint.staged, db, key->name, key->since_ms,

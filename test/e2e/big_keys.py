@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""A rewrite, a follower and a start need no second copy of a big value."""
+"""The log, a follower and a start need no second copy of a big value."""
 
 import os
 import random
@@ -93,6 +93,33 @@ class BigKeys(unittest.TestCase):
             self.assertTrue(eventually(
                 lambda: len({node.call("DEBUG", "DIGEST") for node in cluster}) == 1, 30))
             self.assertLess(max(map(peak_of, cluster)), limit)
+
+    def test_rename_and_copy_to_other_partitions(self):
+        """A follower holds a renamed value twice until the old key goes, and never more."""
+        with Cluster("--enable-debug-command", "yes") as cluster:
+            cluster.wait_ready()
+            leader = cluster.wait_leader()
+            with leader.client(timeout=60) as client:
+                self.fill(client, "hash")
+                limit = peak_of(leader) + SLACK
+                self.assertEqual(plain(client.call("RENAME", "big", "renamed")), b"OK")
+                self.assertLess(peak_of(leader), limit)
+                self.assertEqual(plain(client.call("COPY", "renamed", "copy")), 1)
+            self.assertTrue(eventually(
+                lambda: len({node.call("DEBUG", "DIGEST") for node in cluster}) == 1, 30))
+            self.assertLess(max(map(peak_of, cluster)), limit + ELEMENTS * ELEMENT_SIZE)
+
+    def test_start_after_one_large_set(self):
+        value = random.randbytes(ELEMENTS * ELEMENT_SIZE)
+        with start_server("--durability", "async") as server:
+            limit = peak_of(server) + len(value) + SLACK
+            with server.client(timeout=60) as client:
+                self.assertEqual(plain(client.call("SET", "big", value)), b"OK")
+            server.end()
+            server.restart("--durability", "async")
+            self.assertLess(peak_of(server), limit)
+            with server.client(timeout=60) as client:
+                self.assertEqual(plain(client.call("GETRANGE", "big", -99, -1)), value[-99:])
 
 
 if __name__ == "__main__":

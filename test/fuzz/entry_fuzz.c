@@ -40,6 +40,9 @@ const struct gf_bytes fuzz_seeds[] = {
              "\25\3\0\1b\15\1\1\1x\1\1y\4\0\1\0\1;RPUSH b z"),
     GF_BYTES("1\12\25\3\0\1a\16\2\1\3\1x\3\1y\5\0\0\2\2;SPOP a|"
              "\25\3\0\1b\21\5\6\1g\1\1\1c\0\1\0\1\1\1\0\0\0;XACK b g 1-1"),
+    /* A draft that is stored, and one that is discarded. */
+    GF_BYTES("0\26abcdefgh\1\11\0\1\4\2\0\2ab\0;INCR b|\26abcdefgh\2\7\0\2\2\2cd\0|"
+             "\27abcdefgh\0\1a;APPEND a e|\26bbcdefgh\1\5\1\1\1x\0\26bbcdefgh\0\0"),
     {0},
 };
 

@@ -40,13 +40,24 @@ static const char *const patterns[] = {
     "XACK $stream g? 1-? 1-?? 1-#",
 };
 
+/* Whole values go to other keys, and the twins stay equal. '%' is a type, '!' the other twin. */
+static const char *const moves[] = {
+    "COPY !% $% REPLACE",
+    "SUNIONSTORE $set !set",
+    "BITOP OR $string !string",
+    "MULTI;RENAME $% $away;RENAME $away $%;EXEC",
+    "MULTI;MOVE $% 1;SELECT 1;MOVE $% 0;SELECT 0;EXEC",
+    "COPY $% $spare REPLACE;RENAME $spare !spare",
+    "ZUNIONSTORE $spare 2 $zset $set;SORT $list ALPHA STORE !spare",
+};
+
 static void twins_answered(struct sim_request *request, const struct sim_reply *reply)
 {
     (void)reply; /* the next start is the check */
     gf_free(GF_MEMORY_OTHER, request);
 }
 
-/* Words are separated by spaces. A key gets the number of its twin in the place of the '$'. */
+/* Words are separated by spaces. A key gets the number of its twin in the place of its sign. */
 static void line_send(struct sim_client *client, const char *line, unsigned twin)
 {
     struct sim_request *request = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*request));
@@ -55,8 +66,8 @@ static void line_send(struct sim_client *client, const char *line, unsigned twin
     while (*line) {
         int size = (int)strcspn(line, " ");
 
-        if (*line == '$')
-            sim_command_print(&command, "twin:%u:%.*s", twin, size - 1, line + 1);
+        if (*line == '$' || *line == '!')
+            sim_command_print(&command, "twin:%u:%.*s", twin ^ (*line == '!'), size - 1, line + 1);
         else
             sim_command_print(&command, "%.*s", size, line);
         line += size + (line[size] == ' ');
@@ -66,7 +77,25 @@ static void line_send(struct sim_client *client, const char *line, unsigned twin
     sim_command_deinit(&command);
 }
 
-void sim_twins_play(struct sim_client *client)
+static void move_send(struct sim_client *client)
+{
+    const char *name = names[sim_below(client->world, GF_COUNT(names))];
+    const char *at = moves[sim_below(client->world, GF_COUNT(moves))];
+    unsigned twin = (unsigned)sim_below(client->world, 2);
+
+    while (*at) {
+        char line[128] = "";
+        size_t size = 0;
+
+        for (; *at && *at != ';'; at++)
+            size += (size_t)snprintf(line + size, sizeof(line) - size, "%.*s", *at == '%' ? 16 : 1,
+                                     *at == '%' ? name : at);
+        at += *at == ';';
+        line_send(client, line, twin);
+    }
+}
+
+static void change_send(struct sim_client *client)
 {
     struct sim_world *world = client->world;
     char line[1024];
@@ -84,6 +113,14 @@ void sim_twins_play(struct sim_client *client)
     line_send(client, line, 0);
     line_send(client, line, 1);
     line_send(client, "EXEC", 0);
+}
+
+void sim_twins_play(struct sim_client *client)
+{
+    if (sim_one_in(client->world, 16))
+        move_send(client);
+    else
+        change_send(client);
 }
 
 static uint64_t twin_digest(const struct gf_server *server, const char *name, unsigned twin)

@@ -8,7 +8,7 @@
 #include "sim/client.h"
 #include "sim/node.h"
 
-/* sim_twins_play - one transaction on a pair of any type. */
+/* sim_twins_play - one transaction on a pair of any type; or a twin is copied or renamed. */
 void sim_twins_play(struct sim_client *client);
 
 /* sim_twins_check - of a node that has just started. */

@@ -31,6 +31,11 @@ static struct gf_keyspace *keyspace(void)
     return fixture.space.find(&fixture.space, 0, GF_BYTES("k"));
 }
 
+static void draft_drop(void)
+{
+    gf_value_deinit(&draft, &fixture.context);
+}
+
 static void setup(void)
 {
     exec_fixture_init(&fixture);
@@ -42,7 +47,7 @@ static void setup(void)
 
 static void teardown(void)
 {
-    gf_draft_drop(keyspace(), &draft);
+    draft_drop();
     gf_buf_deinit(&piece_bytes);
     exec_fixture_deinit(&fixture);
 }
@@ -79,7 +84,7 @@ static const struct gf_piece_type *attach(size_t patches_size_max)
 {
     const struct gf_object *object = exec_find(&fixture, "k");
 
-    gf_draft_drop(keyspace(), &draft);
+    draft_drop();
     if (!object || !(object->flags & (GF_OBJECT_POINTER | GF_OBJECT_BLOCK)))
         return NULL;
     gf_tap_attach(keyspace(), object, gf_builtin_pieces(object->type), patches_size_max);

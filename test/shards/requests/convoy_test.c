@@ -162,9 +162,9 @@ static void long_one_goes_alone(uint32_t long_one)
     make_long(long_one);
     node_lock(&node, &hot, far);
     for (uint32_t i = 0; i < 3; i++)
-        ask(i, i == long_one ? "SUNION %s %s\r\n" : "RENAME %s %s\r\n");
+        ask(i, i == long_one ? "SUNION %s %s\r\n" : "RPOPLPUSH %s %s\r\n");
     node_unlock(&node, &hot);
-    node_client_expect(&clients[3 - long_one], "-ERR no such key\r\n");
+    node_client_expect(&clients[3 - long_one], "$-1\r\n");
     node_turn_all(&node, TURNS);
     finish_long();
     node_client_expect(&clients[long_one], "*1000\r\n");

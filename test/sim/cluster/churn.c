@@ -40,7 +40,7 @@ static const char *const writes[] = {
     "MULTI;SELECT 2;FLUSHDB;SELECT 0;EXEC",
 };
 
-/* Where rewrites go in pieces: small changes of values that take many. '@' has 200 digits. */
+/* Values of many pieces are changed a little, or moved. '@' has 200 digits. */
 static const char *const patches[] = {
     "SADD set:? a# b# c# d# e# f#",
     "SPOP set:? 2",
@@ -52,6 +52,9 @@ static const char *const patches[] = {
     "LPUSH big:list #;LSET big:list ? #",
     "XADD big:stream MAXLEN 20 1-* f #;XGROUP CREATE big:stream g 0",
     "XREADGROUP GROUP g c? COUNT 2 STREAMS big:stream >;XACK big:stream g 1-? 1-??",
+    "COPY big:hash moved:? REPLACE;COPY big:list moved:? REPLACE",
+    "COPY big:stream moved:? REPLACE;RENAME moved:? moved:?",
+    "MULTI;RENAME big:zset moved:?;PUBLISH c m;RENAME moved:? big:zset;EXEC",
 };
 
 static const char *const reads[] = {

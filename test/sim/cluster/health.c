@@ -117,6 +117,15 @@ static bool is_working(const struct gf_server *server)
     return false;
 }
 
+static bool has_draft(const struct gf_server *server)
+{
+    for (uint16_t core = 0; core < server->cores_count; core++) {
+        if (server->workers[core].replay.drafts)
+            return true;
+    }
+    return false;
+}
+
 const char *sim_health_of_data(struct sim_cluster *cluster)
 {
     const char *wrong = sim_health_of_nodes(cluster);
@@ -127,6 +136,8 @@ const char *sim_health_of_data(struct sim_cluster *cluster)
 
         if (is_working(server))
             return "a lock is never released";
+        if (has_draft(server))
+            return "a draft is never stored or discarded";
         digests[seat] = digest_of(server, now_ms_of(sim_cluster_leader(cluster)));
         if (digests[seat] != digests[0])
             return "the replicas have different digests";

@@ -1,0 +1,93 @@
+/* Decides which values go in pieces, and how fast. See draft.h. */
+#include "shards/log/draft.h"
+
+#include "modules/builtin/builtin.h"
+#include "modules/keyspace/pieces.h"
+#include "modules/keyspace/type.h"
+#include "raft/journal.h"
+#include "shards/log/record.h"
+#include "shards/map/command_run.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define WHOLE_PIECES 32u  /* a value of up to so many pieces is written whole */
+#define WORDS_PIECES 256u /* words of up to so many pieces are cheaper than their value */
+#define ELEMENT_SIZE 256u /* bytes reckoned for each element, in case the samples mislead */
+#define SIZE_SAMPLES 64u  /* elements that say how large the others are */
+#define SPARED_PART 16u   /* of the process's memory, for what used_memory does not count */
+#define PIECES_VERSION 2u /* of a cluster */
+#define WAITING_SIZE_MAX (2u << 20) /* bytes for the disk: a `sync` write waits behind them */
+
+static const struct gf_type *type_of(const struct gf_worker *worker, const struct gf_value *value)
+{
+    return gf_registry_types(worker->plugins->registry)[value->type];
+}
+
+static size_t memory_of(const struct gf_worker *worker, const struct gf_value *value)
+{
+    if (!value->pointer)
+        return value->bytes.size;
+    return type_of(worker, value)->memory(value->pointer, SIZE_SAMPLES, NULL);
+}
+
+const void *gf_draft_address(const struct gf_value *value)
+{
+    return value->pointer ? value->pointer : value->bytes.data;
+}
+
+bool gf_draft_is_large(const struct gf_worker *worker, const struct gf_value *value, size_t memory)
+{
+    uint64_t whole_size_max = worker->settings.log_piece_size * WHOLE_PIECES;
+
+    if (whole_size_max == 0 || !gf_builtin_pieces(value->type) ||
+        !gf_view_has_version(&worker->view, PIECES_VERSION))
+        return false;
+    if (!value->pointer)
+        return value->type == GF_TYPE_STRING && value->encoding == GF_STRING_RAW &&
+               memory > whole_size_max;
+    return memory > whole_size_max ||
+           type_of(worker, value)->length(value->pointer) * ELEMENT_SIZE > whole_size_max;
+}
+
+bool gf_draft_words_are_large(const struct gf_worker *worker, const struct gf_bytes *words,
+                              uint32_t count)
+{
+    size_t size = 0;
+
+    for (uint32_t i = 0; i < count; i++)
+        size += words[i].size;
+    return size > worker->settings.log_piece_size * WORDS_PIECES;
+}
+
+bool gf_draft_is_needed(const struct gf_worker *worker, const struct gf_run *run,
+                        const struct gf_value *value)
+{
+    if (!worker->record.on || (gf_record_takes_words(worker, run) &&
+                               !gf_draft_words_are_large(worker, run->words, run->words_count)))
+        return false;
+    return gf_draft_is_large(worker, value, memory_of(worker, value));
+}
+
+bool gf_draft_fits_twice(const struct gf_worker *worker, const struct gf_value *value)
+{
+    uint64_t limit = worker->server->memory_size;
+    uint64_t needed = (uint64_t)gf_server_memory(worker->server) + memory_of(worker, value);
+
+    return limit == 0 || needed <= limit - limit / SPARED_PART;
+}
+
+/* The command holds its keys, and a rewrite may be waiting for them. So may the commands that would
+ * make room on a full disk. Neither is waited for here. */
+bool gf_draft_must_wait(struct gf_worker *worker)
+{
+    struct gf_journal *journal = worker->durable.journal;
+    uint64_t waiting = gf_journal_waiting(journal);
+
+    if (worker->view.role == GF_ROLE_DEPOSED || waiting > gf_journal_room(journal) ||
+        gf_journal_is_blocked(journal))
+        return false;
+    if (waiting <= WAITING_SIZE_MAX && waiting <= worker->durable.waiting_max / 2)
+        return gf_journal_outruns_follower(journal);
+    gf_journal_flush(journal);
+    return true;
+}

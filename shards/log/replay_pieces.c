@@ -1,0 +1,123 @@
+/* The list of values that are being read in pieces. See replay_pieces.h. */
+#include "shards/log/replay_pieces.h"
+
+#include "core/alloc.h"
+#include "modules/builtin/builtin.h"
+#include "modules/keyspace/pieces.h"
+#include "shards/log/record.h"
+#include "shards/log/replay.h"
+#include "shards/memory/background.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+struct gf_replay_draft {
+    struct gf_replay_draft *next;
+    uint64_t id;
+    uint16_t partition;
+    bool is_complete;
+    struct gf_value value; /* owned */
+};
+
+/* The link that points to it; or the NULL at the end of the list. */
+static struct gf_replay_draft **draft_find(struct gf_worker *worker, uint16_t partition,
+                                           uint64_t id)
+{
+    struct gf_replay_draft **link = &worker->replay.drafts;
+
+    while (*link && ((*link)->partition != partition || (*link)->id != id))
+        link = &(*link)->next;
+    return link;
+}
+
+static void draft_remove(struct gf_worker *worker, struct gf_replay_draft **link)
+{
+    struct gf_replay_draft *draft = *link;
+
+    *link = draft->next;
+    gf_draft_drop(&draft->value, worker->heap, gf_registry_types(worker->plugins->registry));
+    gf_free(GF_MEMORY_OTHER, draft);
+}
+
+bool gf_replay_piece(struct gf_worker *worker, uint16_t partition,
+                     const struct gf_entry_value *piece)
+{
+    const struct gf_piece_type *type =
+        piece->bytes.size > 0 ? gf_builtin_pieces((uint8_t)piece->bytes.data[0]) : NULL;
+    struct gf_replay_draft **link = draft_find(worker, partition, piece->draft);
+    struct gf_loader loader = {.at = piece->bytes.data,
+                               .end = piece->bytes.data + piece->bytes.size,
+                               .pace = worker->replay.pace,
+                               .hash_seed = worker->server->hash_seed};
+    struct gf_replay_draft *draft = *link;
+
+    if (!draft && !piece->is_first)
+        return true;
+    if (!type || (draft && (piece->is_first || draft->is_complete)))
+        return false;
+    if (!draft) {
+        draft = *link = gf_alloc(GF_MEMORY_OTHER, sizeof(*draft));
+        *draft = (struct gf_replay_draft){.id = piece->draft, .partition = partition};
+    }
+    if (!gf_piece_load(type, &loader, piece->is_last, &draft->value))
+        return false;
+    draft->is_complete = piece->is_last;
+    return true;
+}
+
+bool gf_replay_draft_step(struct gf_worker *worker, uint16_t partition,
+                          const struct gf_entry_value *piece)
+{
+    if (piece->bytes.size == 0)
+        gf_replay_drop_draft(worker, partition, piece->draft);
+    else if (worker->replay.logs[partition].state != GF_REPLAY_CUT)
+        return gf_replay_piece(worker, partition, piece);
+    return true;
+}
+
+bool gf_replay_has_draft(struct gf_worker *worker, uint16_t partition, uint64_t id)
+{
+    return *draft_find(worker, partition, id) != NULL;
+}
+
+bool gf_replay_take_draft(struct gf_worker *worker, uint16_t partition, uint64_t id,
+                          struct gf_value *ret_value)
+{
+    struct gf_replay_draft **link = draft_find(worker, partition, id);
+
+    if (!*link || !(*link)->is_complete)
+        return false;
+    *ret_value = (*link)->value;
+    (*link)->value = (struct gf_value){0};
+    draft_remove(worker, link);
+    return true;
+}
+
+void gf_replay_drop_draft(struct gf_worker *worker, uint16_t partition, uint64_t id)
+{
+    struct gf_replay_draft **link = draft_find(worker, partition, id);
+
+    if (*link)
+        draft_remove(worker, link);
+}
+
+void gf_replay_drop_drafts(struct gf_worker *worker, uint16_t partition)
+{
+    for (struct gf_replay_draft **link = &worker->replay.drafts; *link;) {
+        if ((*link)->partition == partition)
+            draft_remove(worker, link);
+        else
+            link = &(*link)->next;
+    }
+}
+
+void gf_replay_discard_drafts(struct gf_worker *worker)
+{
+    struct gf_replay_draft **first = &worker->replay.drafts;
+
+    while (*first) {
+        if ((*first)->id != GF_REWRITE_DRAFT)
+            gf_record_discard(worker, (*first)->partition, (*first)->id);
+        draft_remove(worker, first);
+        gf_background_poke(worker);
+    }
+}
