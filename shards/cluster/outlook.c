@@ -128,6 +128,16 @@ static uint8_t version_of(const struct gf_worker *worker, const struct gf_view *
     return version > oldest ? version : oldest;
 }
 
+/* As far as a follower can tell (catalog/script_record.h). */
+static bool logs_scripts(const struct gf_view *view)
+{
+    for (uint32_t i = 0; i < view->seats_count; i++) {
+        if (view->seats[i].status.flags & (GF_NODE_BAD_DISK | GF_NODE_TIGHT_DISK))
+            return false;
+    }
+    return gf_view_has_version(view, 2);
+}
+
 void gf_outlook_renew(struct gf_worker *worker, struct gf_view *view,
                       const struct gf_round_report *report)
 {
@@ -142,7 +152,7 @@ void gf_outlook_renew(struct gf_worker *worker, struct gf_view *view,
     view->yields_to_rival = gf_policy_yields_to_rival(view);
     view->held_modules = gf_policy_held_modules(view);
     view->version = version_of(worker, view);
-    view->has_followed |= report->clock_ms != 0;
+    view->may_lack_scripts |= report->clock_ms != 0 && !logs_scripts(view);
     view->readable = !(status.flags & (GF_NODE_LOADING | GF_NODE_BROKEN));
     view->throttled = view->role == GF_ROLE_LEADER && gf_policy_throttles(view);
     view->lacks_disks = view->role == GF_ROLE_LEADER && gf_policy_lacks_disks(view);

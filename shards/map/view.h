@@ -90,7 +90,7 @@ struct gf_view {
     uint64_t leader_since_ms; /* Unix time when `leader` last changed               */
     uint32_t held_modules;    /* a bit for each plugin that no majority has loaded */
     uint8_t version;          /* of the cluster, as far as a leader may use it      */
-    bool has_followed;        /* this node has applied entries of an earlier leader */
+    bool may_lack_scripts;    /* it has followed a leader that could not log them   */
     bool readable;            /* a follower's data is whole, and committed          */
     bool has_quorum;          /* the connected nodes are enough for this one to lead */
     bool awaits_copy;         /* it alone has a vote, and must not lead for `sync` */

@@ -323,7 +323,7 @@ static enum gf_admission_verdict check_scripts(struct gf_admission *a)
     const struct gf_transaction *transaction = a->conn->transaction;
 
     if (!transaction || !transaction->has_scripts || transaction->broken ||
-        !a->worker->view.has_followed || !leads(a) || !gf_transaction_is_exec(a->command) ||
+        !a->worker->view.may_lack_scripts || !leads(a) || !gf_transaction_is_exec(a->command) ||
         !a->worker->request_hooks->script_is_missing(a->conn))
         return GF_ADMIT_GO;
     if (a->conn->requests_count > 0) {

@@ -192,6 +192,16 @@ class Followers(unittest.TestCase):
         self.replace_leader()
         check(loaded, used, last)
 
+    def test_an_unknown_script_fails_alone_where_none_can_have_been_lost(self):
+        self.start()
+        self.cluster.wait_ready()
+        self.write(("SET", "count", 5))
+        self.hand_over()
+        with self.leader.client(60) as client:
+            replies = client.pipeline([("MULTI",), ("DECR", "count"), ("EVALSHA", "0" * 40, 0),
+                                       ("EXEC",)])
+        self.assertRegex(str(resp.plain(replies[-1])), r"^\[4, .*NOSCRIPT")
+
     def test_scripts_from_version_1_are_logged_later_or_abort_their_transactions(self):
         def transaction(*calls):
             return [("MULTI",), ("DECRBY", "count", 5), *calls, ("EXEC",)]
