@@ -123,6 +123,7 @@ static void slice_rested(struct gf_timer *timer)
     struct gf_sliced *slice = gf_container(timer, struct gf_sliced, rest);
 
     slice->rest_ns = 0;
+    slice->pace.worker->slicing.resting_count--;
     gf_slice_held(slice->pace.worker, slice);
 }
 
@@ -130,6 +131,7 @@ static void slice_rested(struct gf_timer *timer)
 void gf_slice_held(struct gf_worker *worker, struct gf_sliced *slice)
 {
     if (slice->rest_ns > 0) {
+        worker->slicing.resting_count++;
         slice->rest.fired = slice_rested;
         gf_timer_start(worker->core, &slice->rest, slice->rest_ns);
         return;
@@ -289,5 +291,6 @@ void gf_slicing_init(struct gf_worker *worker)
 void gf_slicing_deinit(struct gf_worker *worker)
 {
     GF_ASSERT(gf_list_empty(&worker->slicing.waiting));
+    GF_ASSERT(worker->slicing.resting_count == 0);
     gf_fibers_deinit(&worker->slicing.fibers);
 }

@@ -65,6 +65,7 @@ struct gf_slice {
 struct gf_slicing {
     struct gf_fibers fibers;
     struct gf_list waiting;   /* gf_sliced.link, whose turn is next first; owned */
+    uint32_t resting_count;   /* that join them when a timer fires              */
     struct gf_slice *running; /* on the fiber that is entered; or NULL          */
     struct gf_op op;          /* deferred while anybody waits                   */
 };

@@ -388,8 +388,8 @@ static bool workload_nobody_rests(const struct sim_workload *workload)
     return true;
 }
 
-/* A log waits a moment for more to write (raft/gather.h), or writes rest (clients/throttle.h): then
- * a timer is about to end that. */
+/* A log waits a moment for more to write (raft/gather.h), or writes or a draft rest
+ * (clients/throttle.h, requests/draft_send.h): then a timer is about to end that. */
 static bool workload_log_rests(const struct sim_workload *workload)
 {
     const struct gf_server *server = &workload->node->server;
@@ -399,6 +399,8 @@ static bool workload_log_rests(const struct sim_workload *workload)
         const struct gf_worker *worker = &server->workers[core];
 
         if (!gf_timer_is_idle(&worker->throttle.rest))
+            return true;
+        if (worker->slicing.resting_count > 0)
             return true;
         if (worker->durable.sync && worker->durable.settled < gf_durable_written(worker) &&
             gf_timers_deadline(worker->core->timers) <= soon_ns)
@@ -442,7 +444,8 @@ static void workload_quiet(struct sim_world *world)
 
     if (sim_fill_was_full(world, world->now_ns))
         return; /* answers wait until the disk has what they speak of */
-    if (workload_log_rests(workload) || (world->kind.scripts && workload_scripts_poll(workload)))
+    if (workload_log_rests(workload) ||
+        ((world->kind.scripts || world->kind.pieces) && workload_scripts_poll(workload)))
         return;
     if (sim_node_is_paused(workload->node)) {
         if (workload->shared.pauses_asked == 0 &&
