@@ -33,6 +33,7 @@
 
 #include "core/assert.h"
 #include "core/extent.h"
+#include "core/reserve.h"
 
 #define BLOCK_SIZE_MIN 16  /* smaller blocks would not be 16-byte aligned */
 #define BLOCK_ALIGNMENT 16 /* what mimalloc and glibc give from BLOCK_SIZE_MIN on */
@@ -292,11 +293,18 @@ static void *block_spoiled(void *block, size_t size)
     return block;
 }
 
-static void *block_required(void *block)
+/* The second attempt at a block that must not fail. */
+static __attribute__((noinline)) void *block_draw(enum gf_memory_kind kind, size_t size,
+                                                  size_t alignment)
 {
-    if (GF_UNLIKELY(block == NULL))
-        gf_panic(__FILE__, __LINE__, "out of memory");
-    return block;
+    void *block;
+
+    gf_reserve_open();
+    block = block_take_aligned(size_round(size), alignment);
+    gf_reserve_close();
+    if (!block)
+        gf_reserve_give_up(size);
+    return block_booked(kind, block_spoiled(block, size));
 }
 
 static void outsize_add(int64_t bytes)
@@ -351,12 +359,17 @@ void *gf_alloc_try(enum gf_memory_kind kind, size_t size)
 
 void *gf_alloc(enum gf_memory_kind kind, size_t size)
 {
-    return block_required(any_take(kind, size));
+    void *block = any_take(kind, size);
+
+    return GF_LIKELY(block != NULL) ? block : block_draw(kind, size, BLOCK_ALIGNMENT);
 }
 
 void *gf_alloc_zero(enum gf_memory_kind kind, size_t size)
 {
-    return block_required(block_booked(kind, block_take_zero(size_round(size))));
+    void *block = block_booked(kind, block_take_zero(size_round(size)));
+
+    return GF_LIKELY(block != NULL) ? block
+                                    : memset(block_draw(kind, size, BLOCK_ALIGNMENT), 0, size);
 }
 
 void *gf_alloc_aligned(enum gf_memory_kind kind, size_t size, size_t alignment)
@@ -370,9 +383,11 @@ void *gf_alloc_aligned(enum gf_memory_kind kind, size_t size, size_t alignment)
     if (alignment < BLOCK_ALIGNMENT)
         alignment = BLOCK_ALIGNMENT;
     if (size_is_extent(kind, size))
-        return block_required(large_take(kind, size, alignment));
-    block = block_spoiled(block_take_aligned(size_round(size), alignment), size);
-    return block_required(block_booked(kind, block));
+        block = large_take(kind, size, alignment);
+    else
+        block = block_booked(kind,
+                             block_spoiled(block_take_aligned(size_round(size), alignment), size));
+    return GF_LIKELY(block != NULL) ? block : block_draw(kind, size, alignment);
 }
 
 void *gf_realloc_aligned(enum gf_memory_kind kind, void *block, size_t used, size_t size,
@@ -465,6 +480,20 @@ void *gf_realloc_try(enum gf_memory_kind kind, void *block, size_t size)
     gf_memory_add(kind, -size_before);
     slack_here.size[kind] += size_before;
     return block_booked(kind, resized);
+}
+
+void *gf_realloc_reserved(enum gf_memory_kind kind, void *block, size_t size)
+{
+    void *resized = gf_realloc_try(kind, block, size);
+
+    if (GF_LIKELY(resized != NULL))
+        return resized;
+    gf_reserve_open();
+    resized = gf_realloc_try(kind, block, size);
+    if (!resized && gf_extent_holds(block)) /* a larger slot may count for twice the size */
+        resized = block_convert(kind, block, size);
+    gf_reserve_close();
+    return resized;
 }
 
 void gf_free(enum gf_memory_kind kind, void *block)

@@ -4,8 +4,9 @@
  * on another core (a lent partition does), so one core's figure can be negative and only the sum
  * over all cores means something.
  *
- * Small, fixed-size internal allocations die loudly when there is no memory. Anything whose size a
- * client chose goes through gf_alloc_try and is refused.
+ * Anything whose size a client chose goes through gf_alloc_try and is refused, or has memory set
+ * aside for it first (core/reserve.h). The other allocations draw on that reserve when the system
+ * refuses them, and end the process when it is used up.
  */
 #pragma once
 
@@ -61,6 +62,9 @@ void *gf_realloc_aligned(enum gf_memory_kind kind, void *block, size_t used, siz
 
 /* gf_realloc_try - grow or shrink; NULL when there is no memory (the block is then untouched). */
 void *gf_realloc_try(enum gf_memory_kind kind, void *block, size_t size);
+
+/* gf_realloc_reserved - the same, but it draws on the reserve before it gives up. */
+void *gf_realloc_reserved(enum gf_memory_kind kind, void *block, size_t size);
 
 /* gf_alloc_zero_try - `size` zeroes, or NULL. gf_realloc_zero_try - grow a block, the first `used`
  * bytes of which hold something; the others are zeroes. Of a large block only what is touched takes

@@ -7,6 +7,7 @@
 
 #include "core/alloc.h"
 #include "core/error.h"
+#include "core/reserve.h"
 
 #define BUF_CAPACITY_MIN 512          /* one usual request */
 #define BUF_DOUBLING_LIMIT (1u << 20) /* above it a buffer grows by a half, not by a whole */
@@ -16,14 +17,14 @@
 #define CHUNK_CAPACITY_FIRST (1024 - sizeof(struct gf_chunk))
 #define CHUNK_CAPACITY_MAX (1u << 30) /* longer contents are appended in several chunks */
 
-int gf_buf_reserve(struct gf_buf *buf, size_t size)
+typedef void *block_resize(enum gf_memory_kind kind, void *block, size_t size);
+
+static int buf_grow(struct gf_buf *buf, size_t size, block_resize *resize)
 {
     size_t needed;
     size_t grown;
     char *data;
 
-    if (GF_LIKELY(buf->capacity - buf->size >= size))
-        return GF_OK;
     if (__builtin_add_overflow(buf->size, size, &needed))
         return GF_ENOMEM;
 
@@ -33,7 +34,7 @@ int gf_buf_reserve(struct gf_buf *buf, size_t size)
         grown = BUF_CAPACITY_MIN;
     if (grown < needed)
         grown = needed;
-    data = gf_realloc_try(GF_MEMORY_BUFFERS, buf->data, grown);
+    data = resize(GF_MEMORY_BUFFERS, buf->data, grown);
     if (!data)
         return GF_ENOMEM;
     buf->data = data;
@@ -41,9 +42,23 @@ int gf_buf_reserve(struct gf_buf *buf, size_t size)
     return GF_OK;
 }
 
+int gf_buf_reserve(struct gf_buf *buf, size_t size)
+{
+    if (GF_LIKELY(buf->capacity - buf->size >= size))
+        return GF_OK;
+    return buf_grow(buf, size, gf_realloc_reserved);
+}
+
+int gf_buf_try_reserve(struct gf_buf *buf, size_t size)
+{
+    if (GF_LIKELY(buf->capacity - buf->size >= size))
+        return GF_OK;
+    return buf_grow(buf, size, gf_realloc_try);
+}
+
 int gf_buf_append(struct gf_buf *buf, struct gf_bytes bytes)
 {
-    int error = gf_buf_reserve(buf, bytes.size);
+    int error = gf_buf_try_reserve(buf, bytes.size);
     if (error != GF_OK)
         return error;
 
@@ -55,9 +70,9 @@ int gf_buf_append(struct gf_buf *buf, struct gf_bytes bytes)
 
 void gf_buf_add(struct gf_buf *buf, struct gf_bytes bytes)
 {
-    int error = gf_buf_append(buf, bytes);
-
-    GF_ASSERT(error == GF_OK);
+    if (gf_buf_reserve(buf, bytes.size) != GF_OK)
+        gf_reserve_give_up(bytes.size);
+    (void)gf_buf_append(buf, bytes); /* it has room */
 }
 
 void gf_buf_consume(struct gf_buf *buf, size_t size)
@@ -144,8 +159,13 @@ char *gf_chain_grow(struct gf_chain *chain, size_t size)
 {
     char *room = gf_chain_try_grow(chain, size);
 
-    if (GF_UNLIKELY(!room))
-        gf_panic(__FILE__, __LINE__, "out of memory");
+    if (GF_LIKELY(room != NULL))
+        return room;
+    gf_reserve_open();
+    room = gf_chain_try_grow(chain, size);
+    gf_reserve_close();
+    if (!room)
+        gf_reserve_give_up(size);
     return room;
 }
 

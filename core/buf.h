@@ -22,9 +22,13 @@ struct gf_buf {
 
 /* gf_buf_reserve - room for `size` more bytes after the ones in use.
  *
+ * It draws on the memory that is set aside for admitted commands. gf_buf_try_reserve and
+ * gf_buf_append do not: they are for bytes that can still be refused.
+ *
  * Returns    GF_OK, or GF_ENOMEM (the buffer is then untouched).
  */
 int gf_buf_reserve(struct gf_buf *buf, size_t size);
+int gf_buf_try_reserve(struct gf_buf *buf, size_t size);
 int gf_buf_append(struct gf_buf *buf, struct gf_bytes bytes);
 /* gf_buf_add, gf_buf_add_text - append what the server itself has to say: where there is no memory
  * for that, the process ends. */

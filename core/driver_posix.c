@@ -105,7 +105,7 @@ struct gf_posix_handle *gf_posix_handle_at(struct gf_posix_driver *posix, int ha
         while (count <= (uint32_t)handle)
             count *= 2;
         size = count * sizeof(*posix->handles);
-        posix->handles = gf_realloc_try(GF_MEMORY_OTHER, posix->handles, size);
+        posix->handles = gf_realloc_reserved(GF_MEMORY_OTHER, posix->handles, size);
         GF_ASSERT(posix->handles != NULL); /* bounded by the limit of open files */
         memset(posix->handles + posix->handles_count, 0,
                (count - posix->handles_count) * sizeof(*posix->handles));

@@ -75,7 +75,7 @@ static void timers_grow(struct gf_timers *timers)
 {
     uint32_t capacity = timers->capacity * 2;
     struct gf_timer **heap =
-        gf_realloc_try(GF_MEMORY_OTHER, timers->heap, capacity * sizeof(struct gf_timer *));
+        gf_realloc_reserved(GF_MEMORY_OTHER, timers->heap, capacity * sizeof(struct gf_timer *));
 
     GF_ASSERT(heap != NULL); /* one pointer per timer: dies loudly, as small allocations do */
     timers->heap = heap;

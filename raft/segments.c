@@ -37,7 +37,7 @@ void gf_segments_push(struct gf_segments *segments, struct gf_segments_item item
     if (segments->count == segments->capacity) {
         segments->capacity = segments->capacity ? 2 * segments->capacity : 16;
         segments->items =
-            gf_realloc_try(GF_MEMORY_LOG, segments->items, segments->capacity * sizeof(item));
+            gf_realloc_reserved(GF_MEMORY_LOG, segments->items, segments->capacity * sizeof(item));
         GF_ASSERT(segments->items != NULL);
     }
     segments->items[segments->count++] = item;
@@ -81,8 +81,8 @@ static struct gf_stretch *stretch_add(struct gf_segments_item *item, uint64_t po
     size_t count = item->stretches_count++;
 
     if (count % STRETCHES_STEP == 0) {
-        item->stretches = gf_realloc_try(GF_MEMORY_LOG, item->stretches,
-                                         (count + STRETCHES_STEP) * sizeof(*item->stretches));
+        item->stretches = gf_realloc_reserved(GF_MEMORY_LOG, item->stretches,
+                                              (count + STRETCHES_STEP) * sizeof(*item->stretches));
         GF_ASSERT(item->stretches != NULL);
     }
     item->stretches[count] = (struct gf_stretch){.position = position, .offset = offset};

@@ -36,7 +36,7 @@ static void *heap_alloc_zero(void *context, size_t count, size_t size)
 
 static void *heap_realloc(void *context, void *block, size_t size)
 {
-    void *moved = gf_realloc_try(GF_MEMORY_LOG, block, size);
+    void *moved = gf_realloc_reserved(GF_MEMORY_LOG, block, size);
 
     (void)context;
     GF_ASSERT(moved != NULL);

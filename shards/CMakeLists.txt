@@ -223,6 +223,7 @@ gf_library(shards
   memory/eviction.c
   memory/expiry.c
   memory/footprint.c
+  memory/headroom.c
   memory/maxmemory.c
   memory/pressure.c
   memory/reclaim.c

@@ -46,6 +46,7 @@ static void (*const jobs[])(struct gf_worker *worker) = {
     tell_locks_time,
     trim_requests,
     gf_maxmemory_tick,
+    gf_headroom_tick,
     gf_tracking_tick,
     gf_heat_tick,
     gf_durable_tick,

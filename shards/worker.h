@@ -42,6 +42,7 @@
 #include "shards/map/plugin.h"
 #include "shards/map/scan_space.h"
 #include "shards/map/view.h"
+#include "shards/memory/headroom.h"
 #include "shards/memory/maxmemory.h"
 #include "shards/memory/pressure.h"
 #include "shards/messages/monitor.h"
@@ -114,6 +115,7 @@ struct gf_worker {
     struct gf_listeners listeners;
     struct gf_background *background; /* expiry, growth, stalled clients; owned           */
     struct gf_maxmemory maxmemory;    /* what keeps the node under it                     */
+    struct gf_headroom headroom;      /* ... and under a cap on the process */
     struct gf_timing timing;
     struct gf_throttle throttle;  /* writes that wait for the log                     */
     struct gf_pause pause;        /* CLIENT PAUSE                                     */

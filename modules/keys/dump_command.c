@@ -1,5 +1,6 @@
 /* DUMP and RESTORE: a value is serialized for a client, or created from such bytes. */
 #include "core/assert.h"
+#include "modules/copies.h"
 #include "modules/keys/rdb_dump.h"
 #include "modules/keys/rdb_restore.h"
 #include "modules/keyspace/keyspace.h"
@@ -10,6 +11,7 @@
 
 #define FREQUENCY_MAX 255
 #define NOT_GIVEN (-1)
+#define PAYLOAD_COPIES 2    /* a payload's chunks may take twice the size of the value */
 #define PAYLOAD_STEP_SIZE 2 /* bytes of a payload per element; few, because it may be compressed */
 
 static void dump(struct gf_exec *x)
@@ -27,6 +29,11 @@ static void dump(struct gf_exec *x)
     type = gf_place_type(&place, object);
     if (gf_exec_is_long(x, gf_rdb_dump_steps(type, object)))
         return;
+    if (gf_reserve_is_capped() &&
+        !gf_reserve_promise(PAYLOAD_COPIES * gf_value_measure(x, &place, object), 0)) {
+        gf_reply_error(x->reply, GF_MSG_OOM);
+        return;
+    }
     if (!gf_rdb_dump(x, object, &payload))
         gf_payload_save(type, object, &saver);
     gf_reply_bulk_chain(x->reply, &payload);

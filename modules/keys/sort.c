@@ -3,6 +3,7 @@
 #include "modules/keys/sort.h"
 
 #include "core/alloc.h"
+#include "modules/copies.h"
 #include "modules/lists/lists.h"
 #include "modules/place.h"
 
@@ -139,12 +140,14 @@ static bool push_all(struct gf_exec *x, const struct sort *sort, struct gf_list_
     for (uint64_t i = sort->first; i < sort->first + sort->count; i++) {
         struct gf_bytes element = gf_sort_text(&sort->items, i);
 
+        if (sort->gets_count == 0)
+            size += 1 + element.size;
         if (sort->gets_count > 0 ? !push_gets(x, sort, element, list, &size)
                                  : !push(x, list, element))
             return false;
         gf_exec_pause(x, 1);
     }
-    return true;
+    return gf_exec_may_log(x, size);
 }
 
 /* Nothing to store: the key goes. */

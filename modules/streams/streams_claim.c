@@ -219,8 +219,8 @@ static void gone_add(struct sweep *sweep, struct gf_id id)
     uint64_t count = sweep->gone_count;
 
     if ((count & (count - 1)) == 0) {
-        sweep->gone = gf_realloc_try(GF_MEMORY_OTHER, sweep->gone,
-                                     (count ? 2 * count : 1) * sizeof(*sweep->gone));
+        sweep->gone = gf_realloc_reserved(GF_MEMORY_OTHER, sweep->gone,
+                                          (count ? 2 * count : 1) * sizeof(*sweep->gone));
         GF_ASSERT(sweep->gone != NULL);
     }
     sweep->gone[sweep->gone_count++] = id;

@@ -1,5 +1,6 @@
 /* BITOP: strings combined bit by bit into another. Shorter ones have zeroes behind them. */
 #include "core/alloc.h"
+#include "modules/copies.h"
 #include "modules/place.h"
 #include "modules/strings/bitmaps.h"
 
@@ -123,7 +124,7 @@ static void op_run(struct gf_exec *x, struct op *op, struct gf_bytes *sources)
         result_remove(x, op);
         return;
     }
-    data = gf_alloc_try(GF_MEMORY_DATA, op->size);
+    data = gf_exec_may_log(x, op->size) ? gf_alloc_try(GF_MEMORY_DATA, op->size) : NULL;
     if (data == NULL) {
         gf_reply_error(x->reply, GF_MSG_OOM);
         return;

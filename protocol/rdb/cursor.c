@@ -124,7 +124,7 @@ uint64_t gf_rdb_read_count(struct gf_rdb_cursor *cursor, uint64_t size_min)
 static char *room_make(struct gf_rdb_cursor *cursor, struct gf_buf *room, uint64_t size)
 {
     room->size = 0;
-    if (gf_rdb_ok(cursor) && gf_buf_reserve(room, size + 1) != GF_OK)
+    if (gf_rdb_ok(cursor) && gf_buf_try_reserve(room, size + 1) != GF_OK)
         gf_rdb_fail(cursor, "no memory for a text as large as this");
     if (!gf_rdb_ok(cursor))
         return NULL;

@@ -6,7 +6,7 @@
 bool gf_rdb_entry_begin(struct gf_rdb_entry *entry, struct gf_rdb_id id, uint32_t count)
 {
     entry->room.size = 0;
-    if (gf_buf_reserve(&entry->room, count * GF_RDB_ENTRY_WORD_SIZE) != GF_OK)
+    if (gf_buf_try_reserve(&entry->room, count * GF_RDB_ENTRY_WORD_SIZE) != GF_OK)
         return false;
     entry->room.size = count * sizeof(struct gf_bytes);
     entry->words = (struct gf_bytes *)entry->room.data;

@@ -73,7 +73,7 @@ int gf_conn_reserve_in(struct gf_conn *conn, size_t size)
         conn->worker->counters.query_limit_disconnects++;
         return GF_EFULL;
     }
-    return gf_buf_reserve(&conn->in, size);
+    return gf_buf_try_reserve(&conn->in, size);
 }
 
 void gf_conn_adopt(struct gf_worker *worker, int handle, const struct gf_session *session,

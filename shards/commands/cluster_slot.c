@@ -44,7 +44,7 @@ static void slot_visit(void *context, struct gf_object *object)
     if (gf_slot_of(key) != walk->slot || walk->found == walk->wanted || walk->no_memory)
         return;
     if (walk->with_keys) {
-        if (gf_buf_reserve(&walk->keys, sizeof(size) + key.size) != GF_OK) {
+        if (gf_buf_try_reserve(&walk->keys, sizeof(size) + key.size) != GF_OK) {
             walk->no_memory = true;
             return;
         }

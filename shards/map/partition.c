@@ -53,7 +53,7 @@ static void garbage_push(struct gf_partition *partition, struct gf_keyspace *key
     if (partition->garbage_count == partition->garbage_capacity) {
         uint32_t capacity = partition->garbage_capacity ? partition->garbage_capacity * 2 : 4;
         struct gf_keyspace **grown =
-            gf_realloc_try(GF_MEMORY_OTHER, partition->garbage, capacity * sizeof(*grown));
+            gf_realloc_reserved(GF_MEMORY_OTHER, partition->garbage, capacity * sizeof(*grown));
 
         GF_ASSERT(grown != NULL);
         partition->garbage = grown;

@@ -50,8 +50,7 @@
 
 /* ---- What the node holds ---- */
 
-/* Memory of one kind on all cores. */
-static int64_t node_memory_of(const struct gf_server *server, enum gf_memory_kind kind)
+int64_t gf_server_memory_of(const struct gf_server *server, enum gf_memory_kind kind)
 {
     int64_t sum = 0;
 
@@ -66,7 +65,7 @@ int64_t gf_server_memory(struct gf_server *server)
     int64_t sum = 0;
 
     for (int kind = 0; kind < GF_MEMORY_KINDS_COUNT; kind++)
-        sum += node_memory_of(server, (enum gf_memory_kind)kind);
+        sum += gf_server_memory_of(server, (enum gf_memory_kind)kind);
     /* Two cores may race for the peak: the next look, a tick later at most, sets it right. */
     if (sum > 0 && (uint64_t)sum > peak)
         atomic_store_explicit(&server->memory_peak, (uint64_t)sum, memory_order_relaxed);
@@ -166,8 +165,9 @@ static int64_t node_exempt(const struct gf_worker *worker)
 
     if (worker->maxmemory.evictor.policy == GF_NOEVICTION)
         return 0;
-    passing = node_memory_of(server, GF_MEMORY_BUFFERS) + node_memory_of(server, GF_MEMORY_LOG) +
-              node_memory_of(server, GF_MEMORY_SNAPSHOT);
+    passing = gf_server_memory_of(server, GF_MEMORY_BUFFERS) +
+              gf_server_memory_of(server, GF_MEMORY_LOG) +
+              gf_server_memory_of(server, GF_MEMORY_SNAPSHOT);
     outsize = node_outsize(server);
     for (uint16_t core = 0; core < server->cores_count && outsize > 0; core++) {
         int64_t size =
@@ -291,7 +291,7 @@ static bool is_crowded(const struct gf_worker *worker)
         worker->maxmemory.expected > GF_CONN_IN_LARGE ? CROWDED_PART_LARGE : CROWDED_PART;
 
     return worker->settings.maxmemory != 0 &&
-           node_memory_of(worker->server, GF_MEMORY_BUFFERS) > memory_limit(worker) / part;
+           gf_server_memory_of(worker->server, GF_MEMORY_BUFFERS) > memory_limit(worker) / part;
 }
 
 static void set_waiting(struct gf_worker *worker, bool is_waiting)
@@ -324,7 +324,9 @@ static void share_room(struct gf_worker *worker, int64_t room)
     room += worker->maxmemory.excess;
     if (room > reserve)
         room -= reserve;
-    room = is_crowded(worker) ? -1 : at_most(room, memory_limit(worker) / CEILING_PART_MAX);
+    room = at_most(room, memory_limit(worker) / CEILING_PART_MAX);
+    if (is_crowded(worker) || worker->headroom.is_exhausted)
+        room = -1;
     worker->memory_ceiling = room >= 0 ? core_data(worker) + room / worker->core->count : INT64_MIN;
 }
 
@@ -446,11 +448,13 @@ bool gf_maxmemory_make_room(struct gf_worker *worker, size_t size)
 
 bool gf_maxmemory_admits(struct gf_worker *worker, size_t size)
 {
+    if (worker->headroom.is_exhausted)
+        return false;
     /* With no key to evict, it is buffers that fill the memory. To refuse would not empty them, and
      * the next write can evict this one. */
     if (gf_maxmemory_make_room(worker, size) ||
         (gf_eviction_takes_all(worker) && gf_footprint_fits(worker, size) &&
-         node_memory_of(worker->server, GF_MEMORY_DATA) <= memory_limit(worker)))
+         gf_server_memory_of(worker->server, GF_MEMORY_DATA) <= memory_limit(worker)))
         return true;
     gf_incident_log(worker, GF_INCIDENT_MEMORY_FULL, "maxmemory is reached: writes are refused, %s",
                     may_evict(worker) ? "no key can be evicted" : "maxmemory-policy is noeviction");
@@ -461,8 +465,8 @@ bool gf_maxmemory_admits(struct gf_worker *worker, size_t size)
  * and an overdraft, so that a full server still answers. */
 static int64_t buffers_size_max(struct gf_worker *worker, int64_t limit, int64_t overdrafts)
 {
-    int64_t rest = node_memory_of(worker->server, GF_MEMORY_DATA) +
-                   node_memory_of(worker->server, GF_MEMORY_OTHER);
+    int64_t rest = gf_server_memory_of(worker->server, GF_MEMORY_DATA) +
+                   gf_server_memory_of(worker->server, GF_MEMORY_OTHER);
 
     return at_least(limit - rest, 0) +
            overdrafts * at_least(limit / OVERDRAFT_PART, OVERDRAFT_SIZE_MIN);
@@ -483,7 +487,7 @@ bool gf_maxmemory_may_reply(struct gf_worker *worker, size_t size)
     int64_t limit = clients_limit(worker);
 
     return size <= BUFFER_SIZE_FREE || limit == 0 ||
-           node_memory_of(worker->server, GF_MEMORY_BUFFERS) <=
+           gf_server_memory_of(worker->server, GF_MEMORY_BUFFERS) <=
                buffers_size_max(worker, limit, (int64_t)size > limit / MODEST_PART ? 1 : 2);
 }
 
@@ -512,10 +516,10 @@ uint64_t gf_maxmemory_free_size(struct gf_worker *worker)
 bool gf_maxmemory_may_queue(struct gf_worker *worker, size_t size)
 {
     bool is_cache = worker->maxmemory.evictor.policy != GF_NOEVICTION;
-    int64_t held = node_memory_of(worker->server, GF_MEMORY_BUFFERS) +
-                   node_memory_of(worker->server, GF_MEMORY_OTHER);
+    int64_t held = gf_server_memory_of(worker->server, GF_MEMORY_BUFFERS) +
+                   gf_server_memory_of(worker->server, GF_MEMORY_OTHER);
 
-    if (is_cache && held + (int64_t)size > memory_limit(worker))
+    if (worker->headroom.is_exhausted || (is_cache && held + (int64_t)size > memory_limit(worker)))
         return false;
     return gf_maxmemory_make_room(worker, size) || (is_cache && gf_worker_follows(worker));
 }
@@ -664,7 +668,8 @@ void gf_maxmemory_apply(struct gf_worker *worker)
     gf_eviction_count(worker);
     set_waiting(worker, false);
     /* The look comes later: at a start, the other cores may not be there yet. */
-    worker->memory_ceiling = memory->limit == 0 ? INT64_MAX : INT64_MIN;
+    worker->memory_ceiling =
+        memory->limit == 0 && !worker->headroom.is_exhausted ? INT64_MAX : INT64_MIN;
     if (memory->limit != 0)
         gf_background_poke(worker);
 }

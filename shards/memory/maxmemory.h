@@ -24,6 +24,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "core/alloc.h"
 #include "modules/keyspace/evict.h"
 
 struct gf_server;
@@ -59,6 +60,9 @@ struct gf_maxmemory {
 
 /* gf_server_memory - bytes of all cores, all kinds; remembers the peak. Any core. */
 int64_t gf_server_memory(struct gf_server *server);
+
+/* gf_server_memory_of - bytes of one kind on all cores. Any core. */
+int64_t gf_server_memory_of(const struct gf_server *server, enum gf_memory_kind kind);
 
 void gf_maxmemory_init(struct gf_worker *worker);
 

@@ -6,11 +6,13 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
+#include "core/reserve.h"
 #include "shards/clients/auth.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
+#include "shards/requests/words.h"
 #include "shards/worker.h"
 
 /* ---- who monitors -------------------------------------------------------------------------- */
@@ -115,9 +117,13 @@ static void monitors_deliver(struct gf_worker *worker, const struct gf_chain *li
 
     for (; link; link = gf_list_next(conns, link)) {
         struct gf_conn *conn = gf_container(link, struct gf_conn, monitor_link);
+        struct gf_reply reply;
 
+        gf_reply_init_budgeted(&reply, &conn->out, conn->session.resp, gf_conn_budget(conn));
+        if (gf_chain_is_cut(lines))
+            gf_reply_cut(&reply);
         for (const struct gf_chunk *c = lines->first; c; c = c->next)
-            gf_chain_append(&conn->out, (struct gf_bytes){.data = c->data, .size = c->used});
+            gf_reply_raw(&reply, (struct gf_bytes){.data = c->data, .size = c->used}, 0);
         gf_conn_flush_later(conn);
     }
 }
@@ -185,7 +191,9 @@ void gf_monitor_batch_home(struct gf_worker *worker, struct gf_monitor_batch *ba
 
 /* ---- lines --------------------------------------------------------------------------------- */
 
-/* One byte as Redis quotes it: at most 4 characters. Returns how many. */
+#define QUOTED_SIZE_MAX 4 /* characters of one byte */
+
+/* One byte as Redis quotes it. Returns how many characters that takes. */
 static size_t quote_byte(char *text, unsigned char byte)
 {
     static const char digits[] = "0123456789abcdef";
@@ -214,7 +222,7 @@ static void line_add_word(struct gf_chain *line, struct gf_bytes word)
     gf_chain_append(line, GF_BYTES(" \""));
     for (size_t at = 0; at < word.size;) {
         size_t end = word.size - at < 1024 ? word.size : at + 1024;
-        char *start = gf_chain_reserve(line, 4 * (end - at));
+        char *start = gf_chain_reserve(line, QUOTED_SIZE_MAX * (end - at));
         char *p = start;
 
         for (; at < end; at++)
@@ -249,7 +257,8 @@ static void line_write(struct gf_chain *line, struct gf_conn *conn, const struct
 
 static void batch_add(struct gf_monitor_batch *batch, const struct gf_chain *line)
 {
-    if (batch->lost || gf_chain_size(&batch->lines) + gf_chain_size(line) > GF_MONITOR_BATCH_MAX) {
+    if (batch->lost || gf_chain_is_cut(line) ||
+        gf_chain_size(&batch->lines) + gf_chain_size(line) > GF_MONITOR_BATCH_MAX) {
         batch->lost = true;
         return;
     }
@@ -262,7 +271,10 @@ void gf_monitor_feed(struct gf_conn *conn, const struct gf_bytes *words, uint32_
     struct gf_worker *worker = conn->worker;
     struct gf_monitors *monitors = &worker->monitors;
 
-    line_write(&monitors->line, conn, words, words_count);
+    if (gf_reserve_promise(QUOTED_SIZE_MAX * gf_words_size(words, words_count), 0))
+        line_write(&monitors->line, conn, words, words_count);
+    else
+        gf_chain_cut(&monitors->line); /* closes the monitors */
     monitors_deliver(worker, &monitors->line);
     for (uint16_t core = 0; core < worker->core->count; core++) {
         if (core == worker->core->id || monitors->counts[core] == 0)

@@ -9,10 +9,12 @@
 #include "shards/clients/conn_log.h"
 #include "shards/clients/pause.h"
 #include "shards/map/release.h"
+#include "shards/memory/headroom.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/sentinel_mode.h"
 #include "shards/requests/subscriber_mode.h"
 #include "shards/requests/transaction.h"
+#include "shards/requests/words.h"
 #include "shards/worker.h"
 
 static enum gf_admission_verdict check_known(struct gf_admission *a)
@@ -241,6 +243,27 @@ static enum gf_admission_verdict check_transaction(struct gf_admission *a)
     return GF_ADMIT_REFUSE;
 }
 
+/* Under a cap on the process's memory, a command must not begin unless it can end. */
+static enum gf_admission_verdict check_headroom(struct gf_admission *a)
+{
+    const struct gf_transaction *transaction = a->conn->transaction;
+    size_t queued_size = 0;
+
+    if (GF_LIKELY(!(a->conn->attention & (GF_ATTENTION_LARGE | GF_ATTENTION_MULTI))))
+        return GF_ADMIT_GO;
+    /* A small request beside the large one: to refuse a MULTI would let its commands run singly. */
+    if (!transaction && gf_words_copy_size(a->words, a->words_count) < GF_CONN_IN_LARGE / 2)
+        return GF_ADMIT_GO;
+    if (transaction && gf_transaction_is_exec(a->command))
+        queued_size = transaction->size;
+    else if (transaction && a->words_count == 1 && gf_transaction_ends(a->command))
+        return GF_ADMIT_GO;
+    if (gf_headroom_admits(a->worker, a->words, a->words_count, queued_size))
+        return GF_ADMIT_GO;
+    gf_reply_error(a->reply, GF_MSG_OOM);
+    return GF_ADMIT_REFUSE;
+}
+
 static bool is_wait(const struct gf_command *command)
 {
     return strcmp(command->name, "WAIT") == 0 || strcmp(command->name, "WAITAOF") == 0;
@@ -339,10 +362,10 @@ static enum gf_admission_verdict check_scripts(struct gf_admission *a)
 static enum gf_admission_verdict checks_run(struct gf_admission *a)
 {
     static enum gf_admission_verdict (*const checks[])(struct gf_admission *) = {
-        check_debug,      check_sentinel, check_known,      check_arity,       check_authenticated,
-        check_cluster,    check_loading,  check_subscribed, check_transaction, check_wait,
-        check_gate,       check_version,  check_disk,       check_paused,      check_memory,
-        check_monitoring, check_scripts,
+        check_debug,   check_sentinel,   check_known,      check_arity,       check_authenticated,
+        check_cluster, check_loading,    check_subscribed, check_transaction, check_headroom,
+        check_wait,    check_gate,       check_version,    check_disk,        check_paused,
+        check_memory,  check_monitoring, check_scripts,
     };
 
     for (size_t i = 0; i < GF_COUNT(checks); i++) {

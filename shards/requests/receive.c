@@ -4,6 +4,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "core/error.h"
+#include "core/reserve.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
 #include "shards/clients/envelope.h"
@@ -19,8 +20,10 @@ static void conn_process_in(struct gf_conn *conn)
     if (conn->held || conn->moving || conn->state != GF_CONN_OPEN || conn->in.size == 0)
         return;
     used = gf_dispatch(conn, conn->in.data, conn->in.size);
-    if (GF_UNLIKELY(used > GF_CONN_IN_LARGE))
+    if (GF_UNLIKELY(used > GF_CONN_IN_LARGE)) {
         gf_maxmemory_arrived(conn->worker, used);
+        conn->attention &= ~(uint32_t)GF_ATTENTION_LARGE;
+    }
     if (GF_UNLIKELY(conn->worker->keeper != NULL)) {
         struct gf_bytes rest = {.data = conn->in.data + used, .size = conn->in.size - used};
 
@@ -57,6 +60,8 @@ static __attribute__((noinline)) void conn_expect(struct gf_conn *conn)
     bool waits = conn->held || conn->moving || gf_op_is_deferred(&conn->resume);
 
     gf_maxmemory_arriving(conn->worker, waits ? 0 : conn->in.size);
+    if (!waits && gf_reserve_is_capped())
+        conn->attention |= GF_ATTENTION_LARGE;
 }
 
 static void conn_take_bytes(struct gf_conn *conn, const char *data, size_t size)

@@ -99,8 +99,8 @@ void gf_transaction_add(struct gf_conn *conn, const struct gf_command *command,
 
         transaction->commands_capacity = capacity > COMMANDS_FIRST ? capacity : COMMANDS_FIRST;
         transaction->commands =
-            gf_realloc_try(GF_MEMORY_BUFFERS, transaction->commands,
-                           transaction->commands_capacity * sizeof(*transaction->commands));
+            gf_realloc_reserved(GF_MEMORY_BUFFERS, transaction->commands,
+                                transaction->commands_capacity * sizeof(*transaction->commands));
         GF_ASSERT(transaction->commands != NULL);
     }
     queued = &transaction->commands[transaction->commands_count++];

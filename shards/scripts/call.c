@@ -45,6 +45,12 @@ static void command_run(struct gf_batch *batch, struct gf_call *call,
     };
 
     gf_reply_init_budgeted(&reply, call->reply, call->resp, call->budget);
+    if (batch->run && (call->command->flags & GF_WRITE) &&
+        !gf_headroom_admits(worker, call->words, call->words_count, 0)) {
+        gf_reply_error(&reply, GF_MSG_OOM);
+        gf_reply_end(&reply);
+        return;
+    }
     if (late)
         gf_late_keys_before(&batch->hold, call);
     gf_run_command(worker, &run);

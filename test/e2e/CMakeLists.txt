@@ -4,8 +4,8 @@
 # By hand: test/e2e/redis_cli.py --server build/release/gofish [--cores 2] [names of tests]
 
 # These programs keep a CPU busy. The others mostly wait, so twice as many run at a time.
-set(busy atomicity big_keys cache cluster_clients crash large_values loading memory redis_benchmark script_keys
-         start_memory)
+set(busy atomicity big_keys cache cluster_clients crash large_values loading memory memory_cap
+         redis_benchmark script_keys start_memory)
 # A plain `tools/test` runs these as well, in the debug build.
 set(quick blocking_2 cluster_commands cluster_joints durability_2 pubsub_2 redis_cli_2 redis_py_2)
 
@@ -82,6 +82,7 @@ e2e_once(catalog         180 "${everywhere}" --cores 2)
 e2e_once(script_apps     300 "release;asan" --cores 2)
 e2e_once(atomicity       300 "${everywhere}")
 e2e_once(partitions      180 "${everywhere}" --cores 2)
+e2e_once(memory_cap      180 release --cores 2) # a sanitizer needs its address space
 e2e_once(stored_data     180 release)
 
 set_tests_properties(atomicity PROPERTIES PROCESSORS 4) # slow when its cores wait for a CPU

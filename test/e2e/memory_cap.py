@@ -1,0 +1,126 @@
+#!/usr/bin/python3
+"""The system caps the server's memory or its open files: requests are refused whole, reading the
+log waits, and the server lives."""
+
+import contextlib
+import os
+import resource
+import sys
+import unittest
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+
+from support import resp                                            # noqa: E402
+from support.fixture import binary, eventually, run                 # noqa: E402
+from support.server import SANITIZED, Server                        # noqa: E402
+
+MEGABYTE = 1 << 20
+PIECE = b"x" * (MEGABYTE // 4)
+
+
+def mapped_size(server):
+    with open(f"/proc/{server.pid}/status", encoding="ascii") as status:
+        return int(status.read().split("VmSize:")[1].split()[0]) * 1024
+
+
+def limit(server, kind, soft):
+    """Sets the soft limit, and returns the one before."""
+    return resource.prlimit(server.pid, kind, (soft, resource.prlimit(server.pid, kind)[1]))[0]
+
+
+class Limited(Server):
+    """A server that is started through prlimit."""
+
+    def __init__(self):
+        self.limit = None
+        super().__init__(binary(), cores=2, start=False)
+
+    def _arguments(self, cores):
+        return ["prlimit", self.limit, *super()._arguments(cores)]
+
+    def start(self, option, *options, ready=True):
+        self.limit = option
+        self.restart("--durability", "async", *options, ready=ready)
+
+
+@unittest.skipIf(SANITIZED, "a sanitizer needs its address space")
+class Requests(unittest.TestCase):
+    """Each case leaves memory for its value, but not for all copies of it."""
+
+    def setUp(self):
+        self.server = self.enterContext(Limited())
+        self.server.start(f"--as={1024 * MEGABYTE}", "--client-output-buffer-limit", "pubsub 0 0 0")
+        self.client = self.enterContext(self.server.client(60))
+        self.client.call("BLPOP", "nothing", 0.3)   # the first ticks set the reserve aside
+        self.idle_size = mapped_size(self.server)
+
+    def leave(self, megabytes):
+        """Lowers the cap to so much more than the empty server has mapped."""
+        limit(self.server, resource.RLIMIT_AS, self.idle_size + megabytes * MEGABYTE)
+
+    def check_refused(self, *requests):
+        keys = self.client.call("DBSIZE")
+        with self.server.client(60) as greedy, contextlib.suppress(OSError, resp.Closed):
+            self.assertRegex(str(greedy.pipeline(requests)[-1].value)[:200], "OOM |EXECABORT")
+        self.assertEqual(self.client.call("DBSIZE"), keys)
+
+    def check_serves(self):
+        self.assertTrue(eventually(lambda: self.client.call("SET", "k", PIECE) == resp.OK, 30))
+
+    def test_large_requests_are_refused_whole(self):
+        value = PIECE * 320
+        pairs = [word for i in range(320) for word in (f"key:{i}", PIECE)]
+        self.leave(220)
+        for requests in ([("SET", "a", value)], [("SET", "b", value)], [("MSET", *pairs)],
+                         [("HSET", "a", *pairs)], [("PUBLISH", "a", value)],
+                         [("EVAL", "return redis.call('MSET', unpack(ARGV))", 0, *pairs)],
+                         [("MULTI",), ("SET", "a", 1), ("SET", "b", value), ("EXEC",)],
+                         [("MULTI",), *[("SET", "a", PIECE[:8000])] * 16000, ("EXEC",)]):
+            with self.subTest(requests[0][0]):
+                self.check_refused(*requests)
+        self.check_serves()
+
+    def test_whole_values_are_not_copied_without_memory(self):
+        self.client.call("SETRANGE", "string", 100 * MEGABYTE, "x")
+        self.client.pipeline([("SADD", "set", b"%d" % i + PIECE) for i in range(320)])
+        self.client.call("WAITAOF", 1, 0, 0)
+        self.leave(180 + 130)
+        for request in (("DUMP", "string"), ("DUMP", "set"), ("RENAME", "string", "a"),
+                        ("COPY", "string", "a"), ("BITOP", "NOT", "a", "string"),
+                        ("SUNIONSTORE", "a", "set"), ("ZUNIONSTORE", "a", 1, "set"),
+                        ("SORT", "set", "BY", "nosort", "STORE", "a"),
+                        ("SETRANGE", "a", 500 * MEGABYTE, "x")):
+            with self.subTest(request[0]):
+                self.check_refused(request)
+        self.assertEqual(self.client.call("STRLEN", "string"), resp.number(100 * MEGABYTE + 1))
+        self.check_serves()
+
+    def test_a_script_cannot_log_without_end(self):
+        self.client.call("SET", "a", 1)
+        self.leave(150)
+        self.check_refused(("EVAL", "local text = string.rep('x', 10000) "
+                            "for i = 1, 100000 do redis.call('SET', KEYS[1], text) end", 1, "a"))
+        self.check_serves()
+
+    def test_listeners_are_closed(self):
+        listeners = [self.enterContext(self.server.client()) for _ in range(20)]
+        for listener in listeners[:10]:
+            listener.call("SUBSCRIBE", "news")
+        for listener in listeners[10:]:
+            listener.call("MONITOR")
+        self.leave(200)
+        self.assertEqual(self.client.call("PUBLISH", "news", b"\1" * 16 * MEGABYTE), resp.number(10))
+        for listener in listeners:
+            listener.close()
+        self.check_serves()
+
+    def test_a_full_server_refuses_writes_until_there_is_room(self):
+        self.leave(64)
+        replies = [self.client.call("SET", i, PIECE[:20000]) for i in range(15000)]
+        self.assertRegex(replies[-1].value, b"^OOM ")
+        self.client.call("FLUSHALL", "SYNC")
+        self.check_serves()
+
+
+if __name__ == "__main__":
+    run()
