@@ -16,6 +16,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "core/error.h"
+#include "core/log.h"
 
 #define PATH_SIZE 1024
 #define MILLI 1000
@@ -290,6 +291,9 @@ static uint16_t threads_create(struct gf_thread *threads, uint16_t count, struct
             gate->error = GF_ENOMEM;
             pthread_mutex_unlock(&gate->mutex);
             threads[i].start_error = GF_ENOMEM;
+            gf_log_line(GF_LOG_WARNING,
+                        "a core cannot start: there is no memory for its thread, or the limit of "
+                        "threads is reached");
             return i;
         }
         threads[i].handle = (uint64_t)handle;

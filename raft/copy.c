@@ -148,8 +148,8 @@ static void source_fail(struct gf_copy *copy)
 {
     char reason[GF_RECOVER_REASON_MAX];
 
-    (void)snprintf(reason, sizeof(reason), "%s: a segment could not be read",
-                   copy->source_options.dir);
+    (void)snprintf(reason, sizeof(reason), "%s: a segment could not be read: %s",
+                   copy->source_options.dir, gf_error_text(gf_scan_error(copy->scan)));
     copy_fail(copy, GF_EIO, reason);
 }
 

@@ -1,6 +1,7 @@
 /* Sends entries from memory and from the disk. See feed.h. */
 #include "raft/feed.h"
 
+#include "core/reserve.h"
 #include "raft/election.h"
 #include "raft/scan.h"
 
@@ -135,6 +136,12 @@ static void scan_end(struct gf_lane *lane)
     lane->scan = NULL;
 }
 
+static void scan_fail(struct gf_lane *lane, int error)
+{
+    scan_end(lane);
+    gf_replicas_scan_failed(lane->set, error);
+}
+
 void gf_feed_catch_up(struct gf_op *op, int result)
 {
     struct gf_lane *lane = gf_container(op, struct gf_lane, catch_up);
@@ -149,16 +156,23 @@ void gf_feed_catch_up(struct gf_op *op, int result)
         scan_end(lane);
         return;
     }
+    if (!lane->scan && lane->set->tick < lane->set->scan_tick)
+        return;
     if (!lane->scan) {
         lane->scan = gf_scan_open(lane->set->wal, position, op);
         lane->scan_is_idle = true;
     }
     for (size_t size = 0; size < TURN_SIZE && gf_lane_has_room(lane) &&
                           (found = gf_scan_next(lane->scan, &record)) == GF_SCAN_RECORD;
-         size += GF_RPC_HEADER_MAX + record.payload.size)
+         size += GF_RPC_HEADER_MAX + record.payload.size) {
+        if (!gf_reserve_promise(record.payload.size, 0)) { /* for its copy in the lane */
+            scan_fail(lane, GF_ENOMEM);
+            return;
+        }
         record_send(lane, &record);
+    }
     if (found == GF_SCAN_FAILED)
-        lane->set->owner->unreadable(lane->set->owner, gf_scan_error(lane->scan));
+        scan_fail(lane, gf_scan_error(lane->scan));
     if (found == GF_SCAN_END)
         scan_end(lane);
     if (found == GF_SCAN_RECORD || (found == GF_SCAN_END && !lane->scan_is_idle))

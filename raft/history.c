@@ -13,21 +13,24 @@
 
 /* ---- entries in memory ----------------------------------------------------------------------- */
 
-struct gf_kept *gf_kept_create(uint8_t kind, uint64_t term, size_t size)
+static struct gf_kept *kept_init(struct gf_kept *entry, uint8_t kind, uint64_t term, size_t size)
 {
-    struct gf_kept *entry = gf_alloc_try(GF_MEMORY_LOG, sizeof(*entry) + size);
-
     if (entry)
         *entry = (struct gf_kept){
             .term = term, .size = size, .kind = kind, .references = 1, .data = (char *)(entry + 1)};
     return entry;
 }
 
+struct gf_kept *gf_kept_create(uint8_t kind, uint64_t term, size_t size)
+{
+    return kept_init(gf_alloc_try(GF_MEMORY_LOG, sizeof(struct gf_kept) + size), kind, term, size);
+}
+
 struct gf_kept *gf_kept_copy(uint8_t kind, uint64_t term, struct gf_bytes payload)
 {
-    struct gf_kept *entry = gf_kept_create(kind, term, payload.size);
+    struct gf_kept *entry = gf_alloc(GF_MEMORY_LOG, sizeof(*entry) + payload.size);
 
-    GF_ASSERT(entry != NULL);
+    kept_init(entry, kind, term, payload.size);
     if (payload.size > 0)
         memcpy(entry->data, payload.data, payload.size);
     return entry;

@@ -487,11 +487,10 @@ static void journal_unreadable(struct gf_replicas_owner *owner, int error)
 {
     struct gf_journal *journal = gf_container(owner, struct gf_journal, replicas_owner);
 
-    snprintf(journal->reason, sizeof(journal->reason), "the log in %s cannot be read back (%s): %s",
-             journal->dir, gf_error_text(error),
-             error == GF_EMFILE || error == GF_ENOMEM
-                 ? "its files are not damaged; raise that limit, and start the node again"
-                 : "check the disk, and the directory with tools/inspect");
+    snprintf(journal->reason, sizeof(journal->reason),
+             "the log in %s cannot be read back (%s): check the disk, and the directory with "
+             "tools/inspect",
+             journal->dir, gf_error_text(error));
     journal_failed(&journal->wal_owner, error, journal->reason);
 }
 

@@ -117,6 +117,8 @@ static bool disk_next(struct gf_replicas *set, struct gf_play *ret_play)
     struct gf_record record;
     int error;
 
+    if (!set->scan && set->tick < set->scan_tick)
+        return false;
     if (!set->scan || set->scan_is_stale)
         scan_begin(set);
     if (!set->scan)
@@ -130,7 +132,7 @@ static bool disk_next(struct gf_replicas *set, struct gf_play *ret_play)
     error = gf_scan_error(set->scan);
     scan_end(set);
     if (error != GF_OK || set->scan_is_idle)
-        set->owner->unreadable(set->owner, error != GF_OK ? error : GF_ECORRUPT);
+        gf_replicas_scan_failed(set, error != GF_OK ? error : GF_ECORRUPT);
     else
         gf_replicas_defer(set, set->options.playable);
     return false;

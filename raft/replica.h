@@ -126,6 +126,8 @@ struct gf_replicas {
     struct gf_timer ticker;
     struct gf_timer teller; /* until followers are told of commits that no entry has carried */
     struct gf_op flush;
+    uint64_t scan_tick;      /* no scan begins before it: one lacked memory or a file */
+    uint64_t scan_said_tick; /* when that was last logged; or 0 */
 
     /* Serving (serve.c). */
     bool serves;
@@ -157,6 +159,10 @@ static inline void gf_replicas_defer(const struct gf_replicas *set, struct gf_op
     if (!gf_op_is_deferred(op))
         gf_core_defer(set->core, GF_PHASE_WORK, op);
 }
+
+/* gf_replicas_scan_failed - a lack of memory or files may pass, so scans begin again a little
+ * later. Any other error ends the journal. The caller has closed its scan. */
+void gf_replicas_scan_failed(struct gf_replicas *set, int error);
 
 /* gf_replicas_flush - the records of this turn are written at its end. */
 static inline void gf_replicas_flush(struct gf_replicas *set)

@@ -2,6 +2,7 @@
 #include "raft/replicas.h"
 
 #include "core/alloc.h"
+#include "core/log.h"
 #include "core/random.h"
 #include "raft/consensus.h"
 #include "raft/election.h"
@@ -13,6 +14,8 @@
 #include "raft/wal.h"
 
 #define JITTER_TICKS 5u
+#define SCAN_RETRY_TICKS 2u
+#define SCAN_SAY_TICKS (60 * GF_ELECTION_TICKS)
 #define LOADING_PASSES 3u
 #define CURRENT_TICKS (6 * (uint64_t)GF_ELECTION_TICKS) /* twice the lag that is always current */
 
@@ -113,6 +116,35 @@ static void group_tick(struct gf_replica *replica)
         commit_note(replica);
 }
 
+void gf_replicas_scan_failed(struct gf_replicas *set, int error)
+{
+    if (error != GF_EMFILE && error != GF_ENOMEM) {
+        set->owner->unreadable(set->owner, error);
+        return;
+    }
+    set->scan_tick = set->tick + SCAN_RETRY_TICKS;
+    if (set->scan_said_tick != 0 && set->tick < set->scan_said_tick + SCAN_SAY_TICKS)
+        return;
+    set->scan_said_tick = set->scan_tick;
+    gf_log_line(GF_LOG_WARNING,
+                "core %u: the log cannot be read now (%s): it is not damaged, and the node keeps "
+                "trying; raise that limit if this lasts",
+                set->core->id, gf_error_text(error));
+}
+
+static void lane_scan_again(struct gf_lane *lane)
+{
+    gf_replicas_defer(lane->set, &lane->catch_up);
+}
+
+static void scans_tick(struct gf_replicas *set)
+{
+    if (set->tick != set->scan_tick)
+        return;
+    lanes_visit(set, lane_scan_again);
+    gf_replicas_defer(set, set->options.playable);
+}
+
 static void ticker_start(struct gf_replicas *set)
 {
     set->tick_ns = set->core->now_ns;
@@ -131,6 +163,7 @@ static void ticker_fired(struct gf_timer *timer)
         set->woken_tick = set->tick;
     set->jitter = (uint32_t)(gf_random_next(&set->seed) % JITTER_TICKS);
     flow_tick(set);
+    scans_tick(set);
     lanes_visit(set, gf_lane_tick);
     groups_visit(set, group_tick);
     gf_serve_tick(set);

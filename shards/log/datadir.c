@@ -161,7 +161,7 @@ static void logs_note(void *context, const char *name)
         snprintf(path, sizeof(path), "%s/%s", search->dir, name) >= (int)sizeof(path))
         return;
     error = search->driver->ops->dir_list(search->driver, path, entry_note, &has_entries);
-    if (has_entries || error == GF_EACCES)
+    if (has_entries || error == GF_EACCES || error == GF_EMFILE || error == GF_ENOMEM)
         memcpy(search->found, path, sizeof(path));
 }
 

@@ -2,12 +2,14 @@
 #include "shards/log/loading.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
 #include "core/error.h"
 #include "core/log.h"
+#include "core/reserve.h"
 #include "raft/journal.h"
 #include "shards/log/compact.h"
 #include "shards/log/datadir.h"
@@ -39,13 +41,20 @@ static uint16_t former_cores(const struct gf_worker *worker)
 
 /* ---- reading ------------------------------------------------------------------------------- */
 
+/* A value that finds no memory fails to load just as a damaged one does. */
 static void give_up_replay(const struct gf_worker *worker)
 {
-    char reason[256];
+    const char *why = worker->replay.refused;
+    char reason[512];
 
+    gf_reserve_find_cap();
+    if (strstr(why, gf_message_text(GF_MSG_OOM))) /* maxmemory does not hold for a replay */
+        why = "there is no memory for its data; raise the limit on the process's memory";
+    else if (!why[0] && gf_reserve_is_capped())
+        why = "there is no memory for an entry, or it is damaged; first raise the limit on the "
+              "process's memory";
     snprintf(reason, sizeof(reason), "the log of partition %u cannot be run: %s",
-             worker->replay.partition,
-             worker->replay.refused[0] ? worker->replay.refused : "an entry is damaged");
+             worker->replay.partition, why[0] ? why : "an entry is damaged");
     gf_durable_give_up(worker, reason);
 }
 

@@ -10,6 +10,7 @@ import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
+from cluster_nodes import Cluster                                   # noqa: E402
 from support import resp                                            # noqa: E402
 from support.fixture import binary, eventually, run                 # noqa: E402
 from support.server import SANITIZED, Server                        # noqa: E402
@@ -120,6 +121,44 @@ class Requests(unittest.TestCase):
         self.assertRegex(replies[-1].value, b"^OOM ")
         self.client.call("FLUSHALL", "SYNC")
         self.check_serves()
+
+
+@unittest.skipIf(SANITIZED, "a sanitizer needs its address space")
+class Start(unittest.TestCase):
+    def test_it_says_what_it_lacks_and_harms_nothing(self):
+        with Limited() as server:
+            server.start("--as=unlimited")
+            with server.client(60) as client:
+                client.call("SET", "big", PIECE * 600)
+            server.end()
+            for option in ["--nofile=14", *[f"--as={size * MEGABYTE}" for size in (80, 130)]]:
+                with self.subTest(option):
+                    start = len(server.stderr())
+                    server.start(option, ready=False)
+                    self.assertEqual(server.process.wait(60), 1)
+                    said = server.stderr()[start:]
+                    self.assertRegex(said, "too many open files|no memory|out of memory")
+                    self.assertNotRegex(said, "(?i)empty|remove|delete|maxmemory'")
+            server.start("--as=unlimited")
+            with server.client(60) as client:
+                self.assertEqual(client.call("STRLEN", "big"), resp.number(150 * MEGABYTE))
+
+
+class Refill(unittest.TestCase):
+    def test_a_leader_waits_for_files_to_read_its_log(self):
+        with Cluster("--partitions", 2, "--maxmemory", "64mb", election_ms=5000) as cluster:
+            cluster.wait_ready()
+            leader = cluster.wait_leader()
+            follower = cluster.others(leader)[0]
+            with leader.client(60) as client:
+                follower.pause()
+                client.pipeline([("SET", "k", PIECE)] * 40)
+                before = limit(leader, resource.RLIMIT_NOFILE, 0)
+                follower.resume()
+                leader.wait_log("the log cannot be read now (too many open files)")
+                limit(leader, resource.RLIMIT_NOFILE, before)
+                client.call("SET", "last", 1)
+                self.assertEqual(client.call("WAIT", 2, 30000), resp.number(2))
 
 
 if __name__ == "__main__":
