@@ -201,6 +201,7 @@ gf_library(shards
 
   clients/access.c
   clients/auth.c
+  clients/client_memory.c
   clients/cluster.c
   clients/conn.c
   clients/conn_close.c

@@ -103,6 +103,7 @@ static const struct gf_conn_hooks conn_hooks = {
     .received = gf_receive_done,
     .resumed = gf_receive_resume,
     .sent = gf_pipeline_sent,
+    .queued_size = gf_transaction_queued_size,
     .check = gf_pipeline_check,
     .leave = conn_leave,
     .leave_count = GF_COUNT(conn_leave),
@@ -224,6 +225,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_list_init(&worker->outbox);
     gf_list_init(&worker->corked);
     gf_throttle_init(&worker->throttle);
+    gf_client_memory_init(worker);
     gf_list_init(&worker->epoch.waiting);
     worker->cork_timer.fired = gf_conn_uncork_fired;
     gf_slowlog_init(&worker->slowlog);
@@ -289,6 +291,7 @@ void gf_worker_deinit(struct gf_worker *worker)
     gf_watch_deinit(worker);
     gf_core_defer_cancel(worker->core, &worker->outbox_op);
     gf_timer_stop(worker->core, &worker->cork_timer);
+    gf_timer_stop(worker->core, &worker->client_memory.recount);
     if (!worker->server->leaves_data || atomic_load(&worker->server->restarts))
         worker_free_data(worker);
     gf_requests_deinit(worker);

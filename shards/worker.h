@@ -13,6 +13,7 @@
 #include "modules/key_counts.h"
 #include "protocol/parser.h"
 #include "shards/clients/access.h"
+#include "shards/clients/client_memory.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/listener.h"
 #include "shards/clients/pause.h"
@@ -116,6 +117,7 @@ struct gf_worker {
     struct gf_background *background; /* expiry, growth, stalled clients; owned           */
     struct gf_maxmemory maxmemory;    /* what keeps the node under it                     */
     struct gf_headroom headroom;      /* ... and under a cap on the process */
+    struct gf_client_memory client_memory;
     struct gf_timing timing;
     struct gf_throttle throttle;  /* writes that wait for the log                     */
     struct gf_pause pause;        /* CLIENT PAUSE                                     */

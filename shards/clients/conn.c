@@ -140,6 +140,7 @@ void gf_conn_forget(struct gf_conn *conn)
     gf_core_defer_cancel(worker->core, &conn->flush);
     gf_core_defer_cancel(worker->core, &conn->resume);
     gf_lobby_remove(conn);
+    gf_client_memory_forget(conn);
     count_conns(worker, -1);
     if (conn->pins == 0)
         conn_free(conn);

@@ -126,6 +126,8 @@ struct gf_conn {
     struct gf_op resume; /* deferred: go on parsing `in`                         */
     struct gf_op closed; /* the driver's close                                   */
 
+    struct gf_link counted_link;  /* it holds buffers (client_memory.h) ... */
+    size_t counted_size;          /* ... of so many bytes, when it was last counted */
     struct gf_link throttle_link; /* it is held for the log (throttle.h) */
     struct gf_link lobby_link;    /* it has no place as a client (lobby.h) */
     uint8_t lobby_state;          /* enum gf_lobby_state */

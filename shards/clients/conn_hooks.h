@@ -12,6 +12,9 @@ struct gf_conn_hooks {
     void (*resumed)(struct gf_op *op, int result);
     void (*sent)(struct gf_op *op, int result);
 
+    /* Bytes of the commands that it has queued for EXEC. */
+    size_t (*queued_size)(const struct gf_conn *conn);
+
     /* Part of gf_conn_check. */
     void (*check)(const struct gf_conn *conn);
 

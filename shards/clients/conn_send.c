@@ -72,20 +72,28 @@ bool gf_conn_limit_output(struct gf_conn *conn)
         close_for_output(conn, "output over client-output-buffer-limit");
         return true;
     }
-    return false;
+    return GF_UNLIKELY(conn->worker->client_memory.limit != 0) && gf_client_memory_enforce(conn);
+}
+
+/* Output of several chunks. The client may be slow to take so much. */
+static __attribute__((noinline)) void conn_add_parts(struct gf_conn *conn, const struct gf_chunk *c)
+{
+    for (; c && conn->send.parts_count < GF_CONN_SEND_PARTS; c = c->next)
+        conn->parts[conn->send.parts_count++] = (struct gf_bytes){.data = c->data, .size = c->used};
+    gf_client_memory_count(conn);
 }
 
 static void conn_send_leaving(struct gf_conn *conn)
 {
     struct gf_driver *driver = conn->worker->core->driver;
-    uint32_t count = 0;
+    const struct gf_chunk *first = conn->leaving.first;
 
     GF_ASSERT(gf_link_is_free(&conn->settle.link));
-    for (struct gf_chunk *c = conn->leaving.first; c && count < GF_CONN_SEND_PARTS; c = c->next)
-        conn->parts[count++] = (struct gf_bytes){.data = c->data, .size = c->used};
-    GF_ASSERT(count > 0);
+    conn->parts[0] = (struct gf_bytes){.data = first->data, .size = first->used};
     conn->send.parts = conn->parts;
-    conn->send.parts_count = count;
+    conn->send.parts_count = 1;
+    if (GF_UNLIKELY(first->next != NULL))
+        conn_add_parts(conn, first->next);
     conn->send.sent = 0;
     conn->sending = true;
     driver->ops->send(driver, conn->handle, &conn->send);

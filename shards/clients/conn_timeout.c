@@ -44,7 +44,7 @@ void gf_conns_tick(struct gf_worker *worker)
         gf_list_push_back(&worker->conns, link);
         if (conn->state != GF_CONN_OPEN && conn->state != GF_CONN_DRAINING)
             continue;
-        if (conn->sending && gf_conn_limit_output(conn))
+        if (conn->sending ? gf_conn_limit_output(conn) : gf_client_memory_enforce(conn))
             continue;
         if (half_ns > 0 && is_stalled(conn, half_ns))
             gf_conn_cut_off(conn, GF_INCIDENT_CUT_OFF, "stalled for client-request-timeout");

@@ -74,5 +74,6 @@ void gf_worker_apply_settings(struct gf_worker *worker)
     gf_notify_apply(worker);
     gf_slow_event_settings(worker);
     gf_requests_trim(worker, gf_footprint_requests_size(worker));
+    gf_client_memory_apply(worker);
     gf_maxmemory_apply(worker);
 }

@@ -80,8 +80,8 @@ void gf_info_stats(const struct gf_report *report, struct gf_buf *text)
     gf_info_number(text, "pubsub_patterns", sum->channels[GF_SUBSCRIPTION_PATTERN]);
     gf_info_number(text, "pubsubshard_channels", sum->channels[GF_SUBSCRIPTION_SHARD]);
     GF_INFO_ZEROS(text, "total_net_repl_input_bytes", "total_net_repl_output_bytes", "sync_full",
-                  "sync_partial_ok", "sync_partial_err", "evicted_clients", "latest_fork_usec",
-                  "total_forks", "migrate_cached_sockets", "slave_expires_tracked_keys",
+                  "sync_partial_ok", "sync_partial_err", "latest_fork_usec", "total_forks",
+                  "migrate_cached_sockets", "slave_expires_tracked_keys",
                   "unexpected_error_replies", "acl_access_denied_cmd", "acl_access_denied_key",
                   "acl_access_denied_channel", "active_defrag_misses", "active_defrag_key_misses",
                   "io_threaded_reads_processed", "io_threaded_writes_processed",

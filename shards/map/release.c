@@ -4,10 +4,10 @@
 #include "modules/registry.h"
 #include "shards/worker.h"
 
-static bool sets_second_password(const struct gf_bytes *words, uint32_t count)
+static bool sets_new_option(const struct gf_bytes *words, uint32_t count)
 {
     for (uint32_t i = 2; i < count; i += 2) {
-        if (gf_bytes_is(words[i], "second-password"))
+        if (gf_bytes_is(words[i], "second-password") || gf_bytes_is(words[i], "maxmemory-clients"))
             return true;
     }
     return false;
@@ -15,7 +15,7 @@ static bool sets_second_password(const struct gf_bytes *words, uint32_t count)
 
 /* A row can go once `oldest` has reached it. */
 static const struct gf_novelty novelties[] = {
-    {.name = "config|set", .version = 2, .applies = sets_second_password},
+    {.name = "config|set", .version = 2, .applies = sets_new_option},
     {0},
 };
 

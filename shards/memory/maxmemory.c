@@ -154,6 +154,19 @@ static bool is_outsize(const struct gf_worker *worker, int64_t size)
     return size_min > 0 && size >= (int64_t)size_min;
 }
 
+/* Bytes of buffers for which keys are evicted. Clients that are over maxmemory-clients are about to
+ * be closed, so no key goes for their excess. */
+static int64_t passing_size_max(const struct gf_worker *worker)
+{
+    int64_t size_max = memory_limit(worker) / PASSING_PART_MAX;
+    int64_t clients = (int64_t)worker->client_memory.limit;
+
+    if (clients <= 0 || clients >= size_max)
+        return size_max;
+    return at_most(size_max, clients + gf_server_memory_of(worker->server, GF_MEMORY_LOG) +
+                                 gf_server_memory_of(worker->server, GF_MEMORY_SNAPSHOT));
+}
+
 /* Bytes of buffers for which no key is evicted. An outsize request counts once while it arrives:
  * its value will take that much. */
 static int64_t node_exempt(const struct gf_worker *worker)
@@ -175,8 +188,7 @@ static int64_t node_exempt(const struct gf_worker *worker)
 
         arriving += is_outsize(worker, size) ? size : 0;
     }
-    return at_least(at_least(outsize - arriving, 0),
-                    passing - memory_limit(worker) / PASSING_PART_MAX);
+    return at_least(at_least(outsize - arriving, 0), passing - passing_size_max(worker));
 }
 
 /* Bytes that the node may still take; negative when it holds too much. What is resident beyond the

@@ -59,6 +59,8 @@ static __attribute__((noinline)) void conn_expect(struct gf_conn *conn)
 {
     bool waits = conn->held || conn->moving || gf_op_is_deferred(&conn->resume);
 
+    if (gf_client_memory_enforce(conn))
+        return;
     gf_maxmemory_arriving(conn->worker, waits ? 0 : conn->in.size);
     if (!waits && gf_reserve_is_capped())
         conn->attention |= GF_ATTENTION_LARGE;

@@ -111,3 +111,12 @@ void gf_transaction_add(struct gf_conn *conn, const struct gf_command *command,
     for (uint32_t i = 0; i < count; i++)
         transaction->size += words[i].size;
 }
+
+size_t gf_transaction_queued_size(const struct gf_conn *conn)
+{
+    const struct gf_transaction *transaction = conn->transaction;
+
+    if (!transaction)
+        return 0;
+    return transaction->size + transaction->commands_capacity * sizeof(*transaction->commands);
+}

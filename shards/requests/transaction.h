@@ -95,6 +95,9 @@ bool gf_transaction_takes(const struct gf_conn *conn, const struct gf_command *c
 void gf_transaction_add(struct gf_conn *conn, const struct gf_command *command,
                         const struct gf_bytes *words, uint32_t count);
 
+/* gf_transaction_queued_size - bytes that the connection's queue holds; 0 outside of MULTI. */
+size_t gf_transaction_queued_size(const struct gf_conn *conn);
+
 /* gf_transaction_ends - whether the command ends a transaction. It then needs no room in the queue.
  */
 bool gf_transaction_ends(const struct gf_command *command);

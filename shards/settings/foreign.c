@@ -79,19 +79,9 @@ static void warn_of(struct gf_loader *loader, const struct gf_option *row)
     gf_loader_warn(loader, "%s has no effect. %s", gf_option_public_name(row, name), row->doc);
 }
 
-/* "1gb" or "5%". */
-static bool limit_parse(struct gf_bytes value, uint64_t *ret_number)
-{
-    if (value.size == 0 || value.data[value.size - 1] != '%')
-        return gf_bytes_parse_memory(value, ret_number);
-    value.size--;
-    return gf_bytes_parse_u64(value, ret_number) && *ret_number <= 100;
-}
-
 bool gf_foreign_take(struct gf_loader *loader, struct gf_bytes name, struct gf_bytes value)
 {
     const struct gf_option *row = gf_settings_find(name);
-    uint64_t limit;
 
     if (!row) {
         const struct foreign *option = foreign_find(name);
@@ -103,12 +93,6 @@ bool gf_foreign_take(struct gf_loader *loader, struct gf_bytes name, struct gf_b
     }
     if (row->offset == offsetof(struct gf_settings, replicaof))
         return gf_bytes_is(value, "no one");
-    if (row->offset == offsetof(struct gf_settings, maxmemory_clients) &&
-        limit_parse(value, &limit)) {
-        if (limit > 0)
-            warn_of(loader, row);
-        return true;
-    }
     if (row->offset == offsetof(struct gf_settings, latency_tracking_info_percentiles) &&
         !gf_bytes_match(GF_BYTES("*[^0-9. ]*"), value, false)) {
         if (!gf_bytes_is(value, row->initial.text))

@@ -296,6 +296,47 @@ static int set_output_limits(struct gf_settings *settings, const struct gf_optio
     return gf_option_parse(row, settings, value, ret_why, why_size);
 }
 
+/* "1gb" or "5%". */
+static bool clients_limit_parse(struct gf_bytes value, uint64_t *ret_number, bool *ret_is_percent)
+{
+    *ret_is_percent = value.size > 0 && value.data[value.size - 1] == '%';
+    if (!*ret_is_percent)
+        return gf_bytes_parse_memory(value, ret_number) && *ret_number <= INT64_MAX;
+    value.size--;
+    return gf_bytes_parse_u64(value, ret_number);
+}
+
+/* The field holds plain bytes or a percentage, as Redis shows them. */
+static int set_clients_limit(struct gf_settings *settings, const struct gf_option *row,
+                             struct gf_bytes value, char *ret_why, size_t why_size)
+{
+    char text[GF_I64_TEXT_MAX + 1];
+    uint64_t number;
+    bool is_percent;
+
+    if (!clients_limit_parse(value, &number, &is_percent)) {
+        snprintf(ret_why, why_size, "argument must be a memory or percent value");
+        return GF_EINVAL;
+    }
+    if (is_percent && number > 100) {
+        snprintf(ret_why, why_size, "percentage argument must be less or equal to 100");
+        return GF_EINVAL;
+    }
+    value = (struct gf_bytes){.data = text, .size = gf_u64_format(text, number)};
+    if (is_percent && number > 0)
+        text[value.size++] = '%';
+    return gf_option_parse(row, settings, value, ret_why, why_size);
+}
+
+uint64_t gf_settings_clients_size(const struct gf_settings *settings)
+{
+    uint64_t number = 0;
+    bool is_percent;
+
+    (void)clients_limit_parse(gf_bytes_of(settings->maxmemory_clients), &number, &is_percent);
+    return is_percent ? settings->maxmemory / 100 * number : number;
+}
+
 /* Other characters would break the lines of CLUSTER NODES. */
 static bool is_host(struct gf_bytes text)
 {
@@ -338,6 +379,8 @@ int gf_settings_set(struct gf_settings *settings, const struct gf_option *row,
         settings->bind_is_given = true;
     if (row->offset == offsetof(struct gf_settings, client_output_buffer_limit))
         return set_output_limits(settings, row, value, ret_why, why_size);
+    if (row->offset == offsetof(struct gf_settings, maxmemory_clients))
+        return set_clients_limit(settings, row, value, ret_why, why_size);
     if (row->offset == offsetof(struct gf_settings, unixsocketperm))
         return set_octal(settings, row, value, ret_why, why_size);
     return gf_option_parse(row, settings, value, ret_why, why_size);

@@ -130,6 +130,9 @@ bool gf_settings_takes_words(struct gf_bytes name);
 int gf_settings_set(struct gf_settings *settings, const struct gf_option *row,
                     struct gf_bytes value, char *ret_why, size_t why_size);
 
+/* gf_settings_clients_size - maxmemory-clients in bytes; 0: there is no limit. */
+uint64_t gf_settings_clients_size(const struct gf_settings *settings);
+
 /* gf_settings_check - what no single row can say. Returns GF_OK, or GF_EINVAL and ret_why: at least
  * 160 bytes. */
 int gf_settings_check(const struct gf_settings *settings, char *ret_why, size_t why_size);

@@ -83,6 +83,7 @@ e2e_once(script_apps     300 "release;asan" --cores 2)
 e2e_once(atomicity       300 "${everywhere}")
 e2e_once(partitions      180 "${everywhere}" --cores 2)
 e2e_once(memory_cap      180 release --cores 2) # a sanitizer needs its address space
+e2e_once(client_memory   120 "${everywhere}" --cores 2)
 e2e_once(stored_data     180 release)
 
 set_tests_properties(atomicity PROPERTIES PROCESSORS 4) # slow when its cores wait for a CPU

@@ -108,14 +108,9 @@ Test(config_command, what_would_be_a_lie_is_refused)
         "+OK\r\n");
     ask(&first, "CONFIG SET min-slaves-to-write 0 maxmemory-clients 0 protected-mode no\r\n",
         "+OK\r\n");
-    ask(&first, "CONFIG SET maxmemory-clients 5\r\n",
-        "-ERR CONFIG SET failed (possibly related to argument 'maxmemory-clients') - only '0' "
-        "works in this build. No client is closed for what all of them use; "
-        "client-output-buffer-limit is for each.\r\n");
-    ask(&first, "CONFIG SET maxmemory-clients 1gb\r\n",
-        "-ERR CONFIG SET failed (possibly related to argument 'maxmemory-clients') - only '0' "
-        "works in this build. No client is closed for what all of them use; "
-        "client-output-buffer-limit is for each.\r\n");
+    ask(&first, "CONFIG SET maxmemory-clients 101%\r\n",
+        "-ERR CONFIG SET failed (possibly related to argument 'maxmemory-clients') - percentage "
+        "argument must be less or equal to 100\r\n");
     ask(&second, "CONFIG GET maxmemory-clients\r\n",
         "*2\r\n$17\r\nmaxmemory-clients\r\n$1\r\n0\r\n");
     ask(&first, "CONFIG SET appendonly yes\r\n",

@@ -226,9 +226,10 @@ Test(settings_load, what_asks_for_nothing_is_taken)
         {FILE_OF("rdma-port 6380"), .said = "only '0' works"},
         {FILE_OF("replicaof no one\nslaveof NO ONE"), GIVES("replicaof", "")},
         {FILE_OF("maxmemory-clients 0%"), GIVES("maxmemory-clients", "0")},
-        {FILE_OF("maxmemory-clients 5%"), GIVES("maxmemory-clients", "0"), .said = "no effect"},
-        {FLAGS("--maxmemory-clients", "1g"), GIVES("maxmemory-clients", "0"), .said = "no effect"},
-        {FILE_OF("maxmemory-clients 101%"), .said = "memory value"},
+        {FILE_OF("maxmemory-clients 5%"), GIVES("maxmemory-clients", "5%")},
+        {FLAGS("--maxmemory-clients", "1g"), GIVES("maxmemory-clients", "1000000000")},
+        {FILE_OF("maxmemory-clients 101%"), .said = "less or equal to 100"},
+        {FILE_OF("maxmemory-clients much"), .said = "memory or percent value"},
         {FILE_OF("latency-tracking-info-percentiles 50 95"), GIVES("hz", "10"), .said = "no effect"},
     };
 
