@@ -1,6 +1,6 @@
 /* DUMP and RESTORE: a value is serialized for a client, or created from such bytes. */
 #include "core/assert.h"
-#include "modules/copies.h"
+#include "core/reserve.h"
 #include "modules/keys/rdb_dump.h"
 #include "modules/keys/rdb_restore.h"
 #include "modules/keyspace/keyspace.h"
@@ -30,7 +30,7 @@ static void dump(struct gf_exec *x)
     if (gf_exec_is_long(x, gf_rdb_dump_steps(type, object)))
         return;
     if (gf_reserve_is_capped() &&
-        !gf_reserve_promise(PAYLOAD_COPIES * gf_value_measure(x, &place, object), 0)) {
+        !gf_reserve_promise(PAYLOAD_COPIES * gf_type_memory(type, object, 0, &x->pace), 0)) {
         gf_reply_error(x->reply, GF_MSG_OOM);
         return;
     }
@@ -157,16 +157,16 @@ static void restore_put(struct gf_exec *x, const struct restore *restore, struct
     const struct gf_place *place = &restore->place;
     int64_t number;
     struct gf_value stored = restore_value(value, &number);
-    struct gf_object *object;
+    struct gf_object *object = NULL;
 
     if (stored.bytes.data != value->bytes.data) { /* a number, as it turned out */
         object = gf_keyspace_put(place->keyspace, place->hash, place->key, &stored,
                                  restore->expire_ms, x->now_ms);
     } else {
         value->encoding = stored.encoding;
-        gf_exec_will_store(x, place->key, value);
-        object = gf_keyspace_give(place->keyspace, place->hash, place->key, value,
-                                  restore->expire_ms, x->now_ms);
+        if (gf_exec_may_store(x, place->key, value))
+            object = gf_keyspace_give(place->keyspace, place->hash, place->key, value,
+                                      restore->expire_ms, x->now_ms);
     }
     if (object == NULL) {
         gf_reply_error(x->reply, GF_MSG_OOM);

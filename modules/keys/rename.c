@@ -8,7 +8,6 @@
  */
 #include "core/alloc.h"
 #include "core/assert.h"
-#include "modules/copies.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/keyspace/pieces.h"
 #include "modules/module.h"
@@ -29,10 +28,6 @@ static bool place_move(struct gf_exec *x, const struct gf_place *from, struct gf
     struct gf_value value = gf_value_of(object);
     uint64_t expire_ms;
 
-    if (!gf_exec_may_log_object(x, from, object)) {
-        gf_reply_error(x->reply, GF_MSG_OOM);
-        return false;
-    }
     if (gf_tap_of(from->keyspace, object))
         gf_tap_detach(from->keyspace); /* it would be lost anyway, and a value has only one */
     if (!gf_exec_may_move(x, to->key, &value)) {
@@ -167,10 +162,10 @@ static bool place_copy(struct gf_exec *x, const struct gf_place *from,
 {
     struct gf_value value;
 
-    if (!gf_exec_may_log_object(x, from, object) || !value_copy(x, from, object, &value))
+    if (!value_copy(x, from, object, &value))
         return false;
-    gf_exec_will_store(x, to->key, &value);
-    if (place_give(x, to, &value, gf_object_expire_ms(object)))
+    if (gf_exec_may_store(x, to->key, &value) &&
+        place_give(x, to, &value, gf_object_expire_ms(object)))
         return true;
     gf_value_deinit(&value, gf_keyspace_context_of(to->keyspace));
     return false;

@@ -3,7 +3,6 @@
 #include "modules/keys/sort.h"
 
 #include "core/alloc.h"
-#include "modules/copies.h"
 #include "modules/lists/lists.h"
 #include "modules/place.h"
 
@@ -140,14 +139,12 @@ static bool push_all(struct gf_exec *x, const struct sort *sort, struct gf_list_
     for (uint64_t i = sort->first; i < sort->first + sort->count; i++) {
         struct gf_bytes element = gf_sort_text(&sort->items, i);
 
-        if (sort->gets_count == 0)
-            size += 1 + element.size;
         if (sort->gets_count > 0 ? !push_gets(x, sort, element, list, &size)
                                  : !push(x, list, element))
             return false;
         gf_exec_pause(x, 1);
     }
-    return gf_exec_may_log(x, size);
+    return true;
 }
 
 /* Nothing to store: the key goes. */
@@ -170,12 +167,11 @@ static void store(struct gf_exec *x, const struct sort *sort)
         store_nothing(x, &list.place);
         return;
     }
-    if (!push_all(x, sort, &list)) {
+    if (!push_all(x, sort, &list) || !gf_list_may_store(x, &list)) {
         gf_list_forget(&list);
         gf_reply_error(x->reply, GF_MSG_OOM);
         return;
     }
-    gf_list_will_store(x, &list);
     if (!gf_list_store(x, &list, false)) {
         gf_reply_error(x->reply, GF_MSG_OOM);
         return;

@@ -104,8 +104,8 @@ void gf_list_settle(struct gf_list_value *list, struct gf_pace *pace);
  *            keep what they had
  */
 bool gf_list_store(struct gf_exec *x, struct gf_list_value *list, bool shrinks);
-/* gf_list_will_store - gf_exec_will_store for a new list. */
-void gf_list_will_store(struct gf_exec *x, struct gf_list_value *list);
+/* gf_list_may_store - gf_exec_may_store for a new list. */
+bool gf_list_may_store(struct gf_exec *x, struct gf_list_value *list);
 /* gf_list_forget - nothing is stored: frees what a list that was not stored holds. */
 void gf_list_forget(struct gf_list_value *list);
 

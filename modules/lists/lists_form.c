@@ -412,13 +412,13 @@ static bool big_store(struct gf_exec *x, struct gf_list_value *list)
     return false;
 }
 
-void gf_list_will_store(struct gf_exec *x, struct gf_list_value *list)
+bool gf_list_may_store(struct gf_exec *x, struct gf_list_value *list)
 {
     if (!list->deque)
-        return;
+        return true;
     list->deque->mark = list->quick;
-    gf_exec_will_store(x, list->place.key,
-                       &(struct gf_value){.type = GF_TYPE_LIST, .pointer = list->deque});
+    return gf_exec_may_store(x, list->place.key,
+                             &(struct gf_value){.type = GF_TYPE_LIST, .pointer = list->deque});
 }
 
 void gf_list_delete(struct gf_list_value *list)

@@ -7,7 +7,6 @@
 #include <stdlib.h>
 
 #include "core/alloc.h"
-#include "modules/copies.h"
 #include "modules/registry.h"
 #include "modules/sets/sets.h"
 
@@ -325,8 +324,7 @@ static void store(struct gf_exec *x, combine *operation, const char *event)
     gf_dict_init(&dict, GF_DICT_KEYS, gf_keyspace_context_of(to.place.keyspace)->hash_seed);
     operation(&sources, &result);
     sources_deinit(&sources);
-    if (result.no_memory || (gf_exec_is_logged_under_cap(x) &&
-                             !gf_exec_may_log(x, gf_dict_memory(&dict, 0, &x->pace)))) {
+    if (result.no_memory) {
         gf_dict_free_paced(&dict, &x->pace);
         gf_reply_error(x->reply, GF_MSG_OOM);
     } else {

@@ -127,8 +127,7 @@ static bool put_as_table(struct gf_exec *x, struct gf_set *set, struct gf_dict *
     struct gf_value value = {.type = GF_TYPE_SET, .encoding = GF_SET_TABLE, .pointer = moved};
 
     *moved = *dict;
-    gf_exec_will_store(x, set->place.key, &value);
-    if (value_put(x, set, &value)) {
+    if (gf_exec_may_store(x, set->place.key, &value) && value_put(x, set, &value)) {
         gf_dict_init(dict, GF_DICT_KEYS, dict->hash_seed);
         return true;
     }

@@ -1,6 +1,5 @@
 /* BITOP: strings combined bit by bit into another. Shorter ones have zeroes behind them. */
 #include "core/alloc.h"
-#include "modules/copies.h"
 #include "modules/place.h"
 #include "modules/strings/bitmaps.h"
 
@@ -80,8 +79,8 @@ static void result_put(struct gf_exec *x, const struct op *op, char *data)
                              .encoding = GF_STRING_RAW,
                              .bytes = {.data = data, .size = op->size}};
 
-    gf_exec_will_store(x, op->to.key, &value);
-    if (gf_keyspace_give(op->to.keyspace, op->to.hash, op->to.key, &value, 0, x->now_ms) == NULL) {
+    if (!gf_exec_may_store(x, op->to.key, &value) ||
+        gf_keyspace_give(op->to.keyspace, op->to.hash, op->to.key, &value, 0, x->now_ms) == NULL) {
         gf_value_deinit(&value, gf_keyspace_context_of(op->to.keyspace));
         gf_reply_error(x->reply, GF_MSG_OOM);
         return;
@@ -124,7 +123,7 @@ static void op_run(struct gf_exec *x, struct op *op, struct gf_bytes *sources)
         result_remove(x, op);
         return;
     }
-    data = gf_exec_may_log(x, op->size) ? gf_alloc_try(GF_MEMORY_DATA, op->size) : NULL;
+    data = gf_alloc_try(GF_MEMORY_DATA, op->size);
     if (data == NULL) {
         gf_reply_error(x->reply, GF_MSG_OOM);
         return;

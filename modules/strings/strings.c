@@ -29,8 +29,8 @@ bool gf_string_put_paced(struct gf_exec *x, struct gf_bytes key, struct gf_bytes
     if (block != NULL) {
         gf_pace_copy(&x->pace, block, value.bytes);
         value.bytes.data = block;
-        gf_exec_will_store(x, key, &value);
-        if (gf_keyspace_give(x->keyspace, x->key_hash, key, &value, expire_ms, x->now_ms) != NULL)
+        if (gf_exec_may_store(x, key, &value) &&
+            gf_keyspace_give(x->keyspace, x->key_hash, key, &value, expire_ms, x->now_ms) != NULL)
             return true;
         gf_free(GF_MEMORY_DATA, block);
     }

@@ -1,7 +1,6 @@
 /* Building a new sorted set and storing it under a key. An empty one is not kept. */
 #include "core/alloc.h"
 #include "core/assert.h"
-#include "modules/copies.h"
 #include "modules/zsets/zsets.h"
 
 void gf_zset_init(const struct gf_exec *x, struct gf_zset *zset)
@@ -115,15 +114,9 @@ void gf_zset_store_result(struct gf_exec *x, const struct gf_place *place, struc
     bool existed = gf_keyspace_peek(place->keyspace, place->hash, place->key, x->now_ms) != NULL;
     struct gf_value value = value_of(zset);
 
-    if (zset->tree && gf_exec_is_logged_under_cap(x) &&
-        !gf_exec_may_log(x, gf_dict_memory(&zset->tree->scores, 0, &x->pace))) {
+    if ((count > 0 && !gf_exec_may_store(x, place->key, &value)) ||
+        !gf_zset_store(x, place, zset)) {
         gf_zset_deinit(zset);
-        gf_reply_error(x->reply, GF_MSG_OOM);
-        return;
-    }
-    if (count > 0)
-        gf_exec_will_store(x, place->key, &value);
-    if (!gf_zset_store(x, place, zset)) {
         gf_reply_error(x->reply, GF_MSG_OOM);
         return;
     }

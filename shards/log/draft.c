@@ -1,6 +1,7 @@
 /* Decides which values go in pieces, and how fast. See draft.h. */
 #include "shards/log/draft.h"
 
+#include "core/reserve.h"
 #include "modules/builtin/builtin.h"
 #include "modules/keyspace/pieces.h"
 #include "modules/keyspace/type.h"
@@ -15,6 +16,7 @@
 #define ELEMENT_SIZE 256u /* bytes reckoned for each element, in case the samples mislead */
 #define SIZE_SAMPLES 64u  /* elements that say how large the others are */
 #define SPARED_PART 16u   /* of the process's memory, for what used_memory does not count */
+#define WHOLE_COPIES 3u   /* of a value without a draft: as saved, in an entry, in a batch */
 #define PIECES_VERSION 2u /* of a cluster */
 #define WAITING_SIZE_MAX (2u << 20) /* bytes for the disk: a `sync` write waits behind them */
 
@@ -23,11 +25,13 @@ static const struct gf_type *type_of(const struct gf_worker *worker, const struc
     return gf_registry_types(worker->plugins->registry)[value->type];
 }
 
-static size_t memory_of(const struct gf_worker *worker, const struct gf_value *value)
+/* samples and pace as in gf_type.memory. */
+static size_t memory_of(const struct gf_worker *worker, const struct gf_value *value,
+                        uint64_t samples, struct gf_pace *pace)
 {
     if (!value->pointer)
         return value->bytes.size;
-    return type_of(worker, value)->memory(value->pointer, SIZE_SAMPLES, NULL);
+    return type_of(worker, value)->memory(value->pointer, samples, pace);
 }
 
 const void *gf_draft_address(const struct gf_value *value)
@@ -59,21 +63,31 @@ bool gf_draft_words_are_large(const struct gf_worker *worker, const struct gf_by
     return size > worker->settings.log_piece_size * WORDS_PIECES;
 }
 
-bool gf_draft_is_needed(const struct gf_worker *worker, const struct gf_run *run,
-                        const struct gf_value *value)
+bool gf_draft_words_suffice(const struct gf_worker *worker, const struct gf_run *run)
 {
-    if (!worker->record.on || (gf_record_takes_words(worker, run) &&
-                               !gf_draft_words_are_large(worker, run->words, run->words_count)))
-        return false;
-    return gf_draft_is_large(worker, value, memory_of(worker, value));
+    return gf_record_takes_words(worker, run) &&
+           !gf_draft_words_are_large(worker, run->words, run->words_count);
+}
+
+bool gf_draft_is_possible(const struct gf_worker *worker, const struct gf_value *value)
+{
+    return gf_draft_is_large(worker, value, memory_of(worker, value, SIZE_SAMPLES, NULL));
+}
+
+bool gf_draft_fits_whole(const struct gf_worker *worker, const struct gf_value *value,
+                         struct gf_pace *pace)
+{
+    return !gf_reserve_is_capped() ||
+           gf_reserve_promise(WHOLE_COPIES * memory_of(worker, value, 0, pace), 0);
 }
 
 bool gf_draft_fits_twice(const struct gf_worker *worker, const struct gf_value *value)
 {
     uint64_t limit = worker->server->memory_size;
-    uint64_t needed = (uint64_t)gf_server_memory(worker->server) + memory_of(worker, value);
+    size_t size = memory_of(worker, value, SIZE_SAMPLES, NULL);
+    uint64_t needed = (uint64_t)gf_server_memory(worker->server) + size;
 
-    return limit == 0 || needed <= limit - limit / SPARED_PART;
+    return (limit == 0 || needed <= limit - limit / SPARED_PART) && gf_reserve_promise(size, 0);
 }
 
 /* The command holds its keys, and a rewrite may be waiting for them. So may the commands that would

@@ -25,6 +25,7 @@
 
 #include "core/bytes.h"
 
+struct gf_pace;
 struct gf_run;
 struct gf_value;
 struct gf_worker;
@@ -47,9 +48,16 @@ bool gf_draft_is_large(const struct gf_worker *worker, const struct gf_value *va
 bool gf_draft_words_are_large(const struct gf_worker *worker, const struct gf_bytes *words,
                               uint32_t count);
 
-/* gf_draft_is_needed - `run` is about to store `value`, and the log should get it as a draft. */
-bool gf_draft_is_needed(const struct gf_worker *worker, const struct gf_run *run,
-                        const struct gf_value *value);
+/* gf_draft_words_suffice - the log will take the words of `run`, and no value. */
+bool gf_draft_words_suffice(const struct gf_worker *worker, const struct gf_run *run);
+
+/* gf_draft_is_possible - gf_draft_is_large, by an estimate of the value's memory. */
+bool gf_draft_is_possible(const struct gf_worker *worker, const struct gf_value *value);
+
+/* gf_draft_fits_whole - without a draft, the log needs copies of the value. Under a cap on the
+ * process's memory, this sets room aside for them (core/reserve.h). It may pause. */
+bool gf_draft_fits_whole(const struct gf_worker *worker, const struct gf_value *value,
+                         struct gf_pace *pace);
 
 /* gf_draft_fits_twice - a node like this one could hold `value` once more. It has to if the value
  * is renamed: the draft is complete before the old key goes. */

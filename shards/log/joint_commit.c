@@ -27,8 +27,8 @@ void gf_outcomes_add(struct gf_outcomes *outcomes, uint64_t number)
 {
     if (outcomes->count == outcomes->capacity) {
         outcomes->capacity = outcomes->capacity ? 2 * outcomes->capacity : OUTCOMES_FIRST;
-        outcomes->numbers =
-            gf_realloc_try(GF_MEMORY_OTHER, outcomes->numbers, outcomes->capacity * sizeof(number));
+        outcomes->numbers = gf_realloc_reserved(GF_MEMORY_OTHER, outcomes->numbers,
+                                                outcomes->capacity * sizeof(number));
         GF_ASSERT(outcomes->numbers != NULL);
     }
     outcomes->numbers[outcomes->count++] = number;

@@ -99,10 +99,12 @@ bool gf_draft_send(struct gf_exec *x, struct gf_bytes key, const struct gf_value
                    bool is_moved)
 {
     struct gf_worker *worker = gf_worker_of(gf_core_here());
-    struct gf_slice *slice = worker->slicing.running;
+    struct gf_slice *slice = x->pace.pause ? worker->slicing.running : NULL;
 
-    if (x->changed || slice->draft.id != 0 || !gf_draft_is_needed(worker, slice->inner, value))
+    if (!worker->record.on || (slice && gf_draft_words_suffice(worker, slice->inner)))
         return true;
+    if (!slice || x->changed || slice->draft.id != 0 || !gf_draft_is_possible(worker, value))
+        return gf_draft_fits_whole(worker, value, &x->pace);
     if (is_moved && !gf_draft_fits_twice(worker, value))
         return false;
     draft_write(slice, (uint16_t)gf_router_partition(&worker->server->router, key), value);

@@ -21,9 +21,9 @@ struct gf_hold_key gf_hold_key_of(const struct gf_worker *worker, struct gf_byte
 static void leg_resize(struct gf_hold_leg *leg, uint32_t capacity)
 {
     leg->keys_capacity = capacity;
-    leg->hashes = gf_realloc_try(GF_MEMORY_OTHER, leg->hashes, capacity * sizeof(uint64_t));
+    leg->hashes = gf_realloc_reserved(GF_MEMORY_OTHER, leg->hashes, capacity * sizeof(uint64_t));
     leg->key_partitions =
-        gf_realloc_try(GF_MEMORY_OTHER, leg->key_partitions, capacity * sizeof(uint16_t));
+        gf_realloc_reserved(GF_MEMORY_OTHER, leg->key_partitions, capacity * sizeof(uint16_t));
     GF_ASSERT(leg->hashes != NULL);
     GF_ASSERT(leg->key_partitions != NULL);
 }
