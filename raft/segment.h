@@ -65,12 +65,12 @@
 #include <stdint.h>
 
 #include "core/driver.h"
+#include "raft/frame_size.h"
 #include "raft/record.h"
 
 #define GF_SEGMENT_HEADER_SIZE GF_FILE_BLOCK
 #define GF_SEGMENT_VERSION 4u
 #define GF_FRAME_HEADER_SIZE 64u
-#define GF_FRAME_SIZE_MAX (1u << 20) /* bytes, whole blocks */
 #define GF_RECORD_HEADER_SIZE 24u
 #define GF_SEGMENT_PATH_MAX 4096
 

@@ -33,6 +33,7 @@
 #include "core/alloc.h"
 #include "core/core.h"
 #include "raft/batch.h"
+#include "raft/frame_size.h"
 #include "raft/recover.h"
 
 /* On ext4 the first write of an allocated block costs a commit of its journal, which doubles the
@@ -552,14 +553,11 @@ struct gf_wal *gf_wal_open(struct gf_core *core, const struct gf_wal_options *op
                            struct gf_wal_owner *owner)
 {
     struct gf_wal *wal = gf_alloc_zero(GF_MEMORY_LOG, sizeof(*wal));
-    uint32_t frame_size_max = options->segment_size - GF_SEGMENT_HEADER_SIZE - GF_FILE_BLOCK;
     size_t dir_size = strlen(options->dir) + 1;
 
     gf_core_assert_here(core->id);
     GF_ASSERT(options->segment_size % GF_FILE_BLOCK == 0);
     GF_ASSERT(options->segment_size > GF_SEGMENT_HEADER_SIZE + GF_FILE_BLOCK);
-    if (frame_size_max > GF_FRAME_SIZE_MAX)
-        frame_size_max = GF_FRAME_SIZE_MAX;
     wal->core = core;
     wal->owner = owner;
     wal->options = *options;
@@ -567,7 +565,7 @@ struct gf_wal *gf_wal_open(struct gf_core *core, const struct gf_wal_options *op
     memcpy(wal->dir, options->dir, dir_size);
     wal->options.dir = wal->dir;
     for (int i = 0; i < 2; i++)
-        gf_batch_init(&wal->batches[i], frame_size_max);
+        gf_batch_init(&wal->batches[i], gf_frame_size_in(options->segment_size));
     wal->collecting = 1;
     wal->tail.handle = -1;
     wal->next.handle = -1;
