@@ -90,8 +90,11 @@ static void partition_end(struct gf_worker *worker)
     gf_journal_end_anew(worker->durable.journal, compact->partition);
     compact->active = false;
     compact->marks[compact->partition] = compact->mark;
+    if (compact->written - compact->before > compact->most)
+        compact->most = compact->written - compact->before;
     if (++compact->rounds % worker->owned_count != 0)
         return;
+    compact->last_mark = compact->mark;
     compact->keys = compact->written;
     compact->written = 0;
 }
@@ -180,6 +183,8 @@ static enum step compact_step(struct gf_worker *worker)
     struct gf_compact *compact = &worker->compact;
     uint64_t stop;
 
+    if (!compact->is_running) /* another core may just have claimed the room */
+        gf_compact_measure(worker);
     if (!gf_compact_may_write(worker))
         return STEP_NOTHING;
     if (!compact->active) {
@@ -233,10 +238,11 @@ static void compact_settled(struct gf_worker *worker, struct gf_settle *settle)
             return;
         partitions_release(worker);
         compact->released = true;
-        if (round_is_over(worker)) { /* until then, the list behind the last round stays */
+        if (round_is_over(worker) || !compact->has_listed) /* else the last list stays */
             gf_record_joints(worker, compact->partition);
+        compact->has_listed = true;
+        if (round_is_over(worker))
             gf_compact_measure_keys(worker);
-        }
         gf_record_safe(worker, compact->partition);
         gf_record_written(worker, compact->partition); /* said twice: files go with a write */
         compact->own += gf_journal_appended(journal) - start;
@@ -437,10 +443,11 @@ void gf_compact_start(struct gf_worker *worker)
     compact->settle.done = compact_settled;
     compact->rest.fired = compact_rested;
     compact->tied.fired = compact_epoch_look;
-    gf_compact_measure(worker);
     compact->marks = gf_alloc_zero(GF_MEMORY_OTHER, worker->server->router.partitions_count *
                                                         sizeof(*compact->marks));
+    gf_compact_measure_start(worker);
     gf_compact_resume(worker);
+    gf_compact_measure(worker);
     if (!compact->is_running || !round_is_over(worker))
         return;
     compact->partition = worker->owned[0]; /* only the old files are left to be released */
@@ -465,6 +472,6 @@ void gf_compact_stop(struct gf_worker *worker)
     if (!gf_link_is_free(&compact->claim.link))
         gf_locks_cancel(&worker->locks, &compact->claim);
     atomic_fetch_sub(&worker->server->saving, compact->asked);
-    *compact = (struct gf_compact){
-        .disk_free = compact->disk_free, .misbooked = compact->misbooked, .ratio = compact->ratio};
+    *compact = (struct gf_compact){.misbooked = compact->misbooked, .ratio = compact->ratio};
+    gf_compact_measure(worker);
 }

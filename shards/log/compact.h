@@ -43,9 +43,11 @@ struct gf_compact {
     /* The rounds. A mark is the place in the log of a rewrite's ANEW. */
     bool is_running;     /* from a round's first ANEW until its old files are released */
     bool is_resumed;     /* an earlier run or leader began the latest round */
+    bool has_listed;     /* this run has listed its joints in the log (joint_commit.h) */
     uint32_t wanted;     /* partitions to rewrite, however small the log is */
     uint64_t rounds;     /* partitions rewritten so far, in all rounds */
     uint64_t first_mark; /* of the latest round's first partition */
+    uint64_t last_mark;  /* of the last partition of the last complete round; 0: there was none */
     uint64_t *marks;     /* of each partition's last complete rewrite; owned */
 
     /* The partition that is being rewritten. */
@@ -80,6 +82,7 @@ struct gf_compact {
     uint64_t wasted;  /* the part of `own` that clients caused: patches, and keys written again */
     uint64_t written; /* the part of `own` that holds keys; 0 once all are written */
     uint64_t before;  /* `written` when the partition began */
+    uint64_t most;    /* the largest part of `written` for one partition */
     uint64_t pieces;  /* the part of `written` for the key that is in pieces */
 
     /* The same progress, in bytes of memory. */
@@ -89,15 +92,23 @@ struct gf_compact {
     uint64_t lost_data;   /* of keys that had to begin again, beyond what `wasted` counts */
 
     /* Measurements, in bytes, by which compact_room.h plans the next round. */
-    uint64_t base;       /* the log after the last round, or at the start */
-    uint64_t keys;       /* `written` of the last complete round */
-    uint64_t extra;      /* what that round left in the log besides its keys */
-    uint64_t largest;    /* the most that the keys of one partition have taken in the log */
-    double ratio;        /* bytes of the log for one byte of data; 0: not known */
-    int64_t booked;      /* the core's account of its data when the latest round began */
-    int64_t misbooked;   /* by how much that account is too high */
-    uint64_t disk_free;  /* at the last look */
-    uint64_t keys_count; /* keys of this core, at the last look at a tight disk */
+    uint64_t base;     /* the log after the last round, or at the start */
+    uint64_t used;     /* the entries in the log after that round, less what clients wrote in it */
+    uint64_t keys;     /* `written` of the last complete round */
+    uint64_t extra;    /* what that round left in the log besides its keys */
+    uint64_t largest;  /* `most` of that round, or of this one if that is larger */
+    double ratio;      /* bytes of the log for one byte of data; 0: not known */
+    int64_t booked;    /* the core's account of its data when the latest round began */
+    int64_t misbooked; /* by how much that account is too high */
+
+    /* The disk at the last look, in bytes. */
+    uint64_t disk_free;
+    uint64_t capacity;       /* what the logs of all cores have, or can get */
+    bool counts_all;         /* no core was still loading when `capacity` was set */
+    uint64_t returned;       /* this core's files that go while a round is still writing */
+    int64_t others_spare;    /* empty room in other cores' files, less what their rounds need */
+    uint64_t others_claimed; /* free space that their running rounds are going to take */
+    uint64_t keys_count;     /* keys of this core; counted only on a tight disk */
 };
 
 void gf_compact_start(struct gf_worker *worker);

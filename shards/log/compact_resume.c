@@ -3,6 +3,7 @@
 
 #include "raft/journal.h"
 #include "raft/replicas.h"
+#include "shards/log/compact_reserve.h"
 #include "shards/log/compact_room.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -88,23 +89,40 @@ static bool may_resume(const struct gf_worker *worker)
             (worker->settings.log_compression || worker->replay.seen == 0));
 }
 
-/* A single node takes no marks of earlier rounds. So it releases no file before this round's end,
- * where it lists its joints again. */
+/* Takes over the marks. The next round, or the rest of one, ends with the last mark before
+ * `end`. */
+static void marks_restore(struct gf_worker *worker, uint64_t end)
+{
+    struct gf_compact *compact = &worker->compact;
+    bool is_complete = true;
+
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        struct gf_replay_span rewrite = rewrite_of(worker, worker->owned[i]);
+
+        compact->marks[worker->owned[i]] = rewrite.mark;
+        is_complete &= rewrite.mark != 0;
+        if (rewrite.mark > compact->last_mark && rewrite.mark < end)
+            compact->last_mark = rewrite.mark;
+        if (rewrite.size > compact->largest)
+            compact->largest = rewrite.size;
+    }
+    if (!is_complete)
+        compact->last_mark = 0;
+}
+
 void gf_compact_resume(struct gf_worker *worker)
 {
     struct gf_compact *compact = &worker->compact;
-    uint64_t first_mark = may_resume(worker) ? resume_mark(worker) : 0;
+    uint64_t first_mark;
     struct written written;
 
-    for (uint32_t i = 0; i < worker->owned_count; i++) {
-        uint64_t mark = rewrite_of(worker, worker->owned[i]).mark;
-
-        if (worker->durable.replicas || (first_mark != 0 && mark >= first_mark))
-            compact->marks[worker->owned[i]] = mark;
-    }
+    if (!may_resume(worker))
+        return;
+    first_mark = resume_mark(worker);
+    written = written_since(worker, first_mark);
+    marks_restore(worker, written.count < worker->owned_count ? first_mark : UINT64_MAX);
     if (first_mark == 0)
         return;
-    written = written_since(worker, first_mark);
     gf_compact_measure_begin(worker);
     compact->is_resumed = true;
     compact->first_mark = first_mark;

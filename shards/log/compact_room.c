@@ -5,7 +5,9 @@
 
 #include "core/core.h"
 #include "modules/keyspace/keyspace.h"
+#include "raft/frame_size.h"
 #include "raft/journal.h"
+#include "shards/log/compact_reserve.h"
 #include "shards/log/compact_resume.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -15,17 +17,22 @@
  * begins, the one where it ends, and the next one. */
 #define LOG_PER_DATA 2u
 #define LOG_SEGMENTS_MIN 4u
-#define SPARE_PART 16u /* of a segment, and of the data: what a round may take besides the keys */
-#define UNUSED_SIZE (256u << 10) /* at the end of a segment: the next entry does not fit there */
-#define NEXT_PART 8u             /* of a round: the next one may be so much larger */
-#define CERTAIN_PART 2u          /* the sizes of keys do not say more of the data's than that */
-#define GAIN_PART 4u             /* of the data: a round that gains less is not worth it */
+#define SPARE_PART 16u  /* of a segment, and of the data: what a round may take besides the keys */
+#define NEXT_PART 8u    /* of a round: the next one may be so much larger */
+#define CERTAIN_PART 2u /* the sizes of keys do not say more of the data's than that */
+#define STEP_PART 16u   /* of a round and a segment: less growth of the log calls for no round */
+#define GAIN_PART 4u    /* of the data: a round that gains less is not worth it */
 /* Bytes that may be written until somebody looks again: one batch is on its way, one collects. */
 #define UNSEEN_SIZE (128u << 20)
 #define RATIO 1.2       /* bytes of the log for one of the data, before that is known */
 #define RATIO_MAX 1000u /* no log is believed that says more */
 #define PPM 1000000u
-#define REMOVAL_NS 500000000u /* after another core's round, until its old files are gone */
+#define SAMPLE_SIZE (4u << 20) /* so much data, or a segment of it, shows the ratio */
+
+static uint64_t less(uint64_t size, uint64_t other)
+{
+    return size > other ? size - other : 0;
+}
 
 static int64_t booked(const struct gf_core *core)
 {
@@ -39,14 +46,6 @@ static int64_t others_booked(const struct gf_worker *worker)
     for (uint16_t id = 0; id < worker->server->cores_count; id++)
         size += id != worker->core->id ? booked(&worker->server->cores[id]) : 0;
     return size;
-}
-
-/* Of all cores. Unlike one core's account, their sum is right. */
-static uint64_t mean_data_size(const struct gf_worker *worker)
-{
-    int64_t size = booked(worker->core) + others_booked(worker);
-
-    return size > 0 ? (uint64_t)size / worker->server->cores_count : 0;
 }
 
 /* Bytes that this core's data takes in memory, about. */
@@ -70,17 +69,12 @@ uint64_t gf_compact_partitions_left(const struct gf_worker *worker)
     return worker->owned_count - worker->compact.rounds % worker->owned_count;
 }
 
-/* Bytes of the log that so much data takes. */
-static uint64_t keys_size_of(const struct gf_worker *worker, uint64_t data)
+/* Bytes of the log that the data takes. */
+static uint64_t keys_size(const struct gf_worker *worker)
 {
     double ratio = worker->compact.ratio;
 
-    return (uint64_t)((double)data * (ratio > 0 ? ratio : RATIO));
-}
-
-static uint64_t keys_size(const struct gf_worker *worker)
-{
-    return keys_size_of(worker, data_size(worker));
+    return (uint64_t)((double)data_size(worker) * (ratio > 0 ? ratio : RATIO));
 }
 
 /* Some partitions have been written anew, or a part of one; nothing is gained before all are. */
@@ -95,24 +89,14 @@ static bool is_ending(const struct gf_worker *worker)
     return !has_begun(worker) && !gf_link_is_free(&worker->compact.settle.link);
 }
 
-/* Bytes that a round over so much data takes. */
-static uint64_t round_size_of(const struct gf_worker *worker, uint64_t data)
-{
-    uint64_t segment_size = worker->settings.durability_segment_size;
-    uint64_t size = keys_size_of(worker, data);
-    uint64_t unused = segment_size / 4 < UNUSED_SIZE ? segment_size / 4 : UNUSED_SIZE;
-
-    return size + size / SPARE_PART + segment_size / SPARE_PART + size / segment_size * unused;
-}
-
 uint64_t gf_compact_round_size(const struct gf_worker *worker)
 {
-    return round_size_of(worker, data_size(worker));
-}
+    uint64_t segment_size = worker->settings.durability_segment_size;
+    uint64_t size = keys_size(worker) + (worker->record.on ? worker->record.joints.size : 0);
+    uint64_t frame = gf_frame_size_in((uint32_t)segment_size);
+    uint64_t unused = frame < segment_size / 4 ? frame : segment_size / 4;
 
-uint64_t gf_compact_mean_round_size(const struct gf_worker *worker)
-{
-    return round_size_of(worker, mean_data_size(worker));
+    return size + size / SPARE_PART + segment_size / SPARE_PART + size / segment_size * unused;
 }
 
 /* Bytes that this round still has to write; all of them before it begins. */
@@ -126,25 +110,47 @@ static uint64_t size_left(const struct gf_worker *worker)
     return size > written ? size - written : 1; /* there are more keys than one thought */
 }
 
-/* Bytes that can still be appended: they have their place on the disk, or this core's share of it
- * is free, in whole segments. */
-static uint64_t room_of_share(const struct gf_worker *worker, uint32_t shares)
+/* A partition that is half written when the node stops, or loses the lead, is written again. */
+static uint64_t restart_size(const struct gf_worker *worker)
+{
+    uint64_t keys = keys_size(worker);
+    uint64_t mean = keys / worker->owned_count;
+    uint64_t largest = worker->compact.largest < keys ? worker->compact.largest : keys;
+
+    return largest > mean ? largest : mean;
+}
+
+/* The room for writing `size` bytes, while files of `returned` bytes go in step with them. A file
+ * goes once the last partition in it has been written, which may take two attempts. */
+static uint64_t peak_size(const struct gf_worker *worker, uint64_t size, uint64_t returned)
+{
+    uint64_t lag = 2 * restart_size(worker) + worker->settings.durability_segment_size;
+
+    if (worker->durable.replicas || returned <= lag || size <= lag)
+        return size;
+    return size > returned ? size - returned + lag : lag;
+}
+
+uint64_t gf_compact_need_size(const struct gf_worker *worker)
+{
+    return peak_size(worker, size_left(worker), worker->compact.returned);
+}
+
+uint64_t gf_compact_next_need_size(const struct gf_worker *worker)
+{
+    uint64_t keys = keys_size(worker);
+    uint64_t last = restart_size(worker) + worker->settings.durability_segment_size;
+
+    return peak_size(worker, gf_compact_round_size(worker), keys > last ? keys - last : 0);
+}
+
+uint64_t gf_compact_used_size(const struct gf_worker *worker)
 {
     const struct gf_journal *journal = worker->durable.journal;
     uint64_t segment_size = worker->settings.durability_segment_size;
-    uint64_t waiting = gf_journal_waiting(journal);
-    uint64_t placed = gf_journal_placed(journal);
-    uint64_t size = worker->compact.disk_free;
+    uint64_t left = gf_journal_left(journal);
 
-    size = size / shares / segment_size * segment_size;
-    if (size > UINT64_MAX - placed)
-        return UINT64_MAX; /* no limit */
-    return size + placed > waiting ? size + placed - waiting : 0;
-}
-
-uint64_t gf_compact_room_size(const struct gf_worker *worker)
-{
-    return room_of_share(worker, worker->server->cores_count);
+    return gf_journal_past(journal) + (left < segment_size ? segment_size - left : 0);
 }
 
 /* Bytes that the latest round would have appended without clients. `own` is a slice behind. */
@@ -175,10 +181,9 @@ static uint64_t gain_size(const struct gf_worker *worker)
 {
     const struct gf_journal *journal = worker->durable.journal;
     uint64_t segment_size = worker->settings.durability_segment_size;
-    uint64_t left = gf_journal_left(journal);
-    uint64_t begin = left < segment_size ? segment_size - left : 0;
-    uint64_t kept = (begin + keys_size(worker)) / segment_size * segment_size;
     uint64_t past = gf_journal_past(journal);
+    uint64_t begin = gf_compact_used_size(worker) - past;
+    uint64_t kept = (begin + keys_size(worker)) / segment_size * segment_size;
     uint64_t gain = past > kept ? past - kept : 0;
     uint64_t old = old_size_max(worker);
 
@@ -206,6 +211,13 @@ static uint64_t log_size(const struct gf_worker *worker)
            (worker->durable.replicas ? gf_journal_before(journal, mark) : 0);
 }
 
+/* The same, without the empty room in the files. */
+static uint64_t kept_size(const struct gf_worker *worker)
+{
+    return gf_compact_used_size(worker) -
+           (gf_journal_size(worker->durable.journal) - log_size(worker));
+}
+
 bool gf_compact_is_too_large(const struct gf_worker *worker)
 {
     return log_size(worker) > size_limit(worker);
@@ -227,6 +239,13 @@ static uint64_t keys_count(const struct gf_worker *worker)
     return count;
 }
 
+static bool shows_ratio(const struct gf_worker *worker)
+{
+    uint64_t size = data_size(worker);
+
+    return size > SAMPLE_SIZE || size > worker->settings.durability_segment_size;
+}
+
 /* A core that runs commands for other cores books their keys, and they book the evictions. Its own
  * account would then outgrow its log for ever. But no core has more data than the whole node. */
 static void limit_account(struct gf_worker *worker)
@@ -237,21 +256,42 @@ static void limit_account(struct gf_worker *worker)
         worker->compact.misbooked = -others;
 }
 
+/* A round that cannot go on claims nothing, and nobody waits for it. */
+void gf_compact_tell(struct gf_worker *worker)
+{
+    bool goes_on =
+        worker->compact.is_running && (!has_begun(worker) || gf_compact_may_write(worker));
+
+    limit_account(worker);
+    gf_compact_publish(worker, goes_on);
+}
+
 void gf_compact_measure(struct gf_worker *worker)
 {
-    struct gf_driver *driver = worker->core->driver;
     struct gf_compact *compact = &worker->compact;
 
-    if (driver->ops->disk_free(driver, worker->settings.dir, &compact->disk_free) != GF_OK)
-        compact->disk_free = 0;
-    limit_account(worker);
+    if (compact->most > compact->largest)
+        compact->largest = compact->most;
+    compact->returned = gf_journal_before(worker->durable.journal, compact->last_mark);
+    gf_compact_tell(worker);
+    gf_compact_survey(worker);
     if (gf_compact_is_tight(worker))
         compact->keys_count = keys_count(worker);
-    if (compact->active && compact->written - compact->before > compact->largest)
-        compact->largest = compact->written - compact->before;
-    if (compact->is_running)
-        atomic_store_explicit(&worker->durable.rewriting_ns, worker->core->now_ns,
-                              memory_order_relaxed);
+}
+
+/* Logs of older versions do not say the ratio. But a round hardly takes more than the log does. */
+void gf_compact_measure_start(struct gf_worker *worker)
+{
+    struct gf_compact *compact = &worker->compact;
+    uint64_t used = gf_compact_used_size(worker);
+
+    if (compact->ratio <= 0 && shows_ratio(worker) && used < data_size(worker) &&
+        worker->server->former.cores_count == 0)
+        compact->ratio = (double)used / (double)data_size(worker);
+    compact->keys = gf_compact_written_size(worker);
+    compact->used = compact->keys;
+    compact->booked = compact->ratio > 0 ? (int64_t)((double)compact->keys / compact->ratio) : 0;
+    gf_compact_measure(worker);
 }
 
 void gf_compact_measure_begin(struct gf_worker *worker)
@@ -259,7 +299,6 @@ void gf_compact_measure_begin(struct gf_worker *worker)
     struct gf_compact *compact = &worker->compact;
 
     compact->begin = gf_journal_appended(worker->durable.journal);
-    atomic_store(&worker->durable.rewriting_ns, worker->core->now_ns);
     compact->is_running = true;
     compact->is_resumed = false;
     compact->own = 0;
@@ -267,6 +306,8 @@ void gf_compact_measure_begin(struct gf_worker *worker)
     compact->lost_data = 0;
     compact->data = 0;
     compact->booked = data_account(worker);
+    compact->most = 0;
+    gf_compact_publish(worker, true);
 }
 
 /* ---- what a round has shown ------------------------------------------------------------------ */
@@ -281,8 +322,10 @@ static void correct_account(struct gf_worker *worker, int64_t meanwhile)
     int64_t wrong = data_account(worker) - data;
 
     if (llabs(wrong) >
-        meanwhile + llabs(data_account(worker) - compact->booked) + data / CERTAIN_PART)
+        meanwhile + llabs(data_account(worker) - compact->booked) + data / CERTAIN_PART) {
         compact->misbooked += wrong;
+        compact->booked -= wrong;
+    }
 }
 
 void gf_compact_measure_keys(struct gf_worker *worker)
@@ -293,8 +336,9 @@ void gf_compact_measure_keys(struct gf_worker *worker)
 
     if (compact->is_resumed) /* it has seen only a part of the keys */
         return;
+    compact->largest = compact->most;
     correct_account(worker, all > useful ? (int64_t)(all - useful) : 0);
-    if (data_size(worker) > worker->settings.durability_segment_size)
+    if (shows_ratio(worker))
         compact->ratio = (double)compact->keys / (double)data_size(worker);
 }
 
@@ -320,6 +364,7 @@ void gf_compact_measure_log(struct gf_worker *worker)
     uint64_t least = all > useful ? (uint64_t)((double)size * (double)useful / (double)all) : size;
 
     compact->base = size;
+    compact->used = less(kept_size(worker), less(all, useful));
     compact->is_running = false;
     if (!compact->is_resumed)
         compact->extra = least > compact->keys ? least - compact->keys : 0;
@@ -340,23 +385,11 @@ static bool is_stuck(const struct gf_worker *worker)
     return room - waiting < segment_size / 4 && room - waiting < size_left(worker);
 }
 
-bool gf_compact_others_rewrite(const struct gf_worker *worker)
-{
-    for (uint16_t id = 0; id < worker->server->cores_count; id++) {
-        uint64_t last_ns = atomic_load_explicit(&worker->server->workers[id].durable.rewriting_ns,
-                                                memory_order_relaxed);
-
-        if (id != worker->core->id && last_ns != 0 && last_ns + REMOVAL_NS > worker->core->now_ns)
-            return true;
-    }
-    return false;
-}
-
 /* In a cluster, a round must be in its last quarter of a segment when the disks count as full, with
  * half a segment left (gf_compact_may_write). */
-uint64_t gf_compact_room_for_round(const struct gf_worker *worker, uint32_t shares)
+uint64_t gf_compact_room_for_round(const struct gf_worker *worker)
 {
-    uint64_t room = room_of_share(worker, shares);
+    uint64_t room = gf_compact_room_size(worker);
     uint64_t quarter = worker->settings.durability_segment_size / 4;
 
     if (!worker->durable.replicas || room <= quarter)
@@ -364,30 +397,63 @@ uint64_t gf_compact_room_for_round(const struct gf_worker *worker, uint32_t shar
     return room > 2 * quarter ? room - quarter : quarter;
 }
 
-/* A partition that is half written when the node stops, or loses the lead, is written again. */
-static uint64_t restart_size(const struct gf_worker *worker)
+/* Bytes that the data which came since the last round may take in the next one. It may compress
+ * worse than the older data, but hardly takes more than it took in the log. */
+static uint64_t added_size(const struct gf_worker *worker, uint64_t grown)
 {
-    uint64_t keys = keys_size(worker);
-    uint64_t mean = keys / worker->owned_count;
-    uint64_t largest = worker->compact.largest < keys ? worker->compact.largest : keys;
+    const struct gf_compact *compact = &worker->compact;
+    int64_t data = data_account(worker) - compact->booked;
+    uint64_t size = data > 0 ? (uint64_t)((double)data * RATIO) : 0;
+    uint64_t expected = less(keys_size(worker), compact->keys);
 
-    return largest > mean ? largest : mean;
+    size = size < grown ? size : grown;
+    return size > expected ? size : expected;
+}
+
+/* The round would free too little, and so take the room of the one after it. */
+static bool does_harm(const struct gf_worker *worker, uint64_t step)
+{
+    uint64_t past = gf_journal_past(worker->durable.journal);
+    uint64_t room = gf_compact_room_size(worker);
+    uint64_t round = gf_compact_round_size(worker);
+
+    return past + room <= worker->settings.durability_segment_size ||
+           (past < round && past + room < round + gf_compact_next_need_size(worker) + step);
+}
+
+/* The log has grown by as much as is left to spare: whatever was written, a round still fits now.
+ * Or new data has used half of the headroom, and should be measured before it takes the rest. */
+static bool is_last_chance(const struct gf_worker *worker, uint64_t spare)
+{
+    uint64_t segment_size = worker->settings.durability_segment_size;
+    uint64_t step = (gf_compact_round_size(worker) + segment_size) / STEP_PART;
+    uint64_t grown = less(kept_size(worker), worker->compact.used);
+    uint64_t added = added_size(worker, grown);
+
+    if (grown <= step || does_harm(worker, step))
+        return false;
+    if (worker->durable.replicas) /* the files of a follower begin and end elsewhere */
+        spare = less(spare, gf_compact_slack_size(worker));
+    return grown >= spare ||
+           (added > step &&
+            (int64_t)(2 * added) >= gf_compact_headroom(worker) / worker->server->cores_count);
+}
+
+/* Whether it fits is another question. */
+static bool is_called_for(const struct gf_worker *worker)
+{
+    uint64_t spare = less(gf_compact_share_size(worker), gf_compact_need_size(worker));
+    uint64_t gain = gain_size(worker);
+
+    return worker->compact.wanted > 0 || gf_compact_is_too_large(worker) ||
+           (gain > keys_size(worker) / GAIN_PART && gain + restart_size(worker) >= spare) ||
+           is_last_chance(worker, spare);
 }
 
 static bool is_due(const struct gf_worker *worker)
 {
-    bool is_wanted = worker->compact.wanted > 0 || gf_compact_is_too_large(worker);
-    uint64_t gain = gain_size(worker);
-    uint64_t size = size_left(worker);
-    uint64_t room;
-    bool takes_all;
-
-    if (!is_wanted && gain <= keys_size(worker) / GAIN_PART)
-        return false;
-    /* At the reserve, the cores take turns with all of it: one may have most of the data. */
-    takes_all = worker->durable.disk[GF_DISK_FULL] && !gf_compact_others_rewrite(worker);
-    room = gf_compact_room_for_round(worker, takes_all ? 1 : worker->server->cores_count);
-    return room >= size && (is_wanted || gain + restart_size(worker) >= room - size);
+    return gf_compact_room_for_round(worker) >= gf_compact_need_size(worker) &&
+           is_called_for(worker);
 }
 
 /* At the start it fits, or the process ends. */
@@ -415,22 +481,24 @@ static uint64_t spare_size(const struct gf_worker *worker)
     uint64_t first_mark = worker->compact.first_mark;
     bool runs = has_begun(worker) || is_ending(worker);
     uint64_t old = gf_journal_before(worker->durable.journal, runs ? first_mark : UINT64_MAX);
-    uint64_t room = gf_compact_room_size(worker);
-    uint64_t needed = size_left(worker) + worker->settings.durability_segment_size;
-    uint64_t next = gf_compact_round_size(worker) + gf_compact_round_size(worker) / NEXT_PART;
+    uint64_t next = gf_compact_next_need_size(worker) + gf_compact_round_size(worker) / NEXT_PART;
+    uint64_t after = less(size_left(worker) + next, old);
+    uint64_t now = gf_compact_need_size(worker);
 
-    if (old < next)
-        needed += next - old;
-    return room > needed ? room - needed : 0;
+    return less(gf_compact_share_size(worker),
+                (now > after ? now : after) + worker->settings.durability_segment_size);
 }
 
 bool gf_compact_needs_room(const struct gf_worker *worker)
 {
     if (worker->loading.moves)
         return false;
-    if (is_ending(worker) ? is_stuck(worker) : !gf_compact_may_write(worker))
+    if (spare_size(worker) > 0)
         return false;
-    return spare_size(worker) == 0;
+    if (is_ending(worker))
+        return !is_stuck(worker);
+    return gf_compact_may_write(worker) ||
+           (!has_begun(worker) && is_called_for(worker) && gf_compact_others_rewrite(worker));
 }
 
 /* Bytes by which the log has grown faster than the round allows. Keys can take more room in the log
@@ -475,11 +543,6 @@ bool gf_compact_needs_old_files(const struct gf_worker *worker)
            (!has_begun(worker) && spare_size(worker) == 0);
 }
 
-bool gf_compact_can_give(const struct gf_worker *worker)
-{
-    return spare_size(worker) >= worker->settings.durability_segment_size;
-}
-
 bool gf_compact_is_late(const struct gf_worker *worker)
 {
     uint64_t limit = size_limit(worker);
@@ -490,13 +553,16 @@ bool gf_compact_is_late(const struct gf_worker *worker)
 
 bool gf_compact_is_tight(const struct gf_worker *worker)
 {
-    return gf_compact_room_size(worker) <
-           gf_compact_round_size(worker) + 2 * worker->settings.durability_segment_size;
+    uint64_t margin = 2 * worker->settings.durability_segment_size;
+    uint64_t round = gf_compact_round_size(worker);
+
+    return gf_compact_share_size(worker) < gf_compact_need_size(worker) + margin ||
+           gf_compact_headroom(worker) < (int64_t)(margin + round / NEXT_PART);
 }
 
 bool gf_compact_is_scarce(const struct gf_worker *worker)
 {
-    return spare_size(worker) < UNSEEN_SIZE;
+    return spare_size(worker) < UNSEEN_SIZE || gf_compact_headroom(worker) < UNSEEN_SIZE;
 }
 
 /* Its disk may be smaller than the leader's, so it also asks while a round still fits.
@@ -509,5 +575,5 @@ bool gf_compact_is_overdue(const struct gf_worker *worker)
     if (worker->apply.is_broken && past <= LOG_PER_DATA * gf_compact_written_size(worker))
         return false;
     return past > size_limit(worker) / 2 * 3 ||
-           (past > ample && gf_compact_room_size(worker) < ample);
+           (past > ample && gf_compact_share_size(worker) < ample);
 }

@@ -1,12 +1,15 @@
 /* Decides when a log is rewritten (compact.h), how fast others may write meanwhile, and reserves
  * the disk space for it.
  *
- * A round writes all keys once; only when it has ended do the old segments go. So the disk must
- * have room for the data once more, and a log that has taken that room can never be made shorter
- * again, however little is in it. Therefore a round begins
+ * A round writes all keys once. The segments of the round before go in step with it, and all other
+ * old ones at its end. So the disk must have room for the data that came since, or for all of it
+ * the first time. The same holds each time in a cluster, because a follower's files may have
+ * another order. A log that has taken that room can never be made shorter again. Therefore a round
+ * begins
  *
  *   when the log is much larger than the data; or
- *   when it would gain more than there is room to spare, besides what it needs itself.
+ *   when it would gain more than there is room to spare, besides what it needs itself; or
+ *   when the log has grown by that much since the last round, which is the last chance.
  *
  *     | old entries | data | to spare | what a round needs |
  *     '--- gain ---'        '-- room on the disk ---------'
@@ -18,7 +21,8 @@
  * grow by two, the round's own included. A round begins at twice the data, so the log stays within
  * four times the data, and is back at twice the data when the old segments have gone.
  *
- * A round that cannot fit does not start. The last space is a reserve (compact_reserve.h).
+ * A round that cannot fit does not start. So the data may only grow while one does
+ * (compact_reserve.h).
  */
 #pragma once
 
@@ -32,6 +36,12 @@ struct gf_worker;
  * below goes by what it was then. */
 void gf_compact_measure(struct gf_worker *worker);
 
+/* gf_compact_measure_start - the same, when the log was replayed or the node begins to lead. */
+void gf_compact_measure_start(struct gf_worker *worker);
+
+/* gf_compact_tell - tell the other cores how much room this one has and needs. */
+void gf_compact_tell(struct gf_worker *worker);
+
 /* gf_compact_measure_begin - a round begins. gf_compact_measure_keys - it has written all keys: how
  * large are they? gf_compact_measure_log - it has ended: how long is the log, at least? */
 void gf_compact_measure_begin(struct gf_worker *worker);
@@ -43,24 +53,24 @@ void gf_compact_measure_log(struct gf_worker *worker);
 uint64_t gf_compact_ratio_ppm(const struct gf_worker *worker);
 void gf_compact_learn_ratio(struct gf_worker *worker, uint64_t ratio_ppm);
 
-/* gf_compact_round_size - bytes that a whole round takes. gf_compact_mean_round_size - the same if
- * all cores had the same amount of data. */
+/* gf_compact_round_size - bytes that a whole round takes. gf_compact_room_for_round - those that it
+ * may count on if it begins now. */
 uint64_t gf_compact_round_size(const struct gf_worker *worker);
-uint64_t gf_compact_mean_round_size(const struct gf_worker *worker);
+uint64_t gf_compact_room_for_round(const struct gf_worker *worker);
 
-/* gf_compact_room_size - bytes that this core can still append. gf_compact_room_for_round - those
- * that a round may count on if it begins now, and so many cores share the free space. */
-uint64_t gf_compact_room_size(const struct gf_worker *worker);
-uint64_t gf_compact_room_for_round(const struct gf_worker *worker, uint32_t shares);
+/* gf_compact_need_size - the most room that the rest of this round takes at a time, or the next
+ * round. gf_compact_next_need_size - the same for a round that directly follows a complete one. */
+uint64_t gf_compact_need_size(const struct gf_worker *worker);
+uint64_t gf_compact_next_need_size(const struct gf_worker *worker);
+
+/* gf_compact_used_size - bytes of this core's files that entries have taken. */
+uint64_t gf_compact_used_size(const struct gf_worker *worker);
 
 /* gf_compact_is_too_large - the log is much larger than its data. */
 bool gf_compact_is_too_large(const struct gf_worker *worker);
 
 /* gf_compact_is_tight - the room is hardly enough for a round. */
 bool gf_compact_is_tight(const struct gf_worker *worker);
-
-/* gf_compact_others_rewrite - a round of another core has taken room that it will give back. */
-bool gf_compact_others_rewrite(const struct gf_worker *worker);
 
 /* gf_compact_partitions_left - those still to be written before all have been. */
 uint64_t gf_compact_partitions_left(const struct gf_worker *worker);
@@ -84,10 +94,6 @@ bool gf_compact_is_pressed(const struct gf_worker *worker);
 /* gf_compact_needs_old_files - in a cluster: the files that wait for a slow follower must go,
  * because the log is at its bound, or the next round needs their room. */
 bool gf_compact_needs_old_files(const struct gf_worker *worker);
-
-/* gf_compact_can_give - another core may have a segment's room that this one has: it has enough for
- * its next round without. */
-bool gf_compact_can_give(const struct gf_worker *worker);
 
 /* gf_compact_is_late - a round that runs has no time to lose: it is pressed, the log is far too
  * large, or room is scarce. */

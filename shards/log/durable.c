@@ -130,24 +130,26 @@ static void note_written(struct gf_worker *worker)
         .position = gf_journal_position(durable->journal), .when_ns = worker->core->now_ns};
 }
 
-/* Deleting frees no room before a rewrite of the rest fits. */
+/* Where no round fits, deletions must be cheap: they take the room that it is going to need. */
 static void advise_deleting(const struct gf_worker *worker, char *text, size_t size)
 {
+    uint64_t segment_size = worker->settings.durability_segment_size;
     uint32_t percent = gf_compact_excess_percent(worker);
+    bool fits = gf_compact_room_for_round(worker) >= gf_compact_need_size(worker);
 
-    if (percent == 0)
-        snprintf(text, size, ", or delete keys");
-    else if (percent < 100)
-        snprintf(text, size, ", or delete %u %% of the data with pipelined DELs of one key each",
-                 percent);
-    else
+    if (worker->compact.capacity / worker->server->cores_count <= segment_size / 4 * 7)
+        snprintf(text, size, ", which has no room for two segments of each core");
+    else if (percent == 100)
         snprintf(text, size, ", or delete all data with FLUSHALL");
+    else
+        snprintf(text, size, ", or delete %u %% of the data%s", percent,
+                 fits ? "" : " with pipelined DELs of one key each, or all with FLUSHALL");
 }
 
 static void say_full(struct gf_worker *worker, bool full)
 {
     bool blocked = gf_journal_is_blocked(worker->durable.journal);
-    char advice[80] = "";
+    char advice[128] = "";
 
     if (!full) {
         gf_log_line(GF_LOG_NOTICE, "the disk has room again: writes go on");
@@ -212,12 +214,27 @@ static bool outruns(const struct gf_worker *worker)
            (gf_compact_is_outrun(worker) && !disk_is(worker, GF_DISK_FULL));
 }
 
+/* No write is held up because of old figures. */
+static enum gf_reserve_state reserve_look(struct gf_worker *worker)
+{
+    const bool *disk = worker->durable.disk;
+
+    gf_compact_tell(worker);
+    if (!disk[GF_DISK_FULL] && !disk[GF_DISK_BEHIND]) {
+        if (gf_compact_reserve_state(worker) == GF_RESERVE_KEPT)
+            return GF_RESERVE_KEPT;
+        gf_compact_measure(worker);
+    }
+    return gf_compact_reserve_state(worker);
+}
+
 static void disk_look(struct gf_worker *worker)
 {
     struct gf_durable *durable = &worker->durable;
     size_t room = gf_journal_room(durable->journal);
     uint64_t waiting = gf_journal_waiting(durable->journal);
     bool scarce = gf_compact_is_scarce(worker);
+    enum gf_reserve_state reserve = scarce ? reserve_look(worker) : GF_RESERVE_KEPT;
     const bool now[GF_DISK_STATES] = {
         [GF_DISK_SCARCE] = scarce || worker->view.lacks_disks || gf_compact_is_pressed(worker) ||
                            gf_journal_paces_writes(durable->journal),
@@ -226,8 +243,9 @@ static void disk_look(struct gf_worker *worker)
             worker->view.throttled ||
             ((waiting > durable->waiting_max || is_late(worker)) && waiting <= room) ||
             (scarce && room == SIZE_MAX && has_no_sure_place(worker)) ||
-            (scarce && gf_compact_needs_room(worker)) || outruns(worker),
-        [GF_DISK_FULL] = room != SIZE_MAX || (scarce && gf_compact_is_at_reserve(worker)),
+            (scarce && gf_compact_needs_room(worker)) || reserve == GF_RESERVE_UNSURE ||
+            outruns(worker),
+        [GF_DISK_FULL] = room != SIZE_MAX || reserve == GF_RESERVE_REACHED,
         [GF_DISK_SHORT] = room < worker->settings.durability_segment_size / ROOM_MIN_PART,
         [GF_DISK_BLOCKED] = gf_journal_is_blocked(durable->journal),
     };
@@ -294,9 +312,7 @@ void gf_durable_tick(struct gf_worker *worker)
     }
     gf_durable_look(worker);
     gf_epochs_tick(worker);
-    /* Who has no room cannot make his log shorter either. */
-    if (worker->durable.open && disk_is(worker, GF_DISK_FULL) &&
-        !worker->durable.disk[GF_DISK_FULL] && gf_compact_can_give(worker))
+    if (worker->durable.open && gf_compact_should_give(worker))
         gf_journal_give_room(worker->durable.journal);
 }
 

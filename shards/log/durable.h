@@ -64,6 +64,16 @@ enum gf_disk_state {
     GF_DISK_STATES
 };
 
+/* What a core tells the others about its part of the disk (compact_room.h). Sizes are bytes. */
+struct gf_disk_use {
+    _Atomic uint64_t used;         /* of its files, by entries */
+    _Atomic uint64_t placed;       /* of its files, still empty */
+    _Atomic uint64_t needed;       /* room for the rest of its round, or for the next one */
+    _Atomic uint64_t claimed;      /* free space that its running round is going to take */
+    _Atomic uint64_t reserve;      /* what its data needs in all (compact_reserve.h) */
+    _Atomic uint64_t rewriting_ns; /* when its round was last seen to go on */
+};
+
 /* Of one core; journal NULL: nothing is kept. */
 struct gf_durable {
     struct gf_journal *journal;   /* owned */
@@ -78,8 +88,8 @@ struct gf_durable {
     uint64_t segments;         /* their sizes when the disk was last looked at */
     struct gf_written written[GF_DURABLE_TICKS]; /* at the last ticks, oldest first */
     uint64_t settled; /* whoever waited for this position, or an earlier one, was told */
-    _Atomic uint64_t settled_shared;          /* the same, for other cores */
-    _Atomic uint64_t rewriting_ns;            /* when a rewrite last ran here, for other cores */
+    _Atomic uint64_t settled_shared; /* the same, for other cores */
+    struct gf_disk_use use;
     struct gf_list waits[GF_DURABLE_BATCHES]; /* gf_settle.link, by position */
     uint64_t *marks;           /* by hash of key: position of the last change; owned */
     uint64_t changed;          /* position of the last change of several keys, or all */

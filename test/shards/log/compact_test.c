@@ -7,11 +7,9 @@
 #include "shards/log/compact.h"
 
 #include <criterion/criterion.h>
-#include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "core/alloc.h"
@@ -20,132 +18,24 @@
 #include "shards/log/compact_room.h"
 #include "support/folder.h"
 #include "support/node_fixture.h"
+#include "support/small_disk.h"
 
-#define CORES_MAX 2
 #define CLIENTS_MAX 4
 #define VALUE_SIZE 60000
 #define VALUE_SIZE_MAX 130000
-#define LOOK_NS 10000u    /* pass whenever somebody looks at the clock */
-#define ACCESS_NS 100000u /* the disk takes for each operation, and some for each byte */
 #define PATIENCE_NS 10000000000ull
 #define REFUSED "-MISCONF the disk is full"
 
 static struct node node;
 static struct node_client client;
-static char folder[] = "/tmp/gofish-compact-XXXXXX";
-static const struct gf_driver_ops *real;
 static struct gf_driver_ops small; /* a disk that is */
-static uint64_t disk_size;         /* bytes of the log there may be */
-static uint64_t disk_used;
-static bool disk_copies; /* on write: when it is full, it takes no write at all */
-static uint32_t disk_byte_ns = 1;
 static uint32_t segment_size;
 static bool together; /* every write is one over both cores, in an epoch (epoch.h) */
 static bool compresses;
-static uint32_t partitions; /* 0: as the fixture likes */
-static uint64_t clock_ns;
+static uint32_t partitions;       /* 0: as the fixture likes */
 static char line_said[512];       /* the last line of the log */
 static unsigned lines_of_disk;    /* how many have spoken of the disk */
 static const char *line_expected; /* ... when the process ends */
-
-/* What the disk does for a core, one after the other. */
-static struct {
-    struct gf_list ops; /* gf_op.link */
-    uint64_t done_ns;   /* the first of them is */
-} disk[CORES_MAX];
-
-/* ---- A small disk ---- */
-
-static int add_size(const char *path, const struct stat *state, int type, struct FTW *walk)
-{
-    (void)path;
-    (void)walk;
-    if (type == FTW_F)
-        disk_used += (uint64_t)state->st_size;
-    return 0;
-}
-
-static uint64_t used(void)
-{
-    disk_used = 0;
-    nftw(folder, add_size, 8, FTW_PHYS);
-    return disk_used;
-}
-
-static int small_allocate(struct gf_driver *driver, int handle, uint64_t size)
-{
-    return used() + size > disk_size ? GF_ENOSPACE : real->file_allocate(driver, handle, size);
-}
-
-static int small_free(struct gf_driver *driver, const char *path, uint64_t *ret_size)
-{
-    (void)driver;
-    (void)path;
-    *ret_size = disk_size > used() ? disk_size - used() : 0;
-    return GF_OK;
-}
-
-static uint64_t small_now(struct gf_driver *driver)
-{
-    (void)driver;
-    clock_ns += LOOK_NS;
-    return clock_ns;
-}
-
-/* The first operation begins: the disk was idle, or has done another. */
-static void disk_begin(uint16_t core)
-{
-    struct gf_link *link = gf_list_peek_front(&disk[core].ops);
-
-    if (link)
-        disk[core].done_ns = clock_ns + ACCESS_NS +
-                             disk_byte_ns * gf_container(link, struct gf_file_op, op.link)->size;
-}
-
-static void disk_add(struct gf_file_op *op, ssize_t size)
-{
-    uint16_t core = gf_core_here()->id;
-    bool idle = gf_list_empty(&disk[core].ops);
-
-    op->op.result = size < 0 ? GF_EIO : GF_OK;
-    gf_list_push_back(&disk[core].ops, &op->op.link);
-    if (idle)
-        disk_begin(core);
-}
-
-static void small_read_at(struct gf_driver *driver, int handle, struct gf_file_op *op)
-{
-    ssize_t size = pread(handle, op->data, op->size, (off_t)op->offset);
-
-    (void)driver;
-    op->read = size < 0 ? 0 : (size_t)size;
-    disk_add(op, size);
-}
-
-static void small_write_at(struct gf_driver *driver, int handle, struct gf_file_op *op)
-{
-    (void)driver;
-    if (disk_copies && used() > disk_size) {
-        disk_add(op, 0);
-        op->op.result = GF_ENOSPACE;
-        return;
-    }
-    disk_add(op, pwrite(handle, op->data, op->size, (off_t)op->offset));
-}
-
-static uint32_t small_run(struct gf_driver *driver, uint64_t timeout_ns)
-{
-    uint16_t core = gf_core_here()->id;
-    uint32_t count = real->run(driver, timeout_ns);
-    struct gf_op *op;
-
-    if (gf_list_empty(&disk[core].ops) || clock_ns < disk[core].done_ns)
-        return count;
-    op = gf_container(gf_list_pop_front(&disk[core].ops), struct gf_op, link);
-    disk_begin(core);
-    op->done(op, op->result);
-    return count + 1;
-}
 
 /* The process would end: with the one line that was written last. */
 static void small_end(struct gf_driver *driver, int status)
@@ -544,6 +434,59 @@ Test(compact, deleting_three_quarters_of_the_keys_ends_a_full_disk)
     end();
 }
 
+/* Sets keys until the disk is full. Returns how many there are. */
+static unsigned fill_disk(int value_size)
+{
+    unsigned count = 0;
+
+    do
+        send_set(&client, count++, value_size);
+    while (!is_refused(answer(&client)) && count < 1000);
+    cr_assert_lt(count, 1000);
+    return count - 1;
+}
+
+/* Each of these writes takes a block of the log, and makes the data no smaller. */
+Test(compact, no_number_of_small_writes_uses_up_the_reserve)
+{
+    begin_on(2, 24, 256 << 10);
+    fill_disk(VALUE_SIZE / 8);
+    for (unsigned i = 0; i < 1500; i++)
+        cr_assert_str_eq(ask(i % 2 ? "PERSIST k000\r\n" : "EXPIRE k000 1000\r\n"), ":1\r\n");
+    end();
+}
+
+static void rewrite_partitions(uint32_t count)
+{
+    const struct gf_compact *compact = &node_worker(&node, 0)->compact;
+    uint64_t end = compact->rounds + count;
+    uint64_t end_ns = clock_ns + PATIENCE_NS;
+
+    ask("BGSAVE\r\n");
+    while (compact->rounds < end && clock_ns < end_ns)
+        node_turn_all(&node, 1);
+    cr_assert_geq(compact->rounds, end);
+}
+
+/* A round frees the files of the round before as it goes, also those of an earlier run. */
+Test(compact, rewrites_more_than_half_of_the_disk_across_restarts)
+{
+    char keys[16];
+
+    partitions = 64;
+    begin(24, 1 << 20);
+    snprintf(keys, sizeof(keys), ":%u\r\n", fill_disk(VALUE_SIZE / 3));
+    cr_assert_gt(gf_compact_used_size(node_worker(&node, 0)), disk_size / 2);
+    for (uint32_t stop = 1; stop < partitions; stop += 20) {
+        rewrite_partitions(stop);
+        start_again(1);
+    }
+    rewrite_partitions(partitions);
+    start_again(1);
+    cr_expect_str_eq(ask("DBSIZE\r\n"), keys);
+    end();
+}
+
 /* What does not fit is not begun: it would take the room that DEL needs. When keys are deleted, it
  * fits. */
 Test(compact, waits_until_it_fits)
@@ -647,9 +590,9 @@ Test(compact, flushall_is_the_way_out)
 {
     unsigned i;
 
-    begin(2, 4 << 20);
-    for (i = 0; i < 100 && !is_refused(set(i)); i++)
-        continue;
+    begin(100, 4 << 20);
+    fill(110, VALUE_SIZE);
+    disk_size = used(); /* another program takes the reserve */
     for (i = 0; i < 10000 && !is_refused(ask(i % 2 ? "PERSIST k000\r\n" : "EXPIRE k000 1000\r\n"));
          i++)
         continue;
@@ -774,9 +717,9 @@ Test(compact, starts_and_stops_on_a_disk_that_takes_no_write)
 /* Who starts with other cores is told that the disk has no room for that, and does not wait. */
 Test(compact, ends_a_start_that_has_no_room, .exit_code = 1)
 {
-    begin(8, 1 << 20);
-    for (unsigned i = 0; i < 60; i++)
-        cr_assert_not(is_refused(set(i)));
+    begin(80, 1 << 20);
+    fill(60, VALUE_SIZE);
+    disk_size = 8 * segment_size + GF_FILE_BLOCK;
     expect_end("make room, or start with --cores 1");
     start_again(2);
     end();
@@ -785,8 +728,9 @@ Test(compact, ends_a_start_that_has_no_room, .exit_code = 1)
 /* A server that is told to stop does not wait for room for ever. */
 Test(compact, ends_a_stop_that_has_no_room, .exit_code = 1)
 {
-    begin(1, 192 << 10);
+    begin(100, 192 << 10);
     cr_assert_not(is_refused(set(1)));
+    disk_size = used();
     send_set(&client, 2, VALUE_SIZE_MAX); /* the disk is found to be full when this is written */
     for (unsigned i = 0; i < 1000 && !gf_durable_has_no_place(node_worker(&node, 0)); i++)
         node_turn_all(&node, 1);

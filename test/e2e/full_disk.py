@@ -1,0 +1,97 @@
+#!/usr/bin/python3
+"""Deleting ends MISCONF, however much room the deletions take in the log. Each disk is a tmpfs."""
+
+import os
+import shutil
+import subprocess
+import sys
+import unittest
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+
+from e2e.cluster_nodes import Cluster                              # noqa: E402
+from support import resp                                           # noqa: E402
+from support.fixture import eventually, run, shell, start_server   # noqa: E402
+
+OPTIONS = ("--durability", "sync", "--durability-segment-size", "256kb", "--partitions", "32")
+UNSHARE = ["unshare", "--mount", *(["--map-root-user"] if os.geteuid() else [])]
+INSIDE = "GF_OWN_MOUNTS"   # set once this program has a mount namespace of its own
+
+
+@unittest.skipUnless(os.environ.get(INSIDE), "mount namespaces are not allowed here")
+class FullDisk(unittest.TestCase):
+    def disk(self, server, megabytes):
+        path = os.path.join(server.directory, "disk")
+        os.mkdir(path)
+        subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={megabytes}m", "tmpfs", path],
+                       check=True)
+        self.addCleanup(shutil.rmtree, server.directory, ignore_errors=True)
+        self.addCleanup(subprocess.run, ["umount", "-l", path], check=True)
+        return path
+
+    def node(self, cores, megabytes):
+        server = start_server(cores=cores, start=False)
+        self.options = (*OPTIONS, "--dir", self.disk(server, megabytes))
+        server.restart(*self.options)
+        return self.enterContext(server)
+
+    def fill(self, server, value_size, prefix=""):
+        """Returns the keys that were taken."""
+        keys = []
+        with server.client(60) as client:
+            while True:
+                names = [f"{prefix}{len(keys) + i}" for i in range(100)]
+                replies = client.pipeline([("SET", name, os.urandom(value_size)) for name in names])
+                keys += [name for name, reply in zip(names, replies) if reply == resp.OK]
+                for reply in filter(resp.Reply.is_error, replies):
+                    self.assertRegex(reply.value, b"^MISCONF the disk is full")
+                    return keys
+
+    def delete(self, server, keys, each, *command):
+        """Deletes `each` keys with one command, and waits for its reply."""
+        with server.client(60) as client:
+            for i in range(0, len(keys), each):
+                words = (command[0], *keys[i:i + each], *command[1:])
+                self.assertEqual(client.call(*words), resp.number(len(keys[i:i + each])))
+
+    def check_writes_go_on(self, server):
+        with server.client(60) as client:
+            self.assertTrue(eventually(lambda: client.call("SET", "new", "1") == resp.OK, 30))
+
+    def test_tiny_keys_are_deleted_one_by_one_across_a_crash(self):
+        server = self.node(cores=1, megabytes=2)
+        keys = self.fill(server, 1)
+        self.delete(server, keys[:500], 1, "DEL")
+        server.kill()
+        server.restart(*self.options)
+        self.delete(server, keys[500:len(keys) // 5], 1, "DEL")
+        self.check_writes_go_on(server)
+
+    def test_tiny_keys_of_two_cores_are_unlinked_together(self):
+        server = self.node(cores=2, megabytes=4)
+        keys = self.fill(server, 1)
+        self.delete(server, keys[:len(keys) // 4 * 3], 50, "UNLINK")
+        self.check_writes_go_on(server)
+
+    def test_keys_of_one_partition_expire(self):
+        server = self.node(cores=2, megabytes=4)
+        keys = self.fill(server, 200, "{one}")
+        self.delete(server, keys[:len(keys) // 2], 1, "PEXPIRE", 50)
+        self.check_writes_go_on(server)
+
+    def test_a_cluster_deletes_tiny_keys_of_many_partitions(self):
+        cluster = Cluster(*OPTIONS, start=False)
+        for node in cluster:
+            node.options += ["--dir", self.disk(node, 3)]
+        self.enterContext(cluster).start()
+        cluster.wait_ready()
+        leader = cluster.wait_leader()
+        keys = self.fill(leader, 1)
+        self.delete(leader, keys[:len(keys) // 4 * 3], 50, "DEL")
+        self.check_writes_go_on(leader)
+
+
+if __name__ == "__main__":
+    if INSIDE not in os.environ and shell([*UNSHARE, "mount", "-t", "tmpfs", "tmpfs", "/tmp"])[0] == 0:
+        os.execvpe("unshare", [*UNSHARE, sys.executable, *sys.argv], {**os.environ, INSIDE: "1"})
+    run()
