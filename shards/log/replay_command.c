@@ -151,8 +151,8 @@ static bool piece_load(struct gf_worker *worker, const struct gf_entry_reader *r
         gf_partition_keyspace(worker->partitions[partition], reader->seen.db);
 
     if (entry->is_first)
-        gf_replay_drop_draft(worker, partition, GF_REWRITE_DRAFT);
-    else if (!gf_replay_has_draft(worker, partition, GF_REWRITE_DRAFT))
+        gf_replay_drop_draft(worker, partition, entry->draft);
+    else if (!gf_replay_has_draft(worker, partition, entry->draft))
         return is_whole;
     if (entry->is_first && is_whole &&
         gf_keyspace_peek(keyspace, hash, entry->key, reader->seen.now_ms))

@@ -1,6 +1,7 @@
 /* Routes each step of a flat log by its key. See replay_flat.h. */
 #include "shards/log/replay_flat.h"
 
+#include "modules/keyspace/keyspace.h"
 #include "shards/log/hooks.h"
 #include "shards/log/replay_command.h"
 #include "shards/server.h"
@@ -11,11 +12,15 @@ static bool is_here(const struct gf_worker *worker, uint32_t partition)
     return worker->server->router.owners[partition] == worker->core->id;
 }
 
-static bool value_load(struct gf_worker *worker, const struct gf_entry_reader *reader)
+/* The pieces of two former partitions may be mixed, and belong to the same partition now. So each
+ * key gets a draft of its own. */
+static bool value_load(struct gf_worker *worker, struct gf_entry_reader *reader)
 {
     uint16_t partition = (uint16_t)gf_router_partition(&worker->server->router, reader->value.key);
 
     worker->replay.partition = partition;
+    if (reader->value.is_piece)
+        reader->value.draft = gf_keyspace_hash(worker->server->hash_seed, reader->value.key);
     return !is_here(worker, partition) || gf_replay_value(worker, reader, partition);
 }
 

@@ -5,7 +5,9 @@
 #include <string.h>
 
 #include "modules/keyspace/keyspace.h"
+#include "modules/keyspace/type.h"
 #include "shards/log/joint_commit.h"
+#include "shards/log/replay_flat.h"
 #include "support/node_fixture.h"
 
 #define NUMBER 4711u /* of the command */
@@ -288,4 +290,31 @@ Test(replay, remembers_what_counts_from_one_log_to_the_next)
     for (uint64_t i = 0; i < 3 * GF_JOINTS_KEPT; i++)
         read_done(1, 1000000 + i);
     expect_keys(":2\r\n");
+}
+
+/* One of the two pieces of a string of two bytes. */
+static void read_flat_piece(const char *key, bool is_first, char byte)
+{
+    const char bytes[] = {GF_TYPE_STRING, 1, 2, 2, !is_first, 1, byte, 0}; /* reserve 2; write */
+    const struct gf_entry_value piece = {
+        .key = gf_bytes_of(key), .is_piece = true, .is_first = is_first, .is_last = !is_first};
+    struct gf_entry_state state = {0};
+    struct gf_buf entry = {0};
+
+    gf_entry_add_value(&entry, &state, &(struct gf_entry_seen){.now_ms = 1}, &piece);
+    gf_entry_add_word(&entry, (struct gf_bytes){.data = bytes, .size = sizeof(bytes)});
+    cr_assert(gf_replay_flat(node_enter(&node, 0),
+                             (struct gf_bytes){.data = entry.data, .size = entry.size}));
+    gf_buf_deinit(&entry);
+}
+
+/* One batch has the end of one partition's rewrite and the beginning of the next, in any order. */
+Test(replay, keeps_apart_the_pieces_of_partitions_that_become_one)
+{
+    read_flat_piece("{a}1", true, 'a');
+    read_flat_piece("{a}2", true, 'x');
+    read_flat_piece("{a}1", false, 'b');
+    read_flat_piece("{a}2", false, 'y');
+    node_client_send(&client, "MGET {a}1 {a}2\r\n");
+    node_client_expect(&client, "*2\r\n$2\r\nab\r\n$2\r\nxy\r\n");
 }
