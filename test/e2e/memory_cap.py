@@ -66,7 +66,14 @@ class Requests(unittest.TestCase):
         self.assertEqual(self.client.call("DBSIZE"), keys)
 
     def check_serves(self):
-        self.assertTrue(eventually(lambda: self.client.call("SET", "k", PIECE) == resp.OK, 30))
+        def takes_a_value():
+            """Until memory has been freed, a large request may still close its client."""
+            with self.server.client(60) as client, contextlib.suppress(OSError, resp.Closed):
+                return client.call("SET", "k", PIECE) == resp.OK
+            return False
+
+        self.assertTrue(eventually(takes_a_value, 30))
+        self.assertEqual(self.client.call("STRLEN", "k"), resp.number(len(PIECE)))
 
     def test_large_requests_are_refused_whole(self):
         value = PIECE * 320
