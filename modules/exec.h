@@ -19,7 +19,6 @@
 struct gf_keyspace;
 struct gf_exec;
 struct gf_scan_trip;
-struct gf_value;
 
 /* Who listens. Made by whoever runs the command; never NULL in an exec. */
 struct gf_events {
@@ -31,9 +30,6 @@ struct gf_events {
     /* Called by GF_EXEC_DID; copies what it keeps. NULL: nobody wants to know. */
     void (*did)(struct gf_events *events, struct gf_exec *x, const struct gf_bytes *words,
                 uint32_t count);
-    /* Called by gf_exec_may_store and _may_move, and may pause. NULL: nobody wants to know. */
-    bool (*may_store)(struct gf_exec *x, struct gf_bytes key, const struct gf_value *value,
-                      bool is_moved);
 };
 
 /* A command that found nothing and may wait for its keys: BLPOP, XREAD with BLOCK. It is run again,
@@ -165,26 +161,6 @@ static inline void gf_exec_changed(struct gf_exec *x, uint32_t db, struct gf_byt
                              (uint32_t)(sizeof(did_words) / sizeof(did_words[0])));                \
         }                                                                                          \
     } while (0)
-
-/* gf_exec_may_store - a command is about to put `value` under `key`. If the command is GF_SLICED,
- * the log can take a large value in pieces now. Otherwise it may need copies of the whole.
- *
- * It may pause. Call it at most once, before any change, and store the value as it is.
- * Returns    false: there is no memory for those copies
- */
-static inline bool gf_exec_may_store(struct gf_exec *x, struct gf_bytes key,
-                                     const struct gf_value *value)
-{
-    return !x->events->may_store || x->events->may_store(x, key, value, false);
-}
-
-/* gf_exec_may_move - the same for a value that leaves another key. Whoever replays the logs may
- * need it twice for a time. */
-static inline bool gf_exec_may_move(struct gf_exec *x, struct gf_bytes key,
-                                    const struct gf_value *value)
-{
-    return !x->events->may_store || x->events->may_store(x, key, value, true);
-}
 
 /* gf_exec_event - something happened that did not change the key: "keymiss", or a second event of
  * one change. */

@@ -7,6 +7,7 @@
 #include "modules/keyspace/payload.h"
 #include "modules/place.h"
 #include "modules/registry.h"
+#include "modules/store.h"
 #include "modules/strings/strings.h"
 
 #define FREQUENCY_MAX 255

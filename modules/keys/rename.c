@@ -12,6 +12,7 @@
 #include "modules/keyspace/pieces.h"
 #include "modules/module.h"
 #include "modules/place.h"
+#include "modules/store.h"
 
 /* False when there is no memory; nothing has changed then, and the value is still the caller's. */
 static bool place_give(struct gf_exec *x, const struct gf_place *to, struct gf_value *value,

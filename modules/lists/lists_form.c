@@ -2,6 +2,7 @@
 #include "core/assert.h"
 #include "modules/lists/lists.h"
 #include "modules/lists/lists_pieces.h"
+#include "modules/store.h"
 
 #define SMALL_DATA_MAX (GF_LIST_SMALL_MAX - GF_LIST_HEADER_SIZE)
 #define SMALL_AGAIN_WEIGHT 500u /* a big list of this weight becomes small again */

@@ -10,6 +10,7 @@
 #include "core/alloc.h"
 #include "modules/keyspace/dump.h"
 #include "modules/sets/sets.h"
+#include "modules/store.h"
 
 /* ---- the result of an operation ------------------------------------------------------------- */
 

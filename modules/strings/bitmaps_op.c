@@ -1,6 +1,7 @@
 /* BITOP: strings combined bit by bit into another. Shorter ones have zeroes behind them. */
 #include "core/alloc.h"
 #include "modules/place.h"
+#include "modules/store.h"
 #include "modules/strings/bitmaps.h"
 
 #define BLOCK_SIZE 16384 /* bytes of every source at a time: what is written stays in the cache */

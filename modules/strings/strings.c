@@ -7,6 +7,7 @@
 
 #include "core/alloc.h"
 #include "modules/arguments/expire.h"
+#include "modules/store.h"
 #include "protocol/reply_budget.h"
 
 void gf_string_answer_long(struct gf_exec *x, struct gf_bytes bytes)

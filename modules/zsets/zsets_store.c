@@ -1,6 +1,7 @@
 /* Building a new sorted set and storing it under a key. An empty one is not kept. */
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "modules/store.h"
 #include "modules/zsets/zsets.h"
 
 void gf_zset_init(const struct gf_exec *x, struct gf_zset *zset)

@@ -11,7 +11,7 @@ static struct gf_event_sink *sink_of(struct gf_link *link)
 /* What somebody wants to hear of now. */
 static uint32_t wanted_now(const struct gf_event_bus *bus)
 {
-    uint32_t wanted = 0;
+    uint32_t wanted = bus->store.may_store ? GF_EVENTS_STORE : 0;
 
     for (struct gf_link *link = gf_list_peek_front(&bus->sinks); link;
          link = gf_list_next(&bus->sinks, link)) {
@@ -48,8 +48,13 @@ static void events_emit(struct gf_events *events, struct gf_exec *x, uint32_t cl
 
 void gf_events_init(struct gf_event_bus *bus)
 {
-    *bus = (struct gf_event_bus){.events.emit = events_emit};
+    *bus = (struct gf_event_bus){.store.events.emit = events_emit};
     gf_list_init(&bus->sinks);
+}
+
+void gf_events_answer_stores(struct gf_event_bus *bus)
+{
+    bus->events.wanted = wanted_now(bus);
 }
 
 void gf_events_add(struct gf_event_bus *bus, struct gf_event_sink *sink)

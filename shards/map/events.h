@@ -17,7 +17,7 @@
 #include <stdint.h>
 
 #include "core/list.h"
-#include "modules/exec.h"
+#include "modules/store.h"
 
 struct gf_partition;
 
@@ -49,16 +49,23 @@ struct gf_event_sink {
 /* All sinks of one core.
  *
  * Invariants (gf_events_check walks them):
- *   events.wanted == all `wanted` of the sinks, and `wanted_lent` too while lent > 0
+ *   events.wanted == all `wanted` of the sinks, and `wanted_lent` too while lent > 0;
+ *   and GF_EVENTS_STORE once somebody answers for that
  */
 struct gf_event_bus {
-    struct gf_events events; /* first: what execs are given                                  */
-    struct gf_list sinks;    /* gf_event_sink.link, in the order of gf_events_add; borrowed  */
-    uint32_t lent;           /* commands that run over partitions of other cores now         */
-    uint64_t client;         /* of the command that runs now; 0: of nobody                   */
+    union {
+        struct gf_events events; /* first: what execs are given */
+        struct gf_store_events store;
+    };
+    struct gf_list sinks; /* gf_event_sink.link, in the order of gf_events_add; borrowed  */
+    uint32_t lent;        /* commands that run over partitions of other cores now         */
+    uint64_t client;      /* of the command that runs now; 0: of nobody                   */
 };
 
 void gf_events_init(struct gf_event_bus *bus);
+
+/* gf_events_answer_stores - `store.may_store` has been set. */
+void gf_events_answer_stores(struct gf_event_bus *bus);
 
 /* gf_events_add, gf_events_remove - `take` and the other callbacks are set before. */
 void gf_events_add(struct gf_event_bus *bus, struct gf_event_sink *sink);

@@ -30,7 +30,7 @@ struct gf_draft_batch {
     bool is_out;         /* the home core's */
 };
 
-/* gf_draft_send - gf_events.may_store. Leaves the draft in the command's gf_slice. */
+/* gf_draft_send - gf_store_events.may_store. Leaves the draft in the command's gf_slice. */
 bool gf_draft_send(struct gf_exec *x, struct gf_bytes key, const struct gf_value *value,
                    bool is_moved);
 

@@ -285,7 +285,8 @@ void gf_slicing_init(struct gf_worker *worker)
     gf_fibers_init(&worker->slicing.fibers);
     gf_list_init(&worker->slicing.waiting);
     worker->slicing.op.done = slicing_done;
-    worker->events.events.may_store = gf_draft_send;
+    worker->events.store.may_store = gf_draft_send;
+    gf_events_answer_stores(&worker->events);
 }
 
 void gf_slicing_deinit(struct gf_worker *worker)
