@@ -247,6 +247,17 @@ static bool number_terminate(struct gf_bytes bytes, char *text)
     return true;
 }
 
+/* Not inlined: a caller that pauses must not keep the address of errno (visit.h). */
+static __attribute__((noinline)) void error_clear(void)
+{
+    errno = 0;
+}
+
+static __attribute__((noinline)) bool error_is_range(void)
+{
+    return errno == ERANGE;
+}
+
 bool gf_bytes_parse_long_double(struct gf_bytes bytes, long double *ret_value)
 {
     char text[GF_LONG_DOUBLE_TEXT_MAX];
@@ -255,11 +266,11 @@ bool gf_bytes_parse_long_double(struct gf_bytes bytes, long double *ret_value)
 
     if (!number_terminate(bytes, text))
         return false;
-    errno = 0;
+    error_clear();
     value = strtold(text, &end);
     if (end != text + bytes.size || isnan(value))
         return false;
-    if (errno == ERANGE && (isinf(value) || value == 0))
+    if (error_is_range() && (isinf(value) || value == 0))
         return false; /* a subnormal result is fine */
     *ret_value = value;
     return true;
@@ -278,11 +289,11 @@ bool gf_bytes_parse_double(struct gf_bytes bytes, double *ret_value)
     }
     if (!number_terminate(bytes, text))
         return false;
-    errno = 0;
+    error_clear();
     value = strtod(text, &end);
     if (end != text + bytes.size || isnan(value))
         return false;
-    if (errno == ERANGE && (isinf(value) || value == 0))
+    if (error_is_range() && (isinf(value) || value == 0))
         return false;
     *ret_value = value;
     return true;

@@ -1,7 +1,9 @@
-/* One core of the machine: the turn, as named phases, and "which core am I". */
+/* One core of the machine: the turn, as named phases. */
 #include "core/core.h"
 
 #include <stddef.h>
+
+#include "core/visit.h"
 
 /* See core_coalesce: less is not worth the kernel's timer, more would be noticed by clients. */
 #define COALESCE_NS_MIN 20000
@@ -9,20 +11,9 @@
 
 #define CLOCKS_READING_MAX_NS 50000u /* more, and the thread was interrupted */
 
-/* Which core this thread makes turns for. Thread-local and written by gf_core_enter only: it is
- * what gf_core_assert_here compares with, so it cannot be a parameter. */
-static _Thread_local struct gf_core *here;
-
-struct gf_core *gf_core_here(void)
-{
-    return here;
-}
-
-void gf_core_enter(struct gf_core *core)
-{
-    here = core;
-    gf_memory_account_use(core ? &core->memory : NULL);
-}
+/* Answers that a visit has brought are handled in the same turn, and may lead to more visits. */
+#define ROUNDS_MAX 64u
+#define ROUNDS_NS 200000u /* no further round begins after that */
 
 int gf_core_init(struct gf_core *core, uint16_t id, uint16_t count, struct gf_core **peers)
 {
@@ -35,6 +26,7 @@ int gf_core_init(struct gf_core *core, uint16_t id, uint16_t count, struct gf_co
         gf_list_init(&core->deferred[phase]);
     core->mesh = gf_mesh_create(count);
     core->timers = gf_timers_create();
+    core->visits = gf_visits_create();
     return GF_OK;
 }
 
@@ -44,6 +36,8 @@ void gf_core_deinit(struct gf_core *core)
         core->driver->ops->destroy(core->driver);
     gf_mesh_destroy(core->mesh);
     gf_timers_destroy(core->timers);
+    gf_visits_destroy(core->visits);
+    core->visits = NULL;
     core->driver = NULL;
     core->mesh = NULL;
     core->timers = NULL;
@@ -91,6 +85,7 @@ static void core_awake(void *context)
     struct gf_core *core = context;
 
     core->driver->awake = NULL; /* once per run */
+    gf_visits_close(core);
     gf_mesh_awake(core);
     gf_core_read_clocks(core);
 }
@@ -147,6 +142,7 @@ static uint32_t core_completions(struct gf_core *core, bool may_wait)
     struct gf_driver *driver = core->driver;
     uint64_t before_ns = driver->ops->now_ns(driver);
     uint64_t timeout_ns = core_timeout(core, may_wait, before_ns);
+    uint32_t (*run)(struct gf_driver *, uint64_t) = driver->ops->run;
     uint64_t last_ns = core->now_ns;
     uint32_t count;
 
@@ -156,7 +152,11 @@ static uint32_t core_completions(struct gf_core *core, bool may_wait)
     driver->awake = core_awake;
     driver->awake_context = core;
     driver->coalesce_ns = core_coalesce(core, before_ns - last_ns);
-    count = driver->ops->run(driver, timeout_ns);
+    if (timeout_ns > 0 && core->visit_kinds != 0) {
+        core->sleeps_until_ns = gf_timers_deadline(core->timers);
+        gf_visits_open(core);
+    }
+    count = run(driver, timeout_ns);
     if (driver->awake)
         core_awake(core);
     core_count_work(core, before_ns - last_ns);
@@ -183,6 +183,74 @@ static uint32_t core_deferred_run(struct gf_core *core, enum gf_phase phase)
     return count;
 }
 
+static void core_count_turn(struct gf_core *core)
+{
+    atomic_store_explicit(&core->turns, core_turns(core) + 1, memory_order_relaxed);
+}
+
+/* A visit has no completions, timers or sends. The peer's thread is needed for any of those. */
+static bool core_needs_thread(const struct gf_core *core)
+{
+    return core->stopping || core_has_deferred(core) || gf_visit_needs_driver(core) ||
+           gf_timers_deadline(core->timers) < core->sleeps_until_ns;
+}
+
+bool gf_core_take(struct gf_core *core, struct gf_core *peer)
+{
+    if (!gf_visit_begin(core, peer))
+        return false;
+    if (peer->wall_us > core->wall_us)
+        core->wall_us = peer->wall_us;
+    peer->wall_us = core->wall_us;
+    peer->now_ns = peer->now_ns > core->now_ns ? peer->now_ns : core->now_ns;
+    return true;
+}
+
+void gf_core_give_back(struct gf_core *core, struct gf_core *peer)
+{
+    bool needs_thread;
+
+    gf_core_enter(peer);
+    (void)gf_mesh_flush(peer);
+    needs_thread = core_needs_thread(peer);
+    gf_core_enter(core);
+    gf_visit_end(core, peer);
+    if (needs_thread && gf_mesh_claim(peer))
+        core->driver->ops->wake(core->driver, peer->driver);
+}
+
+bool gf_core_visit(struct gf_core *core, struct gf_core *peer, uint32_t count)
+{
+    bool sleeps_on;
+
+    if (!gf_visit_begin(core, peer))
+        return false;
+    gf_core_enter(peer);
+    gf_core_read_clocks(peer);
+    if (gf_mesh_poll_exactly(peer, core->id, count)) {
+        (void)core_deferred_run(peer, GF_PHASE_WORK);
+        (void)gf_mesh_flush(peer);
+        core_count_turn(peer);
+    }
+    sleeps_on = !core_needs_thread(peer) && gf_mesh_sleep(peer);
+    gf_core_enter(core);
+    gf_visit_end(core, peer);
+    if (!sleeps_on)
+        core->driver->ops->wake(core->driver, peer->driver);
+    return true;
+}
+
+static void core_follow_visits(struct gf_core *core)
+{
+    uint64_t end_ns = gf_core_clock_ns(core) + ROUNDS_NS;
+    uint32_t rounds = 0;
+
+    do {
+        (void)gf_mesh_poll(core);
+        (void)core_deferred_run(core, GF_PHASE_WORK);
+    } while (gf_mesh_flush(core) && ++rounds < ROUNDS_MAX && gf_core_clock_ns(core) < end_ns);
+}
+
 bool gf_core_turn(struct gf_core *core, bool may_wait)
 {
     uint32_t happened;
@@ -194,11 +262,12 @@ bool gf_core_turn(struct gf_core *core, bool may_wait)
     happened += gf_mesh_poll(core);
     happened += gf_timers_fire(core);
     happened += core_deferred_run(core, GF_PHASE_WORK);
-    gf_mesh_flush(core);
+    if (gf_mesh_flush(core))
+        core_follow_visits(core);
     happened += core_deferred_run(core, GF_PHASE_SEND);
     if (!gf_list_empty(&core->deferred[GF_PHASE_LAST]))
         happened += core_deferred_run(core, GF_PHASE_LAST);
-    atomic_store_explicit(&core->turns, core_turns(core) + 1, memory_order_relaxed);
+    core_count_turn(core);
     return happened > 0;
 }
 

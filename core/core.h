@@ -9,6 +9,9 @@
  * wait. A core with nothing deferred sleeps in the kernel until its first timer, a completion or a
  * peer's wake.
  *
+ * In "rings out", a core may visit a sleeping peer instead of waking it (visit.h). Then it repeats
+ * "rings in", "work" and "rings out", for a bounded time.
+ *
  * A core is turned by its own thread (core/thread.h) or, in the simulator, by the world's loop.
  */
 #pragma once
@@ -42,6 +45,11 @@ struct gf_core {
     struct gf_driver *driver; /* owned */
     struct gf_mesh *mesh;     /* owned */
     struct gf_timers *timers; /* owned */
+    struct gf_visits *visits; /* owned */
+    uint32_t visit_kinds;     /* a bit for each kind of message that may lead to a visit */
+    uint32_t visit_count_max; /* more messages than these are worth the peer's own thread */
+    uint64_t visits_count;    /* that this core has had */
+    uint64_t sleeps_until_ns; /* while it is open to visits */
     uint64_t now_ns;          /* monotonic, read once per turn */
     uint64_t wall_us;         /* Unix time by the node's clock, read once per turn */
     uint64_t follow_ns;       /* when this core reads the system's clock again */
@@ -95,8 +103,10 @@ void gf_core_enter(struct gf_core *core);
 
 static inline void gf_core_assert_here(uint16_t id)
 {
-    GF_ASSERT(gf_core_here() != NULL);
-    GF_ASSERT(gf_core_here()->id == id);
+    const struct gf_core *here = gf_core_here();
+
+    GF_ASSERT(here != NULL);
+    GF_ASSERT(here->id == id);
 }
 
 /* gf_core_init - a core that can turn. Called before any core's thread runs.
@@ -110,6 +120,15 @@ void gf_core_deinit(struct gf_core *core);
 /* gf_core_turn - one turn. may_wait: sleep when there is nothing to do.
  * Returns true when anything happened. */
 bool gf_core_turn(struct gf_core *core, bool may_wait);
+
+/* gf_core_visit - for the mesh, which has claimed `peer`: handles the `count` messages that this
+ * core has just posted to it (visit.h). Returns false if the peer must be woken instead. */
+bool gf_core_visit(struct gf_core *core, struct gf_core *peer, uint32_t count);
+
+/* gf_core_take - begins a visit without messages, if `peer` sleeps. Until gf_core_give_back, this
+ * thread may use the peer's state, and gf_core_enter it. Both cores have the same time of day. */
+bool gf_core_take(struct gf_core *core, struct gf_core *peer);
+void gf_core_give_back(struct gf_core *core, struct gf_core *peer);
 
 /* gf_core_run - turns until gf_core_stop. */
 void gf_core_run(struct gf_core *core);

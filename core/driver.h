@@ -4,7 +4,7 @@
  * core/, protocol/, raft/, modules/ or shards/ reaches clock, random, disk, network or another
  * thread except through this table: that is what lets a test run the whole server from a seed.
  *
- * One driver belongs to one core and is called on that core only (`wake` is called by others).
+ * One driver belongs to one core and is called on that core only (but see `wake`, and visit.h).
  * An operation is a struct embedded in its owner; it must stay where it is until its last `done`.
  * `done` never runs inside the call that started the operation; it runs inside `run`.
  *
@@ -215,10 +215,10 @@ struct gf_driver_ops {
 
     /* What the machine says about this process, for INFO and for memory limits. 0 = not known. */
     uint64_t (*resident_size)(struct gf_driver *driver); /* RSS, bytes */
+    uint64_t (*idle_ns)(struct gf_driver *driver);       /* of all CPUs that it may use, so far */
 
     /* End the process at once, as it is: what it promises it could not keep. Does not return. */
     void (*end)(struct gf_driver *driver, int status);
-
     void (*destroy)(struct gf_driver *driver); /* nothing may be in flight */
 };
 

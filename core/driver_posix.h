@@ -190,3 +190,4 @@ void gf_posix_random(struct gf_driver *driver, void *bytes, size_t size);
 void gf_posix_end(struct gf_driver *driver, int status);
 void gf_posix_sleep(struct gf_driver *driver, uint64_t duration_ns);
 uint64_t gf_posix_resident_size(struct gf_driver *driver);
+uint64_t gf_posix_idle_ns(struct gf_driver *driver);

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <sched.h>
 #include <stdio.h>
 #include <sys/random.h>
 #include <sys/resource.h>
@@ -104,6 +105,27 @@ uint64_t gf_posix_resident_size(struct gf_driver *driver)
         pages = 0;
     fclose(file);
     return pages * (uint64_t)sysconf(_SC_PAGESIZE);
+}
+
+/* The main thread is never pinned, so it has the CPUs of the process. */
+uint64_t gf_posix_idle_ns(struct gf_driver *driver)
+{
+    FILE *file = fopen("/proc/stat", "re");
+    unsigned long long idle, waiting, ticks = 0;
+    char line[256];
+    cpu_set_t cpus;
+    unsigned cpu;
+
+    (void)driver;
+    if (!file)
+        return 0;
+    if (sched_getaffinity(getpid(), sizeof(cpus), &cpus) == 0 && fgets(line, sizeof(line), file)) {
+        while (fgets(line, sizeof(line), file) &&
+               sscanf(line, "cpu%u %*u %*u %*u %llu %llu", &cpu, &idle, &waiting) == 3)
+            ticks += CPU_ISSET(cpu, &cpus) ? idle + waiting : 0;
+    }
+    fclose(file);
+    return ticks * (NS_PER_S / (uint64_t)sysconf(_SC_CLK_TCK));
 }
 
 static int file_read_all(int file, char *data, size_t size)

@@ -750,6 +750,7 @@ static const struct gf_driver_ops uring_ops = {
     .random = gf_posix_random,
     .sleep = gf_posix_sleep,
     .resident_size = gf_posix_resident_size,
+    .idle_ns = gf_posix_idle_ns,
     .end = gf_posix_end,
     .destroy = uring_destroy,
 };

@@ -7,9 +7,9 @@
  *   gf_fiber_enter ----------------------> (returns from gf_fiber_leave)
  *        | ended <------------------------ main returns
  *
- * A fiber belongs to the thread that makes it: it is entered there only, never from another fiber
- * of the pool. What runs on one may call whatever the core may, but not wait. Under
- * AddressSanitizer and ThreadSanitizer every switch is announced to them.
+ * A fiber belongs to the core that makes it, whichever thread that has (visit.h). It is never
+ * entered from another fiber of the pool. What runs on one may call whatever the core may, but not
+ * wait. Under AddressSanitizer and ThreadSanitizer every switch is announced to them.
  */
 #pragma once
 
@@ -20,7 +20,7 @@
 
 struct gf_fiber;
 
-/* Fibers of one thread. */
+/* Fibers of one core. */
 struct gf_fibers {
     struct gf_list free; /* kept for reuse, few */
     uint32_t free_count;

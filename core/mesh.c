@@ -15,6 +15,8 @@
  * not sleep. Both may happen: then a wake is spent in vain, which is harmless. The poster takes the
  * flag back with an exchange, so of several posters one wakes. A wake that is on its way when the
  * sleeper enters the kernel is kept there (a completion, or an eventfd's count).
+ *
+ * A poster that visits instead of waking does S1 and S2 for the sleeper when it leaves.
  */
 #include "core/mesh.h"
 
@@ -35,7 +37,8 @@ _Static_assert((GF_MESH_CREDITS & (GF_MESH_CREDITS - 1)) == 0, "half of a ring's
 struct mesh_peer {
     struct gf_ring in; /* peer pushes, this core pops */
     uint32_t credits;  /* own messages that may still be posted to the peer; this core's */
-    bool dirty;        /* something was pushed to the peer's ring since the last flush */
+    uint32_t pushed;   /* messages pushed to the peer's ring since the last flush */
+    bool needs_thread; /* some of them are not for a visit */
 };
 
 struct gf_mesh {
@@ -102,10 +105,8 @@ static void mesh_push(struct gf_core *core, uint16_t to, struct gf_message *mess
     bool pushed = gf_ring_push(&core->peers[to]->mesh->peers[core->id].in, message);
 
     GF_ASSERT(pushed); /* the ring holds the credits of both directions */
-    if (mesh->peers[to].dirty)
-        return;
-    mesh->peers[to].dirty = true;
-    mesh->dirty[mesh->dirty_count++] = to;
+    if (mesh->peers[to].pushed++ == 0)
+        mesh->dirty[mesh->dirty_count++] = to;
 }
 
 bool gf_mesh_post(struct gf_core *core, uint16_t to, struct gf_message *message)
@@ -114,6 +115,7 @@ bool gf_mesh_post(struct gf_core *core, uint16_t to, struct gf_message *message)
     if (!gf_mesh_can_post(core, to))
         return false;
     core->mesh->peers[to].credits--;
+    core->mesh->peers[to].needs_thread |= !(core->visit_kinds >> (message->kind & 31) & 1);
     message->home = core->id;
     mesh_push(core, to, message);
     return true;
@@ -124,6 +126,7 @@ void gf_mesh_return(struct gf_core *core, struct gf_message *message)
     gf_core_assert_here(core->id);
     GF_ASSERT(message->home < core->count);
     GF_ASSERT(message->home != core->id);
+    core->mesh->peers[message->home].needs_thread = true;
     mesh_push(core, message->home, message);
 }
 
@@ -174,20 +177,41 @@ uint32_t gf_mesh_poll(struct gf_core *core)
     return count;
 }
 
-void gf_mesh_flush(struct gf_core *core)
+bool gf_mesh_poll_exactly(struct gf_core *core, uint16_t from, uint32_t count)
+{
+    struct mesh_peer *peer = &core->mesh->peers[from];
+
+    return gf_ring_waiting(&peer->in) == count && mesh_poll_peer(core, peer) > 0;
+}
+
+bool gf_mesh_claim(struct gf_core *peer)
+{
+    return atomic_load(&peer->mesh->sleeping) && atomic_exchange(&peer->mesh->sleeping, false);
+}
+
+bool gf_mesh_flush(struct gf_core *core)
 {
     struct gf_mesh *mesh = core->mesh;
+    bool has_visited = false;
 
     for (uint16_t i = 0; i < mesh->dirty_count; i++) {
         struct gf_core *peer = core->peers[mesh->dirty[i]];
+        struct mesh_peer *known = &mesh->peers[peer->id];
+        uint32_t count = known->pushed;
+        bool may_visit = !known->needs_thread && count <= core->visit_count_max;
 
-        mesh->peers[peer->id].dirty = false;
+        known->pushed = 0;
+        known->needs_thread = false;
         gf_ring_publish(&peer->mesh->peers[core->id].in); /* P1 */
-        if (atomic_load(&peer->mesh->sleeping) &&         /* P2 */
-            atomic_exchange(&peer->mesh->sleeping, false))
+        if (!gf_mesh_claim(peer))                         /* P2 */
+            continue;
+        if (may_visit && gf_core_visit(core, peer, count))
+            has_visited = true;
+        else
             core->driver->ops->wake(core->driver, peer->driver);
     }
     mesh->dirty_count = 0;
+    return has_visited;
 }
 
 bool gf_mesh_sleep(struct gf_core *core)

@@ -9,7 +9,9 @@
  * messages.
  *
  * Posts of a turn become visible to the peer in the "rings out" phase, with one wake per sleeping
- * peer and turn.
+ * peer and turn. The peer is visited instead (visit.h) if it was only lent messages, all of them
+ * are of gf_core.visit_kinds, and they are not too many. A returned message would make it send an
+ * answer, which takes its thread anyway.
  */
 #pragma once
 
@@ -25,7 +27,7 @@ struct gf_mesh;
 /* First member of everything that travels between cores. */
 struct gf_message {
     uint16_t home; /* core that allocated it; set by gf_mesh_post */
-    uint16_t kind; /* the upper layer's; the mesh does not look at it */
+    uint16_t kind; /* the upper layer's; below 32 */
 };
 
 /* Called on the receiving core, in the "rings in" phase, with up to 64 messages at a time in the
@@ -57,8 +59,15 @@ void gf_mesh_destroy(struct gf_mesh *mesh);
 /* gf_mesh_poll - hand what peers posted to core->receive. Returns how many messages. */
 uint32_t gf_mesh_poll(struct gf_core *core);
 
-/* gf_mesh_flush - let peers see the posts of this turn, and wake those that sleep. */
-void gf_mesh_flush(struct gf_core *core);
+/* gf_mesh_poll_exactly - the same for one peer, if just `count` messages of it wait. */
+bool gf_mesh_poll_exactly(struct gf_core *core, uint16_t from, uint32_t count);
+
+/* gf_mesh_claim - true: `peer` sleeps, and the caller must wake or visit it. Nobody else will. */
+bool gf_mesh_claim(struct gf_core *peer);
+
+/* gf_mesh_flush - let peers see the posts of this turn, and wake or visit those that sleep. Returns
+ * whether it has visited any. */
+bool gf_mesh_flush(struct gf_core *core);
 
 /* gf_mesh_sleep - announce that this core is about to wait. Returns false when it must not: there
  * is something to receive or to flush. */

@@ -117,7 +117,8 @@ struct string *gf_lua_intern(lua_State *L, const char *data, size_t size)
 /* tidy: allow mutable - strcoll has no argument that leads to the run */
 static _Thread_local struct gf_pace *comparison_pace;
 
-void gf_lua_set_comparison_pace(struct gf_pace *pace)
+/* Not inlined: its caller may go on in another thread (core/visit.h). */
+__attribute__((noinline)) void gf_lua_set_comparison_pace(struct gf_pace *pace)
 {
     comparison_pace = pace;
 }

@@ -7,6 +7,7 @@
 #include "core/error.h"
 #include "core/list.h"
 #include "core/thread.h"
+#include "core/visit.h"
 
 #define ROUNDS 3000 /* hops of one message, each of which may have to wake a sleeper */
 
@@ -106,6 +107,120 @@ Test(mesh, shows_a_post_to_the_peer_only_in_rings_out)
     pair_stop();
 }
 
+/* ---- Visits ---- */
+
+static void (*on_visit)(struct gf_core *core);
+
+static void visit_received(struct gf_core *core, struct gf_message **messages, uint32_t count)
+{
+    if (core->id == 1 && on_visit)
+        on_visit(core);
+    pair_received(core, messages, count);
+}
+
+/* Core 1 is as if its thread waited in the kernel, for a second. Kind 0 may lead to a visit. */
+static void pair_start_asleep(void)
+{
+    pair_start();
+    pair.cores[0].visit_kinds = 1;
+    pair.cores[0].visit_count_max = 2;
+    pair.cores[1].receive = visit_received;
+    pair.cores[1].sleeps_until_ns = gf_core_clock_ns(&pair.cores[1]) + 1000000000u;
+    cr_assert(gf_mesh_sleep(&pair.cores[1]));
+    gf_visits_open(&pair.cores[1]);
+}
+
+/* Posts so many messages, and turns core 0. Returns whether core 1 has been woken. */
+static bool pair_post(uint32_t count, uint16_t kind)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        pair.messages[i].kind = kind;
+        cr_assert(gf_mesh_post(&pair.cores[0], 1, &pair.messages[i]));
+    }
+    pair_turn(0);
+    return !gf_mesh_claim(&pair.cores[1]);
+}
+
+Test(mesh, a_visit_brings_the_answers_within_the_turn)
+{
+    pair_start_asleep();
+    cr_assert_not(pair_post(2, 0));
+    cr_assert_eq(pair.got_count, 4);
+    pair_stop();
+}
+
+Test(mesh, wakes_for_another_kind_of_message)
+{
+    pair_start_asleep();
+    cr_assert(pair_post(1, 1));
+    cr_assert_eq(pair.got_count, 0);
+    pair_stop();
+}
+
+Test(mesh, wakes_for_many_messages)
+{
+    pair_start_asleep();
+    cr_assert(pair_post(3, 0));
+    cr_assert_eq(pair.got_count, 0);
+    pair_stop();
+}
+
+static struct gf_timer early;
+static struct gf_op closing;
+static bool is_closed;
+
+static void early_fired(struct gf_timer *timer)
+{
+    (void)timer;
+}
+
+static void timer_begin(struct gf_core *core)
+{
+    early.fired = early_fired;
+    gf_timer_start(core, &early, 1000);
+}
+
+/* Its thread would sleep through that. */
+Test(mesh, a_visit_wakes_the_peer_for_an_earlier_timer)
+{
+    pair_start_asleep();
+    on_visit = timer_begin;
+    cr_assert(pair_post(1, 0));
+    cr_assert_eq(pair.got_count, 2);
+    gf_core_enter(&pair.cores[1]);
+    gf_timer_stop(&pair.cores[1], &early);
+    pair_stop();
+}
+
+static void closing_done(struct gf_op *op, int result)
+{
+    (void)op;
+    is_closed = result == GF_OK;
+}
+
+static void close_begin(struct gf_core *core)
+{
+    closing.done = closing_done;
+    core->driver->ops->close(core->driver, closing.handle, true, &closing);
+}
+
+/* Only the owner's thread may use an io_uring. */
+Test(mesh, an_operation_of_a_visit_is_started_by_the_owner)
+{
+    struct gf_driver *driver;
+
+    pair_start_asleep();
+    driver = pair.cores[1].driver;
+    closing.handle = driver->ops->listen(driver, "127.0.0.1", 0, false);
+    on_visit = close_begin;
+    cr_assert(pair_post(1, 0));
+    cr_assert_eq(closing.state, 0);
+    for (uint32_t turn = 0; turn < 3; turn++)
+        pair_turn(1);
+    cr_assert(is_closed);
+    pair_stop();
+}
+
 /* ---- Cores on threads of their own, asleep most of the time ---- */
 
 #define PARTY_CORES 3
@@ -131,6 +246,8 @@ struct party {
     struct gf_op begin[PARTY_CORES];
     driver_create *create;
 };
+
+static uint32_t party_visit_kinds;
 
 static struct party party;
 
@@ -207,6 +324,8 @@ static void party_run(driver_create *create)
         party.peers[i] = &party.cores[i];
         cr_assert_eq(gf_core_init(&party.cores[i], i, PARTY_CORES, party.peers), GF_OK);
         party.cores[i].receive = party_received;
+        party.cores[i].visit_kinds = party_visit_kinds;
+        party.cores[i].visit_count_max = UINT32_MAX;
         party.threads[i] = (struct gf_thread){.core = &party.cores[i], .start = party_start};
     }
     cr_assert_eq(gf_threads_start(party.threads, PARTY_CORES), GF_OK);
@@ -224,6 +343,12 @@ static void party_run(driver_create *create)
 
 Test(mesh, loses_no_wake_up_between_sleeping_cores_on_epoll)
 {
+    party_run(gf_driver_epoll_create);
+}
+
+Test(mesh, loses_no_wake_up_between_cores_that_visit_each_other)
+{
+    party_visit_kinds = 1u << KIND_HOP | 1u << KIND_FINISHED | 1u << KIND_GOODBYE;
     party_run(gf_driver_epoll_create);
 }
 

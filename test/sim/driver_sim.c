@@ -41,7 +41,9 @@ struct port {
 
 struct gf_memory_account *sim_driver_enter(struct sim_driver *driver)
 {
-    SIM_CHECK(driver->world, driver->world->running == driver->task);
+    bool is_visited = driver->running && !driver->driver.ops->run; /* core/visit.h */
+
+    SIM_CHECK(driver->world, driver->world->running == driver->task || is_visited);
     if (!driver->core)
         driver->core = gf_core_here();
     SIM_CHECK(driver->world, gf_core_here() == driver->core);
