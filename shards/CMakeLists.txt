@@ -125,6 +125,8 @@ gf_library(shards
 
   requests/admission.c
   requests/answer.c
+  requests/balance.c
+  requests/borrow.c
   requests/convoy.c
   requests/dispatch.c
   requests/draft_send.c

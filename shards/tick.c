@@ -53,6 +53,7 @@ static void (*const jobs[])(struct gf_worker *worker) = {
     gf_tracking_settle,
     gf_catalog_tick,
     gf_stats_sample,
+    gf_balance_tick,
     gf_slow_event_turns,
     tell_log_time,
     gf_incidents_tick,

@@ -247,6 +247,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_tracking_init(worker);
     gf_watch_init(worker);
     gf_slicing_init(worker);
+    gf_balance_init(worker);
     gf_scripts_init(worker);
     worker_take_partitions(worker);
     gf_waiters_init(worker);

@@ -50,6 +50,8 @@
 #include "shards/messages/notify.h"
 #include "shards/messages/pubsub.h"
 #include "shards/messages/tracking.h"
+#include "shards/requests/balance.h"
+#include "shards/requests/borrow.h"
 #include "shards/requests/convoy.h"
 #include "shards/requests/hooks.h"
 #include "shards/requests/request.h"
@@ -154,6 +156,8 @@ struct gf_worker {
     uint32_t handovers_live;       /* connections on their way to other cores          */
     uint32_t handovers_stopped;    /* fanouts that must see every connection */
 
+    struct gf_balance balance; /* which cores serve the connections */
+    struct gf_borrowing borrowing;
     struct gf_convoys convoys; /* commands over several cores that others may follow */
 
     const struct gf_request_hooks *request_hooks;

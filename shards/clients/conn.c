@@ -77,10 +77,11 @@ int gf_conn_reserve_in(struct gf_conn *conn, size_t size)
 }
 
 void gf_conn_adopt(struct gf_worker *worker, int handle, const struct gf_session *session,
-                   struct gf_buf *in)
+                   struct gf_buf *in, uint32_t round)
 {
     struct gf_conn *conn = gf_conn_open(worker, handle, session);
 
+    conn->round = round;
     conn->in = *in;
     conn->in_since_ns = worker->core->now_ns;
     if (conn->in.size > 0)

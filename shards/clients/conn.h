@@ -114,6 +114,8 @@ struct gf_conn {
     struct gf_waiter *waiter;           /* a blocking command that is not answered yet; or NULL   */
     bool blocked;                       /* it waits for its keys                                 */
     struct gf_op *executing;            /* of an EXEC that gf_conn_release resumes; or NULL */
+    uint64_t borrow_since_ns;           /* its next command waits for sleeping cores; or 0 */
+    uint32_t round;                     /* of gf_balance, in which it was placed; 0: never */
     uint16_t away_core;                 /* the other core its commands keep going to ...        */
     uint16_t away_count;                /* ... this many times in a row                         */
     uint16_t jobs_core;                 /* that runs its scripts (scripts/job.h) ... */
@@ -144,7 +146,7 @@ struct gf_conn *gf_conn_open(struct gf_worker *worker, int handle,
 
 /* gf_conn_adopt - the same for a client handed over with bytes it had sent; takes `in`. */
 void gf_conn_adopt(struct gf_worker *worker, int handle, const struct gf_session *session,
-                   struct gf_buf *in);
+                   struct gf_buf *in, uint32_t round);
 
 /* gf_conn_close - stop receiving, drop what is queued, close: by a reset if answers are lost.
  * after_reply: send `out` first. Safe to call more than once and from inside its own command. */

@@ -275,7 +275,7 @@ static bool waits_for_follower(struct gf_worker *worker)
 static void compact_go_on(struct gf_worker *worker, bool is_late)
 {
     struct gf_compact *compact = &worker->compact;
-    uint64_t commands = worker->counters.commands_processed;
+    uint64_t commands = worker->counters.commands_processed + worker->core->visits_count;
 
     if (waits_for_follower(worker))
         return;

@@ -72,18 +72,24 @@ uint64_t gf_epoch_tie(struct gf_worker *worker)
 
 /* Who closes an epoch and who enters it each write first, and then look at what the other has
  * written: one of them sees it. */
-bool gf_epoch_enter(struct gf_worker *worker, struct gf_epoch_guest *guest)
+uint64_t gf_epoch_try_enter(struct gf_worker *worker)
 {
     struct gf_epoch_core *here = &worker->epoch;
     uint32_t guests = atomic_load_explicit(&here->guests, memory_order_relaxed);
 
     atomic_store(&here->guests, guests + 1);
-    if (GF_LIKELY(!atomic_load(&worker->server->epochs.closing))) {
-        guest->epoch = atomic_load(&worker->server->epochs.current);
-        return true;
-    }
+    if (GF_LIKELY(!atomic_load(&worker->server->epochs.closing)))
+        return atomic_load(&worker->server->epochs.current);
     atomic_store(&here->guests, guests);
-    gf_list_push_back(&here->waiting, &guest->link);
+    return 0;
+}
+
+bool gf_epoch_enter(struct gf_worker *worker, struct gf_epoch_guest *guest)
+{
+    guest->epoch = gf_epoch_try_enter(worker);
+    if (GF_LIKELY(guest->epoch != 0))
+        return true;
+    gf_list_push_back(&worker->epoch.waiting, &guest->link);
     /* It will be of the next one: whoever asks for what was written until now means it, too. */
     raise_to(&worker->server->epochs.tied, atomic_load(&worker->server->epochs.current) + 1);
     return false;

@@ -95,6 +95,8 @@ uint64_t gf_epoch_tie(struct gf_worker *worker);
  * now, `go` follows. Between this and gf_epoch_leave, nothing waits for a lock or a disk.
  * gf_epoch_join - on each of them, before it writes: they are of `epoch`, the guest's. */
 bool gf_epoch_enter(struct gf_worker *worker, struct gf_epoch_guest *guest);
+/* gf_epoch_try_enter - the same without waiting. Returns the epoch; 0: not now. */
+uint64_t gf_epoch_try_enter(struct gf_worker *worker);
 void gf_epoch_leave(struct gf_worker *worker);
 void gf_epoch_join(struct gf_worker *worker, uint64_t epoch);
 

@@ -98,12 +98,26 @@ static struct gf_page log_page_tied(struct gf_worker *worker, uint16_t partition
     return page;
 }
 
+/* The partition may be of a sleeping core that this one has taken (requests/borrow.h). */
+static struct gf_page owner_page_tied(struct gf_worker *worker, uint16_t partition)
+{
+    struct gf_worker *owner = &worker->server->workers[worker->server->router.owners[partition]];
+    struct gf_page page;
+
+    if (owner == worker)
+        return log_page_tied(worker, partition);
+    gf_core_enter(owner->core);
+    page = log_page_tied(owner, partition);
+    gf_core_enter(worker->core);
+    return page;
+}
+
 static struct gf_page page_of(struct gf_worker *worker, uint16_t partition, bool tied)
 {
     struct gf_page page;
 
     if (!worker->record.staged)
-        return tied ? log_page_tied(worker, partition) : gf_page_of_log(worker, partition);
+        return tied ? owner_page_tied(worker, partition) : gf_page_of_log(worker, partition);
     page = staged_page(worker->record.staged, partition);
     page_limit(worker, &page);
     return page;

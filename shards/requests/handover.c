@@ -47,20 +47,39 @@ void gf_handover_note(struct gf_conn *conn, uint16_t owner)
     }
 }
 
+/* Sets away_core, if the balance wants the connection on another core. */
+static bool balance_moves(struct gf_conn *conn)
+{
+    const struct gf_worker *worker = conn->worker;
+    uint16_t core;
+
+    if (conn->round == worker->balance.round || conn->session.commands < GF_HANDOVER_AFTER)
+        return false;
+    core = gf_balance_core_of(conn);
+    if (core == worker->core->id) {
+        conn->round = worker->balance.round;
+        return false;
+    }
+    if (core != conn->away_core)
+        conn->away_count = 0;
+    conn->away_core = core;
+    return true;
+}
+
 void gf_handover_consider(struct gf_conn *conn)
 {
     struct gf_driver *driver = conn->worker->core->driver;
 
-    if (GF_LIKELY(conn->away_count < GF_HANDOVER_AFTER))
+    if (conn->moving) {
+        gf_handover_try(conn);
+        return;
+    }
+    if (GF_LIKELY(conn->away_count < GF_HANDOVER_AFTER && !balance_moves(conn)))
         return;
     if (conn->session.on_core_port)
         return; /* its client chose this core */
     if (conn->lobby_state != GF_LOBBY_NONE)
         return; /* on another core it would count as a client */
-    if (conn->moving) {
-        gf_handover_try(conn);
-        return;
-    }
     if (conn_must_stay(conn) || !conn_is_quiet(conn) || !conn->receiving || conn->stopping_recv ||
         !may_move(conn->worker))
         return;
@@ -114,7 +133,9 @@ void gf_handover_try(struct gf_conn *conn)
 void gf_handover_arrive(struct gf_worker *worker, struct gf_handover *handover)
 {
     gf_shutdown_more(worker);
-    gf_conn_adopt(worker, handover->handle, &handover->session, &handover->in);
+    gf_balance_follow(worker);
+    gf_conn_adopt(worker, handover->handle, &handover->session, &handover->in,
+                  handover->session.commands > 0 ? worker->balance.round : 0);
     gf_mesh_return(worker->core, &handover->outgoing.message);
 }
 

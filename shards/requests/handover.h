@@ -4,6 +4,8 @@
  * nothing in flight. For example, redis-benchmark without -r uses one key. All its connections end
  * up on that key's owner, and then no command crosses cores.
  *
+ * It also moves when the node gathers or spreads its connections (balance.h).
+ *
  * A connection does not move if it came in on a core's own port, or if it has subscriptions.
  *
  * No connection moves while a command must see all of them (fanout_command.h). None moves while a

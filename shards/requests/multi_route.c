@@ -7,6 +7,7 @@
 #include "shards/clients/conn.h"
 #include "shards/map/outbox.h"
 #include "shards/requests/answer.h"
+#include "shards/requests/borrow.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/multi.h"
 #include "shards/requests/multi_state.h"
@@ -119,17 +120,23 @@ static bool is_gathered(const struct gf_conn *conn, const struct gf_command *com
            !(command->flags & (GF_HOME | GF_DISABLED));
 }
 
-static void start_on_several(struct gf_conn *conn, const struct gf_ahead *ahead,
+/* Returns false: not now. */
+static bool start_on_several(struct gf_conn *conn, const struct gf_ahead *ahead,
                              const struct gf_bytes *words, struct gf_plan *plan)
 {
-    struct gf_request *request = request_make(conn, ahead, words);
+    enum gf_borrow_result borrowed = gf_borrow_run(conn, ahead, words, plan);
+    struct gf_request *request;
 
+    if (borrowed != GF_BORROW_NEVER)
+        return borrowed == GF_BORROW_RAN;
+    request = request_make(conn, ahead, words);
     if (is_gathered(conn, ahead->command)) {
         conn->gathered = gf_multi_create(conn->worker, request, plan);
-        return;
+    } else {
+        gf_conn_hold(conn);
+        gf_multi_start(conn->worker, request, plan);
     }
-    gf_conn_hold(conn);
-    gf_multi_start(conn->worker, request, plan);
+    return true;
 }
 
 static bool is_full(const struct gf_worker *worker, const struct gf_multi *multi)
@@ -201,7 +208,7 @@ bool gf_multi_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
         gf_answer_error(conn, GF_MSG_OOM); /* before any part of it ran */
         gf_worker_stats_of(worker, ahead->command)->rejected++;
     } else {
-        start_on_several(conn, ahead, words, &plan);
+        started = start_on_several(conn, ahead, words, &plan);
     }
     gf_plan_deinit(&plan);
     return started;

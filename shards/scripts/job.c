@@ -99,12 +99,28 @@ void gf_job_add_tag(struct gf_job *job, const struct gf_eval *script)
         (struct gf_hold_key){.hash = gf_random_next(&slot), .partition = partition};
 }
 
+static uint16_t key_core(const struct gf_worker *worker, const struct gf_eval *script, uint32_t i)
+{
+    const struct gf_router *router = &worker->server->router;
+
+    return router->owners[gf_router_partition(router, script->words[GF_EVAL_KEY_FIRST + i])];
+}
+
+/* A gathered core can visit the others, and they cannot visit it (requests/balance.h). */
+static bool stays_gathered(const struct gf_worker *worker, const struct gf_eval *script)
+{
+    for (uint32_t i = 1; i < script->keys_count && gf_balance_is_gathered(&worker->balance); i++) {
+        if (key_core(worker, script, i) == worker->core->id)
+            return true;
+    }
+    return false;
+}
+
 /* Scripts that roam all need the token, so they meet on one core and share batches there. Monitors
  * see a connection's commands in order only if they come from its own core. */
 static uint16_t core_for(const struct gf_conn *conn, const struct gf_eval *script)
 {
     const struct gf_worker *worker = conn->worker;
-    const struct gf_router *router = &worker->server->router;
 
     if (worker->core->count == 1 || (worker->attention & GF_ATTENTION_MONITOR))
         return worker->core->id;
@@ -112,7 +128,7 @@ static uint16_t core_for(const struct gf_conn *conn, const struct gf_eval *scrip
         return worker->core->count - 1;
     if (script->keys_count == 0)
         return conn->jobs_count > 0 ? conn->jobs_core : worker->core->id;
-    return router->owners[gf_router_partition(router, script->words[GF_EVAL_KEY_FIRST])];
+    return stays_gathered(worker, script) ? worker->core->id : key_core(worker, script, 0);
 }
 
 /* A script that may write waits for a slow disk and for eviction, as any write does. */

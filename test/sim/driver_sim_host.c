@@ -30,9 +30,12 @@ uint64_t sim_host_wall_us(struct gf_driver *base)
            (uint64_t)machine->wall_offset_us;
 }
 
+/* Some seeds seem so busy that they try to spread their connections (requests/balance.h). */
 uint64_t sim_host_cpu_ns(struct gf_driver *base, bool system)
 {
-    return sim_driver_of(base)->world->now_ns / (system ? 4 : 2);
+    const struct sim_world *world = sim_driver_of(base)->world;
+
+    return world->now_ns / (system && world->seed % 4 != 3 ? 4 : 2);
 }
 
 void sim_host_random(struct gf_driver *base, void *bytes, size_t size)

@@ -44,6 +44,7 @@ void sim_kind_draw(struct sim_world *world, struct gf_settings *settings)
         settings->partitions *= 2;
     settings->partitions *= times[sim_below(world, GF_COUNT(times))];
     settings->pin_cores = false;
+    settings->gather_load = world->seed % 2 == 1; /* it hides much of what cores do at once */
     settings->cluster_enabled = true;          /* some clients use the ports of cores */
     settings->protected_mode = false;          /* its clients are on machines of their own */
     settings->durability = GF_DURABILITY_NONE; /* until it is settled */

@@ -29,6 +29,7 @@ void node_start(struct node *node, uint16_t cores, void (*configure)(struct gf_s
     settings.cores = cores;
     settings.partitions = 16;
     settings.cluster_enabled = true;
+    settings.gather_load = false; /* a client stays on the core that the test has chosen */
     settings.durability = GF_DURABILITY_NONE;
     if (configure)
         configure(&settings);

@@ -1,0 +1,99 @@
+/* Commands over several cores that run at once, because the other core sleeps. */
+#include "shards/requests/borrow.h"
+
+#include <criterion/criterion.h>
+#include <string.h>
+
+#include "core/visit.h"
+#include "support/pair_fixture.h"
+
+static struct node_client client, other;
+
+static void configure(struct gf_settings *settings)
+{
+    settings->gather_load = true;
+}
+
+static void setup(void)
+{
+    node_start(&node, 2, configure);
+    node_key(&node, 0, 0, near);
+    node_key(&node, 1, 0, far);
+    node_client_open(&client, &node, 0);
+    node_client_open(&other, &node, 1);
+}
+
+static void teardown(void)
+{
+    node_client_close(&client);
+    node_client_close(&other);
+    node_end(&node);
+}
+
+TestSuite(borrow, .init = setup, .fini = teardown, .timeout = 60);
+
+/* Core 1 sleeps, and only core 0 turns. */
+static void run_beside_sleeper(const char *format, const char *answer)
+{
+    node_turn_all(&node, 3);
+    gf_visits_open(node_enter(&node, 1)->core);
+    node_client_format(&client, format, near, far);
+    for (uint32_t turn = 0; turn < 5; turn++)
+        node_turn(&node, 0);
+    node_client_read(&client);
+    cr_assert_eq(client.in_size, strlen(answer), "%s", client.in);
+    gf_visits_close(node_enter(&node, 1)->core);
+    node_client_expect(&client, answer);
+}
+
+Test(borrow, needs_no_lock_and_no_message)
+{
+    run_beside_sleeper("MSET %s a %s b\r\n", "+OK\r\n");
+    run_beside_sleeper("MGET %s %s\r\n", "*2\r\n$1\r\na\r\n$1\r\nb\r\n");
+    run_beside_sleeper("RENAME %s %s\r\n", "+OK\r\n");
+    run_beside_sleeper("DEL %s %s\r\n", ":1\r\n");
+    cr_assert_eq(node_worker(&node, 0)->counters.lock_rounds, 0);
+    cr_assert_eq(node_worker(&node, 0)->counters.commands_multi, 4);
+}
+
+Test(borrow, serves_a_client_that_waits_on_the_other_core)
+{
+    node_client_format(&other, "BLPOP %s 0\r\n", far);
+    run_beside_sleeper("RPUSH %1$s x\r\nRPOPLPUSH %1$s %2$s\r\n", ":1\r\n$1\r\nx\r\n");
+    node_client_expect(&other, "*2\r\n");
+}
+
+Test(borrow, aborts_a_transaction_that_watches_on_the_other_core)
+{
+    node_client_format(&other, "WATCH %s\r\n", far);
+    node_client_expect(&other, "+OK\r\n");
+    run_beside_sleeper("MSET %s a %s b\r\n", "+OK\r\n");
+    node_client_send(&other, "MULTI\r\nEXEC\r\n");
+    node_client_expect(&other, "+OK\r\n*-1\r\n");
+}
+
+Test(borrow, does_not_pass_a_lock)
+{
+    struct node_lock lock;
+
+    node_lock(&node, &lock, far);
+    run_beside_sleeper("MSET %s a %s b\r\n", "");
+    node_unlock(&node, &lock);
+    while (client.in_size == 0) {
+        node_turn_all(&node, 1);
+        node_client_read(&client);
+    }
+    node_client_expect(&client, "+OK\r\n");
+}
+
+/* It waits a moment for the other core to fall asleep, but not for ever. */
+Test(borrow, takes_locks_if_the_other_core_stays_awake)
+{
+    node_client_format(&client, "MSET %s a %s b\r\n", near, far);
+    while (client.in_size == 0) {
+        node_turn_all(&node, 1);
+        node_client_read(&client);
+    }
+    node_client_expect(&client, "+OK\r\n");
+    cr_assert_eq(node_worker(&node, 0)->counters.lock_rounds, 1);
+}
