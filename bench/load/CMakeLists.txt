@@ -1,6 +1,6 @@
 # The open-loop load generator, as a library so that its parts can be tested, and the program.
 add_library(bench_load STATIC
-  conn.c histogram.c key.c load.c options.c report.c scanner.c schedule.c
+  conn.c histogram.c key.c load.c mix.c options.c report.c scanner.c schedule.c
 )
 target_include_directories(bench_load PUBLIC ${CMAKE_SOURCE_DIR})
 target_link_libraries(bench_load PUBLIC gf_core m)

@@ -115,6 +115,14 @@ void gf_conn_set(struct gf_conn *conn, const struct gf_pending *pending, struct 
     pending_push(conn, pending);
 }
 
+char *gf_conn_request(struct gf_conn *conn, const struct gf_pending *pending,
+                      const struct gf_buf *request)
+{
+    gf_buf_add(&conn->out, (struct gf_bytes){request->data, request->size});
+    pending_push(conn, pending);
+    return conn->out.data + conn->out.size - request->size;
+}
+
 void gf_conn_wait(struct gf_conn *conn)
 {
     gf_buf_add_text(&conn->out, "*3\r\n$4\r\nWAIT\r\n$1\r\n1\r\n$1\r\n0\r\n");

@@ -60,6 +60,11 @@ struct gf_value {
 void gf_conn_get(struct gf_conn *conn, const struct gf_pending *pending);
 void gf_conn_set(struct gf_conn *conn, const struct gf_pending *pending, struct gf_value value);
 
+/* gf_conn_request - the same for an encoded request. Returns the copy that will be sent, which the
+ * caller may change until it makes the next request. */
+char *gf_conn_request(struct gf_conn *conn, const struct gf_pending *pending,
+                      const struct gf_buf *request);
+
 /* gf_conn_wait - the same for a WAIT for one replica. Its answer is not counted. */
 void gf_conn_wait(struct gf_conn *conn);
 

@@ -17,6 +17,7 @@
 
 #include "bench/load/conn.h"
 #include "bench/load/key.h"
+#include "bench/load/mix.h"
 #include "bench/load/schedule.h"
 #include "core/assert.h"
 #include "core/driver.h"
@@ -42,6 +43,7 @@ struct load {
     char *value;              /* options->size_max bytes, owned */
     struct gf_dice dice;
     struct gf_key_source keys;
+    struct gf_mix mix; /* empty without --commands */
     struct gf_schedule schedule;
     uint64_t start_ns;  /* monotonic; all other times count from here */
     uint64_t warm_ns;   /* the measured time begins */
@@ -123,7 +125,7 @@ static struct gf_value load_pick_value(struct load *load)
     return (struct gf_value){.data = load->value, .size = load->options->size_min + more};
 }
 
-static void load_make_one(struct load *load, struct gf_conn *conn, uint64_t due_ns)
+static void load_make_get_or_set(struct load *load, struct gf_conn *conn, uint64_t due_ns)
 {
     struct gf_pending pending = {
         .due_ns = due_ns,
@@ -136,9 +138,15 @@ static void load_make_one(struct load *load, struct gf_conn *conn, uint64_t due_
         gf_conn_get(conn, &pending);
     else
         gf_conn_set(conn, &pending, load_pick_value(load));
-    load->in_flight++;
-    if (pending.is_counted)
-        load->result->made++;
+}
+
+static void load_make_command(struct load *load, struct gf_conn *conn, uint64_t due_ns,
+                              const struct gf_buf *request)
+{
+    struct gf_pending pending = {.due_ns = due_ns, .is_counted = due_ns >= load->warm_ns};
+    char *copy = gf_conn_request(conn, &pending, request);
+
+    gf_mix_draw_keys(copy, request->size, &load->keys, &load->dice);
 }
 
 /* The next active connection that is open; NULL when none is. */
@@ -157,8 +165,15 @@ static struct gf_conn *load_pick_conn(struct load *load)
 /* Makes a burst of requests on one connection. */
 static void load_make_burst(struct load *load, struct gf_conn *conn, uint64_t due_ns)
 {
-    for (uint32_t i = 0; i < load->options->burst; i++)
-        load_make_one(load, conn, due_ns);
+    for (uint32_t i = 0; i < load->options->burst; i++) {
+        if (load->mix.count > 0)
+            load_make_command(load, conn, due_ns, &load->mix.requests[i % load->mix.count]);
+        else
+            load_make_get_or_set(load, conn, due_ns);
+    }
+    load->in_flight += load->options->burst;
+    if (due_ns >= load->warm_ns)
+        load->result->made += load->options->burst;
     if (load->options->waits) {
         gf_conn_wait(conn);
         load->in_flight++;
@@ -221,7 +236,8 @@ static void load_count_answer(struct load *load, const struct gf_pending *pendin
     if (pending->is_read)
         *(scan == GF_SCAN_NULL ? &result->misses : &result->hits) += 1;
     gf_histogram_add(&result->all, waited);
-    gf_histogram_add(pending->is_read ? &result->reads : &result->writes, waited);
+    if (load->mix.count == 0)
+        gf_histogram_add(pending->is_read ? &result->reads : &result->writes, waited);
 }
 
 /* Without a rate: who has all his answers asks again. */
@@ -412,6 +428,7 @@ static void load_deinit(struct load *load)
         load->driver->ops->destroy(load->driver);
     for (uint32_t i = 0; i < load->options->connections; i++)
         gf_conn_deinit(&load->conns[i]);
+    gf_mix_deinit(&load->mix);
     free(load->conns);
     free(load->dirty);
     free(load->value);
@@ -439,6 +456,8 @@ int gf_load_run(const struct gf_load_options *options, struct gf_load_result *re
     for (uint32_t i = 0; i < options->size_max; i++)
         load.value[i] = (char)('a' + gf_dice_next(&load.dice) % 26);
     gf_key_source_init(&load.keys, options->keys, options->zipf);
+    if (options->commands)
+        gf_mix_init(&load.mix, options->commands);
 
     load.start_ns = clock_ns();
     error = load_open(&load);

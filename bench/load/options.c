@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "bench/load/mix.h"
 #include "core/assert.h"
 
 enum option_kind { KIND_TEXT, KIND_NUMBER, KIND_RANGE, KIND_FLAG, KIND_SHORT, KIND_HELP };
@@ -21,7 +22,8 @@ struct option_row {
 
 /* clang-format off */
 enum { HOST, PORT, RATE, CONNECTIONS, ACTIVE, DURATION, WARMUP, DRAIN, KEYS, ZIPF, SIZE, WRITES,
-       BURST, POISSON, CLOSED, CACHE, WAIT, NO_FILL, SEED, JSON, SHORT, HELP, ROWS_COUNT };
+       BURST, COMMANDS, POISSON, CLOSED, CACHE, WAIT, NO_FILL, SEED, JSON, SHORT, HELP,
+       ROWS_COUNT };
 
 static const struct option_row rows[ROWS_COUNT] = {
     [HOST]        = {"host", KIND_TEXT, 0, 0, "numeric address (127.0.0.1)"},
@@ -37,6 +39,7 @@ static const struct option_row rows[ROWS_COUNT] = {
     [SIZE]        = {"size", KIND_RANGE, 0, 16 << 20, "bytes of a value: N, or N-M uniform (32)"},
     [WRITES]      = {"writes", KIND_NUMBER, 0, 100, "percent of SETs, the rest is GET (10)"},
     [BURST]       = {"burst", KIND_NUMBER, 1, 10000, "requests due at once on a connection (1)"},
+    [COMMANDS]    = {"commands", KIND_TEXT, 0, 0, "not GET and SET, but 'TTL key:__rand_int__;...'"},
     [POISSON]     = {"poisson", KIND_FLAG, 0, 0, "random gaps between them, not even ones"},
     [CLOSED]      = {"closed", KIND_FLAG, 0, 0, "no rate: who has his answers asks again at once"},
     [CACHE]       = {"cache", KIND_FLAG, 0, 0, "a missed GET is followed by a SET"},
@@ -183,7 +186,7 @@ static bool set_option(struct gf_load_options *options, int row, const char *tex
 
     switch (rows[row].kind) {
     case KIND_TEXT:
-        options->host = text;
+        *(row == HOST ? &options->host : &options->commands) = text;
         return true;
     case KIND_RANGE:
         return parse_size(options, text);
@@ -202,6 +205,23 @@ static bool set_option(struct gf_load_options *options, int row, const char *tex
         break;
     }
     return false;
+}
+
+/* A burst holds whole lists of commands, so that no connection gets a part of a transaction. */
+static bool check_commands(const struct gf_load_options *options)
+{
+    uint32_t count = gf_mix_count(options->commands);
+
+    if (count == 0) {
+        fprintf(stderr, "load: --commands: 1 to %d commands are wanted, none of them empty\n",
+                GF_MIX_COMMANDS_MAX);
+        return false;
+    }
+    if (options->burst % count != 0) {
+        fprintf(stderr, "load: --burst must be a multiple of the %u commands\n", count);
+        return false;
+    }
+    return true;
 }
 
 int gf_load_options_parse(struct gf_load_options *options, int argc, char **argv)
@@ -231,6 +251,8 @@ int gf_load_options_parse(struct gf_load_options *options, int argc, char **argv
         fprintf(stderr, "load: '%s' is not an option; see --help\n", argv[optind]);
         return 1;
     }
+    if (options->commands && !check_commands(options))
+        return 1;
     if (options->active == 0 || options->active > options->connections)
         options->active = options->connections;
     return 0;

@@ -19,6 +19,7 @@ struct gf_load_options {
     uint32_t size_max;
     double writes_percent; /* SETs of all requests; the rest are GETs */
     uint32_t burst;        /* requests due at once, on one connection: a pipeline */
+    const char *commands;  /* sent in turn in place of GET and SET (mix.h), or NULL */
     bool is_poisson;       /* arrivals */
     bool is_closed;        /* no rate: who has his answers asks again */
     bool is_cache;         /* a missed GET is followed by a SET of that key */

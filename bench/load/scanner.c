@@ -19,6 +19,15 @@ static enum gf_scan scanner_judge(struct gf_scanner *scanner)
         return GF_SCAN_ERROR;
     case '_':
         return GF_SCAN_NULL;
+    case '*':
+        size = strtoll(scanner->line + 1, NULL, 10);
+        if (size == -1)
+            return GF_SCAN_NULL;
+        if (size < 0 || size > INT32_MAX)
+            return GF_SCAN_BROKEN;
+        scanner->owed += (uint64_t)size;
+        scanner->is_array = true;
+        return GF_SCAN_DONE;
     case '$':
         size = strtoll(scanner->line + 1, NULL, 10);
         if (size == -1)
@@ -47,7 +56,8 @@ static int scanner_take_line(struct gf_scanner *scanner, const char **at, const 
     return newline != NULL;
 }
 
-enum gf_scan gf_scanner_next(struct gf_scanner *scanner, const char **at, const char *end)
+/* Looks for the end of the next value. The header of an array counts as a value. */
+static enum gf_scan scanner_next_value(struct gf_scanner *scanner, const char **at, const char *end)
 {
     while (*at < end) {
         enum gf_scan scan;
@@ -70,4 +80,21 @@ enum gf_scan gf_scanner_next(struct gf_scanner *scanner, const char **at, const 
             return scan;
     }
     return GF_SCAN_MORE;
+}
+
+enum gf_scan gf_scanner_next(struct gf_scanner *scanner, const char **at, const char *end)
+{
+    for (;;) {
+        enum gf_scan scan = scanner_next_value(scanner, at, end);
+
+        if (scan == GF_SCAN_MORE || scan == GF_SCAN_BROKEN || !scanner->is_array)
+            return scan;
+        scanner->has_error |= scan == GF_SCAN_ERROR;
+        if (scanner->owed == 0) {
+            scan = scanner->has_error ? GF_SCAN_ERROR : GF_SCAN_DONE;
+            scanner->is_array = scanner->has_error = false;
+            return scan;
+        }
+        scanner->owed--;
+    }
 }

@@ -1,9 +1,11 @@
 /* Replies, told apart as they arrive: how each ended, and nothing of what is in it.
  *
- * Knows what GET and SET can answer: +text, -text, :number, $bulk and the nulls of RESP2 and RESP3.
+ * Knows +text, -text, :number, $bulk, *array and the nulls of RESP2 and RESP3. An array that holds
+ * an error counts as an error.
  */
 #pragma once
 
+#include <stdbool.h>
 #include <stdint.h>
 
 enum gf_scan {
@@ -18,6 +20,9 @@ struct gf_scanner {
     char line[64];      /* the start of the current line, without its end */
     uint32_t line_size; /* bytes of the line so far; those beyond `line` are dropped */
     uint64_t skip;      /* bytes of a bulk still to come, its line end included */
+    uint64_t owed;      /* elements of open arrays that follow the current value */
+    bool is_array;      /* the current reply is one */
+    bool has_error;     /* among its elements so far */
 };
 
 /* gf_scanner_next - look for the end of the next reply.

@@ -6,12 +6,14 @@
 
 #include "bench/load/histogram.h"
 #include "bench/load/key.h"
+#include "bench/load/mix.h"
 #include "bench/load/scanner.h"
 #include "bench/load/schedule.h"
 
 TestSuite(histogram, .timeout = 10);
 TestSuite(key, .timeout = 10);
 TestSuite(schedule, .timeout = 10);
+TestSuite(mix, .timeout = 10);
 TestSuite(scanner, .timeout = 10);
 
 static struct gf_histogram histogram;
@@ -111,9 +113,12 @@ Test(schedule, keeps_the_rate)
 /* Replies are told apart wherever the network cuts them. */
 Test(scanner, finds_replies_in_any_pieces)
 {
-    static const char bytes[] = "+OK\r\n$5\r\nab\r\nc\r\n$-1\r\n-ERR no\r\n$0\r\n\r\n:12\r\n_\r\n";
+    static const char bytes[] = "+OK\r\n$5\r\nab\r\nc\r\n$-1\r\n-ERR no\r\n$0\r\n\r\n:12\r\n_\r\n"
+                                "*2\r\n-ERR no\r\n:1\r\n*0\r\n*-1\r\n"
+                                "*3\r\n$-1\r\n*2\r\n:1\r\n*0\r\n$1\r\n*\r\n$-1\r\n";
     static const enum gf_scan wanted[] = {GF_SCAN_DONE, GF_SCAN_DONE, GF_SCAN_NULL, GF_SCAN_ERROR,
-                                          GF_SCAN_DONE, GF_SCAN_DONE, GF_SCAN_NULL};
+                                          GF_SCAN_DONE, GF_SCAN_DONE, GF_SCAN_NULL, GF_SCAN_ERROR,
+                                          GF_SCAN_DONE, GF_SCAN_NULL, GF_SCAN_DONE, GF_SCAN_NULL};
 
     for (size_t piece = 1; piece < sizeof bytes; piece++) {
         struct gf_scanner scanner = {0};
@@ -134,10 +139,10 @@ Test(scanner, finds_replies_in_any_pieces)
     }
 }
 
-/* What no GET or SET can answer is not counted as an answer. */
+/* What is no reply is not counted as an answer. */
 Test(scanner, refuses_what_is_no_reply)
 {
-    static const char *const broken[] = {"hello\r\n", "*1\r\n", "$-5\r\n", "$99999999999999\r\n"};
+    static const char *const broken[] = {"hello\r\n", "*-5\r\n", "$-5\r\n", "$99999999999999\r\n"};
 
     for (size_t i = 0; i < sizeof broken / sizeof broken[0]; i++) {
         struct gf_scanner scanner = {0};
@@ -145,4 +150,31 @@ Test(scanner, refuses_what_is_no_reply)
 
         cr_expect(gf_scanner_next(&scanner, &at, at + strlen(at)) == GF_SCAN_BROKEN);
     }
+}
+
+/* Each command becomes one request, and each placeholder gets the digits of a key. */
+Test(mix, encodes_commands_and_draws_keys)
+{
+    static const char wanted[] = "*3\r\n$4\r\nMGET\r\n$14\r\na:000000000000\r\n"
+                                 "$12\r\n000000000000\r\n";
+    struct gf_dice dice = {.state = 1};
+    struct gf_key_source keys;
+    struct gf_mix mix;
+    struct gf_buf *request = &mix.requests[1];
+
+    gf_key_source_init(&keys, 1, 0);
+    gf_mix_init(&mix, "PING ; MGET  a:__rand_int__ __rand_int__");
+    cr_assert(eq(u32, mix.count, 2));
+    gf_mix_draw_keys(request->data, request->size, &keys, &dice);
+    cr_assert(eq(sz, request->size, sizeof wanted - 1));
+    cr_expect(memcmp(request->data, wanted, request->size) == 0);
+    gf_mix_deinit(&mix);
+}
+
+/* A server does not answer an empty command, so the run would wait for ever. */
+Test(mix, refuses_empty_commands)
+{
+    cr_expect(eq(u32, gf_mix_count(""), 0));
+    cr_expect(eq(u32, gf_mix_count("PING; ;PING"), 0));
+    cr_expect(eq(u32, gf_mix_count("PING;"), 0));
 }
