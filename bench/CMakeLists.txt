@@ -40,6 +40,7 @@ endfunction()
 gf_server_bench(bench_compare      120 compare --load $<TARGET_FILE:load>)
 gf_server_bench(bench_compare_load 120 compare --load $<TARGET_FILE:load> --client load
                 --beside mset_hot)
+gf_server_bench(bench_everyday     120 compare --load $<TARGET_FILE:load> --everyday)
 gf_server_bench(bench_beside       120 beside --load $<TARGET_FILE:load>)
 gf_server_bench(bench_cluster      240 cluster --load $<TARGET_FILE:load>)
 gf_server_bench(bench_big_key      120 big_key)

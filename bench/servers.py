@@ -15,7 +15,7 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any, BinaryIO
 
-from workloads import VALUE_SIZE, Command
+from workloads import VALUE_SIZE, Command, Test
 
 ROOT = Path(__file__).resolve().parent.parent
 BATCH = 200  # commands sent ahead of their answers when data is made
@@ -140,6 +140,17 @@ class Server:
                     if isinstance(reply, Failure):
                         raise Failure(f"{self.name} refused {words[0]!r}: {reply}{self._end()}")
 
+    def verify(self, test: Test, keys: str, count: int) -> None:
+        """The figures of `count` requests mean something only if the server did the work."""
+        asked = test.check and test.check(keys, count)
+        if not asked:
+            return
+        words, wanted = asked
+        found = self.ask(*words)
+        if found != wanted if wanted is not None else int(found) < 2:
+            raise Failure(f"{self.name} answers {' '.join(words)} with {found} after {test.name}: "
+                          f"{wanted or 'more'} should be there")
+
     def settle(self) -> None:
         """What is freed in the background has been freed: it has nothing more to do."""
         deadline = time.monotonic() + SETTLE_LIMIT_S
@@ -153,18 +164,28 @@ class Server:
         """CPU time of all threads so far, the kernel's workers for this process included."""
         return time.clock_gettime_ns(~self.process.pid << 3 | 2)  # as clock_getcpuclockid()
 
+    def children_cpu_ns(self) -> int:
+        """CPU time of the child processes that have ended: redis rewrites its log in one."""
+        fields = Path(f"/proc/{self.process.pid}/stat").read_text().rpartition(")")[2].split()
+        ticks = int(fields[13]) + int(fields[14])  # cutime and cstime
+        return ticks * 1_000_000_000 // os.sysconf("SC_CLK_TCK")
+
     def rss(self) -> int:
         rollup = Path(f"/proc/{self.process.pid}/smaps_rollup").read_text()
         return int(extract(r"^Rss:\s+(\d+) kB", rollup)) * 1024
 
-    def pause(self) -> None:
-        """Stopped, once its log is not being written anew: redis has a process of its own for that,
-        which would go on beside the next server's turn."""
+    def finish_rewrite(self) -> None:
+        """Waits until the log is not being written anew."""
         deadline = time.monotonic() + REWRITE_LIMIT_S
         while "_in_progress:1" in self.ask("INFO", "persistence"):
             if time.monotonic() > deadline:
                 raise Failure(f"{self.name} has written its log anew for {REWRITE_LIMIT_S} s")
             time.sleep(0.05)
+
+    def pause(self) -> None:
+        """Stopped, once its log is not being written anew: redis has a process of its own for that,
+        which would go on beside the next server's turn."""
+        self.finish_rewrite()
         self.process.send_signal(signal.SIGSTOP)
 
     def resume(self) -> None:
