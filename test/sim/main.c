@@ -120,9 +120,30 @@ static bool is_serving(void *context)
     return sim_node_is_serving(context);
 }
 
+struct answering {
+    const struct sim_workload *workload;
+    uint64_t owed;
+};
+
+static bool has_answered(void *context)
+{
+    const struct answering *answering = context;
+
+    return sim_workload_owed(answering->workload) < answering->owed;
+}
+
 static bool is_over(void *context)
 {
-    return sim_workload_is_over(context);
+    return sim_workload_owed(context) == 0;
+}
+
+/* The limit is for each answer, because some clients send long pipelines byte by byte. */
+static void steps_until_answered(struct sim_node *node, const struct sim_workload *workload)
+{
+    struct answering answering = {.workload = workload};
+
+    while ((answering.owed = sim_workload_owed(workload)) > 0)
+        steps_until(node, "answering", has_answered, &answering);
 }
 
 /* Nobody is connected and nothing is under way. */
@@ -158,7 +179,7 @@ static void run_to_end(struct sim_world *world, struct sim_node *node,
                        struct sim_workload *workload, uint64_t *ret_digest)
 {
     sim_workload_end(workload);
-    steps_until(node, "answering", is_over, workload);
+    steps_until_answered(node, workload);
     steps_until(node, "settling", is_settled, workload);
     if (world->kind.evicts)
         steps_until(node, "evicting", keeps_limit, node);

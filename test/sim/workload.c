@@ -488,13 +488,13 @@ void sim_workload_end(struct sim_workload *workload)
         sim_cancel(workload->world, &workload->players[i].think_event);
 }
 
-bool sim_workload_is_over(const struct sim_workload *workload)
+uint64_t sim_workload_owed(const struct sim_workload *workload)
 {
-    for (uint32_t i = 0; i < workload->players_count; i++) {
-        if (workload->players[i].client.requests_count > 0)
-            return false;
-    }
-    return true;
+    uint64_t owed = 0;
+
+    for (uint32_t i = 0; i < workload->players_count; i++)
+        owed += workload->players[i].client.requests_count;
+    return owed;
 }
 
 /* Byte by byte, what a monitor is shown takes longer than a run may: it reads on, without hurry. */

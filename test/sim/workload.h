@@ -73,7 +73,8 @@ void sim_workload_init(struct sim_workload *workload, struct sim_node *node);
 
 /* sim_workload_end - no new commands; what is outstanding gets its answers. */
 void sim_workload_end(struct sim_workload *workload);
-bool sim_workload_is_over(const struct sim_workload *workload);
+/* sim_workload_owed - requests that have no answer yet. */
+uint64_t sim_workload_owed(const struct sim_workload *workload);
 
 /* sim_workload_is_settled - over for so long that whatever was under way has come. */
 bool sim_workload_is_settled(struct sim_workload *workload);
