@@ -9,7 +9,7 @@ target_sources(gf_core PRIVATE
   driver_uring_file.c beacon.c here.c mesh.c ring.c thread.c timer.c visit.c
 )
 # These use thread-local variables, and their callers may change threads (visit.h).
-set_source_files_properties(alloc.c here.c log.c PROPERTIES COMPILE_OPTIONS -fno-lto)
+set_source_files_properties(alloc.c here.c log.c reserve.c PROPERTIES COMPILE_OPTIONS -fno-lto)
 find_library(URING_LIBRARY uring REQUIRED)
 target_link_libraries(gf_core PRIVATE ${URING_LIBRARY})
 find_package(Threads REQUIRED)

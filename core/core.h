@@ -40,6 +40,7 @@ enum gf_phase {
 struct gf_core {
     uint16_t id;              /* 0 .. count - 1 */
     uint16_t count;           /* cores of this node */
+    bool has_visited;         /* ever: its thread may have allocated for other cores */
     bool stopping;            /* gf_core_stop was called */
     struct gf_core **peers;   /* all cores of the node, by id; borrowed, never changes */
     struct gf_driver *driver; /* owned */

@@ -173,6 +173,7 @@ bool gf_visit_begin(struct gf_core *core, struct gf_core *peer)
         pthread_mutex_unlock(&visits->lock);
         return false;
     }
+    core->has_visited = true;
     peer->visits_count++;
     visits->visitor = core;
     peer->driver->ops = &visits->noting;

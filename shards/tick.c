@@ -7,6 +7,7 @@
 #include "shards/clients/slow_event.h"
 #include "shards/memory/background.h"
 #include "shards/memory/footprint.h"
+#include "shards/memory/reclaim.h"
 #include "shards/requests/request.h"
 #include "shards/server.h"
 #include "shards/shutdown.h"
@@ -45,6 +46,7 @@ static void log_status(struct gf_worker *worker)
 static void (*const jobs[])(struct gf_worker *worker) = {
     tell_locks_time,
     trim_requests,
+    gf_reclaim_visited,
     gf_maxmemory_tick,
     gf_headroom_tick,
     gf_tracking_tick,

@@ -5,9 +5,11 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-#define RETIRED_BUDGET 16 /* elements */
-#define FLUSHED_BUDGET 64 /* buckets or objects */
-#define SPARSE_BUDGET 2   /* pages */
+#define RETIRED_BUDGET 16         /* elements */
+#define FLUSHED_BUDGET 64         /* buckets or objects */
+#define SPARSE_BUDGET 2           /* pages */
+#define SHRUNK_SIZE_MIN (4 << 20) /* bytes by which other cores' data must shrink ... */
+#define SHRUNK_PART 64            /* ... and this part of it, to be worth a look at all pages */
 
 static bool anything_flushed(const struct gf_server *server)
 {
@@ -53,4 +55,25 @@ bool gf_reclaim_pages(struct gf_worker *worker)
 {
     return gf_extent_settle() || gf_heap_work_slice(worker->heap, SPARSE_BUDGET) ||
            gf_pages_trim(worker->server->pages);
+}
+
+/* The allocator reuses such blocks by itself, but only as long as this thread goes on
+ * allocating. */
+void gf_reclaim_visited(struct gf_worker *worker)
+{
+    int64_t *peak = &worker->maxmemory.visited_peak;
+    int64_t size = 0;
+
+    if (!worker->core->has_visited)
+        return;
+    for (uint16_t id = 0; id < worker->core->count; id++) {
+        if (id != worker->core->id)
+            size += atomic_load_explicit(&worker->core->peers[id]->memory.bytes[GF_MEMORY_DATA],
+                                         memory_order_relaxed);
+    }
+    if (*peak - size > SHRUNK_SIZE_MIN + *peak / SHRUNK_PART)
+        gf_memory_purge();
+    else if (size < *peak)
+        return;
+    *peak = size;
 }

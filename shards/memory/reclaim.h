@@ -16,6 +16,10 @@ bool gf_reclaim_is_pending(const struct gf_server *server);
 /* gf_reclaim_garbage - free some of this core's. false: there is none that it may touch now. */
 bool gf_reclaim_garbage(struct gf_worker *worker);
 
+/* gf_reclaim_visited - at each tick: takes back the blocks that this thread has allocated in visits
+ * (core/visit.h), and that their owners have freed. It does not run in slices. */
+void gf_reclaim_visited(struct gf_worker *worker);
+
 /* gf_reclaim_pages - give free pages and extents back to the system, or empty a sparse page;
  * objects may move. false: there is nothing worth it. */
 bool gf_reclaim_pages(struct gf_worker *worker);

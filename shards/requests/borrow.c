@@ -1,6 +1,8 @@
 /* Takes sleeping cores for one command, and gives them back. See borrow.h. */
 #include "shards/requests/borrow.h"
 
+#include <string.h>
+
 #include "core/core.h"
 #include "modules/registry.h"
 #include "shards/clients/conn.h"
@@ -35,19 +37,31 @@ static bool may_borrow(const struct gf_conn *conn, const struct gf_plan *plan)
         return false;
     if (conn->requests_count > 0 || conn->session.no_touch || worker->durable.sync)
         return false;
+    if (worker->notify.sink.wanted !=
+        0) /* it would overtake the owner's events on their way here */
+        return false;
     return !(flags & GF_WRITE) || !worker->record.on || gf_epochs_are_on(worker);
+}
+
+/* One of the two may be starting or stopping, or have yet to hear of a CONFIG SET. The owner's log
+ * states the owner's options. */
+static bool logs_alike(const struct gf_worker *a, const struct gf_worker *b)
+{
+    return a->record.on == b->record.on && memcmp(&a->limits, &b->limits, sizeof(a->limits)) == 0;
 }
 
 static bool cores_take(struct gf_worker *worker, const struct gf_plan *plan, struct taken *taken)
 {
     for (uint16_t id = 0; id < worker->core->count; id++) {
-        if (!plan->cores[id] || id == worker->core->id)
+        struct gf_worker *owner = &worker->server->workers[id];
+
+        if (!plan->cores[id] || owner == worker)
             continue;
         if (!gf_core_take(worker->core, worker->core->peers[id]))
             return false;
-        taken->workers[taken->count] = &worker->server->workers[id];
-        if (taken->workers[taken->count++]->record.on != worker->record.on)
-            return false; /* one of the two starts, or stops */
+        taken->workers[taken->count++] = owner;
+        if ((plan->command->flags & GF_WRITE) && !logs_alike(worker, owner))
+            return false;
     }
     return true;
 }
@@ -66,26 +80,52 @@ static bool keys_are_free(const struct gf_worker *worker, struct gf_plan *plan)
     return true;
 }
 
-/* Lends the command's partitions of one core to `borrower`, or with NULL takes them back. */
-static void loan_set(struct gf_worker *owner, const struct gf_plan *plan,
-                     const struct gf_worker *borrower)
+/* The command's partitions on one core, one for each key. Returns how many. */
+static uint32_t partitions_of(const struct gf_worker *owner, const struct gf_plan *plan,
+                              uint16_t ret_partitions[KEYS_MAX])
 {
-    uint16_t partitions[KEYS_MAX];
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < plan->keys_count; i++) {
-        partitions[count] = plan->partitions[i];
+        ret_partitions[count] = plan->partitions[i];
         count += owner->server->router.owners[plan->partitions[i]] == owner->core->id;
     }
+    return count;
+}
+
+static void loan_begin(struct gf_worker *worker, struct gf_worker *owner,
+                       const struct gf_plan *plan)
+{
+    uint16_t partitions[KEYS_MAX];
+    uint32_t count = partitions_of(owner, plan, partitions);
+
     gf_core_enter(owner->core);
-    if (borrower) {
-        gf_loan_begin(owner, partitions, count, borrower->core->id);
-        return;
-    }
+    gf_loan_begin(owner, partitions, count, worker->core->id);
+    gf_core_enter(worker->core);
+}
+
+/* A core's log is sized by the data in its account. So each owner books its keys' share of `grown`,
+ * the bytes by which the command has changed the data. */
+static void loan_end(struct gf_worker *worker, struct gf_worker *owner, const struct gf_plan *plan,
+                     int64_t grown)
+{
+    uint16_t partitions[KEYS_MAX];
+    uint32_t count = partitions_of(owner, plan, partitions);
+    int64_t share = grown * count / plan->keys_count;
+
+    gf_memory_add(GF_MEMORY_DATA, -share);
+    gf_core_enter(owner->core);
+    gf_memory_add(GF_MEMORY_DATA, share);
     gf_loan_end(owner, partitions, count);
     if (owner->record.on && (plan->command->flags & GF_WRITE))
         gf_durable_watch(owner);
     gf_waiters_after(owner);
+    gf_core_enter(worker->core);
+}
+
+static int64_t data_size(const struct gf_worker *worker)
+{
+    return atomic_load_explicit(&worker->core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed);
 }
 
 static void run_borrowed(struct gf_conn *conn, const struct gf_ahead *ahead,
@@ -111,21 +151,21 @@ static bool run_taken(struct gf_conn *conn, const struct gf_ahead *ahead,
 {
     struct gf_worker *worker = conn->worker;
     struct gf_ahead located = *ahead;
+    int64_t grown = -data_size(worker);
     bool is_short;
 
     located.partition = plan->first_partition;
     located.key_hash = plan->first_hash;
     located.located = true;
     for (uint32_t i = 0; i < taken->count; i++)
-        loan_set(taken->workers[i], plan, worker);
-    gf_core_enter(worker->core);
+        loan_begin(worker, taken->workers[i], plan);
     is_short = !(plan->command->flags & GF_SLICED) ||
                !gf_slice_plan_is_worth(worker, plan, conn->session.db);
     if (is_short)
         run_borrowed(conn, &located, words, taken);
+    grown += data_size(worker);
     for (uint32_t i = 0; i < taken->count; i++)
-        loan_set(taken->workers[i], plan, NULL);
-    gf_core_enter(worker->core);
+        loan_end(worker, taken->workers[i], plan, grown);
     return is_short;
 }
 
@@ -178,8 +218,10 @@ enum gf_borrow_result gf_borrow_run(struct gf_conn *conn, const struct gf_ahead 
     struct taken taken;
     bool has_cores;
 
-    if (!may_borrow(conn, plan))
+    if (!may_borrow(conn, plan)) {
+        conn->borrow_since_ns = 0;
         return GF_BORROW_NEVER;
+    }
     taken.count = 0;
     has_cores = cores_take(worker, plan, &taken);
     if (has_cores)

@@ -53,7 +53,7 @@ static bool balance_moves(struct gf_conn *conn)
     const struct gf_worker *worker = conn->worker;
     uint16_t core;
 
-    if (conn->round == worker->balance.round || conn->session.commands < GF_HANDOVER_AFTER)
+    if (conn->round == worker->balance.round || conn->session.commands < GF_HANDOVER_WORTH)
         return false;
     core = gf_balance_core_of(conn);
     if (core == worker->core->id) {

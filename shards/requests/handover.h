@@ -18,6 +18,7 @@
 #include "shards/map/outbox.h"
 
 #define GF_HANDOVER_AFTER 64 /* commands in a row for one other core: no accident */
+#define GF_HANDOVER_WORTH 16 /* commands: a connection that has sent so many is worth a move */
 
 struct gf_handover {
     struct gf_outgoing outgoing; /* first */

@@ -20,7 +20,7 @@ import unittest
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from support import resp                                     # noqa: E402
-from support.fixture import run, start_server                # noqa: E402
+from support.fixture import eventually, run, start_server    # noqa: E402
 
 LIMIT_MB = 200                # the largest value is a hundredth of it
 LIMIT = LIMIT_MB << 20
@@ -246,6 +246,18 @@ class MaxMemory(unittest.TestCase):
             info = client.call("INFO", "cores").value.decode()
         keys = [int(count) for count in re.findall(r"keys=(\d+)", info)]
         self.assertGreater(min(keys), max(keys) // 2, keys)
+
+    def test_a_flush_returns_what_one_thread_has_allocated_for_all_cores(self):
+        server = self.start("noeviction", "0")
+        empty = server.rss_bytes()
+        with server.client() as client:
+            for field in range(0, 200, 10):
+                pairs = [word for n in range(field, field + 10) for word in (n, "v" * 200)]
+                for key in range(0, 2000, 10):
+                    client.pipeline([("HSET", n, *pairs) for n in range(key, key + 10)])
+            full = server.rss_bytes()
+            client.call("FLUSHALL", "ASYNC")
+        self.assertTrue(eventually(lambda: server.rss_bytes() < empty + (full - empty) / 3, 20))
 
     def test_the_limit_can_be_lowered(self):
         server = self.start("allkeys-lru", f"{2 * LIMIT_MB}mb")

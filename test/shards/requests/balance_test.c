@@ -89,7 +89,7 @@ Test(balance, moves_a_connection_once_it_has_sent_enough)
         gf_tick_stop(node_enter(&node, core));
     node_client_open(&client, &node, 1);
     client.conn->session.id = 7;
-    cr_assert_eq(core_after_commands(&client, GF_HANDOVER_AFTER - 1), 1);
+    cr_assert_eq(core_after_commands(&client, GF_HANDOVER_WORTH - 1), 1);
     cr_assert_eq(core_after_commands(&client, 1), 0);
     atomic_store(&node_worker(&node, 0)->balance.order, 2 * 2 + 1);
     gf_balance_follow(node_enter(&node, 0));

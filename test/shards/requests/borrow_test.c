@@ -2,6 +2,7 @@
 #include "shards/requests/borrow.h"
 
 #include <criterion/criterion.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "core/visit.h"
@@ -96,4 +97,43 @@ Test(borrow, takes_locks_if_the_other_core_stays_awake)
     }
     node_client_expect(&client, "+OK\r\n");
     cr_assert_eq(node_worker(&node, 0)->counters.lock_rounds, 1);
+}
+
+static int64_t data_of(uint16_t core)
+{
+    return atomic_load(&node.server.cores[core].memory.bytes[GF_MEMORY_DATA]);
+}
+
+/* A core that seemed empty would rewrite its log without end, and keep no room for that. */
+Test(borrow, books_the_data_of_the_other_core_there)
+{
+    char format[3000];
+    int64_t before = data_of(1);
+
+    snprintf(format, sizeof(format), "MSET %%s x%01400d %%s x%01400d\r\n", 0, 0);
+    run_beside_sleeper(format, "+OK\r\n");
+    cr_assert_gt(data_of(1) - before, 1000);
+}
+
+/* Its record would be replayed under other options than it has obeyed. */
+Test(borrow, does_not_write_while_the_cores_have_different_limits)
+{
+    node_worker(&node, 1)->limits.set_max_listpack_entries++;
+    run_beside_sleeper("MSET %s a %s b\r\n", "");
+    node_worker(&node, 1)->limits.set_max_listpack_entries--;
+    run_beside_sleeper("", "+OK\r\n");
+}
+
+/* The owner's event of an earlier change may still be in the ring. */
+Test(borrow, leaves_keyspace_events_to_the_owner)
+{
+    struct node_client listener;
+
+    node_client_open(&listener, &node, 0);
+    node_client_send(&listener, "CONFIG SET notify-keyspace-events KA\r\nPSUBSCRIBE *\r\n");
+    node_client_expect(&listener, "+OK\r\n*3\r\n$10\r\npsubscribe\r\n$1\r\n*\r\n:1\r\n");
+    run_beside_sleeper("MSET %s a %s b\r\n", "");
+    node_client_expect(&client, "+OK\r\n");
+    cr_assert_eq(node_worker(&node, 0)->counters.lock_rounds, 1);
+    node_client_close(&listener);
 }
