@@ -1,6 +1,8 @@
 /* Adds slow commands to the slow log and the latency monitor, without passwords. */
 #include "shards/clients/slow_event.h"
 
+#include <stdio.h>
+
 #include "core/assert.h"
 #include "core/core.h"
 #include "modules/module.h"
@@ -77,14 +79,12 @@ struct gf_slowlog_entry *gf_slow_event_draft(const struct gf_conn *conn,
 static void slowlog_keep(struct gf_conn *conn, struct gf_slowlog_entry *entry, uint64_t duration_ns)
 {
     struct gf_worker *worker = conn->worker;
-    struct gf_driver *driver = worker->core->driver;
-    struct gf_address local;
 
     entry->id = atomic_fetch_add_explicit(&worker->server->next_slow, 1, memory_order_relaxed);
     entry->time_s = worker->core->wall_us / US_PER_S;
     entry->duration_us = duration_ns / NS_PER_US;
     if (gf_conn_is_open(conn) || conn->state == GF_CONN_DRAINING)
-        driver->ops->addresses(driver, conn->handle, &local, &entry->peer);
+        snprintf(entry->peer.text, sizeof(entry->peer.text), "%s", gf_conn_peer(conn));
     gf_slowlog_add(&worker->slowlog, entry, worker->settings.slowlog_max_len);
 }
 

@@ -198,6 +198,13 @@ class Commands(InfoCase):
             self.client.pipeline([("SLOWLOG", "RESET"), ("MULTI",), ("INCR", key), ("EXEC",)])
             self.assertEqual(self.slowlog(), ["SLOWLOG RESET", "MULTI", f"INCR {key}"])
 
+    def test_entries_name_their_client(self):
+        self.log_slower_than(0)
+        self.client.call("EVAL", "return redis.call('GET', KEYS[1])", 1, "k")
+        script, call = plain(self.client.call("SLOWLOG", "GET", 2))
+        self.assertEqual((call[3], call[4]), ([b"GET", b"k"], b"lua"))
+        self.assertIn(b" addr=" + script[4] + b" ", self.client.call("CLIENT", "INFO").value)
+
     def test_publish_is_timed(self):
         self.connect().call("SUBSCRIBE", "c")
         self.log_slower_than(-1)
