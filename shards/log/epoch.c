@@ -3,6 +3,7 @@
 
 #include "core/assert.h"
 #include "core/core.h"
+#include "core/log.h"
 #include "shards/log/record.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -28,20 +29,20 @@ void gf_epochs_learn(struct gf_server *server, uint64_t safe, uint64_t seen)
         raise_to(&server->epochs.known, safe);
 }
 
-/* One log is kept up to some place, and nothing can be torn. Older programs know no epochs: for
- * them, locks are held until the disks have it (joint_commit.h). */
-static bool are_needed(const struct gf_server *server)
-{
-    return server->settings.durability == GF_DURABILITY_ASYNC && server->cores_count > 1 &&
-           server->settings.log_compression;
-}
-
 void gf_epochs_start(struct gf_server *server)
 {
     struct gf_epochs *epochs = &server->epochs;
 
-    if (!are_needed(server))
+    /* One log is kept up to some place, and nothing can be torn. */
+    if (server->settings.durability != GF_DURABILITY_ASYNC || server->cores_count == 1)
         return;
+    /* Older programs know no epochs: locks are held until the disks have it (joint_commit.h). */
+    if (!server->settings.log_compression) {
+        gf_log_line(GF_LOG_WARNING,
+                    "log-compression no writes an older log format: a write to keys of several "
+                    "cores waits for the disk, also with durability async");
+        return;
+    }
     atomic_store(&epochs->current, atomic_load(&epochs->seen) + 1);
 }
 

@@ -574,6 +574,11 @@ class WrongUse(unittest.TestCase):
                     path.write_text(f"gofish-data {version}\n{rest}")
                     self.refused(pattern, directory)
 
+    def test_price_of_an_older_format_is_told(self):
+        for compression, cores, is_told in (("no", 2, True), ("no", 1, False), ("yes", 2, False)):
+            with self.start("--log-compression", compression, cores=cores) as server:
+                self.assertEqual("several cores waits for the disk" in server.stderr(), is_told)
+
     def test_fewer_databases(self):
         """What was in the others may be gone; it is in the log until that is written anew."""
         with self.start() as server:
