@@ -2,6 +2,7 @@
 #include "support/exec_steps.h"
 
 #include "core/list.h"
+#include "modules/store.h"
 
 #include <stdio.h>
 
@@ -61,7 +62,7 @@ static void expect_all(uint32_t wanted, const struct told_step *steps, size_t co
     expect_all((wanted), (const struct told_step[]){__VA_ARGS__},                                  \
                GF_COUNT(((const struct told_step[]){__VA_ARGS__})))
 
-#define EVERYTHING UINT32_MAX
+#define EVERYTHING (UINT32_MAX & ~GF_EVENTS_STORE) /* that bit is no class of events */
 #define CHANGES (EVERYTHING & ~(uint32_t)(GF_EVENT_NEW | GF_EVENT_KEY_MISS))
 
 Test(exec, strings_tell_their_changes)
