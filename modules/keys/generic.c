@@ -5,6 +5,7 @@
  * first time took it away.
  */
 #include "core/assert.h"
+#include "modules/key_batch.h"
 #include "modules/key_counts.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/module.h"
@@ -13,17 +14,20 @@
 /* DEL and UNLINK are one: big structures are freed in slices either way. */
 static void del(struct gf_exec *x)
 {
+    struct gf_key_batch batch;
     int64_t removed = 0;
 
-    while (gf_args_left(x->args) > 0) {
-        struct gf_place place = gf_place_next(x);
-        struct gf_object *object = gf_place_peek(x, &place);
+    while (gf_key_batch_next(x, false, &batch)) {
+        for (uint32_t i = 0; i < batch.count; i++) {
+            const struct gf_place *place = &batch.places[i];
+            struct gf_object *object = gf_place_peek(x, place);
 
-        if (object == NULL)
-            continue;
-        gf_keyspace_remove(place.keyspace, place.hash, object);
-        gf_exec_changed(x, x->db, place.key, GF_EVENT_GENERIC, "del");
-        removed++;
+            if (object == NULL)
+                continue;
+            gf_keyspace_remove(place->keyspace, place->hash, object);
+            gf_exec_changed(x, x->db, place->key, GF_EVENT_GENERIC, "del");
+            removed++;
+        }
     }
     gf_exec_count_changes(x, (uint64_t)removed);
     gf_reply_int(x->reply, removed);
@@ -31,24 +35,24 @@ static void del(struct gf_exec *x)
 
 static void exists(struct gf_exec *x)
 {
+    struct gf_key_batch batch;
     int64_t found = 0;
 
-    while (gf_args_left(x->args) > 0) {
-        struct gf_place place = gf_place_next(x);
-
-        found += gf_place_peek(x, &place) != NULL;
+    while (gf_key_batch_next(x, false, &batch)) {
+        for (uint32_t i = 0; i < batch.count; i++)
+            found += gf_place_peek(x, &batch.places[i]) != NULL;
     }
     gf_reply_int(x->reply, found);
 }
 
 static void touch(struct gf_exec *x)
 {
+    struct gf_key_batch batch;
     int64_t found = 0;
 
-    while (gf_args_left(x->args) > 0) {
-        struct gf_place place = gf_place_next(x);
-
-        found += gf_place_find(x, &place) != NULL;
+    while (gf_key_batch_next(x, false, &batch)) {
+        for (uint32_t i = 0; i < batch.count; i++)
+            found += gf_place_find(x, &batch.places[i]) != NULL;
     }
     gf_reply_int(x->reply, found);
 }

@@ -1,46 +1,14 @@
-/* Several strings at once: MGET, MSET, MSETNX.
- *
- * Keys are worked on in batches: first every bucket of a batch is fetched ahead, then every object,
- * then the work is done, so that the cache misses of a batch overlap.
- */
+/* Several strings at once: MGET, MSET, MSETNX. */
+#include "modules/key_batch.h"
 #include "modules/key_counts.h"
-#include "modules/place.h"
 #include "modules/strings/strings.h"
-
-#define BATCH_SIZE 16 /* about as many misses as a core has in flight, with room */
-
-/* The next keys of the command line, with their values where it has values. */
-struct batch {
-    struct gf_place places[BATCH_SIZE];
-    struct gf_bytes values[BATCH_SIZE];
-    uint32_t count;
-};
-
-/* batch_next - false when there are no more keys. */
-static bool batch_next(struct gf_exec *x, bool with_values, struct batch *ret_batch)
-{
-    struct gf_place *places = ret_batch->places;
-    uint32_t count = 0;
-
-    while (count < BATCH_SIZE && gf_args_left(x->args) > 0) {
-        places[count] = gf_place_next(x);
-        if (with_values)
-            ret_batch->values[count] = gf_args_next(x->args);
-        gf_keyspace_prefetch_bucket(places[count].keyspace, places[count].hash);
-        count++;
-    }
-    for (uint32_t i = 0; i < count; i++)
-        gf_keyspace_prefetch_object(places[i].keyspace, places[i].hash);
-    ret_batch->count = count;
-    return count > 0;
-}
 
 static void mget(struct gf_exec *x)
 {
-    struct batch batch;
+    struct gf_key_batch batch;
 
     gf_reply_array(x->reply, gf_args_left(x->args));
-    while (batch_next(x, false, &batch)) {
+    while (gf_key_batch_next(x, false, &batch)) {
         for (uint32_t i = 0; i < batch.count; i++) {
             struct gf_object *object = gf_place_find(x, &batch.places[i]);
 
@@ -65,9 +33,9 @@ static bool pairs_complete(struct gf_exec *x, const char *name)
  * the error is answered then, and the pairs before it are stored. */
 static bool pairs_store(struct gf_exec *x)
 {
-    struct batch batch;
+    struct gf_key_batch batch;
 
-    while (batch_next(x, true, &batch)) {
+    while (gf_key_batch_next(x, true, &batch)) {
         for (uint32_t i = 0; i < batch.count; i++) {
             const struct gf_place *place = &batch.places[i];
             int64_t number;
@@ -90,9 +58,9 @@ static bool pairs_any_exists(struct gf_exec *x)
 {
     uint32_t first = x->args->index;
     bool found = false;
-    struct batch batch;
+    struct gf_key_batch batch;
 
-    while (!found && batch_next(x, true, &batch)) {
+    while (!found && gf_key_batch_next(x, true, &batch)) {
         for (uint32_t i = 0; i < batch.count; i++)
             found = found || gf_place_find(x, &batch.places[i]) != NULL;
     }
