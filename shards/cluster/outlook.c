@@ -154,7 +154,8 @@ void gf_outlook_renew(struct gf_worker *worker, struct gf_view *view,
     view->version = version_of(worker, view);
     view->may_lack_scripts |= report->clock_ms != 0 && !logs_scripts(view);
     view->readable = !(status.flags & (GF_NODE_LOADING | GF_NODE_BROKEN));
-    view->throttled = view->role == GF_ROLE_LEADER && gf_policy_throttles(view);
+    view->throttled =
+        view->role == GF_ROLE_LEADER && gf_policy_throttles(view, report->standing.heirs);
     view->lacks_disks = view->role == GF_ROLE_LEADER && gf_policy_lacks_disks(view);
     view->has_roomy_followers = gf_policy_has_roomy_followers(view);
     atomic_store(&worker->server->is_needed, gf_policy_needs_self(view));

@@ -130,11 +130,14 @@ bool gf_policy_others_can_elect(const struct gf_view *view)
     return __builtin_popcount(seats) > __builtin_popcount(view->voters) / 2;
 }
 
-bool gf_policy_throttles(const struct gf_view *view)
+bool gf_policy_throttles(const struct gf_view *view, uint32_t heirs)
 {
     uint32_t running =
         others_find(view, GF_NODE_VOTES, GF_NODE_LOADING | GF_NODE_BROKEN | GF_NODE_BAD_DISK);
 
+    /* One whose log is far behind applies the little that it gets in time, but cannot take over. */
+    if (running & heirs)
+        running &= heirs;
     return running != 0 && (running & ~seats_find(view, GF_NODE_LAGGING, 0)) == 0;
 }
 

@@ -26,9 +26,10 @@ struct gf_course gf_policy_course(const struct gf_view *view, const struct gf_st
 bool gf_policy_is_outdated(const struct gf_view *view);
 bool gf_policy_others_can_elect(const struct gf_view *view);
 
-/* gf_policy_throttles - some follower applies entries too slowly, and none fast enough.
+/* gf_policy_throttles - some follower applies entries too slowly, and none fast enough. If there
+ * are `heirs`, whose logs are close behind, only those count.
  * gf_policy_lacks_disks - without the nodes whose disks are bad, there is no majority. */
-bool gf_policy_throttles(const struct gf_view *view);
+bool gf_policy_throttles(const struct gf_view *view, uint32_t heirs);
 bool gf_policy_lacks_disks(const struct gf_view *view);
 
 /* gf_policy_needs_self - the nodes that stay have a majority only with this node. Of nodes that are

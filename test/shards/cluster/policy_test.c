@@ -49,7 +49,7 @@ Test(policy, a_leader_keeps_a_reserve_unless_a_majority_has_room_without_it)
     cr_expect_not(has_roomy_followers(GF_NODE_BAD_DISK, 0));
 }
 
-static bool throttles(uint32_t first_flags, uint32_t second_flags)
+static bool throttles_with(uint32_t first_flags, uint32_t second_flags, uint32_t heirs)
 {
     struct gf_view view = {.seats_count = 3};
 
@@ -57,7 +57,20 @@ static bool throttles(uint32_t first_flags, uint32_t second_flags)
         view.seats[seat].connected = true;
     view.seats[1].status.flags = GF_NODE_VOTES | first_flags;
     view.seats[2].status.flags = GF_NODE_VOTES | second_flags;
-    return gf_policy_throttles(&view);
+    return gf_policy_throttles(&view, heirs);
+}
+
+static bool throttles(uint32_t first_flags, uint32_t second_flags)
+{
+    return throttles_with(first_flags, second_flags, UINT32_MAX);
+}
+
+Test(policy, a_follower_whose_log_is_far_behind_does_not_decide_the_throttle)
+{
+    cr_expect(throttles_with(0, GF_NODE_LAGGING, 1u << 2));
+    cr_expect_not(throttles_with(0, GF_NODE_LAGGING, 1u << 1));
+    cr_expect_not(throttles_with(0, GF_NODE_LAGGING, 0));
+    cr_expect(throttles_with(GF_NODE_LAGGING, GF_NODE_LAGGING, 0));
 }
 
 Test(policy, a_follower_with_a_bad_disk_does_not_decide_the_throttle)
