@@ -131,11 +131,19 @@ static void close_all(struct node *node)
     }
 }
 
+/* As a server that stops: an epoch that is ending has messages under way. */
+static void wait_for_epoch(struct node *node)
+{
+    for (uint32_t i = 0; i < turns_max(node) && node->server.epochs.step != GF_EPOCHS_REST; i++)
+        turn_once(node);
+}
+
 void node_end(struct node *node)
 {
     close_all(node);
     wait_for_disks(node);
     close_all(node); /* who waited for them goes now */
+    wait_for_epoch(node);
     cr_assert(node_is_empty(node), "something is left at the end");
     for (uint16_t core = 0; core < node->server.cores_count; core++) {
         cr_assert(gf_locks_idle(&node_enter(node, core)->locks));

@@ -48,6 +48,8 @@ static void small_end(struct gf_driver *driver, int status)
 static void hear(struct gf_log *log, const char *line, size_t size)
 {
     (void)log;
+    if (memmem(line, size, "clock", 5)) /* the system's clock does not follow the test's */
+        return;
     snprintf(line_said, sizeof(line_said), "%.*s", (int)size, line);
     lines_of_disk += strstr(line_said, "the disk ") != NULL;
 }
