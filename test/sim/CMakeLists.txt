@@ -71,13 +71,13 @@ function(sim_plant file seeds reason)
 endfunction()
 
 sim_plant(plants/no_locks.c 30
-          "gf_core_here|space->core|torn|which cannot be|has crashed|panic.*modules/")
+          "here->id|space->core|torn|which cannot be|an odd member|has crashed|panic.*modules/")
 sim_plant(plants/open_keys.c 31..90 "torn|which cannot be|an odd member|has crashed|panic.*modules/"
           --kind slices)
 sim_plant(plants/rash_borrower.c 100
           "torn|half a deal|EXEC did not|which cannot be|linearizable|exactly one token|race|panic"
           --kind scripts)
-sim_plant(plants/stowaway.c 60 "gf_core_here|space->core|torn|which cannot be")
+sim_plant(plants/stowaway.c 60 "here->id|space->core|torn|which cannot be")
 sim_plant(plants/out_of_order.c 30
           "which cannot be|no reply|odd answer|an odd member|twice|exactly one token")
 sim_plant(plants/forgetful_handover.c 100
