@@ -279,6 +279,18 @@ void gf_compact_measure(struct gf_worker *worker)
         compact->keys_count = keys_count(worker);
 }
 
+/* The same keys may take much more memory after a replay, because their tables grow otherwise. On a
+ * tight disk, no round would seem to fit any more. But there the keys cannot have grown much since
+ * they were written (is_last_chance). */
+static void trust_written_size(struct gf_worker *worker)
+{
+    struct gf_compact *compact = &worker->compact;
+    uint64_t size = keys_size(worker);
+
+    if (compact->ratio > 0 && size > compact->keys && size / CERTAIN_PART <= compact->keys)
+        compact->ratio = (double)compact->keys / (double)data_size(worker);
+}
+
 /* Logs of older versions do not say the ratio. But a round hardly takes more than the log does. */
 void gf_compact_measure_start(struct gf_worker *worker)
 {
@@ -290,6 +302,9 @@ void gf_compact_measure_start(struct gf_worker *worker)
         compact->ratio = (double)used / (double)data_size(worker);
     compact->keys = gf_compact_written_size(worker);
     compact->used = compact->keys;
+    gf_compact_measure(worker);
+    if (gf_compact_is_tight(worker))
+        trust_written_size(worker);
     compact->booked = compact->ratio > 0 ? (int64_t)((double)compact->keys / compact->ratio) : 0;
     gf_compact_measure(worker);
 }

@@ -33,6 +33,7 @@ static uint32_t segment_size;
 static bool together; /* every write is one over both cores, in an epoch (epoch.h) */
 static bool compresses;
 static uint32_t partitions;       /* 0: as the fixture likes */
+static int64_t bloat_size;        /* bytes that the data takes more after the next start */
 static char line_said[512];       /* the last line of the log */
 static unsigned lines_of_disk;    /* how many have spoken of the disk */
 static const char *line_expected; /* ... when the process ends */
@@ -99,6 +100,7 @@ static void start(uint16_t cores)
         small.end = small_end;
         gf_list_init(&disk[id].ops);
         worker->core->driver->ops = &small;
+        gf_memory_add(GF_MEMORY_DATA, bloat_size);
         gf_durable_start(worker);
     }
     while (gf_loading_is_on(node_worker(&node, 0)))
@@ -410,6 +412,25 @@ Test(compact, a_start_knows_how_large_a_round_is)
     expect_writes_go_on();
     start_again(1);
     expect_writes_go_on();
+    end();
+}
+
+/* Tables that are filled in the order of their hashes can be twice as large as they were. */
+Test(compact, a_start_is_not_misled_by_keys_that_take_more_memory)
+{
+    int64_t size;
+
+    begin(400, 256 << 10);
+    size = (int64_t)fill(400, VALUE_SIZE / 4);
+    ask("BGSAVE\r\n");
+    while (node_worker(&node, 0)->compact.asked)
+        node_turn_all(&node, 1);
+    disk_size = 64 * segment_size;
+    expect_writes_go_on();
+    bloat_size = size / 4 * 3;
+    start_again(1);
+    expect_writes_go_on();
+    gf_memory_add(GF_MEMORY_DATA, -bloat_size);
     end();
 }
 
