@@ -8,17 +8,11 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/error.h"
+#include "core/hash.h"
 
 static void append(struct gf_buf *buf, const void *data, size_t size)
 {
     GF_ASSERT(gf_buf_append(buf, (struct gf_bytes){.data = data, .size = size}) == GF_OK);
-}
-
-static uint64_t hash_add(uint64_t hash, const char *text, size_t size)
-{
-    for (size_t i = 0; i < size; i++)
-        hash = (hash ^ (unsigned char)text[i]) * UINT64_C(0x100000001b3);
-    return hash;
 }
 
 /* ---- Tracks ---- */
@@ -52,47 +46,55 @@ struct sim_track *sim_track_add(struct sim_tracks *tracks, const struct sim_clie
 }
 
 /* One byte as MONITOR quotes it. */
-static uint64_t hash_quoted(uint64_t hash, unsigned char byte)
-{
-    static const char digits[] = "0123456789abcdef";
-    char text[4] = {'\\', 'x', digits[byte >> 4], digits[byte & 15]};
+struct quoted {
+    char text[5];
+    uint8_t size;
+};
 
-    switch (byte) {
-    case '\n':
-        return hash_add(hash, "\\n", 2);
-    case '\r':
-        return hash_add(hash, "\\r", 2);
-    case '\t':
-        return hash_add(hash, "\\t", 2);
-    case '\a':
-        return hash_add(hash, "\\a", 2);
-    case '\b':
-        return hash_add(hash, "\\b", 2);
-    case '"':
-    case '\\':
-        hash = hash_add(hash, "\\", 1);
-        break;
-    default:
-        if (byte >= 32 && byte < 127)
-            break;
-        return hash_add(hash, text, sizeof(text));
+static struct quoted quote(unsigned char byte)
+{
+    static const char specials[] = "\n\r\t\a\b\"\\";
+    const char *special = byte ? strchr(specials, byte) : NULL;
+    struct quoted quoted = {.text = {(char)byte}};
+
+    if (special)
+        snprintf(quoted.text, sizeof(quoted.text), "\\%c", "nrtab\"\\"[special - specials]);
+    else if (byte < 32 || byte >= 127)
+        snprintf(quoted.text, sizeof(quoted.text), "\\x%02x", byte);
+    quoted.size = (uint8_t)strlen(quoted.text);
+    return quoted;
+}
+
+/* With a table: branches on random bytes took a third of the simulator's time. */
+static void word_quote(struct gf_buf *line, struct gf_bytes word)
+{
+    static struct quoted table[256];
+    char *at;
+
+    for (unsigned byte = 0; table[255].size == 0; byte++)
+        table[byte] = quote((unsigned char)byte);
+    GF_ASSERT(gf_buf_reserve(line, 4 * word.size + 3) == GF_OK);
+    at = mempcpy(line->data + line->size, " \"", 2);
+    for (size_t i = 0; i < word.size; i++) {
+        const struct quoted *quoted = &table[(unsigned char)word.data[i]];
+
+        memcpy(at, quoted->text, 4);
+        at += quoted->size;
     }
-    return hash_add(hash, (const char *)&byte, 1);
+    *at++ = '"';
+    line->size = (size_t)(at - line->data);
 }
 
 void sim_track_queue(struct sim_track *track, const struct sim_command *command)
 {
-    uint64_t hash = 0;
+    struct gf_buf line = {0};
+    uint64_t hash;
 
-    for (uint32_t i = 0; i < command->count; i++) {
-        struct gf_bytes word = sim_command_word(command, i);
-
-        hash = hash_add(hash, " \"", 2);
-        for (size_t k = 0; k < word.size; k++)
-            hash = hash_quoted(hash, (unsigned char)word.data[k]);
-        hash = hash_add(hash, "\"", 1);
-    }
+    for (uint32_t i = 0; i < command->count; i++)
+        word_quote(&line, sim_command_word(command, i));
+    hash = gf_hash64(line.data, line.size, 0);
     append(&track->hashes, &hash, sizeof(hash));
+    gf_buf_deinit(&line);
 }
 
 /* ---- Watching ---- */
@@ -152,7 +154,7 @@ void sim_watch_line(struct sim_watch *watch, struct gf_bytes text)
     if (!track)
         return; /* of somebody who is not followed */
     line[0] = track->id;
-    line[1] = hash_add(0, close + 1, (size_t)(text.data + text.size - close - 1));
+    line[1] = gf_hash64(close + 1, (size_t)(text.data + text.size - close - 1), 0);
     append(&watch->lines, line, sizeof(line));
 }
 
