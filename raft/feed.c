@@ -120,14 +120,23 @@ static void record_send(struct gf_lane *lane, const struct gf_record *record)
     struct gf_replica *replica = gf_replica_find(lane->set, record->group);
     struct gf_follower *follower = replica ? &replica->followers[lane->seat] : NULL;
     struct gf_rpc message;
+    struct gf_kept *large;
+    char *block;
 
     if (!follower || follower->lane != lane || !is_fed(replica, follower) ||
         follower->next <= replica->history.base.index ||
         !gf_history_is_entry(&replica->history, record, follower->next))
         return;
     message = entry_announce(replica, follower, record->kind, record->payload.size);
-    gf_lane_send(lane, &message, record->payload.data);
     lane->scan_is_idle = false;
+    block = gf_scan_take(lane->scan);
+    if (!block) {
+        gf_lane_send(lane, &message, record->payload.data);
+        return;
+    }
+    large = gf_kept_own(record->kind, message.entry_term, block, record->payload.size);
+    gf_lane_send_kept(lane, &message, large);
+    gf_kept_release(large);
 }
 
 static void scan_end(struct gf_lane *lane)

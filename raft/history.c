@@ -36,16 +36,23 @@ struct gf_kept *gf_kept_copy(uint8_t kind, uint64_t term, struct gf_bytes payloa
     return entry;
 }
 
-struct gf_kept *gf_kept_take(uint8_t kind, uint64_t term, struct gf_buf *payload)
+struct gf_kept *gf_kept_own(uint8_t kind, uint64_t term, char *block, size_t size)
 {
     struct gf_kept *entry = gf_kept_copy(kind, term, GF_BYTES(""));
+
+    entry->owns_block = true;
+    entry->data = block;
+    entry->size = size;
+    return entry;
+}
+
+struct gf_kept *gf_kept_take(uint8_t kind, uint64_t term, struct gf_buf *payload)
+{
+    struct gf_kept *entry = gf_kept_own(kind, term, payload->data, payload->size);
     int64_t block_size = (int64_t)gf_alloc_size(payload->data);
 
     gf_memory_add(GF_MEMORY_BUFFERS, -block_size);
     gf_memory_add(GF_MEMORY_LOG, block_size);
-    entry->owns_block = true;
-    entry->data = payload->data;
-    entry->size = payload->size;
     *payload = (struct gf_buf){0};
     return entry;
 }

@@ -51,6 +51,8 @@ struct gf_kept *gf_kept_create(uint8_t kind, uint64_t term, size_t size);
 struct gf_kept *gf_kept_copy(uint8_t kind, uint64_t term, struct gf_bytes payload);
 /* gf_kept_take - the same without a copy: the entry gets the memory of `payload`. */
 struct gf_kept *gf_kept_take(uint8_t kind, uint64_t term, struct gf_buf *payload);
+/* gf_kept_own - the same for a block of GF_MEMORY_LOG. */
+struct gf_kept *gf_kept_own(uint8_t kind, uint64_t term, char *block, size_t size);
 void gf_kept_release(struct gf_kept *entry);
 
 static inline struct gf_bytes gf_kept_payload(const struct gf_kept *entry)

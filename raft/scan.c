@@ -245,6 +245,14 @@ enum gf_scan_result gf_scan_next(struct gf_scan *scan, struct gf_record *ret_rec
     return GF_SCAN_FAILED;
 }
 
+char *gf_scan_take(struct gf_scan *scan)
+{
+    char *payload = scan->large.data;
+
+    scan->large = (struct gf_large){0};
+    return payload;
+}
+
 int gf_scan_error(const struct gf_scan *scan)
 {
     return scan->error;

@@ -27,6 +27,12 @@ struct gf_scan *gf_scan_open(struct gf_wal *wal, uint64_t position, struct gf_op
 
 enum gf_scan_result gf_scan_next(struct gf_scan *scan, struct gf_record *ret_record);
 
+/* gf_scan_take - the payload of the last record, if it was larger than a frame; else NULL.
+ *
+ * Owner      the caller: a block of GF_MEMORY_LOG
+ */
+char *gf_scan_take(struct gf_scan *scan);
+
 /* gf_scan_error - GF_OK; GF_ECORRUPT: a frame is damaged; GF_ENOMEM; or the driver's error. */
 int gf_scan_error(const struct gf_scan *scan);
 
