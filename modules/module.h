@@ -11,7 +11,7 @@
 #include "modules/keyspace/type.h"
 
 /* Changes with this header, the number of messages, and the sizes of what is passed by address. */
-#define GF_MODULE_VERSION 4u
+#define GF_MODULE_VERSION 5u
 #define GF_MODULE_ABI                                                                              \
     (GF_MODULE_VERSION << 24 | (uint32_t)GF_MESSAGES_COUNT << 12 |                                 \
      (uint32_t)(sizeof(struct gf_exec) + sizeof(struct gf_limits) + sizeof(struct gf_type) +       \
@@ -181,6 +181,8 @@ struct gf_command {
     uint32_t subcommands_count;
 };
 
+struct gf_piece_type;
+
 /* A module: a type, commands, or both. */
 struct gf_module {
     uint32_t abi; /* GF_MODULE_ABI */
@@ -188,4 +190,7 @@ struct gf_module {
     const struct gf_type *type; /* or NULL */
     const struct gf_command *commands;
     uint32_t commands_count;
+    /* How large values of the type go to the log (piece_type.h); NULL: whole. Since version 5, so
+     * read it with gf_module_pieces. */
+    const struct gf_piece_type *pieces;
 };

@@ -218,8 +218,10 @@ void gf_registry_copy_rows(struct gf_registry *registry, const struct gf_module 
     struct gf_registry_rows *shared = registry->shared;
 
     /* A module that comes back has its type there already, and other cores may be reading it. */
-    if (module->type != NULL && shared->types[module->type->id] == NULL)
+    if (module->type != NULL && shared->types[module->type->id] == NULL) {
+        shared->pieces[module->type->id] = gf_module_pieces(module);
         __atomic_store_n(&shared->types[module->type->id], module->type, __ATOMIC_RELEASE);
+    }
     for (uint32_t i = 0; i < module->commands_count; i++) {
         if (gf_registry_has_row(registry, module->commands[i].name))
             continue;
@@ -396,6 +398,16 @@ const struct gf_module *gf_registry_module_of(const struct gf_registry *registry
 const struct gf_type *const *gf_registry_types(const struct gf_registry *registry)
 {
     return registry->shared->types;
+}
+
+const struct gf_piece_type *gf_registry_pieces(const struct gf_registry *registry, uint8_t id)
+{
+    const struct gf_registry_rows *shared = registry->shared;
+
+    /* Another core may be loading a module. */
+    if (id >= GF_TYPES_MAX || !__atomic_load_n(&shared->types[id], __ATOMIC_ACQUIRE))
+        return NULL;
+    return shared->pieces[id];
 }
 
 bool gf_registry_has_type(const struct gf_registry *registry, uint8_t id)

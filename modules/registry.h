@@ -93,6 +93,12 @@ const struct gf_module *gf_registry_module_of(const struct gf_registry *registry
 const struct gf_type *const *gf_registry_types(const struct gf_registry *registry);
 bool gf_registry_has_type(const struct gf_registry *registry, uint8_t id);
 
+/* gf_registry_pieces - how values of the type with this id go in pieces; NULL: they do not. */
+const struct gf_piece_type *gf_registry_pieces(const struct gf_registry *registry, uint8_t id);
+
 /* gf_module_abi_fits - can a module that was compiled with this GF_MODULE_ABI run here? It may know
- * fewer messages than the server. */
+ * fewer messages than the server, and be of the released version. */
 bool gf_module_abi_fits(uint32_t abi);
+
+/* gf_module_pieces - gf_module.pieces; NULL for a module of the released version. */
+const struct gf_piece_type *gf_module_pieces(const struct gf_module *module);

@@ -7,6 +7,10 @@
 #include "core/error.h"
 #include "modules/keyspace/object.h"
 #include "modules/registry.h"
+#include "modules/keyspace/piece_type.h"
+
+#define ABI_VERSION_SHIFT 24u
+#define VERSION_RELEASED 4u /* its gf_module ends before `pieces` */
 
 static const char *const groups[] = {
     "generic", "string", "list",         "set",        "sorted-set", "hash",
@@ -212,9 +216,24 @@ static const char *type_complaint(const struct gf_module_list *list, uint32_t mo
 bool gf_module_abi_fits(uint32_t abi)
 {
     const uint32_t messages = 0xfffu << 12; /* where GF_MODULE_ABI has their count */
+    const uint32_t sizes = 0xfffu;
+    uint32_t version = abi >> ABI_VERSION_SHIFT;
 
-    return (abi & ~messages) == (GF_MODULE_ABI & ~messages) &&
+    return version >= VERSION_RELEASED && version <= GF_MODULE_VERSION &&
+           (abi & sizes) == (GF_MODULE_ABI & sizes) &&
            (abi & messages) <= (GF_MODULE_ABI & messages);
+}
+
+const struct gf_piece_type *gf_module_pieces(const struct gf_module *module)
+{
+    return module->abi >> ABI_VERSION_SHIFT > VERSION_RELEASED ? module->pieces : NULL;
+}
+
+static bool pieces_are_complete(const struct gf_type *type, const struct gf_piece_type *pieces)
+{
+    return type && pieces->save && pieces->load && pieces->finish &&
+           (type->id == GF_TYPE_STRING ||
+            (pieces->attach && pieces->create && type->free && type->length));
 }
 
 static const char *module_complaint(const struct gf_module_list *list, uint32_t module)
@@ -225,6 +244,8 @@ static const char *module_complaint(const struct gf_module_list *list, uint32_t 
         return "built for another version of modules/module.h";
     if (self->name == NULL)
         return "the module has no name";
+    if (gf_module_pieces(self) && !pieces_are_complete(self->type, self->pieces))
+        return "pieces need attach, save, create, load and finish, and a type with free and length";
     return type_complaint(list, module);
 }
 

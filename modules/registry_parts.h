@@ -39,6 +39,7 @@ struct gf_registry_rows {
     struct gf_rename *renames; /* owned; at most one for each row; NULL: none */
     uint32_t renames_count;
     const struct gf_type *types[GF_TYPES_MAX]; /* a type stays, too: its values wait to be freed */
+    const struct gf_piece_type *pieces[GF_TYPES_MAX]; /* of each type; or NULL */
 };
 
 struct gf_registry {

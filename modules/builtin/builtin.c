@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "core/assert.h"
-#include "modules/keyspace/pieces.h"
 #include "modules/registry_check.h"
 
 /* Every module that is built in; its rows are in gf_<name>_module. */
@@ -46,18 +45,4 @@ int gf_registry_create(const struct gf_module *const *extra, uint32_t extra_coun
     for (uint32_t i = 0; i < extra_count; i++)
         modules[list.count++] = extra[i];
     return gf_registry_build(&list, ret_registry, ret_why, why_size);
-}
-
-extern const struct gf_piece_type gf_string_pieces, gf_list_pieces, gf_set_pieces, gf_zset_pieces,
-    gf_hash_pieces, gf_stream_pieces;
-
-const struct gf_piece_type *gf_builtin_pieces(uint8_t type_id)
-{
-    static const struct gf_piece_type *const types[GF_TYPE_PLUGIN_FIRST] = {
-        [GF_TYPE_STRING] = &gf_string_pieces, [GF_TYPE_LIST] = &gf_list_pieces,
-        [GF_TYPE_SET] = &gf_set_pieces,       [GF_TYPE_ZSET] = &gf_zset_pieces,
-        [GF_TYPE_HASH] = &gf_hash_pieces,     [GF_TYPE_STREAM] = &gf_stream_pieces,
-    };
-
-    return type_id < GF_COUNT(types) ? types[type_id] : NULL;
 }

@@ -7,6 +7,3 @@
  * server's own commands). */
 int gf_registry_create(const struct gf_module *const *extra, uint32_t extra_count,
                        struct gf_registry **ret_registry, char *ret_why, size_t why_size);
-
-/* gf_builtin_pieces - how values of a type go in pieces; NULL for a type from outside the tree. */
-const struct gf_piece_type *gf_builtin_pieces(uint8_t type_id);

@@ -225,12 +225,14 @@ static bool hash_finish(struct gf_loader *loader, struct gf_value *draft)
     return gf_dict_finish(loader, draft) && encoding_fits(draft->pointer, draft->encoding);
 }
 
-const struct gf_piece_type gf_hash_pieces = {
+static const struct gf_piece_type hash_pieces = {
     .attach = gf_dict_attach,
     .save = gf_dict_save_piece,
     .create = hash_create_draft,
     .load = gf_dict_load_operation,
     .finish = hash_finish,
+    .load_long = gf_dict_load_long,
+    .long_front_size = sizeof(struct gf_packed_far),
 };
 
 const struct gf_type gf_hash_type = {
@@ -255,4 +257,5 @@ const struct gf_module gf_hashes_module = {
     .abi = GF_MODULE_ABI,
     .name = "hashes",
     .type = &gf_hash_type,
+    .pieces = &hash_pieces,
 };

@@ -1,16 +1,6 @@
-/* A large value, saved in pieces while commands go on changing it.
+/* The writer and the reader of a value in pieces (piece_type.h). Neither ever holds a second copy.
  *
- *     the value    | already saved ............ | not yet saved ............ |
- *                      ^ a change here           ^ cursor    ^ a change here needs nothing:
- *                        is noted as a patch                   a later piece has its result
- *
- *     a piece      type id | the patches since the last piece | some more elements | GF_PIECE_END
- *     the last     ... and then what the type keeps beside its elements
- *
- * The writer attaches a tap to the value, and the type tells the tap of each change. The reader
- * applies patches and elements in their order to a draft. After the last piece the draft is the
- * value as it was at that moment, and behaves the same, as after gf_type.load. Neither side ever
- * holds a second copy, and a piece is never smaller than one element.
+ * Each piece begins with its type, as a payload does (payload.h).
  *
  * A tap is lost when its value is removed, replaced or changed beyond its limit of patches. The
  * writer then begins again with whatever the key holds, and the reader drops its draft.
@@ -24,33 +14,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "modules/keyspace/dump.h"
-#include "modules/keyspace/keyspace.h"
+#include "modules/keyspace/piece_type.h"
 
-#define GF_PIECE_END 0u /* each type numbers its own operations from 1 */
+#define GF_WHOLE_PIECES 32u /* a value or element of up to so many pieces is saved whole */
 
 struct gf_heap;
-struct gf_tap;
-
-/* What a type adds to gf_type so that its values can go in pieces. */
-struct gf_piece_type {
-    /* The structure tells `tap` of its changes from now on; NULL: nobody. Strings have none. */
-    void (*attach)(void *value, struct gf_tap *tap);
-    /* Appends elements until the chain has `end` bytes, and GF_PIECE_END. Returns true, and appends
-     * the rest of the value, when no element is left. */
-    bool (*save)(const struct gf_value *value, struct gf_tap *tap, struct gf_saver *saver,
-                 size_t end);
-    /* Returns the empty structure of a new draft. Strings have none. */
-    void *(*create)(uint64_t hash_seed);
-    /* Applies one operation. Any bytes may come; after false the draft is still one that
-     * gf_value_deinit can free. */
-    bool (*load)(struct gf_value *draft, uint64_t operation, struct gf_loader *loader);
-    /* Reads the rest of the last piece. False: the draft is no value. */
-    bool (*finish)(struct gf_loader *loader, struct gf_value *draft);
-};
 
 struct gf_tap {
     const struct gf_piece_type *type;
+    const char *type_name;
     struct gf_keyspace *keyspace; /* NULL: the tap is its writer's own */
     void *value;                  /* the structure; NULL for a string */
     uint64_t hash;                /* of the key */
@@ -60,7 +32,10 @@ struct gf_tap {
     struct gf_saver saver;        /* ... appends to them */
     size_t patches_size;          /* bytes that they were reckoned at */
     size_t patches_size_max;
-    bool has_begun; /* a piece has been saved */
+    size_t long_size_min; /* of a long string; set by the first piece */
+    size_t long_size;     /* bytes that the reader has of the element at the cursor */
+    uint8_t long_forgets; /* since the last long element was complete */
+    bool has_begun;       /* a piece has been saved */
 };
 
 /* ---- the writer ------------------------------------------------------------------------------ */
@@ -89,8 +64,8 @@ struct gf_piece gf_tap_save(struct gf_tap *tap, struct gf_chain *chain, size_t s
 struct gf_value gf_value_of(const struct gf_object *object);
 
 /* gf_tap_open - for a value that does not change until its last piece, and has no other tap. */
-void gf_tap_open(struct gf_tap *tap, const struct gf_value *value,
-                 const struct gf_piece_type *type);
+void gf_tap_open(struct gf_tap *tap, const struct gf_value *value, const struct gf_piece_type *type,
+                 const char *type_name);
 
 /* gf_tap_next - gf_tap_save for such a tap. Returns true after the last piece, which closes it. */
 bool gf_tap_next(struct gf_tap *tap, const struct gf_value *value, struct gf_chain *chain,
@@ -101,31 +76,26 @@ bool gf_tap_next(struct gf_tap *tap, const struct gf_value *value, struct gf_cha
 /* gf_tap_of - the tap of this object; NULL as a rule. */
 struct gf_tap *gf_tap_of(const struct gf_keyspace *keyspace, const struct gf_object *object);
 
-/* gf_tap_patch - where to write a patch that holds about `size` bytes of elements.
- *
- * Returns    NULL when that is too much: the tap is lost then, and has been freed
- */
-struct gf_saver *gf_tap_patch(struct gf_tap *tap, size_t size);
-
 /* gf_keyspace_grow_tapped - gf_keyspace_resize that keeps the tap: the caller makes the patches. */
 struct gf_object *gf_keyspace_grow_tapped(struct gf_keyspace *keyspace, uint64_t hash,
                                           struct gf_object *object, size_t size, char **ret_data);
 
 /* ---- the reader ------------------------------------------------------------------------------ */
 
-/* gf_piece_load - applies a piece to `draft`, which is zeroed before the first one.
+/* What the reader has so far; zeroed before the first piece. */
+struct gf_piece_draft {
+    struct gf_value value;                              /* owned */
+    struct gf_long_string strings[GF_LONG_STRINGS_MAX]; /* of its next element; owned */
+};
+
+/* gf_piece_load - applies a piece to a draft.
  *
  * loader     at the piece; its first byte has chosen `type`
  * Returns    false: the bytes are no such piece, or there is no memory
  */
-bool gf_piece_load(const struct gf_piece_type *type, struct gf_loader *loader, bool is_last,
-                   struct gf_value *draft);
+bool gf_piece_load(const struct gf_piece_type *type, const char *type_name,
+                   struct gf_loader *loader, bool is_last, struct gf_piece_draft *draft);
 
 /* gf_draft_drop - zeroes a draft, and has `heap` free it in slices. `types` is indexed by id. */
-void gf_draft_drop(struct gf_value *draft, struct gf_heap *heap,
+void gf_draft_drop(struct gf_piece_draft *draft, struct gf_heap *heap,
                    const struct gf_type *const *types);
-
-static inline bool gf_draft_is_begun(const struct gf_value *draft)
-{
-    return draft->pointer || draft->bytes.data;
-}

@@ -6,7 +6,7 @@
 
 #define BLOCK_STEPS 64u  /* of a value whose length is in blocks */
 #define MANY_STEPS 4096u /* more are long work, whatever the size of the elements */
-#define SIZE_SAMPLES 5u
+#define SIZE_SAMPLES 64u /* of a value with more elements than that */
 
 uint64_t gf_type_steps(const struct gf_type *type, const struct gf_object *object)
 {
@@ -18,13 +18,20 @@ uint64_t gf_type_steps(const struct gf_type *type, const struct gf_object *objec
            (type->id == GF_TYPE_LIST || type->id == GF_TYPE_STREAM ? BLOCK_STEPS : 1);
 }
 
+uint64_t gf_type_samples(const struct gf_type *type, const void *value)
+{
+    return value && type->length && type->length(value) <= MANY_STEPS ? 0 : SIZE_SAMPLES;
+}
+
 uint64_t gf_type_copy_steps(const struct gf_type *type, const struct gf_object *object)
 {
     uint64_t steps = gf_type_steps(type, object);
 
     if (steps > MANY_STEPS || !(object->flags & GF_OBJECT_POINTER))
         return steps;
-    return steps + gf_type_memory(type, object, SIZE_SAMPLES, NULL) / GF_PACE_STEP_SIZE;
+    return steps +
+           gf_type_memory(type, object, gf_type_samples(type, gf_object_pointer(object)), NULL) /
+               GF_PACE_STEP_SIZE;
 }
 
 size_t gf_type_memory(const struct gf_type *type, const struct gf_object *object, uint64_t samples,

@@ -71,6 +71,10 @@ uint64_t gf_type_steps(const struct gf_type *type, const struct gf_object *objec
 /* gf_type_copy_steps - the same for a copy, where the size of the elements counts, too. */
 uint64_t gf_type_copy_steps(const struct gf_type *type, const struct gf_object *object);
 
+/* gf_type_samples - for gf_type.memory: so many that no single huge element hides in a short value.
+ * `value` may be NULL. */
+uint64_t gf_type_samples(const struct gf_type *type, const void *value);
+
 /* gf_type_memory - bytes that a key takes with its value; samples and pace as in gf_type.memory. */
 size_t gf_type_memory(const struct gf_type *type, const struct gf_object *object, uint64_t samples,
                       struct gf_pace *pace);

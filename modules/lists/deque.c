@@ -12,17 +12,20 @@
 
 /* Runs. */
 
-struct gf_run *gf_deque_run_create(uint32_t size)
+static struct gf_run *run_init(struct gf_run *run)
 {
-    struct gf_run *run = gf_alloc_try(GF_MEMORY_DATA, sizeof(*run) + size);
-
-    if (run == NULL)
-        return NULL;
     *run = (struct gf_run){
         .data = (char *)(run + 1),
         .capacity = (uint32_t)(gf_alloc_size(run) - sizeof(*run)),
     };
     return run;
+}
+
+struct gf_run *gf_deque_run_create(uint32_t size)
+{
+    struct gf_run *run = gf_alloc_try(GF_MEMORY_DATA, sizeof(*run) + size);
+
+    return run ? run_init(run) : NULL;
 }
 
 void gf_deque_run_destroy(struct gf_run *run)
@@ -352,6 +355,15 @@ bool gf_deque_push(struct gf_deque *deque, const struct gf_item *item, bool fron
     deque->count++;
     deque->weight += run->weight - weight;
     return true;
+}
+
+void gf_deque_push_block(struct gf_deque *deque, void *block, size_t size)
+{
+    struct gf_run *run = run_init(block);
+
+    gf_run_start_around(run, size);
+    gf_deque_add_block(deque, deque->used, run);
+    gf_deque_seal(deque, false);
 }
 
 /* The last element of a sealed run of mixed elements is found by a walk: it is opened first. */

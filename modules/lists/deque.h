@@ -69,6 +69,9 @@ size_t gf_deque_memory(const struct gf_deque *deque, uint64_t samples, struct gf
 
 /* gf_deque_push - false when there is no memory; nothing has changed then. */
 bool gf_deque_push(struct gf_deque *deque, const struct gf_item *item, bool front);
+/* gf_deque_push_block - a block of gf_alloc(GF_MEMORY_DATA) becomes the last. It has room for a
+ * struct gf_run, and then an element of `size` bytes as gf_run_start_around wants it. */
+void gf_deque_push_block(struct gf_deque *deque, void *block, size_t size);
 /* gf_deque_peek - the first or last element; the deque is not empty. */
 void gf_deque_peek(struct gf_deque *deque, bool front, struct gf_element *ret_element);
 /* gf_deque_pop - remove the element that gf_deque_peek just gave. */

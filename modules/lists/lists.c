@@ -4,6 +4,7 @@
 #include "core/alloc.h"
 #include "core/hash.h"
 #include "modules/keyspace/dump.h"
+#include "modules/lists/lists_pieces.h"
 
 /* A saved list is its encoding's number, how many elements there are, and the elements. */
 
@@ -176,4 +177,5 @@ const struct gf_module gf_lists_module = {
     .abi = GF_MODULE_ABI,
     .name = "lists",
     .type = &list_type,
+    .pieces = &gf_list_pieces,
 };

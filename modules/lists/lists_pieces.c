@@ -15,12 +15,11 @@ enum operation {
 
 /* ---- patches --------------------------------------------------------------------------------- */
 
-/* Returns whether the draft is affected. */
-static bool element_patch(const struct gf_deque *deque, enum operation operation, uint64_t index,
+/* Returns false: the tap is lost. */
+static bool element_patch(struct gf_tap *tap, enum operation operation, uint64_t index,
                           struct gf_bytes text)
 {
-    struct gf_saver *saver =
-        index < deque->tap->cursor[SAVED] ? gf_tap_patch(deque->tap, text.size) : NULL;
+    struct gf_saver *saver = gf_tap_patch(tap, text.size);
 
     if (!saver)
         return false;
@@ -30,22 +29,35 @@ static bool element_patch(const struct gf_deque *deque, enum operation operation
     return true;
 }
 
+/* An element that is half saved stays the one at the cursor. */
 void gf_list_tell_inserted(const struct gf_deque *deque, uint64_t index, struct gf_bytes text)
 {
-    if (element_patch(deque, OP_INSERT, index, text))
-        deque->tap->cursor[SAVED]++;
+    struct gf_tap *tap = deque->tap;
+
+    if (index < tap->cursor[SAVED] + (tap->long_size > 0) &&
+        element_patch(tap, OP_INSERT, index, text))
+        tap->cursor[SAVED]++;
 }
 
 void gf_list_tell_replaced(const struct gf_deque *deque, uint64_t index, struct gf_bytes text)
 {
-    (void)element_patch(deque, OP_REPLACE, index, text);
+    struct gf_tap *tap = deque->tap;
+
+    if (index < tap->cursor[SAVED])
+        (void)element_patch(tap, OP_REPLACE, index, text);
+    else if (index == tap->cursor[SAVED])
+        gf_tap_forget_long(tap);
 }
 
 /* `cost` is what the patch counts towards the tap's limit. */
-static void removal_patch(struct gf_tap *tap, uint64_t index, uint64_t count, size_t cost)
+static void removal_patch(const struct gf_deque *deque, uint64_t index, uint64_t count, size_t cost)
 {
-    struct gf_saver *saver = index < tap->cursor[SAVED] ? gf_tap_patch(tap, cost) : NULL;
+    struct gf_tap *tap = deque->tap;
+    struct gf_saver *saver;
 
+    if (index <= tap->cursor[SAVED] && tap->cursor[SAVED] < index + count)
+        gf_tap_forget_long(tap);
+    saver = deque->tap && index < tap->cursor[SAVED] ? gf_tap_patch(tap, cost) : NULL;
     if (!saver)
         return;
     if (count > tap->cursor[SAVED] - index)
@@ -59,7 +71,7 @@ static void removal_patch(struct gf_tap *tap, uint64_t index, uint64_t count, si
 void gf_list_tell_dropping(const struct gf_deque *deque, uint64_t count, bool front)
 {
     if (count > 0)
-        removal_patch(deque->tap, front ? 0 : deque->count - count, count, 0);
+        removal_patch(deque, front ? 0 : deque->count - count, count, 0);
 }
 
 /* Each of these patches costs a seek, so an LREM of very many loses the tap. */
@@ -74,7 +86,7 @@ void gf_list_tell_removing(const struct gf_deque *deque, uint32_t block, const u
         first += deque->blocks[(deque->head + before) & deque->mask].count;
     for (uint32_t i = gf_deque_run(deque, block)->count; i-- > 0 && deque->tap;) {
         if (marks[i / 64] >> i % 64 & 1)
-            removal_patch(deque->tap, first + i, 1, cost);
+            removal_patch(deque, first + i, 1, cost);
     }
 }
 
@@ -83,6 +95,17 @@ void gf_list_tell_removing(const struct gf_deque *deque, uint32_t block, const u
 static void list_attach(void *value, struct gf_tap *tap)
 {
     ((struct gf_deque *)value)->tap = tap;
+}
+
+/* Returns false: the piece is full, and has only a part of the element. */
+static bool element_save(struct gf_tap *tap, struct gf_bytes text, struct gf_saver *saver,
+                         size_t end)
+{
+    if (gf_tap_is_long(tap, text.size))
+        return gf_tap_save_long(tap, saver, end, (struct gf_bytes[GF_LONG_STRINGS_MAX]){text});
+    gf_save_u64(saver, OP_PUSH);
+    gf_save_bytes(saver, text);
+    return true;
 }
 
 static bool list_save_piece(const struct gf_value *value, struct gf_tap *tap,
@@ -95,11 +118,9 @@ static bool list_save_piece(const struct gf_value *value, struct gf_tap *tap,
         struct gf_element element;
 
         end += deque->used / BLOCKS_PER_BYTE; /* or the seeks would take most of the time */
-        while (gf_chain_size(saver->chain) < end && gf_deque_read(&cursor, &element)) {
-            gf_save_u64(saver, OP_PUSH);
-            gf_save_bytes(saver, gf_element_text(&element));
+        while (gf_chain_size(saver->chain) < end && gf_deque_read(&cursor, &element) &&
+               element_save(tap, gf_element_text(&element), saver, end))
             tap->cursor[SAVED]++;
-        }
     }
     gf_save_u64(saver, GF_PIECE_END);
     if (tap->cursor[SAVED] < deque->count)
@@ -141,12 +162,21 @@ static bool operation_load(struct gf_value *draft, uint64_t operation, struct gf
     if (!gf_loader_ok(loader) || text.size > UINT32_MAX / 2 || operation > OP_REMOVE)
         return false;
     item = gf_item_of(text);
-    if (operation == OP_PUSH)
-        return gf_deque_push(deque, &item, false);
-    if (index >= deque->count)
+    if (operation == OP_REPLACE)
+        return index < deque->count && gf_deque_replace(deque, index, &item);
+    return index <= deque->count && (index == deque->count ? gf_deque_push(deque, &item, false)
+                                                           : gf_deque_insert(deque, index, &item));
+}
+
+static bool list_load_long(struct gf_value *draft, struct gf_long_string *strings,
+                           struct gf_loader *loader)
+{
+    (void)loader;
+    if (!strings->block || strings->size > UINT32_MAX / 2)
         return false;
-    return operation == OP_INSERT ? gf_deque_insert(deque, index, &item)
-                                  : gf_deque_replace(deque, index, &item);
+    gf_deque_push_block(draft->pointer, strings->block, strings->size);
+    strings->block = NULL;
+    return true;
 }
 
 static void *list_create_draft(uint64_t hash_seed)
@@ -169,4 +199,7 @@ const struct gf_piece_type gf_list_pieces = {
     .create = list_create_draft,
     .load = operation_load,
     .finish = list_finish,
+    .load_long = list_load_long,
+    .long_front_size = sizeof(struct gf_run) + GF_RUN_HEAD_SIZE_MAX,
+    .long_back_size = GF_RUN_ENTRY_SLACK - GF_RUN_HEAD_SIZE_MAX,
 };

@@ -13,3 +13,5 @@ void gf_list_tell_replaced(const struct gf_deque *deque, uint64_t index, struct 
 void gf_list_tell_dropping(const struct gf_deque *deque, uint64_t count, bool front);
 /* gf_list_tell_removing - what gf_deque_remove_marked is about to remove. */
 void gf_list_tell_removing(const struct gf_deque *deque, uint32_t block, const uint64_t *marks);
+
+extern const struct gf_piece_type gf_list_pieces;

@@ -194,7 +194,7 @@ static char *whole_write(char *place, struct gf_bytes text)
     *place++ = (char)(bytes == 2 ? HEAD_WHOLE_16 : HEAD_WHOLE_32);
     for (uint32_t i = 0; i < bytes; i++)
         *place++ = (char)(text.size >> (8 * i));
-    return mempcpy(place, text.data, text.size);
+    return place == text.data ? place + text.size : mempcpy(place, text.data, text.size);
 }
 
 /* back_write - the size of an entry so that it can be read from its end: seven bits a byte, low
@@ -249,6 +249,15 @@ void gf_run_insert(struct gf_run *run, uint32_t offset, const struct gf_item *it
     entry_write(&run->shape, run->data + offset, item);
     run->end += size;
     run_count(run, item);
+}
+
+void gf_run_start_around(struct gf_run *run, size_t size)
+{
+    const struct gf_run_shape shape = {.fixed_size = GF_RUN_MIXED, .backward = true};
+    const struct gf_item item = {.text = {.data = run->data + GF_RUN_HEAD_SIZE_MAX, .size = size}};
+
+    gf_run_start(run, &shape, "", size <= UINT16_MAX ? GF_RUN_HEAD_SIZE_MAX - 3 : 0);
+    gf_run_insert(run, run->end, &item);
 }
 
 void gf_run_push_front(struct gf_run *run, const struct gf_item *item)

@@ -38,7 +38,8 @@
 #define GF_RUN_COUNT_MAX 2016u /* elements; those of one byte fill 2 KiB with the header */
 #define GF_RUN_SHORT_MAX 254u  /* bytes of an element that may share a prefix and be packed */
 #define GF_RUN_PREFIX_MAX 120u
-#define GF_RUN_ENTRY_SLACK 10u /* bytes an entry has at most besides its element */
+#define GF_RUN_ENTRY_SLACK 10u  /* bytes an entry has at most besides its element */
+#define GF_RUN_HEAD_SIZE_MAX 5u /* ... and of those, in front of it */
 
 /* An element on its way into a run. */
 struct gf_item {
@@ -100,6 +101,10 @@ struct gf_item gf_element_item(struct gf_element *element);
  */
 void gf_run_start(struct gf_run *run, const struct gf_run_shape *shape, const char *prefix,
                   uint32_t begin);
+
+/* gf_run_start_around - a run of one element of more than GF_RUN_SHORT_MAX bytes, which lies
+ * GF_RUN_HEAD_SIZE_MAX bytes into the data already; data and capacity are set. */
+void gf_run_start_around(struct gf_run *run, size_t size);
 
 /* gf_run_takes - can the run hold the item in its present shape? */
 bool gf_run_takes(const struct gf_run *run, const struct gf_item *item);

@@ -85,12 +85,14 @@ static bool set_finish(struct gf_loader *loader, struct gf_value *draft)
     return gf_dict_finish(loader, draft) && draft->encoding == GF_SET_TABLE;
 }
 
-const struct gf_piece_type gf_set_pieces = {
+static const struct gf_piece_type set_pieces = {
     .attach = gf_dict_attach,
     .save = gf_dict_save_piece,
     .create = set_create_draft,
     .load = gf_dict_load_operation,
     .finish = set_finish,
+    .load_long = gf_dict_load_long,
+    .long_front_size = sizeof(struct gf_packed_far),
 };
 
 static const struct gf_type set_type = {
@@ -112,4 +114,5 @@ const struct gf_module gf_sets_module = {
     .abi = GF_MODULE_ABI,
     .name = "sets",
     .type = &set_type,
+    .pieces = &set_pieces,
 };

@@ -291,7 +291,10 @@ static bool rest_draft(const struct gf_dict *dict, const struct gf_dict_draft *d
         return true;
     if (draft->value.size > GF_PACKED_SIZE_MAX)
         return false;
-    gf_packed_draft(draft->value, &parts->value);
+    if (GF_UNLIKELY(draft->far != NULL))
+        parts->value = gf_packed_draft_far(draft->far);
+    else
+        gf_packed_draft(draft->value, &parts->value);
     if (parts->expiring)
         parts->expiry = gf_packed_draft_int((int64_t)draft->expire_ms);
     return part_place(&parts->value, &parts->value_far);

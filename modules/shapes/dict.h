@@ -103,9 +103,10 @@ enum gf_dict_put_result {
 
 /* What is to be stored under a key. */
 struct gf_dict_draft {
-    struct gf_bytes value; /* GF_DICT_BYTES; copied; must not point into this dict */
-    double score;          /* GF_DICT_SCORES */
-    uint64_t expire_ms;    /* GF_DICT_BYTES; 0 = never */
+    struct gf_bytes value;     /* GF_DICT_BYTES; copied; must not point into this dict */
+    double score;              /* GF_DICT_SCORES */
+    uint64_t expire_ms;        /* GF_DICT_BYTES; 0 = never */
+    struct gf_packed_far *far; /* instead of `value`, or NULL; the dict keeps it if all goes well */
 };
 
 /* gf_dict_put - add the entry, or change it.

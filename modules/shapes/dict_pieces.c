@@ -54,10 +54,17 @@ static void operation_save(const struct gf_tap *tap, struct gf_saver *saver,
 
 /* ---- patches --------------------------------------------------------------------------------- */
 
-static bool is_saved(const struct gf_tap *tap, uint32_t index, uint32_t position)
+/* The entry at this place changes. Returns whether the draft has it, and the dict still a tap. */
+static bool touch(const struct gf_dict *dict, uint32_t index, uint32_t position)
 {
-    return index + 1 < tap->cursor[BUCKETS] ||
-           (index + 1 == tap->cursor[BUCKETS] && position < tap->cursor[ENTRIES]);
+    struct gf_tap *tap = dict->tap;
+
+    if (!tap || index + 1 != tap->cursor[BUCKETS])
+        return tap && index < tap->cursor[BUCKETS];
+    if (position != tap->cursor[ENTRIES])
+        return position < tap->cursor[ENTRIES];
+    gf_tap_forget_long(tap);
+    return false;
 }
 
 static void entry_patch(const struct gf_dict *dict, enum operation operation, uint32_t index,
@@ -67,7 +74,7 @@ static void entry_patch(const struct gf_dict *dict, enum operation operation, ui
     struct gf_dict_place place;
     struct gf_saver *saver;
 
-    if (!dict->tap || !is_saved(dict->tap, index, position))
+    if (!touch(dict, index, position))
         return;
     place = place_at(dict, index, position);
     gf_dict_place_read(dict, &place, &entry);
@@ -93,7 +100,7 @@ void gf_dict_tell_changed(const struct gf_dict *dict, const struct gf_dict_place
 void gf_dict_tell_gone(const struct gf_dict *dict, uint32_t index, uint32_t position)
 {
     struct gf_tap *tap = dict->tap;
-    struct gf_saver *saver = tap && is_saved(tap, index, position) ? gf_tap_patch(tap, 0) : NULL;
+    struct gf_saver *saver = touch(dict, index, position) ? gf_tap_patch(tap, 0) : NULL;
 
     if (!saver)
         return;
@@ -119,7 +126,8 @@ void gf_dict_tell_merged(const struct gf_dict *dict, uint32_t index, uint32_t mo
         entry_patch(dict, OP_ADD, index, position);
     if (!dict->tap || dict->tap->cursor[BUCKETS] <= dict->buckets_count)
         return;
-    saver = gf_tap_patch(dict->tap, 0);
+    gf_tap_forget_long(dict->tap);
+    saver = dict->tap ? gf_tap_patch(dict->tap, 0) : NULL;
     if (!saver)
         return;
     gf_save_u64(saver, OP_SHRINK);
@@ -134,6 +142,31 @@ void gf_dict_attach(void *value, struct gf_tap *tap)
     ((struct gf_dict *)value)->tap = tap;
 }
 
+static struct gf_bytes far_bytes(const struct gf_packed_view *view)
+{
+    return (struct gf_bytes){.data = view->data, .size = view->far ? view->size : 0};
+}
+
+/* Returns false: the piece is full, and has only a part of the entry. */
+static bool entry_save(const struct gf_dict *dict, struct gf_dict_entry *entry,
+                       struct gf_saver *saver, size_t end)
+{
+    struct gf_bytes strings[] = {far_bytes(&entry->key), far_bytes(&entry->value)};
+    bool key_is_long = gf_tap_is_long(dict->tap, strings[0].size);
+    bool value_is_long = gf_tap_is_long(dict->tap, strings[1].size);
+
+    if (!key_is_long && !value_is_long)
+        gf_save_u64(saver, OP_ADD);
+    else if (!gf_tap_save_long(dict->tap, saver, end, strings))
+        return false;
+    if (key_is_long)
+        entry->key.size = 0;
+    if (value_is_long)
+        entry->value.size = 0;
+    gf_dict_entry_save(dict, entry, dict->kind == GF_DICT_BYTES, saver);
+    return true;
+}
+
 /* Goes on with the draft's last bucket. Returns whether the draft has all of that bucket. */
 static bool bucket_save(const struct gf_dict *dict, struct gf_tap *tap, struct gf_saver *saver,
                         size_t end)
@@ -146,13 +179,11 @@ static bool bucket_save(const struct gf_dict *dict, struct gf_tap *tap, struct g
         return true;
     at = bucket->entries + place_at(dict, index, tap->cursor[ENTRIES]).offset;
     for (; tap->cursor[ENTRIES] < bucket->count; tap->cursor[ENTRIES]++) {
-        struct gf_dict_entry entry;
+        struct gf_dict_entry entry = {0};
 
-        if (gf_chain_size(saver->chain) >= end)
-            return false;
         at = gf_dict_entry_read(dict, bucket->expiring, at, &entry);
-        gf_save_u64(saver, OP_ADD);
-        gf_dict_entry_save(dict, &entry, dict->kind == GF_DICT_BYTES, saver);
+        if (gf_chain_size(saver->chain) >= end || !entry_save(dict, &entry, saver, end))
+            return false;
     }
     return true;
 }
@@ -235,6 +266,35 @@ bool gf_dict_load_operation(struct gf_value *draft, uint64_t number, struct gf_l
     if (number % OPERATIONS == OP_CHANGE)
         return entry_change(dict, index, loader);
     return number % OPERATIONS == OP_REMOVE && entry_remove(dict, index, gf_load_u64(loader));
+}
+
+/* NULL: the string is not long. */
+static struct gf_packed_far *far_of(const struct gf_long_string *string)
+{
+    struct gf_packed_far *far = (void *)string->block;
+
+    if (far)
+        far->size = string->size;
+    return far;
+}
+
+bool gf_dict_load_long(struct gf_value *draft, struct gf_long_string *strings,
+                       struct gf_loader *loader)
+{
+    struct gf_dict *dict = draft->pointer;
+    struct gf_packed_draft key;
+    struct gf_dict_draft entry;
+
+    if (dict->buckets_count == 0 || (strings[1].block && dict->kind != GF_DICT_BYTES) ||
+        !gf_dict_entry_load(dict, dict->kind == GF_DICT_BYTES, loader, &key, &entry))
+        return false;
+    if (strings[0].block)
+        key = gf_packed_draft_far(far_of(&strings[0]));
+    entry.far = far_of(&strings[1]);
+    if (!gf_dict_append(dict, dict->buckets_count - 1, &key, &entry))
+        return false;
+    strings[0].block = strings[1].block = NULL;
+    return true;
 }
 
 struct gf_dict *gf_dict_create_draft(enum gf_dict_kind kind, uint64_t hash_seed)

@@ -19,8 +19,10 @@ bool gf_dict_save_piece(const struct gf_value *value, struct gf_tap *tap, struct
 /* gf_dict_create_draft - an empty dict in a block of its own. */
 struct gf_dict *gf_dict_create_draft(enum gf_dict_kind kind, uint64_t hash_seed);
 
-/* gf_dict_load_operation - gf_piece_type.load for a draft that is a dict, or begins with one. */
+/* gf_dict_load_operation, gf_dict_load_long - for a draft that is a dict, or begins with one. */
 bool gf_dict_load_operation(struct gf_value *draft, uint64_t number, struct gf_loader *loader);
+bool gf_dict_load_long(struct gf_value *draft, struct gf_long_string *strings,
+                       struct gf_loader *loader);
 
 /* gf_dict_finish - checks all entries, and sets the draft's encoding, which the caller checks. */
 bool gf_dict_finish(struct gf_loader *loader, struct gf_value *draft);

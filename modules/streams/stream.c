@@ -127,6 +127,8 @@ static struct gf_stream_slot *slot_of(const struct gf_stream *stream, struct gf_
 
 void gf_stream_slot_drop(struct gf_stream *stream, struct gf_stream_slot *slot)
 {
+    if (stream->tap)
+        gf_stream_tell_block_going(stream, slot);
     gf_free(GF_MEMORY_DATA, slot->block);
     (void)gf_id_tree_remove(&stream->blocks, slot->first);
 }
@@ -186,6 +188,8 @@ uint64_t gf_stream_trim(struct gf_stream *stream, const struct gf_stream_trim *t
             break;
         while (slot->block->live > 0 &&
                !trim_keeps(trim, stream->length, gf_stream_first_id(stream))) {
+            if (stream->tap)
+                gf_stream_tell_shifting(stream);
             gf_stream_block_shift(slot->block);
             stream->length--;
         }

@@ -34,6 +34,21 @@ static bool is_saved(const struct gf_tap *tap, struct gf_id id)
     return gf_id_compare(id, cursor_of(tap)) < 0;
 }
 
+/* The cursor has to get behind a long block. */
+static bool is_long(const struct gf_tap *tap, const struct gf_stream_slot *slot)
+{
+    return gf_tap_is_long(tap, slot->block->used) &&
+           gf_id_compare(slot->block->last, GF_ID_MAX) < 0;
+}
+
+static struct gf_id id_behind(const struct gf_stream_slot *slot)
+{
+    struct gf_id id = slot->block->last;
+
+    (void)gf_id_next(&id);
+    return id;
+}
+
 static void id_operation_save(struct gf_saver *saver, enum operation operation, struct gf_id id)
 {
     gf_save_u64(saver, operation);
@@ -59,23 +74,61 @@ static void pending_save(struct gf_saver *saver, const struct gf_stream_group *g
 
 /* ---- patches --------------------------------------------------------------------------------- */
 
-/* XDEL or XTRIM may have made a saved block the last one, or left none. */
-void gf_stream_tell_appending(const struct gf_stream *stream)
+/* The block that XADD changes or makes begins at this id, or above it. */
+static struct gf_id appended_from(const struct gf_stream *stream)
 {
     const struct gf_stream_slot *last = gf_id_tree_last(&stream->blocks);
-    struct gf_id first = last ? last->first : GF_ID_MIN;
-    struct gf_saver *saver = is_saved(stream->tap, first) ? gf_tap_patch(stream->tap, 0) : NULL;
 
+    if (!last)
+        return GF_ID_MIN;
+    if (last->block->used >= GF_STREAM_BLOCK_BYTES_MAX && !last->block->tail_removed)
+        return id_behind(last);
+    return last->first;
+}
+
+/* The last block may have been saved: it is long, or XDEL has made it the last one. */
+void gf_stream_tell_appending(const struct gf_stream *stream)
+{
+    struct gf_id first = appended_from(stream);
+    struct gf_saver *saver;
+
+    if (!is_saved(stream->tap, first)) {
+        if (gf_id_compare(first, cursor_of(stream->tap)) == 0)
+            gf_tap_forget_long(stream->tap);
+        return;
+    }
+    saver = gf_tap_patch(stream->tap, 0);
     if (!saver)
         return;
     id_operation_save(saver, OP_DROP_FROM, first);
     cursor_set(stream->tap, first);
 }
 
+void gf_stream_tell_shifting(const struct gf_stream *stream)
+{
+    if (is_long(stream->tap, gf_id_tree_first(&stream->blocks)))
+        gf_stream_tell_removed(stream, gf_stream_first_id(stream));
+}
+
+void gf_stream_tell_block_going(const struct gf_stream *stream, const struct gf_stream_slot *slot)
+{
+    if (gf_id_compare(slot->first, cursor_of(stream->tap)) == 0)
+        gf_tap_forget_long(stream->tap);
+}
+
 void gf_stream_tell_removed(const struct gf_stream *stream, struct gf_id id)
 {
-    struct gf_saver *saver = is_saved(stream->tap, id) ? gf_tap_patch(stream->tap, 0) : NULL;
+    struct gf_tap *tap = stream->tap;
+    const struct gf_stream_slot *next =
+        gf_id_cursor_at(&stream->blocks, gf_id_tree_seek(&stream->blocks, cursor_of(tap)));
+    struct gf_saver *saver;
 
+    if (!is_saved(tap, id)) {
+        if (next && gf_id_compare(id, next->block->last) <= 0)
+            gf_tap_forget_long(tap);
+        return;
+    }
+    saver = gf_tap_patch(tap, 0);
     if (saver)
         id_operation_save(saver, OP_REMOVE, id);
 }
@@ -141,21 +194,39 @@ static void stream_attach(void *value, struct gf_tap *tap)
     }
 }
 
-/* Returns whether the draft has all blocks but the last. */
-static bool blocks_save(const struct gf_stream *stream, struct gf_saver *saver, size_t end)
+/* Returns false: the piece is full, and has only a part of the block. */
+static bool block_save(struct gf_tap *tap, const struct gf_stream_slot *slot,
+                       struct gf_saver *saver, size_t end)
 {
-    const struct gf_stream_slot *last = gf_id_tree_last(&stream->blocks);
-    struct gf_id_cursor cursor = gf_id_tree_seek(&stream->blocks, cursor_of(stream->tap));
-    const struct gf_stream_slot *slot = gf_id_cursor_at(&stream->blocks, cursor);
+    struct gf_bytes data[GF_LONG_STRINGS_MAX] = {
+        {.data = slot->block->data, .size = slot->block->used}};
 
-    while (slot && slot != last) {
-        if (gf_chain_size(saver->chain) >= end)
-            return false;
+    if (!is_long(tap, slot)) {
         gf_save_u64(saver, OP_BLOCK);
         gf_stream_save_block(slot, saver);
+        return true;
+    }
+    if (!gf_tap_save_long(tap, saver, end, data))
+        return false;
+    gf_stream_save_long_block(slot, saver);
+    return true;
+}
+
+/* Returns whether the draft has all blocks but a last one that is not long. */
+static bool blocks_save(const struct gf_stream *stream, struct gf_saver *saver, size_t end)
+{
+    struct gf_tap *tap = stream->tap;
+    const struct gf_stream_slot *last = gf_id_tree_last(&stream->blocks);
+    struct gf_id_cursor cursor = gf_id_tree_seek(&stream->blocks, cursor_of(tap));
+    const struct gf_stream_slot *slot;
+
+    while ((slot = gf_id_cursor_at(&stream->blocks, cursor)) &&
+           (slot != last || is_long(tap, slot))) {
+        cursor_set(tap, slot->first);
+        if (gf_chain_size(saver->chain) >= end || !block_save(tap, slot, saver, end))
+            return false;
+        cursor_set(tap, id_behind(slot));
         gf_id_cursor_next(&cursor);
-        slot = gf_id_cursor_at(&stream->blocks, cursor);
-        cursor_set(stream->tap, slot->first);
     }
     return true;
 }
@@ -182,7 +253,7 @@ static void ends_save(const struct gf_stream *stream, struct gf_saver *saver)
     const struct gf_stream_slot *first = gf_id_tree_first(&stream->blocks);
     const struct gf_stream_slot *last = gf_id_tree_last(&stream->blocks);
 
-    if (first && is_saved(stream->tap, first->first)) {
+    if (first && is_saved(stream->tap, first->first) && !is_long(stream->tap, first)) {
         gf_save_u64(saver, OP_FIRST_BLOCK);
         gf_stream_save_block(first, saver);
     }
@@ -221,7 +292,7 @@ static bool first_block_load(struct gf_stream *stream, struct gf_loader *loader)
 {
     struct gf_stream_slot *slot = gf_id_tree_first(&stream->blocks);
     struct gf_id first;
-    struct gf_stream_block *block = gf_stream_load_block(loader, GF_ID_MIN, &first);
+    struct gf_stream_block *block = gf_stream_load_block(loader, NULL, GF_ID_MIN, &first);
 
     if (!block || !slot || gf_id_compare(slot->first, first) != 0 ||
         gf_id_compare(slot->block->last, block->last) != 0) {
@@ -322,7 +393,7 @@ static bool operation_load(struct gf_value *draft, uint64_t operation, struct gf
 
     switch (operation) {
     case OP_BLOCK:
-        return gf_stream_load_last_block(stream, loader);
+        return gf_stream_load_last_block(stream, loader, NULL);
     case OP_FIRST_BLOCK:
         return first_block_load(stream, loader);
     case OP_DROP_BELOW:
@@ -335,6 +406,12 @@ static bool operation_load(struct gf_value *draft, uint64_t operation, struct gf
     default:
         return group_operation_load(stream, operation, loader);
     }
+}
+
+static bool stream_load_long(struct gf_value *draft, struct gf_long_string *strings,
+                             struct gf_loader *loader)
+{
+    return gf_stream_load_last_block(draft->pointer, loader, strings);
 }
 
 static void *stream_create_draft(uint64_t hash_seed)
@@ -380,4 +457,6 @@ const struct gf_piece_type gf_stream_pieces = {
     .create = stream_create_draft,
     .load = operation_load,
     .finish = stream_finish,
+    .load_long = stream_load_long,
+    .long_front_size = offsetof(struct gf_stream_block, data),
 };

@@ -1,8 +1,8 @@
 /* A stream in pieces (modules/keyspace/pieces.h): its blocks, then what is pending in each group.
  *
  * The last block and the first one change all the time. So they go with the last piece, as do the
- * ids and times of the stream, its groups and their consumers. Any other change of a stream that
- * has a tap is told here.
+ * ids and times of the stream, its groups and their consumers. Only a long block goes in parts,
+ * wherever it is. Any other change of a stream that has a tap is told here.
  */
 #pragma once
 
@@ -10,8 +10,12 @@
 #include "modules/streams/stream.h"
 #include "modules/streams/stream_group.h"
 
+extern const struct gf_piece_type gf_stream_pieces;
+
 /* Before the change: */
 void gf_stream_tell_appending(const struct gf_stream *stream);
+void gf_stream_tell_shifting(const struct gf_stream *stream);
+void gf_stream_tell_block_going(const struct gf_stream *stream, const struct gf_stream_slot *slot);
 void gf_stream_tell_group_going(const struct gf_stream_group *group);
 void gf_stream_tell_consumer_going(const struct gf_stream_group *group,
                                    const struct gf_stream_consumer *consumer);

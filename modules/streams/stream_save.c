@@ -16,6 +16,7 @@
 #include "core/assert.h"
 #include "core/hash.h"
 #include "modules/exec.h"
+#include "modules/keyspace/piece_type.h"
 #include "modules/streams/stream_group.h"
 
 #define WEIGHT_MAX (UINT32_MAX / 4)
@@ -32,7 +33,7 @@ void gf_stream_save_id(struct gf_saver *saver, struct gf_id id)
     gf_save_u64(saver, id.seq);
 }
 
-void gf_stream_save_block(const struct gf_stream_slot *slot, struct gf_saver *saver)
+static void save_block_head(const struct gf_stream_slot *slot, struct gf_saver *saver)
 {
     const struct gf_stream_block *block = slot->block;
 
@@ -43,6 +44,20 @@ void gf_stream_save_block(const struct gf_stream_slot *slot, struct gf_saver *sa
     gf_save_u64(saver, block->total);
     gf_save_u64(saver, block->weight);
     gf_save_u64(saver, block->fields);
+}
+
+void gf_stream_save_long_block(const struct gf_stream_slot *slot, struct gf_saver *saver)
+{
+    save_block_head(slot, saver);
+    gf_save_u64(saver, slot->block->fields_size);
+    gf_save_u64(saver, slot->block->start);
+}
+
+void gf_stream_save_block(const struct gf_stream_slot *slot, struct gf_saver *saver)
+{
+    const struct gf_stream_block *block = slot->block;
+
+    save_block_head(slot, saver);
     gf_save_bytes(saver, (struct gf_bytes){.data = block->data, .size = block->fields_size});
     gf_save_bytes(saver, (struct gf_bytes){.data = block->data + block->start,
                                            .size = block->used - block->start});
@@ -141,34 +156,43 @@ static uint32_t load_u32(struct gf_loader *loader, uint32_t max)
     return (uint32_t)value;
 }
 
-/* block_of - a block in memory of its own, of what `head` says and the two pieces hold. */
-static struct gf_stream_block *block_of(const struct gf_stream_block *head, struct gf_bytes fields,
-                                        struct gf_bytes entries)
+/* block_load - a block in memory of its own, with the data that follows; NULL: there is none. */
+static struct gf_stream_block *block_load(struct gf_loader *loader, struct gf_stream_block *head)
 {
+    struct gf_bytes fields = gf_load_bytes(loader);
+    struct gf_bytes entries = gf_load_bytes(loader);
     size_t used = fields.size + entries.size;
-    struct gf_stream_block *block;
+    struct gf_stream_block *block =
+        used <= UINT32_MAX / 2 ? gf_alloc_try(GF_MEMORY_DATA, sizeof(*block) + used) : NULL;
 
-    if (used > UINT32_MAX / 2)
-        return NULL;
-    block = gf_alloc_try(GF_MEMORY_DATA, sizeof(*block) + used);
     if (!block)
         return NULL;
-    *block = *head;
-    block->fields_size = block->start = (uint32_t)fields.size;
-    block->used = (uint32_t)used;
-    block->capacity = (uint32_t)(gf_alloc_size(block) - sizeof(*block));
+    head->fields_size = head->start = (uint32_t)fields.size;
+    head->used = (uint32_t)used;
     memcpy(block->data, fields.data, fields.size);
     memcpy(block->data + fields.size, entries.data, entries.size);
     return block;
 }
 
-struct gf_stream_block *gf_stream_load_block(struct gf_loader *loader, struct gf_id last,
-                                             struct gf_id *ret_first)
+static struct gf_stream_block *
+long_block_load(struct gf_loader *loader, struct gf_stream_block *head, struct gf_long_string *data)
+{
+    struct gf_stream_block *block = (void *)data->block;
+
+    if (data->size > UINT32_MAX / 2)
+        return NULL;
+    head->fields_size = load_u32(loader, UINT32_MAX);
+    head->start = load_u32(loader, UINT32_MAX);
+    head->used = (uint32_t)data->size;
+    data->block = NULL;
+    return block;
+}
+
+struct gf_stream_block *gf_stream_load_block(struct gf_loader *loader, struct gf_long_string *data,
+                                             struct gf_id last, struct gf_id *ret_first)
 {
     struct gf_stream_block head = {.live = 0};
     struct gf_stream_block *block;
-    struct gf_bytes fields;
-    struct gf_bytes entries;
     struct gf_id below = *ret_first = gf_stream_load_id(loader);
 
     head.base = gf_stream_load_id(loader);
@@ -177,29 +201,30 @@ struct gf_stream_block *gf_stream_load_block(struct gf_loader *loader, struct gf
     head.total = load_u32(loader, UINT32_MAX);
     head.weight = load_u32(loader, WEIGHT_MAX);
     head.fields = load_u32(loader, INT32_MAX) & INT32_MAX;
-    fields = gf_load_bytes(loader);
-    entries = gf_load_bytes(loader);
-    if (!gf_loader_ok(loader) || head.live == 0 || !gf_id_previous(&below) ||
-        gf_id_compare(last, *ret_first) >= 0 || gf_id_compare(below, head.base) > 0)
+    if (head.live == 0 || !gf_id_previous(&below) || gf_id_compare(last, *ret_first) >= 0 ||
+        gf_id_compare(below, head.base) > 0)
         return NULL;
-    block = block_of(&head, fields, entries);
-    if (block && !gf_stream_block_is_sound(block)) {
+    block = data ? long_block_load(loader, &head, data) : block_load(loader, &head);
+    if (!block)
+        return NULL;
+    *block = head;
+    block->capacity = (uint32_t)(gf_alloc_size(block) - sizeof(*block));
+    if (!gf_loader_ok(loader) || !gf_stream_block_is_sound(block)) {
         gf_free(GF_MEMORY_DATA, block);
         return NULL;
     }
-    if (block) {
-        block->tail_removed = true; /* so that the edge is looked for */
-        block->tail_removed = gf_id_compare(gf_stream_block_edge(block), block->last) != 0;
-    }
+    block->tail_removed = true; /* so that the edge is looked for */
+    block->tail_removed = gf_id_compare(gf_stream_block_edge(block), block->last) != 0;
     return block;
 }
 
-bool gf_stream_load_last_block(struct gf_stream *stream, struct gf_loader *loader)
+bool gf_stream_load_last_block(struct gf_stream *stream, struct gf_loader *loader,
+                               struct gf_long_string *data)
 {
     struct gf_stream_slot *slot = gf_id_tree_last(&stream->blocks);
     struct gf_id first;
     struct gf_stream_block *block =
-        gf_stream_load_block(loader, slot ? slot->block->last : GF_ID_MIN, &first);
+        gf_stream_load_block(loader, data, slot ? slot->block->last : GF_ID_MIN, &first);
 
     if (!block)
         return false;
@@ -227,7 +252,7 @@ static bool load_blocks(struct gf_stream *stream, struct gf_loader *loader)
     uint64_t count = gf_load_count(loader, BLOCK_SIZE_MIN);
 
     for (uint64_t i = 0; i < count; i++) {
-        if (!gf_stream_load_last_block(stream, loader))
+        if (!gf_stream_load_last_block(stream, loader, NULL))
             return false;
     }
     return gf_loader_ok(loader) && gf_stream_head_fits(stream);

@@ -6,6 +6,7 @@
 #include "modules/keyspace/dump.h"
 #include "modules/streams/stream.h"
 
+struct gf_long_string;
 struct gf_pace;
 
 void gf_stream_save(const struct gf_stream *stream, struct gf_saver *saver);
@@ -23,15 +24,21 @@ uint64_t gf_stream_digest(const struct gf_stream *stream, uint64_t seed);
  * its name, its counters and its consumers. */
 void gf_stream_save_id(struct gf_saver *saver, struct gf_id id);
 void gf_stream_save_block(const struct gf_stream_slot *slot, struct gf_saver *saver);
+/* gf_stream_save_long_block - without its data, which has gone as a long string (piece_type.h). */
+void gf_stream_save_long_block(const struct gf_stream_slot *slot, struct gf_saver *saver);
 void gf_stream_save_head(const struct gf_stream *stream, struct gf_saver *saver);
 void gf_stream_save_group_head(const struct gf_stream_group *group, struct gf_saver *saver);
 
 struct gf_id gf_stream_load_id(struct gf_loader *loader);
-/* gf_stream_load_block - the caller's; NULL unless it is sound and begins above `last`. */
-struct gf_stream_block *gf_stream_load_block(struct gf_loader *loader, struct gf_id last,
-                                             struct gf_id *ret_first);
+/* gf_stream_load_block - the caller's; NULL unless it is sound and begins above `last`.
+ *
+ * data       of a long block, which takes its memory; or NULL
+ */
+struct gf_stream_block *gf_stream_load_block(struct gf_loader *loader, struct gf_long_string *data,
+                                             struct gf_id last, struct gf_id *ret_first);
 /* gf_stream_load_last_block - adds it behind the stream's others. */
-bool gf_stream_load_last_block(struct gf_stream *stream, struct gf_loader *loader);
+bool gf_stream_load_last_block(struct gf_stream *stream, struct gf_loader *loader,
+                               struct gf_long_string *data);
 void gf_stream_load_head(struct gf_stream *stream, struct gf_loader *loader);
 /* gf_stream_head_fits - the head that was loaded can be that of these blocks. */
 bool gf_stream_head_fits(const struct gf_stream *stream);

@@ -1,6 +1,7 @@
 /* Streams: the type. */
 #include "modules/streams/streams.h"
 
+#include "modules/streams/stream_pieces.h"
 #include "modules/streams/stream_save.h"
 
 static const char *stream_encoding_name(const struct gf_object *object)
@@ -71,4 +72,5 @@ const struct gf_module gf_streams_module = {
     .abi = GF_MODULE_ABI,
     .name = "streams",
     .type = &stream_type,
+    .pieces = &gf_stream_pieces,
 };

@@ -533,6 +533,7 @@ const struct gf_module gf_strings_module = {
     .abi = GF_MODULE_ABI,
     .name = "strings",
     .type = &gf_string_type,
+    .pieces = &gf_string_pieces,
     .commands = commands,
     .commands_count = GF_COUNT(commands),
 };

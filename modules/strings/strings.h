@@ -136,3 +136,4 @@ void gf_string_edited(struct gf_exec *x, struct gf_bytes key, const char *data, 
                       size_t size);
 
 extern const struct gf_type gf_string_type;
+extern const struct gf_piece_type gf_string_pieces;

@@ -322,6 +322,7 @@ const struct gf_module gf_zsets_module = {
     .abi = GF_MODULE_ABI,
     .name = "zsets",
     .type = &gf_zset_type,
+    .pieces = &gf_zset_pieces,
     .commands = commands,
     .commands_count = GF_COUNT(commands),
 };

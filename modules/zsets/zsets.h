@@ -199,6 +199,7 @@ bool gf_zset_append(struct gf_zset *zset, struct gf_bytes member, double score);
 uint64_t gf_zset_count_of(const struct gf_object *object);
 
 extern const struct gf_type gf_zset_type;
+extern const struct gf_piece_type gf_zset_pieces;
 
 /* gf_zset_check - asserts every invariant; O(n). */
 void gf_zset_check(const struct gf_object *object);

@@ -208,6 +208,8 @@ const struct gf_piece_type gf_zset_pieces = {
     .create = zset_create_draft,
     .load = gf_dict_load_operation,
     .finish = zset_finish,
+    .load_long = gf_dict_load_long,
+    .long_front_size = sizeof(struct gf_packed_far),
 };
 
 /* Every pair of the order has its score in the table. */

@@ -150,7 +150,7 @@ void gf_outlook_renew(struct gf_worker *worker, struct gf_view *view,
     copies_change(worker, view);
     view->has_quorum = report->standing.has_quorum && !view->awaits_copy;
     view->yields_to_rival = gf_policy_yields_to_rival(view);
-    view->held_modules = gf_policy_held_modules(view);
+    gf_policy_hold_modules(view);
     view->version = version_of(worker, view);
     view->may_lack_scripts |= report->clock_ms != 0 && !logs_scripts(view);
     view->readable = !(status.flags & (GF_NODE_LOADING | GF_NODE_BROKEN));

@@ -224,22 +224,35 @@ bool gf_policy_may_have_rival(const struct gf_view *view)
     return false;
 }
 
-uint32_t gf_policy_held_modules(const struct gf_view *view)
+/* Those bits that some seat lacks, and no majority is known to have. */
+static uint64_t held_bits(const struct gf_view *view, const uint64_t lacks[GF_SEATS_MAX])
 {
-    uint32_t lacked = 0;
-    uint32_t held = 0;
+    uint64_t lacked = 0;
+    uint64_t held = 0;
 
     for (uint32_t i = 0; i < view->seats_count; i++)
-        lacked |= view->seats[i].lacked_modules;
+        lacked |= lacks[i];
     for (; lacked != 0; lacked &= lacked - 1) {
-        uint32_t module = lacked & -lacked;
-        uint32_t seats = 0;
+        uint64_t bit = lacked & -lacked;
+        uint32_t count = 0;
 
         for (uint32_t i = 0; i < view->seats_count; i++)
-            seats |= (uint32_t)(view->seats[i].id != 0 && !(view->seats[i].lacked_modules & module))
-                     << i;
-        if ((uint32_t)__builtin_popcount(seats) <= view->seats_count / 2)
-            held |= module;
+            count += view->seats[i].id != 0 && !(lacks[i] & bit);
+        if (count <= view->seats_count / 2)
+            held |= bit;
     }
     return held;
+}
+
+void gf_policy_hold_modules(struct gf_view *view)
+{
+    uint64_t modules[GF_SEATS_MAX];
+    uint64_t writes[GF_SEATS_MAX];
+
+    for (uint32_t i = 0; i < view->seats_count; i++) {
+        modules[i] = view->seats[i].lacked_modules;
+        writes[i] = view->seats[i].lacked_writes;
+    }
+    view->held_modules = (uint32_t)held_bits(view, modules);
+    view->held_writes = held_bits(view, writes);
 }

@@ -55,6 +55,6 @@ bool gf_policy_syncs_one_disk(const struct gf_view *view);
 bool gf_policy_yields_to_rival(const struct gf_view *view);
 bool gf_policy_may_have_rival(const struct gf_view *view);
 
-/* gf_policy_held_modules - a bit for each module that some node lacks, unless a majority is known
- * to have it. A follower breaks at the first entry that needs a module which it lacks. */
-uint32_t gf_policy_held_modules(const struct gf_view *view);
+/* gf_policy_hold_modules - sets which modules and commands some node lacks, unless a majority is
+ * known to have them. A follower breaks at the first entry that needs what it lacks. */
+void gf_policy_hold_modules(struct gf_view *view);

@@ -180,7 +180,8 @@ static void view_take(struct gf_worker *worker, const struct gf_view *view)
 {
     worker->view = *view;
     worker->attention &= ~(uint32_t)GF_ATTENTION_VERSION;
-    if (!gf_view_has_version(view, view->seats[view->self].speaks) || view->held_modules != 0)
+    if (!gf_view_has_version(view, view->seats[view->self].speaks) || view->held_modules != 0 ||
+        view->held_writes != 0)
         worker->attention |= GF_ATTENTION_VERSION;
 }
 

@@ -2,7 +2,6 @@
 #include "shards/log/compact_keys.h"
 
 #include "core/core.h"
-#include "modules/builtin/builtin.h"
 #include "modules/keyspace/cursor.h"
 #include "modules/keyspace/pieces.h"
 #include "modules/keyspace/type.h"
@@ -15,7 +14,7 @@
 
 #define SCAN_KEYS 64u         /* between two looks at the clock */
 #define SCAN_SIZE (32u << 10) /* ... or so many bytes, and one value: they are compressed */
-#define SIZE_SAMPLES 5u       /* elements that say how large the others are */
+#define MEMORY_PER_BYTE 16u   /* of a value's pieces, at most */
 #define NO_STOP UINT64_MAX    /* a cursor behind all keys */
 #define PATCH_PIECES 128u     /* patches between two pieces may be as large as so many of them */
 #define RESTARTS_MAX 32u
@@ -39,21 +38,34 @@ static bool goes_in_pieces(const struct gf_worker *worker, const struct gf_objec
            gf_draft_is_large(worker, &value, memory);
 }
 
+/* Samples miss one huge element, or take all others to be as large. Its pieces show that. */
+static size_t object_memory(const struct visit *visit, const struct gf_object *object)
+{
+    const struct gf_worker *worker = visit->worker;
+    const struct gf_type *type = gf_registry_types(worker->plugins->registry)[object->type];
+    size_t size =
+        gf_type_memory(type, object, gf_type_samples(type, gf_value_of(object).pointer), NULL);
+    uint64_t least = worker->compact.pieces_data;
+    uint64_t most = (least + worker->settings.log_piece_size) * MEMORY_PER_BYTE;
+
+    if (object != visit->written)
+        return size;
+    return size < least ? least : size < most ? size : most;
+}
+
 /* The walk cannot stop between two keys with the same cursor. The second is written whole. */
 static bool visit_key(void *context, struct gf_object *object)
 {
     struct visit *visit = context;
     struct gf_worker *worker = visit->worker;
     struct gf_compact *compact = &worker->compact;
-    const struct gf_type *type =
-        gf_registry_types(worker->plugins->registry)[gf_object_type(object)];
     uint64_t cursor =
         gf_cursor_of(gf_keyspace_hash(worker->server->hash_seed, gf_object_key(object)));
     size_t memory;
 
     if (cursor >= visit->stop)
         return false;
-    memory = gf_type_memory(type, object, SIZE_SAMPLES, NULL);
+    memory = object_memory(visit, object);
     if (cursor != visit->last && goes_in_pieces(worker, object, memory)) {
         visit->stop = cursor;
         visit->large = object;
@@ -88,7 +100,7 @@ static void pieces_begin(struct gf_worker *worker, struct gf_keyspace *keyspace,
     struct gf_compact *compact = &worker->compact;
 
     compact->restarts = is_again ? compact->restarts + (compact->restarts < RESTARTS_MAX) : 0;
-    gf_tap_attach(keyspace, object, gf_builtin_pieces(gf_object_type(object)),
+    gf_tap_attach(keyspace, object, gf_registry_pieces(worker->plugins->registry, object->type),
                   worker->settings.log_piece_size * PATCH_PIECES << compact->restarts);
 }
 

@@ -27,6 +27,7 @@
 #define RATIO 1.2       /* bytes of the log for one of the data, before that is known */
 #define RATIO_MAX 1000u /* no log is believed that says more */
 #define PPM 1000000u
+#define LONG_PART 10u          /* of the node's data: a longer command calls for a round */
 #define SAMPLE_SIZE (4u << 20) /* so much data, or a segment of it, shows the ratio */
 
 static uint64_t less(uint64_t size, uint64_t other)
@@ -223,6 +224,23 @@ bool gf_compact_is_too_large(const struct gf_worker *worker)
     return log_size(worker) > size_limit(worker);
 }
 
+void gf_compact_note_command(const struct gf_worker *worker, uint16_t partition, uint64_t size)
+{
+    struct gf_worker *owner = &worker->server->workers[worker->server->router.owners[partition]];
+
+    if (size > atomic_load(&owner->durable.use.longest_command))
+        atomic_store(&owner->durable.use.longest_command, size);
+}
+
+/* Whoever replays a command holds its words beside the data. A round puts pieces in their place. */
+static bool has_long_command(const struct gf_worker *worker)
+{
+    uint64_t size =
+        atomic_load_explicit(&worker->durable.use.longest_command, memory_order_relaxed);
+
+    return size > 0 && (int64_t)size > (booked(worker->core) + others_booked(worker)) / LONG_PART;
+}
+
 /* It leaves out the partitions that are lent to other cores. */
 static uint64_t keys_count(const struct gf_worker *worker)
 {
@@ -322,6 +340,7 @@ void gf_compact_measure_begin(struct gf_worker *worker)
     compact->data = 0;
     compact->booked = data_account(worker);
     compact->most = 0;
+    atomic_store(&worker->durable.use.longest_command, 0);
     gf_compact_publish(worker, true);
 }
 
@@ -461,6 +480,7 @@ static bool is_called_for(const struct gf_worker *worker)
     uint64_t gain = gain_size(worker);
 
     return worker->compact.wanted > 0 || gf_compact_is_too_large(worker) ||
+           has_long_command(worker) ||
            (gain > keys_size(worker) / GAIN_PART && gain + restart_size(worker) >= spare) ||
            is_last_chance(worker, spare);
 }

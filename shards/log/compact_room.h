@@ -8,6 +8,7 @@
  * begins
  *
  *   when the log is much larger than the data; or
+ *   when it holds a command so long that a start would need much more memory than the data; or
  *   when it would gain more than there is room to spare, besides what it needs itself; or
  *   when the log has grown by that much since the last round, which is the last chance.
  *
@@ -28,6 +29,8 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+
+#define GF_COMPACT_LONG_SIZE (32u << 20) /* bytes of a command that no start minds */
 
 struct gf_compact;
 struct gf_worker;
@@ -65,6 +68,10 @@ uint64_t gf_compact_next_need_size(const struct gf_worker *worker);
 
 /* gf_compact_used_size - bytes of this core's files that entries have taken. */
 uint64_t gf_compact_used_size(const struct gf_worker *worker);
+
+/* gf_compact_note_command - the log of a partition, of any core, has a command of `size` bytes,
+ * more than GF_COMPACT_LONG_SIZE. */
+void gf_compact_note_command(const struct gf_worker *worker, uint16_t partition, uint64_t size);
 
 /* gf_compact_is_too_large - the log is much larger than its data. */
 bool gf_compact_is_too_large(const struct gf_worker *worker);

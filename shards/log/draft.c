@@ -2,7 +2,6 @@
 #include "shards/log/draft.h"
 
 #include "core/reserve.h"
-#include "modules/builtin/builtin.h"
 #include "modules/keyspace/pieces.h"
 #include "modules/keyspace/type.h"
 #include "raft/journal.h"
@@ -11,10 +10,8 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-#define WHOLE_PIECES 32u  /* a value of up to so many pieces is written whole */
 #define WORDS_PIECES 256u /* words of up to so many pieces are cheaper than their value */
 #define ELEMENT_SIZE 256u /* bytes reckoned for each element, in case the samples mislead */
-#define SIZE_SAMPLES 64u  /* elements that say how large the others are */
 #define SPARED_PART 16u   /* of the process's memory, for what used_memory does not count */
 #define WHOLE_COPIES 3u   /* of a value without a draft: as saved, in an entry, in a batch */
 #define PIECES_VERSION 2u /* of a cluster */
@@ -34,6 +31,19 @@ static size_t memory_of(const struct gf_worker *worker, const struct gf_value *v
     return type_of(worker, value)->memory(value->pointer, samples, pace);
 }
 
+static size_t memory_estimate(const struct gf_worker *worker, const struct gf_value *value)
+{
+    return memory_of(worker, value, gf_type_samples(type_of(worker, value), value->pointer), NULL);
+}
+
+/* Another build of a module may have no pieces. */
+static bool all_read_pieces(const struct gf_worker *worker, uint8_t type_id)
+{
+    return gf_registry_pieces(worker->plugins->registry, type_id) &&
+           gf_view_has_version(&worker->view, PIECES_VERSION) &&
+           (type_id < GF_TYPE_PLUGIN_FIRST || !gf_view_other_module(&worker->view));
+}
+
 const void *gf_draft_address(const struct gf_value *value)
 {
     return value->pointer ? value->pointer : value->bytes.data;
@@ -41,10 +51,9 @@ const void *gf_draft_address(const struct gf_value *value)
 
 bool gf_draft_is_large(const struct gf_worker *worker, const struct gf_value *value, size_t memory)
 {
-    uint64_t whole_size_max = worker->settings.log_piece_size * WHOLE_PIECES;
+    uint64_t whole_size_max = worker->settings.log_piece_size * GF_WHOLE_PIECES;
 
-    if (whole_size_max == 0 || !gf_builtin_pieces(value->type) ||
-        !gf_view_has_version(&worker->view, PIECES_VERSION))
+    if (whole_size_max == 0 || !all_read_pieces(worker, value->type))
         return false;
     if (!value->pointer)
         return value->type == GF_TYPE_STRING && value->encoding == GF_STRING_RAW &&
@@ -71,7 +80,7 @@ bool gf_draft_words_suffice(const struct gf_worker *worker, const struct gf_run 
 
 bool gf_draft_is_possible(const struct gf_worker *worker, const struct gf_value *value)
 {
-    return gf_draft_is_large(worker, value, memory_of(worker, value, SIZE_SAMPLES, NULL));
+    return gf_draft_is_large(worker, value, memory_estimate(worker, value));
 }
 
 bool gf_draft_fits_whole(const struct gf_worker *worker, const struct gf_value *value,
@@ -84,7 +93,7 @@ bool gf_draft_fits_whole(const struct gf_worker *worker, const struct gf_value *
 bool gf_draft_fits_twice(const struct gf_worker *worker, const struct gf_value *value)
 {
     uint64_t limit = worker->server->memory_size;
-    size_t size = memory_of(worker, value, SIZE_SAMPLES, NULL);
+    size_t size = memory_estimate(worker, value);
     uint64_t needed = (uint64_t)gf_server_memory(worker->server) + size;
 
     return (limit == 0 || needed <= limit - limit / SPARED_PART) && gf_reserve_promise(size, 0);

@@ -66,12 +66,13 @@ enum gf_disk_state {
 
 /* What a core tells the others about its part of the disk (compact_room.h). Sizes are bytes. */
 struct gf_disk_use {
-    _Atomic uint64_t used;         /* of its files, by entries */
-    _Atomic uint64_t placed;       /* of its files, still empty */
-    _Atomic uint64_t needed;       /* room for the rest of its round, or for the next one */
-    _Atomic uint64_t claimed;      /* free space that its running round is going to take */
-    _Atomic uint64_t reserve;      /* what its data needs in all (compact_reserve.h) */
-    _Atomic uint64_t rewriting_ns; /* when its round was last seen to go on */
+    _Atomic uint64_t used;            /* of its files, by entries */
+    _Atomic uint64_t placed;          /* of its files, still empty */
+    _Atomic uint64_t needed;          /* room for the rest of its round, or for the next one */
+    _Atomic uint64_t claimed;         /* free space that its running round is going to take */
+    _Atomic uint64_t reserve;         /* what its data needs in all (compact_reserve.h) */
+    _Atomic uint64_t rewriting_ns;    /* when its round was last seen to go on */
+    _Atomic uint64_t longest_command; /* since its last round began, if long; set by any core */
 };
 
 /* Of one core; journal NULL: nothing is kept. */

@@ -9,6 +9,7 @@
 #include "modules/registry.h"
 #include "raft/journal.h"
 #include "shards/log/compact.h"
+#include "shards/log/compact_room.h"
 #include "shards/log/draft.h"
 #include "shards/log/epoch.h"
 #include "shards/log/joint_commit.h"
@@ -262,16 +263,26 @@ static void add_key(struct gf_worker *worker, uint32_t db, struct gf_bytes key, 
 
 /* ---- what a command has changed ------------------------------------------------------------ */
 
+/* What was added to the page since it had `size_before` bytes is one command. */
+static void note_command(const struct gf_worker *worker, uint32_t partition,
+                         const struct gf_page *page, size_t size_before)
+{
+    if (GF_UNLIKELY(page->entry->size - size_before > GF_COMPACT_LONG_SIZE))
+        gf_compact_note_command(worker, (uint16_t)partition, page->entry->size - size_before);
+}
+
 static void add_effect(struct gf_worker *worker, struct gf_effect *effect, uint64_t now_ms,
                        bool tied)
 {
     uint32_t partition = gf_router_partition(&worker->server->router, effect->key);
     const struct gf_entry_seen seen = {.now_ms = now_ms, .db = effect->db};
     struct gf_page page = page_of(worker, (uint16_t)partition, tied);
+    size_t size_before = page.entry->size;
 
     gf_entry_add(page.entry, page.state, &seen, effect->words_count);
     for (uint32_t i = effect->words_count; i > 0; i--)
         gf_entry_add_word(page.entry, gf_effect_word(effect));
+    note_command(worker, partition, &page, size_before);
 }
 
 /* Writes down what was done to the changed keys, and forgets it. */
@@ -407,11 +418,11 @@ static uint32_t only_partition(const struct gf_worker *worker, const struct gf_r
 
 /* After a client's own command has run, only monitors read its arguments; the slow log shows their
  * beginnings. So a large value need not be in memory a third time. */
-static __attribute__((noinline)) void record_long_words(const struct gf_worker *worker,
-                                                        const struct gf_page *page,
-                                                        const struct gf_entry_seen *seen,
-                                                        const struct gf_run *run)
+static __attribute__((noinline)) void
+record_long_words(const struct gf_worker *worker, const struct gf_page *page,
+                  const struct gf_entry_seen *seen, const struct gf_run *run, uint32_t partition)
 {
+    size_t size_before = page->entry->size;
     bool is_spent = gf_command_has_one_key(run->command) && !run->admitted && !run->part &&
                     !run->wait && !(worker->attention & GF_ATTENTION_MONITOR);
 
@@ -422,6 +433,7 @@ static __attribute__((noinline)) void record_long_words(const struct gf_worker *
         else
             gf_entry_add_word(page->entry, run->words[i]);
     }
+    note_command(worker, partition, page, size_before);
 }
 
 static void record_words(struct gf_worker *worker, const struct gf_run *run,
@@ -435,7 +447,7 @@ static void record_words(struct gf_worker *worker, const struct gf_run *run,
     struct gf_page page = page_of(worker, (uint16_t)partition, run->own_log); /* of a transaction */
 
     if (!gf_entry_try_add_words(page.entry, page.state, &seen, run->words, run->words_count))
-        record_long_words(worker, &page, &seen, run);
+        record_long_words(worker, &page, &seen, run, partition);
 }
 
 /* It looks at one key, changes no other, and does so alike on every machine. MOVE has one key, and
@@ -521,12 +533,14 @@ static void record_key_alone(struct gf_worker *worker, const struct gf_run *run,
     uint32_t step = (uint32_t)run->command->key_step;
     uint32_t partition = gf_router_partition(&worker->server->router, run->words[index]);
     struct gf_page page = page_of(worker, (uint16_t)partition, true);
+    size_t size_before = page.entry->size;
 
     gf_entry_add(page.entry, page.state, &seen, first + step);
     for (uint32_t i = 0; i < first; i++)
         gf_entry_add_word(page.entry, run->words[i]);
     for (uint32_t i = 0; i < step; i++)
         gf_entry_add_word(page.entry, run->words[index + i]);
+    note_command(worker, partition, &page, size_before);
 }
 
 /* Of a command with one key, or a sum: what it says of each, or what they are after an error. */

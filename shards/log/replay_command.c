@@ -7,6 +7,7 @@
 #include "modules/keyspace/cursor.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/keyspace/payload.h"
+#include "shards/log/compact_room.h"
 #include "shards/log/replay_pieces.h"
 #include "shards/memory/expiry.h"
 #include "shards/server.h"
@@ -212,6 +213,12 @@ static bool command_counts(const struct gf_worker *worker, const struct gf_entry
                   has_key ? &reader->words[first] : NULL);
 }
 
+/* The words lie one behind the other in their entry. */
+static size_t words_size(const struct gf_entry_reader *reader)
+{
+    return (size_t)(reader->loader.at - reader->words[0].data);
+}
+
 bool gf_replay_command(struct gf_worker *worker, const struct gf_entry_reader *reader,
                        struct gf_partition_space *space)
 {
@@ -228,6 +235,8 @@ bool gf_replay_command(struct gf_worker *worker, const struct gf_entry_reader *r
     }
     if (!is_in_range(reader))
         return false;
+    if (GF_UNLIKELY(words_size(reader) > GF_COMPACT_LONG_SIZE))
+        gf_compact_note_command(worker, partition->id, words_size(reader));
     if (worker->replay.logs[partition->id].state != GF_REPLAY_WHOLE &&
         !command_counts(worker, reader, command, partition->id))
         return true;

@@ -1,8 +1,9 @@
 /* The list of values that are being read in pieces. See replay_pieces.h. */
 #include "shards/log/replay_pieces.h"
 
+#include <stdio.h>
+
 #include "core/alloc.h"
-#include "modules/builtin/builtin.h"
 #include "modules/keyspace/pieces.h"
 #include "shards/log/record.h"
 #include "shards/log/replay.h"
@@ -15,7 +16,7 @@ struct gf_replay_draft {
     uint64_t id;
     uint16_t partition;
     bool is_complete;
-    struct gf_value value; /* owned */
+    struct gf_piece_draft loaded;
 };
 
 /* The link that points to it; or the NULL at the end of the list. */
@@ -34,15 +35,16 @@ static void draft_remove(struct gf_worker *worker, struct gf_replay_draft **link
     struct gf_replay_draft *draft = *link;
 
     *link = draft->next;
-    gf_draft_drop(&draft->value, worker->heap, gf_registry_types(worker->plugins->registry));
+    gf_draft_drop(&draft->loaded, worker->heap, gf_registry_types(worker->plugins->registry));
     gf_free(GF_MEMORY_OTHER, draft);
 }
 
 bool gf_replay_piece(struct gf_worker *worker, uint16_t partition,
                      const struct gf_entry_value *piece)
 {
-    const struct gf_piece_type *type =
-        piece->bytes.size > 0 ? gf_builtin_pieces((uint8_t)piece->bytes.data[0]) : NULL;
+    const struct gf_registry *registry = worker->plugins->registry;
+    uint8_t id = piece->bytes.size > 0 ? (uint8_t)piece->bytes.data[0] : GF_TYPES_MAX;
+    const struct gf_piece_type *type = gf_registry_pieces(registry, id);
     struct gf_replay_draft **link = draft_find(worker, partition, piece->draft);
     struct gf_loader loader = {.at = piece->bytes.data,
                                .end = piece->bytes.data + piece->bytes.size,
@@ -52,13 +54,19 @@ bool gf_replay_piece(struct gf_worker *worker, uint16_t partition,
 
     if (!draft && !piece->is_first)
         return true;
+    if (!type)
+        snprintf(worker->replay.refused, sizeof(worker->replay.refused),
+                 "a large value of type %u is not known here; start with the --load-module of "
+                 "before, and call BGREWRITEAOF to forget what was deleted",
+                 id);
     if (!type || (draft && (piece->is_first || draft->is_complete)))
         return false;
     if (!draft) {
         draft = *link = gf_alloc(GF_MEMORY_OTHER, sizeof(*draft));
         *draft = (struct gf_replay_draft){.id = piece->draft, .partition = partition};
     }
-    if (!gf_piece_load(type, &loader, piece->is_last, &draft->value))
+    if (!gf_piece_load(type, gf_registry_types(registry)[id]->name, &loader, piece->is_last,
+                       &draft->loaded))
         return false;
     draft->is_complete = piece->is_last;
     return true;
@@ -86,8 +94,8 @@ bool gf_replay_take_draft(struct gf_worker *worker, uint16_t partition, uint64_t
 
     if (!*link || !(*link)->is_complete)
         return false;
-    *ret_value = (*link)->value;
-    (*link)->value = (struct gf_value){0};
+    *ret_value = (*link)->loaded.value;
+    (*link)->loaded.value = (struct gf_value){0};
     draft_remove(worker, link);
     return true;
 }

@@ -128,3 +128,19 @@ int gf_plugin_set_find(const struct gf_plugin_set *set, struct gf_bytes name)
     }
     return -1;
 }
+
+uint32_t gf_plugin_set_writes(const struct gf_plugin_set *set,
+                              const struct gf_command *ret_rows[GF_PLUGIN_WRITES_MAX])
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < set->count; i++) {
+        const struct gf_module *module = set->plugins[i].module;
+
+        for (uint32_t k = 0; k < module->commands_count && count < GF_PLUGIN_WRITES_MAX; k++) {
+            if ((module->commands[k].flags & GF_WRITE) || module->commands[k].subcommands)
+                ret_rows[count++] = &module->commands[k];
+        }
+    }
+    return count;
+}

@@ -17,6 +17,7 @@
 #include "modules/registry.h"
 
 #define GF_PLUGINS_MAX 32
+#define GF_PLUGIN_WRITES_MAX 64 /* commands that nodes compare one by one */
 
 struct gf_plugin {
     const struct gf_module *module; /* in the shared object */
@@ -53,3 +54,7 @@ void gf_plugin_set_remove(struct gf_plugin_set **set, uint32_t index);
 
 /* gf_plugin_set_find - the index of a module by its name, or -1. */
 int gf_plugin_set_find(const struct gf_plugin_set *set, struct gf_bytes name);
+
+/* gf_plugin_set_writes - the first rows of all plugins that may write. Returns how many. */
+uint32_t gf_plugin_set_writes(const struct gf_plugin_set *set,
+                              const struct gf_command *ret_rows[GF_PLUGIN_WRITES_MAX]);

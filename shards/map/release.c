@@ -33,15 +33,31 @@ static uint8_t version_for_clients(const struct gf_view *view)
 }
 
 /* RESTORE makes a value of a module's type without any of its commands. */
-static bool module_is_needed(const struct gf_module *module, const char *row_name,
+static bool module_is_needed(const struct gf_module *module, struct gf_bytes name,
                              const struct gf_bytes *words)
 {
-    struct gf_bytes name = {.data = row_name, .size = strcspn(row_name, "|")};
-
     if (gf_bytes_is(name, "RESTORE") || gf_bytes_is(name, "RESTORE-ASKING"))
         return module->type && words[3].size > 0 && (uint8_t)words[3].data[0] == module->type->id;
     for (uint32_t i = 0; i < module->commands_count; i++) {
         if (gf_bytes_is(name, module->commands[i].name))
+            return true;
+    }
+    return false;
+}
+
+static bool most_nodes_lack(const struct gf_worker *worker, const char *row_name,
+                            const struct gf_bytes *words)
+{
+    struct gf_bytes name = {.data = row_name, .size = strcspn(row_name, "|")};
+    const struct gf_command *writes[GF_PLUGIN_WRITES_MAX];
+    uint32_t count = gf_plugin_set_writes(worker->plugins, writes);
+
+    for (uint32_t held = worker->view.held_modules; held != 0; held &= held - 1) {
+        if (module_is_needed(worker->plugins->plugins[__builtin_ctz(held)].module, name, words))
+            return true;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        if ((worker->view.held_writes >> i & 1) && gf_bytes_is(name, writes[i]->name))
             return true;
     }
     return false;
@@ -62,9 +78,5 @@ enum gf_message_id gf_release_holds_back(const struct gf_worker *worker,
             (!row->applies || row->applies(words, count)))
             return GF_MSG_CLUSTER_VERSION;
     }
-    for (uint32_t held = worker->view.held_modules; held != 0; held &= held - 1) {
-        if (module_is_needed(worker->plugins->plugins[__builtin_ctz(held)].module, name, words))
-            return GF_MSG_CLUSTER_MODULE;
-    }
-    return GF_MSG_NONE;
+    return most_nodes_lack(worker, name, words) ? GF_MSG_CLUSTER_MODULE : GF_MSG_NONE;
 }

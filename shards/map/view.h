@@ -73,6 +73,7 @@ struct gf_seat_view {
     bool is_rival;             /* it was last heard in another cluster with this one's data */
     bool is_unasked;           /* no call to it has ended yet, so it may be a rival */
     uint32_t lacked_modules;   /* a bit for each of this node's plugins that it lacks */
+    uint64_t lacked_writes;    /* ... and for each of their writes (gf_plugin_set_writes) */
     uint64_t id;               /* 0: never seen */
     uint64_t since_ms;         /* Unix time when `connected` last changed */
     /* A module that it has, and this node lacks or has with other commands; or empty. */
@@ -89,6 +90,7 @@ struct gf_view {
     uint32_t voters;          /* a bit for each seat with a vote                    */
     uint64_t leader_since_ms; /* Unix time when `leader` last changed               */
     uint32_t held_modules;    /* a bit for each plugin that no majority has loaded */
+    uint64_t held_writes;     /* ... and for each of their writes that no majority has */
     uint8_t version;          /* of the cluster, as far as a leader may use it      */
     bool may_lack_scripts;    /* it has followed a leader that could not log them   */
     bool readable;            /* a follower's data is whole, and committed          */

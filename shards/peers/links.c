@@ -222,6 +222,7 @@ static void peer_compare_modules(struct gf_peer *peer, const struct gf_module_li
     struct gf_module_list own = gf_module_list_of(peer->links->peers->worker->plugins);
 
     peer->view.lacked_modules = 0;
+    peer->view.lacked_writes = theirs->is_known ? gf_module_list_lacked_writes(&own, theirs) : 0;
     peer->view.other_module[0] = '\0';
     if (!theirs->is_known)
         return;

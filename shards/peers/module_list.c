@@ -5,9 +5,11 @@
 #include <stdio.h>
 
 #include "core/hash.h"
-#include "modules/module.h"
+#include "modules/registry.h"
 
 #define LABEL "modules"
+#define WRITES_LABEL "\nwrites"
+#define WRITE_HASHES 1000000u /* a card has no room for more digits */
 
 _Static_assert(GF_PLUGINS_MAX <= 32, "a set of modules is 32 bits");
 
@@ -33,7 +35,7 @@ static uint64_t row_hash(const struct gf_command *row, uint64_t seed)
 /* A sum, so that the order of the rows does not matter. */
 static uint32_t commands_hash(const struct gf_module *module)
 {
-    uint64_t sum = 0;
+    uint64_t sum = gf_module_pieces(module) != NULL;
 
     for (uint32_t i = 0; i < module->commands_count; i++) {
         const struct gf_command *row = &module->commands[i];
@@ -46,10 +48,24 @@ static uint32_t commands_hash(const struct gf_module *module)
     return (uint32_t)sum;
 }
 
+static uint32_t names_hash(const struct gf_command *row)
+{
+    uint64_t sum = gf_hash64(row->name, strlen(row->name), 0);
+
+    for (uint32_t i = 0; i < row->subcommands_count; i++)
+        sum += gf_hash64(row->subcommands[i].name, strlen(row->subcommands[i].name), 1);
+    return (uint32_t)(sum % WRITE_HASHES);
+}
+
 struct gf_module_list gf_module_list_of(const struct gf_plugin_set *plugins)
 {
-    struct gf_module_list list = {.is_known = true, .count = plugins->count};
+    const struct gf_command *writes[GF_PLUGIN_WRITES_MAX];
+    struct gf_module_list list = {.is_known = true,
+                                  .count = plugins->count,
+                                  .writes_count = gf_plugin_set_writes(plugins, writes)};
 
+    for (uint32_t i = 0; i < list.writes_count; i++)
+        list.writes[i] = names_hash(writes[i]);
     for (uint32_t i = 0; i < plugins->count; i++) {
         const struct gf_module *module = plugins->plugins[i].module;
         struct gf_listed_module *listed = &list.modules[i];
@@ -70,6 +86,24 @@ static struct gf_bytes take_word(const char **at)
     word.size = strcspn(word.data, " \n");
     *at = word.data + word.size;
     return word;
+}
+
+/* `at` is at the end of the line before. Returns false: no such line follows. */
+static bool writes_parse(const char *at, const char *lines_end, struct gf_module_list *list)
+{
+    size_t label_size = strlen(WRITES_LABEL);
+    const char *end = memchr(at + 1, '\n', (size_t)(lines_end - at - 1));
+
+    if (!end || (size_t)(end - at) < label_size || memcmp(at, WRITES_LABEL, label_size) != 0)
+        return false;
+    for (at += label_size; *at == ' ' && list->writes_count < GF_PLUGIN_WRITES_MAX;) {
+        uint64_t hash;
+
+        if (!gf_bytes_parse_u64(take_word(&at), &hash) || hash >= WRITE_HASHES)
+            return false;
+        list->writes[list->writes_count++] = (uint32_t)hash;
+    }
+    return at == end;
 }
 
 struct gf_module_list gf_module_list_parse(struct gf_bytes lines)
@@ -93,7 +127,7 @@ struct gf_module_list gf_module_list_parse(struct gf_bytes lines)
         listed->identity = (uint32_t)identity;
         listed->commands = (uint32_t)commands;
     }
-    list.is_known = at == end;
+    list.is_known = at == end && writes_parse(at, lines.data + lines.size, &list);
     return list;
 }
 
@@ -105,6 +139,10 @@ struct gf_bytes gf_module_list_format(const struct gf_module_list *list,
     for (const struct gf_listed_module *at = list->modules; at < list->modules + list->count; at++)
         size += (size_t)snprintf(text + size, GF_MODULE_LIST_TEXT_MAX - size,
                                  " %s %" PRIu32 " %" PRIu32, at->name, at->identity, at->commands);
+    size += (size_t)snprintf(text + size, GF_MODULE_LIST_TEXT_MAX - size, WRITES_LABEL);
+    for (uint32_t i = 0; i < list->writes_count; i++)
+        size += (size_t)snprintf(text + size, GF_MODULE_LIST_TEXT_MAX - size, " %" PRIu32,
+                                 list->writes[i]);
     text[size++] = '\n';
     return (struct gf_bytes){.data = text, .size = list->is_known ? size : 0};
 }
@@ -117,4 +155,19 @@ const struct gf_listed_module *gf_module_list_find(const struct gf_module_list *
             return &list->modules[i];
     }
     return NULL;
+}
+
+uint64_t gf_module_list_lacked_writes(const struct gf_module_list *list,
+                                      const struct gf_module_list *other)
+{
+    uint64_t lacked = 0;
+
+    for (uint32_t i = 0; i < list->writes_count; i++) {
+        uint32_t k = 0;
+
+        while (k < other->writes_count && other->writes[k] != list->writes[i])
+            k++;
+        lacked |= (uint64_t)(k == other->writes_count) << i;
+    }
+    return lacked;
 }

@@ -1,10 +1,11 @@
-/* The modules that a node has loaded, as the last line of its card:
+/* The modules that a node has loaded, as the last lines of its card:
  *
  *     modules tally 1578056257 2619520 bloom 99105561 4410317
+ *     writes 302919 723377 56012
  *
- * Each module has its name, a hash of its name and its type's id, and a hash of its commands. The
- * first hash stays when a later build replaces the module in a rolling update. Release 0.1 sends no
- * such line, and passes over it.
+ * Each module has its name, a hash of its name and its type's id, and a hash of its build. The
+ * first hash stays when a later build replaces the module in a rolling update. Each command that
+ * writes has a hash of its name. Release 0.1 sends no such lines, and passes over them.
  */
 #pragma once
 
@@ -12,7 +13,8 @@
 #include "shards/map/plugin.h"
 #include "shards/map/view.h"
 
-#define GF_MODULE_LIST_TEXT_MAX (16 + (GF_MODULE_NAME_MAX + 2 * 11) * GF_PLUGINS_MAX)
+#define GF_MODULE_LIST_TEXT_MAX                                                                    \
+    (24 + (GF_MODULE_NAME_MAX + 2 * 11) * GF_PLUGINS_MAX + 7 * GF_PLUGIN_WRITES_MAX)
 
 struct gf_listed_module {
     char name[GF_MODULE_NAME_MAX]; /* for people: it may be cut, and has no spaces */
@@ -24,11 +26,13 @@ struct gf_module_list {
     bool is_known;
     uint32_t count;
     struct gf_listed_module modules[GF_PLUGINS_MAX]; /* in the order of gf_plugin_set.plugins */
+    uint32_t writes_count;
+    uint32_t writes[GF_PLUGIN_WRITES_MAX]; /* in the order of gf_plugin_set_writes */
 };
 
 struct gf_module_list gf_module_list_of(const struct gf_plugin_set *plugins);
 
-/* gf_module_list_parse - finds the line among `lines`. Without it, the list is not known. */
+/* gf_module_list_parse - finds its lines among `lines`. Without them, the list is not known. */
 struct gf_module_list gf_module_list_parse(struct gf_bytes lines);
 struct gf_bytes gf_module_list_format(const struct gf_module_list *list,
                                       char text[GF_MODULE_LIST_TEXT_MAX]);
@@ -36,3 +40,7 @@ struct gf_bytes gf_module_list_format(const struct gf_module_list *list,
 /* gf_module_list_find - any build of the same module; or NULL. */
 const struct gf_listed_module *gf_module_list_find(const struct gf_module_list *list,
                                                    const struct gf_listed_module *module);
+
+/* gf_module_list_lacked_writes - a bit for each write of `list` that `other` does not have. */
+uint64_t gf_module_list_lacked_writes(const struct gf_module_list *list,
+                                      const struct gf_module_list *other);

@@ -2,7 +2,6 @@
 #include "shards/requests/draft_send.h"
 
 #include "core/core.h"
-#include "modules/builtin/builtin.h"
 #include "modules/keyspace/pieces.h"
 #include "shards/log/draft.h"
 #include "shards/log/record.h"
@@ -76,6 +75,7 @@ static bool batch_fill(struct gf_slice *slice, struct gf_draft_batch *batch, str
 static void draft_write(struct gf_slice *slice, uint16_t partition, const struct gf_value *value)
 {
     struct gf_worker *worker = slice->worker;
+    const struct gf_registry *registry = worker->plugins->registry;
     struct gf_draft_batch batch = {
         .outgoing.message = {.home = worker->core->id, .kind = GF_MESSAGE_DRAFT},
         .outgoing.to = worker->server->router.owners[partition],
@@ -87,7 +87,8 @@ static void draft_write(struct gf_slice *slice, uint16_t partition, const struct
     slice->draft = (struct gf_draft){.value = gf_draft_address(value), .partition = partition};
     while (slice->draft.id == 0)
         slice->draft.id = gf_worker_seed(worker);
-    gf_tap_open(&tap, value, gf_builtin_pieces(value->type));
+    gf_tap_open(&tap, value, gf_registry_pieces(registry, value->type),
+                gf_registry_types(registry)[value->type]->name);
     do {
         has_more = batch_fill(slice, &batch, &tap, value);
         batch_send(worker, slice, &batch);

@@ -37,6 +37,13 @@ def peak_of(server):
         return int(re.search(r"VmHWM:\s+(\d+)", status.read())[1]) << 10
 
 
+def forget_peak(server):
+    """Returns the new peak, which is what the server holds now."""
+    with open(f"/proc/{server.pid}/clear_refs", "w", encoding="ascii") as control:
+        control.write("5")
+    return peak_of(server)
+
+
 class BigKeys(unittest.TestCase):
     def fill(self, client, name):
         """Beside a thousand small keys, which must stay."""
@@ -47,9 +54,8 @@ class BigKeys(unittest.TestCase):
                                        for n in range(first, first + 100)])
             self.assertFalse([reply for reply in replies if reply.is_error()])
 
-    def rewrite(self, client, name):
+    def rewrite(self, client, change):
         """Changes the key all the while."""
-        change = TYPES[name][1]
         count = 0
 
         def is_done():
@@ -68,11 +74,32 @@ class BigKeys(unittest.TestCase):
                 with server.client(timeout=60) as client:
                     self.fill(client, name)
                     limit = peak_of(server) + SLACK
-                    self.rewrite(client, name)
+                    self.rewrite(client, TYPES[name][1])
                     self.assertLess(peak_of(server), limit)
                     digest = client.call("DEBUG", "DIGEST")
                 server.end()
                 server.restart(*OPTIONS, "--durability", "async")
+                self.assertLess(peak_of(server), limit)
+                with server.client(timeout=60) as client:
+                    self.assertEqual(client.call("DEBUG", "DIGEST"), digest)
+
+    def test_rewrite_and_start_of_one_huge_element_among_small_ones(self):
+        value = random.randbytes(ELEMENTS * ELEMENT_SIZE)
+        options = ("--enable-debug-command", "yes", "--durability", "async")
+        for name in sorted(set(TYPES) - {"string"}):
+            add = TYPES[name][0]
+            with self.subTest(name), start_server(*options) as server:
+                limit = peak_of(server) + len(value) + SLACK
+                with server.client(timeout=60) as client:
+                    client.pipeline([add(n, n) for n in range(1000)])
+                    self.assertFalse(client.call(*add(1000, value)).is_error())
+                    client.pipeline([("SET", f"small:{n}", n) for n in range(1000)])
+                    self.assertTrue(eventually(lambda: forget_peak(server) < limit, 30))
+                    self.rewrite(client, lambda n, add=add: add(n + 2000, n))
+                    self.assertLess(peak_of(server), limit)
+                    digest = client.call("DEBUG", "DIGEST")
+                server.end()
+                server.restart(*options)
                 self.assertLess(peak_of(server), limit)
                 with server.client(timeout=60) as client:
                     self.assertEqual(client.call("DEBUG", "DIGEST"), digest)
@@ -84,7 +111,7 @@ class BigKeys(unittest.TestCase):
             with leader.client(timeout=60) as client:
                 self.fill(client, "hash")
                 limit = peak_of(leader) + SLACK
-                self.rewrite(client, "hash")
+                self.rewrite(client, TYPES["hash"][1])
             emptied = cluster.others(leader)[0]
             emptied.kill()
             emptied.wipe()
@@ -108,6 +135,33 @@ class BigKeys(unittest.TestCase):
             self.assertTrue(eventually(
                 lambda: len({node.call("DEBUG", "DIGEST") for node in cluster}) == 1, 30))
             self.assertLess(max(map(peak_of, cluster)), limit + ELEMENTS * ELEMENT_SIZE)
+
+    def test_a_huge_command_leaves_the_log_by_itself(self):
+        value = random.randbytes(ELEMENTS * ELEMENT_SIZE)
+        with start_server("--durability", "async") as server:
+            limit = peak_of(server) + len(value) + SLACK
+            with server.client(timeout=60) as client:
+                self.assertEqual(plain(client.call("HSET", "big", "f", value)), 1)
+            self.assertTrue(eventually(lambda: "rewrite is done" in server.stderr(), 30))
+            server.end()
+            server.restart("--durability", "async")
+            self.assertLess(peak_of(server), limit)
+
+    def test_a_huge_command_is_not_copied_for_a_late_follower(self):
+        value = random.randbytes(ELEMENTS * ELEMENT_SIZE)
+        with Cluster("--enable-debug-command", "yes") as cluster:
+            cluster.wait_ready()
+            leader = cluster.wait_leader()
+            late = cluster.others(leader)[0]
+            limit = peak_of(leader) + 3 * len(value)   # the value, its entry, and no third one
+            late.kill()
+            with leader.client(timeout=60) as client:
+                self.assertEqual(plain(client.call("HSET", "big", "f", value)), 1)
+            late.start()
+            cluster.wait_ready()
+            self.assertTrue(eventually(
+                lambda: len({node.call("DEBUG", "DIGEST") for node in cluster}) == 1, 30))
+            self.assertLess(peak_of(leader), limit)
 
     def test_start_after_one_large_set(self):
         value = random.randbytes(ELEMENTS * ELEMENT_SIZE)

@@ -114,7 +114,7 @@ class Modules(Case):
         self.until(lambda: visit(self.follower, "READONLY", "TALLY.GET a x") == 3)
         self.until(lambda: visit(self.follower, "DEBUG DIGEST") == visit(self.other, "DEBUG DIGEST"))
 
-    def test_a_build_with_other_commands_is_noticed(self):
+    def test_a_build_with_other_commands_is_noticed_and_they_are_held_back(self):
         module = pathlib.Path(os.path.dirname(binary()), "test", "module", "tally.so")
         other = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "tally.so")
         other.write_bytes(module.read_bytes().replace(b"TALLY.DEL", b"TALLY.REM"))
@@ -125,6 +125,10 @@ class Modules(Case):
         self.leader.wait_log(f"{self.follower.name} has other commands in the module tally")
         self.until(lambda: b"other-modules" in visit(self.leader, "INFO replication"))
         self.until(lambda: visit(self.follower, "TALLY.ADD a x 1") == 1)
+        while self.cluster.wait_leader() is not self.follower:
+            visit(self.leader, f"FAILOVER TO 127.0.0.1 {self.follower.port}")
+        self.assertIn(b"lack the module", visit(self.follower, "TALLY.REM a x"))
+        self.assertEqual(visit(self.follower, "TALLY.ADD a x 1"), 2)
 
 
 class Passwords(Case):

@@ -3,6 +3,7 @@
 loaded into a server, at its start and while it runs."""
 
 import os
+import random
 import shutil
 import subprocess
 import sys
@@ -164,6 +165,26 @@ class WhileRunning(ServerCase):
 
 class Kept(unittest.TestCase):
     """With a log."""
+
+    def test_a_large_value_goes_in_pieces_while_it_changes(self):
+        options = ("--durability", "async", "--load-module", TALLY, "--log-piece-size", "64",
+                   "--enable-debug-command", "yes")
+        with Server(binary(), *options, cores=2) as server:
+            with server.client() as client:
+                client.pipeline([("TALLY.ADD", "t", f"{n:06}", n) for n in range(0, 100000, 2)])
+                client.call("BGREWRITEAOF")
+                while b"aof_rewrite_in_progress:1" in client.call("INFO", "persistence").value:
+                    client.pipeline([("TALLY.ADD", "t", f"{random.randrange(100000):06}", 1),
+                                     ("TALLY.DEL", "t", f"{random.randrange(100000):06}")])
+                self.assertEqual(client.call("COPY", "t", "copy"), number(1))
+                digest = client.call("DEBUG", "DIGEST")
+            server.end()
+            server.restart("--durability", "async", ready=False)
+            self.assertNotEqual(server.wait_exit(), 0)
+            self.assertIn("a large value of type 15 is not known here", server.stderr())
+            server.restart(*options)
+            with server.client() as client:
+                self.assertEqual(client.call("DEBUG", "DIGEST"), digest)
 
     def test_a_module_can_be_left_behind_with_a_new_log(self):
         """As modules/README.md says it: BGREWRITEAOF writes only what there is."""

@@ -51,7 +51,7 @@ VALUE(sizeof(struct gf_history), 16)
 VALUE(sizeof(struct gf_command), 200)
 VALUE(sizeof(struct gf_purge), 56)
 VALUE(sizeof(struct gf_type), 112)
-VALUE(sizeof(struct gf_module), 40)
+VALUE(offsetof(struct gf_module, pieces), 40) /* where the released struct ends */
 VALUE(sizeof(struct gf_object), 8)
 VALUE(sizeof(struct gf_object_block), 16)
 VALUE(sizeof(struct gf_object_draft), 72)

@@ -13,6 +13,7 @@
 #include "core/alloc.h"
 #include "core/hash.h"
 #include "modules/dump.h"
+#include "modules/piece_type.h"
 #include "modules/place.h"
 
 #define TYPE_ID 15       /* of GF_TYPE_PLUGIN_FIRST .. GF_TYPES_MAX - 1; part of what is saved */
@@ -33,6 +34,7 @@ struct tally {
     struct counter *counters; /* owned; count <= capacity */
     uint32_t count;
     uint32_t capacity;
+    struct gf_tap *tap; /* while the log takes it in pieces; or NULL */
 };
 
 static int name_compare(const struct counter *counter, struct gf_bytes name)
@@ -93,6 +95,14 @@ static bool tally_insert(struct tally *tally, uint32_t at, struct gf_bytes name,
     memcpy(counter->name, name.data, name.size);
     tally->count++;
     return true;
+}
+
+static void tally_remove(struct tally *tally, uint32_t at)
+{
+    struct counter *counter = &tally->counters[at];
+
+    tally->count--;
+    memmove(counter, counter + 1, (tally->count - at) * sizeof(*counter));
 }
 
 static struct tally *tally_create(void)
@@ -166,17 +176,19 @@ static uint64_t tally_digest(const struct gf_object *object, uint64_t seed)
     return seed;
 }
 
+static void counter_save(const struct counter *counter, struct gf_saver *saver)
+{
+    gf_save_bytes(saver, (struct gf_bytes){.data = counter->name, .size = counter->name_size});
+    gf_save_i64(saver, counter->value);
+}
+
 static void tally_save(const struct gf_object *object, struct gf_saver *saver)
 {
     const struct tally *tally = gf_object_pointer(object);
 
     gf_save_u64(saver, tally->count);
-    for (uint32_t i = 0; i < tally->count; i++) {
-        const struct counter *counter = &tally->counters[i];
-
-        gf_save_bytes(saver, (struct gf_bytes){.data = counter->name, .size = counter->name_size});
-        gf_save_i64(saver, counter->value);
-    }
+    for (uint32_t i = 0; i < tally->count; i++)
+        counter_save(&tally->counters[i], saver);
 }
 
 /* Anybody may have made these bytes: names that are too long, not in order, or twice. */
@@ -224,6 +236,81 @@ static const struct gf_type tally_type = {
     .load = tally_load,
 };
 
+/* ---- a large value, in pieces -------------------------------------------------------------- */
+
+/* A counter follows each. The tap's cursor is the number of counters that the reader has. */
+enum operation { OP_INSERT = 1, OP_CHANGE, OP_REMOVE };
+
+/* The counter at `at` is new, has changed, or is about to go. */
+static void tally_tell(struct tally *tally, enum operation operation, uint32_t at)
+{
+    uint64_t *saved = tally->tap ? gf_tap_cursor(tally->tap) : NULL;
+    struct gf_saver *saver = saved && at < *saved ? gf_tap_patch(tally->tap, NAME_SIZE_MAX) : NULL;
+
+    if (!saver)
+        return;
+    gf_save_u64(saver, operation);
+    counter_save(&tally->counters[at], saver);
+    *saved = *saved + (operation == OP_INSERT) - (operation == OP_REMOVE);
+}
+
+static void tally_attach(void *value, struct gf_tap *tap)
+{
+    ((struct tally *)value)->tap = tap;
+}
+
+static bool tally_save_piece(const struct gf_value *value, struct gf_tap *tap,
+                             struct gf_saver *saver, size_t end)
+{
+    const struct tally *tally = value->pointer;
+    uint64_t *saved = gf_tap_cursor(tap);
+
+    for (; *saved < tally->count && gf_chain_size(saver->chain) < end; ++*saved) {
+        gf_save_u64(saver, OP_INSERT);
+        counter_save(&tally->counters[*saved], saver);
+    }
+    gf_save_u64(saver, GF_PIECE_END);
+    return *saved == tally->count;
+}
+
+static void *tally_create_draft(uint64_t hash_seed)
+{
+    (void)hash_seed;
+    return tally_create();
+}
+
+static bool tally_load_operation(struct gf_value *draft, uint64_t operation,
+                                 struct gf_loader *loader)
+{
+    struct tally *tally = draft->pointer;
+    struct gf_bytes name = gf_load_bytes(loader);
+    int64_t value = gf_load_i64(loader);
+    bool found;
+    uint32_t at = tally_search(tally, name, &found);
+
+    if (!found)
+        return operation == OP_INSERT && name.size <= NAME_SIZE_MAX &&
+               tally_insert(tally, at, name, value);
+    tally->counters[at].value = value;
+    if (operation == OP_REMOVE)
+        tally_remove(tally, at);
+    return operation == OP_CHANGE || operation == OP_REMOVE;
+}
+
+static bool tally_finish(struct gf_loader *loader, struct gf_value *draft)
+{
+    (void)loader;
+    return ((struct tally *)draft->pointer)->count > 0;
+}
+
+static const struct gf_piece_type tally_pieces = {
+    .attach = tally_attach,
+    .save = tally_save_piece,
+    .create = tally_create_draft,
+    .load = tally_load_operation,
+    .finish = tally_finish,
+};
+
 /* ---- the commands: read, act, answer ------------------------------------------------------- */
 
 /* The tally of a key, NULL when there is none; false for another type, which is answered. */
@@ -258,17 +345,18 @@ static void add(struct gf_exec *x)
     struct gf_bytes name = gf_args_next(x->args);
     int64_t value = gf_args_next_i64(x->args);
     struct tally *tally;
-    uint32_t at;
-    bool found;
+    bool is_stored = true;
 
     if (name.size > NAME_SIZE_MAX)
         gf_args_fail(x->args, GF_MSG_OUT_OF_RANGE);
     if (!gf_args_finish(x->args, x->reply) || !tally_find(x, &place, &tally))
         return;
     if (tally == NULL) {
-        found = tally_put(x, &place, name, value);
+        is_stored = tally_put(x, &place, name, value);
     } else {
-        at = tally_search(tally, name, &found);
+        bool found;
+        uint32_t at = tally_search(tally, name, &found);
+
         if (found && __builtin_add_overflow(tally->counters[at].value, value, &value)) {
             gf_reply_error(x->reply, GF_MSG_OVERFLOW);
             return;
@@ -276,9 +364,11 @@ static void add(struct gf_exec *x)
         if (found)
             tally->counters[at].value = value;
         else
-            found = tally_insert(tally, at, name, value);
+            is_stored = tally_insert(tally, at, name, value);
+        if (is_stored)
+            tally_tell(tally, found ? OP_CHANGE : OP_INSERT, at);
     }
-    if (!found) {
+    if (!is_stored) {
         gf_reply_error(x->reply, GF_MSG_OOM);
         return;
     }
@@ -334,10 +424,8 @@ static void del(struct gf_exec *x)
     if (tally != NULL)
         at = tally_search(tally, name, &found);
     if (found) {
-        struct counter *counter = &tally->counters[at];
-
-        tally->count--;
-        memmove(counter, counter + 1, (tally->count - at) * sizeof(*counter));
+        tally_tell(tally, OP_REMOVE, at);
+        tally_remove(tally, at);
         gf_exec_changed(x, x->db, place.key, GF_EVENT_MODULE, "tally.del");
         if (tally->count == 0) {
             gf_keyspace_remove(place.keyspace, place.hash, gf_place_peek(x, &place));
@@ -388,4 +476,5 @@ const struct gf_module gf_module = {
     .type = &tally_type,
     .commands = commands,
     .commands_count = GF_COUNT(commands),
+    .pieces = &tally_pieces,
 };

@@ -10,6 +10,9 @@
 
 static const char *const names[] = {"string", "list", "set", "zset", "hash", "stream"};
 
+#define LONG_ONE_IN 8 /* commands: their '@' is an element that goes in parts */
+#define LONG_SIZE 4200
+
 /* '$' and a name is the key, '#' a number below 100, '?' one below 3, and '@' has 200 digits. */
 static const char *const patterns[] = {
     "SETRANGE $string 17??? #",
@@ -33,7 +36,7 @@ static const char *const patterns[] = {
     "HEXPIREAT $hash 9000000000 FIELDS 2 f# f#",
     "HDEL $hash f# f#",
     "XADD $stream MAXLEN 40 1-* f #",
-    "XADD $stream 1-* f #",
+    "XADD $stream 1-* f @",
     "XDEL $stream 1-? 1-# 1-#",
     "XGROUP CREATE $stream g? 0",
     "XREADGROUP GROUP g? c? COUNT 2 STREAMS $stream >",
@@ -69,7 +72,7 @@ static void line_send(struct sim_client *client, const char *line, unsigned twin
         if (*line == '$' || *line == '!')
             sim_command_print(&command, "twin:%u:%.*s", twin ^ (*line == '!'), size - 1, line + 1);
         else
-            sim_command_print(&command, "%.*s", size, line);
+            sim_command_add(&command, (struct gf_bytes){.data = line, .size = (size_t)size});
         line += size + (line[size] == ' ');
     }
     request->answered = twins_answered;
@@ -98,13 +101,15 @@ static void move_send(struct sim_client *client)
 static void change_send(struct sim_client *client)
 {
     struct sim_world *world = client->world;
-    char line[1024];
+    int digits = sim_one_in(world, LONG_ONE_IN) ? LONG_SIZE : 200;
+    char line[4 * LONG_SIZE];
     size_t size = 0;
 
     for (const char *at = patterns[sim_below(world, GF_COUNT(patterns))]; *at; at++) {
         if (strchr("#?@", *at))
-            size += (size_t)snprintf(line + size, sizeof(line) - size, "%0*u", *at == '@' ? 200 : 1,
-                                     (unsigned)sim_below(world, *at == '?' ? 3 : 100));
+            size +=
+                (size_t)snprintf(line + size, sizeof(line) - size, "%0*u", *at == '@' ? digits : 1,
+                                 (unsigned)sim_below(world, *at == '?' ? 3 : 100));
         else
             line[size++] = *at;
     }

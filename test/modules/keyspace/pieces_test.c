@@ -5,25 +5,29 @@
 #include <stdio.h>
 
 #include "core/random.h"
-#include "modules/builtin/builtin.h"
+#include "modules/registry.h"
 #include "support/exec_fixture.h"
 #include "support/exec_reload.h"
 
 #define ROUNDS 40
 #define FILL_COMMANDS 150
+#define LONG_FILL_COMMANDS 12
+#define LONG_SIZE 6000
 #define PATCHES_SIZE_MAX (1u << 20)
 #define COMMANDS(...) ((const char *const[]){__VA_ARGS__, NULL})
 
-/* In a command, '#' stands for a number below 400, '?' for one below 3, and '@' for 300 bytes. */
+/* In a command, '#' stands for a number below 400, '?' for one below 3, '@' for 300 bytes, and '&'
+ * for one of three long strings. */
 struct script {
     const char *const *fills;
     const char *const *changes;
+    bool is_long;      /* it has few elements, and long ones among them */
     const char *order; /* answers the elements in the order in which they are stored; or NULL */
 };
 
 static struct exec_fixture fixture;
 static uint64_t seed = 1;
-static struct gf_value draft;
+static struct gf_piece_draft draft;
 static struct gf_buf piece_bytes;
 
 static struct gf_keyspace *keyspace(void)
@@ -33,7 +37,8 @@ static struct gf_keyspace *keyspace(void)
 
 static void draft_drop(void)
 {
-    gf_value_deinit(&draft, &fixture.context);
+    gf_value_deinit(&draft.value, &fixture.context);
+    gf_draft_drop(&draft, NULL, NULL);
 }
 
 static void setup(void)
@@ -61,18 +66,22 @@ static uint64_t draw(uint64_t limit)
 
 static void run_one_of(const char *const *patterns)
 {
-    char line[2048];
+    static char line[3 * LONG_SIZE];
     size_t size = 0;
     size_t count = 1;
 
     while (patterns[count])
         count++;
     for (const char *at = patterns[draw(count)]; *at; at++) {
-        if (strchr("#?@", *at))
+        if (*at == '&') {
+            memset(line + size, 'a' + (int)draw(3), LONG_SIZE);
+            size += LONG_SIZE;
+        } else if (strchr("#?@", *at)) {
             size += (size_t)snprintf(line + size, sizeof(line) - size, "%0*u", *at == '@' ? 300 : 1,
                                      (unsigned)draw(*at == '?' ? 3 : 400));
-        else
+        } else {
             line[size++] = *at;
+        }
     }
     line[size] = '\0';
     fixture.now_ms++;
@@ -87,8 +96,9 @@ static const struct gf_piece_type *attach(size_t patches_size_max)
     draft_drop();
     if (!object || !(object->flags & (GF_OBJECT_POINTER | GF_OBJECT_BLOCK)))
         return NULL;
-    gf_tap_attach(keyspace(), object, gf_builtin_pieces(object->type), patches_size_max);
-    return gf_builtin_pieces(object->type);
+    gf_tap_attach(keyspace(), object, gf_registry_pieces(fixture.registry, object->type),
+                  patches_size_max);
+    return gf_registry_pieces(fixture.registry, object->type);
 }
 
 /* Into piece_bytes. Returns whether it is the last. */
@@ -111,15 +121,15 @@ static bool piece_load(const struct gf_piece_type *type, bool is_last)
                                .end = piece_bytes.data + piece_bytes.size,
                                .hash_seed = fixture.context.hash_seed};
 
-    return gf_piece_load(type, &loader, is_last, &draft);
+    return gf_piece_load(type, "", &loader, is_last, &draft);
 }
 
 static void draft_give(void)
 {
     uint64_t hash = gf_keyspace_hash(fixture.context.hash_seed, GF_BYTES("k"));
 
-    cr_assert(
-        gf_keyspace_give(keyspace(), hash, GF_BYTES("k"), &draft, GF_KEEP_EXPIRE, fixture.now_ms));
+    cr_assert(gf_keyspace_give(keyspace(), hash, GF_BYTES("k"), &draft.value, GF_KEEP_EXPIRE,
+                               fixture.now_ms));
 }
 
 /* A hash's payload says which buckets once had an expiry, so its order is asked for instead. */
@@ -152,7 +162,7 @@ static uint32_t round_run(const struct script *script)
 {
     const char *const *commands = draw(4) == 0 ? script->fills : script->changes;
     const struct gf_piece_type *type = attach(PATCHES_SIZE_MAX);
-    size_t size = 1 + draw(400);
+    size_t size = 1 + draw(script->is_long ? 150 : 400);
 
     for (uint32_t count = 1; type && gf_keyspace_tap(keyspace()); count++) {
         bool is_last = piece_save(size + count * count / 4); /* at last it outruns the commands */
@@ -162,7 +172,7 @@ static uint32_t round_run(const struct script *script)
             expect_same(script);
             return count;
         }
-        for (uint64_t left = draw(6); left > 0; left--)
+        for (uint64_t left = script->is_long ? draw(8) == 0 : draw(6); left > 0; left--)
             run_one_of(commands);
     }
     return 0;
@@ -174,10 +184,11 @@ static void damaged_round_run(const struct script *script)
     const struct gf_piece_type *type = attach(PATCHES_SIZE_MAX);
 
     while (type && gf_keyspace_tap(keyspace())) {
-        bool is_last = piece_save(4000);
+        bool is_last = piece_save(gf_keyspace_tap(keyspace())->has_begun ? 4000 : 100);
+        size_t range = script->is_long && piece_bytes.size > 30 ? 30 : piece_bytes.size;
 
-        if (piece_bytes.size > 1 && draw(4) == 0)
-            piece_bytes.data[1 + draw(piece_bytes.size - 1)] = (char)draw(draw(2) ? 10 : 128);
+        if (range > 1 && draw(4) == 0)
+            piece_bytes.data[1 + draw(range - 1)] = (char)draw(draw(2) ? 10 : 128);
         if (!piece_load(type, is_last))
             return;
         if (is_last)
@@ -188,17 +199,18 @@ static void damaged_round_run(const struct script *script)
 
 static void script_run(const struct script *script)
 {
+    uint32_t rounds = script->is_long ? 10 * ROUNDS : ROUNDS;
     uint32_t in_many = 0;
 
-    for (uint32_t round = 0; round < ROUNDS; round++) {
+    for (uint32_t round = 0; round < rounds; round++) {
         (void)exec_run(&fixture, "DEL k");
-        for (uint32_t i = 0; i < FILL_COMMANDS; i++)
+        for (uint32_t i = 0; i < (script->is_long ? LONG_FILL_COMMANDS : FILL_COMMANDS); i++)
             run_one_of(script->fills);
         in_many += round_run(script) > 3;
         for (uint32_t i = 0; i < 5; i++)
             damaged_round_run(script);
     }
-    cr_expect_gt(in_many, ROUNDS / 2);
+    cr_expect_gt(in_many, rounds / 2);
 }
 
 Test(pieces, string_is_what_it_was_at_the_last_piece)
@@ -262,6 +274,92 @@ Test(pieces, stream_and_its_groups_are_what_they_were_at_the_last_piece)
                             "XGROUP DELCONSUMER k g? c?", "XGROUP CREATE k g? 0",
                             "XGROUP DESTROY k g?", "XGROUP SETID k g? 1-??"),
     });
+}
+
+Test(pieces, long_fields_and_values_of_a_hash)
+{
+    script_run(&(struct script){
+        .fills = COMMANDS("HSET k f? &", "HSET k & #", "HSET k & &", "HSET k a? 1 b? 2 c? 3 d? 4"),
+        .changes = COMMANDS("HSET k f? &", "HSET k & #", "HDEL k & f?", "HSET k a? 1 b? 2 c? 3",
+                            "HEXPIRE k 9# FIELDS 2 f? &", "HPEXPIRE k 1 FIELDS 1 f?",
+                            "HDEL k a0 a1 a2 b0 b1 b2 c0 c1 c2 d0 d1 d2"),
+        .is_long = true,
+        .order = "HKEYS k",
+    });
+}
+
+Test(pieces, long_members_of_sets)
+{
+    script_run(&(struct script){
+        .fills = COMMANDS("SADD k &?", "SADD k m# m# m# m#"),
+        .changes = COMMANDS("SADD k m# m# m# m#", "SPOP k ?", "SPOP k 9", "SREM k &?"),
+        .is_long = true,
+    });
+    script_run(&(struct script){
+        .fills = COMMANDS("ZADD k # &?", "ZADD k # m# # m#"),
+        .changes = COMMANDS("ZINCRBY k 1 &?", "ZPOPMIN k ?", "ZADD k # m# # m#"),
+        .is_long = true,
+    });
+}
+
+Test(pieces, long_elements_of_a_list)
+{
+    script_run(&(struct script){
+        .fills = COMMANDS("RPUSH k &", "LPUSH k &", "RPUSH k ?"),
+        .changes = COMMANDS("LPUSH k ?", "RPUSH k &", "LPOP k", "RPOP k ?", "LSET k ? &",
+                            "LSET k -? #", "LINSERT k BEFORE & ?", "LINSERT k AFTER ? &",
+                            "LREM k 1 &", "LREM k 0 ?", "LMOVE k k RIGHT LEFT"),
+        .is_long = true,
+    });
+}
+
+Test(pieces, long_blocks_of_a_stream)
+{
+    fixture.limits.stream_node_max_bytes = 0;
+    fixture.limits.stream_node_max_entries = 3;
+    script_run(&(struct script){
+        .fills = COMMANDS("XADD k 1-* f &", "XADD k 1-* & #", "XADD k 1-* f #"),
+        .changes = COMMANDS("XADD k 1-* f #", "XADD k 1-* f &", "XDEL k 1-? 1-1?", "XDEL k 1-5 1-9",
+                            "XTRIM k MAXLEN 1?", "XTRIM k MINID 1-7", "XGROUP CREATE k g? 0",
+                            "XREADGROUP GROUP g? c? STREAMS k >"),
+        .is_long = true,
+    });
+}
+
+/* XADD leaves a block of this size alone, so it is saved only once. */
+Test(pieces, a_huge_last_entry_is_not_saved_again_for_each_xadd)
+{
+    enum { HUGE_SIZE = 1200000, PIECE_SIZE = 10000 };
+    static char line[HUGE_SIZE + 100];
+    const struct gf_piece_type *type;
+    bool is_last = false;
+
+    snprintf(line, sizeof(line), "XADD k 1-1 f x%0*u", HUGE_SIZE, 0);
+    (void)exec_run(&fixture, line);
+    type = attach(PATCHES_SIZE_MAX);
+    for (uint32_t i = 0; !is_last; i++) {
+        cr_assert_leq(i, HUGE_SIZE / PIECE_SIZE + 1);
+        is_last = piece_save(PIECE_SIZE);
+        cr_assert_lt(piece_bytes.size, 2 * PIECE_SIZE);
+        cr_assert(piece_load(type, is_last));
+        snprintf(line, sizeof(line), "%s k 2-%u%s", i % 2 ? "XDEL" : "XADD", i / 2 + 1,
+                 i % 2 ? "" : " f v");
+        if (!is_last)
+            (void)exec_run(&fixture, line);
+    }
+    expect_same(&(struct script){0});
+}
+
+Test(pieces, tap_is_lost_when_a_long_element_keeps_changing)
+{
+    run_one_of(COMMANDS("HSET k f &"));
+    cr_assert(attach(PATCHES_SIZE_MAX));
+    for (uint32_t i = 0; i < 3; i++) {
+        cr_assert_not(piece_save(100));
+        cr_assert_lt(piece_bytes.size, 200);
+        run_one_of(COMMANDS("HSET k f &"));
+    }
+    cr_expect_null(gf_keyspace_tap(keyspace()));
 }
 
 /* XDEL makes a block that the draft has the last one, and XADD then changes it. */

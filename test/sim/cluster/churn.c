@@ -48,6 +48,7 @@ static const char *const patches[] = {
     "ZPOPMIN big:zset",
     "HSET big:hash f?? @ f?? @ f?? @ f?? @",
     "HPEXPIRE big:hash # FIELDS 1 f??",
+    "EVAL redis.call('HSET',KEYS[1],'f?0',string.rep('?',4200)) 1 big:hash",
     "RPUSH big:list @ @ @ #;LTRIM big:list -30 -1",
     "LPUSH big:list #;LSET big:list ? #",
     "XADD big:stream MAXLEN 20 1-* f #;XGROUP CREATE big:stream g 0",
