@@ -430,12 +430,6 @@ static inline const char *words_read(const char *p, const char *end, uint64_t bu
     return p;
 }
 
-static inline uint64_t bulk_limit(const struct gf_parser *parser)
-{
-    return parser->authenticated ? parser->limits->bulk_size_max
-                                 : parser->limits->bulk_size_max_unauthenticated;
-}
-
 /* parse_array_whole - an array of words that is complete and has nothing unusual in it.
  *
  * size       at least REQUEST_SIZE_MIN
@@ -447,7 +441,8 @@ static bool parse_array_whole(const struct gf_parser *parser, const char *input,
     const struct gf_parser_limits *limits = parser->limits;
     uint64_t words_max =
         parser->authenticated ? limits->words_max : limits->words_max_unauthenticated;
-    uint64_t bulk_size_max = bulk_limit(parser);
+    uint64_t bulk_size_max =
+        parser->authenticated ? limits->bulk_size_max : limits->bulk_size_max_unauthenticated;
     const char *end = input + size;
     const char *p = input + HEAD_SIZE;
     struct gf_bytes *word;
@@ -476,40 +471,6 @@ static bool parse_array_whole(const struct gf_parser *parser, const char *input,
         .size = (size_t)(p - input),
     };
     words->count += (uint32_t)count;
-    return true;
-}
-
-bool gf_parser_next_alike(const struct gf_parser *parser, struct gf_bytes input,
-                          struct gf_words *words, const struct gf_parsed *before,
-                          struct gf_parsed *ret_parsed)
-{
-    struct gf_bytes head = {.data = input.data - before->size};
-    const struct gf_bytes *known = &words->items[before->words_first];
-    uint32_t count = before->words_count;
-    struct gf_bytes *word;
-    const char *p;
-
-    GF_ASSERT(count >= 2);
-    if (*head.data != '*')
-        return false; /* the words of a line may be anywhere */
-    head.size = (size_t)(known[1].data + known[1].size + LINE_END_SIZE - head.data);
-    if (input.size < head.size ||
-        !gf_bytes_equal((struct gf_bytes){.data = input.data, .size = head.size}, head) ||
-        words->capacity - words->count < count)
-        return false;
-    word = &words->items[words->count];
-    word[0] = (struct gf_bytes){.data = known[0].data + before->size, .size = known[0].size};
-    word[1] = (struct gf_bytes){.data = known[1].data + before->size, .size = known[1].size};
-    p = words_read(input.data + head.size, input.data + input.size, bulk_limit(parser), word + 2,
-                   count - 2);
-    if (p == NULL)
-        return false;
-    *ret_parsed = (struct gf_parsed){
-        .words_first = words->count,
-        .words_count = count,
-        .size = (size_t)(p - input.data),
-    };
-    words->count += count;
     return true;
 }
 

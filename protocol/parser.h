@@ -92,13 +92,3 @@ void gf_parser_reset(struct gf_parser *parser);
  */
 enum gf_parse_result gf_parser_next(struct gf_parser *parser, const char *input, size_t size,
                                     struct gf_words *words, struct gf_parsed *ret_parsed);
-
-/* gf_parser_next_alike - the same, if it begins as the request right in front of `input` does: with
- * as many words, and the same two first ones. That is a comparison instead of parsing them.
- *
- * before     that request, of two words or more, which this parser has just given
- * Returns    false, with nothing changed, when it does not, or is unusual: gf_parser_next knows
- */
-bool gf_parser_next_alike(const struct gf_parser *parser, struct gf_bytes input,
-                          struct gf_words *words, const struct gf_parsed *before,
-                          struct gf_parsed *ret_parsed);

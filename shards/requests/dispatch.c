@@ -26,86 +26,24 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-/* The key that was located last. Pipelines often stay with one: a queue, a counter, a board. */
-struct last_key {
-    struct gf_bytes key; /* view of a word; a size that no key has: there is none */
-    uint64_t hash;
-    uint32_t partition;
-};
-
-/* The largest size that gcc lets be compared. */
-#define LAST_KEY_NONE ((struct last_key){.key = {.size = PTRDIFF_MAX}})
-
-/* The slow half of key_locate, for which its other half should not save registers. */
-static __attribute__((noinline)) void key_compute(const struct gf_server *server,
-                                                  struct gf_bytes key, struct last_key *last)
-{
-    last->key = key;
-    last->hash = gf_keyspace_hash(server->hash_seed, key);
-    last->partition = gf_router_partition(&server->router, key);
-}
-
-/* Returns whether it is the last one again. */
-static inline bool key_locate(const struct gf_server *server, struct gf_bytes key,
-                              struct last_key *last)
-{
-    if (gf_bytes_equal(key, last->key))
-        return true;
-    key_compute(server, key, last);
-    return false;
-}
-
 /* Finds partition and hash of the only key, if the command has exactly one. */
 static inline void ahead_locate(const struct gf_worker *worker, struct gf_ahead *ahead,
-                                const struct gf_bytes *words, struct last_key *last)
+                                const struct gf_bytes *words)
 {
     const struct gf_server *server = worker->server;
     const struct gf_command *command = ahead->command;
+    struct gf_bytes key;
 
     ahead->here = false;
     ahead->located = false;
-    ahead->repeats = false;
     if (GF_UNLIKELY(!command || !gf_command_has_one_key(command) ||
                     (uint32_t)command->key_first >= ahead->parsed.words_count))
         return;
-    ahead->repeats = key_locate(server, words[command->key_first], last);
-    ahead->key_hash = last->hash;
-    ahead->partition = last->partition;
+    key = words[command->key_first];
+    ahead->key_hash = gf_keyspace_hash(server->hash_seed, key);
+    ahead->partition = gf_router_partition(&server->router, key);
     ahead->here = server->router.owners[ahead->partition] == worker->core->id;
     ahead->located = true;
-}
-
-/* The row of a command's name; `before` is the command before it in the batch, or NULL: most
- * batches say one name again and again. */
-static inline const struct gf_command *command_find(const struct gf_worker *worker,
-                                                    const struct gf_bytes *words,
-                                                    const struct gf_ahead *before)
-{
-    if (before && gf_bytes_equal(words[0], worker->words.items[before->parsed.words_first]))
-        return before->command;
-    return gf_registry_find(worker->plugins->registry, words[0]);
-}
-
-/* The request at `offset`, if it has the same command and key as the one before it. Looked at only
- * where a key was repeated already: pipelines that stay with one often do so to their end. */
-static inline bool parse_same(struct gf_conn *conn, struct gf_bytes data, size_t offset,
-                              struct gf_ahead *ahead)
-{
-    const struct gf_ahead *before = ahead - 1;
-    struct gf_bytes input = {.data = data.data + offset, .size = data.size - offset};
-
-    if (ahead == conn->worker->ahead || !before->repeats || before->command->key_first != 1 ||
-        before->offset + before->parsed.size != offset || /* there was an empty one in between */
-        !gf_parser_next_alike(&conn->parser, input, &conn->worker->words, &before->parsed,
-                              &ahead->parsed))
-        return false;
-    ahead->command = before->command;
-    ahead->key_hash = before->key_hash;
-    ahead->partition = before->partition;
-    ahead->located = true;
-    ahead->here = before->here;
-    ahead->repeats = true;
-    return true;
 }
 
 /* Parses up to GF_CONN_AHEAD requests and looks up what the prefetch needs to know. */
@@ -115,7 +53,6 @@ static enum gf_parse_result parse_ahead(struct gf_conn *conn, const char *data, 
     struct gf_worker *worker = conn->worker;
     struct gf_ahead *ahead = worker->ahead;
     enum gf_parse_result result = GF_PARSE_REQUEST;
-    struct last_key last = LAST_KEY_NONE;
     size_t used = 0;
 
     worker->words.count = 0;
@@ -123,11 +60,6 @@ static enum gf_parse_result parse_ahead(struct gf_conn *conn, const char *data, 
         const struct gf_bytes *words;
 
         ahead->offset = used;
-        if (parse_same(conn, (struct gf_bytes){.data = data, .size = size}, used, ahead)) {
-            used += ahead->parsed.size;
-            ahead++;
-            continue;
-        }
         result =
             gf_parser_next(&conn->parser, data + used, size - used, &worker->words, &ahead->parsed);
         if (result != GF_PARSE_REQUEST)
@@ -136,8 +68,8 @@ static enum gf_parse_result parse_ahead(struct gf_conn *conn, const char *data, 
         if (ahead->parsed.words_count == 0)
             continue;
         words = &worker->words.items[ahead->parsed.words_first];
-        ahead->command = command_find(worker, words, ahead > worker->ahead ? ahead - 1 : NULL);
-        ahead_locate(worker, ahead, words, &last);
+        ahead->command = gf_registry_find(worker->plugins->registry, words[0]);
+        ahead_locate(worker, ahead, words);
         ahead++;
         if (GF_UNLIKELY(ahead[-1].command && (ahead[-1].command->flags & GF_NO_AUTH)))
             break; /* AUTH, HELLO, RESET: what follows may be parsed under other limits */

@@ -73,12 +73,6 @@ static void elements_prefetch(struct elements *elements)
     }
 }
 
-/* Is there anything of its key to fetch that was not fetched for the one before it? */
-static inline bool ahead_is_fresh(const struct gf_ahead *ahead)
-{
-    return ahead->here && !ahead->repeats;
-}
-
 /* The objects of the keys, and the first step for the elements. */
 static void ahead_objects(const struct gf_worker *worker, uint32_t db, uint32_t count,
                           struct elements *elements)
@@ -89,7 +83,7 @@ static void ahead_objects(const struct gf_worker *worker, uint32_t db, uint32_t 
     for (uint32_t i = 0; i < count; i++) {
         const struct gf_ahead *ahead = &worker->ahead[i];
 
-        if (ahead_is_fresh(ahead))
+        if (ahead->here)
             gf_keyspace_prefetch_object(keyspace_of(worker, ahead->partition, db), ahead->key_hash);
     }
     elements->count = 0;
@@ -115,7 +109,7 @@ static void ahead_logs(const struct gf_worker *worker, uint32_t count)
     for (uint32_t i = 0; i < count; i++) {
         const struct gf_ahead *ahead = &worker->ahead[i];
 
-        if (ahead_is_fresh(ahead) && (ahead->command->flags & GF_WRITE))
+        if (ahead->here && (ahead->command->flags & GF_WRITE))
             gf_record_prefetch(worker, (uint16_t)ahead->partition);
     }
 }
@@ -129,7 +123,7 @@ void gf_prefetch_ahead(struct gf_worker *worker, uint32_t db, uint32_t count)
     for (uint32_t i = 0; i < count; i++) {
         const struct gf_ahead *ahead = &worker->ahead[i];
 
-        if (ahead_is_fresh(ahead))
+        if (ahead->here)
             gf_keyspace_prefetch_bucket(keyspace_of(worker, ahead->partition, db), ahead->key_hash);
     }
     if (worker->record.on)

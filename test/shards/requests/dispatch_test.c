@@ -91,7 +91,7 @@ Test(dispatch, a_setting_is_in_force_for_what_follows_it)
 
 #define PUSH(key, element) "*3\r\n$5\r\nRPUSH\r\n$1\r\n" key "\r\n$1\r\n" element "\r\n"
 
-/* Requests that begin alike are read in a shorter way, wherever the key lives. */
+/* Arrays, lines and empty requests in one batch, wherever the key lives. */
 Test(dispatch, a_pipeline_may_stay_with_a_key_and_leave_it)
 {
     static const char *const keys[] = {"a", "b", "c", "d"};
@@ -115,22 +115,4 @@ Test(dispatch, a_pipeline_may_stay_with_a_key_and_leave_it)
                                     "$1\r\n1\r\n$1\r\n2\r\n$1\r\n3\r\n$1\r\n4\r\n:1\r\n");
         node_client_close(&client);
     }
-}
-
-/* "*" is a key, and 19 bytes further on the begin of an array without a number: it is broken though
- * it looks like what was there before, 19 bytes of empty requests ago. */
-Test(dispatch, an_empty_request_is_no_part_of_the_one_before)
-{
-    struct node_client client;
-
-    node_client_open(&client, &node, 0);
-    node_client_send(&client, "AUTH sesame\r\n");
-    node_client_expect(&client, "+OK\r\n");
-    node_client_send(&client,
-                     PUSH("*", "1") PUSH("*", "2") PUSH("*", "3") "*0\r\n*0\r\n*0\r\n*0\r\n\r\n\n"
-                                                                  "*\r\n$1\r\n4\r\n");
-    node_client_expect(&client,
-                       ":1\r\n:2\r\n:3\r\n-ERR Protocol error: invalid multibulk length\r\n");
-    node_client_expect_end(&client);
-    node_client_close(&client);
 }
