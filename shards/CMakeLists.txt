@@ -199,6 +199,7 @@ gf_library(shards
   log/replay_joint.c
   log/replay_pieces.c
   log/replay_steps.c
+  log/upkeep.c
   log/verdicts.c
 
   clients/access.c
@@ -240,7 +241,6 @@ gf_library(shards
 
   map/detached.c
   map/events.c
-  map/following.c
   map/key_table.c
   map/lifecycle.c
   map/lock.c

@@ -10,12 +10,15 @@
 #include "shards/log/fanout.h"
 #include "shards/map/detached.h"
 #include "shards/map/message.h"
+#include "shards/messages/monitor.h"
+#include "shards/messages/publish.h"
 #include "shards/requests/draft_send.h"
 #include "shards/requests/handover.h"
 #include "shards/requests/multi.h"
 #include "shards/requests/partition_task.h"
 #include "shards/requests/prefetch.h"
 #include "shards/requests/request.h"
+#include "shards/scripts/scripts.h"
 #include "shards/worker.h"
 
 struct handlers {

@@ -13,6 +13,9 @@
 #include "shards/clients/listener.h"
 #include "shards/cluster/node.h"
 #include "shards/forward/gate.h"
+#include "shards/messages/monitor.h"
+#include "shards/messages/publish.h"
+#include "shards/scripts/scripts.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

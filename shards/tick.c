@@ -8,6 +8,7 @@
 #include "shards/memory/background.h"
 #include "shards/memory/footprint.h"
 #include "shards/memory/reclaim.h"
+#include "shards/messages/tracking.h"
 #include "shards/requests/request.h"
 #include "shards/server.h"
 #include "shards/shutdown.h"

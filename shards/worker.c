@@ -18,12 +18,18 @@
 #include "shards/forward/gate.h"
 #include "shards/forward/tunnel_request.h"
 #include "shards/inbox.h"
+#include "shards/log/upkeep.h"
 #include "shards/memory/background.h"
+#include "shards/messages/monitor.h"
+#include "shards/messages/notify.h"
+#include "shards/messages/pubsub.h"
+#include "shards/messages/tracking.h"
 #include "shards/requests/handover.h"
 #include "shards/requests/pipeline.h"
 #include "shards/requests/receive.h"
 #include "shards/requests/request.h"
 #include "shards/requests/transaction.h"
+#include "shards/scripts/scripts.h"
 #include "shards/server.h"
 #include "shards/tick.h"
 
@@ -31,6 +37,7 @@ static const struct gf_request_hooks request_hooks = {
     .monitor = gf_monitor_feed,
     .publish_run = gf_publish_run,
     .publish = gf_publish_dispatch,
+    .subscriptions_count = gf_pubsub_total,
     .broadcast = gf_tracking_broadcast,
     .script_run = gf_scripts_row_run,
     .script = gf_scripts_dispatch,
@@ -114,8 +121,14 @@ static void serve_waiters(struct gf_worker *worker)
     gf_waiters_after(worker);
 }
 
-static const struct gf_background_hooks background_hooks = {
-    .expired = gf_record_expired,
+static const struct gf_memory_hooks memory_hooks = {
+    .has_log = gf_upkeep_has_log,
+    .is_replaying = gf_upkeep_is_replaying,
+    .limit_log = gf_upkeep_limit_log,
+    .follows = gf_worker_follows,
+    .keeps_expired = gf_upkeep_keeps_expired,
+    .expiry_limit_ms = gf_upkeep_expiry_limit_ms,
+    .expired = gf_upkeep_expired,
     .slice_done = serve_waiters,
 };
 
@@ -217,6 +230,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     core->may_buffer = gf_conn_may_buffer;
     core->receive = gf_inbox_receive;
     worker->conn_hooks = &conn_hooks;
+    worker->memory_hooks = &memory_hooks;
     gf_settings_copy(&worker->settings, &server->settings);
     gf_node_init(worker);
     gf_access_init(worker);
@@ -252,7 +266,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     worker_take_partitions(worker);
     gf_waiters_init(worker);
     gf_maxmemory_init(worker);
-    worker->background = gf_background_create(worker, &background_hooks);
+    worker->background = gf_background_create(worker);
     worker->loading.accept_clients = gf_listeners_accept;
     gf_tick_start(worker);
     gf_worker_apply_settings(worker);

@@ -2,6 +2,10 @@
  *
  * Made, used and freed on its core. Other cores reach it by messages (map/message.h), and use
  * only its atomic fields directly.
+ *
+ * A field belongs to the room that defines its struct, and lower rooms do not use it (tools/tidy
+ * checks that). The rooms above requests/ keep their state behind pointers, so this header includes
+ * none of theirs.
  */
 #pragma once
 
@@ -44,21 +48,19 @@
 #include "shards/map/scan_space.h"
 #include "shards/map/view.h"
 #include "shards/memory/headroom.h"
+#include "shards/memory/hooks.h"
 #include "shards/memory/maxmemory.h"
 #include "shards/memory/pressure.h"
-#include "shards/messages/monitor.h"
-#include "shards/messages/notify.h"
-#include "shards/messages/pubsub.h"
-#include "shards/messages/tracking.h"
+#include "shards/requests/audience.h"
 #include "shards/requests/balance.h"
 #include "shards/requests/borrow.h"
 #include "shards/requests/convoy.h"
 #include "shards/requests/hooks.h"
+#include "shards/requests/readers.h"
 #include "shards/requests/request.h"
 #include "shards/requests/slice.h"
 #include "shards/requests/waiters.h"
 #include "shards/requests/watch.h"
-#include "shards/scripts/scripts.h"
 #include "shards/settings/output_limit.h"
 #include "shards/settings/settings.h"
 
@@ -88,6 +90,7 @@ struct gf_worker {
     struct gf_output_limit output_limits[GF_OUTPUT_CLASSES];
     int64_t memory_ceiling; /* GROWS commands are refused while this core's data
                                          is above it; INT64_MAX without maxmemory         */
+    bool memory_is_over;    /* the node was over maxmemory at the last look */
     struct gf_locks locks;
     struct gf_partition *const *partitions; /* all of the node by id; use only owned ones */
     uint16_t *owned;                        /* ids of this core's partitions, ascending; owned  */
@@ -120,13 +123,10 @@ struct gf_worker {
     struct gf_headroom headroom;      /* ... and under a cap on the process */
     struct gf_client_memory client_memory;
     struct gf_timing timing;
-    struct gf_throttle throttle;  /* writes that wait for the log                     */
-    struct gf_pause pause;        /* CLIENT PAUSE                                     */
-    struct gf_monitors monitors;  /* MONITOR                                          */
-    struct gf_trackings tracking; /* client-side caching                              */
-    struct gf_notify notify;      /* keyspace notifications                           */
-    struct gf_pubsub pubsub;      /* subscriptions, and messages for them             */
-    struct gf_catalog *catalog;   /* scripts, functions and the interpreter; owned    */
+    struct gf_throttle throttle; /* writes that wait for the log                     */
+    struct gf_pause pause;       /* CLIENT PAUSE                                     */
+    struct gf_audience audience; /* who listens to messages here */
+    struct gf_readers readers;   /* what commands tell client-side caching */
     struct gf_shutdown shutdown;
     struct gf_timer tick;
     const struct gf_conn_hooks *conn_hooks;
@@ -139,7 +139,6 @@ struct gf_worker {
     struct gf_watch_sink watch;         /* WATCH                                            */
     struct gf_waiting waiting;          /* who waits for keys                               */
     struct gf_slicing slicing;          /* commands that run in slices                      */
-    struct gf_scripts scripts;          /* EVAL and FCALL under way */
     struct gf_durable durable;          /* the log, and who waits for it                    */
     struct gf_epoch_core epoch;         /* ... what it writes together with others          */
     struct gf_loading loading;          /* the start: until it serves                       */
@@ -161,6 +160,15 @@ struct gf_worker {
 
     const struct gf_request_hooks *request_hooks;
     const struct gf_library_hooks *library_hooks;
+    const struct gf_memory_hooks *memory_hooks;
+
+    /* Of messages/, catalog/ and scripts/; all owned. */
+    struct gf_monitors *monitors;  /* MONITOR */
+    struct gf_trackings *tracking; /* client-side caching */
+    struct gf_notify *notify;      /* keyspace notifications */
+    struct gf_pubsub *pubsub;      /* subscriptions, and messages for them */
+    struct gf_catalog *catalog;    /* scripts, functions and the interpreter */
+    struct gf_scripts *scripts;    /* EVAL and FCALL under way */
 
     /* In a cluster; all owned. */
     struct gf_view view;

@@ -29,7 +29,7 @@ static bool may_close(const struct gf_conn *conn)
 /* The buffers of a closed connection are about to be freed. */
 static size_t held_size(const struct gf_conn *conn)
 {
-    if (conn->state > GF_CONN_DRAINING || conn->worker->client_memory.limit == 0)
+    if (conn->state > GF_CONN_DRAINING || conn->worker->maxmemory.clients_limit == 0)
         return 0;
     return conn->in.size + gf_chain_size(&conn->out) + gf_chain_size(&conn->leaving) +
            conn->worker->conn_hooks->queued_size(conn);
@@ -61,7 +61,7 @@ static size_t victim_size_min(const struct gf_worker *worker)
         size += load(&memory->size);
         largest_size = candidate > largest_size ? candidate : largest_size;
     }
-    if (size <= worker->client_memory.limit || largest_size == 0)
+    if (size <= worker->maxmemory.clients_limit || largest_size == 0)
         return SIZE_MAX;
     return largest_size - largest_size / ALIKE_PART;
 }
@@ -131,7 +131,7 @@ void gf_client_memory_count(struct gf_conn *conn)
 {
     struct gf_client_memory *memory = &conn->worker->client_memory;
 
-    if (GF_LIKELY(memory->limit == 0))
+    if (GF_LIKELY(conn->worker->maxmemory.clients_limit == 0))
         return;
     book(conn, held_size(conn));
     if (conn->counted_size == 0)
@@ -166,9 +166,9 @@ void gf_client_memory_apply(struct gf_worker *worker)
 {
     uint64_t limit = gf_settings_clients_size(&worker->settings);
     struct gf_link *link = gf_list_peek_front(&worker->conns);
-    bool is_new = limit > 0 && worker->client_memory.limit == 0;
+    bool is_new = limit > 0 && worker->maxmemory.clients_limit == 0;
 
-    worker->client_memory.limit = limit > 0 && limit < LIMIT_MIN ? LIMIT_MIN : limit;
+    worker->maxmemory.clients_limit = limit > 0 && limit < LIMIT_MIN ? LIMIT_MIN : limit;
     for (; link && is_new; link = gf_list_next(&worker->conns, link))
         gf_client_memory_count(gf_container(link, struct gf_conn, link));
 }

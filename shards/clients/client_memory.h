@@ -22,7 +22,6 @@ struct gf_conn;
 struct gf_worker;
 
 struct gf_client_memory {
-    uint64_t limit;              /* bytes for the node; 0: there is none */
     struct gf_list conns;        /* gf_conn.counted_link: those that hold a buffer */
     _Atomic size_t size;         /* bytes that they hold; read by every core */
     _Atomic size_t largest_size; /* of one that may be closed; read by every core */

@@ -72,7 +72,8 @@ bool gf_conn_limit_output(struct gf_conn *conn)
         close_for_output(conn, "output over client-output-buffer-limit");
         return true;
     }
-    return GF_UNLIKELY(conn->worker->client_memory.limit != 0) && gf_client_memory_enforce(conn);
+    return GF_UNLIKELY(conn->worker->maxmemory.clients_limit != 0) &&
+           gf_client_memory_enforce(conn);
 }
 
 /* Output of several chunks. The client may be slow to take so much. */

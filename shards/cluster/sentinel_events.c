@@ -10,6 +10,7 @@
 
 #include "shards/clients/cluster.h"
 #include "shards/messages/publish.h"
+#include "shards/messages/pubsub.h"
 #include "shards/worker.h"
 
 struct gf_sentinel_picture gf_sentinel_picture_of(const struct gf_view *view)

@@ -14,6 +14,7 @@
 #include "shards/clients/conn.h"
 #include "shards/clients/envelope.h"
 #include "shards/commands/client_command.h"
+#include "shards/messages/pubsub.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/requests/transaction.h"

@@ -5,6 +5,7 @@
 #include "shards/commands/client_command.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
+#include "shards/scripts/scripts.h"
 #include "shards/worker.h"
 
 #define PAUSE_MAX_MS UINT64_C(3153600000000) /* a hundred years: as good as for ever */
@@ -28,7 +29,7 @@ static void pause_on_core(struct gf_worker *worker, struct gf_fanout_command *fa
     else if (!pause->begun)
         gf_pause_start(worker, gf_core_now_ms(worker->core) + pause->timeout_ms,
                        pause->writes_only);
-    if (worker->scripts.writers > 0 && worker->pause.until_ms != 0)
+    if (worker->scripts->writers > 0 && worker->pause.until_ms != 0)
         atomic_store(&pause->has_writers, true);
 }
 

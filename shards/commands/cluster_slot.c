@@ -12,6 +12,7 @@
 #include "shards/map/partition.h"
 #include "shards/map/slot.h"
 #include "shards/requests/session.h"
+#include "shards/scripts/scripts.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

@@ -6,6 +6,7 @@
 #include "shards/clients/listener.h"
 #include "shards/clients/slow_event.h"
 #include "shards/memory/footprint.h"
+#include "shards/messages/notify.h"
 #include "shards/requests/request.h"
 #include "shards/worker.h"
 

@@ -27,11 +27,11 @@
 #include "shards/commands/config_apply.h"
 #include "shards/commands/config_log.h"
 #include "shards/commands/role_command.h"
+#include "shards/log/upkeep.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"
 #include "shards/settings/scope.h"
-#include "shards/map/following.h"
 #include "shards/worker.h"
 
 #define REST_NS 1000000u /* between two looks at the followers */

@@ -7,6 +7,7 @@
 #include "modules/registry.h"
 #include "protocol/messages.h"
 #include "shards/commands/info.h"
+#include "shards/messages/pubsub.h"
 #include "shards/requests/transaction.h"
 #include "shards/server.h"
 #include "shards/worker.h"

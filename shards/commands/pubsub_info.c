@@ -37,7 +37,7 @@ static void names_on_core(struct gf_worker *worker, struct gf_fanout_command *fa
 {
     const struct names_fanout *names = gf_container(fanout, struct names_fanout, fanout);
     struct names_slot *slot = gf_fanout_command_slot(fanout, worker->core->id);
-    const struct gf_list *list = &worker->pubsub.channels[names->kind];
+    const struct gf_list *list = &worker->pubsub->channels[names->kind];
 
     for (struct gf_link *link = gf_list_peek_front(list); link; link = gf_list_next(list, link)) {
         struct gf_bytes name = gf_container(link, struct gf_channel, link)->name;

@@ -12,9 +12,11 @@
 #include "modules/registry.h"
 #include "shards/catalog/catalog.h"
 #include "shards/clients/conn.h"
+#include "shards/messages/pubsub.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/plan.h"
 #include "shards/requests/session.h"
+#include "shards/scripts/scripts.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -113,7 +115,7 @@ static void read_gauges(const struct gf_worker *worker, struct gf_report_core *c
 /* The same channel may be known to several cores: which ones there are is told by their hashes. */
 static void count_channels(const struct gf_worker *worker, struct gf_report_core *core)
 {
-    const struct gf_pubsub *pubsub = &worker->pubsub;
+    const struct gf_pubsub *pubsub = worker->pubsub;
 
     for (int kind = 0; kind < GF_SUBSCRIPTION_KINDS; kind++) {
         const struct gf_list *list = &pubsub->channels[kind];

@@ -8,6 +8,7 @@
 #include "shards/clients/conn.h"
 #include "shards/map/lifecycle.h"
 #include "shards/requests/session.h"
+#include "shards/scripts/scripts.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 

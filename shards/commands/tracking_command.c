@@ -169,7 +169,7 @@ static void tracking_on_core(struct gf_worker *worker, struct gf_fanout_command 
     struct gf_link *link = gf_list_peek_front(&worker->conns);
 
     if (options->bcast)
-        gf_events_want(&worker->events, &worker->tracking.sink, GF_EVENT_CHANGED);
+        gf_events_want(&worker->events, &worker->tracking->sink, GF_EVENT_CHANGED);
     for (; options->redirect != 0 && link; link = gf_list_next(&worker->conns, link)) {
         struct gf_conn *conn = gf_container(link, struct gf_conn, link);
 

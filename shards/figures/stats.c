@@ -86,7 +86,7 @@ static void sample_background(struct gf_worker *worker, uint64_t elapsed_ns)
 {
     struct gf_stats *stats = &worker->stats;
 
-    stopwatch_tick(&stats->over_limit, worker->maxmemory.is_over, elapsed_ns);
+    stopwatch_tick(&stats->over_limit, worker->memory_is_over, elapsed_ns);
     stopwatch_tick(&stats->defrag, worker->heap->moved_count > stats->moved_at_tick, elapsed_ns);
     stats->moved_at_tick = worker->heap->moved_count;
     if (stats->expiry_checked > 0)
@@ -127,7 +127,7 @@ static void reset_gauges(struct gf_worker *worker)
     struct gf_stats *stats = &worker->stats;
 
     worker->key_counts.lookups = (struct gf_lookups){0};
-    worker->maxmemory.longest_ns = 0;
+    stats->longest_room_wait_ns = 0;
     worker->heap->freed_count = 0;
     worker->heap->moved_count = 0;
     stats->over_limit = (struct gf_stopwatch){0};

@@ -7,6 +7,8 @@
 #include "shards/clients/conn_log.h"
 #include "shards/forward/place.h"
 #include "shards/forward/state.h"
+#include "shards/messages/publish.h"
+#include "shards/scripts/scripts.h"
 #include "shards/worker.h"
 #include "shards/forward/upstream.h"
 
@@ -112,7 +114,7 @@ bool gf_gate_is_drained(const struct gf_worker *worker)
 {
     return worker->requests_live == worker->gate->placeholders_count && worker->multis_live == 0 &&
            worker->partition_tasks_live == 0 && worker->reattaches_live == 0 &&
-           worker->waiting.alive == 0 && gf_list_empty(&worker->scripts.batches) &&
+           worker->waiting.alive == 0 && gf_list_empty(&worker->scripts->batches) &&
            !worker->pressure.out && gf_deliveries_quiet(worker) && gf_catalog_is_quiet(worker) &&
            !conns_any(worker, may_use_data);
 }

@@ -6,6 +6,7 @@
 #include "shards/clients/auth.h"
 #include "shards/clients/session_record.h"
 #include "shards/forward/upstream.h"
+#include "shards/messages/pubsub.h"
 #include "shards/requests/admission.h"
 #include "shards/requests/transaction.h"
 #include "shards/worker.h"

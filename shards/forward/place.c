@@ -5,6 +5,7 @@
 
 #include "modules/module.h"
 #include "shards/clients/envelope.h"
+#include "shards/messages/pubsub.h"
 #include "shards/requests/transaction.h"
 #include "shards/settings/scope.h"
 #include "shards/worker.h"

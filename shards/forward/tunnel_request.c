@@ -6,6 +6,7 @@
 #include "shards/clients/conn_log.h"
 #include "shards/clients/session_record.h"
 #include "shards/forward/state.h"
+#include "shards/messages/pubsub.h"
 #include "shards/worker.h"
 #include "shards/forward/upstream.h"
 

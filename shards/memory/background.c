@@ -39,8 +39,8 @@ static void background_work_done(struct gf_op *op, int result)
     bool pressed;
 
     (void)result; /* always GF_OK */
-    if (worker->durable.journal && !worker->durable.open)
-        return; /* its partitions are not what they will be */
+    if (worker->memory_hooks->is_replaying(worker))
+        return;
     /* A core that serves early must not evict its keys for those that others still read. */
     pressed = !paused && !gf_loading_is_on(worker) && gf_maxmemory_make_room_ahead(worker, end_ns);
     if (pressed)
@@ -63,7 +63,7 @@ static void background_work_done(struct gf_op *op, int result)
     }
     if (pressed && !gf_op_is_deferred(op))
         gf_core_defer(worker->core, GF_PHASE_WORK, op);
-    background->hooks->slice_done(worker);
+    worker->memory_hooks->slice_done(worker);
 }
 
 void gf_background_poke(struct gf_worker *worker)
@@ -106,13 +106,11 @@ void gf_background_tick(struct gf_worker *worker)
     gf_expiry_announce(worker);
 }
 
-struct gf_background *gf_background_create(struct gf_worker *worker,
-                                           const struct gf_background_hooks *hooks)
+struct gf_background *gf_background_create(struct gf_worker *worker)
 {
     struct gf_background *background = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*background));
 
     background->worker = worker;
-    background->hooks = hooks;
     background->work.done = background_work_done;
     return background;
 }

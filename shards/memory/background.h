@@ -14,17 +14,8 @@ struct gf_worker;
 #define GF_BACKGROUND_SLICE_NS 200000u   /* of one turn */
 #define GF_BACKGROUND_TICK_NS 100000000u /* 100 ms: how often a quiet core looks around */
 
-/* What the rooms above need to know of background work. */
-struct gf_background_hooks {
-    /* Keys or fields that had expired by until_ms were removed. Only called with a log. */
-    void (*expired)(struct gf_worker *worker, uint16_t partition, uint64_t until_ms);
-    /* A slice has ended. It may have removed keys. */
-    void (*slice_done)(struct gf_worker *worker);
-};
-
 struct gf_background {
     struct gf_worker *worker;
-    const struct gf_background_hooks *hooks;
     struct gf_op work;       /* deferred while there is work for the next turn */
     uint32_t next_partition; /* index into worker->owned: where the round goes on */
     uint32_t round_idle;     /* partitions in a row that had nothing to do */
@@ -34,8 +25,7 @@ struct gf_background {
     uint64_t expire_paused;  /* DEBUG SET-ACTIVE-EXPIRE 0 */
 };
 
-struct gf_background *gf_background_create(struct gf_worker *worker,
-                                           const struct gf_background_hooks *hooks);
+struct gf_background *gf_background_create(struct gf_worker *worker);
 void gf_background_destroy(struct gf_background *background);
 
 /* gf_background_poke - there is work (a flush, a big delete): do not wait for the next tick. */

@@ -118,7 +118,7 @@ bool gf_eviction_step(struct gf_worker *worker, int64_t size)
     uint32_t count;
 
     /* What goes while the log is read is missed by its commands, and written down by nobody. */
-    if (worker->durable.journal && !worker->durable.open)
+    if (worker->memory_hooks->is_replaying(worker))
         return false;
     if (!has_keys(worker))
         gf_eviction_count(worker);

@@ -6,9 +6,7 @@
 #include "modules/keyspace/cursor.h"
 #include "modules/keyspace/heap.h"
 #include "modules/keyspace/keyspace.h"
-#include "raft/journal.h"
 #include "shards/memory/background.h"
-#include "shards/map/following.h"
 #include "shards/worker.h"
 
 #define SLICE_BUCKETS 256u /* looked at in one database and slice */
@@ -38,36 +36,13 @@ static double keys_per_slice(const struct gf_keyspace *keyspace)
     return lines > SLICE_BUCKETS ? count * SLICE_BUCKETS / lines : count;
 }
 
-/* A leader may have been replaced without knowing it, and must then rebuild what it has freed
- * beyond its committed promise (log/ahead.h). It risks that only for the removal that begins a
- * batch, and so renews the promise. */
-static uint64_t leader_time_ms(const struct gf_worker *worker)
-{
-    const struct gf_durable *durable = &worker->durable;
-    uint64_t now_ms = gf_core_now_ms(worker->core);
-
-    if (!durable->replicas || !worker->record.on || now_ms <= durable->promise.committed_ms ||
-        gf_journal_position(durable->journal) == durable->settled)
-        return now_ms;
-    return durable->promise.committed_ms;
-}
-
 /* No command that is under way, or yet to be applied, sees a time before this one. */
 static uint64_t safe_time_ms(const struct gf_worker *worker, uint16_t id)
 {
     uint64_t until_ms = gf_locks_held_since(&worker->locks, id, gf_core_now_ms(worker->core));
-    uint64_t limit_ms =
-        gf_worker_follows(worker) ? worker->replay.logs[id].expired_ms : leader_time_ms(worker);
+    uint64_t limit_ms = worker->memory_hooks->expiry_limit_ms(worker, id);
 
     return limit_ms < until_ms ? limit_ms : until_ms;
-}
-
-/* A leader frees only what it can tell its successor about, whose clock may be behind. */
-static bool must_keep_all(const struct gf_worker *worker)
-{
-    return gf_view_is_cluster(&worker->view) && worker->record.on &&
-           (gf_journal_room(worker->durable.journal) != SIZE_MAX ||
-            worker->shutdown.since_ms != 0 || worker->view.role == GF_ROLE_DEPOSED);
 }
 
 static bool partition_search(struct gf_worker *worker, struct gf_partition *partition)
@@ -90,8 +65,8 @@ static bool partition_search(struct gf_worker *worker, struct gf_partition *part
     }
     worker->counters.keys_expired += removed;
     worker->stats.expiry_removed += removed;
-    if (worker->record.on && (removed > 0 || worker->counters.fields_expired != fields_before))
-        worker->background->hooks->expired(worker, partition->id, until_ms);
+    if (removed > 0 || worker->counters.fields_expired != fields_before)
+        worker->memory_hooks->expired(worker, partition->id, until_ms);
     return more || removed > SLICE_BUCKETS / BUCKETS_PER_KEY;
 }
 
@@ -100,7 +75,7 @@ bool gf_expiry_slice(struct gf_worker *worker, struct gf_partition *partition)
     uint64_t begin_ns;
     bool more;
 
-    if (!has_expiries(partition) || must_keep_all(worker))
+    if (!has_expiries(partition) || worker->memory_hooks->keeps_expired(worker))
         return false;
     begin_ns = gf_core_clock_ns(worker->core);
     more = partition_search(worker, partition);
@@ -129,12 +104,12 @@ void gf_expiry_announce(struct gf_worker *worker)
     uint64_t now_ms = gf_core_now_ms(worker->core);
     uint64_t activity;
 
-    if (!gf_view_is_cluster(&worker->view) || !worker->record.on) {
+    if (!gf_view_is_cluster(&worker->view) || worker->memory_hooks->follows(worker)) {
         background->announced = 0;
         return;
     }
     if (background->ticks % ANNOUNCE_TICKS != 0 || background->expire_paused ||
-        must_keep_all(worker))
+        worker->memory_hooks->keeps_expired(worker))
         return;
     activity = activity_of(worker);
     if (background->announced == activity)
@@ -144,7 +119,8 @@ void gf_expiry_announce(struct gf_worker *worker)
         uint16_t id = worker->owned[i];
 
         if (gf_locks_let_tidy(&worker->locks, id))
-            background->hooks->expired(worker, id, gf_locks_held_since(&worker->locks, id, now_ms));
+            worker->memory_hooks->expired(worker, id,
+                                          gf_locks_held_since(&worker->locks, id, now_ms));
         if (gf_locks_held(&worker->locks, id) > 0)
             background->announced = 0;
     }

@@ -120,8 +120,7 @@ void gf_footprint_apply(struct gf_worker *worker)
 
     if (driver->ops->recv_limit)
         driver->ops->recv_limit(driver, turn_share_of(worker, RECEIVE_PART));
-    if (worker->durable.open)
-        gf_journal_limit_memory(worker->durable.journal, share_of(worker, LOG_PART));
+    worker->memory_hooks->limit_log(worker, share_of(worker, LOG_PART));
     gf_footprint_limit_allocator(worker);
 }
 

@@ -18,7 +18,7 @@
  * core or a queue; with a log, into an entry and a batch, each while the copy before is there. */
 static size_t copies_count(const struct gf_worker *worker)
 {
-    return worker->durable.journal ? 2 : 1;
+    return worker->memory_hooks->has_log(worker) ? 2 : 1;
 }
 
 static size_t buffers_copies_size(const struct gf_worker *worker)

@@ -9,7 +9,6 @@
 #include "shards/memory/footprint.h"
 #include "shards/memory/reclaim.h"
 #include "shards/server.h"
-#include "shards/map/following.h"
 #include "shards/worker.h"
 
 #define NS_PER_MS 1000000u
@@ -159,7 +158,7 @@ static bool is_outsize(const struct gf_worker *worker, int64_t size)
 static int64_t passing_size_max(const struct gf_worker *worker)
 {
     int64_t size_max = memory_limit(worker) / PASSING_PART_MAX;
-    int64_t clients = (int64_t)worker->client_memory.limit;
+    int64_t clients = (int64_t)worker->maxmemory.clients_limit;
 
     if (clients <= 0 || clients >= size_max)
         return size_max;
@@ -210,13 +209,14 @@ static int64_t node_room(const struct gf_worker *worker)
 
 static bool may_evict(const struct gf_worker *worker)
 {
-    return worker->maxmemory.evictor.policy != GF_NOEVICTION && !gf_worker_follows(worker);
+    return worker->maxmemory.evictor.policy != GF_NOEVICTION &&
+           !worker->memory_hooks->follows(worker);
 }
 
 /* How many times a write's bytes are in memory after it has run. */
 static int64_t stored_copies(const struct gf_worker *worker)
 {
-    return worker->durable.journal ? 1 + LOG_COPIES : 1;
+    return worker->memory_hooks->has_log(worker) ? 1 + LOG_COPIES : 1;
 }
 
 /* Bytes that the large requests which are arriving will take: for the growth of the buffer, the
@@ -243,7 +243,7 @@ static void follow_excess(struct gf_worker *worker, int64_t room)
 {
     struct gf_maxmemory *memory = &worker->maxmemory;
 
-    if (gf_worker_follows(worker)) {
+    if (worker->memory_hooks->follows(worker)) {
         memory->is_new = true; /* it may be far over the limit when it takes office */
     } else if (memory->is_new && !gf_loading_is_on(worker)) {
         gf_eviction_count(worker);
@@ -278,7 +278,7 @@ static int64_t look(struct gf_worker *worker)
     if (!memory->has_garbage)
         memory->outside_before = memory->outside;
     follow_excess(worker, room);
-    memory->is_over = room < 0;
+    worker->memory_is_over = room < 0;
     worker->heap->slab.is_tight = room < node_reserve(worker);
     return room;
 }
@@ -308,7 +308,7 @@ static bool is_crowded(const struct gf_worker *worker)
 
 static void set_waiting(struct gf_worker *worker, bool is_waiting)
 {
-    bool runs_writes = !gf_worker_follows(worker);
+    bool runs_writes = !worker->memory_hooks->follows(worker);
 
     worker->maxmemory.is_waiting = is_waiting && runs_writes;
     worker->attention &= ~(uint32_t)GF_ATTENTION_MEMORY;
@@ -450,8 +450,8 @@ bool gf_maxmemory_make_room(struct gf_worker *worker, size_t size)
         atomic_store_explicit(&worker->maxmemory.arriving, 0, memory_order_relaxed);
     made = make_room(worker, size, begin_ns + COMMAND_NS);
     waited_ns = gf_core_clock_ns(worker->core) - begin_ns;
-    if (waited_ns > worker->maxmemory.longest_ns)
-        worker->maxmemory.longest_ns = waited_ns;
+    if (waited_ns > worker->stats.longest_room_wait_ns)
+        worker->stats.longest_room_wait_ns = waited_ns;
     if (threshold_ms > 0 && waited_ns / NS_PER_MS >= threshold_ms)
         gf_latency_add(&worker->latency, GF_LATENCY_EVICTION, worker->core->wall_us / US_PER_S,
                        waited_ns / NS_PER_MS);
@@ -533,7 +533,8 @@ bool gf_maxmemory_may_queue(struct gf_worker *worker, size_t size)
 
     if (worker->headroom.is_exhausted || (is_cache && held + (int64_t)size > memory_limit(worker)))
         return false;
-    return gf_maxmemory_make_room(worker, size) || (is_cache && gf_worker_follows(worker));
+    return gf_maxmemory_make_room(worker, size) ||
+           (is_cache && worker->memory_hooks->follows(worker));
 }
 
 bool gf_maxmemory_make_room_ahead(struct gf_worker *worker, uint64_t end_ns)
@@ -560,7 +561,7 @@ bool gf_maxmemory_make_room_ahead(struct gf_worker *worker, uint64_t end_ns)
 
 bool gf_maxmemory_is_exceeded(const struct gf_worker *worker)
 {
-    return worker->maxmemory.is_over && !worker->maxmemory.has_garbage;
+    return worker->memory_is_over && !worker->maxmemory.has_garbage;
 }
 
 /* Evictions do not help a node that does not apply them. */
@@ -674,7 +675,7 @@ void gf_maxmemory_apply(struct gf_worker *worker)
     worker->core->memory.outsize_min =
         memory->limit == 0 ? 0 : (size_t)at_least(memory_limit(worker) / OUTSIZE_PART, OUTSIZE_MIN);
     memory->measured_ns = 0;
-    memory->is_over = false;
+    worker->memory_is_over = false;
     worker->heap->slab.is_tight = false;
     gf_footprint_apply(worker);
     gf_eviction_count(worker);

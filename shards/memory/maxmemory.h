@@ -48,13 +48,12 @@ struct gf_maxmemory {
     int64_t expected;         /* bytes of the large requests that keep arriving                  */
     int64_t arrived;          /* bytes of the largest one that arrived lately                    */
     _Atomic int64_t arriving; /* bytes so far of the largest one that is not complete            */
-    uint64_t longest_ns;      /* that one write waited for room; CONFIG RESETSTAT                */
+    uint64_t clients_limit;   /* maxmemory-clients: bytes for the node; 0: there is none */
     uint32_t stuck_ticks;     /* in a row, at which ... */
     bool is_stuck;            /* ... the last step of eviction found none of the keys */
     bool is_new;              /* the limit or the policy is, and `excess` is yet to be set */
     bool has_garbage;         /* some core had, at the last look */
     bool is_sparse;           /* garbage has left the allocator with nearly empty pages */
-    bool is_over;             /* the node was over the limit at the last look */
     bool is_waiting;          /* far over the limit: writes wait */
     bool blind;               /* there is no telling what is resident (the simulator)            */
 };

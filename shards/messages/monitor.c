@@ -20,7 +20,7 @@
 /* A monitor of core `core` came or went. */
 static void monitors_count(struct gf_worker *worker, uint16_t core, int by)
 {
-    struct gf_monitors *monitors = &worker->monitors;
+    struct gf_monitors *monitors = worker->monitors;
 
     GF_ASSERT(by > 0 || monitors->counts[core] > 0);
     monitors->counts[core] += (uint32_t)by;
@@ -43,7 +43,7 @@ static void gone_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
 
 static void gone_done(struct gf_worker *worker, struct gf_fanout *fanout)
 {
-    worker->monitors.fanouts_live--;
+    worker->monitors->fanouts_live--;
     gf_free(GF_MEMORY_OTHER, fanout);
 }
 
@@ -54,7 +54,7 @@ static void monitors_announce_gone(struct gf_worker *worker)
 
     fanout->on_core = gone_on_core;
     fanout->done = gone_done;
-    worker->monitors.fanouts_live++;
+    worker->monitors->fanouts_live++;
     gf_fanout_start(worker, fanout);
 }
 
@@ -83,7 +83,7 @@ static void monitor_answer(struct gf_fanout_command *fanout, struct gf_reply *re
         return;
     conn->session.monitor = true;
     conn->attention |= GF_ATTENTION_MONITORING;
-    gf_list_push_back(&fanout->worker->monitors.conns, &conn->monitor_link);
+    gf_list_push_back(&fanout->worker->monitors->conns, &conn->monitor_link);
 }
 
 static void monitor_deinit(struct gf_fanout_command *fanout)
@@ -112,7 +112,7 @@ static void monitor(struct gf_exec *x)
 /* Appends `lines`, sealed, to what every monitor of this core is sent. */
 static void monitors_deliver(struct gf_worker *worker, const struct gf_chain *lines)
 {
-    const struct gf_list *conns = &worker->monitors.conns;
+    const struct gf_list *conns = &worker->monitors->conns;
     struct gf_link *link = gf_list_peek_front(conns);
 
     for (; link; link = gf_list_next(conns, link)) {
@@ -140,14 +140,14 @@ static void batch_lend(struct gf_worker *worker, struct gf_monitor_batch *batch,
     batch->outgoing.message =
         (struct gf_message){.home = worker->core->id, .kind = GF_MESSAGE_MONITOR};
     batch->outgoing.to = core;
-    worker->monitors.batches_away++;
+    worker->monitors->batches_away++;
     gf_outbox_post(worker, &batch->outgoing);
 }
 
 static void monitors_flush_done(struct gf_op *op, int result)
 {
     struct gf_monitors *monitors = gf_container(op, struct gf_monitors, flush);
-    struct gf_worker *worker = gf_container(monitors, struct gf_worker, monitors);
+    struct gf_worker *worker = monitors->worker;
 
     (void)result; /* always GF_OK */
     for (uint16_t core = 0; core < worker->core->count; core++) {
@@ -160,8 +160,8 @@ static void monitors_flush_done(struct gf_op *op, int result)
 
 static void monitors_flush_later(struct gf_worker *worker)
 {
-    if (!gf_op_is_deferred(&worker->monitors.flush))
-        gf_core_defer(worker->core, GF_PHASE_WORK, &worker->monitors.flush);
+    if (!gf_op_is_deferred(&worker->monitors->flush))
+        gf_core_defer(worker->core, GF_PHASE_WORK, &worker->monitors->flush);
 }
 
 void gf_monitor_batch_arrive(struct gf_worker *worker, struct gf_monitor_batch *batch)
@@ -169,7 +169,7 @@ void gf_monitor_batch_arrive(struct gf_worker *worker, struct gf_monitor_batch *
     struct gf_link *link;
 
     monitors_deliver(worker, &batch->lent);
-    while (batch->lent_lost && (link = gf_list_peek_front(&worker->monitors.conns))) {
+    while (batch->lent_lost && (link = gf_list_peek_front(&worker->monitors->conns))) {
         struct gf_conn *conn = gf_container(link, struct gf_conn, monitor_link);
 
         worker->counters.output_limit_disconnects++;
@@ -183,7 +183,7 @@ void gf_monitor_batch_home(struct gf_worker *worker, struct gf_monitor_batch *ba
 {
     GF_ASSERT(batch->away);
     batch->away = false;
-    worker->monitors.batches_away--;
+    worker->monitors->batches_away--;
     gf_chain_clear(&batch->lent);
     if (batch->lost || !gf_chain_empty(&batch->lines))
         monitors_flush_later(worker);
@@ -269,7 +269,7 @@ static void batch_add(struct gf_monitor_batch *batch, const struct gf_chain *lin
 void gf_monitor_feed(struct gf_conn *conn, const struct gf_bytes *words, uint32_t words_count)
 {
     struct gf_worker *worker = conn->worker;
-    struct gf_monitors *monitors = &worker->monitors;
+    struct gf_monitors *monitors = worker->monitors;
 
     if (gf_reserve_promise(QUOTED_SIZE_MAX * gf_words_size(words, words_count), 0))
         line_write(&monitors->line, conn, words, words_count);
@@ -289,9 +289,11 @@ void gf_monitor_feed(struct gf_conn *conn, const struct gf_bytes *words, uint32_
 
 void gf_monitors_init(struct gf_worker *worker)
 {
-    struct gf_monitors *monitors = &worker->monitors;
+    struct gf_monitors *monitors = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*monitors));
     uint16_t count = worker->core->count;
 
+    worker->monitors = monitors;
+    monitors->worker = worker;
     gf_list_init(&monitors->conns);
     monitors->flush.done = monitors_flush_done;
     monitors->counts = gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(*monitors->counts));
@@ -300,7 +302,7 @@ void gf_monitors_init(struct gf_worker *worker)
 
 bool gf_monitors_quiet(const struct gf_worker *worker)
 {
-    const struct gf_monitors *monitors = &worker->monitors;
+    const struct gf_monitors *monitors = worker->monitors;
 
     return monitors->fanouts_live == 0 && monitors->batches_away == 0 &&
            !gf_op_is_deferred(&monitors->flush);
@@ -308,13 +310,15 @@ bool gf_monitors_quiet(const struct gf_worker *worker)
 
 void gf_monitors_deinit(struct gf_worker *worker)
 {
-    struct gf_monitors *monitors = &worker->monitors;
+    struct gf_monitors *monitors = worker->monitors;
 
     gf_core_defer_cancel(worker->core, &monitors->flush);
     for (uint16_t core = 0; core < worker->core->count; core++)
         gf_chain_clear(&monitors->batches[core].lines);
     gf_free(GF_MEMORY_OTHER, monitors->batches);
     gf_free(GF_MEMORY_OTHER, monitors->counts);
+    gf_free(GF_MEMORY_OTHER, monitors);
+    worker->monitors = NULL;
 }
 
 /* clang-format off */

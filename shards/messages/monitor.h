@@ -45,6 +45,7 @@ struct gf_monitor_batch {
 };
 
 struct gf_monitors {
+    struct gf_worker *worker;
     struct gf_list conns;  /* gf_conn.monitor_link: this core's; borrowed */
     uint32_t total;        /* monitors of all cores, as far as known here */
     uint32_t fanouts_live; /* announcements that a monitor has left */

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "core/alloc.h"
 #include "core/assert.h"
 #include "shards/messages/pubsub.h"
 #include "shards/server.h"
@@ -40,23 +41,27 @@ static void notify_take(struct gf_event_sink *sink, const struct gf_event *event
 
 void gf_notify_init(struct gf_worker *worker)
 {
-    worker->notify = (struct gf_notify){.worker = worker, .sink.take = notify_take};
-    gf_events_add(&worker->events, &worker->notify.sink);
+    worker->notify = gf_alloc(GF_MEMORY_OTHER, sizeof(*worker->notify));
+    *worker->notify = (struct gf_notify){.worker = worker, .sink.take = notify_take};
+    gf_events_add(&worker->events, &worker->notify->sink);
 }
 
 void gf_notify_deinit(struct gf_worker *worker)
 {
-    gf_events_remove(&worker->events, &worker->notify.sink);
-    gf_buf_deinit(&worker->notify.channel);
+    gf_events_remove(&worker->events, &worker->notify->sink);
+    gf_buf_deinit(&worker->notify->channel);
+    gf_free(GF_MEMORY_OTHER, worker->notify);
+    worker->notify = NULL;
 }
 
 void gf_notify_apply(struct gf_worker *worker)
 {
-    struct gf_notify *notify = &worker->notify;
+    struct gf_notify *notify = worker->notify;
     const uint32_t both = GF_NOTIFY_KEYSPACE | GF_NOTIFY_KEYEVENT;
     bool good = gf_notify_parse(worker->settings.notify_keyspace_events, &notify->flags);
 
     GF_ASSERT(good); /* gf_settings_check has looked */
     gf_events_want(&worker->events, &notify->sink,
                    (notify->flags & both) != 0 ? notify->flags & ~both : 0);
+    worker->audience.wants_events = notify->sink.wanted != 0;
 }

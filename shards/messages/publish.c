@@ -42,7 +42,7 @@ static void request_answer(struct gf_worker *worker, struct gf_request *request,
 void gf_publish_leg_home(struct gf_worker *worker, struct gf_publish_leg *leg)
 {
     struct gf_publication *publication = leg->publication;
-    struct gf_deliveries *deliveries = &worker->pubsub.deliveries;
+    struct gf_deliveries *deliveries = &worker->pubsub->deliveries;
 
     publication->receivers += leg->receivers;
     GF_ASSERT(publication->legs_out > 0);
@@ -67,12 +67,12 @@ void gf_publish_leg_home(struct gf_worker *worker, struct gf_publish_leg *leg)
 
 static bool core_wants(const struct gf_worker *worker, uint16_t core, int kind)
 {
-    const struct gf_trackings *trackings = &worker->server->workers[core].tracking;
+    const struct gf_audience *audience = &worker->server->workers[core].audience;
 
     if (kind == GF_PUBLICATION_BCAST)
-        return atomic_load_explicit(&trackings->bcast_count, memory_order_seq_cst) > 0;
+        return atomic_load_explicit(&audience->bcast_trackers, memory_order_seq_cst) > 0;
     if (kind == GF_PUBLICATION_FLUSH)
-        return atomic_load_explicit(&trackings->count, memory_order_seq_cst) > 0;
+        return atomic_load_explicit(&audience->trackers, memory_order_seq_cst) > 0;
     return gf_pubsub_has_interest(worker, core, (enum gf_subscription_kind)kind);
 }
 
@@ -119,8 +119,8 @@ void gf_publication_send(struct gf_worker *worker, struct gf_publication *public
     uint32_t count = publication->legs_out;
 
     GF_ASSERT(count > 0);
-    worker->pubsub.deliveries.publications_live++;
-    worker->pubsub.deliveries.waiting_size += publication->size;
+    worker->pubsub->deliveries.publications_live++;
+    worker->pubsub->deliveries.waiting_size += publication->size;
     for (uint32_t i = 0; i < count; i++) {
         struct gf_publish_leg *leg = &publication->legs[i];
 
@@ -153,9 +153,9 @@ static void publish_gap(struct gf_worker *worker, int kind, uint16_t only)
 {
     struct gf_publication *publication;
 
-    if (worker->pubsub.deliveries.gap)
+    if (worker->pubsub->deliveries.gap)
         return;
-    worker->pubsub.deliveries.gap = true;
+    worker->pubsub->deliveries.gap = true;
     publication = publication_create(worker, kind, only, 0);
     publication->gap = true;
     gf_publication_send(worker, publication);
@@ -164,7 +164,7 @@ static void publish_gap(struct gf_worker *worker, int kind, uint16_t only)
 struct gf_publication *gf_publication_create(struct gf_worker *worker, int kind, uint16_t core,
                                              size_t size)
 {
-    if (worker->pubsub.deliveries.waiting_size + size <= GF_PUBLISH_WAITING_MAX)
+    if (worker->pubsub->deliveries.waiting_size + size <= GF_PUBLISH_WAITING_MAX)
         return publication_create(worker, kind, core, size);
     publish_gap(worker, kind, core);
     return NULL;
@@ -220,7 +220,7 @@ static enum gf_subscription_kind kind_of(const struct gf_command *command)
 /* Whether this PUBLISH is fenced (publish.h). `wanted`: some core has subscribers now. */
 static bool fence_acquire(struct gf_worker *worker, bool wanted)
 {
-    struct gf_deliveries *deliveries = &worker->pubsub.deliveries;
+    struct gf_deliveries *deliveries = &worker->pubsub->deliveries;
     uint64_t now_ns = worker->core->now_ns;
 
     if (worker->core->count == 1)

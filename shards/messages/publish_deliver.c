@@ -86,12 +86,12 @@ static const struct gf_publication *publication_first(const struct gf_deliveries
 /* From a channel to the patterns, from a pattern to the next. */
 static void cursor_next_channel(struct gf_worker *worker)
 {
-    struct gf_deliveries *deliveries = &worker->pubsub.deliveries;
+    struct gf_deliveries *deliveries = &worker->pubsub->deliveries;
     const struct gf_publication *publication = publication_first(deliveries);
     bool is_sentinels = publication->kind == GF_SUBSCRIPTION_SENTINEL_CHANNEL;
     const struct gf_list *patterns =
         &worker->pubsub
-             .channels[is_sentinels ? GF_SUBSCRIPTION_SENTINEL_PATTERN : GF_SUBSCRIPTION_PATTERN];
+             ->channels[is_sentinels ? GF_SUBSCRIPTION_SENTINEL_PATTERN : GF_SUBSCRIPTION_PATTERN];
     const struct gf_channel *channel = deliveries->channel;
     struct gf_link *from = gf_list_peek_front(patterns);
 
@@ -104,7 +104,7 @@ static void cursor_next_channel(struct gf_worker *worker)
 
 static void cursor_begin(struct gf_worker *worker)
 {
-    struct gf_deliveries *deliveries = &worker->pubsub.deliveries;
+    struct gf_deliveries *deliveries = &worker->pubsub->deliveries;
     const struct gf_publication *publication = publication_first(deliveries);
 
     deliveries->begun = true;
@@ -116,7 +116,7 @@ static void cursor_begin(struct gf_worker *worker)
 
 void gf_deliveries_pass(struct gf_worker *worker, const struct gf_subscription *subscription)
 {
-    struct gf_deliveries *deliveries = &worker->pubsub.deliveries;
+    struct gf_deliveries *deliveries = &worker->pubsub->deliveries;
     struct gf_link *next;
 
     if (deliveries->subscription != subscription)
@@ -128,7 +128,7 @@ void gf_deliveries_pass(struct gf_worker *worker, const struct gf_subscription *
 
 void gf_deliveries_pass_channel(struct gf_worker *worker, const struct gf_channel *channel)
 {
-    if (worker->pubsub.deliveries.channel == channel)
+    if (worker->pubsub->deliveries.channel == channel)
         cursor_next_channel(worker);
 }
 
@@ -166,7 +166,7 @@ static void close_subscribers(struct gf_worker *worker)
  * whether that was all. */
 static bool deliver_some(struct gf_worker *worker, struct gf_publish_leg *leg, uint32_t *budget)
 {
-    struct gf_deliveries *deliveries = &worker->pubsub.deliveries;
+    struct gf_deliveries *deliveries = &worker->pubsub->deliveries;
     const struct gf_publication *publication = leg->publication;
     uint32_t cost = 1 + (uint32_t)(publication->message.size / COPY_COST_SIZE);
     bool foreign_key =
@@ -202,8 +202,8 @@ static bool deliver_some(struct gf_worker *worker, struct gf_publish_leg *leg, u
 /* The changed keys near the front of the queue, together. Returns the cost, in copies. */
 static uint64_t deliver_broadcasts(struct gf_worker *worker)
 {
-    const struct gf_list *queue = &worker->pubsub.deliveries.queue;
-    uint64_t clients = atomic_load_explicit(&worker->tracking.bcast_count, memory_order_relaxed);
+    const struct gf_list *queue = &worker->pubsub->deliveries.queue;
+    uint64_t clients = atomic_load_explicit(&worker->audience.bcast_trackers, memory_order_relaxed);
     const struct gf_publication *batch[GF_TRACKING_BATCH];
     struct gf_link *link = gf_list_peek_front(queue);
     uint32_t count = 0;
@@ -239,7 +239,7 @@ static void deliver_tracking(struct gf_worker *worker, struct gf_publish_leg *le
 /* Queues the legs whose time at the fence is over. */
 static void fence_release(struct gf_worker *worker)
 {
-    struct gf_pubsub *pubsub = &worker->pubsub;
+    struct gf_pubsub *pubsub = worker->pubsub;
     struct gf_link *link;
 
     while ((link = gf_list_peek_front(&pubsub->deliveries.fence))) {
@@ -263,7 +263,7 @@ static void drain_done(struct gf_op *op, int result)
 {
     struct gf_deliveries *deliveries = gf_container(op, struct gf_deliveries, drain);
     struct gf_pubsub *pubsub = gf_container(deliveries, struct gf_pubsub, deliveries);
-    struct gf_worker *worker = gf_container(pubsub, struct gf_worker, pubsub);
+    struct gf_worker *worker = pubsub->worker;
     uint32_t budget = GF_DELIVERY_BUDGET;
     struct gf_link *link;
 
@@ -292,7 +292,7 @@ static void drain_done(struct gf_op *op, int result)
 
 void gf_publish_leg_arrive(struct gf_worker *worker, struct gf_publish_leg *leg)
 {
-    struct gf_pubsub *pubsub = &worker->pubsub;
+    struct gf_pubsub *pubsub = worker->pubsub;
 
     leg->sequence = ++pubsub->sequence;
     leg->receivers = 0;
@@ -311,21 +311,21 @@ void gf_publish_leg_arrive(struct gf_worker *worker, struct gf_publish_leg *leg)
 
 void gf_deliveries_init(struct gf_worker *worker)
 {
-    gf_list_init(&worker->pubsub.deliveries.queue);
-    gf_list_init(&worker->pubsub.deliveries.fence);
-    worker->pubsub.deliveries.drain.done = drain_done;
+    gf_list_init(&worker->pubsub->deliveries.queue);
+    gf_list_init(&worker->pubsub->deliveries.fence);
+    worker->pubsub->deliveries.drain.done = drain_done;
 }
 
 void gf_deliveries_deinit(struct gf_worker *worker)
 {
     GF_ASSERT(gf_deliveries_quiet(worker));
-    gf_core_defer_cancel(worker->core, &worker->pubsub.deliveries.drain);
-    encoded_clear(&worker->pubsub.deliveries);
+    gf_core_defer_cancel(worker->core, &worker->pubsub->deliveries.drain);
+    encoded_clear(&worker->pubsub->deliveries);
 }
 
 bool gf_deliveries_quiet(const struct gf_worker *worker)
 {
-    const struct gf_deliveries *deliveries = &worker->pubsub.deliveries;
+    const struct gf_deliveries *deliveries = &worker->pubsub->deliveries;
 
     return deliveries->publications_live == 0 && !has_legs(deliveries);
 }

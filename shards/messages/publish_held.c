@@ -4,6 +4,7 @@
 #include "core/alloc.h"
 #include "shards/log/embargo.h"
 #include "shards/messages/publish.h"
+#include "shards/messages/pubsub.h"
 #include "shards/worker.h"
 
 struct held {
@@ -22,7 +23,7 @@ static size_t held_size(const struct gf_publication *publication)
 
 static void held_settled(struct gf_worker *worker, struct gf_settle *settle)
 {
-    struct gf_deliveries *deliveries = &worker->pubsub.deliveries;
+    struct gf_deliveries *deliveries = &worker->pubsub->deliveries;
     struct held *held = gf_container(settle, struct held, settle);
 
     while (held && --held->waits == 0) {
@@ -43,8 +44,8 @@ static struct held *held_create(struct gf_worker *worker, struct gf_publication 
     struct held *held = gf_alloc(GF_MEMORY_BUFFERS, sizeof(*held));
 
     *held = (struct held){.settle.done = held_settled, .publication = publication, .waits = 1};
-    worker->pubsub.deliveries.publications_live++;
-    worker->pubsub.deliveries.waiting_size += held_size(publication);
+    worker->pubsub->deliveries.publications_live++;
+    worker->pubsub->deliveries.waiting_size += held_size(publication);
     return held;
 }
 
@@ -66,7 +67,7 @@ void gf_publication_hold(struct gf_worker *worker, struct gf_publication *public
     struct held *held = held_create(worker, publication);
 
     if (publisher != 0)
-        held_line_up(&worker->pubsub.deliveries.publishers, held, publisher);
+        held_line_up(&worker->pubsub->deliveries.publishers, held, publisher);
     gf_embargo_hold(worker, &held->settle);
 }
 

@@ -11,7 +11,7 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-/* Which of pubsub->interest a kind counts for. */
+/* Which of gf_audience.subscriptions a kind counts for. */
 static uint32_t interest_of(enum gf_subscription_kind kind)
 {
     return kind == GF_SUBSCRIPTION_SHARD;
@@ -36,9 +36,9 @@ static enum gf_subscription_kind kind_for(const struct gf_conn *conn,
 
 /* Written on this core only; a publisher that reads it later sees the subscription or has published
  * before it: the confirmation has not left this core yet. */
-static void interest_count(struct gf_pubsub *pubsub, enum gf_subscription_kind kind, int by)
+static void interest_count(struct gf_worker *worker, enum gf_subscription_kind kind, int by)
 {
-    _Atomic uint32_t *interest = &pubsub->interest[interest_of(kind)];
+    _Atomic uint32_t *interest = &worker->audience.subscriptions[interest_of(kind)];
     uint32_t count = atomic_load_explicit(interest, memory_order_relaxed);
 
     if (has_publishers(kind))
@@ -48,9 +48,9 @@ static void interest_count(struct gf_pubsub *pubsub, enum gf_subscription_kind k
 bool gf_pubsub_has_interest(const struct gf_worker *worker, uint16_t core,
                             enum gf_subscription_kind kind)
 {
-    const struct gf_pubsub *pubsub = &worker->server->workers[core].pubsub;
+    const _Atomic uint32_t *counts = worker->server->workers[core].audience.subscriptions;
 
-    return atomic_load_explicit(&pubsub->interest[interest_of(kind)], memory_order_seq_cst) > 0;
+    return atomic_load_explicit(&counts[interest_of(kind)], memory_order_seq_cst) > 0;
 }
 
 /* ---- channels ------------------------------------------------------------------------------ */
@@ -65,7 +65,7 @@ static struct gf_channel *channel_find(const struct gf_worker *worker,
                                        enum gf_subscription_kind kind, struct gf_bytes name,
                                        uint64_t hash)
 {
-    struct gf_named *named = gf_name_table_find(&worker->pubsub.names, hash);
+    struct gf_named *named = gf_name_table_find(&worker->pubsub->names, hash);
 
     for (; named; named = gf_name_table_next(named)) {
         struct gf_channel *channel = gf_container(named, struct gf_channel, named);
@@ -86,7 +86,7 @@ struct gf_channel *gf_pubsub_find(const struct gf_worker *worker, enum gf_subscr
 static struct gf_channel *channel_get(struct gf_worker *worker, enum gf_subscription_kind kind,
                                       struct gf_bytes name)
 {
-    struct gf_pubsub *pubsub = &worker->pubsub;
+    struct gf_pubsub *pubsub = worker->pubsub;
     uint64_t hash = channel_hash(worker, kind, name);
     struct gf_channel *channel = channel_find(worker, kind, name, hash);
     char *text;
@@ -109,7 +109,7 @@ static struct gf_channel *channel_get(struct gf_worker *worker, enum gf_subscrip
 
 static void channel_free(struct gf_worker *worker, struct gf_channel *channel)
 {
-    struct gf_pubsub *pubsub = &worker->pubsub;
+    struct gf_pubsub *pubsub = worker->pubsub;
 
     GF_ASSERT(channel->count == 0);
     gf_deliveries_pass_channel(worker, channel);
@@ -130,7 +130,7 @@ static struct gf_subscription *pair_find(const struct gf_conn *conn,
                                          const struct gf_channel *channel)
 {
     struct gf_named *named =
-        gf_name_table_find(&conn->worker->pubsub.pairs, pair_hash(conn, channel));
+        gf_name_table_find(&conn->worker->pubsub->pairs, pair_hash(conn, channel));
 
     for (; named; named = gf_name_table_next(named)) {
         struct gf_subscription *subscription = gf_container(named, struct gf_subscription, named);
@@ -153,7 +153,7 @@ static void subscriber_begin(struct gf_conn *conn)
     conn->subscriber = subscriber;
     conn->reply.budgeted = (uint8_t)gf_conn_budget(conn);
     conn->attention |= GF_ATTENTION_SUBSCRIBED;
-    conn->worker->pubsub.subscribers++;
+    conn->worker->pubsub->subscribers++;
 }
 
 static void subscriber_end_if_idle(struct gf_conn *conn)
@@ -166,7 +166,7 @@ static void subscriber_end_if_idle(struct gf_conn *conn)
     conn->subscriber = NULL;
     conn->reply.budgeted = (uint8_t)gf_conn_budget(conn);
     conn->attention &= ~(uint32_t)GF_ATTENTION_SUBSCRIBED;
-    conn->worker->pubsub.subscribers--;
+    conn->worker->pubsub->subscribers--;
 }
 
 bool gf_pubsub_subscribe(struct gf_conn *conn, enum gf_subscription_kind kind, struct gf_bytes name)
@@ -182,13 +182,13 @@ bool gf_pubsub_subscribe(struct gf_conn *conn, enum gf_subscription_kind kind, s
     subscription = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*subscription));
     subscription->channel = channel;
     subscription->conn = conn;
-    subscription->since = worker->pubsub.sequence;
-    gf_name_table_add(&worker->pubsub.pairs, &subscription->named, pair_hash(conn, channel));
+    subscription->since = worker->pubsub->sequence;
+    gf_name_table_add(&worker->pubsub->pairs, &subscription->named, pair_hash(conn, channel));
     gf_list_push_back(&channel->subscriptions, &subscription->channel_link);
     gf_list_push_back(&conn->subscriber->subscriptions[channel->kind], &subscription->conn_link);
     channel->count++;
     conn->subscriber->counts[channel->kind]++;
-    interest_count(&worker->pubsub, channel->kind, 1);
+    interest_count(worker, channel->kind, 1);
     return true;
 }
 
@@ -199,12 +199,12 @@ static void subscription_end(struct gf_subscription *subscription)
     struct gf_worker *worker = conn->worker;
 
     gf_deliveries_pass(worker, subscription);
-    gf_name_table_remove(&worker->pubsub.pairs, &subscription->named);
+    gf_name_table_remove(&worker->pubsub->pairs, &subscription->named);
     gf_list_remove(&subscription->channel_link);
     gf_list_remove(&subscription->conn_link);
     channel->count--;
     conn->subscriber->counts[channel->kind]--;
-    interest_count(&worker->pubsub, channel->kind, -1);
+    interest_count(worker, channel->kind, -1);
     if (channel->count == 0)
         channel_free(worker, channel);
     gf_free(GF_MEMORY_OTHER, subscription);
@@ -250,20 +250,33 @@ uint32_t gf_pubsub_count(const struct gf_conn *conn, enum gf_subscription_kind k
     return conn->subscriber ? conn->subscriber->counts[kind_for(conn, kind)] : 0;
 }
 
+uint32_t gf_pubsub_total(const struct gf_conn *conn)
+{
+    uint32_t count = 0;
+
+    for (int kind = 0; conn->subscriber && kind < GF_SUBSCRIPTION_KINDS; kind++)
+        count += conn->subscriber->counts[kind];
+    return count;
+}
+
 /* ---- life ---------------------------------------------------------------------------------- */
 
 void gf_pubsub_init(struct gf_worker *worker)
 {
+    worker->pubsub = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*worker->pubsub));
+    worker->pubsub->worker = worker;
     for (int kind = 0; kind < GF_SUBSCRIPTION_KINDS; kind++)
-        gf_list_init(&worker->pubsub.channels[kind]);
+        gf_list_init(&worker->pubsub->channels[kind]);
     gf_deliveries_init(worker);
 }
 
 void gf_pubsub_deinit(struct gf_worker *worker)
 {
-    GF_ASSERT(worker->pubsub.names.count == 0);
-    GF_ASSERT(worker->pubsub.pairs.count == 0);
+    GF_ASSERT(worker->pubsub->names.count == 0);
+    GF_ASSERT(worker->pubsub->pairs.count == 0);
     gf_deliveries_deinit(worker);
+    gf_free(GF_MEMORY_OTHER, worker->pubsub);
+    worker->pubsub = NULL;
 }
 
 static void channel_check(const struct gf_channel *channel)
@@ -286,7 +299,7 @@ static void channel_check(const struct gf_channel *channel)
 
 void gf_pubsub_check(const struct gf_worker *worker)
 {
-    const struct gf_pubsub *pubsub = &worker->pubsub;
+    const struct gf_pubsub *pubsub = worker->pubsub;
     uint32_t interest[2] = {0};
     uint32_t channels = 0;
 
@@ -307,5 +320,5 @@ void gf_pubsub_check(const struct gf_worker *worker)
     }
     GF_ASSERT(channels == pubsub->names.count);
     for (int i = 0; i < 2; i++)
-        GF_ASSERT(interest[i] == atomic_load_explicit(&pubsub->interest[i], memory_order_relaxed));
+        GF_ASSERT(interest[i] == atomic_load(&worker->audience.subscriptions[i]));
 }

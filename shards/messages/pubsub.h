@@ -1,7 +1,7 @@
 /* The subscriptions of one core's connections.
  *
- * Other cores read only `interest`, which says whether this core has any. They send their messages
- * to each core that has (publish.h), and that core looks up its subscribers here.
+ * Other cores read only worker->audience, which says whether this core has any. They send their
+ * messages to each core that has (publish.h), and that core looks up its subscribers here.
  *
  *     conn->subscriber -- subscriptions, per kind, in the order in which they were made
  *                              |
@@ -60,16 +60,16 @@ struct gf_subscriber {
 
 /* Invariants (gf_pubsub_check walks them):
  *   a channel has subscriptions, as many as it counts
- *   interest: subscriptions to channels and patterns; to shard channels
+ *   worker->audience counts the subscriptions
  */
 struct gf_pubsub {
+    struct gf_worker *worker;
     struct gf_name_table names; /* gf_channel of all kinds                          */
     struct gf_name_table pairs; /* gf_subscription                                  */
     struct gf_list channels[GF_SUBSCRIPTION_KINDS];
     uint32_t channels_count[GF_SUBSCRIPTION_KINDS];
-    uint32_t subscribers;         /* connections with subscriptions                   */
-    uint64_t sequence;            /* of messages that were queued here                */
-    _Atomic uint32_t interest[2]; /* written here, read by every core that publishes  */
+    uint32_t subscribers; /* connections with subscriptions                   */
+    uint64_t sequence;    /* of messages that were queued here                */
     struct gf_deliveries deliveries;
 };
 
@@ -88,8 +88,9 @@ void gf_pubsub_leave(struct gf_conn *conn);
 /* gf_pubsub_first - the connection's oldest subscription of a kind, or NULL. */
 struct gf_subscription *gf_pubsub_first(const struct gf_conn *conn, enum gf_subscription_kind kind);
 
-/* gf_pubsub_count - how many the connection has of a kind. */
+/* gf_pubsub_count - how many the connection has of a kind. gf_pubsub_total - of all kinds. */
 uint32_t gf_pubsub_count(const struct gf_conn *conn, enum gf_subscription_kind kind);
+uint32_t gf_pubsub_total(const struct gf_conn *conn);
 
 /* gf_pubsub_find - the channel or pattern of this name, or NULL when nobody here has it. */
 struct gf_channel *gf_pubsub_find(const struct gf_worker *worker, enum gf_subscription_kind kind,

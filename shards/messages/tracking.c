@@ -106,9 +106,9 @@ static bool any_core_has(const struct gf_worker *worker, bool bcast)
     if (GF_UNLIKELY(atomic_load_explicit(&worker->server->stopping, memory_order_relaxed) != 0))
         return false;
     for (uint16_t core = 0; core < worker->core->count; core++) {
-        const struct gf_trackings *trackings = &worker->server->workers[core].tracking;
+        const struct gf_audience *audience = &worker->server->workers[core].audience;
 
-        if (atomic_load_explicit(bcast ? &trackings->bcast_count : &trackings->count,
+        if (atomic_load_explicit(bcast ? &audience->bcast_trackers : &audience->trackers,
                                  memory_order_seq_cst) > 0)
             return true;
     }
@@ -132,8 +132,8 @@ static void tracking_take(struct gf_event_sink *sink, const struct gf_event *eve
     }
     if (!any_core_has(worker, true))
         return;
-    if (worker->tracking.changed && event->x) /* an expiry is not the writer's doing */
-        changed_add(worker->tracking.changed, event->key);
+    if (worker->readers.changed && event->x) /* an expiry is not the writer's doing */
+        changed_add(worker->readers.changed, event->key);
     else
         broadcast(worker, event->key, event->client, false);
 }
@@ -165,13 +165,13 @@ static void tracking_cleared(struct gf_event_sink *sink, struct gf_partition *pa
 
     (void)db;
     forget_all(partition);
-    if (worker->tracking.flush_seed == worker->seed || !any_core_has(worker, false))
+    if (worker->tracking->flush_seed == worker->seed || !any_core_has(worker, false))
         return;
-    worker->tracking.flush_seed = worker->seed; /* every command draws a new one */
+    worker->tracking->flush_seed = worker->seed; /* every command draws a new one */
     publication = gf_publication_create(worker, GF_PUBLICATION_FLUSH, GF_ALL_CORES, 0);
     if (!publication)
         return;
-    publication->tells = worker->tracking.flush;
+    publication->tells = worker->readers.flush;
     gf_publication_start(worker, publication);
 }
 
@@ -234,7 +234,7 @@ void gf_tracking_tick(struct gf_worker *worker)
     uint64_t count = gf_tracking_keys(worker);
     bool wanted = count > 0 || any_core_has(worker, true);
 
-    gf_events_want(&worker->events, &worker->tracking.sink, wanted ? GF_EVENT_CHANGED : 0);
+    gf_events_want(&worker->events, &worker->tracking->sink, wanted ? GF_EVENT_CHANGED : 0);
     if (limit == 0)
         return;
     limit = limit / worker->core->count > 0 ? limit / worker->core->count : 1;
@@ -244,10 +244,11 @@ void gf_tracking_tick(struct gf_worker *worker)
 
 void gf_tracking_init(struct gf_worker *worker)
 {
-    struct gf_trackings *trackings = &worker->tracking;
+    struct gf_trackings *trackings = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*trackings));
 
+    worker->tracking = trackings;
+    worker->readers.sink = &trackings->sink;
     trackings->worker = worker;
-    trackings->flush_seed = 0;
     trackings->sink = (struct gf_event_sink){
         .wanted_lent = GF_EVENT_CHANGED,
         .take = tracking_take,
@@ -260,10 +261,12 @@ void gf_tracking_init(struct gf_worker *worker)
 
 void gf_tracking_deinit(struct gf_worker *worker)
 {
-    GF_ASSERT(gf_list_empty(&worker->tracking.list));
-    GF_ASSERT(worker->tracking.clients.count == 0);
-    GF_ASSERT(worker->tracking.targets.count == 0);
+    GF_ASSERT(gf_list_empty(&worker->tracking->list));
+    GF_ASSERT(worker->tracking->clients.count == 0);
+    GF_ASSERT(worker->tracking->targets.count == 0);
     for (uint32_t i = 0; i < worker->owned_count; i++)
         forget_all(worker->partitions[worker->owned[i]]);
-    gf_events_remove(&worker->events, &worker->tracking.sink);
+    gf_events_remove(&worker->events, &worker->tracking->sink);
+    gf_free(GF_MEMORY_OTHER, worker->tracking);
+    worker->tracking = NULL;
 }

@@ -43,7 +43,7 @@ struct gf_worker;
 
 /* A connection that others redirect to. */
 struct gf_redirect_target {
-    struct gf_named named; /* first; worker->tracking.targets, by id */
+    struct gf_named named; /* first; worker->tracking->targets, by id */
     struct gf_conn *conn;
 };
 
@@ -59,17 +59,12 @@ struct gf_tracking_flushing {
 struct gf_trackings {
     struct gf_event_sink sink;
     struct gf_worker *worker;
-    struct gf_name_table clients;   /* gf_tracking of this core's connections */
-    struct gf_list list;            /* the same                               */
-    struct gf_name_table targets;   /* gf_redirect_target                     */
-    uint64_t prefixes_count;        /* of them all                            */
-    uint64_t flush_seed;            /* of the command whose flush was told    */
-    uint64_t numbers;               /* given to commands over several cores   */
-    struct gf_tracking_flush flush; /* of the part that runs now       */
-    struct gf_buf *changed;         /* ... gets the keys to broadcast; or NULL */
+    struct gf_name_table clients; /* gf_tracking of this core's connections */
+    struct gf_list list;          /* the same                               */
+    struct gf_name_table targets; /* gf_redirect_target                     */
+    uint64_t prefixes_count;      /* of them all                            */
+    uint64_t flush_seed;          /* of the command whose flush was told    */
     struct gf_tracking_flushing flushing[GF_TRACKING_FLUSHES];
-    _Atomic uint32_t count; /* clients here; written here, read by every core */
-    _Atomic uint32_t bcast_count;
 };
 
 void gf_tracking_init(struct gf_worker *worker);

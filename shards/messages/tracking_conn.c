@@ -29,7 +29,7 @@ static uint64_t id_hash(uint64_t id)
 
 static struct gf_tracking *client_find(struct gf_worker *worker, uint64_t id)
 {
-    struct gf_named *named = gf_name_table_find(&worker->tracking.clients, id_hash(id));
+    struct gf_named *named = gf_name_table_find(&worker->tracking->clients, id_hash(id));
 
     for (; named; named = gf_name_table_next(named)) {
         struct gf_tracking *tracking = gf_container(named, struct gf_tracking, named);
@@ -42,7 +42,7 @@ static struct gf_tracking *client_find(struct gf_worker *worker, uint64_t id)
 
 static struct gf_conn *target_find(struct gf_worker *worker, uint64_t id)
 {
-    struct gf_named *named = gf_name_table_find(&worker->tracking.targets, id_hash(id));
+    struct gf_named *named = gf_name_table_find(&worker->tracking->targets, id_hash(id));
 
     for (; named; named = gf_name_table_next(named)) {
         struct gf_conn *conn = gf_container(named, struct gf_redirect_target, named)->conn;
@@ -131,10 +131,10 @@ static bool wants_change(const struct gf_tracking *tracking, const struct gf_pub
 
 static uint64_t deliver_flush(struct gf_worker *worker)
 {
-    struct gf_link *link = gf_list_peek_front(&worker->tracking.list);
+    struct gf_link *link = gf_list_peek_front(&worker->tracking->list);
     uint64_t count = 0;
 
-    for (; link; link = gf_list_next(&worker->tracking.list, link), count++)
+    for (; link; link = gf_list_next(&worker->tracking->list, link), count++)
         tell_client(worker, gf_container(link, struct gf_tracking, link), (struct keys){0});
     return count;
 }
@@ -185,10 +185,10 @@ static void tell_prefixes(const struct gf_tracking *tracking, const struct gf_pu
 void gf_tracking_deliver_batch(struct gf_worker *worker, const struct gf_publication **batch,
                                uint32_t count)
 {
-    const struct gf_list *list = &worker->tracking.list;
+    const struct gf_list *list = &worker->tracking->list;
 
     GF_ASSERT(count <= GF_TRACKING_BATCH);
-    if (worker->tracking.prefixes_count == 0)
+    if (worker->tracking->prefixes_count == 0)
         return;
     qsort(batch, count, sizeof(*batch), change_compare);
     for (struct gf_link *link = gf_list_peek_front(list); link; link = gf_list_next(list, link))
@@ -215,7 +215,7 @@ static struct gf_tracking_flushing *flushing_find(struct gf_trackings *trackings
 
 static bool nobody_tracks(const struct gf_worker *worker)
 {
-    return atomic_load_explicit(&worker->tracking.count, memory_order_relaxed) == 0;
+    return atomic_load_explicit(&worker->audience.trackers, memory_order_relaxed) == 0;
 }
 
 /* One core more tells of a flush. Was it the last? */
@@ -227,7 +227,7 @@ static bool flush_is_told(struct gf_worker *worker, const struct gf_publication 
         return true;
     if (nobody_tracks(worker))
         return false;
-    it = flushing_find(&worker->tracking, publication->tells.command);
+    it = flushing_find(worker->tracking, publication->tells.command);
     if (!it)
         return true;
     if (it->flush.cores == 0)
@@ -245,7 +245,7 @@ static void flushings_forget(struct gf_trackings *trackings)
 void gf_tracking_settle(struct gf_worker *worker)
 {
     for (uint32_t i = 0; i < GF_TRACKING_FLUSHES; i++) {
-        struct gf_tracking_flushing *it = &worker->tracking.flushing[i];
+        struct gf_tracking_flushing *it = &worker->tracking->flushing[i];
 
         if (it->flush.cores > 0 && it->old) {
             it->flush.cores = 0;
@@ -318,12 +318,12 @@ static void count_add(_Atomic uint32_t *count, int by)
 
 void gf_tracking_expect(struct gf_worker *worker, int by)
 {
-    count_add(&worker->tracking.bcast_count, by);
+    count_add(&worker->audience.bcast_trackers, by);
 }
 
 static void prefixes_free(struct gf_worker *worker, struct gf_tracking *tracking)
 {
-    worker->tracking.prefixes_count -= tracking->prefixes.count + tracking->takes_all;
+    worker->tracking->prefixes_count -= tracking->prefixes.count + tracking->takes_all;
     gf_prefix_set_deinit(&tracking->prefixes);
 }
 
@@ -334,7 +334,7 @@ static void prefix_add(struct gf_worker *worker, struct gf_tracking *tracking,
         tracking->takes_all = true;
     else
         gf_prefix_set_add(&tracking->prefixes, prefix, worker->server->hash_seed);
-    worker->tracking.prefixes_count++;
+    worker->tracking->prefixes_count++;
 }
 
 void gf_tracking_on(struct gf_conn *conn, const struct gf_tracking *options,
@@ -347,12 +347,12 @@ void gf_tracking_on(struct gf_conn *conn, const struct gf_tracking *options,
         tracking = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*tracking));
         tracking->conn = conn;
         tracking->bcast = options->bcast;
-        gf_name_table_add(&worker->tracking.clients, &tracking->named, id_hash(conn->session.id));
-        gf_list_push_back(&worker->tracking.list, &tracking->link);
+        gf_name_table_add(&worker->tracking->clients, &tracking->named, id_hash(conn->session.id));
+        gf_list_push_back(&worker->tracking->list, &tracking->link);
         conn->tracking = tracking;
         conn->attention |= GF_ATTENTION_TRACKING;
-        count_add(&worker->tracking.count, 1);
-        count_add(&worker->tracking.bcast_count, tracking->bcast);
+        count_add(&worker->audience.trackers, 1);
+        count_add(&worker->audience.bcast_trackers, tracking->bcast);
     }
     GF_ASSERT(tracking->bcast == options->bcast);
     tracking->optin = options->optin;
@@ -373,12 +373,12 @@ void gf_tracking_off(struct gf_conn *conn)
 
     if (!tracking)
         return;
-    gf_name_table_remove(&worker->tracking.clients, &tracking->named);
+    gf_name_table_remove(&worker->tracking->clients, &tracking->named);
     gf_list_remove(&tracking->link);
-    count_add(&worker->tracking.count, -1);
-    count_add(&worker->tracking.bcast_count, -(int)tracking->bcast);
+    count_add(&worker->audience.trackers, -1);
+    count_add(&worker->audience.bcast_trackers, -(int)tracking->bcast);
     if (nobody_tracks(worker))
-        flushings_forget(&worker->tracking);
+        flushings_forget(worker->tracking);
     prefixes_free(worker, tracking);
     gf_free(GF_MEMORY_OTHER, tracking);
     conn->tracking = NULL;
@@ -392,7 +392,7 @@ void gf_tracking_target(struct gf_conn *conn)
         return;
     conn->redirect_target = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*conn->redirect_target));
     conn->redirect_target->conn = conn;
-    gf_name_table_add(&conn->worker->tracking.targets, &conn->redirect_target->named,
+    gf_name_table_add(&conn->worker->tracking->targets, &conn->redirect_target->named,
                       id_hash(conn->session.id));
 }
 
@@ -401,7 +401,7 @@ void gf_tracking_leave(struct gf_conn *conn)
     gf_tracking_off(conn);
     if (!conn->redirect_target)
         return;
-    gf_name_table_remove(&conn->worker->tracking.targets, &conn->redirect_target->named);
+    gf_name_table_remove(&conn->worker->tracking->targets, &conn->redirect_target->named);
     gf_free(GF_MEMORY_OTHER, conn->redirect_target);
     conn->redirect_target = NULL;
 }

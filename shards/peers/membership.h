@@ -21,7 +21,7 @@
  */
 #pragma once
 
-#include "shards/peers/charter.h"
+#include "shards/log/charter.h"
 #include "shards/peers/peer_list.h"
 
 #define GF_MEMBERSHIP_TEXT_MAX (512 + GF_PEER_LIST_TEXT_MAX)

@@ -37,8 +37,7 @@ static bool may_borrow(const struct gf_conn *conn, const struct gf_plan *plan)
         return false;
     if (conn->requests_count > 0 || conn->session.no_touch || worker->durable.sync)
         return false;
-    if (worker->notify.sink.wanted !=
-        0) /* it would overtake the owner's events on their way here */
+    if (worker->audience.wants_events) /* it would overtake the owner's events on their way here */
         return false;
     return !(flags & GF_WRITE) || !worker->record.on || gf_epochs_are_on(worker);
 }

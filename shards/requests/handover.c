@@ -24,7 +24,7 @@ static bool conn_is_quiet(const struct gf_conn *conn)
 
 static bool may_move(const struct gf_worker *worker)
 {
-    return worker->handovers_stopped == 0 && worker->monitors.total == 0;
+    return worker->handovers_stopped == 0 && !(worker->attention & GF_ATTENTION_MONITOR);
 }
 
 /* It goes on as if it had never been asked to move; its next command may begin anew. */

@@ -27,6 +27,8 @@ struct gf_request_hooks {
     /* Starts one of them outside a transaction. false: the request must be tried again later. */
     bool (*publish)(struct gf_conn *conn, const struct gf_ahead *ahead,
                     const struct gf_bytes *words);
+    /* How many subscriptions of all kinds the connection has. */
+    uint32_t (*subscriptions_count)(const struct gf_conn *conn);
     /* Invalidates the keys that a part of a split command has changed, and frees `changed`. */
     void (*broadcast)(struct gf_worker *worker, struct gf_buf *changed, uint64_t writer);
     /* The `run` of EVAL, FCALL and their variants, by which their rows are recognised. */

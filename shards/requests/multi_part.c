@@ -53,11 +53,11 @@ static uint64_t part_run_one(struct gf_worker *worker, struct gf_part *part, str
         run.key_hash = gf_keyspace_hash(worker->server->hash_seed, key);
     }
     gf_reply_init_budgeted(&reply, &one->reply, request->resp, GF_BUDGET_CLIENT);
-    worker->tracking.flush = one->flush;
-    worker->tracking.changed = &one->changed;
+    worker->readers.flush = one->flush;
+    worker->readers.changed = &one->changed;
     gf_run_command(worker, &run);
-    worker->tracking.changed = NULL;
-    worker->tracking.flush = (struct gf_tracking_flush){0};
+    worker->readers.changed = NULL;
+    worker->readers.flush = (struct gf_tracking_flush){0};
     one->duration_ns = run.duration_ns;
     one->failure = run.failure;
     return run.position;

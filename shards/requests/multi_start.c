@@ -25,7 +25,7 @@ static bool request_changes(const struct gf_request *request)
 void gf_multi_add(struct gf_worker *worker, struct gf_multi *multi, struct gf_member *member,
                   struct gf_request *request, struct gf_plan *plan)
 {
-    uint64_t number = ++worker->tracking.numbers << 16 | worker->core->id;
+    uint64_t number = ++worker->readers.numbers << 16 | worker->core->id;
 
     request->partition = plan->first_partition;
     request->key_hash = plan->first_hash;

@@ -125,11 +125,11 @@ void gf_readers_add(struct gf_worker *worker, const struct gf_run *run)
         remember_key(worker, run->words[indexes[i]], reader);
     if (indexes != few)
         gf_free(GF_MEMORY_OTHER, indexes);
-    gf_events_want(&worker->events, &worker->tracking.sink, GF_EVENT_CHANGED);
+    gf_events_want(&worker->events, worker->readers.sink, GF_EVENT_CHANGED);
 }
 
 void gf_readers_returned(struct gf_worker *worker, const struct gf_partition *partition)
 {
     if (GF_UNLIKELY(partition->tracked.count > 0))
-        gf_events_want(&worker->events, &worker->tracking.sink, GF_EVENT_CHANGED);
+        gf_events_want(&worker->events, worker->readers.sink, GF_EVENT_CHANGED);
 }

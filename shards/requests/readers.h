@@ -15,8 +15,10 @@
 #include "shards/map/name_table.h"
 #include "shards/map/prefix_set.h"
 
+struct gf_buf;
 struct gf_command;
 struct gf_conn;
+struct gf_event_sink;
 struct gf_partition;
 struct gf_run;
 struct gf_worker;
@@ -38,8 +40,8 @@ struct gf_tracked {
 
 /* A connection's options of CLIENT TRACKING. */
 struct gf_tracking {
-    struct gf_named named; /* first; worker->tracking.clients, by id */
-    struct gf_link link;   /* worker->tracking.list                  */
+    struct gf_named named; /* first; worker->tracking->clients, by id */
+    struct gf_link link;   /* worker->tracking->list                  */
     struct gf_conn *conn;
     bool bcast;
     bool optin;
@@ -57,6 +59,14 @@ struct gf_tracking {
 struct gf_tracking_flush {
     uint64_t command; /* of all cores; 0 = it runs on one */
     uint32_t cores;
+};
+
+/* What the commands of one core share with the half that sends invalidations. */
+struct gf_readers {
+    struct gf_event_sink *sink;     /* of that half; borrowed */
+    uint64_t numbers;               /* given to commands over several cores */
+    struct gf_tracking_flush flush; /* of the part that runs now */
+    struct gf_buf *changed;         /* ... gets the keys to broadcast; or NULL */
 };
 
 /* gf_readers_begin, gf_readers_end - called around each command of a connection that tracks.

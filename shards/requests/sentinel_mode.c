@@ -52,11 +52,8 @@ enum gf_admission_verdict gf_sentinel_mode_check_offered(struct gf_admission *a)
 
 static bool subscribes_too_much(const struct gf_admission *a)
 {
-    const struct gf_subscriber *subscriber = a->conn->subscriber;
-    uint32_t count = 0;
+    uint32_t count = a->worker->request_hooks->subscriptions_count(a->conn);
 
-    for (int kind = 0; subscriber && kind < GF_SUBSCRIPTION_KINDS; kind++)
-        count += subscriber->counts[kind];
     return (gf_bytes_is(a->words[0], "SUBSCRIBE") || gf_bytes_is(a->words[0], "PSUBSCRIBE")) &&
            count + a->words_count - 1 > SUBSCRIPTIONS_MAX;
 }

@@ -6,6 +6,7 @@
 #include "core/core.h"
 #include "shards/scripts/call.h"
 #include "shards/scripts/job.h"
+#include "shards/scripts/scripts.h"
 #include "shards/worker.h"
 
 #define BATCH_NS (3 * (uint64_t)GF_SLICE_NS) /* no job joins after that */
@@ -24,7 +25,7 @@ static struct gf_job *job_of(struct gf_link *link)
 
 static void start_soon(struct gf_worker *worker)
 {
-    struct gf_scripts *scripts = &worker->scripts;
+    struct gf_scripts *scripts = worker->scripts;
     bool can = !gf_list_empty(&scripts->ready) || (scripts->queue_count > 0 && !scripts->collector);
 
     if (can && !gf_op_is_deferred(&scripts->start))
@@ -33,7 +34,7 @@ static void start_soon(struct gf_worker *worker)
 
 static void job_queue(struct gf_worker *worker, struct gf_job *job)
 {
-    struct gf_scripts *scripts = &worker->scripts;
+    struct gf_scripts *scripts = worker->scripts;
 
     if (!job)
         return;
@@ -51,8 +52,8 @@ static struct gf_job *queue_pop(struct gf_scripts *scripts)
 
 static void collector_resign(struct gf_worker *worker)
 {
-    worker->scripts.collector = NULL;
-    gf_timer_stop(worker->core, &worker->scripts.patience);
+    worker->scripts->collector = NULL;
+    gf_timer_stop(worker->core, &worker->scripts->patience);
     start_soon(worker);
 }
 
@@ -60,7 +61,7 @@ static void collector_resign(struct gf_worker *worker)
 static void patience_fired(struct gf_timer *timer)
 {
     struct gf_worker *worker = gf_worker_of(gf_core_here());
-    struct gf_scripts *scripts = &worker->scripts;
+    struct gf_scripts *scripts = worker->scripts;
 
     if (scripts->collector->committing || !gf_slices_anywhere(worker)) {
         gf_timer_start(worker->core, timer, PATIENCE_NS);
@@ -77,7 +78,7 @@ static void patience_fired(struct gf_timer *timer)
 static struct gf_job *job_next(struct gf_batch *batch)
 {
     struct gf_hold *hold = &batch->hold;
-    struct gf_scripts *scripts = &hold->worker->scripts;
+    struct gf_scripts *scripts = hold->worker->scripts;
     struct gf_job *job;
 
     if (scripts->queue_count == 0 || hold->is_long ||
@@ -105,7 +106,7 @@ static void jobs_run(struct gf_batch *batch)
 
     /* So many jobs are going to need most cores anyway. */
     hold->wide =
-        job->shares && job->roams && worker->scripts.queue_count + 1 >= worker->core->count;
+        job->shares && job->roams && worker->scripts->queue_count + 1 >= worker->core->count;
     verdict = gf_hold_lock(hold, job->keys, job->keys_count, hold->wide);
     for (uint32_t count = 1; job; count++) {
         uint32_t readied = worker->waiting.readied;
@@ -135,7 +136,7 @@ static void jobs_finish(struct gf_hold *hold)
     struct gf_batch *batch = gf_container(hold, struct gf_batch, hold);
     struct gf_job *job;
 
-    if (hold->worker->scripts.collector == batch)
+    if (hold->worker->scripts->collector == batch)
         collector_resign(hold->worker);
     while ((job = job_of(gf_list_pop_front(&batch->ran)))) {
         gf_request_wait_for(job->request, batch->position);
@@ -176,7 +177,7 @@ static void batch_destroy(struct gf_batch *batch)
 static void batch_ended(struct gf_hold *hold)
 {
     struct gf_batch *batch = gf_container(hold, struct gf_batch, hold);
-    struct gf_scripts *scripts = &hold->worker->scripts;
+    struct gf_scripts *scripts = hold->worker->scripts;
 
     jobs_finish(hold);
     gf_list_remove(&batch->link);
@@ -186,7 +187,7 @@ static void batch_ended(struct gf_hold *hold)
 
 static void batch_start(struct gf_worker *worker, struct gf_job *job, bool collects)
 {
-    struct gf_scripts *scripts = &worker->scripts;
+    struct gf_scripts *scripts = worker->scripts;
     struct gf_batch *batch = scripts->spare;
 
     scripts->spare = NULL;
@@ -214,7 +215,7 @@ static void batch_start(struct gf_worker *worker, struct gf_job *job, bool colle
 static void start_done(struct gf_op *op, int result)
 {
     struct gf_scripts *scripts = gf_container(op, struct gf_scripts, start);
-    struct gf_worker *worker = gf_container(scripts, struct gf_worker, scripts);
+    struct gf_worker *worker = scripts->worker;
 
     (void)result; /* always GF_OK */
     for (uint32_t i = 0; i < STARTS_MAX && !gf_list_empty(&scripts->ready); i++)
@@ -234,8 +235,10 @@ void gf_batch_submit(struct gf_worker *worker, struct gf_job *job)
 
 void gf_scripts_init(struct gf_worker *worker)
 {
-    struct gf_scripts *scripts = &worker->scripts;
+    struct gf_scripts *scripts = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*scripts));
 
+    worker->scripts = scripts;
+    scripts->worker = worker;
     gf_fibers_init(&scripts->fibers);
     scripts->fibers.stack_size = GF_LUA_STACK_SIZE;
     scripts->fibers.free_max = STACKS_KEPT;
@@ -248,11 +251,13 @@ void gf_scripts_init(struct gf_worker *worker)
 
 void gf_scripts_deinit(struct gf_worker *worker)
 {
-    struct gf_scripts *scripts = &worker->scripts;
+    struct gf_scripts *scripts = worker->scripts;
 
     GF_ASSERT(gf_list_empty(&scripts->batches));
     GF_ASSERT(scripts->queue_count == 0);
     gf_core_defer_cancel(worker->core, &scripts->start);
     batch_destroy(scripts->spare);
     gf_fibers_deinit(&scripts->fibers);
+    gf_free(GF_MEMORY_OTHER, scripts);
+    worker->scripts = NULL;
 }

@@ -14,6 +14,7 @@
 #include "shards/requests/transaction_run.h"
 #include "shards/scripts/job.h"
 #include "shards/scripts/late_keys.h"
+#include "shards/scripts/scripts.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -157,11 +158,11 @@ static void session_run(struct gf_hold *hold)
     struct gf_conn *conn = batch->call_conn;
 
     conn->held = false;
-    hold->worker->scripts.calling = batch;
+    hold->worker->scripts->calling = batch;
     hold->worker->embargo.cause = &hold->joint.staged;
     gf_session_run_queued(conn, batch->call->command, batch->call->words, batch->call->words_count);
     hold->worker->embargo.cause = NULL;
-    hold->worker->scripts.calling = NULL;
+    hold->worker->scripts->calling = NULL;
     if (conn->held) { /* it asks other cores */
         conn->executing = &hold->turn;
         hold->pending++;
@@ -221,7 +222,7 @@ enum gf_hold_verdict gf_call_on_conn(struct gf_batch *batch, const struct gf_cal
 
 struct gf_script_caller gf_scripts_caller(const struct gf_conn *conn)
 {
-    const struct gf_batch *batch = conn->worker->scripts.calling;
+    const struct gf_batch *batch = conn->worker->scripts->calling;
 
     if (!batch || batch->call_conn != conn)
         return (struct gf_script_caller){.now_us = conn->worker->core->wall_us};

@@ -7,6 +7,7 @@
 #include "shards/catalog/caseless.h"
 #include "shards/catalog/catalog.h"
 #include "shards/clients/slow_event.h"
+#include "shards/messages/monitor.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/plan.h"
 #include "shards/requests/readers.h"
@@ -14,6 +15,7 @@
 #include "shards/requests/transaction_run.h"
 #include "shards/scripts/call.h"
 #include "shards/scripts/job.h"
+#include "shards/scripts/scripts.h"
 #include "shards/worker.h"
 
 static struct gf_eval script_of(const struct gf_queued *queued)
@@ -221,7 +223,7 @@ void gf_scripts_exec(struct gf_request *request)
 
     job->transaction = transaction;
     job->run = exec_run;
-    job->conn->worker->scripts.writers++;
+    job->conn->worker->scripts->writers++;
     for (uint32_t i = 0; i < transaction->commands_count; i++)
         job_add_command(job, &transaction->commands[i]);
     for (struct gf_link *link = gf_list_peek_front(watches); link;

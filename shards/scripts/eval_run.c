@@ -14,6 +14,7 @@
 #include "shards/requests/words.h"
 #include "shards/scripts/call.h"
 #include "shards/scripts/eval.h"
+#include "shards/scripts/scripts.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 #include "shards/scripts/call_reply.h"
@@ -349,7 +350,7 @@ enum gf_hold_verdict gf_eval_run(struct gf_batch *batch, const struct gf_eval *s
         .host.seed = gf_worker_seed(worker),
         .batch = batch,
         .script = script,
-        .number = ++worker->scripts.runs,
+        .number = ++worker->scripts->runs,
         .db = request->db,
         .had_memory = script->read_only ||
                       gf_worker_has_room(worker, gf_words_size(script->words, script->words_count)),

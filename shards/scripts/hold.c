@@ -6,6 +6,7 @@
 #include "core/core.h"
 #include "shards/map/message.h"
 #include "shards/scripts/hold_leg.h"
+#include "shards/scripts/scripts.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -22,7 +23,7 @@ static void fiber_enter(struct gf_hold *hold, uint64_t end_ns)
     gf_slice_begin(&hold->slice);
     if (end_ns != 0)
         hold->slice.end_ns = end_ns;
-    if (gf_fiber_enter(&worker->scripts.fibers, hold->fiber))
+    if (gf_fiber_enter(&worker->scripts->fibers, hold->fiber))
         hold->fiber = NULL;
     gf_slice_end(&hold->slice);
     if (borrows)
@@ -51,7 +52,7 @@ bool gf_hold_start(struct gf_hold *hold, void (*main)(void *hold),
     hold->ended = ended;
     hold->slice.duration_ns = 0;
     gf_slice_begin(&hold->slice);
-    started = gf_fiber_start(&hold->worker->scripts.fibers, main, hold, &hold->fiber);
+    started = gf_fiber_start(&hold->worker->scripts->fibers, main, hold, &hold->fiber);
     gf_slice_end(&hold->slice);
     if (started)
         fiber_left(hold);

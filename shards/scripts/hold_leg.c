@@ -9,6 +9,7 @@
 #include "shards/memory/background.h"
 #include "shards/requests/joint_parts.h"
 #include "shards/requests/loan.h"
+#include "shards/scripts/scripts.h"
 #include "shards/worker.h"
 
 #define GRAB_EVERY_NS 500000u

@@ -5,11 +5,13 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "shards/map/detached.h"
+#include "shards/messages/monitor.h"
 #include "shards/requests/answer.h"
 #include "shards/requests/handover.h"
 #include "shards/requests/pipeline.h"
 #include "shards/requests/transaction.h"
 #include "shards/scripts/batch.h"
+#include "shards/scripts/scripts.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -64,7 +66,7 @@ static void job_done(struct gf_worker *worker, struct gf_errand *errand)
         job->transaction->errand.done(worker, &job->transaction->errand);
     else
         gf_program_release(job->script.program);
-    worker->scripts.writers -= !job->script.read_only;
+    worker->scripts->writers -= !job->script.read_only;
     gf_free(GF_MEMORY_OTHER, job);
     if (--conn->jobs_count == 0)
         conn->attention &= ~(uint32_t)GF_ATTENTION_SCRIPTS;
@@ -181,7 +183,7 @@ static void job_start(struct gf_conn *conn, struct gf_request *request,
     job->errand.pipelined = true;
     job->run = job_run_script;
     job->script = *script;
-    worker->scripts.writers += !script->read_only;
+    worker->scripts->writers += !script->read_only;
     job->script.words = request->words;
     job->script.keys = job->keys;
     job->keys_count = script->keys_count;

@@ -10,6 +10,7 @@
 #include "shards/requests/words.h"
 #include "shards/scripts/batch.h"
 #include "shards/scripts/eval.h"
+#include "shards/scripts/scripts.h"
 #include "shards/worker.h"
 
 #define KILL_AFTER_NS 100000000u /* KILL waits for a younger script, which may end by itself */
@@ -42,7 +43,7 @@ static struct survey *survey_of(struct gf_fanout_command *fanout)
 /* The next script that is under way on this core; after NULL, the first. */
 static struct gf_eval_run *run_next(struct gf_worker *worker, const struct gf_eval_run *run)
 {
-    struct gf_list *batches = &worker->scripts.batches;
+    struct gf_list *batches = &worker->scripts->batches;
     struct gf_link *link =
         run ? gf_list_next(batches, &run->batch->link) : gf_list_peek_front(batches);
 

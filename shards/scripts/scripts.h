@@ -33,6 +33,7 @@ struct gf_holds_shared {
 
 /* Of one core (batch.c). */
 struct gf_scripts {
+    struct gf_worker *worker;
     struct gf_fibers fibers;
     struct gf_list batches; /* gf_batch.link, under way; owned                       */
     struct gf_batch *spare; /* for the next one; or NULL; owned                      */

@@ -9,6 +9,7 @@
 #include "raft/gather.h"
 #include "shards/memory/background.h"
 #include "shards/scripts/batch.h"
+#include "shards/scripts/scripts.h"
 #include "sim/fill.h"
 #include "sim/kept.h"
 #include "sim/kind.h"
@@ -412,7 +413,7 @@ static bool workload_log_rests(const struct sim_workload *workload)
 /* Before a script begins again, it sleeps for up to 32 ms. */
 static bool script_sleeps(const struct gf_worker *worker)
 {
-    const struct gf_list *batches = &worker->scripts.batches;
+    const struct gf_list *batches = &worker->scripts->batches;
 
     for (struct gf_link *link = gf_list_peek_front(batches); link;
          link = gf_list_next(batches, link)) {

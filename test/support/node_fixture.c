@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "core/error.h"
+#include "shards/messages/pubsub.h"
 #include "shards/shutdown.h"
 
 #define TURNS_MAX 2000 /* rounds until a test gives up waiting, where no disk is waited for */

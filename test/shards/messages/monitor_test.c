@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "shards/messages/monitor.h"
 #include "support/node_fixture.h"
 
 static struct node node;
@@ -22,7 +23,7 @@ TestSuite(monitor, .init = setup, .fini = teardown, .timeout = 60);
 
 static uint32_t monitors_known(uint16_t core)
 {
-    return node_worker(&node, core)->monitors.total;
+    return node_worker(&node, core)->monitors->total;
 }
 
 static void watcher_open(struct node_client *watcher, uint16_t core)
@@ -139,7 +140,7 @@ Test(monitor, with_missing_lines_is_closed)
     watcher_open(&watcher, 0);
     node_client_open(&client, &node, 1);
     /* As if core 0 had been so far behind that core 1 could not keep its lines. */
-    node_worker(&node, 1)->monitors.batches[0].lost = true;
+    node_worker(&node, 1)->monitors->batches[0].lost = true;
     node_client_send(&client, "PING\r\n");
     node_client_expect(&client, "+PONG\r\n");
     node_client_expect_end(&watcher);
@@ -227,7 +228,7 @@ Test(monitor, does_not_see_what_was_collected_for_another)
     node_client_send(&client, "ECHO second\r\n");
     for (int i = 0; i < 5; i++)
         node_turn(&node, 1);
-    cr_assert(!gf_chain_empty(&node_worker(&node, 1)->monitors.batches[0].lines));
+    cr_assert(!gf_chain_empty(&node_worker(&node, 1)->monitors->batches[0].lines));
     node_client_close(&watcher);
     for (int i = 0; i < 5; i++)
         node_turn(&node, 0);

@@ -116,7 +116,7 @@ Test(notify, says_what_was_asked_for_and_nothing_else)
     cr_assert_null(strstr(client.in, ":set"));
     client.in_size = 0;
     set_option(&client, "\"\"");
-    cr_assert_eq(node_worker(&node, 1)->notify.sink.wanted, 0, "nobody listens any more");
+    cr_assert_eq(node_worker(&node, 1)->notify->sink.wanted, 0, "nobody listens any more");
     node_client_close(&client);
 }
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "shards/messages/pubsub.h"
 #include "support/pair_fixture.h"
 
 TestSuite(pubsub, .init = pair_start, .fini = pair_end, .timeout = 60);
@@ -153,7 +154,7 @@ Test(pubsub, a_large_fan_out_is_sliced_and_misses_nobody)
 {
     static struct node_client clients[40];
     struct node_client publisher;
-    struct gf_pubsub *pubsub = &node_worker(&node, 0)->pubsub;
+    struct gf_pubsub *pubsub = node_worker(&node, 0)->pubsub;
 
     for (int i = 0; i < 40; i++) {
         node_client_open(&clients[i], &node, 0);
@@ -206,11 +207,11 @@ Test(pubsub, a_subscriber_that_does_not_read_is_closed_by_its_own_limit)
     subscriber_open(&subscriber, 0, "c");
     node_client_open(&publisher, &node, 1);
     worker->output_limits[GF_OUTPUT_PUBSUB].hard_size = 100000;
-    for (int i = 0; i < 2000 && worker->pubsub.subscribers > 0; i++) {
+    for (int i = 0; i < 2000 && worker->pubsub->subscribers > 0; i++) {
         node_client_format(&publisher, "PUBLISH c %01000d\r\n", i);
         node_turn_all(&node, 2);
     }
-    cr_assert_eq(worker->pubsub.subscribers, 0);
+    cr_assert_eq(worker->pubsub->subscribers, 0);
     cr_assert_eq(worker->counters.output_limit_disconnects, 1);
     node_client_close(&subscriber);
     node_client_close(&publisher);
@@ -300,7 +301,7 @@ Test(pubsub, a_stream_of_messages_to_nobody_needs_no_other_core)
 {
     struct node_client publisher;
 
-    node_worker(&node, 0)->pubsub.deliveries.idle_until_ns = UINT64_MAX; /* an endless second */
+    node_worker(&node, 0)->pubsub->deliveries.idle_until_ns = UINT64_MAX; /* an endless second */
     node_client_open(&publisher, &node, 0);
     for (uint32_t i = 0; i < GF_IDLE_FENCES_MAX; i++) {
         node_client_send(&publisher, "PUBLISH c 1\r\n");

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "shards/messages/publish.h"
+#include "shards/messages/tracking.h"
 #include "support/pair_fixture.h"
 
 TestSuite(tracking, .init = pair_start, .fini = pair_end, .timeout = 60);

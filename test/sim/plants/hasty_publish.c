@@ -8,7 +8,7 @@ void gf_publish_leg_arrive(struct gf_worker *worker, struct gf_publish_leg *leg)
 
 void gf_publish_leg_arrive(struct gf_worker *worker, struct gf_publish_leg *leg)
 {
-    struct gf_deliveries *deliveries = &worker->pubsub.deliveries;
+    struct gf_deliveries *deliveries = &worker->pubsub->deliveries;
 
     leg_arrive_honest(worker, leg);
     if (deliveries->begun)

@@ -1,0 +1,61 @@
+/* The log's answers to memory/. See upkeep.h. */
+#include "shards/log/upkeep.h"
+
+#include "raft/journal.h"
+#include "shards/worker.h"
+
+/* In a cluster, a change that is not recorded would make the nodes differ. */
+bool gf_worker_follows(const struct gf_worker *worker)
+{
+    return gf_view_is_cluster(&worker->view) && !worker->record.on;
+}
+
+bool gf_upkeep_has_log(const struct gf_worker *worker)
+{
+    return worker->durable.journal != NULL;
+}
+
+bool gf_upkeep_is_replaying(const struct gf_worker *worker)
+{
+    return worker->durable.journal && !worker->durable.open;
+}
+
+void gf_upkeep_limit_log(struct gf_worker *worker, size_t size)
+{
+    if (worker->durable.open)
+        gf_journal_limit_memory(worker->durable.journal, size);
+}
+
+/* A leader frees only what it can tell its successor about, whose clock may be behind. */
+bool gf_upkeep_keeps_expired(const struct gf_worker *worker)
+{
+    return gf_view_is_cluster(&worker->view) && worker->record.on &&
+           (gf_journal_room(worker->durable.journal) != SIZE_MAX ||
+            worker->shutdown.since_ms != 0 || worker->view.role == GF_ROLE_DEPOSED);
+}
+
+/* A leader may have been replaced without knowing it, and must then rebuild what it has freed
+ * beyond its committed promise (ahead.h). It risks that only for the removal that begins a
+ * batch, and so renews the promise. */
+static uint64_t leader_time_ms(const struct gf_worker *worker)
+{
+    const struct gf_durable *durable = &worker->durable;
+    uint64_t now_ms = gf_core_now_ms(worker->core);
+
+    if (!durable->replicas || !worker->record.on || now_ms <= durable->promise.committed_ms ||
+        gf_journal_position(durable->journal) == durable->settled)
+        return now_ms;
+    return durable->promise.committed_ms;
+}
+
+uint64_t gf_upkeep_expiry_limit_ms(const struct gf_worker *worker, uint16_t partition)
+{
+    return gf_worker_follows(worker) ? worker->replay.logs[partition].expired_ms
+                                     : leader_time_ms(worker);
+}
+
+void gf_upkeep_expired(struct gf_worker *worker, uint16_t partition, uint64_t until_ms)
+{
+    if (worker->record.on)
+        gf_record_expired(worker, partition, until_ms);
+}

@@ -1,0 +1,20 @@
+/* What the log lets a core do to its data by itself, by expiry and eviction. */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct gf_worker;
+
+/* gf_worker_follows - only the entries of a leader may change this core's data. This switches
+ * together with recording; the role in the view switches a little earlier or later. */
+bool gf_worker_follows(const struct gf_worker *worker);
+
+/* For memory/hooks.h, which describes them. */
+bool gf_upkeep_has_log(const struct gf_worker *worker);
+bool gf_upkeep_is_replaying(const struct gf_worker *worker);
+void gf_upkeep_limit_log(struct gf_worker *worker, size_t size);
+bool gf_upkeep_keeps_expired(const struct gf_worker *worker);
+uint64_t gf_upkeep_expiry_limit_ms(const struct gf_worker *worker, uint16_t partition);
+void gf_upkeep_expired(struct gf_worker *worker, uint16_t partition, uint64_t until_ms);

@@ -1,0 +1,27 @@
+/* What memory/ needs from log/ and requests/, rooms above. worker.c fills in the table. */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct gf_worker;
+
+struct gf_memory_hooks {
+    /* The core has a log of its own. */
+    bool (*has_log)(const struct gf_worker *worker);
+    /* The core still reads that log, so its partitions are not what they will be. */
+    bool (*is_replaying)(const struct gf_worker *worker);
+    /* Bounds the buffers of that log, if it is open. */
+    void (*limit_log)(struct gf_worker *worker, size_t size);
+    /* Only the entries of a leader may change the core's data. */
+    bool (*follows)(const struct gf_worker *worker);
+    /* The log could not tell of a removal now, so expired data stays. */
+    bool (*keeps_expired)(const struct gf_worker *worker);
+    /* The Unix time up to which the log lets data of the partition expire. */
+    uint64_t (*expiry_limit_ms)(const struct gf_worker *worker, uint16_t partition);
+    /* Keys or fields that had expired by until_ms were removed. */
+    void (*expired)(struct gf_worker *worker, uint16_t partition, uint64_t until_ms);
+    /* A slice of background work has ended. It may have removed keys. */
+    void (*slice_done)(struct gf_worker *worker);
+};

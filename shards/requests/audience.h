@@ -1,0 +1,17 @@
+/* Who listens to messages on one core. messages/ keeps the figures.
+ *
+ * They are a part of the worker itself, because other cores read the atomics also while this core
+ * is being built or taken down.
+ */
+#pragma once
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+struct gf_audience {
+    _Atomic uint32_t subscriptions[2]; /* to channels and patterns; to shard channels */
+    _Atomic uint32_t trackers;         /* connections with CLIENT TRACKING */
+    _Atomic uint32_t bcast_trackers;   /* ... in BCAST mode, or about to enter it */
+    bool wants_events;                 /* keyspace notifications are on; read only by this core */
+};
