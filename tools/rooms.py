@@ -3,6 +3,10 @@
 This is a part of tools/tidy. A room is a subfolder; the files of the folder itself are the room "".
 A use is a mention of a function, a function-like macro or a constant object. Such a name belongs to
 the room that defines it, wherever it is declared. A pointer that a higher room hands down is no use.
+
+The structs of SHARED hold the state of several rooms. Such a field belongs to the room that defines
+its struct, and a mention of the field is a use, too. To test whether a pointer is set is no use. A
+field of a plain type belongs to no room.
 """
 import re
 from collections import Counter
@@ -51,12 +55,21 @@ ROOMS = {
 # These headers lay out the state of all rooms. Any .c may include them, and use the one function
 # that finds that state. A room's header may not include them.
 FLOOR_PLAN = {"shards/worker.h", "shards/server.h", "gf_worker_of"}
+SHARED = ("gf_worker", "gf_server", "gf_conn")
 
 NAME = r"(?:gf|GF)_\w+"
 DEFINITION = re.compile(rf"^(?:\w[^\n;={{]*?)?\b(gf_\w+)\([^;{{}}]*\)\n\{{"
                         rf"|^#define ({NAME})\("
                         rf"|^(?:static )?const [^\n;(=]*?\b(gf_\w+)(?:\[[^\]]*\])* =", re.M)
 MENTION = re.compile(rf"(?<!struct )(?<!union )(?<!enum )\b{NAME}")
+STRUCT = re.compile(r"^struct (gf_\w+) \{(.*?)^\};", re.M | re.S)
+FIELD = re.compile(r"\bstruct (gf_\w+) (\*?)(?:const |\*)*(\w+)(?:\[[^\]]*\])*;")
+# `holder->field`, `holder[i].field` or `holder(x)->field`. Only the holder is consumed, so that the
+# field can be the next holder.
+ACCESS = re.compile(r"\b(\w+)(?=(?:\[[^;{}]*?\]|\((?:[^()]|\([^()]*\))*\))?\s*(?:->|\.)(\w+))")
+# Before and after a pointer that is only tested.
+TEST_BEFORE = re.compile(r"(?:!|&&|\|\||\b(?:if|GF_ASSERT|GF_LIKELY|GF_UNLIKELY) ?\()\s*[\w>.-]*$")
+TEST_AFTER = re.compile(r"\s*(?:&&|\|\||\?|[!=]= NULL)")
 BEGIN, END = "<!-- rooms -->", "<!-- /rooms -->"
 PICTURE = re.compile(f"{BEGIN}.*?{END}", re.S)
 
@@ -86,6 +99,22 @@ def room_of(path: str) -> str:
     return parts[1] if len(parts) > 2 else ""
 
 
+def fields_used(code: str, holders: set[str],
+                fields: Mapping[str, tuple[str, bool]]) -> dict[str, int]:
+    """The line of the first use of each field. fields: its home, and whether it is a pointer."""
+    lines: dict[str, int] = {}
+    for match in ACCESS.finditer(code):
+        holder, name = match.groups()
+        if holder not in holders or name not in fields:
+            continue
+        end = match.end(2)
+        is_tested = TEST_AFTER.match(code, end) or (
+            code[end] in ");" and TEST_BEFORE.search(code, max(end - 100, 0), end))
+        if not (fields[name][1] and is_tested):
+            lines.setdefault(name, code.count("\n", 0, end) + 1)
+    return lines
+
+
 class Folder:
     """One folder with rooms."""
 
@@ -97,7 +126,7 @@ class Folder:
         self.files = {path: file for path, file in tree.items() if path.startswith(name + "/")}
         self.sources = {path: file for path, file in self.files.items()
                         if file.code and room_of(path) in self.rooms}
-        self.calls = list(self._calls())
+        self.calls = [*self._calls(), *self._fields()]
         self.upward = [use for use in (*self.calls, *self._includes())
                        if self.depth[room_of(use.home)] < self.depth[room_of(use.path)]]
 
@@ -112,6 +141,24 @@ class Folder:
                 if name not in seen and room_of(homes.get(name, path)) != room_of(path):
                     yield Use(path, file.code.count("\n", 0, match.start()) + 1, name, homes[name])
                 seen.add(name)
+
+    def _fields(self) -> Iterator[Use]:
+        structs = {name: (path, body) for path, file in self.sources.items()
+                   for name, body in STRUCT.findall(file.code)}
+        for shared in SHARED:
+            fields = {name: (structs[kind][0], bool(star))
+                      for kind, star, name in FIELD.findall(structs.get(shared, ("", ""))[1])
+                      if kind in structs and structs[kind][0] not in FLOOR_PLAN}
+            # What can hold such a struct: a member of any struct, a function, a file's variable.
+            holder = re.compile(rf"\bstruct {shared} (?:const |\*)*(\w+)(\(?)")
+            members = {name for _, body in structs.values() for name, _ in holder.findall(body)}
+            functions = {name for file in self.sources.values()
+                         for name, call in holder.findall(file.code) if call}
+            for path, file in self.sources.items():
+                holders = members | functions | {name for name, _ in holder.findall(file.code)}
+                for name, line in fields_used(file.code, holders, fields).items():
+                    if room_of(fields[name][0]) != room_of(path):
+                        yield Use(path, line, f"{shared}.{name}", fields[name][0])
 
     def _includes(self) -> Iterator[Use]:
         for path, file in self.sources.items():

@@ -68,10 +68,12 @@ HOUSE = {
     "shards/CMakeLists.txt": "gf_library(shards log/high.c map/low.c)\n",
     "shards/README.md": "`worker.h`\n<!-- rooms -->\n<!-- /rooms -->\n",
     "shards/worker.h": '#pragma once\n#include "shards/log/high.h"\n#include "shards/map/low.h"\n'
-                       "static inline void gf_worker_of(void)\n{\n}\n"
+                       "struct gf_worker {\n    struct gf_high high;\n    struct gf_high *far;\n"
+                       "    int plain;\n};\n"
+                       "static inline struct gf_worker *gf_worker_of(void)\n{\n}\n"
                        "static inline void gf_worker_stop(void)\n{\n}\n",
     "shards/log/README.md": "`high`\n",
-    "shards/log/high.h": "#define GF_HIGH(x) (x)\n",
+    "shards/log/high.h": "#define GF_HIGH(x) (x)\nstruct gf_high {\n    int count;\n};\n",
     "shards/log/high.c": '#include "shards/log/high.h"\nconst int gf_highs[2] = {1, 2};\n'
                          "char *gf_high(int a,\n    void (*b)(int))\n{\n    gf_low();\n}\n",
     "shards/map/README.md": "`low.h` `low.c`\n",
@@ -82,6 +84,10 @@ HOUSE = {
 
 def low(old, new):
     return {"shards/map/low.c": HOUSE["shards/map/low.c"].replace(old, new)}
+
+
+def low_does(statement):
+    return low("gf_worker_of()", f"struct gf_worker *it; {statement}")
 
 
 # the one error -> the change to HOUSE that causes it
@@ -228,6 +234,19 @@ class TidyTest(unittest.TestCase):
                 code, output = tidy({**HOUSE, **changes}, "--fix")
                 self.assertEqual((code, len(output.splitlines())), (1, 1), output)
                 self.assertIn(error, output)
+
+    def test_the_fields_of_a_higher_room_are_not_used(self):
+        for statement, field in {
+            "it->high.count++": "high", "if (it->far->count) return": "far", "use(it->far)": "far",
+            "void *copy = it->far": "far", "use(&gf_worker_of()->high)": "high",
+            "it[ids[0]].high.count++": "high",
+        }.items():
+            with self.subTest(statement=statement):
+                code, output = tidy({**HOUSE, **low_does(statement)}, "--rooms")
+                self.assertEqual(code, 1)
+                self.assertIn(f"upward: 1\n  shards/map/low.c:4: gf_worker.{field} (", output)
+        fine = "if (it->far) it->plain = !it->far || it->far != NULL; other->high.count++"
+        self.assertEqual(tidy({**HOUSE, **low_does(fine)}, "--fix"), (0, ""))
 
     def test_calls_between_rooms_are_counted(self):
         code, output = tidy(HOUSE, "--rooms")
