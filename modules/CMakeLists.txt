@@ -104,7 +104,6 @@ gf_library(modules
   sets/sets_store.c
   sets/sets_value.c
 
-  lists/alphabet.c
   lists/deque.c
   lists/deque_middle.c
   lists/deque_seal.c

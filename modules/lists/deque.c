@@ -4,7 +4,6 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "modules/exec.h"
-#include "modules/lists/alphabet.h"
 #include "modules/lists/deque_parts.h"
 
 #define RING_MIN 4u
@@ -36,7 +35,7 @@ void gf_deque_run_destroy(struct gf_run *run)
 static bool shape_equal(const struct gf_run_shape *a, const struct gf_run_shape *b)
 {
     return a->prefix_size == b->prefix_size && a->fixed_size == b->fixed_size &&
-           a->alphabet == b->alphabet && a->backward == b->backward;
+           a->numbers == b->numbers && a->backward == b->backward;
 }
 
 struct gf_run *gf_deque_run_remake(const struct gf_run *run, const struct gf_run_shape *shape,
@@ -225,7 +224,7 @@ size_t gf_deque_memory(const struct gf_deque *deque, uint64_t samples, struct gf
 /* run_is_open - laid out for speed, not for memory. */
 static inline bool run_is_open(const struct gf_run *run)
 {
-    return run->shape.backward && !gf_run_is_packed(run);
+    return run->shape.backward;
 }
 
 /* run_has_room - there is room for the item, which the run takes. */
@@ -236,18 +235,12 @@ static inline bool run_has_room(const struct gf_run *run, const struct gf_item *
     return gf_run_entry_size(run, item) <= room;
 }
 
-struct gf_run_shape gf_deque_open_shape(const struct gf_run *run, const struct gf_item *item)
+/* open_shape - the shape of an open block with a run's elements and an item. */
+static struct gf_run_shape open_shape(const struct gf_run *run, const struct gf_item *item)
 {
-    struct gf_run open = *run;
-    struct gf_run_shape shape = run->shape;
+    struct gf_run_shape shape = gf_run_takes(run, item) ? run->shape : gf_run_shape_with(run, item);
 
-    if (!gf_run_takes(run, item)) {
-        open.shape.backward = true;
-        if (gf_run_is_packed(run)) /* the elements need not be looked at then */
-            open.shape.alphabet = GF_ALPHABET_BYTES;
-        shape = gf_run_shape_with(&open, item);
-    }
-    gf_deque_open(&shape);
+    shape.backward = true;
     return shape;
 }
 
@@ -273,7 +266,7 @@ bool gf_deque_make_room(struct gf_deque *deque, uint32_t number, const struct gf
                         bool front, bool *ret_full)
 {
     struct gf_run *run = gf_deque_run(deque, number);
-    struct gf_run_shape shape = gf_deque_open_shape(run, item);
+    struct gf_run_shape shape = open_shape(run, item);
     bool same = shape_equal(&shape, &run->shape);
     uint32_t entries = same ? run->end - run->begin : gf_run_recode_size(run, &shape);
     struct gf_run like = {.shape = shape};
@@ -295,7 +288,7 @@ bool gf_deque_make_room(struct gf_deque *deque, uint32_t number, const struct gf
 /* block_begin - a new block at one end, with one element. False when there is no memory. */
 static bool block_begin(struct gf_deque *deque, const struct gf_item *item, bool front)
 {
-    struct gf_run like = {.shape = gf_run_shape_of(item, false)};
+    struct gf_run like = {.shape = gf_run_shape_of(item)};
     uint32_t size;
     struct gf_run *run;
 
@@ -374,7 +367,6 @@ static void end_open(struct gf_deque *deque, uint32_t number)
     struct gf_run *open;
 
     shape.backward = true;
-    shape.alphabet = GF_ALPHABET_BYTES;
     open =
         gf_deque_run_remake(run, &shape, (uint32_t[2]){0, run->count}, (struct gf_deque_room){0});
     if (open != NULL) /* slower is all it is otherwise */

@@ -1,7 +1,6 @@
 /* Changes in the middle of a deque: one block opens, splits, or becomes one with its neighbour. */
 #include "core/assert.h"
 #include "modules/exec.h"
-#include "modules/lists/alphabet.h"
 #include "modules/lists/deque.h"
 #include "modules/lists/deque_parts.h"
 
@@ -13,7 +12,7 @@ static struct gf_run *block_part(const struct gf_run *run, uint32_t first, uint3
 {
     struct gf_run_shape shape = run->shape;
 
-    gf_deque_open(&shape);
+    shape.backward = true;
     return gf_deque_run_remake(run, &shape, (uint32_t[2]){first, count}, (struct gf_deque_room){0});
 }
 
@@ -39,7 +38,7 @@ static bool block_split(struct gf_deque *deque, uint32_t number, uint32_t index)
 /* block_single - a new block with one element becomes number `number`. */
 static bool block_single(struct gf_deque *deque, uint32_t number, const struct gf_item *item)
 {
-    struct gf_run like = {.shape = gf_run_shape_of(item, false)};
+    struct gf_run like = {.shape = gf_run_shape_of(item)};
     struct gf_run *run;
 
     like.shape.backward = true;

@@ -5,7 +5,7 @@
  *   OFFSET  SIZE  MEANING
  *        0     2  elements
  *        2     2  weight: bytes they would have in a listpack
- *        4     3  shape: prefix size, fixed size, alphabet
+ *        4     3  shape: prefix size, fixed size, whether all are numbers
  *        7        the run's data: prefix, entries
  *
  * A big one is a deque (modules/lists/deque.h). Which of the two it is has nothing to do with what

@@ -79,7 +79,7 @@ struct gf_run gf_list_open_bytes(struct gf_bytes bytes)
         .count = (uint16_t)(byte_at(bytes, 0) | byte_at(bytes, 1) << 8),
         .shape = {.prefix_size = (uint8_t)byte_at(bytes, 4),
                   .fixed_size = (uint8_t)byte_at(bytes, 5),
-                  .alphabet = (uint8_t)byte_at(bytes, 6)},
+                  .numbers = byte_at(bytes, 6) != 0},
     };
 
     GF_ASSERT(bytes.size >= GF_LIST_HEADER_SIZE);
@@ -95,7 +95,7 @@ void gf_list_write_header(const struct gf_run *run, char *place)
     place[3] = (char)(run->weight >> 8);
     place[4] = (char)run->shape.prefix_size;
     place[5] = (char)run->shape.fixed_size;
-    place[6] = (char)run->shape.alphabet;
+    place[6] = (char)run->shape.numbers;
 }
 
 void gf_list_open(struct gf_place place, struct gf_object *object, struct gf_list_value *ret_list)
@@ -198,7 +198,7 @@ static bool small_insert(struct gf_list_value *list, uint32_t index, const struc
         return false;
     small_edit(list);
     if (run->count == 0) {
-        struct gf_run_shape shape = gf_run_shape_of(item, true);
+        struct gf_run_shape shape = gf_run_shape_of(item);
 
         gf_run_start(run, &shape, item->text.data, shape.prefix_size);
     } else if (!gf_run_takes(run, item) && !small_reshape(list, item)) {

@@ -69,11 +69,8 @@ struct gf_bytes gf_element_text(struct gf_element *element)
     if (element->prefix.size == 0)
         return element->rest;
 
-    char *rest = element->scratch + element->prefix.size;
-
     memcpy(element->scratch, element->prefix.data, element->prefix.size);
-    if (element->rest.data != rest)
-        memcpy(rest, element->rest.data, element->rest.size);
+    memcpy(element->scratch + element->prefix.size, element->rest.data, element->rest.size);
     return (struct gf_bytes){.data = element->scratch,
                              .size = element->prefix.size + element->rest.size};
 }
@@ -124,15 +121,14 @@ uint32_t gf_run_shape_entry_size(const struct gf_run_shape *shape, const struct 
     uint32_t size;
 
     if (!gf_run_shape_is_mixed(shape))
-        return gf_run_shape_stride(shape);
+        return shape->fixed_size;
     if (item->is_number) {
         size =
             item->number >= 0 && item->number <= NUMBER_MAX ? 1 : 1 + gf_number_size(item->number);
     } else if (item->text.size <= GF_RUN_SHORT_MAX) {
         uint32_t characters = (uint32_t)item->text.size - shape->prefix_size;
 
-        size = (characters <= HEAD_CHARACTERS_MAX ? 1 : 2) +
-               gf_alphabet_size(shape->alphabet, characters);
+        size = (characters <= HEAD_CHARACTERS_MAX ? 1 : 2) + characters;
     } else {
         size = (item->text.size <= UINT16_MAX ? 3 : 5) + (uint32_t)item->text.size;
     }
@@ -178,13 +174,17 @@ static char *number_write(char *place, int64_t number)
     return number_store(place, number, size);
 }
 
-static char *characters_write(const struct gf_run_shape *shape, char *place, struct gf_bytes rest)
+static char *rest_write(char *place, struct gf_bytes rest)
+{
+    return rest.size > 0 ? mempcpy(place, rest.data, rest.size) : place;
+}
+
+static char *characters_write(char *place, struct gf_bytes rest)
 {
     if (rest.size > HEAD_CHARACTERS_MAX)
         *place++ = (char)HEAD_CHARACTERS_8;
     *place++ = (char)rest.size;
-    gf_alphabet_pack(shape->alphabet, rest, place);
-    return place + gf_alphabet_size(shape->alphabet, (uint32_t)rest.size);
+    return rest_write(place, rest);
 }
 
 static char *whole_write(char *place, struct gf_bytes text)
@@ -213,18 +213,18 @@ static void entry_write(const struct gf_run_shape *shape, char *place, const str
                             .size = item->text.size - shape->prefix_size};
     char *end;
 
-    if (shape->alphabet == GF_RUN_NUMBERS) {
+    if (shape->numbers) {
         (void)number_store(place, item->number, shape->fixed_size);
         return;
     }
     if (!gf_run_shape_is_mixed(shape)) {
-        gf_alphabet_pack(shape->alphabet, rest, place);
+        (void)rest_write(place, rest);
         return;
     }
     if (item->is_number)
         end = number_write(place, item->number);
     else if (item->text.size <= GF_RUN_SHORT_MAX)
-        end = characters_write(shape, place, rest);
+        end = characters_write(place, rest);
     else
         end = whole_write(place, item->text);
     if (shape->backward)
@@ -276,7 +276,6 @@ void gf_run_push_front(struct gf_run *run, const struct gf_item *item)
 struct entry {
     uint32_t payload; /* offset of what follows the head */
     uint32_t size;    /* bytes of it */
-    uint32_t count;   /* characters, of a text behind the prefix */
     uint8_t head;
 };
 
@@ -286,16 +285,14 @@ static inline struct entry entry_at(const struct gf_run *run, uint32_t offset)
     struct entry entry = {.payload = offset + 1, .head = data[0]};
 
     if (entry.head <= HEAD_CHARACTERS_MAX) {
-        entry.count = entry.head;
-        entry.size = gf_alphabet_size(run->shape.alphabet, entry.count);
+        entry.size = entry.head;
     } else if (entry.head <= HEAD_NUMBER_MAX) {
         entry.size = 0;
     } else if (entry.head <= HEAD_BYTES + 8) {
         entry.size = entry.head - HEAD_BYTES;
     } else if (entry.head == HEAD_CHARACTERS_8) {
         entry.payload++;
-        entry.count = data[1];
-        entry.size = gf_alphabet_size(run->shape.alphabet, entry.count);
+        entry.size = data[1];
     } else {
         uint32_t bytes = entry.head == HEAD_WHOLE_16 ? 2 : 4;
 
@@ -319,7 +316,7 @@ uint32_t gf_run_next(const struct gf_run *run, uint32_t offset)
     struct entry entry;
 
     if (!gf_run_shape_is_mixed(&run->shape))
-        return offset + gf_run_shape_stride(&run->shape);
+        return offset + run->shape.fixed_size;
     entry = entry_at(run, offset);
     return entry_end(run, offset, &entry);
 }
@@ -330,7 +327,7 @@ uint32_t gf_run_seek(const struct gf_run *run, uint32_t index)
 
     GF_ASSERT(index <= run->count);
     if (!gf_run_shape_is_mixed(&run->shape))
-        return offset + index * gf_run_shape_stride(&run->shape);
+        return offset + index * run->shape.fixed_size;
     if (index == run->count)
         return run->end;
     for (; index > 0; index--)
@@ -366,21 +363,13 @@ void gf_run_offsets(const struct gf_run *run, uint32_t *ret_offsets)
     }
 }
 
-/* characters_get - `count` characters behind the prefix, where they are or unpacked. */
+/* characters_get - `count` characters behind the prefix. */
 static inline void characters_get(const struct gf_run *run, uint32_t payload, uint32_t count,
                                   struct gf_element *ret_element)
 {
-    const char *place = run->data + payload;
-
     ret_element->is_number = false;
     ret_element->prefix = (struct gf_bytes){.data = run->data, .size = run->shape.prefix_size};
-    if (run->shape.alphabet != GF_ALPHABET_BYTES) {
-        char *text = ret_element->scratch + run->shape.prefix_size;
-
-        gf_alphabet_unpack(run->shape.alphabet, place, count, text);
-        place = text;
-    }
-    ret_element->rest = (struct gf_bytes){.data = place, .size = count};
+    ret_element->rest = (struct gf_bytes){.data = run->data + payload, .size = count};
 }
 
 /* number_load - a number of `size` bytes, 1 … 8. */
@@ -406,18 +395,18 @@ uint32_t gf_run_get(const struct gf_run *run, uint32_t offset, struct gf_element
     struct entry entry;
 
     GF_ASSERT(offset >= run->begin);
-    if (run->shape.alphabet == GF_RUN_NUMBERS) {
+    if (run->shape.numbers) {
         ret_element->is_number = true;
         ret_element->number = number_load(run->data + offset, run->shape.fixed_size);
         return offset + run->shape.fixed_size;
     }
     if (!gf_run_shape_is_mixed(&run->shape)) {
         characters_get(run, offset, run->shape.fixed_size, ret_element);
-        return offset + gf_run_shape_stride(&run->shape);
+        return offset + run->shape.fixed_size;
     }
     entry = entry_at(run, offset);
     if (entry.head <= HEAD_CHARACTERS_MAX || entry.head == HEAD_CHARACTERS_8) {
-        characters_get(run, entry.payload, entry.count, ret_element);
+        characters_get(run, entry.payload, entry.size, ret_element);
     } else if (entry.head <= HEAD_BYTES + 8) {
         ret_element->is_number = true;
         ret_element->number = number_read(run, &entry);

@@ -18,9 +18,6 @@
  *   240           a byte n, then n characters behind the prefix
  *   241, 242      a size of 2 or 4 bytes, then an element as it is, without the prefix
  *
- * Characters of a run whose elements need only a few of the 256 are packed
- * (modules/lists/alphabet.h).
- *
  * A run lies in a block of a deque, or inside an object as all there is to a small list. It does
  * not allocate: whoever owns the memory asks what an element needs first (gf_run_takes,
  * gf_run_entry_size), and makes a run of another shape when this one cannot hold it
@@ -34,9 +31,8 @@
 #include "core/bytes.h"
 
 #define GF_RUN_MIXED 255u      /* fixed_size of a mixed run */
-#define GF_RUN_NUMBERS 8u      /* alphabet of a run of numbers, `fixed_size` bytes each */
 #define GF_RUN_COUNT_MAX 2016u /* elements; those of one byte fill 2 KiB with the header */
-#define GF_RUN_SHORT_MAX 254u  /* bytes of an element that may share a prefix and be packed */
+#define GF_RUN_SHORT_MAX 254u  /* bytes of an element that may share a prefix */
 #define GF_RUN_PREFIX_MAX 120u
 #define GF_RUN_ENTRY_SLACK 10u  /* bytes an entry has at most besides its element */
 #define GF_RUN_HEAD_SIZE_MAX 5u /* ... and of those, in front of it */
@@ -55,15 +51,14 @@ struct gf_element {
     struct gf_bytes rest;
     int64_t number;
     bool is_number;
-    char scratch[GF_RUN_SHORT_MAX + 9];
+    char scratch[GF_RUN_SHORT_MAX];
 };
 
 /* How a run is laid out. */
 struct gf_run_shape {
     uint8_t prefix_size;
-    uint8_t fixed_size; /* characters of every element behind the prefix; or GF_RUN_MIXED */
-    uint8_t alphabet;   /* of the characters behind the prefix, 0 = bytes as they are; or
-                           GF_RUN_NUMBERS */
+    uint8_t fixed_size; /* bytes of every entry; or GF_RUN_MIXED */
+    bool numbers;       /* every entry is a number of `fixed_size` bytes */
     bool backward;      /* mixed entries end with their size */
 };
 
@@ -77,12 +72,6 @@ struct gf_run {
     uint16_t count;    /* elements */
     struct gf_run_shape shape;
 };
-
-/* gf_run_is_packed - more work than memory that is just there. */
-static inline bool gf_run_is_packed(const struct gf_run *run)
-{
-    return run->shape.alphabet % GF_RUN_NUMBERS != 0;
-}
 
 /* gf_item_of - an element as a client sent it. */
 struct gf_item gf_item_of(struct gf_bytes text);
@@ -111,13 +100,10 @@ bool gf_run_takes(const struct gf_run *run, const struct gf_item *item);
 /* gf_run_entry_size - bytes that an item takes which the run takes. */
 uint32_t gf_run_entry_size(const struct gf_run *run, const struct gf_item *item);
 
-/* gf_run_shape_of - the shape of a run that begins with an item.
- *
- * packed     characters may be packed: smaller, but more work
+/* gf_run_shape_of - the shape of a run that begins with an item. */
+struct gf_run_shape gf_run_shape_of(const struct gf_item *item);
+/* gf_run_shape_with - a shape that holds the elements of a run, and an item that it does not take.
  */
-struct gf_run_shape gf_run_shape_of(const struct gf_item *item, bool packed);
-/* gf_run_shape_with - a shape that holds the elements of a run, and an item that it does not take;
- * packed if the run is. */
 struct gf_run_shape gf_run_shape_with(const struct gf_run *run, const struct gf_item *item);
 /* gf_run_shape_smallest - the shape in which a run's elements take the least, not to be read
  * backwards.

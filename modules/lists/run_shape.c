@@ -17,10 +17,7 @@ static uint8_t common_size(const char *prefix, uint32_t max, struct gf_bytes tex
 static inline bool shape_shares(const struct gf_run_shape *shape, const char *prefix,
                                 struct gf_bytes text)
 {
-    return text.size >= shape->prefix_size && memcmp(prefix, text.data, shape->prefix_size) == 0 &&
-           gf_alphabet_takes(shape->alphabet,
-                             (struct gf_bytes){.data = text.data + shape->prefix_size,
-                                               .size = text.size - shape->prefix_size});
+    return text.size >= shape->prefix_size && memcmp(prefix, text.data, shape->prefix_size) == 0;
 }
 
 bool gf_run_takes(const struct gf_run *run, const struct gf_item *item)
@@ -29,7 +26,7 @@ bool gf_run_takes(const struct gf_run *run, const struct gf_item *item)
 
     if (run->count == GF_RUN_COUNT_MAX)
         return false;
-    if (shape->alphabet == GF_RUN_NUMBERS)
+    if (shape->numbers)
         return item->is_number && gf_number_size(item->number) <= shape->fixed_size;
     if (!gf_run_shape_is_mixed(shape))
         return item->text.size == (size_t)shape->prefix_size + shape->fixed_size &&
@@ -38,32 +35,19 @@ bool gf_run_takes(const struct gf_run *run, const struct gf_item *item)
            shape_shares(shape, run->data, item->text);
 }
 
-struct gf_run_shape gf_run_shape_of(const struct gf_item *item, bool packed)
+struct gf_run_shape gf_run_shape_of(const struct gf_item *item)
 {
-    uint8_t alphabet = packed ? GF_ALPHABET_HEX : GF_ALPHABET_BYTES;
-    struct gf_run_shape shape = {.fixed_size = GF_RUN_MIXED, .alphabet = alphabet};
+    struct gf_run_shape shape = {.fixed_size = GF_RUN_MIXED};
     size_t size = item->text.size;
 
     if (item->is_number)
         return (struct gf_run_shape){.fixed_size = (uint8_t)gf_number_size(item->number),
-                                     .alphabet = GF_RUN_NUMBERS};
+                                     .numbers = true};
     if (size > GF_RUN_SHORT_MAX)
         return shape;
     shape.prefix_size = (uint8_t)(size < GF_RUN_PREFIX_MAX ? size : GF_RUN_PREFIX_MAX);
     shape.fixed_size = (uint8_t)(size - shape.prefix_size);
-    if (packed)
-        shape.alphabet = gf_alphabet_best(gf_alphabets_of((struct gf_bytes){
-            .data = item->text.data + shape.prefix_size, .size = shape.fixed_size}));
     return shape;
-}
-
-/* item_alphabets - those that can write what of the item is behind the prefix. */
-static uint32_t item_alphabets(const struct gf_run_shape *shape, const struct gf_item *item)
-{
-    if (gf_run_shape_is_mixed(shape) && (item->is_number || item->text.size > GF_RUN_SHORT_MAX))
-        return GF_ALPHABETS_ALL;
-    return gf_alphabets_of((struct gf_bytes){.data = item->text.data + shape->prefix_size,
-                                             .size = item->text.size - shape->prefix_size});
 }
 
 /* numbers_with - a run of numbers, and an item that is no number or a longer one. */
@@ -76,9 +60,7 @@ static struct gf_run_shape numbers_with(const struct gf_run *run, const struct g
         return shape;
     }
     shape.fixed_size = GF_RUN_MIXED;
-    shape.alphabet = GF_ALPHABET_BYTES;
-    if (!shape.backward) /* packed, where memory counts more than speed */
-        shape.alphabet = gf_alphabet_best(item_alphabets(&shape, item));
+    shape.numbers = false;
     return shape;
 }
 
@@ -88,26 +70,12 @@ struct gf_run_shape gf_run_shape_with(const struct gf_run *run, const struct gf_
     size_t size = item->text.size;
     bool equal =
         !gf_run_shape_is_mixed(&shape) && size == (size_t)shape.prefix_size + shape.fixed_size;
-    uint32_t found = GF_ALPHABETS_ALL;
-    uint32_t offset = run->begin;
-    struct gf_element element;
 
-    if (shape.alphabet == GF_RUN_NUMBERS)
+    if (shape.numbers)
         return numbers_with(run, item);
     if (equal || (!item->is_number && size <= GF_RUN_SHORT_MAX))
         shape.prefix_size = common_size(run->data, shape.prefix_size, item->text);
     shape.fixed_size = equal ? (uint8_t)(size - shape.prefix_size) : GF_RUN_MIXED;
-    if (shape.alphabet == GF_ALPHABET_BYTES)
-        return shape;
-
-    for (uint32_t i = 0; i < run->count && found != 1u << GF_ALPHABET_BYTES; i++) {
-        struct gf_item old;
-
-        offset = gf_run_get(run, offset, &element);
-        old = gf_element_item(&element);
-        found &= item_alphabets(&shape, &old);
-    }
-    shape.alphabet = gf_alphabet_best(found & item_alphabets(&shape, item));
     return shape;
 }
 
@@ -118,7 +86,7 @@ uint32_t gf_run_recode_size(const struct gf_run *run, const struct gf_run_shape 
     uint32_t size = 0;
 
     if (!gf_run_shape_is_mixed(shape))
-        return run->count * gf_run_shape_stride(shape);
+        return run->count * shape->fixed_size;
     for (uint32_t i = 0; i < run->count; i++) {
         struct gf_item item;
 
@@ -132,7 +100,7 @@ uint32_t gf_run_recode_size(const struct gf_run *run, const struct gf_run_shape 
 /* run_is_plain - entries are the bytes behind the prefix, all of one size, and nothing else. */
 static bool run_is_plain(const struct gf_run *run)
 {
-    return !gf_run_shape_is_mixed(&run->shape) && run->shape.alphabet == GF_ALPHABET_BYTES;
+    return !gf_run_shape_is_mixed(&run->shape) && !run->shape.numbers;
 }
 
 /* plain_entry - what of an element of a plain run is behind `skip` bytes of its entry. */
@@ -149,12 +117,12 @@ static struct gf_bytes plain_entry(const struct gf_run *run, uint32_t index, uin
 static void recode_plain(const struct gf_run *run, struct gf_run *to)
 {
     uint32_t skip = (uint32_t)(to->shape.prefix_size - run->shape.prefix_size);
-    uint32_t stride = gf_run_shape_stride(&to->shape);
+    uint32_t stride = to->shape.fixed_size;
 
     GF_ASSERT(to->end + run->count * stride <= to->capacity);
     GF_ASSERT(to->count + run->count <= GF_RUN_COUNT_MAX);
     for (uint32_t i = 0; i < run->count; i++, to->end += stride)
-        gf_alphabet_pack(to->shape.alphabet, plain_entry(run, i, skip), to->data + to->end);
+        memcpy(to->data + to->end, plain_entry(run, i, skip).data, stride);
     to->count = (uint16_t)(to->count + run->count);
     to->weight += run->weight;
 }
@@ -166,7 +134,7 @@ void gf_run_recode(const struct gf_run *run, uint32_t first, uint32_t count, str
 
     GF_ASSERT(first + count <= run->count);
     if (count == run->count && run_is_plain(run) && !gf_run_shape_is_mixed(&to->shape) &&
-        to->shape.alphabet != GF_RUN_NUMBERS && to->shape.prefix_size >= run->shape.prefix_size) {
+        !to->shape.numbers && to->shape.prefix_size >= run->shape.prefix_size) {
         recode_plain(run, to);
         return;
     }
@@ -261,31 +229,12 @@ static struct common common_of(const struct gf_run *run)
     return common;
 }
 
-/* shape_pack - the alphabet of a shape that is right but for that. */
-static void shape_pack(const struct gf_run *run, struct gf_run_shape *shape)
-{
-    uint32_t found = GF_ALPHABETS_ALL;
-    uint32_t offset = run->begin;
-    struct gf_element element;
-
-    for (uint32_t i = 0; i < run->count && found != 1u << GF_ALPHABET_BYTES; i++) {
-        struct gf_item item = {.is_number = false};
-
-        offset = gf_run_get(run, offset, &element);
-        item.is_number = element.is_number;
-        item.text = gf_element_text(&element);
-        found &= item_alphabets(shape, &item);
-    }
-    shape->alphabet = gf_alphabet_best(found);
-}
-
 /* plain_smallest - of a plain run, whose entries need not be taken apart. */
 static struct gf_run_shape plain_smallest(const struct gf_run *run, char *ret_prefix)
 {
     struct gf_run_shape shape = {.prefix_size = run->shape.prefix_size};
     struct gf_bytes entry = plain_entry(run, 0, 0);
     uint32_t common = GF_RUN_PREFIX_MAX - shape.prefix_size;
-    uint32_t found = GF_ALPHABETS_ALL;
 
     if (common > entry.size)
         common = (uint32_t)entry.size;
@@ -295,11 +244,6 @@ static struct gf_run_shape plain_smallest(const struct gf_run *run, char *ret_pr
     memcpy(ret_prefix + shape.prefix_size, entry.data, common);
     shape.prefix_size = (uint8_t)(shape.prefix_size + common);
     shape.fixed_size = (uint8_t)(entry.size - common);
-    if (shape.fixed_size == 0)
-        return shape; /* nothing is to be packed */
-    for (uint32_t i = 0; i < run->count && found != 1u << GF_ALPHABET_BYTES; i++)
-        found &= gf_alphabets_of(plain_entry(run, i, common));
-    shape.alphabet = gf_alphabet_best(found);
     return shape;
 }
 
@@ -314,18 +258,12 @@ struct gf_run_shape gf_run_shape_smallest(const struct gf_run *run, char *ret_pr
                                  .fixed_size = (uint8_t)(common.size - common.all_size)};
 
     memcpy(ret_prefix, common.prefix, sizeof(common.prefix));
-    if (common.equal) {
-        shape_pack(run, &equal);
-        if (common.count == run->count)
-            return equal;
-    } else if (common.count > 0) {
+    if (common.equal && common.count == run->count)
+        return equal;
+    if (!common.equal && common.count > 0)
         mixed.prefix_size = (uint8_t)common.texts_size;
-    }
     if (common.numbers == run->count)
-        mixed = (struct gf_run_shape){.fixed_size = (uint8_t)common.number_max,
-                                      .alphabet = GF_RUN_NUMBERS};
-    else
-        shape_pack(run, &mixed);
+        mixed = (struct gf_run_shape){.fixed_size = (uint8_t)common.number_max, .numbers = true};
     if (common.equal && gf_run_recode_size(run, &equal) <= gf_run_recode_size(run, &mixed))
         return equal;
     return mixed;
