@@ -106,7 +106,6 @@ gf_library(modules
 
   lists/deque.c
   lists/deque_middle.c
-  lists/deque_seal.c
   lists/lists.c
   lists/lists_ends.c
   lists/lists_form.c

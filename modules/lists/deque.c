@@ -7,6 +7,7 @@
 #include "modules/lists/deque_parts.h"
 
 #define RING_MIN 4u
+#define ROOMY_AT_ENDS 2u /* blocks, so that elements that come and go there cause no copies */
 #define RUN_SIZE_FIRST (1024u - (uint32_t)sizeof(struct gf_run)) /* of a small deque's blocks */
 
 /* Runs. */
@@ -221,27 +222,12 @@ size_t gf_deque_memory(const struct gf_deque *deque, uint64_t samples, struct gf
 
 /* Both ends. */
 
-/* run_is_open - laid out for speed, not for memory. */
-static inline bool run_is_open(const struct gf_run *run)
-{
-    return run->shape.backward;
-}
-
 /* run_has_room - there is room for the item, which the run takes. */
 static inline bool run_has_room(const struct gf_run *run, const struct gf_item *item, bool front)
 {
     uint32_t room = front ? run->begin - run->shape.prefix_size : run->capacity - run->end;
 
     return gf_run_entry_size(run, item) <= room;
-}
-
-/* open_shape - the shape of an open block with a run's elements and an item. */
-static struct gf_run_shape open_shape(const struct gf_run *run, const struct gf_item *item)
-{
-    struct gf_run_shape shape = gf_run_takes(run, item) ? run->shape : gf_run_shape_with(run, item);
-
-    shape.backward = true;
-    return shape;
 }
 
 /* room_for - how a run's spare bytes are divided when `more` are needed at one side. A quarter of
@@ -266,7 +252,7 @@ bool gf_deque_make_room(struct gf_deque *deque, uint32_t number, const struct gf
                         bool front, bool *ret_full)
 {
     struct gf_run *run = gf_deque_run(deque, number);
-    struct gf_run_shape shape = open_shape(run, item);
+    struct gf_run_shape shape = gf_run_takes(run, item) ? run->shape : gf_run_shape_with(run, item);
     bool same = shape_equal(&shape, &run->shape);
     uint32_t entries = same ? run->end - run->begin : gf_run_recode_size(run, &shape);
     struct gf_run like = {.shape = shape};
@@ -283,6 +269,27 @@ bool gf_deque_make_room(struct gf_deque *deque, uint32_t number, const struct gf
         return false;
     gf_deque_change_block(deque, number, made, run->weight);
     return true;
+}
+
+/* block_trim - a block was begun at one end. The block that is now too far from that end to grow
+ * moves to less memory, if an eighth of it is spare, which is the allocator's smallest step. */
+static void block_trim(struct gf_deque *deque, bool front)
+{
+    uint32_t number = front ? ROOMY_AT_ENDS : deque->used - 1 - ROOMY_AT_ENDS;
+    struct gf_run *run;
+    struct gf_run *less;
+    uint32_t size;
+
+    if (deque->used <= 2 * ROOMY_AT_ENDS)
+        return;
+    run = gf_deque_run(deque, number);
+    size = run->shape.prefix_size + run->end - run->begin;
+    if (size > GF_DEQUE_DATA_SIZE || size > run->capacity / 8 * 7)
+        return;
+    less = gf_deque_run_remake(run, &run->shape, (uint32_t[2]){0, run->count},
+                               (struct gf_deque_room){0});
+    if (less != NULL)
+        gf_deque_change_block(deque, number, less, run->weight);
 }
 
 /* block_begin - a new block at one end, with one element. False when there is no memory. */
@@ -305,7 +312,7 @@ static bool block_begin(struct gf_deque *deque, const struct gf_item *item, bool
     else
         gf_run_insert(run, run->end, item);
     gf_deque_add_block(deque, front ? 0 : deque->used, run);
-    gf_deque_seal(deque, front);
+    block_trim(deque, front);
     return true;
 }
 
@@ -315,13 +322,12 @@ static inline uint32_t block_end(const struct gf_deque *deque, bool front)
     return front ? 0 : deque->used - 1;
 }
 
-/* push_slow - the block at the end has no room, another shape, or is sealed, or is not there. */
+/* push_slow - the block at the end has no room or another shape, or is not there. */
 static bool push_slow(struct gf_deque *deque, const struct gf_item *item, bool front)
 {
     bool full = true;
 
-    if (deque->used > 0 && run_is_open(gf_deque_run(deque, block_end(deque, front))) &&
-        gf_deque_make_room(deque, block_end(deque, front), item, front, &full))
+    if (deque->used > 0 && gf_deque_make_room(deque, block_end(deque, front), item, front, &full))
         return gf_deque_push(deque, item, front);
     return full && block_begin(deque, item, front);
 }
@@ -336,8 +342,7 @@ bool gf_deque_push(struct gf_deque *deque, const struct gf_item *item, bool fron
         return push_slow(deque, item, front);
     block = gf_deque_block(deque, block_end(deque, front));
     run = block->run;
-    if (GF_UNLIKELY(!gf_run_takes(run, item) || !run_has_room(run, item, front) ||
-                    !run_is_open(run)))
+    if (GF_UNLIKELY(!gf_run_takes(run, item) || !run_has_room(run, item, front)))
         return push_slow(deque, item, front);
     weight = run->weight;
     if (front)
@@ -356,21 +361,7 @@ void gf_deque_push_block(struct gf_deque *deque, void *block, size_t size)
 
     gf_run_start_around(run, size);
     gf_deque_add_block(deque, deque->used, run);
-    gf_deque_seal(deque, false);
-}
-
-/* The last element of a sealed run of mixed elements is found by a walk: it is opened first. */
-static void end_open(struct gf_deque *deque, uint32_t number)
-{
-    struct gf_run *run = gf_deque_run(deque, number);
-    struct gf_run_shape shape = run->shape;
-    struct gf_run *open;
-
-    shape.backward = true;
-    open =
-        gf_deque_run_remake(run, &shape, (uint32_t[2]){0, run->count}, (struct gf_deque_room){0});
-    if (open != NULL) /* slower is all it is otherwise */
-        gf_deque_change_block(deque, number, open, run->weight);
+    block_trim(deque, false);
 }
 
 void gf_deque_peek(struct gf_deque *deque, bool front, struct gf_element *ret_element)
@@ -379,10 +370,6 @@ void gf_deque_peek(struct gf_deque *deque, bool front, struct gf_element *ret_el
 
     GF_ASSERT(deque->count > 0);
     run = gf_deque_run(deque, block_end(deque, front));
-    if (GF_UNLIKELY(!front && run->shape.fixed_size == GF_RUN_MIXED && !run->shape.backward)) {
-        end_open(deque, deque->used - 1);
-        run = gf_deque_run(deque, deque->used - 1);
-    }
     (void)gf_run_get(run, front ? run->begin : gf_run_last(run), ret_element);
 }
 
@@ -471,6 +458,7 @@ void gf_deque_check(const struct gf_deque *deque)
         const struct gf_run *run = gf_deque_run(deque, i);
 
         GF_ASSERT(run->data == (const char *)(run + 1));
+        GF_ASSERT(run->shape.backward);
         GF_ASSERT(run->count > 0);
         GF_ASSERT(run->count == gf_deque_block(deque, i)->count);
         gf_run_check(run);

@@ -8,10 +8,8 @@
  * element put in or taken out in the middle changes one block; full ones are split, and small
  * neighbours become one. An element of more than a block has a block to itself.
  *
- * The blocks at both ends, and their neighbours, have room and are laid out for speed. Blocks
- * further inside are sealed: their elements are packed as tightly as they can be, and blocks are
- * made full. Whatever changes a sealed block opens it first; elements may be popped from it as it
- * is, unless that would take a walk.
+ * The blocks at both ends, and their neighbours, have room to grow. A block further inside
+ * gives its spare room back.
  *
  * What elements there are and in which order is a function of history; where blocks begin is
  * nobody's business but the memory's.

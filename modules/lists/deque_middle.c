@@ -1,4 +1,4 @@
-/* Changes in the middle of a deque: one block opens, splits, or becomes one with its neighbour. */
+/* Changes in the middle of a deque: one block grows, splits, or becomes one with its neighbour. */
 #include "core/assert.h"
 #include "modules/exec.h"
 #include "modules/lists/deque.h"
@@ -7,13 +7,11 @@
 #define BLOCK_STEPS 32u /* of gf_pace_step, when two blocks become one */
 #define MERGE_SIZE_MAX (GF_DEQUE_DATA_SIZE * 3 / 4) /* bytes of entries that become one block */
 
-/* block_part - some elements of a run, in an open run of their own; NULL: no memory. */
+/* block_part - some elements of a run, in a run of their own; NULL: no memory. */
 static struct gf_run *block_part(const struct gf_run *run, uint32_t first, uint32_t count)
 {
-    struct gf_run_shape shape = run->shape;
-
-    shape.backward = true;
-    return gf_deque_run_remake(run, &shape, (uint32_t[2]){first, count}, (struct gf_deque_room){0});
+    return gf_deque_run_remake(run, &run->shape, (uint32_t[2]){first, count},
+                               (struct gf_deque_room){0});
 }
 
 /* block_split - two blocks out of one, the second beginning with its element `index`. */

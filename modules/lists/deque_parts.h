@@ -1,5 +1,5 @@
-/* What the files of the deque share: deque.c (the ring, both ends, reading), deque_middle.c
- * (changes in between), deque_seal.c (packing). Private to them. */
+/* What the files of the deque share: deque.c (the ring, both ends, reading) and
+ * deque_middle.c (changes in between). Private to them. */
 #pragma once
 
 #include "modules/lists/deque.h"
@@ -41,7 +41,3 @@ void gf_deque_change_block(struct gf_deque *deque, uint32_t number, struct gf_ru
  * False when it would be too large, or there is no memory (*ret_full says which). */
 bool gf_deque_make_room(struct gf_deque *deque, uint32_t number, const struct gf_item *item,
                         bool front, bool *ret_full);
-
-/* gf_deque_seal - a block was begun at the front (or back): the one that is now far enough from it
- * is packed. */
-void gf_deque_seal(struct gf_deque *deque, bool front);

@@ -105,12 +105,6 @@ struct gf_run_shape gf_run_shape_of(const struct gf_item *item);
 /* gf_run_shape_with - a shape that holds the elements of a run, and an item that it does not take.
  */
 struct gf_run_shape gf_run_shape_with(const struct gf_run *run, const struct gf_item *item);
-/* gf_run_shape_smallest - the shape in which a run's elements take the least, not to be read
- * backwards.
- *
- * ret_prefix its prefix; GF_RUN_PREFIX_MAX bytes
- */
-struct gf_run_shape gf_run_shape_smallest(const struct gf_run *run, char *ret_prefix);
 /* gf_run_recode_size - bytes of the run's entries in another shape that can hold them. */
 uint32_t gf_run_recode_size(const struct gf_run *run, const struct gf_run_shape *shape);
 /* gf_run_recode - append the elements number first … first + count - 1 of a run to another, whose

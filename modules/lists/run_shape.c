@@ -97,47 +97,12 @@ uint32_t gf_run_recode_size(const struct gf_run *run, const struct gf_run_shape 
     return size;
 }
 
-/* run_is_plain - entries are the bytes behind the prefix, all of one size, and nothing else. */
-static bool run_is_plain(const struct gf_run *run)
-{
-    return !gf_run_shape_is_mixed(&run->shape) && !run->shape.numbers;
-}
-
-/* plain_entry - what of an element of a plain run is behind `skip` bytes of its entry. */
-static struct gf_bytes plain_entry(const struct gf_run *run, uint32_t index, uint32_t skip)
-{
-    uint32_t size = run->shape.fixed_size;
-
-    return (struct gf_bytes){.data = run->data + run->begin + index * size + skip,
-                             .size = size - skip};
-}
-
-/* recode_plain - all elements of a plain run to one whose prefix is longer: their weights need not
- * be found out again. */
-static void recode_plain(const struct gf_run *run, struct gf_run *to)
-{
-    uint32_t skip = (uint32_t)(to->shape.prefix_size - run->shape.prefix_size);
-    uint32_t stride = to->shape.fixed_size;
-
-    GF_ASSERT(to->end + run->count * stride <= to->capacity);
-    GF_ASSERT(to->count + run->count <= GF_RUN_COUNT_MAX);
-    for (uint32_t i = 0; i < run->count; i++, to->end += stride)
-        memcpy(to->data + to->end, plain_entry(run, i, skip).data, stride);
-    to->count = (uint16_t)(to->count + run->count);
-    to->weight += run->weight;
-}
-
 void gf_run_recode(const struct gf_run *run, uint32_t first, uint32_t count, struct gf_run *to)
 {
     uint32_t offset = gf_run_seek(run, first);
     struct gf_element element;
 
     GF_ASSERT(first + count <= run->count);
-    if (count == run->count && run_is_plain(run) && !gf_run_shape_is_mixed(&to->shape) &&
-        !to->shape.numbers && to->shape.prefix_size >= run->shape.prefix_size) {
-        recode_plain(run, to);
-        return;
-    }
     for (uint32_t i = 0; i < count; i++) {
         struct gf_item item;
 
@@ -169,102 +134,4 @@ void gf_run_check(const struct gf_run *run)
     GF_ASSERT(offset == run->end);
     GF_ASSERT(weight == run->weight);
     GF_ASSERT(run->count == 0 || gf_run_last(run) == gf_run_seek(run, run->count - 1u));
-}
-
-/* The smallest shape. */
-
-/* What the elements of a run have in common. */
-struct common {
-    bool equal;          /* all texts have one size, and are short */
-    size_t size;         /* it */
-    uint32_t count;      /* short elements that are no numbers */
-    uint32_t numbers;    /* elements that are */
-    uint32_t number_max; /* bytes of the longest of them */
-    uint32_t texts_size; /* how far those begin with `prefix` */
-    uint32_t all_size;   /* how far all elements do */
-    char prefix[GF_RUN_PREFIX_MAX];
-};
-
-static void common_add(struct common *common, struct gf_element *element, uint32_t index)
-{
-    bool number = element->is_number;
-    struct gf_bytes text;
-
-    if (number) {
-        uint32_t bytes = gf_number_size(element->number);
-
-        common->numbers++;
-        common->number_max = bytes > common->number_max ? bytes : common->number_max;
-        if (!common->equal)
-            return;
-    }
-    text = gf_element_text(element);
-    if (index == 0)
-        common->size = text.size;
-    common->equal = common->equal && text.size == common->size && text.size <= GF_RUN_SHORT_MAX;
-    if (text.size > GF_RUN_SHORT_MAX)
-        return;
-    if (index == 0 || (!number && common->count == 0 && !common->equal)) {
-        common->all_size = common->texts_size =
-            (uint32_t)(text.size < GF_RUN_PREFIX_MAX ? text.size : GF_RUN_PREFIX_MAX);
-        memcpy(common->prefix, text.data, common->all_size);
-    }
-    common->all_size = common_size(common->prefix, common->all_size, text);
-    if (!number) {
-        common->texts_size = common_size(common->prefix, common->texts_size, text);
-        common->count++;
-    }
-}
-
-static struct common common_of(const struct gf_run *run)
-{
-    struct common common = {.equal = true};
-    uint32_t offset = run->begin;
-    struct gf_element element;
-
-    for (uint32_t i = 0; i < run->count; i++) {
-        offset = gf_run_get(run, offset, &element);
-        common_add(&common, &element, i);
-    }
-    return common;
-}
-
-/* plain_smallest - of a plain run, whose entries need not be taken apart. */
-static struct gf_run_shape plain_smallest(const struct gf_run *run, char *ret_prefix)
-{
-    struct gf_run_shape shape = {.prefix_size = run->shape.prefix_size};
-    struct gf_bytes entry = plain_entry(run, 0, 0);
-    uint32_t common = GF_RUN_PREFIX_MAX - shape.prefix_size;
-
-    if (common > entry.size)
-        common = (uint32_t)entry.size;
-    for (uint32_t i = 1; i < run->count && common > 0; i++)
-        common = common_size(entry.data, common, plain_entry(run, i, 0));
-    memcpy(ret_prefix, run->data, shape.prefix_size);
-    memcpy(ret_prefix + shape.prefix_size, entry.data, common);
-    shape.prefix_size = (uint8_t)(shape.prefix_size + common);
-    shape.fixed_size = (uint8_t)(entry.size - common);
-    return shape;
-}
-
-struct gf_run_shape gf_run_shape_smallest(const struct gf_run *run, char *ret_prefix)
-{
-    if (run_is_plain(run))
-        return plain_smallest(run, ret_prefix);
-
-    struct common common = common_of(run);
-    struct gf_run_shape mixed = {.fixed_size = GF_RUN_MIXED};
-    struct gf_run_shape equal = {.prefix_size = (uint8_t)common.all_size,
-                                 .fixed_size = (uint8_t)(common.size - common.all_size)};
-
-    memcpy(ret_prefix, common.prefix, sizeof(common.prefix));
-    if (common.equal && common.count == run->count)
-        return equal;
-    if (!common.equal && common.count > 0)
-        mixed.prefix_size = (uint8_t)common.texts_size;
-    if (common.numbers == run->count)
-        mixed = (struct gf_run_shape){.fixed_size = (uint8_t)common.number_max, .numbers = true};
-    if (common.equal && gf_run_recode_size(run, &equal) <= gf_run_recode_size(run, &mixed))
-        return equal;
-    return mixed;
 }

@@ -318,3 +318,23 @@ Test(deque, elements_take_what_they_say)
     cr_expect_lt(size_per_element("1%07llu", false), 4.6); /* numbers of four bytes */
     cr_expect_lt(size_per_element("same", false), 0.5);
 }
+
+/* A block is begun with room for many elements. It gives that room back if none came. */
+Test(deque, small_elements_between_large_ones_take_no_whole_blocks)
+{
+    static const char large[5000];
+    const struct gf_item items[] = {
+        gf_item_of(GF_BYTES("small")),
+        gf_item_of((struct gf_bytes){.data = large, .size = sizeof(large)}),
+    };
+
+    for (int front = 0; front < 2; front++) {
+        struct gf_deque *deque = gf_deque_create();
+
+        for (uint32_t i = 0; i < 200; i++)
+            cr_assert(gf_deque_push(deque, &items[i % 2], front));
+        gf_deque_check(deque);
+        cr_expect_lt(gf_deque_memory(deque, 0, NULL), 100 * sizeof(large) * 11 / 10);
+        gf_deque_destroy(deque);
+    }
+}
