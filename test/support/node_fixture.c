@@ -3,6 +3,7 @@
 
 #include <criterion/criterion.h>
 #include <errno.h>
+#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +11,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "core/alloc.h"
 #include "core/error.h"
 #include "shards/messages/pubsub.h"
 #include "shards/shutdown.h"
@@ -153,6 +155,37 @@ void node_end(struct node *node)
     gf_core_enter(NULL);
     gf_server_deinit(&node->server);
     node->driver->ops->destroy(node->driver);
+}
+
+void node_use_folder(struct gf_settings *settings, const char *folder)
+{
+    size_t size = strlen(folder) + 1;
+    char lock[PATH_MAX];
+
+    snprintf(lock, sizeof(lock), "%s/lock", folder);
+    (void)remove(lock); /* a process holds its lock until it ends */
+    gf_free(GF_MEMORY_OTHER, settings->dir);
+    settings->dir = memcpy(gf_alloc(GF_MEMORY_OTHER, size), folder, size);
+}
+
+void node_start_logs(struct node *node)
+{
+    for (uint16_t core = 0; core < node->server.cores_count; core++)
+        gf_durable_start(node_enter(node, core));
+}
+
+void node_load_logs(struct node *node)
+{
+    node_start_logs(node);
+    while (gf_loading_is_on(node_worker(node, 0)))
+        node_turn_all(node, 1);
+}
+
+void node_end_with_logs(struct node *node)
+{
+    for (uint16_t core = 0; core < node->server.cores_count; core++)
+        gf_durable_end(node_enter(node, core));
+    node_end(node);
 }
 
 void node_key(const struct node *node, uint16_t core, uint32_t index, char key[16])

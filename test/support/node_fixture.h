@@ -35,6 +35,14 @@ void node_start(struct node *node, uint16_t cores, void (*configure)(struct gf_s
 /* node_end - closes what is open, turns until it is gone, checks that nothing is left. */
 void node_end(struct node *node);
 
+/* A node with a log. node_use_folder - in `configure`: the log is in `folder`, which an earlier
+ * node of the test may have used. node_start_logs - the cores begin to read; node_load_logs - the
+ * same, and turns until they are through. node_end_with_logs - node_end for such a node. */
+void node_use_folder(struct gf_settings *settings, const char *folder);
+void node_start_logs(struct node *node);
+void node_load_logs(struct node *node);
+void node_end_with_logs(struct node *node);
+
 static inline struct gf_worker *node_worker(struct node *node, uint16_t core)
 {
     return &node->server.workers[core];

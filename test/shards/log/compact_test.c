@@ -76,9 +76,7 @@ static void configure(struct gf_settings *settings)
     settings->durability_segment_size = segment_size;
     settings->partitions = partitions > 0 ? partitions : settings->partitions;
     settings->log_compression = together || compresses; /* else it is as large as its values */
-    gf_free(GF_MEMORY_OTHER, settings->dir);
-    settings->dir = gf_alloc(GF_MEMORY_OTHER, sizeof(folder));
-    memcpy(settings->dir, folder, sizeof(folder));
+    node_use_folder(settings, folder);
 }
 
 /* A start, until all cores have what was kept. */
@@ -101,10 +99,8 @@ static void start(uint16_t cores)
         gf_list_init(&disk[id].ops);
         worker->core->driver->ops = &small;
         gf_memory_add(GF_MEMORY_DATA, bloat_size);
-        gf_durable_start(worker);
     }
-    while (gf_loading_is_on(node_worker(&node, 0)))
-        node_turn_all(&node, 1);
+    node_load_logs(&node);
     node_client_open(&client, &node, 0);
 }
 
@@ -121,32 +117,15 @@ static void begin(uint32_t segments, uint32_t size)
     begin_on(1, segments, size);
 }
 
-static bool is_quiet(void)
-{
-    bool quiet = true;
-
-    for (uint16_t id = 0; id < node.server.cores_count; id++)
-        quiet = gf_durable_is_quiet(node_enter(&node, id)) && quiet;
-    return quiet;
-}
-
 static void stop(void)
 {
     node_client_close(&client);
-    for (uint16_t id = 0; id < node.server.cores_count; id++)
-        gf_durable_end(node_enter(&node, id));
-    for (int i = 0; i < 20000 && !is_quiet(); i++)
-        node_turn_all(&node, 1);
-    node_end(&node);
+    node_end_with_logs(&node);
 }
 
 static void start_again(uint16_t cores)
 {
-    char lock[64];
-
     stop();
-    snprintf(lock, sizeof(lock), "%s/lock", folder);
-    cr_assert_eq(remove(lock), 0); /* this process has it until it ends */
     start(cores);
 }
 

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/alloc.h"
 #include "shards/catalog/catalog.h"
 #include "shards/log/joint_commit.h"
 #include "support/folder.h"
@@ -25,32 +24,21 @@ static void configure(struct gf_settings *settings)
     settings->durability = GF_DURABILITY_SYNC;
     settings->durability_segment_size = 1 << 20;
     settings->command_slice_elements = 1; /* a key a turn */
-    gf_free(GF_MEMORY_OTHER, settings->dir);
-    settings->dir = gf_alloc(GF_MEMORY_OTHER, sizeof(folder));
-    memcpy(settings->dir, folder, sizeof(folder));
+    node_use_folder(settings, folder);
 }
 
 static void start(uint16_t cores, uint32_t partitions_count)
 {
     partitions = partitions_count;
     node_start(&node, cores, configure);
-    for (uint16_t id = 0; id < cores; id++)
-        gf_durable_start(node_enter(&node, id));
-    while (gf_loading_is_on(node_worker(&node, 0)))
-        node_turn_all(&node, 1);
+    node_load_logs(&node);
     node_client_open(&client, &node, 0);
 }
 
 static void stop(void)
 {
-    char lock[sizeof(folder) + 8];
-
     node_client_close(&client);
-    for (uint16_t id = 0; id < node.server.cores_count; id++)
-        gf_durable_end(node_enter(&node, id));
-    node_end(&node);
-    snprintf(lock, sizeof(lock), "%s/lock", folder);
-    remove(lock); /* this process still holds it */
+    node_end_with_logs(&node);
 }
 
 static void setup(void)

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/alloc.h"
 #include "support/folder.h"
 #include "support/pair_fixture.h"
 
@@ -25,33 +24,22 @@ static void configure(struct gf_settings *settings)
     settings->durability_segment_size = 1 << 20;
     settings->command_slice_elements = 30; /* and one piece a turn */
     settings->log_piece_size = 64;
-    gf_free(GF_MEMORY_OTHER, settings->dir);
-    settings->dir = gf_alloc(GF_MEMORY_OTHER, sizeof(folder));
-    memcpy(settings->dir, folder, sizeof(folder));
+    node_use_folder(settings, folder);
 }
 
 static void start(void)
 {
     node_start(&node, 2, configure);
-    for (uint16_t id = 0; id < 2; id++)
-        gf_durable_start(node_enter(&node, id));
-    while (gf_loading_is_on(node_worker(&node, 0)))
-        node_turn_all(&node, 1);
+    node_load_logs(&node);
     node_client_open(&client, &node, 0);
     node_client_open(&other, &node, 1);
 }
 
 static void stop(void)
 {
-    char lock[sizeof(folder) + 8];
-
     node_client_close(&client);
     node_client_close(&other);
-    for (uint16_t id = 0; id < 2; id++)
-        gf_durable_end(node_enter(&node, id));
-    node_end(&node);
-    snprintf(lock, sizeof(lock), "%s/lock", folder);
-    remove(lock); /* this process still holds it */
+    node_end_with_logs(&node);
 }
 
 static uint64_t appended(void)

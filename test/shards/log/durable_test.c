@@ -7,7 +7,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "core/alloc.h"
 #include "core/core.h"
 #include "core/error.h"
 #include "shards/memory/background.h"
@@ -55,9 +54,7 @@ static void configure(struct gf_settings *settings)
 {
     settings->durability = level;
     settings->durability_segment_size = 1 << 20;
-    gf_free(GF_MEMORY_OTHER, settings->dir);
-    settings->dir = gf_alloc(GF_MEMORY_OTHER, sizeof(folder));
-    memcpy(settings->dir, folder, sizeof(folder));
+    node_use_folder(settings, folder);
 }
 
 static void start(enum gf_durability durability)
@@ -72,10 +69,8 @@ static void start(enum gf_durability durability)
         slow = *real;
         slow.file_write_at = slow_write;
         worker->core->driver->ops = &slow;
-        gf_durable_start(worker);
     }
-    while (gf_loading_is_on(node_worker(&node, 0)))
-        node_turn_all(&node, 1);
+    node_load_logs(&node);
     node_key(&node, 0, 0, near);
     node_key(&node, 1, 0, far);
     node_client_open(&client, &node, 0);
@@ -84,9 +79,7 @@ static void start(enum gf_durability durability)
 static void end(void)
 {
     node_client_close(&client);
-    for (uint16_t id = 0; id < 2; id++)
-        gf_durable_end(node_enter(&node, id));
-    node_end(&node);
+    node_end_with_logs(&node);
     folder_remove(folder);
 }
 

@@ -7,7 +7,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "core/alloc.h"
 #include "support/folder.h"
 #include "support/node_fixture.h"
 
@@ -23,23 +22,16 @@ static void configure(struct gf_settings *settings)
 {
     settings->durability = GF_DURABILITY_SYNC;
     settings->durability_segment_size = 64 * GF_FILE_BLOCK;
-    gf_free(GF_MEMORY_OTHER, settings->dir);
-    settings->dir = gf_alloc(GF_MEMORY_OTHER, sizeof(folder));
-    memcpy(settings->dir, folder, sizeof(folder));
+    node_use_folder(settings, folder);
 }
 
 /* Two cores that have not begun to read. */
 static void start(void)
 {
-    char lock[64];
-
-    snprintf(lock, sizeof(lock), "%s/lock", folder);
-    (void)remove(lock); /* this process has it until it ends */
     node_start(&node, 2, configure);
-    for (uint16_t core = 0; core < 2; core++) {
-        gf_durable_start(node_enter(&node, core));
+    node_start_logs(&node);
+    for (uint16_t core = 0; core < 2; core++)
         node_key(&node, core, 0, keys[core]);
-    }
     node_client_open(&client, &node, 0);
 }
 
@@ -84,15 +76,7 @@ static void expect_of_first_with_key(const char *format, int core, const char *a
 static void stop(void)
 {
     node_client_close(&client);
-    for (uint16_t core = 0; core < 2; core++)
-        gf_durable_end(node_enter(&node, core));
-    for (int i = 0; i < TURNS_MAX && !(gf_durable_is_quiet(node_enter(&node, 0)) &&
-                                       gf_durable_is_quiet(node_enter(&node, 1)));
-         i++) {
-        node_turn_all(&node, 1);
-        usleep(100);
-    }
-    node_end(&node);
+    node_end_with_logs(&node);
 }
 
 static void setup(void)

@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/alloc.h"
 #include "support/folder.h"
 #include "support/pair_fixture.h"
 
@@ -83,9 +82,7 @@ static void configure(struct gf_settings *settings)
     settings->durability = level;
     settings->durability_segment_size = 1 << 20;
     settings->log_compression = false; /* and so no epochs */
-    gf_free(GF_MEMORY_OTHER, settings->dir);
-    settings->dir = gf_alloc(GF_MEMORY_OTHER, sizeof(folder));
-    memcpy(settings->dir, folder, sizeof(folder));
+    node_use_folder(settings, folder);
 }
 
 static void start(enum gf_durability durability)
@@ -100,10 +97,8 @@ static void start(enum gf_durability durability)
     slow.file_write_at = slow_write;
     for (uint16_t id = 0; id < CORES; id++) {
         node_worker(&node, id)->core->driver->ops = &slow;
-        gf_durable_start(node_enter(&node, id));
     }
-    while (gf_loading_is_on(node_worker(&node, 0)))
-        node_turn_all(&node, 1);
+    node_load_logs(&node);
     for (uint16_t id = 0; id < CORES; id++)
         gf_open_joints_start(node_enter(&node, id));
     node_key(&node, 0, 0, near);
