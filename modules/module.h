@@ -179,6 +179,8 @@ struct gf_command {
      * several modules: its subcommands are all of theirs, the rest is the first one's. */
     const struct gf_command *subcommands;
     uint32_t subcommands_count;
+    /* For the server's own rows. In a module that is loaded, these bytes are ignored. */
+    uint32_t traits;
 };
 
 struct gf_piece_type;

@@ -39,6 +39,7 @@ int gf_registry_add(const struct gf_registry *registry, const struct gf_module *
     struct gf_module_list list = {.modules = modules, .count = registry->modules_count};
     struct gf_registry *more;
     const char *complaint;
+    uint32_t first_row = registry->shared->count;
     int error = gf_registry_check_modules(&alone, ret_why, why_size);
 
     if (error != GF_OK)
@@ -60,6 +61,8 @@ int gf_registry_add(const struct gf_registry *registry, const struct gf_module *
     gf_registry_copy_rows(more, module);
     for (uint32_t i = registry->count; i < more->count; i++)
         gf_registry_copy_subcommands(more, more->tops[i]);
+    for (uint32_t i = first_row; i < more->shared->count; i++)
+        more->shared->rows[i].traits = 0; /* to a released module, these bytes are padding */
     *ret_registry = gf_registry_finish(more);
     return GF_OK;
 }

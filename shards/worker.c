@@ -35,11 +35,9 @@
 
 static const struct gf_request_hooks request_hooks = {
     .monitor = gf_monitor_feed,
-    .publish_run = gf_publish_run,
     .publish = gf_publish_dispatch,
     .subscriptions_count = gf_pubsub_total,
     .broadcast = gf_tracking_broadcast,
-    .script_run = gf_scripts_row_run,
     .script = gf_scripts_dispatch,
     .script_exec = gf_scripts_exec,
     .script_is_missing = gf_scripts_is_missing,

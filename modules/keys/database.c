@@ -4,6 +4,7 @@
  * place, or exchanges them. Each part of such a command does it for its own partitions.
  */
 #include "modules/module.h"
+#include "modules/trait.h"
 
 /* ASYNC or SYNC, or nothing. Either way what was there is freed in slices, after the answer. */
 static bool flush_mode_read(struct gf_exec *x)
@@ -72,6 +73,7 @@ static const struct gf_history flush_history[] = {
 static const struct gf_command commands[] = {
     {
         .name = "FLUSHDB", .run = flushdb, .arity = -1, .merge = GF_MERGE_OK,
+        .traits = GF_FLUSHES,
         .flags = GF_WRITE | GF_ALL_KEYS | GF_DANGEROUS,
         .since = "1.0.0", .group = "server", .categories = "@keyspace",
         .complexity = "O(1); what the keys held is freed later, in slices",
@@ -82,6 +84,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "FLUSHALL", .run = flushall, .arity = -1, .merge = GF_MERGE_OK,
+        .traits = GF_FLUSHES,
         .flags = GF_WRITE | GF_ALL_KEYS | GF_DANGEROUS,
         .since = "1.0.0", .group = "server", .categories = "@keyspace",
         .complexity = "O(1); what the keys held is freed later, in slices",

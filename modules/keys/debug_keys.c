@@ -12,6 +12,7 @@
 #include "modules/keyspace/keyspace.h"
 #include "modules/place.h"
 #include "modules/registry.h"
+#include "modules/trait.h"
 
 #define DIGEST_WORDS 3      /* 64 bits each; half of the last is shown */
 #define DIGEST_TEXT_SIZE 40 /* hex digits */
@@ -154,6 +155,7 @@ static void debug_object(struct gf_exec *x)
 static const struct gf_command subcommands[] = {
     {
         .name = "OBJECT", .run = debug_object, .flags = DEBUG_KEYS_FLAGS, .arity = 3,
+        .traits = GF_TELLS_USE,
         .key_first = 2, .key_last = 2, .key_step = 1, .key_flags = GF_KEY_RO,
         .since = "1.0.0", .group = "server", .complexity = "O(1)",
         .summary = "How a key's value is stored.",

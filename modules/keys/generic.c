@@ -10,6 +10,7 @@
 #include "modules/keyspace/keyspace.h"
 #include "modules/module.h"
 #include "modules/place.h"
+#include "modules/trait.h"
 
 /* DEL and UNLINK are one: big structures are freed in slices either way. */
 static void del(struct gf_exec *x)
@@ -111,6 +112,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "TOUCH", .run = touch, .flags = GF_READ | GF_FAST, .arity = -2,
+        .traits = GF_TOUCHES,
         .key_first = 1, .key_last = -1, .key_step = 1, .merge = GF_MERGE_SUM,
         .key_flags = GF_KEY_RO,
         .since = "3.2.1", .group = "generic", .complexity = "O(N), N = keys given",

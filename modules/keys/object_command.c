@@ -8,6 +8,7 @@
 #include "modules/module.h"
 #include "modules/place.h"
 #include "modules/registry.h"
+#include "modules/trait.h"
 
 #define SAMPLES_DEFAULT 5 /* elements of a collection that MEMORY USAGE looks at */
 
@@ -129,6 +130,7 @@ static const struct gf_command object_subcommands[] = {
     },
     {
         .name = "FREQ", .run = object_freq, .flags = GF_READ | GF_NO_TOUCH, .arity = 3,
+        .traits = GF_TELLS_USE,
         .key_first = 2, .key_last = 2, .key_step = 1, .key_flags = GF_KEY_RO,
         .since = "4.0.0", .group = "generic", .complexity = "O(1)",
         .summary = "How often a key was accessed lately, on a logarithmic scale.",
@@ -137,6 +139,7 @@ static const struct gf_command object_subcommands[] = {
     },
     {
         .name = "IDLETIME", .run = object_idletime, .flags = GF_READ | GF_NO_TOUCH, .arity = 3,
+        .traits = GF_TELLS_USE,
         .key_first = 2, .key_last = 2, .key_step = 1, .key_flags = GF_KEY_RO,
         .since = "2.2.3", .group = "generic", .complexity = "O(1)",
         .summary = "Seconds since a key was accessed.",

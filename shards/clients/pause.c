@@ -1,11 +1,10 @@
 /* CLIENT PAUSE. */
 #include "shards/clients/pause.h"
 
-#include <string.h>
-
 #include "core/assert.h"
 #include "core/core.h"
 #include "modules/module.h"
+#include "modules/trait.h"
 #include "shards/clients/conn.h"
 #include "shards/worker.h"
 
@@ -60,7 +59,7 @@ bool gf_pause_applies(const struct gf_worker *worker, const struct gf_command *c
         return false;
     if (worker->pause.writes_only)
         return (flags & (GF_WRITE | GF_MAY_REPLICATE)) != 0;
-    return strcmp(command->name, "UNPAUSE") != 0 && strcmp(command->name, "HEALTH") != 0;
+    return !(command->traits & GF_PAUSE_OK);
 }
 
 void gf_pause_hold(struct gf_conn *conn)

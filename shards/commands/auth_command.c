@@ -1,5 +1,6 @@
 /* AUTH and HELLO. */
 #include "core/assert.h"
+#include "modules/trait.h"
 #include "protocol/version.h"
 #include "shards/clients/auth.h"
 #include "shards/clients/conn.h"
@@ -181,6 +182,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "HELLO", .run = hello, .flags = AUTH_FLAGS, .arity = -1,
+        .traits = GF_SETS_PROTOCOL,
         .since = "6.0.0", .group = "connection", .complexity = "O(1)",
         .summary = "Chooses the protocol version and tells who the server is.",
         .history = hello_history, .history_count = GF_COUNT(hello_history),

@@ -11,6 +11,7 @@
 #include <stdbool.h>
 
 #include "core/bytes.h"
+#include "modules/trait.h"
 
 enum gf_client_type {
     GF_CLIENT_ANY,
@@ -24,7 +25,7 @@ enum gf_client_type {
 #define GF_CLIENT_ROW(rows)                                                                        \
     {                                                                                              \
         .name = "CLIENT", .arity = -2, .since = "2.4.0", .group = "connection",                    \
-        .complexity = "As the subcommand's.",                                                      \
+        .traits = GF_KEEPS_CACHING, .complexity = "As the subcommand's.",                          \
         .summary = "Connections: this one, and all of them.", .subcommands = (rows),               \
         .subcommands_count = GF_COUNT(rows),                                                       \
     }

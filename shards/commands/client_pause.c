@@ -1,6 +1,7 @@
 /* CLIENT PAUSE, UNPAUSE and UNBLOCK. Each takes effect on every core. */
 #include "core/assert.h"
 #include "core/core.h"
+#include "modules/trait.h"
 #include "shards/clients/conn.h"
 #include "shards/commands/client_command.h"
 #include "shards/requests/fanout_command.h"
@@ -190,6 +191,7 @@ static const struct gf_command client_pause_subcommands[] = {
     },
     {
         .name = "UNPAUSE", .run = client_unpause, .flags = PAUSE_FLAGS, .arity = 2,
+        .traits = GF_PAUSE_OK,
         .since = "6.2.0", .group = "connection", .complexity = "O(N) in the number of clients",
         .summary = "Lets everybody who waits for the end of a pause go on.",
     },

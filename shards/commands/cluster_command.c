@@ -8,6 +8,7 @@
 #include "core/assert.h"
 #include "core/buf.h"
 #include "modules/command/command.h"
+#include "modules/trait.h"
 #include "shards/clients/cluster.h"
 #include "shards/clients/conn.h"
 #include "shards/commands/office_command.h"
@@ -426,6 +427,7 @@ static const struct gf_command cluster_subcommands[] = {
     },
     {
         .name = "FORGET", .run = gf_cluster_forget_run, .flags = CLUSTER_CHANGE, .arity = 3,
+        .traits = GF_ABOUT_REPLICAS,
         .since = "3.0.0", .group = "cluster", .complexity = "O(1)",
         .summary = "Takes the vote from a node that is down. It also accepts host:port.",
         GF_ARGS(NODE_ID),
@@ -438,6 +440,7 @@ static const struct gf_command cluster_subcommands[] = {
     },
     {
         .name = "FAILOVER", .run = gf_cluster_failover_run, .flags = CLUSTER_CHANGE, .arity = -2,
+        .traits = GF_ABOUT_REPLICAS,
         .since = "3.0.0", .group = "cluster", .complexity = "O(1)",
         .summary = "Makes this replica the master.",
         GF_ARGS({.name = "options", .type = GF_ARG_ONEOF, .flags = GF_ARG_OPTIONAL,
@@ -446,6 +449,7 @@ static const struct gf_command cluster_subcommands[] = {
     },
     {
         .name = "RECOVER", .run = gf_cluster_recover_run, .arity = -3,
+        .traits = GF_ABOUT_REPLICAS,
         .flags = GF_HOME | CLUSTER_ADMIN | GF_NOSCRIPT | GF_LOADING_OK,
         .since = "7.2.0", .group = "cluster", .complexity = "O(N) in the size of the log",
         .summary = "After the loss of a majority, founds a new cluster from this node's data. "
@@ -535,12 +539,14 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "READONLY", .run = read_only, .arity = 1,
+        .traits = GF_ABOUT_REPLICAS,
         .flags = GF_HOME | GF_LOADING_OK | GF_STALE_OK | GF_FAST, .categories = "@connection",
         .since = "3.0.0", .group = "cluster", .complexity = "O(1)",
         .summary = "Lets a replica answer reads.",
     },
     {
         .name = "READWRITE", .run = read_write, .arity = 1,
+        .traits = GF_ABOUT_REPLICAS,
         .flags = GF_HOME | GF_LOADING_OK | GF_STALE_OK | GF_FAST, .categories = "@connection",
         .since = "3.0.0", .group = "cluster", .complexity = "O(1)",
         .summary = "Ends READONLY.",

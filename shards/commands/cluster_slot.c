@@ -8,6 +8,7 @@
 #include "core/buf.h"
 #include "core/core.h"
 #include "modules/keyspace/keyspace.h"
+#include "modules/trait.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/map/partition.h"
 #include "shards/map/slot.h"
@@ -171,6 +172,7 @@ static void cluster_getkeysinslot(struct gf_exec *x)
 static const struct gf_command cluster_slot_subcommands[] = {
     {
         .name = "COUNTKEYSINSLOT", .run = cluster_countkeysinslot, .flags = GF_HOME | GF_STALE_OK,
+        .traits = GF_COUNTS_KEYS,
         .arity = 3,
         .since = "3.0.0", .group = "cluster",
         .complexity = "O(N) in the number of keys of the slot's partition",
@@ -179,6 +181,7 @@ static const struct gf_command cluster_slot_subcommands[] = {
     },
     {
         .name = "GETKEYSINSLOT", .run = cluster_getkeysinslot, .flags = GF_HOME | GF_STALE_OK,
+        .traits = GF_COUNTS_KEYS,
         .arity = 4,
         .since = "3.0.0", .group = "cluster",
         .complexity = "O(N) in the number of keys of the slot's partition",

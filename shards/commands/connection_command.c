@@ -1,5 +1,6 @@
 /* The basic commands of a connection: PING, ECHO, SELECT, RESET, QUIT. */
 #include "core/assert.h"
+#include "modules/trait.h"
 #include "shards/clients/auth.h"
 #include "shards/clients/conn.h"
 #include "shards/commands/client_command.h"
@@ -84,6 +85,7 @@ static void quit(struct gf_exec *x)
 static const struct gf_command commands[] = {
     {
         .name = "PING", .run = ping, .flags = GF_FAST, .arity = -1,
+        .traits = GF_SUBSCRIBER_OK | GF_PINGS,
         .since = "1.0.0", .group = "connection", .complexity = "O(1)",
         .summary = "Answers PONG, or the message it is given.",
         .tips = "request_policy:all_shards|response_policy:all_succeeded",
@@ -97,6 +99,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "SELECT", .run = select_db, .arity = 2,
+        .traits = GF_SELECTS,
         .flags = GF_HOME | GF_LOADING_OK | GF_STALE_OK | GF_FAST,
         .since = "1.0.0", .group = "connection", .complexity = "O(1)",
         .summary = "Chooses the database of the commands that follow.",
@@ -104,11 +107,13 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "RESET", .run = reset, .flags = SESSION_FLAGS, .arity = 1,
+        .traits = GF_ENDS_TRANSACTION | GF_SUBSCRIBER_OK,
         .since = "6.2.0", .group = "connection", .complexity = "O(1)",
         .summary = "Makes the connection as if it were new.",
     },
     {
         .name = "QUIT", .run = quit, .flags = SESSION_FLAGS, .arity = -1,
+        .traits = GF_ENDS_TRANSACTION | GF_SUBSCRIBER_OK,
         .since = "1.0.0", .group = "connection", .complexity = "O(1)",
         .summary = "Ends the connection after the answer.",
     },

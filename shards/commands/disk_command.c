@@ -5,6 +5,7 @@
  */
 #include "core/assert.h"
 #include "core/core.h"
+#include "modules/trait.h"
 #include "shards/clients/conn.h"
 #include "shards/commands/wait_copies.h"
 #include "shards/requests/fanout_command.h"
@@ -245,6 +246,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "WAIT", .run = wait_replicas, .arity = 3, .flags = GF_HOME | GF_NOSCRIPT,
+        .traits = GF_CONFIRMS_WRITES | GF_SCRIPT_OK,
         .since = "3.0.0", .group = "generic", .complexity = "O(1)",
         .categories = "@connection|-@keyspace",
         .summary = "Waits until followers have the connection's writes. A single node answers 0.",
@@ -254,6 +256,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "WAITAOF", .run = wait_disks, .arity = 4, .flags = GF_HOME | GF_NOSCRIPT,
+        .traits = GF_CONFIRMS_WRITES,
         .since = "7.2.0", .group = "generic", .complexity = "O(1)",
         .categories = "@connection|-@keyspace",
         .summary = "Waits until this disk, and those of followers, have the connection's writes.",

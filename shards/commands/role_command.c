@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "modules/trait.h"
 #include "shards/commands/info.h"
 #include "shards/commands/sentinel_command.h"
 #include "shards/commands/topology.h"
@@ -353,6 +354,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "HEALTH", .run = health, .arity = 1,
+        .traits = GF_PAUSE_OK,
         .flags = GF_HOME | GF_NO_AUTH | GF_NOSCRIPT | GF_LOADING_OK | GF_STALE_OK | GF_FAST |
                  GF_ALLOW_BUSY,
         .since = "7.2.0", .group = "server", .complexity = "O(1)",

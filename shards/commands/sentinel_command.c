@@ -11,6 +11,7 @@
 #include <stdio.h>
 
 #include "modules/command/command.h"
+#include "modules/trait.h"
 #include "protocol/version.h"
 #include "shards/commands/info.h"
 #include "shards/commands/office_command.h"
@@ -336,6 +337,7 @@ static const struct gf_command subcommands[] = {
     },
     {
         .name = "FAILOVER", .run = failover, ROW_WITH_NAME,
+        .traits = GF_MOVES_LEADER,
         .since = "2.8.4", .summary = "Makes a follower the leader, and answers when it leads.",
     },
     GF_HELP_ROW("6.2.0", "sentinel"),

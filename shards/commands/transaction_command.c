@@ -1,5 +1,6 @@
 /* MULTI, EXEC, DISCARD, WATCH, UNWATCH. The work is done by requests/transaction.h and watch.h. */
 #include "core/assert.h"
+#include "modules/trait.h"
 #include "shards/clients/conn.h"
 #include "shards/requests/session.h"
 #include "shards/requests/transaction.h"
@@ -56,12 +57,14 @@ static void unwatch(struct gf_exec *x)
 static const struct gf_command commands[] = {
     {
         .name = "MULTI", .run = multi, .flags = TRANSACTION_FLAGS, .arity = 1,
+        .traits = GF_BEGINS_TRANSACTION,
         .since = "1.2.0", .group = "transactions", .complexity = "O(1)",
         .categories = "@transaction",
         .summary = "Begins a transaction: commands are kept until EXEC.",
     },
     {
         .name = "EXEC", .run = exec, .arity = 1,
+        .traits = GF_RUNS_TRANSACTION | GF_ENDS_TRANSACTION,
         .flags = GF_HOME | GF_NOSCRIPT | GF_LOADING_OK | GF_STALE_OK | GF_NO_SLOWLOG,
         .since = "1.2.0", .group = "transactions", .complexity = "As its commands'",
         .categories = "@transaction",
@@ -69,12 +72,14 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "DISCARD", .run = discard, .flags = TRANSACTION_FLAGS, .arity = 1,
+        .traits = GF_ENDS_TRANSACTION,
         .since = "2.0.0", .group = "transactions", .complexity = "O(N), N = commands kept",
         .categories = "@transaction",
         .summary = "Ends a transaction without running it; watches nothing any more.",
     },
     {
         .name = "WATCH", .run = watch, .flags = TRANSACTION_FLAGS, .arity = -2,
+        .traits = GF_WATCHES,
         .key_first = 1, .key_last = -1, .key_step = 1, .key_flags = GF_KEY_RO,
         .since = "2.2.0", .group = "transactions", .complexity = "O(1) for every key",
         .categories = "@transaction",

@@ -1,6 +1,5 @@
 /* The gate's part of admission: a request runs here, is passed on, waits, or is refused. */
-#include <string.h>
-
+#include "modules/trait.h"
 #include "shards/forward/gate.h"
 #include "shards/forward/moved.h"
 #include "shards/forward/pass.h"
@@ -43,7 +42,7 @@ static enum gf_admission_verdict run_here(const struct gf_admission *a)
         return GF_ADMIT_GO;
     if (conn->upstream->placeholder || gf_pass_cleanup(a))
         return drain(conn);
-    if ((a->command->flags & GF_HOME) && strcmp(a->command->name, "MULTI") != 0)
+    if ((a->command->flags & GF_HOME) && !(a->command->traits & GF_BEGINS_TRANSACTION))
         conn->upstream->has_session = false;
     return GF_ADMIT_GO;
 }

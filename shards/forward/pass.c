@@ -1,8 +1,7 @@
 /* What is sent upstream for one request. See pass.h and tunnel_request.h. */
 #include "shards/forward/pass.h"
 
-#include <string.h>
-
+#include "modules/trait.h"
 #include "shards/clients/auth.h"
 #include "shards/clients/session_record.h"
 #include "shards/forward/upstream.h"
@@ -82,7 +81,7 @@ void gf_pass_on(const struct gf_admission *a)
     struct gf_conn *conn = a->conn;
     uint32_t flags = conn->transaction ? conn->transaction->flags : a->command->flags;
     bool may_change_session =
-        (flags & GF_HOME) && (conn->transaction || strcmp(a->command->name, "HELLO") == 0);
+        (flags & GF_HOME) && (conn->transaction || (a->command->traits & GF_SETS_PROTOCOL));
 
     if (!conn->upstream->has_session)
         send_session(conn);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "modules/module.h"
+#include "modules/trait.h"
 #include "shards/clients/envelope.h"
 #include "shards/messages/pubsub.h"
 #include "shards/requests/transaction.h"
@@ -188,20 +189,13 @@ static const struct row {
     {.name = "TIME"},
 };
 
-/* OBJECT IDLETIME, OBJECT FREQ, DEBUG OBJECT. Only the leader sees the reads of all clients. */
-static bool tells_of_use(const struct gf_command *command)
-{
-    return strcmp(command->name, "IDLETIME") == 0 || strcmp(command->name, "FREQ") == 0 ||
-           strcmp(command->name, "OBJECT") == 0;
-}
-
 /* Only the leader has the latest scripts, waiters, and the readers of keys. */
 static enum gf_place of_read(const struct request *r)
 {
     uint32_t flags = r->command->flags;
 
-    if (r->command->key_first > 1 && tells_of_use(r->command))
-        return GF_PLACE_LEADER;
+    if (r->command->traits & GF_TELLS_USE)
+        return GF_PLACE_LEADER; /* only the leader sees the reads of all clients */
     if (flags & GF_ADMIN)
         return GF_PLACE_OWN_DATA; /* DEBUG DIGEST */
     if ((flags & (GF_HOME | GF_BLOCKING)) || r->conn->upstream_state != 0)
@@ -246,7 +240,7 @@ enum gf_place gf_place_of(const struct gf_conn *conn, const struct gf_command *c
                           const struct gf_bytes *words, uint32_t count)
 {
     if (conn->session.on_sentinel_port)
-        return leader_if(strcmp(command->name, "FAILOVER") == 0);
+        return leader_if(command->traits & GF_MOVES_LEADER);
     if (gf_transaction_takes(conn, command))
         return GF_PLACE_HERE; /* it is only queued */
     if (conn->transaction && gf_transaction_is_exec(command))

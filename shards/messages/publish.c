@@ -6,6 +6,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
+#include "modules/trait.h"
 #include "protocol/reply.h"
 #include "shards/clients/conn.h"
 #include "shards/requests/fanout_command.h"
@@ -258,7 +259,7 @@ static bool has_write_under_way(const struct gf_conn *conn)
 
         if (request->answered)
             continue;
-        if (request->command->run == gf_publish_run)
+        if (request->command->traits & GF_PUBLISHES)
             return false;
         if (gf_request_writes(request))
             return true;

@@ -3,8 +3,7 @@
  * Each channel or pattern of a command is confirmed by an answer of its own, in RESP3 by a push.
  * That is no reply to the command: CLIENT REPLY OFF does not swallow it.
  */
-#include <string.h>
-
+#include "modules/trait.h"
 #include "shards/clients/conn.h"
 #include "shards/map/slot.h"
 #include "shards/messages/pubsub.h"
@@ -164,12 +163,14 @@ static const struct gf_key_spec shard_all[] = {
 static const struct gf_command commands[] = {
     {
         .name = "SUBSCRIBE", .run = subscribe, .flags = SUBSCRIBE_FLAGS, .arity = -2,
+        .traits = GF_SUBSCRIBES | GF_SUBSCRIBER_OK,
         .since = "2.0.0", .group = "pubsub", .complexity = "O(N) in the channels given",
         .summary = "Listens to channels.",
         GF_ARGS({.name = "channel", .type = GF_ARG_STRING, .flags = GF_ARG_MULTIPLE}),
     },
     {
         .name = "PSUBSCRIBE", .run = psubscribe, .flags = SUBSCRIBE_FLAGS, .arity = -2,
+        .traits = GF_SUBSCRIBES | GF_SUBSCRIBER_OK,
         .since = "2.0.0", .group = "pubsub", .complexity = "O(N) in the patterns given",
         .summary = "Listens to all channels whose names match patterns.",
         GF_ARGS({.name = "pattern", .type = GF_ARG_BLOCK, .flags = GF_ARG_MULTIPLE,
@@ -177,6 +178,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "SSUBSCRIBE", .run = ssubscribe, .flags = SUBSCRIBE_FLAGS, .arity = -2,
+        .traits = GF_SUBSCRIBES | GF_SUBSCRIBER_OK,
         .key_first = 1, .key_last = -1, .key_step = 1, .find_keys = no_keys,
         .key_specs = shard_all, .key_specs_count = GF_COUNT(shard_all),
         .since = "7.0.0", .group = "pubsub", .complexity = "O(N) in the channels given",
@@ -185,6 +187,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "UNSUBSCRIBE", .run = unsubscribe, .flags = SUBSCRIBE_FLAGS, .arity = -1,
+        .traits = GF_SUBSCRIBER_OK,
         .since = "2.0.0", .group = "pubsub", .complexity = "O(N) in the channels left",
         .summary = "Stops listening to channels; without any, to all.",
         GF_ARGS({.name = "channel", .type = GF_ARG_STRING,
@@ -192,6 +195,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "PUNSUBSCRIBE", .run = punsubscribe, .flags = SUBSCRIBE_FLAGS, .arity = -1,
+        .traits = GF_SUBSCRIBER_OK,
         .since = "2.0.0", .group = "pubsub", .complexity = "O(N) in the patterns left",
         .summary = "Stops listening to patterns; without any, to all.",
         GF_ARGS({.name = "pattern", .type = GF_ARG_PATTERN,
@@ -199,6 +203,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "SUNSUBSCRIBE", .run = sunsubscribe, .flags = SUBSCRIBE_FLAGS, .arity = -1,
+        .traits = GF_SUBSCRIBER_OK,
         .key_first = 1, .key_last = -1, .key_step = 1, .find_keys = no_keys,
         .key_specs = shard_all, .key_specs_count = GF_COUNT(shard_all),
         .since = "7.0.0", .group = "pubsub", .complexity = "O(N) in the channels left",
@@ -208,6 +213,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "PUBLISH", .run = gf_publish_run, .flags = PUBLISH_FLAGS, .arity = 3,
+        .traits = GF_PUBLISHES,
         .since = "2.0.0", .group = "pubsub",
         .complexity = "O(N+M), N = subscribers of the channel, M = patterns of all cores",
         .summary = "Sends a message to a channel; answers how many it reached.",
@@ -216,6 +222,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "SPUBLISH", .run = gf_publish_run, .flags = PUBLISH_FLAGS, .arity = 3,
+        .traits = GF_PUBLISHES,
         .key_first = 1, .key_last = 1, .key_step = 1, .find_keys = no_keys,
         .key_specs = shard_one, .key_specs_count = GF_COUNT(shard_one),
         .since = "7.0.0", .group = "pubsub", .complexity = "O(N) in the subscribers",

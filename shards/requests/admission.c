@@ -5,6 +5,7 @@
 
 #include "core/assert.h"
 #include "modules/registry.h"
+#include "modules/trait.h"
 #include "shards/clients/auth.h"
 #include "shards/clients/conn_log.h"
 #include "shards/clients/pause.h"
@@ -86,24 +87,13 @@ static enum gf_admission_verdict check_sentinel(struct gf_admission *a)
     return GF_ADMIT_REFUSE;
 }
 
-static bool is_about_replicas(const struct gf_command *command)
-{
-    static const char *const names[] = {"READONLY", "READWRITE", "FAILOVER", "FORGET", "RECOVER"};
-
-    for (size_t i = 0; i < GF_COUNT(names); i++) {
-        if (strcmp(command->name, names[i]) == 0)
-            return true;
-    }
-    return false;
-}
-
 bool gf_admit_lacks_cluster(const struct gf_worker *worker, const struct gf_command *command)
 {
     const char *group = command->group; /* a module's command may have none */
 
     if (worker->settings.cluster_enabled || !group || strcmp(group, "cluster") != 0)
         return false;
-    return !gf_view_is_cluster(&worker->view) || !is_about_replicas(command);
+    return !gf_view_is_cluster(&worker->view) || !(command->traits & GF_ABOUT_REPLICAS);
 }
 
 /* Some clients take whoever answers CLUSTER NODES for a cluster, and use one database only. */
@@ -123,7 +113,7 @@ static enum gf_admission_verdict check_subscribed(struct gf_admission *a)
     size_t size;
 
     if (!(a->conn->attention & (GF_ATTENTION_SUBSCRIBED | GF_ATTENTION_GATE)) ||
-        !gf_subscriber_mode_is_on(a->conn) || gf_subscriber_mode_allows(a->command))
+        !gf_subscriber_mode_is_on(a->conn) || (a->command->traits & GF_SUBSCRIBER_OK))
         return GF_ADMIT_GO;
     if (a->conn->upstream && a->conn->requests_count > 0) {
         gf_conn_drain(a->conn); /* the leader may be about to end its subscriptions */
@@ -165,7 +155,7 @@ static enum gf_admission_verdict check_paused(struct gf_admission *a)
     if (!(a->worker->attention & GF_ATTENTION_PAUSE))
         return GF_ADMIT_GO;
     if (a->worker->pause.writes_only && !a->conn->transaction &&
-        a->command->run == a->worker->request_hooks->script_run)
+        (a->command->traits & GF_RUNS_SCRIPT))
         return GF_ADMIT_GO; /* that depends on the script's flags */
     if (!gf_pause_applies(a->worker, a->command, flags_of(a)))
         return GF_ADMIT_GO;
@@ -264,22 +254,17 @@ static enum gf_admission_verdict check_headroom(struct gf_admission *a)
     return GF_ADMIT_REFUSE;
 }
 
-static bool is_wait(const struct gf_command *command)
-{
-    return strcmp(command->name, "WAIT") == 0 || strcmp(command->name, "WAITAOF") == 0;
-}
-
 /* In a transaction, it is EXEC that runs it. */
 static bool runs_wait(const struct gf_admission *a)
 {
     const struct gf_transaction *transaction = a->conn->transaction;
 
     if (!transaction)
-        return is_wait(a->command);
+        return a->command->traits & GF_CONFIRMS_WRITES;
     if (!gf_transaction_is_exec(a->command))
         return false;
     for (uint32_t i = 0; i < transaction->commands_count; i++) {
-        if (is_wait(transaction->commands[i].command))
+        if (transaction->commands[i].command->traits & GF_CONFIRMS_WRITES)
             return true;
     }
     return false;

@@ -5,11 +5,10 @@
  */
 #include "shards/requests/execute.h"
 
-#include <string.h>
-
 #include "core/assert.h"
 #include "core/core.h"
 #include "modules/registry.h"
+#include "modules/trait.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/slow_event.h"
 #include "shards/figures/stats.h"
@@ -135,7 +134,7 @@ void gf_run_set_untouched(struct gf_worker *worker, const struct gf_run *run, bo
 /* CLIENT NO-TOUCH; the command TOUCH means what it says all the same. */
 static void run_no_touch(struct gf_worker *worker, struct gf_run *run, struct gf_exec *x)
 {
-    bool untouched = strcmp(run->command->name, "TOUCH") != 0;
+    bool untouched = !(run->command->traits & GF_TOUCHES);
 
     gf_run_set_untouched(worker, run, untouched);
     run_timed(worker, run, x);
@@ -208,13 +207,12 @@ static inline void exec_init(struct gf_worker *worker, const struct gf_run *run,
 static __attribute__((noinline)) void ran_on_all_keys(struct gf_worker *worker,
                                                       const struct gf_run *run)
 {
-    const char *name = run->command->name;
-    bool is_flush = strcmp(name, "FLUSHALL") == 0 || strcmp(name, "FLUSHDB") == 0;
+    bool is_flush = run->command->traits & GF_FLUSHES;
 
     gf_background_poke(worker);
     if (is_flush && run->failure == GF_MSG_NONE && (!run->part || worker->core->id == 0))
         gf_incident_log(worker, GF_INCIDENT_FLUSH, "client id=%llu db=%u ran %s",
-                        (unsigned long long)run->client, run->db, name);
+                        (unsigned long long)run->client, run->db, run->command->name);
 }
 
 /* Always inlined: in gf_execute_here, most fields of `run` are constants. */

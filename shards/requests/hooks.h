@@ -15,28 +15,23 @@ struct gf_buf;
 struct gf_bytes;
 struct gf_command;
 struct gf_conn;
-struct gf_exec;
 struct gf_request;
 struct gf_worker;
 
 struct gf_request_hooks {
     /* Shows a command to the monitors. Called only while there are some. */
     void (*monitor)(struct gf_conn *conn, const struct gf_bytes *words, uint32_t words_count);
-    /* The `run` of PUBLISH and SPUBLISH, by which their rows are recognised. */
-    void (*publish_run)(struct gf_exec *x);
-    /* Starts one of them outside a transaction. false: the request must be tried again later. */
+    /* Starts a command with GF_PUBLISHES outside a transaction. false: try it again later. */
     bool (*publish)(struct gf_conn *conn, const struct gf_ahead *ahead,
                     const struct gf_bytes *words);
     /* How many subscriptions of all kinds the connection has. */
     uint32_t (*subscriptions_count)(const struct gf_conn *conn);
     /* Invalidates the keys that a part of a split command has changed, and frees `changed`. */
     void (*broadcast)(struct gf_worker *worker, struct gf_buf *changed, uint64_t writer);
-    /* The `run` of EVAL, FCALL and their variants, by which their rows are recognised. */
-    void (*script_run)(struct gf_exec *x);
-    /* Starts one of them outside a transaction. false: the request must be tried again later. */
+    /* Starts a command with GF_RUNS_SCRIPT outside a transaction. false: try it again later. */
     bool (*script)(struct gf_conn *conn, const struct gf_command *command,
                    const struct gf_bytes *words, uint32_t count);
-    /* Starts an EXEC that has one of them among its commands, or needs their way of pausing. */
+    /* Starts an EXEC that has a script among its commands, or needs a script's way of pausing. */
     void (*script_exec)(struct gf_request *request);
     /* Whether such an EXEC would meet an EVALSHA that gets NOSCRIPT. */
     bool (*script_is_missing)(const struct gf_conn *conn);

@@ -7,6 +7,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "modules/registry.h"
+#include "modules/trait.h"
 #include "shards/clients/conn.h"
 #include "shards/requests/execute.h"
 #include "shards/server.h"
@@ -30,7 +31,7 @@ void gf_readers_begin(struct gf_conn *conn)
 
 void gf_readers_end(struct gf_conn *conn, const struct gf_command *command, bool ran)
 {
-    bool is_client = command && strcmp(command->name, "CLIENT") == 0;
+    bool is_client = command && (command->traits & GF_KEEPS_CACHING);
 
     conn->tracks = false;
     /* What CLIENT CACHING says holds for one command that is no CLIENT, or one transaction; of one

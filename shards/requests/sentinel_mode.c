@@ -1,9 +1,8 @@
 /* The commands of sentinel-port. See sentinel_mode.h. */
 #include "shards/requests/sentinel_mode.h"
 
-#include <string.h>
-
 #include "modules/module.h"
+#include "modules/trait.h"
 #include "shards/clients/conn.h"
 #include "shards/worker.h"
 
@@ -54,8 +53,7 @@ static bool subscribes_too_much(const struct gf_admission *a)
 {
     uint32_t count = a->worker->request_hooks->subscriptions_count(a->conn);
 
-    return (gf_bytes_is(a->words[0], "SUBSCRIBE") || gf_bytes_is(a->words[0], "PSUBSCRIBE")) &&
-           count + a->words_count - 1 > SUBSCRIPTIONS_MAX;
+    return (a->command->traits & GF_SUBSCRIBES) && count + a->words_count - 1 > SUBSCRIPTIONS_MAX;
 }
 
 /* A change of the leader closes connections, so it must not be easier to get than the data. */
@@ -65,7 +63,7 @@ static bool bypasses_password(const struct gf_admission *a)
     bool leader_may_have_one =
         a->worker->access.is_unconfirmed && a->worker->view.leader != GF_NO_SEAT;
 
-    return strcmp(a->command->name, "FAILOVER") == 0 && !settings->sentinel_password[0] &&
+    return (a->command->traits & GF_MOVES_LEADER) && !settings->sentinel_password[0] &&
            (settings->requirepass[0] || leader_may_have_one);
 }
 

@@ -2,11 +2,10 @@
  */
 #include "shards/requests/session.h"
 
-#include <string.h>
-
 #include "core/assert.h"
 #include "core/core.h"
 #include "modules/registry.h"
+#include "modules/trait.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/slow_event.h"
 #include "shards/figures/stats.h"
@@ -106,7 +105,7 @@ static void run_with_session(struct gf_conn *conn, const struct gf_admission *a,
 bool gf_session_is_subscribed_ping(const struct gf_conn *conn, const struct gf_command *command)
 {
     return GF_UNLIKELY((conn->attention & GF_ATTENTION_SUBSCRIBED) != 0) &&
-           gf_subscriber_mode_is_on(conn) && strcmp(command->name, "PING") == 0;
+           gf_subscriber_mode_is_on(conn) && (command->traits & GF_PINGS);
 }
 
 void gf_session_run_queued(struct gf_conn *conn, const struct gf_command *command,
@@ -135,11 +134,6 @@ static void keep(const struct gf_admission *a)
 }
 
 /* PUBLISH needs its connection only within a transaction; otherwise many may be under way. */
-static bool is_publish(const struct gf_worker *worker, const struct gf_command *command)
-{
-    return command->run == worker->request_hooks->publish_run;
-}
-
 static bool publish(const struct gf_admission *a, const struct gf_ahead *ahead)
 {
     bool alone = gf_timing_alone(a->worker, a->command);
@@ -157,11 +151,6 @@ static bool publish(const struct gf_admission *a, const struct gf_ahead *ahead)
     return true;
 }
 
-static bool is_script(const struct gf_worker *worker, const struct gf_command *command)
-{
-    return command->run == worker->request_hooks->script_run;
-}
-
 /* A Sentinel's PING must not wait for a lock or for the log. */
 static bool runs_with_session(const struct gf_conn *conn, const struct gf_command *command)
 {
@@ -173,11 +162,11 @@ static bool must_drain(const struct gf_conn *conn, const struct gf_command *comm
 {
     if (!command)
         return conn->session.from_peer; /* it may be about the session */
-    if (is_script(conn->worker, command))
+    if (command->traits & GF_RUNS_SCRIPT)
         return false;
     if (conn->attention & GF_ATTENTION_SCRIPTS) /* they may use any key */
         return true;
-    if (is_publish(conn->worker, command))
+    if (command->traits & GF_PUBLISHES)
         return false;
     return runs_with_session(conn, command) || gf_session_is_subscribed_ping(conn, command);
 }
@@ -215,9 +204,9 @@ static inline bool run_admitted(const struct gf_admission *a, const struct gf_ah
         keep(a);
     else if (GF_UNLIKELY(conn->transaction != NULL) && gf_transaction_is_exec(a->command))
         ran = gf_transaction_exec(conn, a->command, a->words[0]);
-    else if (is_script(a->worker, a->command))
+    else if (a->command->traits & GF_RUNS_SCRIPT)
         ran = a->worker->request_hooks->script(conn, a->command, a->words, a->words_count);
-    else if (is_publish(a->worker, a->command))
+    else if (a->command->traits & GF_PUBLISHES)
         ran = publish(a, &admitted);
     else if (gf_session_is_subscribed_ping(conn, a->command))
         run_with_session(conn, a, gf_subscriber_mode_ping);

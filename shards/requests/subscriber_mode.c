@@ -1,4 +1,4 @@
-/* The commands that a RESP2 subscriber may use. See subscriber_mode.h. */
+/* The state of a RESP2 subscriber, and its PING. See subscriber_mode.h. */
 #include "shards/requests/subscriber_mode.h"
 
 #include <string.h>
@@ -11,20 +11,6 @@ bool gf_subscriber_mode_is_on(const struct gf_conn *conn)
 {
     return (conn->subscriber || (conn->upstream_state & GF_STATE_SUBSCRIBED)) &&
            conn->session.resp == 2;
-}
-
-bool gf_subscriber_mode_allows(const struct gf_command *command)
-{
-    static const char *const names[] = {
-        "SUBSCRIBE",    "PSUBSCRIBE", "SSUBSCRIBE", "UNSUBSCRIBE", "PUNSUBSCRIBE",
-        "SUNSUBSCRIBE", "PING",       "QUIT",       "RESET",
-    };
-
-    for (size_t i = 0; i < GF_COUNT(names); i++) {
-        if (strcmp(command->name, names[i]) == 0)
-            return true;
-    }
-    return false;
 }
 
 void gf_subscriber_mode_ping(struct gf_exec *x)

@@ -1,10 +1,9 @@
 /* A connection's queue of commands between MULTI and EXEC. See transaction.h. */
 #include "shards/requests/transaction.h"
 
-#include <string.h>
-
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "modules/trait.h"
 #include "shards/clients/conn.h"
 #include "shards/requests/watch.h"
 #include "shards/requests/words.h"
@@ -51,31 +50,18 @@ void gf_transaction_end(struct gf_conn *conn)
 
 bool gf_transaction_is_exec(const struct gf_command *command)
 {
-    return strcmp(command->name, "EXEC") == 0;
+    return command->traits & GF_RUNS_TRANSACTION;
 }
 
 bool gf_transaction_takes(const struct gf_conn *conn, const struct gf_command *command)
 {
-    static const char *const at_once[] = {"EXEC", "DISCARD", "MULTI", "WATCH", "QUIT", "RESET"};
-
-    if (!conn->transaction)
-        return false;
-    for (size_t i = 0; i < GF_COUNT(at_once); i++) {
-        if (strcmp(command->name, at_once[i]) == 0)
-            return false;
-    }
-    return true;
+    return conn->transaction &&
+           !(command->traits & (GF_BEGINS_TRANSACTION | GF_ENDS_TRANSACTION | GF_WATCHES));
 }
 
 bool gf_transaction_ends(const struct gf_command *command)
 {
-    static const char *const names[] = {"EXEC", "DISCARD", "QUIT", "RESET"};
-
-    for (size_t i = 0; i < GF_COUNT(names); i++) {
-        if (strcmp(command->name, names[i]) == 0)
-            return true;
-    }
-    return false;
+    return command->traits & GF_ENDS_TRANSACTION;
 }
 
 void gf_transaction_refused(struct gf_conn *conn, const struct gf_command *command)
@@ -107,7 +93,7 @@ void gf_transaction_add(struct gf_conn *conn, const struct gf_command *command,
     *queued = (struct gf_queued){
         .command = command, .words = gf_words_copy(words, count), .words_count = count};
     transaction->flags |= command->flags;
-    transaction->has_scripts |= command->run == conn->worker->request_hooks->script_run;
+    transaction->has_scripts |= (command->traits & GF_RUNS_SCRIPT) != 0;
     for (uint32_t i = 0; i < count; i++)
         transaction->size += words[i].size;
 }

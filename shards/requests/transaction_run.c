@@ -1,10 +1,9 @@
 /* Running a transaction's commands, on the core that has all of its partitions. */
 #include "shards/requests/transaction_run.h"
 
-#include <string.h>
-
 #include "core/assert.h"
 #include "core/core.h"
+#include "modules/trait.h"
 #include "protocol/reply_budget.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/slow_event.h"
@@ -139,7 +138,7 @@ static void conn_returned(struct gf_request *request)
 bool gf_transaction_skips(const struct gf_conn *conn, const struct gf_command *command)
 {
     return !gf_conn_is_open(conn) && !(command->flags & (GF_WRITE | GF_MAY_REPLICATE)) &&
-           strcmp(command->name, "SELECT") != 0;
+           !(command->traits & GF_SELECTS);
 }
 
 static void resume_done(struct gf_op *op, int result);

@@ -7,6 +7,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "modules/row.h"
+#include "modules/trait.h"
 #include "shards/clients/slow_event.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/plan.h"
@@ -188,8 +189,7 @@ static void run_on_conn(struct gf_batch *batch, const struct gf_call *call, stru
 bool gf_call_counts_keys(const struct gf_command *command, const struct gf_bytes *words,
                          uint32_t count)
 {
-    if (strcmp(command->name, "COUNTKEYSINSLOT") == 0 ||
-        strcmp(command->name, "GETKEYSINSLOT") == 0)
+    if (command->traits & GF_COUNTS_KEYS)
         return true;
     if (strcmp(command->name, "INFO") != 0)
         return false;

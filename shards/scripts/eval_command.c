@@ -1,9 +1,10 @@
 /* The rows of EVAL, EVALSHA, FCALL and their read-only variants. job.c starts them. */
 #include "core/assert.h"
 #include "modules/row.h"
-#include "shards/scripts/scripts.h"
+#include "modules/trait.h"
+#include "shards/scripts/eval.h"
 
-void gf_scripts_row_run(struct gf_exec *x)
+static void refuse(struct gf_exec *x)
 {
     gf_reply_error(x->reply, GF_MSG_SCRIPT_FORBIDDEN); /* the log never holds a script */
 }
@@ -32,42 +33,48 @@ static const struct gf_key_spec read_keys[] = {
 
 static const struct gf_command commands[] = {
     {
-        .name = "EVAL", .run = gf_scripts_row_run, .arity = -3, .flags = FLAGS | GF_MAY_REPLICATE,
+        .name = "EVAL", .run = refuse, .arity = -3, .flags = FLAGS | GF_MAY_REPLICATE,
+        .traits = GF_RUNS_SCRIPT,
         .find_keys = keys_find, .key_specs = written_keys, .key_specs_count = 1,
         .since = "2.6.0", .group = "scripting", .complexity = "That of the script",
         .summary = "Runs a Lua script.",
         ARGS("script"),
     },
     {
-        .name = "EVAL_RO", .run = gf_scripts_row_run, .arity = -3, .flags = FLAGS | GF_READ,
+        .name = "EVAL_RO", .run = refuse, .arity = -3, .flags = FLAGS | GF_READ,
+        .traits = GF_RUNS_SCRIPT,
         .find_keys = keys_find, .key_specs = read_keys, .key_specs_count = 1, .categories = "-@read",
         .since = "7.0.0", .group = "scripting", .complexity = "That of the script",
         .summary = "As EVAL, but writes are refused.",
         ARGS("script"),
     },
     {
-        .name = "EVALSHA", .run = gf_scripts_row_run, .arity = -3, .flags = FLAGS | GF_MAY_REPLICATE,
+        .name = "EVALSHA", .run = refuse, .arity = -3, .flags = FLAGS | GF_MAY_REPLICATE,
+        .traits = GF_RUNS_SCRIPT,
         .find_keys = keys_find, .key_specs = written_keys, .key_specs_count = 1,
         .since = "2.6.0", .group = "scripting", .complexity = "That of the script",
         .summary = "Runs the cached script with this SHA-1.",
         ARGS("sha1"),
     },
     {
-        .name = "EVALSHA_RO", .run = gf_scripts_row_run, .arity = -3, .flags = FLAGS | GF_READ,
+        .name = "EVALSHA_RO", .run = refuse, .arity = -3, .flags = FLAGS | GF_READ,
+        .traits = GF_RUNS_SCRIPT,
         .find_keys = keys_find, .key_specs = read_keys, .key_specs_count = 1, .categories = "-@read",
         .since = "7.0.0", .group = "scripting", .complexity = "That of the script",
         .summary = "As EVALSHA, but writes are refused.",
         ARGS("sha1"),
     },
     {
-        .name = "FCALL", .run = gf_scripts_row_run, .arity = -3, .flags = FLAGS | GF_MAY_REPLICATE,
+        .name = "FCALL", .run = refuse, .arity = -3, .flags = FLAGS | GF_MAY_REPLICATE,
+        .traits = GF_RUNS_SCRIPT,
         .find_keys = keys_find, .key_specs = written_keys, .key_specs_count = 1,
         .since = "7.0.0", .group = "scripting", .complexity = "That of the function",
         .summary = "Runs a function of a loaded library.",
         ARGS("function"),
     },
     {
-        .name = "FCALL_RO", .run = gf_scripts_row_run, .arity = -3, .flags = FLAGS | GF_READ,
+        .name = "FCALL_RO", .run = refuse, .arity = -3, .flags = FLAGS | GF_READ,
+        .traits = GF_RUNS_SCRIPT,
         .find_keys = keys_find, .key_specs = read_keys, .key_specs_count = 1, .categories = "-@read",
         .since = "7.0.0", .group = "scripting", .complexity = "That of the function",
         .summary = "As FCALL, but writes are refused.",

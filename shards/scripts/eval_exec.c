@@ -4,6 +4,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "modules/row.h"
+#include "modules/trait.h"
 #include "shards/catalog/caseless.h"
 #include "shards/catalog/catalog.h"
 #include "shards/clients/slow_event.h"
@@ -26,7 +27,7 @@ static struct gf_eval script_of(const struct gf_queued *queued)
 
 static bool is_script(const struct gf_queued *queued)
 {
-    return queued->command->run == gf_scripts_row_run;
+    return queued->command->traits & GF_RUNS_SCRIPT;
 }
 
 /* ---- on the fiber -------------------------------------------------------------------------- */

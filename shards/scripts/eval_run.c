@@ -1,11 +1,10 @@
 /* The server as a running script sees it: redis.call, pauses, and being aborted. See eval.h. */
-#include <string.h>
-
 #include "core/assert.h"
 #include "core/core.h"
 #include "core/log.h"
 #include "modules/registry.h"
 #include "modules/row.h"
+#include "modules/trait.h"
 #include "protocol/reply_budget.h"
 #include "shards/map/release.h"
 #include "shards/requests/admission.h"
@@ -120,14 +119,13 @@ static enum gf_message_id room_check(const struct gf_eval_run *run, const struct
 static bool is_forbidden(const struct gf_command *command)
 {
     return (command->flags & GF_NOSCRIPT) && !(command->flags & GF_POPS) &&
-           strcmp(command->name, "WAIT") != 0;
+           !(command->traits & GF_SCRIPT_OK);
 }
 
 /* XREAD and XREADGROUP are the exception: their option BLOCK is refused. */
 static bool has_block_option(const struct gf_call *call)
 {
-    if (!(call->command->flags & GF_BLOCKING) ||
-        strncmp(call->command->name, "XREAD", strlen("XREAD")) != 0)
+    if (!(call->command->traits & GF_BLOCKS_BY_OPTION))
         return false;
     for (uint32_t i = 1; i + 1 < call->words_count; i++) {
         if (gf_bytes_is(call->words[i], "GROUP"))

@@ -13,7 +13,6 @@
 struct gf_batch;
 struct gf_command;
 struct gf_conn;
-struct gf_exec;
 struct gf_hold_leg;
 struct gf_hold_waiter;
 struct gf_request;
@@ -51,10 +50,7 @@ struct gf_scripts {
 void gf_scripts_init(struct gf_worker *worker);
 void gf_scripts_deinit(struct gf_worker *worker);
 
-/* gf_scripts_row_run - the `run` of EVAL, FCALL and their variants. It only marks their rows. */
-void gf_scripts_row_run(struct gf_exec *x);
-
-/* gf_scripts_dispatch - start one of those commands. false: the request must be tried again. */
+/* gf_scripts_dispatch - start a command with GF_RUNS_SCRIPT. false: try it again later. */
 bool gf_scripts_dispatch(struct gf_conn *conn, const struct gf_command *command,
                          const struct gf_bytes *words, uint32_t count);
 

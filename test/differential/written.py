@@ -4,6 +4,12 @@ differential.py prints of a failing one, once it is repaired, can be put here as
 from streams import parse
 
 STREAMS = {
+    "a subcommand with the name of RESET is queued": """
+  0 > MULTI
+  0 > SLOWLOG RESET
+  0 > PING
+  0 > EXEC
+""",
     "a rank that 7.0 accepts, and a mistake behind it": """
   0 > RPUSH l a b a
   0 > LPOS l a RANK -9223372036854775808

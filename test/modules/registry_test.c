@@ -452,6 +452,23 @@ static const struct gf_command later_commands[] = {
      .summary = "The second."},
 };
 
+/* To a released module the traits are padding, which may hold anything. */
+Test(registry, a_loaded_module_has_no_traits)
+{
+    struct gf_command row = good_row;
+    struct gf_module module = module_of(&row, 1);
+    struct gf_registry *first = registry_with(NULL);
+    struct gf_registry *more;
+    char why[200] = "";
+
+    row.traits = UINT32_MAX;
+    cr_assert_eq(gf_registry_add(first, &module, &more, why, sizeof(why)), GF_OK, "%s", why);
+    cr_expect_eq(gf_registry_find(more, GF_BYTES("try"))->traits, 0);
+    cr_expect_neq(gf_registry_find(more, GF_BYTES("touch"))->traits, 0);
+    gf_registry_destroy(more);
+    gf_registry_destroy(first);
+}
+
 /* A module that is loaded while the server runs: cores that do not know it yet see what they saw,
  * and a row is the same row for all of them. */
 Test(registry, modules_come_and_go)

@@ -1,0 +1,40 @@
+/* What the server must know of its own commands beyond their flags: the bits of gf_command.traits.
+ *
+ * Code asks a row for a trait, and does not compare its name. A name is not unique: SLOWLOG RESET
+ * has the name of RESET, and a module may choose any. The rows of a loaded module have no traits.
+ */
+#pragma once
+
+enum gf_trait {
+    /* Transactions. The first four run at once between MULTI and EXEC. */
+    GF_BEGINS_TRANSACTION = 1u << 0,
+    GF_RUNS_TRANSACTION = 1u << 1,
+    GF_ENDS_TRANSACTION = 1u << 2,
+    GF_WATCHES = 1u << 3,
+    GF_SELECTS = 1u << 4, /* it chooses the database of the commands behind it */
+
+    /* Messages. */
+    GF_SUBSCRIBES = 1u << 5,
+    GF_PUBLISHES = 1u << 6,
+    GF_SUBSCRIBER_OK = 1u << 7, /* a RESP2 subscriber may use it */
+    GF_PINGS = 1u << 8,         /* ... and gets an answer in the shape of a message */
+    GF_KEEPS_CACHING = 1u << 9, /* of a container: it does not use up a CLIENT CACHING */
+    GF_SETS_PROTOCOL = 1u << 10,
+
+    /* Scripts. */
+    GF_RUNS_SCRIPT = 1u << 11,
+    GF_SCRIPT_OK = 1u << 12,        /* scripts may call it, although COMMAND INFO says noscript */
+    GF_BLOCKS_BY_OPTION = 1u << 13, /* scripts may call it, but not with the option BLOCK */
+    GF_COUNTS_KEYS = 1u << 14,      /* with GF_HOME: it always counts or lists keys */
+
+    /* The node and its cluster. */
+    GF_PAUSE_OK = 1u << 15,        /* CLIENT PAUSE ALL does not hold it */
+    GF_CONFIRMS_WRITES = 1u << 16, /* it waits for the connection's earlier writes to be safe */
+    GF_ABOUT_REPLICAS = 1u << 17,  /* of the group "cluster": it needs no cluster-enabled */
+    GF_MOVES_LEADER = 1u << 18,    /* of a command of sentinel-port */
+
+    /* Keys. */
+    GF_TELLS_USE = 1u << 19, /* it tells when, or how often, its key was used */
+    GF_TOUCHES = 1u << 20,   /* it counts as an access in spite of CLIENT NO-TOUCH */
+    GF_FLUSHES = 1u << 21,
+};
