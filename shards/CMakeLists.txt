@@ -151,6 +151,7 @@ gf_library(shards
   requests/request_pool.c
   requests/route.c
   requests/scan_relay.c
+  requests/script_mode.c
   requests/sentinel_mode.c
   requests/session.c
   requests/slice.c

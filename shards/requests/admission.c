@@ -1,4 +1,7 @@
-/* Admission as a list of small checks. The first check that objects decides. */
+/* The checks of admission, and their table. The first check that objects decides.
+ *
+ * A check relies on its row, and does not test again what has called for it.
+ */
 #include "shards/requests/admission.h"
 
 #include <string.h>
@@ -12,6 +15,7 @@
 #include "shards/map/release.h"
 #include "shards/memory/headroom.h"
 #include "shards/requests/execute.h"
+#include "shards/requests/script_mode.h"
 #include "shards/requests/sentinel_mode.h"
 #include "shards/requests/subscriber_mode.h"
 #include "shards/requests/transaction.h"
@@ -20,9 +24,9 @@
 
 static enum gf_admission_verdict check_known(struct gf_admission *a)
 {
-    if (a->command)
-        return GF_ADMIT_GO;
-    if (a->container) {
+    if (!a->conn) {
+        gf_reply_error(a->reply, GF_MSG_SCRIPT_UNKNOWN_COMMAND);
+    } else if (a->container) {
         char name[64];
         const struct gf_registry *registry = a->worker->plugins->registry;
         uint32_t id = gf_registry_row_id(registry, a->container);
@@ -50,8 +54,10 @@ static enum gf_admission_verdict check_arity(struct gf_admission *a)
     const struct gf_registry *registry = a->worker->plugins->registry;
     size_t size;
 
-    if (gf_command_arity_ok(a->command, a->words_count))
-        return GF_ADMIT_GO;
+    if (!a->conn) {
+        gf_reply_error(a->reply, GF_MSG_SCRIPT_ARITY);
+        return GF_ADMIT_REFUSE;
+    }
     size = gf_registry_row_name(registry, gf_registry_row_id(registry, a->command), name);
     gf_reply_error_format(a->reply, GF_MSG_WRONG_ARITY,
                           (struct gf_bytes){.data = name, .size = size}, GF_BYTES(""));
@@ -60,7 +66,7 @@ static enum gf_admission_verdict check_arity(struct gf_admission *a)
 
 static enum gf_admission_verdict check_authenticated(struct gf_admission *a)
 {
-    if (a->conn->session.authenticated || (a->command->flags & GF_NO_AUTH))
+    if (a->command->flags & GF_NO_AUTH)
         return GF_ADMIT_GO;
     gf_reply_error(a->reply, GF_MSG_NOAUTH);
     return GF_ADMIT_REFUSE;
@@ -87,7 +93,7 @@ static enum gf_admission_verdict check_sentinel(struct gf_admission *a)
     return GF_ADMIT_REFUSE;
 }
 
-bool gf_admit_lacks_cluster(const struct gf_worker *worker, const struct gf_command *command)
+static bool lacks_cluster(const struct gf_worker *worker, const struct gf_command *command)
 {
     const char *group = command->group; /* a module's command may have none */
 
@@ -99,7 +105,7 @@ bool gf_admit_lacks_cluster(const struct gf_worker *worker, const struct gf_comm
 /* Some clients take whoever answers CLUSTER NODES for a cluster, and use one database only. */
 static enum gf_admission_verdict check_cluster(struct gf_admission *a)
 {
-    if (!gf_admit_lacks_cluster(a->worker, a->command))
+    if (!lacks_cluster(a->worker, a->command))
         return GF_ADMIT_GO;
     gf_reply_error(a->reply, GF_MSG_CLUSTER_OFF);
     return GF_ADMIT_REFUSE;
@@ -112,8 +118,7 @@ static enum gf_admission_verdict check_subscribed(struct gf_admission *a)
     char name[64];
     size_t size;
 
-    if (!(a->conn->attention & (GF_ATTENTION_SUBSCRIBED | GF_ATTENTION_GATE)) ||
-        !gf_subscriber_mode_is_on(a->conn) || (a->command->traits & GF_SUBSCRIBER_OK))
+    if (!gf_subscriber_mode_is_on(a->conn) || (a->command->traits & GF_SUBSCRIBER_OK))
         return GF_ADMIT_GO;
     if (a->conn->upstream && a->conn->requests_count > 0) {
         gf_conn_drain(a->conn); /* the leader may be about to end its subscriptions */
@@ -128,8 +133,6 @@ static enum gf_admission_verdict check_subscribed(struct gf_admission *a)
 /* The log is still being read. Transactions are refused, because they may use any key. */
 static enum gf_admission_verdict check_loading(struct gf_admission *a)
 {
-    if (!(a->worker->attention & GF_ATTENTION_LOADING))
-        return GF_ADMIT_GO;
     if (!gf_loading_is_on(a->worker)) {
         a->worker->attention &= ~(uint32_t)GF_ATTENTION_LOADING;
         return GF_ADMIT_GO;
@@ -152,8 +155,6 @@ static uint32_t flags_of(const struct gf_admission *a)
 /* CLIENT PAUSE: the request waits; what pauses and what does not is pause.h's. */
 static enum gf_admission_verdict check_paused(struct gf_admission *a)
 {
-    if (!(a->worker->attention & GF_ATTENTION_PAUSE))
-        return GF_ADMIT_GO;
     if (a->worker->pause.writes_only && !a->conn->transaction &&
         (a->command->traits & GF_RUNS_SCRIPT))
         return GF_ADMIT_GO; /* that depends on the script's flags */
@@ -172,8 +173,8 @@ static bool leads(const struct gf_admission *a)
 /* Far over maxmemory: a write is tried again after the background has evicted some more. */
 static enum gf_admission_verdict check_memory(struct gf_admission *a)
 {
-    bool waits = (a->worker->attention & GF_ATTENTION_MEMORY) && (a->command->flags & GF_GROWS) &&
-                 leads(a) && gf_maxmemory_delays(a->worker, a->conn->requests_count > 0);
+    bool waits = (a->command->flags & GF_GROWS) && leads(a) &&
+                 gf_maxmemory_delays(a->worker, a->conn->requests_count > 0);
 
     return waits ? GF_ADMIT_LATER : GF_ADMIT_GO;
 }
@@ -187,7 +188,7 @@ static bool was_queued_elsewhere(const struct gf_admission *a)
 /* The log must have room for what a write changes. */
 static enum gf_admission_verdict check_disk(struct gf_admission *a)
 {
-    if (!(a->worker->attention & GF_ATTENTION_DISK) || !leads(a) || was_queued_elsewhere(a))
+    if (!leads(a) || was_queued_elsewhere(a))
         return GF_ADMIT_GO;
     switch (gf_durable_admits(a->worker, flags_of(a))) {
     case GF_DURABLE_GO:
@@ -205,8 +206,7 @@ static enum gf_admission_verdict check_disk(struct gf_admission *a)
 /* A monitor only watches: it may not use keys. */
 static enum gf_admission_verdict check_monitoring(struct gf_admission *a)
 {
-    if (!(a->conn->attention & GF_ATTENTION_MONITORING) ||
-        !(a->command->flags & (GF_READ | GF_WRITE)))
+    if (!(a->command->flags & (GF_READ | GF_WRITE)))
         return GF_ADMIT_GO;
     gf_reply_error(a->reply, GF_MSG_MONITOR_KEYS);
     return GF_ADMIT_REFUSE;
@@ -217,8 +217,6 @@ static enum gf_admission_verdict check_transaction(struct gf_admission *a)
 {
     size_t size = 0;
 
-    if (!a->conn->transaction)
-        return GF_ADMIT_GO;
     if (a->command->flags & GF_NO_MULTI) {
         gf_reply_error(a->reply, GF_MSG_NOT_IN_MULTI);
         return GF_ADMIT_REFUSE;
@@ -239,8 +237,6 @@ static enum gf_admission_verdict check_headroom(struct gf_admission *a)
     const struct gf_transaction *transaction = a->conn->transaction;
     size_t queued_size = 0;
 
-    if (GF_LIKELY(!(a->conn->attention & (GF_ATTENTION_LARGE | GF_ATTENTION_MULTI))))
-        return GF_ADMIT_GO;
     /* A small request beside the large one: to refuse a MULTI would let its commands run singly. */
     if (!transaction && gf_words_copy_size(a->words, a->words_count) < GF_CONN_IN_LARGE / 2)
         return GF_ADMIT_GO;
@@ -290,15 +286,13 @@ static enum gf_admission_verdict check_wait(struct gf_admission *a)
 /* This node does not lead, or the client's earlier requests are still with one that did. */
 static enum gf_admission_verdict check_gate(struct gf_admission *a)
 {
-    if (!((a->worker->attention | a->conn->attention) & GF_ATTENTION_GATE))
-        return GF_ADMIT_GO;
     return a->worker->request_hooks->gate(a);
 }
 
 /* A transaction may have been queued while this node followed. */
 static enum gf_message_id why_held_back(const struct gf_admission *a)
 {
-    const struct gf_transaction *transaction = a->conn->transaction;
+    const struct gf_transaction *transaction = a->conn ? a->conn->transaction : NULL;
     enum gf_message_id why = GF_MSG_NONE;
 
     if (!transaction || !gf_transaction_is_exec(a->command))
@@ -314,8 +308,7 @@ static enum gf_message_id why_held_back(const struct gf_admission *a)
 /* Other nodes of the cluster may be unable to apply the command. */
 static enum gf_admission_verdict check_version(struct gf_admission *a)
 {
-    enum gf_message_id why =
-        a->worker->attention & GF_ATTENTION_VERSION ? why_held_back(a) : GF_MSG_NONE;
+    enum gf_message_id why = why_held_back(a);
 
     if (why == GF_MSG_NONE)
         return GF_ADMIT_GO;
@@ -330,9 +323,8 @@ static enum gf_admission_verdict check_scripts(struct gf_admission *a)
 {
     const struct gf_transaction *transaction = a->conn->transaction;
 
-    if (!transaction || !transaction->has_scripts || transaction->broken ||
-        !a->worker->view.may_lack_scripts || !leads(a) || !gf_transaction_is_exec(a->command) ||
-        !a->worker->request_hooks->script_is_missing(a->conn))
+    if (!transaction->has_scripts || transaction->broken || !a->worker->view.may_lack_scripts ||
+        !leads(a) || !a->worker->request_hooks->script_is_missing(a->conn))
         return GF_ADMIT_GO;
     if (a->conn->requests_count > 0) {
         gf_conn_drain(a->conn); /* an earlier request may add the script */
@@ -344,41 +336,87 @@ static enum gf_admission_verdict check_scripts(struct gf_admission *a)
     return GF_ADMIT_REFUSE;
 }
 
-static enum gf_admission_verdict checks_run(struct gf_admission *a)
+/* ---- the table ----------------------------------------------------------------------------- */
+
+#define CLIENT GF_PATH_CLIENT
+#define QUEUE GF_PATH_QUEUE
+#define EXEC GF_PATH_EXEC
+#define SENTINEL GF_PATH_SENTINEL
+#define SCRIPT GF_PATH_SCRIPT
+
+/* The order is that of Redis's errors. A Sentinel has no data, so it answers whatever state the
+ * node's data is in. A script's call has what its EVAL was granted: the password, the leader, and
+ * the absence of a pause. The headroom for its write is measured later, when it has its keys. */
+/* clang-format off */
+const struct gf_check gf_checks[] = {
+    /* check                         paths                                      attention                  oddities */
+    {gf_sentinel_mode_check_offered,                         SENTINEL,          GF_ATTENTION_SENTINEL,     0},
+    {check_debug,                    CLIENT | QUEUE,                            0,                         GF_ODD_UNKNOWN | GF_ODD_CONTAINER},
+    {check_sentinel,                 CLIENT | QUEUE,                            0,                         GF_ODD_UNKNOWN | GF_ODD_CONTAINER},
+    {check_known,                    CLIENT | QUEUE        | SENTINEL | SCRIPT, 0,                         GF_ODD_UNKNOWN},
+    {check_arity,                    CLIENT | QUEUE | EXEC | SENTINEL | SCRIPT, 0,                         GF_ODD_ARITY},
+    {check_authenticated,            CLIENT | QUEUE | EXEC | SENTINEL,          GF_ATTENTION_AUTH,         0},
+    {gf_script_mode_check_allowed,                                      SCRIPT, 0,                         GF_ODD_SCRIPT},
+    {check_cluster,                  CLIENT | QUEUE                   | SCRIPT, 0,                         GF_ODD_HOME | GF_ODD_CONTAINER},
+    {check_loading,                  CLIENT | QUEUE | EXEC,                     GF_ATTENTION_LOADING,      0},
+    {check_subscribed,               CLIENT | QUEUE | EXEC | SENTINEL,          GF_ATTENTION_SUBSCRIBED |
+                                                                                GF_ATTENTION_GATE,         0},
+    {gf_sentinel_mode_check_allowed,                         SENTINEL,          GF_ATTENTION_SENTINEL,     0},
+    {check_transaction,              CLIENT | QUEUE | EXEC,                     GF_ATTENTION_MULTI,        0},
+    {check_headroom,                 CLIENT | QUEUE | EXEC,                     GF_ATTENTION_LARGE |
+                                                                                GF_ATTENTION_MULTI,        0},
+    {check_wait,                     CLIENT         | EXEC,                     0,                         GF_ODD_HOME},
+    {check_gate,                     CLIENT | QUEUE | EXEC | SENTINEL,          GF_ATTENTION_GATE,         0},
+    {check_version,                  CLIENT | QUEUE | EXEC            | SCRIPT, GF_ATTENTION_VERSION,      0},
+    {gf_script_mode_check_write,                                        SCRIPT, 0,                         GF_ODD_SCRIPT},
+    {check_disk,                     CLIENT | QUEUE | EXEC,                     GF_ATTENTION_DISK,         0},
+    {check_paused,                   CLIENT | QUEUE | EXEC,                     GF_ATTENTION_PAUSE,        0},
+    {check_memory,                   CLIENT | QUEUE,                            GF_ATTENTION_MEMORY,       0},
+    {check_monitoring,               CLIENT | QUEUE,                            GF_ATTENTION_MONITORING,   0},
+    {check_scripts,                                   EXEC,                     GF_ATTENTION_MULTI,        0},
+};
+/* clang-format on */
+
+const uint32_t gf_checks_count = GF_COUNT(gf_checks);
+
+static inline uint32_t oddities_of(const struct gf_admission *a)
 {
-    static enum gf_admission_verdict (*const checks[])(struct gf_admission *) = {
-        check_debug,   check_sentinel,   check_known,      check_arity,       check_authenticated,
-        check_cluster, check_loading,    check_subscribed, check_transaction, check_headroom,
-        check_wait,    check_gate,       check_version,    check_disk,        check_paused,
-        check_memory,  check_monitoring, check_scripts,
-    };
+    uint32_t oddities = a->container ? GF_ODD_CONTAINER : 0;
 
-    for (size_t i = 0; i < GF_COUNT(checks); i++) {
-        enum gf_admission_verdict verdict = checks[i](a);
+    if (!a->command)
+        return oddities | GF_ODD_UNKNOWN;
+    if (!gf_command_arity_ok(a->command, a->words_count))
+        oddities |= GF_ODD_ARITY;
+    return oddities | (a->command->flags & GF_HOME ? GF_ODD_HOME : 0);
+}
 
+/* Inlined and unrolled, a row costs one test of constant bits, or nothing if it is off the path. */
+static inline __attribute__((always_inline)) enum gf_admission_verdict
+checks_run(struct gf_admission *a, enum gf_path path)
+{
+    uint32_t oddities = oddities_of(a) | (path == SCRIPT ? GF_ODD_SCRIPT : 0);
+
+#pragma GCC unroll 32
+    for (size_t i = 0; i < GF_COUNT(gf_checks); i++) {
+        const struct gf_check *check = &gf_checks[i];
+        /* A check may set a bit for a later one. */
+        uint32_t attention = a->worker->attention | (path == SCRIPT ? 0 : a->conn->attention);
+        enum gf_admission_verdict verdict;
+
+        if (!(check->paths & path) ||
+            !((check->attention & attention) | (check->oddities & oddities)))
+            continue;
+        verdict = check->run(a);
         if (verdict != GF_ADMIT_GO)
             return verdict;
     }
     return GF_ADMIT_GO;
 }
 
-/* A Sentinel has no data, so it answers whatever state the node's data is in. */
-static enum gf_admission_verdict admit_to_sentinel(struct gf_admission *a)
+static enum gf_admission_verdict admit_on(struct gf_admission *a, enum gf_path path)
 {
-    static enum gf_admission_verdict (*const checks[])(struct gf_admission *) = {
-        gf_sentinel_mode_check_offered,
-        check_known,
-        check_arity,
-        check_authenticated,
-        check_subscribed,
-        gf_sentinel_mode_check_allowed,
-        check_gate,
-    };
-    enum gf_admission_verdict verdict = GF_ADMIT_GO;
-
-    for (size_t i = 0; i < GF_COUNT(checks) && verdict == GF_ADMIT_GO; i++)
-        verdict = checks[i](a);
-    return verdict;
+    GF_ASSERT(path != SCRIPT);
+    return checks_run(a, path);
 }
 
 /* A refused EXEC answers EXECABORT, with the original error as the reason. */
@@ -391,7 +429,7 @@ static enum gf_admission_verdict admit_exec(struct gf_admission *a)
 
     gf_reply_init(&aside, &said, reply->resp);
     a->reply = &aside;
-    verdict = checks_run(a);
+    verdict = admit_on(a, EXEC);
     a->reply = reply;
     if (verdict == GF_ADMIT_REFUSE) {
         char text[256];
@@ -411,8 +449,18 @@ static enum gf_admission_verdict admit_exec(struct gf_admission *a)
 enum gf_admission_verdict gf_admit(struct gf_admission *a)
 {
     if (GF_UNLIKELY(a->conn->attention & GF_ATTENTION_SENTINEL))
-        return admit_to_sentinel(a);
-    if (GF_UNLIKELY(a->command && gf_transaction_is_exec(a->command)))
+        return admit_on(a, SENTINEL);
+    if (!a->command)
+        return admit_on(a, a->conn->transaction ? QUEUE : CLIENT);
+    if (GF_UNLIKELY(gf_transaction_is_exec(a->command)))
         return admit_exec(a);
-    return checks_run(a);
+    return admit_on(a, gf_transaction_takes(a->conn, a->command) ? QUEUE : CLIENT);
+}
+
+bool gf_admit_call(struct gf_admission *a)
+{
+    enum gf_admission_verdict verdict = checks_run(a, SCRIPT);
+
+    GF_ASSERT(verdict == GF_ADMIT_GO || verdict == GF_ADMIT_REFUSE);
+    return verdict == GF_ADMIT_GO;
 }

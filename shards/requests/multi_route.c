@@ -114,10 +114,11 @@ static bool start_on_one_core(struct gf_conn *conn, const struct gf_ahead *ahead
 }
 
 /* Whether the command may be gathered with its neighbours in the pipeline. */
-static bool is_gathered(const struct gf_conn *conn, const struct gf_command *command)
+static bool is_gathered(const struct gf_conn *conn, const struct gf_ahead *ahead)
 {
-    return (conn->worker->attention | conn->attention) == 0 && gf_command_is_sum(command) &&
-           !(command->flags & (GF_HOME | GF_DISABLED));
+    return gf_admit_may_skip(conn->worker->attention | conn->attention, ahead->command,
+                             ahead->parsed.words_count) &&
+           gf_command_is_sum(ahead->command);
 }
 
 /* Returns false: not now. */
@@ -130,7 +131,7 @@ static bool start_on_several(struct gf_conn *conn, const struct gf_ahead *ahead,
     if (borrowed != GF_BORROW_NEVER)
         return borrowed == GF_BORROW_RAN;
     request = request_make(conn, ahead, words);
-    if (is_gathered(conn, ahead->command)) {
+    if (is_gathered(conn, ahead)) {
         conn->gathered = gf_multi_create(conn->worker, request, plan);
     } else {
         gf_conn_hold(conn);
@@ -156,9 +157,8 @@ bool gf_multi_gather(struct gf_conn *conn, const struct gf_ahead *ahead,
     struct gf_plan plan;
     bool joins;
 
-    if (!command || !is_gathered(conn, command) || is_full(worker, multi) ||
+    if (!is_gathered(conn, ahead) || is_full(worker, multi) ||
         conn->requests_count >= GF_CONN_REQUESTS_MAX ||
-        !gf_command_arity_ok(command, ahead->parsed.words_count) ||
         ((command->flags & GF_GROWS) && !gf_worker_has_room(worker, 0)))
         return false;
     gf_plan_init(&plan, worker, command);

@@ -176,8 +176,10 @@ static void resolve(struct gf_admission *a, const struct gf_ahead *ahead)
     const struct gf_registry *registry = a->worker->plugins->registry;
 
     a->command = ahead->command;
-    if (a->command && a->command->subcommands_count > 0 && a->words_count >= 2)
+    if (a->command && a->command->subcommands_count > 0) {
         a->command = gf_registry_find_words(registry, a->words, a->words_count, &a->container);
+        a->container = ahead->command;
+    }
 }
 
 static void refuse(const struct gf_admission *a)

@@ -3,10 +3,7 @@
 #include "core/core.h"
 #include "core/log.h"
 #include "modules/registry.h"
-#include "modules/row.h"
-#include "modules/trait.h"
 #include "protocol/reply_budget.h"
-#include "shards/map/release.h"
 #include "shards/requests/admission.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/request.h"
@@ -97,87 +94,29 @@ static const struct gf_command *command_find(const struct gf_worker *worker,
     return command;
 }
 
-/* Only the first write can be refused for lack of room: a script is not stopped halfway. */
-static enum gf_message_id room_check(const struct gf_eval_run *run, const struct gf_call *call)
+/* false: the call's reply has the error. */
+static bool call_admit(const struct gf_eval_run *run, const struct gf_call *call)
 {
-    struct gf_worker *worker = run->batch->hold.worker;
-    uint32_t flags = call->command->flags;
-
-    if (flags & GF_GROWS) /* eviction keeps up with it */
-        (void)gf_worker_has_room(worker, gf_words_size(call->words, call->words_count));
-    if (run->wrote || run->script->admitted)
-        return GF_MSG_NONE;
-    if ((flags & GF_GROWS) && !run->had_memory && (run->script->program->flags & GF_SCRIPT_LEGACY))
-        return GF_MSG_OOM;
-    if ((worker->attention & GF_ATTENTION_DISK) &&
-        gf_durable_admits(worker, flags) == GF_DURABLE_FULL)
-        return GF_MSG_DISK_FULL;
-    return GF_MSG_NONE;
-}
-
-/* COMMAND INFO has the flags of Redis 7.0. Since 7.2, commands that would wait answer at once. */
-static bool is_forbidden(const struct gf_command *command)
-{
-    return (command->flags & GF_NOSCRIPT) && !(command->flags & GF_POPS) &&
-           !(command->traits & GF_SCRIPT_OK);
-}
-
-/* XREAD and XREADGROUP are the exception: their option BLOCK is refused. */
-static bool has_block_option(const struct gf_call *call)
-{
-    if (!(call->command->traits & GF_BLOCKS_BY_OPTION))
-        return false;
-    for (uint32_t i = 1; i + 1 < call->words_count; i++) {
-        if (gf_bytes_is(call->words[i], "GROUP"))
-            i += 2;
-        else if (gf_bytes_is(call->words[i], "COUNT"))
-            i++;
-        else if (!gf_bytes_is(call->words[i], "NOACK"))
-            return gf_bytes_is(call->words[i], "BLOCK");
-    }
-    return false;
-}
-
-static enum gf_message_id call_check(const struct gf_eval_run *run, const struct gf_call *call)
-{
-    const struct gf_worker *worker = run->batch->hold.worker;
-    const struct gf_command *command = call->command;
-
-    if (!command)
-        return GF_MSG_SCRIPT_UNKNOWN_COMMAND;
-    if (!gf_command_arity_ok(command, call->words_count))
-        return GF_MSG_SCRIPT_ARITY;
-    if (is_forbidden(command))
-        return GF_MSG_SCRIPT_FORBIDDEN;
-    if (has_block_option(call))
-        return GF_MSG_SCRIPT_BLOCK;
-    if ((command->flags & GF_HOME) && gf_admit_lacks_cluster(worker, command))
-        return GF_MSG_CLUSTER_OFF;
-    if (GF_UNLIKELY(worker->attention & GF_ATTENTION_VERSION)) {
-        enum gf_message_id why =
-            gf_release_holds_back(worker, command, call->words, call->words_count);
-
-        if (why != GF_MSG_NONE)
-            return why;
-    }
-    if (!(command->flags & (GF_WRITE | GF_MAY_REPLICATE)))
-        return GF_MSG_NONE;
-    return run->script->read_only ? GF_MSG_SCRIPT_READ_ONLY : room_check(run, call);
-}
-
-static void call_refuse(struct gf_worker *worker, const struct gf_call *call,
-                        enum gf_message_id error)
-{
+    const struct gf_eval *script = run->script;
     struct gf_reply reply;
+    struct gf_admission a = {
+        .worker = run->batch->hold.worker,
+        .command = call->command,
+        .words = call->words,
+        .words_count = call->words_count,
+        .reply = &reply,
+        .script.read_only = script->read_only,
+        .script.has_begun = run->wrote || script->admitted,
+        .script.lacks_memory = !run->had_memory && (script->program->flags & GF_SCRIPT_LEGACY),
+    };
 
     gf_reply_init(&reply, call->reply, call->resp);
-    if (error == GF_MSG_SCRIPT_BLOCK)
-        gf_reply_error_format(&reply, error, call->words[0], GF_BYTES(""));
-    else
-        gf_reply_error(&reply, error);
-    gf_stats_count_error(worker, error);
+    if (gf_admit_call(&a))
+        return true;
+    gf_stats_count_error(a.worker, reply.failure);
     if (call->command)
-        gf_worker_stats_of(worker, call->command)->rejected++;
+        gf_worker_stats_of(a.worker, call->command)->rejected++;
+    return false;
 }
 
 enum gf_hold_verdict gf_eval_before_call(struct gf_eval_run *run, const struct gf_call *call)
@@ -242,14 +181,11 @@ static struct gf_bytes host_call(struct gf_lua_host *host, const struct gf_bytes
         .budget = GF_BUDGET_CHAIN,
         .reply = &run->call_reply->budget.chain,
     };
-    enum gf_message_id error = call_check(run, &call);
     struct gf_bytes reply;
 
     gf_call_reply_clear(run->call_reply);
-    if (error == GF_MSG_NONE)
+    if (call_admit(run, &call))
         run_abort_unless_go(run, call_run(run, &call));
-    else
-        call_refuse(worker, &call, error);
     reply = gf_call_reply_finish(run->call_reply, &host->pace);
     gf_pace_step(&host->pace, CALL_STEPS);
     return host->abort ? GF_BYTES("$-1\r\n") : reply;
