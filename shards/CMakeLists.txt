@@ -89,9 +89,7 @@ gf_library(shards
   scripts/eval_exec.c
   scripts/eval_run.c
   scripts/hold.c
-  scripts/hold_commit.c
   scripts/hold_keys.c
-  scripts/hold_leg.c
   scripts/hold_cycle.c
   scripts/hold_wait.c
   scripts/job.c
@@ -133,7 +131,6 @@ gf_library(shards
   requests/execute.c
   requests/fanout_command.c
   requests/handover.c
-  requests/joint_parts.c
   requests/loan.c
   requests/merge.c
   requests/multi.c
@@ -202,6 +199,12 @@ gf_library(shards
   log/replay_steps.c
   log/upkeep.c
   log/verdicts.c
+
+  txn/participant.c
+  txn/participant_locks.c
+  txn/stamps.c
+  txn/txn.c
+  txn/txn_commit.c
 
   clients/access.c
   clients/auth.c

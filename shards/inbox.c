@@ -14,11 +14,11 @@
 #include "shards/messages/publish.h"
 #include "shards/requests/draft_send.h"
 #include "shards/requests/handover.h"
-#include "shards/requests/multi.h"
 #include "shards/requests/partition_task.h"
 #include "shards/requests/prefetch.h"
 #include "shards/requests/request.h"
 #include "shards/scripts/scripts.h"
+#include "shards/txn/participant.h"
 #include "shards/worker.h"
 
 struct handlers {
@@ -41,7 +41,7 @@ static void receive_one(struct gf_worker *worker, struct gf_message *message);
     }
 
 ADAPT(request)
-ADAPT(part)
+ADAPT(participant)
 ADAPT(fanout_leg)
 ADAPT(handover)
 ADAPT(pressure)
@@ -49,7 +49,6 @@ ADAPT(monitor_batch)
 ADAPT(change)
 ADAPT(partition_task)
 ADAPT(publish_leg)
-ADAPT(hold_leg)
 ADAPT(draft_batch)
 
 /* Only its place in the ring has come back. The other core still has the message. */
@@ -71,7 +70,9 @@ static void reattach_home(struct gf_worker *worker, struct gf_message *message)
 
 static const struct handlers handlers[] = {
     [GF_MESSAGE_REQUEST] = {.arrive = request_arrive, .home = request_home},
-    [GF_MESSAGE_PART] = {.arrive = part_arrive, .home = part_home, .has_locks = true},
+    [GF_MESSAGE_PARTICIPANT] = {.arrive = participant_arrive,
+                                .home = participant_home,
+                                .has_locks = true},
     [GF_MESSAGE_FANOUT] = {.arrive = fanout_leg_arrive, .home = fanout_leg_home},
     [GF_MESSAGE_HANDOVER] = {.arrive = handover_arrive, .home = handover_home},
     [GF_MESSAGE_PRESSURE] = {.arrive = pressure_arrive, .home = pressure_home},
@@ -80,7 +81,6 @@ static const struct handlers handlers[] = {
     [GF_MESSAGE_PUBLISH] = {.arrive = publish_leg_arrive, .home = publish_leg_home},
     [GF_MESSAGE_CHANGE] = {.arrive = change_arrive, .home = change_home},
     [GF_MESSAGE_WAIT] = {.arrive = gf_wait_step_arrive, .home = gf_wait_step_home},
-    [GF_MESSAGE_HOLD_LEG] = {.arrive = hold_leg_arrive, .home = hold_leg_home, .has_locks = true},
     [GF_MESSAGE_DRAFT] = {.arrive = draft_batch_arrive, .home = draft_batch_home},
     [GF_MESSAGE_DETACHED] = {.home = detached_home},
     [GF_MESSAGE_REATTACH] = {.arrive = reattach_arrive, .home = reattach_home},

@@ -52,6 +52,7 @@ static void (*const jobs[])(struct gf_worker *worker) = {
     gf_headroom_tick,
     gf_tracking_tick,
     gf_heat_tick,
+    gf_stamps_tick,
     gf_durable_tick,
     gf_tracking_settle,
     gf_catalog_tick,

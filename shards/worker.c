@@ -25,6 +25,7 @@
 #include "shards/messages/pubsub.h"
 #include "shards/messages/tracking.h"
 #include "shards/requests/handover.h"
+#include "shards/requests/multi.h"
 #include "shards/requests/pipeline.h"
 #include "shards/requests/receive.h"
 #include "shards/requests/request.h"
@@ -243,6 +244,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_slowlog_init(&worker->slowlog);
     gf_listeners_init(worker, gf_handover_spread);
     worker->request_hooks = &request_hooks;
+    worker->txn_hooks = &gf_multi_txn_hooks;
     worker->library_hooks = &library_hooks;
     worker->catalog = gf_catalog_create(worker);
     gf_monitors_init(worker);
@@ -302,6 +304,7 @@ void gf_worker_deinit(struct gf_worker *worker)
     gf_slicing_deinit(worker);
     gf_scripts_deinit(worker);
     gf_watch_deinit(worker);
+    gf_stamps_stop(worker);
     gf_core_defer_cancel(worker->core, &worker->outbox_op);
     gf_timer_stop(worker->core, &worker->cork_timer);
     gf_timer_stop(worker->core, &worker->client_memory.recount);

@@ -63,6 +63,8 @@
 #include "shards/requests/watch.h"
 #include "shards/settings/output_limit.h"
 #include "shards/settings/settings.h"
+#include "shards/txn/participant.h"
+#include "shards/txn/stamps.h"
 
 struct gf_server;
 
@@ -156,9 +158,11 @@ struct gf_worker {
 
     struct gf_balance balance; /* which cores serve the connections */
     struct gf_borrowing borrowing;
+    struct gf_stamps stamps;   /* when keys have changed, for reads without locks */
     struct gf_convoys convoys; /* commands over several cores that others may follow */
 
     const struct gf_request_hooks *request_hooks;
+    const struct gf_txn_hooks *txn_hooks;
     const struct gf_library_hooks *library_hooks;
     const struct gf_memory_hooks *memory_hooks;
 

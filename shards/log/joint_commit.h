@@ -1,13 +1,13 @@
 /* Two-phase commit over the logs of several cores: a crash keeps all of a command, or none.
  *
- * Such a command runs while its keys or partitions are locked (multi.h). What it changed is written
+ * Such a command runs while its keys or partitions are locked (txn/). What it changed is written
  * on staged entries, one for each partition (record.h), and then:
  *
  *     home core                         cores that have staged entries
- *     KEEP   ------------------------>  JOINT number, partitions, staged entry  ... on the disk
+ *     PREPARE ----------------------->  JOINT number, partitions, staged entry  ... on the disk
  *       <------------------------------------------------------------------'
  *     (all are back: it counts, whatever happens now)
- *     UNLOCK ------------------------>  DONE number; the locks are given back
+ *     COMMIT ------------------------>  DONE number; the locks are given back
  *
  * After a crash, a JOINT without its DONE counts when every partition that it names has its own
  * (replay.h). Nobody has used its keys before that was certain, so it can also be forgotten.

@@ -247,10 +247,15 @@ bool gf_locks_claim(struct gf_locks *locks, struct gf_claim *claim)
         gf_lock_wait_begin(locks, claim, stuck, verdict == DUE);
         return false;
     }
-    locks->passes += claim_passes_names(locks, claim);
+    gf_locks_pass_names(locks, claim);
     if (claim->holds)
         claim_take(locks, claim, locks->now_ms);
     return true;
+}
+
+void gf_locks_pass_names(struct gf_locks *locks, const struct gf_claim *claim)
+{
+    locks->passes += claim_passes_names(locks, claim);
 }
 
 void gf_locks_take(struct gf_locks *locks, const struct gf_claim *claim)
@@ -268,7 +273,7 @@ static void wait_grant(struct gf_locks *locks, struct gf_lock_wait *wait)
     if (claim->holds)
         claim_take(locks, claim, locks->now_ms);
     gf_lock_wait_end(locks, wait);
-    locks->passes += claim_passes_names(locks, claim);
+    gf_locks_pass_names(locks, claim);
     claim->granted(claim);
 }
 

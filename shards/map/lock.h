@@ -202,6 +202,9 @@ static inline bool gf_locks_free_names(const struct gf_locks *locks, uint32_t pa
 /* gf_locks_would - a claim would be granted at once. */
 bool gf_locks_would(const struct gf_locks *locks, const struct gf_claim *claim);
 
+/* gf_locks_pass_names - it goes on without gf_locks_claim: names that wait count a pass. */
+void gf_locks_pass_names(struct gf_locks *locks, const struct gf_claim *claim);
+
 /* gf_locks_claim - take what `claim` wants (holds), or find it free (!holds), now.
  *
  * Returns    true: go on (granted is not called). false: claim->granted will be called; the claim

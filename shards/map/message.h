@@ -3,7 +3,7 @@
 
 enum gf_message_kind {
     GF_MESSAGE_REQUEST,        /* struct gf_request           */
-    GF_MESSAGE_PART,           /* struct gf_part (multi.h)    */
+    GF_MESSAGE_PARTICIPANT,    /* struct gf_participant       */
     GF_MESSAGE_FANOUT,         /* struct gf_fanout_leg (fanout.h) */
     GF_MESSAGE_HANDOVER,       /* struct gf_handover          */
     GF_MESSAGE_PRESSURE,       /* struct gf_pressure          */
@@ -12,7 +12,6 @@ enum gf_message_kind {
     GF_MESSAGE_PUBLISH,        /* struct gf_publish_leg       */
     GF_MESSAGE_CHANGE,         /* struct gf_change (change.h) */
     GF_MESSAGE_WAIT,           /* a step of a waiter          */
-    GF_MESSAGE_HOLD_LEG,       /* struct gf_hold_leg          */
     GF_MESSAGE_DRAFT,          /* struct gf_draft_batch       */
     GF_MESSAGE_DETACHED,       /* any: it waits over there (detached.h) */
     GF_MESSAGE_REATTACH,       /* struct gf_reattach              */

@@ -9,7 +9,7 @@
  *     0                                                                       GF_MESH_CREDITS
  *
  * Requests leave two reserves free, and messages that ask for a lock leave one. Both may wait for a
- * sliced command, which must be able to take its partitions for its next slice (multi.h). Those
+ * sliced command, which must be able to take its partitions for its next slice (txn/). Those
  * `takes` messages wait only for each other, and leave half a reserve free. Messages that never
  * wait for a lock (unlocks, fanouts, handovers) may use every place.
  */

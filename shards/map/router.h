@@ -61,6 +61,16 @@ static inline uint32_t gf_router_slot_last(const struct gf_router *router, uint3
     return ((partition + 1) << router->slot_shift) - 1;
 }
 
+/* gf_partition_is_new - its bit in `seen` (of GF_PARTITIONS_MAX) was not set; it is now. */
+static inline bool gf_partition_is_new(uint8_t *seen, uint16_t partition)
+{
+    uint8_t bit = (uint8_t)(1u << (partition % 8));
+    bool is_new = (seen[partition / 8] & bit) == 0;
+
+    seen[partition / 8] |= bit;
+    return is_new;
+}
+
 /* gf_router_check - every partition has an owner and a place, and no core has more than its
  * share. */
 void gf_router_check(const struct gf_router *router);

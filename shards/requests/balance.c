@@ -20,8 +20,8 @@
 
 /* Their handlers need nothing that belongs to a thread. */
 #define VISIT_KINDS                                                                                \
-    (1u << GF_MESSAGE_REQUEST | 1u << GF_MESSAGE_PART | 1u << GF_MESSAGE_HOLD_LEG |                \
-     1u << GF_MESSAGE_WAIT | 1u << GF_MESSAGE_PARTITION_TASK)
+    (1u << GF_MESSAGE_REQUEST | 1u << GF_MESSAGE_PARTICIPANT | 1u << GF_MESSAGE_WAIT |             \
+     1u << GF_MESSAGE_PARTITION_TASK)
 
 /* ---- the policy ------------------------------------------------------------------------------ */
 

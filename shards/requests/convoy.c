@@ -32,7 +32,8 @@ static bool may_join(const struct gf_worker *worker, const struct gf_multi *mult
 /* Whether two multis take the same steps. */
 static bool are_alike(const struct gf_multi *a, const struct gf_multi *b)
 {
-    return a->lend == b->lend && a->kept == b->kept &&
+    return a->txn.terms.lends == b->txn.terms.lends &&
+           a->txn.terms.is_logged == b->txn.terms.is_logged &&
            a->first.request->hasty == b->first.request->hasty &&
            a->first.request->no_touch == b->first.request->no_touch;
 }
@@ -41,7 +42,7 @@ static bool parts_lock_the_same(const struct gf_part *a, const struct gf_part *b
 {
     size_t count = a->keys_count;
 
-    return count == b->keys_count && a->reads == b->reads && a->changes == b->changes &&
+    return count == b->keys_count &&
            memcmp(a->key_hashes, b->key_hashes, count * sizeof(*a->key_hashes)) == 0 &&
            memcmp(a->key_partitions, b->key_partitions, count * sizeof(*a->key_partitions)) == 0;
 }
@@ -50,7 +51,8 @@ static bool parts_lock_the_same(const struct gf_part *a, const struct gf_part *b
 static bool has_same_keys(const struct gf_multi *multi, const struct gf_multi *leader)
 {
     for (const struct gf_member *member = &multi->first; member; member = member->next) {
-        if (member->parts_count != leader->first.parts_count)
+        if (member->parts_count != leader->first.parts_count ||
+            member->reads != leader->first.reads || member->changes != leader->first.changes)
             return false;
         for (uint32_t i = 0; i < member->parts_count; i++) {
             if (!parts_lock_the_same(&member->parts[i], &leader->first.parts[i]))

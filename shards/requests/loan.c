@@ -28,6 +28,8 @@ void gf_loan_begin(struct gf_worker *worker, const uint16_t *partitions, uint32_
 void gf_loan_end(struct gf_worker *worker, const uint16_t *partitions, uint32_t count)
 {
     set_owner(worker, partitions, count, worker->core->id);
-    for (uint32_t i = 0; i < count; i++)
+    for (uint32_t i = 0; i < count; i++) {
+        gf_stamps_note_partition(worker, partitions[i]);
         gf_waiters_returned(worker, worker->partitions[partitions[i]]);
+    }
 }

@@ -9,7 +9,7 @@
 
 struct gf_worker;
 
-/* gf_loan_begin - only core `borrower` may use the partitions from now on. It may be this core. */
+/* gf_loan_begin - only core `borrower` may use the partitions from now on. */
 void gf_loan_begin(struct gf_worker *worker, const uint16_t *partitions, uint32_t count,
                    uint16_t borrower);
 

@@ -142,7 +142,7 @@ static bool start_on_several(struct gf_conn *conn, const struct gf_ahead *ahead,
 
 static bool is_full(const struct gf_worker *worker, const struct gf_multi *multi)
 {
-    bool async = multi->kept && !worker->durable.sync && !gf_epochs_are_on(worker);
+    bool async = multi->txn.terms.is_logged && !worker->durable.sync && !gf_epochs_are_on(worker);
 
     return multi->members_count == MEMBERS_MAX || multi->size >= GF_MULTI_SIZE_MAX ||
            multi->keys_count >= (async ? KEYS_MAX_ASYNC : GF_MULTI_KEYS_MAX);
@@ -180,7 +180,7 @@ void gf_multi_depart(struct gf_conn *conn)
     conn->gathered = NULL;
     if (!conn->held)
         gf_conn_hold(conn);
-    gf_convoy_start(conn->worker, multi);
+    gf_multi_read(conn->worker, multi);
 }
 
 bool gf_multi_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,

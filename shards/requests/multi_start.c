@@ -1,4 +1,4 @@
-/* Building a gf_multi: one part for each core, from one command or from several. See multi.h. */
+/* Builds a gf_multi: one participant for each core, for one command or several. See multi.h. */
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
@@ -34,22 +34,43 @@ void gf_multi_add(struct gf_worker *worker, struct gf_multi *multi, struct gf_me
     member->parts_count = plan->cores_count;
     member->parts = gf_alloc_zero(GF_MEMORY_OTHER, plan->cores_count * sizeof(*member->parts));
     member->keys_count = plan->keys_count;
+    member->reads = (request->command->flags & GF_READ) != 0;
+    member->changes = request_changes(request);
     member->block = gf_plan_parts(plan, request, member->parts, &member->key_parts);
     for (uint32_t i = 0; i < member->parts_count; i++) {
         struct gf_part *part = &member->parts[i];
 
         part->request = request;
-        part->reads = (request->command->flags & GF_READ) != 0;
-        part->changes = request_changes(request);
         part->flush = (struct gf_tracking_flush){.command = number, .cores = plan->cores_count};
     }
     request->multi = multi;
-    multi->kept |= worker->record.on && gf_request_writes(request);
+    multi->txn.terms.is_logged |= worker->record.on && gf_request_writes(request);
     multi->last = member;
     multi->members_count++;
     multi->keys_count += plan->keys_count;
     multi->size += gf_words_size(request->words, request->words_count);
     worker->counters.commands_multi++;
+}
+
+/* Tells each participant which parts it is to run. Nobody can ride with it after that. */
+static void parts_list(struct gf_txn *txn)
+{
+    struct gf_multi *multi = gf_container(txn, struct gf_multi, txn);
+    struct gf_part *firsts[GF_CORES_MAX], **ends[GF_CORES_MAX];
+
+    gf_convoy_board_late(multi);
+    for (uint32_t i = 0; i < txn->count; i++)
+        ends[txn->participants[i].outgoing.to] = &firsts[i];
+    for (const struct gf_member *member = &multi->first; member; member = gf_member_next(member)) {
+        for (struct gf_part *part = member->parts; part < member->parts + member->parts_count;
+             part++) {
+            part->behind = NULL;
+            *ends[part->core] = part;
+            ends[part->core] = &part->behind;
+        }
+    }
+    for (uint32_t i = 0; i < txn->count; i++)
+        txn->participants[i].work = firsts[i];
 }
 
 struct gf_multi *gf_multi_create(struct gf_worker *worker, struct gf_request *request,
@@ -58,145 +79,136 @@ struct gf_multi *gf_multi_create(struct gf_worker *worker, struct gf_request *re
     struct gf_multi *multi = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*multi));
 
     gf_list_init(&multi->convoy.followers);
-    multi->lend = request->command->merge == GF_MERGE_NONE || request->waiter;
+    multi->txn.worker = worker;
+    multi->txn.will_run = parts_list;
+    multi->txn.terms.lends = request->command->merge == GF_MERGE_NONE || request->waiter;
     gf_multi_add(worker, multi, &multi->first, request, plan);
     worker->multis_live++;
     return multi;
 }
 
-/* Room for what the parts of all members name, a core's behind that of the one before it. */
-static void parts_reserve(struct gf_multi *multi, struct gf_part **of_core)
+/* ---- participants ---------------------------------------------------------------------------- */
+
+/* A command that is alone has the arrays that its participants need. */
+static void participants_borrow(struct gf_txn *txn, const struct gf_member *member)
 {
+    txn->count = member->parts_count;
+    txn->participants = gf_alloc_zero(GF_MEMORY_OTHER, txn->count * sizeof(*txn->participants));
+    for (uint32_t i = 0; i < txn->count; i++) {
+        struct gf_participant *participant = &txn->participants[i];
+        const struct gf_part *part = &member->parts[i];
+
+        gf_txn_enlist(txn, participant, part->core);
+        participant->hashes = part->key_hashes;
+        participant->key_partitions = part->key_partitions;
+        participant->keys_count = part->keys_count;
+        participant->partitions = part->partitions;
+        participant->partitions_count = part->partitions_count;
+    }
+}
+
+/* One block holds the participants, and behind them their arrays.
+ *
+ * keys_counts  by core; those with 0 take no part
+ */
+static void participants_reserve(struct gf_txn *txn, const uint32_t *keys_counts,
+                                 struct gf_participant **ret_of_core)
+{
+    uint16_t cores_count = txn->worker->core->count;
+    struct gf_participant *participant;
     size_t keys_count = 0;
     uint16_t *partitions;
     uint64_t *hashes;
 
-    for (const struct gf_member *member = &multi->first; member; member = gf_member_next(member)) {
-        keys_count += member->keys_count;
-        for (uint32_t i = 0; i < member->parts_count; i++)
-            of_core[member->parts[i].core]->keys_count += member->parts[i].keys_count;
+    txn->count = 0;
+    for (uint16_t core = 0; core < cores_count; core++) {
+        txn->count += keys_counts[core] > 0;
+        keys_count += keys_counts[core];
     }
-    hashes = gf_alloc(GF_MEMORY_OTHER, keys_count * (sizeof(*hashes) + 2 * sizeof(*partitions)));
+    participant = txn->participants =
+        gf_alloc(GF_MEMORY_OTHER, txn->count * sizeof(*participant) +
+                                      keys_count * (sizeof(*hashes) + 2 * sizeof(*partitions)));
+    hashes = (uint64_t *)(void *)(participant + txn->count);
     partitions = (uint16_t *)(void *)(hashes + keys_count);
-    multi->block = hashes;
-    for (uint32_t i = 0; i < multi->parts_count; i++) {
-        struct gf_part *part = &multi->parts[i];
-
-        part->key_hashes = hashes;
-        part->key_partitions = partitions;
-        part->partitions = partitions + part->keys_count;
-        hashes += part->keys_count;
-        partitions += 2 * part->keys_count;
-        part->keys_count = 0;
+    for (uint16_t core = 0; core < cores_count; core++) {
+        if (keys_counts[core] == 0)
+            continue;
+        *participant = (struct gf_participant){
+            .hashes = hashes,
+            .key_partitions = partitions,
+            .partitions = partitions + keys_counts[core],
+        };
+        gf_txn_enlist(txn, participant, core);
+        ret_of_core[core] = participant++;
+        hashes += keys_counts[core];
+        partitions += 2 * keys_counts[core];
     }
 }
 
-/* What the parts lock already. A key that the filter has forgotten is locked twice, which works. */
+/* What is locked already. A key that the filter has forgotten is locked twice, which works. */
 struct seen {
     uint8_t partitions[GF_PARTITIONS_MAX / 8];
-    uint32_t keys[RECENT_KEYS]; /* by hash: where in its part such a key was added last */
+    uint32_t keys[RECENT_KEYS]; /* by hash: where in its participant such a key was added last */
 };
 
-/* The part also locks what `run` needs. */
-static void part_add(struct gf_part *part, const struct gf_part *run, struct seen *seen)
+static void participant_add(struct gf_participant *p, const struct gf_part *part, struct seen *seen)
 {
-    part->reads = (part->keys_count == 0 || part->reads) && run->reads;
-    part->changes |= run->changes;
-    for (uint32_t i = 0; i < run->keys_count; i++) {
-        uint16_t partition = run->key_partitions[i];
-        uint64_t hash = run->key_hashes[i];
+    for (uint32_t i = 0; i < part->keys_count; i++) {
+        uint16_t partition = part->key_partitions[i];
+        uint64_t hash = part->key_hashes[i];
         uint32_t *index = &seen->keys[hash % RECENT_KEYS];
 
-        if (*index < part->keys_count && part->key_hashes[*index] == hash &&
-            part->key_partitions[*index] == partition)
+        if (*index < p->keys_count && p->hashes[*index] == hash &&
+            p->key_partitions[*index] == partition)
             continue;
-        *index = part->keys_count;
-        part->key_hashes[part->keys_count] = hash;
-        part->key_partitions[part->keys_count++] = partition;
+        *index = p->keys_count;
+        p->hashes[p->keys_count] = hash;
+        p->key_partitions[p->keys_count++] = partition;
         if (gf_partition_is_new(seen->partitions, partition))
-            part->partitions[part->partitions_count++] = partition;
+            p->partitions[p->partitions_count++] = partition;
     }
 }
 
-/* Makes parts that lock for all members and riders. */
-static void multi_unite(struct gf_multi *multi)
+static void participants_unite(struct gf_multi *multi)
 {
-    struct gf_part *of_core[GF_CORES_MAX] = {0};
+    struct gf_participant *of_core[GF_CORES_MAX];
+    uint32_t keys_counts[GF_CORES_MAX] = {0};
     struct seen seen = {0};
-    bool has_part[GF_CORES_MAX] = {0};
-    uint32_t next = 0;
 
-    for (const struct gf_member *member = &multi->first; member; member = gf_member_next(member)) {
-        for (uint32_t i = 0; i < member->parts_count; i++) {
-            multi->parts_count += !has_part[member->parts[i].core];
-            has_part[member->parts[i].core] = true;
-        }
-    }
-    multi->parts = gf_alloc_zero(GF_MEMORY_OTHER, multi->parts_count * sizeof(*multi->parts));
-    for (uint32_t core = 0; core < GF_CORES_MAX; core++) {
-        if (!has_part[core])
-            continue;
-        of_core[core] = &multi->parts[next++];
-        of_core[core]->core = (uint16_t)core;
-        of_core[core]->request = multi->first.request;
-    }
-    parts_reserve(multi, of_core);
     for (const struct gf_member *member = &multi->first; member; member = gf_member_next(member)) {
         for (uint32_t i = 0; i < member->parts_count; i++)
-            part_add(of_core[member->parts[i].core], &member->parts[i], &seen);
+            keys_counts[member->parts[i].core] += member->parts[i].keys_count;
     }
-}
-
-void gf_multi_list_runs(struct gf_multi *multi)
-{
-    struct gf_part **ends[GF_CORES_MAX];
-
-    for (uint32_t i = 0; i < multi->parts_count; i++)
-        ends[multi->parts[i].core] = &multi->parts[i].runs;
+    participants_reserve(&multi->txn, keys_counts, of_core);
     for (const struct gf_member *member = &multi->first; member; member = gf_member_next(member)) {
-        for (uint32_t i = 0; i < member->parts_count; i++) {
-            struct gf_part *run = &member->parts[i];
-
-            run->behind = NULL;
-            *ends[run->core] = run;
-            ends[run->core] = &run->behind;
-        }
+        for (uint32_t i = 0; i < member->parts_count; i++)
+            participant_add(of_core[member->parts[i].core], &member->parts[i], &seen);
     }
 }
 
-static void parts_drop(struct gf_multi *multi)
+void gf_multi_enlist(struct gf_multi *multi)
 {
-    if (multi->parts != multi->first.parts)
-        gf_free(GF_MEMORY_OTHER, multi->parts);
-    gf_free(GF_MEMORY_OTHER, multi->block);
-    multi->parts = NULL;
-    multi->parts_count = 0;
-    multi->block = NULL;
+    const struct gf_request *request = multi->first.request;
+    struct gf_txn_terms *terms = &multi->txn.terms;
+
+    terms->is_whole = multi->keys_count == 0;
+    terms->names = !terms->lends && gf_command_sees_names(request->command);
+    terms->waits = terms->is_logged || !request->hasty;
+    terms->is_patient = request->waiter != NULL;
+    terms->reads = true;
+    terms->changes = false;
+    for (const struct gf_member *member = &multi->first; member; member = gf_member_next(member)) {
+        terms->reads &= terms->is_whole ? gf_request_only_reads(request) : member->reads;
+        terms->changes |= member->changes;
+    }
+    gf_free(GF_MEMORY_OTHER, multi->txn.participants);
+    if (gf_member_next(&multi->first))
+        participants_unite(multi);
+    else
+        participants_borrow(&multi->txn, &multi->first);
 }
 
-void gf_multi_go(struct gf_worker *worker, struct gf_multi *multi)
-{
-    parts_drop(multi);
-    worker->counters.lock_rounds++;
-    if (gf_member_next(&multi->first)) {
-        multi_unite(multi);
-    } else {
-        multi->parts = multi->first.parts;
-        multi->parts_count = multi->first.parts_count;
-    }
-    for (uint32_t i = 0; i < multi->parts_count; i++) {
-        struct gf_part *part = &multi->parts[i];
-
-        part->multi = multi;
-        part->lend = multi->lend;
-        part->kept = multi->kept;
-        part->joint = &multi->joint;
-        part->outgoing.message =
-            (struct gf_message){.home = worker->core->id, .kind = GF_MESSAGE_PART};
-        part->outgoing.to = part->core;
-    }
-    gf_multi_lock_next(worker, multi);
-}
+/* ---- beginning and end ----------------------------------------------------------------------- */
 
 void gf_multi_start(struct gf_worker *worker, struct gf_request *request, struct gf_plan *plan)
 {
@@ -224,7 +236,7 @@ void gf_multi_free(struct gf_worker *worker, struct gf_multi *multi)
         struct gf_multi *rider = multi->convoy.rider;
 
         GF_ASSERT(gf_list_empty(&multi->convoy.followers));
-        parts_drop(multi);
+        gf_free(GF_MEMORY_OTHER, multi->txn.participants);
         members_free(multi);
         gf_free(GF_MEMORY_OTHER, multi);
         worker->multis_live--;

@@ -68,16 +68,6 @@ bool gf_plan_needs_multi(const struct gf_plan *plan, uint32_t flags);
 /* gf_plan_is_free - on the only core: nothing of it is locked or waited for. */
 bool gf_plan_is_free(struct gf_plan *plan, const struct gf_locks *locks);
 
-/* gf_partition_is_new - its bit in `seen` (of GF_PARTITIONS_MAX) was not set; it is now. */
-static inline bool gf_partition_is_new(uint8_t *seen, uint16_t partition)
-{
-    uint8_t bit = (uint8_t)(1u << (partition % 8));
-    bool is_new = (seen[partition / 8] & bit) == 0;
-
-    seen[partition / 8] |= bit;
-    return is_new;
-}
-
 /* gf_plan_parts - one part per core, ascending: core, partitions, keys, words (views into
  * request's).
  *

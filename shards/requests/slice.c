@@ -266,7 +266,7 @@ static void slicing_done(struct gf_op *op, int result)
 
     (void)result; /* always GF_OK */
     if (slice->gives_back)
-        gf_multi_take(worker, slice->request->multi);
+        gf_multi_take(slice->request->multi);
     else if (slice_has_whole(slice))
         gf_slice_go(worker, slice);
     else

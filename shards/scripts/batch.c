@@ -102,12 +102,12 @@ static void jobs_run(struct gf_batch *batch)
     struct gf_hold *hold = &batch->hold;
     struct gf_worker *worker = hold->worker;
     struct gf_job *job = batch->job;
-    enum gf_hold_verdict verdict;
+    enum gf_txn_verdict verdict;
 
     /* So many jobs are going to need most cores anyway. */
     hold->wide =
         job->shares && job->roams && worker->scripts->queue_count + 1 >= worker->core->count;
-    verdict = gf_hold_lock(hold, job->keys, job->keys_count, hold->wide);
+    verdict = gf_hold_lock(hold, job->keys, job->keys_count);
     for (uint32_t count = 1; job; count++) {
         uint32_t readied = worker->waiting.readied;
         bool goes_on;
@@ -115,16 +115,16 @@ static void jobs_run(struct gf_batch *batch)
         hold->may_restart = true;
         batch->now_us = worker->core->wall_us;
         hold->slice.now_ms = gf_core_now_ms(worker->core);
-        if (verdict == GF_HOLD_GO)
+        if (verdict == GF_TXN_GO)
             verdict = job->run(batch, job);
-        if (verdict == GF_HOLD_RESTART)
+        if (verdict == GF_TXN_RESTART)
             return;
-        if (verdict != GF_HOLD_GO)
-            gf_request_refuse(worker, job->request, gf_eval_message_of(verdict));
+        if (verdict != GF_TXN_GO)
+            gf_request_refuse(worker, job->request, gf_txn_verdict_message(verdict));
         gf_list_push_back(&batch->ran, &job->link);
         job_queue(worker, gf_job_ran(job));
         /* A blocked client is served before the next script can take what has come for it. */
-        goes_on = verdict == GF_HOLD_GO && job->shares && count < BATCH_JOBS_MAX &&
+        goes_on = verdict == GF_TXN_GO && job->shares && count < BATCH_JOBS_MAX &&
                   readied == worker->waiting.readied;
         job = goes_on ? job_next(batch) : NULL;
         batch->job = job;

@@ -41,7 +41,7 @@ static void command_run(struct gf_batch *batch, struct gf_call *call,
         .client = request->client,
         .no_touch = request->no_touch,
         .tracker = request->tracks ? request->message.home + 1u : 0,
-        .staged = worker->record.on ? &batch->hold.joint.staged : NULL,
+        .staged = worker->record.on ? &batch->hold.txn.terms.joint.staged : NULL,
         .slice = &batch->hold.slice,
         .admitted = true,
     };
@@ -61,28 +61,28 @@ static void command_run(struct gf_batch *batch, struct gf_call *call,
     call->duration_ns = run.duration_ns;
 }
 
-static enum gf_hold_verdict run_on(struct gf_batch *batch, struct gf_call *call,
-                                   const struct gf_hold_key *keys, uint32_t count)
+static enum gf_txn_verdict run_on(struct gf_batch *batch, struct gf_call *call,
+                                  const struct gf_hold_key *keys, uint32_t count)
 {
-    enum gf_hold_verdict verdict;
+    enum gf_txn_verdict verdict;
 
     if (batch->run)
         gf_eval_note_keys(batch->run, keys, count);
     verdict = gf_hold_want(&batch->hold, keys, count);
-    if (verdict == GF_HOLD_GO && batch->run)
+    if (verdict == GF_TXN_GO && batch->run)
         verdict = gf_eval_before_call(batch->run, call);
-    if (verdict != GF_HOLD_GO)
+    if (verdict != GF_TXN_GO)
         return verdict;
     command_run(batch, call, keys, &batch->hold.worker->space.space);
-    return GF_HOLD_GO;
+    return GF_TXN_GO;
 }
 
-static enum gf_hold_verdict run_on_several(struct gf_batch *batch, struct gf_call *call,
-                                           struct gf_plan *plan)
+static enum gf_txn_verdict run_on_several(struct gf_batch *batch, struct gf_call *call,
+                                          struct gf_plan *plan)
 {
     struct gf_hold_key *keys = gf_alloc(GF_MEMORY_OTHER, plan->keys_count * sizeof(*keys));
     const uint64_t *hashes = gf_plan_hashes(plan);
-    enum gf_hold_verdict verdict;
+    enum gf_txn_verdict verdict;
 
     for (uint32_t i = 0; i < plan->keys_count; i++)
         keys[i] = (struct gf_hold_key){.hash = hashes[i], .partition = plan->partitions[i]};
@@ -91,7 +91,7 @@ static enum gf_hold_verdict run_on_several(struct gf_batch *batch, struct gf_cal
     return verdict;
 }
 
-static enum gf_hold_verdict want_all(struct gf_batch *batch)
+static enum gf_txn_verdict want_all(struct gf_batch *batch)
 {
     if (batch->run)
         gf_eval_learn(batch->run->script, GF_HABIT_ROAMS);
@@ -99,32 +99,32 @@ static enum gf_hold_verdict want_all(struct gf_batch *batch)
 }
 
 /* KEYS, SCAN, FLUSHDB, SORT with BY. */
-static enum gf_hold_verdict run_on_all(struct gf_batch *batch, struct gf_call *call,
-                                       const struct gf_plan *plan)
+static enum gf_txn_verdict run_on_all(struct gf_batch *batch, struct gf_call *call,
+                                      const struct gf_plan *plan)
 {
     struct gf_hold *hold = &batch->hold;
     const struct gf_router *router = &hold->worker->server->router;
     struct gf_hold_key first = {.hash = plan->first_hash, .partition = plan->first_partition};
     uint32_t place = (call->command->flags & GF_CURSOR) ? router->places[first.partition] : 0;
-    enum gf_hold_verdict verdict = want_all(batch);
+    enum gf_txn_verdict verdict = want_all(batch);
     struct gf_late_view view;
 
-    if (verdict == GF_HOLD_GO && batch->run)
+    if (verdict == GF_TXN_GO && batch->run)
         verdict = gf_eval_before_call(batch->run, call);
-    if (verdict != GF_HOLD_GO)
+    if (verdict != GF_TXN_GO)
         return verdict;
     gf_late_view_open(&view, hold, call);
     view.space.given = router->order + place;
     view.space.given_count = router->partitions_count - place;
     command_run(batch, call, &first, &view.space.space);
     gf_late_view_close(&view);
-    return GF_HOLD_GO;
+    return GF_TXN_GO;
 }
 
-enum gf_hold_verdict gf_call_on_keys(struct gf_batch *batch, struct gf_call *call)
+enum gf_txn_verdict gf_call_on_keys(struct gf_batch *batch, struct gf_call *call)
 {
     const struct gf_command *command = call->command;
-    enum gf_hold_verdict verdict;
+    enum gf_txn_verdict verdict;
     struct gf_plan plan;
 
     if (gf_command_has_one_key(command)) {
@@ -160,7 +160,7 @@ static void session_run(struct gf_hold *hold)
 
     conn->held = false;
     hold->worker->scripts->calling = batch;
-    hold->worker->embargo.cause = &hold->joint.staged;
+    hold->worker->embargo.cause = &hold->txn.terms.joint.staged;
     gf_session_run_queued(conn, batch->call->command, batch->call->words, batch->call->words_count);
     hold->worker->embargo.cause = NULL;
     hold->worker->scripts->calling = NULL;
@@ -201,23 +201,23 @@ bool gf_call_counts_keys(const struct gf_command *command, const struct gf_bytes
     return count == 1;
 }
 
-enum gf_hold_verdict gf_call_on_conn(struct gf_batch *batch, const struct gf_call *call,
-                                     struct gf_conn *conn)
+enum gf_txn_verdict gf_call_on_conn(struct gf_batch *batch, const struct gf_call *call,
+                                    struct gf_conn *conn)
 {
-    enum gf_hold_verdict verdict;
+    enum gf_txn_verdict verdict;
     struct gf_late_view view;
 
     if (!gf_call_counts_keys(call->command, call->words, call->words_count)) {
         run_on_conn(batch, call, conn);
-        return GF_HOLD_GO;
+        return GF_TXN_GO;
     }
     verdict = want_all(batch);
-    if (verdict != GF_HOLD_GO)
+    if (verdict != GF_TXN_GO)
         return verdict;
     gf_late_view_open(&view, &batch->hold, call);
     run_on_conn(batch, call, conn);
     gf_late_view_close(&view);
-    return GF_HOLD_GO;
+    return GF_TXN_GO;
 }
 
 struct gf_script_caller gf_scripts_caller(const struct gf_conn *conn)

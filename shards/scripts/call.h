@@ -20,7 +20,7 @@ struct gf_call {
 
 /* gf_call_on_keys - a command without GF_HOME: get its keys, and run it. Unless it returns GO, it
  * has not run. */
-enum gf_hold_verdict gf_call_on_keys(struct gf_batch *batch, struct gf_call *call);
+enum gf_txn_verdict gf_call_on_keys(struct gf_batch *batch, struct gf_call *call);
 
 /* gf_call_report - after that: show it to monitors, and to the slow log if it was slow. */
 void gf_call_report(const struct gf_call *call, struct gf_conn *conn);
@@ -28,8 +28,8 @@ void gf_call_report(const struct gf_call *call, struct gf_conn *conn);
 /* gf_call_on_conn - a GF_HOME command, for a connection of this core that is held. Returns when the
  * command has answered. The hold keeps its partitions meanwhile. Unless it returns GO, the
  * command has not run. */
-enum gf_hold_verdict gf_call_on_conn(struct gf_batch *batch, const struct gf_call *call,
-                                     struct gf_conn *conn);
+enum gf_txn_verdict gf_call_on_conn(struct gf_batch *batch, const struct gf_call *call,
+                                    struct gf_conn *conn);
 
 /* gf_call_counts_keys - this GF_HOME command counts or lists keys. Like DBSIZE, it needs all.
  * The key proof must refuse each such command (modules/lua/proof_rules.c). */

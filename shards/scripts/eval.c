@@ -146,13 +146,3 @@ bool gf_eval_needs_token(const struct gf_worker *worker, const struct gf_eval *s
     return !gf_program_is_proven(script->program, worker->plugins->registry) &&
            !is_trusted(worker, script);
 }
-
-enum gf_message_id gf_eval_message_of(enum gf_hold_verdict verdict)
-{
-    GF_ASSERT(verdict != GF_HOLD_GO);
-    if (verdict == GF_HOLD_BUSY_SCRIPT)
-        return gf_claim_refusal_message(GF_CLAIM_BUSY_SCRIPT);
-    if (verdict == GF_HOLD_BUSY_FUNCTION)
-        return gf_claim_refusal_message(GF_CLAIM_BUSY_FUNCTION);
-    return verdict == GF_HOLD_DEADLOCK ? GF_MSG_SCRIPT_DEADLOCK : GF_MSG_SCRIPT_KILLED;
-}

@@ -39,8 +39,8 @@ struct gf_eval_run {
     struct gf_lua_host host; /* first */
     struct gf_batch *batch;
     const struct gf_eval *script;
-    enum gf_hold_verdict verdict; /* why it was aborted; or GO                      */
-    uint32_t number;              /* among the runs of its core                     */
+    enum gf_txn_verdict verdict; /* why it was aborted; or GO                      */
+    uint32_t number;             /* among the runs of its core                     */
     uint32_t db;
     uint32_t pauses;
     uint16_t partition; /* of its first key                               */
@@ -68,22 +68,19 @@ void gf_eval_unlearn(const struct gf_eval *script, enum gf_habit habit);
 /* gf_eval_needs_token - neither proven to keep to its keys, nor trusted to keep to its tag. */
 bool gf_eval_needs_token(const struct gf_worker *worker, const struct gf_eval *script);
 
-/* gf_eval_message_of - the error for a verdict other than GO. */
-enum gf_message_id gf_eval_message_of(enum gf_hold_verdict verdict);
-
 /* ---- on the fiber (eval_run.c) ------------------------------------------------------------- */
 
 /* gf_eval_run - the batch has its declared keys. Appends to the reply of `request`, in its
  * database and protocol. Returns GO; or RESTART or BUSY, and has had no effect. */
-enum gf_hold_verdict gf_eval_run(struct gf_batch *batch, const struct gf_eval *script,
-                                 struct gf_request *request, uint64_t *ret_duration_ns);
+enum gf_txn_verdict gf_eval_run(struct gf_batch *batch, const struct gf_eval *script,
+                                struct gf_request *request, uint64_t *ret_duration_ns);
 
 /* gf_eval_note_keys - a command of the run is about to use these keys. */
 void gf_eval_note_keys(const struct gf_eval_run *run, const struct gf_hold_key *keys,
                        uint32_t count);
 
 /* gf_eval_before_call - a command of the run has its keys. It runs if this returns GO. */
-enum gf_hold_verdict gf_eval_before_call(struct gf_eval_run *run, const struct gf_call *call);
+enum gf_txn_verdict gf_eval_before_call(struct gf_eval_run *run, const struct gf_call *call);
 
 /* gf_eval_yield - the `yield` of a batch's slice. */
 void gf_eval_yield(struct gf_slice *slice, uint64_t rest_ns);

@@ -69,7 +69,7 @@ static void command_run(struct gf_batch *batch, struct gf_job *job, const struct
         .budget = GF_BUDGET_CLIENT,
         .reply = &request->reply,
     };
-    enum gf_hold_verdict verdict = GF_HOLD_GO;
+    enum gf_txn_verdict verdict = GF_TXN_GO;
 
     if (!(call.command->flags & GF_HOME) && !gf_session_is_subscribed_ping(conn, call.command)) {
         verdict = gf_call_on_keys(batch, &call);
@@ -81,7 +81,7 @@ static void command_run(struct gf_batch *batch, struct gf_job *job, const struct
         request->db = conn->session.db;
         request->resp = conn->session.resp;
     }
-    GF_ASSERT(verdict == GF_HOLD_GO); /* it has the keys, or the token */
+    GF_ASSERT(verdict == GF_TXN_GO); /* it has the keys, or the token */
 }
 
 /* Decided once, so that a transaction is not refused halfway. EXEC has already checked one whose
@@ -96,16 +96,15 @@ static bool exec_has_room(struct gf_worker *worker, const struct gf_transaction 
     return gf_worker_has_room(worker, transaction->size);
 }
 
-static enum gf_hold_verdict exec_run(struct gf_batch *batch, struct gf_job *job)
+static enum gf_txn_verdict exec_run(struct gf_batch *batch, struct gf_job *job)
 {
     struct gf_transaction *transaction = job->transaction;
     struct gf_hold *hold = &batch->hold;
-    enum gf_hold_verdict verdict = job->roams ? gf_hold_want_token(hold) : GF_HOLD_GO;
+    enum gf_txn_verdict verdict = job->roams ? gf_hold_want_token(hold) : GF_TXN_GO;
     uint64_t before_ns = gf_slice_duration_ns(hold->worker, &hold->slice);
     bool admitted = exec_has_room(hold->worker, transaction);
 
-    if (verdict != GF_HOLD_GO ||
-        !gf_transaction_open_reply(hold->worker, transaction, job->request))
+    if (verdict != GF_TXN_GO || !gf_transaction_open_reply(hold->worker, transaction, job->request))
         return verdict;
     hold->may_restart = false;
     for (uint32_t i = 0; i < transaction->commands_count; i++) {
@@ -117,7 +116,7 @@ static enum gf_hold_verdict exec_run(struct gf_batch *batch, struct gf_job *job)
             command_run(batch, job, &transaction->commands[i]);
     }
     transaction->duration_ns = gf_slice_duration_ns(hold->worker, &hold->slice) - before_ns;
-    return GF_HOLD_GO;
+    return GF_TXN_GO;
 }
 
 /* ---- missing scripts ----------------------------------------------------------------------- */

@@ -26,12 +26,12 @@ static struct gf_eval_run *run_of(struct gf_lua_host *host)
     return gf_container(host, struct gf_eval_run, host);
 }
 
-static void run_abort_unless_go(struct gf_eval_run *run, enum gf_hold_verdict verdict)
+static void run_abort_unless_go(struct gf_eval_run *run, enum gf_txn_verdict verdict)
 {
-    if (verdict == GF_HOLD_GO || run->host.abort)
+    if (verdict == GF_TXN_GO || run->host.abort)
         return;
     run->verdict = verdict;
-    run->host.abort = gf_message_text(gf_eval_message_of(verdict));
+    run->host.abort = gf_message_text(gf_txn_verdict_message(verdict));
 }
 
 /* ---- pauses -------------------------------------------------------------------------------- */
@@ -47,11 +47,12 @@ static void run_watch_time(struct gf_eval_run *run)
         gf_eval_unlearn(run->script, GF_HABIT_QUICK);
         gf_hold_set_long(hold, true);
         if (hold->may_restart && !gf_list_empty(&run->batch->ran))
-            run_abort_unless_go(run, GF_HOLD_RESTART); /* the jobs before it need not wait */
+            run_abort_unless_go(run, GF_TXN_RESTART); /* the jobs before it need not wait */
     }
-    if (hold->busy != GF_HOLD_GO || !hold->is_long || threshold_ms == 0 || ran_ms < threshold_ms)
+    if (hold->txn.terms.busy != GF_TXN_GO || !hold->is_long || threshold_ms == 0 ||
+        ran_ms < threshold_ms)
         return;
-    hold->busy = program->is_function ? GF_HOLD_BUSY_FUNCTION : GF_HOLD_BUSY_SCRIPT;
+    hold->txn.terms.busy = program->is_function ? GF_TXN_BUSY_FUNCTION : GF_TXN_BUSY_SCRIPT;
     gf_log_line(GF_LOG_WARNING, "script %.*s has run for %llu ms: commands on its keys get BUSY",
                 (int)program->name.size, program->name.data, (unsigned long long)ran_ms);
 }
@@ -68,7 +69,7 @@ void gf_eval_yield(struct gf_slice *slice, uint64_t rest_ns)
     gf_hold_yield(hold, rest_ns);
     gf_catalog_limit_lua(hold->worker);
     if (run && hold->killed)
-        run_abort_unless_go(run, GF_HOLD_KILLED);
+        run_abort_unless_go(run, GF_TXN_KILLED);
 }
 
 static void host_pause(struct gf_pace *pace)
@@ -119,18 +120,18 @@ static bool call_admit(const struct gf_eval_run *run, const struct gf_call *call
     return false;
 }
 
-enum gf_hold_verdict gf_eval_before_call(struct gf_eval_run *run, const struct gf_call *call)
+enum gf_txn_verdict gf_eval_before_call(struct gf_eval_run *run, const struct gf_call *call)
 {
     struct gf_hold *hold = &run->batch->hold;
     uint32_t flags = call->command->flags;
-    enum gf_hold_verdict verdict = GF_HOLD_GO;
+    enum gf_txn_verdict verdict = GF_TXN_GO;
 
     if (!(flags & (GF_WRITE | GF_MAY_REPLICATE)))
-        return GF_HOLD_GO;
+        return GF_TXN_GO;
     if (hold->may_restart && gf_eval_needs_token(hold->worker, run->script))
         verdict = gf_hold_want_token(hold);
-    if (hold->killed || verdict != GF_HOLD_GO)
-        return hold->killed ? GF_HOLD_KILLED : verdict;
+    if (hold->killed || verdict != GF_TXN_GO)
+        return hold->killed ? GF_TXN_KILLED : verdict;
     hold->may_restart = false;
     run->had_effect = true;
     run->wrote |= (flags & GF_WRITE) != 0;
@@ -139,18 +140,18 @@ enum gf_hold_verdict gf_eval_before_call(struct gf_eval_run *run, const struct g
                              (size_t)call->words_count * WORD_LOG_SIZE;
     if (run->written_size > WRITTEN_SIZE_MAX)
         run->host.abort = gf_message_text(GF_MSG_SCRIPT_WROTE_TOO_MUCH);
-    return GF_HOLD_GO;
+    return GF_TXN_GO;
 }
 
-static enum gf_hold_verdict call_run(struct gf_eval_run *run, struct gf_call *call)
+static enum gf_txn_verdict call_run(struct gf_eval_run *run, struct gf_call *call)
 {
     struct gf_batch *batch = run->batch;
     struct gf_worker *worker = batch->hold.worker;
     bool at_home = (call->command->flags & GF_HOME) != 0;
-    enum gf_hold_verdict verdict =
+    enum gf_txn_verdict verdict =
         at_home ? gf_eval_before_call(run, call) : gf_call_on_keys(batch, call);
 
-    if (verdict != GF_HOLD_GO)
+    if (verdict != GF_TXN_GO)
         return verdict;
     if (at_home) {
         verdict = gf_call_on_conn(batch, call, gf_call_conn(batch, call));
@@ -250,7 +251,7 @@ static void run_learn(const struct gf_eval_run *run, bool failed)
         gf_eval_learn(run->script, GF_HABIT_QUICK);
     if (run->had_effect && !failed && hold->all_since_ms == 0)
         gf_eval_learn(run->script, GF_HABIT_WRITES);
-    if (run->verdict != GF_HOLD_DEADLOCK)
+    if (run->verdict != GF_TXN_DEADLOCK)
         return;
     gf_eval_learn(run->script, GF_HABIT_ROAMS);
     gf_log_line(GF_LOG_WARNING, "script %.*s was stopped: it deadlocked on an undeclared key",
@@ -266,8 +267,8 @@ static void program_await(struct gf_hold *hold, struct gf_program *program)
         gf_hold_yield(hold, gf_view_is_cluster(&hold->worker->view) ? commit_look_ns : 0);
 }
 
-enum gf_hold_verdict gf_eval_run(struct gf_batch *batch, const struct gf_eval *script,
-                                 struct gf_request *request, uint64_t *ret_duration_ns)
+enum gf_txn_verdict gf_eval_run(struct gf_batch *batch, const struct gf_eval *script,
+                                struct gf_request *request, uint64_t *ret_duration_ns)
 {
     struct gf_call_reply call_reply;
     struct gf_hold *hold = &batch->hold;
@@ -302,7 +303,7 @@ enum gf_hold_verdict gf_eval_run(struct gf_batch *batch, const struct gf_eval *s
     batch->run = NULL;
     hold->killed = false;
     gf_call_reply_clear(&call_reply);
-    if (hold->may_restart && run.verdict != GF_HOLD_GO && run.verdict != GF_HOLD_KILLED) {
+    if (hold->may_restart && run.verdict != GF_TXN_GO && run.verdict != GF_TXN_KILLED) {
         gf_request_drop_reply(request);
         return run.verdict;
     }
@@ -312,5 +313,5 @@ enum gf_hold_verdict gf_eval_run(struct gf_batch *batch, const struct gf_eval *s
         reply.failure = GF_MSG_NONE; /* errorstats has it already */
     gf_eval_book(worker, script, &reply, *ret_duration_ns);
     program_await(hold, script->program);
-    return GF_HOLD_GO;
+    return GF_TXN_GO;
 }

@@ -1,11 +1,10 @@
-/* The fiber of a hold, and the rounds of its legs. See hold.h. */
+/* The fiber of a hold, and its calls of the coordinator. See hold.h. */
 #include "shards/scripts/hold.h"
 
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
-#include "shards/map/message.h"
-#include "shards/scripts/hold_leg.h"
+#include "shards/scripts/hold_parts.h"
 #include "shards/scripts/scripts.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -16,7 +15,7 @@
 static void fiber_enter(struct gf_hold *hold, uint64_t end_ns)
 {
     struct gf_worker *worker = hold->worker;
-    bool borrows = hold->borrows;
+    bool borrows = hold->txn.has_travelled;
 
     if (borrows)
         gf_events_lend(&worker->events);
@@ -104,66 +103,27 @@ void gf_hold_set_long(struct gf_hold *hold, bool is_long)
     hold->is_long = is_long;
 }
 
-/* ---- rounds -------------------------------------------------------------------------------- */
+/* ---- the transaction ------------------------------------------------------------------------- */
 
-static void leg_send(struct gf_worker *worker, struct gf_hold_leg *leg)
+static void call_done(struct gf_txn *txn)
 {
-    GF_ASSERT(!leg->out);
-    leg->out = true;
-    leg->hold->pending++;
-    leg->step = leg->next;
-    leg->next = GF_LEG_REST;
-    if (leg->outgoing.to == worker->core->id) {
-        gf_hold_leg_arrive(worker, leg);
-        return;
-    }
-    leg->hold->borrows = true;
-    leg->outgoing.locks = leg->step >= GF_LEG_LOCK && leg->step <= GF_LEG_TAKE;
-    leg->outgoing.takes = leg->step == GF_LEG_TAKE;
-    gf_outbox_post(worker, &leg->outgoing);
+    gf_hold_wake(gf_container(txn, struct gf_hold, txn));
 }
 
-void gf_hold_send(struct gf_hold *hold)
+static void call_begin(struct gf_hold *hold)
 {
-    struct gf_core *core = hold->worker->core;
-
-    /* The leg of this core is the last, because its step may run other requests. */
-    for (uint32_t i = 0; i < core->count; i++) {
-        if (hold->legs[i].next != GF_LEG_REST && i != core->id)
-            leg_send(hold->worker, &hold->legs[i]);
-    }
-    if (hold->legs[core->id].next != GF_LEG_REST)
-        leg_send(hold->worker, &hold->legs[core->id]);
+    hold->pending++;
+    hold->call(&hold->txn, call_done);
 }
 
-void gf_hold_leg_home(struct gf_worker *worker, struct gf_hold_leg *leg)
+enum gf_txn_verdict gf_hold_call(struct gf_hold *hold, gf_txn_call *call)
 {
-    /* This turn may have begun before the owner's: what has expired there has expired here. */
-    if (leg->taken && leg->taken_us > worker->core->wall_us)
-        worker->core->wall_us = leg->taken_us;
-    leg->out = false;
-    gf_hold_wake(leg->hold);
-}
-
-enum gf_hold_verdict gf_hold_step(struct gf_hold_leg *leg, enum gf_leg_step step)
-{
-    leg->next = step;
-    gf_hold_await(leg->hold, gf_hold_send);
-    return leg->verdict;
-}
-
-void gf_hold_step_all(struct gf_hold *hold, enum gf_leg_step step)
-{
-    bool any = false;
-
-    for (uint32_t i = 0; i < hold->worker->core->count; i++) {
-        if (hold->legs[i].partitions_count == 0)
-            continue;
-        hold->legs[i].next = step;
-        any = true;
-    }
-    if (any)
-        gf_hold_await(hold, gf_hold_send);
+    hold->txn.terms.is_wide = hold->wide;
+    hold->txn.terms.may_restart = hold->may_restart;
+    hold->txn.terms.since_ms = hold->slice.now_ms;
+    hold->call = call;
+    gf_hold_await(hold, call_begin);
+    return hold->txn.verdict;
 }
 
 /* ---- memory -------------------------------------------------------------------------------- */
@@ -177,15 +137,19 @@ void gf_hold_init(struct gf_hold *hold, struct gf_worker *worker)
     hold->worker = worker;
     hold->slice.worker = worker;
     hold->turn.done = turn_done;
-    hold->partitions = gf_alloc_zero(GF_MEMORY_OTHER, partitions * sizeof(*hold->partitions));
-    hold->legs = gf_alloc(GF_MEMORY_OTHER, cores * sizeof(*hold->legs));
+    hold->uses = gf_alloc_zero(GF_MEMORY_OTHER, partitions * sizeof(*hold->uses));
+    hold->txn = (struct gf_txn){
+        .worker = worker,
+        .participants = gf_alloc_zero(GF_MEMORY_OTHER, cores * sizeof(struct gf_participant)),
+        .count = cores,
+        .terms = {.lends = true, .changes = true, .is_logged = true},
+    };
     for (uint16_t i = 0; i < cores; i++) {
-        hold->legs[i] = (struct gf_hold_leg){
-            .outgoing.message = {.home = worker->core->id, .kind = GF_MESSAGE_HOLD_LEG},
-            .outgoing.to = i,
-            .hold = hold,
-            .partitions = gf_alloc(GF_MEMORY_OTHER, share * sizeof(uint16_t)),
-        };
+        struct gf_participant *participant = &hold->txn.participants[i];
+
+        gf_txn_enlist(&hold->txn, participant, i);
+        participant->partitions = gf_alloc(GF_MEMORY_OTHER, share * sizeof(uint16_t));
+        participant->uses = hold->uses;
     }
 }
 
@@ -193,11 +157,11 @@ void gf_hold_deinit(struct gf_hold *hold)
 {
     GF_ASSERT(!hold->fiber);
     for (uint32_t i = 0; i < hold->worker->core->count; i++) {
-        gf_free(GF_MEMORY_OTHER, hold->legs[i].hashes);
-        gf_free(GF_MEMORY_OTHER, hold->legs[i].key_partitions);
-        gf_free(GF_MEMORY_OTHER, hold->legs[i].partitions);
+        gf_free(GF_MEMORY_OTHER, hold->txn.participants[i].hashes);
+        gf_free(GF_MEMORY_OTHER, hold->txn.participants[i].key_partitions);
+        gf_free(GF_MEMORY_OTHER, hold->txn.participants[i].partitions);
     }
-    gf_free(GF_MEMORY_OTHER, hold->legs);
-    gf_free(GF_MEMORY_OTHER, hold->partitions);
+    gf_free(GF_MEMORY_OTHER, hold->txn.participants);
+    gf_free(GF_MEMORY_OTHER, hold->uses);
     gf_touched_deinit(&hold->touched);
 }

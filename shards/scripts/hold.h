@@ -1,7 +1,7 @@
 /* A hold: a fiber, and the keys that it may use, which become more while it runs.
  *
- * An ordinary command names all its keys before it starts, and locks them core by core in ascending
- * order. A script finds out about keys as it goes. Its hold is in one of two states:
+ * It is a transaction (txn/README.md). An ordinary command names all its keys before it starts; a
+ * script finds out about keys as it goes. Its hold is in one of two states:
  *
  *   running   It has taken the partitions of its keys, and borrowed those of other cores. It asks
  *             for more only in a way that never waits.
@@ -18,14 +18,9 @@
 #include <stdatomic.h>
 
 #include "core/timer.h"
-#include "shards/log/epoch.h"
-#include "shards/log/joint_commit.h"
-#include "shards/map/lock.h"
 #include "shards/requests/slice.h"
 #include "shards/scripts/touched.h"
-
-struct gf_hold_leg;
-struct gf_hold_partition;
+#include "shards/txn/txn.h"
 
 struct gf_hold_key {
     uint64_t hash;
@@ -34,32 +29,23 @@ struct gf_hold_key {
 
 struct gf_hold_key gf_hold_key_of(const struct gf_worker *worker, struct gf_bytes key);
 
-/* How a wait ended. */
-enum gf_hold_verdict {
-    GF_HOLD_GO,
-    GF_HOLD_RESTART, /* it may be in another script's way: commit, and begin again */
-    GF_HOLD_KILLED,
-    GF_HOLD_BUSY_SCRIPT, /* what it waits for is held past busy-reply-threshold        */
-    GF_HOLD_BUSY_FUNCTION,
-    GF_HOLD_DEADLOCK, /* it is in a cycle of scripts that have written              */
-};
-
-/* Belongs to the core that runs the fiber. Other cores work on their legs (hold_leg.h). */
+/* Belongs to the core that runs the fiber. */
 struct gf_hold {
     struct gf_slice slice;
     struct gf_worker *worker;
+    struct gf_txn txn; /* it has a participant for each core; commands stage in terms.joint */
 
     /* Set by the code on the fiber. */
     bool may_restart; /* the running script has had no effect so far              */
     bool killed;
     bool in_session; /* it waits for a session command, which counts as running */
     bool wide;       /* other cores lend all their free partitions when asked    */
-    _Atomic enum gf_hold_verdict busy; /* GO; or the answer to those who wait for its keys */
     uint32_t restarts;
 
     /* The fiber (hold.c). */
     struct gf_fiber *fiber;
     void (*action)(struct gf_hold *hold);
+    void (*call)(struct gf_txn *txn, gf_txn_done *done);
     void (*ended)(struct gf_hold *hold);
     uint32_t pending; /* the fiber goes on after so many calls of gf_hold_wake              */
     struct gf_op turn;
@@ -67,21 +53,14 @@ struct gf_hold {
     bool is_long; /* counted for gf_slices_anywhere                                    */
 
     /* The keys (hold_keys.c, hold_wait.c). */
-    struct gf_hold_leg *legs;             /* by core; owned                                */
-    struct gf_hold_partition *partitions; /* by id; owned                                  */
+    struct gf_partition_use *uses; /* by id; owned */
     struct gf_touched touched;
     uint64_t last_key_ms;  /* when it last got a key */
     uint64_t all_since_ms; /* it has all keys of the node; 0: it has not    */
     uint32_t round_trips;  /* that it has made for more keys                */
-    bool borrows;          /* it has asked another core for anything        */
     bool has_token;
-    struct gf_hold_leg *stuck_at;
+    struct gf_participant *stuck_at;
     uint64_t stuck_since_ns;
-    _Atomic enum gf_hold_verdict give_up; /* tells the leg that waits                      */
-
-    /* The commit (hold_commit.c). */
-    struct gf_joint joint; /* commands stage their changes in joint.staged                 */
-    struct gf_epoch_guest guest;
 };
 
 /* ---- on the core's stack --------------------------------------------------------------------- */
@@ -107,25 +86,22 @@ void gf_hold_await(struct gf_hold *hold, void (*action)(struct gf_hold *hold));
 /* gf_hold_sleep - 0: until the core's next turn. */
 void gf_hold_sleep(struct gf_hold *hold, uint64_t delay_ns);
 
-/* gf_hold_lock - get the first keys, waiting in order. Returns GO, or BUSY and has nothing.
- *
- * everywhere  also ask the cores that have none of these keys; for a `wide` hold
- */
-enum gf_hold_verdict gf_hold_lock(struct gf_hold *hold, const struct gf_hold_key *keys,
-                                  uint32_t count, bool everywhere);
+/* gf_hold_lock - get the first keys, waiting in order. Returns GO, or BUSY and has nothing. */
+enum gf_txn_verdict gf_hold_lock(struct gf_hold *hold, const struct gf_hold_key *keys,
+                                 uint32_t count);
 
 /* gf_hold_try - get more keys if they are free. */
 bool gf_hold_try(struct gf_hold *hold, const struct gf_hold_key *keys, uint32_t count);
 
 /* gf_hold_want, gf_hold_want_all - get more keys, or all keys of the node, stuck if need be. A hold
  * with all keys keeps its partitions when it pauses. */
-enum gf_hold_verdict gf_hold_want(struct gf_hold *hold, const struct gf_hold_key *keys,
-                                  uint32_t count);
-enum gf_hold_verdict gf_hold_want_all(struct gf_hold *hold);
+enum gf_txn_verdict gf_hold_want(struct gf_hold *hold, const struct gf_hold_key *keys,
+                                 uint32_t count);
+enum gf_txn_verdict gf_hold_want_all(struct gf_hold *hold);
 
 /* gf_hold_want_token - get the node's one token, while `may_restart`. Its holder may be stuck after
  * it has written, and never fails for that. */
-enum gf_hold_verdict gf_hold_want_token(struct gf_hold *hold);
+enum gf_txn_verdict gf_hold_want_token(struct gf_hold *hold);
 
 /* gf_hold_yield - the slice is over: pause, let the core have a turn or `delay_ns`, and go on. */
 void gf_hold_yield(struct gf_hold *hold, uint64_t delay_ns);

@@ -22,13 +22,13 @@ static void list_unlock(struct gf_holds_shared *shared)
 
 static bool waits_for(const struct gf_hold_waiter *waiter, const struct gf_hold_waiter *holder)
 {
-    const struct gf_hold_leg *leg = &holder->hold->legs[waiter->core];
+    const struct gf_participant *p = &holder->hold->txn.participants[waiter->core];
     bool same_core = holder->core == waiter->core;
 
-    if (!same_core && leg->whole)
+    if (!same_core && p->has_all)
         return true;
     if (!waiter->wanted)
-        return same_core ? holder->has_keys_there : leg->keys_had > 0;
+        return same_core ? holder->has_keys_there : p->keys_had > 0;
     for (uint32_t i = 0; i < waiter->wanted_count; i++) {
         if (gf_touched_find(&holder->hold->touched, waiter->wanted[i]) ||
             gf_touched_find(&holder->recent, waiter->wanted[i]))
@@ -42,7 +42,7 @@ static bool waits_for(const struct gf_hold_waiter *waiter, const struct gf_hold_
 static void cycles_break(struct gf_hold_waiter *newcomer, struct gf_hold_waiter *others)
 {
     for (struct gf_hold_waiter *other = others; other; other = other->next)
-        other->reached = atomic_load(&other->hold->give_up) != GF_HOLD_GO;
+        other->reached = atomic_load(&other->hold->txn.terms.give_up) != GF_TXN_GO;
     for (struct gf_hold_waiter *at = newcomer; at; at = at->next_to_visit) {
         for (struct gf_hold_waiter *other = others; other; other = other->next) {
             if (other->reached || !waits_for(at, other))
@@ -52,9 +52,9 @@ static void cycles_break(struct gf_hold_waiter *newcomer, struct gf_hold_waiter 
                 other->next_to_visit = at->next_to_visit;
                 at->next_to_visit = other;
             } else if (newcomer->hold->has_token) {
-                atomic_store(&other->hold->give_up, GF_HOLD_DEADLOCK);
+                atomic_store(&other->hold->txn.terms.give_up, GF_TXN_DEADLOCK);
             } else {
-                atomic_store(&newcomer->hold->give_up, GF_HOLD_DEADLOCK);
+                atomic_store(&newcomer->hold->txn.terms.give_up, GF_TXN_DEADLOCK);
                 return;
             }
         }
@@ -66,24 +66,24 @@ static void recent_collect(struct gf_hold_waiter *waiter)
     const struct gf_core *core = waiter->hold->worker->core;
 
     for (uint32_t i = 0; i < core->count; i++) {
-        const struct gf_hold_leg *leg = &waiter->hold->legs[i];
+        const struct gf_participant *p = &waiter->hold->txn.participants[i];
 
-        for (uint32_t k = leg->keys_known; k < leg->keys_had; k++)
-            gf_touched_add(&waiter->recent, leg->hashes[k], gf_core_now_ms(core));
+        for (uint32_t k = p->keys_known; k < p->keys_had; k++)
+            gf_touched_add(&waiter->recent, p->hashes[k], gf_core_now_ms(core));
     }
 }
 
-void gf_hold_waiter_add(struct gf_hold_waiter *waiter, const struct gf_hold_leg *leg,
-                        enum gf_leg_step step)
+void gf_hold_waiter_add(struct gf_hold_waiter *waiter, struct gf_hold *hold,
+                        const struct gf_participant *p, enum gf_txn_step step)
 {
     struct gf_holds_shared *shared;
 
     *waiter = (struct gf_hold_waiter){
-        .hold = leg->hold,
-        .core = leg->outgoing.to,
-        .has_keys_there = leg->keys_had > 0,
-        .wanted = step == GF_LEG_GRAB ? leg->hashes + leg->keys_had : NULL,
-        .wanted_count = leg->keys_count - leg->keys_had,
+        .hold = hold,
+        .core = p->outgoing.to,
+        .has_keys_there = p->keys_had > 0,
+        .wanted = step == GF_STEP_GRAB ? p->hashes + p->keys_had : NULL,
+        .wanted_count = p->keys_count - p->keys_had,
     };
     recent_collect(waiter);
     shared = list_lock(waiter->hold);

@@ -6,9 +6,9 @@
  */
 #pragma once
 
-#include "shards/scripts/hold_leg.h"
+#include "shards/scripts/hold_parts.h"
 
-/* On the stack of the hold's fiber. It copies what the core of the waiting leg may change. */
+/* On the stack of the hold's fiber. It copies what the participant's core may change. */
 struct gf_hold_waiter {
     struct gf_hold *hold;
     uint16_t core; /* where it waits */
@@ -23,10 +23,10 @@ struct gf_hold_waiter {
     bool reached;
 };
 
-/* gf_hold_waiter_add - on the fiber, before `leg` does a GRAB or GRAB_ALL. In each cycle that this
+/* gf_hold_waiter_add - on the fiber, before `p` does a GRAB or GRAB_ALL. In each cycle that this
  * closes, one hold without the token gets DEADLOCK in its `give_up`. */
-void gf_hold_waiter_add(struct gf_hold_waiter *waiter, const struct gf_hold_leg *leg,
-                        enum gf_leg_step step);
+void gf_hold_waiter_add(struct gf_hold_waiter *waiter, struct gf_hold *hold,
+                        const struct gf_participant *p, enum gf_txn_step step);
 
-/* gf_hold_waiter_remove - on the fiber, when the leg is back. */
+/* gf_hold_waiter_remove - on the fiber, when the participant is back. */
 void gf_hold_waiter_remove(struct gf_hold_waiter *waiter);

@@ -1,8 +1,8 @@
-/* Getting keys in the ways that cannot deadlock: without waiting, or in order. See hold.h. */
+/* Getting keys in the ways that cannot deadlock, and giving them back. See hold.h. */
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
-#include "shards/scripts/hold_leg.h"
+#include "shards/scripts/hold_parts.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -18,14 +18,14 @@ struct gf_hold_key gf_hold_key_of(const struct gf_worker *worker, struct gf_byte
     };
 }
 
-static void leg_resize(struct gf_hold_leg *leg, uint32_t capacity)
+static void participant_resize(struct gf_participant *p, uint32_t capacity)
 {
-    leg->keys_capacity = capacity;
-    leg->hashes = gf_realloc_reserved(GF_MEMORY_OTHER, leg->hashes, capacity * sizeof(uint64_t));
-    leg->key_partitions =
-        gf_realloc_reserved(GF_MEMORY_OTHER, leg->key_partitions, capacity * sizeof(uint16_t));
-    GF_ASSERT(leg->hashes != NULL);
-    GF_ASSERT(leg->key_partitions != NULL);
+    p->keys_capacity = capacity;
+    p->hashes = gf_realloc_reserved(GF_MEMORY_OTHER, p->hashes, capacity * sizeof(uint64_t));
+    p->key_partitions =
+        gf_realloc_reserved(GF_MEMORY_OTHER, p->key_partitions, capacity * sizeof(uint16_t));
+    GF_ASSERT(p->hashes != NULL);
+    GF_ASSERT(p->key_partitions != NULL);
 }
 
 /* Returns whether any key is new. Those in open partitions are had at once. */
@@ -35,77 +35,61 @@ static bool keys_add(struct gf_hold *hold, const struct gf_hold_key *keys, uint3
     bool any = false;
 
     for (uint32_t i = 0; i < count; i++) {
-        struct gf_hold_leg *leg = &hold->legs[owners[keys[i].partition]];
+        struct gf_participant *p = &hold->txn.participants[owners[keys[i].partition]];
 
         if (gf_touched_find(&hold->touched, keys[i].hash))
             continue;
-        if (leg->keys_count == leg->keys_capacity)
-            leg_resize(leg, leg->keys_capacity > 0 ? 2 * leg->keys_capacity : KEYS_FIRST);
-        leg->keys_had +=
-            leg->keys_had == leg->keys_count && hold->partitions[keys[i].partition].open;
-        leg->hashes[leg->keys_count] = keys[i].hash;
-        leg->key_partitions[leg->keys_count++] = keys[i].partition;
+        if (p->keys_count == p->keys_capacity)
+            participant_resize(p, p->keys_capacity > 0 ? 2 * p->keys_capacity : KEYS_FIRST);
+        p->keys_had += p->keys_had == p->keys_count && hold->uses[keys[i].partition].is_open;
+        p->hashes[p->keys_count] = keys[i].hash;
+        p->key_partitions[p->keys_count++] = keys[i].partition;
         any = true;
     }
     return any;
 }
 
-/* Keys that the legs have got become known to the hold; the others are not wanted any more. */
+/* Keys that it has got become known to the hold; the others are not wanted any more. */
 static void keys_settle(struct gf_hold *hold)
 {
     uint64_t now_ms = gf_core_now_ms(hold->worker->core);
 
     for (uint32_t i = 0; i < hold->worker->core->count; i++) {
-        struct gf_hold_leg *leg = &hold->legs[i];
+        struct gf_participant *p = &hold->txn.participants[i];
 
-        for (; leg->keys_known < leg->keys_had; leg->keys_known++) {
-            gf_touched_add(&hold->touched, leg->hashes[leg->keys_known], now_ms);
+        for (; p->keys_known < p->keys_had; p->keys_known++) {
+            gf_touched_add(&hold->touched, p->hashes[p->keys_known], now_ms);
             hold->last_key_ms = now_ms;
         }
-        leg->keys_count = leg->keys_had;
+        p->keys_count = p->keys_had;
     }
 }
 
-void gf_hold_forget_keys(struct gf_hold *hold)
+static void keys_forget(struct gf_hold *hold)
 {
-    for (uint32_t i = 0; i < hold->worker->core->count; i++) {
-        struct gf_hold_leg *leg = &hold->legs[i];
+    for (uint32_t i = 0; i < hold->txn.count; i++) {
+        struct gf_participant *p = &hold->txn.participants[i];
 
-        GF_ASSERT(leg->partitions_count == 0);
-        leg->keys_count = 0;
-        leg->keys_known = 0;
-        if (leg->keys_capacity > KEYS_FIRST)
-            leg_resize(leg, KEYS_FIRST);
+        GF_ASSERT(p->partitions_count == 0);
+        p->keys_count = 0;
+        p->keys_known = 0;
+        if (p->keys_capacity > KEYS_FIRST)
+            participant_resize(p, KEYS_FIRST);
     }
     gf_touched_clear(&hold->touched);
     hold->all_since_ms = 0;
     hold->round_trips = 0;
-    hold->borrows = false;
     hold->wide = false;
 }
 
-/* All cores are asked at once. */
-static bool legs_try(struct gf_hold *hold, bool everywhere)
+static bool keys_try(struct gf_hold *hold)
 {
-    struct gf_core *core = hold->worker->core;
-    bool travels = false;
-
-    if (!gf_hold_leg_try(hold->worker, &hold->legs[core->id]))
+    if (!gf_txn_try_here(&hold->txn))
         return false;
-    for (uint32_t i = 0; i < core->count; i++) {
-        struct gf_hold_leg *leg = &hold->legs[i];
-
-        if (i != core->id && (everywhere || leg->keys_had < leg->keys_count)) {
-            leg->next = GF_LEG_TRY;
-            travels = true;
-        }
-    }
-    if (travels) {
+    if (gf_txn_wants(&hold->txn)) {
         hold->wide |= hold->round_trips++ >= WIDE_AFTER;
-        gf_hold_await(hold, gf_hold_send);
-    }
-    for (uint32_t i = 0; i < core->count && travels; i++) {
-        if (hold->legs[i].keys_had < hold->legs[i].keys_count)
+        (void)gf_hold_call(hold, gf_txn_try);
+        if (gf_txn_wants(&hold->txn))
             return false;
     }
     keys_settle(hold);
@@ -114,7 +98,7 @@ static bool legs_try(struct gf_hold *hold, bool everywhere)
 
 bool gf_hold_ask(struct gf_hold *hold, const struct gf_hold_key *keys, uint32_t count)
 {
-    return hold->all_since_ms != 0 || !keys_add(hold, keys, count) || legs_try(hold, false);
+    return hold->all_since_ms != 0 || !keys_add(hold, keys, count) || keys_try(hold);
 }
 
 bool gf_hold_try(struct gf_hold *hold, const struct gf_hold_key *keys, uint32_t count)
@@ -127,51 +111,42 @@ bool gf_hold_try(struct gf_hold *hold, const struct gf_hold_key *keys, uint32_t 
 
 void gf_hold_resume(struct gf_hold *hold)
 {
-    for (uint32_t i = 0; i < hold->worker->core->count; i++) {
-        if (hold->legs[i].partitions_count > 0 && !hold->legs[i].taken)
-            (void)gf_hold_step(&hold->legs[i], GF_LEG_TAKE); /* never refused */
-    }
+    (void)gf_hold_call(hold, gf_txn_resume);
     keys_settle(hold);
 }
 
 void gf_hold_yield(struct gf_hold *hold, uint64_t delay_ns)
 {
     if (hold->has_token)
-        atomic_store(&hold->worker->server->holds.token_busy, hold->busy);
-    gf_hold_step_all(hold, GF_LEG_PAUSE);
+        atomic_store(&hold->worker->server->holds.token_busy, hold->txn.terms.busy);
+    (void)gf_hold_call(hold, gf_txn_pause);
     gf_hold_sleep(hold, delay_ns);
     gf_hold_resume(hold);
 }
 
-static enum gf_hold_verdict legs_lock(struct gf_hold *hold)
+enum gf_txn_verdict gf_hold_lock(struct gf_hold *hold, const struct gf_hold_key *keys,
+                                 uint32_t count)
 {
-    enum gf_hold_verdict verdict = GF_HOLD_GO;
-    bool holds = false;
-
-    for (uint32_t i = 0; i < hold->worker->core->count && verdict == GF_HOLD_GO; i++) {
-        if (hold->legs[i].keys_count == 0)
-            continue;
-        hold->legs[i].holds_elsewhere = holds;
-        verdict = gf_hold_step(&hold->legs[i], GF_LEG_LOCK);
-        holds = true;
-    }
-    if (verdict != GF_HOLD_GO)
-        gf_hold_step_all(hold, GF_LEG_RELEASE);
-    return verdict;
-}
-
-enum gf_hold_verdict gf_hold_lock(struct gf_hold *hold, const struct gf_hold_key *keys,
-                                  uint32_t count, bool everywhere)
-{
-    enum gf_hold_verdict verdict;
+    enum gf_txn_verdict verdict = GF_TXN_GO;
 
     GF_ASSERT(hold->touched.count == 0);
     (void)keys_add(hold, keys, count);
-    if (legs_try(hold, everywhere))
-        return GF_HOLD_GO;
-    gf_hold_step_all(hold, GF_LEG_RELEASE);
-    while ((verdict = legs_lock(hold)) == GF_HOLD_RESTART)
-        gf_hold_sleep(hold, BACK_OFF_NS);
-    gf_hold_resume(hold);
+    if ((hold->wide && hold->txn.count > 1) || !gf_txn_try_here(&hold->txn) ||
+        gf_txn_wants(&hold->txn)) {
+        while ((verdict = gf_hold_call(hold, gf_txn_lock)) == GF_TXN_RESTART)
+            gf_hold_sleep(hold, BACK_OFF_NS);
+        hold->round_trips++;
+    }
+    keys_settle(hold);
     return verdict;
+}
+
+uint64_t gf_hold_commit(struct gf_hold *hold)
+{
+    atomic_store_explicit(&hold->txn.terms.busy, GF_TXN_GO, memory_order_relaxed);
+    gf_hold_release_token(hold); /* it wants no more keys */
+    (void)gf_hold_call(hold, gf_txn_commit);
+    keys_forget(hold);
+    gf_hold_set_long(hold, false);
+    return hold->txn.position;
 }

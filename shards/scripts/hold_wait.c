@@ -48,34 +48,34 @@ void gf_hold_release_token(struct gf_hold *hold)
     if (!hold->has_token)
         return;
     hold->has_token = false;
-    atomic_store(&shared->token_busy, GF_HOLD_GO);
+    atomic_store(&shared->token_busy, GF_TXN_GO);
     atomic_store(&shared->token, false);
 }
 
 /* Its keys may be what the holder of the token wants; and others should not wait long for them. */
-static enum gf_hold_verdict token_verdict(const struct gf_hold *hold)
+static enum gf_txn_verdict token_verdict(const struct gf_hold *hold)
 {
     const struct gf_holds_shared *shared = &hold->worker->server->holds;
     uint64_t patience_ns = LONG_NS << (hold->restarts < 5 ? 2 * hold->restarts : 10);
     bool has_keys = hold->touched.count > 0 || hold->all_since_ms != 0;
 
     if (hold->killed)
-        return GF_HOLD_KILLED;
-    if (has_keys && atomic_load(&shared->token_busy) == GF_HOLD_GO &&
+        return GF_TXN_KILLED;
+    if (has_keys && atomic_load(&shared->token_busy) == GF_TXN_GO &&
         (should_restart(hold, atomic_load(&shared->stuck_written)) ||
          waited_ns(hold) >= patience_ns))
-        return GF_HOLD_RESTART;
+        return GF_TXN_RESTART;
     return atomic_load(&shared->token_busy);
 }
 
 /* Holds that have only just come leave the token to those that have waited for long. */
-static enum gf_hold_verdict token_await(struct gf_hold *hold)
+static enum gf_txn_verdict token_await(struct gf_hold *hold)
 {
     struct gf_holds_shared *shared = &hold->worker->server->holds;
-    enum gf_hold_verdict verdict;
+    enum gf_txn_verdict verdict;
     bool overdue = false;
 
-    for (uint32_t turns = 0; (verdict = token_verdict(hold)) == GF_HOLD_GO; turns++) {
+    for (uint32_t turns = 0; (verdict = token_verdict(hold)) == GF_TXN_GO; turns++) {
         if (!overdue && waited_ns(hold) >= LONG_NS) {
             overdue = true;
             atomic_fetch_add(&shared->token_overdue, 1);
@@ -88,16 +88,16 @@ static enum gf_hold_verdict token_await(struct gf_hold *hold)
     return verdict;
 }
 
-enum gf_hold_verdict gf_hold_want_token(struct gf_hold *hold)
+enum gf_txn_verdict gf_hold_want_token(struct gf_hold *hold)
 {
     struct gf_holds_shared *shared = &hold->worker->server->holds;
-    enum gf_hold_verdict verdict;
+    enum gf_txn_verdict verdict;
 
     GF_ASSERT(hold->may_restart);
     if (hold->has_token || (atomic_load(&shared->token_wanted) == 0 && token_try(hold)))
-        return GF_HOLD_GO;
+        return GF_TXN_GO;
     atomic_fetch_add(&shared->token_wanted, 1);
-    gf_hold_step_all(hold, GF_LEG_PAUSE);
+    (void)gf_hold_call(hold, gf_txn_pause);
     hold->stuck_since_ns = hold->worker->core->now_ns;
     verdict = token_await(hold);
     atomic_fetch_sub(&shared->token_wanted, 1);
@@ -113,9 +113,9 @@ static void stuck_consider_giving_up(struct gf_hold *hold)
     uint32_t others_stuck = atomic_load(&hold->worker->server->holds.stuck) - 1;
 
     if (hold->killed)
-        atomic_store(&hold->give_up, GF_HOLD_KILLED);
+        atomic_store(&hold->txn.terms.give_up, GF_TXN_KILLED);
     else if (hold->may_restart && should_restart(hold, others_stuck))
-        atomic_store(&hold->give_up, GF_HOLD_RESTART);
+        atomic_store(&hold->txn.terms.give_up, GF_TXN_RESTART);
 }
 
 /* It cannot let go, so those who wait for it wait as long as for the script that it waits for. */
@@ -128,9 +128,9 @@ static void stuck_watch_time(struct gf_hold *hold)
     if (hold->may_restart || !hold->is_long || threshold_ms == 0 ||
         waited_ns(hold) / MS < threshold_ms)
         return;
-    hold->busy = GF_HOLD_BUSY_SCRIPT;
+    hold->txn.terms.busy = GF_TXN_BUSY_SCRIPT;
     if (hold->has_token)
-        atomic_store(&hold->worker->server->holds.token_busy, GF_HOLD_BUSY_SCRIPT);
+        atomic_store(&hold->worker->server->holds.token_busy, GF_TXN_BUSY_SCRIPT);
 }
 
 static void stuck_fired(struct gf_timer *timer)
@@ -138,39 +138,34 @@ static void stuck_fired(struct gf_timer *timer)
     struct gf_hold *hold = gf_container(timer, struct gf_hold, timer);
     struct gf_core *core = hold->worker->core;
 
-    if (!hold->stuck_at->out)
+    if (!hold->stuck_at->is_out)
         return;
     stuck_watch_time(hold);
-    if (atomic_load(&hold->give_up) == GF_HOLD_GO)
+    if (atomic_load(&hold->txn.terms.give_up) == GF_TXN_GO)
         stuck_consider_giving_up(hold);
     gf_timer_start(core, timer, look_delay_ns(hold));
-    for (uint32_t i = 0; i < core->count; i++) {
-        if (!hold->legs[i].out)
-            hold->legs[i].next = GF_LEG_BACK_OFF;
-    }
-    hold->pending++;
-    gf_hold_send(hold);
-    gf_hold_wake(hold);
+    gf_txn_back_off(&hold->txn);
 }
 
-static enum gf_hold_verdict leg_grab(struct gf_hold_leg *leg, enum gf_leg_step step)
+static enum gf_txn_verdict grab(struct gf_hold *hold, struct gf_participant *p,
+                                enum gf_txn_step step)
 {
-    struct gf_hold *hold = leg->hold;
     struct gf_holds_shared *shared = &hold->worker->server->holds;
     struct gf_core *core = hold->worker->core;
-    enum gf_hold_verdict verdict;
+    enum gf_txn_verdict verdict;
     struct gf_hold_waiter waiter;
 
     atomic_fetch_add(&shared->stuck, 1);
     atomic_fetch_add(&shared->stuck_written, !hold->may_restart);
-    atomic_store(&hold->give_up, GF_HOLD_GO);
+    atomic_store(&hold->txn.terms.give_up, GF_TXN_GO);
     if (!hold->may_restart)
-        gf_hold_waiter_add(&waiter, leg, step);
-    hold->stuck_at = leg;
+        gf_hold_waiter_add(&waiter, hold, p, step);
+    hold->stuck_at = p;
     hold->stuck_since_ns = core->now_ns;
     hold->timer.fired = stuck_fired;
     gf_timer_start(core, &hold->timer, LOOK_MIN_NS);
-    verdict = gf_hold_step(leg, step);
+    p->next = step;
+    verdict = gf_hold_call(hold, gf_txn_round);
     gf_timer_stop(core, &hold->timer);
     if (!hold->may_restart)
         gf_hold_waiter_remove(&waiter);
@@ -179,39 +174,39 @@ static enum gf_hold_verdict leg_grab(struct gf_hold_leg *leg, enum gf_leg_step s
     return verdict;
 }
 
-static enum gf_hold_verdict legs_grab(struct gf_hold *hold, enum gf_leg_step step)
+static enum gf_txn_verdict grab_wanted(struct gf_hold *hold, enum gf_txn_step step)
 {
-    enum gf_hold_verdict verdict = GF_HOLD_GO;
+    enum gf_txn_verdict verdict = GF_TXN_GO;
 
-    gf_hold_step_all(hold, GF_LEG_PAUSE);
-    for (uint32_t i = 0; i < hold->worker->core->count && verdict == GF_HOLD_GO; i++) {
-        struct gf_hold_leg *leg = &hold->legs[i];
+    (void)gf_hold_call(hold, gf_txn_pause);
+    for (uint32_t i = 0; i < hold->worker->core->count && verdict == GF_TXN_GO; i++) {
+        struct gf_participant *p = &hold->txn.participants[i];
 
-        if (step == GF_LEG_GRAB_ALL ? !leg->whole : leg->keys_had < leg->keys_count)
-            verdict = leg_grab(leg, step);
+        if (step == GF_STEP_GRAB_ALL ? !p->has_all : p->keys_had < p->keys_count)
+            verdict = grab(hold, p, step);
     }
     gf_hold_resume(hold);
     return verdict;
 }
 
-enum gf_hold_verdict gf_hold_want_all(struct gf_hold *hold)
+enum gf_txn_verdict gf_hold_want_all(struct gf_hold *hold)
 {
-    enum gf_hold_verdict verdict;
+    enum gf_txn_verdict verdict;
 
     if (hold->all_since_ms != 0)
-        return GF_HOLD_GO;
-    verdict = legs_grab(hold, GF_LEG_GRAB_ALL);
-    if (verdict == GF_HOLD_GO)
+        return GF_TXN_GO;
+    verdict = grab_wanted(hold, GF_STEP_GRAB_ALL);
+    if (verdict == GF_TXN_GO)
         hold->all_since_ms = gf_core_now_ms(hold->worker->core);
     return verdict;
 }
 
-enum gf_hold_verdict gf_hold_want(struct gf_hold *hold, const struct gf_hold_key *keys,
-                                  uint32_t count)
+enum gf_txn_verdict gf_hold_want(struct gf_hold *hold, const struct gf_hold_key *keys,
+                                 uint32_t count)
 {
     uint32_t before = hold->touched.count;
 
     if (!gf_hold_ask(hold, keys, count))
-        return legs_grab(hold, GF_LEG_GRAB);
-    return hold->touched.count > before && before > KEYS_MAX ? gf_hold_want_all(hold) : GF_HOLD_GO;
+        return grab_wanted(hold, GF_STEP_GRAB);
+    return hold->touched.count > before && before > KEYS_MAX ? gf_hold_want_all(hold) : GF_TXN_GO;
 }

@@ -48,7 +48,7 @@ void gf_job_finish(struct gf_worker *worker, struct gf_job *job)
         gf_request_ran(worker, job->request);
 }
 
-static enum gf_hold_verdict job_run_script(struct gf_batch *batch, struct gf_job *job)
+static enum gf_txn_verdict job_run_script(struct gf_batch *batch, struct gf_job *job)
 {
     struct gf_request *request = job->request;
 

@@ -18,7 +18,7 @@ struct gf_job {
     struct gf_request *request;
     struct gf_conn *conn; /* pinned */
     /* On the fiber, with the declared keys. Writes the reply, unless it returns RESTART or BUSY. */
-    enum gf_hold_verdict (*run)(struct gf_batch *batch, struct gf_job *job);
+    enum gf_txn_verdict (*run)(struct gf_batch *batch, struct gf_job *job);
     struct gf_eval script;              /* what it runs ...                                */
     struct gf_transaction *transaction; /* ... or this; owned                              */
     bool shares;                        /* it needs other cores, and is known to be quick  */

@@ -55,7 +55,8 @@ static struct gf_eval_run *run_next(struct gf_worker *worker, const struct gf_ev
 /* A busy script that can be killed comes before one that cannot. */
 static uint64_t rank_of(const struct gf_eval_run *run)
 {
-    return (uint64_t)(!run->wrote && run->batch->hold.busy != GF_HOLD_GO) << 32 | run->pauses;
+    return (uint64_t)(!run->wrote && run->batch->hold.txn.terms.busy != GF_TXN_GO) << 32 |
+           run->pauses;
 }
 
 static void survey_look(struct gf_worker *worker, struct gf_fanout_command *fanout)
@@ -65,7 +66,7 @@ static void survey_look(struct gf_worker *worker, struct gf_fanout_command *fano
 
     for (struct gf_eval_run *run = run_next(worker, NULL); run; run = run_next(worker, run)) {
         if (run->script->program->is_function != survey_of(fanout)->functions)
-            seen->other_kind |= run->batch->hold.busy != GF_HOLD_GO;
+            seen->other_kind |= run->batch->hold.txn.terms.busy != GF_TXN_GO;
         else if (!run->batch->hold.killed && rank_of(run) > (longest ? rank_of(longest) : 0))
             longest = run;
     }
@@ -90,8 +91,8 @@ static const struct sighting *survey_longest(struct gf_fanout_command *fanout)
         const struct sighting *seen = gf_fanout_command_slot(fanout, core);
 
         if (seen->other_kind)
-            survey->error =
-                gf_eval_message_of(survey->functions ? GF_HOLD_BUSY_SCRIPT : GF_HOLD_BUSY_FUNCTION);
+            survey->error = gf_txn_verdict_message(survey->functions ? GF_TXN_BUSY_SCRIPT
+                                                                     : GF_TXN_BUSY_FUNCTION);
         if (seen->rank > (longest ? longest->rank : 0))
             longest = seen;
     }
@@ -130,7 +131,7 @@ static void kill_on_core(struct gf_worker *worker, struct gf_fanout_command *fan
     for (struct gf_eval_run *run = run_next(worker, NULL); run; run = run_next(worker, run)) {
         if (survey->victim->number != run->number)
             continue;
-        survey->too_young = run->batch->hold.busy == GF_HOLD_GO &&
+        survey->too_young = run->batch->hold.txn.terms.busy == GF_TXN_GO &&
                             worker->core->now_ns - run->since_ns < KILL_AFTER_NS;
         if (survey->too_young)
             return;

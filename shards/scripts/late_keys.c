@@ -41,7 +41,8 @@ static bool key_catch_up(const struct gf_hold *hold, const struct late_key *key,
     struct gf_object *object;
     enum gf_catch_up result;
 
-    embargo->cause = &hold->joint.staged; /* "expired" stays ahead of the script's own events */
+    embargo->cause =
+        &hold->txn.terms.joint.staged; /* "expired" stays ahead of the script's own events */
     result = gf_keyspace_catch_up(keyspace, key->hash, key->name, key->since_ms);
     embargo->cause = cause;
     object = gf_keyspace_peek(keyspace, key->hash, key->name, key->since_ms);
@@ -64,8 +65,8 @@ static void key_before(struct gf_hold *hold, const struct gf_call *call, const s
                 hold->slice.yield(&hold->slice, 0);
         }
         if (hold->worker->record.on && (call->command->flags & GF_WRITE))
-            gf_record_caught_up(hold->worker, &hold->joint.staged, db, key->name, key->since_ms,
-                                hold->slice.now_ms);
+            gf_record_caught_up(hold->worker, &hold->txn.terms.joint.staged, db, key->name,
+                                key->since_ms, hold->slice.now_ms);
     }
 }
 

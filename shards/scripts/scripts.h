@@ -13,7 +13,6 @@
 struct gf_batch;
 struct gf_command;
 struct gf_conn;
-struct gf_hold_leg;
 struct gf_hold_waiter;
 struct gf_request;
 struct gf_worker;
@@ -23,7 +22,7 @@ struct gf_holds_shared {
     _Atomic bool token;
     _Atomic uint32_t token_wanted;  /* holds that wait for it                  */
     _Atomic uint32_t token_overdue; /* ... and have done so for long */
-    _Atomic uint32_t token_busy;    /* gf_hold.busy of its holder              */
+    _Atomic uint32_t token_busy;    /* `busy` in the terms of its holder       */
     _Atomic uint32_t stuck;
     _Atomic uint32_t stuck_written; /* those of them that cannot begin again   */
     struct gf_hold_waiter *waiters; /* a list of those (hold_cycle.h); borrowed */
@@ -81,7 +80,3 @@ bool gf_scripts_stop(struct gf_worker *worker);
 /* gf_scripts_abort - kills the running scripts, even if they have written. The caller must rebuild
  * the data, and keep their writes out of the log. */
 void gf_scripts_abort(struct gf_worker *worker);
-
-/* GF_MESSAGE_HOLD_LEG: on the core of its keys, and back. */
-void gf_hold_leg_arrive(struct gf_worker *worker, struct gf_hold_leg *leg);
-void gf_hold_leg_home(struct gf_worker *worker, struct gf_hold_leg *leg);

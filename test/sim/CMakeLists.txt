@@ -7,7 +7,7 @@ set(sim_script ${CMAKE_CURRENT_SOURCE_DIR}/seeds.py)
 
 add_library(sim_world OBJECT world.c clock.c kind.c network.c disk.c driver_sim.c
             driver_sim_file.c driver_sim_host.c fill.c node.c reply.c client.c
-            history.c watch.c listen.c roster.c model.c model_apply.c model_volatile.c model_evict.c
+            history.c snapshots.c watch.c listen.c roster.c model.c model_apply.c model_volatile.c model_evict.c
             model_scan.c workload.c workload_shared.c workload_deals.c
             workload_ledgers.c workload_recover.c kept.c outage.c rewrite.c script.c twins.c)
 target_include_directories(sim_world PUBLIC ${CMAKE_SOURCE_DIR}/test)
@@ -77,6 +77,7 @@ sim_plant(plants/open_keys.c 31..90 "torn|which cannot be|an odd member|has cras
 sim_plant(plants/rash_borrower.c 100
           "torn|half a deal|EXEC did not|which cannot be|linearizable|exactly one token|race|panic"
           --kind scripts)
+sim_plant(plants/blind_read.c 30 "no snapshot|torn|exactly one token")
 sim_plant(plants/stowaway.c 60 "here->id|space->core|torn|which cannot be")
 sim_plant(plants/out_of_order.c 30
           "which cannot be|no reply|odd answer|an odd member|twice|exactly one token")

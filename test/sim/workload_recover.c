@@ -91,6 +91,7 @@ bool sim_shared_recover(struct sim_shared *shared, const struct sim_node *node)
     if (!shared->world->kind.late)
         return shared->token_made;
     sim_shared_check(shared);
+    shared->snapshots = (struct sim_snapshots){0};
     for (uint32_t i = 0; i < SIM_COUNTERS; i++)
         counter_recover(shared, node, i);
     for (uint32_t i = 0; i < SIM_GROUPS; i++)

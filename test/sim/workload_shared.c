@@ -21,7 +21,7 @@ struct step {
     uint32_t index; /* counter or group                                     */
     uint64_t value; /* written by MSET or MSETNX                            */
     uint64_t race;
-    uint64_t floor; /* of a counter: seen by somebody before this was sent  */
+    struct sim_snapshot known; /* the counters, as somebody had seen them before this was sent */
     bool increments;
     uint64_t pause_ms; /* CLIENT PAUSE */
 };
@@ -68,35 +68,72 @@ static uint64_t value_of(struct gf_bytes text)
 static void counter_sent(struct sim_request *request)
 {
     struct step *step = (struct step *)request;
-    struct sim_counter *counter = &step->shared->counters[step->index];
 
-    step->floor = counter->seen;
-    counter->sent += step->increments;
+    for (uint32_t i = 0; i < SIM_COUNTERS; i++)
+        step->known.values[i] = step->shared->counters[i].seen;
+    step->shared->counters[step->index].sent += step->increments;
+}
+
+/* Checks what was answered for the counter step->index, and returns it. */
+static uint64_t counter_see(struct step *step, const struct sim_reply *reply)
+{
+    struct sim_counter *counter = &step->shared->counters[step->index];
+    uint64_t value = 0;
+
+    if (reply->kind == SIM_REPLY_INTEGER)
+        value = (uint64_t)reply->integer;
+    else if (reply->kind == SIM_REPLY_BULK)
+        value = value_of(reply->text);
+    else if (reply->kind != SIM_REPLY_NULL || step->increments)
+        step_fail(step, reply, "an odd answer of counter");
+    if (value > counter->sent || value >= SIM_COUNTER_MAX)
+        step_fail(step, reply, "more than was added to counter");
+    if (value < step->known.values[step->index] + step->increments)
+        step_fail(step, reply, "somebody had seen more of counter");
+    if (step->increments && counter->given[value]++)
+        step_fail(step, reply, "given out twice by counter");
+    if (value > counter->seen)
+        counter->seen = value;
+    return value;
 }
 
 static void counter_answered(struct sim_request *request, const struct sim_reply *reply)
 {
     struct step *step = (struct step *)request;
-    struct sim_counter *counter = &step->shared->counters[step->index];
-    uint64_t value = 0;
 
     if (reply && !(step->increments && sim_reply_is_refusal(reply))) {
-        if (reply->kind == SIM_REPLY_INTEGER)
-            value = (uint64_t)reply->integer;
-        else if (reply->kind == SIM_REPLY_BULK)
-            value = value_of(reply->text);
-        else if (reply->kind != SIM_REPLY_NULL || step->increments)
-            step_fail(step, reply, "an odd answer of counter");
-        if (value > counter->sent || value >= SIM_COUNTER_MAX)
-            step_fail(step, reply, "more than was added to counter");
-        if (value < step->floor + step->increments)
-            step_fail(step, reply, "somebody had seen more of counter");
-        if (step->increments && counter->given[value]++)
-            step_fail(step, reply, "given out twice by counter");
-        if (value > counter->seen)
-            counter->seen = value;
+        struct sim_increment increment = {step->index, counter_see(step, reply), step->known};
+
+        if (step->increments && !sim_snapshots_increment(&step->shared->snapshots, &increment))
+            step_fail(step, reply, "an MGET was no snapshot, given this INCR of counter");
     }
     gf_free(GF_MEMORY_OTHER, step);
+}
+
+static void counters_read(struct sim_request *request, const struct sim_reply *reply)
+{
+    struct step *step = (struct step *)request;
+    struct sim_snapshot read;
+
+    if (reply && (reply->kind != SIM_REPLY_ARRAY || reply->integer != SIM_COUNTERS))
+        step_fail(step, reply, "an odd answer of MGET from counter");
+    for (; reply && step->index < SIM_COUNTERS; step->index++)
+        read.values[step->index] = counter_see(step, &reply->elements[step->index]);
+    if (reply && !sim_snapshots_read(&step->shared->snapshots, &read))
+        step_fail(step, reply, "MGET is no snapshot of the counters below");
+    gf_free(GF_MEMORY_OTHER, step);
+}
+
+static void counters_play(struct sim_shared *shared, struct sim_client *client)
+{
+    struct step *step = step_create(shared, counters_read);
+    struct sim_command command = {0};
+
+    step->request.on_sent = counter_sent;
+    sim_command_print(&command, "MGET");
+    for (uint32_t i = 0; i < SIM_COUNTERS; i++)
+        sim_command_print(&command, "counter:%u", i);
+    step_send(step, client, &command);
 }
 
 static void counter_play(struct sim_shared *shared, struct sim_client *client, uint32_t index,
@@ -431,15 +468,19 @@ void sim_shared_operate(struct sim_shared *shared, struct sim_client *client)
 
 void sim_shared_play(struct sim_shared *shared, struct sim_client *client)
 {
-    uint64_t lot = sim_below(shared->world, 12);
+    uint64_t lot = sim_below(shared->world, 14);
 
     if (shared->world->kind.waits && !shared->world->kind.evicts && sim_below(shared->world, 8) > 0)
         lot = DEALS_LOT;
     switch (lot) {
     case 0:
     case 1:
+    case 12:
         counter_play(shared, client, (uint32_t)sim_below(shared->world, SIM_COUNTERS),
                      !sim_one_in(shared->world, 3));
+        break;
+    case 13:
+        counters_play(shared, client);
         break;
     case 2:
         race_play(shared, client);

@@ -1,7 +1,7 @@
 /* Keys that all clients use at once, and what must hold whoever comes first.
  *
- *   counters   only ever INCR and GET: every number is given out once, and nobody sees a number
- *              lower than one that was seen before it asked
+ *   counters   INCR and GET of one, MGET of all: every number is given out once, nobody sees a
+ *              number lower than one that was seen before it asked, and MGET is a snapshot
  *   groups     keys of different partitions, always written together by MSET with a value of its
  *              own: MGET sees one value in all of them, and all of it together (GET of one key,
  *              too) is one linearizable register
@@ -16,9 +16,9 @@
 #include "sim/client.h"
 #include "sim/history.h"
 #include "sim/node.h"
+#include "sim/snapshots.h"
 #include "sim/workload_deals.h"
 
-#define SIM_COUNTERS 4
 #define SIM_GROUPS 3
 #define SIM_GROUP_KEYS_MAX 6
 #define SIM_TOKENS 5
@@ -42,6 +42,7 @@ struct sim_shared {
     uint64_t last_value; /* values are unique                    */
     struct sim_deals deals;
     struct sim_counter counters[SIM_COUNTERS];
+    struct sim_snapshots snapshots; /* of the counters, since the last crash */
     struct sim_group groups[SIM_GROUPS];
     bool token_made;      /* its SET has been answered            */
     uint64_t race;        /* the one that is open                 */

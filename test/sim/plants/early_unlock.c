@@ -4,11 +4,11 @@
 #include "shards/scripts/hold_wait.c"
 #undef gf_hold_want
 
-enum gf_hold_verdict gf_hold_want(struct gf_hold *hold, const struct gf_hold_key *keys,
-                                  uint32_t count);
+enum gf_txn_verdict gf_hold_want(struct gf_hold *hold, const struct gf_hold_key *keys,
+                                 uint32_t count);
 
-enum gf_hold_verdict gf_hold_want(struct gf_hold *hold, const struct gf_hold_key *keys,
-                                  uint32_t count)
+enum gf_txn_verdict gf_hold_want(struct gf_hold *hold, const struct gf_hold_key *keys,
+                                 uint32_t count)
 {
     if (!gf_hold_try(hold, keys, count))
         (void)gf_hold_commit(hold);

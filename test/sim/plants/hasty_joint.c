@@ -1,17 +1,18 @@
 /* A planted fault: what a command over several cores did is said to count before all of them have
- * it on the disk. In the place of shards/requests/joint_parts.c. */
-#define gf_joint_keep joint_keep_honest
-#include "shards/requests/joint_parts.c"
-#undef gf_joint_keep
+ * it on the disk. In the place of shards/txn/participant.c. */
+#include "shards/log/record.h"
 
-uint64_t gf_joint_keep(struct gf_worker *worker, const struct gf_joint *joint,
-                       const struct gf_staged_entry *staged);
+static void record_staged_and_done(struct gf_worker *worker, const struct gf_staged_entry *entry,
+                                   const struct gf_joint *joint);
 
-uint64_t gf_joint_keep(struct gf_worker *worker, const struct gf_joint *joint,
-                       const struct gf_staged_entry *staged)
+#define gf_record_staged record_staged_and_done
+#include "shards/txn/participant.c"
+#undef gf_record_staged
+
+static void record_staged_and_done(struct gf_worker *worker, const struct gf_staged_entry *entry,
+                                   const struct gf_joint *joint)
 {
-    uint64_t position = joint_keep_honest(worker, joint, staged);
-
-    gf_joint_done(worker, joint, staged);
-    return position;
+    gf_record_staged(worker, entry, joint);
+    if (joint->number != 0)
+        gf_record_done(worker, entry->partition, joint->number);
 }

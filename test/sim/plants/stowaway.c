@@ -8,5 +8,5 @@ void gf_convoy_board_late(struct gf_multi *leader);
 
 void gf_convoy_board_late(struct gf_multi *leader)
 {
-    board(leader, !leader->lend);
+    board(leader, !leader->txn.terms.lends);
 }
