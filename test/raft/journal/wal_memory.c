@@ -290,6 +290,12 @@ enum gf_scan_result gf_scan_next(struct gf_scan *scan, struct gf_record *ret_rec
                : GF_SCAN_END;
 }
 
+char *gf_scan_take(struct gf_scan *scan)
+{
+    (void)scan;
+    return NULL; /* it has no frames */
+}
+
 int gf_scan_error(const struct gf_scan *scan)
 {
     (void)scan;
