@@ -15,6 +15,7 @@
 #include "shards/clients/slow_event.h"
 #include "shards/figures/stats.h"
 #include "shards/figures/timing.h"
+#include "shards/requests/admission.h"
 #include "shards/requests/answer.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/handover.h"
@@ -107,10 +108,8 @@ static inline bool run_one(struct gf_conn *conn, const struct gf_ahead *ahead,
     struct gf_worker *worker = conn->worker;
     const struct gf_command *command = ahead->command;
 
-    if (GF_UNLIKELY(!command || (worker->attention | conn->attention) != 0 ||
-                    !gf_command_arity_ok(command, ahead->parsed.words_count) ||
-                    (command->flags & (GF_HOME | GF_DISABLED)) != 0 ||
-                    command->subcommands_count > 0))
+    if (GF_UNLIKELY(!gf_admit_may_skip(worker->attention | conn->attention, command,
+                                       ahead->parsed.words_count)))
         return run_checked(conn, ahead, words);
     conn->session.last_command = command;
     if (GF_LIKELY(ahead->here && gf_locks_free(&worker->locks, ahead->partition))) {
