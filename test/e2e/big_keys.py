@@ -123,7 +123,8 @@ class BigKeys(unittest.TestCase):
 
     def test_rename_and_copy_to_other_partitions(self):
         """A follower holds a renamed value twice until the old key goes, and never more."""
-        with Cluster("--enable-debug-command", "yes") as cluster:
+        # Without maxmemory, the leader may keep 64 MiB of entries for a follower that lags.
+        with Cluster("--enable-debug-command", "yes", "--maxmemory", "256mb") as cluster:
             cluster.wait_ready()
             leader = cluster.wait_leader()
             with leader.client(timeout=60) as client:
