@@ -25,6 +25,7 @@
 #include "core/alloc.h"
 #include "core/core.h"
 #include "core/error.h"
+#include "raft/entry_memory.h"
 #include "raft/feed.h"
 #include "raft/gather.h"
 #include "raft/group.h"
@@ -35,11 +36,6 @@
 
 /* So much does not wait for its interval: a write of this size uses the disk well. */
 #define OPEN_SIZE_MAX (1u << 20)
-/* An open entry's memory is kept for the group's next one, but not what a large one needed: there
- * are hundreds of groups. The few that are busy pass that on among themselves. */
-#define ENTRY_CAPACITY_KEPT (32u << 10)
-#define ENTRY_CAPACITY_MAX (2u << 20)
-#define SPARES_COUNT 4u
 #define REASON_SIZE 1024
 
 enum journal_state {
@@ -74,9 +70,7 @@ struct gf_journal {
     struct gf_group *begun;     /* whose open entry was asked for last, and how long it was then */
     size_t begun_size;
     uint64_t open_size; /* bytes in open entries, but for what came to `begun` since */
-    struct gf_buf spares[SPARES_COUNT]; /* empty, with the memory of large entries; owned */
-    uint32_t spares_count;
-    size_t kept_size_max; /* see gf_journal_limit_memory */
+    struct gf_entry_memory memory;
 
     uint64_t appended;      /* bytes of entries given to the wal */
     uint64_t submitted;     /* batches given to the wal */
@@ -276,26 +270,9 @@ static void journal_schedule(struct gf_journal *journal)
         gf_timer_start(journal->core, &journal->timer, wait_ns);
 }
 
-/* The group's entry is written, and empty again. */
-static void journal_keep_memory(struct gf_journal *journal, struct gf_group *group)
-{
-    size_t capacity = group->open.capacity;
-
-    if (capacity <= ENTRY_CAPACITY_KEPT &&
-        capacity * journal->groups_count <= journal->kept_size_max)
-        return;
-    if (journal->spares_count == SPARES_COUNT || capacity > ENTRY_CAPACITY_MAX ||
-        capacity * SPARES_COUNT > journal->kept_size_max) {
-        gf_buf_deinit(&group->open);
-        return;
-    }
-    journal->spares[journal->spares_count++] = group->open;
-    group->open = (struct gf_buf){0};
-}
-
 void gf_journal_limit_memory(struct gf_journal *journal, size_t size)
 {
-    journal->kept_size_max = size;
+    journal->memory.size_max = size;
 }
 
 struct gf_buf *gf_journal_begin(struct gf_journal *journal, uint16_t id)
@@ -316,8 +293,7 @@ struct gf_buf *gf_journal_begin(struct gf_journal *journal, uint16_t id)
         journal_schedule(journal);
     if (!group->is_open) {
         group->is_open = true;
-        if (group->open.capacity == 0 && journal->spares_count > 0)
-            group->open = journal->spares[--journal->spares_count];
+        gf_entry_memory_use(&journal->memory, &group->open);
         journal->open.groups[journal->open.count++] = group;
         if (journal->open.count == 1)
             journal_schedule(journal);
@@ -375,12 +351,14 @@ static void journal_write(struct gf_journal *journal)
     journal->core->coalesce_until_ns = 0;
     journal->flying_number = gf_wal_collecting(journal->wal);
     for (uint32_t i = 0; i < batch.count; i++) {
+        size_t size = batch.groups[i]->open.size;
+
         batch.groups[i]->is_open = false;
         if (journal->replicas)
             journal_replicate(journal, batch.groups[i]);
         else
             gf_group_submit(batch.groups[i], now_ms);
-        journal_keep_memory(journal, batch.groups[i]);
+        gf_entry_memory_keep(&journal->memory, &batch.groups[i]->open, size);
     }
     journal->submitted++;
     if (journal->is_abandoned)
@@ -603,6 +581,7 @@ static void journal_add_groups(struct gf_journal *journal, const struct gf_journ
     uint32_t count = options->groups_count;
 
     journal->groups_count = count;
+    journal->memory.groups_count = count;
     journal->by_id_count = count ? options->groups[count - 1] + 1u : 0;
     journal->groups = gf_alloc_zero(GF_MEMORY_LOG, count * sizeof(*journal->groups));
     journal->by_id = gf_alloc_zero(GF_MEMORY_LOG, journal->by_id_count * sizeof(*journal->by_id));
@@ -636,7 +615,7 @@ struct gf_journal *gf_journal_open(struct gf_core *core, const struct gf_journal
     journal->interval_ms = options->interval_ms;
     journal->timer.fired = journal_interval_over;
     journal->turn_end.done = journal_turn_end;
-    journal->kept_size_max = SIZE_MAX;
+    journal->memory.size_max = SIZE_MAX;
     journal->dir = gf_alloc(GF_MEMORY_LOG, dir_size);
     memcpy(journal->dir, options->dir, dir_size);
     journal_add_groups(journal, options);
@@ -685,8 +664,6 @@ void gf_journal_close(struct gf_journal *journal)
     gf_wal_close(journal->wal);
     for (uint32_t i = 0; i < journal->groups_count; i++)
         gf_group_deinit(&journal->groups[i]);
-    while (journal->spares_count > 0)
-        gf_buf_deinit(&journal->spares[--journal->spares_count]);
     gf_free(GF_MEMORY_LOG, journal->groups);
     gf_free(GF_MEMORY_LOG, journal->by_id);
     gf_free(GF_MEMORY_LOG, journal->open.groups);
@@ -776,6 +753,11 @@ void gf_journal_give_room(struct gf_journal *journal)
 void gf_journal_trim_memory(struct gf_journal *journal)
 {
     gf_wal_trim_memory(journal->wal);
+    gf_entry_memory_tick(&journal->memory);
+    for (uint32_t i = 0; i < journal->groups_count && journal->memory.large_size > 0; i++) {
+        if (!journal->groups[i].is_open)
+            gf_entry_memory_trim(&journal->memory, &journal->groups[i].open);
+    }
 }
 
 bool gf_journal_busy(const struct gf_journal *journal)

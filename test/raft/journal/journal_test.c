@@ -409,7 +409,7 @@ Test(journal, does_not_keep_large_entries_for_the_interval)
     gf_journal_close(journal);
 }
 
-/* Of the memory that a large entry needed, the next one has all; of a huge one's, nothing. */
+/* A group keeps the memory of a large entry until the log is quiet; of a huge one's, nothing. */
 Test(journal, keeps_the_memory_of_large_entries)
 {
     static const char block[64 * 1024];
@@ -424,10 +424,12 @@ Test(journal, keeps_the_memory_of_large_entries)
     capacity = entry->capacity;
     turn();
     wal_memory_sync();
-    cr_assert_eq(entry->capacity, 0, "hundreds of groups do not keep it");
-    entry = gf_journal_begin(journal, ids[2]);
+    gf_journal_trim_memory(journal);
     cr_assert_eq(entry->capacity, capacity);
     cr_assert_eq(entry->size, 0);
+    gf_journal_trim_memory(journal);
+    cr_assert_eq(entry->capacity, 0, "hundreds of groups do not keep it");
+    entry = gf_journal_begin(journal, 1);
     for (uint32_t i = 0; i < 40; i++)
         gf_buf_add(entry, (struct gf_bytes){block, sizeof(block)});
     turn();
