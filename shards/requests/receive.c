@@ -12,6 +12,9 @@
 #include "shards/requests/handover.h"
 #include "shards/worker.h"
 
+#define AHEAD_FACTOR 8        /* a buffer is made for so many times the bytes that have arrived */
+#define WORD_TRAILER_SIZE 128 /* bytes for the options behind a value */
+
 /* Parses and runs what is in `in`, as far as that goes now. */
 static void conn_process_in(struct gf_conn *conn)
 {
@@ -66,6 +69,17 @@ static __attribute__((noinline)) void conn_expect(struct gf_conn *conn)
         conn->attention |= GF_ATTENTION_LARGE;
 }
 
+/* Room for all of the long word that begins in the first `size` bytes of a request, so that the
+ * buffer does not move while the word arrives. The word's announced size alone takes no memory. */
+static void conn_reserve_word(struct gf_conn *conn, size_t size)
+{
+    const struct gf_parser_resume *resume = &conn->parser.resume;
+    size_t wanted = resume->offset + (size_t)resume->bulk_size + WORD_TRAILER_SIZE;
+
+    if (resume->bulk_size > 0 && wanted > size && wanted / AHEAD_FACTOR <= size)
+        (void)gf_buf_try_reserve(&conn->in, wanted); /* if it fails, the buffer grows later */
+}
+
 static void conn_take_bytes(struct gf_conn *conn, const char *data, size_t size)
 {
     size_t used = 0;
@@ -76,6 +90,8 @@ static void conn_take_bytes(struct gf_conn *conn, const char *data, size_t size)
         struct gf_bytes rest = {.data = data + used, .size = size - used};
         bool more_of_old = conn->in.size > 0;
 
+        if (!more_of_old)
+            conn_reserve_word(conn, rest.size);
         if (gf_conn_reserve_in(conn, rest.size) != GF_OK) {
             gf_conn_cut_off(conn, GF_INCIDENT_CUT_OFF,
                             "input over client-query-buffer-limit, or no memory for it");

@@ -16,7 +16,7 @@
 #define REQUESTS_POOL_MAX 8192
 #define REQUESTS_TRIM_MAX 512 /* freed by one call of gf_requests_trim */
 
-#define WORDS_KEPT_MIN 131072u /* bytes of a buffer that is worth more than a copy of its words */
+#define WORDS_KEPT_MIN 16384u /* bytes of a buffer that is worth more than a copy of its words */
 
 static void reply_start(struct gf_request *request)
 {
