@@ -8,6 +8,7 @@
 #include "core/alloc.h"
 #include "core/error.h"
 #include "core/reserve.h"
+#include "core/share.h"
 
 #define BUF_CAPACITY_MIN 512          /* one usual request */
 #define BUF_DOUBLING_LIMIT (1u << 20) /* above it a buffer grows by a half, not by a whole */
@@ -15,6 +16,8 @@
 #define CHUNK_CAPACITY (GF_CHUNK_SIZE - sizeof(struct gf_chunk))
 /* Behind a chunk inside something bigger: it was a little too small, and there are thousands. */
 #define CHUNK_CAPACITY_FIRST (1024 - sizeof(struct gf_chunk))
+/* Behind a shared chunk: a few small replies, or the line in front of the next shared chunk. */
+#define CHUNK_CAPACITY_TAIL (256 - sizeof(struct gf_chunk))
 #define CHUNK_CAPACITY_MAX (1u << 30) /* longer contents are appended in several chunks */
 
 typedef void *block_resize(enum gf_memory_kind kind, void *block, size_t size);
@@ -90,10 +93,18 @@ void gf_buf_deinit(struct gf_buf *buf)
     *buf = (struct gf_buf){0};
 }
 
+static struct gf_chunk_share *chunk_share(struct gf_chunk *chunk)
+{
+    return (struct gf_chunk_share *)(void *)chunk->data;
+}
+
 static void chunk_free(struct gf_chunk *chunk)
 {
-    if (!chunk->borrowed)
-        gf_free(GF_MEMORY_BUFFERS, chunk);
+    if (chunk->borrowed)
+        return;
+    if (GF_UNLIKELY(gf_chunk_is_shared(chunk)))
+        gf_share_release(chunk_share(chunk)->share, chunk_share(chunk)->size);
+    gf_free(GF_MEMORY_BUFFERS, chunk);
 }
 
 /* Forget an empty last chunk. */
@@ -196,6 +207,30 @@ void gf_chain_append(struct gf_chain *chain, struct gf_bytes bytes)
     }
 }
 
+bool gf_chain_append_shared(struct gf_chain *chain, struct gf_share *share, size_t size,
+                            struct gf_bytes tail)
+{
+    struct gf_chunk *before = chain->last;
+    struct gf_chunk *chunk;
+
+    GF_ASSERT(before && chain->cursor > before->data);
+    GF_ASSERT(size > 0 && size <= UINT32_MAX);
+    GF_ASSERT(tail.size > 0 && tail.size <= CHUNK_CAPACITY_TAIL);
+
+    chunk = gf_alloc_try(GF_MEMORY_BUFFERS, sizeof(*chunk) + sizeof(struct gf_chunk_share));
+    if (!chunk || !chain_add_chunk(chain, CHUNK_CAPACITY_TAIL)) {
+        gf_free(GF_MEMORY_BUFFERS, chunk);
+        return false;
+    }
+    *chunk = (struct gf_chunk){.next = chain->last, .used = (uint32_t)size};
+    *chunk_share(chunk) = (struct gf_chunk_share){
+        .data = gf_share_acquire(share, size), .share = share, .size = size};
+    before->next = chunk;
+    chain->sealed_size += size;
+    gf_chain_append(chain, tail);
+    return true;
+}
+
 void gf_chain_splice(struct gf_chain *chain, struct gf_chain *from)
 {
     GF_ASSERT(chain != from);
@@ -209,7 +244,7 @@ void gf_chain_splice(struct gf_chain *chain, struct gf_chain *from)
     }
     if (chain->last && gf_chain_size(from) <= SPLICE_COPY_MAX) {
         for (struct gf_chunk *chunk = from->first; chunk; chunk = chunk->next)
-            gf_chain_append(chain, (struct gf_bytes){.data = chunk->data, .size = chunk->used});
+            gf_chain_append(chain, gf_chunk_bytes(chunk));
         gf_chain_clear(from);
         return;
     }
@@ -257,7 +292,10 @@ void gf_chain_consume(struct gf_chain *chain, size_t size)
     /* Part of a chunk: rare, drivers send whole ones. */
     first = chain->first;
     first->used -= (uint32_t)size;
-    memmove(first->data, first->data + size, first->used);
+    if (gf_chunk_is_shared(first))
+        chunk_share(first)->data += size;
+    else
+        memmove(first->data, first->data + size, first->used);
     if (first == chain->last)
         chain->cursor -= size;
     else
@@ -290,11 +328,12 @@ void gf_chain_check(const struct gf_chain *chain)
     }
     for (struct gf_chunk *chunk = chain->first; chunk != chain->last; chunk = chunk->next) {
         GF_ASSERT(chunk->used > 0);
-        GF_ASSERT(chunk->used <= chunk->capacity);
+        GF_ASSERT(chunk->used <= chunk->capacity || chunk->capacity == 0);
         sealed_size += chunk->used;
     }
     GF_ASSERT(chain->sealed_size == sealed_size);
     GF_ASSERT(chain->last->next == NULL);
+    GF_ASSERT(!gf_chunk_is_shared(chain->last));
     GF_ASSERT(chain->cursor >= chain->last->data);
     GF_ASSERT(chain->cursor <= chain->end);
     GF_ASSERT(chain->end == chain->last->data + chain->last->capacity);

@@ -4,6 +4,8 @@
  * A gf_chain is a list of chunks that only grows at its end: replies are written into it and it is
  * handed to one send. Chunks come from mimalloc (GF_MEMORY_BUFFERS), so a chain may be filled on
  * one core and freed on another; nothing is held by an empty chain or an empty buf.
+ *
+ * A chunk of a client's reply may point at a stored value. Read such chains with gf_chunk_bytes.
  */
 #pragma once
 
@@ -13,6 +15,8 @@
 
 #include "core/assert.h"
 #include "core/bytes.h"
+
+struct gf_share;
 
 struct gf_buf {
     char *data;      /* owned; NULL when capacity is 0 */
@@ -48,11 +52,33 @@ void gf_buf_deinit(struct gf_buf *buf);
 struct gf_chunk {
     struct gf_chunk *next;
     uint32_t used;     /* bytes written; of the last chunk of a chain, see gf_chain.cursor */
-    uint32_t capacity; /* bytes in data */
+    uint32_t capacity; /* bytes in data; 0 if `data` is a struct gf_chunk_share */
     bool borrowed;     /* not the chain's to free: see gf_chain_init_inside */
     bool cut;          /* of a first chunk: see gf_chain_cut */
     _Alignas(8) char data[];
 };
+
+/* Where the bytes are of a chunk that has none of its own. Such a chunk is never a chain's last. */
+struct gf_chunk_share {
+    const char *data;       /* the first of the `used` bytes */
+    struct gf_share *share; /* the chunk is one of its readers ... */
+    size_t size;            /* ... of so many bytes */
+};
+
+static inline bool gf_chunk_is_shared(const struct gf_chunk *chunk)
+{
+    return chunk->used > chunk->capacity;
+}
+
+/* gf_chunk_bytes - what a chunk of a sealed chain holds, or points at. */
+static inline struct gf_bytes gf_chunk_bytes(const struct gf_chunk *chunk)
+{
+    struct gf_bytes bytes = {.data = chunk->data, .size = chunk->used};
+
+    if (GF_UNLIKELY(gf_chunk_is_shared(chunk)))
+        bytes.data = ((const struct gf_chunk_share *)(const void *)chunk->data)->data;
+    return bytes;
+}
 
 /* Invariants (gf_chain_check walks them):
  *   sealed_size == sum of `used` of all chunks but the last
@@ -114,6 +140,14 @@ static inline bool gf_chain_empty(const struct gf_chain *chain)
 
 /* gf_chain_append - copy bytes to the end. */
 void gf_chain_append(struct gf_chain *chain, struct gf_bytes bytes);
+
+/* gf_chain_append_shared - point at the first `size` bytes of a block (core/share.h), and copy
+ * `tail` behind them. Neither is empty, nor is the chain's last chunk.
+ *
+ * Returns    false when there is no memory; the chain then holds what it held
+ */
+bool gf_chain_append_shared(struct gf_chain *chain, struct gf_share *share, size_t size,
+                            struct gf_bytes tail);
 
 /* gf_chain_splice - move all of `from` to the end of `chain`: small contents are copied, chunks of
  * big ones change hands. `from` is empty afterwards. */

@@ -351,6 +351,17 @@ void gf_reply_bulk_paced(struct gf_reply *reply, struct gf_bytes bytes, struct g
     copy_long(reply, GF_BYTES("\r\n"), NULL);
 }
 
+void gf_reply_bulk_shared(struct gf_reply *reply, struct gf_share *share, size_t size)
+{
+    GF_ASSERT(gf_reply_takes_shares(reply));
+    gf_owed_pay(reply, 1);
+    if (!may_grow(reply, size))
+        return;
+    write_line(reply, '$', size);
+    if (!reply->discard && !gf_chain_append_shared(reply->chain, share, size, GF_BYTES("\r\n")))
+        gf_reply_cut(reply);
+}
+
 void gf_reply_bulk_chain(struct gf_reply *reply, struct gf_chain *chain)
 {
     if (!reply->discard)

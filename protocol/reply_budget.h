@@ -43,5 +43,14 @@ void gf_reply_cut(struct gf_reply *reply);
 /* gf_reply_bulk_paced - gf_reply_bulk with pauses; nobody else writes to the chain meanwhile. */
 void gf_reply_bulk_paced(struct gf_reply *reply, struct gf_bytes bytes, struct gf_pace *pace);
 
+/* gf_reply_takes_shares - the reply is for a client, so its readers use gf_chunk_bytes. */
+static inline bool gf_reply_takes_shares(const struct gf_reply *reply)
+{
+    return reply->budgeted >= GF_BUDGET_CLIENT && !reply->discard;
+}
+
+/* gf_reply_bulk_shared - gf_reply_bulk of the first `size` bytes of a block, without a copy. */
+void gf_reply_bulk_shared(struct gf_reply *reply, struct gf_share *share, size_t size);
+
 /* gf_reply_splice - gf_reply_raw for all that `chain` holds; the chain is empty then. */
 void gf_reply_splice(struct gf_reply *reply, struct gf_chain *chain, uint64_t elements);

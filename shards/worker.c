@@ -203,6 +203,9 @@ static void worker_take_partitions(struct gf_worker *worker)
     worker->partitions = server->partitions;
     worker->heap = gf_heap_create(server->pages);
     gf_heap_set_route(worker->heap, heap_route, worker);
+    /* A module from outside may write to a string without telling the keyspace. */
+    worker->heap->shares_strings =
+        server->plugins->count == 0 && server->settings.enable_module_command == GF_DEBUG_NO;
     context.heap = worker->heap;
     worker->owned =
         gf_alloc(GF_MEMORY_OTHER, server->router.partitions_count * sizeof(*worker->owned));

@@ -43,6 +43,7 @@ struct gf_heap {
     uint64_t freed_count; /* retired values and flushed keys that were freed in slices */
     uint64_t moved_count; /* objects that were moved off sparse pages */
     bool pages_owned;
+    bool shares_strings; /* replies may point at long strings (sharing.h) */
 };
 
 /* gf_heap_create - a heap without objects.

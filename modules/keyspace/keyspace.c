@@ -7,12 +7,16 @@
 #include "core/assert.h"
 #include "core/extent.h"
 #include "core/hash.h"
+#include "core/reserve.h"
 #include "modules/keyspace/keyspace_parts.h"
 #include "modules/keyspace/pieces.h"
+#include "modules/keyspace/sharing.h"
 #include "modules/keyspace/type.h"
 
 #define FREE_AT_ONCE_MAX 64u        /* elements; larger structures are freed in slices */
 #define SLACK_MAX ((size_t)1 << 20) /* bytes */
+/* A write may have to copy a shared string, and cannot pause for that: 0.2 ms at most. */
+#define SHARED_SIZE_MAX ((size_t)1 << 20)
 
 _Static_assert(offsetof(struct gf_keyspace, table) == 0, "gf_keyspace_prefetch_* count on it");
 
@@ -88,6 +92,17 @@ bool gf_keyspace_value_is_gone(const struct gf_keyspace *keyspace, const struct 
 
     GF_ASSERT(type->gone != NULL);
     return type->gone(object, now_ms);
+}
+
+/* Under a cap, the copy that a later write needs could be refused. */
+struct gf_share *gf_keyspace_share(const struct gf_keyspace *keyspace, struct gf_object *object)
+{
+    GF_ASSERT(object->type == GF_TYPE_STRING);
+    GF_ASSERT(object->flags & GF_OBJECT_BLOCK);
+    if (!keyspace->heap->shares_strings || gf_reserve_is_capped() ||
+        gf_object_block(object).size - 1 >= SHARED_SIZE_MAX)
+        return NULL;
+    return gf_object_share(object);
 }
 
 /* Accounts of expiries. */
@@ -362,6 +377,8 @@ static struct gf_object *object_resize(struct gf_keyspace *keyspace, uint64_t ha
     char *data;
 
     GF_ASSERT(!(object->flags & GF_OBJECT_POINTER));
+    if (GF_UNLIKELY(object->flags & GF_OBJECT_BLOCK))
+        gf_object_unshare(object);
     data = value_in_place(object, size);
     if (data && size > before)
         memset(data + before, 0, size - before);
@@ -486,6 +503,7 @@ void gf_keyspace_take(struct gf_keyspace *keyspace, uint64_t hash, struct gf_obj
         value.pointer = gf_object_pointer(object);
     } else if (object->flags & GF_OBJECT_BLOCK) {
         /* The block changes hands instead of being copied. */
+        gf_object_unshare(object);
         value.bytes = gf_object_bytes(object);
         gf_object_forget_block(object);
     } else {

@@ -1,11 +1,17 @@
-/* Building objects: which parts one has, where its value goes, and when it can be reused. */
+/* Building objects: which parts one has, where its value goes, and when it can be reused.
+ *
+ * Behind its struct gf_object_block an object has a pointer to the block's share (sharing.h). It is
+ * NULL until a reply points at the block, and again after each write.
+ */
 #include "modules/keyspace/object.h"
 
 #include <string.h>
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "core/share.h"
 #include "core/slab.h"
+#include "modules/keyspace/sharing.h"
 
 #define LARGE_MIN 1024u /* bytes; of larger blocks less is wasted */
 
@@ -15,6 +21,36 @@ struct shape {
     size_t value_size;   /* bytes of the value inside the object */
     uint32_t flags;      /* enum gf_object_flag */
 };
+
+/* What an object with GF_OBJECT_BLOCK has behind its key. Not aligned. */
+struct long_value {
+    struct gf_object_block block;
+    struct gf_share *share;
+};
+
+static struct long_value long_value_of(const struct gf_object *object)
+{
+    struct long_value value;
+
+    memcpy(&value, gf_object_value(object), sizeof(value));
+    return value;
+}
+
+static void long_value_set(struct gf_object *object, struct gf_object_block block,
+                           struct gf_share *share)
+{
+    struct long_value value = {.block = block, .share = share};
+
+    memcpy(gf_object_value(object), &value, sizeof(value));
+}
+
+static void long_value_free(struct long_value value)
+{
+    if (value.share)
+        gf_share_abandon(value.share);
+    else
+        gf_free(GF_MEMORY_DATA, value.block.data);
+}
 
 static struct shape draft_shape(const struct gf_object_draft *draft)
 {
@@ -32,7 +68,7 @@ static struct shape draft_shape(const struct gf_object_draft *draft)
     } else if (shape.value_offset + draft->bytes.size <= GF_SLAB_SIZE_MAX) {
         shape.value_size = draft->bytes.size;
     } else {
-        shape.value_size = sizeof(struct gf_object_block);
+        shape.value_size = sizeof(struct long_value);
         shape.flags |= GF_OBJECT_BLOCK;
     }
     if (shape.value_offset + shape.value_size > GF_SLAB_SIZE_MAX)
@@ -116,7 +152,7 @@ struct gf_object *gf_object_create(struct gf_slab *slab, const struct gf_object_
     object->access = 0;
     object_write(object, draft, &shape);
     if (shape.flags & GF_OBJECT_BLOCK) {
-        memcpy((char *)object + shape.value_offset, &block, sizeof(block));
+        long_value_set(object, block, NULL);
     } else if (shape.flags & GF_OBJECT_POINTER) {
         memcpy((char *)object + shape.value_offset, &draft->pointer, sizeof(draft->pointer));
     } else {
@@ -128,7 +164,7 @@ struct gf_object *gf_object_create(struct gf_slab *slab, const struct gf_object_
 void gf_object_destroy(struct gf_slab *slab, struct gf_object *object)
 {
     if (object->flags & GF_OBJECT_BLOCK)
-        gf_free(GF_MEMORY_DATA, gf_object_block(object).data);
+        long_value_free(long_value_of(object));
     if (object->flags & GF_OBJECT_LARGE)
         gf_free(GF_MEMORY_DATA, object);
     else
@@ -154,22 +190,26 @@ static bool object_suits(const struct gf_object *object, size_t size)
 }
 
 /* A long value for an object that has a block already. */
-static bool object_overwrite_block(struct gf_object *object, const struct gf_object_draft *draft,
-                                   const struct shape *shape)
+static __attribute__((noinline)) bool object_overwrite_block(struct gf_object *object,
+                                                             const struct gf_object_draft *draft,
+                                                             const struct shape *shape)
 {
-    struct gf_object_block block = gf_object_block(object);
+    struct long_value old = long_value_of(object);
+    struct gf_object_block block = old.block;
 
-    if (!draft->block && !capacity_suits(gf_alloc_size(block.data), draft->bytes.size))
-        return false;
     if (draft->block) {
-        gf_free(GF_MEMORY_DATA, block.data);
+        long_value_free(old);
         block.data = draft->block;
+    } else if (!capacity_suits(gf_alloc_size(block.data), draft->bytes.size) ||
+               (old.share && gf_share_has_readers(old.share))) {
+        return false;
     } else {
+        gf_object_unshare(object);
         bytes_write(block.data, draft->bytes);
     }
     block.size = draft->bytes.size;
     object_write(object, draft, shape);
-    memcpy((char *)object + shape->value_offset, &block, sizeof(block));
+    long_value_set(object, block, NULL);
     return true;
 }
 
@@ -234,6 +274,34 @@ struct gf_object *gf_object_with_expire(struct gf_slab *slab, struct gf_object *
     gf_object_forget_block(object);
     gf_object_destroy(slab, object);
     return moved;
+}
+
+struct gf_share *gf_object_share(struct gf_object *object)
+{
+    struct long_value value = long_value_of(object);
+
+    if (!value.share) {
+        value.share = gf_share_create(value.block.data);
+        long_value_set(object, value.block, value.share);
+    }
+    return value.share;
+}
+
+void gf_object_unshare(struct gf_object *object)
+{
+    struct long_value value = long_value_of(object);
+
+    if (!value.share)
+        return;
+    if (gf_share_has_readers(value.share)) {
+        char *copy = gf_alloc(GF_MEMORY_DATA, gf_alloc_size(value.block.data));
+
+        value.block.data = memcpy(copy, value.block.data, value.block.size);
+        gf_share_abandon(value.share);
+    } else {
+        gf_share_destroy(value.share);
+    }
+    long_value_set(object, value.block, NULL);
 }
 
 void gf_object_forget_block(struct gf_object *object)

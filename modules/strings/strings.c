@@ -7,8 +7,20 @@
 
 #include "core/alloc.h"
 #include "modules/arguments/expire.h"
+#include "modules/keyspace/sharing.h"
 #include "modules/store.h"
 #include "protocol/reply_budget.h"
+
+bool gf_string_answer_shared(struct gf_reply *reply, const struct gf_keyspace *keyspace,
+                             struct gf_object *object)
+{
+    struct gf_share *share =
+        gf_reply_takes_shares(reply) ? gf_keyspace_share(keyspace, object) : NULL;
+
+    if (share != NULL)
+        gf_reply_bulk_shared(reply, share, gf_object_bytes(object).size);
+    return share != NULL;
+}
 
 void gf_string_answer_long(struct gf_exec *x, struct gf_bytes bytes)
 {
@@ -39,6 +51,13 @@ bool gf_string_put_paced(struct gf_exec *x, struct gf_bytes key, struct gf_bytes
     return false;
 }
 
+/* All of a string with GF_OBJECT_BLOCK. */
+static __attribute__((noinline)) void answer_block(struct gf_exec *x, struct gf_object *object)
+{
+    if (!gf_string_answer_shared(x->reply, x->keyspace, object))
+        gf_string_answer_long(x, gf_object_bytes(object));
+}
+
 static void get(struct gf_exec *x)
 {
     struct gf_object *object;
@@ -46,7 +65,7 @@ static void get(struct gf_exec *x)
     if (!gf_string_find(x, x->args->words[1], &object))
         return;
     if (GF_UNLIKELY(object != NULL && (object->flags & GF_OBJECT_BLOCK) != 0))
-        gf_string_answer_long(x, gf_object_bytes(object));
+        answer_block(x, object);
     else
         gf_string_reply(x->reply, object);
 }
@@ -338,7 +357,7 @@ static void psetex(struct gf_exec *x)
 
 /* The value that a command answers before it changes the key; false when that is put off, see
  * gf_exec_is_long. */
-static bool answer_old(struct gf_exec *x, const struct gf_object *object)
+static bool answer_old(struct gf_exec *x, struct gf_object *object)
 {
     if (GF_LIKELY(object == NULL || (object->flags & GF_OBJECT_BLOCK) == 0)) {
         gf_string_reply(x->reply, object);
@@ -346,7 +365,7 @@ static bool answer_old(struct gf_exec *x, const struct gf_object *object)
     }
     if (gf_string_is_long(x, gf_object_bytes(object).size))
         return false;
-    gf_string_answer_long(x, gf_object_bytes(object));
+    answer_block(x, object);
     return true;
 }
 

@@ -90,6 +90,11 @@ static inline bool gf_string_is_long(struct gf_exec *x, size_t size)
     return gf_exec_is_long(x, size / GF_PACE_STEP_SIZE);
 }
 
+/* gf_string_answer_shared - answers a string with GF_OBJECT_BLOCK without copying it. Returns
+ * false, and answers nothing, where that cannot be done. */
+bool gf_string_answer_shared(struct gf_reply *reply, const struct gf_keyspace *keyspace,
+                             struct gf_object *object);
+
 /* gf_string_answer_long - bytes of an object, pausing on the way; or nothing, when that is put off
  * (gf_string_is_long). */
 void gf_string_answer_long(struct gf_exec *x, struct gf_bytes bytes);

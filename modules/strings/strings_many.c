@@ -15,7 +15,9 @@ static void mget(struct gf_exec *x)
             /* Another type is no error here: one key must not spoil the others' answers. */
             if (object != NULL && gf_object_type(object) != GF_TYPE_STRING)
                 object = NULL;
-            gf_string_reply(x->reply, object);
+            if (GF_LIKELY(object == NULL || (object->flags & GF_OBJECT_BLOCK) == 0) ||
+                !gf_string_answer_shared(x->reply, batch.places[i].keyspace, object))
+                gf_string_reply(x->reply, object);
         }
     }
 }

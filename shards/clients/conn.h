@@ -54,7 +54,7 @@ struct gf_worker;
 #define GF_CONN_REQUESTS_MAX 1024    /* in flight on other cores, then reading stops */
 #define GF_CONN_IN_HIGH (64 * 1024)  /* unparsed bytes when stopped, then no reading */
 #define GF_CONN_IN_LARGE (32 * 1024) /* bytes of one request: memory is made for it ahead */
-#define GF_CONN_SEND_PARTS 8
+#define GF_CONN_SEND_PARTS 16
 
 enum gf_conn_state {
     GF_CONN_OPEN,

@@ -80,7 +80,7 @@ bool gf_conn_limit_output(struct gf_conn *conn)
 static __attribute__((noinline)) void conn_add_parts(struct gf_conn *conn, const struct gf_chunk *c)
 {
     for (; c && conn->send.parts_count < GF_CONN_SEND_PARTS; c = c->next)
-        conn->parts[conn->send.parts_count++] = (struct gf_bytes){.data = c->data, .size = c->used};
+        conn->parts[conn->send.parts_count++] = gf_chunk_bytes(c);
     gf_client_memory_count(conn);
 }
 
@@ -90,7 +90,7 @@ static void conn_send_leaving(struct gf_conn *conn)
     const struct gf_chunk *first = conn->leaving.first;
 
     GF_ASSERT(gf_link_is_free(&conn->settle.link));
-    conn->parts[0] = (struct gf_bytes){.data = first->data, .size = first->used};
+    conn->parts[0] = gf_chunk_bytes(first);
     conn->send.parts = conn->parts;
     conn->send.parts_count = 1;
     if (GF_UNLIKELY(first->next != NULL))

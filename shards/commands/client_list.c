@@ -79,7 +79,7 @@ static size_t output_memory(const struct gf_conn *conn, size_t *ret_blocks)
 
     for (size_t i = 0; i < GF_COUNT(chunks); i++) {
         for (const struct gf_chunk *c = chunks[i]; c; c = c->next) {
-            size += sizeof(*c) + c->capacity;
+            size += sizeof(*c) + (gf_chunk_is_shared(c) ? c->used : c->capacity);
             blocks++;
         }
     }

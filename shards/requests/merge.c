@@ -51,7 +51,7 @@ static void part_move(struct part *part, size_t size, struct gf_reply *reply, ui
     while (size > 0) {
         const struct gf_chunk *chunk = part->chain->first;
         size_t rest = chunk->used - part->offset;
-        struct gf_bytes piece = {.data = chunk->data + part->offset,
+        struct gf_bytes piece = {.data = gf_chunk_bytes(chunk).data + part->offset,
                                  .size = size < rest ? size : rest};
 
         size -= piece.size;

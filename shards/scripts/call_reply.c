@@ -54,7 +54,7 @@ static void chain_drain(struct gf_chain *chain, char *to, struct gf_pace *pace)
         uint32_t size = chain->first->used;
 
         if (to) {
-            gf_pace_copy(pace, to, (struct gf_bytes){.data = chain->first->data, .size = size});
+            gf_pace_copy(pace, to, gf_chunk_bytes(chain->first));
             to += size;
         }
         gf_chain_consume(chain, size);

@@ -93,6 +93,12 @@ class ThroughFollower(Case):
         self.assertEqual(answers, [a for n in range(1, 21)
                                    for a in (n, b"e", b"%d" % n, arity, b"PONG")])
 
+    def test_long_values_come_as_they_were_read(self):
+        old, new = os.urandom(100000), os.urandom(100000)
+        replies = self.client.pipeline([("SET", "k", old), ("GET", "k"), ("SETRANGE", "k", 0, new),
+                                        ("MGET", "k", "k"), ("DEL", "k")])
+        self.assertTrue(list(map(plain, replies)) == [OK, old, len(new), [new, new], 1])
+
     def test_last_answers_come_before_the_close(self):
         self.client.send_raw(b"INCR n\r\n*x\r\n")
         self.assertRegex(self.client.read_until_closed(), b"^:1\r\n-ERR Protocol error")
