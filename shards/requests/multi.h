@@ -32,6 +32,8 @@ struct gf_plan;
 struct gf_request;
 struct gf_sliced;
 
+#define GF_PART_REPLY 232 /* bytes of reply kept inside */
+
 /* What one command has on one core. Its arrays are in the block of gf_plan_parts. */
 struct gf_part {
     uint16_t core;
@@ -52,6 +54,7 @@ struct gf_part {
     struct gf_chain reply;
     uint64_t duration_ns;       /* if it was timed on its own */
     enum gf_message_id failure; /* the error that it answered */
+    _Alignas(8) char reply_inside[sizeof(struct gf_chunk) + GF_PART_REPLY];
 };
 
 /* What a participant does with parts, loans and blocked clients. */

@@ -32,6 +32,8 @@ static uint64_t part_run(struct gf_worker *worker, struct gf_participant *partic
         .key_hash = part->keys_count > 0 ? part->key_hashes[0] : 0,
     };
 
+    gf_chain_init_inside(&part->reply, (struct gf_chunk *)(void *)part->reply_inside,
+                         GF_PART_REPLY);
     gf_reply_init_budgeted(&reply, &part->reply, request->resp, GF_BUDGET_CLIENT);
     worker->readers.flush = part->flush;
     worker->readers.changed = &part->changed;
@@ -65,7 +67,9 @@ static bool key_has_expired(struct gf_worker *worker, const struct gf_part *part
         worker->partitions[part->key_partitions[index]]->databases[part->request->db];
     uint64_t hash = part->key_hashes[index];
 
-    return keyspace && !gf_keyspace_peek(keyspace, hash, key, gf_core_now_ms(worker->core)) &&
+    if (!keyspace || gf_keyspace_volatile_count(keyspace) + gf_keyspace_going_count(keyspace) == 0)
+        return false;
+    return !gf_keyspace_peek(keyspace, hash, key, gf_core_now_ms(worker->core)) &&
            gf_keyspace_peek(keyspace, hash, key, since_ms);
 }
 

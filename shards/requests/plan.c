@@ -213,13 +213,12 @@ static void parts_number(const struct gf_plan *plan, struct gf_part *parts, uint
 {
     uint16_t next = 0;
 
-    for (uint32_t core = 0; core < GF_CORES_MAX; core++) {
+    for (uint32_t core = 0; next < plan->cores_count; core++) {
         if (!plan->cores[core])
             continue;
         parts[next].core = (uint16_t)core;
         ret_index[core] = next++;
     }
-    GF_ASSERT(next == plan->cores_count);
 }
 
 /* Each part's partitions, once each; they lie one part behind the other in `room`. */

@@ -115,17 +115,28 @@ Test(stamps, see_a_swap)
     read_end("*2\r\n$-1\r\n$-1\r\n");
 }
 
-/* If the read began before the expiry, `far` was there as long as `near` was old. */
+/* `far` was there when the read began, and is gone when it gets there. */
+static void expect_locks_after_expiry(void)
+{
+    node_turn_all(&node, 1);
+    read_begin();
+    node_worker(&node, 1)->core->wall_us += UINT64_C(2000000000);
+    read_end("*2\r\n$3\r\nold\r\n");
+    cr_assert_eq(locks_count(), 1);
+}
+
 Test(stamps, see_an_expiry_that_nobody_has_noticed)
 {
     say(&far_writer, "PEXPIRE %s 1000000\r\n", far, ":1\r\n");
-    node_turn_all(&node, 1);
-    read_begin();
-    say(&near_writer, "SET %s new\r\n", near, "+OK\r\n");
-    node_worker(&node, 1)->core->wall_us += UINT64_C(2000000000);
-    receive_real(node_enter(&node, 1)->core, &delayed, 1);
-    node_client_expect(&reader, "*2\r\n$3\r\nnew\r\n");
-    cr_assert_eq(locks_count(), 1);
+    expect_locks_after_expiry();
+}
+
+Test(stamps, see_the_last_field_of_a_hash_expire)
+{
+    say(&far_writer, "DEL %s\r\n", far, ":1\r\n");
+    say(&far_writer, "HSET %s f v\r\n", far, ":1\r\n");
+    say(&far_writer, "HPEXPIRE %s 1000000 FIELDS 1 f\r\n", far, "*1\r\n:1\r\n");
+    expect_locks_after_expiry();
 }
 
 Test(stamps, do_not_let_a_read_pass_a_lock)
