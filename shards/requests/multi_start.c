@@ -52,7 +52,7 @@ void gf_multi_add(struct gf_worker *worker, struct gf_multi *multi, struct gf_me
     worker->counters.commands_multi++;
 }
 
-/* Tells each participant which parts it is to run. Nobody can ride with it after that. */
+/* Tells each participant which parts it is to run, with those of the last riders. */
 static void parts_list(struct gf_txn *txn)
 {
     struct gf_multi *multi = gf_container(txn, struct gf_multi, txn);

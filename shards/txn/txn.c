@@ -43,7 +43,9 @@ static void participant_send(struct gf_txn *txn, struct gf_participant *p)
         return;
     }
     txn->has_travelled = true;
-    p->outgoing.locks = p->step >= GF_STEP_LOCK && p->step <= GF_STEP_TAKE;
+    /* TRY may use the ring's reserve: the others of its round hold keys out of order meanwhile. */
+    p->outgoing.locks =
+        p->step == GF_STEP_READ || (p->step >= GF_STEP_LOCK && p->step <= GF_STEP_TAKE);
     p->outgoing.takes = p->step == GF_STEP_TAKE;
     gf_outbox_post(txn->worker, &p->outgoing);
 }
