@@ -366,7 +366,9 @@ void sim_node_back_off(struct sim_node *node)
     if (node->tasks[core].state == SIM_TASK_ENDED || gf_locks_idle(locks))
         return;
     gf_core_enter(&node->server.cores[core]);
+    node->world->running = &node->tasks[core]; /* who goes on may use the core's driver */
     gf_locks_back_off(locks);
+    node->world->running = NULL;
     sim_task_wake(&node->tasks[core]);
     gf_core_enter(NULL);
 }
