@@ -188,6 +188,25 @@ void node_end_with_logs(struct node *node)
     node_end(node);
 }
 
+static uint64_t stopped_ns;
+
+static uint64_t stopped_now_ns(struct gf_driver *driver)
+{
+    (void)driver;
+    return stopped_ns;
+}
+
+void node_stop_clock(struct node *node)
+{
+    static struct gf_driver_ops ops;
+
+    ops = *node->server.cores[0].driver->ops;
+    stopped_ns = ops.now_ns(node->server.cores[0].driver);
+    ops.now_ns = stopped_now_ns;
+    for (uint16_t id = 0; id < node->server.cores_count; id++)
+        node->server.cores[id].driver->ops = &ops;
+}
+
 void node_key(const struct node *node, uint16_t core, uint32_t index, char key[16])
 {
     const struct gf_router *router = &node->server.router;

@@ -54,6 +54,10 @@ void node_turn(struct node *node, uint16_t core);
 void node_turn_all(struct node *node, uint32_t rounds);
 struct gf_worker *node_enter(struct node *node, uint16_t core);
 
+/* node_stop_clock - no timer fires and no slice ends any more, however slow the machine is. Unix
+ * time goes on. */
+void node_stop_clock(struct node *node);
+
 /* node_key - the index-th key of `core`: "k<number>". */
 void node_key(const struct node *node, uint16_t core, uint32_t index, char key[16]);
 

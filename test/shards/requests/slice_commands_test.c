@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "modules/keyspace/heap.h"
 #include "support/node_fixture.h"
 
 #define ELEMENTS 999 /* more than one block of a list, or leaf of a sorted set, holds */
@@ -430,11 +431,13 @@ static void make_long(const char *key)
 Test(slice_commands, long_strings)
 {
     const char *commands[] = {
-        "GET %s",       "GETRANGE %s 7 -5", "SUBSTR %s 1 -1", "DUMP %s",
-        "GETDEL %s",    "GETSET %s x",      "GETEX %s",       "GETEX %s EXAT 99999999999",
+        "GET %s",          "GETRANGE %s 7 -5", "SUBSTR %s 1 -1", "DUMP %s",
+        "GETDEL %s",       "GETSET %s x",      "GETEX %s",       "GETEX %s EXAT 99999999999",
         "GETEX %s EXAT 1",
     };
 
+    /* As beside a loaded module. Otherwise only strings above 1 MB are copied. */
+    node_worker(&node, 0)->heap->shares_strings = false;
     for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
         make_long("a");
         make_long("b");

@@ -37,6 +37,7 @@ static void configure(struct gf_settings *settings)
 static void start(uint16_t cores)
 {
     node_start(&node, cores, configure);
+    node_stop_clock(&node);
     for (uint16_t core = 0; core < cores; core++) {
         node_key(&node, core, 0, keys[core]);
         receive_real = node_worker(&node, core)->core->receive;
