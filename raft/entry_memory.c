@@ -1,6 +1,8 @@
 /* Keeps large buffers up to a multiple of what was written lately. See entry_memory.h. */
 #include "raft/entry_memory.h"
 
+#include "core/reserve.h"
+
 #define SMALL_CAPACITY_MAX (32u << 10)
 #define LARGE_CAPACITY_MAX (2u << 20)
 #define LARGE_SIZE_MAX (32u << 20) /* of all of them */
@@ -21,6 +23,8 @@ static bool keeps_too_much(const struct gf_entry_memory *memory, const struct gf
 {
     if (large_size_of(buffer) == 0)
         return buffer->capacity * memory->groups_count > memory->size_max;
+    if (gf_reserve_is_capped()) /* it may have been drawn from the reserve */
+        return true;
     return buffer->capacity > LARGE_CAPACITY_MAX || memory->large_size > LARGE_SIZE_MAX ||
            memory->large_size > memory->size_max ||
            memory->large_size > WRITTEN_FACTOR * (memory->written_size + memory->earlier_size);

@@ -8,6 +8,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "core/log.h"
+#include "core/reserve.h"
 #include "shards/log/compact.h"
 #include "shards/log/compact_reserve.h"
 #include "shards/log/compact_room.h"
@@ -16,11 +17,12 @@
 #include "shards/worker.h"
 
 #define MARKS_COUNT 16384u /* a power of two: 128 KiB, of which a busy sync fills a part */
-#define WAITING_SIZE_MAX (64u << 20) /* bytes for the disk of one core: then writes wait ... */
-#define WAITING_PART_MAX 32u         /* ... and of all: this part of maxmemory */
-#define WAITING_ALARMS 8u            /* looks at memory on the way there */
-#define LATE_NS 500000000ull         /* so long, and a tick, may a write wait for the disk */
-#define ROOM_MIN_PART 8u             /* of a segment: less room, and not even DEL may write */
+#define WAITING_SIZE_MAX (64u << 20)   /* bytes for the disk of one core: then writes wait ... */
+#define WAITING_PART_MAX 32u           /* ... and of all: this part of maxmemory */
+#define WAITING_SIZE_CAPPED (8u << 20) /* ... or these, under a cap: the reserve holds them */
+#define WAITING_ALARMS 8u              /* looks at memory on the way there */
+#define LATE_NS 500000000ull           /* so long, and a tick, may a write wait for the disk */
+#define ROOM_MIN_PART 8u               /* of a segment: less room, and not even DEL may write */
 
 static struct gf_worker *worker_of(struct gf_journal_owner *owner)
 {
@@ -96,9 +98,10 @@ static void limit_waiting(struct gf_worker *worker)
 {
     uint64_t maxmemory = worker->settings.maxmemory;
     uint64_t part = maxmemory / WAITING_PART_MAX / worker->core->count;
+    uint64_t size_max =
+        gf_reserve_is_capped() ? WAITING_SIZE_CAPPED / worker->core->count : WAITING_SIZE_MAX;
 
-    worker->durable.waiting_max =
-        maxmemory == 0 || part > WAITING_SIZE_MAX ? WAITING_SIZE_MAX : part;
+    worker->durable.waiting_max = maxmemory == 0 || part > size_max ? size_max : part;
     worker->durable.waiting_alarm = worker->durable.waiting_max / WAITING_ALARMS;
 }
 

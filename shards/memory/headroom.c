@@ -43,16 +43,23 @@ static bool allocator_has_spare(void)
     return has_spare;
 }
 
-static void base_renew(struct gf_worker *worker)
+static int64_t ceiling_of(const struct gf_worker *worker)
 {
-    bool was_exhausted = worker->headroom.is_exhausted;
+    if (worker->headroom.is_exhausted)
+        return INT64_MIN;
+    if (!gf_reserve_is_capped())
+        return INT64_MAX;
+    return GF_HEADROOM_STEP +
+           atomic_load_explicit(&worker->core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed);
+}
 
+bool gf_headroom_renew(struct gf_worker *worker)
+{
     worker->headroom.is_exhausted = gf_reserve_is_capped() && gf_reserve_kept_size() < BASE_SIZE &&
                                     !gf_reserve_keep(BASE_SIZE) && !allocator_has_spare();
-    if (worker->headroom.is_exhausted)
-        worker->memory_ceiling = INT64_MIN; /* every write asks gf_maxmemory_admits */
-    else if (was_exhausted && worker->settings.maxmemory == 0)
-        worker->memory_ceiling = INT64_MAX;
+    if (worker->settings.maxmemory == 0 || ceiling_of(worker) < worker->memory_ceiling)
+        worker->memory_ceiling = ceiling_of(worker);
+    return !worker->headroom.is_exhausted;
 }
 
 static bool set_aside(struct gf_worker *worker, size_t size, size_t value_size)
@@ -60,10 +67,8 @@ static bool set_aside(struct gf_worker *worker, size_t size, size_t value_size)
     size_t own_size = copies_count(worker) * size;
     size_t others_size = buffers_copies_size(worker);
 
-    if (own_size + value_size <= SMALL_SIZE && others_size <= BASE_SIZE / 2) {
-        base_renew(worker);
-        return !worker->headroom.is_exhausted;
-    }
+    if (own_size + value_size <= SMALL_SIZE && others_size <= BASE_SIZE / 2)
+        return gf_headroom_renew(worker);
     return (gf_reserve_kept_size() >= BASE_SIZE + others_size ||
             gf_reserve_keep(BASE_SIZE + others_size)) &&
            gf_reserve_promise(own_size, value_size);
@@ -104,7 +109,7 @@ void gf_headroom_tick(struct gf_worker *worker)
         (void)gf_reserve_keep(size_max); /* if it fails, the reserve is smaller already */
     gf_reserve_release();
     if (!gf_loading_is_on(worker))
-        base_renew(worker);
+        (void)gf_headroom_renew(worker);
     if (worker->headroom.is_exhausted)
         gf_incident_log(worker, GF_INCIDENT_MEMORY_FULL,
                         "the system gives no more memory: writes are refused");

@@ -15,6 +15,9 @@
 
 struct gf_worker;
 
+/* Under a cap, a core's data grows by so many bytes between two looks: a tick would be too late. */
+#define GF_HEADROOM_STEP (INT64_C(1) << 20)
+
 struct gf_headroom {
     size_t unchecked_size; /* bytes of words that were admitted since the last look */
     bool is_exhausted;     /* writes that grow are refused */
@@ -26,6 +29,10 @@ struct gf_headroom {
  */
 bool gf_headroom_admits(struct gf_worker *worker, const struct gf_bytes *words, uint32_t count,
                         size_t queued_size);
+
+/* gf_headroom_renew - fills the reserve up, and sets the ceiling at which a write asks again.
+ * false: writes that grow must be refused. */
+bool gf_headroom_renew(struct gf_worker *worker);
 
 /* gf_headroom_tick - gives back what finished requests were promised, and renews the base. */
 void gf_headroom_tick(struct gf_worker *worker);

@@ -2,6 +2,7 @@
 #include "shards/memory/maxmemory.h"
 
 #include "core/core.h"
+#include "core/reserve.h"
 #include "core/extent.h"
 #include "shards/figures/latency.h"
 #include "shards/memory/background.h"
@@ -337,6 +338,8 @@ static void share_room(struct gf_worker *worker, int64_t room)
     if (room > reserve)
         room -= reserve;
     room = at_most(room, memory_limit(worker) / CEILING_PART_MAX);
+    if (gf_reserve_is_capped())
+        room = at_most(room, GF_HEADROOM_STEP);
     if (is_crowded(worker) || worker->headroom.is_exhausted)
         room = -1;
     worker->memory_ceiling = room >= 0 ? core_data(worker) + room / worker->core->count : INT64_MIN;
@@ -460,8 +463,10 @@ bool gf_maxmemory_make_room(struct gf_worker *worker, size_t size)
 
 bool gf_maxmemory_admits(struct gf_worker *worker, size_t size)
 {
-    if (worker->headroom.is_exhausted)
+    if (worker->headroom.is_exhausted || !gf_headroom_renew(worker))
         return false;
+    if (worker->settings.maxmemory == 0)
+        return true;
     /* With no key to evict, it is buffers that fill the memory. To refuse would not empty them, and
      * the next write can evict this one. */
     if (gf_maxmemory_make_room(worker, size) ||
@@ -531,6 +536,8 @@ bool gf_maxmemory_may_queue(struct gf_worker *worker, size_t size)
     int64_t held = gf_server_memory_of(worker->server, GF_MEMORY_BUFFERS) +
                    gf_server_memory_of(worker->server, GF_MEMORY_OTHER);
 
+    if (worker->settings.maxmemory == 0)
+        return gf_maxmemory_admits(worker, size);
     if (worker->headroom.is_exhausted || (is_cache && held + (int64_t)size > memory_limit(worker)))
         return false;
     return gf_maxmemory_make_room(worker, size) ||
