@@ -128,12 +128,13 @@ static void partitions_release(struct gf_worker *worker)
     gf_journal_trim(worker->durable.journal);
 }
 
-/* What was asked for begins with a file: then nothing that is old shares one with it, and all of
- * that goes. Returns false: what is old has to be on the disk first. */
+/* A round that was asked for, or is to remove a long command, begins with a file: then all that is
+ * old goes. Returns false: what is old has to be on the disk first. */
 static bool file_begin(struct gf_worker *worker)
 {
     struct gf_compact *compact = &worker->compact;
-    bool rolls = compact->asked && !gf_compact_is_scarce(worker) &&
+    bool rolls = (compact->asked || gf_compact_has_long_command(worker)) &&
+                 !gf_compact_is_scarce(worker) &&
                  gf_compact_partitions_left(worker) == worker->owned_count;
 
     if (rolls && !compact->rolls) {

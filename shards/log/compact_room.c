@@ -233,7 +233,7 @@ void gf_compact_note_command(const struct gf_worker *worker, uint16_t partition,
 }
 
 /* Whoever replays a command holds its words beside the data. A round puts pieces in their place. */
-static bool has_long_command(const struct gf_worker *worker)
+bool gf_compact_has_long_command(const struct gf_worker *worker)
 {
     uint64_t size =
         atomic_load_explicit(&worker->durable.use.longest_command, memory_order_relaxed);
@@ -480,7 +480,7 @@ static bool is_called_for(const struct gf_worker *worker)
     uint64_t gain = gain_size(worker);
 
     return worker->compact.wanted > 0 || gf_compact_is_too_large(worker) ||
-           has_long_command(worker) ||
+           gf_compact_has_long_command(worker) ||
            (gain > keys_size(worker) / GAIN_PART && gain + restart_size(worker) >= spare) ||
            is_last_chance(worker, spare);
 }

@@ -73,6 +73,10 @@ uint64_t gf_compact_used_size(const struct gf_worker *worker);
  * more than GF_COMPACT_LONG_SIZE. */
 void gf_compact_note_command(const struct gf_worker *worker, uint16_t partition, uint64_t size);
 
+/* gf_compact_has_long_command - one was noted since the last round began, and the data is not much
+ * larger. */
+bool gf_compact_has_long_command(const struct gf_worker *worker);
+
 /* gf_compact_is_too_large - the log is much larger than its data. */
 bool gf_compact_is_too_large(const struct gf_worker *worker);
 
