@@ -107,14 +107,25 @@ static void kept_clear(struct gf_group_history *history)
         kept_drop(history, history->first_kept);
 }
 
+/* A node with a full disk starts before its first entries are written, as if they were. */
+static bool is_on_disk(const struct gf_group_history *history, uint64_t index)
+{
+    uint64_t batch = gf_history_find(history, index)->batch;
+
+    return batch == 0 || batch <= gf_wal_durable(history->wal);
+}
+
 void gf_history_trim(struct gf_group_history *history, uint64_t index, size_t size)
 {
     if (index > history->commit_index)
         index = history->commit_index;
     if (index > history->persisted_index)
         index = history->persisted_index;
-    for (; history->kept_size > size && history->first_kept <= index; history->first_kept++)
+    while (history->kept_size > size && history->first_kept <= index &&
+           is_on_disk(history, history->first_kept)) {
         kept_drop(history, history->first_kept);
+        history->first_kept++;
+    }
     if (history->kept_capacity > KEPT_FIRST && kept_count(history) < history->kept_capacity / 8)
         kept_resize(history, history->kept_capacity / 2);
 }

@@ -49,7 +49,7 @@ sim_test(sim_scripts_late  121..128 106..107 --kind scripts --kind crashes --kin
 add_subdirectory(cluster)
 set(sim_program sim_cluster)
 sim_test(sim_cluster_fixed   1..15    1..3     ${twice})
-sim_test(sim_cluster_seeds   101..200 101..108)
+sim_test(sim_cluster_seeds   101..200,3240 101..108)
 sim_test(sim_cluster_leaders 201..220 201..202 --episode topple)
 sim_test(sim_cluster_votes   1..40    1..2     --episode slow-votes)
 sim_test(sim_cluster_update  1..6     1..1     --episode update)
