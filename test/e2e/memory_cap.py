@@ -123,9 +123,13 @@ class Requests(unittest.TestCase):
         self.check_serves()
 
     def test_a_full_server_refuses_writes_until_there_is_room(self):
+        """Each core looks at its own heap, so a write may still be taken between refused ones."""
         self.leave(64)
         replies = [self.client.call("SET", i, PIECE[:20000]) for i in range(15000)]
-        self.assertRegex(replies[-1].value, b"^OOM ")
+        taken = replies.count(resp.OK)
+        self.assertEqual({reply.value[:4] for reply in replies}, {b"OK", b"OOM "})
+        self.assertLess(taken, len(replies) // 2)
+        self.assertEqual(self.client.call("DBSIZE"), resp.number(taken))
         self.client.call("FLUSHALL", "SYNC")
         self.check_serves()
 

@@ -28,6 +28,12 @@ def build(output, source="tally.c"):
                     "-o", output, os.path.join(FOLDER, source)], check=True, cwd=FOLDER)
 
 
+def rewrite(client):
+    client.call("BGREWRITEAOF")
+    assert eventually(
+        lambda: b"aof_rewrite_in_progress:0" in client.call("INFO", "persistence").value, 30)
+
+
 def setUpModule():
     folder = os.path.dirname(os.path.abspath(binary()))
     subprocess.run(["cmake", "--install", folder, "--component",
@@ -179,6 +185,11 @@ class Kept(unittest.TestCase):
                 self.assertEqual(client.call("COPY", "t", "copy"), number(1))
                 digest = client.call("DEBUG", "DIGEST")
             server.end()
+            server.restart(*options)
+            with server.client() as client:
+                self.assertEqual(client.call("DEBUG", "DIGEST"), digest)
+                rewrite(client)         # now no command of the module precedes the pieces
+            server.end()
             server.restart("--durability", "async", ready=False)
             self.assertNotEqual(server.wait_exit(), 0)
             self.assertIn("a large value of type 15 is not known here", server.stderr())
@@ -204,9 +215,7 @@ class Kept(unittest.TestCase):
             self.assertIn("TALLY.ADD in database 0 is not known here", server.stderr())
             server.restart(*options, "--load-module", TALLY)
             with server.client() as client:
-                client.call("BGREWRITEAOF")
-                self.assertTrue(eventually(lambda: b"aof_rewrite_in_progress:0" in client.call(
-                    "INFO", "persistence").value))
+                rewrite(client)
             server.end()
             server.restart(*options)
             with server.client() as client:
