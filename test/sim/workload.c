@@ -19,6 +19,7 @@
 
 #define SAVES_ONE_IN 300     /* commands, where there is a log */
 #define QUEUED_PIECES 100    /* pieces not yet written, then no more commands */
+#define LATE_CALLS_MAX 20    /* of a player, to a server that is stopping */
 #define SETTLE_NS SIM_S      /* stalls of all cores and more */
 #define PAUSE_SLACK_NS SIM_S /* a pause is not measured that exactly */
 #define SLOW_NS (30 * SIM_S) /* who has not read all that others did by then goes */
@@ -312,6 +313,9 @@ static void player_think(struct sim_event *event)
      * its keys are there. */
     if (!client->socket && player->manner == SIM_SOLE && player->workload->begun &&
         !player->returns)
+        return;
+    if (!client->socket && world->kind.stops && sim_node_is_stopping(player->workload->node) &&
+        ++player->late_calls > LATE_CALLS_MAX)
         return;
     player_think_later(player);
     if (!client->socket)

@@ -40,7 +40,8 @@ struct sim_player {
     uint32_t shared_percent; /* of its commands                       */
     uint32_t quits_one_in;   /* thoughts; 0 = never                   */
     uint32_t rests_one_in;
-    uint32_t hot; /* index of what a hammer hammers        */
+    uint32_t hot;        /* index of what a hammer hammers        */
+    uint32_t late_calls; /* since the server began to stop        */
     struct sim_event think_event;
     struct sim_model *model; /* of this connection; owned             */
     bool returns; /* the node crashed under it: the next connection goes on with the model */
