@@ -723,6 +723,11 @@ size_t gf_journal_room(const struct gf_journal *journal)
     return gf_wal_is_full(journal->wal) ? gf_wal_room(journal->wal) : SIZE_MAX;
 }
 
+bool gf_journal_lacks_files(const struct gf_journal *journal)
+{
+    return gf_wal_lacks_files(journal->wal);
+}
+
 bool gf_journal_is_blocked(const struct gf_journal *journal)
 {
     return gf_wal_is_blocked(journal->wal);

@@ -116,6 +116,9 @@ uint64_t gf_journal_appended(const struct gf_journal *journal);
 /* gf_journal_room - bytes that the disk is sure to take; SIZE_MAX: it has more than enough. */
 size_t gf_journal_room(const struct gf_journal *journal);
 
+/* gf_journal_lacks_files - that is limited only because the system opens no more files. */
+bool gf_journal_lacks_files(const struct gf_journal *journal);
+
 /* gf_journal_is_blocked - the disk is so full that it takes no write at all (raft/wal.h).
  * gf_journal_is_stalled - a batch waits for room, and nothing is in flight until the next try. */
 bool gf_journal_is_blocked(const struct gf_journal *journal);

@@ -93,6 +93,7 @@ struct gf_wal {
     uint32_t in_flight;     /* the write and its chores */
     int error;              /* the first of them */
     uint64_t full_until_ns; /* 0 = the disk is not full */
+    bool lacks_files;       /* ... it only counts as full */
     struct gf_timer full_timer;
     bool is_blocked;     /* by a refused `write`; or by `mend`, while the tail has no handle */
     struct gf_mend mend; /* that found no room when the log was opened */
@@ -147,6 +148,7 @@ static void flight_done(struct gf_wal *wal, int error)
 static void full_begin(struct gf_wal *wal)
 {
     wal->full_until_ns = wal->core->now_ns + FULL_REST_NS;
+    wal->lacks_files = false;
 }
 
 static void full_end(struct gf_wal *wal)
@@ -194,12 +196,15 @@ static void next_add(struct gf_wal *wal)
     full_end(wal);
 }
 
-/* A full disk is asked again later; everything else is a failure of the log. */
+/* A full disk is asked again later; everything else is a failure of the log. A system that opens no
+ * more files is as good as a full disk. */
 static int next_error(struct gf_wal *wal, int error)
 {
-    if (error == GF_ENOSPACE)
-        full_begin(wal);
-    return unless_full(error);
+    if (error != GF_ENOSPACE && error != GF_EMFILE)
+        return error;
+    full_begin(wal);
+    wal->lacks_files = error == GF_EMFILE;
+    return GF_OK;
 }
 
 static void wal_draft_done(struct gf_draft *draft, int error)
@@ -671,6 +676,11 @@ uint64_t gf_wal_room(const struct gf_wal *wal)
 bool gf_wal_is_full(const struct gf_wal *wal)
 {
     return wal->full_until_ns != 0 && (wal->is_blocked || gf_segments_spares(&wal->segments) == 0);
+}
+
+bool gf_wal_lacks_files(const struct gf_wal *wal)
+{
+    return gf_wal_is_full(wal) && wal->lacks_files;
 }
 
 bool gf_wal_is_blocked(const struct gf_wal *wal)

@@ -113,6 +113,8 @@ uint64_t gf_wal_room(const struct gf_wal *wal);
 /* gf_wal_is_full - there was no space for the next segment when it was last looked for, and there
  * is no old file for it; or it is blocked. */
 bool gf_wal_is_full(const struct gf_wal *wal);
+/* gf_wal_lacks_files - it is full only because the system opens no more files. */
+bool gf_wal_lacks_files(const struct gf_wal *wal);
 /* gf_wal_is_blocked - the disk takes no write at all, however small (see above). */
 bool gf_wal_is_blocked(const struct gf_wal *wal);
 /* gf_wal_is_stalled - a batch waits for room, and nothing is in flight until the next try. */

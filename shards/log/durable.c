@@ -158,6 +158,11 @@ static void say_full(struct gf_worker *worker, bool full)
         gf_log_line(GF_LOG_NOTICE, "the disk has room again: writes go on");
         return;
     }
+    if (gf_journal_lacks_files(worker->durable.journal)) {
+        gf_log_line(GF_LOG_WARNING, "the log cannot grow (too many open files): writes are refused "
+                                    "(MISCONF), reads go on; raise the limit of open files");
+        return;
+    }
     gf_compact_measure(worker);
     if (!blocked)
         advise_deleting(worker, advice, sizeof(advice));

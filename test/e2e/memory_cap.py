@@ -155,7 +155,25 @@ class Start(unittest.TestCase):
                 self.assertEqual(client.call("STRLEN", "big"), resp.number(150 * MEGABYTE))
 
 
-class Refill(unittest.TestCase):
+class Files(unittest.TestCase):
+    def test_the_log_waits_for_a_file(self):
+        """The limit may be lowered from outside, or the whole system may run out of files."""
+        with Server(binary(), "--durability", "async", "--log-compression", "no",
+                    cores=1) as server, server.client(60) as client:
+            before = limit(server, resource.RLIMIT_NOFILE, 0)
+            taken = 0
+            while (reply := client.call("SET", taken, PIECE)) == resp.OK:
+                taken += 1
+            self.assertRegex(reply.value, b"^MISCONF ")
+            self.assertIn("the log cannot grow (too many open files)", server.stderr())
+            self.assertNotIn("delete", server.stderr())
+            limit(server, resource.RLIMIT_NOFILE, before)
+            self.assertTrue(eventually(lambda: client.call("SET", taken, PIECE) == resp.OK, 30))
+            server.end()
+            server.restart("--durability", "async")
+            with server.client(60) as later:
+                self.assertEqual(later.call("DBSIZE"), resp.number(taken + 1))
+
     def test_a_leader_waits_for_files_to_read_its_log(self):
         with Cluster("--partitions", 2, "--maxmemory", "64mb", election_ms=5000) as cluster:
             cluster.wait_ready()
