@@ -21,6 +21,7 @@
 #define BLOCK_LIMIT 2u     /* for which a suspended leader may keep followers from an election */
 #define SUSPEND_LIMIT 120u /* for which it keeps its uncommitted changes from READONLY clients */
 #define RETRY_REST 10u     /* of an unfit leader, between two attempts to hand over */
+#define LINKS_LIMIT 10u    /* for which a leader may reach fewer voters than a follower does */
 
 enum state {
     STARTING,
@@ -46,6 +47,7 @@ struct gf_office {
     uint64_t yielded_ns;  /* when it last tried to; or 0 */
     uint64_t gave_up_ns;  /* when yielding last failed; or 0 */
     uint64_t alone_ns;    /* while suspended: when the others last could not elect anybody */
+    uint64_t linked_ns;   /* while leading: when no follower last reached more voters */
     uint32_t heir;        /* seat; or GF_NO_SEAT */
     uint64_t forgotten;
     bool was_drained; /* in the round before */
@@ -198,6 +200,20 @@ static bool must_change_durability(const struct gf_office *office)
            (office->gave_up_ns == 0 || is_past(office, office->gave_up_ns, RETRY_REST));
 }
 
+/* A voter that the leader cannot reach gets no log. So a copy is missing, and every write waits for
+ * the slowest disk of the rest. */
+static uint32_t better_heir_find(struct gf_office *office)
+{
+    const struct gf_view *view = &office->round.view;
+    uint32_t better = gf_policy_better_linked(view);
+
+    if (better == 0 || office->linked_ns < office->since_ns)
+        office->linked_ns = now_ns(office);
+    return is_past(office, office->linked_ns, LINKS_LIMIT)
+               ? gf_policy_heir(view, better & office->report.standing.heirs)
+               : GF_NO_SEAT;
+}
+
 static enum gf_order after_leading(struct gf_office *office)
 {
     bool stops = office->stopping_ns != 0;
@@ -205,6 +221,8 @@ static enum gf_order after_leading(struct gf_office *office)
 
     if (office->heir == GF_NO_SEAT && gf_policy_is_unfit(own_seat(office)) && (stops || may_try))
         office->heir = heir_find(office);
+    if (office->heir == GF_NO_SEAT)
+        office->heir = better_heir_find(office);
     if (office->heir == GF_NO_SEAT && !stops && !must_change_durability(office))
         return GF_ORDER_REPORT;
     if (office->heir != GF_NO_SEAT)

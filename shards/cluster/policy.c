@@ -53,6 +53,18 @@ uint32_t gf_policy_heir(const struct gf_view *view, uint32_t candidates)
     return seats == 0 ? GF_NO_SEAT : 31u - (uint32_t)__builtin_clz(seats);
 }
 
+uint32_t gf_policy_better_linked(const struct gf_view *view)
+{
+    int own_count = __builtin_popcount(seats_find(view, 0, 0) & view->voters);
+    uint32_t seats = 0;
+
+    for (uint32_t i = 0; i < view->seats_count; i++) {
+        if (__builtin_popcount((view->seats[i].links | 1u << i) & view->voters) > own_count)
+            seats |= 1u << i;
+    }
+    return seats & others_find(view, 0, 0);
+}
+
 /* Who gets the other groups: the leader of group 0, or else a node that can reach it. */
 static uint32_t gatherer_find(const struct gf_view *view)
 {

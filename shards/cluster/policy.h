@@ -17,6 +17,9 @@ bool gf_policy_is_unfit(const struct gf_seat_view *seat);
 /* gf_policy_heir - the best of the seats in `candidates` (bits) to take over; or GF_NO_SEAT. */
 uint32_t gf_policy_heir(const struct gf_view *view, uint32_t candidates);
 
+/* gf_policy_better_linked - the seats (bits) that are connected to more voters than this node. */
+uint32_t gf_policy_better_linked(const struct gf_view *view);
+
 /* gf_policy_course - heir: who is to get group 0; or GF_NO_SEAT. */
 struct gf_course gf_policy_course(const struct gf_view *view, const struct gf_standing *standing,
                                   uint32_t heir);

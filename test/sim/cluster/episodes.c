@@ -295,6 +295,7 @@ static const struct episode {
     {.name = "pause-followers", .scene = sim_scene_pause_followers, .one_in = 30},
     {.name = "pause-last", .scene = sim_scene_pause_last, .one_in = 30},
     {.name = "one-way", .scene = sim_scene_one_way, .one_in = 30},
+    {.name = "lose-link", .scene = sim_scene_lose_link, .one_in = 30},
     {.name = "diverge", .scene = sim_scene_diverge, .one_in = 30},
     {.name = "late-entry", .scene = sim_scene_late_entry, .one_in = 30},
     {.name = "full-follower", .scene = sim_scene_full_follower, .one_in = 30},

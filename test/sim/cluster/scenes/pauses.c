@@ -166,3 +166,17 @@ void sim_scene_one_way(struct sim_member *leader)
     write_check(sim_stage_follower(leader, 1));
     leader->node.machine.refuses_machines = false;
 }
+
+/* The leader loses one follower, whom all others still reach. */
+void sim_scene_lose_link(struct sim_member *leader)
+{
+    struct sim_cluster *cluster = leader->cluster;
+    struct sim_member *lost = sim_stage_follower(leader, 1);
+
+    cluster->network.routes[leader->seat][lost->seat].is_cut = true;
+    cluster->network.routes[lost->seat][leader->seat].is_cut = true;
+    SIM_RUN_UNTIL(cluster, SIM_STAGE_PATIENCE, sim_cluster_leader(cluster) != leader);
+    if (sim_cluster_leader(cluster) == leader)
+        sim_cluster_fail(cluster, "a node leads that reaches fewer than another");
+    write_check(lost);
+}

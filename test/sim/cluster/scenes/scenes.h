@@ -33,6 +33,7 @@ void sim_scene_pause_leader(struct sim_member *leader);
 void sim_scene_pause_followers(struct sim_member *leader);
 void sim_scene_pause_last(struct sim_member *leader);
 void sim_scene_one_way(struct sim_member *leader);
+void sim_scene_lose_link(struct sim_member *leader);
 
 /* followers.c */
 void sim_scene_diverge(struct sim_member *leader);
