@@ -9,8 +9,8 @@
  *   TRIAL    -> GATHERED  it runs fewer; the next trial comes later each time
  *   SPREAD   -> GATHERED  for a second, all cores together have used less than half of a CPU
  *
- * A connection moves (handover.h) when it next sends something. One that has sent few commands
- * stays where it was accepted, because the move would cost more than it saves.
+ * A connection moves (handover.h) when it next sends something. One that has sent few commands, and
+ * needed no other core, stays where it was accepted. So subscribers, which cannot move, are spread.
  */
 #pragma once
 

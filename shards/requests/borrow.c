@@ -4,36 +4,26 @@
 #include <string.h>
 
 #include "core/core.h"
-#include "modules/registry.h"
 #include "shards/clients/conn.h"
-#include "shards/requests/execute.h"
 #include "shards/requests/loan.h"
 #include "shards/requests/plan.h"
 #include "shards/requests/slice.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
-#define CORES_MAX 16u      /* with more, some core is awake as a rule */
 #define KEYS_MAX 256u      /* more would keep all those cores for too long */
 #define AWAKE_NS 1000000u  /* a core that stays awake for longer has work of its own ... */
 #define REST_NS 30000000u  /* ... and then no command waits for so long */
 #define DRAIN_NS 20000000u /* for commands with locks to end, which may take some long turns */
 
-/* The cores that a command has taken. */
-struct taken {
-    struct gf_worker *workers[CORES_MAX];
-    uint32_t count;
-};
-
 /* Its answer and its changes wait for nothing, and it will not ask for slices. An earlier request
  * of the connection may not have reached its core yet. */
-static bool may_borrow(const struct gf_conn *conn, const struct gf_plan *plan)
+static bool may_borrow(const struct gf_conn *conn, const struct gf_plan *plan, uint32_t flags)
 {
     const struct gf_worker *worker = conn->worker;
-    uint32_t flags = plan->command->flags;
 
     if (worker->core->visit_kinds == 0 || plan->keys_count == 0 || plan->keys_count > KEYS_MAX ||
-        plan->cores_count > CORES_MAX || (flags & (GF_POSTPONES | GF_BLOCKING)))
+        plan->cores_count > GF_BORROW_CORES_MAX || (flags & (GF_POSTPONES | GF_BLOCKING)))
         return false;
     if (conn->requests_count > 0 || conn->session.no_touch || worker->durable.sync)
         return false;
@@ -49,23 +39,32 @@ static bool logs_alike(const struct gf_worker *a, const struct gf_worker *b)
     return a->record.on == b->record.on && memcmp(&a->limits, &b->limits, sizeof(a->limits)) == 0;
 }
 
-static bool cores_take(struct gf_worker *worker, const struct gf_plan *plan, struct taken *taken)
+static bool cores_take(struct gf_borrow *borrow, bool writes)
 {
+    struct gf_worker *worker = borrow->worker;
+
     for (uint16_t id = 0; id < worker->core->count; id++) {
         struct gf_worker *owner = &worker->server->workers[id];
 
-        if (!plan->cores[id] || owner == worker)
+        if (!borrow->plan->cores[id] || owner == worker)
             continue;
         if (!gf_core_take(worker->core, worker->core->peers[id]))
             return false;
-        taken->workers[taken->count++] = owner;
-        if ((plan->command->flags & GF_WRITE) && !logs_alike(worker, owner))
+        borrow->owners[borrow->owners_count++] = owner;
+        if (writes && !logs_alike(worker, owner))
             return false;
     }
+    worker->borrowing.awake_since_ns = 0;
     return true;
 }
 
-static bool keys_are_free(const struct gf_worker *worker, struct gf_plan *plan)
+static void cores_give_back(const struct gf_borrow *borrow)
+{
+    for (uint32_t i = 0; i < borrow->owners_count; i++)
+        gf_core_give_back(borrow->worker->core, borrow->owners[i]->core);
+}
+
+static bool keys_are_free(const struct gf_worker *worker, const struct gf_plan *plan)
 {
     const struct gf_server *server = worker->server;
 
@@ -92,101 +91,53 @@ static uint32_t partitions_of(const struct gf_worker *owner, const struct gf_pla
     return count;
 }
 
-static void loan_begin(struct gf_worker *worker, struct gf_worker *owner,
-                       const struct gf_plan *plan)
-{
-    uint16_t partitions[KEYS_MAX];
-    uint32_t count = partitions_of(owner, plan, partitions);
-
-    gf_core_enter(owner->core);
-    gf_loan_begin(owner, partitions, count, worker->core->id);
-    gf_core_enter(worker->core);
-}
-
-/* A core's log is sized by the data in its account. So each owner books its keys' share of `grown`,
- * the bytes by which the command has changed the data. */
-static void loan_end(struct gf_worker *worker, struct gf_worker *owner, const struct gf_plan *plan,
-                     int64_t grown)
-{
-    uint16_t partitions[KEYS_MAX];
-    uint32_t count = partitions_of(owner, plan, partitions);
-    int64_t share = grown * count / plan->keys_count;
-
-    gf_memory_add(GF_MEMORY_DATA, -share);
-    gf_core_enter(owner->core);
-    gf_memory_add(GF_MEMORY_DATA, share);
-    gf_loan_end(owner, partitions, count);
-    if (owner->record.on && (plan->command->flags & GF_WRITE))
-        gf_durable_watch(owner);
-    gf_waiters_after(owner);
-    gf_core_enter(worker->core);
-}
-
 static int64_t data_size(const struct gf_worker *worker)
 {
     return atomic_load_explicit(&worker->core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed);
 }
 
-static void run_borrowed(struct gf_conn *conn, const struct gf_ahead *ahead,
-                         const struct gf_bytes *words, const struct taken *taken)
+/* Returns false: no epoch is open now. */
+static bool loans_begin(struct gf_borrow *borrow)
 {
-    struct gf_worker *worker = conn->worker;
-    uint32_t wanted = 0;
+    struct gf_worker *worker = borrow->worker;
+    uint64_t epoch = borrow->is_logged ? gf_epoch_try_enter(worker) : 0;
+    uint16_t partitions[KEYS_MAX];
 
-    for (uint32_t i = 0; i < taken->count; i++)
-        wanted |= taken->workers[i]->events.events.wanted;
-    if (wanted & GF_EVENT_CHANGED) /* a key there is watched, cached, or waited for */
-        gf_events_lend(&worker->events);
-    gf_execute_here(conn, ahead, words);
-    if (wanted & GF_EVENT_CHANGED)
-        gf_events_return(&worker->events);
-    worker->counters.commands_local--;
-    worker->counters.commands_multi++;
-}
-
-/* Returns false: its values are large enough for slices. */
-static bool run_taken(struct gf_conn *conn, const struct gf_ahead *ahead,
-                      const struct gf_bytes *words, struct gf_plan *plan, const struct taken *taken)
-{
-    struct gf_worker *worker = conn->worker;
-    struct gf_ahead located = *ahead;
-    int64_t grown = -data_size(worker);
-    bool is_short;
-
-    located.partition = plan->first_partition;
-    located.key_hash = plan->first_hash;
-    located.located = true;
-    for (uint32_t i = 0; i < taken->count; i++)
-        loan_begin(worker, taken->workers[i], plan);
-    is_short = !(plan->command->flags & GF_SLICED) ||
-               !gf_slice_plan_is_worth(worker, plan, conn->session.db);
-    if (is_short)
-        run_borrowed(conn, &located, words, taken);
-    grown += data_size(worker);
-    for (uint32_t i = 0; i < taken->count; i++)
-        loan_end(worker, taken->workers[i], plan, grown);
-    return is_short;
-}
-
-/* All logs get its changes in one epoch. */
-static enum gf_borrow_result run_in_epoch(struct gf_conn *conn, const struct gf_ahead *ahead,
-                                          const struct gf_bytes *words, struct gf_plan *plan,
-                                          const struct taken *taken)
-{
-    struct gf_worker *worker = conn->worker;
-    bool is_logged = (plan->command->flags & GF_WRITE) && worker->record.on;
-    uint64_t epoch = is_logged ? gf_epoch_try_enter(worker) : 0;
-    bool has_run;
-
-    if (is_logged && epoch == 0)
-        return GF_BORROW_LATER;
+    if (borrow->is_logged && epoch == 0)
+        return false;
     gf_epoch_join(worker, epoch);
-    for (uint32_t i = 0; i < taken->count; i++)
-        gf_epoch_join(taken->workers[i], epoch);
-    has_run = run_taken(conn, ahead, words, plan, taken);
-    if (is_logged)
-        gf_epoch_leave(worker);
-    return has_run ? GF_BORROW_RAN : GF_BORROW_NEVER;
+    borrow->data_size = data_size(worker);
+    for (uint32_t i = 0; i < borrow->owners_count; i++) {
+        struct gf_worker *owner = borrow->owners[i];
+
+        gf_epoch_join(owner, epoch);
+        gf_core_enter(owner->core);
+        gf_loan_begin(owner, partitions, partitions_of(owner, borrow->plan, partitions),
+                      worker->core->id);
+        gf_core_enter(worker->core);
+        borrow->lends_events |= (owner->events.events.wanted & GF_EVENT_CHANGED) != 0;
+    }
+    if (borrow->lends_events)
+        gf_events_lend(&worker->events);
+    return true;
+}
+
+/* A core's log is sized by the data in its account. So each owner books its keys' share of `grown`,
+ * the bytes by which the command has changed the data. */
+static void loan_end(const struct gf_borrow *borrow, struct gf_worker *owner, int64_t grown)
+{
+    uint16_t partitions[KEYS_MAX];
+    uint32_t count = partitions_of(owner, borrow->plan, partitions);
+    int64_t share = grown * count / borrow->plan->keys_count;
+
+    gf_memory_add(GF_MEMORY_DATA, -share);
+    gf_core_enter(owner->core);
+    gf_memory_add(GF_MEMORY_DATA, share);
+    gf_loan_end(owner, partitions, count);
+    if (borrow->is_logged)
+        gf_durable_watch(owner);
+    gf_waiters_after(owner);
+    gf_core_enter(borrow->worker->core);
 }
 
 /* This core's own commands with locks keep the other cores awake, and end by themselves. */
@@ -209,28 +160,40 @@ static bool may_wait(struct gf_conn *conn)
     return false;
 }
 
-enum gf_borrow_result gf_borrow_run(struct gf_conn *conn, const struct gf_ahead *ahead,
-                                    const struct gf_bytes *words, struct gf_plan *plan)
+enum gf_borrow_result gf_borrow_begin(struct gf_borrow *borrow, struct gf_conn *conn,
+                                      const struct gf_plan *plan, uint32_t flags)
 {
     struct gf_worker *worker = conn->worker;
-    enum gf_borrow_result result = GF_BORROW_LATER;
-    struct taken taken;
-    bool has_cores;
+    enum gf_borrow_result result = GF_BORROW_NEVER;
 
-    if (!may_borrow(conn, plan)) {
-        conn->borrow_since_ns = 0;
-        return GF_BORROW_NEVER;
+    borrow->worker = worker;
+    borrow->plan = plan;
+    borrow->is_logged = (flags & GF_WRITE) && worker->record.on;
+    borrow->lends_events = false;
+    borrow->owners_count = 0;
+    if (may_borrow(conn, plan, flags)) {
+        if (cores_take(borrow, flags & GF_WRITE) && keys_are_free(worker, plan) &&
+            loans_begin(borrow)) {
+            result = GF_BORROW_DONE;
+        } else {
+            cores_give_back(borrow);
+            if (may_wait(conn))
+                return GF_BORROW_LATER;
+        }
     }
-    taken.count = 0;
-    has_cores = cores_take(worker, plan, &taken);
-    if (has_cores)
-        worker->borrowing.awake_since_ns = 0;
-    if (has_cores && keys_are_free(worker, plan))
-        result = run_in_epoch(conn, ahead, words, plan, &taken);
-    for (uint32_t i = 0; i < taken.count; i++)
-        gf_core_give_back(worker->core, taken.workers[i]->core);
-    if (result == GF_BORROW_LATER && may_wait(conn))
-        return GF_BORROW_LATER;
     conn->borrow_since_ns = 0;
-    return result == GF_BORROW_RAN ? GF_BORROW_RAN : GF_BORROW_NEVER;
+    return result;
+}
+
+void gf_borrow_end(struct gf_borrow *borrow)
+{
+    int64_t grown = data_size(borrow->worker) - borrow->data_size;
+
+    if (borrow->lends_events)
+        gf_events_return(&borrow->worker->events);
+    for (uint32_t i = 0; i < borrow->owners_count; i++)
+        loan_end(borrow, borrow->owners[i], grown);
+    if (borrow->is_logged)
+        gf_epoch_leave(borrow->worker);
+    cores_give_back(borrow);
 }

@@ -1,4 +1,4 @@
-/* A command over several cores, run at once while all of its other cores sleep.
+/* A command or EXEC over several cores, run at once while all of its other cores sleep.
  *
  * The home core takes those cores (core/visit.h), borrows the partitions, runs the command as if
  * all its keys were here, and writes to the owners' logs itself. Nothing else happens on any of
@@ -12,13 +12,14 @@
  */
 #pragma once
 
+#include <stdbool.h>
 #include <stdint.h>
 
-#include "core/bytes.h"
-
-struct gf_ahead;
 struct gf_conn;
 struct gf_plan;
+struct gf_worker;
+
+#define GF_BORROW_CORES_MAX 16u /* with more, some core is awake as a rule */
 
 /* Of one core; zeroed at first. */
 struct gf_borrowing {
@@ -27,11 +28,27 @@ struct gf_borrowing {
 };
 
 enum gf_borrow_result {
-    GF_BORROW_RAN,
+    GF_BORROW_DONE,
     GF_BORROW_LATER, /* a core is awake, or has a lock, for a moment: dispatch it again */
     GF_BORROW_NEVER, /* it must take the other way */
 };
 
-/* gf_borrow_run - unless the command has run, nothing has happened. */
-enum gf_borrow_result gf_borrow_run(struct gf_conn *conn, const struct gf_ahead *ahead,
-                                    const struct gf_bytes *words, struct gf_plan *plan);
+/* What one command or EXEC has taken. */
+struct gf_borrow {
+    struct gf_worker *worker;
+    const struct gf_plan *plan;
+    bool is_logged;    /* it may write, within one epoch of all logs */
+    bool lends_events; /* a key of another core is watched, cached, or waited for */
+    int64_t data_size; /* of this core, at the beginning */
+    uint32_t owners_count;
+    struct gf_worker *owners[GF_BORROW_CORES_MAX];
+};
+
+/* gf_borrow_begin - with DONE, the plan's partitions are here until gf_borrow_end. Otherwise
+ * nothing has happened.
+ *
+ * flags      of the command's row; of a transaction, only GF_WRITE
+ */
+enum gf_borrow_result gf_borrow_begin(struct gf_borrow *borrow, struct gf_conn *conn,
+                                      const struct gf_plan *plan, uint32_t flags);
+void gf_borrow_end(struct gf_borrow *borrow);

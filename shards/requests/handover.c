@@ -53,7 +53,8 @@ static bool balance_moves(struct gf_conn *conn)
     const struct gf_worker *worker = conn->worker;
     uint16_t core;
 
-    if (conn->round == worker->balance.round || conn->session.commands < GF_HANDOVER_WORTH)
+    if (conn->round == worker->balance.round ||
+        (conn->session.commands < GF_HANDOVER_WORTH && !conn->has_hopped))
         return false;
     core = gf_balance_core_of(conn);
     if (core == worker->core->id) {

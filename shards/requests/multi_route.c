@@ -78,6 +78,17 @@ static bool may_block(const struct gf_command *command, const struct gf_plan *pl
            (plan->cores_count == 1 || command->merge == GF_MERGE_NONE);
 }
 
+static void run_here(struct gf_conn *conn, const struct gf_ahead *ahead,
+                     const struct gf_bytes *words, const struct gf_plan *plan)
+{
+    struct gf_ahead located = *ahead;
+
+    located.partition = plan->first_partition;
+    located.key_hash = plan->first_hash;
+    located.located = true;
+    gf_execute_here(conn, &located, words);
+}
+
 /* Everything is on one core: this one, where it may have to wait behind a lock, or another. */
 static bool start_on_one_core(struct gf_conn *conn, const struct gf_ahead *ahead,
                               const struct gf_bytes *words, struct gf_plan *plan)
@@ -89,12 +100,7 @@ static bool start_on_one_core(struct gf_conn *conn, const struct gf_ahead *ahead
 
     if (!is_scan && plan->core == worker->core->id && gf_plan_is_free(plan, &worker->locks) &&
         !is_worth_slices(conn, ahead, words, plan)) {
-        struct gf_ahead one = *ahead;
-
-        one.partition = plan->first_partition;
-        one.key_hash = plan->first_hash;
-        one.located = true;
-        gf_execute_here(conn, &one, words);
+        run_here(conn, ahead, words, plan);
         return true;
     }
     if (plan->core != worker->core->id && !gf_outbox_room_for_request(worker, plan->core))
@@ -121,15 +127,34 @@ static bool is_gathered(const struct gf_conn *conn, const struct gf_ahead *ahead
            gf_command_is_sum(ahead->command);
 }
 
+static enum gf_borrow_result run_borrowed(struct gf_conn *conn, const struct gf_ahead *ahead,
+                                          const struct gf_bytes *words, struct gf_plan *plan)
+{
+    struct gf_borrow borrow;
+    enum gf_borrow_result result = gf_borrow_begin(&borrow, conn, plan, ahead->command->flags);
+
+    if (result != GF_BORROW_DONE)
+        return result;
+    if (is_worth_slices(conn, ahead, words, plan)) {
+        result = GF_BORROW_NEVER;
+    } else {
+        run_here(conn, ahead, words, plan);
+        conn->worker->counters.commands_local--;
+        conn->worker->counters.commands_multi++;
+    }
+    gf_borrow_end(&borrow);
+    return result;
+}
+
 /* Returns false: not now. */
 static bool start_on_several(struct gf_conn *conn, const struct gf_ahead *ahead,
                              const struct gf_bytes *words, struct gf_plan *plan)
 {
-    enum gf_borrow_result borrowed = gf_borrow_run(conn, ahead, words, plan);
+    enum gf_borrow_result borrowed = run_borrowed(conn, ahead, words, plan);
     struct gf_request *request;
 
     if (borrowed != GF_BORROW_NEVER)
-        return borrowed == GF_BORROW_RAN;
+        return borrowed == GF_BORROW_DONE;
     request = request_make(conn, ahead, words);
     if (is_gathered(conn, ahead)) {
         conn->gathered = gf_multi_create(conn->worker, request, plan);
@@ -208,6 +233,7 @@ bool gf_multi_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
         gf_answer_error(conn, GF_MSG_OOM); /* before any part of it ran */
         gf_worker_stats_of(worker, ahead->command)->rejected++;
     } else {
+        conn->has_hopped = true;
         started = start_on_several(conn, ahead, words, &plan);
     }
     gf_plan_deinit(&plan);

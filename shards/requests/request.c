@@ -384,6 +384,8 @@ void gf_request_start(struct gf_worker *worker, struct gf_request *request)
         return;
     }
     worker->counters.commands_remote++;
+    if (request->conn)
+        request->conn->has_hopped = true;
     bool posted = gf_mesh_post(worker->core, request->owner, &request->message);
 
     GF_ASSERT(posted); /* the caller asked gf_outbox_room_for_request */

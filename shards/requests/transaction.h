@@ -14,9 +14,9 @@
  * a command uses keys that it does not name (FLUSHALL, SCAN, SORT with BY).
  *
  * If everything is on one core, EXEC is an ordinary request to that core. Otherwise the partitions
- * are lent to the home core (multi.h). They are also lent while a client monitors, or if the queue
- * has a session command (SELECT, CLIENT, CONFIG). They stay locked while such a command waits for
- * other cores.
+ * are lent to the home core (borrow.h, multi.h). They are also lent while a client monitors, or if
+ * the queue has a session command (SELECT, CLIENT, CONFIG). They stay locked while such a command
+ * waits for other cores.
  *
  * EXEC runs in slices if one of its commands meets large values (slice.h). Blocking commands do not
  * block in it. The answers form one array in the request's reply.
@@ -68,9 +68,10 @@ struct gf_transaction {
     struct gf_list watches;        /* gf_watch.link: were the connection's                   */
     uint32_t next;                 /* command that runs next                                 */
     bool begun;
-    uint32_t db; /* as selected by the commands so far                     */
+    bool is_borrowed; /* it runs on the partitions of sleeping cores (borrow.h) */
+    uint32_t db;      /* as selected by the commands so far                     */
     uint8_t resp;
-    struct gf_staged_entry *staged; /* of one core, in slices: go to the log in the end; owned */
+    struct gf_staged_entry *staged; /* without a multi: go to the logs in the end; owned */
     uint16_t *all;                  /* every partition, for commands over all; or NULL; owned */
     struct gf_op resume;            /* goes on after a command that asked other cores         */
 };

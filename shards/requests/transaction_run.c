@@ -52,20 +52,28 @@ void gf_transaction_show(struct gf_conn *conn, const struct gf_command *command,
 static struct gf_staged_entry **staged_of(const struct gf_worker *worker,
                                           const struct gf_request *request)
 {
+    struct gf_transaction *transaction = gf_transaction_of(request->errand);
+
     if (request->multi)
         return gf_multi_staged(request->multi);
-    return worker->slicing.running && worker->record.on
-               ? &gf_transaction_of(request->errand)->staged
+    return (worker->slicing.running || transaction->is_borrowed) && worker->record.on
+               ? &transaction->staged
                : NULL;
 }
 
-/* The staged entries go to the log, in one batch. */
+/* The staged entries go to their owners' logs: in one batch, or in one epoch. */
 static void transaction_keep(struct gf_worker *worker, struct gf_request *request)
 {
     struct gf_transaction *transaction = gf_transaction_of(request->errand);
 
-    for (const struct gf_staged_entry *entry = transaction->staged; entry; entry = entry->next)
-        gf_record_staged(worker, entry, &(struct gf_joint){0});
+    for (const struct gf_staged_entry *entry = transaction->staged; entry; entry = entry->next) {
+        struct gf_worker *owner =
+            &worker->server->workers[worker->server->router.owners[entry->partition]];
+
+        gf_core_enter(owner->core);
+        gf_record_staged(owner, entry, &(struct gf_joint){0});
+    }
+    gf_core_enter(worker->core);
     gf_staged_entries_free(transaction->staged);
     transaction->staged = NULL;
     if (!worker->durable.sync)
@@ -96,7 +104,7 @@ static void run_on_keys(struct gf_worker *worker, struct gf_request *request,
         .tracker = request->tracks ? request->message.home + 1u : 0,
         .one_core = request->one_core,
         .staged = staged_of(worker, request),
-        .own_log = !request->multi,
+        .own_log = !request->multi && !transaction->is_borrowed,
         .slice = worker->slicing.running,
         .admitted = true,
     };
@@ -237,24 +245,28 @@ static bool transaction_run(struct gf_worker *worker, struct gf_request *request
     return is_done;
 }
 
-/* A transaction is long if one of its commands is. It never runs in slices with a session command,
- * which needs the core's stack, nor with whole partitions, for which everybody would wait. */
-static bool transaction_is_long(struct gf_worker *worker, const struct gf_request *request)
+bool gf_transaction_is_long(const struct gf_worker *worker,
+                            const struct gf_transaction *transaction, uint32_t db)
 {
-    const struct gf_transaction *transaction = gf_transaction_of(request->errand);
-
-    if ((transaction->flags & (GF_SLICED | GF_HOME | GF_ALL_KEYS | GF_CURSOR)) != GF_SLICED ||
-        !gf_request_has_keys(request))
+    if ((transaction->flags & (GF_SLICED | GF_HOME | GF_ALL_KEYS | GF_CURSOR)) != GF_SLICED)
         return false;
     for (uint32_t i = 0; i < transaction->commands_count; i++) {
         const struct gf_queued *queued = &transaction->commands[i];
 
         if ((queued->command->flags & GF_SLICED) &&
-            gf_slice_is_worth(worker, queued->command, transaction->db, queued->words,
-                              queued->words_count))
+            gf_slice_is_worth(worker, queued->command, db, queued->words, queued->words_count))
             return true;
     }
     return false;
+}
+
+/* It never runs in slices with whole partitions, for which everybody would wait. */
+static bool transaction_is_long(struct gf_worker *worker, const struct gf_request *request)
+{
+    const struct gf_transaction *transaction = gf_transaction_of(request->errand);
+
+    return gf_request_has_keys(request) &&
+           gf_transaction_is_long(worker, transaction, transaction->db);
 }
 
 static void resume_done(struct gf_op *op, int result)

@@ -20,6 +20,11 @@ void gf_transaction_show(struct gf_conn *conn, const struct gf_command *command,
 /* gf_transaction_keys_max - its commands and watches name no more keys than this. */
 uint32_t gf_transaction_keys_max(const struct gf_transaction *transaction);
 
+/* gf_transaction_is_long - with its keys here: one of its commands is worth slices. Never with a
+ * session command, which needs the core's stack. */
+bool gf_transaction_is_long(const struct gf_worker *worker,
+                            const struct gf_transaction *transaction, uint32_t db);
+
 /* gf_transaction_open_reply - with the watched keys here: write the head of EXEC's array. false:
  * one of them has changed, and the reply is complete. */
 bool gf_transaction_open_reply(struct gf_worker *worker, const struct gf_transaction *transaction,

@@ -6,6 +6,7 @@
 #include "shards/figures/timing.h"
 #include "shards/log/draft.h"
 #include "shards/map/outbox.h"
+#include "shards/requests/borrow.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/multi.h"
 #include "shards/requests/plan.h"
@@ -210,6 +211,51 @@ static void exec_start(struct gf_conn *conn, const struct gf_command *exec, stru
         start_on_one_core(conn, request, plan);
 }
 
+static enum gf_borrow_result exec_borrowed(struct gf_conn *conn, const struct gf_command *exec,
+                                           const struct gf_plan *plan)
+{
+    struct gf_worker *worker = conn->worker;
+    struct gf_transaction *transaction = conn->transaction;
+    struct gf_borrow borrow;
+    enum gf_borrow_result result =
+        gf_borrow_begin(&borrow, conn, plan, transaction->flags & GF_WRITE);
+    struct gf_request *request;
+
+    if (result != GF_BORROW_DONE)
+        return result;
+    if (gf_transaction_is_long(worker, transaction, conn->session.db)) {
+        gf_borrow_end(&borrow);
+        return GF_BORROW_NEVER;
+    }
+    transaction->is_borrowed = true;
+    request = request_make(conn, exec, gf_transaction_detach(conn));
+    (void)gf_request_run(worker, request); /* it has neither slices nor session commands */
+    gf_borrow_end(&borrow);
+    worker->counters.commands_multi++;
+    gf_request_home(worker, request);
+    gf_waiters_after(worker);
+    return GF_BORROW_DONE;
+}
+
+/* Returns false: not now. */
+static bool exec_route(struct gf_conn *conn, const struct gf_command *exec, struct gf_plan *plan)
+{
+    struct gf_worker *worker = conn->worker;
+    enum gf_borrow_result borrowed = GF_BORROW_NEVER;
+    bool at_home = runs_at_home(conn, conn->transaction);
+
+    conn->has_hopped |= plan->cores_count > 1;
+    if (!at_home && plan->cores_count > 1)
+        borrowed = exec_borrowed(conn, exec, plan);
+    if (borrowed != GF_BORROW_NEVER)
+        return borrowed == GF_BORROW_DONE;
+    if (!at_home && plan->cores_count == 1 && plan->core != worker->core->id &&
+        !gf_outbox_room_for_request(worker, plan->core))
+        return false;
+    exec_start(conn, exec, plan);
+    return true;
+}
+
 /* RENAME, COPY, the commands that store a result, and SET of a large value. */
 static bool may_log_draft(const struct gf_worker *worker, const struct gf_queued *queued)
 {
@@ -238,7 +284,7 @@ bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec, st
 {
     struct gf_worker *worker = conn->worker;
     struct gf_transaction *transaction = conn->transaction;
-    bool started = true;
+    bool started;
     struct gf_plan plan;
     struct gf_link *link;
 
@@ -259,11 +305,7 @@ bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec, st
         return true;
     }
     transaction_plan(conn, exec, &plan);
-    if (plan.cores_count == 1 && !runs_at_home(conn, transaction) &&
-        plan.core != worker->core->id && !gf_outbox_room_for_request(worker, plan.core))
-        started = false;
-    else
-        exec_start(conn, exec, &plan);
+    started = exec_route(conn, exec, &plan);
     gf_plan_deinit(&plan);
     return started;
 }

@@ -80,6 +80,22 @@ static uint16_t core_after_commands(struct node_client *client, uint32_t count)
     return (uint16_t)atomic_load(&node.server.workers[1].conns_count);
 }
 
+Test(balance, moves_a_connection_once_it_has_needed_another_core)
+{
+    struct node_client client;
+    char key[16];
+
+    node_start(&node, 2, gather);
+    node_key(&node, 0, 0, key);
+    node_client_open(&client, &node, 1);
+    cr_assert_eq(core_after_commands(&client, 1), 1);
+    node_client_format(&client, "EXISTS %s\r\n", key);
+    node_client_expect(&client, ":0\r\n");
+    cr_assert_eq(core_after_commands(&client, 1), 0);
+    node_client_close(&client);
+    node_end(&node);
+}
+
 Test(balance, moves_a_connection_once_it_has_sent_enough)
 {
     struct node_client client;

@@ -57,6 +57,23 @@ Test(borrow, needs_no_lock_and_no_message)
     cr_assert_eq(node_worker(&node, 0)->counters.commands_multi, 4);
 }
 
+Test(borrow, runs_exec)
+{
+    run_beside_sleeper("MULTI\r\nINCR %s\r\nRPUSH %s x y\r\nEXEC\r\n",
+                       "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:1\r\n:2\r\n");
+    cr_assert_eq(node_worker(&node, 0)->counters.lock_rounds, 0);
+}
+
+Test(borrow, exec_sees_that_a_watched_key_has_changed)
+{
+    node_client_format(&client, "WATCH %s\r\n", far);
+    node_client_expect(&client, "+OK\r\n");
+    node_client_format(&other, "SET %s 1\r\n", far);
+    node_client_expect(&other, "+OK\r\n");
+    run_beside_sleeper("MULTI\r\nINCR %s\r\nEXEC\r\n", "+OK\r\n+QUEUED\r\n*-1\r\n");
+    cr_assert_eq(node_worker(&node, 0)->counters.lock_rounds, 0);
+}
+
 Test(borrow, serves_a_client_that_waits_on_the_other_core)
 {
     node_client_format(&other, "BLPOP %s 0\r\n", far);
