@@ -155,6 +155,7 @@ static void full_end(struct gf_wal *wal)
 {
     if (!wal->is_blocked)
         wal->full_until_ns = 0;
+    wal->lacks_files = false;
 }
 
 static int unless_full(int error)
@@ -224,7 +225,7 @@ static void wal_draft_done(struct gf_draft *draft, int error)
 static void next_start(struct gf_wal *wal)
 {
     uint64_t number = wal->tail.segment.number + 1;
-    bool is_there = gf_segments_use_spare(&wal->segments, number);
+    bool is_there = !wal->lacks_files && gf_segments_use_spare(&wal->segments, number);
     int error;
 
     if (!is_there && wal->full_until_ns > wal->core->now_ns)
@@ -663,10 +664,16 @@ uint64_t gf_wal_left(const struct gf_wal *wal)
     return gf_tail_left(&wal->tail);
 }
 
+/* A spare has to be opened, too. */
+static uint32_t usable_spares(const struct gf_wal *wal)
+{
+    return wal->lacks_files ? 0 : gf_segments_spares(&wal->segments);
+}
+
 uint64_t gf_wal_room(const struct gf_wal *wal)
 {
     uint64_t spare_size = wal->options.segment_size - GF_SEGMENT_HEADER_SIZE - GF_FILE_BLOCK;
-    uint64_t room = gf_wal_left(wal) + gf_segments_spares(&wal->segments) * spare_size;
+    uint64_t room = gf_wal_left(wal) + usable_spares(wal) * spare_size;
 
     if (wal->is_blocked)
         return 0;
@@ -675,12 +682,12 @@ uint64_t gf_wal_room(const struct gf_wal *wal)
 
 bool gf_wal_is_full(const struct gf_wal *wal)
 {
-    return wal->full_until_ns != 0 && (wal->is_blocked || gf_segments_spares(&wal->segments) == 0);
+    return wal->full_until_ns != 0 && (wal->is_blocked || usable_spares(wal) == 0);
 }
 
 bool gf_wal_lacks_files(const struct gf_wal *wal)
 {
-    return gf_wal_is_full(wal) && wal->lacks_files;
+    return wal->lacks_files;
 }
 
 bool gf_wal_is_blocked(const struct gf_wal *wal)

@@ -111,7 +111,7 @@ uint64_t gf_wal_left(const struct gf_wal *wal);
  * one is about to be made, or the disk is full: see gf_wal_is_full. */
 uint64_t gf_wal_room(const struct gf_wal *wal);
 /* gf_wal_is_full - there was no space for the next segment when it was last looked for, and there
- * is no old file for it; or it is blocked. */
+ * is no old file for it; or it is blocked, or lacks files. */
 bool gf_wal_is_full(const struct gf_wal *wal);
 /* gf_wal_lacks_files - it is full only because the system opens no more files. */
 bool gf_wal_lacks_files(const struct gf_wal *wal);

@@ -211,6 +211,12 @@ bool gf_wal_is_full(const struct gf_wal *wal)
     return false;
 }
 
+bool gf_wal_lacks_files(const struct gf_wal *wal)
+{
+    (void)wal;
+    return false;
+}
+
 bool gf_wal_is_blocked(const struct gf_wal *wal)
 {
     return gf_wal_is_full(wal);
