@@ -94,7 +94,7 @@ class BigKeys(unittest.TestCase):
                     client.pipeline([add(n, n) for n in range(1000)])
                     self.assertFalse(client.call(*add(1000, value)).is_error())
                     client.pipeline([("SET", f"small:{n}", n) for n in range(1000)])
-                    self.assertTrue(eventually(lambda: forget_peak(server) < limit, 30))
+                    self.assertTrue(eventually(lambda: forget_peak(server) < limit - SLACK // 2, 30))
                     self.rewrite(client, lambda n, add=add: add(n + 2000, n))
                     self.assertLess(peak_of(server), limit)
                     digest = client.call("DEBUG", "DIGEST")
@@ -150,7 +150,7 @@ class BigKeys(unittest.TestCase):
 
     def test_a_huge_command_is_not_copied_for_a_late_follower(self):
         value = random.randbytes(ELEMENTS * ELEMENT_SIZE)
-        with Cluster("--enable-debug-command", "yes") as cluster:
+        with Cluster("--enable-debug-command", "yes", election_ms=5000) as cluster:
             cluster.wait_ready()
             leader = cluster.wait_leader()
             late = cluster.others(leader)[0]

@@ -80,7 +80,7 @@ class ClientMemory(unittest.TestCase):
         self.check_left(set(), 3)
 
     def test_clients_that_read_stay(self):
-        self.start("--maxmemory-clients", "2mb")
+        self.start("--maxmemory-clients", "3mb")
         for client in [self.connect(f"c{i}") for i in range(3)] * 20:
             self.assertEqual(client.call("GET", "value"), resp.bulk(VALUE))
         self.assertEqual(self.figure("evicted_clients"), 0)

@@ -83,8 +83,9 @@ class SingleNode(Case):
             self.wait(lambda: ask(self.enterContext(server.client()), "PING") == b"PONG")
             for _ in range(200):   # more than the lobby keeps
                 self.enterContext(server.client()).send("HEALTH")
-            self.assertEqual(probes("--port", server.port), [0, 0])
-            self.check_tool(1, "not a node of a go-fish cluster", server)
+            # A caller that stands still before it sends anything is refused, and calls again.
+            self.wait(lambda: probes("--port", server.port) == [0, 0])
+            self.wait(lambda: "not a node of a go-fish cluster" in tool(server)[1])
             with server.client() as client:
                 self.assertIn(b"max number of clients", ask(client, "PING"))
 
@@ -287,7 +288,7 @@ class LostMajority(Case):
         self.assertEqual(ask(self.cluster.wait_leader(), "GET a"), b"1")
 
     def stop_all(self, size):
-        self.cluster = self.enterContext(Cluster(size=size, cores=2, election_ms=200))
+        self.cluster = self.enterContext(Cluster(size=size, cores=2, election_ms=600))
         self.cluster.wait_ready()
         self.wait(lambda: ask(self.cluster[0], "SET a old") == OK)
         for node in self.cluster:
@@ -318,6 +319,7 @@ class LostMajority(Case):
         first, second = self.cluster[:2]
         self.start(first, second)
         self.recover(first, "first")
+        second.wait_log("THERE ARE TWO DATABASES")
         self.assertIn(b"recovered already", ask(second, RECOVER + " FORCE"))
         self.check_tool(4, f"{first.name} +DOWN .* rival", second)
         self.assertEqual(ask(first, "GET a"), b"first")

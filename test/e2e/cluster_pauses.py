@@ -8,6 +8,7 @@ import unittest
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from e2e.cluster_commands import ask, info, tool   # noqa: E402
+from e2e.cluster_forward import attempt            # noqa: E402
 from e2e.cluster_nodes import Cluster              # noqa: E402
 from support.fixture import eventually, run        # noqa: E402
 
@@ -40,7 +41,9 @@ class Pauses(unittest.TestCase):
 
     def test_a_leader_outlasts_a_pause_of_both_followers(self):
         self.write_without_majority("SET a 1", "SET b 1", "MSET c 1 d 1")
-        self.assertRegex(repr(self.leader.call("GET", "a")), "CLUSTERDOWN")
+        while (answer := attempt(self.leader, "GET", "a")) is None:
+            self.assertIsNone(self.leader.process.poll())   # its core had not left office yet
+        self.assertRegex(answer, b"^CLUSTERDOWN")
         for node in self.followers:
             node.resume()
         self.cluster.wait_ready()

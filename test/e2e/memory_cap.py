@@ -52,7 +52,8 @@ class Requests(unittest.TestCase):
         self.server = self.enterContext(Limited())
         self.server.start(f"--as={1024 * MEGABYTE}", "--client-output-buffer-limit", "pubsub 0 0 0")
         self.client = self.enterContext(self.server.client(60))
-        self.client.call("BLPOP", "nothing", 0.3)   # the first ticks set the reserve aside
+        for _ in range(3):   # the first ticks set the reserve aside; a stall counts only once
+            self.client.call("BLPOP", "nothing", 0.15)
         self.idle_size = mapped_size(self.server)
 
     def leave(self, megabytes):
@@ -160,6 +161,7 @@ class Files(unittest.TestCase):
         """The limit may be lowered from outside, or the whole system may run out of files."""
         with Server(binary(), "--durability", "async", "--log-compression", "no",
                     cores=1) as server, server.client(60) as client:
+            client.call("PING")   # so it has been accepted
             before = limit(server, resource.RLIMIT_NOFILE, 0)
             taken = 0
             while (reply := client.call("SET", taken, PIECE)) == resp.OK:
