@@ -10,6 +10,7 @@
  *
  * A heap belongs to a core. While a partition is lent to another core, that core allocates and
  * frees in the heap too: gf_heap_lend before it is told, gf_heap_return when the partition is back.
+ * That is needless if the heap's own core does nothing meanwhile.
  */
 #pragma once
 

@@ -10,7 +10,7 @@
  *   SPREAD   -> GATHERED  for a second, all cores together have used less than half of a CPU
  *
  * A connection moves (handover.h) when it next sends something. One that has sent few commands, and
- * needed no other core, stays where it was accepted. So subscribers, which cannot move, are spread.
+ * needed no other core, stays where it was accepted. So most subscribers stay spread.
  */
 #pragma once
 

@@ -1,7 +1,8 @@
 /* Lending partitions to another core, which then runs commands on them as if they were its own.
  *
  * Both functions are called on the core that the partitions belong to, while the caller has them
- * locked as a whole (lock.h). The caller also lends the heap: gf_heap_lend, gf_heap_return.
+ * locked as a whole (lock.h). The caller also lends the heap: gf_heap_lend, gf_heap_return. A
+ * caller that has taken the whole core (borrow.h) needs neither.
  */
 #pragma once
 

@@ -219,22 +219,18 @@ static enum gf_borrow_result exec_borrowed(struct gf_conn *conn, const struct gf
     struct gf_borrow borrow;
     enum gf_borrow_result result =
         gf_borrow_begin(&borrow, conn, plan, transaction->flags & GF_WRITE);
-    struct gf_request *request;
 
     if (result != GF_BORROW_DONE)
         return result;
     if (gf_transaction_is_long(worker, transaction, conn->session.db)) {
-        gf_borrow_end(&borrow);
-        return GF_BORROW_NEVER;
+        result = GF_BORROW_NEVER;
+    } else { /* without slices and session commands, it is answered within the call */
+        transaction->is_borrowed = true;
+        worker->counters.commands_multi++;
+        gf_request_run_here(worker, request_make(conn, exec, gf_transaction_detach(conn)));
     }
-    transaction->is_borrowed = true;
-    request = request_make(conn, exec, gf_transaction_detach(conn));
-    (void)gf_request_run(worker, request); /* it has neither slices nor session commands */
     gf_borrow_end(&borrow);
-    worker->counters.commands_multi++;
-    gf_request_home(worker, request);
-    gf_waiters_after(worker);
-    return GF_BORROW_DONE;
+    return result;
 }
 
 /* Returns false: not now. */
