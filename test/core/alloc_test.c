@@ -101,6 +101,8 @@ Test(alloc, an_aligned_block_grows_while_there_is_any_memory)
     char *block = gf_alloc_aligned(GF_MEMORY_LOG, 20000, 4096);
     struct rlimit limit = {.rlim_cur = 4096, .rlim_max = RLIM_INFINITY};
 
+    /* mimalloc 3.0.1 maps a table when it first uses an address, and crashes if it cannot. */
+    gf_free(GF_MEMORY_OTHER, gf_alloc(GF_MEMORY_OTHER, 3000000));
     memset(block, 'x', 20000);
     if (gf_extent_holds(block)) /* where there are any */
         cr_assert_eq(setrlimit(RLIMIT_DATA, &limit), 0);
