@@ -92,6 +92,7 @@ gf_library(shards
   scripts/hold_keys.c
   scripts/hold_cycle.c
   scripts/hold_wait.c
+  scripts/hot_job.c
   scripts/job.c
   scripts/kill_command.c
   scripts/late_keys.c
@@ -125,12 +126,12 @@ gf_library(shards
   requests/answer.c
   requests/balance.c
   requests/borrow.c
-  requests/convoy.c
   requests/dispatch.c
   requests/draft_send.c
   requests/execute.c
   requests/fanout_command.c
   requests/handover.c
+  requests/hot_keys.c
   requests/loan.c
   requests/merge.c
   requests/multi.c

@@ -41,6 +41,7 @@ static const struct gf_request_hooks request_hooks = {
     .broadcast = gf_tracking_broadcast,
     .script = gf_scripts_dispatch,
     .script_exec = gf_scripts_exec,
+    .take_hot = gf_scripts_take_hot,
     .script_is_missing = gf_scripts_is_missing,
     .gate = gf_gate_admit,
     .tunnel = gf_tunnel_request,

@@ -54,7 +54,7 @@
 #include "shards/requests/audience.h"
 #include "shards/requests/balance.h"
 #include "shards/requests/borrow.h"
-#include "shards/requests/convoy.h"
+#include "shards/requests/hot_keys.h"
 #include "shards/requests/hooks.h"
 #include "shards/requests/readers.h"
 #include "shards/requests/request.h"
@@ -151,15 +151,15 @@ struct gf_worker {
     struct gf_replay replay;            /* the log on its way back, at the start            */
     uint32_t places_kept[GF_CORES_MAX]; /* by home: messages that wait here (detached.h)      */
     uint32_t reattaches_live;           /* under way from here (detached.h)                     */
-    uint32_t multis_live;               /* over several cores, begun here (multi.h)         */
+    uint32_t multis_live;               /* over several cores, begun here (hot_keys.h)      */
     uint32_t partition_tasks_live; /* under way from here (partition_task.h)                    */
     uint32_t handovers_live;       /* connections on their way to other cores          */
     uint32_t handovers_stopped;    /* fanouts that must see every connection */
 
     struct gf_balance balance; /* which cores serve the connections */
     struct gf_borrowing borrowing;
-    struct gf_stamps stamps;   /* when keys have changed, for reads without locks */
-    struct gf_convoys convoys; /* commands over several cores that others may follow */
+    struct gf_stamps stamps; /* when keys have changed, for reads without locks */
+    struct gf_hot_keys hot_keys;
 
     const struct gf_request_hooks *request_hooks;
     const struct gf_txn_hooks *txn_hooks;

@@ -15,6 +15,7 @@ struct gf_buf;
 struct gf_bytes;
 struct gf_command;
 struct gf_conn;
+struct gf_plan;
 struct gf_request;
 struct gf_worker;
 
@@ -33,7 +34,9 @@ struct gf_request_hooks {
                    const struct gf_bytes *words, uint32_t count);
     /* Starts an EXEC that has a script among its commands, or needs a script's way of pausing. */
     void (*script_exec)(struct gf_request *request);
-    /* Whether such an EXEC would meet an EVALSHA that gets NOSCRIPT. */
+    /* Starts a command or EXEC that has met a hot key (hot_keys.h). */
+    void (*take_hot)(struct gf_request *request, struct gf_plan *plan);
+    /* Whether an EXEC with scripts would meet an EVALSHA that gets NOSCRIPT. */
     bool (*script_is_missing)(const struct gf_conn *conn);
     /* Decides which node runs a request. Called only with GF_ATTENTION_GATE. */
     enum gf_admission_verdict (*gate)(const struct gf_admission *a);

@@ -44,29 +44,11 @@ static void lent_end(struct gf_worker *worker, const struct gf_multi *multi)
         lent_set_untouched(&multi->txn, false);
 }
 
-static void riders_left(struct gf_txn *txn)
-{
-    gf_convoy_break_up(txn->worker, multi_of(txn));
-    gf_multi_go(txn->worker, multi_of(txn));
-}
-
 static void lent_run(struct gf_worker *worker, struct gf_multi *multi)
 {
-    struct gf_request *request = multi->first.request;
-    uint32_t readied = worker->waiting.readied;
-
     lent_begin(worker, multi);
-    if (!multi->convoy.rider) {
-        if (!gf_request_run(worker, request))
-            return; /* it calls gf_multi_ran later */
-    } else if (!gf_request_run_if_short(worker, request)) {
-        lent_end(worker, multi); /* it is long, and must not keep its riders' keys all that time */
-        gf_txn_abort(&multi->txn, riders_left);
-        return;
-    }
-    gf_convoy_board_late(multi);
-    gf_convoy_run_riders(worker, multi, readied);
-    gf_multi_ran(worker, multi);
+    if (gf_request_run(worker, multi->first.request)) /* or else it calls this later */
+        gf_multi_ran(worker, multi);
 }
 
 void gf_multi_ran(struct gf_worker *worker, struct gf_multi *multi)
@@ -107,15 +89,9 @@ void gf_multi_take(struct gf_multi *multi)
 
 /* ---- with locks ------------------------------------------------------------------------------ */
 
-/* With riders, it is not known whose key a BUSY was about. */
 static void refused(struct gf_worker *worker, struct gf_multi *multi)
 {
-    bool is_busy = multi->txn.verdict != GF_TXN_RESTART && !multi->first.request->waiter;
-    bool had_riders = multi->convoy.rider != NULL;
-
-    if (is_busy)
-        gf_convoy_break_up(worker, multi);
-    if (!is_busy || had_riders) {
+    if (multi->txn.verdict == GF_TXN_RESTART || multi->first.request->waiter) {
         gf_multi_go(worker, multi);
         return;
     }
@@ -159,7 +135,7 @@ static void read_done(struct gf_txn *txn)
         for (uint32_t i = 0; i < member->parts_count; i++)
             gf_chain_clear(&member->parts[i].reply);
     }
-    gf_convoy_start(txn->worker, multi);
+    gf_multi_go(txn->worker, multi);
 }
 
 /* A read may run twice, and must not announce a missing key twice. */
@@ -170,7 +146,7 @@ void gf_multi_read(struct gf_worker *worker, struct gf_multi *multi)
     for (const struct gf_member *member = &multi->first; member; member = member->next)
         may_read &= member->reads && member->keys_count > 0;
     if (!may_read) {
-        gf_convoy_start(worker, multi);
+        gf_multi_go(worker, multi);
         return;
     }
     gf_multi_enlist(multi);

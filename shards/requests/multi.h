@@ -13,7 +13,7 @@
  *
  * The connection is held meanwhile, so the rest of its pipeline sees the command's effect. Split
  * commands that follow each other in a pipeline are *gathered*: they are one transaction, and each
- * core runs their parts in order. Commands of different connections share one too: convoy.h.
+ * core runs their parts in order. Commands that meet on a key take another way: hot_keys.h.
  */
 #pragma once
 

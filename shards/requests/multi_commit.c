@@ -51,56 +51,31 @@ static void member_merge(struct gf_worker *worker, const struct gf_member *membe
     }
 }
 
-/* Who goes on when a multi has finished. The multi itself may be freed before they do. */
-struct finish {
-    struct gf_request *requests; /* that have their answers, linked by `together` */
-    struct gf_list followers;
-};
-
-static void finish_init(struct finish *finish)
-{
-    finish->requests = NULL;
-    gf_list_init(&finish->followers);
-}
-
-/* Takes the requests and the followers from the multi, unless that was done earlier. */
-static void multi_finish(struct gf_worker *worker, struct gf_multi *multi, struct finish *finish)
+/* Takes the requests from the multi, unless that was done earlier: it may be freed before they are
+ * delivered. Returns the first, and the others follow by `together`. */
+static struct gf_request *multi_finish(struct gf_worker *worker, struct gf_multi *multi)
 {
     if (multi->finished)
-        return;
+        return NULL;
     multi->finished = true;
-    for (struct gf_member *member = &multi->first, *next; member; member = next) {
-        next = gf_member_next(member);
+    for (struct gf_member *member = &multi->first; member; member = member->next) {
         if (member->request->state != GF_REQUEST_DONE)
             member_merge(worker, member);
-        member->request->together = next ? next->request : NULL;
+        member->request->together = member->next ? member->next->request : NULL;
     }
-    finish->requests = multi->first.request;
-    gf_convoy_resign(worker, multi, &finish->followers);
+    return multi->first.request;
 }
 
-/* Answers the requests of one client, and releases its connection. Returns the next client's. */
-static struct gf_request *client_answer(struct gf_worker *worker, struct gf_request *request)
+static void requests_deliver(struct gf_worker *worker, struct gf_request *request)
 {
-    struct gf_conn *conn = request->conn;
-    uint64_t client = request->client;
+    struct gf_conn *conn = request ? request->conn : NULL;
 
-    while (request && request->client == client) {
-        struct gf_request *next = request->together;
-
+    for (struct gf_request *next; request; request = next) {
+        next = request->together;
         gf_request_home(worker, request);
-        request = next;
     }
     if (conn)
         gf_conn_release(conn);
-    return request;
-}
-
-static void finish_deliver(struct gf_worker *worker, struct finish *finish)
-{
-    while (finish->requests)
-        finish->requests = client_answer(worker, finish->requests);
-    gf_convoy_resume(worker, &finish->followers);
 }
 
 /* ---- the end --------------------------------------------------------------------------------- */
@@ -114,14 +89,13 @@ static void committed(struct gf_txn *txn)
  * locked until the commit has reached them. */
 void gf_multi_commit(struct gf_worker *worker, struct gf_multi *multi)
 {
-    struct finish finish;
+    struct gf_request *answered = NULL;
 
-    finish_init(&finish);
     /* The client of a stand-in is on another core, whose messages could overtake these. */
     if (!worker->durable.sync && !multi->first.request->waiter)
-        multi_finish(worker, multi, &finish);
+        answered = multi_finish(worker, multi);
     gf_txn_commit(&multi->txn, committed);
-    finish_deliver(worker, &finish);
+    requests_deliver(worker, answered);
 }
 
 struct gf_staged_entry **gf_multi_staged(struct gf_multi *multi)
@@ -131,10 +105,8 @@ struct gf_staged_entry **gf_multi_staged(struct gf_multi *multi)
 
 void gf_multi_end(struct gf_worker *worker, struct gf_multi *multi)
 {
-    struct finish finish;
+    struct gf_request *answered = multi_finish(worker, multi);
 
-    finish_init(&finish);
-    multi_finish(worker, multi, &finish);
     gf_multi_free(worker, multi);
-    finish_deliver(worker, &finish);
+    requests_deliver(worker, answered);
 }

@@ -23,6 +23,8 @@
  * million keys 94000, 94000, and 81000. */
 #define MEMBERS_MAX 64
 #define KEYS_MAX_ASYNC 32
+#define KEYS_MAX 1000
+#define WORDS_SIZE_MAX (256u << 10) /* bytes */
 
 static struct gf_request *request_make(struct gf_conn *conn, const struct gf_ahead *ahead,
                                        const struct gf_bytes *words)
@@ -146,6 +148,19 @@ static enum gf_borrow_result run_borrowed(struct gf_conn *conn, const struct gf_
     return result;
 }
 
+/* Jobs keep the order of a connection only among themselves, and only on one core. */
+static bool start_hot(struct gf_conn *conn, const struct gf_ahead *ahead,
+                      const struct gf_bytes *words, struct gf_plan *plan)
+{
+    if (conn->requests_count > 0 &&
+        (conn->jobs_count == 0 || conn->jobs_core != conn->worker->core->id)) {
+        gf_conn_drain(conn);
+        return false;
+    }
+    conn->worker->request_hooks->take_hot(request_make(conn, ahead, words), plan);
+    return true;
+}
+
 /* Returns false: not now. */
 static bool start_on_several(struct gf_conn *conn, const struct gf_ahead *ahead,
                              const struct gf_bytes *words, struct gf_plan *plan)
@@ -155,6 +170,8 @@ static bool start_on_several(struct gf_conn *conn, const struct gf_ahead *ahead,
 
     if (borrowed != GF_BORROW_NEVER)
         return borrowed == GF_BORROW_DONE;
+    if (gf_hot_keys_meet(conn, plan))
+        return start_hot(conn, ahead, words, plan);
     request = request_make(conn, ahead, words);
     if (is_gathered(conn, ahead)) {
         conn->gathered = gf_multi_create(conn->worker, request, plan);
@@ -169,8 +186,8 @@ static bool is_full(const struct gf_worker *worker, const struct gf_multi *multi
 {
     bool async = multi->txn.terms.is_logged && !worker->durable.sync && !gf_epochs_are_on(worker);
 
-    return multi->members_count == MEMBERS_MAX || multi->size >= GF_MULTI_SIZE_MAX ||
-           multi->keys_count >= (async ? KEYS_MAX_ASYNC : GF_MULTI_KEYS_MAX);
+    return multi->members_count == MEMBERS_MAX || multi->size >= WORDS_SIZE_MAX ||
+           multi->keys_count >= (async ? KEYS_MAX_ASYNC : KEYS_MAX);
 }
 
 bool gf_multi_gather(struct gf_conn *conn, const struct gf_ahead *ahead,
@@ -208,21 +225,31 @@ void gf_multi_depart(struct gf_conn *conn)
     gf_multi_read(conn->worker, multi);
 }
 
+/* A command that lists keys may pass who waits for one: not those of its own connection. Behind a
+ * job, only another job may be under way. */
+static bool must_drain(const struct gf_conn *conn, struct gf_plan *plan, bool has_keys)
+{
+    if (conn->jobs_count == 0)
+        return gf_command_sees_names(plan->command);
+    return !has_keys || !gf_plan_needs_multi(plan, plan->command->flags) ||
+           !gf_hot_keys_meet(conn, plan);
+}
+
 bool gf_multi_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
                        const struct gf_bytes *words)
 {
     struct gf_worker *worker = conn->worker;
     struct gf_plan plan;
     bool started = true;
+    bool has_keys;
 
-    /* It may pass who waits for a key: not those of its own connection. */
-    if (conn->requests_count > 0 && gf_command_sees_names(ahead->command)) {
-        gf_conn_drain(conn);
-        return false;
-    }
     gf_plan_init(&plan, worker, ahead->command);
     plan.one_core = gf_conn_sees_one_core(conn);
-    if (!gf_plan_keys(&plan, words, ahead->parsed.words_count)) {
+    has_keys = gf_plan_keys(&plan, words, ahead->parsed.words_count);
+    if (conn->requests_count > 0 && must_drain(conn, &plan, has_keys)) {
+        gf_conn_drain(conn);
+        started = false;
+    } else if (!has_keys) {
         /* No keys where its row looks for them: the command itself says what is wrong. */
         gf_execute_here(conn, ahead, words);
     } else if (may_block(ahead->command, &plan)) {

@@ -1,6 +1,5 @@
 /* Builds a gf_multi: one participant for each core, for one command or several. See multi.h. */
 #include "core/alloc.h"
-#include "core/assert.h"
 #include "core/core.h"
 #include "shards/requests/multi.h"
 #include "shards/requests/multi_state.h"
@@ -29,7 +28,6 @@ void gf_multi_add(struct gf_worker *worker, struct gf_multi *multi, struct gf_me
 
     request->partition = plan->first_partition;
     request->key_hash = plan->first_hash;
-    member->multi = multi;
     member->request = request;
     member->parts_count = plan->cores_count;
     member->parts = gf_alloc_zero(GF_MEMORY_OTHER, plan->cores_count * sizeof(*member->parts));
@@ -52,16 +50,15 @@ void gf_multi_add(struct gf_worker *worker, struct gf_multi *multi, struct gf_me
     worker->counters.commands_multi++;
 }
 
-/* Tells each participant which parts it is to run, with those of the last riders. */
-static void parts_list(struct gf_txn *txn)
+/* Tells each participant which parts it is to run. */
+static void parts_list(struct gf_multi *multi)
 {
-    struct gf_multi *multi = gf_container(txn, struct gf_multi, txn);
+    struct gf_txn *txn = &multi->txn;
     struct gf_part *firsts[GF_CORES_MAX], **ends[GF_CORES_MAX];
 
-    gf_convoy_board_late(multi);
     for (uint32_t i = 0; i < txn->count; i++)
         ends[txn->participants[i].outgoing.to] = &firsts[i];
-    for (const struct gf_member *member = &multi->first; member; member = gf_member_next(member)) {
+    for (const struct gf_member *member = &multi->first; member; member = member->next) {
         for (struct gf_part *part = member->parts; part < member->parts + member->parts_count;
              part++) {
             part->behind = NULL;
@@ -78,12 +75,10 @@ struct gf_multi *gf_multi_create(struct gf_worker *worker, struct gf_request *re
 {
     struct gf_multi *multi = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*multi));
 
-    gf_list_init(&multi->convoy.followers);
     multi->txn.worker = worker;
-    multi->txn.will_run = parts_list;
     multi->txn.terms.lends = request->command->merge == GF_MERGE_NONE || request->waiter;
     gf_multi_add(worker, multi, &multi->first, request, plan);
-    worker->multis_live++;
+    gf_hot_keys_enter(worker, &multi->hot, plan);
     return multi;
 }
 
@@ -175,12 +170,12 @@ static void participants_unite(struct gf_multi *multi)
     uint32_t keys_counts[GF_CORES_MAX] = {0};
     struct seen seen = {0};
 
-    for (const struct gf_member *member = &multi->first; member; member = gf_member_next(member)) {
+    for (const struct gf_member *member = &multi->first; member; member = member->next) {
         for (uint32_t i = 0; i < member->parts_count; i++)
             keys_counts[member->parts[i].core] += member->parts[i].keys_count;
     }
     participants_reserve(&multi->txn, keys_counts, of_core);
-    for (const struct gf_member *member = &multi->first; member; member = gf_member_next(member)) {
+    for (const struct gf_member *member = &multi->first; member; member = member->next) {
         for (uint32_t i = 0; i < member->parts_count; i++)
             participant_add(of_core[member->parts[i].core], &member->parts[i], &seen);
     }
@@ -197,49 +192,35 @@ void gf_multi_enlist(struct gf_multi *multi)
     terms->is_patient = request->waiter != NULL;
     terms->reads = true;
     terms->changes = false;
-    for (const struct gf_member *member = &multi->first; member; member = gf_member_next(member)) {
+    for (const struct gf_member *member = &multi->first; member; member = member->next) {
         terms->reads &= terms->is_whole ? gf_request_only_reads(request) : member->reads;
         terms->changes |= member->changes;
     }
     gf_free(GF_MEMORY_OTHER, multi->txn.participants);
-    if (gf_member_next(&multi->first))
+    if (multi->first.next)
         participants_unite(multi);
     else
         participants_borrow(&multi->txn, &multi->first);
+    parts_list(multi);
 }
 
 /* ---- beginning and end ----------------------------------------------------------------------- */
 
 void gf_multi_start(struct gf_worker *worker, struct gf_request *request, struct gf_plan *plan)
 {
-    gf_convoy_start(worker, gf_multi_create(worker, request, plan));
-}
-
-static void members_free(struct gf_multi *multi)
-{
-    struct gf_member *member = &multi->first;
-
-    while (member) {
-        struct gf_member *next = member->next;
-
-        gf_free(GF_MEMORY_OTHER, member->parts);
-        gf_free(GF_MEMORY_OTHER, member->block);
-        if (member != &multi->first)
-            gf_free(GF_MEMORY_OTHER, member);
-        member = next;
-    }
+    gf_multi_go(worker, gf_multi_create(worker, request, plan));
 }
 
 void gf_multi_free(struct gf_worker *worker, struct gf_multi *multi)
 {
-    while (multi) {
-        struct gf_multi *rider = multi->convoy.rider;
-
-        GF_ASSERT(gf_list_empty(&multi->convoy.followers));
-        gf_free(GF_MEMORY_OTHER, multi->txn.participants);
-        members_free(multi);
-        gf_free(GF_MEMORY_OTHER, multi);
-        worker->multis_live--;
-        multi = rider;
+    for (struct gf_member *member = &multi->first, *next; member; member = next) {
+        next = member->next;
+        gf_free(GF_MEMORY_OTHER, member->parts);
+        gf_free(GF_MEMORY_OTHER, member->block);
+        if (member != &multi->first)
+            gf_free(GF_MEMORY_OTHER, member);
     }
+    gf_hot_keys_leave(worker, &multi->hot);
+    gf_free(GF_MEMORY_OTHER, multi->txn.participants);
+    gf_free(GF_MEMORY_OTHER, multi);
 }

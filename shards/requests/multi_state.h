@@ -1,19 +1,14 @@
-/* The home core's state of a command over several cores, or of several commands that go together.
- * Private to multi*.c and convoy.c. */
+/* The home core's state of a command over several cores, or of several that were gathered.
+ * Private to multi*.c. */
 #pragma once
 
-#include "shards/requests/convoy.h"
+#include "shards/requests/hot_keys.h"
 #include "shards/requests/multi.h"
 #include "shards/txn/txn.h"
-
-/* No more commands lock together once they have so many keys, or so many bytes of words. */
-#define GF_MULTI_KEYS_MAX 1000
-#define GF_MULTI_SIZE_MAX (256u << 10)
 
 /* One command, and what each core does for it. */
 struct gf_member {
     struct gf_member *next;     /* behind it in the pipeline; owned                       */
-    struct gf_multi *multi;     /* whose member it is */
     struct gf_request *request; /* holds the words and gets the answer; at its connection */
     struct gf_part *parts;      /* ascending by core; owned                               */
     uint32_t parts_count;       /* 1 only for an errand, or for a write in a cluster */
@@ -25,44 +20,35 @@ struct gf_member {
 };
 
 struct gf_multi {
-    struct gf_txn txn;      /* for all members and riders; its participants are owned */
+    struct gf_txn txn;      /* for all members; its participants are owned */
     struct gf_member first; /* a lent one is alone                                    */
     struct gf_member *last;
     uint32_t members_count;
-    uint32_t keys_count; /* of all members                                         */
-    size_t size;         /* bytes of their requests                                */
-    struct gf_convoy convoy;
+    uint32_t keys_count;     /* of all members                                         */
+    size_t size;             /* bytes of their requests                                */
+    struct gf_hot_note hot;  /* of the first member */
     bool finished;           /* all members have their answers                         */
     struct gf_sliced *slice; /* that waits until the participants are back; or NULL */
 };
-
-/* gf_member_next - the command that runs after this one, riders included; or NULL. */
-static inline struct gf_member *gf_member_next(const struct gf_member *member)
-{
-    struct gf_multi *rider = member->multi->convoy.rider;
-
-    return member->next || !rider ? member->next : &rider->first;
-}
 
 /* gf_multi_create - a multi whose first member is `request`. */
 struct gf_multi *gf_multi_create(struct gf_worker *worker, struct gf_request *request,
                                  struct gf_plan *plan);
 
-/* gf_multi_free - frees its riders too. */
 void gf_multi_free(struct gf_worker *worker, struct gf_multi *multi);
 
 /* gf_multi_add - fill in `member`, which the caller has zeroed and linked behind the last one. */
 void gf_multi_add(struct gf_worker *worker, struct gf_multi *multi, struct gf_member *member,
                   struct gf_request *request, struct gf_plan *plan);
 
-/* gf_multi_enlist - the transaction gets terms and participants for all members and riders. */
+/* gf_multi_enlist - the transaction gets terms and participants for all members. */
 void gf_multi_enlist(struct gf_multi *multi);
 
 /* gf_multi_read - try it without locks, if it is made of split reads. Otherwise, and after a read
- * that was disturbed, gf_convoy_start follows. */
+ * that was disturbed, gf_multi_go follows. */
 void gf_multi_read(struct gf_worker *worker, struct gf_multi *multi);
 
-/* gf_multi_go - begin to lock, for its members and riders. Also after it has backed off. */
+/* gf_multi_go - begin to lock. Also after it has backed off. */
 void gf_multi_go(struct gf_worker *worker, struct gf_multi *multi);
 
 /* gf_multi_commit - everything has run: log it, unlock, answer, and free the multi. */

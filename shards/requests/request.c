@@ -105,8 +105,7 @@ void gf_request_let_go(struct gf_worker *worker, struct gf_request *request)
     gf_locks_release(&worker->locks, &request->claim);
 }
 
-/* Whether it is worth slices, as far as that can be told before it runs. */
-static bool request_is_worth(struct gf_worker *worker, const struct gf_request *request)
+bool gf_request_is_worth_slices(const struct gf_worker *worker, const struct gf_request *request)
 {
     return (request->command->flags & GF_SLICED) && !gf_command_may_postpone(request->command) &&
            gf_slice_is_worth(worker, request->command, request->db, request->words,
@@ -139,26 +138,10 @@ bool gf_request_run(struct gf_worker *worker, struct gf_request *request)
                    : request_do_errand(worker, request);
     if (GF_UNLIKELY(request->command->flags & GF_BLOCKING) && request->waiter)
         return gf_waiters_run(worker, request);
-    if (GF_UNLIKELY(request->holds || request->multi) && request_is_worth(worker, request))
+    if (GF_UNLIKELY(request->holds || request->multi) &&
+        gf_request_is_worth_slices(worker, request))
         return gf_slice_run(worker, request);
     return request_run_command(worker, request) || gf_request_run_again(worker, request);
-}
-
-bool gf_request_run_if_short(struct gf_worker *worker, struct gf_request *request)
-{
-    struct gf_key_counts counts = worker->key_counts;
-
-    if (request->errand) {
-        if (request->errand->is_long(worker, request))
-            return false;
-        (void)request_do_errand(worker, request);
-        GF_ASSERT(request->state == GF_REQUEST_DONE); /* may_ride promises it */
-        return true;
-    }
-    if (!request_is_worth(worker, request) && request_run_command(worker, request))
-        return true;
-    worker->key_counts.lookups = counts.lookups; /* the next attempt counts them */
-    return false;
 }
 
 /* Gives a request that ran here back to its home. */

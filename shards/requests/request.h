@@ -65,8 +65,6 @@ struct gf_errand {
     /* At home, in the end; answered or not. The request is gone. */
     void (*done)(struct gf_worker *worker, struct gf_errand *errand);
     bool pipelined; /* it does not hold its connection */
-    /* Unless it is long, `run` is done at once. So it may share its locks (convoy.h). */
-    bool may_ride;
 };
 
 /* The long replies that a core has built for one client in one turn. None has been sent yet. */
@@ -191,8 +189,8 @@ void gf_request_run_here(struct gf_worker *worker, struct gf_request *request);
  * their owner or on loan. true: the request is DONE. false: gf_request_ran follows later. */
 bool gf_request_run(struct gf_worker *worker, struct gf_request *request);
 
-/* gf_request_run_if_short - the same, but false means: it needs slices, and has done nothing. */
-bool gf_request_run_if_short(struct gf_worker *worker, struct gf_request *request);
+/* gf_request_is_worth_slices - of its command, as far as that can be told before it runs. */
+bool gf_request_is_worth_slices(const struct gf_worker *worker, const struct gf_request *request);
 
 /* gf_request_run_again - the command has asked for slices (gf_run.postponed). Locks its keys, which
  * must be free, and runs it again. Returns as gf_request_run. */

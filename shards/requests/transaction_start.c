@@ -200,15 +200,16 @@ static void exec_start(struct gf_conn *conn, const struct gf_command *exec, stru
     struct gf_transaction *transaction = gf_transaction_detach(conn);
     struct gf_request *request = request_make(conn, exec, transaction);
 
-    transaction->errand.may_ride = !at_home;
     if (plan->partitions_count > 0) {
         request->partition = plan->partitions[0];
         plan->first_partition = plan->partitions[0];
     }
-    if (plan->partitions_count > 0 && (gf_plan_needs_multi(plan, transaction->flags) || at_home))
-        start_on_several(conn, request, plan);
-    else
+    if (plan->partitions_count == 0 || !(at_home || gf_plan_needs_multi(plan, transaction->flags)))
         start_on_one_core(conn, request, plan);
+    else if (!at_home && gf_hot_keys_meet(conn, plan))
+        conn->worker->request_hooks->take_hot(request, plan);
+    else
+        start_on_several(conn, request, plan);
 }
 
 static enum gf_borrow_result exec_borrowed(struct gf_conn *conn, const struct gf_command *exec,

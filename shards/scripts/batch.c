@@ -96,6 +96,16 @@ static struct gf_job *job_next(struct gf_batch *batch)
     return NULL;
 }
 
+/* A blocked client is served before the next job can take what has come for it. But for plain
+ * commands, a wait for the disk per element would cost too much. */
+static bool must_serve_waiters(const struct gf_worker *worker, const struct gf_job *job,
+                               uint32_t readied)
+{
+    bool waits_for_disk = worker->durable.sync || gf_record_is_replicated(&worker->record);
+
+    return readied != worker->waiting.readied && !(job->is_hot && waits_for_disk);
+}
+
 /* Afterwards batch->job is the job that has to begin again; or NULL. */
 static void jobs_run(struct gf_batch *batch)
 {
@@ -107,6 +117,7 @@ static void jobs_run(struct gf_batch *batch)
     /* So many jobs are going to need most cores anyway. */
     hold->wide =
         job->shares && job->roams && worker->scripts->queue_count + 1 >= worker->core->count;
+    worker->counters.lock_rounds += job->is_hot;
     verdict = gf_hold_lock(hold, job->keys, job->keys_count);
     for (uint32_t count = 1; job; count++) {
         uint32_t readied = worker->waiting.readied;
@@ -123,9 +134,8 @@ static void jobs_run(struct gf_batch *batch)
             gf_request_refuse(worker, job->request, gf_txn_verdict_message(verdict));
         gf_list_push_back(&batch->ran, &job->link);
         job_queue(worker, gf_job_ran(job));
-        /* A blocked client is served before the next script can take what has come for it. */
         goes_on = verdict == GF_TXN_GO && job->shares && count < BATCH_JOBS_MAX &&
-                  readied == worker->waiting.readied;
+                  !must_serve_waiters(worker, job, readied);
         job = goes_on ? job_next(batch) : NULL;
         batch->job = job;
     }

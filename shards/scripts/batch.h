@@ -2,7 +2,7 @@
  *
  * A job with all its keys on this core gets a batch of its own, at once. Jobs that need other cores
  * queue up while one batch, the collector, is under way. The next one takes as many as fit into its
- * time, so that fifty scripts of a hot queue cost one loan and one wait for the disk.
+ * time, so that fifty scripts or commands on a hot key cost one loan and one wait for the disk.
  */
 #pragma once
 

@@ -61,6 +61,12 @@ static void command_run(struct gf_batch *batch, struct gf_call *call,
     call->duration_ns = run.duration_ns;
 }
 
+void gf_call_on_held_keys(struct gf_batch *batch, struct gf_call *call,
+                          const struct gf_hold_key *first)
+{
+    command_run(batch, call, first, &batch->hold.worker->space.space);
+}
+
 static enum gf_txn_verdict run_on(struct gf_batch *batch, struct gf_call *call,
                                   const struct gf_hold_key *keys, uint32_t count)
 {
@@ -73,7 +79,7 @@ static enum gf_txn_verdict run_on(struct gf_batch *batch, struct gf_call *call,
         verdict = gf_eval_before_call(batch->run, call);
     if (verdict != GF_TXN_GO)
         return verdict;
-    command_run(batch, call, keys, &batch->hold.worker->space.space);
+    gf_call_on_held_keys(batch, call, keys);
     return GF_TXN_GO;
 }
 

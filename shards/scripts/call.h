@@ -1,4 +1,4 @@
-/* One command within a batch, on its fiber: a redis.call, or a command of an EXEC with scripts. */
+/* One command within a batch, on its fiber: a redis.call, a command of an EXEC, or a hot job. */
 #pragma once
 
 #include "protocol/reply_budget.h"
@@ -21,6 +21,10 @@ struct gf_call {
 /* gf_call_on_keys - a command without GF_HOME: get its keys, and run it. Unless it returns GO, it
  * has not run. */
 enum gf_txn_verdict gf_call_on_keys(struct gf_batch *batch, struct gf_call *call);
+
+/* gf_call_on_held_keys - the same, if the hold has all of its keys. */
+void gf_call_on_held_keys(struct gf_batch *batch, struct gf_call *call,
+                          const struct gf_hold_key *first);
 
 /* gf_call_report - after that: show it to monitors, and to the slow log if it was slow. */
 void gf_call_report(const struct gf_call *call, struct gf_conn *conn);

@@ -96,7 +96,7 @@ static bool exec_has_room(struct gf_worker *worker, const struct gf_transaction 
     return gf_worker_has_room(worker, transaction->size);
 }
 
-static enum gf_txn_verdict exec_run(struct gf_batch *batch, struct gf_job *job)
+enum gf_txn_verdict gf_job_run_exec(struct gf_batch *batch, struct gf_job *job)
 {
     struct gf_transaction *transaction = job->transaction;
     struct gf_hold *hold = &batch->hold;
@@ -222,7 +222,7 @@ void gf_scripts_exec(struct gf_request *request)
     struct gf_job *job = gf_job_create(request, gf_transaction_keys_max(transaction));
 
     job->transaction = transaction;
-    job->run = exec_run;
+    job->run = gf_job_run_exec;
     job->conn->worker->scripts->writers++;
     for (uint32_t i = 0; i < transaction->commands_count; i++)
         job_add_command(job, &transaction->commands[i]);

@@ -65,7 +65,7 @@ void gf_hold_await(struct gf_hold *hold, void (*action)(struct gf_hold *hold))
     gf_fiber_leave(hold->fiber);
 }
 
-void gf_hold_wake(struct gf_hold *hold)
+static void fiber_wake(struct gf_hold *hold)
 {
     GF_ASSERT(hold->pending > 0);
     if (--hold->pending > 0)
@@ -77,12 +77,12 @@ void gf_hold_wake(struct gf_hold *hold)
 static void turn_done(struct gf_op *op, int result)
 {
     (void)result; /* always GF_OK */
-    gf_hold_wake(gf_container(op, struct gf_hold, turn));
+    fiber_wake(gf_container(op, struct gf_hold, turn));
 }
 
 static void sleep_fired(struct gf_timer *timer)
 {
-    gf_hold_wake(gf_container(timer, struct gf_hold, timer));
+    fiber_wake(gf_container(timer, struct gf_hold, timer));
 }
 
 void gf_hold_sleep(struct gf_hold *hold, uint64_t delay_ns)
@@ -107,7 +107,7 @@ void gf_hold_set_long(struct gf_hold *hold, bool is_long)
 
 static void call_done(struct gf_txn *txn)
 {
-    gf_hold_wake(gf_container(txn, struct gf_hold, txn));
+    fiber_wake(gf_container(txn, struct gf_hold, txn));
 }
 
 static void call_begin(struct gf_hold *hold)

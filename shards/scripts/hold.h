@@ -47,7 +47,7 @@ struct gf_hold {
     void (*action)(struct gf_hold *hold);
     void (*call)(struct gf_txn *txn, gf_txn_done *done);
     void (*ended)(struct gf_hold *hold);
-    uint32_t pending; /* the fiber goes on after so many calls of gf_hold_wake              */
+    uint32_t pending; /* the fiber goes on when so many things are over */
     struct gf_op turn;
     struct gf_timer timer;
     bool is_long; /* counted for gf_slices_anywhere                                    */
@@ -73,9 +73,6 @@ void gf_hold_deinit(struct gf_hold *hold);
  * false: there is no memory for a stack, and nothing was run. */
 bool gf_hold_start(struct gf_hold *hold, void (*main)(void *hold),
                    void (*ended)(struct gf_hold *hold));
-
-/* gf_hold_wake - something is over that an action has counted in `pending`. */
-void gf_hold_wake(struct gf_hold *hold);
 
 /* ---- on the fiber ---------------------------------------------------------------------------- */
 

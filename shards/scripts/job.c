@@ -62,9 +62,11 @@ static void job_done(struct gf_worker *worker, struct gf_errand *errand)
     struct gf_job *job = gf_container(errand, struct gf_job, errand);
     struct gf_conn *conn = job->conn;
 
+    if (job->is_hot)
+        gf_hot_keys_leave(worker, &job->hot);
     if (job->transaction)
         job->transaction->errand.done(worker, &job->transaction->errand);
-    else
+    else if (!job->is_hot)
         gf_program_release(job->script.program);
     worker->scripts->writers -= !job->script.read_only;
     gf_free(GF_MEMORY_OTHER, job);

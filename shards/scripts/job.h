@@ -1,4 +1,5 @@
-/* A job: one EVAL or FCALL, or one EXEC with scripts, on its way to the core that runs it and back.
+/* A job: one EVAL or FCALL, one EXEC with scripts, or one command or EXEC on hot keys, on its way
+ * to the core that runs it and back.
  *
  * Any key may turn out to be a script's. So a job starts when all earlier commands of its
  * connection are answered, and later ones wait for it. Only scripts that go to the same core may be
@@ -6,6 +7,7 @@
  */
 #pragma once
 
+#include "shards/requests/hot_keys.h"
 #include "shards/requests/request.h"
 #include "shards/scripts/eval.h"
 #include "shards/scripts/hold.h"
@@ -23,6 +25,8 @@ struct gf_job {
     struct gf_transaction *transaction; /* ... or this; owned                              */
     bool shares;                        /* it needs other cores, and is known to be quick  */
     bool roams;                         /* it is known to use undeclared keys anywhere     */
+    bool is_hot;                        /* it has no script (hot_job.c) */
+    struct gf_hot_note hot;
 
     /* Of the core that runs it. */
     struct gf_link link;
@@ -40,6 +44,9 @@ struct gf_job *gf_job_create(struct gf_request *request, uint32_t keys_max);
 /* gf_job_add_tag - one more key, which stands for the script's hash tag, if it has one and may
  * write. So two scripts of one tag never come to want each other's keys. */
 void gf_job_add_tag(struct gf_job *job, const struct gf_eval *script);
+
+/* gf_job_run_exec - the `run` of a job with a transaction. */
+enum gf_txn_verdict gf_job_run_exec(struct gf_batch *batch, struct gf_job *job);
 
 /* gf_job_ran - on the fiber. Returns the job of the same connection that may run now; or NULL. */
 struct gf_job *gf_job_ran(struct gf_job *job);

@@ -14,6 +14,7 @@ struct gf_batch;
 struct gf_command;
 struct gf_conn;
 struct gf_hold_waiter;
+struct gf_plan;
 struct gf_request;
 struct gf_worker;
 
@@ -55,6 +56,10 @@ bool gf_scripts_dispatch(struct gf_conn *conn, const struct gf_command *command,
 
 /* gf_scripts_exec - start the request of an EXEC that has a script among its commands. */
 void gf_scripts_exec(struct gf_request *request);
+
+/* gf_scripts_take_hot - start the request of a command or EXEC as a job that shares a batch.
+ * Earlier requests of its connection are answered, or are jobs of this core. */
+void gf_scripts_take_hot(struct gf_request *request, struct gf_plan *plan);
 
 /* gf_scripts_is_missing - the connection's transaction has an EVALSHA whose script is neither
  * cached nor added by an earlier command of it. */

@@ -142,7 +142,6 @@ void gf_txn_read(struct gf_txn *txn, gf_txn_done *done)
         p->since_turn = atomic_load(&core->peers[p->outgoing.to]->turns);
         p->next = GF_STEP_READ;
     }
-    txn->will_run(txn);
     gf_txn_round(txn, done);
 }
 
@@ -171,19 +170,14 @@ void gf_txn_resume(struct gf_txn *txn, gf_txn_done *done)
 
 static void all_locked(struct gf_txn *txn)
 {
-    bool has_begun = false;
-
     if (txn->terms.lends) {
         take_next(txn);
         return;
     }
     for (uint32_t i = 0; i < txn->count; i++) {
-        has_begun |= txn->participants[i].has_run;
         if (!txn->participants[i].has_run)
             txn->participants[i].next = GF_STEP_RUN;
     }
-    if (!has_begun)
-        txn->will_run(txn);
     gf_txn_send(txn, txn->done);
 }
 
@@ -205,13 +199,6 @@ bool gf_txn_try_here(struct gf_txn *txn)
     return !here || !gf_participant_wants(here) || gf_participant_try(txn->worker, here);
 }
 
-/* All others have their locks, so the participant runs as soon as it has its own. */
-static void run_at_once(struct gf_txn *txn, struct gf_participant *p)
-{
-    txn->will_run(txn);
-    p->runs_at_once = true;
-}
-
 static void lock_next(struct gf_txn *txn)
 {
     struct gf_participant *p = txn->participants;
@@ -228,8 +215,7 @@ static void lock_next(struct gf_txn *txn)
         all_locked(txn);
         return;
     }
-    if (!txn->terms.lends && p + 1 == end)
-        run_at_once(txn, p);
+    p->runs_at_once = !txn->terms.lends && p + 1 == end;
     p->holds_elsewhere = holds;
     p->next = GF_STEP_LOCK;
     gf_txn_send(txn, lock_next);
@@ -302,8 +288,8 @@ void gf_txn_lock(struct gf_txn *txn, gf_txn_done *done)
         lock_next(txn);
         return;
     }
-    if (only && !txn->terms.lends)
-        run_at_once(txn, only);
+    if (only)
+        only->runs_at_once = !txn->terms.lends;
     gf_txn_send(txn, all_tried);
 }
 

@@ -12,12 +12,11 @@
 
 typedef void gf_txn_done(struct gf_txn *txn);
 
-/* Embedded in its owner, who zeroes it, and sets the first four fields. */
+/* Embedded in its owner, who zeroes it, and sets the first three fields and the terms. */
 struct gf_txn {
     struct gf_worker *worker;
     struct gf_participant *participants; /* ascending by core; borrowed */
     uint32_t count;
-    gf_txn_done *will_run; /* unless it lends: the last moment to set the participants' `work` */
     struct gf_txn_terms terms;
 
     enum gf_txn_verdict verdict; /* of the last function */

@@ -29,7 +29,7 @@ static void teardown(void)
     pair_end();
 }
 
-TestSuite(convoy, .init = setup, .fini = teardown, .timeout = 60);
+TestSuite(hot_keys, .init = setup, .fini = teardown, .timeout = 60);
 
 static uint64_t rounds(void)
 {
@@ -45,13 +45,15 @@ static void ask(uint32_t client, const char *commands)
 
 static void pile_up(const char *commands)
 {
+    node_stop_clock(&node); /* a batch ends by time */
     node_lock(&node, &hot, far);
     for (uint32_t i = 0; i < CLIENTS; i++)
         ask(i, commands);
 }
 
-Test(convoy, followers_with_the_same_keys_use_the_locks_of_their_leader)
+Test(hot_keys, commands_behind_the_first_lock_once)
 {
+    node_stop_clock(&node);
     node_lock(&node, &hot, near);
     for (uint32_t i = 0; i < CLIENTS; i++) {
         node_client_format(&clients[i], "MSET %s %u %s %u\r\n", near, i, far, i);
@@ -60,12 +62,12 @@ Test(convoy, followers_with_the_same_keys_use_the_locks_of_their_leader)
     node_unlock(&node, &hot);
     for (uint32_t i = 0; i < CLIENTS; i++)
         node_client_expect(&clients[i], "+OK\r\n");
-    cr_assert_eq(rounds(), 1);
+    cr_assert_eq(rounds(), 2);
     node_client_format(&clients[0], "MGET %s %s\r\n", near, far);
     node_client_expect(&clients[0], "*2\r\n$1\r\n7\r\n$1\r\n7\r\n");
 }
 
-Test(convoy, one_shared_key_is_enough_and_a_rider_may_hang_up)
+Test(hot_keys, one_shared_key_is_enough_and_a_client_may_hang_up)
 {
     pile_up("MSET %s 1 %s 2\r\nPING\r\n");
     node_client_close(&clients[3]);
@@ -81,7 +83,7 @@ Test(convoy, one_shared_key_is_enough_and_a_rider_may_hang_up)
     node_client_expect(&clients[3], ":9\r\n");
 }
 
-Test(convoy, transactions_ride_in_order_of_arrival)
+Test(hot_keys, transactions_run_in_order_of_arrival)
 {
     char answer[64];
 
@@ -91,10 +93,10 @@ Test(convoy, transactions_ride_in_order_of_arrival)
         (void)snprintf(answer, sizeof(answer), QUEUED_TWO "*2\r\n:1\r\n:%u\r\n", i + 1);
         node_client_expect(&clients[i], answer);
     }
-    cr_assert_leq(rounds(), 1 + CLIENTS / 2, "however slow the machine, one rider runs");
+    cr_assert_eq(rounds(), 2);
 }
 
-Test(convoy, a_watch_sees_the_change_of_an_earlier_rider)
+Test(hot_keys, a_watch_sees_the_change_of_an_earlier_job)
 {
     for (uint32_t i = 1; i < CLIENTS; i++) {
         ask(i, "WATCH %s %s\r\n");
@@ -110,7 +112,7 @@ Test(convoy, a_watch_sees_the_change_of_an_earlier_rider)
         node_client_expect(&clients[i], QUEUED_TWO "*-1\r\n");
 }
 
-Test(convoy, only_the_rider_that_needs_a_busy_key_is_refused)
+Test(hot_keys, only_the_job_that_needs_a_busy_key_is_refused)
 {
     struct node_lock script;
 
@@ -144,7 +146,7 @@ static void finish_long(void)
         node_turn_all(&node, TURNS);
 }
 
-Test(convoy, nobody_follows_a_command_that_is_stuck_behind_a_long_one)
+Test(hot_keys, nobody_waits_for_a_command_that_is_stuck_behind_a_long_one)
 {
     make_long(0);
     ask(0, "SUNION %s\r\n");
@@ -156,31 +158,60 @@ Test(convoy, nobody_follows_a_command_that_is_stuck_behind_a_long_one)
     node_client_expect(&clients[1], ":1\r\n");
 }
 
-/* Client 1 leads the second convoy, and the later ones ride. */
-static void long_one_goes_alone(uint32_t long_one)
+Test(hot_keys, a_long_job_does_not_delay_the_answer_of_an_earlier_one)
 {
-    make_long(long_one);
+    make_long(2);
     node_lock(&node, &hot, far);
     for (uint32_t i = 0; i < 3; i++)
-        ask(i, i == long_one ? "SUNION %s %s\r\n" : "RPOPLPUSH %s %s\r\n");
+        ask(i, i == 2 ? "SUNION %s %s\r\n" : "RPOPLPUSH %s %s\r\n");
     node_unlock(&node, &hot);
-    node_client_expect(&clients[3 - long_one], "$-1\r\n");
-    node_turn_all(&node, TURNS);
+    node_client_expect(&clients[1], "$-1\r\n");
+    while (!gf_slices_anywhere(node_worker(&node, 0)))
+        node_turn_all(&node, 1);
     finish_long();
-    node_client_expect(&clients[long_one], "*1000\r\n");
+    node_client_expect(&clients[2], "*1000\r\n");
 }
 
-Test(convoy, a_long_leader_lets_its_riders_go_first)
+/* Clients 0 and 1 meet at `far`, for which a long command seems to keep them waiting. Clients 2 and
+ * 3 meet at other keys. */
+Test(hot_keys, jobs_on_other_keys_do_not_wait_for_a_collector_that_is_stuck)
 {
-    long_one_goes_alone(1);
+    struct node_lock other;
+    char far_too[16];
+
+    node_key(&node, 1, 1, far_too);
+    atomic_fetch_add(&node.server.slices_count, 1);
+    node_lock(&node, &hot, far);
+    node_lock(&node, &other, far_too);
+    for (uint32_t i = 0; i < 4; i++) {
+        node_client_format(&clients[i], "RPOPLPUSH %s %s\r\n", own[i], i < 2 ? far : far_too);
+        node_turn_all(&node, TURNS);
+    }
+    node_unlock(&node, &other);
+    while (clients[3].in_size == 0) {
+        node_turn_all(&node, 1);
+        node_client_read(&clients[3]);
+    }
+    node_client_expect(&clients[3], "$-1\r\n");
+    atomic_fetch_sub(&node.server.slices_count, 1);
+    node_unlock(&node, &hot);
+    node_client_expect(&clients[1], "$-1\r\n");
 }
 
-Test(convoy, a_long_rider_does_not_delay_the_answer_of_its_leader)
+Test(hot_keys, a_pipeline_of_jobs_keeps_its_order_and_shares_batches)
 {
-    long_one_goes_alone(2);
+    node_lock(&node, &hot, far);
+    ask(0, "MSET %s 0 %s 0\r\n");
+    node_client_format(&clients[1],
+                       "MSET %1$s 1 %2$s 1\r\nMGET %1$s %2$s\r\nMSET %1$s 2 %2$s 2\r\nGET %2$s\r\n",
+                       near, far);
+    node_turn_all(&node, TURNS);
+    cr_assert_eq(clients[1].conn->jobs_count, 3);
+    node_unlock(&node, &hot);
+    node_client_expect(&clients[1], "+OK\r\n*2\r\n$1\r\n1\r\n$1\r\n1\r\n+OK\r\n$1\r\n2\r\n");
 }
 
-Test(convoy, a_follower_does_not_overtake_its_own_connection)
+Test(hot_keys, a_job_does_not_overtake_its_own_connection)
 {
     node_lock(&node, &hot, near);
     node_client_format(&clients[0], "MSET %s a %s a\r\n", near, far);
@@ -192,11 +223,12 @@ Test(convoy, a_follower_does_not_overtake_its_own_connection)
     node_client_expect(&clients[1], "+OK\r\n+OK\r\n$3\r\nnew\r\n");
 }
 
-Test(convoy, a_blocked_client_comes_before_a_rider)
+Test(hot_keys, a_blocked_client_comes_before_the_next_job)
 {
     node_client_format(&clients[2], "RPUSH %s j\r\nBLPOP %s 0\r\n", far, near);
     node_turn_all(&node, TURNS);
     node_lock(&node, &hot, far);
+    ask(3, "RPOPLPUSH %s %s\r\n"); /* it moves nothing, and makes the key hot */
     node_client_format(&clients[0], "RPOPLPUSH %s %s\r\n", far, near);
     node_turn_all(&node, TURNS);
     node_client_format(&clients[1], "RPOPLPUSH %s %s\r\n", near, far);
