@@ -15,12 +15,19 @@ static struct gf_hot_slot *slot_of(struct gf_worker *worker, uint64_t hash)
     return &worker->hot_keys.slots[hash % GF_HOT_SLOTS];
 }
 
-/* A caching client stays out: it must get its answer before a later job's invalidation. */
+static bool is_split_read(const struct gf_plan *plan)
+{
+    return plan->command->merge != GF_MERGE_NONE && (plan->command->flags & GF_READ);
+}
+
+/* A caching client stays out: it must get its answer before a later job's invalidation. So does a
+ * read that need not wait for the disk. */
 bool gf_hot_keys_meet(const struct gf_conn *conn, struct gf_plan *plan)
 {
     const uint64_t *hashes = gf_plan_hashes(plan);
 
-    if (conn->tracking || conn->session.no_touch || (plan->command->flags & GF_BLOCKING))
+    if (conn->tracking || conn->session.no_touch || (plan->command->flags & GF_BLOCKING) ||
+        (conn->session.hasty && is_split_read(plan)))
         return false;
     for (uint32_t i = 0; i < keys_count_of(plan); i++) {
         const struct gf_hot_slot *slot = slot_of(conn->worker, hashes[i]);
@@ -35,9 +42,8 @@ bool gf_hot_keys_meet(const struct gf_conn *conn, struct gf_plan *plan)
 void gf_hot_keys_enter(struct gf_worker *worker, struct gf_hot_note *ret_note, struct gf_plan *plan)
 {
     const uint64_t *hashes = gf_plan_hashes(plan);
-    bool is_split_read = plan->command->merge != GF_MERGE_NONE && (plan->command->flags & GF_READ);
 
-    ret_note->count = is_split_read ? 0 : keys_count_of(plan);
+    ret_note->count = is_split_read(plan) ? 0 : keys_count_of(plan);
     for (uint32_t i = 0; i < ret_note->count; i++) {
         struct gf_hot_slot *slot = slot_of(worker, hashes[i]);
 

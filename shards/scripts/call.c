@@ -43,7 +43,7 @@ static void command_run(struct gf_batch *batch, struct gf_call *call,
         .tracker = request->tracks ? request->message.home + 1u : 0,
         .staged = worker->record.on ? &batch->hold.txn.terms.joint.staged : NULL,
         .slice = &batch->hold.slice,
-        .admitted = true,
+        .admitted = !batch->job->is_hot || batch->job->transaction, /* or it can be refused whole */
     };
 
     gf_reply_init_budgeted(&reply, call->reply, call->resp, call->budget);

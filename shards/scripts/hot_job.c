@@ -44,6 +44,7 @@ void gf_scripts_take_hot(struct gf_request *request, struct gf_plan *plan)
     struct gf_errand *exec = request->errand;
     struct gf_job *job = gf_job_create(request, plan->keys_count);
     const uint64_t *hashes = gf_plan_hashes(plan);
+    uint32_t flags;
 
     for (uint32_t i = 0; i < plan->keys_count; i++)
         job->keys[i] = (struct gf_hold_key){.hash = hashes[i], .partition = plan->partitions[i]};
@@ -54,7 +55,9 @@ void gf_scripts_take_hot(struct gf_request *request, struct gf_plan *plan)
     job->shares = true;
     job->is_hot = true;
     gf_hot_keys_enter(worker, &job->hot, plan);
-    worker->scripts->writers++;
+    flags = exec ? job->transaction->flags : request->command->flags;
+    job->script.read_only = !(flags & (GF_WRITE | GF_MAY_REPLICATE));
+    worker->scripts->writers += !job->script.read_only;
     worker->counters.commands_multi++;
     gf_request_start(worker, request);
 }

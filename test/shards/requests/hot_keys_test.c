@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "shards/requests/slice.h"
+#include "shards/scripts/scripts.h"
 #include "support/pair_fixture.h"
 
 #define CLIENTS 8
@@ -209,6 +210,28 @@ Test(hot_keys, a_pipeline_of_jobs_keeps_its_order_and_shares_batches)
     cr_assert_eq(clients[1].conn->jobs_count, 3);
     node_unlock(&node, &hot);
     node_client_expect(&clients[1], "+OK\r\n*2\r\n$1\r\n1\r\n$1\r\n1\r\n+OK\r\n$1\r\n2\r\n");
+}
+
+Test(hot_keys, a_job_is_refused_if_memory_has_filled_while_it_waited)
+{
+    struct node_client admin;
+
+    node_client_open(&admin, &node, 0);
+    pile_up("MSET %s 1 %s 2\r\n");
+    node_client_send(&admin, "CONFIG SET maxmemory 1\r\n");
+    node_client_expect(&admin, "+OK\r\n");
+    node_unlock(&node, &hot);
+    node_client_expect(&clients[CLIENTS - 1], "-OOM ");
+    node_client_close(&admin);
+}
+
+Test(hot_keys, a_pause_of_writes_does_not_wait_for_jobs_that_read)
+{
+    pile_up("SINTER %s %s\r\n");
+    cr_assert_eq(clients[1].conn->jobs_count, 1);
+    cr_assert_eq(node_worker(&node, 0)->scripts->writers, 0);
+    node_unlock(&node, &hot);
+    node_client_expect(&clients[CLIENTS - 1], "*0\r\n");
 }
 
 Test(hot_keys, a_job_does_not_overtake_its_own_connection)
