@@ -169,7 +169,7 @@ static void batch_main(void *context)
         if (!batch->job)
             return;
         gf_hold_await(hold, jobs_finish);
-        gf_hold_sleep(hold, gf_worker_seed(hold->worker) % pause_ns);
+        gf_hold_sleep(hold, batch->job->is_hot ? 0 : gf_worker_seed(hold->worker) % pause_ns);
     }
 }
 
