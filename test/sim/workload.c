@@ -427,16 +427,17 @@ static bool script_sleeps(const struct gf_worker *worker)
     return false;
 }
 
-/* A script that waits for an undeclared key or for the token polls on a timer, and commands back
- * off for it for a millisecond. A deadlock among them shows as a run that does not end. */
+/* A script that waits for an undeclared key or for the token polls on a timer, and a batch backs
+ * off for a millisecond. A deadlock among them shows as a run that does not end. */
 static bool workload_scripts_poll(const struct sim_workload *workload)
 {
     const struct gf_server *server = &workload->node->server;
     uint64_t soon_ns = workload->world->now_ns + 2 * SIM_MS;
+    bool has_scripts = workload->world->kind.scripts || workload->world->kind.pieces;
 
     for (uint16_t core = 0; core < server->cores_count; core++) {
-        if (gf_timers_deadline(server->workers[core].core->timers) <= soon_ns ||
-            script_sleeps(&server->workers[core]))
+        if (script_sleeps(&server->workers[core]) ||
+            (has_scripts && gf_timers_deadline(server->workers[core].core->timers) <= soon_ns))
             return true;
     }
     return atomic_load(&server->holds.stuck) > 0 || atomic_load(&server->holds.token_wanted) > 0;
@@ -449,8 +450,7 @@ static void workload_quiet(struct sim_world *world)
 
     if (sim_fill_was_full(world, world->now_ns))
         return; /* answers wait until the disk has what they speak of */
-    if (workload_log_rests(workload) ||
-        ((world->kind.scripts || world->kind.pieces) && workload_scripts_poll(workload)))
+    if (workload_log_rests(workload) || workload_scripts_poll(workload))
         return;
     if (sim_node_is_paused(workload->node)) {
         if (workload->shared.pauses_asked == 0 &&
