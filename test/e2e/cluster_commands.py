@@ -85,7 +85,8 @@ class SingleNode(Case):
                 self.enterContext(server.client()).send("HEALTH")
             # A caller that stands still before it sends anything is refused, and calls again.
             self.wait(lambda: probes("--port", server.port) == [0, 0])
-            self.wait(lambda: "not a node of a go-fish cluster" in tool(server)[1])
+            self.wait(lambda: (said := tool(server))[0] == 1
+                      and "not a node of a go-fish cluster" in said[1])
             with server.client() as client:
                 self.assertIn(b"max number of clients", ask(client, "PING"))
 
