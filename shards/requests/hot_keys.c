@@ -20,8 +20,8 @@ static bool is_split_read(const struct gf_plan *plan)
     return plan->command->merge != GF_MERGE_NONE && (plan->command->flags & GF_READ);
 }
 
-/* A caching client stays out: it must get its answer before a later job's invalidation. So does a
- * read that need not wait for the disk. */
+/* A caching client stays out: it must get its answer before a later job's invalidation. A read
+ * that need not wait for the disk stays out, too. */
 bool gf_hot_keys_meet(const struct gf_conn *conn, struct gf_plan *plan)
 {
     const uint64_t *hashes = gf_plan_hashes(plan);

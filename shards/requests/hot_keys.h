@@ -36,7 +36,7 @@ struct gf_hot_note {
 /* gf_hot_keys_meet - the connection's command or EXEC should join the queue. */
 bool gf_hot_keys_meet(const struct gf_conn *conn, struct gf_plan *plan);
 
-/* gf_hot_keys_enter - the command is under way, until gf_hot_keys_leave. */
+/* gf_hot_keys_enter - until gf_hot_keys_leave, its keys are hot, and it counts in multis_live. */
 void gf_hot_keys_enter(struct gf_worker *worker, struct gf_hot_note *ret_note,
                        struct gf_plan *plan);
 void gf_hot_keys_leave(struct gf_worker *worker, const struct gf_hot_note *note);

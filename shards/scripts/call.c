@@ -21,7 +21,10 @@
 
 /* ---- on keys ------------------------------------------------------------------------------- */
 
-/* first: its first key; or NULL. */
+/* A hot command is checked for room again, because it can still be refused whole.
+ *
+ * first      its first key; or NULL
+ */
 static void command_run(struct gf_batch *batch, struct gf_call *call,
                         const struct gf_hold_key *first, struct gf_space *space)
 {
@@ -43,7 +46,7 @@ static void command_run(struct gf_batch *batch, struct gf_call *call,
         .tracker = request->tracks ? request->message.home + 1u : 0,
         .staged = worker->record.on ? &batch->hold.txn.terms.joint.staged : NULL,
         .slice = &batch->hold.slice,
-        .admitted = !batch->job->is_hot || batch->job->transaction, /* or it can be refused whole */
+        .admitted = !batch->job->is_hot || batch->job->transaction,
     };
 
     gf_reply_init_budgeted(&reply, call->reply, call->resp, call->budget);

@@ -199,7 +199,7 @@ Test(hot_keys, jobs_on_other_keys_do_not_wait_for_a_collector_that_is_stuck)
     node_client_expect(&clients[1], "$-1\r\n");
 }
 
-Test(hot_keys, a_pipeline_of_jobs_keeps_its_order_and_shares_batches)
+Test(hot_keys, a_pipeline_of_jobs_keeps_its_order)
 {
     node_lock(&node, &hot, far);
     ask(0, "MSET %s 0 %s 0\r\n");
