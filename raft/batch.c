@@ -73,36 +73,79 @@ static void frame_begin(struct gf_batch *batch)
     batch->size += GF_FRAME_HEADER_SIZE;
 }
 
+/* Bytes of the payload on the disk. */
+static size_t payload_size(const struct gf_record *record)
+{
+    return record->payload.size + (record->inset ? record->inset->bytes.size : 0);
+}
+
+/* Copies `size` bytes of that payload, from `offset` on. */
+static void payload_copy(const struct gf_record *record, size_t offset, size_t size, char *to)
+{
+    struct gf_bytes payload = record->payload;
+    struct gf_inset inset = record->inset ? *record->inset : (struct gf_inset){0};
+    const struct gf_bytes parts[] = {
+        {.data = payload.data, .size = inset.offset},
+        inset.bytes,
+        {.data = payload.data + inset.offset, .size = payload.size - inset.offset},
+    };
+
+    GF_ASSERT(inset.offset <= payload.size);
+    for (size_t i = 0; i < GF_COUNT(parts); i++) {
+        size_t skipped = offset < parts[i].size ? offset : parts[i].size;
+        size_t taken = parts[i].size - skipped < size ? parts[i].size - skipped : size;
+
+        if (taken > 0)
+            memcpy(to, parts[i].data + skipped, taken);
+        to += taken;
+        size -= taken;
+        offset -= skipped;
+    }
+}
+
+/* Adds the record's header to the last frame, and leaves room for `size` bytes of its payload.
+ * Returns that room. */
+static char *frame_add_header(struct gf_batch *batch, const struct gf_record *record, size_t size)
+{
+    struct gf_record piece = *record;
+
+    piece.payload.size = size;
+    batch->size += gf_record_write_header(&piece, batch->data + batch->size);
+    batch->records_count++;
+    return batch->data + batch->size - size;
+}
+
 /* One that no frame can hold. */
 static void batch_append_pieces(struct gf_batch *batch, const struct gf_record *record)
 {
     size_t piece_max = batch->frame_size_max - PIECE_OFFSET;
     bool is_late =
         record->holder && !batch->holder && record->payload.size > LATE_FRAMES * piece_max;
-    struct gf_record piece = *record;
-    size_t left = record->payload.size;
+    size_t total = payload_size(record);
 
-    batch_reserve(batch, (left / piece_max + 1) * batch->frame_size_max);
+    GF_ASSERT(!record->holder || !record->inset);
+    batch_reserve(batch, (total / piece_max + 1) * batch->frame_size_max);
     if (is_late) {
         batch->holder = record->holder;
         batch->holder->references++;
         batch->holder_at = batch->size;
     }
-    while (left > 0) {
-        piece.payload.size = left < piece_max ? left : piece_max;
-        left -= piece.payload.size;
+    for (size_t done = 0; done < total; done += piece_max) {
+        size_t size = total - done < piece_max ? total - done : piece_max;
+        char *room;
+
         frame_begin(batch);
-        batch->size += is_late ? gf_record_write_header(&piece, batch->data + batch->size)
-                               : gf_record_write(&piece, batch->data + batch->size);
-        batch->records_count = 1;
-        frame_end(batch, left, left + piece.payload.size < record->payload.size);
-        piece.payload.data += piece.payload.size;
+        room = frame_add_header(batch, record, size);
+        if (!is_late)
+            payload_copy(record, done, size, room);
+        frame_end(batch, total - done - size, done > 0);
     }
 }
 
 void gf_batch_append(struct gf_batch *batch, const struct gf_record *record)
 {
-    size_t size = GF_RECORD_HEADER_SIZE + record->payload.size;
+    size_t total = payload_size(record);
+    size_t size = GF_RECORD_HEADER_SIZE + total;
 
     if (batch->records_count > 0 && batch->size - batch->frame_at + size > batch->frame_size_max)
         frame_end(batch, 0, false);
@@ -113,6 +156,10 @@ void gf_batch_append(struct gf_batch *batch, const struct gf_record *record)
     batch_reserve(batch, GF_FRAME_HEADER_SIZE + size);
     if (batch->records_count == 0)
         frame_begin(batch);
+    if (GF_UNLIKELY(record->inset != NULL)) {
+        payload_copy(record, 0, total, frame_add_header(batch, record, total));
+        return;
+    }
     batch->size += gf_record_write(record, batch->data + batch->size);
     batch->records_count++;
 }

@@ -31,7 +31,8 @@ struct gf_batch {
 void gf_batch_init(struct gf_batch *batch, uint32_t frame_size_max);
 void gf_batch_deinit(struct gf_batch *batch);
 
-/* gf_batch_append - a copy of the record. Where there is no memory for it, the process ends. */
+/* gf_batch_append - a copy of the record, with its inset. Where there is no memory for it, the
+ * process ends. */
 void gf_batch_append(struct gf_batch *batch, const struct gf_record *record);
 
 /* gf_batch_finish - the last frame gets no more records; `data` can be written up to `size`. */

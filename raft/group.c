@@ -213,26 +213,27 @@ void gf_group_campaign(struct gf_group *group, struct gf_wal *wal)
         group_write_first(group);
 }
 
-/* All entries are applied. To the library it is as if there were a snapshot of them: it takes the
- * place of their list. The library takes the configuration. */
-static struct raft_snapshot_metadata group_snapshot(struct gf_group *group)
+/* The entries up to `index`, which is of the last term, are applied. To the library it is as if
+ * there were a snapshot of them: it takes the place of their list. The library takes the
+ * configuration. */
+static struct raft_snapshot_metadata group_snapshot(struct gf_group *group, uint64_t index)
 {
     struct raft_buffer payload = {group->members.data, group->members.size};
     struct raft_snapshot_metadata snapshot = {
-        .index = group->last_index,
+        .index = index,
         .term = group->last_term,
         .configuration_index = group->members_index,
     };
     int error = raft_configuration_decode(&payload, &snapshot.configuration);
 
     GF_ASSERT(error == 0);
-    group->snapshot_index = group->last_index;
+    group->snapshot_index = index;
     return snapshot;
 }
 
 void gf_group_lead(struct gf_group *group, uint64_t now_ms)
 {
-    struct raft_snapshot_metadata log = group_snapshot(group);
+    struct raft_snapshot_metadata log = group_snapshot(group, group->last_index);
     struct raft_event event = {
         .time = now_ms,
         .type = RAFT_START,
@@ -269,7 +270,7 @@ void gf_group_begin(struct gf_group *group)
 
 /* -- writing ----------------------------------------------------------------------------------- */
 
-void gf_group_submit(struct gf_group *group, uint64_t now_ms)
+void gf_group_submit(struct gf_group *group, const struct gf_inset *inset, uint64_t now_ms)
 {
     struct raft_entry entry = {
         .term = group->term,
@@ -286,12 +287,14 @@ void gf_group_submit(struct gf_group *group, uint64_t now_ms)
     event.capacity = 0;
     event.submit.entries = &entry;
     event.submit.n = 1;
+    group->inset = inset;
     gf_step(group, &event);
     /* The wal has a copy, and nobody else will ask for it. */
+    group->inset = NULL;
     group->open.size = 0;
 }
 
-void gf_group_persisted(struct gf_group *group, uint64_t now_ms)
+void gf_group_persisted(struct gf_group *group, uint64_t index, uint64_t now_ms)
 {
     struct raft_event event;
 
@@ -300,14 +303,14 @@ void gf_group_persisted(struct gf_group *group, uint64_t now_ms)
     event.time = now_ms;
     event.type = RAFT_PERSISTED_ENTRIES;
     event.capacity = 0;
-    event.persisted_entries.index = group->last_index;
+    event.persisted_entries.index = index;
     gf_step(group, &event);
-    group->persisted_index = group->last_index;
-    GF_ASSERT(group->commit_index == group->last_index);
-    if (group->last_index - group->snapshot_index < SNAPSHOT_ENTRIES)
+    group->persisted_index = index;
+    GF_ASSERT(group->commit_index == index);
+    if (index - group->snapshot_index < SNAPSHOT_ENTRIES)
         return;
     event.type = RAFT_SNAPSHOT;
-    event.snapshot.metadata = group_snapshot(group);
+    event.snapshot.metadata = group_snapshot(group, index);
     event.snapshot.trailing = 0;
     gf_step(group, &event);
 }

@@ -25,6 +25,7 @@
 
 #include "core/buf.h"
 
+struct gf_inset;
 struct gf_record;
 struct gf_wal;
 struct raft;
@@ -52,25 +53,27 @@ bool gf_record_is_command(const struct gf_record *record);
 struct gf_group {
     uint16_t id;
     enum gf_group_state state;
-    bool is_open;             /* the journal's: it is listed as having something to write    */
-    uint8_t open_flags;       /* ... in a cluster: of the open entry (history.h)             */
-    struct gf_buf open;       /* the entry that collects; empty when there is none           */
-    struct raft *raft;        /* owned; NULL before it leads                                 */
-    uint64_t needed;          /* position of the wal: nothing before it is about this group   */
-    uint64_t state_mark;      /* ... of the last hard state that was read                    */
-    uint64_t begun_mark;      /* ... and of the one in front of the last beginning           */
-    struct gf_wal *wal;       /* borrowed: where its records go                              */
-    uint64_t node;            /* who we are                                                  */
-    uint64_t term;            /* as the log has it                                           */
-    uint64_t vote;            /* who got ours in this term; 0 = nobody                       */
-    uint64_t last_index;      /* of the last entry given to the wal                          */
-    uint64_t last_term;       /* and its term                                                */
-    uint64_t persisted_index; /* as far as that is durable                                   */
-    uint64_t commit_index;    /* as far as it is agreed on; never falls                      */
-    uint64_t snapshot_index;  /* the library keeps track of the entries behind this one       */
-    bool is_cut;              /* entries from before its first one were released             */
-    uint64_t members_index;   /* of the last entry with members; 0 = there is none           */
-    struct gf_buf members;    /* its payload                                                 */
+    bool is_open;                 /* the journal's: it is listed as having something to write    */
+    uint8_t open_flags;           /* ... in a cluster: of the open entry (history.h)             */
+    struct gf_buf open;           /* the entry that collects; empty when there is none           */
+    const struct gf_inset *inset; /* of that entry, during gf_group_submit; or NULL */
+    uint64_t flying_index;        /* the journal's: of its last entry that is being written */
+    struct raft *raft;            /* owned; NULL before it leads                                 */
+    uint64_t needed;              /* position of the wal: nothing before it is about this group   */
+    uint64_t state_mark;          /* ... of the last hard state that was read                    */
+    uint64_t begun_mark;          /* ... and of the one in front of the last beginning           */
+    struct gf_wal *wal;           /* borrowed: where its records go                              */
+    uint64_t node;                /* who we are                                                  */
+    uint64_t term;                /* as the log has it                                           */
+    uint64_t vote;                /* who got ours in this term; 0 = nobody                       */
+    uint64_t last_index;          /* of the last entry given to the wal                          */
+    uint64_t last_term;           /* and its term                                                */
+    uint64_t persisted_index;     /* as far as that is durable                                   */
+    uint64_t commit_index;        /* as far as it is agreed on; never falls                      */
+    uint64_t snapshot_index;      /* the library keeps track of the entries behind this one       */
+    bool is_cut;                  /* entries from before its first one were released             */
+    uint64_t members_index;       /* of the last entry with members; 0 = there is none           */
+    struct gf_buf members;        /* its payload                                                 */
 };
 
 /* gf_group_init - a group of which no record was read yet. */
@@ -102,11 +105,11 @@ void gf_group_write_hard_state(struct gf_group *group);
 void gf_group_begin(struct gf_group *group);
 
 /* gf_group_submit - the open entry becomes the last one of the log and goes to the wal; the next
- * one begins empty. */
-void gf_group_submit(struct gf_group *group, uint64_t now_ms);
+ * one begins empty. `inset` is a part of the entry that is not in `open`, or NULL. */
+void gf_group_submit(struct gf_group *group, const struct gf_inset *inset, uint64_t now_ms);
 
-/* gf_group_persisted - all that the wal was given is durable. */
-void gf_group_persisted(struct gf_group *group, uint64_t now_ms);
+/* gf_group_persisted - the entries up to `index` are durable. */
+void gf_group_persisted(struct gf_group *group, uint64_t index, uint64_t now_ms);
 
 /* gf_group_check - asserts the invariants. */
 void gf_group_check(const struct gf_group *group);

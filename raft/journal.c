@@ -29,73 +29,11 @@
 #include "raft/feed.h"
 #include "raft/gather.h"
 #include "raft/group.h"
+#include "raft/journal_parts.h"
 #include "raft/segment.h"
 #include "raft/segments.h"
 #include "raft/serve.h"
 #include "raft/wal.h"
-
-/* So much does not wait for its interval: a write of this size uses the disk well. */
-#define OPEN_SIZE_MAX (1u << 20)
-#define REASON_SIZE 1024
-
-enum journal_state {
-    JOURNAL_READING,     /* the log is read and applied            */
-    JOURNAL_CAMPAIGNING, /* the groups' new terms are written      */
-    JOURNAL_OPEN,        /* it takes entries                       */
-    JOURNAL_FAILED,      /* it was not opened, or a write failed   */
-    JOURNAL_READ,        /* that was all that was wanted           */
-};
-
-/* Groups in the order in which they came; there is room for all. */
-struct journal_list {
-    struct gf_group **groups; /* owned, what it points to is borrowed */
-    uint32_t count;
-};
-
-struct gf_journal {
-    struct gf_wal_owner wal_owner;
-    struct gf_core *core;
-    struct gf_journal_owner *owner;
-    struct gf_wal *wal; /* owned */
-    char *dir;          /* owned: for what is told to the operator */
-    enum journal_state state;
-
-    struct gf_group *groups; /* owned */
-    uint32_t groups_count;
-    struct gf_group **by_id; /* owned; NULL where a group lives elsewhere */
-    uint32_t by_id_count;
-
-    struct journal_list open;   /* who has an open entry            */
-    struct journal_list flying; /* whose entries are being written  */
-    struct gf_group *begun;     /* whose open entry was asked for last, and how long it was then */
-    size_t begun_size;
-    uint64_t open_size; /* bytes in open entries, but for what came to `begun` since */
-    struct gf_entry_memory memory;
-
-    uint64_t appended;      /* bytes of entries given to the wal */
-    uint64_t submitted;     /* batches given to the wal */
-    uint64_t settled;       /* batches committed        */
-    uint64_t flying_number; /* the wal's, of the batch that is being written */
-
-    struct gf_replicas *replicas; /* owned; NULL on a single node */
-    struct gf_replicas_owner replicas_owner;
-    bool is_asked; /* the next batch leaves even without entries */
-    bool is_abandoned;
-
-    bool only_read;
-    uint32_t interval_ms;
-    bool is_due;             /* what is open waits for no interval          */
-    struct gf_gather gather; /* without an interval: whom it waits for      */
-    struct gf_timer timer;   /* the interval, or how long it waits for them */
-    struct gf_op turn_end;
-
-    char reason[REASON_SIZE];
-};
-
-static struct gf_group *journal_find(const struct gf_journal *journal, uint16_t id)
-{
-    return id < journal->by_id_count ? journal->by_id[id] : NULL;
-}
 
 static bool journal_has_batch(const struct gf_journal *journal)
 {
@@ -105,11 +43,6 @@ static bool journal_has_batch(const struct gf_journal *journal)
 static struct gf_group_history *journal_history(const struct gf_journal *journal, uint16_t id)
 {
     return &gf_replica_find(journal->replicas, id)->history;
-}
-
-static uint64_t journal_now_ms(const struct gf_journal *journal)
-{
-    return journal->core->now_ns / 1000000;
 }
 
 /* -- reading ----------------------------------------------------------------------------------- */
@@ -229,15 +162,6 @@ static void journal_read_done(struct gf_wal_owner *owner, int error, const char 
 
 /* -- writing ----------------------------------------------------------------------------------- */
 
-/* What came to the entry that was asked for last; when it became smaller, the sum wraps. */
-static void journal_count(struct gf_journal *journal)
-{
-    if (!journal->begun)
-        return;
-    journal->open_size += journal->begun->open.size - journal->begun_size;
-    journal->begun_size = journal->begun->open.size;
-}
-
 /* In a cluster one phase earlier, so that the batch's messages leave in the same turn. */
 static void journal_at_turn_end(struct gf_journal *journal)
 {
@@ -344,6 +268,7 @@ static void journal_write(struct gf_journal *journal)
     journal->appended += journal->open_size;
     journal->begun = NULL;
     journal->open_size = 0;
+    journal->ended_size = 0;
     journal->is_due = false;
     journal->is_asked = false;
     gf_timer_stop(journal->core, &journal->timer);
@@ -356,8 +281,9 @@ static void journal_write(struct gf_journal *journal)
         batch.groups[i]->is_open = false;
         if (journal->replicas)
             journal_replicate(journal, batch.groups[i]);
-        else
-            gf_group_submit(batch.groups[i], now_ms);
+        else if (size > 0)
+            gf_group_submit(batch.groups[i], NULL, now_ms);
+        batch.groups[i]->flying_index = batch.groups[i]->last_index;
         gf_entry_memory_keep(&journal->memory, &batch.groups[i]->open, size);
     }
     journal->submitted++;
@@ -386,8 +312,11 @@ static void journal_write_done(struct gf_journal *journal)
 {
     uint64_t now_ms = journal_now_ms(journal);
 
-    for (uint32_t i = 0; i < journal->flying.count; i++)
-        gf_group_persisted(journal->flying.groups[i], now_ms);
+    for (uint32_t i = 0; i < journal->flying.count; i++) {
+        struct gf_group *group = journal->flying.groups[i];
+
+        gf_group_persisted(group, group->flying_index, now_ms);
+    }
     journal_settle(journal);
 }
 
@@ -616,6 +545,7 @@ struct gf_journal *gf_journal_open(struct gf_core *core, const struct gf_journal
     journal->timer.fired = journal_interval_over;
     journal->turn_end.done = journal_turn_end;
     journal->memory.size_max = SIZE_MAX;
+    journal->frame_size_max = gf_frame_size_in(options->segment_size);
     journal->dir = gf_alloc(GF_MEMORY_LOG, dir_size);
     memcpy(journal->dir, options->dir, dir_size);
     journal_add_groups(journal, options);

@@ -76,8 +76,20 @@ void gf_journal_progress(const struct gf_journal *journal, uint64_t *ret_read, u
 
 /* gf_journal_begin - the open entry of a group: the caller appends at least a byte to it, or makes
  * what he appended last smaller, before he calls anything else here. What several callers appended
- * until it is written is one entry, and is applied as one. */
+ * until it is written, or ended, is one entry, and is applied as one. */
 struct gf_buf *gf_journal_begin(struct gf_journal *journal, uint16_t group_id);
+
+/* gf_journal_takes_inset - whether the entry of the last gf_journal_begin, with `rest_size` bytes
+ * more, may end with an inset. False for a small inset, for a huge entry, and in a cluster.
+ *
+ * gf_journal_end_with_inset - ends that entry, with `inset` in front of its byte at `offset`. Both
+ * are copied now, into the batch that the entry would have joined anyway. */
+bool gf_journal_takes_inset(const struct gf_journal *journal, size_t inset_size, size_t rest_size);
+void gf_journal_end_with_inset(struct gf_journal *journal, size_t offset, struct gf_bytes inset);
+
+/* gf_journal_end_if_long - ends a group's open entry in the same way if it is long, and frees its
+ * buffer. Does nothing in a cluster. */
+void gf_journal_end_if_long(struct gf_journal *journal, uint16_t group_id);
 
 /* gf_journal_prefetch - somebody will soon append to the open entry of a group. */
 void gf_journal_prefetch(const struct gf_journal *journal, uint16_t group_id);

@@ -18,12 +18,19 @@ enum gf_record_type {
     GF_RECORD_TYPES_END
 };
 
+/* Bytes that belong at `offset` of a payload, and lie elsewhere in memory. */
+struct gf_inset {
+    size_t offset;
+    struct gf_bytes bytes;
+};
+
 struct gf_record {
     enum gf_record_type type;
     uint8_t kind;   /* of an entry: what the group wants to know of it again    */
     uint16_t group; /* 0 .. partitions - 1                                      */
     uint64_t index;
     uint64_t term;
-    struct gf_bytes payload; /* any size; larger ones than a segment lie in several      */
-    struct gf_kept *holder;  /* that owns the payload, and lets the log refer to it; or NULL */
+    struct gf_bytes payload;      /* any size; larger ones than a segment lie in several      */
+    struct gf_kept *holder;       /* that owns the payload, and lets the log refer to it; or NULL */
+    const struct gf_inset *inset; /* of a record without a holder that is appended; or NULL */
 };

@@ -268,6 +268,7 @@ int gf_record_read(struct gf_bytes *records, struct gf_record *ret_record)
     record.term = take_u64(&at);
     record.payload.data = at;
     record.holder = NULL;
+    record.inset = NULL;
     records->data = at + record.payload.size;
     records->size -= GF_RECORD_HEADER_SIZE + record.payload.size;
     *ret_record = record;

@@ -167,7 +167,7 @@ static void step_write_entries(struct gf_group *group, const struct raft_update 
         const struct raft_entry *entry = &update->entries.batch[i];
         struct gf_kept *holder = NULL;
 
-        if (entry->buf.len > TAKEN_SIZE_MIN && entry->buf.base == group->open.data)
+        if (entry->buf.len > TAKEN_SIZE_MIN && entry->buf.base == group->open.data && !group->inset)
             holder = gf_kept_take(GF_ENTRY_COMMAND, entry->term, &group->open);
         group->last_index++;
         group->last_term = entry->term;
@@ -179,6 +179,7 @@ static void step_write_entries(struct gf_group *group, const struct raft_update 
                                       .term = entry->term,
                                       .payload = {entry->buf.base, entry->buf.len},
                                       .holder = holder,
+                                      .inset = group->inset,
                                   });
         gf_kept_release(holder);
     }

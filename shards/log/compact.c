@@ -201,9 +201,12 @@ static enum step compact_step(struct gf_worker *worker)
     if (stop == compact->walk.cursor)
         return STEP_LOCK;
     compact->has_waited = false;
-    if (gf_compact_keys_write(worker, stop))
+    if (gf_compact_keys_write(worker, stop)) {
+        gf_journal_end_if_long(worker->durable.journal, compact->partition);
         return STEP_GO;
+    }
     partition_end(worker);
+    gf_journal_end_if_long(worker->durable.journal, compact->partition);
     return round_is_over(worker) || file_can_go(worker) ? STEP_END : STEP_GO;
 }
 

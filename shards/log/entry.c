@@ -142,6 +142,12 @@ void gf_entry_add_word(struct gf_buf *entry, struct gf_bytes word)
     entry_commit(entry, put_word(entry_reserve(entry, NUMBER_SIZE_MAX + word.size), word));
 }
 
+size_t gf_entry_omit_word(struct gf_buf *entry, size_t size)
+{
+    entry_commit(entry, put_number(entry_reserve(entry, NUMBER_SIZE_MAX), size));
+    return entry->size;
+}
+
 void gf_entry_move_word(struct gf_buf *entry, struct gf_bytes word)
 {
     char *at = put_number(entry_reserve(entry, NUMBER_SIZE_MAX + word.size), word.size);

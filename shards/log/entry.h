@@ -106,6 +106,8 @@ bool gf_entry_try_add_words(struct gf_buf *entry, struct gf_entry_state *state,
 /* gf_entry_move_word - gf_entry_add_word for a word that is spent: a large one gives its memory
  * back while it is copied. Only its first 4 KiB may be read afterwards. */
 void gf_entry_move_word(struct gf_buf *entry, struct gf_bytes word);
+/* gf_entry_omit_word - adds a word's size alone. Returns the offset at which its bytes belong. */
+size_t gf_entry_omit_word(struct gf_buf *entry, size_t size);
 /* gf_entry_add_chain - a word that lies in pieces; sealed. */
 void gf_entry_add_chain(struct gf_buf *entry, const struct gf_chain *word);
 

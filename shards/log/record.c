@@ -416,6 +416,37 @@ static uint32_t only_partition(const struct gf_worker *worker, const struct gf_r
     return only;
 }
 
+/* The longest word goes from the client's buffer straight to the log's batch. Returns false, and
+ * logs nothing, if the journal does not take it that way. */
+static bool record_with_inset(const struct gf_worker *worker, const struct gf_page *page,
+                              const struct gf_entry_seen *seen, const struct gf_run *run)
+{
+    const struct gf_bytes *words = run->words;
+    uint32_t longest = 0;
+    size_t size = 0;
+    size_t offset = 0;
+
+    if (worker->record.staged || run->own_log) /* the page may belong to no journal, or another */
+        return false;
+    for (uint32_t i = 0; i < run->words_count; i++) {
+        size += words[i].size;
+        if (words[i].size > words[longest].size)
+            longest = i;
+    }
+    if (!gf_journal_takes_inset(worker->durable.journal, words[longest].size,
+                                size - words[longest].size))
+        return false;
+    gf_entry_add(page->entry, page->state, seen, run->words_count);
+    for (uint32_t i = 0; i < run->words_count; i++) {
+        if (i == longest)
+            offset = gf_entry_omit_word(page->entry, words[i].size);
+        else
+            gf_entry_add_word(page->entry, words[i]);
+    }
+    gf_journal_end_with_inset(worker->durable.journal, offset, words[longest]);
+    return true;
+}
+
 /* After a client's own command has run, only monitors read its arguments; the slow log shows their
  * beginnings. So a large value need not be in memory a third time. */
 static __attribute__((noinline)) void
@@ -426,6 +457,8 @@ record_long_words(const struct gf_worker *worker, const struct gf_page *page,
     bool is_spent = gf_command_has_one_key(run->command) && !run->admitted && !run->part &&
                     !run->wait && !(worker->attention & GF_ATTENTION_MONITOR);
 
+    if (record_with_inset(worker, page, seen, run))
+        return;
     gf_entry_add(page->entry, page->state, seen, run->words_count);
     for (uint32_t i = 0; i < run->words_count; i++) {
         if (is_spent && i > (uint32_t)run->command->key_first)

@@ -48,6 +48,30 @@ class Restart(durable.KeptCase):
             self.server.kill()
             self.restart()
 
+    def test_large_words_among_other_writes(self):
+        """The log takes them by another way than small ones. Their keys change at once."""
+        chance = random.Random(1)
+        commands = []
+        for i, size in enumerate((4095, 4096, 20000, 100000, 1 << 20, 3 << 20, 5 << 20) * 2):
+            key, value = f"key:{i}", chance.randbytes(size)
+            commands += [("SET", key, "small"), ("SET", key, value, "EX", 10000),
+                         ("SETRANGE", key, 7, "changed"), ("APPEND", key, value[:5000]),
+                         ("SET", f"{{{key}}}gone", value), ("DEL", f"{{{key}}}gone"),
+                         ("HSET", f"hash:{i}", "a", value[:6000], "b", value, "c", 1),
+                         ("MULTI",), ("SET", f"a:{i}", value), ("SET", f"b:{i}", value), ("EXEC",),
+                         ("EVAL", "return redis.call('APPEND', KEYS[1], ARGV[1])", 1, key,
+                          value[:9000])]
+        with self.server.client(timeout=60) as client:
+            for turn, command in enumerate(commands):
+                if turn == len(commands) // 2:
+                    client.call("BGREWRITEAOF")
+                self.assertFalse(client.call(*command).is_error())
+            digest = client.call("DEBUG", "DIGEST")
+        self.server.end()
+        self.restart()
+        with self.server.client(timeout=60) as client:
+            self.assertEqual(client.call("DEBUG", "DIGEST"), digest)
+
     def test_stopped_while_it_starts(self):
         """It does not read its log to the end then; the next start does."""
         count = affordable(100)

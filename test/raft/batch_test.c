@@ -132,3 +132,47 @@ Test(batch, a_record_that_is_copied_late_gives_the_same_frames)
         gf_batch_deinit(&late);
     }
 }
+
+static void expect_same_frames(struct gf_bytes whole, size_t offset, size_t size)
+{
+    const struct gf_inset inset = {.offset = offset, .bytes = {whole.data + offset, size}};
+    char *rest = malloc(whole.size - size + 1);
+    struct gf_record record = {.type = GF_RECORD_ENTRY, .payload = whole};
+    struct gf_batch plain;
+    struct gf_batch with_inset;
+
+    memcpy(rest, whole.data, offset);
+    memcpy(rest + offset, whole.data + offset + size, whole.size - offset - size);
+    append_between_others(&plain, record);
+    record.payload = (struct gf_bytes){rest, whole.size - size};
+    record.inset = &inset;
+    append_between_others(&with_inset, record);
+    cr_assert_eq(with_inset.size, plain.size);
+    for (size_t at = 0; at < plain.size; at += gf_frame_room(gf_frame_peek(plain.data + at).size)) {
+        gf_frame_seal(plain.data + at, 1);
+        gf_frame_seal(with_inset.data + at, 1);
+    }
+    cr_assert_eq(memcmp(with_inset.data, plain.data, plain.size), 0);
+    gf_batch_deinit(&plain);
+    gf_batch_deinit(&with_inset);
+    free(rest);
+}
+
+/* The inset begins and ends anywhere: at the record's ends, and at those of its frames. */
+Test(batch, a_record_with_an_inset_gives_the_same_frames)
+{
+    const size_t piece = 2 * GF_FILE_BLOCK - GF_FRAME_HEADER_SIZE - GF_RECORD_HEADER_SIZE;
+    const size_t sizes[] = {0, 1, 100, piece - 1, piece, piece + 1, 2 * piece + 7};
+
+    for (size_t i = 0; i < LARGE_SIZE; i++)
+        bytes[i] = (char)(i % 251);
+    for (size_t head = 0; head < GF_COUNT(sizes); head++) {
+        for (size_t inset = 1; inset < GF_COUNT(sizes); inset++) {
+            for (size_t tail = 0; tail < GF_COUNT(sizes); tail++) {
+                struct gf_bytes whole = {bytes, sizes[head] + sizes[inset] + sizes[tail]};
+
+                expect_same_frames(whole, sizes[head], sizes[inset]);
+            }
+        }
+    }
+}

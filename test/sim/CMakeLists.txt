@@ -107,6 +107,8 @@ sim_plant(plants/silent_walk.c 60
 sim_plant(plants/hasty_block.c 60
           "after a crash|keys are not what they were|which cannot be|had seen more|cannot be run"
           --kind crashes)
+sim_plant(plants/shifted_inset.c 60 "after a crash|keys are not what they were|which cannot be"
+          --kind crashes)
 sim_plant(plants/trusting_reader.c 60
           "after a crash|the server has ended|keys are not what they were" --kind crashes)
 sim_plant(plants/endless_rewrite.c 200 "cannot be run" --kind rewrites)

@@ -68,7 +68,7 @@ static void group_lead(void)
 static void group_submit(const char *text)
 {
     gf_buf_add_text(&group.open, text);
-    gf_group_submit(&group, 1);
+    gf_group_submit(&group, NULL, 1);
     gf_group_check(&group);
 }
 
@@ -76,7 +76,7 @@ static void group_sync(void)
 {
     gf_wal_write(wal);
     wal_memory_sync();
-    gf_group_persisted(&group, 1);
+    gf_group_persisted(&group, group.last_index, 1);
     gf_group_check(&group);
 }
 
@@ -120,6 +120,28 @@ Test(group, commits_what_is_durable_and_nothing_else)
     cr_assert_eq(group.commit_index, 1);
     group_sync();
     cr_assert_eq(group.commit_index, 3);
+    group_close();
+}
+
+/* Under steady load the next batch always has an entry already when a batch becomes durable. */
+Test(group, commits_and_takes_snapshots_behind_its_last_entry)
+{
+    wal_memory_format(false);
+    group_lead();
+    group_submit("x");
+    for (uint32_t i = 0; i < 70000; i++) {
+        uint64_t flying_index = group.last_index;
+
+        gf_wal_write(wal);
+        group_submit("x");
+        wal_memory_sync();
+        gf_group_persisted(&group, flying_index, 1);
+        if (group.commit_index != flying_index)
+            cr_assert_fail("an entry that is not durable was committed");
+    }
+    cr_assert_gt(group.snapshot_index, 65536);
+    group_sync();
+    cr_assert_eq(group.commit_index, 70002);
     group_close();
 }
 

@@ -566,6 +566,129 @@ Test(journal, knows_how_much_waits)
     journal_finish();
 }
 
+#define INSET_SIZE_MIN 256u /* with the segments of these tests */
+
+/* Adds "<", an inset that reads as `text`, and ">". The inset's memory changes afterwards. */
+static void add_with_inset(uint16_t group, const char *text)
+{
+    char inset[INSET_SIZE_MIN + 1];
+    struct gf_buf *entry = gf_journal_begin(journal, group);
+
+    snprintf(inset, sizeof(inset), "%-*s", (int)INSET_SIZE_MIN, text);
+    cr_assert(gf_journal_takes_inset(journal, INSET_SIZE_MIN, 2));
+    gf_buf_add_text(entry, "<>");
+    gf_journal_end_with_inset(journal, entry->size - 1, (struct gf_bytes){inset, INSET_SIZE_MIN});
+    memset(inset, '?', sizeof(inset));
+}
+
+static void expect_applied_without_spaces(const char *expected)
+{
+    char text[sizeof(told.applied)] = "";
+    size_t size = 0;
+
+    for (const char *at = told.applied; *at; at++) {
+        if (*at != ' ')
+            text[size++] = *at;
+    }
+    cr_assert_str_eq(text, expected);
+}
+
+Test(journal, puts_an_inset_in_its_place)
+{
+    uint64_t appended;
+
+    journal_open(0);
+    appended = gf_journal_appended(journal);
+    add(4, "a");
+    add(1, "b");
+    add_with_inset(4, "c");
+    add_with_inset(7, "d");
+    add_with_inset(7, "e");
+    add(4, "f");
+    cr_assert_eq(gf_journal_appended(journal) - appended, 3 + 3 * (2 + INSET_SIZE_MIN));
+    cr_assert_geq(gf_journal_waiting(journal), 3 + 3 * (2 + INSET_SIZE_MIN));
+    turn();
+    cr_assert_eq(gf_journal_appended(journal) - appended, 3 + 3 * (2 + INSET_SIZE_MIN));
+    journal_finish();
+    cr_assert_eq(told.settled, 1);
+
+    journal_open(0);
+    expect_applied_without_spaces("4:a<c>7:<d>7:<e>4:f1:b");
+    journal_finish();
+}
+
+Test(journal, settles_an_ended_entry_with_its_own_batch)
+{
+    uint64_t position;
+
+    journal_open(0);
+    add_with_inset(4, "a");
+    turn();
+    add_with_inset(4, "b");
+    position = gf_journal_position(journal);
+    wal_memory_sync();
+    cr_assert_eq(gf_journal_settled(journal), position - 1);
+    turn();
+    wal_memory_refuse();
+    gf_journal_close(journal);
+
+    journal_open(0);
+    expect_applied_without_spaces("4:<a>");
+    journal_finish();
+}
+
+/* The entry would be durable without the rest of its batch. */
+Test(journal, ends_no_entry_while_the_batch_before_has_not_started)
+{
+    journal_open(0);
+    wal_memory_occupy(1);
+    add(4, "a");
+    turn();
+    add(4, "b");
+    cr_assert_not(gf_journal_takes_inset(journal, INSET_SIZE_MIN, 0));
+    wal_memory_sync();
+    add_with_inset(4, "c");
+    journal_finish();
+
+    journal_open(0);
+    expect_applied_without_spaces("4:a4:b<c>");
+    journal_finish();
+}
+
+Test(journal, takes_no_small_inset_and_none_in_a_huge_entry)
+{
+    journal_open(0);
+    add(4, "a");
+    cr_assert_not(gf_journal_takes_inset(journal, INSET_SIZE_MIN - 1, 0));
+    cr_assert(gf_journal_takes_inset(journal, 3u << 20, 0));
+    cr_assert_not(gf_journal_takes_inset(journal, 3u << 20, 1u << 20));
+    journal_finish();
+}
+
+Test(journal, does_not_keep_ended_entries_for_the_interval)
+{
+    static const char block[64 * 1024];
+    uint32_t writes;
+
+    journal_open(INTERVAL_MS);
+    writes = wal_memory_writes();
+    add(1, "short");
+    gf_journal_end_if_long(journal, 1);
+    cr_assert_eq(gf_journal_waiting(journal), 5);
+    for (uint32_t i = 0; i < 16; i++) {
+        struct gf_buf *entry = gf_journal_begin(journal, 4);
+
+        gf_buf_add(entry, (struct gf_bytes){block, sizeof(block)});
+        cr_assert_eq(wal_memory_writes(), writes);
+        gf_journal_end_if_long(journal, 4);
+        cr_assert_eq(entry->capacity, 0);
+        turn();
+    }
+    cr_assert_eq(wal_memory_writes(), writes + 1);
+    wal_memory_sync();
+    gf_journal_close(journal);
+}
+
 Test(journal, opens_where_no_group_lives)
 {
     journal_begin_open(0, 0);

@@ -29,8 +29,19 @@ static struct gf_wal *opened; /* the log that is open; NULL = none */
 
 static void records_add(struct gf_buf *records, const struct gf_record *record)
 {
-    gf_buf_add(records, (struct gf_bytes){(const char *)record, sizeof(*record)});
-    gf_buf_add(records, record->payload);
+    struct gf_inset inset = record->inset ? *record->inset : (struct gf_inset){0};
+    struct gf_bytes payload = record->payload;
+    struct gf_record whole = *record;
+
+    whole.payload.size += inset.bytes.size;
+    whole.inset = NULL;
+    gf_buf_add(records, (struct gf_bytes){(const char *)&whole, sizeof(whole)});
+    if (record->inset) {
+        gf_buf_add(records, (struct gf_bytes){payload.data, inset.offset});
+        gf_buf_add(records, inset.bytes);
+        payload = (struct gf_bytes){payload.data + inset.offset, payload.size - inset.offset};
+    }
+    gf_buf_add(records, payload);
 }
 
 /* Takes the record at *offset; false at the end. */
@@ -85,6 +96,14 @@ bool wal_memory_sync(void)
         gf_wal_write(opened);
     opened->owner->durable(opened->owner);
     return true;
+}
+
+void wal_memory_occupy(uint16_t group)
+{
+    const struct gf_record idle = {.type = GF_RECORD_TRUNCATE, .group = group, .index = UINT64_MAX};
+
+    gf_wal_append(opened, &idle);
+    gf_wal_write(opened);
 }
 
 void wal_memory_refuse(void)

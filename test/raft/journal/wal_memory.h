@@ -16,6 +16,10 @@ void wal_memory_read(void);
 /* wal_memory_sync - the write in flight is durable. Returns false when there was none. */
 bool wal_memory_sync(void);
 
+/* wal_memory_occupy - a write is in flight that the owner has not asked for, and that changes
+ * nothing in `group`. */
+void wal_memory_occupy(uint16_t group);
+
 /* wal_memory_refuse - the write in flight fails, and is lost. */
 void wal_memory_refuse(void);
 
