@@ -42,6 +42,9 @@ static void batch_reserve(struct gf_batch *batch, size_t size)
         return;
     if (capacity < CAPACITY_MIN)
         capacity = CAPACITY_MIN;
+    if (capacity + GF_FILE_BLOCK > batch->capacity_max &&
+        needed + GF_FILE_BLOCK <= batch->capacity_max)
+        capacity = batch->capacity_max - GF_FILE_BLOCK; /* it is rounded up to pages */
     if (capacity < needed)
         capacity = needed;
     batch->data =

@@ -18,6 +18,7 @@ struct gf_batch {
     char *data;  /* aligned to GF_FILE_BLOCK; owned */
     size_t size; /* bytes in use */
     size_t capacity;
+    size_t capacity_max;     /* bytes: it stays below them while its records fit; 0 = no limit */
     size_t used_max;         /* bytes of the largest one since gf_batch_trim */
     size_t frame_at;         /* where the last frame begins */
     uint32_t records_count;  /* in that one; 0 = there is none that more could go into */

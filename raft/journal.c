@@ -194,9 +194,11 @@ static void journal_schedule(struct gf_journal *journal)
         gf_timer_start(journal->core, &journal->timer, wait_ns);
 }
 
+/* A batch may hold the entries of small and large buffers together. */
 void gf_journal_limit_memory(struct gf_journal *journal, size_t size)
 {
     journal->memory.size_max = size;
+    gf_wal_limit_memory(journal->wal, size < SIZE_MAX / 2 ? 2 * size : SIZE_MAX);
 }
 
 struct gf_buf *gf_journal_begin(struct gf_journal *journal, uint16_t id)

@@ -503,6 +503,12 @@ void gf_wal_trim_memory(struct gf_wal *wal)
         gf_batch_trim(&wal->batches[i]);
 }
 
+void gf_wal_limit_memory(struct gf_wal *wal, size_t size)
+{
+    for (int i = 0; i < 2; i++)
+        wal->batches[i].capacity_max = size;
+}
+
 /* As a batch with nothing in it. */
 void gf_wal_look_for_room(struct gf_wal *wal)
 {

@@ -128,6 +128,8 @@ void gf_wal_give_room(struct gf_wal *wal);
 
 /* gf_wal_trim_memory - now and then: memory that batches have hardly used since is given back. */
 void gf_wal_trim_memory(struct gf_wal *wal);
+/* gf_wal_limit_memory - a batch takes less than `size` bytes, unless its records need more. */
+void gf_wal_limit_memory(struct gf_wal *wal, size_t size);
 
 /* gf_wal_position - what is appended from now on lies at this position of the log or behind it;
  * while it is opened: the record that is being given does. Positions outlive the process. */

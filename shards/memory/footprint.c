@@ -24,7 +24,7 @@
 #define RECEIVE_PART 32
 #define REQUESTS_PART 32
 #define SPARSE_PART 128
-#define LOG_PART 64
+#define LOG_PART 64         /* twice this must be no outsize buffer (maxmemory.c) */
 #define FREED_PART 64       /* buffers come and go all the time ... */
 #define FREED_DATA_PART 256 /* ... data does not */
 

@@ -73,6 +73,21 @@ Test(batch, gives_back_what_it_has_hardly_used)
     cr_expect(gt(u64, batch.capacity, 0));
 }
 
+/* A buffer that reaches the limit would count as one huge value, and evict no keys. */
+Test(batch, stays_below_its_limit_while_its_records_fit)
+{
+    const struct gf_record record = {.type = GF_RECORD_ENTRY, .payload = {bytes, 10000}};
+
+    batch.capacity_max = 1600000;
+    while (batch.size < 1570000) {
+        gf_batch_append(&batch, &record);
+        cr_assert(lt(u64, batch.capacity, batch.capacity_max));
+    }
+    while (batch.size < batch.capacity_max)
+        gf_batch_append(&batch, &record);
+    cr_expect(gt(u64, batch.capacity, batch.capacity_max));
+}
+
 /* Records wait in it. */
 Test(batch, is_never_trimmed_while_it_holds_something)
 {

@@ -246,6 +246,12 @@ bool gf_wal_is_stalled(const struct gf_wal *wal)
     return gf_wal_is_full(wal);
 }
 
+void gf_wal_limit_memory(struct gf_wal *wal, size_t size)
+{
+    (void)wal;
+    (void)size;
+}
+
 void gf_wal_trim_memory(struct gf_wal *wal)
 {
     (void)wal; /* what was appended stays, for the test to look at */
