@@ -74,23 +74,38 @@ static void patience_fired(struct gf_timer *timer)
 
 /* ---- on the fiber -------------------------------------------------------------------------- */
 
+/* The place of the first job in the queue that may follow this one, or else the place at which the
+ * search has ended. No script follows a plain command: it may turn long after it has written, and
+ * all of a batch are answered together. */
+static struct gf_link *queue_find(struct gf_list *queue, const struct gf_job *before)
+{
+    struct gf_link *link = queue->head.next;
+
+    for (uint32_t left = before->is_hot ? BATCH_JOBS_MAX : 0;
+         left > 0 && link != &queue->head && !job_of(link)->is_hot; left--)
+        link = link->next;
+    return link;
+}
+
 /* The next job of the queue, if there is time and its keys are free. */
 static struct gf_job *job_next(struct gf_batch *batch)
 {
     struct gf_hold *hold = &batch->hold;
     struct gf_scripts *scripts = hold->worker->scripts;
-    struct gf_job *job;
+    struct gf_link *link = queue_find(&scripts->queue, batch->job);
+    struct gf_job *job = link != &scripts->queue.head ? job_of(link) : NULL;
 
-    if (scripts->queue_count == 0 || hold->is_long ||
+    if (!job || (batch->job->is_hot && !job->is_hot) || hold->is_long ||
         gf_slice_duration_ns(hold->worker, &hold->slice) >= BATCH_NS)
         return NULL;
-    job = queue_pop(scripts);
+    gf_list_remove(link);
+    scripts->queue_count--;
     hold->wide = true;
     if (gf_hold_try(hold, job->keys, job->keys_count)) {
         gf_slice_extend(&hold->slice);
         return job;
     }
-    gf_list_push_front(&scripts->queue, &job->link);
+    gf_list_insert_before(queue_find(&scripts->queue, batch->job), link);
     scripts->queue_count++;
     start_soon(hold->worker);
     return NULL;
