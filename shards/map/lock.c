@@ -40,7 +40,7 @@ enum verdict {
 /* A claim, and its place among those who wait: one that has just come is behind all of them. */
 struct turn {
     const struct gf_claim *claim;
-    uint64_t order;
+    int64_t order;
 };
 
 bool gf_locks_free_key(const struct gf_locks *locks, uint32_t id, uint64_t hash)
@@ -177,7 +177,7 @@ static enum verdict turn_verdict(const struct gf_locks *locks, const struct turn
 static enum verdict claim_verdict(const struct gf_locks *locks, const struct gf_claim *claim,
                                   uint32_t *ret_stuck)
 {
-    struct turn turn = {.claim = claim, .order = UINT64_MAX};
+    struct turn turn = {.claim = claim, .order = claim->is_first ? INT64_MIN : INT64_MAX};
 
     *ret_stuck = 0;
     return turn_verdict(locks, &turn, ret_stuck);

@@ -74,6 +74,7 @@ struct gf_claim {
                                                 nobody may change any key there                */
     bool takes;                              /* without hashes: of who holds keys there, or
                                                 (!holds) waits until nobody has taken them     */
+    bool is_first;                           /* of a blocked client: it passes all that wait   */
     bool due;                                /* waits for taken partitions only; the lock's    */
     bool holds_elsewhere;                    /* its owner holds other locks while it waits */
     struct gf_lock_wait *wait;               /* while it waits; the lock's */
@@ -118,7 +119,7 @@ struct gf_locks {
     bool granting;                        /* who is ready is looked at                  */
     struct gf_lock_wait *ready;           /* heap of who is to be looked at             */
     uint64_t now_ms;                      /* the core's clock, or earlier; its owner's  */
-    uint64_t arrivals;                    /* claims that ever had to wait               */
+    int64_t arrivals;                     /* claims that ever had to wait               */
     uint64_t looks;                       /* at claims that waited: the work of releases */
     uint32_t unchecked;                   /* releases since gf_locks_check, if they call it */
     struct gf_lock_partition *partitions; /* by id; owned                               */
@@ -129,6 +130,7 @@ struct gf_locks {
 
 void gf_locks_init(struct gf_locks *locks, uint32_t partitions_count);
 void gf_locks_deinit(struct gf_locks *locks);
+void gf_locks_check(const struct gf_locks *locks); /* asserts the invariants */
 
 /* gf_locks_idle - nothing is held and nobody waits: the one check a request makes. */
 static inline bool gf_locks_idle(const struct gf_locks *locks)
@@ -245,6 +247,3 @@ static inline bool gf_locks_is_away(const struct gf_locks *locks, uint32_t parti
 {
     return locks->partitions[partition].held_whole > 0;
 }
-
-/* gf_locks_check - asserts the invariants. */
-void gf_locks_check(const struct gf_locks *locks);

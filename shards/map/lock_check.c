@@ -74,7 +74,7 @@ static bool claim_must_wait(const struct gf_locks *locks, const struct gf_claim 
 /* Places in a queue, whose claims are in the order of arrival. */
 static uint32_t queue_check(const struct gf_list *queue, bool is_due)
 {
-    uint64_t last = 0;
+    int64_t last = INT64_MIN;
     uint32_t count = 0;
 
     for (struct gf_link *link = gf_list_peek_front(queue); link; link = gf_list_next(queue, link)) {

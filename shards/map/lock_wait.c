@@ -191,6 +191,14 @@ static struct gf_list *entry_queue(struct gf_locks *locks, const struct gf_claim
     return claim->takes ? NULL : &partition->whole;
 }
 
+static void queue_join(struct gf_list *queue, struct gf_link *link, const struct gf_claim *claim)
+{
+    if (claim->is_first)
+        gf_list_push_front(queue, link);
+    else
+        gf_list_push_back(queue, link);
+}
+
 static void wait_enqueue(struct gf_locks *locks, struct gf_lock_wait *wait)
 {
     const struct gf_claim *claim = wait->claim;
@@ -200,8 +208,8 @@ static void wait_enqueue(struct gf_locks *locks, struct gf_lock_wait *wait)
     for (uint32_t i = 0; i < claim->count && !claim->takes; i++) {
         struct gf_lock_partition *partition = &locks->partitions[claim->partitions[i]];
 
-        gf_list_push_back(entry_queue(locks, claim, i), &wait->places[i].link);
-        gf_list_push_back(&partition->wants, &wait->places[i].want_link);
+        queue_join(entry_queue(locks, claim, i), &wait->places[i].link, claim);
+        queue_join(&partition->wants, &wait->places[i].want_link, claim);
         partition->wanted++;
         partition->wanted_names += claim->names;
     }
@@ -251,12 +259,13 @@ void gf_lock_wait_begin(struct gf_locks *locks, struct gf_claim *claim, uint32_t
         gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*wait) + claim->count * sizeof(wait->places[0]));
 
     wait->claim = claim;
-    wait->order = ++locks->arrivals;
+    locks->arrivals++;
+    wait->order = claim->is_first ? -locks->arrivals : locks->arrivals;
     wait->stuck = stuck;
     claim->wait = wait;
     claim->due = false;
     wait_enqueue(locks, wait);
-    gf_list_push_back(&locks->waiting, &claim->link);
+    queue_join(&locks->waiting, &claim->link, claim);
     locks->busy++;
     gf_lock_wait_more(locks, wait, due);
 }

@@ -32,7 +32,7 @@ struct gf_lock_place {
 /* One claim that waits. Lives from then until it is granted or withdrawn. */
 struct gf_lock_wait {
     struct gf_claim *claim;
-    uint64_t order;                /* of arrival                                        */
+    int64_t order;                 /* of arrival; negated, if its claim `is_first`      */
     struct gf_lock_wait *child;    /* in a heap: the first of those that came later ... */
     struct gf_lock_wait *sibling;  /* ... and the next of them                          */
     struct gf_lock_wait **from;    /* ... and the pointer that leads to this one */

@@ -101,6 +101,8 @@ void gf_request_let_go(struct gf_worker *worker, struct gf_request *request)
 {
     if (!request->holds)
         return;
+    if (!gf_list_empty(&worker->locks.waiting))
+        gf_waiters_after(worker); /* they queue before the others */
     request->holds = false;
     gf_locks_release(&worker->locks, &request->claim);
 }
@@ -281,6 +283,7 @@ static bool request_claim(struct gf_worker *worker, struct gf_request *request)
         .holds = sliced,
         .names = gf_command_sees_names(request->command),
         .reads = request->hashes && (request->command->flags & GF_READ) != 0,
+        .is_first = request->waiter && request->wait_step == GF_WAIT_TURN,
         .granted = request_granted,
         .refused = request->waiter ? NULL : request_refused,
     };

@@ -258,7 +258,7 @@ static void place_begin_turn(struct gf_worker *worker, struct gf_wait_place *pla
         place->line->stalled = place;
     atomic_fetch_or(&waiter->ticket, GF_TICKET_LATE);
     if (waiter->pops)
-        gf_waiter_look(worker, place);
+        gf_waiter_look(worker, place, GF_WAIT_TURN);
     else
         gf_waiter_want_all(worker, waiter, (uint32_t)(place - waiter->places));
 }

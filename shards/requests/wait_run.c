@@ -424,7 +424,7 @@ static bool may_pass_locks(const struct gf_worker *worker, const struct gf_wait_
     return !gf_locks_key_is_held(&worker->locks, place->partition, place->hash) && place->line;
 }
 
-void gf_waiter_look(struct gf_worker *worker, struct gf_wait_place *place)
+void gf_waiter_look(struct gf_worker *worker, struct gf_wait_place *place, enum gf_wait_step step)
 {
     if (is_spent(place->waiter))
         return;
@@ -432,7 +432,7 @@ void gf_waiter_look(struct gf_worker *worker, struct gf_wait_place *place)
     if (may_pass_locks(worker, place))
         gf_request_run_here(worker, stand_in_create(worker, place, GF_WAIT_LOOK));
     else
-        key_claim(worker, place, GF_WAIT_LOOK);
+        key_claim(worker, place, step);
 }
 
 /* A long command makes its key in one step, at its end. Until then the key is missing. */
@@ -458,7 +458,7 @@ bool gf_waiters_run(struct gf_worker *worker, struct gf_request *request)
     request->wait_step = GF_WAIT_NOTHING;
     if (step == GF_WAIT_AWAIT)
         await_run(worker, request);
-    else if (!(step == GF_WAIT_LOOK ? look_run(worker, request) : all_run(worker, request)))
+    else if (!(step == GF_WAIT_RUN ? all_run(worker, request) : look_run(worker, request)))
         return gf_request_run_again(worker, request);
     request->state = GF_REQUEST_DONE;
     return true;

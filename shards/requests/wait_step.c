@@ -33,7 +33,8 @@ static void step_do(struct gf_worker *worker, struct gf_waiter *waiter, enum gf_
     case GF_WAIT_NOTHING:
         break;
     case GF_WAIT_LOOK:
-        gf_waiter_look(worker, &waiter->places[index]);
+    case GF_WAIT_TURN:
+        gf_waiter_look(worker, &waiter->places[index], step);
         break;
     case GF_WAIT_AWAIT:
         gf_waiter_await(worker, &waiter->places[index]);

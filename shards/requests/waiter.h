@@ -37,6 +37,7 @@ enum gf_ticket {
 enum gf_wait_step {
     GF_WAIT_NOTHING,
     GF_WAIT_LOOK,     /* a pop: take from this key, or line up and go on to the next     */
+    GF_WAIT_TURN,     /* a LOOK in line: it comes before all who wait for the key's lock */
     GF_WAIT_AWAIT,    /* wait until this key is not locked; after the last one, RUN      */
     GF_WAIT_RUN,      /* run the command on all keys                                     */
     GF_WAIT_HURRY,    /* the timeout has passed: finish a LOOK that is held up here      */
@@ -141,7 +142,7 @@ void gf_waiter_answered(struct gf_waiter *waiter);
 void gf_waiter_released(struct gf_waiter *waiter);
 
 /* The steps at the keys (wait_run.c). */
-void gf_waiter_look(struct gf_worker *worker, struct gf_wait_place *place);
+void gf_waiter_look(struct gf_worker *worker, struct gf_wait_place *place, enum gf_wait_step step);
 void gf_waiter_await(struct gf_worker *worker, struct gf_wait_place *place);
 void gf_waiter_run_all(struct gf_worker *worker, struct gf_wait_place *place);
 void gf_waiter_hurry(struct gf_worker *worker, struct gf_wait_place *place);

@@ -127,7 +127,7 @@ struct gf_txn_hooks {
     void (*lend)(struct gf_worker *worker, const uint16_t *partitions, uint32_t count,
                  uint16_t borrower);
     void (*take_back)(struct gf_worker *worker, const uint16_t *partitions, uint32_t count);
-    /* A step is done, and may have changed or freed keys. */
+    /* Keys may have changed: a step is done, or is about to free them. */
     void (*stepped)(struct gf_worker *worker);
 };
 

@@ -140,6 +140,14 @@ static void partitions_take(struct gf_worker *worker, struct gf_participant *p, 
     partitions_taken(worker, p, from);
 }
 
+/* Blocked clients queue for what has changed before other claims are granted. */
+static void locks_release(struct gf_worker *worker, struct gf_claim *held)
+{
+    if (!gf_list_empty(&worker->locks.waiting))
+        worker->txn_hooks->stepped(worker);
+    gf_locks_release(&worker->locks, held);
+}
+
 /* keep: the keys up to this index are locked before anybody else can have them. */
 static void partitions_return(struct gf_worker *worker, struct gf_participant *p, uint32_t keep)
 {
@@ -153,7 +161,7 @@ static void partitions_return(struct gf_worker *worker, struct gf_participant *p
         gf_locks_keep_keys(&worker->locks, &taken, &keys);
         keys_locked(worker, p, keep);
     } else {
-        gf_locks_release(&worker->locks, &taken);
+        locks_release(worker, &taken);
     }
 }
 
@@ -286,7 +294,7 @@ void gf_participant_release(struct gf_worker *worker, struct gf_participant *p)
     else if (p->has_whole && p->terms->lends && !p->is_shared)
         loan_end(worker, p);
     if (holds)
-        gf_locks_release(&worker->locks, &held);
+        locks_release(worker, &held);
     p->keys_locked = 0;
     p->keys_had = 0;
     if (p->uses)

@@ -251,7 +251,6 @@ Test(hot_keys, a_blocked_client_comes_before_the_next_job)
     node_client_format(&clients[2], "RPUSH %s j\r\nBLPOP %s 0\r\n", far, near);
     node_turn_all(&node, TURNS);
     node_lock(&node, &hot, far);
-    ask(3, "RPOPLPUSH %s %s\r\n"); /* it moves nothing, and makes the key hot */
     node_client_format(&clients[0], "RPOPLPUSH %s %s\r\n", far, near);
     node_turn_all(&node, TURNS);
     node_client_format(&clients[1], "RPOPLPUSH %s %s\r\n", near, far);
@@ -259,4 +258,33 @@ Test(hot_keys, a_blocked_client_comes_before_the_next_job)
     node_unlock(&node, &hot);
     node_client_expect(&clients[1], "$-1\r\n");
     node_client_expect(&clients[2], ":1\r\n*2\r\n");
+}
+
+/* The script is quick once, so it may share a batch. Its next run writes, and is long. */
+Test(hot_keys, a_script_that_turns_long_does_not_delay_the_commands_before_it)
+{
+    static const char script[] =
+        "EVAL \"redis.call('set', KEYS[1], 1) "
+        "for i = 1, ARGV[1] do redis.call('get', KEYS[2]) end\" 2 %s %s %u\r\n";
+
+    node_stop_clock(&node);
+    node_client_format(&clients[2], script, own[2], far, 1);
+    node_client_expect(&clients[2], "$-1\r\n");
+    node_client_send(&clients[2], "CONFIG SET command-slice-elements 1\r\n");
+    node_client_expect(&clients[2], "+OK\r\n");
+    node_lock(&node, &hot, far);
+    ask(0, "RPOPLPUSH %s %s\r\n");
+    ask(1, "RPOPLPUSH %s %s\r\n");
+    node_client_format(&clients[2], script, own[2], far, 2000);
+    node_turn_all(&node, TURNS);
+    ask(3, "RPOPLPUSH %s %s\r\n");
+    node_unlock(&node, &hot);
+    node_client_expect(&clients[1], "$-1\r\n");
+    node_client_expect(&clients[3], "$-1\r\n");
+    while (!gf_slices_anywhere(node_worker(&node, 0)) && clients[2].in_size == 0) {
+        node_turn_all(&node, 1);
+        node_client_read(&clients[2]);
+    }
+    finish_long();
+    node_client_expect(&clients[2], "$-1\r\n");
 }

@@ -154,6 +154,56 @@ Test(waiters, come_before_the_next_command_of_who_gives)
     clients_close();
 }
 
+/* The pop has waited for the lock since before there was anything to take. */
+static void expect_waiter_before_pop(const char *commands, const char *answer)
+{
+    struct node_lock lock;
+
+    clients_open();
+    wait_for(&clients[0], near, 1);
+    node_client_format(&giver, "ZADD %s 1 a\r\n", far);
+    node_client_expect(&giver, ":1\r\n");
+    node_lock(&node, &lock, far);
+    node_client_format(&giver, commands, near, far);
+    node_turn_all(&node, 20);
+    node_client_format(&clients[2], "ZPOPMIN %s\r\n", near);
+    node_turn_all(&node, 20);
+    node_unlock(&node, &lock);
+    node_client_expect(&giver, answer);
+    node_client_expect(&clients[2], "*0\r\n");
+    expect_popped(&clients[0], near, "a");
+    clients_close();
+}
+
+Test(waiters, come_before_a_pop_that_waits_for_the_lock_of_a_command)
+{
+    expect_waiter_before_pop("ZUNIONSTORE %s 1 %s\r\n", ":1\r\n");
+}
+
+Test(waiters, come_before_a_pop_that_waits_for_the_lock_of_a_script)
+{
+    expect_waiter_before_pop("EVAL \"return redis.call('zadd', KEYS[1], 1, 'a')\" 2 %s %s\r\n",
+                             ":1\r\n");
+}
+
+Test(waiters, come_before_a_pop_that_waits_for_a_long_command)
+{
+    clients_open();
+    wait_for(&clients[0], "{t}to", 1);
+    for (uint32_t i = 0; i < 200; i++) {
+        node_client_format(&giver, "ZADD {t}from %u %c%u\r\n", i + 1, 'a' + (i > 0), i);
+        node_client_expect(&giver, ":1\r\n");
+    }
+    say("CONFIG SET command-slice-elements 1", "+OK\r\n");
+    node_client_send(&giver, "ZUNIONSTORE {t}to 1 {t}from\r\n");
+    node_turn_all(&node, 20);
+    node_client_send(&clients[2], "ZPOPMIN {t}to\r\n");
+    node_client_expect(&giver, ":200\r\n");
+    node_client_expect(&clients[2], "*2\r\n$2\r\nb1\r\n$1\r\n2\r\n");
+    expect_popped(&clients[0], "{t}to", "a0");
+    clients_close();
+}
+
 /* A client that is gone takes nothing. */
 Test(waiters, that_are_gone_are_passed_over)
 {
