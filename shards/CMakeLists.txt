@@ -43,6 +43,9 @@ gf_library(shards
   commands/transaction_command.c
   commands/wait_copies.c
 
+
+
+
   forward/admit.c
   forward/gate.c
   forward/moved.c
@@ -243,6 +246,11 @@ gf_library(shards
   figures/slowlog.c
   figures/stats.c
   figures/timing.c
+
+  placement/cluster_map.c
+  placement/directory.c
+  placement/planner.c
+  placement/shared.c
 
   map/detached.c
   map/events.c

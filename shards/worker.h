@@ -94,6 +94,7 @@ struct gf_worker {
                                          is above it; INT64_MAX without maxmemory         */
     bool memory_is_over;    /* the node was over maxmemory at the last look */
     struct gf_locks locks;
+    const uint16_t *homes; /* by partition: the core that may run its requests now; borrowed */
     struct gf_partition *const *partitions; /* all of the node by id; use only owned ones */
     uint16_t *owned;                        /* ids of this core's partitions, ascending; owned  */
     uint32_t owned_count;
@@ -107,7 +108,10 @@ struct gf_worker {
     struct gf_list requests_free; /* pool of struct gf_request                        */
     uint32_t requests_free_count;
     uint32_t requests_live;
-    struct gf_request *keeper; /* of the buffer that is being dispatched; or NULL  */
+    uint64_t requests_generation; /* of new requests (request.h) */
+    uint32_t requests_older;      /* live ones of earlier generations ... */
+    uint32_t requests_retired;    /* ... and of none */
+    struct gf_request *keeper;    /* of the buffer that is being dispatched; or NULL  */
     struct gf_burst burst;
     struct gf_counters counters;
     struct gf_key_counts key_counts;
@@ -184,6 +188,12 @@ struct gf_worker {
     struct gf_peers *peers;
     struct gf_gate *gate;
     struct gf_office *office; /* of core 0 */
+
+    /* In a spread cluster, which has `peers` too; otherwise NULL. All owned. */
+    struct gf_directory *directory;
+    struct gf_relays *relays;
+    struct gf_nodes *nodes;
+    struct gf_spread *spread;
 };
 
 /* gf_worker_init - on the core's own thread (or the simulator), before its first turn. */

@@ -19,6 +19,9 @@ ROOMS = {
     "shards": {
         "": "puts the server together",
         "commands": "commands about the server, its connections and its figures",
+        "spread": "a request's way in a spread cluster; transactions over nodes",
+        "nodes": "the map's leader, leases, and moves of partitions between nodes",
+        "relay": "many streams of requests on one connection between two nodes",
         "cluster": "which node leads; taking office, and leaving it",
         "forward": "clients of a node that does not lead",
         "peers": "connections to the other nodes; forming a cluster",
@@ -31,6 +34,7 @@ ROOMS = {
         "log": "what is kept on disk, and how it is read back",
         "memory": "maxmemory, expiry, work in the background",
         "figures": "counters, timings, the slow log",
+        "placement": "which node of a spread cluster owns which partition",
         "map": "which key is on which core, and who holds it",
         "settings": "options",
     },

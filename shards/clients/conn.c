@@ -28,16 +28,22 @@ void gf_conn_start_receiving(struct gf_conn *conn)
 {
     GF_ASSERT(!conn->receiving);
     conn->receiving = true;
-    conn->worker->core->driver->ops->recv_start(conn->worker->core->driver, conn->handle,
-                                                &conn->recv);
+    conn->driver->ops->recv_start(conn->driver, conn->handle, &conn->recv);
 }
 
 struct gf_conn *gf_conn_open(struct gf_worker *worker, int handle, const struct gf_session *session)
+{
+    return gf_conn_open_on(worker, worker->core->driver, handle, session);
+}
+
+struct gf_conn *gf_conn_open_on(struct gf_worker *worker, struct gf_driver *driver, int handle,
+                                const struct gf_session *session)
 {
     struct gf_conn *conn = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*conn));
 
     gf_core_assert_here(worker->core->id);
     conn->worker = worker;
+    conn->driver = driver;
     conn->handle = handle;
     conn->session = *session;
     gf_parser_init(&conn->parser,
@@ -60,7 +66,7 @@ struct gf_conn *gf_conn_open(struct gf_worker *worker, int handle, const struct 
         conn->attention |= GF_ATTENTION_NO_TOUCH;
 
     gf_list_push_back(&worker->conns, &conn->link);
-    count_conns(worker, 1);
+    count_conns(worker, !session->is_circuit);
     gf_conn_start_receiving(conn);
     return conn;
 }
@@ -142,7 +148,7 @@ void gf_conn_forget(struct gf_conn *conn)
     gf_core_defer_cancel(worker->core, &conn->resume);
     gf_lobby_remove(conn);
     gf_client_memory_forget(conn);
-    count_conns(worker, -1);
+    count_conns(worker, -!conn->session.is_circuit);
     if (conn->pins == 0)
         conn_free(conn);
 }

@@ -40,6 +40,7 @@
 
 struct gf_core;
 struct gf_multi;
+struct gf_remote;
 struct gf_request;
 struct gf_timer;
 struct gf_transaction;
@@ -79,7 +80,8 @@ struct gf_conn {
     struct gf_redirect_target *redirect_target; /* others' invalidations come here; or NULL */
     bool tracks; /* the command that is being admitted: remember its keys */
     enum gf_conn_state state;
-    uint32_t attention; /* enum gf_attention                                    */
+    uint32_t attention;       /* enum gf_attention                                    */
+    struct gf_driver *driver; /* its core's, or that of a circuit; borrowed */
     int handle;
     bool receiving;     /* recv is in flight                                    */
     bool sending;       /* `leaving` is on its way: to the disk, to the client  */
@@ -135,15 +137,19 @@ struct gf_conn {
     struct gf_link lobby_link;    /* it has no place as a client (lobby.h) */
     uint8_t lobby_state;          /* enum gf_lobby_state */
 
-    /* In a cluster (forward/). */
+    /* In a cluster (forward/, spread/). */
+    struct gf_remote *remote;     /* what it has on other nodes; or NULL */
     struct gf_upstream *upstream; /* its connection to the leader; or NULL   */
     uint8_t upstream_state;       /* enum gf_client_state: what it has there */
-    struct gf_link gate_link;     /* it is held for the leader               */
+    struct gf_link gate_link;     /* it is held for another node */
 };
 
-/* gf_conn_open - a new client on this core. Takes the handle. */
+/* gf_conn_open - a new client on this core. Takes the handle. gf_conn_open_on - with another
+ * driver. */
 struct gf_conn *gf_conn_open(struct gf_worker *worker, int handle,
                              const struct gf_session *session);
+struct gf_conn *gf_conn_open_on(struct gf_worker *worker, struct gf_driver *driver, int handle,
+                                const struct gf_session *session);
 
 /* gf_conn_adopt - the same for a client handed over with bytes it had sent; takes `in`. */
 void gf_conn_adopt(struct gf_worker *worker, int handle, const struct gf_session *session,
@@ -194,11 +200,6 @@ static inline bool gf_conn_sees_one_core(const struct gf_conn *conn)
 /* gf_conn_set_resp - 2 or 3, from now on. */
 void gf_conn_set_resp(struct gf_conn *conn, uint8_t resp);
 
-/* gf_conn_turn_ms - for created_ms and active_ms. gf_conn_age_ms, gf_conn_idle_ms - since then. */
-uint64_t gf_conn_turn_ms(const struct gf_worker *worker);
-uint64_t gf_conn_age_ms(const struct gf_conn *conn);
-uint64_t gf_conn_idle_ms(const struct gf_conn *conn);
-
 /* gf_conn_reserve_in - room for `size` more bytes in `in`; GF_EFULL above
  * client-query-buffer-limit or far above maxmemory, GF_ENOMEM when there is no memory. */
 int gf_conn_reserve_in(struct gf_conn *conn, size_t size);
@@ -240,11 +241,6 @@ void gf_conn_start_receiving(struct gf_conn *conn);
 
 /* gf_conn_output_size - bytes of answers not yet taken by the kernel. */
 size_t gf_conn_output_size(const struct gf_conn *conn);
-
-/* gf_conn_peer, gf_conn_local - addresses of the two ends: "127.0.0.1:6379", "[::1]:6379". Valid as
- * long as the session. */
-const char *gf_conn_peer(struct gf_conn *conn);
-const char *gf_conn_local(struct gf_conn *conn);
 
 /* gf_conn_check - asserts the invariants; between two callbacks. */
 void gf_conn_check(const struct gf_conn *conn);

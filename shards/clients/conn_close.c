@@ -46,7 +46,7 @@ static void conn_close_now(struct gf_conn *conn, bool linger)
         conn->sending = false;
     }
     conn->closed.done = conn_closed_done;
-    core->driver->ops->close(core->driver, conn->handle, linger, &conn->closed);
+    conn->driver->ops->close(conn->driver, conn->handle, linger, &conn->closed);
 }
 
 /* Whether the client is owed something when the connection ends now. A blocked command does not
@@ -61,7 +61,7 @@ static bool loses_answers(const struct gf_conn *conn)
 
 void gf_conn_close(struct gf_conn *conn, bool after_reply)
 {
-    struct gf_driver *driver = conn->worker->core->driver;
+    struct gf_driver *driver = conn->driver;
 
     if (conn->state == GF_CONN_CLOSING || conn->state == GF_CONN_CLOSED)
         return;

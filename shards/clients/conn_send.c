@@ -86,7 +86,7 @@ static __attribute__((noinline)) void conn_add_parts(struct gf_conn *conn, const
 
 static void conn_send_leaving(struct gf_conn *conn)
 {
-    struct gf_driver *driver = conn->worker->core->driver;
+    struct gf_driver *driver = conn->driver;
     const struct gf_chunk *first = conn->leaving.first;
 
     GF_ASSERT(gf_link_is_free(&conn->settle.link));

@@ -7,6 +7,8 @@
 #include "shards/clients/tunnel.h"
 
 struct gf_command;
+struct gf_conn;
+struct gf_worker;
 
 enum gf_reply_mode { GF_REPLY_ON, GF_REPLY_OFF, GF_REPLY_SKIP, GF_REPLY_SKIP_NEXT };
 
@@ -40,8 +42,20 @@ struct gf_session {
     bool on_sentinel_port; /* to this client, the node is a Sentinel */
     bool on_balancer_port; /* to this client, the node is the master */
     bool from_peer;        /* another node of the cluster opened it (peers/dial.h)    */
+    bool is_circuit;       /* ... as a circuit of a relay, without a socket (relay/) */
     bool read_only;        /* READONLY: a follower may answer its reads               */
+    uint32_t waited_ms;    /* of a circuit: its blocking command has waited so long elsewhere */
     struct gf_tunnel tunnel;
 };
 
 void gf_session_deinit(struct gf_session *session);
+
+/* gf_conn_turn_ms - for created_ms and active_ms. gf_conn_age_ms, gf_conn_idle_ms - since then. */
+uint64_t gf_conn_turn_ms(const struct gf_worker *worker);
+uint64_t gf_conn_age_ms(const struct gf_conn *conn);
+uint64_t gf_conn_idle_ms(const struct gf_conn *conn);
+
+/* gf_conn_peer, gf_conn_local - addresses of the two ends: "127.0.0.1:6379", "[::1]:6379". Valid as
+ * long as the session. */
+const char *gf_conn_peer(struct gf_conn *conn);
+const char *gf_conn_local(struct gf_conn *conn);

@@ -48,7 +48,7 @@ struct gf_keyspace *gf_partition_create_keyspace(struct gf_partition *partition,
     return partition->databases[db];
 }
 
-static void garbage_push(struct gf_partition *partition, struct gf_keyspace *keyspace)
+void gf_partition_retire(struct gf_partition *partition, struct gf_keyspace *keyspace)
 {
     if (partition->garbage_count == partition->garbage_capacity) {
         uint32_t capacity = partition->garbage_capacity ? partition->garbage_capacity * 2 : 4;
@@ -71,7 +71,7 @@ void gf_partition_clear(struct gf_partition *partition, uint32_t db)
     if (!keyspace)
         return;
     partition->databases[db] = NULL;
-    garbage_push(partition, keyspace);
+    gf_partition_retire(partition, keyspace);
 }
 
 uint64_t gf_partition_flushed_count(const struct gf_partition *partition)

@@ -15,6 +15,7 @@
 #include "shards/map/key_table.h"
 
 struct gf_event_bus;
+struct gf_move_notes;
 struct gf_router;
 
 struct gf_partition {
@@ -26,15 +27,16 @@ struct gf_partition {
     struct gf_keyspace **garbage;       /* flushed, cleared in slices; owned             */
     uint32_t garbage_count;
     uint32_t garbage_capacity;
-    struct gf_key_table watched;    /* gf_watched.node (watch.h)                     */
-    struct gf_key_table waited;     /* struct gf_wait_line (waiters.h)                 */
-    struct gf_list waited_ready;    /* gf_wait_line.ready_link, while it is on loan   */
-    uint32_t waited_known;          /* lines, as its own core has counted them        */
-    struct gf_list waited_leaving;  /* places that leave when it is back; not lent    */
-    struct gf_key_table tracked;    /* gf_tracked.node (tracking.h)                  */
-    uint64_t tracked_items;         /* their readers                                  */
-    uint64_t evictable;             /* keys, as its own core last counted them */
-    _Atomic uint32_t *node_garbage; /* counted with those of all partitions; borrowed */
+    struct gf_key_table watched;      /* gf_watched.node (watch.h)                     */
+    struct gf_key_table waited;       /* struct gf_wait_line (waiters.h)                 */
+    struct gf_list waited_ready;      /* gf_wait_line.ready_link, while it is on loan   */
+    uint32_t waited_known;            /* lines, as its own core has counted them        */
+    struct gf_list waited_leaving;    /* places that leave when it is back; not lent    */
+    struct gf_key_table tracked;      /* gf_tracked.node (tracking.h)                  */
+    uint64_t tracked_items;           /* their readers                                  */
+    struct gf_move_notes *move_notes; /* while it moves to another node; or NULL; borrowed */
+    uint64_t evictable;               /* keys, as its own core last counted them */
+    _Atomic uint32_t *node_garbage;   /* counted with those of all partitions; borrowed */
 };
 
 void gf_partition_init(struct gf_partition *partition, uint16_t id, uint16_t owner,
@@ -56,6 +58,10 @@ static inline struct gf_keyspace *gf_partition_keyspace(struct gf_partition *par
 
 /* gf_partition_clear - database `db` is empty at once; the old keyspace is freed in slices. */
 void gf_partition_clear(struct gf_partition *partition, uint32_t db);
+
+/* gf_partition_retire - takes a keyspace of its context that is none of its databases, and frees it
+ * in slices. */
+void gf_partition_retire(struct gf_partition *partition, struct gf_keyspace *keyspace);
 
 /* gf_partition_flushed_count - keys that were cleared and are not freed yet. */
 uint64_t gf_partition_flushed_count(const struct gf_partition *partition);

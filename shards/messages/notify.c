@@ -16,22 +16,26 @@ static void publish(struct gf_notify *notify, const char *kind, const struct gf_
     const struct gf_router *router = &notify->worker->server->router;
     /* Not always this core: a command over several cores runs on one of them. */
     uint16_t owner = router->owners[gf_router_partition(router, event->key)];
+    struct gf_bytes channel;
     char start[40];
 
     snprintf(start, sizeof(start), "__%s@%u__:", kind, event->db);
     notify->channel.size = 0;
     gf_buf_add_text(&notify->channel, start);
     gf_buf_add(&notify->channel, what);
-    gf_publish_event(notify->worker, owner,
-                     (struct gf_bytes){.data = notify->channel.data, .size = notify->channel.size},
-                     message);
+    channel = (struct gf_bytes){.data = notify->channel.data, .size = notify->channel.size};
+    if (notify->worker->directory)
+        notify->worker->request_hooks->event(notify->worker, channel, message);
+    if (gf_publish_is_wanted(notify->worker, GF_SUBSCRIPTION_CHANNEL))
+        gf_publish_event(notify->worker, owner, channel, message);
 }
 
 static void notify_take(struct gf_event_sink *sink, const struct gf_event *event)
 {
     struct gf_notify *notify = gf_container(sink, struct gf_notify, sink);
 
-    if (!event->name || !gf_publish_is_wanted(notify->worker, GF_SUBSCRIPTION_CHANNEL))
+    if (!event->name || !(notify->worker->directory ||
+                          gf_publish_is_wanted(notify->worker, GF_SUBSCRIPTION_CHANNEL)))
         return;
     if (notify->flags & GF_NOTIFY_KEYSPACE)
         publish(notify, "keyspace", event, event->key, gf_bytes_of(event->name));

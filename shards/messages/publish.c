@@ -149,8 +149,7 @@ bool gf_publish_is_wanted(const struct gf_worker *worker, int kind)
     return false;
 }
 
-/* Too much is under way: the cores that it is for are told that some of it is missing. */
-static void publish_gap(struct gf_worker *worker, int kind, uint16_t only)
+void gf_publish_gap(struct gf_worker *worker, int kind, uint16_t only)
 {
     struct gf_publication *publication;
 
@@ -167,7 +166,7 @@ struct gf_publication *gf_publication_create(struct gf_worker *worker, int kind,
 {
     if (worker->pubsub->deliveries.waiting_size + size <= GF_PUBLISH_WAITING_MAX)
         return publication_create(worker, kind, core, size);
-    publish_gap(worker, kind, core);
+    gf_publish_gap(worker, kind, core);
     return NULL;
 }
 

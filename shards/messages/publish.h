@@ -125,6 +125,10 @@ void gf_publication_start(struct gf_worker *worker, struct gf_publication *publi
 /* gf_publication_send - like gf_publication_start, for news that is committed already. */
 void gf_publication_send(struct gf_worker *worker, struct gf_publication *publication);
 
+/* gf_publish_gap - messages are lost: the subscribers of one core, or of GF_ALL_CORES, are
+ * closed. */
+void gf_publish_gap(struct gf_worker *worker, int kind, uint16_t only);
+
 /* gf_publish_event - send a keyspace notification to its subscribers, soon; nobody waits for it.
  *
  * key_owner  the core of its key; subscribers on the ports of other cores are left out

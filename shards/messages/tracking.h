@@ -85,6 +85,9 @@ void gf_tracking_expect(struct gf_worker *worker, int by);
 /* gf_tracking_target - others redirect to this connection from now on. */
 void gf_tracking_target(struct gf_conn *conn);
 
+/* gf_tracking_tell - an invalidation from another node. No keys stand for all. */
+void gf_tracking_tell(struct gf_conn *conn, const struct gf_bytes *keys, uint32_t count);
+
 /* gf_tracking_deliver - a publication for connections of this core. Returns how many there were.
  * gf_tracking_lost - nobody was there to be redirected to. */
 uint64_t gf_tracking_deliver(struct gf_worker *worker, const struct gf_publication *publication);

@@ -123,6 +123,11 @@ static void tell_client(struct gf_worker *worker, const struct gf_tracking *trac
         tell(tracking->conn, keys, false, tracking->conn->session.resp);
 }
 
+void gf_tracking_tell(struct gf_conn *conn, const struct gf_bytes *keys, uint32_t count)
+{
+    tell_client(conn->worker, conn->tracking, (struct keys){.items = keys, .count = count});
+}
+
 /* With NOLOOP a client is not told of its own changes. */
 static bool wants_change(const struct gf_tracking *tracking, const struct gf_publication *change)
 {

@@ -99,7 +99,7 @@ static bool lacks_cluster(const struct gf_worker *worker, const struct gf_comman
 
     if (worker->settings.cluster_enabled || !group || strcmp(group, "cluster") != 0)
         return false;
-    return !gf_view_is_cluster(&worker->view) || !(command->traits & GF_ABOUT_REPLICAS);
+    return !worker->peers || !(command->traits & GF_ABOUT_REPLICAS);
 }
 
 /* Some clients take whoever answers CLUSTER NODES for a cluster, and use one database only. */

@@ -58,7 +58,7 @@ enum gf_admission_verdict {
     GF_ADMIT_GO,
     GF_ADMIT_REFUSE, /* an error was written to `reply`; the caller ends and counts it */
     GF_ADMIT_LATER,  /* try the request again: at once, unless the connection is held */
-    GF_ADMIT_PASSED, /* it was passed on to the leader, which answers it */
+    GF_ADMIT_PASSED, /* it was passed on to another node, which answers it */
 };
 
 struct gf_check {

@@ -15,6 +15,7 @@
 #include "shards/clients/slow_event.h"
 #include "shards/figures/stats.h"
 #include "shards/figures/timing.h"
+#include "shards/placement/directory.h"
 #include "shards/requests/admission.h"
 #include "shards/requests/answer.h"
 #include "shards/requests/execute.h"
@@ -43,7 +44,7 @@ static inline void ahead_locate(const struct gf_worker *worker, struct gf_ahead 
     key = words[command->key_first];
     ahead->key_hash = gf_keyspace_hash(server->hash_seed, key);
     ahead->partition = gf_router_partition(&server->router, key);
-    ahead->here = server->router.owners[ahead->partition] == worker->core->id;
+    ahead->here = worker->homes[ahead->partition] == worker->core->id;
     ahead->located = true;
 }
 
@@ -101,6 +102,15 @@ run_checked(struct gf_conn *conn, const struct gf_ahead *ahead, const struct gf_
     return gf_session_run(conn, &renamed, words);
 }
 
+/* In a spread cluster, another node may have its keys. */
+static __attribute__((noinline)) bool run_routed(struct gf_conn *conn, const struct gf_ahead *ahead,
+                                                 const struct gf_bytes *words)
+{
+    enum gf_admission_verdict verdict = conn->worker->request_hooks->route(conn, ahead, words);
+
+    return verdict == GF_ADMIT_GO ? gf_route(conn, ahead, words) : verdict == GF_ADMIT_PASSED;
+}
+
 /* Runs one parsed request. false: not now; it must be tried again later. */
 static inline bool run_one(struct gf_conn *conn, const struct gf_ahead *ahead,
                            const struct gf_bytes *words)
@@ -116,7 +126,8 @@ static inline bool run_one(struct gf_conn *conn, const struct gf_ahead *ahead,
         gf_execute_here(conn, ahead, words);
         return true;
     }
-    return gf_route(conn, ahead, words);
+    return GF_UNLIKELY(worker->directory != NULL) ? run_routed(conn, ahead, words)
+                                                  : gf_route(conn, ahead, words);
 }
 
 /* Runs the batch. Returns how many ran; fewer than `count` when the connection was held, closed, or
@@ -192,6 +203,8 @@ size_t gf_dispatch(struct gf_conn *conn, const char *data, size_t size)
     gf_core_assert_here(worker->core->id);
     gf_timing_turn(worker);
     gf_durable_hear(worker);
+    if (GF_UNLIKELY(worker->directory != NULL))
+        (void)gf_directory_look(worker);
     while (result == GF_PARSE_REQUEST && !conn->held && conn->state == GF_CONN_OPEN) {
         uint32_t count;
         uint32_t ran;

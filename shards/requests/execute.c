@@ -14,6 +14,7 @@
 #include "shards/figures/stats.h"
 #include "shards/figures/timing.h"
 #include "shards/memory/background.h"
+#include "shards/placement/directory.h"
 #include "shards/requests/answer.h"
 #include "shards/requests/readers.h"
 #include "shards/requests/request.h"
@@ -241,6 +242,8 @@ static inline __attribute__((always_inline)) void run_command(struct gf_worker *
     if (GF_UNLIKELY((run->command->flags & GF_CURSOR) && !run->admitted)) {
         gf_worker_space_from(worker, run->partition, &rest);
         rest.one_core = run->one_core;
+        if (!run->one_core)
+            gf_directory_limit_scan(worker, &rest);
         x.space = &rest.space;
     }
     if (GF_UNLIKELY(worker->record.on))

@@ -1,5 +1,5 @@
-/* What requests need from messages/, scripts/ and forward/, rooms above. worker.c fills in the
- * table.
+/* What requests need from messages/, scripts/, forward/ and spread/, rooms above. worker.c fills in
+ * the table.
  *
  * No hook is called on the hot path.
  */
@@ -17,6 +17,7 @@ struct gf_command;
 struct gf_conn;
 struct gf_plan;
 struct gf_request;
+struct gf_waiter;
 struct gf_worker;
 
 struct gf_request_hooks {
@@ -42,4 +43,18 @@ struct gf_request_hooks {
     enum gf_admission_verdict (*gate)(const struct gf_admission *a);
     /* Runs a peer's request that is no command. false: it is unknown. */
     bool (*tunnel)(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);
+
+    /* The rest is called only in a spread cluster. */
+
+    /* Decides which node runs an admitted request. */
+    enum gf_admission_verdict (*route)(struct gf_conn *conn, const struct gf_ahead *ahead,
+                                       const struct gf_bytes *words);
+    /* As `tunnel`, for a circuit. */
+    bool (*step)(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);
+    /* Ends the watches that a connection has on any node. */
+    void (*unwatch)(struct gf_conn *conn);
+    /* Takes over a wait that has ended with GF_WAIT_AWAY. true: its connection stays held. */
+    bool (*send_away)(struct gf_waiter *waiter);
+    /* Sends a keyspace notification to the other nodes. */
+    void (*event)(struct gf_worker *worker, struct gf_bytes channel, struct gf_bytes message);
 };

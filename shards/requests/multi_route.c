@@ -121,12 +121,13 @@ static bool start_on_one_core(struct gf_conn *conn, const struct gf_ahead *ahead
     return true;
 }
 
-/* Whether the command may be gathered with its neighbours in the pipeline. */
+/* Whether the command may be gathered with its neighbours in the pipeline. In a spread cluster,
+ * those may belong to other nodes. */
 static bool is_gathered(const struct gf_conn *conn, const struct gf_ahead *ahead)
 {
     return gf_admit_may_skip(conn->worker->attention | conn->attention, ahead->command,
                              ahead->parsed.words_count) &&
-           gf_command_is_sum(ahead->command);
+           gf_command_is_sum(ahead->command) && !conn->worker->directory;
 }
 
 static enum gf_borrow_result run_borrowed(struct gf_conn *conn, const struct gf_ahead *ahead,

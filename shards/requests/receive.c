@@ -47,7 +47,7 @@ static void conn_balance(struct gf_conn *conn)
     bool waits = gf_op_is_deferred(&conn->resume); /* a ring was full; resume comes back here */
     bool stopped =
         conn->held || conn->moving || conn->ended || waits || conn->state != GF_CONN_OPEN;
-    struct gf_driver *driver = conn->worker->core->driver;
+    struct gf_driver *driver = conn->driver;
 
     if (conn->receiving && stopped && conn->in.size > GF_CONN_IN_HIGH && !conn->stopping_recv) {
         conn->stopping_recv = true;

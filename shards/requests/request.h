@@ -32,6 +32,7 @@
 #include "shards/log/durable.h"
 #include "shards/map/lock.h"
 #include "shards/map/message.h"
+#include "shards/requests/request_pool.h"
 
 struct gf_caller;
 struct gf_conn;
@@ -107,7 +108,10 @@ struct gf_request {
     void *block;                 /* words too big for inside; owned                    */
     void *partitions_block;      /* owned                                              */
     struct gf_multi *multi;      /* the multi that locks for it; or NULL */
-    struct gf_request *together; /* the next request of the same multi */
+    struct gf_request *together; /* the next request of the same multi, or circuit */
+    uint64_t generation;         /* see request_pool.h */
+    uint32_t replies_count;      /* that another node sends for it (spread/forward.c) ... */
+    uint8_t repeats_left;        /* ... and how often it may be sent there again */
 
     /* Written by the owner while it has it, and read at home. */
     _Alignas(GF_CACHE_LINE) enum gf_request_state state;
@@ -242,6 +246,3 @@ void gf_request_home(struct gf_worker *worker, struct gf_request *request);
 
 /* gf_request_release - back to the pool of its home core. */
 void gf_request_release(struct gf_worker *worker, struct gf_request *request);
-/* The pool: deinit frees it, when no request is alive; trim frees some of what is beyond `size`. */
-void gf_requests_deinit(struct gf_worker *worker);
-void gf_requests_trim(struct gf_worker *worker, size_t size);

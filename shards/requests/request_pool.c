@@ -62,6 +62,7 @@ static inline struct gf_request *pool_acquire(struct gf_worker *worker)
     request->partitions_count = 0;
     request->hashes = NULL;
     request->multi = NULL;
+    request->generation = worker->requests_generation;
     return request;
 }
 
@@ -207,6 +208,8 @@ void gf_request_release(struct gf_worker *worker, struct gf_request *request)
     request->state = GF_REQUEST_IDLE;
     request->conn = NULL;
     worker->requests_live--;
+    if (GF_UNLIKELY(request->generation != worker->requests_generation))
+        --*(request->generation == 0 ? &worker->requests_retired : &worker->requests_older);
     if (worker->requests_free_count >= REQUESTS_POOL_MAX) {
         gf_free(GF_MEMORY_OTHER, request);
         return;
@@ -214,6 +217,23 @@ void gf_request_release(struct gf_worker *worker, struct gf_request *request)
     /* Front: the one used last is still in the cache. */
     gf_list_push_front(&worker->requests_free, &request->link);
     worker->requests_free_count++;
+}
+
+void gf_requests_begin_generation(struct gf_worker *worker, uint64_t generation)
+{
+    if (generation == worker->requests_generation)
+        return;
+    worker->requests_generation = generation;
+    worker->requests_older = worker->requests_live - worker->requests_retired;
+}
+
+void gf_request_retire(struct gf_worker *worker, struct gf_request *request)
+{
+    if (request->generation == 0)
+        return;
+    worker->requests_older -= request->generation != worker->requests_generation;
+    worker->requests_retired++;
+    request->generation = 0;
 }
 
 void gf_requests_trim(struct gf_worker *worker, size_t size)

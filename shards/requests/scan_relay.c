@@ -8,6 +8,7 @@
 #include "core/core.h"
 #include "shards/clients/conn.h"
 #include "shards/map/outbox.h"
+#include "shards/placement/directory.h"
 #include "shards/requests/request.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -71,6 +72,8 @@ static bool may_go_on(struct gf_worker *worker, const struct gf_request *request
     if (!relay->scan.more || !request->conn || request->discard ||
         gf_chain_is_cut(&request->reply) ||
         relay->stops >= worker->server->router.runs_count + STOPS_MORE)
+        return false;
+    if (!request->one_core && worker->homes[next_partition(worker, relay)] == GF_NOT_HERE)
         return false;
     owner = worker->server->router.owners[next_partition(worker, relay)];
     return owner == worker->core->id || gf_outbox_room_for_request(worker, owner);

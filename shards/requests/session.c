@@ -197,6 +197,7 @@ static inline bool run_admitted(const struct gf_admission *a, const struct gf_ah
 {
     struct gf_conn *conn = a->conn;
     struct gf_ahead admitted = *ahead;
+    enum gf_admission_verdict verdict;
     bool ran = true;
 
     conn->session.last_command = a->command;
@@ -205,6 +206,9 @@ static inline bool run_admitted(const struct gf_admission *a, const struct gf_ah
     admitted.here = admitted.here && admitted.located;
     if (GF_UNLIKELY(gf_transaction_takes(conn, a->command)))
         keep(a);
+    else if (GF_UNLIKELY(a->worker->directory != NULL) &&
+             (verdict = a->worker->request_hooks->route(conn, &admitted, a->words)) != GF_ADMIT_GO)
+        ran = verdict == GF_ADMIT_PASSED;
     else if (GF_UNLIKELY(conn->transaction != NULL) && gf_transaction_is_exec(a->command))
         ran = gf_transaction_exec(conn, a->command, a->words[0]);
     else if (a->command->traits & GF_RUNS_SCRIPT)
@@ -218,6 +222,16 @@ static inline bool run_admitted(const struct gf_admission *a, const struct gf_ah
     else if ((ran = gf_route(conn, &admitted, a->words)))
         show_monitors(a);
     return ran;
+}
+
+/* A request of another node that is no command. false: it is unknown. */
+static bool run_for_peer(const struct gf_admission *a)
+{
+    const struct gf_request_hooks *hooks = a->worker->request_hooks;
+
+    if (!a->worker->directory)
+        return hooks->tunnel(a->conn, a->words, a->words_count);
+    return a->conn->session.is_circuit && hooks->step(a->conn, a->words, a->words_count);
 }
 
 bool gf_session_run(struct gf_conn *conn, const struct gf_ahead *ahead,
@@ -240,8 +254,7 @@ bool gf_session_run(struct gf_conn *conn, const struct gf_ahead *ahead,
         gf_conn_drain(conn);
         return false;
     }
-    if (!a.command && conn->session.from_peer &&
-        worker->request_hooks->tunnel(conn, words, a.words_count))
+    if (!a.command && conn->session.from_peer && run_for_peer(&a))
         return true;
     if (conn->attention & GF_ATTENTION_REPLY)
         reply_mode_begin(conn);

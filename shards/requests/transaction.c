@@ -45,8 +45,10 @@ struct gf_transaction *gf_transaction_detach(struct gf_conn *conn)
 void gf_transaction_end(struct gf_conn *conn)
 {
     conn->borrow_since_ns = 0;
-    if (conn->transaction)
-        gf_transaction_free(conn->worker, gf_transaction_detach(conn));
+    if (!conn->transaction)
+        return;
+    gf_transaction_free(conn->worker, gf_transaction_detach(conn));
+    gf_watch_forget(conn);
 }
 
 bool gf_transaction_is_exec(const struct gf_command *command)

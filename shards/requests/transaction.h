@@ -58,7 +58,8 @@ struct gf_transaction {
     size_t size;    /* bytes of their words                                   */
     uint32_t flags; /* enum gf_command_flag of any of them                    */
     bool has_scripts;
-    bool broken; /* a command was refused                                  */
+    bool is_over_nodes; /* its EXEC has a coordinator (spread/) */
+    bool broken;        /* a command was refused                                  */
     /* From EXEC on: */
     struct gf_conn *conn; /* pinned; used at home only                              */
     struct gf_request *request;

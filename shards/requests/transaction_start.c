@@ -270,6 +270,8 @@ static bool goes_as_script(const struct gf_worker *worker, const struct gf_trans
 {
     bool needs_pauses = false;
 
+    if (transaction->is_over_nodes)
+        return true;
     if (!worker->record.on || !(transaction->flags & (GF_HOME | GF_ALL_KEYS | GF_CURSOR)))
         return transaction->has_scripts;
     for (uint32_t i = 0; i < transaction->commands_count; i++)

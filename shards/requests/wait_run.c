@@ -93,7 +93,8 @@ static bool ticket_take(struct gf_worker *worker, struct gf_waiter *waiter, bool
 {
     struct gf_driver *driver = worker->core->driver;
     uint32_t ticket = atomic_load(&waiter->ticket) & (GF_TICKET_LATE | GF_TICKET_SPENT);
-    bool hung_up = ticket == GF_TICKET_LATE && driver->ops->hung_up(driver, waiter->handle);
+    bool hung_up = ticket == GF_TICKET_LATE && waiter->handle >= 0 &&
+                   driver->ops->hung_up(driver, waiter->handle);
 
     if (!gf_waiter_take(waiter, all_keys))
         return false;

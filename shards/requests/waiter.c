@@ -73,7 +73,7 @@ struct gf_waiter *gf_waiter_create(struct gf_request *request, const uint32_t *k
         .tracks = request->tracks,
     };
     waiter->handle = conn->handle;
-    waiter->since_ns = conn->worker->core->now_ns;
+    waiter->since_ns = conn->worker->core->now_ns - conn->session.waited_ms * UINT64_C(1000000);
     waiter->type = type_that_serves(request->command);
     waiter->needs_key = strcmp(request->command->name, "XREADGROUP") == 0;
     waiter->request = request;

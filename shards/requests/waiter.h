@@ -90,7 +90,7 @@ struct gf_waiter {
     struct gf_bytes *words; /* owned                                                      */
     uint32_t words_count;
     struct gf_caller caller;
-    int handle;        /* of the client's connection                                 */
+    int handle;        /* of the client's connection; -1: it has no socket */
     uint64_t since_ns; /* when the command arrived                                   */
     uint8_t type;      /* enum gf_type_id that can serve it; GF_TYPES_MAX: any       */
     bool pops;         /* GF_POPS, and its words are valid                           */
@@ -110,6 +110,7 @@ struct gf_waiter {
     enum gf_wait_end end;
     bool blocked;
     bool finished;
+    bool goes_on_elsewhere; /* its connection stays held */
 
     uint32_t places_count; /* 1 or more */
     struct gf_wait_place places[];

@@ -8,6 +8,7 @@
 #include "modules/keyspace/keyspace.h"
 #include "shards/clients/conn.h"
 #include "shards/figures/timing.h"
+#include "shards/placement/directory.h"
 #include "shards/requests/answer.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/pipeline.h"
@@ -41,7 +42,7 @@ void gf_waiter_answered(struct gf_waiter *waiter)
         gf_conn_close(conn, true);
     request->state = GF_REQUEST_DONE;
     gf_request_home(waiter->home, request);
-    if (conn && conn->held)
+    if (conn && conn->held && !waiter->goes_on_elsewhere)
         gf_conn_release(conn);
     gf_waiter_release(waiter);
 }
@@ -55,6 +56,11 @@ void gf_waiter_released(struct gf_waiter *waiter)
     atomic_fetch_or(&waiter->ticket, GF_TICKET_CLOSED);
     gf_wait_step_everywhere(waiter->home, waiter, GF_WAIT_LEAVE, waiter->places_count);
     gf_reply_init(&reply, &request->reply, request->resp);
+    if (waiter->end == GF_WAIT_AWAY) {
+        waiter->goes_on_elsewhere = waiter->home->request_hooks->send_away(waiter);
+        gf_waiter_answered(waiter);
+        return;
+    }
     if (waiter->end == GF_WAIT_UNBLOCKED)
         gf_reply_error(&reply, GF_MSG_UNBLOCKED);
     else
@@ -98,6 +104,32 @@ bool gf_waiters_unblock(struct gf_conn *conn, enum gf_wait_end end)
 {
     GF_ASSERT(conn->blocked);
     return waiter_end(conn->waiter, end);
+}
+
+static bool must_go_away(const struct gf_waiter *waiter)
+{
+    for (uint32_t i = 0; i < waiter->places_count; i++) {
+        if (waiter->home->directory->states[waiter->places[i].partition] != GF_PARTITION_SERVED)
+            return true;
+    }
+    return false;
+}
+
+uint32_t gf_waiters_send_away(struct gf_worker *worker)
+{
+    struct gf_link *link = worker->waiting.clients > 0 ? gf_list_peek_front(&worker->conns) : NULL;
+    uint32_t count = 0;
+
+    for (; link; link = gf_list_next(&worker->conns, link)) {
+        struct gf_conn *conn = gf_container(link, struct gf_conn, link);
+
+        if (!conn->blocked || !must_go_away(conn->waiter))
+            continue;
+        if (conn->waiter->end == GF_WAIT_GOES_ON)
+            (void)waiter_end(conn->waiter, GF_WAIT_AWAY);
+        count += conn->blocked;
+    }
+    return count;
 }
 
 void gf_waiters_leave(struct gf_conn *conn)
@@ -169,6 +201,7 @@ void gf_waiter_blocked(struct gf_waiter *waiter)
     GF_ASSERT(conn->waiter == waiter);
     waiter->blocked = true;
     conn->blocked = true;
+    gf_request_retire(waiter->home, waiter->request);
     waiter->home->waiting.clients++;
     waiter->home->stats.timed_waits += waiter->timeout_ms > 0;
     timer_start(waiter);

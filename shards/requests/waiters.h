@@ -34,6 +34,7 @@ struct gf_worker;
 /* Why a wait ends without a change of its keys; the later in this list wins. */
 enum gf_wait_end {
     GF_WAIT_GOES_ON,
+    GF_WAIT_AWAY,      /* a partition of its keys leaves this node */
     GF_WAIT_OVER,      /* the timeout, or CLIENT UNBLOCK TIMEOUT */
     GF_WAIT_UNBLOCKED, /* CLIENT UNBLOCK ERROR                   */
     GF_WAIT_GONE,      /* the client has disconnected            */
@@ -70,6 +71,10 @@ void gf_waiters_start(struct gf_request *request, const uint32_t *key_words, uin
 
 /* gf_waiters_unblock - end the wait of a blocked connection. false: it is being served already. */
 bool gf_waiters_unblock(struct gf_conn *conn, enum gf_wait_end end);
+
+/* gf_waiters_send_away - ends the waits for keys that this node does not serve. Returns how many of
+ * them are not over yet. */
+uint32_t gf_waiters_send_away(struct gf_worker *worker);
 
 /* gf_waiters_let_pass - pushes that were queued behind a blocked request do not wait with it. */
 void gf_waiters_let_pass(struct gf_conn *conn);

@@ -303,9 +303,12 @@ void gf_watch_drop(struct gf_worker *worker, struct gf_list *watches)
     GF_ASSERT(gf_list_empty(watches));
 }
 
+/* The EXEC of a connection that drains may still need the watches on other nodes. */
 void gf_watch_forget(struct gf_conn *conn)
 {
     gf_watch_drop(conn->worker, &conn->watches);
+    if (conn->remote && gf_conn_is_open(conn))
+        conn->worker->request_hooks->unwatch(conn);
 }
 
 /* ---- WATCH --------------------------------------------------------------------------------- */

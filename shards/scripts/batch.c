@@ -6,6 +6,7 @@
 #include "core/core.h"
 #include "shards/scripts/call.h"
 #include "shards/scripts/job.h"
+#include "shards/scripts/over_nodes.h"
 #include "shards/scripts/scripts.h"
 #include "shards/worker.h"
 
@@ -121,6 +122,17 @@ static bool must_serve_waiters(const struct gf_worker *worker, const struct gf_j
     return readied != worker->waiting.readied && !(job->is_hot && waits_for_disk);
 }
 
+static enum gf_txn_verdict job_run(struct gf_batch *batch, struct gf_job *job)
+{
+    const struct gf_over_nodes_hooks *hooks = batch->hold.worker->scripts->over_nodes;
+    enum gf_txn_verdict verdict;
+
+    if (GF_UNLIKELY(job->is_over_nodes))
+        return hooks->run(batch, job);
+    verdict = job->run(batch, job);
+    return GF_UNLIKELY(batch->coordinator != NULL) ? hooks->end(batch, verdict) : verdict;
+}
+
 /* Afterwards batch->job is the job that has to begin again; or NULL. */
 static void jobs_run(struct gf_batch *batch)
 {
@@ -130,10 +142,10 @@ static void jobs_run(struct gf_batch *batch)
     enum gf_txn_verdict verdict;
 
     /* So many jobs are going to need most cores anyway. */
-    hold->wide =
-        job->shares && job->roams && worker->scripts->queue_count + 1 >= worker->core->count;
+    hold->wide = job->shares && job->roams && !job->is_over_nodes &&
+                 worker->scripts->queue_count + 1 >= worker->core->count;
     worker->counters.lock_rounds += job->is_hot;
-    verdict = gf_hold_lock(hold, job->keys, job->keys_count);
+    verdict = gf_hold_lock(hold, job->keys, job->is_over_nodes ? 0 : job->keys_count);
     for (uint32_t count = 1; job; count++) {
         uint32_t readied = worker->waiting.readied;
         bool goes_on;
@@ -142,7 +154,7 @@ static void jobs_run(struct gf_batch *batch)
         batch->now_us = worker->core->wall_us;
         hold->slice.now_ms = gf_core_now_ms(worker->core);
         if (verdict == GF_TXN_GO)
-            verdict = job->run(batch, job);
+            verdict = job_run(batch, job);
         if (verdict == GF_TXN_RESTART)
             return;
         if (verdict != GF_TXN_GO)

@@ -9,12 +9,14 @@
 #include "modules/row.h"
 #include "modules/trait.h"
 #include "shards/clients/slow_event.h"
+#include "shards/placement/directory.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/plan.h"
 #include "shards/requests/session.h"
 #include "shards/requests/transaction_run.h"
 #include "shards/scripts/job.h"
 #include "shards/scripts/late_keys.h"
+#include "shards/scripts/over_nodes.h"
 #include "shards/scripts/scripts.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -125,12 +127,14 @@ static enum gf_txn_verdict run_on_all(struct gf_batch *batch, struct gf_call *ca
     gf_late_view_open(&view, hold, call);
     view.space.given = router->order + place;
     view.space.given_count = router->partitions_count - place;
+    if (call->command->flags & GF_CURSOR)
+        gf_directory_limit_scan(hold->worker, &view.space);
     command_run(batch, call, &first, &view.space.space);
     gf_late_view_close(&view);
     return GF_TXN_GO;
 }
 
-enum gf_txn_verdict gf_call_on_keys(struct gf_batch *batch, struct gf_call *call)
+enum gf_txn_verdict gf_call_on_keys_here(struct gf_batch *batch, struct gf_call *call)
 {
     const struct gf_command *command = call->command;
     enum gf_txn_verdict verdict;
@@ -151,6 +155,16 @@ enum gf_txn_verdict gf_call_on_keys(struct gf_batch *batch, struct gf_call *call
         verdict = run_on_all(batch, call, &plan);
     gf_plan_deinit(&plan);
     return verdict;
+}
+
+enum gf_txn_verdict gf_call_on_keys(struct gf_batch *batch, struct gf_call *call)
+{
+    const struct gf_over_nodes_hooks *hooks = batch->hold.worker->scripts->over_nodes;
+    enum gf_txn_verdict verdict;
+
+    if (GF_UNLIKELY(hooks != NULL) && hooks->on_keys(batch, call, &verdict))
+        return verdict;
+    return gf_call_on_keys_here(batch, call);
 }
 
 void gf_call_report(const struct gf_call *call, struct gf_conn *conn)
@@ -210,13 +224,14 @@ bool gf_call_counts_keys(const struct gf_command *command, const struct gf_bytes
     return count == 1;
 }
 
-enum gf_txn_verdict gf_call_on_conn(struct gf_batch *batch, const struct gf_call *call,
-                                    struct gf_conn *conn)
+/* A hold that wanted all keys of this node could wait for its own participant. */
+enum gf_txn_verdict gf_call_on_conn_here(struct gf_batch *batch, const struct gf_call *call,
+                                         struct gf_conn *conn)
 {
     enum gf_txn_verdict verdict;
     struct gf_late_view view;
 
-    if (!gf_call_counts_keys(call->command, call->words, call->words_count)) {
+    if (batch->coordinator || !gf_call_counts_keys(call->command, call->words, call->words_count)) {
         run_on_conn(batch, call, conn);
         return GF_TXN_GO;
     }
@@ -227,6 +242,16 @@ enum gf_txn_verdict gf_call_on_conn(struct gf_batch *batch, const struct gf_call
     run_on_conn(batch, call, conn);
     gf_late_view_close(&view);
     return GF_TXN_GO;
+}
+
+enum gf_txn_verdict gf_call_on_conn(struct gf_batch *batch, const struct gf_call *call,
+                                    struct gf_conn *conn)
+{
+    const struct gf_over_nodes_hooks *hooks = batch->hold.worker->scripts->over_nodes;
+
+    if (hooks && hooks->on_conn(batch, call, conn))
+        return GF_TXN_GO;
+    return gf_call_on_conn_here(batch, call, conn);
 }
 
 struct gf_script_caller gf_scripts_caller(const struct gf_conn *conn)

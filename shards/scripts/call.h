@@ -22,6 +22,9 @@ struct gf_call {
  * has not run. */
 enum gf_txn_verdict gf_call_on_keys(struct gf_batch *batch, struct gf_call *call);
 
+/* gf_call_on_keys_here - the same without a look at other nodes. */
+enum gf_txn_verdict gf_call_on_keys_here(struct gf_batch *batch, struct gf_call *call);
+
 /* gf_call_on_held_keys - the same, if the hold has all of its keys. */
 void gf_call_on_held_keys(struct gf_batch *batch, struct gf_call *call,
                           const struct gf_hold_key *first);
@@ -34,6 +37,10 @@ void gf_call_report(const struct gf_call *call, struct gf_conn *conn);
  * command has not run. */
 enum gf_txn_verdict gf_call_on_conn(struct gf_batch *batch, const struct gf_call *call,
                                     struct gf_conn *conn);
+
+/* gf_call_on_conn_here - the same without telling other nodes. */
+enum gf_txn_verdict gf_call_on_conn_here(struct gf_batch *batch, const struct gf_call *call,
+                                         struct gf_conn *conn);
 
 /* gf_call_counts_keys - this GF_HOME command counts or lists keys. Like DBSIZE, it needs all.
  * The key proof must refuse each such command (modules/lua/proof_rules.c). */

@@ -100,7 +100,8 @@ enum gf_txn_verdict gf_job_run_exec(struct gf_batch *batch, struct gf_job *job)
 {
     struct gf_transaction *transaction = job->transaction;
     struct gf_hold *hold = &batch->hold;
-    enum gf_txn_verdict verdict = job->roams ? gf_hold_want_token(hold) : GF_TXN_GO;
+    enum gf_txn_verdict verdict =
+        job->roams && !job->is_over_nodes ? gf_hold_want_token(hold) : GF_TXN_GO;
     uint64_t before_ns = gf_slice_duration_ns(hold->worker, &hold->slice);
     bool admitted = exec_has_room(hold->worker, transaction);
 
@@ -233,6 +234,9 @@ void gf_scripts_exec(struct gf_request *request)
         job->keys[job->keys_count++] =
             (struct gf_hold_key){.hash = watch->hash, .partition = watch->partition};
     }
+    job->is_over_nodes = transaction->is_over_nodes;
+    if (job->is_over_nodes)
+        gf_request_retire(job->conn->worker, request);
     gf_conn_hold(job->conn);
     gf_request_start(job->conn->worker, request);
 }

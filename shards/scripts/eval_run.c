@@ -10,6 +10,7 @@
 #include "shards/requests/words.h"
 #include "shards/scripts/call.h"
 #include "shards/scripts/eval.h"
+#include "shards/scripts/over_nodes.h"
 #include "shards/scripts/scripts.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -129,7 +130,9 @@ enum gf_txn_verdict gf_eval_before_call(struct gf_eval_run *run, const struct gf
     if (!(flags & (GF_WRITE | GF_MAY_REPLICATE)))
         return GF_TXN_GO;
     if (hold->may_restart && gf_eval_needs_token(hold->worker, run->script))
-        verdict = gf_hold_want_token(hold);
+        verdict = run->batch->coordinator
+                      ? hold->worker->scripts->over_nodes->want_token(run->batch)
+                      : gf_hold_want_token(hold);
     if (hold->killed || verdict != GF_TXN_GO)
         return hold->killed ? GF_TXN_KILLED : verdict;
     hold->may_restart = false;

@@ -50,7 +50,9 @@ struct gf_hold {
     uint32_t pending; /* the fiber goes on when so many things are over */
     struct gf_op turn;
     struct gf_timer timer;
-    bool is_long; /* counted for gf_slices_anywhere                                    */
+    bool is_waiting; /* for gf_hold_wake ... */
+    bool is_woken;   /* ... which has come before */
+    bool is_long;    /* counted for gf_slices_anywhere                                    */
 
     /* The keys (hold_keys.c, hold_wait.c). */
     struct gf_partition_use *uses; /* by id; owned */
@@ -73,6 +75,9 @@ void gf_hold_deinit(struct gf_hold *hold);
  * false: there is no memory for a stack, and nothing was run. */
 bool gf_hold_start(struct gf_hold *hold, void (*main)(void *hold),
                    void (*ended)(struct gf_hold *hold));
+
+/* gf_hold_wake - ends a gf_hold_wait, never within this call. Also from any fiber. */
+void gf_hold_wake(struct gf_hold *hold);
 
 /* ---- on the fiber ---------------------------------------------------------------------------- */
 
@@ -102,6 +107,17 @@ enum gf_txn_verdict gf_hold_want_token(struct gf_hold *hold);
 
 /* gf_hold_yield - the slice is over: pause, let the core have a turn or `delay_ns`, and go on. */
 void gf_hold_yield(struct gf_hold *hold, uint64_t delay_ns);
+
+/* gf_hold_wait - pause until gf_hold_wake. It may return early, so the caller has a loop. */
+void gf_hold_wait(struct gf_hold *hold);
+
+/* A pace (modules/pace.h) that yields when the hold's slice is over. */
+struct gf_hold_pace {
+    struct gf_pace pace;
+    struct gf_hold *hold;
+};
+
+struct gf_pace *gf_hold_pace_init(struct gf_hold_pace *pace, struct gf_hold *hold);
 
 /* gf_hold_set_long - others should expect to wait for it. Until the commit. */
 void gf_hold_set_long(struct gf_hold *hold, bool is_long);

@@ -124,6 +124,42 @@ void gf_hold_yield(struct gf_hold *hold, uint64_t delay_ns)
     gf_hold_resume(hold);
 }
 
+void gf_hold_wait(struct gf_hold *hold)
+{
+    (void)gf_hold_call(hold, gf_txn_pause);
+    if (!hold->is_woken) {
+        hold->is_waiting = true;
+        hold->pending++;
+        gf_hold_await(hold, NULL);
+    }
+    hold->is_woken = false;
+    gf_hold_resume(hold);
+}
+
+void gf_hold_wake(struct gf_hold *hold)
+{
+    if (hold->is_waiting)
+        gf_core_defer(hold->worker->core, GF_PHASE_WORK, &hold->turn);
+    hold->is_waiting = false;
+    hold->is_woken = true;
+}
+
+static void pace_pause(struct gf_pace *pace)
+{
+    struct gf_hold *hold = gf_container(pace, struct gf_hold_pace, pace)->hold;
+
+    if (gf_slice_is_over(&hold->slice))
+        gf_hold_yield(hold, 0);
+    gf_slice_wind(hold->worker, pace);
+}
+
+struct gf_pace *gf_hold_pace_init(struct gf_hold_pace *pace, struct gf_hold *hold)
+{
+    *pace = (struct gf_hold_pace){.pace.pause = pace_pause, .hold = hold};
+    gf_slice_wind(hold->worker, &pace->pace);
+    return &pace->pace;
+}
+
 enum gf_txn_verdict gf_hold_lock(struct gf_hold *hold, const struct gf_hold_key *keys,
                                  uint32_t count)
 {

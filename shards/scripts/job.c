@@ -11,6 +11,7 @@
 #include "shards/requests/pipeline.h"
 #include "shards/requests/transaction.h"
 #include "shards/scripts/batch.h"
+#include "shards/scripts/over_nodes.h"
 #include "shards/scripts/scripts.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -66,8 +67,10 @@ static void job_done(struct gf_worker *worker, struct gf_errand *errand)
         gf_hot_keys_leave(worker, &job->hot);
     if (job->transaction)
         job->transaction->errand.done(worker, &job->transaction->errand);
-    else if (!job->is_hot)
+    else if (job->script.program)
         gf_program_release(job->script.program);
+    if (job->ended)
+        job->ended(job->owner);
     worker->scripts->writers -= !job->script.read_only;
     gf_free(GF_MEMORY_OTHER, job);
     if (--conn->jobs_count == 0)
@@ -151,11 +154,13 @@ static bool is_throttled(struct gf_conn *conn, const struct gf_eval *script)
            gf_maxmemory_delays(worker, conn->requests_count > 0);
 }
 
-static bool may_start(struct gf_conn *conn, const struct gf_eval *script, uint16_t core)
+static bool may_start(struct gf_conn *conn, const struct gf_eval *script, uint16_t core,
+                      bool is_over_nodes)
 {
     struct gf_worker *worker = conn->worker;
 
-    if (conn->requests_count > 0 && (conn->jobs_count == 0 || conn->jobs_core != core)) {
+    if (conn->requests_count > 0 &&
+        (conn->jobs_count == 0 || conn->jobs_core != core || is_over_nodes)) {
         gf_conn_drain(conn);
         return false;
     }
@@ -167,8 +172,19 @@ static bool may_start(struct gf_conn *conn, const struct gf_eval *script, uint16
            (core == worker->core->id || gf_outbox_room_for_request(worker, core));
 }
 
+/* Its participants take all its keys, and nothing of its connection runs beside it. */
+static void job_go_over_nodes(struct gf_job *job)
+{
+    job->is_over_nodes = true;
+    job->errand.pipelined = false;
+    job->shares = false;
+    job->roams = gf_eval_habits(&job->script) & GF_HABIT_ROAMS;
+    gf_request_retire(job->conn->worker, job->request);
+    gf_conn_hold(job->conn);
+}
+
 static void job_start(struct gf_conn *conn, struct gf_request *request,
-                      const struct gf_eval *script)
+                      const struct gf_eval *script, bool is_over_nodes)
 {
     struct gf_worker *worker = conn->worker;
     struct gf_job *job = gf_job_create(request, script->keys_count + 1);
@@ -197,6 +213,8 @@ static void job_start(struct gf_conn *conn, struct gf_request *request,
     gf_job_add_tag(job, script);
     job->roams = (habits & GF_HABIT_ROAMS) && (worker->core->count > 1 || is_replicated);
     job->shares = (spread || job->roams) && (habits & GF_HABIT_QUICK);
+    if (is_over_nodes)
+        job_go_over_nodes(job);
     gf_handover_note(conn, request->owner);
     gf_request_start(worker, request);
 }
@@ -207,6 +225,8 @@ bool gf_scripts_dispatch(struct gf_conn *conn, const struct gf_command *command,
     struct gf_eval script = {.command = command, .words = words, .words_count = count};
     struct gf_reply reply;
     struct gf_request *request = gf_answer_park(conn, &reply);
+    const struct gf_over_nodes_hooks *hooks = conn->worker->scripts->over_nodes;
+    enum gf_script_place place;
 
     if (!gf_eval_open(conn, &script, &reply)) {
         gf_answer_confirm(conn); /* a later leader may have that program */
@@ -215,14 +235,16 @@ bool gf_scripts_dispatch(struct gf_conn *conn, const struct gf_command *command,
         gf_conn_complete(conn, request);
         return true;
     }
-    request->owner = core_for(conn, &script);
-    if (!may_start(conn, &script, request->owner)) {
+    place = hooks ? hooks->place(conn, &script) : GF_SCRIPT_HERE;
+    request->owner = place == GF_SCRIPT_HERE ? core_for(conn, &script) : conn->worker->core->id;
+    if (place > GF_SCRIPT_OVER_NODES ||
+        !may_start(conn, &script, request->owner, place == GF_SCRIPT_OVER_NODES)) {
         gf_program_release(script.program);
         gf_request_release(conn->worker, request);
-        return false;
+        return place == GF_SCRIPT_PASSED;
     }
     if (conn->worker->attention & GF_ATTENTION_MONITOR)
         gf_monitor_feed(conn, words, count);
-    job_start(conn, request, &script);
+    job_start(conn, request, &script, place == GF_SCRIPT_OVER_NODES);
     return true;
 }

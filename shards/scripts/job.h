@@ -28,6 +28,13 @@ struct gf_job {
     bool is_hot;                        /* it has no script (hot_job.c) */
     struct gf_hot_note hot;
 
+    /* In a spread cluster (over_nodes.h). */
+    bool is_over_nodes;
+    bool wants_token; /* an earlier attempt has needed the cluster's token */
+    uint32_t losses_count;
+    void (*ended)(void *owner); /* at home, in the end; or NULL */
+    void *owner;
+
     /* Of the core that runs it. */
     struct gf_link link;
     struct gf_job *behind; /* the next job of its connection, if that has arrived           */

@@ -14,6 +14,7 @@ struct gf_batch;
 struct gf_command;
 struct gf_conn;
 struct gf_hold_waiter;
+struct gf_over_nodes_hooks;
 struct gf_plan;
 struct gf_request;
 struct gf_worker;
@@ -43,8 +44,9 @@ struct gf_scripts {
     struct gf_list ready;           /* gf_job.link: each gets a batch of its own             */
     struct gf_op start;             /* deferred while a batch can be started                 */
     const struct gf_batch *calling; /* whose session command runs now; or NULL */
-    uint32_t writers;               /* jobs of this core's connections that may write */
-    uint32_t runs;                  /* of scripts so far; wraps                              */
+    const struct gf_over_nodes_hooks *over_nodes; /* in a spread cluster; or NULL */
+    uint32_t writers; /* jobs of this core's connections that may write */
+    uint32_t runs;    /* of scripts so far; wraps                              */
 };
 
 void gf_scripts_init(struct gf_worker *worker);

@@ -42,6 +42,10 @@ enum gf_txn_verdict {
     GF_TXN_BUSY_SCRIPT, /* what it waits for is held past busy-reply-threshold */
     GF_TXN_BUSY_FUNCTION,
     GF_TXN_DEADLOCK, /* it is in a cycle of scripts that have written */
+    /* Only over nodes (spread/): */
+    GF_TXN_DOWN, /* a node that it needs cannot be reached */
+    GF_TXN_LOST, /* ... and it has had effects, so it does not begin again */
+    GF_TXN_NO_MEMORY,
 };
 
 /* What holds for all participants. Only the atomic fields change while a step is under way. */

@@ -298,6 +298,10 @@ enum gf_message_id gf_txn_verdict_message(enum gf_txn_verdict verdict)
     GF_ASSERT(verdict != GF_TXN_GO);
     if (verdict == GF_TXN_DEADLOCK)
         return GF_MSG_SCRIPT_DEADLOCK;
+    if (verdict == GF_TXN_DOWN || verdict == GF_TXN_LOST)
+        return verdict == GF_TXN_DOWN ? GF_MSG_CLUSTER_DOWN : GF_MSG_NODE_LOST;
+    if (verdict == GF_TXN_NO_MEMORY)
+        return GF_MSG_OOM;
     if (verdict != GF_TXN_BUSY_SCRIPT && verdict != GF_TXN_BUSY_FUNCTION)
         return GF_MSG_SCRIPT_KILLED;
     return gf_claim_refusal_message(verdict == GF_TXN_BUSY_SCRIPT ? GF_CLAIM_BUSY_SCRIPT

@@ -1,0 +1,237 @@
+/* Chooses owners and moves. See planner.h. */
+#include "shards/placement/planner.h"
+
+#include <string.h>
+
+#include "core/alloc.h"
+#include "core/core.h"
+#include "core/hash.h"
+#include "shards/map/router.h"
+
+/* One node, as it will be after the moves under way. */
+struct load {
+    uint32_t count;
+    uint32_t *cores;        /* the same by core; owned */
+    const uint16_t *owners; /* core by partition; borrowed from `routers` */
+    uint64_t name_hash;
+    uint32_t incoming_count;
+    bool sends;
+};
+
+struct planner {
+    struct gf_cluster_map *map;
+    struct load *loads;                         /* by node; owned */
+    struct gf_router routers[GF_CORES_MAX + 1]; /* by number of cores; made when needed */
+    uint32_t takers_count;
+    bool has_changed;
+};
+
+static void load_add(struct load *load, uint32_t partition, int by)
+{
+    load->count += (uint32_t)by;
+    load->cores[load->owners[partition]] += (uint32_t)by;
+}
+
+static uint32_t core_load(const struct load *load, uint32_t partition)
+{
+    return load->cores[load->owners[partition]];
+}
+
+static void load_init(struct planner *planner, uint16_t number)
+{
+    const struct gf_map_node *node = &planner->map->nodes[number];
+    struct gf_router *router = &planner->routers[node->cores];
+
+    if (!router->owners)
+        gf_router_init(router, planner->map->partitions_count, node->cores);
+    planner->loads[number] = (struct load){
+        .cores = gf_alloc_zero(GF_MEMORY_OTHER, node->cores * sizeof(uint32_t)),
+        .owners = router->owners,
+        .name_hash = gf_hash64(node->name, strlen(node->name), 0),
+    };
+    planner->takers_count += gf_map_node_takes(node);
+}
+
+static void move_count(struct planner *planner, uint32_t id)
+{
+    const struct gf_map_partition *it = &planner->map->partitions[id];
+
+    planner->loads[it->owner].sends = true;
+    planner->loads[it->target].incoming_count++;
+    load_add(&planner->loads[it->owner], id, -1);
+    load_add(&planner->loads[it->target], id, 1);
+}
+
+/* A move to a node that takes no partitions any more is called off. */
+static void partition_count(struct planner *planner, uint32_t id)
+{
+    struct gf_map_partition *it = &planner->map->partitions[id];
+
+    if (it->owner != GF_NO_NODE)
+        load_add(&planner->loads[it->owner], id, 1);
+    if (it->move == 0)
+        return;
+    if (gf_map_node_takes(&planner->map->nodes[it->target])) {
+        move_count(planner, id);
+        return;
+    }
+    it->target = GF_NO_NODE;
+    it->move = 0;
+    planner->has_changed = true;
+}
+
+/* The emptiest node with fewer than so many moves towards it; or GF_NO_NODE. While no node takes
+ * partitions, any must do for those without an owner. */
+static uint16_t taker_find(const struct planner *planner, uint32_t incoming_limit)
+{
+    uint16_t best = GF_NO_NODE;
+
+    for (uint16_t i = 0; i < planner->map->nodes_count; i++) {
+        const struct gf_map_node *node = &planner->map->nodes[i];
+
+        if ((planner->takers_count > 0 ? gf_map_node_takes(node) : node->life != 0) &&
+            planner->loads[i].incoming_count < incoming_limit &&
+            (best == GF_NO_NODE || planner->loads[i].count < planner->loads[best].count))
+            best = i;
+    }
+    return best;
+}
+
+/* Partitions beyond its share; a node that takes none has the most. */
+static uint32_t urgency_of(const struct planner *planner, uint16_t node)
+{
+    uint32_t count = planner->loads[node].count;
+
+    return count > 0 && !gf_map_node_takes(&planner->map->nodes[node]) ? UINT32_MAX : count;
+}
+
+/* The fullest node; or GF_NO_NODE. Of several, one that does not send yet. */
+static uint16_t giver_find(const struct planner *planner, uint32_t least)
+{
+    uint16_t best = GF_NO_NODE;
+
+    for (uint16_t i = 0; i < planner->map->nodes_count; i++) {
+        if (urgency_of(planner, i) >= least && !planner->loads[i].sends &&
+            (best == GF_NO_NODE || urgency_of(planner, i) > urgency_of(planner, best)))
+            best = i;
+    }
+    return best;
+}
+
+/* Lower is better. */
+static uint64_t cost_of(const struct planner *planner, uint32_t id, uint16_t from, uint16_t to)
+{
+    const struct load *taker = &planner->loads[to];
+    uint64_t left = from == GF_NO_NODE ? 0 : core_load(&planner->loads[from], id);
+
+    return (uint64_t)core_load(taker, id) << 48 | (UINT16_MAX - left) << 32 |
+           (uint32_t)~gf_hash64(&id, sizeof(id), taker->name_hash);
+}
+
+/* Returns partitions_count if `from` has none that stays. */
+static uint32_t partition_choose(const struct planner *planner, uint16_t from, uint16_t to)
+{
+    const struct gf_cluster_map *map = planner->map;
+    uint32_t best = map->partitions_count;
+    uint64_t best_cost = UINT64_MAX;
+
+    for (uint32_t id = 0; id < map->partitions_count; id++) {
+        if (map->partitions[id].owner == from && map->partitions[id].move == 0 &&
+            cost_of(planner, id, from, to) < best_cost) {
+            best = id;
+            best_cost = cost_of(planner, id, from, to);
+        }
+    }
+    return best;
+}
+
+static bool orphan_place(struct planner *planner)
+{
+    struct gf_cluster_map *map = planner->map;
+    uint16_t to = taker_find(planner, UINT32_MAX);
+    uint32_t id =
+        to == GF_NO_NODE ? map->partitions_count : partition_choose(planner, GF_NO_NODE, to);
+
+    if (id == map->partitions_count)
+        return false;
+    map->partitions[id] =
+        (struct gf_map_partition){.owner = to, .target = GF_NO_NODE, .since = map->version};
+    load_add(&planner->loads[to], id, 1);
+    return true;
+}
+
+/* How far the nodes are from an even share: partitions above the mean rounded up, and places below
+ * the mean rounded down. */
+struct imbalance {
+    uint32_t low;
+    uint32_t high;
+    uint32_t surplus;
+    uint32_t deficit;
+};
+
+static struct imbalance imbalance_of(const struct planner *planner)
+{
+    const struct gf_cluster_map *map = planner->map;
+    struct imbalance it = {
+        .low = map->partitions_count / planner->takers_count,
+        .high = (map->partitions_count + planner->takers_count - 1) / planner->takers_count,
+    };
+
+    for (uint16_t i = 0; i < map->nodes_count; i++) {
+        uint32_t count = planner->loads[i].count;
+
+        if (!gf_map_node_takes(&map->nodes[i]))
+            it.surplus += count;
+        else if (count > it.high)
+            it.surplus += count - it.high;
+        else if (count < it.low)
+            it.deficit += it.low - count;
+    }
+    return it;
+}
+
+/* Each move lowers the larger of surplus and deficit, so none is spent in vain. */
+static bool move_begin(struct planner *planner)
+{
+    struct gf_cluster_map *map = planner->map;
+    struct imbalance it = imbalance_of(planner);
+    uint16_t from = giver_find(planner, (it.surplus >= it.deficit ? it.high : it.low) + 1);
+    uint16_t to = taker_find(planner, GF_MOVES_IN_MAX);
+    uint32_t id;
+
+    if (from == GF_NO_NODE || to == GF_NO_NODE ||
+        planner->loads[to].count >= (it.deficit >= it.surplus ? it.low : it.high))
+        return false;
+    id = partition_choose(planner, from, to);
+    if (id == map->partitions_count)
+        return false;
+    map->partitions[id].target = to;
+    map->partitions[id].move = map->version;
+    move_count(planner, id);
+    return true;
+}
+
+bool gf_planner_run(struct gf_cluster_map *map)
+{
+    struct planner *planner = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*planner));
+    bool has_changed;
+
+    planner->map = map;
+    planner->loads = gf_alloc_zero(GF_MEMORY_OTHER, (map->nodes_count + 1) * sizeof(struct load));
+    for (uint16_t i = 0; i < map->nodes_count; i++) {
+        if (map->nodes[i].life != 0)
+            load_init(planner, i);
+    }
+    for (uint32_t id = 0; id < map->partitions_count; id++)
+        partition_count(planner, id);
+    while (orphan_place(planner) || (planner->takers_count > 0 && move_begin(planner)))
+        planner->has_changed = true;
+    has_changed = planner->has_changed;
+    for (uint32_t i = 0; i < map->nodes_count; i++)
+        gf_free(GF_MEMORY_OTHER, planner->loads[i].cores);
+    for (uint32_t cores = 1; cores <= GF_CORES_MAX; cores++)
+        gf_router_deinit(&planner->routers[cores]);
+    gf_free(GF_MEMORY_OTHER, planner->loads);
+    gf_free(GF_MEMORY_OTHER, planner);
+    return has_changed;
+}

@@ -1,0 +1,18 @@
+/* The planner: which partitions get an owner, and which move. A pure function of the map.
+ *
+ * It is rendezvous hashing with bounded loads, like map/router.h, but it starts from where the
+ * partitions are. Each node that takes partitions ends with the mean, rounded up or down, and no
+ * partition moves that need not. Among the partitions that a node could get, it prefers one for its
+ * emptiest core, then one from the giver's fullest core, then the highest hash with its name.
+ *
+ * A node sends one partition at a time, and receives GF_MOVES_IN_MAX. So the planner runs again
+ * after each move, and a move under way counts at its target.
+ */
+#pragma once
+
+#include "shards/placement/cluster_map.h"
+
+#define GF_MOVES_IN_MAX 2u
+
+/* gf_planner_run - the caller has raised the map's version. Returns whether the map has changed. */
+bool gf_planner_run(struct gf_cluster_map *map);

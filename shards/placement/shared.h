@@ -1,0 +1,31 @@
+/* The settings and function libraries of a spread cluster, as the commands that make them.
+ *
+ * A node runs those that are newer than what it has, oldest first. Each command has a subject, such
+ * as an option's name. A later command replaces the earlier ones whose subjects begin with its own.
+ * So the list stays as short as the state that it describes.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/buf.h"
+
+#define GF_SHARED_SIZE_MAX (16u << 20) /* bytes; each version of the map is logged with them */
+
+struct gf_shared_command {
+    uint64_t version; /* of the map that brought it */
+    struct gf_bytes subject;
+    struct gf_bytes request; /* in RESP */
+};
+
+/* gf_shared_put - `list` holds what this function has written, or has passed gf_shared_is_valid. */
+void gf_shared_put(struct gf_buf *list, const struct gf_shared_command *command);
+
+/* gf_shared_next - takes the first command off `rest`. false: there is none, or it is malformed. */
+bool gf_shared_next(struct gf_bytes *rest, struct gf_shared_command *ret_command);
+
+bool gf_shared_is_valid(struct gf_bytes list);
+
+/* gf_shared_version - of the last command; 0 for an empty list. */
+uint64_t gf_shared_version(struct gf_bytes list);
