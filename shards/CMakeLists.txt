@@ -45,6 +45,11 @@ gf_library(shards
 
 
 
+  relay/circuit.c
+  relay/frames.c
+  relay/relay.c
+  relay/resp.c
+  relay/served.c
 
   forward/admit.c
   forward/gate.c
@@ -62,6 +67,7 @@ gf_library(shards
   peers/door.c
   peers/forming.c
   peers/frame.c
+  peers/greeting.c
   peers/host.c
   peers/identity.c
   peers/line.c

@@ -99,7 +99,7 @@ void gf_node_logs_opened(struct gf_worker *worker)
 
 void gf_node_leave(struct gf_worker *worker)
 {
-    if (!worker->peers || worker->shutdown.has_left)
+    if (!worker->gate || worker->shutdown.has_left)
         return;
     worker->shutdown.has_left = true;
     if (worker->office)
@@ -110,13 +110,13 @@ void gf_node_leave(struct gf_worker *worker)
 
 bool gf_node_is_quiet(const struct gf_worker *worker)
 {
-    return !worker->peers ||
+    return !worker->gate ||
            (worker->shutdown.has_left && gf_peers_are_quiet(worker) && gf_apply_is_idle(worker));
 }
 
 void gf_node_stop(struct gf_worker *worker)
 {
-    if (!worker->peers)
+    if (!worker->gate)
         return;
     gf_peers_stop(worker);
     gf_apply_stop(worker);

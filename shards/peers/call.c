@@ -45,7 +45,7 @@ static void call_fail_soon(struct gf_call *call, const char *why)
     gf_timer_start(call->peers->core, &call->timer, 0);
 }
 
-static const char *obstacle(const struct gf_peers *peers, const char *ip)
+const char *gf_call_obstacle(const struct gf_peers *peers, const char *ip)
 {
     if (peers->has_left)
         return "this node is stopping";
@@ -61,7 +61,7 @@ static void calls_advance(struct gf_peers *peers, uint32_t seat)
     struct gf_driver *driver = peers->core->driver;
     struct gf_calls *calls = &peers->calls[seat];
     const char *ip = peers->contacts[seat].ip;
-    const char *why = obstacle(peers, ip);
+    const char *why = gf_call_obstacle(peers, ip);
 
     while (calls->active_count < ACTIVE_MAX && !gf_list_empty(&calls->queued)) {
         struct gf_call *call =

@@ -27,3 +27,6 @@ bool gf_call_awaits_answer(const struct gf_call *call);
 
 /* gf_calls_leave - all calls fail in the next turn. */
 void gf_calls_leave(struct gf_peers *peers);
+
+/* gf_call_obstacle - why this address cannot be called; or NULL. */
+const char *gf_call_obstacle(const struct gf_peers *peers, const char *ip);

@@ -7,14 +7,6 @@
 #include "shards/peers/host.h"
 #include "shards/server.h"
 
-static bool listens_on(const char *ip, const char *bind)
-{
-    bool is_ipv6 = strchr(ip, ':') != NULL;
-
-    return gf_host_is_in_bind(ip, bind) || gf_host_is_in_bind(is_ipv6 ? "::*" : "*", bind) ||
-           gf_host_is_in_bind(is_ipv6 ? "::" : "0.0.0.0", bind);
-}
-
 void gf_card_init(struct gf_card *card, const struct gf_peers *peers, int handle)
 {
     const struct gf_server *server = peers->worker->server;
@@ -34,7 +26,7 @@ void gf_card_init(struct gf_card *card, const struct gf_peers *peers, int handle
     };
     driver->ops->addresses(driver, handle, &local, &remote);
     gf_host_of(&local, card->ip);
-    if (!listens_on(card->ip, server->bind_numeric))
+    if (!gf_host_is_listened_on(card->ip, server->bind_numeric))
         card->ip[0] = '\0';
 }
 
@@ -64,6 +56,8 @@ enum gf_refusal gf_card_judge(const struct gf_card *card, const struct gf_peers 
     const struct gf_membership *other = &card->membership;
     bool are_members = own->charter.cluster != 0 && other->charter.cluster != 0;
 
+    if (own->is_spread != other->is_spread)
+        return GF_REFUSAL_OTHER_KIND;
     if (are_members && !is_same_cluster(own, other))
         return GF_REFUSAL_OTHER_CLUSTER;
     if (!are_members && !gf_membership_is_empty(own) && !gf_membership_is_empty(other))
@@ -105,6 +99,7 @@ static const char *const reasons[GF_REFUSALS_COUNT] = {
         "one of the two releases of gofish does not speak the cluster's version; ",
     [GF_REFUSAL_OTHER_DATA] =
         "both have data; that of a single node can only start a cluster of otherwise empty nodes",
+    [GF_REFUSAL_OTHER_KIND] = "only one of the two has --cluster-leaders spread",
 };
 
 const char *gf_card_explain(const struct gf_card *card, enum gf_refusal refusal,

@@ -72,9 +72,9 @@ static void carrier_connect(struct carrier *carrier, struct gf_wire *wire)
     carrier_disconnect(carrier);
     carrier->wire = wire;
     gf_wire_own(wire, &carrier_hooks, carrier);
-    carrier->lane =
-        gf_lane_open(peers->worker->durable.replicas, &wire->output,
-                     peers->contacts[carrier->seat].id, carrier->groups, carrier->groups_count);
+    carrier->lane = gf_lane_open(
+        peers->replicas ? peers->replicas : peers->worker->durable.replicas, &wire->output,
+        peers->contacts[carrier->seat].id, carrier->groups, carrier->groups_count);
 }
 
 static void carrier_call_done(void *owner, const struct gf_call_result *result)
@@ -142,26 +142,35 @@ static struct carrier *carrier_find(const struct gf_list *list, uint16_t core)
     return NULL;
 }
 
-/* Where a partition lives over there follows from the number of cores. */
+static void carrier_add_group(struct gf_peers *peers, uint32_t seat, uint16_t core, uint16_t group)
+{
+    struct carrier *carrier = carrier_find(&peers->carriers[seat], core);
+
+    if (!carrier) {
+        carrier = gf_alloc(GF_MEMORY_OTHER, sizeof(*carrier) + peers->worker->owned_count *
+                                                                   sizeof(*carrier->groups));
+        *carrier = (struct carrier){.peers = peers, .seat = seat, .core = core};
+        gf_list_push_back(&peers->carriers[seat], &carrier->link);
+    }
+    carrier->groups[carrier->groups_count++] = group;
+}
+
+/* Where a partition lives over there follows from the number of cores. A spread cluster has only
+ * the map's group, on core 0. */
 static void carriers_create(struct gf_peers *peers, uint32_t seat)
 {
     const struct gf_worker *worker = peers->worker;
     struct gf_router router;
 
+    if (peers->identity->membership.is_spread) {
+        if (peers->core->id == 0)
+            carrier_add_group(peers, seat, 0, 0);
+        return;
+    }
     gf_router_init(&router, (uint32_t)peers->identity->membership.partitions,
                    peers->contacts[seat].cores);
-    for (uint32_t i = 0; i < worker->owned_count; i++) {
-        uint16_t core = router.owners[worker->owned[i]];
-        struct carrier *carrier = carrier_find(&peers->carriers[seat], core);
-
-        if (!carrier) {
-            carrier = gf_alloc(GF_MEMORY_OTHER,
-                               sizeof(*carrier) + worker->owned_count * sizeof(*carrier->groups));
-            *carrier = (struct carrier){.peers = peers, .seat = seat, .core = core};
-            gf_list_push_back(&peers->carriers[seat], &carrier->link);
-        }
-        carrier->groups[carrier->groups_count++] = worker->owned[i];
-    }
+    for (uint32_t i = 0; i < worker->owned_count; i++)
+        carrier_add_group(peers, seat, router.owners[worker->owned[i]], worker->owned[i]);
     gf_router_deinit(&router);
 }
 

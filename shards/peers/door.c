@@ -112,6 +112,10 @@ static const char *guest_take_frame(void *owner, const struct gf_frame *frame)
 
     if (frame->kind == GF_FRAME_CALL)
         error = gf_card_parse(&visit->card, frame, &guest->peers->identity->key, &visit->nonces);
+    visit->is_relay = frame->kind == GF_FRAME_RELAY_CALL;
+    if (visit->is_relay)
+        error = gf_greeting_parse(&visit->greeting, frame, &guest->peers->identity->key,
+                                  &visit->nonces);
     if (error == GF_OK)
         gf_wire_release(guest->wire);
     else

@@ -101,7 +101,7 @@ void gf_hello_put(struct gf_chain *out, const char nonce[GF_NONCE_SIZE])
 int gf_frame_parse(struct gf_bytes bytes, struct gf_frame *ret_frame)
 {
     struct reader reader = {.rest = bytes};
-    enum gf_frame_kind kind = (enum gf_frame_kind)take_number(&reader, 1, GF_FRAME_PULSE);
+    enum gf_frame_kind kind = (enum gf_frame_kind)take_number(&reader, 1, GF_FRAME_RELAY_ANSWER);
     size_t size = take_number(&reader, 2, BODY_MAX);
 
     if (bytes.size < HEADER_SIZE)
@@ -122,31 +122,51 @@ void gf_frame_put(struct gf_chain *out, enum gf_frame_kind kind, struct gf_bytes
     gf_chain_append(out, body);
 }
 
-static void card_prove(const struct gf_frame *frame, const struct gf_proof_key *key,
-                       const struct gf_nonces *nonces, char ret_proof[GF_PROOF_SIZE])
+static void prove(struct gf_frame frame, const struct gf_proof_key *key,
+                  const struct gf_nonces *nonces, char ret_proof[GF_PROOF_SIZE])
 {
-    char kind = (char)frame->kind;
+    char kind = (char)frame.kind;
     struct gf_bytes parts[] = {
         {.data = &kind, .size = 1},
         {.data = nonces->caller, .size = GF_NONCE_SIZE},
         {.data = nonces->answerer, .size = GF_NONCE_SIZE},
-        {.data = frame->body.data + GF_PROOF_SIZE, .size = frame->body.size - GF_PROOF_SIZE},
+        frame.body,
     };
 
     gf_proof_make(key, parts, GF_COUNT(parts), ret_proof);
 }
 
-int gf_card_parse(struct gf_card *card, const struct gf_frame *frame,
-                  const struct gf_proof_key *key, const struct gf_nonces *nonces)
+void gf_frame_put_proved(struct gf_chain *out, struct gf_frame frame,
+                         const struct gf_proof_key *key, const struct gf_nonces *nonces)
+{
+    struct writer writer = {.size = GF_PROOF_SIZE};
+
+    prove(frame, key, nonces, writer.data);
+    put_bytes(&writer, frame.body);
+    gf_frame_put(out, frame.kind, written(&writer));
+}
+
+int gf_frame_verify(const struct gf_frame *frame, const struct gf_proof_key *key,
+                    const struct gf_nonces *nonces, struct gf_bytes *ret_body)
 {
     struct reader reader = {.rest = frame->body};
     char proof[GF_PROOF_SIZE];
 
     if (take_bytes(&reader, GF_PROOF_SIZE).size == 0)
         return GF_EINVAL;
-    card_prove(frame, key, nonces, proof);
-    if (!gf_proof_equal(proof, frame->body.data))
-        return GF_EACCES;
+    *ret_body = reader.rest;
+    prove((struct gf_frame){.kind = frame->kind, .body = reader.rest}, key, nonces, proof);
+    return gf_proof_equal(proof, frame->body.data) ? GF_OK : GF_EACCES;
+}
+
+int gf_card_parse(struct gf_card *card, const struct gf_frame *frame,
+                  const struct gf_proof_key *key, const struct gf_nonces *nonces)
+{
+    struct reader reader = {0};
+    int error = gf_frame_verify(frame, key, nonces, &reader.rest);
+
+    if (error != GF_OK)
+        return error;
     card->intent.purpose = (enum gf_purpose)take_number(&reader, 1, GF_PURPOSE_LINE);
     card->intent.seat = (uint32_t)take_number(&reader, 1, GF_SEATS_MAX - 1);
     card->intent.core = (uint16_t)take_number(&reader, 2, GF_CORES_MAX - 1);
@@ -160,7 +180,8 @@ int gf_card_parse(struct gf_card *card, const struct gf_frame *frame,
     take_host(&reader, card->ip, sizeof(card->ip));
     if (reader.failed || !gf_membership_parse(&card->membership, reader.rest))
         return GF_EINVAL;
-    if (card->core >= card->cores || card->cores > card->membership.partitions)
+    if (card->core >= card->cores || card->cores > card->membership.partitions ||
+        card->membership.charter.seat == GF_NO_SEAT)
         return GF_EINVAL;
     card->knows_leader =
         memmem(reader.rest.data, reader.rest.size, "\n" LED_LINE, strlen("\n" LED_LINE)) != NULL;
@@ -171,7 +192,7 @@ int gf_card_parse(struct gf_card *card, const struct gf_frame *frame,
 void gf_card_put(struct gf_chain *out, enum gf_frame_kind kind, const struct gf_card *card,
                  const struct gf_proof_key *key, const struct gf_nonces *nonces)
 {
-    struct writer writer = {.size = GF_PROOF_SIZE};
+    struct writer writer = {0};
     char text[GF_MEMBERSHIP_TEXT_MAX];
     char modules[GF_MODULE_LIST_TEXT_MAX];
 
@@ -190,9 +211,8 @@ void gf_card_put(struct gf_chain *out, enum gf_frame_kind kind, const struct gf_
     if (card->knows_leader)
         put_bytes(&writer, GF_BYTES(LED_LINE));
     put_bytes(&writer, gf_module_list_format(&card->modules, modules));
-    card_prove(&(struct gf_frame){.kind = kind, .body = written(&writer)}, key, nonces,
-               writer.data);
-    gf_frame_put(out, kind, written(&writer));
+    gf_frame_put_proved(out, (struct gf_frame){.kind = kind, .body = written(&writer)}, key,
+                        nonces);
 }
 
 bool gf_pulse_parse(struct gf_pulse *pulse, struct gf_bytes body, uint32_t seats_count)

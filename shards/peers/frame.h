@@ -34,6 +34,8 @@ enum gf_frame_kind {
     GF_FRAME_ANSWER,
     GF_FRAME_DENIED, /* the proof was wrong */
     GF_FRAME_PULSE,
+    GF_FRAME_RELAY_CALL, /* greeting.h */
+    GF_FRAME_RELAY_ANSWER,
 };
 
 struct gf_frame {
@@ -67,6 +69,7 @@ enum gf_refusal {
     GF_REFUSAL_OTHER_CLUSTER,
     GF_REFUSAL_OTHER_VERSION,
     GF_REFUSAL_OTHER_DATA,
+    GF_REFUSAL_OTHER_KIND,
     GF_REFUSALS_COUNT
 };
 
@@ -103,6 +106,13 @@ void gf_hello_put(struct gf_chain *out, const char nonce[GF_NONCE_SIZE]);
 /* gf_frame_parse - the first frame. Returns its size; 0 if it is incomplete; or GF_EINVAL. */
 int gf_frame_parse(struct gf_bytes bytes, struct gf_frame *ret_frame);
 void gf_frame_put(struct gf_chain *out, enum gf_frame_kind kind, struct gf_bytes body);
+
+/* gf_frame_put_proved - a frame whose body begins with a proof. gf_frame_verify - finds the rest of
+ * such a body. It returns as gf_card_parse. */
+void gf_frame_put_proved(struct gf_chain *out, struct gf_frame frame,
+                         const struct gf_proof_key *key, const struct gf_nonces *nonces);
+int gf_frame_verify(const struct gf_frame *frame, const struct gf_proof_key *key,
+                    const struct gf_nonces *nonces, struct gf_bytes *ret_body);
 
 /* gf_card_parse - returns GF_OK; GF_EACCES if the proof is wrong; or GF_EINVAL. */
 int gf_card_parse(struct gf_card *card, const struct gf_frame *frame,

@@ -59,3 +59,11 @@ void gf_host_resolve(struct gf_driver *driver, const char *host, char ret_ip[GF_
     if (driver->ops->resolve)
         driver->ops->resolve(driver, ret_ip, GF_NODE_NAME_MAX);
 }
+
+bool gf_host_is_listened_on(const char *ip, const char *bind)
+{
+    bool is_ipv6 = strchr(ip, ':') != NULL;
+
+    return gf_host_is_in_bind(ip, bind) || gf_host_is_in_bind(is_ipv6 ? "::*" : "*", bind) ||
+           gf_host_is_in_bind(is_ipv6 ? "::" : "0.0.0.0", bind);
+}

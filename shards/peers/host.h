@@ -19,3 +19,6 @@ void gf_host_of(const struct gf_address *address, char ret_ip[GF_ADDRESS_TEXT_MA
 
 /* gf_host_resolve - its address, or the name itself if it has none. It may block. */
 void gf_host_resolve(struct gf_driver *driver, const char *host, char ret_ip[GF_NODE_NAME_MAX]);
+
+/* gf_host_is_listened_on - `bind` has this address, or a wildcard for it. */
+bool gf_host_is_listened_on(const char *ip, const char *bind);

@@ -18,6 +18,9 @@ struct gf_identity {
     struct gf_membership membership; /* as at the start */
     _Atomic uint8_t version;         /* what its version has become; core 0 raises it */
     struct gf_proof_key key;
+    struct gf_peer_name self;
+    struct gf_peer_name join; /* port 0: the option is not given */
+    uint64_t life;            /* in a spread cluster: random for each start of a server */
     bool has_secret;
     bool is_stored; /* the disk has exactly this membership */
 };
@@ -34,3 +37,11 @@ bool gf_identity_must_grow(const struct gf_server *server);
  * and server->datadir agree with the identity, and sets server->charter. */
 int gf_identity_store(struct gf_server *server, struct gf_driver *driver, char *ret_why,
                       size_t why_size);
+
+/* gf_identity_is_spread - this is a node of a spread cluster. Its keys are kept like those of a
+ * single node without a log, so server->charter and server->datadir stay zeroed. */
+bool gf_identity_is_spread(const struct gf_server *server);
+
+/* gf_identity_open_spread - in place of gf_datadir_open and gf_identity_store. */
+int gf_identity_open_spread(struct gf_server *server, struct gf_driver *driver, char *ret_why,
+                            size_t why_size);

@@ -58,7 +58,7 @@ static uint64_t take_option(struct lines *lines, const char *name)
     return take_number(lines, name, (uint64_t)row->min, (uint64_t)row->max);
 }
 
-static bool charter_is_valid(const struct gf_charter *charter)
+static bool charter_is_valid(const struct gf_charter *charter, bool is_spread)
 {
     bool has_founder = false;
 
@@ -69,7 +69,8 @@ static bool charter_is_valid(const struct gf_charter *charter)
             return false;
         has_founder = true;
     }
-    return charter->seat < charter->seats_count && has_founder == (charter->cluster != 0);
+    return (charter->seat < charter->seats_count || (is_spread && charter->seat == GF_NO_SEAT)) &&
+           has_founder == (charter->cluster != 0);
 }
 
 bool gf_membership_parse(struct gf_membership *membership, struct gf_bytes text)
@@ -91,9 +92,10 @@ bool gf_membership_parse(struct gf_membership *membership, struct gf_bytes text)
         return false;
     charter->has_grown = take_optional(&lines, "grown");
     membership->recoveries = take_optional(&lines, "recoveries");
+    membership->is_spread = take_optional(&lines, "spread");
     charter->seats_count = membership->list.count;
     charter->seat = gf_seat_of(charter->id);
-    return !lines.failed && charter_is_valid(charter) &&
+    return !lines.failed && charter_is_valid(charter, membership->is_spread) &&
            __builtin_popcountll(membership->partitions) == 1;
 }
 
@@ -125,6 +127,8 @@ struct gf_bytes gf_membership_format(const struct gf_membership *membership,
         size = put_number(text, size, "grown", 1);
     if (membership->recoveries > 0)
         size = put_number(text, size, "recoveries", membership->recoveries);
+    if (membership->is_spread)
+        size = put_number(text, size, "spread", 1);
     GF_ASSERT(size < GF_MEMBERSHIP_TEXT_MAX);
     return (struct gf_bytes){.data = text, .size = size};
 }

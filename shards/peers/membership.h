@@ -13,6 +13,7 @@
  *     peers a:6379,b:6379,c:6379
  *     grown 1                         only in a cluster that began with a single node's data
  *     recoveries 1                    only in a cluster that CLUSTER RECOVER has founded
+ *     spread 1                        only in a spread cluster; there, an id may have no seat
  *
  * A later release may only add lines at the end. They are passed over, and lost at the next write.
  *
@@ -34,6 +35,7 @@ struct gf_membership {
     uint64_t databases;
     uint64_t recoveries; /* that this cluster descends from; they all keep the hash seed */
     bool is_stale;       /* the logs belong to an earlier id: the next start sets them aside */
+    bool is_spread;      /* then `list` has only the founders */
     struct gf_peer_list list;
 };
 

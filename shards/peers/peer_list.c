@@ -18,7 +18,7 @@ static struct gf_bytes span(const char *first, const char *end)
     return (struct gf_bytes){.data = first, .size = (size_t)(end - first)};
 }
 
-static bool name_parse(struct gf_peer_name *name, const char *text, uint64_t port)
+bool gf_peer_name_parse(struct gf_peer_name *name, const char *text, uint64_t port)
 {
     bool has_brackets = text[0] == '[';
     const char *end = strchrnul(text, has_brackets ? ']' : ':');
@@ -42,7 +42,7 @@ static const char *add_name(struct gf_peer_list *list, const char *text, uint16_
 {
     struct gf_peer_name name;
 
-    if (!name_parse(&name, text, default_port))
+    if (!gf_peer_name_parse(&name, text, default_port))
         return wrong_name;
     if (gf_peer_list_find(list, &name) != GF_NO_SEAT)
         return "a node is named twice";

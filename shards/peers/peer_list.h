@@ -23,6 +23,9 @@ struct gf_peer_list {
     struct gf_peer_name seats[GF_SEATS_MAX];
 };
 
+/* gf_peer_name_parse - "a:1" or "[::1]:2"; without a port it gets `port`. */
+bool gf_peer_name_parse(struct gf_peer_name *name, const char *text, uint64_t port);
+
 /* gf_peer_list_parse - "a:1,[::1]:2,b-{0..2}.c". An item without a port gets `default_port`.
  * Returns NULL, or what is wrong. */
 const char *gf_peer_list_parse(struct gf_peer_list *list, struct gf_bytes text,

@@ -44,7 +44,7 @@ void gf_peers_start(struct gf_worker *worker, struct gf_op *changed)
         .worker = worker,
         .core = worker->core,
         .identity = worker->server->identity,
-        .charter = &worker->server->charter,
+        .charter = &worker->server->identity->membership.charter,
         .beacon = worker->server->beacon,
         .election_ns = election_ns,
         .patience_ns = 2 * election_ns,
@@ -61,10 +61,15 @@ void gf_peers_start(struct gf_worker *worker, struct gf_op *changed)
         if (seat < peers->charter->seats_count && gf_host_is_numeric(host))
             memcpy(peers->contacts[seat].ip, host, strlen(host) + 1);
     }
-    if (worker->core->id == 0)
+    if (worker->core->id == 0 && peers->charter->seat != GF_NO_SEAT)
         peers->links = gf_links_create(peers, changed);
     gf_door_open(peers);
     gf_timer_start(peers->core, &peers->tick, 0);
+}
+
+void gf_peers_carry(struct gf_worker *worker, struct gf_replicas *replicas)
+{
+    worker->peers->replicas = replicas;
 }
 
 void gf_peers_open_lanes(struct gf_worker *worker)
@@ -148,6 +153,23 @@ void gf_peers_look(const struct gf_worker *worker, struct gf_view *view)
             own_links |= (uint8_t)(1u << seat);
     }
     view->seats[view->self].links = own_links;
+}
+
+/* This end of a connection is newer than what the caches of the DNS have. */
+void gf_peers_own_ip(const struct gf_worker *worker, const char *relay_ip,
+                     char ret_ip[GF_ADDRESS_TEXT_MAX])
+{
+    const struct gf_peers *peers = worker->peers;
+    const char *bind = worker->server->bind_numeric;
+    const char *ip = peers->links ? peers->links->reached_ip : relay_ip;
+
+    if (gf_host_is_numeric(peers->identity->self.host))
+        ip = peers->identity->self.host;
+    else if (peers->links && !ip[0])
+        ip = gf_links_public_ip(peers->links, peers->charter->seat);
+    else if (ip[0] && !gf_host_is_listened_on(ip, bind))
+        ip = bind + strspn(bind, " -");
+    snprintf(ret_ip, GF_ADDRESS_TEXT_MAX, "%.*s", (int)strcspn(ip, " "), ip);
 }
 
 uint32_t gf_peers_uncalled(const struct gf_worker *worker)

@@ -6,11 +6,15 @@
 #include "shards/map/view.h"
 
 struct gf_op;
+struct gf_replicas;
 struct gf_worker;
 
 /* gf_peers_start - on every core, before its first turn. On core 0, `changed` is deferred when a
  * node comes or goes, or its flags or its first_leader change. */
 void gf_peers_start(struct gf_worker *worker, struct gf_op *changed);
+
+/* gf_peers_carry - on core 0 of a spread cluster's founder: the lanes are for this one group. */
+void gf_peers_carry(struct gf_worker *worker, struct gf_replicas *replicas);
 
 /* gf_peers_open_lanes - on every core, once the logs of all cores are open. */
 void gf_peers_open_lanes(struct gf_worker *worker);
@@ -35,6 +39,13 @@ void gf_peers_tell(struct gf_worker *worker, const struct gf_node_status *status
 
 /* gf_peers_look - fills in view->seats, this node's own included. */
 void gf_peers_look(const struct gf_worker *worker, struct gf_view *view);
+
+/* gf_peers_own_ip - where the other nodes reach this one; empty if that is not known yet.
+ *
+ * relay_ip   this end of a relay to a founder; or empty
+ */
+void gf_peers_own_ip(const struct gf_worker *worker, const char *relay_ip,
+                     char ret_ip[GF_ADDRESS_TEXT_MAX]);
 
 /* gf_peers_uncalled - a bit for each connected node that this one cannot call (recall.h). */
 uint32_t gf_peers_uncalled(const struct gf_worker *worker);

@@ -6,6 +6,9 @@
 #include "core/core.h"
 #include "shards/peers/identity.h"
 
+struct gf_replicas;
+struct gf_wire;
+
 #define GF_PEER_WHY_MAX 512
 
 /* What every core knows of a seat. Core 0 hands out copies. */
@@ -22,6 +25,9 @@ struct gf_peers {
     struct gf_core *core;
     const struct gf_identity *identity;
     const struct gf_charter *charter;
+    struct gf_replicas *replicas; /* of the map's group, in a spread cluster; or NULL; borrowed */
+    /* Takes the wire of a relay from the node with that life. NULL: relays are refused. */
+    void (*accept_relay)(struct gf_worker *worker, struct gf_wire *wire, uint64_t life);
     struct gf_beacon *beacon; /* NULL in the simulator */
     uint64_t election_ns;
     uint64_t patience_ns; /* for a handshake, and with a silent link */
@@ -40,7 +46,7 @@ struct gf_peers {
     struct gf_list guests; /* of door.c, oldest first */
     uint32_t guests_count;
     struct gf_list carriers[GF_SEATS_MAX];
-    struct gf_links *links;   /* on core 0; owned */
+    struct gf_links *links;   /* on core 0 of a node that has a seat; owned */
     _Atomic uint32_t doubted; /* on core 0: a bit for each seat that some core has failed to dial */
 };
 

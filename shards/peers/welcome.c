@@ -93,7 +93,11 @@ static void transfer_arrive(struct gf_worker *worker, struct gf_fanout *fanout)
     if (worker->core->id != transfer->core || worker->peers->has_left)
         return;
     transfer->is_taken = true;
-    welcome_here(worker->peers, &transfer->visit);
+    if (transfer->visit.is_relay)
+        gf_greeting_answer(worker->peers, transfer->visit.handle, &transfer->visit.greeting,
+                           &transfer->visit.nonces);
+    else
+        welcome_here(worker->peers, &transfer->visit);
 }
 
 static void transfer_done(struct gf_worker *worker, struct gf_fanout *fanout)
@@ -119,7 +123,7 @@ static void transfer_start(struct gf_peers *peers, const struct gf_visit *visit,
     gf_fanout_start(peers->worker, &transfer->fanout);
 }
 
-void gf_welcome(struct gf_peers *peers, const struct gf_visit *visit)
+static void welcome_card(struct gf_peers *peers, const struct gf_visit *visit)
 {
     const struct gf_intent *intent = &visit->card.intent;
     enum gf_refusal refusal = gf_card_judge(&visit->card, peers);
@@ -137,4 +141,12 @@ void gf_welcome(struct gf_peers *peers, const struct gf_visit *visit)
         welcome_here(peers, visit);
     else
         transfer_start(peers, visit, core);
+}
+
+void gf_welcome(struct gf_peers *peers, const struct gf_visit *visit)
+{
+    if (visit->is_relay)
+        transfer_start(peers, visit, visit->greeting.core % peers->core->count);
+    else
+        welcome_card(peers, visit);
 }

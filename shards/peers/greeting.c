@@ -1,0 +1,200 @@
+/* Both sides of a relay's handshake. See greeting.h. */
+#include "shards/peers/greeting.h"
+
+#include "shards/peers/call.h"
+#include "shards/peers/state.h"
+#include "shards/peers/wire.h"
+#include "shards/placement/wire_format.h"
+
+#define RELAY_VERSION 1u /* of all that nodes say on relays */
+
+struct gf_relay_call {
+    struct gf_peers *peers;
+    struct gf_relay_call_options options; /* done NULL: it has ended while it connects */
+    struct gf_timer timer;
+    const char *why; /* it fails when the timer fires */
+    bool is_connecting;
+    bool has_called;
+    struct gf_op connect;
+    struct gf_wire *wire;
+    struct gf_nonces nonces;
+};
+
+int gf_greeting_parse(struct gf_greeting *greeting, const struct gf_frame *frame,
+                      const struct gf_proof_key *key, const struct gf_nonces *nonces)
+{
+    struct gf_bytes body;
+    struct gf_loader loader;
+    int error = gf_frame_verify(frame, key, nonces, &body);
+
+    if (error != GF_OK)
+        return error;
+    loader = gf_loader_of(body);
+    if (gf_load_u64(&loader) != RELAY_VERSION)
+        return GF_EINVAL;
+    greeting->cluster = gf_load_u64(&loader);
+    greeting->from_life = gf_load_u64(&loader);
+    greeting->to_life = gf_load_u64(&loader);
+    greeting->core = (uint16_t)gf_load_up_to(&loader, GF_CORES_MAX);
+    return gf_loader_ok(&loader) ? GF_OK : GF_EINVAL;
+}
+
+void gf_greeting_answer(struct gf_peers *peers, int handle, const struct gf_greeting *greeting,
+                        const struct gf_nonces *nonces)
+{
+    struct gf_membership membership = gf_peers_membership(peers);
+    struct gf_wire *wire = gf_wire_open(peers, handle);
+    bool accepts = peers->accept_relay && greeting->cluster != 0 &&
+                   greeting->cluster == membership.charter.cluster &&
+                   (greeting->to_life == 0 || greeting->to_life == peers->identity->life);
+    char body[1 + GF_MEMBERSHIP_TEXT_MAX] = {(char)accepts};
+    size_t size =
+        1 + (membership.list.count > 0 ? gf_membership_format(&membership, body + 1).size : 0);
+
+    gf_frame_put_proved(gf_wire_out(wire),
+                        (struct gf_frame){GF_FRAME_RELAY_ANSWER, {.data = body, .size = size}},
+                        &peers->identity->key, nonces);
+    if (accepts)
+        peers->accept_relay(peers->worker, wire, greeting->from_life);
+    else
+        gf_wire_finish(wire);
+}
+
+/* ---- the caller ------------------------------------------------------------------------------ */
+
+static void call_free(struct gf_relay_call *call)
+{
+    call->peers->busy_count--;
+    gf_free(GF_MEMORY_OTHER, call);
+}
+
+void gf_relay_call_cancel(struct gf_relay_call *call)
+{
+    struct gf_driver *driver;
+
+    if (!call)
+        return;
+    driver = call->peers->core->driver;
+    gf_timer_stop(call->peers->core, &call->timer);
+    gf_wire_close(call->wire);
+    call->options.done = NULL;
+    if (!call->is_connecting)
+        call_free(call);
+    else if (driver->ops->connect_stop)
+        driver->ops->connect_stop(driver, &call->connect);
+}
+
+static void call_end(struct gf_relay_call *call, struct gf_relay_call_result result)
+{
+    struct gf_relay_call_options options = call->options;
+
+    if (result.wire)
+        call->wire = NULL;
+    gf_relay_call_cancel(call);
+    options.done(options.owner, &result);
+}
+
+static void call_broken(void *owner, const char *why)
+{
+    call_end(owner, (struct gf_relay_call_result){.why = why});
+}
+
+static void call_expired(struct gf_timer *timer)
+{
+    struct gf_relay_call *call = gf_container(timer, struct gf_relay_call, timer);
+
+    call_broken(call, call->why);
+}
+
+static void call_greet(struct gf_relay_call *call, struct gf_bytes nonce)
+{
+    const struct gf_peers *peers = call->peers;
+    struct gf_chain chain = {0};
+    struct gf_saver saver = {.chain = &chain};
+    struct gf_buf body = {0};
+
+    memcpy(call->nonces.answerer, nonce.data, nonce.size);
+    gf_save_u64(&saver, RELAY_VERSION);
+    gf_save_u64(&saver, peers->charter->cluster);
+    gf_save_u64(&saver, peers->identity->life);
+    gf_save_u64(&saver, call->options.to_life);
+    gf_save_u64(&saver, peers->core->id);
+    gf_buf_take_chain(&body, &chain);
+    gf_frame_put_proved(gf_wire_out(call->wire),
+                        (struct gf_frame){GF_FRAME_RELAY_CALL, gf_buf_bytes(&body)},
+                        &peers->identity->key, &call->nonces);
+    gf_buf_deinit(&body);
+    call->has_called = true;
+}
+
+static const char *call_take_answer(struct gf_relay_call *call, const struct gf_frame *frame)
+{
+    struct gf_membership membership;
+    struct gf_bytes body;
+
+    if (gf_frame_verify(frame, &call->peers->identity->key, &call->nonces, &body) != GF_OK)
+        return "it does not know the secret";
+    if (body.size == 0 ||
+        !gf_membership_parse(&membership, (struct gf_bytes){body.data + 1, body.size - 1}))
+        return "it belongs to no cluster yet";
+    call_end(call, (struct gf_relay_call_result){.wire = body.data[0] ? call->wire : NULL,
+                                                 .why = "another node has that address now",
+                                                 .membership = &membership});
+    return NULL;
+}
+
+static const char *call_take_frame(void *owner, const struct gf_frame *frame)
+{
+    struct gf_relay_call *call = owner;
+
+    if (frame->kind == GF_FRAME_DENIED)
+        return "the secrets differ, or its release cannot spread";
+    if (frame->kind == GF_FRAME_RELAY_ANSWER && call->has_called)
+        return call_take_answer(call, frame);
+    if (frame->kind != GF_FRAME_CHALLENGE || call->has_called || frame->body.size != GF_NONCE_SIZE)
+        return "it speaks out of turn";
+    call_greet(call, frame->body);
+    return NULL;
+}
+
+static const struct gf_wire_hooks call_hooks = {.frame = call_take_frame, .broken = call_broken};
+
+static void call_connect_done(struct gf_op *op, int result)
+{
+    struct gf_relay_call *call = gf_container(op, struct gf_relay_call, connect);
+    struct gf_driver *driver = call->peers->core->driver;
+
+    call->is_connecting = false;
+    call->wire = result >= 0 ? gf_wire_open(call->peers, result) : NULL;
+    if (!call->options.done) {
+        gf_relay_call_cancel(call);
+    } else if (!call->wire) {
+        call_broken(call, result == GF_EMFILE ? gf_error_text(result) : "it takes no connection");
+    } else {
+        gf_wire_own(call->wire, &call_hooks, call);
+        driver->ops->random(driver, call->nonces.caller, GF_NONCE_SIZE);
+        gf_hello_put(gf_wire_out(call->wire), call->nonces.caller);
+    }
+}
+
+struct gf_relay_call *gf_relay_call_start(struct gf_peers *peers,
+                                          const struct gf_relay_call_options *options)
+{
+    struct gf_relay_call *call = gf_alloc(GF_MEMORY_OTHER, sizeof(*call));
+    struct gf_driver *driver = peers->core->driver;
+    const char *obstacle = gf_call_obstacle(peers, options->ip);
+
+    *call = (struct gf_relay_call){
+        .peers = peers,
+        .options = *options,
+        .timer.fired = call_expired,
+        .why = obstacle ? obstacle : "it does not answer",
+        .is_connecting = !obstacle,
+        .connect.done = call_connect_done,
+    };
+    peers->busy_count++;
+    gf_timer_start(peers->core, &call->timer, obstacle ? 0 : peers->patience_ns);
+    if (!obstacle)
+        driver->ops->connect(driver, options->ip, options->port, &call->connect);
+    return call;
+}

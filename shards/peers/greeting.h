@@ -1,0 +1,51 @@
+/* The handshake of a relay (relay/README.md), between any two nodes of a spread cluster.
+ *
+ * It begins like that of frame.h. Then the caller sends RELAY_CALL with a proof and its greeting.
+ * The RELAY_ANSWER has a proof, whether the call is accepted, and the answerer's membership. From
+ * that a blank node learns which cluster to join.
+ */
+#pragma once
+
+#include "shards/peers/frame.h"
+
+struct gf_peers;
+struct gf_relay_call;
+struct gf_wire;
+
+struct gf_greeting {
+    uint64_t cluster;
+    uint64_t from_life;
+    uint64_t to_life; /* 0: whichever node has that address */
+    uint16_t core;    /* of the caller; the answerer takes it modulo its own cores */
+};
+
+/* Borrowed for the callback, except that the owner takes the wire. */
+struct gf_relay_call_result {
+    struct gf_wire *wire;                   /* NULL: it has failed ... */
+    const char *why;                        /* ... for this reason */
+    const struct gf_membership *membership; /* of the answerer, if it has proved the secret */
+};
+
+struct gf_relay_call_options {
+    const char *ip;
+    uint16_t port;
+    uint64_t to_life;
+    void (*done)(void *owner, const struct gf_relay_call_result *result);
+    void *owner;
+};
+
+/* gf_relay_call_start - `done` runs once, never inside this call. The call is gone then. */
+struct gf_relay_call *gf_relay_call_start(struct gf_peers *peers,
+                                          const struct gf_relay_call_options *options);
+
+/* gf_relay_call_cancel - `done` will not run. Accepts NULL. */
+void gf_relay_call_cancel(struct gf_relay_call *call);
+
+/* gf_greeting_parse - a RELAY_CALL. Returns GF_OK; GF_EACCES if the proof is wrong; or
+ * GF_EINVAL. */
+int gf_greeting_parse(struct gf_greeting *greeting, const struct gf_frame *frame,
+                      const struct gf_proof_key *key, const struct gf_nonces *nonces);
+
+/* gf_greeting_answer - takes the handle. An accepted wire goes to gf_peers.accept_relay. */
+void gf_greeting_answer(struct gf_peers *peers, int handle, const struct gf_greeting *greeting,
+                        const struct gf_nonces *nonces);

@@ -1,0 +1,60 @@
+/* The relays of one core: a connection to each node that it has requests for.
+ *
+ * A relay connects when its first circuit is opened, and again after a failure. The relay to this
+ * node itself is a queue in memory, so callers treat all nodes alike.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/driver.h"
+
+struct gf_cluster_map;
+struct gf_membership;
+struct gf_relay;
+struct gf_worker;
+
+void gf_relays_start(struct gf_worker *worker);
+/* gf_relays_leave - all circuits end, and so will those that are opened later. */
+void gf_relays_leave(struct gf_worker *worker);
+/* gf_relays_are_quiet - after gf_relays_leave: no circuit is left. */
+bool gf_relays_are_quiet(const struct gf_worker *worker);
+void gf_relays_stop(struct gf_worker *worker);
+
+/* gf_relays_follow - the directory has a new map. Relays to and from nodes that `old` has and the
+ * new one lacks are ended. */
+void gf_relays_follow(struct gf_worker *worker, const struct gf_cluster_map *old);
+
+/* gf_relay_to - the relay to a node of the directory's map. Valid until the next turn. */
+struct gf_relay *gf_relay_to(struct gf_worker *worker, uint16_t node);
+struct gf_relay *gf_relay_to_self(struct gf_worker *worker);
+
+/* gf_relay_is_resting - it has just failed, so a circuit would fail too.
+ * gf_relay_is_overdue - it has failed for so long that requests wait no more. */
+bool gf_relay_is_resting(const struct gf_relay *relay);
+bool gf_relay_is_overdue(const struct gf_relay *relay);
+
+/* ---- to an address, for a node that has no map yet ------------------------------------------- */
+
+/* What the last handshake has brought. */
+struct gf_relay_news {
+    const char *why;                        /* it has failed; or NULL */
+    const struct gf_membership *membership; /* of the other node; or NULL */
+    const char *own_ip;                     /* of this end; empty without a connection */
+};
+
+struct gf_relay_address {
+    const char *ip;
+    uint16_t port;
+    void (*greeted)(void *owner, const struct gf_relay_news *news);
+    void *owner;
+};
+
+/* gf_relay_create - `greeted` must not destroy the relay. */
+struct gf_relay *gf_relay_create(struct gf_worker *worker, const struct gf_relay_address *address);
+/* gf_relay_destroy - its circuits end within the call. Not from a hook of one; accepts NULL. */
+void gf_relay_destroy(struct gf_relay *relay);
+
+/* gf_relays_count - connections that this core has opened, and that it has accepted. */
+uint32_t gf_relays_count(const struct gf_worker *worker);
