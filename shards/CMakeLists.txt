@@ -44,6 +44,19 @@ gf_library(shards
   commands/wait_copies.c
 
 
+  nodes/adoption.c
+  nodes/beat.c
+  nodes/heartbeat.c
+  nodes/joining.c
+  nodes/map_group.c
+  nodes/move_in.c
+  nodes/move_keys.c
+  nodes/move_notes.c
+  nodes/move_out.c
+  nodes/nodes.c
+  nodes/ownership.c
+  nodes/parcel.c
+  nodes/registrar.c
 
   relay/circuit.c
   relay/frames.c

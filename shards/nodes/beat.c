@@ -1,0 +1,37 @@
+/* The bytes of a beat. See beat.h. */
+#include "shards/nodes/beat.h"
+
+#include "shards/placement/wire_format.h"
+#include "shards/relay/resp.h"
+
+void gf_beat_put(const struct gf_beat *beat, struct gf_chain *out)
+{
+    struct gf_chain bytes = {0};
+    struct gf_saver saver = {.chain = &bytes};
+
+    gf_map_node_save(&beat->node, &saver);
+    gf_save_u64(&saver, beat->asked_ns);
+    gf_save_u64(&saver, beat->map_version);
+    gf_save_u64(&saver, beat->shared_version);
+    gf_save_u64(&saver, beat->handed);
+    gf_save_u64(&saver, beat->handed_partition);
+    gf_save_u64(&saver, beat->is_gone);
+    gf_resp_put_header(out, '*', 2);
+    gf_resp_put_word(out, GF_BYTES("@beat"));
+    gf_resp_put_chain(out, &bytes);
+}
+
+/* A later release may add fields at the end. */
+bool gf_beat_parse(struct gf_beat *beat, struct gf_bytes bytes, uint32_t partitions_count)
+{
+    struct gf_loader loader = gf_loader_of(bytes);
+
+    gf_map_node_load(&beat->node, &loader);
+    beat->asked_ns = gf_load_u64(&loader);
+    beat->map_version = gf_load_u64(&loader);
+    beat->shared_version = gf_load_u64(&loader);
+    beat->handed = gf_load_u64(&loader);
+    beat->handed_partition = (uint16_t)gf_load_up_to(&loader, partitions_count - 1);
+    beat->is_gone = gf_load_up_to(&loader, 1);
+    return gf_loader_ok(&loader) && beat->node.life != 0 && beat->node.cores <= partitions_count;
+}

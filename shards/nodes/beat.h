@@ -1,0 +1,29 @@
+/* What a node tells the map's leader twice in each election timeout, and what it gets back.
+ *
+ *   node                         leader
+ *   "@beat" bytes     ---->
+ *                     <----      ["map", bytes]      when it is newer than the node's
+ *                     <----      ["shared", bytes]   the same (placement/shared.h)
+ *                     <----      ["lease", asked]    the node may serve by that map
+ *                     <----      ["no", seat, why]   ask that founder, or another
+ *
+ * All that the leader says are pushes. It sends a new map at once, without being asked.
+ */
+#pragma once
+
+#include "shards/placement/cluster_map.h"
+
+struct gf_beat {
+    struct gf_map_node node;
+    uint64_t asked_ns;       /* by the node's own clock */
+    uint64_t map_version;    /* that it has */
+    uint64_t shared_version; /* that it has run */
+    uint64_t handed;         /* a move whose target has all keys; or 0 */
+    uint16_t handed_partition;
+    bool is_gone; /* it has given its lease back, and stops */
+};
+
+void gf_beat_put(const struct gf_beat *beat, struct gf_chain *out);
+
+/* gf_beat_parse - of the request's second word. false: it is malformed. */
+bool gf_beat_parse(struct gf_beat *beat, struct gf_bytes bytes, uint32_t partitions_count);

@@ -1,0 +1,339 @@
+/* Sends beats to the founders in turn, until one leads. See heartbeat.h. */
+#include "shards/nodes/heartbeat.h"
+
+#include <stdio.h>
+
+#include "core/alloc.h"
+#include "shards/clients/cluster.h"
+#include "shards/nodes/adoption.h"
+#include "shards/nodes/beat.h"
+#include "shards/nodes/joining.h"
+#include "shards/nodes/map_group.h"
+#include "shards/nodes/ownership.h"
+#include "shards/nodes/state.h"
+#include "shards/peers/identity.h"
+#include "shards/peers/peers.h"
+#include "shards/placement/directory.h"
+#include "shards/relay/circuit.h"
+#include "shards/relay/relay.h"
+#include "shards/relay/resp.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define TICKS_PER_TIMEOUT 10u
+#define BEAT_TICKS 5u
+#define ANSWER_TICKS 12u   /* without a lease: another founder is asked */
+#define STUCK_TIMEOUTS 20u /* without progress: a node that leaves goes with its keys */
+#define PARTING_TICKS 4u   /* for requests that were sent by the last map but one */
+#define FAREWELL_TICKS 20u /* for the leader to hear that the node has gone */
+
+struct gf_heartbeat {
+    struct gf_worker *worker;
+    uint32_t seat;              /* of the founder that is asked */
+    uint32_t next_seat;         /* it has refused: ask this one; or GF_NO_SEAT */
+    struct gf_relay *relay;     /* to it, unless that is this node; or NULL; owned */
+    struct gf_circuit *circuit; /* or NULL */
+    uint32_t beat_ticks;        /* since the last beat */
+    uint32_t unanswered_ticks;
+    struct gf_beat beat; /* the last one */
+    uint64_t map_version;
+    uint64_t lease_end_ns;
+    bool is_leased; /* as the log was told */
+    bool has_left;
+    char own_ip[GF_ADDRESS_TEXT_MAX]; /* this end of a relay to a founder */
+    uint64_t progress;                /* of leaving ... */
+    uint64_t progress_ns;             /* ... and when it last changed */
+    uint32_t parting_ticks;
+    struct gf_timer tick;
+};
+
+static const struct gf_identity *identity_of(const struct gf_heartbeat *heartbeat)
+{
+    return heartbeat->worker->server->identity;
+}
+
+/* ---- what the leader says -------------------------------------------------------------------- */
+
+static void map_take(struct gf_heartbeat *heartbeat, struct gf_bytes bytes)
+{
+    struct gf_cluster_map map = {0};
+
+    if (!gf_cluster_map_parse(&map, bytes, heartbeat->worker->server->router.partitions_count)) {
+        heartbeat->next_seat = heartbeat->seat + 1;
+        return;
+    }
+    if (map.version > heartbeat->map_version)
+        heartbeat->map_version = map.version;
+    gf_ownership_follow(heartbeat->worker, &map);
+    gf_cluster_map_deinit(&map);
+}
+
+/* A node serves only with the cluster's settings, which may include a password. */
+static void lease_pass_on(struct gf_heartbeat *heartbeat)
+{
+    if (gf_adoption_is_whole(heartbeat->worker) && !heartbeat->beat.is_gone)
+        gf_ownership_lease(heartbeat->worker, heartbeat->lease_end_ns);
+}
+
+static void lease_take(struct gf_heartbeat *heartbeat, struct gf_bytes asked)
+{
+    struct gf_worker *worker = heartbeat->worker;
+    uint64_t asked_ns;
+
+    if (!gf_bytes_parse_u64(asked, &asked_ns) || asked_ns > heartbeat->beat.asked_ns)
+        return;
+    heartbeat->unanswered_ticks = 0;
+    heartbeat->lease_end_ns = asked_ns + gf_directory_timeouts_ns(worker, GF_LEASE_TIMEOUTS);
+    lease_pass_on(heartbeat);
+}
+
+static void refusal_take(struct gf_heartbeat *heartbeat, struct gf_bytes rest)
+{
+    struct gf_bytes seat = gf_resp_next_text(&rest);
+    struct gf_bytes why = gf_resp_next_text(&rest);
+    uint64_t leader;
+
+    if (why.size > 0)
+        gf_incident_log(heartbeat->worker, GF_INCIDENT_PEER, "cluster: %s waits to join: %.*s",
+                        identity_of(heartbeat)->self.text, (int)why.size, why.data);
+    heartbeat->next_seat = gf_bytes_parse_u64(seat, &leader) && leader < GF_SEATS_MAX
+                               ? (uint32_t)leader
+                               : heartbeat->seat + 1;
+}
+
+static void circuit_replied(void *owner, struct gf_bytes reply)
+{
+    struct gf_heartbeat *heartbeat = owner;
+    struct gf_bytes rest = gf_resp_body(reply);
+    struct gf_bytes name = gf_resp_next_text(&rest);
+
+    if (heartbeat->next_seat != GF_NO_SEAT)
+        return;
+    if (gf_bytes_is(name, "map"))
+        map_take(heartbeat, gf_resp_next_text(&rest));
+    else if (gf_bytes_is(name, "shared"))
+        gf_adoption_take(heartbeat->worker, gf_resp_next_text(&rest));
+    else if (gf_bytes_is(name, "lease"))
+        lease_take(heartbeat, gf_resp_next_text(&rest));
+    else
+        refusal_take(heartbeat, rest);
+}
+
+static void circuit_ended(void *owner, bool may_have_run)
+{
+    struct gf_heartbeat *heartbeat = owner;
+
+    (void)may_have_run; /* a beat may be repeated */
+    heartbeat->circuit = NULL;
+    if (heartbeat->next_seat == GF_NO_SEAT)
+        heartbeat->next_seat = heartbeat->seat + 1;
+}
+
+static const struct gf_circuit_hooks circuit_hooks = {circuit_replied, circuit_ended};
+
+/* ---- beats ----------------------------------------------------------------------------------- */
+
+static struct gf_beat beat_of(const struct gf_heartbeat *heartbeat)
+{
+    struct gf_worker *worker = heartbeat->worker;
+    const struct gf_settings *settings = &worker->settings;
+    const struct gf_pause_wish *wish = &gf_ownership_report(worker)->wish;
+    struct gf_beat beat = {
+        .node = {.life = identity_of(heartbeat)->life,
+                 .port = (uint16_t)settings->port,
+                 .cores = worker->core->count,
+                 .client_port = gf_cluster_port(worker, 0),
+                 .has_core_ports = worker->server->core_ports_first != 0,
+                 .is_leaving = atomic_load(&worker->server->stopping) != 0},
+        .asked_ns = worker->core->now_ns,
+        .map_version = heartbeat->map_version,
+        .shared_version = gf_adoption_version(worker),
+        .handed = wish->handed,
+        .handed_partition = wish->partition,
+        .is_gone = heartbeat->beat.is_gone,
+    };
+
+    snprintf(beat.node.name, sizeof(beat.node.name), "%s", identity_of(heartbeat)->self.text);
+    gf_peers_own_ip(worker, heartbeat->own_ip, beat.node.ip);
+    snprintf(beat.node.announced, sizeof(beat.node.announced), "%s",
+             settings->cluster_announce_ip[0] ? settings->cluster_announce_ip
+                                              : settings->cluster_announce_hostname);
+    return beat;
+}
+
+static void beat_send(struct gf_heartbeat *heartbeat)
+{
+    struct gf_beat beat = beat_of(heartbeat);
+
+    /* Other cores may have seen the lease until the last round. */
+    if (!heartbeat->circuit || !beat.node.ip[0] ||
+        (beat.is_gone && gf_ownership_report(heartbeat->worker)->lease_end_ns != 0))
+        return;
+    heartbeat->beat = beat;
+    heartbeat->beat_ticks = 0;
+    gf_beat_put(&beat, gf_circuit_out(heartbeat->circuit));
+}
+
+static void relay_greeted(void *owner, const struct gf_relay_news *news)
+{
+    struct gf_heartbeat *heartbeat = owner;
+
+    gf_joining_hear(heartbeat->worker, heartbeat->seat, news->membership);
+    if (news->why)
+        return;
+    snprintf(heartbeat->own_ip, sizeof(heartbeat->own_ip), "%s", news->own_ip);
+    beat_send(heartbeat);
+}
+
+static void founder_drop(struct gf_heartbeat *heartbeat)
+{
+    gf_circuit_close(heartbeat->circuit);
+    heartbeat->circuit = NULL;
+    gf_relay_destroy(heartbeat->relay);
+    heartbeat->relay = NULL;
+}
+
+static void founder_ask(struct gf_heartbeat *heartbeat, uint32_t seat)
+{
+    struct gf_worker *worker = heartbeat->worker;
+    const struct gf_membership *membership = &identity_of(heartbeat)->membership;
+    struct gf_relay_address address = {.greeted = relay_greeted, .owner = heartbeat};
+
+    founder_drop(heartbeat);
+    heartbeat->seat = seat % membership->list.count;
+    heartbeat->next_seat = GF_NO_SEAT;
+    heartbeat->unanswered_ticks = 0;
+    address.ip = gf_joining_address(worker, heartbeat->seat);
+    address.port = membership->list.seats[heartbeat->seat].port;
+    if (heartbeat->seat != membership->charter.seat)
+        heartbeat->relay = gf_relay_create(worker, &address);
+    heartbeat->circuit =
+        gf_circuit_open(heartbeat->relay ? heartbeat->relay : gf_relay_to_self(worker),
+                        &(struct gf_circuit_terms){0}, &circuit_hooks, heartbeat);
+    if (!heartbeat->relay)
+        beat_send(heartbeat);
+}
+
+void gf_heartbeat_look(struct gf_worker *worker)
+{
+    struct gf_heartbeat *heartbeat = worker->nodes->heartbeat;
+    const struct gf_ownership_report *report = gf_ownership_report(worker);
+
+    if (heartbeat->has_left)
+        return;
+    if (report->lease_end_ns == 0 && heartbeat->lease_end_ns != 0)
+        lease_pass_on(heartbeat);
+    if (report->wish.handed != heartbeat->beat.handed ||
+        gf_adoption_version(worker) != heartbeat->beat.shared_version)
+        beat_send(heartbeat);
+}
+
+/* ---- leaving --------------------------------------------------------------------------------- */
+
+static bool has_taker(const struct gf_directory *directory)
+{
+    for (uint16_t i = 0; i < directory->map.nodes_count; i++) {
+        if (i != directory->self && gf_map_node_takes(&directory->map.nodes[i]))
+            return true;
+    }
+    return false;
+}
+
+/* Other nodes' moves count as progress, because this node's may wait for their end. */
+static bool may_go(struct gf_heartbeat *heartbeat)
+{
+    struct gf_worker *worker = heartbeat->worker;
+    const struct gf_directory *directory = worker->directory;
+    const struct gf_ownership_report *report = gf_ownership_report(worker);
+    uint64_t progress = report->sent_size + directory->map.version;
+    uint64_t now_ns = worker->core->now_ns;
+
+    if (heartbeat->progress_ns == 0 || progress != heartbeat->progress)
+        heartbeat->progress_ns = now_ns;
+    heartbeat->progress = progress;
+    if (directory->self == GF_NO_NODE || !has_taker(directory) ||
+        atomic_load(&worker->server->restarts) ||
+        now_ns > heartbeat->lease_end_ns + gf_directory_timeouts_ns(worker, GF_LEASE_TIMEOUTS))
+        return true;
+    if (now_ns > heartbeat->progress_ns + gf_directory_timeouts_ns(worker, STUCK_TIMEOUTS)) {
+        gf_log_line(GF_LOG_WARNING, "cluster: no move goes on, so this node stops with its keys");
+        return true;
+    }
+    return directory->map.nodes[directory->self].is_leaving && !report->holds_keys &&
+           gf_cluster_map_owned(&directory->map, directory->self) == 0;
+}
+
+static void leaving_tick(struct gf_heartbeat *heartbeat)
+{
+    struct gf_worker *worker = heartbeat->worker;
+    bool is_forgotten = worker->directory->self == GF_NO_NODE && !gf_map_group_hands_over(worker);
+
+    if (!heartbeat->beat.is_gone) {
+        heartbeat->beat.is_gone = may_go(heartbeat);
+        if (heartbeat->beat.is_gone)
+            gf_ownership_lease(worker, 0);
+    } else if (++heartbeat->parting_ticks > FAREWELL_TICKS ||
+               (is_forgotten && heartbeat->parting_ticks > PARTING_TICKS)) {
+        atomic_store(&worker->server->has_left, true);
+    }
+    beat_send(heartbeat);
+}
+
+/* ---- each tick ------------------------------------------------------------------------------- */
+
+static void lease_say(struct gf_heartbeat *heartbeat)
+{
+    struct gf_worker *worker = heartbeat->worker;
+    bool is_leased = gf_directory_look(worker);
+
+    if (is_leased && !heartbeat->is_leased)
+        gf_log_line(GF_LOG_NOTICE, "cluster: this node serves, as %s",
+                    identity_of(heartbeat)->self.text);
+    else if (!is_leased && heartbeat->is_leased && !heartbeat->beat.is_gone)
+        gf_log_line(GF_LOG_WARNING,
+                    "cluster: this node has no lease: it reaches no leader of the map");
+    heartbeat->is_leased = is_leased;
+}
+
+static void tick_fired(struct gf_timer *timer)
+{
+    struct gf_heartbeat *heartbeat = gf_container(timer, struct gf_heartbeat, tick);
+    struct gf_worker *worker = heartbeat->worker;
+    uint32_t leader = gf_map_group_leader(worker);
+
+    gf_timer_start(worker->core, timer, gf_directory_timeouts_ns(worker, 1) / TICKS_PER_TIMEOUT);
+    lease_say(heartbeat);
+    if (++heartbeat->unanswered_ticks > ANSWER_TICKS && heartbeat->next_seat == GF_NO_SEAT)
+        heartbeat->next_seat = heartbeat->seat + 1;
+    if (leader != GF_NO_SEAT && (leader != heartbeat->seat || heartbeat->next_seat != GF_NO_SEAT))
+        heartbeat->next_seat = leader;
+    if (heartbeat->next_seat != GF_NO_SEAT)
+        founder_ask(heartbeat, heartbeat->next_seat);
+    else if (atomic_load(&worker->server->stopping) == 0 && ++heartbeat->beat_ticks >= BEAT_TICKS)
+        beat_send(heartbeat);
+    if (atomic_load(&worker->server->stopping) != 0)
+        leaving_tick(heartbeat);
+}
+
+void gf_heartbeat_start(struct gf_worker *worker)
+{
+    struct gf_heartbeat *heartbeat = gf_alloc(GF_MEMORY_OTHER, sizeof(*heartbeat));
+
+    *heartbeat = (struct gf_heartbeat){.worker = worker, .tick.fired = tick_fired};
+    worker->nodes->heartbeat = heartbeat;
+    gf_timer_start(worker->core, &heartbeat->tick, 0);
+}
+
+void gf_heartbeat_leave(struct gf_worker *worker)
+{
+    struct gf_heartbeat *heartbeat = worker->nodes->heartbeat;
+
+    heartbeat->has_left = true;
+    gf_timer_stop(worker->core, &heartbeat->tick);
+    founder_drop(heartbeat);
+}
+
+void gf_heartbeat_stop(struct gf_worker *worker)
+{
+    gf_free(GF_MEMORY_OTHER, worker->nodes->heartbeat);
+}

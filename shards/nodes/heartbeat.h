@@ -1,0 +1,17 @@
+/* This node's side of the beats (beat.h): it finds the map's leader, and asks for the lease.
+ *
+ * On close: the node says that it leaves, and the planner moves its partitions away. Then it gives
+ * its lease back, and the ordinary shutdown begins. It goes with its keys if no other node can take
+ * them, or if no move makes progress.
+ */
+#pragma once
+
+struct gf_worker;
+
+/* All on core 0. */
+void gf_heartbeat_start(struct gf_worker *worker);
+void gf_heartbeat_leave(struct gf_worker *worker);
+void gf_heartbeat_stop(struct gf_worker *worker);
+
+/* gf_heartbeat_look - something that a beat tells may have changed. */
+void gf_heartbeat_look(struct gf_worker *worker);

@@ -1,0 +1,320 @@
+/* Follows, leads and hands over the map's group. See map_group.h. */
+#include "shards/nodes/map_group.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "core/alloc.h"
+#include "raft/journal.h"
+#include "raft/replicas.h"
+#include "shards/cluster/policy.h"
+#include "shards/nodes/registrar.h"
+#include "shards/nodes/state.h"
+#include "shards/peers/identity.h"
+#include "shards/peers/peers.h"
+#include "shards/placement/directory.h"
+#include "shards/placement/shared.h"
+#include "shards/placement/wire_format.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define SEGMENT_SIZE (1u << 20)
+#define TAIL_SIZE (1u << 20)
+#define TICKS_PER_TIMEOUT 10u
+
+static const uint16_t groups[] = {0};
+
+struct gf_map_group {
+    struct gf_worker *worker;
+    struct gf_journal_owner owner;
+    struct gf_journal *journal; /* NULL on a blank node; owned */
+    struct gf_replicas *replicas;
+    bool is_told; /* `opened` has come */
+    bool is_open;
+    bool has_left;
+    uint64_t tenure;     /* in which it serves */
+    struct gf_buf state; /* the last entry that it has played or appended */
+    struct gf_view view;
+    uint32_t heir; /* seat; or GF_NO_SEAT */
+    struct gf_timer tick;
+    struct gf_op look;
+};
+
+static struct gf_map_group *group_of(struct gf_journal_owner *owner)
+{
+    return gf_container(owner, struct gf_map_group, owner);
+}
+
+static void state_take(struct gf_map_group *group, struct gf_bytes entry)
+{
+    group->state.size = 0;
+    gf_buf_add(&group->state, entry);
+}
+
+/* ---- leading --------------------------------------------------------------------------------- */
+
+static void serve(struct gf_map_group *group, const struct gf_standing *standing)
+{
+    struct gf_loader loader = gf_loader_of(gf_buf_bytes(&group->state));
+    struct gf_bytes map = gf_load_bytes(&loader);
+    struct gf_bytes shared = gf_load_bytes(&loader);
+
+    group->tenure = standing->tenure;
+    gf_journal_serve(group->journal);
+    if ((group->state.size > 0 && !gf_loader_is_done(&loader)) ||
+        !gf_registrar_start(group->worker, map, shared, standing->first_term))
+        gf_durable_give_up(group->worker, "cluster: the map in the log cannot be read");
+    gf_log_line(GF_LOG_NOTICE, "cluster: this node keeps the map, in term %" PRIu64,
+                standing->first_term);
+}
+
+/* An entry in flight may or may not be committed, so the log is played again. */
+static void resign(struct gf_map_group *group)
+{
+    gf_registrar_stop(group->worker);
+    gf_journal_freeze(group->journal);
+    gf_journal_abandon(group->journal);
+    gf_journal_resign(group->journal);
+    gf_replicas_rewind(group->replicas);
+}
+
+uint64_t gf_map_group_append(struct gf_worker *worker, struct gf_bytes map, struct gf_bytes shared)
+{
+    struct gf_map_group *group = worker->nodes->group;
+    struct gf_chain chain = {0};
+
+    gf_save_bytes(&(struct gf_saver){.chain = &chain}, map);
+    gf_save_bytes(&(struct gf_saver){.chain = &chain}, shared);
+    (void)gf_journal_begin_anew(group->journal, groups[0]);
+    gf_buf_take_chain(gf_journal_begin(group->journal, groups[0]), &chain);
+    gf_journal_end_anew(group->journal, groups[0]);
+    gf_journal_flush(group->journal);
+    return gf_journal_position(group->journal);
+}
+
+uint64_t gf_map_group_ask(struct gf_worker *worker)
+{
+    uint64_t position = gf_journal_ask(worker->nodes->group->journal);
+
+    gf_journal_flush(worker->nodes->group->journal);
+    return position;
+}
+
+/* ---- each tick ------------------------------------------------------------------------------- */
+
+static void view_renew(struct gf_map_group *group, const struct gf_standing *standing)
+{
+    struct gf_worker *worker = group->worker;
+    struct gf_node_status status = {.first_leader = standing->first_leader,
+                                    .term = standing->first_term};
+
+    if (!group->is_open)
+        status.flags |= GF_NODE_LOADING | GF_NODE_INCOMPLETE;
+    if (standing->is_voter)
+        status.flags |= GF_NODE_VOTES;
+    if (atomic_load(&worker->server->stopping) != 0)
+        status.flags |= GF_NODE_STOPPING;
+    gf_peers_tell(worker, &status);
+    gf_peers_look(worker, &group->view);
+    group->view.voters = standing->voters;
+    group->heir = standing->leads_any && (status.flags & GF_NODE_STOPPING)
+                      ? gf_policy_heir(&group->view, standing->heirs)
+                      : GF_NO_SEAT;
+}
+
+static void play(struct gf_map_group *group)
+{
+    struct gf_play next;
+
+    while (gf_replicas_next(group->replicas, &next))
+        state_take(group, next.kind == GF_PLAY_ENTRY ? next.entry : GF_BYTES(""));
+}
+
+static void look(struct gf_map_group *group)
+{
+    struct gf_worker *worker = group->worker;
+    struct gf_standing standing = {.first_leader = GF_NO_SEAT};
+    struct gf_course course;
+
+    if (group->is_open) {
+        play(group);
+        standing = gf_replicas_standing(group->replicas);
+    }
+    view_renew(group, &standing);
+    if (!group->is_open)
+        return;
+    course = gf_policy_course(&group->view, &standing, group->heir);
+    course.tail_size = TAIL_SIZE;
+    if (standing.is_stale)
+        gf_peers_rejoin(worker);
+    if (worker->nodes->registrar &&
+        (standing.tenure != group->tenure || standing.lacks_quorum || group->heir != GF_NO_SEAT))
+        resign(group);
+    else if (worker->nodes->registrar)
+        gf_registrar_tick(worker);
+    else if (standing.leads_all && standing.has_played && !standing.lacks_quorum &&
+             group->heir == GF_NO_SEAT)
+        serve(group, &standing);
+    gf_replicas_steer(group->replicas, &course);
+    gf_journal_look_for_room(group->journal);
+}
+
+static void tick_fired(struct gf_timer *timer)
+{
+    struct gf_map_group *group = gf_container(timer, struct gf_map_group, tick);
+
+    gf_timer_start(group->worker->core, timer,
+                   gf_directory_timeouts_ns(group->worker, 1) / TICKS_PER_TIMEOUT);
+    look(group);
+}
+
+static void look_done(struct gf_op *op, int result)
+{
+    struct gf_map_group *group = gf_container(op, struct gf_map_group, look);
+
+    (void)result; /* always GF_OK */
+    if (!group->has_left)
+        look(group);
+}
+
+/* ---- the journal ----------------------------------------------------------------------------- */
+
+static void journal_opened(struct gf_journal_owner *owner, int error, const char *reason)
+{
+    struct gf_map_group *group = group_of(owner);
+
+    group->is_told = true;
+    group->is_open = error == GF_OK;
+    if (group->has_left)
+        return;
+    if (error != GF_OK)
+        gf_durable_give_up(group->worker, reason);
+    gf_peers_carry(group->worker, group->replicas);
+    gf_peers_open_lanes(group->worker);
+}
+
+static void journal_closing(struct gf_journal_owner *owner)
+{
+    (void)owner;
+}
+
+static void journal_settled(struct gf_journal_owner *owner)
+{
+    const struct gf_map_group *group = group_of(owner);
+
+    if (group->worker->nodes->registrar)
+        gf_registrar_settled(group->worker, gf_journal_settled(group->journal));
+}
+
+static void journal_failed(struct gf_journal_owner *owner, int error, const char *reason)
+{
+    (void)error; /* the reason says it */
+    gf_durable_give_up(group_of(owner)->worker, reason);
+}
+
+static bool entry_changes(struct gf_bytes entry)
+{
+    return entry.size > 0;
+}
+
+void gf_map_group_open(struct gf_worker *worker)
+{
+    struct gf_map_group *group = worker->nodes->group;
+    const struct gf_charter *charter = &worker->server->identity->membership.charter;
+    char dir[GF_DATADIR_PATH_MAX];
+    struct gf_replicas_options replicas = {
+        .id = charter->id,
+        .election_timeout_ms = (uint32_t)worker->settings.cluster_election_timeout,
+        .entry_size_max = 2 * GF_SHARED_SIZE_MAX,
+        .alone = charter->alone,
+        .changes_data = entry_changes,
+        .playable = &group->look,
+        .changed = &group->look,
+    };
+    struct gf_journal_options options = {
+        .dir = dir,
+        .node = charter->id,
+        .groups = groups,
+        .groups_count = GF_COUNT(groups),
+        .segment_size = SEGMENT_SIZE,
+        .read_ahead_size = SEGMENT_SIZE,
+        .replicas = &replicas,
+    };
+
+    gf_timer_start(worker->core, &group->tick, 0);
+    if (charter->cluster == 0)
+        return;
+    memcpy(replicas.founders, charter->founders, sizeof(replicas.founders));
+    snprintf(dir, sizeof(dir), "%s/map-%" PRIu64, worker->settings.dir, charter->id);
+    group->journal = gf_journal_open(worker->core, &options, &group->owner);
+    group->replicas = gf_journal_replicas(group->journal);
+}
+
+/* ---- for others ------------------------------------------------------------------------------ */
+
+uint32_t gf_map_group_leader(const struct gf_worker *worker)
+{
+    const struct gf_map_group *group = worker->nodes->group;
+
+    return group ? group->view.seats[group->view.self].status.first_leader : GF_NO_SEAT;
+}
+
+bool gf_map_group_hands_over(const struct gf_worker *worker)
+{
+    return worker->nodes->group && worker->nodes->group->heir != GF_NO_SEAT;
+}
+
+struct gf_op *gf_map_group_create(struct gf_worker *worker)
+{
+    struct gf_map_group *group = gf_alloc(GF_MEMORY_OTHER, sizeof(*group));
+    const struct gf_charter *charter = &worker->server->identity->membership.charter;
+
+    *group = (struct gf_map_group){
+        .worker = worker,
+        .owner = {.opened = journal_opened,
+                  .closing = journal_closing,
+                  .settled = journal_settled,
+                  .failed = journal_failed},
+        .view = {.seats_count = charter->seats_count, .self = charter->seat},
+        .heir = GF_NO_SEAT,
+        .tick.fired = tick_fired,
+        .look.done = look_done,
+    };
+    group->view.seats[charter->seat].status.first_leader = GF_NO_SEAT;
+    worker->nodes->group = group;
+    return &group->look;
+}
+
+void gf_map_group_leave(struct gf_worker *worker)
+{
+    struct gf_map_group *group = worker->nodes->group;
+
+    group->has_left = true;
+    gf_timer_stop(worker->core, &group->tick);
+    if (worker->nodes->registrar)
+        resign(group);
+    if (group->journal)
+        gf_journal_cancel(group->journal);
+}
+
+bool gf_map_group_is_quiet(const struct gf_worker *worker)
+{
+    const struct gf_map_group *group = worker->nodes->group;
+
+    if (!group->journal)
+        return true;
+    gf_journal_leave(group->journal);
+    return group->is_told &&
+           (gf_journal_is_stalled(group->journal) || !gf_journal_busy(group->journal));
+}
+
+void gf_map_group_stop(struct gf_worker *worker)
+{
+    struct gf_map_group *group = worker->nodes->group;
+
+    if (group->journal)
+        gf_journal_close(group->journal);
+    gf_core_defer_cancel(worker->core, &group->look);
+    gf_buf_deinit(&group->state);
+    gf_free(GF_MEMORY_OTHER, group);
+}

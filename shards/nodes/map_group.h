@@ -1,0 +1,38 @@
+/* The Raft group that keeps the map and the shared commands. Its members are the founders.
+ *
+ * Each entry holds all of both, so the last committed entry is the state, and is its own snapshot.
+ * The group lives on core 0, in the folder map-ID of the data directory. While it leads, it has a
+ * registrar (registrar.h).
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/buf.h"
+
+struct gf_op;
+struct gf_worker;
+
+/* gf_map_group_create - returns the op that makes it look at its peers again.
+ * gf_map_group_open - opens the log, unless the node is blank. */
+struct gf_op *gf_map_group_create(struct gf_worker *worker);
+void gf_map_group_open(struct gf_worker *worker);
+
+/* gf_map_group_leave - after gf_peers_leave. */
+void gf_map_group_leave(struct gf_worker *worker);
+bool gf_map_group_is_quiet(const struct gf_worker *worker);
+void gf_map_group_stop(struct gf_worker *worker);
+
+/* gf_map_group_leader - the seat that leads, as far as this node knows; or GF_NO_SEAT. */
+uint32_t gf_map_group_leader(const struct gf_worker *worker);
+
+/* gf_map_group_hands_over - it leads, is to stop, and has somebody who can take over. */
+bool gf_map_group_hands_over(const struct gf_worker *worker);
+
+/* For the registrar. Both return a position for gf_registrar_settled.
+ *
+ * gf_map_group_append - the next state.
+ * gf_map_group_ask - when that is settled, this node still led after the call (thesis, 6.4). */
+uint64_t gf_map_group_append(struct gf_worker *worker, struct gf_bytes map, struct gf_bytes shared);
+uint64_t gf_map_group_ask(struct gf_worker *worker);

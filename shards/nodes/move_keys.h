@@ -1,0 +1,38 @@
+/* Which keys of a moving partition go next. Private to move_out.c.
+ *
+ * First a walk sends all keys. Then those follow that have changed behind it, in rounds. A locked
+ * key may be half changed, and waits for a later round. A large one goes in pieces while it is in
+ * use (modules/keyspace/pieces.h), and again if it changes after the last piece.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/buf.h"
+
+struct gf_move_note;
+struct gf_partition;
+struct gf_worker;
+
+/* Zeroed but for the first two: nothing was sent. */
+struct gf_move_keys {
+    struct gf_worker *worker;
+    struct gf_partition *partition; /* it has notes, and is not lent during a call */
+    uint32_t rounds;
+    uint32_t round_left;         /* small keys */
+    struct gf_move_note *tapped; /* the large key that is being sent; or NULL */
+    uint64_t pieces_count;       /* of it, so far */
+    uint32_t taps_lost;
+};
+
+/* gf_move_keys_next - appends the parcels of one slice; none if all that are left are locked. */
+void gf_move_keys_next(struct gf_move_keys *keys, struct gf_chain *out);
+
+/* gf_move_keys_are_few - the rest takes a moment, or is not getting smaller.
+ * gf_move_keys_are_sent - the target has all. */
+bool gf_move_keys_are_few(const struct gf_move_keys *keys);
+bool gf_move_keys_are_sent(const struct gf_move_keys *keys);
+
+/* gf_move_keys_abandon - the move ends, perhaps between two pieces. */
+void gf_move_keys_abandon(struct gf_move_keys *keys);

@@ -1,0 +1,408 @@
+/* The rounds that renew the directories, and the phases of partitions. See ownership.h. */
+#include "shards/nodes/ownership.h"
+
+#include "core/alloc.h"
+#include "shards/log/fanout.h"
+#include "shards/memory/background.h"
+#include "shards/nodes/heartbeat.h"
+#include "shards/nodes/move_in.h"
+#include "shards/nodes/state.h"
+#include "shards/peers/identity.h"
+#include "shards/placement/directory.h"
+#include "shards/relay/relay.h"
+#include "shards/requests/partition_task.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define DRAINING_NS 100000u   /* between two rounds while a partition drains, at first */
+#define PATIENCE_NS 20000000u /* for the requests before a pause; it doubles at each refusal */
+#define DOUBLINGS_MAX 6u
+
+enum phase { OPEN, DRAINING, QUIET, SWAPPING };
+
+struct core_report {
+    struct gf_pause_wish wish;
+    uint64_t sent_size;
+    bool is_drained;
+};
+
+/* What a round tells the cores. Core 0 changes it only between two rounds. */
+struct order {
+    struct gf_cluster_map map;
+    uint16_t self;
+    uint64_t *held; /* as gf_ownership.held; owned */
+    uint64_t lease_end_ns;
+    uint64_t generation; /* of requests */
+    bool is_draining;
+    struct gf_pause_wish pause; /* number 0: none */
+    uint64_t paused_generation;
+    struct gf_pause_news news;
+};
+
+struct gf_ownership {
+    struct gf_worker *worker;
+    struct gf_cluster_map map; /* the newest */
+    uint64_t lease_end_ns;
+    uint64_t *held;  /* by partition: `since` of the ownership whose keys are here, or 0; owned */
+    uint8_t *phases; /* enum phase; owned */
+    uint64_t draining_ns; /* since when */
+    uint32_t refusals;    /* of pauses in a row */
+    bool is_out;
+    bool is_due; /* there is news for the next round */
+    bool has_left;
+    struct order order;
+    struct core_report *cores; /* each core writes its own during a round; owned */
+    struct gf_ownership_report report;
+    struct gf_fanout fanout;
+    struct gf_timer rest;
+};
+
+/* The ownership that the map gives this node; or 0. */
+static uint64_t wanted_of(const struct order *order, uint32_t id)
+{
+    const struct gf_map_partition *it = &order->map.partitions[id];
+
+    return it->owner != GF_NO_NODE && it->owner == order->self ? it->since : 0;
+}
+
+static bool is_paused(const struct order *order, uint32_t id)
+{
+    return order->pause.number != 0 && order->pause.partition == id;
+}
+
+/* ---- on each core ---------------------------------------------------------------------------- */
+
+static enum gf_partition_state state_of(const struct order *order, uint32_t id)
+{
+    if (wanted_of(order, id) == 0)
+        return GF_PARTITION_AWAY;
+    if (wanted_of(order, id) != order->held[id])
+        return GF_PARTITION_CLOSED;
+    return is_paused(order, id) ? GF_PARTITION_PAUSED : GF_PARTITION_SERVED;
+}
+
+static void directory_renew(struct gf_worker *worker, const struct order *order)
+{
+    struct gf_directory *directory = worker->directory;
+    struct gf_cluster_map old = directory->map;
+    bool is_news = old.version != order->map.version;
+
+    if (is_news) {
+        directory->map = (struct gf_cluster_map){0};
+        gf_cluster_map_copy(&directory->map, &order->map);
+    }
+    directory->self = order->self;
+    directory->lease_end_ns = order->lease_end_ns;
+    directory->paused_generation = order->paused_generation;
+    directory->is_settled = order->pause.number == 0;
+    for (uint32_t id = 0; id < order->map.partitions_count; id++) {
+        directory->states[id] = (uint8_t)state_of(order, id);
+        directory->homes[id] = directory->states[id] == GF_PARTITION_SERVED
+                                   ? worker->server->router.owners[id]
+                                   : GF_NOT_HERE;
+        directory->is_settled &= wanted_of(order, id) == order->held[id];
+    }
+    (void)gf_directory_look(worker);
+    worker->nodes->renewed(worker, is_news);
+    if (is_news) {
+        gf_relays_follow(worker, &old);
+        gf_cluster_map_deinit(&old);
+    }
+}
+
+static void round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
+{
+    struct gf_ownership *ownership = gf_container(fanout, struct gf_ownership, fanout);
+    const struct order *order = &ownership->order;
+    struct core_report *report = &ownership->cores[worker->core->id];
+
+    *report = (struct core_report){0};
+    if (worker->nodes->has_left)
+        return;
+    directory_renew(worker, order);
+    gf_requests_begin_generation(worker, order->generation);
+    gf_move_in_look(worker);
+    report->wish = gf_move_out_look(worker, &order->news);
+    report->sent_size = gf_move_out_sent(worker);
+    report->is_drained =
+        order->is_draining && gf_waiters_send_away(worker) == 0 && worker->requests_older == 0;
+}
+
+/* ---- swapping -------------------------------------------------------------------------------- */
+
+struct swap {
+    struct gf_partition_task task; /* first */
+    uint16_t partition;
+    uint64_t since;
+    uint64_t came_by;
+    bool had_keys;
+};
+
+static void round_soon(struct gf_ownership *ownership)
+{
+    ownership->is_due = true;
+    if (!ownership->is_out && !ownership->has_left)
+        gf_timer_start(ownership->worker->core, &ownership->rest, 0);
+}
+
+/* Clients that cache keys of the partition hear of a flush. */
+static void swap_run(struct gf_worker *worker, struct gf_partition_task *task)
+{
+    const struct swap *swap = gf_container(task, struct swap, task);
+    struct gf_partition *partition = worker->partitions[swap->partition];
+
+    (void)gf_worker_seed(worker);
+    for (uint32_t db = 0; db < partition->databases_count && swap->had_keys; db++) {
+        gf_events_cleared(&worker->events, partition, db);
+        gf_partition_clear(partition, db);
+    }
+    if (swap->since != 0)
+        gf_move_in_adopt(worker, partition, swap->came_by);
+    gf_stamps_note_partition(worker, swap->partition);
+    gf_background_poke(worker);
+}
+
+static void swap_done(struct gf_worker *worker, struct gf_partition_task *task)
+{
+    struct gf_ownership *ownership = worker->nodes->ownership;
+    struct swap *swap = gf_container(task, struct swap, task);
+
+    ownership->held[swap->partition] = swap->since;
+    ownership->phases[swap->partition] = OPEN;
+    gf_free(GF_MEMORY_OTHER, swap);
+    round_soon(ownership);
+}
+
+static void swap_start(struct gf_ownership *ownership, uint32_t id)
+{
+    struct gf_worker *worker = ownership->worker;
+    struct swap *swap = gf_alloc(GF_MEMORY_OTHER, sizeof(*swap));
+
+    *swap = (struct swap){
+        .task = {.partitions = &swap->partition,
+                 .partitions_count = 1,
+                 .run = swap_run,
+                 .done = swap_done},
+        .partition = (uint16_t)id,
+        .since = wanted_of(&ownership->order, id),
+        .came_by = ownership->order.map.partitions[id].came_by,
+        .had_keys = ownership->held[id] != 0,
+    };
+    ownership->phases[id] = SWAPPING;
+    gf_partition_task_start(worker, &swap->task, worker->server->router.owners[id]);
+}
+
+/* ---- between two rounds ---------------------------------------------------------------------- */
+
+/* All cores have acted on the order. Returns whether the partition begins to drain. */
+static bool phase_advance(struct gf_ownership *ownership, uint32_t id, bool is_drained)
+{
+    const struct order *order = &ownership->order;
+    bool must_swap = wanted_of(order, id) != ownership->held[id];
+    uint8_t *phase = &ownership->phases[id];
+
+    if (*phase == SWAPPING || order->held[id] != ownership->held[id])
+        return false;
+    if (!must_swap && !is_paused(order, id)) {
+        *phase = OPEN;
+    } else if (*phase == OPEN && ownership->held[id] != 0) {
+        *phase = DRAINING;
+        return true;
+    } else if (*phase != DRAINING || is_drained) {
+        *phase = QUIET;
+        if (must_swap)
+            swap_start(ownership, id);
+    }
+    return false;
+}
+
+static void phases_advance(struct gf_ownership *ownership)
+{
+    struct order *order = &ownership->order;
+    bool is_drained = true;
+    bool begins = false;
+
+    for (uint16_t core = 0; core < ownership->worker->core->count; core++)
+        is_drained &= ownership->cores[core].is_drained;
+    order->is_draining = false;
+    ownership->report.holds_keys = false;
+    for (uint32_t id = 0; id < order->map.partitions_count; id++) {
+        begins |= phase_advance(ownership, id, is_drained);
+        order->is_draining |= ownership->phases[id] == DRAINING;
+        ownership->report.holds_keys |= ownership->held[id] != 0;
+    }
+    if (!begins)
+        return;
+    order->generation++;
+    ownership->draining_ns = ownership->worker->core->now_ns;
+    ownership->is_due = true;
+}
+
+/* The wish that is being granted, if it still stands; otherwise any other. */
+static struct gf_pause_wish wish_find(const struct gf_ownership *ownership)
+{
+    const struct order *order = &ownership->order;
+
+    for (uint16_t core = 0; core < ownership->worker->core->count; core++) {
+        const struct gf_pause_wish *wish = &ownership->cores[core].wish;
+
+        if (order->pause.number != 0 ? wish->number == order->pause.number
+                                     : wish->number != 0 && wish->number != order->news.refused)
+            return *wish;
+    }
+    return (struct gf_pause_wish){0};
+}
+
+/* One pause ends in a round of its own before the next begins, so that its partition is OPEN. */
+static void pause_advance(struct gf_ownership *ownership)
+{
+    struct order *order = &ownership->order;
+    struct gf_pause_wish wish = wish_find(ownership);
+    uint64_t waited_ns = ownership->worker->core->now_ns - ownership->draining_ns;
+    enum phase phase = ownership->phases[wish.partition];
+
+    if (wish.number != 0 && order->pause.number == 0) {
+        order->paused_generation = order->generation + 1;
+    } else if (wish.number != 0 && phase == QUIET && order->news.quiet != wish.number) {
+        order->news.quiet = wish.number;
+        ownership->refusals = 0;
+        ownership->is_due = true;
+    } else if (wish.number != 0 && phase == DRAINING &&
+               waited_ns > (uint64_t)PATIENCE_NS << ownership->refusals) {
+        order->news.refused = wish.number;
+        ownership->refusals += ownership->refusals < DOUBLINGS_MAX;
+        wish = (struct gf_pause_wish){0};
+    }
+    ownership->is_due |= wish.number != order->pause.number;
+    order->pause = wish;
+}
+
+static void round_done(struct gf_worker *worker, struct gf_fanout *fanout)
+{
+    struct gf_ownership *ownership = gf_container(fanout, struct gf_ownership, fanout);
+    struct gf_ownership_report *report = &ownership->report;
+
+    worker->nodes->busy_count--;
+    if (ownership->has_left)
+        return;
+    phases_advance(ownership);
+    pause_advance(ownership);
+    report->wish = ownership->order.pause;
+    report->lease_end_ns = ownership->order.lease_end_ns;
+    report->sent_size = 0;
+    for (uint16_t core = 0; core < worker->core->count; core++)
+        report->sent_size += ownership->cores[core].sent_size;
+    ownership->is_out = false;
+    if (ownership->is_due)
+        round_soon(ownership);
+    else if (ownership->order.is_draining)
+        gf_timer_start(worker->core, &ownership->rest,
+                       DRAINING_NS + (worker->core->now_ns - ownership->draining_ns) / 16);
+    gf_heartbeat_look(worker);
+}
+
+static void round_start(struct gf_timer *timer)
+{
+    struct gf_ownership *ownership = gf_container(timer, struct gf_ownership, rest);
+    struct gf_worker *worker = ownership->worker;
+    struct order *order = &ownership->order;
+
+    if (order->map.version != ownership->map.version)
+        gf_cluster_map_copy(&order->map, &ownership->map);
+    order->self = gf_cluster_map_find_life(&order->map, worker->server->identity->life);
+    order->lease_end_ns = ownership->lease_end_ns;
+    memcpy(order->held, ownership->held, order->map.partitions_count * sizeof(*order->held));
+    ownership->is_due = false;
+    ownership->is_out = true;
+    worker->nodes->busy_count++;
+    gf_fanout_start(worker, &ownership->fanout);
+}
+
+/* ---- for others ------------------------------------------------------------------------------ */
+
+static void poke_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
+{
+    (void)fanout;
+    if (worker->nodes->ownership)
+        round_soon(worker->nodes->ownership);
+}
+
+static void poke_done(struct gf_worker *worker, struct gf_fanout *fanout)
+{
+    worker->nodes->busy_count--;
+    gf_free(GF_MEMORY_OTHER, fanout);
+}
+
+void gf_ownership_poke(struct gf_worker *worker)
+{
+    struct gf_fanout *fanout;
+
+    if (worker->nodes->ownership) {
+        round_soon(worker->nodes->ownership);
+        return;
+    }
+    fanout = gf_alloc(GF_MEMORY_OTHER, sizeof(*fanout));
+    *fanout = (struct gf_fanout){.on_core = poke_on_core, .done = poke_done};
+    worker->nodes->busy_count++;
+    gf_fanout_start(worker, fanout);
+}
+
+void gf_ownership_follow(struct gf_worker *worker, const struct gf_cluster_map *map)
+{
+    struct gf_ownership *ownership = worker->nodes->ownership;
+
+    if (map->version <= ownership->map.version)
+        return;
+    gf_cluster_map_copy(&ownership->map, map);
+    round_soon(ownership);
+}
+
+void gf_ownership_lease(struct gf_worker *worker, uint64_t end_ns)
+{
+    worker->nodes->ownership->lease_end_ns = end_ns;
+    round_soon(worker->nodes->ownership);
+}
+
+const struct gf_ownership_report *gf_ownership_report(const struct gf_worker *worker)
+{
+    return &worker->nodes->ownership->report;
+}
+
+void gf_ownership_start(struct gf_worker *worker)
+{
+    struct gf_ownership *ownership = gf_alloc(GF_MEMORY_OTHER, sizeof(*ownership));
+    uint32_t count = worker->server->router.partitions_count;
+
+    *ownership = (struct gf_ownership){
+        .worker = worker,
+        .held = gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(uint64_t)),
+        .phases = gf_alloc_zero(GF_MEMORY_OTHER, count),
+        .order.held = gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(uint64_t)),
+        .order.generation = worker->requests_generation,
+        .cores = gf_alloc_zero(GF_MEMORY_OTHER, worker->core->count * sizeof(struct core_report)),
+        .fanout = {.on_core = round_on_core, .done = round_done},
+        .rest.fired = round_start,
+    };
+    gf_cluster_map_init(&ownership->map, count);
+    gf_cluster_map_init(&ownership->order.map, count);
+    worker->nodes->ownership = ownership;
+}
+
+void gf_ownership_leave(struct gf_worker *worker)
+{
+    worker->nodes->ownership->has_left = true;
+    gf_timer_stop(worker->core, &worker->nodes->ownership->rest);
+}
+
+void gf_ownership_stop(struct gf_worker *worker)
+{
+    struct gf_ownership *ownership = worker->nodes->ownership;
+
+    gf_cluster_map_deinit(&ownership->map);
+    gf_cluster_map_deinit(&ownership->order.map);
+    gf_free(GF_MEMORY_OTHER, ownership->held);
+    gf_free(GF_MEMORY_OTHER, ownership->phases);
+    gf_free(GF_MEMORY_OTHER, ownership->order.held);
+    gf_free(GF_MEMORY_OTHER, ownership->cores);
+    gf_free(GF_MEMORY_OTHER, ownership);
+}

@@ -1,0 +1,47 @@
+/* Makes the node serve what the map gives it, and nothing else.
+ *
+ * It lives on core 0. In each round it renews the directories of all cores, and gets their reports.
+ * A partition that the node gives up goes through these phases:
+ *
+ *   OPEN --> DRAINING --> QUIET --> SWAPPING --> OPEN
+ *
+ *   DRAINING   No core admits requests for it. Each begins a new generation of requests, ends the
+ *              waits of clients that are blocked on it, and reports when the older ones are done.
+ *   QUIET      A move may send its last keys. If the move is called off, the partition opens again.
+ *   SWAPPING   Its keys are dropped. A partition that the node gains has only this phase, in which
+ *              it gets the keys that a move has brought.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "shards/nodes/move_out.h"
+
+struct gf_cluster_map;
+struct gf_worker;
+
+/* On any core: a move has another wish. */
+void gf_ownership_poke(struct gf_worker *worker);
+
+/* The rest on core 0. */
+void gf_ownership_start(struct gf_worker *worker);
+/* gf_ownership_leave - no further round begins. */
+void gf_ownership_leave(struct gf_worker *worker);
+void gf_ownership_stop(struct gf_worker *worker);
+
+/* gf_ownership_follow - a committed map. One that is not the newest is ignored. */
+void gf_ownership_follow(struct gf_worker *worker, const struct gf_cluster_map *map);
+
+/* gf_ownership_lease - for the newest map; 0 gives the lease back. */
+void gf_ownership_lease(struct gf_worker *worker, uint64_t end_ns);
+
+/* What the last round has found. */
+struct gf_ownership_report {
+    struct gf_pause_wish wish; /* that is being granted */
+    uint64_t lease_end_ns;     /* as all cores have it */
+    uint64_t sent_size;        /* bytes of all moves from this node */
+    bool holds_keys;           /* of some partition */
+};
+
+const struct gf_ownership_report *gf_ownership_report(const struct gf_worker *worker);

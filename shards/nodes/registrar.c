@@ -1,0 +1,436 @@
+/* Answers beats, and changes the map. See registrar.h.
+ *
+ * Changes go into `next` at once. One version is in the log at a time, and the changes that come
+ * meanwhile make the following one.
+ */
+#include "shards/nodes/registrar.h"
+
+#include <stdio.h>
+
+#include "core/alloc.h"
+#include "shards/nodes/beat.h"
+#include "shards/nodes/map_group.h"
+#include "shards/nodes/state.h"
+#include "shards/peers/identity.h"
+#include "shards/placement/directory.h"
+#include "shards/placement/planner.h"
+#include "shards/placement/shared.h"
+#include "shards/placement/wire_format.h"
+#include "shards/relay/resp.h"
+#include "shards/relay/served.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define DRIFT_PART 16u     /* of a lease: clocks may differ in their pace by so much */
+#define GATHER_TIMEOUTS 2u /* a new cluster waits so long for its founders, so that nothing moves */
+#define SHARING_TIMEOUTS 4u /* for a connected node to run a shared command */
+
+/* One version, as bytes. */
+struct state {
+    uint64_t version;
+    uint64_t shared_version;
+    struct gf_buf map;
+    struct gf_buf shared;
+};
+
+/* A node that beats here. */
+struct caller {
+    struct gf_link link;
+    struct gf_conn *conn; /* pinned */
+    uint64_t life;
+    uint64_t map_version; /* that it has been sent */
+    uint64_t shared_version;
+    uint64_t shared_run; /* ... and has run */
+    /* The lease that it waits for; position 0: none. */
+    uint64_t asked_ns;
+    uint64_t position;
+    uint64_t version;
+};
+
+struct gf_registrar {
+    struct gf_worker *worker;
+    uint64_t term;
+    uint64_t since_ns;
+    struct gf_cluster_map next;
+    struct gf_buf next_shared;
+    bool is_changed; /* `next` has a version of its own */
+    struct state logged;
+    uint64_t logged_position; /* 0: `logged` is committed, too */
+    struct state committed;
+    uint64_t committed_ns;
+    uint64_t settled;
+    struct gf_list callers;          /* owned */
+    uint64_t heard_ns[GF_NODES_MAX]; /* by node */
+    bool has_hung_up[GF_NODES_MAX];
+};
+
+static struct caller *caller_of(struct gf_link *link)
+{
+    return link ? gf_container(link, struct caller, link) : NULL;
+}
+
+static struct caller *caller_next(const struct gf_registrar *registrar, const struct caller *caller)
+{
+    return caller_of(caller ? gf_list_next(&registrar->callers, &caller->link)
+                            : gf_list_peek_front(&registrar->callers));
+}
+
+static bool is_past(const struct gf_registrar *registrar, uint64_t since_ns, uint32_t timeouts)
+{
+    uint64_t limit_ns = gf_directory_timeouts_ns(registrar->worker, timeouts);
+
+    return registrar->worker->core->now_ns > since_ns + limit_ns + limit_ns / DRIFT_PART;
+}
+
+/* ---- versions -------------------------------------------------------------------------------- */
+
+/* Before each change of `next`. */
+static struct gf_cluster_map *change(struct gf_registrar *registrar)
+{
+    registrar->next.version += !registrar->is_changed;
+    registrar->is_changed = true;
+    return &registrar->next;
+}
+
+static void state_take(struct state *state, const struct gf_registrar *registrar)
+{
+    state->version = registrar->next.version;
+    state->shared_version = gf_shared_version(gf_buf_bytes(&registrar->next_shared));
+    state->map.size = state->shared.size = 0;
+    gf_cluster_map_format(&registrar->next, &state->map);
+    gf_buf_add(&state->shared, gf_buf_bytes(&registrar->next_shared));
+}
+
+static bool awaits_founders(const struct gf_registrar *registrar)
+{
+    return registrar->committed.version == 0 &&
+           !is_past(registrar, registrar->since_ns, GATHER_TIMEOUTS) &&
+           registrar->next.nodes_count < registrar->worker->server->identity->membership.list.count;
+}
+
+static void changes_log(struct gf_registrar *registrar)
+{
+    struct state *logged = &registrar->logged;
+
+    if (!registrar->is_changed || registrar->logged_position != 0 || awaits_founders(registrar))
+        return;
+    (void)gf_planner_run(&registrar->next);
+    GF_ASSERT(gf_cluster_map_is_valid(&registrar->next));
+    registrar->is_changed = false;
+    state_take(logged, registrar);
+    registrar->logged_position = gf_map_group_append(registrar->worker, gf_buf_bytes(&logged->map),
+                                                     gf_buf_bytes(&logged->shared));
+}
+
+/* ---- callers --------------------------------------------------------------------------------- */
+
+static struct gf_chain *push(struct gf_conn *conn, const char *name, uint32_t count)
+{
+    gf_resp_put_header(&conn->out, GF_RESP_PUSH, 1 + count);
+    gf_resp_put_word(&conn->out, gf_bytes_of(name));
+    gf_conn_flush_later(conn);
+    return &conn->out;
+}
+
+static void refuse(struct gf_conn *conn, uint32_t seat, const char *why)
+{
+    gf_resp_put_number(push(conn, "no", 2), seat);
+    gf_resp_put_word(&conn->out, gf_bytes_of(why));
+}
+
+static void caller_tell(const struct gf_registrar *registrar, struct caller *caller)
+{
+    const struct state *committed = &registrar->committed;
+
+    if (!gf_conn_is_open(caller->conn))
+        return;
+    if (caller->shared_version < committed->shared_version)
+        gf_resp_put_word(push(caller->conn, "shared", 1), gf_buf_bytes(&committed->shared));
+    if (caller->map_version < committed->version)
+        gf_resp_put_word(push(caller->conn, "map", 1), gf_buf_bytes(&committed->map));
+    caller->shared_version = committed->shared_version;
+    caller->map_version = committed->version;
+    if (caller->position != 0 && caller->position <= registrar->settled &&
+        caller->version <= committed->version) {
+        gf_resp_put_number(push(caller->conn, "lease", 1), caller->asked_ns);
+        caller->position = 0;
+    }
+}
+
+static struct caller *caller_find(struct gf_registrar *registrar, struct gf_conn *conn,
+                                  const struct gf_beat *beat)
+{
+    struct caller *caller = NULL;
+
+    while ((caller = caller_next(registrar, caller))) {
+        if (caller->conn == conn)
+            return caller;
+    }
+    caller = gf_alloc(GF_MEMORY_OTHER, sizeof(*caller));
+    *caller = (struct caller){.conn = conn,
+                              .life = beat->node.life,
+                              .map_version = beat->map_version,
+                              .shared_version = beat->shared_version};
+    gf_list_push_back(&registrar->callers, &caller->link);
+    gf_conn_pin(conn);
+    return caller;
+}
+
+static void caller_destroy(struct caller *caller)
+{
+    gf_conn_close(caller->conn, false);
+    gf_conn_unpin(caller->conn);
+    gf_list_remove(&caller->link);
+    gf_free(GF_MEMORY_OTHER, caller);
+}
+
+/* ---- beats ----------------------------------------------------------------------------------- */
+
+static void node_remove(struct gf_registrar *registrar, uint16_t number, const char *why)
+{
+    gf_log_line(GF_LOG_NOTICE, "cluster: %s %s; %u partitions begin empty elsewhere",
+                registrar->next.nodes[number].name, why,
+                gf_cluster_map_owned(&registrar->next, number));
+    gf_cluster_map_remove(change(registrar), number);
+}
+
+/* Returns NULL, or why the node is not in the map. */
+static const char *node_enter(struct gf_registrar *registrar, const struct gf_map_node *node)
+{
+    uint16_t number = gf_cluster_map_find(&registrar->next, node->name);
+
+    if (number != GF_NO_NODE && registrar->next.nodes[number].life == node->life)
+        return NULL;
+    if (gf_cluster_map_find_life(&registrar->next, node->life) != GF_NO_NODE)
+        return "it has changed its name";
+    if (number != GF_NO_NODE && !is_past(registrar, registrar->heard_ns[number], GF_LEASE_TIMEOUTS))
+        return "a node of this name still has a lease; each node needs a name of its own";
+    if (!gf_cluster_map_add(change(registrar), node))
+        return "the cluster has as many nodes as it can have";
+    gf_log_line(GF_LOG_NOTICE, "cluster: %s %s", node->name,
+                number == GF_NO_NODE ? "joins" : "has restarted, and its partitions are empty");
+    return NULL;
+}
+
+static bool nodes_differ(const struct gf_map_node *a, const struct gf_map_node *b)
+{
+    return strcmp(a->ip, b->ip) != 0 || strcmp(a->announced, b->announced) != 0 ||
+           a->client_port != b->client_port || a->is_leaving != b->is_leaving;
+}
+
+static void beat_take(struct gf_registrar *registrar, uint16_t number, struct gf_beat *beat)
+{
+    const struct gf_map_partition *handed = &registrar->next.partitions[beat->handed_partition];
+
+    registrar->heard_ns[number] = gf_core_clock_ns(registrar->worker->core);
+    registrar->has_hung_up[number] = false;
+    beat->node.is_drained = registrar->next.nodes[number].is_drained;
+    if (nodes_differ(&registrar->next.nodes[number], &beat->node))
+        change(registrar)->nodes[number] = beat->node;
+    if (beat->handed != 0 && handed->move == beat->handed && handed->owner == number)
+        gf_cluster_map_hand_over(change(registrar), beat->handed_partition);
+}
+
+/* A lease that waits for its confirmation is not put off by a later beat. */
+static void lease_ask(struct gf_registrar *registrar, struct caller *caller,
+                      const struct gf_beat *beat)
+{
+    caller->shared_run = beat->shared_version;
+    if (caller->position != 0)
+        return;
+    caller->asked_ns = beat->asked_ns;
+    caller->version = registrar->next.version;
+    caller->position = gf_map_group_ask(registrar->worker);
+}
+
+void gf_registrar_beat(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
+{
+    struct gf_worker *worker = conn->worker;
+    struct gf_registrar *registrar = worker->nodes->registrar;
+    struct gf_beat beat;
+    const char *why;
+
+    if (count != 2 || !gf_beat_parse(&beat, words[1], worker->server->router.partitions_count)) {
+        gf_served_refuse(conn);
+    } else if (!registrar) {
+        refuse(conn, gf_map_group_leader(worker), "");
+    } else if (beat.is_gone) {
+        uint16_t number = gf_cluster_map_find_life(&registrar->next, beat.node.life);
+
+        if (number != GF_NO_NODE)
+            node_remove(registrar, number, "has stopped");
+        caller_tell(registrar, caller_find(registrar, conn, &beat));
+    } else if ((why = node_enter(registrar, &beat.node))) {
+        refuse(conn, gf_map_group_leader(worker), why);
+    } else {
+        beat_take(registrar, gf_cluster_map_find_life(&registrar->next, beat.node.life), &beat);
+        lease_ask(registrar, caller_find(registrar, conn, &beat), &beat);
+    }
+    if (registrar)
+        changes_log(registrar);
+}
+
+void gf_registrar_settled(struct gf_worker *worker, uint64_t position)
+{
+    struct gf_registrar *registrar = worker->nodes->registrar;
+    struct caller *caller = NULL;
+
+    registrar->settled = position;
+    if (registrar->logged_position != 0 && registrar->logged_position <= position) {
+        struct state older = registrar->committed;
+
+        registrar->committed = registrar->logged;
+        registrar->logged = older;
+        registrar->logged_position = 0;
+        if (older.shared_version != registrar->committed.shared_version)
+            registrar->committed_ns = worker->core->now_ns;
+    }
+    while ((caller = caller_next(registrar, caller)))
+        caller_tell(registrar, caller);
+    changes_log(registrar);
+}
+
+/* ---- each tick ------------------------------------------------------------------------------- */
+
+static void callers_look(struct gf_registrar *registrar)
+{
+    for (struct caller *caller = caller_next(registrar, NULL), *next; caller; caller = next) {
+        uint16_t number = gf_cluster_map_find_life(&registrar->next, caller->life);
+
+        next = caller_next(registrar, caller);
+        if (gf_conn_is_open(caller->conn))
+            continue;
+        if (number != GF_NO_NODE)
+            registrar->has_hung_up[number] = true;
+        caller_destroy(caller);
+    }
+}
+
+void gf_registrar_tick(struct gf_worker *worker)
+{
+    struct gf_registrar *registrar = worker->nodes->registrar;
+
+    callers_look(registrar);
+    for (uint16_t number = 0; number < registrar->next.nodes_count; number++) {
+        uint32_t limit = registrar->has_hung_up[number] ? GF_LEASE_TIMEOUTS : GF_SILENCE_TIMEOUTS;
+
+        if (registrar->next.nodes[number].life != 0 &&
+            is_past(registrar, registrar->heard_ns[number], limit))
+            node_remove(registrar, number, "is lost");
+    }
+    changes_log(registrar);
+}
+
+/* ---- wishes ---------------------------------------------------------------------------------- */
+
+static enum gf_wish_result drain_set(struct gf_registrar *registrar, const struct gf_wish *wish)
+{
+    const struct gf_cluster_map *map = &registrar->next;
+    uint16_t number = GF_NO_NODE;
+    uint32_t takers_count = 0;
+
+    for (uint16_t i = 0; i < map->nodes_count; i++) {
+        if (map->nodes[i].life != 0 &&
+            gf_bytes_equal(wish->subject, gf_bytes_of(map->nodes[i].name)))
+            number = i;
+        else
+            takers_count += gf_map_node_takes(&map->nodes[i]);
+    }
+    if (number == GF_NO_NODE)
+        return GF_WISH_NO_NODE;
+    if (wish->kind == GF_WISH_DRAIN && takers_count == 0)
+        return GF_WISH_LAST_NODE;
+    change(registrar)->nodes[number].is_drained = wish->kind == GF_WISH_DRAIN;
+    return GF_WISH_WAITS;
+}
+
+static enum gf_wish_result share(struct gf_registrar *registrar, const struct gf_wish *wish)
+{
+    struct gf_shared_command command = {change(registrar)->version, wish->subject, wish->request};
+    struct gf_buf list = {0};
+
+    gf_buf_add(&list, gf_buf_bytes(&registrar->next_shared));
+    gf_shared_put(&list, &command);
+    if (list.size > GF_SHARED_SIZE_MAX) {
+        gf_buf_deinit(&list);
+        return GF_WISH_TOO_LARGE;
+    }
+    gf_buf_deinit(&registrar->next_shared);
+    registrar->next_shared = list;
+    return GF_WISH_WAITS;
+}
+
+static bool is_done(const struct gf_registrar *registrar, const struct gf_wish *wish)
+{
+    const struct caller *caller = NULL;
+
+    if (registrar->committed.version < wish->version)
+        return false;
+    while (wish->kind == GF_WISH_SHARE && (caller = caller_next(registrar, caller))) {
+        if (caller->shared_run < wish->version && gf_conn_is_open(caller->conn))
+            return is_past(registrar, registrar->committed_ns, SHARING_TIMEOUTS);
+    }
+    return true;
+}
+
+enum gf_wish_result gf_registrar_wish(struct gf_worker *worker, struct gf_wish *wish)
+{
+    struct gf_registrar *registrar = worker->nodes->registrar;
+    enum gf_wish_result result;
+
+    if (!registrar)
+        return GF_WISH_WAITS;
+    if (wish->term == registrar->term)
+        return is_done(registrar, wish) ? GF_WISH_DONE : GF_WISH_WAITS;
+    result = wish->kind == GF_WISH_SHARE ? share(registrar, wish) : drain_set(registrar, wish);
+    wish->term = registrar->term;
+    wish->version = registrar->next.version;
+    changes_log(registrar);
+    return result;
+}
+
+/* ---- start and end --------------------------------------------------------------------------- */
+
+bool gf_registrar_start(struct gf_worker *worker, struct gf_bytes map, struct gf_bytes shared,
+                        uint64_t term)
+{
+    struct gf_registrar *registrar = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*registrar));
+    uint32_t partitions_count = worker->server->router.partitions_count;
+    uint64_t leader_life;
+
+    worker->nodes->registrar = registrar;
+    registrar->worker = worker;
+    registrar->term = term;
+    registrar->since_ns = gf_core_clock_ns(worker->core);
+    gf_list_init(&registrar->callers);
+    gf_cluster_map_init(&registrar->next, partitions_count);
+    if ((map.size > 0 && !gf_cluster_map_parse(&registrar->next, map, partitions_count)) ||
+        !gf_shared_is_valid(shared))
+        return false;
+    gf_buf_add(&registrar->next_shared, shared);
+    state_take(&registrar->committed, registrar);
+    leader_life = registrar->next.leader_life;
+    for (uint32_t number = 0; number < registrar->next.nodes_count; number++) {
+        registrar->heard_ns[number] = registrar->since_ns;
+        registrar->has_hung_up[number] = registrar->next.nodes[number].life == leader_life;
+    }
+    change(registrar)->leader_life = worker->server->identity->life;
+    changes_log(registrar);
+    return true;
+}
+
+void gf_registrar_stop(struct gf_worker *worker)
+{
+    struct gf_registrar *registrar = worker->nodes->registrar;
+
+    worker->nodes->registrar = NULL;
+    while (!gf_list_empty(&registrar->callers))
+        caller_destroy(caller_next(registrar, NULL));
+    gf_cluster_map_deinit(&registrar->next);
+    gf_buf_deinit(&registrar->next_shared);
+    gf_buf_deinit(&registrar->logged.map);
+    gf_buf_deinit(&registrar->logged.shared);
+    gf_buf_deinit(&registrar->committed.map);
+    gf_buf_deinit(&registrar->committed.shared);
+    gf_free(GF_MEMORY_OTHER, registrar);
+}

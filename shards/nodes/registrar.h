@@ -1,0 +1,52 @@
+/* The leader of the map's group: it grants leases, and makes the next version of the map.
+ *
+ * A node serves its partitions only under a lease, which it counts from when it asked. The
+ * registrar grants one after the group has confirmed that it still leads. It takes a node's
+ * partitions away only when a whole lease has passed since it last heard that node, or since it
+ * began to lead. So two nodes never serve one partition.
+ *
+ * A node whose connection has closed is given up after that lease. One that is only silent may have
+ * a long command or a paused machine, and keeps its keys for GF_SILENCE_TIMEOUTS.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/bytes.h"
+
+struct gf_conn;
+struct gf_worker;
+
+/* All on core 0. */
+
+/* gf_registrar_start - with the committed state; both are empty in a new cluster. false: they are
+ * malformed. */
+bool gf_registrar_start(struct gf_worker *worker, struct gf_bytes map, struct gf_bytes shared,
+                        uint64_t term);
+void gf_registrar_stop(struct gf_worker *worker);
+void gf_registrar_tick(struct gf_worker *worker);
+void gf_registrar_settled(struct gf_worker *worker, uint64_t position);
+
+/* gf_registrar_beat - "@beat bytes" (beat.h). Also on a node that does not lead. */
+void gf_registrar_beat(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);
+
+/* A change that an operator asks for. The asker repeats it, with the ticket of the last answer,
+ * until it is done. */
+struct gf_wish {
+    enum { GF_WISH_SHARE, GF_WISH_DRAIN, GF_WISH_UNDRAIN } kind;
+    struct gf_bytes subject; /* or the name of the node */
+    struct gf_bytes request;
+    uint64_t term; /* the ticket; 0 at first */
+    uint64_t version;
+};
+
+enum gf_wish_result {
+    GF_WISH_WAITS, /* also when this node does not lead */
+    GF_WISH_DONE,  /* it is committed, and the connected nodes have it */
+    GF_WISH_TOO_LARGE,
+    GF_WISH_NO_NODE,
+    GF_WISH_LAST_NODE, /* no other node could take its partitions */
+};
+
+enum gf_wish_result gf_registrar_wish(struct gf_worker *worker, struct gf_wish *wish);

@@ -1,0 +1,26 @@
+/* What this room keeps on one core. */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/list.h"
+
+struct gf_worker;
+
+struct gf_nodes {
+    /* The directory has been renewed; perhaps with another map. */
+    void (*renewed)(struct gf_worker *worker, bool has_new_map);
+    struct gf_move_out *move_out; /* owned */
+    struct gf_list arrivals;      /* of move_in.c; owned */
+    uint32_t busy_count;          /* fanouts that are under way from here */
+    bool has_left;
+
+    /* On core 0; owned. NULL on other cores, and where the node has no such part. */
+    struct gf_joining *joining;
+    struct gf_heartbeat *heartbeat;
+    struct gf_adoption *adoption;
+    struct gf_ownership *ownership;
+    struct gf_map_group *group;     /* of a founder */
+    struct gf_registrar *registrar; /* while that leads */
+};
