@@ -43,6 +43,30 @@ gf_library(shards
   commands/transaction_command.c
   commands/wait_copies.c
 
+  spread/blocked.c
+  spread/calls.c
+  spread/coordinator.c
+  spread/copies.c
+  spread/doubt.c
+  spread/events.c
+  spread/forward.c
+  spread/job.c
+  spread/listeners.c
+  spread/locks.c
+  spread/participant.c
+  spread/round.c
+  spread/route.c
+  spread/sequence.c
+  spread/session_calls.c
+  spread/spread.c
+  spread/state.c
+  spread/steps.c
+  spread/stream_read.c
+  spread/undo.c
+  spread/walk.c
+  spread/watches.c
+  spread/where.c
+  spread/wishes.c
 
   nodes/adoption.c
   nodes/beat.c

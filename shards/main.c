@@ -16,6 +16,7 @@
 #include "core/thread.h"
 #include "shards/figures/build.h"
 #include "shards/map/plugin.h"
+#include "shards/peers/identity.h"
 #include "shards/probe.h"
 #include "shards/server.h"
 
@@ -84,7 +85,7 @@ static const char *system_text(char *text, size_t size)
 static struct gf_file_budget file_budget(const struct gf_server *server)
 {
     uint64_t limit = gf_files_max();
-    uint32_t seats = server->charter.seats_count;
+    uint32_t seats = gf_identity_is_spread(server) ? GF_SEATS_MAX : server->charter.seats_count;
     struct gf_file_budget budget = gf_file_budget_of(
         limit, server->cores_count, seats > 0 ? seats - 1 : 0, server->router.partitions_count);
 
@@ -155,7 +156,7 @@ static int serve(const struct gf_settings *settings, struct start *start)
         fprintf(stderr, "gofish: %s\n", why);
         return error;
     }
-    if (server.settings.durability == GF_DURABILITY_NONE)
+    if (server.settings.durability == GF_DURABILITY_NONE && !server.identity)
         gf_log_line(GF_LOG_NOTICE, "durability is none: no data is read from or kept on disk");
     server.config_path = start->config_path;
     server.executable = executable_path(executable, sizeof(executable));

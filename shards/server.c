@@ -21,6 +21,7 @@
 #include "shards/modules.h"
 #include "shards/peers/identity.h"
 #include "shards/shutdown.h"
+#include "shards/spread/spread.h"
 
 #define PORT_TRIES 20u /* while it is in use: a second in all */
 #define PORT_REST_NS 50000000u
@@ -44,7 +45,9 @@ static void server_make_ids(struct gf_server *server, struct gf_driver *driver)
 
     driver->ops->random(driver, bytes, sizeof(bytes));
     format_hex(bytes, sizeof(bytes), server->run_id);
-    if (server->datadir.node == 0)
+    if (gf_identity_is_spread(server)) /* CLIENT ID is unique in the cluster, and below 2^53 */
+        atomic_init(&server->next_client, server->identity->life >> 47 << 36);
+    else if (server->datadir.node == 0)
         driver->ops->random(driver, &server->hash_seed, sizeof(server->hash_seed));
     server->started_ms = driver->ops->wall_us(driver) / 1000;
     server->started_ns = driver->ops->now_ns(driver);
@@ -75,7 +78,8 @@ static uint16_t server_free_core_ports(const struct gf_server *server, struct gf
     uint64_t end = first + server->cores_count;
     char why[256];
 
-    if (server->cores_count == 1 || settings->port == 0 || !settings->cluster_enabled)
+    if ((server->cores_count == 1 && !gf_identity_is_spread(server)) || settings->port == 0 ||
+        !settings->cluster_enabled)
         return 0;
     if (settings->core_port_base != 0)
         return (uint16_t)first;
@@ -117,6 +121,8 @@ static int server_check_extra_ports(const struct gf_server *server, struct gf_dr
 
     if (settings->sentinel_port != 0 && (!server->identity || !settings->sentinel_master_name[0]))
         why = "sentinel-port: it needs peers, and a sentinel-master-name";
+    else if (settings->sentinel_port != 0 && gf_identity_is_spread(server))
+        why = "sentinel-port: a spread cluster has no master; give clients any node's port";
     else if (settings->core_port_base != 0 &&
              server_has_extra_port(settings, settings->core_port_base, server->cores_count))
         why = "core-port-base: the ports of the cores include sentinel-port or balancer-port";
@@ -195,6 +201,8 @@ static int server_open_data(struct gf_server *server, struct gf_driver *driver, 
     struct gf_datadir *datadir = &server->datadir;
     int error;
 
+    if (gf_identity_is_spread(server))
+        return gf_identity_open_spread(server, driver, ret_why, why_size);
     if (server->settings.durability == GF_DURABILITY_NONE)
         return GF_OK;
     error =
@@ -228,7 +236,7 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
     server->make_driver = server_make_driver;
     settings = &server->settings; /* the directory may overrule what was given */
     error = gf_identity_choose(server, driver, ret_why, why_size);
-    if (error == GF_OK && server->identity)
+    if (error == GF_OK && server->identity && !gf_identity_is_spread(server))
         error = gf_access_read(server, driver, ret_why, why_size);
     cores = server->cores_count;
     gf_datadir_choose_durability(&server->settings, driver);
@@ -259,7 +267,7 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
     server->pages = gf_pages_create();
     gf_pages_hurry(server->pages, server->datadir.node != 0);
     gf_router_init(&server->router, (uint32_t)settings->partitions, cores);
-    if (server->charter.seats_count > 0)
+    if (server->charter.seats_count > 0 || gf_identity_is_spread(server))
         gf_router_use_common_order(&server->router);
     if (server->move != GF_MOVE_NONE)
         gf_router_init(&server->former, (uint32_t)server->datadir.partitions,
@@ -389,6 +397,8 @@ static int core_start(struct gf_core *core, void *context)
             gf_node_start(worker);
         } else if (error == GF_OK) {
             gf_durable_start(worker);
+            if (gf_identity_is_spread(server))
+                gf_spread_start(worker);
             if (!worker->durable.journal)
                 gf_listeners_accept(worker); /* else: loading.h */
         } else {

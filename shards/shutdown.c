@@ -17,6 +17,7 @@
 #include "shards/messages/publish.h"
 #include "shards/scripts/scripts.h"
 #include "shards/server.h"
+#include "shards/spread/spread.h"
 #include "shards/worker.h"
 
 #define LOG_FOLLOW_MS 500 /* between two checks whether the log file was moved */
@@ -79,7 +80,7 @@ static void close_clients(struct gf_worker *worker, bool after_reply)
 /* In this order: the log lends the entry that is being applied. */
 static bool log_is_quiet(const struct gf_worker *worker)
 {
-    return gf_node_is_quiet(worker) && gf_durable_is_quiet(worker);
+    return gf_spread_is_quiet(worker) && gf_node_is_quiet(worker) && gf_durable_is_quiet(worker);
 }
 
 bool gf_shutdown_is_quiet(const struct gf_worker *worker)
@@ -127,7 +128,8 @@ void gf_shutdown_poll(struct gf_worker *worker)
 
     if (GF_LIKELY(atomic_load_explicit(&server->stopping, memory_order_relaxed) == 0))
         return;
-    if (gf_view_is_cluster(&worker->view) && !atomic_load(&server->has_left))
+    if ((gf_view_is_cluster(&worker->view) && !atomic_load(&server->has_left)) ||
+        gf_spread_holds_stop(worker))
         return;
     if (shutdown->since_ms == 0) {
         shutdown->since_ms = now_ms;
@@ -135,6 +137,8 @@ void gf_shutdown_poll(struct gf_worker *worker)
         gf_loading_leave(worker);
     }
     close_clients(worker, now_ms - shutdown->since_ms < GF_SHUTDOWN_GRACE_MS);
+    if (gf_list_empty(&worker->conns) || now_ms - shutdown->since_ms >= GF_SHUTDOWN_GRACE_MS)
+        gf_spread_leave(worker);
     if (now_ms - shutdown->since_ms >= GF_SHUTDOWN_GRACE_MS)
         give_up_waiting(worker);
     if (!shutdown->quiet && gf_listeners_stopped(worker) && gf_shutdown_is_quiet(worker)) {
@@ -149,6 +153,7 @@ void gf_shutdown_poll(struct gf_worker *worker)
 
 void gf_shutdown_now(struct gf_worker *worker)
 {
+    gf_spread_leave(worker);
     gf_node_leave(worker);
     gf_listeners_stop(worker);
     gf_loading_leave(worker);

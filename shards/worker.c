@@ -32,6 +32,11 @@
 #include "shards/requests/transaction.h"
 #include "shards/scripts/scripts.h"
 #include "shards/server.h"
+#include "shards/spread/blocked.h"
+#include "shards/spread/events.h"
+#include "shards/spread/route.h"
+#include "shards/spread/spread.h"
+#include "shards/spread/watches.h"
 #include "shards/tick.h"
 
 static const struct gf_request_hooks request_hooks = {
@@ -45,6 +50,11 @@ static const struct gf_request_hooks request_hooks = {
     .script_is_missing = gf_scripts_is_missing,
     .gate = gf_gate_admit,
     .tunnel = gf_tunnel_request,
+    .route = gf_spread_route,
+    .step = gf_spread_step,
+    .unwatch = gf_watches_forget,
+    .send_away = gf_blocked_send_away,
+    .event = gf_events_send,
 };
 
 static uint64_t keyless_size(const struct gf_worker *keeper)
@@ -94,6 +104,7 @@ static const struct gf_library_hooks library_hooks = {
 /* Everything that keeps state for a connection. */
 /* clang-format off */
 static void (*const conn_leave[])(struct gf_conn *conn) = {
+    gf_spread_conn_leave,
     gf_gate_leave,
     gf_throttle_leave,
     gf_waiters_leave,
@@ -228,7 +239,11 @@ static void worker_take_partitions(struct gf_worker *worker)
 int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_server *server)
 {
     gf_core_assert_here(core->id);
-    *worker = (struct gf_worker){.core = core, .server = server, .plugins = server->plugins};
+    *worker = (struct gf_worker){.core = core,
+                                 .server = server,
+                                 .plugins = server->plugins,
+                                 .homes = server->router.owners,
+                                 .requests_generation = 1};
     core->owner = worker;
     core->may_buffer = gf_conn_may_buffer;
     core->receive = gf_inbox_receive;
@@ -296,6 +311,7 @@ void gf_worker_deinit(struct gf_worker *worker)
     gf_core_assert_here(worker->core->id);
     GF_ASSERT(gf_list_empty(&worker->conns));
     gf_incidents_stop(worker);
+    gf_spread_stop(worker);
     gf_node_stop(worker);
     gf_durable_stop(worker);
     gf_tick_stop(worker);

@@ -36,7 +36,7 @@ static bool kill_wants(const struct kill_fanout *kill, struct gf_conn *conn)
 
     if (conn->state != GF_CONN_OPEN && conn->state != GF_CONN_DRAINING)
         return false;
-    if (conn == kill->fanout.conn && filter->spare_self)
+    if (conn->session.is_circuit || (conn == kill->fanout.conn && filter->spare_self))
         return false;
     if (filter->id != 0 && filter->id != conn->session.id)
         return false;

@@ -193,7 +193,7 @@ static bool list_wants(const struct list_fanout *list, const struct gf_conn *con
 {
     if (conn->state != GF_CONN_OPEN && conn->state != GF_CONN_DRAINING)
         return false;
-    if (!gf_client_is(conn, list->type))
+    if (conn->session.is_circuit || !gf_client_is(conn, list->type))
         return false;
     return list->ids_count == 0 || bsearch(&conn->session.id, list->ids, list->ids_count,
                                            sizeof(*list->ids), id_compare) != NULL;

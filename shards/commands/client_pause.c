@@ -7,6 +7,7 @@
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/scripts/scripts.h"
+#include "shards/spread/blocked.h"
 #include "shards/worker.h"
 
 #define PAUSE_MAX_MS UINT64_C(3153600000000) /* a hundred years: as good as for ever */
@@ -120,10 +121,10 @@ static void unblock_on_core(struct gf_worker *worker, struct gf_fanout_command *
     for (; link; link = gf_list_next(&worker->conns, link)) {
         struct gf_conn *conn = gf_container(link, struct gf_conn, link);
 
-        if (conn->session.id != unblock->id || !conn->blocked)
+        if (conn->session.id != unblock->id)
             continue;
-        *unblocked = gf_waiters_unblock(conn, unblock->end);
-        return;
+        *unblocked |= conn->blocked ? gf_waiters_unblock(conn, unblock->end)
+                                    : gf_blocked_end(conn, unblock->end);
     }
 }
 

@@ -314,6 +314,18 @@ static void cluster_refuse(struct gf_exec *x)
     gf_reply_error(x->reply, is_cluster ? GF_MSG_CLUSTER_FIXED : GF_MSG_CLUSTER_ALONE);
 }
 
+/* It only checks the words. spread/wishes.c brings them to the map's leader. */
+static void cluster_drain(struct gf_exec *x)
+{
+    if (!gf_session_of(x)->worker->directory)
+        gf_reply_error(x->reply, GF_MSG_NOT_SPREAD);
+    else if (x->args->count > 4 ||
+             (x->args->count == 4 && !gf_bytes_is(x->args->words[3], "CANCEL")))
+        gf_reply_error(x->reply, GF_MSG_SYNTAX);
+    else
+        gf_reply_ok(x->reply);
+}
+
 static void read_only(struct gf_exec *x)
 {
     gf_session_of(x)->conn->session.read_only = true;
@@ -456,6 +468,15 @@ static const struct gf_command cluster_subcommands[] = {
                    "Only go-fish has it.",
         GF_ARGS({.name = "accept", .type = GF_ARG_TOKEN, .token = "ACCEPT-DATA-LOSS"},
                 {.name = "force", .type = GF_ARG_TOKEN, .token = "FORCE",
+                 .flags = GF_ARG_OPTIONAL}),
+    },
+    {
+        .name = "DRAIN", .run = cluster_drain, .arity = -2, .traits = GF_ABOUT_REPLICAS,
+        .flags = GF_HOME | CLUSTER_ADMIN | GF_NOSCRIPT | GF_NO_MULTI,
+        .since = "7.2.0", .group = "cluster", .complexity = "O(1)",
+        .summary = "Moves all keys of a spread cluster's node to the others. Only go-fish has it.",
+        GF_ARGS({.name = "node-name", .type = GF_ARG_STRING, .flags = GF_ARG_OPTIONAL},
+                {.name = "cancel", .type = GF_ARG_TOKEN, .token = "CANCEL",
                  .flags = GF_ARG_OPTIONAL}),
     },
     {

@@ -10,6 +10,7 @@
 #include "shards/figures/build.h"
 #include "shards/forward/gate.h"
 #include "shards/memory/background.h"
+#include "shards/placement/directory.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -196,11 +197,37 @@ void gf_info_cpu(const struct gf_report *report, struct gf_buf *text)
     info_seconds(text, "used_cpu_user_main_thread", report->sum.thread_user_ns);
 }
 
+/* A partition is held while its keys are here, and served while requests are admitted for it. */
+static void info_spread(const struct gf_worker *worker, struct gf_buf *text)
+{
+    const struct gf_directory *directory = worker->directory;
+    const struct gf_cluster_map *map = &directory->map;
+    bool is_leased = worker->core->now_ns < directory->lease_end_ns;
+    uint32_t nodes = 0, served = 0, held = 0, moving = 0;
+
+    for (uint32_t i = 0; i < map->nodes_count; i++)
+        nodes += map->nodes[i].life != 0;
+    for (uint32_t id = 0; id < map->partitions_count; id++) {
+        const struct gf_map_partition *it = &map->partitions[id];
+
+        served += is_leased && directory->states[id] == GF_PARTITION_SERVED;
+        held += directory->states[id] != GF_PARTITION_AWAY;
+        moving += it->move != 0 && (it->owner == directory->self || it->target == directory->self);
+    }
+    gf_info_number(text, "cluster_nodes", nodes);
+    gf_info_number(text, "cluster_map_version", map->version);
+    gf_info_number(text, "partitions_served", served);
+    gf_info_number(text, "partitions_held", held);
+    gf_info_number(text, "partitions_moving", moving);
+}
+
 /* Cluster clients find their cores by CLUSTER SLOTS, however many there are; some of them ask here
  * first whether they may. */
 void gf_info_cluster(const struct gf_report *report, struct gf_buf *text)
 {
     gf_info_number(text, "cluster_enabled", report->settings->cluster_enabled);
+    if (report->worker->directory)
+        info_spread(report->worker, text);
 }
 
 void gf_info_modules(const struct gf_report *report, struct gf_buf *text)

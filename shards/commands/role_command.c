@@ -12,6 +12,7 @@
 #include "shards/commands/sentinel_command.h"
 #include "shards/commands/topology.h"
 #include "shards/forward/gate.h"
+#include "shards/placement/directory.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -263,6 +264,10 @@ static const char *why_not_ready(const struct gf_worker *worker)
 
     if (atomic_load(&worker->server->stopping) != 0)
         return "is stopping";
+    if (worker->directory)
+        return worker->core->now_ns < worker->directory->lease_end_ns
+                   ? NULL
+                   : "has no lease: it reaches no leader of the map";
     if (view->yields_to_rival)
         return "has met a second database that a recovery has made: see its log";
     if (view->awaits_copy)

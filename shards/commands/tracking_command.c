@@ -173,7 +173,8 @@ static void tracking_on_core(struct gf_worker *worker, struct gf_fanout_command 
     for (; options->redirect != 0 && link; link = gf_list_next(&worker->conns, link)) {
         struct gf_conn *conn = gf_container(link, struct gf_conn, link);
 
-        if (conn->session.id != options->redirect || !gf_conn_is_open(conn))
+        if (conn->session.id != options->redirect || !gf_conn_is_open(conn) ||
+            conn->session.is_circuit)
             continue;
         gf_tracking_target(conn);
         slot->found = true;

@@ -10,6 +10,8 @@
 #include "shards/peers/host.h"
 #include "shards/server.h"
 
+#define SPREAD_PARTITIONS 256u /* four for each of 64 cores */
+
 struct why {
     char *text;
     size_t size;
@@ -46,26 +48,48 @@ static const char *list_of_options(const struct gf_settings *settings, struct gf
     return wrong;
 }
 
+static int check_copies(const struct choice *choice)
+{
+    const struct gf_membership *membership = &choice->identity->membership;
+    const struct gf_settings *settings = choice->settings;
+
+    if (!membership->is_spread && settings->cluster_copies != 0 &&
+        settings->cluster_copies != membership->list.count)
+        return refuse(choice->why,
+                      "cluster-copies: with cluster-leaders one, each of the peers has "
+                      "a copy; for fewer, use --cluster-leaders spread");
+    if (membership->is_spread && !settings->join[0] &&
+        (settings->cluster_copies != 1 || settings->durability != GF_DURABILITY_NONE))
+        return refuse(choice->why,
+                      "cluster-leaders: a spread cluster keeps one copy of each key, in memory; "
+                      "say so with --cluster-copies 1 --durability none");
+    return GF_OK;
+}
+
 /* A blank node keeps its id, because seat 0 may have named it as a founder. */
 static int choose_as_blank(const struct choice *choice)
 {
     struct gf_membership *membership = &choice->identity->membership;
     struct gf_charter *charter = &membership->charter;
-    const char *wrong = list_of_options(choice->settings, &membership->list);
+    struct gf_settings *settings = choice->settings;
+    const char *wrong = list_of_options(settings, &membership->list);
 
-    if (wrong)
+    if (wrong && (settings->peers[0] || !settings->join[0]))
         return refuse(choice->why, "peers: %s", wrong);
-    membership->version = gf_release_of(choice->settings)->oldest;
+    membership->version = gf_release_of(settings)->oldest;
+    membership->is_spread = settings->cluster_leaders == GF_LEADERS_SPREAD || settings->join[0];
     charter->seats_count = membership->list.count;
-    charter->seat = gf_peer_list_find_self(&membership->list, choice->settings, choice->driver);
-    if (charter->seat == GF_NO_SEAT)
+    charter->seat = gf_peer_list_find_self(&membership->list, settings, choice->driver);
+    if (charter->seat == GF_NO_SEAT && !membership->is_spread)
         return refuse(choice->why,
                       "peers: cannot tell which of them this node is; name it with --node-name. A "
                       "node that is not in the list cannot join: the size of a cluster cannot "
                       "change");
-    if (gf_seat_of(charter->id) != charter->seat)
+    if (charter->id == 0 || gf_seat_of(charter->id) != charter->seat)
         gf_membership_renew_id(membership, choice->driver);
-    return GF_OK;
+    if (membership->is_spread && settings->partitions == 0)
+        settings->partitions = SPREAD_PARTITIONS;
+    return check_copies(choice);
 }
 
 static const char *list_conflict(const struct gf_peer_list *stored,
@@ -102,12 +126,16 @@ static void choose_as_member(const struct choice *choice)
         wrong = list_conflict(&membership->list, &given);
     gf_peer_list_format(&membership->list, stored);
     choice->identity->is_stored = wrong || gf_peer_list_equal(&given, &membership->list);
-    if (wrong) {
+    if (wrong && (settings->peers[0] || !membership->is_spread)) {
         gf_log_line(GF_LOG_WARNING, "peers: %s; this node stays a member of %s", wrong, stored);
     } else if (!choice->identity->is_stored) {
         gf_log_line(GF_LOG_WARNING, "peers: the addresses change; they were %s", stored);
         membership->list = given;
     }
+    if (!membership->is_spread &&
+        (settings->cluster_leaders == GF_LEADERS_SPREAD || settings->join[0]))
+        gf_log_line(GF_LOG_WARNING, "cluster-leaders: the cluster in %s has one, and cannot spread",
+                    settings->dir);
     settings->partitions_is_chosen = settings->partitions == 0;
     overrule("partitions", &settings->partitions, membership->partitions);
     overrule("databases", &settings->databases, membership->databases);
@@ -120,13 +148,18 @@ static int check_loopback(const struct choice *choice)
     const struct gf_peer_list *list = &choice->identity->membership.list;
     char ip[GF_NODE_NAME_MAX];
 
-    for (uint32_t seat = 0; seat < list->count; seat++) {
-        gf_host_resolve(choice->driver, list->seats[seat].host, ip);
+    for (uint32_t seat = 0; seat <= list->count; seat++) {
+        const struct gf_peer_name *name =
+            seat < list->count ? &list->seats[seat] : &choice->identity->join;
+
+        if (name->port == 0)
+            continue;
+        gf_host_resolve(choice->driver, name->host, ip);
         if (!gf_host_is_loopback(ip))
             return refuse(choice->why,
-                          "peers: %s is not on a loopback address, so all nodes need the same "
+                          "%s: %s is not on a loopback address, so all nodes need the same "
                           "--cluster-secret-file",
-                          list->seats[seat].text);
+                          seat < list->count ? "peers" : "join", name->text);
     }
     return GF_OK;
 }
@@ -162,10 +195,13 @@ static void set_text(char **option, const char *text)
 /* The default of `bind` would shut the peers out. protected-mode still keeps strangers out. */
 static void choose_bind(const struct choice *choice)
 {
-    const struct gf_membership *membership = &choice->identity->membership;
-    const char *host = membership->list.seats[membership->charter.seat].host;
+    const struct gf_identity *identity = choice->identity;
+    const char *host = identity->self.host;
     char ip[GF_NODE_NAME_MAX];
 
+    if (identity->membership.charter.seat == GF_NO_SEAT && !identity->has_secret &&
+        !gf_host_is_loopback(host))
+        return;
     if (!choice->identity->has_secret || strcmp(host, "localhost") == 0) {
         gf_host_resolve(choice->driver, host, ip);
         host = ip;
@@ -174,27 +210,71 @@ static void choose_bind(const struct choice *choice)
         set_text(&choice->settings->bind, gf_host_is_loopback(host) ? host : "* -::*");
 }
 
+/* A node without a seat is named after its machine, unless it has a node-name. */
+static int choose_names(const struct choice *choice)
+{
+    struct gf_identity *identity = choice->identity;
+    const struct gf_settings *settings = choice->settings;
+    struct gf_driver *driver = choice->driver;
+    uint32_t seat = identity->membership.charter.seat;
+    char host[GF_NODE_NAME_MAX] = "localhost";
+
+    if (settings->join[0] && !gf_peer_name_parse(&identity->join, settings->join, settings->port))
+        return refuse(choice->why, "join: a node is written host:port, or [IPv6 address]:port");
+    if (seat != GF_NO_SEAT) {
+        identity->self = identity->membership.list.seats[seat];
+        return GF_OK;
+    }
+    if (driver->ops->host_name)
+        driver->ops->host_name(driver, host, sizeof(host));
+    if (!gf_peer_name_parse(&identity->self, settings->node_name[0] ? settings->node_name : host,
+                            settings->port))
+        return refuse(choice->why,
+                      "node-name: this node needs a name of the form host or host:port");
+    return GF_OK;
+}
+
+static int choose_durability(const struct choice *choice)
+{
+    struct gf_settings *settings = choice->settings;
+
+    if (choice->identity->membership.is_spread) {
+        if (settings->durability == GF_DURABILITY_SYNC)
+            gf_log_line(GF_LOG_WARNING, "durability: sync is ignored; the cluster has none");
+        settings->durability = GF_DURABILITY_NONE;
+        settings->durability_is_implied = false;
+        settings->cluster_leaders = GF_LEADERS_SPREAD;
+        settings->cluster_copies = 1;
+        return GF_OK;
+    }
+    if (settings->durability_is_implied)
+        settings->durability = GF_DURABILITY_SYNC;
+    if (settings->durability == GF_DURABILITY_NONE)
+        return refuse(choice->why, "durability: a node of a cluster needs sync or async");
+    settings->cluster_leaders = GF_LEADERS_ONE;
+    return GF_OK;
+}
+
 static int choose_options(const struct choice *choice)
 {
     const struct gf_peer_list *list = &choice->identity->membership.list;
     struct gf_settings *settings = choice->settings;
     char text[GF_PEER_LIST_TEXT_MAX];
-    int error;
+    int error = choose_durability(choice);
 
-    if (settings->durability_is_implied)
-        settings->durability = GF_DURABILITY_SYNC;
-    if (settings->durability == GF_DURABILITY_NONE)
-        return refuse(choice->why, "durability: a node of a cluster needs sync or async");
-    if (settings->port == 0)
+    if (error == GF_OK && settings->port == 0)
         return refuse(choice->why, "port: a node of a cluster needs a TCP port");
-    error = settings->cluster_secret_file[0] ? read_secret(choice) : check_loopback(choice);
+    if (error == GF_OK)
+        error = choose_names(choice);
+    if (error == GF_OK)
+        error = settings->cluster_secret_file[0] ? read_secret(choice) : check_loopback(choice);
     if (error != GF_OK)
         return error;
     if (!settings->bind_is_given)
         choose_bind(choice);
     gf_peer_list_format(list, text);
     set_text(&settings->peers, text);
-    settings->cluster_size = list->count;
+    settings->cluster_size = list->count > 0 ? list->count : 1;
     return GF_OK;
 }
 
@@ -237,7 +317,7 @@ static int read_directory(const struct choice *choice)
         *membership = (struct gf_membership){0};
     if (is_member && check_version(choice) != GF_OK)
         return GF_EINVAL;
-    if (is_member ? data_error != GF_ENOENT : !datadir.is_member)
+    if (is_member ? data_error != GF_ENOENT || membership->is_spread : !datadir.is_member)
         return GF_OK;
     return refuse(choice->why, "dir: %s/%s is missing or damaged. " GF_DATADIR_MEMBER_ADVICE, dir,
                   is_member ? "gofish" : "cluster");
@@ -270,7 +350,8 @@ int gf_identity_choose(struct gf_server *server, struct gf_driver *driver, char 
         return error;
     if (identity.membership.charter.cluster != 0)
         choose_as_member(&choice);
-    else if (settings->peers[0] || settings->cluster_size != 1)
+    else if (settings->peers[0] || settings->cluster_size != 1 || settings->join[0] ||
+             settings->cluster_leaders == GF_LEADERS_SPREAD || settings->cluster_copies > 1)
         error = choose_as_blank(&choice);
     else
         return GF_OK;
@@ -362,5 +443,58 @@ int gf_identity_store(struct gf_server *server, struct gf_driver *driver, char *
     gf_log_line(GF_LOG_NOTICE, "cluster: this is %s, one of %u nodes, with id %" PRIu64,
                 membership->list.seats[server->charter.seat].text, membership->list.count,
                 server->charter.id);
+    return GF_OK;
+}
+
+/* ---- a spread cluster ------------------------------------------------------------------------ */
+
+bool gf_identity_is_spread(const struct gf_server *server)
+{
+    return server->identity && server->identity->membership.is_spread;
+}
+
+static int directory_take(const char *dir, struct gf_driver *driver, struct why why)
+{
+    struct gf_datadir datadir;
+    int error = driver->ops->dir_make(driver, dir);
+
+    if (error == GF_OK)
+        error = driver->ops->dir_lock(driver, dir);
+    if (error != GF_OK)
+        return refuse(why, "dir: cannot use %s: %s; each node needs a directory of its own", dir,
+                      gf_error_text(error));
+    if (gf_datadir_read(driver, dir, &datadir) != GF_ENOENT)
+        return refuse(why,
+                      "dir: %s has stored data, which a spread cluster would not read; give "
+                      "this node another directory",
+                      dir);
+    return GF_OK;
+}
+
+int gf_identity_open_spread(struct gf_server *server, struct gf_driver *driver, char *ret_why,
+                            size_t why_size)
+{
+    struct gf_identity *identity = server->identity;
+    struct gf_membership *membership = &identity->membership;
+    struct why why = {.text = ret_why, .size = why_size};
+    bool is_founder = membership->charter.seat != GF_NO_SEAT;
+    int error = directory_take(server->settings.dir, driver, why);
+
+    if (membership->charter.cluster == 0) {
+        driver->ops->random(driver, &membership->hash_seed, sizeof(membership->hash_seed));
+        membership->partitions = server->settings.partitions;
+        membership->databases = server->settings.databases;
+    }
+    membership->is_stale = false; /* the folder of the map's log is named after the id */
+    if (error == GF_OK && !identity->is_stored && (is_founder || membership->charter.cluster != 0))
+        error = store(server, membership, driver, why);
+    if (error != GF_OK)
+        return error;
+    while (identity->life == 0)
+        driver->ops->random(driver, &identity->life, sizeof(identity->life));
+    atomic_init(&identity->version, membership->version);
+    server->hash_seed = membership->hash_seed;
+    gf_log_line(GF_LOG_NOTICE, "cluster: this is %s, %s a spread cluster", identity->self.text,
+                is_founder ? "a founder of" : "which joins");
     return GF_OK;
 }

@@ -44,6 +44,12 @@ static const struct gf_option_value gf_io_driver_values[] = {
 };
 /* clang-format on */
 
+static const struct gf_option_value gf_leaders_values[] = {
+    {.name = "one", .value = GF_LEADERS_ONE},
+    {.name = "spread", .value = GF_LEADERS_SPREAD},
+    {.name = NULL},
+};
+
 static const struct gf_option_value gf_endpoint_values[] = {
     {.name = "ip", .value = GF_ENDPOINT_IP},
     {.name = "hostname", .value = GF_ENDPOINT_HOSTNAME},

@@ -36,6 +36,7 @@ enum gf_append {
 #define GF_DRIVER_ID(id, text, create) id,
 enum gf_io_driver { GF_IO_AUTO, GF_DRIVERS(GF_DRIVER_ID) };
 #undef GF_DRIVER_ID
+enum gf_leaders { GF_LEADERS_ONE, GF_LEADERS_SPREAD };
 enum gf_endpoint { GF_ENDPOINT_IP, GF_ENDPOINT_HOSTNAME, GF_ENDPOINT_UNKNOWN };
 enum gf_debug_access { GF_DEBUG_NO, GF_DEBUG_YES, GF_DEBUG_LOCAL };
 

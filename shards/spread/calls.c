@@ -1,0 +1,259 @@
+/* Locks the keys of a command, and chooses its way. See calls.h. */
+#include "shards/spread/calls.h"
+
+#include "core/alloc.h"
+#include "shards/placement/directory.h"
+#include "shards/relay/resp.h"
+#include "shards/requests/merge.h"
+#include "shards/spread/copies.h"
+#include "shards/spread/locks.h"
+#include "shards/spread/sequence.h"
+#include "shards/spread/walk.h"
+#include "shards/worker.h"
+
+/* ---- parts ----------------------------------------------------------------------------------- */
+
+bool gf_calls_merge(struct gf_round_of_nodes *round, const struct gf_call *call,
+                    struct gf_party *const *key_parties, uint32_t keys_count)
+{
+    struct gf_chain *chains = gf_alloc_zero(GF_MEMORY_OTHER, (round->count + 1) * sizeof(*chains));
+    struct gf_chain **replies =
+        (struct gf_chain **)gf_alloc(GF_MEMORY_OTHER, (round->count + 1) * sizeof(void *));
+    uint32_t *places = gf_alloc(GF_MEMORY_OTHER, (round->count + keys_count + 1) * sizeof(*places));
+    struct gf_merge_input input = {.kind = call->command->merge,
+                                   .replies = replies,
+                                   .key_parts = places + round->count,
+                                   .keys_count = keys_count,
+                                   .seed = gf_worker_seed(round->hold->worker)};
+    struct gf_reply reply;
+    bool is_whole = true;
+
+    for (uint32_t i = 0; i < round->count; i++) {
+        struct gf_bytes part =
+            round->parties[i]->is_asked ? gf_party_reply(round->parties[i]) : GF_BYTES("");
+
+        if (!round->parties[i]->is_asked)
+            continue;
+        is_whole &= part.size > 0 && !gf_resp_is(part, GF_RESP_BOUNCE);
+        round->parties[i]->is_confirmed = true;
+        gf_chain_append(&chains[i], part);
+        places[i] = input.replies_count;
+        replies[input.replies_count++] = &chains[i];
+    }
+    for (uint32_t i = 0; i < keys_count; i++)
+        places[round->count + i] = places[key_parties[i]->index];
+    gf_reply_init_budgeted(&reply, call->reply, call->resp, call->budget);
+    if (is_whole && input.replies_count > 0)
+        gf_merge(&reply, &input);
+    for (uint32_t i = 0; i < round->count; i++)
+        gf_chain_clear(&chains[i]);
+    gf_free(GF_MEMORY_OTHER, chains);
+    gf_free(GF_MEMORY_OTHER, (void *)replies);
+    gf_free(GF_MEMORY_OTHER, places);
+    return is_whole && input.replies_count > 0;
+}
+
+/* Returns the party of each key; the caller frees that. */
+static struct gf_party **parts_send(struct gf_coordinator *c, const struct gf_call *call,
+                                    const struct gf_keys *keys)
+{
+    struct gf_party **parties =
+        (struct gf_party **)gf_alloc(GF_MEMORY_OTHER, keys->count * sizeof(void *));
+    struct gf_bytes *words = gf_alloc(GF_MEMORY_OTHER, call->words_count * sizeof(*words));
+    uint32_t first = (uint32_t)call->command->key_first;
+    uint32_t step = (uint32_t)call->command->key_step;
+
+    memcpy(words, call->words, first * sizeof(*words));
+    for (uint32_t i = 0; i < keys->count; i++)
+        parties[i] = gf_coordinator_party(c, call->words[keys->indexes[i]]);
+    for (uint32_t at = 0; at < c->round.count; at++) {
+        struct gf_party *party = c->round.parties[at];
+        uint32_t count = first;
+
+        for (uint32_t i = 0; i < keys->count; i++) {
+            for (uint32_t k = 0; parties[i] == party && k < step; k++)
+                words[count++] = call->words[keys->indexes[i] + k];
+        }
+        party->is_asked = count > first;
+        if (party->is_asked)
+            gf_coordinator_send(c, party, call, words, count);
+    }
+    gf_free(GF_MEMORY_OTHER, words);
+    return parties;
+}
+
+void gf_calls_split(struct gf_coordinator *c, const struct gf_call *call,
+                    const struct gf_keys *keys)
+{
+    struct gf_party **parties = parts_send(c, call, keys);
+
+    if (gf_coordinator_await(c) && !gf_calls_merge(&c->round, call, parties, keys->count))
+        (void)gf_coordinator_fail(c, GF_TXN_LOST);
+    gf_free(GF_MEMORY_OTHER, (void *)parties);
+}
+
+/* A read needs no undo, so its parts go with the locks. false: that has not worked. */
+static bool split_with_locks(struct gf_coordinator *c, const struct gf_call *call,
+                             const struct gf_keys *keys, const struct gf_hold_key *places)
+{
+    struct gf_party **parties;
+    bool is_done;
+
+    if (!gf_command_is_sum(call->command) || (call->command->flags & GF_WRITE) || c->batch->run ||
+        !gf_node_locks_try_begin(c, places, keys->count))
+        return false;
+    parties = parts_send(c, call, keys);
+    is_done = gf_coordinator_await(c) && gf_node_locks_try_end(c);
+    if (is_done && !gf_calls_merge(&c->round, call, parties, keys->count))
+        (void)gf_coordinator_fail(c, GF_TXN_LOST);
+    gf_free(GF_MEMORY_OTHER, (void *)parties);
+    return is_done;
+}
+
+/* ---- commands -------------------------------------------------------------------------------- */
+
+static bool may_run(struct gf_coordinator *c, const struct gf_call *call)
+{
+    if (c->batch->run)
+        (void)gf_coordinator_fail(c, gf_eval_before_call(c->batch->run, call));
+    return c->failure == GF_TXN_GO;
+}
+
+static void learn_roaming(const struct gf_batch *batch)
+{
+    if (batch->run)
+        gf_eval_learn(batch->run->script, GF_HABIT_ROAMS);
+}
+
+static void run_on_party(struct gf_coordinator *c, struct gf_party *party,
+                         const struct gf_call *call)
+{
+    struct gf_bytes reply;
+
+    gf_coordinator_send(c, party, call, call->words, call->words_count);
+    (void)gf_coordinator_await(c);
+    reply = gf_coordinator_reply(c, party);
+    if (reply.size > 0)
+        gf_call_reply_with(call, reply);
+}
+
+/* One stop of a SCAN runs on the node of its cursor; any node can refuse a wrong cursor. */
+static void run_on_all(struct gf_coordinator *c, const struct gf_call *call)
+{
+    struct gf_worker *worker = c->batch->hold.worker;
+    uint32_t partition = 0;
+    struct gf_party *scanner = NULL;
+
+    learn_roaming(c->batch);
+    if (!gf_node_locks_want_all(c) || !may_run(c, call))
+        return;
+    if (call->command->flags & GF_CURSOR)
+        (void)gf_walk_partition_of(worker, call->words[1], &partition);
+    for (uint32_t i = 0; i < c->round.count; i++) {
+        struct gf_party *party = c->round.parties[i];
+
+        party->is_asked = party->has_begun && !party->is_token;
+        if (party->is_asked && party->node == worker->directory->map.partitions[partition].owner)
+            scanner = party;
+        if (party->is_asked && !(call->command->flags & GF_CURSOR))
+            gf_coordinator_send(c, party, call, call->words, call->words_count);
+    }
+    if ((call->command->flags & GF_CURSOR) && scanner)
+        run_on_party(c, scanner, call);
+    else if ((call->command->flags & GF_CURSOR) || !gf_coordinator_await(c) ||
+             !gf_calls_merge(&c->round, call, NULL, 0))
+        (void)gf_coordinator_fail(c, GF_TXN_LOST);
+}
+
+/* The only party of the command's keys; or NULL. */
+static struct gf_party *party_of_all(const struct gf_coordinator *c, const struct gf_call *call,
+                                     const struct gf_keys *keys)
+{
+    struct gf_party *party = gf_coordinator_party(c, call->words[keys->indexes[0]]);
+
+    for (uint32_t i = 1; i < keys->count; i++) {
+        if (gf_coordinator_party(c, call->words[keys->indexes[i]]) != party)
+            return NULL;
+    }
+    return party;
+}
+
+static bool finds_more(const struct gf_call *call)
+{
+    return call->command->finds_more && call->command->finds_more(call->words, call->words_count);
+}
+
+/* A key in the partition of a script's hash tag counts as declared, as on one node. */
+static void keys_note(const struct gf_coordinator *c, const struct gf_hold_key *places,
+                      uint32_t count)
+{
+    const struct gf_eval_run *run = c->batch->run;
+
+    for (uint32_t i = 0; run && i < count; i++) {
+        if (!gf_touched_find(&c->keys, places[i].hash) &&
+            !gf_touched_find(&c->batch->hold.touched, places[i].hash) &&
+            !(run->script->tagged && places[i].partition == run->partition))
+            learn_roaming(c->batch);
+    }
+}
+
+static void run_on_keys(struct gf_coordinator *c, const struct gf_call *call,
+                        const struct gf_keys *keys, const struct gf_hold_key *places)
+{
+    struct gf_party *party;
+
+    keys_note(c, places, keys->count);
+    if (finds_more(call))
+        learn_roaming(c->batch);
+    c->needs_room =
+        !c->batch->run && !c->batch->job->transaction && (call->command->flags & GF_GROWS);
+    if (split_with_locks(c, call, keys, places) || !gf_node_locks_want(c, places, keys->count) ||
+        !may_run(c, call))
+        return;
+    c->needs_room = false;
+    party = c->wait || finds_more(call) ? NULL : party_of_all(c, call, keys);
+    if (party)
+        run_on_party(c, party, call);
+    else if (gf_command_is_sum(call->command))
+        gf_calls_split(c, call, keys);
+    else if (!gf_sequence_run(c, call, keys))
+        gf_copies_run(c, call, keys);
+}
+
+static bool is_all_own(struct gf_batch *batch, const struct gf_call *call,
+                       const struct gf_hold_key *places, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (!gf_node_locks_is_own(batch, places[i]))
+            return false;
+    }
+    return !(call->command->flags & (GF_ALL_KEYS | GF_CURSOR)) && !(count > 0 && finds_more(call));
+}
+
+bool gf_calls_on_keys(struct gf_batch *batch, struct gf_call *call,
+                      enum gf_txn_verdict *ret_verdict)
+{
+    struct gf_hold_key inside[GF_KEYS_INSIDE];
+    struct gf_hold_key *places = inside;
+    struct gf_coordinator *c = NULL;
+    struct gf_keys keys;
+
+    gf_keys_init(&keys, call->command, call->words, call->words_count);
+    if (keys.count > GF_KEYS_INSIDE)
+        places = gf_alloc(GF_MEMORY_OTHER, keys.count * sizeof(*places));
+    for (uint32_t i = 0; i < keys.count; i++)
+        places[i] = gf_hold_key_of(batch->hold.worker, call->words[keys.indexes[i]]);
+    if (!is_all_own(batch, call, places, keys.count)) {
+        c = batch->coordinator ? batch->coordinator : gf_coordinator_begin(batch, true);
+        if (call->command->flags & (GF_ALL_KEYS | GF_CURSOR))
+            run_on_all(c, call);
+        else
+            run_on_keys(c, call, &keys, places);
+        /* An EXEC goes on to its end, where the failure replaces its reply. */
+        *ret_verdict = batch->job->transaction && !batch->run ? GF_TXN_GO : c->failure;
+    }
+    if (places != inside)
+        gf_free(GF_MEMORY_OTHER, places);
+    gf_keys_deinit(&keys);
+    return c != NULL;
+}

@@ -1,0 +1,319 @@
+/* The calls of a transaction over nodes, and its end. See coordinator.h. */
+#include "shards/spread/coordinator.h"
+
+#include "core/alloc.h"
+#include "shards/placement/directory.h"
+#include "shards/placement/wire_format.h"
+#include "shards/relay/resp.h"
+#include "shards/requests/transaction.h"
+#include "shards/spread/locks.h"
+#include "shards/spread/steps.h"
+#include "shards/spread/watches.h"
+#include "shards/worker.h"
+
+#define RESTARTS_MAX 256u
+#define LOSSES_MAX 8u /* of participants that had their locks; then it does not begin again */
+
+struct gf_coordinator *gf_coordinator_begin(struct gf_batch *batch, bool has_own)
+{
+    struct gf_coordinator *c = gf_alloc(GF_MEMORY_OTHER, sizeof(*c));
+
+    *c = (struct gf_coordinator){.batch = batch, .id = gf_worker_seed(batch->hold.worker) | 1};
+    gf_round_init(&c->round, batch);
+    if (has_own)
+        c->own = gf_round_add(&c->round, GF_NO_NODE);
+    batch->coordinator = c;
+    return c;
+}
+
+bool gf_coordinator_fail(struct gf_coordinator *c, enum gf_txn_verdict verdict)
+{
+    if (c->failure == GF_TXN_GO)
+        c->failure = verdict;
+    return false;
+}
+
+/* ---- calls ----------------------------------------------------------------------------------- */
+
+struct gf_party *gf_coordinator_party(const struct gf_coordinator *c, struct gf_bytes key)
+{
+    struct gf_hold_key place = gf_hold_key_of(c->batch->hold.worker, key);
+    const struct gf_touched_key *found = gf_touched_find(&c->keys, place.hash);
+
+    return found ? c->round.parties[found->declared_by] : NULL;
+}
+
+void gf_coordinator_send(struct gf_coordinator *c, struct gf_party *party,
+                         const struct gf_call *call, const struct gf_bytes *words, uint32_t count)
+{
+    const struct gf_eval_run *run = c->batch->run;
+    bool needs_room = run && !run->script->admitted && !c->has_written &&
+                      (run->script->program->flags & GF_SCRIPT_LEGACY) &&
+                      (call->command->flags & GF_GROWS) && words == call->words;
+    struct gf_chain *out;
+
+    if (c->failure != GF_TXN_GO)
+        return;
+    out = gf_party_request(party);
+    gf_resp_put_header(out, '*', 4 + count);
+    gf_resp_put_word(out, GF_BYTES("@call"));
+    gf_resp_put_number(out, needs_room ? GF_STEP_NEEDS_ROOM : 0);
+    gf_resp_put_number(out, call->db);
+    gf_resp_put_number(out, call->resp);
+    for (uint32_t i = 0; i < count; i++)
+        gf_resp_put_word(out, words[i]);
+    c->has_written |= (call->command->flags & GF_WRITE) != 0;
+}
+
+/* The job's own hold runs the same steps as a participant. */
+static void own_run(struct gf_coordinator *c, struct gf_bytes requests, struct gf_chain *answers)
+{
+    while (requests.size > 0) {
+        struct gf_bytes request = gf_resp_next(&requests);
+        struct gf_bytes rest = gf_resp_body(request);
+        uint32_t count = (uint32_t)gf_resp_number(request);
+        struct gf_bytes *words = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*words));
+
+        for (uint32_t i = 0; i < count; i++)
+            words[i] = gf_resp_next_text(&rest);
+        if (!gf_step_run(c->batch, NULL, words, count, answers))
+            gf_chain_append(answers, GF_BYTES("@0\r\n"));
+        gf_free(GF_MEMORY_OTHER, words);
+    }
+}
+
+bool gf_coordinator_await(struct gf_coordinator *c)
+{
+    struct gf_buf requests = {0};
+    struct gf_chain answers = {0};
+
+    if (c->own)
+        gf_buf_take_chain(&requests, &c->own->dropped);
+    (void)gf_round_await(&c->round, 0);
+    own_run(c, gf_buf_bytes(&requests), &answers);
+    if (c->own)
+        gf_buf_take_chain(&c->own->replies, &answers);
+    gf_buf_deinit(&requests);
+    return c->failure == GF_TXN_GO;
+}
+
+struct gf_bytes gf_coordinator_reply(struct gf_coordinator *c, struct gf_party *party)
+{
+    struct gf_bytes reply = c->failure == GF_TXN_GO ? gf_party_reply(party) : GF_BYTES("");
+
+    if (reply.size == 0 || gf_resp_is(reply, GF_RESP_BOUNCE)) {
+        (void)gf_coordinator_fail(c, GF_TXN_LOST);
+        return GF_BYTES("");
+    }
+    party->is_confirmed = true;
+    return reply;
+}
+
+struct gf_bytes gf_coordinator_call(struct gf_coordinator *c, struct gf_bytes key,
+                                    const struct gf_call *call, const struct gf_bytes *words,
+                                    uint32_t count)
+{
+    struct gf_party *party = gf_coordinator_party(c, key);
+
+    gf_coordinator_send(c, party, call, words, count);
+    (void)gf_coordinator_await(c);
+    return gf_coordinator_reply(c, party);
+}
+
+/* ---- the end --------------------------------------------------------------------------------- */
+
+static bool has_keys(const struct gf_party *party)
+{
+    return party->has_begun && !party->is_token;
+}
+
+static void step_send(struct gf_party *party, const char *name, bool has_written)
+{
+    struct gf_bytes words[] = {gf_bytes_of(name), has_written ? GF_BYTES("1") : GF_BYTES("0")};
+
+    gf_resp_put_request(gf_party_request(party), words, GF_COUNT(words));
+}
+
+static void participants_abort(struct gf_coordinator *c, bool with_token)
+{
+    for (uint32_t i = 0; i < c->round.count; i++) {
+        struct gf_party *party = c->round.parties[i];
+
+        gf_chain_clear(&party->wanted);
+        if (party->has_begun && (with_token || !party->is_token)) {
+            step_send(party, "@abort", false);
+            party->has_begun = false;
+        }
+    }
+    (void)gf_round_await(&c->round, gf_directory_timeouts_ns(c->batch->hold.worker, 1));
+}
+
+void gf_coordinator_release(struct gf_coordinator *c)
+{
+    participants_abort(c, false);
+    gf_touched_clear(&c->keys);
+}
+
+/* Each participant has had its locks, and its node its lease, after the last lock was granted. So
+ * there was a moment at which the transaction had them all. */
+static bool participants_confirm(struct gf_coordinator *c)
+{
+    for (uint32_t i = 0; i < c->round.count; i++) {
+        struct gf_party *party = c->round.parties[i];
+
+        party->is_asked = has_keys(party) && (!party->is_confirmed || !party->circuit);
+        if (party->is_asked)
+            step_send(party, "@check", false);
+    }
+    (void)gf_coordinator_await(c);
+    for (uint32_t i = 0; i < c->round.count; i++) {
+        if (c->round.parties[i]->is_asked)
+            (void)gf_coordinator_reply(c, c->round.parties[i]);
+    }
+    return c->failure == GF_TXN_GO;
+}
+
+struct tally {
+    uint32_t asked_count;
+    uint32_t committed_count;
+};
+
+/* here: the participants of this node; elsewhere: those of the others. */
+static struct tally participants_commit(struct gf_coordinator *c, bool here, bool elsewhere)
+{
+    uint64_t own_life = gf_node_locks_own_life(c);
+    struct tally tally = {0};
+
+    for (uint32_t i = 0; i < c->round.count; i++) {
+        struct gf_party *party = c->round.parties[i];
+
+        party->is_asked = party->has_begun && (party->life == own_life ? here : elsewhere);
+        if (party->is_asked)
+            step_send(party, party->is_token ? "@abort" : "@commit", c->has_written);
+    }
+    (void)gf_round_await(&c->round, 0);
+    for (uint32_t i = 0; i < c->round.count; i++) {
+        struct gf_party *party = c->round.parties[i];
+
+        tally.asked_count += party->is_asked && !party->is_token;
+        tally.committed_count +=
+            party->is_asked && !party->is_token && gf_resp_is(gf_party_reply(party), '+');
+    }
+    return tally;
+}
+
+/* Returns false: no participant of another node has said that it has committed, so the outcome is
+ * theirs to find. Circuits are used again only if none of them can be in doubt (doubt.h). */
+static bool commit(struct gf_coordinator *c)
+{
+    struct tally tally = participants_commit(c, !c->has_written, true);
+    bool is_whole = tally.committed_count == tally.asked_count;
+
+    if (c->has_written && tally.committed_count == 0 && !is_whole)
+        return false;
+    if (c->has_written) {
+        tally = participants_commit(c, true, false);
+        is_whole &= tally.committed_count == tally.asked_count;
+    } else if (!is_whole) {
+        (void)gf_coordinator_fail(c, GF_TXN_LOST);
+    }
+    for (uint32_t i = 0; i < c->round.count && (is_whole || !c->has_written); i++)
+        c->round.parties[i]->has_begun = false;
+    return true;
+}
+
+/* A command has no effect but its writes, which are undone. A script may have published. */
+static bool may_begin_again(const struct gf_coordinator *c)
+{
+    const struct gf_job *job = c->batch->job;
+
+    if (job->transaction && !job->transaction->has_scripts)
+        return !(job->transaction->flags & (GF_HOME | GF_PUBSUB)) || c->batch->hold.may_restart;
+    return c->batch->hold.may_restart;
+}
+
+/* A job that was admitted before a partition began to drain may be what its locks wait for. */
+static bool is_in_the_way(const struct gf_batch *batch)
+{
+    uint64_t generation = batch->job->request->generation;
+
+    return generation != 0 && generation != batch->hold.worker->requests_generation &&
+           batch->hold.restarts > RESTARTS_MAX;
+}
+
+static enum gf_txn_verdict verdict_of(const struct gf_coordinator *c, bool is_hopeless)
+{
+    struct gf_job *job = c->batch->job;
+
+    if (c->failure != GF_TXN_LOST && c->failure != GF_TXN_RESTART)
+        return c->failure;
+    if (!may_begin_again(c))
+        return GF_TXN_LOST;
+    job->losses_count += c->failure == GF_TXN_LOST;
+    return is_hopeless || job->losses_count > LOSSES_MAX || is_in_the_way(c->batch)
+               ? GF_TXN_DOWN
+               : GF_TXN_RESTART;
+}
+
+enum gf_txn_verdict gf_coordinator_end(struct gf_batch *batch, enum gf_txn_verdict verdict)
+{
+    struct gf_coordinator *c = batch->coordinator;
+    struct gf_request *request = batch->job->request;
+    bool is_known = true;
+
+    (void)gf_coordinator_fail(c, verdict);
+    if (c->failure == GF_TXN_GO && (!c->has_written || participants_confirm(c)))
+        is_known = commit(c);
+    verdict = c->failure == GF_TXN_GO ? GF_TXN_GO : verdict_of(c, gf_round_is_hopeless(&c->round));
+    if (verdict != GF_TXN_GO) {
+        participants_abort(c, true);
+        gf_request_drop_reply(request);
+    }
+    if (!is_known) {
+        gf_incident_log(batch->hold.worker, GF_INCIDENT_CLOSED,
+                        "client id=%llu is closed: its write over several nodes may have happened",
+                        (unsigned long long)request->client);
+        gf_chain_cut(&request->reply);
+    }
+    gf_round_deinit(&c->round);
+    gf_touched_deinit(&c->keys);
+    gf_free(GF_MEMORY_OTHER, c);
+    batch->coordinator = NULL;
+    return verdict;
+}
+
+/* ---- scripts and EXEC ------------------------------------------------------------------------ */
+
+static enum gf_txn_verdict exec_run(struct gf_coordinator *c, struct gf_job *job)
+{
+    struct gf_reply reply;
+
+    c->needs_room = job->transaction->flags & GF_GROWS;
+    if (!gf_watches_lock(c, job))
+        return c->failure;
+    c->needs_room = false;
+    if (gf_watches_check(c, job->conn))
+        return job->run(c->batch, job);
+    gf_reply_init(&reply, &job->request->reply, job->request->resp);
+    gf_reply_null_array(&reply);
+    return c->failure;
+}
+
+/* The token comes first, so that nobody waits for it with keys. */
+enum gf_txn_verdict gf_coordinator_run(struct gf_batch *batch, struct gf_job *job)
+{
+    struct gf_coordinator *c = gf_coordinator_begin(batch, false);
+    bool writes = job->transaction || (gf_eval_habits(&job->script) & GF_HABIT_WRITES);
+    enum gf_txn_verdict verdict = GF_TXN_GO;
+
+    if (job->wants_token || (job->roams && writes))
+        verdict = gf_node_locks_want_token(batch);
+    if (verdict == GF_TXN_GO && job->transaction)
+        verdict = exec_run(c, job);
+    else if (verdict == GF_TXN_GO && gf_node_locks_want(c, job->keys, job->keys_count))
+        verdict = job->run(batch, job);
+    verdict = gf_coordinator_end(batch, verdict);
+    if (job->transaction && verdict != GF_TXN_RESTART)
+        gf_watches_forget(job->conn);
+    return verdict;
+}

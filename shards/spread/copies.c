@@ -1,0 +1,301 @@
+/* A space of copies, and the events of a command that runs in it. See copies.h. */
+#include "shards/spread/copies.h"
+
+#include "core/alloc.h"
+#include "shards/nodes/parcel.h"
+#include "shards/placement/wire_format.h"
+#include "shards/relay/resp.h"
+#include "shards/server.h"
+#include "shards/spread/locks.h"
+#include "shards/worker.h"
+
+#define WORK_PER_COPY 4u /* buckets, so that the table grows with the copies */
+
+/* One key that the command has asked for. */
+struct copy {
+    struct gf_key_node keyed; /* first */
+    struct copy *next;        /* in the order of fetching */
+    struct copy *next_changed;
+    struct gf_chain events; /* as @put has them; empty: it has not changed */
+};
+
+struct copies {
+    struct gf_space space;
+    struct gf_events events;
+    struct gf_coordinator *c;
+    const struct gf_call *call;
+    bool fetches; /* otherwise all keys are missing */
+    struct gf_keyspace_context context;
+    struct gf_keyspace **databases; /* owned */
+    struct gf_key_table table;
+    struct copy *first; /* owned */
+    struct copy *changed;
+    struct copy **changed_end;
+    struct gf_buf error; /* of a @get or @put: the reply of the command */
+};
+
+static struct gf_parcel_place place_of(struct copies *copies, uint32_t db, struct gf_bytes key)
+{
+    if (!copies->databases[db])
+        copies->databases[db] = gf_keyspace_create(&copies->context);
+    return (struct gf_parcel_place){.keyspace = copies->databases[db],
+                                    .db = db,
+                                    .key = key,
+                                    .now_ms = copies->c->batch->hold.slice.now_ms};
+}
+
+static struct copy *copy_find(struct copies *copies, uint32_t db, struct gf_bytes key,
+                              bool *ret_is_new)
+{
+    uint64_t hash = gf_keyspace_hash(copies->context.hash_seed, key);
+    struct gf_key_node *found = gf_key_table_find(&copies->table, db, hash, key);
+    struct copy *copy;
+
+    *ret_is_new = !found;
+    if (found)
+        return gf_container(found, struct copy, keyed);
+    copy = gf_alloc(GF_MEMORY_OTHER, sizeof(*copy) + key.size);
+    *copy = (struct copy){
+        .keyed = {.hash = hash, .db = db, .key = {(const char *)(copy + 1), key.size}},
+        .next = copies->first};
+    if (key.size > 0)
+        memcpy(copy + 1, key.data, key.size);
+    copies->first = copy;
+    gf_key_table_add(&copies->table, &copy->keyed);
+    return copy;
+}
+
+/* Returns false for an error, which is kept, and for a failure. */
+static bool is_good(struct copies *copies, struct gf_bytes reply)
+{
+    if (gf_resp_is(reply, '-') && copies->error.size == 0)
+        gf_buf_add(&copies->error, reply);
+    return reply.size > 0 && !gf_resp_is(reply, '-');
+}
+
+/* ---- fetching -------------------------------------------------------------------------------- */
+
+/* A caching client is recorded by a command that reads the key. */
+static void reader_note(struct copies *copies, uint32_t db, struct gf_bytes key)
+{
+    struct gf_call call = *copies->call;
+    struct gf_bytes words[] = {GF_BYTES("TYPE"), key};
+
+    call.db = db;
+    if (copies->c->batch->job->request->tracks && (call.command->flags & GF_READ))
+        (void)gf_coordinator_call(copies->c, key, &call, words, GF_COUNT(words));
+}
+
+static void copy_fetch(struct copies *copies, const struct gf_parcel_place *place)
+{
+    struct gf_coordinator *c = copies->c;
+    struct gf_hold_key key = gf_hold_key_of(c->batch->hold.worker, place->key);
+    struct gf_parcel_place paced = *place;
+    struct gf_hold_pace pace;
+    struct gf_party *party;
+    struct gf_chain *out;
+    struct gf_bytes reply;
+    struct gf_loader loader;
+    struct gf_parcel parcel;
+
+    if (copies->error.size > 0 || !gf_node_locks_want(c, &key, 1))
+        return;
+    reader_note(copies, place->db, place->key);
+    party = gf_coordinator_party(c, place->key);
+    out = gf_party_request(party);
+    gf_resp_put_header(out, '*', 3);
+    gf_resp_put_word(out, GF_BYTES("@get"));
+    gf_resp_put_number(out, place->db);
+    gf_resp_put_word(out, place->key);
+    (void)gf_coordinator_await(c);
+    reply = gf_coordinator_reply(c, party);
+    if (!is_good(copies, reply))
+        return;
+    loader = gf_loader_of(gf_resp_body(reply));
+    paced.pace = gf_hold_pace_init(&pace, &c->batch->hold);
+    (void)gf_keyspace_work_slice(place->keyspace, WORK_PER_COPY);
+    if (!gf_parcel_load(&loader, copies->space.databases, &parcel) ||
+        parcel.kind == GF_PARCEL_PIECE || !gf_parcel_store(&parcel, &paced, NULL))
+        (void)gf_coordinator_fail(c, GF_TXN_NO_MEMORY);
+}
+
+static struct gf_keyspace *space_find(struct gf_space *space, uint32_t db, struct gf_bytes key)
+{
+    struct copies *copies = gf_container(space, struct copies, space);
+    struct gf_parcel_place place = place_of(copies, db, key);
+    bool is_new;
+
+    (void)copy_find(copies, db, key, &is_new);
+    if (is_new && copies->fetches)
+        copy_fetch(copies, &place);
+    return place.keyspace;
+}
+
+/* ---- writing back ---------------------------------------------------------------------------- */
+
+static void events_emit(struct gf_events *events, struct gf_exec *x, uint32_t classes,
+                        const char *name, uint32_t db, struct gf_bytes key)
+{
+    struct copies *copies = gf_container(events, struct copies, events);
+    bool is_new;
+    struct copy *copy = copy_find(copies, db, key, &is_new);
+
+    (void)x;
+    if (gf_chain_empty(&copy->events)) {
+        *copies->changed_end = copy;
+        copies->changed_end = &copy->next_changed;
+    }
+    gf_save_u64(&(struct gf_saver){.chain = &copy->events}, classes);
+    gf_save_bytes(&(struct gf_saver){.chain = &copy->events}, gf_bytes_of(name ? name : ""));
+}
+
+static void copy_put(struct copies *copies, struct copy *copy)
+{
+    struct gf_coordinator *c = copies->c;
+    struct gf_parcel_place place = place_of(copies, copy->keyed.db, copy->keyed.key);
+    struct gf_party *party = gf_coordinator_party(c, place.key);
+    struct gf_chain parcel = {0};
+    struct gf_hold_pace pace;
+    struct gf_chain *out;
+
+    place.pace = gf_hold_pace_init(&pace, &c->batch->hold);
+    gf_parcel_save(&parcel, &place, gf_parcel_find(&place));
+    out = gf_party_request(party);
+    gf_resp_put_header(out, '*', 3);
+    gf_resp_put_word(out, GF_BYTES("@put"));
+    gf_resp_put_chain(out, &parcel);
+    gf_resp_put_chain(out, &copy->events);
+    c->has_written = true;
+    (void)gf_coordinator_await(c);
+    if (gf_resp_is(gf_coordinator_reply(c, party), '-'))
+        (void)gf_coordinator_fail(c, GF_TXN_NO_MEMORY);
+}
+
+/* ---- the run --------------------------------------------------------------------------------- */
+
+static void copies_init(struct copies *copies, struct gf_coordinator *c, const struct gf_call *call)
+{
+    struct gf_worker *worker = c->batch->hold.worker;
+    const struct gf_keyspace_context *real = &worker->partitions[worker->owned[0]]->context;
+
+    *copies = (struct copies){
+        .space = {.find = space_find,
+                  .databases = (uint32_t)worker->settings.databases,
+                  .value_mib_max = worker->space.space.value_mib_max},
+        .events = {.wanted = GF_EVENT_CHANGED | GF_EVENT_NEW, .emit = events_emit},
+        .c = c,
+        .call = call,
+        .context = {.types = gf_registry_types(worker->plugins->registry),
+                    .hash_seed = worker->server->hash_seed,
+                    .lfu = real->lfu,
+                    .lfu_log_factor = real->lfu_log_factor,
+                    .lfu_decay_min = real->lfu_decay_min},
+        .databases = (struct gf_keyspace **)gf_alloc_zero(
+            GF_MEMORY_OTHER, worker->settings.databases * sizeof(void *)),
+        .changed_end = &copies->changed,
+    };
+}
+
+static void copies_deinit(struct copies *copies)
+{
+    while (copies->first) {
+        struct copy *copy = copies->first;
+
+        copies->first = copy->next;
+        gf_key_table_remove(&copies->table, &copy->keyed);
+        gf_chain_clear(&copy->events);
+        gf_free(GF_MEMORY_OTHER, copy);
+    }
+    for (uint32_t db = 0; db < copies->space.databases; db++) {
+        if (copies->databases[db])
+            gf_keyspace_destroy(copies->databases[db]);
+    }
+    gf_free(GF_MEMORY_OTHER, (void *)copies->databases);
+    gf_buf_deinit(&copies->error);
+}
+
+/* The command's pace is its hold's, so that it pauses like one on real keys. */
+struct paced_exec {
+    struct gf_exec x;
+    struct gf_hold *hold;
+};
+
+static void exec_pause(struct gf_pace *pace)
+{
+    struct gf_hold *hold = gf_container(pace, struct paced_exec, x.pace)->hold;
+
+    if (gf_slice_is_over(&hold->slice))
+        gf_hold_yield(hold, 0);
+    gf_slice_wind(hold->worker, pace);
+}
+
+static void command_run(struct copies *copies, struct gf_wait *wait, struct gf_chain *chain)
+{
+    const struct gf_call *call = copies->call;
+    struct gf_hold *hold = &copies->c->batch->hold;
+    struct gf_worker *worker = hold->worker;
+    struct gf_bytes key = GF_BYTES("");
+    struct gf_reply reply;
+    struct gf_args args;
+    uint32_t first;
+    struct paced_exec paced = {
+        .x = {.args = &args,
+              .reply = &reply,
+              .now_ms = hold->slice.now_ms,
+              .seed = gf_worker_seed(worker),
+              .db = call->db,
+              .space = &copies->space,
+              .command = call->command,
+              .limits = &worker->limits,
+              .registry = worker->plugins->registry,
+              .events = &copies->events,
+              .wait = wait,
+              .pace.pause = exec_pause,
+              .at_once = UINT32_MAX},
+        .hold = hold,
+    };
+
+    if (gf_command_keys(call->command, call->words, call->words_count, &first, 1) > 0)
+        key = call->words[first];
+    paced.x.keyspace = space_find(&copies->space, call->db, key);
+    paced.x.key_hash = gf_keyspace_hash(copies->context.hash_seed, key);
+    gf_args_init(&args, call->words, call->words_count);
+    gf_reply_init(&reply, chain, call->resp);
+    gf_slice_wind(worker, &paced.x.pace);
+    call->command->run(&paced.x);
+}
+
+void gf_copies_rehearse(struct gf_coordinator *c, const struct gf_call *call, struct gf_wait *wait,
+                        struct gf_buf *ret_reply)
+{
+    struct gf_chain chain = {0};
+    struct copies copies;
+
+    copies_init(&copies, c, call);
+    command_run(&copies, wait, &chain);
+    gf_buf_take_chain(ret_reply, &chain);
+    copies_deinit(&copies);
+}
+
+void gf_copies_run(struct gf_coordinator *c, const struct gf_call *call, const struct gf_keys *keys)
+{
+    struct gf_chain chain = {0};
+    struct copies copies;
+
+    copies_init(&copies, c, call);
+    copies.fetches = true;
+    for (uint32_t i = 0; i < keys->count; i++)
+        (void)space_find(&copies.space, call->db, call->words[keys->indexes[i]]);
+    if (copies.error.size == 0 && c->failure == GF_TXN_GO)
+        command_run(&copies, c->wait, &chain);
+    for (struct copy *copy = copies.changed;
+         copy && copies.error.size == 0 && c->failure == GF_TXN_GO; copy = copy->next_changed)
+        copy_put(&copies, copy);
+    if (copies.error.size > 0)
+        gf_call_reply_with(call, gf_buf_bytes(&copies.error));
+    else
+        gf_chain_splice(call->reply, &chain);
+    gf_chain_clear(&chain);
+    gf_timing_book(c->batch->hold.worker, call->command, 0);
+    copies_deinit(&copies);
+}

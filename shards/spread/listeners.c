@@ -1,0 +1,182 @@
+/* Keeps a caching client's listeners, and passes their pushes on. See listeners.h. */
+#include "shards/spread/listeners.h"
+
+#include "core/alloc.h"
+#include "shards/messages/tracking.h"
+#include "shards/placement/directory.h"
+#include "shards/relay/circuit.h"
+#include "shards/relay/relay.h"
+#include "shards/relay/resp.h"
+#include "shards/spread/state.h"
+#include "shards/worker.h"
+
+struct listener {
+    struct gf_link link; /* gf_remote.listeners */
+    struct gf_conn *conn;
+    uint64_t life;
+    struct gf_circuit *circuit; /* NULL: it is lost */
+    uint32_t unanswered_count;
+    bool is_late; /* its node may have had changes that the client was not told of */
+};
+
+static struct listener *listener_next(const struct gf_remote *remote,
+                                      const struct listener *listener)
+{
+    const struct gf_list *list = remote ? &remote->listeners : NULL;
+    struct gf_link *link = NULL;
+
+    if (list)
+        link = listener ? gf_list_next(list, &listener->link) : gf_list_peek_front(list);
+    return link ? gf_container(link, struct listener, link) : NULL;
+}
+
+/* No keys stand for all. */
+static void invalidation_pass(struct gf_conn *conn, struct gf_bytes list)
+{
+    uint32_t count = gf_resp_number(list) > 0 ? (uint32_t)gf_resp_number(list) : 0;
+    struct gf_bytes *keys = gf_alloc(GF_MEMORY_OTHER, (count + 1) * sizeof(*keys));
+    struct gf_bytes rest = gf_resp_body(list);
+
+    for (uint32_t i = 0; i < count; i++)
+        keys[i] = gf_resp_next_text(&rest);
+    if (conn->tracking && gf_conn_is_open(conn))
+        gf_tracking_tell(conn, keys, count);
+    gf_free(GF_MEMORY_OTHER, keys);
+}
+
+static void circuit_replied(void *owner, struct gf_bytes reply)
+{
+    struct listener *listener = owner;
+    struct gf_bytes rest = gf_resp_body(reply);
+
+    if (gf_resp_is(reply, GF_RESP_PUSH)) {
+        if (gf_bytes_is(gf_resp_next_text(&rest), "invalidate"))
+            invalidation_pass(listener->conn, rest);
+        return;
+    }
+    listener->unanswered_count -= listener->unanswered_count > 0;
+    if (listener->is_late)
+        invalidation_pass(listener->conn, GF_BYTES("_\r\n"));
+    listener->is_late = false;
+}
+
+static void circuit_ended(void *owner, bool may_have_run)
+{
+    struct listener *listener = owner;
+
+    listener->circuit = NULL;
+    if (may_have_run || listener->unanswered_count == 0)
+        invalidation_pass(listener->conn, GF_BYTES("_\r\n"));
+    listener->unanswered_count = 0;
+}
+
+static const struct gf_circuit_hooks circuit_hooks = {circuit_replied, circuit_ended};
+
+/* OPTIN and OPTOUT are decided here, for each read. REDIRECT, too, is this node's business. */
+static void tracking_send(struct listener *listener)
+{
+    const struct gf_tracking *tracking = listener->conn->tracking;
+    const struct gf_prefix_set *prefixes = &tracking->prefixes;
+    struct gf_chain *out = gf_circuit_out(listener->circuit);
+    uint32_t count = tracking->takes_all ? 0 : prefixes->count;
+
+    gf_resp_put_header(out, '*', 3u + tracking->bcast + tracking->noloop + 2 * count);
+    gf_resp_put_word(out, GF_BYTES("CLIENT"));
+    gf_resp_put_word(out, GF_BYTES("TRACKING"));
+    gf_resp_put_word(out, GF_BYTES("ON"));
+    if (tracking->bcast)
+        gf_resp_put_word(out, GF_BYTES("BCAST"));
+    if (tracking->noloop)
+        gf_resp_put_word(out, GF_BYTES("NOLOOP"));
+    for (const struct gf_bytes *prefix = gf_prefix_set_after(prefixes, NULL); prefix && count > 0;
+         prefix = gf_prefix_set_after(prefixes, prefix)) {
+        gf_resp_put_word(out, GF_BYTES("PREFIX"));
+        gf_resp_put_word(out, *prefix);
+    }
+    listener->unanswered_count++;
+}
+
+static void listener_renew(struct gf_conn *conn, uint16_t node, bool is_late)
+{
+    struct gf_worker *worker = conn->worker;
+    uint64_t life = worker->directory->map.nodes[node].life;
+    struct gf_circuit_terms terms = {.client = conn->session.id, .flags = GF_CIRCUIT_RESP3};
+    struct listener *listener = NULL;
+
+    while ((listener = listener_next(conn->remote, listener)) && listener->life != life)
+        continue;
+    if (!listener) {
+        listener = gf_alloc(GF_MEMORY_OTHER, sizeof(*listener));
+        *listener = (struct listener){.conn = conn, .life = life};
+        gf_list_push_back(&gf_remote_of(conn)->listeners, &listener->link);
+    }
+    if (listener->circuit || gf_relay_is_resting(gf_relay_to(worker, node)))
+        return;
+    listener->is_late = is_late && conn->tracking->bcast;
+    listener->circuit =
+        gf_circuit_open(gf_relay_to(worker, node), &terms, &circuit_hooks, listener);
+    tracking_send(listener);
+}
+
+static void listener_destroy(struct listener *listener)
+{
+    gf_list_remove(&listener->link);
+    gf_circuit_close(listener->circuit);
+    gf_free(GF_MEMORY_OTHER, listener);
+}
+
+static void listeners_renew(struct gf_conn *conn, bool is_late)
+{
+    const struct gf_directory *directory = conn->worker->directory;
+    bool listens = conn->tracking && !conn->session.is_circuit && gf_conn_is_open(conn);
+
+    for (struct listener *it = listener_next(conn->remote, NULL), *next; it; it = next) {
+        next = listener_next(conn->remote, it);
+        if (!listens ||
+            (!it->circuit && gf_cluster_map_find_life(&directory->map, it->life) == GF_NO_NODE))
+            listener_destroy(it);
+    }
+    for (uint16_t node = 0; listens && node < directory->map.nodes_count; node++) {
+        if (directory->map.nodes[node].life != 0 && node != directory->self)
+            listener_renew(conn, node, is_late);
+    }
+    if (conn->remote)
+        gf_remote_tidy(conn->remote);
+}
+
+void gf_listeners_renew(struct gf_conn *conn)
+{
+    listeners_renew(conn, true);
+}
+
+/* A listener takes no prefix twice. So those of a broadcasting client begin anew. */
+void gf_listeners_change(struct gf_conn *conn)
+{
+    struct listener *listener = NULL;
+    bool had_any = listener_next(conn->remote, NULL) != NULL;
+
+    if (had_any && conn->tracking && conn->tracking->bcast)
+        gf_listeners_leave(conn->remote);
+    while (conn->tracking && (listener = listener_next(conn->remote, listener))) {
+        if (listener->circuit)
+            tracking_send(listener);
+    }
+    listeners_renew(conn, had_any);
+}
+
+bool gf_listeners_are_ready(const struct gf_conn *conn)
+{
+    const struct listener *listener = NULL;
+
+    while ((listener = listener_next(conn->remote, listener))) {
+        if (listener->unanswered_count > 0)
+            return false;
+    }
+    return true;
+}
+
+void gf_listeners_leave(struct gf_remote *remote)
+{
+    while (listener_next(remote, NULL))
+        listener_destroy(listener_next(remote, NULL));
+}

@@ -1,0 +1,365 @@
+/* Sends @lock to the nodes of some keys, and acts on the answers. See locks.h. */
+#include "shards/spread/locks.h"
+
+#include "core/alloc.h"
+#include "shards/peers/identity.h"
+#include "shards/placement/directory.h"
+#include "shards/placement/wire_format.h"
+#include "shards/relay/resp.h"
+#include "shards/server.h"
+#include "shards/spread/steps.h"
+#include "shards/worker.h"
+
+#define PATIENCE_NS 10000000u /* of a transaction that can begin again; it doubles each time */
+#define DOUBLINGS_MAX 7u
+#define DEADLOCK_TIMEOUTS 2u /* of a script that has written, and lacks the token */
+#define BOUNCED_NS 1000000u  /* between two attempts at a partition that moves */
+
+enum answer { GRANTED, REFUSED, BOUNCED, FAILED };
+
+uint64_t gf_node_locks_own_life(const struct gf_coordinator *c)
+{
+    return c->batch->hold.worker->server->identity->life;
+}
+
+static struct gf_party *party_find(const struct gf_coordinator *c, uint64_t life)
+{
+    for (uint32_t i = 0; i < c->round.count; i++) {
+        if (c->round.parties[i]->life == life && !c->round.parties[i]->is_token)
+            return c->round.parties[i];
+    }
+    return NULL;
+}
+
+static struct gf_party *party_of_node(struct gf_coordinator *c, uint16_t node)
+{
+    struct gf_party *party = party_find(c, c->batch->hold.worker->directory->map.nodes[node].life);
+
+    return party ? party : gf_round_add(&c->round, node);
+}
+
+/* Once a participant of this node has keys, the hold takes no more: it could wait for them. */
+bool gf_node_locks_is_own(struct gf_batch *batch, struct gf_hold_key key)
+{
+    const struct gf_coordinator *c = batch->coordinator;
+
+    if (c && !c->own)
+        return false;
+    if (gf_touched_find(&batch->hold.touched, key.hash))
+        return true;
+    return (!c || !party_find(c, gf_node_locks_own_life(c))) &&
+           gf_directory_lets_use(batch->hold.worker, key.partition,
+                                 batch->job->request->generation);
+}
+
+static bool has_keys(const struct gf_coordinator *c)
+{
+    return c->keys.count > 0 || c->has_all || c->own;
+}
+
+/* ---- asking ---------------------------------------------------------------------------------- */
+
+static void lock_send(struct gf_coordinator *c, struct gf_party *party, enum gf_lock_mode mode)
+{
+    struct gf_chain *out = gf_party_request(party);
+
+    gf_resp_put_header(out, '*', 6);
+    gf_resp_put_word(out, GF_BYTES("@lock"));
+    gf_resp_put_number(out, mode);
+    gf_resp_put_number(out, c->id);
+    gf_resp_put_number(out, c->batch->hold.worker->directory->map.version);
+    gf_resp_put_number(out,
+                       (c->batch->hold.may_restart && !c->has_token ? GF_STEP_MAY_RESTART : 0) |
+                           (c->needs_room ? GF_STEP_NEEDS_ROOM : 0));
+    gf_resp_put_chain(out, &party->wanted);
+    party->has_begun = true;
+    party->is_asked = true;
+}
+
+static enum answer answer_take(struct gf_coordinator *c, struct gf_party *party)
+{
+    struct gf_bytes reply = gf_party_reply(party);
+    int64_t verdict = gf_resp_number(reply);
+
+    party->is_asked = false;
+    if (!gf_resp_is(reply, ':') || verdict < 0 || verdict > GF_TXN_NO_MEMORY)
+        return BOUNCED;
+    if (verdict == GF_TXN_GO || verdict == GF_TXN_RESTART)
+        return verdict == GF_TXN_GO ? GRANTED : REFUSED;
+    (void)gf_coordinator_fail(c, (enum gf_txn_verdict)verdict);
+    return FAILED;
+}
+
+/* The worst of those that were asked. Those that have granted are the ones still marked. */
+static enum answer answers_take(struct gf_coordinator *c)
+{
+    enum answer worst = GRANTED;
+
+    for (uint32_t i = 0; i < c->round.count; i++) {
+        struct gf_party *party = c->round.parties[i];
+        bool was_asked = party->is_asked;
+        enum answer answer = was_asked ? answer_take(c, party) : GRANTED;
+
+        party->is_asked = was_asked && answer == GRANTED;
+        party->is_confirmed = false;
+        worst = answer > worst ? answer : worst;
+    }
+    return worst;
+}
+
+static uint64_t patience_of(const struct gf_coordinator *c)
+{
+    const struct gf_hold *hold = &c->batch->hold;
+
+    if (c->has_token || !has_keys(c))
+        return 0;
+    if (!hold->may_restart)
+        return gf_directory_timeouts_ns(hold->worker, DEADLOCK_TIMEOUTS);
+    return (uint64_t)PATIENCE_NS << (hold->restarts < DOUBLINGS_MAX ? hold->restarts
+                                                                    : DOUBLINGS_MAX);
+}
+
+static enum answer answers_await(struct gf_coordinator *c, uint64_t patience_ns)
+{
+    if (gf_round_await(&c->round, patience_ns))
+        return answers_take(c);
+    (void)gf_coordinator_fail(c, c->batch->hold.may_restart ? GF_TXN_RESTART : GF_TXN_DEADLOCK);
+    return FAILED;
+}
+
+/* ---- keys ------------------------------------------------------------------------------------ */
+
+/* The keys that are wanted, and the party that each was last asked of. */
+struct wish {
+    const struct gf_hold_key *keys;
+    uint32_t count;
+    struct gf_party **parties; /* NULL where the transaction has the key; owned */
+};
+
+/* Returns false: a partition has no owner. */
+static bool parties_find(struct gf_coordinator *c, struct wish *wish)
+{
+    const struct gf_cluster_map *map = &c->batch->hold.worker->directory->map;
+
+    for (uint32_t i = 0; i < wish->count; i++) {
+        uint16_t owner = map->partitions[wish->keys[i].partition].owner;
+
+        wish->parties[i] = NULL;
+        if (gf_touched_find(&c->keys, wish->keys[i].hash))
+            continue;
+        if (owner == GF_NO_NODE)
+            return false;
+        wish->parties[i] = party_of_node(c, owner);
+    }
+    return true;
+}
+
+/* Asks all parties of the wish, or only one. */
+static void wish_send(struct gf_coordinator *c, const struct wish *wish,
+                      const struct gf_party *only, enum gf_lock_mode mode)
+{
+    for (uint32_t i = 0; i < wish->count; i++) {
+        struct gf_party *party = wish->parties[i];
+
+        if (!party || (only && party != only))
+            continue;
+        gf_save_u64(&(struct gf_saver){.chain = &party->wanted}, wish->keys[i].hash);
+        gf_save_u64(&(struct gf_saver){.chain = &party->wanted}, wish->keys[i].partition);
+    }
+    for (uint32_t i = 0; i < c->round.count; i++) {
+        c->round.parties[i]->is_asked = false;
+        if (!gf_chain_empty(&c->round.parties[i]->wanted))
+            lock_send(c, c->round.parties[i], mode);
+    }
+}
+
+static void key_note(struct gf_coordinator *c, uint64_t hash, const struct gf_party *party)
+{
+    if (gf_touched_find(&c->keys, hash))
+        return;
+    gf_touched_add(&c->keys, hash, 1);
+    gf_touched_find(&c->keys, hash)->declared_by = party->index;
+}
+
+/* Of the parties that are marked. */
+static void wish_note(struct gf_coordinator *c, struct wish *wish)
+{
+    for (uint32_t i = 0; i < wish->count; i++) {
+        if (wish->parties[i] && wish->parties[i]->is_asked) {
+            key_note(c, wish->keys[i].hash, wish->parties[i]);
+            wish->parties[i] = NULL;
+        }
+    }
+}
+
+/* The party with the lowest node that the wish still needs; or NULL. */
+static struct gf_party *wish_lowest(const struct wish *wish, bool *ret_is_only)
+{
+    struct gf_party *lowest = NULL;
+
+    *ret_is_only = true;
+    for (uint32_t i = 0; i < wish->count; i++) {
+        struct gf_party *party = wish->parties[i];
+
+        *ret_is_only &= !party || !lowest || party == lowest;
+        if (party && (!lowest || party->node < lowest->node))
+            lowest = party;
+    }
+    return lowest;
+}
+
+static enum answer wish_ask(struct gf_coordinator *c, struct wish *wish)
+{
+    bool had_keys = has_keys(c);
+    enum answer answer = GRANTED;
+    struct gf_party *party;
+    bool is_only;
+
+    if (wish_lowest(wish, &is_only) && !is_only) {
+        wish_send(c, wish, NULL, GF_LOCK_TRY);
+        answer = answers_await(c, 0);
+        if (answer == REFUSED && !had_keys)
+            gf_coordinator_release(c);
+        else
+            wish_note(c, wish);
+    }
+    while (answer <= REFUSED && (party = wish_lowest(wish, &is_only))) {
+        wish_send(c, wish, party, GF_LOCK_WAIT);
+        answer = answers_await(c, patience_of(c));
+        wish_note(c, wish);
+        if (answer == REFUSED) /* it would wait for a script that may wait for this one */
+            break;
+    }
+    if (answer == REFUSED)
+        (void)gf_coordinator_fail(c, GF_TXN_RESTART);
+    return answer;
+}
+
+/* A party that was lost with keys has lost them. One that was lost without may be asked anew. */
+static bool may_ask_again(struct gf_coordinator *c)
+{
+    if (c->batch->hold.may_restart)
+        return gf_coordinator_fail(c, GF_TXN_RESTART);
+    for (uint32_t i = 0; i < c->round.count; i++) {
+        const struct gf_party *party = c->round.parties[i];
+
+        if (party->has_begun && !party->circuit && !party->is_token)
+            return gf_coordinator_fail(c, GF_TXN_LOST);
+    }
+    if (gf_round_is_hopeless(&c->round))
+        return gf_coordinator_fail(c, GF_TXN_LOST);
+    gf_hold_yield(&c->batch->hold, BOUNCED_NS);
+    return true;
+}
+
+static bool own_keys_want(struct gf_coordinator *c, const struct gf_hold_key *keys, uint32_t count)
+{
+    for (uint32_t i = 0; i < count && c->own && c->failure == GF_TXN_GO; i++) {
+        if (gf_touched_find(&c->keys, keys[i].hash) || !gf_node_locks_is_own(c->batch, keys[i]))
+            continue;
+        (void)gf_coordinator_fail(c, gf_hold_want(&c->batch->hold, &keys[i], 1));
+        key_note(c, keys[i].hash, c->own);
+    }
+    return c->failure == GF_TXN_GO;
+}
+
+static struct wish wish_of(const struct gf_hold_key *keys, uint32_t count)
+{
+    return (struct wish){
+        keys, count, (struct gf_party **)gf_alloc(GF_MEMORY_OTHER, (count + 1) * sizeof(void *))};
+}
+
+bool gf_node_locks_want(struct gf_coordinator *c, const struct gf_hold_key *keys, uint32_t count)
+{
+    struct wish wish = wish_of(keys, count);
+    enum answer answer = BOUNCED;
+
+    while (own_keys_want(c, keys, count)) {
+        answer = parties_find(c, &wish) ? wish_ask(c, &wish) : BOUNCED;
+        if (answer != BOUNCED || !may_ask_again(c))
+            break;
+    }
+    gf_free(GF_MEMORY_OTHER, (void *)wish.parties);
+    return c->failure == GF_TXN_GO;
+}
+
+bool gf_node_locks_try_begin(struct gf_coordinator *c, const struct gf_hold_key *keys,
+                             uint32_t count)
+{
+    struct wish wish = wish_of(keys, count);
+    bool begins = c->failure == GF_TXN_GO && !has_keys(c) && parties_find(c, &wish);
+
+    if (begins) {
+        wish_send(c, &wish, NULL, GF_LOCK_TRY);
+        wish_note(c, &wish);
+    }
+    gf_free(GF_MEMORY_OTHER, (void *)wish.parties);
+    return begins;
+}
+
+bool gf_node_locks_try_end(struct gf_coordinator *c)
+{
+    if (answers_take(c) == GRANTED)
+        return true;
+    gf_coordinator_release(c);
+    return false;
+}
+
+/* ---- all keys, and the token ----------------------------------------------------------------- */
+
+static enum answer all_ask(struct gf_coordinator *c)
+{
+    const struct gf_cluster_map *map = &c->batch->hold.worker->directory->map;
+
+    for (uint32_t i = 0; i < c->round.count; i++)
+        c->round.parties[i]->is_asked = false;
+    for (uint32_t id = 0; id < map->partitions_count; id++) {
+        if (map->partitions[id].owner == GF_NO_NODE)
+            return BOUNCED;
+    }
+    for (uint16_t node = 0; node < map->nodes_count; node++) {
+        if (map->nodes[node].life != 0)
+            lock_send(c, party_of_node(c, node), GF_LOCK_ALL);
+    }
+    return answers_await(c, patience_of(c));
+}
+
+/* A script that has keys of its own hold would wait for itself. Its next run has none. */
+bool gf_node_locks_want_all(struct gf_coordinator *c)
+{
+    enum answer answer;
+
+    if (c->has_all || c->failure != GF_TXN_GO)
+        return c->failure == GF_TXN_GO;
+    if (c->own) {
+        c->batch->job->is_over_nodes = c->batch->hold.may_restart;
+        return gf_coordinator_fail(c,
+                                   c->batch->hold.may_restart ? GF_TXN_RESTART : GF_TXN_DEADLOCK);
+    }
+    if (c->batch->hold.may_restart && gf_node_locks_want_token(c->batch) != GF_TXN_GO)
+        return false;
+    while ((answer = all_ask(c)) == BOUNCED && may_ask_again(c))
+        continue;
+    c->has_all = answer == GRANTED;
+    return c->has_all || gf_coordinator_fail(c, GF_TXN_RESTART);
+}
+
+enum gf_txn_verdict gf_node_locks_want_token(struct gf_batch *batch)
+{
+    struct gf_coordinator *c = batch->coordinator;
+    uint16_t node = batch->hold.worker->directory->map.partitions[0].owner;
+    struct gf_party *party;
+
+    if (c->has_token || c->failure != GF_TXN_GO)
+        return c->failure;
+    batch->job->wants_token = true;
+    party = gf_round_add(&c->round, node);
+    party->is_token = true;
+    for (uint32_t i = 0; i < c->round.count; i++)
+        c->round.parties[i]->is_asked = false;
+    lock_send(c, party, GF_LOCK_TOKEN);
+    c->has_token = answers_await(c, patience_of(c)) == GRANTED;
+    if (!c->has_token)
+        (void)gf_coordinator_fail(c, GF_TXN_RESTART);
+    return c->failure;
+}

@@ -1,0 +1,309 @@
+/* The fiber of a participant, and its locks. See participant.h. */
+#include "shards/spread/participant.h"
+
+#include "core/alloc.h"
+#include "shards/placement/directory.h"
+#include "shards/placement/wire_format.h"
+#include "shards/relay/resp.h"
+#include "shards/relay/served.h"
+#include "shards/requests/execute.h"
+#include "shards/requests/words.h"
+#include "shards/server.h"
+#include "shards/spread/doubt.h"
+#include "shards/spread/job.h"
+#include "shards/spread/state.h"
+#include "shards/spread/steps.h"
+#include "shards/spread/undo.h"
+#include "shards/spread/watches.h"
+#include "shards/worker.h"
+
+#define KEY_SIZE_MIN 2u /* bytes of a key in @lock */
+
+struct gf_node_participant {
+    struct gf_conn *conn;   /* NULL: it takes no step any more */
+    struct gf_batch *batch; /* while its fiber runs */
+    uint64_t id;            /* of the transaction */
+    uint64_t coordinator;   /* the life of its node */
+    uint64_t first_since;   /* of the first partition in which it has locked ... */
+    uint16_t first_partition;
+    struct gf_bytes *words; /* the step that is due; or NULL; owned */
+    uint32_t words_count;
+    struct gf_chain answer;
+    struct gf_undo undo;
+    bool is_decided;
+};
+
+/* ---- locks ----------------------------------------------------------------------------------- */
+
+struct lock {
+    uint64_t mode, id, version, flags;
+    struct gf_hold_key *keys; /* owned */
+    uint32_t count;
+};
+
+static bool lock_parse(const struct gf_node_participant *p, struct lock *lock)
+{
+    uint32_t partitions_count = p->batch->hold.worker->server->router.partitions_count;
+    struct gf_loader loader = gf_loader_of(p->words[p->words_count - 1]);
+
+    *lock = (struct lock){0};
+    if (p->words_count != 6 || !gf_bytes_parse_u64(p->words[1], &lock->mode) ||
+        !gf_bytes_parse_u64(p->words[2], &lock->id) ||
+        !gf_bytes_parse_u64(p->words[3], &lock->version) ||
+        !gf_bytes_parse_u64(p->words[4], &lock->flags))
+        return false;
+    lock->keys =
+        gf_alloc(GF_MEMORY_OTHER, (p->words[5].size / KEY_SIZE_MIN + 1) * sizeof(*lock->keys));
+    while (gf_loader_left(&loader) > 0) {
+        lock->keys[lock->count].hash = gf_load_u64(&loader);
+        lock->keys[lock->count++].partition =
+            (uint16_t)gf_load_up_to(&loader, partitions_count - 1);
+    }
+    return gf_loader_ok(&loader);
+}
+
+static bool lock_is_served(const struct gf_node_participant *p, const struct lock *lock)
+{
+    struct gf_worker *worker = p->batch->hold.worker;
+    const struct gf_directory *directory = worker->directory;
+
+    if (lock->mode == GF_LOCK_ALL)
+        return directory->map.version == lock->version && directory->is_settled &&
+               gf_directory_look(worker);
+    for (uint32_t i = 0; i < lock->count; i++) {
+        if (!gf_directory_lets_use(worker, lock->keys[i].partition,
+                                   p->batch->job->request->generation))
+            return false;
+    }
+    return true;
+}
+
+static enum gf_txn_verdict lock_take(struct gf_node_participant *p, const struct lock *lock)
+{
+    struct gf_hold *hold = &p->batch->hold;
+
+    hold->may_restart = lock->flags & GF_STEP_MAY_RESTART;
+    if ((lock->flags & GF_STEP_NEEDS_ROOM) && !gf_worker_has_room(hold->worker, 0))
+        return GF_TXN_NO_MEMORY;
+    if (lock->mode == GF_LOCK_TOKEN) {
+        gf_request_retire(hold->worker, p->batch->job->request);
+        hold->may_restart = true;
+        return gf_hold_want_token(hold);
+    }
+    if (lock->mode == GF_LOCK_ALL)
+        return gf_hold_want_all(hold);
+    if (lock->mode == GF_LOCK_TRY)
+        return gf_hold_try(hold, lock->keys, lock->count) ? GF_TXN_GO : GF_TXN_RESTART;
+    if (hold->touched.count == 0 && hold->all_since_ms == 0)
+        return gf_hold_lock(hold, lock->keys, lock->count);
+    return gf_hold_want(hold, lock->keys, lock->count);
+}
+
+/* Its commands run at the time when it got its first keys. */
+static bool lock_step(struct gf_node_participant *p)
+{
+    struct gf_hold *hold = &p->batch->hold;
+    const struct gf_cluster_map *map = &hold->worker->directory->map;
+    bool is_first = hold->touched.count == 0 && hold->all_since_ms == 0;
+    struct lock lock;
+    bool is_good = lock_parse(p, &lock);
+
+    if (is_good && lock_is_served(p, &lock)) {
+        p->id = lock.id;
+        if (p->first_since == 0 && lock.count > 0) {
+            p->first_partition = lock.keys[0].partition;
+            p->first_since = map->partitions[p->first_partition].since;
+        }
+        gf_resp_put_header(&p->answer, ':', lock_take(p, &lock));
+        if (is_first)
+            hold->slice.now_ms = gf_core_now_ms(hold->worker->core);
+    } else {
+        gf_chain_append(&p->answer, GF_BYTES("@0\r\n"));
+    }
+    gf_free(GF_MEMORY_OTHER, lock.keys);
+    return is_good;
+}
+
+/* A node loses all its partitions at once, so one of them tells. */
+static bool still_serves(const struct gf_node_participant *p)
+{
+    struct gf_worker *worker = p->batch->hold.worker;
+
+    return gf_directory_look(worker) &&
+           (p->first_since == 0 ||
+            worker->directory->map.partitions[p->first_partition].since == p->first_since);
+}
+
+/* ---- steps ----------------------------------------------------------------------------------- */
+
+/* Writes are confirmed before the first @commit leaves, so that no participant can refuse. */
+static void commit_step(struct gf_node_participant *p)
+{
+    bool has_written = p->words_count > 1 && gf_bytes_is(p->words[1], "1");
+
+    p->is_decided = true;
+    if (has_written)
+        p->conn->remote->committed = p->id;
+    gf_chain_append(&p->answer,
+                    has_written || still_serves(p) ? GF_BYTES("+OK\r\n") : GF_BYTES("@0\r\n"));
+}
+
+static void losses_count(const struct gf_node_participant *p, uint64_t count)
+{
+    if (count > 0)
+        gf_incident_log(p->batch->hold.worker, GF_INCIDENT_PEER,
+                        "cluster: a command over several nodes was cut short; %llu of its keys "
+                        "could not be restored, and are deleted",
+                        (unsigned long long)count);
+}
+
+/* Returns false: the step is malformed. */
+static bool step_run(struct gf_node_participant *p)
+{
+    struct gf_bytes name = p->words[0];
+
+    if (gf_bytes_is(name, "@lock"))
+        return lock_step(p);
+    if (gf_bytes_is(name, "@commit")) {
+        commit_step(p);
+    } else if (gf_bytes_is(name, "@abort")) {
+        p->is_decided = true;
+        losses_count(p, gf_undo_restore(&p->undo));
+        gf_chain_append(&p->answer, GF_BYTES("+OK\r\n"));
+    } else if (!still_serves(p)) {
+        gf_chain_append(&p->answer, GF_BYTES("@0\r\n"));
+    } else if (gf_bytes_is(name, "@check")) {
+        gf_chain_append(&p->answer, GF_BYTES("+OK\r\n"));
+    } else if (gf_bytes_is(name, "@watched") && p->words_count == 2) {
+        gf_resp_put_header(&p->answer, ':', gf_watches_hold(p->conn, p->words[1], &p->batch->hold));
+    } else {
+        return gf_step_run(p->batch, &p->undo, p->words, p->words_count, &p->answer);
+    }
+    return true;
+}
+
+/* It forgets its connection, which may then get another participant. */
+static void conn_leave(struct gf_node_participant *p)
+{
+    struct gf_remote *remote = p->conn->remote;
+
+    remote->participant = NULL;
+    p->conn = NULL;
+    gf_remote_tidy(remote);
+}
+
+/* On the core's stack, because a close tells other rooms. */
+static void step_answer(struct gf_hold *hold)
+{
+    struct gf_node_participant *p = gf_container(hold, struct gf_batch, hold)->job->owner;
+    struct gf_conn *conn = p->conn;
+
+    if (!conn)
+        return;
+    if (gf_chain_empty(&p->answer)) {
+        gf_served_refuse(conn);
+        return;
+    }
+    if (p->is_decided)
+        conn_leave(p);
+    gf_chain_splice(&conn->out, &p->answer);
+    gf_conn_flush_later(conn);
+    gf_conn_release(conn);
+}
+
+static void doubt_end(struct gf_node_participant *p)
+{
+    enum gf_outcome outcome = gf_doubt_resolve(p->batch, p->id, p->coordinator);
+
+    if (outcome == GF_OUTCOME_ABORTED)
+        losses_count(p, gf_undo_restore(&p->undo));
+    else if (outcome == GF_OUTCOME_UNKNOWN)
+        losses_count(p, gf_undo_delete(&p->undo));
+}
+
+static enum gf_txn_verdict participant_run(struct gf_batch *batch, struct gf_job *job)
+{
+    struct gf_node_participant *p = job->owner;
+
+    p->batch = batch;
+    gf_undo_init(&p->undo, batch);
+    while (p->conn) {
+        if (!p->words) {
+            gf_hold_wait(&batch->hold);
+            continue;
+        }
+        if (!step_run(p))
+            gf_chain_clear(&p->answer);
+        gf_free(GF_MEMORY_BUFFERS, p->words);
+        p->words = NULL;
+        gf_hold_await(&batch->hold, step_answer);
+    }
+    batch->hold.killed = false;
+    if (!p->is_decided && gf_undo_has_changes(&p->undo))
+        doubt_end(p);
+    gf_undo_deinit(&p->undo);
+    p->batch = NULL;
+    return GF_TXN_GO;
+}
+
+/* ---- on the core's stack --------------------------------------------------------------------- */
+
+/* The job may have found no fiber. */
+static void participant_ended(void *owner)
+{
+    struct gf_node_participant *p = owner;
+
+    if (p->conn)
+        gf_conn_close(p->conn, false);
+    gf_free(GF_MEMORY_BUFFERS, p->words);
+    gf_chain_clear(&p->answer);
+    gf_free(GF_MEMORY_OTHER, p);
+}
+
+void gf_node_participant_step(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
+{
+    struct gf_remote *remote = gf_remote_of(conn);
+    struct gf_node_participant *p = remote->participant;
+    bool is_new = p == NULL;
+
+    if (is_new) {
+        p = remote->participant = gf_alloc(GF_MEMORY_OTHER, sizeof(*p));
+        *p = (struct gf_node_participant){.conn = conn, .coordinator = gf_served_caller(conn)};
+    }
+    p->words = gf_words_copy(words, count);
+    p->words_count = count;
+    gf_conn_hold(conn);
+    if (is_new)
+        gf_request_start(conn->worker,
+                         gf_spread_job_aside(conn, participant_run, participant_ended, p)->request);
+    else if (p->batch)
+        gf_hold_wake(&p->batch->hold);
+}
+
+void gf_node_participant_leave(struct gf_remote *remote)
+{
+    struct gf_node_participant *p = remote->participant;
+
+    if (!p)
+        return;
+    remote->participant = NULL;
+    p->conn = NULL;
+    if (!p->batch)
+        return;
+    p->batch->hold.killed = true; /* it waits for no key and no token any more */
+    gf_hold_wake(&p->batch->hold);
+}
+
+void gf_node_participants_fence(struct gf_worker *worker, uint64_t id)
+{
+    const struct gf_list *remotes = &worker->spread->remotes;
+    struct gf_link *link = gf_list_peek_front(remotes);
+
+    while (link) {
+        const struct gf_remote *remote = gf_container(link, struct gf_remote, link);
+
+        link = gf_list_next(remotes, link);
+        if (remote->participant && remote->participant->id == id)
+            gf_conn_close(remote->conn, false);
+    }
+}

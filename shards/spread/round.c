@@ -1,0 +1,180 @@
+/* Collects the replies of parties, and wakes the fiber. See round.h. */
+#include "shards/spread/round.h"
+
+#include "core/alloc.h"
+#include "shards/placement/directory.h"
+#include "shards/placement/wire_format.h"
+#include "shards/relay/relay.h"
+#include "shards/relay/resp.h"
+#include "shards/scripts/job.h"
+#include "shards/spread/state.h"
+#include "shards/worker.h"
+
+static void answered(struct gf_party *party, uint32_t count)
+{
+    party->unanswered_count -= count;
+    party->round->unanswered_count -= count;
+    if (count > 0 && party->round->unanswered_count == 0)
+        gf_hold_wake(party->round->hold);
+}
+
+static void circuit_replied(void *owner, struct gf_bytes reply)
+{
+    struct gf_party *party = owner;
+
+    if (party->unanswered_count == 0 || gf_buf_append(&party->replies, reply) != GF_OK)
+        gf_party_close(party);
+    else
+        answered(party, 1);
+}
+
+static void circuit_ended(void *owner, bool may_have_run)
+{
+    struct gf_party *party = owner;
+
+    (void)may_have_run; /* a participant finds that out for itself */
+    party->circuit = NULL;
+    answered(party, party->unanswered_count);
+}
+
+static const struct gf_circuit_hooks circuit_hooks = {circuit_replied, circuit_ended};
+
+void gf_party_close(struct gf_party *party)
+{
+    gf_circuit_close(party->circuit);
+    circuit_ended(party, true);
+}
+
+void gf_party_adopt(struct gf_party *party, struct gf_circuit *circuit)
+{
+    GF_ASSERT(!party->circuit);
+    party->circuit = circuit;
+    gf_circuit_own(circuit, &circuit_hooks, party);
+}
+
+struct gf_party *gf_round_add(struct gf_round_of_nodes *round, uint16_t node)
+{
+    struct gf_worker *worker = round->hold->worker;
+    struct gf_party *party = gf_alloc(GF_MEMORY_OTHER, sizeof(*party));
+    struct gf_relay *relay = node == GF_NO_NODE ? NULL : gf_relay_to(worker, node);
+
+    *party = (struct gf_party){.round = round, .index = round->count, .node = node};
+    round->parties = (struct gf_party **)gf_realloc_reserved(
+        GF_MEMORY_OTHER, (void *)round->parties, ((round->count | 7u) + 1) * sizeof(void *));
+    GF_ASSERT(round->parties != NULL);
+    round->parties[round->count++] = party;
+    if (!relay)
+        return party;
+    party->life = worker->directory->map.nodes[node].life;
+    round->terms.version = worker->directory->map.version;
+    if (!gf_relay_is_resting(relay))
+        party->circuit = gf_circuit_open(relay, &round->terms, &circuit_hooks, party);
+    return party;
+}
+
+void gf_round_add_all(struct gf_round_of_nodes *round, bool with_self)
+{
+    const struct gf_directory *directory = round->hold->worker->directory;
+
+    for (uint16_t node = 0; node < directory->map.nodes_count; node++) {
+        if (directory->map.nodes[node].life != 0 && (with_self || node != directory->self))
+            (void)gf_round_add(round, node);
+    }
+}
+
+struct gf_chain *gf_party_request(struct gf_party *party)
+{
+    if (!party->circuit)
+        return &party->dropped;
+    party->unanswered_count++;
+    party->round->unanswered_count++;
+    return gf_circuit_out(party->circuit);
+}
+
+struct gf_bytes gf_party_reply(struct gf_party *party)
+{
+    struct gf_bytes all = gf_buf_bytes(&party->replies);
+    struct gf_bytes rest = {.data = all.data + party->taken, .size = all.size - party->taken};
+    struct gf_bytes reply = gf_resp_next(&rest);
+
+    party->taken += reply.size;
+    return reply;
+}
+
+static void patience_fired(struct gf_timer *timer)
+{
+    struct gf_round_of_nodes *round = gf_container(timer, struct gf_round_of_nodes, patience);
+
+    for (uint32_t i = 0; i < round->count; i++) {
+        if (round->parties[i]->unanswered_count > 0) {
+            round->is_late = true;
+            gf_party_close(round->parties[i]);
+        }
+    }
+}
+
+bool gf_round_await(struct gf_round_of_nodes *round, uint64_t patience_ns)
+{
+    struct gf_core *core = round->hold->worker->core;
+
+    for (uint32_t i = 0; i < round->count; i++) {
+        round->parties[i]->replies.size = round->parties[i]->taken = 0;
+        gf_chain_clear(&round->parties[i]->dropped);
+    }
+    round->is_late = false;
+    if (patience_ns > 0)
+        gf_timer_start(core, &round->patience, patience_ns);
+    while (round->unanswered_count > 0)
+        gf_hold_wait(round->hold);
+    gf_timer_stop(core, &round->patience);
+    return !round->is_late;
+}
+
+bool gf_round_is_hopeless(const struct gf_round_of_nodes *round)
+{
+    struct gf_worker *worker = round->hold->worker;
+
+    for (uint32_t i = 0; i < round->count; i++) {
+        const struct gf_party *party = round->parties[i];
+
+        if (!party->circuit && party->life != 0 &&
+            gf_cluster_map_find_life(&worker->directory->map, party->life) == party->node &&
+            gf_relay_is_overdue(gf_relay_to(worker, party->node)))
+            return true;
+    }
+    return gf_spread_is_down(worker);
+}
+
+void gf_round_init(struct gf_round_of_nodes *round, struct gf_batch *batch)
+{
+    const struct gf_request *request = batch->job->request;
+
+    *round = (struct gf_round_of_nodes){
+        .hold = &batch->hold,
+        .terms = {.client = request->client,
+                  .db = request->db,
+                  .flags = (request->resp == 3 ? GF_CIRCUIT_RESP3 : 0) |
+                           (request->no_touch ? GF_CIRCUIT_NO_TOUCH : 0) |
+                           (request->tracks ? GF_CIRCUIT_TRACKS : 0)},
+        .patience.fired = patience_fired,
+    };
+}
+
+void gf_round_deinit(struct gf_round_of_nodes *round)
+{
+    for (uint32_t i = 0; i < round->count; i++) {
+        struct gf_party *party = round->parties[i];
+
+        if (party->circuit && party->unanswered_count == 0 && !party->has_begun)
+            gf_circuit_release(party->circuit);
+        else
+            gf_circuit_close(party->circuit);
+        gf_buf_deinit(&party->replies);
+        gf_chain_clear(&party->wanted);
+        gf_chain_clear(&party->dropped);
+        gf_free(GF_MEMORY_OTHER, party);
+    }
+    gf_free(GF_MEMORY_OTHER, (void *)round->parties);
+    round->parties = NULL;
+    round->count = round->unanswered_count = 0;
+}

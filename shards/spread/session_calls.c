@@ -1,0 +1,247 @@
+/* The table of these commands, and how their replies are joined. See session_calls.h. */
+#include "shards/spread/session_calls.h"
+
+#include "core/alloc.h"
+#include "modules/trait.h"
+#include "shards/placement/directory.h"
+#include "shards/placement/wire_format.h"
+#include "shards/relay/resp.h"
+#include "shards/settings/scope.h"
+#include "shards/spread/listeners.h"
+#include "shards/spread/round.h"
+#include "shards/spread/state.h"
+#include "shards/spread/watches.h"
+#include "shards/spread/wishes.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+#define ANSWER_TIMEOUTS 2u
+#define LISTENERS_NS 100000u /* between two looks at them */
+
+struct span {
+    struct gf_batch *batch;
+    const struct gf_call *call;
+    struct gf_conn *conn;
+    struct gf_bytes own;            /* this node's reply */
+    struct gf_round_of_nodes round; /* has the others' */
+};
+
+static void others_ask(struct span *span)
+{
+    const struct gf_call *call = span->call;
+
+    span->round.terms.flags = call->resp == 3 ? GF_CIRCUIT_RESP3 : 0;
+    gf_round_add_all(&span->round, false);
+    for (uint32_t i = 0; i < span->round.count; i++)
+        gf_resp_put_request(gf_party_request(span->round.parties[i]), call->words,
+                            call->words_count);
+    (void)gf_round_await(&span->round,
+                         gf_directory_timeouts_ns(span->batch->hold.worker, ANSWER_TIMEOUTS));
+}
+
+/* ---- joining replies ------------------------------------------------------------------------- */
+
+static void tell_all(struct span *span)
+{
+    others_ask(span);
+    gf_call_reply_with(span->call, span->own);
+}
+
+static void add_up(struct span *span)
+{
+    int64_t sum = gf_resp_number(span->own);
+
+    others_ask(span);
+    for (uint32_t i = 0; i < span->round.count; i++) {
+        struct gf_bytes reply = gf_party_reply(span->round.parties[i]);
+
+        sum += gf_resp_is(reply, ':') ? gf_resp_number(reply) : 0;
+    }
+    gf_resp_put_header(span->call->reply, ':', (uint64_t)sum);
+}
+
+static void take_any(struct span *span)
+{
+    struct gf_bytes best = span->own;
+
+    others_ask(span);
+    for (uint32_t i = 0; i < span->round.count && !gf_resp_is(best, '+'); i++) {
+        struct gf_bytes reply = gf_party_reply(span->round.parties[i]);
+
+        if (reply.size > 0 && !gf_bytes_equal(reply, span->own) &&
+            (gf_resp_is(reply, '+') || memcmp(best.data, "-NOTBUSY", strlen("-NOTBUSY")) == 0))
+            best = reply;
+    }
+    gf_call_reply_with(span->call, best);
+}
+
+/* Names of channels, each once. */
+static void unite(struct span *span)
+{
+    uint64_t seed = span->batch->hold.worker->server->hash_seed;
+    struct gf_touched seen = {0};
+    struct gf_chain names = {0};
+
+    others_ask(span);
+    for (uint32_t i = 0; i <= span->round.count; i++) {
+        struct gf_bytes reply = i == 0 ? span->own : gf_party_reply(span->round.parties[i - 1]);
+        struct gf_bytes rest = gf_resp_is(reply, '*') ? gf_resp_body(reply) : GF_BYTES("");
+        struct gf_bytes name;
+
+        while ((name = gf_resp_next(&rest)).size > 0) {
+            if (gf_touched_find(&seen, gf_keyspace_hash(seed, name)))
+                continue;
+            gf_touched_add(&seen, gf_keyspace_hash(seed, name), 1);
+            gf_chain_append(&names, name);
+        }
+    }
+    gf_resp_put_header(span->call->reply, '*', seen.count);
+    gf_chain_splice(span->call->reply, &names);
+    gf_touched_deinit(&seen);
+}
+
+/* Pairs of a name and a count, in the same order on all nodes. */
+static void add_up_pairs(struct span *span)
+{
+    struct gf_bytes own = gf_resp_body(span->own);
+    struct gf_bytes *rests;
+    struct gf_bytes name;
+
+    others_ask(span);
+    rests = gf_alloc(GF_MEMORY_OTHER, (span->round.count + 1) * sizeof(*rests));
+    for (uint32_t i = 0; i < span->round.count; i++)
+        rests[i] = gf_resp_body(gf_party_reply(span->round.parties[i]));
+    gf_chain_append(span->call->reply,
+                    (struct gf_bytes){span->own.data, span->own.size - own.size});
+    while ((name = gf_resp_next(&own)).size > 0) {
+        int64_t sum = gf_resp_number(gf_resp_next(&own));
+
+        for (uint32_t i = 0; i < span->round.count; i++) {
+            (void)gf_resp_next(&rests[i]);
+            sum += gf_resp_number(gf_resp_next(&rests[i]));
+        }
+        gf_chain_append(span->call->reply, name);
+        gf_resp_put_header(span->call->reply, ':', (uint64_t)sum);
+    }
+    gf_free(GF_MEMORY_OTHER, rests);
+}
+
+static void track(struct span *span)
+{
+    struct gf_hold *hold = &span->batch->hold;
+    uint64_t end_ns =
+        hold->worker->core->now_ns + gf_directory_timeouts_ns(hold->worker, ANSWER_TIMEOUTS);
+
+    gf_listeners_change(span->conn);
+    while (!gf_listeners_are_ready(span->conn) && hold->worker->core->now_ns < end_ns)
+        gf_hold_yield(hold, LISTENERS_NS);
+    gf_call_reply_with(span->call, span->own);
+}
+
+static void wish(struct span *span)
+{
+    enum gf_message_id error = gf_wishes_send(span->batch, span->call, span->own);
+    struct gf_reply reply;
+
+    gf_reply_init(&reply, span->call->reply, span->call->resp);
+    if (error != GF_MSG_NONE)
+        gf_reply_error(&reply, error);
+    else
+        gf_call_reply_with(span->call, span->own);
+}
+
+/* ---- the table ------------------------------------------------------------------------------- */
+
+static const struct row {
+    const char *name;
+    const char *subcommand; /* or NULL */
+    void (*run)(struct span *span);
+    bool is_per_port; /* a cluster client asks each port itself */
+} table[] = {
+    {.name = "PUBLISH", .run = add_up},
+    {.name = "SPUBLISH", .run = add_up},
+    {.name = "PUBSUB", .subcommand = "CHANNELS", .run = unite, .is_per_port = true},
+    {.name = "PUBSUB", .subcommand = "SHARDCHANNELS", .run = unite, .is_per_port = true},
+    {.name = "PUBSUB", .subcommand = "NUMSUB", .run = add_up_pairs, .is_per_port = true},
+    {.name = "PUBSUB", .subcommand = "SHARDNUMSUB", .run = add_up_pairs, .is_per_port = true},
+    {.name = "PUBSUB", .subcommand = "NUMPAT", .run = add_up, .is_per_port = true},
+    {.name = "CLIENT", .subcommand = "UNBLOCK", .run = add_up},
+    {.name = "CLIENT", .subcommand = "PAUSE", .run = tell_all},
+    {.name = "CLIENT", .subcommand = "UNPAUSE", .run = tell_all},
+    {.name = "CLIENT", .subcommand = "TRACKING", .run = track},
+    {.name = "SCRIPT", .subcommand = "LOAD", .run = tell_all},
+    {.name = "SCRIPT", .subcommand = "FLUSH", .run = tell_all},
+    {.name = "SCRIPT", .subcommand = "KILL", .run = take_any},
+    {.name = "FUNCTION", .subcommand = "KILL", .run = take_any},
+    {.name = "FUNCTION", .subcommand = "LOAD", .run = wish},
+    {.name = "FUNCTION", .subcommand = "DELETE", .run = wish},
+    {.name = "FUNCTION", .subcommand = "FLUSH", .run = wish},
+    {.name = "FUNCTION", .subcommand = "RESTORE", .run = wish},
+    {.name = "CONFIG", .subcommand = "SET", .run = wish},
+    {.name = "CLUSTER", .subcommand = "DRAIN", .run = wish},
+};
+
+static const struct row *row_find(const struct gf_conn *conn, const struct gf_command *command,
+                                  const struct gf_bytes *words, uint32_t count)
+{
+    for (const struct row *row = table; row < table + GF_COUNT(table); row++) {
+        if (!gf_bytes_is(words[0], row->name) ||
+            (row->subcommand && strcmp(command->name, row->subcommand) != 0))
+            continue;
+        if ((row->is_per_port && gf_conn_sees_one_core(conn)) ||
+            (gf_bytes_is(words[0], "CONFIG") && !gf_config_set_is_shared(words, count)))
+            return NULL;
+        return row;
+    }
+    return NULL;
+}
+
+bool gf_session_call_spans(const struct gf_conn *conn, const struct gf_command *command,
+                           const struct gf_bytes *words, uint32_t count)
+{
+    if (conn->session.is_circuit)
+        return false;
+    if (command->traits & GF_WATCHES)
+        return !conn->transaction;
+    return row_find(conn, command, words, count) != NULL;
+}
+
+/* The reply is needed even if the client wants none. */
+bool gf_session_call_on_conn(struct gf_batch *batch, const struct gf_call *call,
+                             struct gf_conn *conn)
+{
+    const struct row *row = row_find(conn, call->command, call->words, call->words_count);
+    struct span span = {.batch = batch, .call = call, .conn = conn};
+    struct gf_call here = *call;
+    struct gf_chain chain = {0};
+    struct gf_buf own = {0};
+    bool discard = conn->reply.discard;
+
+    if (!row)
+        return false;
+    here.reply = &chain;
+    here.budget = GF_BUDGET_CLIENT;
+    conn->reply.discard = false;
+    (void)gf_call_on_conn_here(batch, &here, conn); /* none of them counts keys */
+    conn->reply.discard = discard && conn->session.reply_mode == GF_REPLY_OFF;
+    gf_buf_take_chain(&own, &chain);
+    span.own = gf_buf_bytes(&own);
+    gf_round_init(&span.round, batch);
+    if (own.size > 0 && (!gf_resp_is(span.own, '-') || row->run == take_any))
+        row->run(&span);
+    else if (own.size > 0)
+        gf_call_reply_with(call, span.own);
+    gf_round_deinit(&span.round);
+    gf_buf_deinit(&own);
+    return true;
+}
+
+enum gf_txn_verdict gf_session_call_run(struct gf_batch *batch, struct gf_job *job)
+{
+    struct gf_call call = gf_spread_job_call(job);
+
+    if (call.command->traits & GF_WATCHES)
+        return gf_watches_add(batch, &call, job->conn);
+    (void)gf_session_call_on_conn(batch, &call, job->conn);
+    return GF_TXN_GO;
+}

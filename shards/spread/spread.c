@@ -1,0 +1,168 @@
+/* Puts the parts of this room together. See spread.h. */
+#include "shards/spread/spread.h"
+
+#include "core/alloc.h"
+#include "shards/messages/tracking.h"
+#include "shards/nodes/move_in.h"
+#include "shards/nodes/nodes.h"
+#include "shards/nodes/registrar.h"
+#include "shards/placement/directory.h"
+#include "shards/scripts/scripts.h"
+#include "shards/spread/blocked.h"
+#include "shards/spread/calls.h"
+#include "shards/spread/doubt.h"
+#include "shards/spread/events.h"
+#include "shards/spread/forward.h"
+#include "shards/spread/listeners.h"
+#include "shards/spread/locks.h"
+#include "shards/spread/participant.h"
+#include "shards/spread/route.h"
+#include "shards/spread/session_calls.h"
+#include "shards/spread/state.h"
+#include "shards/spread/watches.h"
+#include "shards/spread/wishes.h"
+#include "shards/worker.h"
+
+#define TICKS_PER_TIMEOUT 5u
+#define OUTCOME_TIMEOUTS (4 * GF_SILENCE_TIMEOUTS) /* far longer than a doubt can take to begin */
+
+static const struct gf_over_nodes_hooks over_nodes_hooks = {
+    .place = gf_spread_place_script,
+    .run = gf_coordinator_run,
+    .end = gf_coordinator_end,
+    .want_token = gf_node_locks_want_token,
+    .on_keys = gf_calls_on_keys,
+    .on_conn = gf_session_call_on_conn,
+};
+
+static const struct {
+    const char *name;
+    void (*run)(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);
+} steps[] = {
+    {"@call", gf_node_participant_step},   {"@lock", gf_node_participant_step},
+    {"@commit", gf_node_participant_step}, {"@abort", gf_node_participant_step},
+    {"@check", gf_node_participant_step},  {"@watched", gf_node_participant_step},
+    {"@get", gf_node_participant_step},    {"@put", gf_node_participant_step},
+    {"@event", gf_events_receive},         {"@move", gf_move_in_receive},
+    {"@beat", gf_registrar_beat},          {"@ask", gf_doubt_answer},
+    {"@wish", gf_wishes_receive},
+};
+
+bool gf_spread_step(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
+{
+    for (size_t i = 0; i < GF_COUNT(steps); i++) {
+        if (gf_bytes_equal(words[0], gf_bytes_of(steps[i].name))) {
+            steps[i].run(conn, words, count);
+            return true;
+        }
+    }
+    return false;
+}
+
+static void waiting_wake(struct gf_spread *spread)
+{
+    struct gf_link *link;
+
+    while ((link = gf_list_peek_front(&spread->waiting)))
+        gf_spread_wake(gf_container(link, struct gf_conn, gate_link));
+}
+
+static void listeners_renew(struct gf_worker *worker)
+{
+    const struct gf_list *clients = &worker->tracking->list;
+
+    for (struct gf_link *link = gf_list_peek_front(clients); link;
+         link = gf_list_next(clients, link))
+        gf_listeners_renew(gf_container(link, struct gf_tracking, link)->conn);
+}
+
+static void renewed(struct gf_worker *worker, bool has_new_map)
+{
+    struct gf_spread *spread = worker->spread;
+
+    for (struct gf_link *link = gf_list_peek_front(&spread->remotes); link && has_new_map;
+         link = gf_list_next(&spread->remotes, link))
+        gf_forward_bar(gf_container(link, struct gf_remote, link));
+    waiting_wake(spread);
+}
+
+static void tick_fired(struct gf_timer *timer)
+{
+    struct gf_spread *spread = gf_container(timer, struct gf_spread, tick);
+    struct gf_worker *worker = spread->worker;
+    uint64_t outcome_ns = gf_directory_timeouts_ns(worker, OUTCOME_TIMEOUTS);
+
+    gf_timer_start(worker->core, timer, gf_directory_timeouts_ns(worker, 1) / TICKS_PER_TIMEOUT);
+    waiting_wake(spread);
+    listeners_renew(worker);
+    gf_events_tick(worker);
+    if (worker->core->now_ns > outcome_ns)
+        gf_doubt_forget(worker, worker->core->now_ns - outcome_ns);
+}
+
+void gf_spread_conn_leave(struct gf_conn *conn)
+{
+    struct gf_remote *remote = conn->remote;
+
+    if (conn->worker->spread)
+        gf_spread_wake(conn);
+    if (!remote)
+        return;
+    gf_blocked_leave(remote);
+    gf_node_participant_leave(remote);
+    gf_listeners_leave(remote);
+    gf_doubt_leave(remote);
+    if (conn->state != GF_CONN_DRAINING) {
+        gf_watches_leave(remote);
+        gf_forward_leave(remote);
+    }
+    if (conn->state != GF_CONN_DRAINING && !remote->blocked) {
+        conn->remote = NULL;
+        remote->conn = NULL;
+    }
+    gf_remote_tidy(remote);
+}
+
+void gf_spread_start(struct gf_worker *worker)
+{
+    struct gf_spread *spread = gf_alloc(GF_MEMORY_OTHER, sizeof(*spread));
+
+    *spread = (struct gf_spread){.worker = worker, .tick.fired = tick_fired};
+    gf_list_init(&spread->waiting);
+    gf_list_init(&spread->remotes);
+    gf_list_init(&spread->outcomes);
+    worker->spread = spread;
+    worker->scripts->over_nodes = &over_nodes_hooks;
+    gf_nodes_start(worker, renewed);
+    gf_timer_start(worker->core, &spread->tick, 0);
+}
+
+bool gf_spread_holds_stop(const struct gf_worker *worker)
+{
+    return worker->spread && !gf_nodes_have_left(worker);
+}
+
+void gf_spread_leave(struct gf_worker *worker)
+{
+    if (!worker->spread)
+        return;
+    gf_timer_stop(worker->core, &worker->spread->tick);
+    gf_events_leave(worker);
+    gf_nodes_leave(worker);
+}
+
+bool gf_spread_is_quiet(const struct gf_worker *worker)
+{
+    return !worker->spread ||
+           (gf_nodes_are_quiet(worker) && gf_list_empty(&worker->spread->remotes));
+}
+
+void gf_spread_stop(struct gf_worker *worker)
+{
+    if (!worker->spread)
+        return;
+    gf_nodes_stop(worker);
+    gf_doubt_forget(worker, UINT64_MAX);
+    gf_free(GF_MEMORY_OTHER, worker->spread);
+    worker->spread = NULL;
+}

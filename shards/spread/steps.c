@@ -1,0 +1,186 @@
+/* The steps that use keys. See steps.h. */
+#include "shards/spread/steps.h"
+
+#include <stdio.h>
+
+#include "modules/registry.h"
+#include "shards/nodes/parcel.h"
+#include "shards/placement/wire_format.h"
+#include "shards/relay/resp.h"
+#include "shards/requests/execute.h"
+#include "shards/requests/words.h"
+#include "shards/spread/job.h"
+#include "shards/spread/undo.h"
+#include "shards/spread/where.h"
+#include "shards/worker.h"
+
+#define CALL_HEAD 4u /* words in front of the command */
+#define EVENT_NAME_MAX 64
+
+struct step {
+    struct gf_batch *batch;
+    struct gf_worker *worker;
+    struct gf_undo *undo;
+    const struct gf_bytes *words;
+    uint32_t count;
+    struct gf_chain *answer;
+};
+
+static bool number_of(struct gf_bytes word, uint64_t max, uint64_t *ret_number)
+{
+    return gf_bytes_parse_u64(word, ret_number) && *ret_number <= max;
+}
+
+/* Reads are sent along with a @lock that may be refused. */
+static bool is_held(const struct step *step, struct gf_bytes key)
+{
+    const struct gf_hold *hold = &step->batch->hold;
+
+    return hold->all_since_ms != 0 ||
+           gf_touched_find(&hold->touched, gf_hold_key_of(step->worker, key).hash);
+}
+
+static bool answer_with(const struct step *step, const char *text)
+{
+    gf_chain_append(step->answer, gf_bytes_of(text));
+    return true;
+}
+
+static bool answer_error(const struct step *step, enum gf_message_id message)
+{
+    struct gf_reply reply;
+
+    gf_reply_init(&reply, step->answer, 2);
+    gf_reply_error(&reply, message);
+    return true;
+}
+
+/* ---- @call ----------------------------------------------------------------------------------- */
+
+static bool keys_are_held(const struct step *step, const struct gf_call *call)
+{
+    bool are_held =
+        !(call->command->flags & (GF_ALL_KEYS | GF_CURSOR)) || step->batch->hold.all_since_ms != 0;
+    struct gf_keys keys;
+
+    gf_keys_init(&keys, call->command, call->words, call->words_count);
+    for (uint32_t i = 0; i < keys.count && are_held; i++)
+        are_held = is_held(step, call->words[keys.indexes[i]]);
+    gf_keys_deinit(&keys);
+    return are_held;
+}
+
+static bool call_step(const struct step *step)
+{
+    struct gf_call call = {.words = step->words + CALL_HEAD,
+                           .words_count = step->count - CALL_HEAD,
+                           .budget = GF_BUDGET_CLIENT,
+                           .reply = step->answer};
+    const struct gf_command *container;
+    uint64_t flags, db, resp;
+    bool writes;
+
+    if (step->count <= CALL_HEAD || !number_of(step->words[1], UINT8_MAX, &flags) ||
+        !number_of(step->words[2], step->worker->settings.databases - 1, &db) ||
+        !number_of(step->words[3], 3, &resp) || resp < 2)
+        return false;
+    call.db = (uint32_t)db;
+    call.resp = (uint8_t)resp;
+    call.command = gf_registry_find_words(step->worker->plugins->registry, call.words,
+                                          call.words_count, &container);
+    if (!call.command || !gf_command_arity_ok(call.command, call.words_count) ||
+        (call.command->flags & GF_HOME) || !call.command->run)
+        return answer_error(step, GF_MSG_CLUSTER_MODULE);
+    if (!keys_are_held(step, &call))
+        return answer_with(step, "@0\r\n");
+    if ((flags & GF_STEP_NEEDS_ROOM) &&
+        !gf_worker_has_room(step->worker, gf_words_size(call.words, call.words_count)))
+        return answer_error(step, GF_MSG_OOM);
+    writes = step->undo && (call.command->flags & GF_WRITE);
+    if (writes)
+        gf_undo_before_call(step->undo, &call);
+    if (gf_call_on_keys_here(step->batch, &call) != GF_TXN_GO)
+        (void)answer_with(step, "@0\r\n");
+    if (writes)
+        gf_undo_after(step->undo);
+    return true;
+}
+
+/* ---- @get and @put --------------------------------------------------------------------------- */
+
+static bool get_step(const struct step *step)
+{
+    struct gf_hold_pace pace;
+    struct gf_parcel_place place;
+    const struct gf_object *object;
+    struct gf_chain parcel = {0};
+    uint64_t db;
+
+    if (step->count != 3 || !number_of(step->words[1], step->worker->settings.databases - 1, &db) ||
+        !is_held(step, step->words[2]))
+        return false;
+    place = gf_undo_place_of(&step->batch->hold, (uint32_t)db, step->words[2]);
+    place.pace = gf_hold_pace_init(&pace, &step->batch->hold);
+    object = gf_parcel_find(&place);
+    if (object && gf_parcel_memory(&place, object) > GF_COPY_SIZE_MAX)
+        return answer_error(step, GF_MSG_COPY_TOO_LARGE);
+    gf_parcel_save(&parcel, &place, object);
+    gf_resp_put_chain(step->answer, &parcel);
+    return true;
+}
+
+/* Sinks tell a command's change from an expiry by `x`, and do not look into it. */
+static void events_emit(const struct step *step, const struct gf_parcel *parcel)
+{
+    struct gf_loader loader = gf_loader_of(step->words[2]);
+    struct gf_events *events = &step->worker->events.events;
+    struct gf_exec x = {.db = parcel->db, .events = events};
+
+    step->worker->events.client = step->batch->job->request->client;
+    while (gf_loader_left(&loader) > 0) {
+        uint32_t classes = (uint32_t)gf_load_up_to(&loader, UINT32_MAX);
+        struct gf_bytes text = gf_load_bytes(&loader);
+        char name[EVENT_NAME_MAX];
+
+        snprintf(name, sizeof(name), "%.*s", (int)text.size, text.size > 0 ? text.data : "");
+        if (events->wanted & classes)
+            events->emit(events, &x, classes, name[0] ? name : NULL, parcel->db, parcel->key);
+    }
+}
+
+static bool put_step(const struct step *step)
+{
+    struct gf_hold *hold = &step->batch->hold;
+    struct gf_loader loader = gf_loader_of(step->words[step->count > 1]);
+    struct gf_hold_pace pace;
+    struct gf_parcel_place place;
+    struct gf_parcel parcel;
+    bool is_stored;
+
+    if (step->count != 3 ||
+        !gf_parcel_load(&loader, (uint32_t)step->worker->settings.databases, &parcel) ||
+        parcel.kind == GF_PARCEL_PIECE || !is_held(step, parcel.key))
+        return false;
+    if (step->undo)
+        gf_undo_before_key(step->undo, parcel.db, parcel.key);
+    place = gf_undo_place_of(hold, parcel.db, parcel.key);
+    place.pace = gf_hold_pace_init(&pace, hold);
+    is_stored = gf_parcel_store(&parcel, &place, NULL);
+    events_emit(step, &parcel);
+    if (step->undo)
+        gf_undo_after(step->undo);
+    step->worker->key_counts.changes++;
+    return is_stored ? answer_with(step, "+OK\r\n") : answer_error(step, GF_MSG_OOM);
+}
+
+bool gf_step_run(struct gf_batch *batch, struct gf_undo *undo, const struct gf_bytes *words,
+                 uint32_t count, struct gf_chain *answer)
+{
+    struct step step = {batch, batch->hold.worker, undo, words, count, answer};
+
+    if (gf_bytes_is(words[0], "@call"))
+        return call_step(&step);
+    if (gf_bytes_is(words[0], "@get"))
+        return get_step(&step);
+    return gf_bytes_is(words[0], "@put") && put_step(&step);
+}

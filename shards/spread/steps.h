@@ -1,0 +1,48 @@
+/* What a coordinator says to a participant on another node, and what that answers.
+ *
+ *   @lock mode id version flags keys   ":0" with the locks, another enum gf_txn_verdict without
+ *   @call flags db resp words...       the command's reply
+ *   @get db key                        its parcel (nodes/parcel.h), or an error
+ *   @put parcel events                 "+OK"; events: class and name of each, to be emitted
+ *   @watched circuit                   ":1" if the watches of that circuit hold, else ":0"
+ *   @check                             "+OK"
+ *   @commit has_written                "+OK"; the participant ends
+ *   @abort                             "+OK"; it undoes its writes, and ends
+ *
+ * A participant answers a bounce if its node does not serve the keys now, or has lost its lease.
+ * Unlike that of a command, such a bounce says nothing about later steps.
+ *
+ * Any node answers "@ask id" with ":1" if a participant of that transaction has committed there.
+ * Otherwise it answers ":0", and none will commit on the coordinator's word any more.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/buf.h"
+
+struct gf_batch;
+struct gf_undo;
+
+#define GF_COPY_SIZE_MAX (64u << 20) /* bytes of memory of a value that @get copies */
+
+enum gf_lock_mode {
+    GF_LOCK_TRY,
+    GF_LOCK_WAIT,
+    GF_LOCK_ALL,   /* all keys of the node, which must have that version of the map */
+    GF_LOCK_TOKEN, /* the node's token (scripts/README.md) */
+};
+
+enum gf_step_flag {
+    GF_STEP_MAY_RESTART = 1u << 0, /* the transaction has had no effect so far */
+    GF_STEP_NEEDS_ROOM = 1u << 1,  /* it is refused above maxmemory */
+};
+
+/* gf_step_run - @call, @get or @put, on keys that the batch's hold has. Appends the answer.
+ *
+ * undo       gets what a write changes; NULL for the keys of a coordinator's own hold
+ * Returns    false: it is none of these, or malformed
+ */
+bool gf_step_run(struct gf_batch *batch, struct gf_undo *undo, const struct gf_bytes *words,
+                 uint32_t count, struct gf_chain *answer);

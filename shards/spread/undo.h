@@ -1,0 +1,44 @@
+/* What a participant needs to take its writes back.
+ *
+ * Before the first write to a key, it keeps the key as a parcel. A value above GF_UNDO_SIZE_MAX
+ * gets no such record, because each write would copy it. If that one is changed and must be undone,
+ * it is deleted: a cache may lose a key, and must not keep half of a transaction.
+ */
+#pragma once
+
+#include "shards/map/events.h"
+#include "shards/map/key_table.h"
+#include "shards/nodes/parcel.h"
+
+struct gf_batch;
+struct gf_call;
+struct gf_hold;
+
+#define GF_UNDO_SIZE_MAX (64u << 10) /* bytes of memory */
+
+/* All functions run on the batch's fiber, while its hold has the keys. */
+struct gf_undo {
+    struct gf_batch *batch;
+    struct gf_event_sink sink;   /* tells which keys a command changes */
+    struct gf_key_table keys;    /* the records since the last SWAPDB */
+    struct gf_undo_record *last; /* of all, linked backwards; owned */
+};
+
+void gf_undo_init(struct gf_undo *undo, struct gf_batch *batch);
+void gf_undo_deinit(struct gf_undo *undo);
+
+/* One of the first two comes before each write, and gf_undo_after behind it. */
+void gf_undo_before_call(struct gf_undo *undo, const struct gf_call *call);
+void gf_undo_before_key(struct gf_undo *undo, uint32_t db, struct gf_bytes key);
+void gf_undo_after(struct gf_undo *undo);
+
+/* gf_undo_has_changes - a key has changed, or two databases. */
+bool gf_undo_has_changes(const struct gf_undo *undo);
+
+/* gf_undo_restore - all is as before, but for what a flush has removed. gf_undo_delete - all that
+ * has changed is missing. Both return how many keys they have deleted that had a value before. */
+uint64_t gf_undo_restore(struct gf_undo *undo);
+uint64_t gf_undo_delete(struct gf_undo *undo);
+
+/* gf_undo_place_of - of a key that the hold has. */
+struct gf_parcel_place gf_undo_place_of(struct gf_hold *hold, uint32_t db, struct gf_bytes key);

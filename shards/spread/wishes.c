@@ -1,0 +1,216 @@
+/* Words the wishes, and repeats them until they are done. See wishes.h. */
+#include "shards/spread/wishes.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "core/alloc.h"
+#include "core/hash.h"
+#include "shards/log/fanout.h"
+#include "shards/nodes/registrar.h"
+#include "shards/peers/identity.h"
+#include "shards/placement/directory.h"
+#include "shards/placement/wire_format.h"
+#include "shards/relay/resp.h"
+#include "shards/relay/served.h"
+#include "shards/requests/words.h"
+#include "shards/server.h"
+#include "shards/settings/scope.h"
+#include "shards/spread/round.h"
+#include "shards/spread/state.h"
+#include "shards/worker.h"
+
+#define AGAIN_NS 2000000u
+
+/* ---- asking ---------------------------------------------------------------------------------- */
+
+static enum gf_wish_result wish_ask(struct gf_batch *batch, struct gf_wish *wish)
+{
+    struct gf_worker *worker = batch->hold.worker;
+    const struct gf_cluster_map *map = &worker->directory->map;
+    struct gf_round_of_nodes round;
+    struct gf_party *party;
+    struct gf_chain *out;
+    struct gf_bytes rest;
+    int64_t result;
+
+    gf_round_init(&round, batch);
+    party = gf_round_add(&round, gf_cluster_map_find_life(map, map->leader_life));
+    out = gf_party_request(party);
+    gf_resp_put_header(out, '*', 6);
+    gf_resp_put_word(out, GF_BYTES("@wish"));
+    gf_resp_put_number(out, wish->kind);
+    gf_resp_put_word(out, wish->subject);
+    gf_resp_put_word(out, wish->request);
+    gf_resp_put_number(out, wish->term);
+    gf_resp_put_number(out, wish->version);
+    (void)gf_round_await(&round, gf_directory_timeouts_ns(worker, 2));
+    rest = gf_resp_body(gf_party_reply(party));
+    result = gf_resp_number(gf_resp_next(&rest));
+    if (rest.size > 0) {
+        wish->term = (uint64_t)gf_resp_number(gf_resp_next(&rest));
+        wish->version = (uint64_t)gf_resp_number(gf_resp_next(&rest));
+    }
+    gf_round_deinit(&round);
+    return result > 0 && result <= GF_WISH_LAST_NODE ? (enum gf_wish_result)result : GF_WISH_WAITS;
+}
+
+static enum gf_message_id wish_send(struct gf_batch *batch, struct gf_wish wish)
+{
+    static const enum gf_message_id errors[] = {
+        [GF_WISH_WAITS] = GF_MSG_NOT_SHARED,           [GF_WISH_DONE] = GF_MSG_NONE,
+        [GF_WISH_TOO_LARGE] = GF_MSG_SHARED_TOO_LARGE, [GF_WISH_NO_NODE] = GF_MSG_DRAIN_NO_NODE,
+        [GF_WISH_LAST_NODE] = GF_MSG_DRAIN_LAST_NODE,
+    };
+    struct gf_worker *worker = batch->hold.worker;
+    uint64_t since_ns = worker->core->now_ns;
+    enum gf_wish_result result;
+
+    while ((result = wish_ask(batch, &wish)) == GF_WISH_WAITS &&
+           !gf_directory_is_overdue(worker, since_ns) && !gf_spread_is_down(worker))
+        gf_hold_yield(&batch->hold, AGAIN_NS);
+    if (result == GF_WISH_WAITS && wish.kind != GF_WISH_SHARE)
+        return GF_MSG_CLUSTER_DOWN;
+    return errors[result];
+}
+
+/* A subject ends with a zero byte, unless it is to replace all that begin with it. */
+static enum gf_message_id share(struct gf_batch *batch, const char *kind, struct gf_bytes name,
+                                const struct gf_bytes *words, uint32_t count)
+{
+    struct gf_buf subject = {0}, request = {0};
+    struct gf_chain chain = {0};
+    enum gf_message_id error;
+
+    gf_buf_add_text(&subject, kind);
+    gf_buf_add(&subject, name);
+    gf_buf_add(&subject, (struct gf_bytes){.data = "", .size = name.size > 0});
+    gf_resp_put_request(&chain, words, count);
+    gf_buf_take_chain(&request, &chain);
+    error = wish_send(batch, (struct gf_wish){.kind = GF_WISH_SHARE,
+                                              .subject = gf_buf_bytes(&subject),
+                                              .request = gf_buf_bytes(&request)});
+    gf_buf_deinit(&subject);
+    gf_buf_deinit(&request);
+    return error;
+}
+
+/* Options that are set together may be valid only together. So their names are one subject. */
+static enum gf_message_id settings_share(struct gf_batch *batch, const struct gf_call *call)
+{
+    struct gf_bytes *words = gf_words_copy(call->words, call->words_count);
+    struct gf_buf names = {0};
+    uint32_t count = 2;
+    enum gf_message_id error;
+
+    for (uint32_t i = 2; i + 1 < call->words_count; i += 2) {
+        const struct gf_option *row = gf_settings_find(call->words[i]);
+
+        if (!gf_settings_is_shared(row))
+            continue;
+        gf_buf_add_text(&names, row->name);
+        gf_buf_add_text(&names, " ");
+        words[count++] = call->words[i];
+        words[count++] = call->words[i + 1];
+    }
+    error = share(batch, "c", gf_buf_bytes(&names), words, count);
+    gf_buf_deinit(&names);
+    gf_free(GF_MEMORY_BUFFERS, words);
+    return error;
+}
+
+/* This node runs them again, too, so they must not fail for what is there. */
+static enum gf_message_id libraries_share(struct gf_batch *batch, const struct gf_call *call,
+                                          struct gf_bytes reply)
+{
+    const struct gf_bytes *words = call->words;
+    struct gf_bytes last = words[call->words_count - 1];
+    char digest[sizeof("-ffffffffffffffff")];
+
+    if (gf_bytes_is(words[1], "LOAD"))
+        return share(batch, "f", gf_resp_body(reply),
+                     (struct gf_bytes[]){words[0], words[1], GF_BYTES("REPLACE"), last}, 4);
+    if (gf_bytes_is(words[1], "DELETE"))
+        return share(batch, "f", words[2], words, call->words_count);
+    if (gf_bytes_is(words[1], "FLUSH") || (call->words_count == 4 && gf_bytes_is(last, "FLUSH")))
+        return share(batch, "f", GF_BYTES(""), words, call->words_count);
+    snprintf(digest, sizeof(digest), "-%" PRIx64, gf_hash64(words[2].data, words[2].size, 0));
+    return share(batch, "f", gf_bytes_of(digest),
+                 (struct gf_bytes[]){words[0], words[1], words[2], GF_BYTES("REPLACE")}, 4);
+}
+
+/* CLUSTER DRAIN [name] [CANCEL] */
+static enum gf_message_id drain(struct gf_batch *batch, const struct gf_call *call)
+{
+    bool cancels =
+        call->words_count > 2 && gf_bytes_is(call->words[call->words_count - 1], "CANCEL");
+    struct gf_bytes own = gf_bytes_of(batch->hold.worker->server->identity->self.text);
+
+    return wish_send(
+        batch, (struct gf_wish){.kind = cancels ? GF_WISH_UNDRAIN : GF_WISH_DRAIN,
+                                .subject = call->words_count > 2u + cancels ? call->words[2] : own,
+                                .request = GF_BYTES("")});
+}
+
+enum gf_message_id gf_wishes_send(struct gf_batch *batch, const struct gf_call *call,
+                                  struct gf_bytes reply)
+{
+    if (gf_bytes_is(call->words[0], "CONFIG"))
+        return settings_share(batch, call);
+    return gf_bytes_is(call->words[0], "CLUSTER") ? drain(batch, call)
+                                                  : libraries_share(batch, call, reply);
+}
+
+/* ---- answering ------------------------------------------------------------------------------- */
+
+struct arrival {
+    struct gf_fanout fanout;
+    struct gf_conn *conn;   /* pinned */
+    struct gf_bytes *words; /* owned */
+    struct gf_wish wish;
+    enum gf_wish_result result;
+};
+
+static void arrival_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
+{
+    struct arrival *arrival = gf_container(fanout, struct arrival, fanout);
+
+    if (worker->core->id == 0)
+        arrival->result = gf_registrar_wish(worker, &arrival->wish);
+}
+
+static void arrival_done(struct gf_worker *worker, struct gf_fanout *fanout)
+{
+    struct arrival *arrival = gf_container(fanout, struct arrival, fanout);
+    char text[3 * GF_I64_TEXT_MAX + 16];
+
+    (void)worker;
+    snprintf(text, sizeof(text), "*3\r\n:%d\r\n:%" PRIu64 "\r\n:%" PRIu64 "\r\n", arrival->result,
+             arrival->wish.term, arrival->wish.version);
+    gf_served_answer(arrival->conn, gf_bytes_of(text));
+    gf_free(GF_MEMORY_BUFFERS, arrival->words);
+    gf_free(GF_MEMORY_OTHER, arrival);
+}
+
+void gf_wishes_receive(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
+{
+    struct gf_wish wish;
+    struct arrival *arrival;
+    uint64_t kind;
+
+    if (count != 6 || !gf_bytes_parse_u64(words[1], &kind) || kind > GF_WISH_UNDRAIN ||
+        !gf_bytes_parse_u64(words[4], &wish.term) || !gf_bytes_parse_u64(words[5], &wish.version)) {
+        gf_served_refuse(conn);
+        return;
+    }
+    arrival = gf_alloc(GF_MEMORY_OTHER, sizeof(*arrival));
+    *arrival = (struct arrival){.fanout = {.on_core = arrival_on_core, .done = arrival_done},
+                                .conn = conn,
+                                .words = gf_words_copy(words, count)};
+    wish.kind = kind;
+    wish.subject = arrival->words[2];
+    wish.request = arrival->words[3];
+    arrival->wish = wish;
+    gf_served_defer(conn);
+    gf_fanout_start(conn->worker, &arrival->fanout);
+}

@@ -1,0 +1,16 @@
+/* Brings what an operator asks of the whole cluster to the map's leader (nodes/registrar.h).
+ *
+ *   "@wish kind subject request term version"   ---->   [result, term, version]
+ */
+#pragma once
+
+#include "shards/spread/job.h"
+
+/* gf_wishes_send - for a CONFIG SET, a change of the libraries or a CLUSTER DRAIN that has
+ * succeeded on this node with this reply. Returns when the connected nodes have it: GF_MSG_NONE, or
+ * an error. */
+enum gf_message_id gf_wishes_send(struct gf_batch *batch, const struct gf_call *call,
+                                  struct gf_bytes reply);
+
+/* gf_wishes_receive - on any core of any node. */
+void gf_wishes_receive(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);
