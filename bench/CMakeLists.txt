@@ -43,6 +43,7 @@ gf_server_bench(bench_compare_load 120 compare --load $<TARGET_FILE:load> --clie
 gf_server_bench(bench_everyday     120 compare --load $<TARGET_FILE:load> --everyday)
 gf_server_bench(bench_beside       120 beside --load $<TARGET_FILE:load>)
 gf_server_bench(bench_cluster      240 cluster --load $<TARGET_FILE:load>)
+gf_server_bench(bench_spread       240 spread --load $<TARGET_FILE:load>)
 gf_server_bench(bench_big_key      120 big_key)
 gf_server_bench(bench_scripts      120 scripts)
 gf_server_bench(bench_hit_ratio_1  300 hit_ratio --cores 1)

@@ -1,4 +1,5 @@
-"""The server processes of bench/compare and bench/cluster, and the machine that they run on."""
+"""The server processes of the benchmarks, and the machine that they run on."""
+import contextlib
 import itertools
 import os
 import platform
@@ -11,7 +12,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Any, BinaryIO
 
@@ -22,6 +23,8 @@ BATCH = 200  # commands sent ahead of their answers when data is made
 START_LIMIT_S = 20
 SETTLE_LIMIT_S = 5
 REWRITE_LIMIT_S = 60
+WAIT_LIMIT_S = 60
+RETRY_S = 0.005
 
 Json = dict[str, Any]
 
@@ -36,6 +39,16 @@ def extract(pattern: str, text: str) -> str:
     if not match:
         raise Failure(f"found no '{pattern}' in:\n{text[-500:]}")
     return match[1]
+
+
+def until(what: str, condition: Callable[[], bool]) -> None:
+    deadline = time.monotonic() + WAIT_LIMIT_S
+    while time.monotonic() < deadline:
+        with contextlib.suppress(OSError, Failure):
+            if condition():
+                return
+        time.sleep(RETRY_S)
+    raise Failure(f"waited {WAIT_LIMIT_S} s for {what}")
 
 
 def is_free(port: int) -> bool:
