@@ -18,7 +18,7 @@ struct gf_worker;
 #define GF_NOT_HERE UINT16_MAX /* in gf_worker.homes */
 
 /* In election timeouts: */
-#define GF_LEASE_TIMEOUTS 3u    /* a node may serve for so long after it has asked */
+#define GF_LEASE_TIMEOUTS 2u    /* a node may serve for so long after it has asked */
 #define GF_SILENCE_TIMEOUTS 10u /* then a node, or a connection to one, counts as lost */
 #define GF_WAIT_TIMEOUTS 16u    /* a request waits for its partition; then CLUSTERDOWN */
 
