@@ -28,10 +28,11 @@ static uint64_t clock_read_ns(clockid_t clock)
     return (uint64_t)time.tv_sec * NS_PER_S + (uint64_t)time.tv_nsec;
 }
 
+/* It counts on while the machine is suspended, so that a lease runs out there, too. */
 uint64_t gf_posix_now_ns(struct gf_driver *driver)
 {
     (void)driver;
-    return clock_read_ns(CLOCK_MONOTONIC);
+    return clock_read_ns(CLOCK_BOOTTIME);
 }
 
 uint64_t gf_posix_wall_us(struct gf_driver *driver)
