@@ -69,14 +69,28 @@ static void reply_range(struct gf_reply *reply, const struct gf_topology *topolo
     }
 }
 
+/* false: this node has no map yet, and that is answered. After an error a client asks the next
+ * node, whereas it would believe a map without slots. */
+static bool topology_with_slots(struct gf_topology *topology, struct gf_exec *x)
+{
+    gf_topology_init(topology, gf_session_of(x)->conn);
+    if (topology->router)
+        return true;
+    gf_reply_error(x->reply, GF_MSG_CLUSTER_DOWN);
+    gf_topology_deinit(topology);
+    return false;
+}
+
 static void cluster_slots(struct gf_exec *x)
 {
-    struct gf_reply_open open = gf_reply_array_open(x->reply);
+    struct gf_reply_open open;
     struct gf_cluster_range range;
     struct gf_topology topology;
     uint64_t count = 0;
 
-    gf_topology_init(&topology, gf_session_of(x)->conn);
+    if (!topology_with_slots(&topology, x))
+        return;
+    open = gf_reply_array_open(x->reply);
     gf_cluster_first_range(topology.router, &range);
     do {
         reply_range(x->reply, &topology, &range);
@@ -135,7 +149,8 @@ static void cluster_shards(struct gf_exec *x)
 {
     struct gf_topology topology;
 
-    gf_topology_init(&topology, gf_session_of(x)->conn);
+    if (!topology_with_slots(&topology, x))
+        return;
     gf_reply_array(x->reply, topology.masters_count);
     for (uint16_t master = 0; master < topology.masters_count; master++) {
         gf_reply_map(x->reply, 2);
@@ -190,8 +205,8 @@ static void cluster_nodes(struct gf_exec *x)
     gf_topology_init(&topology, gf_session_of(x)->conn);
     for (uint32_t i = 0; i < topology.nodes_count; i++) {
         gf_buf_add_text(&text, line_of(&topology, &topology.nodes[i], line));
-        if (topology.nodes[i].is_master)
-            text_add_ranges_of(&text, topology.router, topology.nodes[i].core);
+        if (topology.nodes[i].is_master && topology.router)
+            text_add_ranges_of(&text, topology.router, topology.nodes[i].master);
         gf_buf_add_text(&text, "\n");
     }
     gf_reply_verbatim(x->reply, "txt", (struct gf_bytes){.data = text.data, .size = text.size});
@@ -228,14 +243,15 @@ static void cluster_info(struct gf_exec *x)
 
 static void cluster_myid(struct gf_exec *x)
 {
-    const struct gf_conn *conn = gf_session_of(x)->conn;
-    char id[GF_NODE_ID_SIZE + 1];
+    struct gf_topology topology;
 
-    gf_topology_id(conn->worker->server, conn->worker->view.self, gf_cluster_myself(conn), id);
-    gf_reply_bulk_text(x->reply, id);
+    gf_topology_init(&topology, gf_session_of(x)->conn);
+    gf_reply_bulk_text(x->reply, topology.myself->id);
+    gf_topology_deinit(&topology);
 }
 
-/* A shard is named after its node in seat 0, whoever leads. */
+/* A shard is named after its node in seat 0, whoever leads; in a spread cluster, after its
+ * master. */
 static void cluster_myshardid(struct gf_exec *x)
 {
     struct gf_topology topology;
@@ -243,7 +259,7 @@ static void cluster_myshardid(struct gf_exec *x)
 
     gf_topology_init(&topology, gf_session_of(x)->conn);
     gf_topology_id(gf_session_of(x)->worker->server, 0, topology.myself->master, id);
-    gf_reply_bulk_text(x->reply, id);
+    gf_reply_bulk_text(x->reply, topology.myself->seat == GF_NO_SEAT ? topology.myself->id : id);
     gf_topology_deinit(&topology);
 }
 
@@ -294,7 +310,7 @@ static void cluster_replicas(struct gf_exec *x)
     gf_topology_init(&topology, gf_session_of(x)->conn);
     node = node_named(x, &topology);
     if (node && node->is_master)
-        reply_replicas(x->reply, &topology, node->core);
+        reply_replicas(x->reply, &topology, node->master);
     else if (node)
         gf_reply_error(x->reply, GF_MSG_CLUSTER_NOT_MASTER);
     gf_topology_deinit(&topology);
@@ -309,9 +325,8 @@ static void cluster_links(struct gf_exec *x)
 /* Changes of the cluster's shape. */
 static void cluster_refuse(struct gf_exec *x)
 {
-    bool is_cluster = gf_view_is_cluster(&gf_session_of(x)->worker->view);
-
-    gf_reply_error(x->reply, is_cluster ? GF_MSG_CLUSTER_FIXED : GF_MSG_CLUSTER_ALONE);
+    if (gf_office_has_cluster(x))
+        gf_reply_error(x->reply, GF_MSG_CLUSTER_FIXED);
 }
 
 /* It only checks the words. spread/wishes.c brings them to the map's leader. */
@@ -338,7 +353,7 @@ static void read_write(struct gf_exec *x)
     gf_reply_ok(x->reply);
 }
 
-/* ASKING changes nothing, because no slot is ever being moved. */
+/* ASKING changes nothing, because a slot never has keys on two nodes. */
 static void agree(struct gf_exec *x)
 {
     gf_reply_ok(x->reply);

@@ -117,12 +117,19 @@ static bool errand_end(struct errand *errand, const char *failure)
     return true;
 }
 
-/* Whether this is a cluster; if not, that is answered. */
-static bool has_cluster(struct gf_exec *x)
+bool gf_office_has_cluster(struct gf_exec *x)
 {
-    if (gf_view_is_cluster(&gf_session_of(x)->worker->view))
+    const struct gf_worker *worker = gf_session_of(x)->worker;
+
+    if (gf_view_is_cluster(&worker->view))
         return true;
-    gf_reply_error(x->reply, GF_MSG_CLUSTER_ALONE);
+    if (worker->directory)
+        gf_reply_error_explain(x->reply, GF_MSG_OFFICE_FAILED, "CLUSTER",
+                               "a spread cluster places its slots itself, and has no replicas. "
+                               "Start a node with --join to add it; CLUSTER DRAIN empties one, "
+                               "and SIGTERM removes it");
+    else
+        gf_reply_error(x->reply, GF_MSG_CLUSTER_ALONE);
     return false;
 }
 
@@ -249,7 +256,7 @@ void gf_cluster_failover_run(struct gf_exec *x)
     x->args->index = 2;
     if (!gf_args_skip_if(x->args, "FORCE"))
         gf_args_skip_if(x->args, "TAKEOVER");
-    if (!has_cluster(x) || !gf_args_finish(x->args, x->reply))
+    if (!gf_office_has_cluster(x) || !gf_args_finish(x->args, x->reply))
         return;
     if (gf_conn_is_tunnel(conn) && conn->session.tunnel.origin != conn->worker->view.self)
         hand_over(x, conn->session.tunnel.origin, 0);
@@ -305,7 +312,7 @@ void gf_cluster_forget_run(struct gf_exec *x)
     struct gf_conn *conn = gf_session_of(x)->conn;
     uint32_t seat;
 
-    if (!has_cluster(x))
+    if (!gf_office_has_cluster(x))
         return;
     seat = seat_named(conn, x->args->words[2]);
     if (seat == GF_NO_SEAT)
@@ -399,7 +406,7 @@ void gf_cluster_recover_run(struct gf_exec *x)
     if (!gf_args_skip_if(x->args, "ACCEPT-DATA-LOSS"))
         gf_args_fail(x->args, GF_MSG_SYNTAX);
     plan.is_forced = gf_args_skip_if(x->args, "FORCE");
-    if (has_cluster(x) && gf_args_finish(x->args, x->reply))
+    if (gf_office_has_cluster(x) && gf_args_finish(x->args, x->reply))
         errand_start(x, plan);
 }
 

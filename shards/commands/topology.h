@@ -4,7 +4,8 @@
  * follower is a replica of master N, modulo the number of masters. Every port serves every key, so
  * this also works between processes with different numbers of cores.
  *
- * A single node is the leader in seat 0, without followers.
+ * A single node is the leader in seat 0, without followers. In a spread cluster all are masters,
+ * and the map says whose slots are whose.
  */
 #pragma once
 
@@ -15,9 +16,9 @@
 #define GF_NODE_ID_SIZE 40 /* hex digits */
 
 struct gf_topology_node {
-    uint32_t seat;
+    uint32_t seat; /* in a spread cluster: GF_NO_SEAT */
     uint16_t core;
-    uint16_t master; /* the leader's core; a master's own */
+    uint16_t master; /* its index in gf_topology.nodes; a master's own */
     uint16_t port;
     bool is_master;
     bool is_connected;
@@ -29,14 +30,14 @@ struct gf_topology_node {
 
 /* Valid during one command. */
 struct gf_topology {
-    struct gf_topology_node *nodes; /* the masters come first, by core; owned */
+    struct gf_topology_node *nodes; /* the masters come first; owned */
     uint32_t nodes_count;
     uint16_t masters_count;
     const struct gf_topology_node *myself;
     uint64_t epoch;                 /* of master 0; the others count on from it */
-    const struct gf_router *router; /* for gf_cluster_first_range */
-    struct gf_router foreign;       /* of a leader with another number of cores */
-    struct gf_cluster_host hosts[GF_SEATS_MAX];
+    const struct gf_router *router; /* for gf_cluster_first_range; NULL: there is no map yet */
+    struct gf_router foreign;       /* where the masters are not this node's cores */
+    struct gf_cluster_host *hosts;  /* of each process; owned */
 };
 
 void gf_topology_init(struct gf_topology *topology, struct gf_conn *conn);
@@ -57,5 +58,6 @@ static inline bool gf_topology_lists(const struct gf_view *view, uint32_t seat)
     return seat == view->self || view->seats[seat].connected || (view->voters & (1u << seat));
 }
 
-/* gf_topology_is_down - there is no leader, and this is not just the moment of a hand-over. */
+/* gf_topology_is_down - there is no leader, and this is not just the moment of a hand-over. In a
+ * spread cluster: this node has no lease. */
 bool gf_topology_is_down(const struct gf_worker *worker);
