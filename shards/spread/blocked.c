@@ -192,11 +192,21 @@ static void wait_note(struct gf_blocked *blocked, const struct gf_wait *wait)
         words_replace(blocked, wait->words, wait->words_count);
 }
 
+/* A move that may not wait at all answers another null than one that has timed out. */
+static void time_out(const struct gf_call *call)
+{
+    struct gf_reply reply;
+
+    gf_reply_init(&reply, call->reply, call->resp);
+    gf_reply_null_array(&reply);
+}
+
 static enum gf_txn_verdict attempt_run(struct gf_batch *batch, struct gf_job *job)
 {
     struct gf_blocked *blocked = job->owner;
     struct gf_call call = gf_spread_job_call(job);
     struct gf_wait wait = {.again = blocked->end_ns != 0};
+    bool is_last = is_over(blocked);
     enum gf_txn_verdict verdict;
 
     if (blocked->conn->state > GF_CONN_DRAINING)
@@ -204,10 +214,13 @@ static enum gf_txn_verdict attempt_run(struct gf_batch *batch, struct gf_job *jo
     call.command = blocked->command;
     call.words = blocked->words;
     call.words_count = blocked->words_count;
-    gf_coordinator_begin(batch, false)->wait = is_over(blocked) ? NULL : &wait;
+    gf_coordinator_begin(batch, false)->wait = &wait;
     verdict = gf_coordinator_end(batch, gf_call_on_keys(batch, &call));
-    if (verdict == GF_TXN_GO && wait.waits && !gf_chain_is_cut(call.reply))
+    if (verdict == GF_TXN_GO && wait.waits && !gf_chain_is_cut(call.reply)) {
         wait_note(blocked, &wait);
+        if (is_last)
+            time_out(&call);
+    }
     gf_free(GF_MEMORY_OTHER, (struct gf_bytes *)wait.words);
     if (verdict == GF_TXN_RESTART)
         return verdict;
