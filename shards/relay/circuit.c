@@ -12,7 +12,9 @@
 #include "shards/relay/state.h"
 #include "shards/worker.h"
 
-#define IDLE_MAX 256u /* of one relay; each keeps a connection at the other end */
+#define IDLE_MAX 256u   /* of one relay; each keeps a connection at the other end */
+#define AHEAD_FACTOR 8u /* a buffer is made for so many times the bytes that have arrived */
+#define OWN_REPLY_SIZE_MAX (128u << 20) /* bytes of a copy or a map, which are for no client */
 
 struct gf_circuit {
     struct gf_relay_sender sender;
@@ -85,7 +87,6 @@ static struct gf_circuit *circuit_create(struct gf_relay *relay)
 
     while (gf_relay_table_find(&relay->circuits, relay->free_number))
         relay->free_number++;
-    GF_ASSERT(relay->free_number < GF_RELAY_CIRCUITS_MAX);
     *circuit = (struct gf_circuit){
         .sender.send = circuit_send, .relay = relay, .number = relay->free_number++};
     gf_relay_table_set(&relay->circuits, circuit->number, circuit);
@@ -176,7 +177,7 @@ void gf_circuit_release(struct gf_circuit *circuit)
     struct gf_relay *relay = circuit->relay;
 
     if (relay->idle_count == IDLE_MAX || circuit->is_finished || !circuit->has_begun ||
-        !gf_chain_empty(&circuit->out)) {
+        !gf_chain_empty(&circuit->out) || circuit->in.size > 0) {
         gf_circuit_close(circuit);
         return;
     }
@@ -188,11 +189,31 @@ void gf_circuit_release(struct gf_circuit *circuit)
 
 /* ---- what arrives ---------------------------------------------------------------------------- */
 
-/* Room for all of a long string at once, so that the buffer does not move while it arrives. */
+/* A long string gets room for all of it, so that the buffer does not move while it arrives. Its
+ * announced size alone takes no memory. Returns false: the reply is too large. */
 static bool reply_keep(struct gf_circuit *circuit, struct gf_bytes bytes)
 {
-    (void)gf_buf_try_reserve(&circuit->in, bytes.size + circuit->scanner.bytes_left);
+    uint64_t limit = circuit->relay->worker->output_limits[GF_OUTPUT_NORMAL].hard_size;
+    uint64_t size = circuit->in.size + bytes.size;
+    uint64_t known_size = size + circuit->scanner.bytes_left;
+
+    if (limit != 0 && known_size > limit && known_size > OWN_REPLY_SIZE_MAX)
+        return false;
+    if (circuit->scanner.bytes_left > 0 && known_size / AHEAD_FACTOR <= size)
+        (void)gf_buf_try_reserve(&circuit->in, known_size - circuit->in.size + strlen("\r\n"));
     return gf_buf_append(&circuit->in, bytes) == GF_OK;
+}
+
+/* The frames of the relay are intact, so its other circuits go on. */
+static void reply_refuse(struct gf_circuit *circuit)
+{
+    const struct gf_circuit_hooks *hooks = circuit->hooks;
+
+    gf_incident_log(circuit->relay->worker, GF_INCIDENT_PEER, "cluster: a reply of a node is %s",
+                    circuit->scanner.is_broken ? "malformed" : "too large");
+    gf_buf_deinit(&circuit->in);
+    gf_circuit_close(circuit);
+    hooks->ended(circuit->owner, true);
 }
 
 const char *gf_circuit_receive(struct gf_relay *relay, uint32_t number, struct gf_bytes bytes)
@@ -207,8 +228,11 @@ const char *gf_circuit_receive(struct gf_relay *relay, uint32_t number, struct g
         struct gf_buf whole;
 
         bytes = (struct gf_bytes){.data = bytes.data + piece.size, .size = bytes.size - piece.size};
-        if ((size == 0 || circuit->in.size > 0) && !reply_keep(circuit, piece))
-            return "there is no memory for its reply";
+        if (circuit->scanner.is_broken ||
+            ((size == 0 || circuit->in.size > 0) && !reply_keep(circuit, piece))) {
+            reply_refuse(circuit);
+            break;
+        }
         if (size == 0)
             break;
         whole = circuit->in;

@@ -4,7 +4,8 @@
  * Happy path: the owner opens it, appends requests, gets each reply, and releases it. The relay
  * keeps it for its next owner, so that the other node need not make a connection for each request.
  *
- * Failure: `ended` tells whether the unanswered requests may have run. Nothing is sent twice.
+ * Failure: `ended` tells whether the unanswered requests may have run. Nothing is sent twice. A
+ * reply that is no RESP, or is above the output limit of clients, ends its circuit.
  *
  * No hook runs inside a call of this header.
  */

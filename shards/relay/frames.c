@@ -7,6 +7,8 @@
 #include "shards/worker.h"
 
 #define BACKLOG_MAX (256u << 10) /* bytes for the socket; behind them, senders take turns */
+/* Signals pass the senders. A peer that reads can be owed one for each circuit. */
+#define UNREAD_MAX (2 * BACKLOG_MAX + GF_RELAY_CIRCUITS_MAX * GF_RELAY_HEADER_SIZE)
 
 void gf_relay_table_set(struct gf_relay_table *table, uint32_t number, void *item)
 {
@@ -217,5 +219,7 @@ const char *gf_relay_receive(struct gf_relay *relay, struct gf_bytes bytes)
             fault = header_take(relay);
         }
     }
+    if (!fault && relay->wire && gf_chain_size(&relay->wire->output.out) > UNREAD_MAX)
+        fault = "it does not read";
     return fault;
 }

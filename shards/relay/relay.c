@@ -139,6 +139,8 @@ static void pump_done(struct gf_op *op, int result)
     (void)result; /* always GF_OK */
     if (relay->worker->relays->has_left)
         relay_fail(relay, "this node is stopping");
+    else if (relay->circuits.count > GF_RELAY_CIRCUITS_MAX)
+        relay_fail(relay, "it has too many circuits");
     else if (relay->wire || relay->is_loop)
         gf_relay_pump(relay);
     else if (!relay->call && !gf_list_empty(&relay->senders))

@@ -3,41 +3,76 @@
 
 #include <string.h>
 
-#define NUMBER_MAX (UINT64_C(1) << 56) /* so that sums of them do not overflow at once */
+#define COUNT_MAX (INT64_C(1) << 48) /* of bytes or elements; no sum of two overflows */
 
-/* A line has ended: it is an element, or announces the bytes or elements of one. */
-static void line_end(struct gf_resp_scanner *scanner)
+/* The first line of a string or an aggregate. Returns false: it is malformed. */
+static bool count_take(struct gf_resp_scanner *scanner)
 {
-    char type = scanner->type;
-    uint64_t number = scanner->is_negative ? 0 : scanner->number;
+    struct gf_bytes digits = {.data = scanner->line + 1, .size = scanner->line_size - 2u};
+    char type = scanner->line[0];
+    int64_t count;
 
-    if ((type == '$' || type == '=' || type == '!') && !scanner->is_negative)
-        scanner->bytes_left = number + 2;
-    else if (type == '*' || type == '~' || type == GF_RESP_PUSH)
-        scanner->elements_left += number - 1;
-    else if (type == '%')
-        scanner->elements_left += 2 * number - 1;
-    else if (type == '|') /* attributes stand in front of their element */
-        scanner->elements_left += 2 * number;
-    else
+    if (!gf_bytes_parse_i64(digits, &count) || count < -1 || count > COUNT_MAX)
+        return false;
+    if (count == -1) {
         scanner->elements_left--;
-    scanner->type = 0;
-    scanner->number = 0;
-    scanner->is_negative = false;
+        return type == '$' || type == '*';
+    }
+    scanner->ends_bulk = type == '$' || type == '=' || type == '!';
+    if (scanner->ends_bulk)
+        scanner->bytes_left = (uint64_t)count;
+    else if (type == '|') /* attributes stand in front of their element */
+        scanner->elements_left += 2 * (uint64_t)count;
+    else
+        scanner->elements_left += (uint64_t)(type == '%' ? 2 * count : count) - 1;
+    return scanner->elements_left <= COUNT_MAX;
+}
+
+/* A line has ended. The scanner has it without its LF. Returns false: it is malformed. */
+static bool line_take(struct gf_resp_scanner *scanner)
+{
+    if (scanner->ends_bulk) {
+        scanner->ends_bulk = false;
+        scanner->elements_left--;
+        return scanner->line_size == 1;
+    }
+    switch (scanner->line[0]) {
+    case '$':
+    case '=':
+    case '!':
+    case '*':
+    case '~':
+    case '%':
+    case '|':
+    case GF_RESP_PUSH:
+        return count_take(scanner);
+    case '+':
+    case '-':
+    case ':':
+    case ',':
+    case '(':
+    case '#':
+    case '_':
+    case GF_RESP_BOUNCE:
+        scanner->elements_left--;
+        return true;
+    default:
+        return false;
+    }
 }
 
 static const char *line_scan(struct gf_resp_scanner *scanner, const char *at, const char *end)
 {
-    if (scanner->type == 0)
-        scanner->type = *at++;
     for (; at < end; at++) {
-        if (*at == '\n') {
-            line_end(scanner);
+        if (*at == '\n' && scanner->last == '\r') {
+            scanner->is_broken = !line_take(scanner);
+            scanner->line_size = 0;
+            scanner->last = 0;
             return at + 1;
         }
-        if (*at >= '0' && *at <= '9' && scanner->number < NUMBER_MAX)
-            scanner->number = scanner->number * 10 + (uint64_t)(*at - '0');
-        scanner->is_negative |= *at == '-';
+        if (scanner->line_size < sizeof(scanner->line))
+            scanner->line[scanner->line_size++] = *at;
+        scanner->last = *at;
     }
     return end;
 }
@@ -49,19 +84,14 @@ size_t gf_resp_scan(struct gf_resp_scanner *scanner, struct gf_bytes bytes)
 
     if (scanner->elements_left == 0 && at < end)
         scanner->elements_left = 1;
-    while (at < end && scanner->elements_left > 0) {
+    while (at < end && scanner->elements_left > 0 && !scanner->is_broken) {
         size_t size = (size_t)(end - at);
 
-        if (scanner->bytes_left == 0) {
-            at = line_scan(scanner, at, end);
-            continue;
-        }
         size = size < scanner->bytes_left ? size : scanner->bytes_left;
-        at += size;
         scanner->bytes_left -= size;
-        scanner->elements_left -= scanner->bytes_left == 0;
+        at = line_scan(scanner, at + size, end);
     }
-    return scanner->elements_left == 0 ? (size_t)(at - bytes.data) : 0;
+    return scanner->elements_left == 0 && !scanner->is_broken ? (size_t)(at - bytes.data) : 0;
 }
 
 /* Bytes of the first line, with its end. */
@@ -80,6 +110,14 @@ int64_t gf_resp_number(struct gf_bytes reply)
     return size > 3 && gf_bytes_parse_i64((struct gf_bytes){reply.data + 1, size - 3}, &number)
                ? number
                : 0;
+}
+
+uint64_t gf_resp_count(struct gf_bytes reply)
+{
+    bool has_elements =
+        gf_resp_is(reply, '*') || gf_resp_is(reply, '~') || gf_resp_is(reply, GF_RESP_PUSH);
+
+    return has_elements && gf_resp_number(reply) > 0 ? (uint64_t)gf_resp_number(reply) : 0;
 }
 
 bool gf_resp_is_null(struct gf_bytes reply)

@@ -15,14 +15,16 @@
 /* Finds the ends of replies in a stream that arrives in pieces. Zeroed: between two replies. */
 struct gf_resp_scanner {
     uint64_t elements_left; /* of the reply, with the one that is being read */
-    uint64_t bytes_left;    /* of a bulk string, with its line end */
-    uint64_t number;        /* of the line that is being read */
-    char type;              /* ... its first byte; 0: it has not begun */
-    bool is_negative;
+    uint64_t bytes_left;    /* of a bulk string */
+    char line[20];          /* the beginning of the line that is being read */
+    uint8_t line_size;      /* 0: it has not begun */
+    char last;              /* of its bytes */
+    bool ends_bulk;         /* it follows the bytes of a bulk string, and must be empty */
+    bool is_broken;         /* the stream is no RESP */
 };
 
 /* gf_resp_scan - takes bytes up to the end of a reply. Returns how many; or 0 if the reply goes on
- * beyond them. */
+ * beyond them, or the scanner is broken. */
 size_t gf_resp_scan(struct gf_resp_scanner *scanner, struct gf_bytes bytes);
 
 /* The rest take whole replies. They pass over what does not fit, and never read beyond the end. */
@@ -36,6 +38,9 @@ bool gf_resp_is_null(struct gf_bytes reply);
 
 /* gf_resp_number - of an integer or a bounce; the count of an aggregate. 0 if there is none. */
 int64_t gf_resp_number(struct gf_bytes reply);
+
+/* gf_resp_count - of an array, a set or a push, which has that many elements; otherwise 0. */
+uint64_t gf_resp_count(struct gf_bytes reply);
 
 /* gf_resp_body - the elements of an aggregate, or the bytes of a bulk string. */
 struct gf_bytes gf_resp_body(struct gf_bytes reply);

@@ -27,6 +27,10 @@ struct gf_served {
     struct gf_op complete; /* of `send` and `close` */
 };
 
+/* A parcel or a list of keys is one word, so a lowered proto-max-bulk-len must not apply. Clients'
+ * words have passed it on their own node. */
+static const struct gf_parser_limits least_limits = GF_PARSER_LIMITS_DEFAULT;
+
 static struct gf_served *served_of(struct gf_driver *driver)
 {
     return gf_container(driver, struct gf_served, driver);
@@ -167,7 +171,10 @@ static struct gf_served *served_create(struct gf_relay *relay, uint32_t number)
 static void terms_take(struct gf_served *served, const struct gf_circuit_terms *terms)
 {
     struct gf_conn *conn = served->conn;
+    const struct gf_parser_limits *limits = &conn->worker->parser_limits;
 
+    conn->parser.limits =
+        limits->bulk_size_max > least_limits.bulk_size_max ? limits : &least_limits;
     served->terms = *terms;
     served->bounced = 0;
     conn->session.id = terms->client;
