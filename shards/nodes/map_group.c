@@ -32,6 +32,7 @@ struct gf_map_group {
     bool is_told; /* `opened` has come */
     bool is_open;
     bool has_left;
+    bool resigns;        /* its last batch has not been abandoned yet */
     uint64_t tenure;     /* in which it serves */
     struct gf_buf state; /* the last entry that it has played or appended */
     struct gf_view view;
@@ -69,13 +70,24 @@ static void serve(struct gf_map_group *group, const struct gf_standing *standing
 }
 
 /* An entry in flight may or may not be committed, so the log is played again. */
+static void resign_finish(struct gf_map_group *group)
+{
+    if (!group->resigns ||
+        gf_journal_settled(group->journal) != gf_journal_position(group->journal))
+        return;
+    group->resigns = false;
+    gf_journal_resign(group->journal);
+    gf_replicas_rewind(group->replicas);
+}
+
+/* A batch that is still open leaves the journal only at the end of a turn. */
 static void resign(struct gf_map_group *group)
 {
+    group->resigns = true;
     gf_registrar_stop(group->worker);
     gf_journal_freeze(group->journal);
     gf_journal_abandon(group->journal);
-    gf_journal_resign(group->journal);
-    gf_replicas_rewind(group->replicas);
+    resign_finish(group);
 }
 
 uint64_t gf_map_group_append(struct gf_worker *worker, struct gf_bytes map, struct gf_bytes shared)
@@ -136,6 +148,9 @@ static void look(struct gf_map_group *group)
     struct gf_standing standing = {.first_leader = GF_NO_SEAT};
     struct gf_course course;
 
+    resign_finish(group);
+    if (group->resigns)
+        return;
     if (group->is_open) {
         play(group);
         standing = gf_replicas_standing(group->replicas);
@@ -200,10 +215,12 @@ static void journal_closing(struct gf_journal_owner *owner)
 
 static void journal_settled(struct gf_journal_owner *owner)
 {
-    const struct gf_map_group *group = group_of(owner);
+    struct gf_map_group *group = group_of(owner);
 
     if (group->worker->nodes->registrar)
         gf_registrar_settled(group->worker, gf_journal_settled(group->journal));
+    else if (group->resigns && !gf_op_is_deferred(&group->look))
+        gf_core_defer(group->worker->core, GF_PHASE_LAST, &group->look);
 }
 
 static void journal_failed(struct gf_journal_owner *owner, int error, const char *reason)
@@ -299,10 +316,11 @@ void gf_map_group_leave(struct gf_worker *worker)
 
 bool gf_map_group_is_quiet(const struct gf_worker *worker)
 {
-    const struct gf_map_group *group = worker->nodes->group;
+    struct gf_map_group *group = worker->nodes->group;
 
-    if (!group->journal)
-        return true;
+    resign_finish(group);
+    if (!group->journal || group->resigns)
+        return !group->journal;
     gf_journal_leave(group->journal);
     return group->is_told &&
            (gf_journal_is_stalled(group->journal) || !gf_journal_busy(group->journal));
