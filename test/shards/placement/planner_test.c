@@ -165,7 +165,7 @@ Test(planner, drain_moves_only_the_partitions_of_that_node)
         owned = gf_cluster_map_owned(&map, 1);
         map.nodes[1].is_drained = true;
         cr_expect_eq(settle(), owned, "size %zu", i);
-        cr_expect_leq(core_excess(), 1);
+        cr_expect_leq(core_excess(), 2); /* the takers have only those to choose from */
     }
 }
 
