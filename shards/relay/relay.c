@@ -71,7 +71,8 @@ static void relay_fail(void *owner, const char *why)
         gf_relay_destroy(relay);
         return;
     }
-    if (relay->failing_ns == 0 && relay->life != 0 && !relay->is_loop && !worker->relays->has_left)
+    if (relay->failing_ns == 0 && relay->life != 0 && !relay->is_loop && !relay->is_parting &&
+        !worker->relays->has_left)
         gf_incident_log(worker, GF_INCIDENT_PEER, "cluster: the relay to %s:%u has failed: %s",
                         relay->ip, relay->port, why);
     if (relay->failing_ns == 0)
@@ -230,10 +231,13 @@ bool gf_relay_is_overdue(const struct gf_relay *relay)
            gf_directory_is_overdue(relay->worker, relay->failing_ns);
 }
 
+/* A node that stops politely still answers what it was asked, and closes its relays itself. */
 static bool has_gone(const struct gf_worker *worker, const struct gf_cluster_map *old,
                      uint64_t life)
 {
-    return gf_cluster_map_find_life(old, life) != GF_NO_NODE &&
+    uint16_t node = gf_cluster_map_find_life(old, life);
+
+    return node != GF_NO_NODE && !old->nodes[node].is_leaving &&
            gf_cluster_map_find_life(&worker->directory->map, life) == GF_NO_NODE;
 }
 
@@ -250,6 +254,9 @@ void gf_relays_follow(struct gf_worker *worker, const struct gf_cluster_map *old
         if (relay && (node >= map->nodes_count || map->nodes[node].life != relay->life ||
                       strcmp(map->nodes[node].ip, relay->ip) != 0)) {
             relays->by_node[node] = NULL;
+            relay->is_parting = old->nodes[node].is_leaving;
+            if (relay->is_parting)
+                continue;
             gf_list_remove(&relay->link);
             gf_list_push_back(&gone, &relay->link);
         }
@@ -267,6 +274,10 @@ void gf_relays_follow(struct gf_worker *worker, const struct gf_cluster_map *old
 
 static void relay_tick(struct gf_relay *relay)
 {
+    if (relay->is_parting && !relay->wire && !relay->call) {
+        gf_relay_destroy(relay);
+        return;
+    }
     if (!relay->wire) {
         if (!relay->call && gf_directory_is_overdue(relay->worker, relay->rest_end_ns))
             relay->failing_ns = 0;

@@ -54,8 +54,9 @@ struct gf_relay {
     uint64_t life;       /* of the other node; 0: any */
     char ip[GF_ADDRESS_TEXT_MAX];
     uint16_t port;
-    bool is_accepted;                                               /* the other node has called */
-    bool is_loop;                                                   /* to this node itself */
+    bool is_accepted; /* the other node has called */
+    bool is_parting;  /* its node has left the map politely */
+    bool is_loop;     /* to this node itself */
     void (*greeted)(void *owner, const struct gf_relay_news *news); /* or NULL */
     void *owner;
 
