@@ -126,6 +126,8 @@ static void round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
     report->sent_size = gf_move_out_sent(worker);
     report->is_drained =
         order->is_draining && gf_waiters_send_away(worker) == 0 && worker->requests_older == 0;
+    /* The cluster's token is that of this partition's node, so a move would make a second one. */
+    report->is_drained &= !is_paused(order, 0) || !atomic_load(&worker->server->holds.token);
 }
 
 /* ---- swapping -------------------------------------------------------------------------------- */

@@ -261,6 +261,7 @@ enum gf_txn_verdict gf_coordinator_end(struct gf_batch *batch, enum gf_txn_verdi
     struct gf_request *request = batch->job->request;
     bool is_known = true;
 
+    c->round.token = NULL;
     (void)gf_coordinator_fail(c, verdict);
     if (c->failure == GF_TXN_GO && (!c->has_written || participants_confirm(c)))
         is_known = commit(c);

@@ -111,7 +111,7 @@ static uint64_t patience_of(const struct gf_coordinator *c)
 {
     const struct gf_hold *hold = &c->batch->hold;
 
-    if (c->has_token || !has_keys(c))
+    if (!c->has_token && !has_keys(c))
         return 0;
     if (!hold->may_restart)
         return gf_directory_timeouts_ns(hold->worker, DEADLOCK_TIMEOUTS);
@@ -359,6 +359,7 @@ enum gf_txn_verdict gf_node_locks_want_token(struct gf_batch *batch)
         c->round.parties[i]->is_asked = false;
     lock_send(c, party, GF_LOCK_TOKEN);
     c->has_token = answers_await(c, patience_of(c)) == GRANTED;
+    c->round.token = c->has_token ? party : NULL;
     if (!c->has_token)
         (void)gf_coordinator_fail(c, GF_TXN_RESTART);
     return c->failure;

@@ -78,6 +78,18 @@ static bool lock_is_served(const struct gf_node_participant *p, const struct loc
     return true;
 }
 
+/* The token goes with partition 0, which does not move while it is taken (nodes/ownership.c). */
+static enum gf_txn_verdict token_take(struct gf_node_participant *p)
+{
+    struct gf_hold *hold = &p->batch->hold;
+    enum gf_txn_verdict verdict;
+
+    gf_request_retire(hold->worker, p->batch->job->request);
+    hold->may_restart = true;
+    verdict = gf_hold_want_token(hold);
+    return hold->worker->directory->states[0] == GF_PARTITION_SERVED ? verdict : GF_TXN_RESTART;
+}
+
 static enum gf_txn_verdict lock_take(struct gf_node_participant *p, const struct lock *lock)
 {
     struct gf_hold *hold = &p->batch->hold;
@@ -85,11 +97,8 @@ static enum gf_txn_verdict lock_take(struct gf_node_participant *p, const struct
     hold->may_restart = lock->flags & GF_STEP_MAY_RESTART;
     if ((lock->flags & GF_STEP_NEEDS_ROOM) && !gf_worker_has_room(hold->worker, 0))
         return GF_TXN_NO_MEMORY;
-    if (lock->mode == GF_LOCK_TOKEN) {
-        gf_request_retire(hold->worker, p->batch->job->request);
-        hold->may_restart = true;
-        return gf_hold_want_token(hold);
-    }
+    if (lock->mode == GF_LOCK_TOKEN)
+        return token_take(p);
     if (lock->mode == GF_LOCK_ALL)
         return gf_hold_want_all(hold);
     if (lock->mode == GF_LOCK_TRY)

@@ -101,10 +101,24 @@ struct gf_bytes gf_party_reply(struct gf_party *party)
     return reply;
 }
 
+/* Once the token is lost with its circuit or its node, another transaction may have it. */
+static bool keeps_token(const struct gf_round_of_nodes *round)
+{
+    const struct gf_cluster_map *map = &round->hold->worker->directory->map;
+
+    return round->token && round->token->circuit &&
+           gf_cluster_map_find_life(map, round->token->life) == map->partitions[0].owner;
+}
+
 static void patience_fired(struct gf_timer *timer)
 {
     struct gf_round_of_nodes *round = gf_container(timer, struct gf_round_of_nodes, patience);
+    struct gf_worker *worker = round->hold->worker;
 
+    if (keeps_token(round)) {
+        gf_timer_start(worker->core, timer, gf_directory_timeouts_ns(worker, 1));
+        return;
+    }
     for (uint32_t i = 0; i < round->count; i++) {
         if (round->parties[i]->unanswered_count > 0) {
             round->is_late = true;

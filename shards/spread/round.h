@@ -34,6 +34,7 @@ struct gf_round_of_nodes {
     uint32_t count;
     uint32_t unanswered_count;
     bool is_late;
+    struct gf_party *token; /* while this one keeps the cluster's token, patience has no end */
     struct gf_timer patience;
 };
 
