@@ -159,6 +159,7 @@ static void commit_step(struct gf_node_participant *p)
 
 static void losses_count(const struct gf_node_participant *p, uint64_t count)
 {
+    p->batch->hold.worker->spread->dropped_count += count;
     if (count > 0)
         gf_incident_log(p->batch->hold.worker, GF_INCIDENT_PEER,
                         "cluster: a command over several nodes was cut short; %llu of its keys "

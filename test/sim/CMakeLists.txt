@@ -54,6 +54,11 @@ sim_test(sim_cluster_leaders 201..220 201..202 --episode topple)
 sim_test(sim_cluster_votes   1..40    1..2     --episode slow-votes)
 sim_test(sim_cluster_update  1..6     1..1     --episode update)
 
+add_subdirectory(spread)
+set(sim_program sim_spread)
+sim_test(sim_spread_fixed 1..5     1..1     ${twice})
+sim_test(sim_spread_seeds 101..140 101..104)
+
 # The planted faults say something about the checker, not about a build; this one is quick to link.
 if(NOT GF_VERIFY OR GF_SYSTEM_ALLOC)
   return()

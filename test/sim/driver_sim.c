@@ -355,6 +355,7 @@ static void sim_driver_send(struct gf_driver *base, int handle, struct gf_send_o
     SIM_CHECK(driver->world, op->parts_count <= GF_SEND_PARTS_MAX);
     sim_op_start(driver, &op->op, SIM_OP_SEND, handle);
     op->sent = 0;
+    driver->machine->sends_count++;
     port->writer = &op->op;
     send_copy(driver, port, op);
     port_writer_wake(port);

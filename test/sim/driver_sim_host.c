@@ -5,13 +5,6 @@
 
 #include "sim/clock.h"
 
-static uint64_t drifted_ns(const struct sim_machine *machine)
-{
-    int64_t now_ns = (int64_t)machine->world->now_ns;
-
-    return (uint64_t)(now_ns + now_ns * machine->drift_ppm / 1000000);
-}
-
 /* Time passes with work: every look at the clock costs a little of it. */
 uint64_t sim_host_now_ns(struct gf_driver *base)
 {
@@ -19,14 +12,14 @@ uint64_t sim_host_now_ns(struct gf_driver *base)
     struct sim_world *world = machine->world;
 
     world->now_ns += sim_below(world, 200);
-    return machine->uptime_ns + drifted_ns(machine);
+    return machine->uptime_ns + sim_machine_drifted_ns(machine);
 }
 
 uint64_t sim_host_wall_us(struct gf_driver *base)
 {
     const struct sim_machine *machine = sim_driver_of(base)->machine;
 
-    return sim_clock_wall_us(machine->world->clock, drifted_ns(machine)) +
+    return sim_clock_wall_us(machine->world->clock, sim_machine_drifted_ns(machine)) +
            (uint64_t)machine->wall_offset_us;
 }
 

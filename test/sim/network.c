@@ -352,6 +352,13 @@ void sim_machine_deinit(struct sim_machine *machine)
     sim_disk_deinit(&machine->disk);
 }
 
+uint64_t sim_machine_drifted_ns(const struct sim_machine *machine)
+{
+    int64_t now_ns = (int64_t)machine->world->now_ns;
+
+    return (uint64_t)(now_ns + now_ns * machine->drift_ppm / 1000000);
+}
+
 void sim_network_join(struct sim_network *network, struct sim_machine *machine)
 {
     GF_ASSERT(network->count < SIM_MACHINES_MAX);

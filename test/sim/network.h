@@ -21,7 +21,7 @@
 #include "sim/world.h"
 
 #define SIM_HANDLES_MAX 1024
-#define SIM_MACHINES_MAX 5
+#define SIM_MACHINES_MAX 50
 
 struct sim_socket;
 
@@ -44,6 +44,7 @@ struct sim_machine {
     uint32_t id;                                 /* its address is 10.0.0.<id> */
     struct sim_socket *handles[SIM_HANDLES_MAX]; /* owned                      */
     uint32_t open_count;
+    uint64_t sends_count;
     struct sim_disk disk;
     bool ended;                  /* its process has ended itself, and waits to be taken down */
     uint32_t processes;          /* that are gone: who wanted to connect to them is told     */
@@ -94,6 +95,9 @@ struct sim_socket {
 /* sim_machine_init - a blank host. */
 void sim_machine_init(struct sim_machine *machine, struct sim_world *world, uint32_t id);
 void sim_machine_deinit(struct sim_machine *machine);
+
+/* sim_machine_drifted_ns - the world's time at the pace of its clocks. */
+uint64_t sim_machine_drifted_ns(const struct sim_machine *machine);
 
 /* sim_network_join - adds a machine. A zeroed network is empty. */
 void sim_network_join(struct sim_network *network, struct sim_machine *machine);

@@ -22,7 +22,7 @@
 #define SIM_MS 1000000ull
 #define SIM_S 1000000000ull
 
-#define SIM_TASKS_MAX 64
+#define SIM_TASKS_MAX 160
 
 struct gf_core;
 struct gf_log;

@@ -9,6 +9,9 @@
 #define PIECE_SIZE 8u /* bytes: any table, long list or stream takes many pieces */
 #define DRIFT_MAX_PPM 3000
 #define INVARIANTS_STEPS 128 /* between two checks of all nodes */
+#define SPREAD_OPTIONS                                                                             \
+    "cluster-leaders spread\ncluster-copies 1\ndurability none\nnotify-keyspace-events \"\"\n"     \
+    "set-max-intset-entries 2\nlist-max-listpack-size 2\n"
 
 void sim_cluster_say(const struct sim_cluster *cluster, const char *format, ...)
 {
@@ -65,7 +68,7 @@ static void config_write(const struct sim_member *member, struct sim_disk *disk)
     const struct sim_cluster *cluster = member->cluster;
     const char *prefix = cluster->has_names ? "node-" : "10.0.0.";
     char peers[128] = "";
-    char text[512];
+    char text[768];
 
     if (member->peers > 1)
         snprintf(peers, sizeof(peers),
@@ -74,9 +77,10 @@ static void config_write(const struct sim_member *member, struct sim_disk *disk)
     snprintf(text, sizeof(text),
              "%sdir /data\nprotected-mode no\npin-cores no\nnotify-keyspace-events E$\n"
              "cluster-election-timeout %u\ncores %u\npartitions %u\ndurability %s\ndatabases 3\n"
-             "maxmemory %umb\nmaxmemory-policy volatile-random\nset-max-listpack-entries 4\n",
+             "maxmemory %umb\nmaxmemory-policy volatile-random\nset-max-listpack-entries 4\n%s",
              peers, (unsigned)(cluster->timeout_ns / SIM_MS), member->cores, cluster->partitions,
-             cluster->is_async ? "async" : "sync", cluster->maxmemory_mb);
+             cluster->is_async ? "async" : "sync", cluster->maxmemory_mb,
+             cluster->founders > 0 ? SPREAD_OPTIONS : "");
     SIM_CHECK(disk->world, sim_disk_replace(disk, "/gofish.conf", gf_bytes_of(text)) == GF_OK);
 }
 
@@ -291,6 +295,8 @@ void sim_cluster_step(struct sim_cluster *cluster)
     }
     if (world->steps % INVARIANTS_STEPS == 0)
         (void)sim_cluster_find(cluster, core_follow);
+    if (cluster->stepped)
+        cluster->stepped(cluster);
 }
 
 static void alarm_fire(struct sim_event *event)
@@ -367,26 +373,29 @@ void sim_cluster_init(struct sim_cluster *cluster, struct sim_world *world, bool
     cluster->prints_log = prints_log;
     climate_draw(world);
     settings_draw(cluster);
-    sim_cluster_say(cluster, "%u nodes, %u partitions, %s, election timeout %u ms", cluster->size,
-                    cluster->partitions, cluster->is_async ? "async" : "sync",
-                    (unsigned)(cluster->timeout_ns / SIM_MS));
-    for (uint32_t seat = 0; seat < cluster->size; seat++) {
-        struct sim_member *member = &cluster->members[seat];
-        struct sim_machine *machine = &member->node.machine;
+}
 
-        sim_node_init(&member->node, world, seat);
-        sim_network_join(&cluster->network, machine);
-        machine->drift_ppm = (int64_t)sim_below(world, 2 * DRIFT_MAX_PPM) - DRIFT_MAX_PPM;
-        machine->wall_offset_us = (int64_t)sim_cluster_span(cluster, 1) / 1000;
-        member->node.logged = member_logged;
-        member->cluster = cluster;
-        member->seat = seat;
-        member->peers = cluster->size;
-        member->cores = 1 + (uint32_t)sim_below(world, cluster->cores_max);
-        member->start.fire = member_start;
-        sim_member_replace_disk(member, NULL);
-        sim_member_rest(member, sim_cluster_span(cluster, 1));
-    }
+struct sim_member *sim_cluster_add(struct sim_cluster *cluster)
+{
+    struct sim_world *world = cluster->world;
+    uint32_t seat = cluster->network.count;
+    struct sim_member *member = &cluster->members[seat];
+    struct sim_machine *machine = &member->node.machine;
+
+    cluster->size += seat == cluster->size;
+    sim_node_init(&member->node, world, seat);
+    sim_network_join(&cluster->network, machine);
+    machine->drift_ppm = (int64_t)sim_below(world, 2 * DRIFT_MAX_PPM) - DRIFT_MAX_PPM;
+    machine->wall_offset_us = (int64_t)sim_cluster_span(cluster, 1) / 1000;
+    member->node.logged = member_logged;
+    member->cluster = cluster;
+    member->seat = seat;
+    member->peers = cluster->founders > 0 ? cluster->founders : cluster->size;
+    member->cores = 1 + (uint32_t)sim_below(world, cluster->cores_max);
+    member->start.fire = member_start;
+    sim_member_replace_disk(member, NULL);
+    sim_member_rest(member, sim_cluster_span(cluster, 1));
+    return member;
 }
 
 void sim_cluster_deinit(struct sim_cluster *cluster)

@@ -1,4 +1,4 @@
-/* Three or five simulated nodes in one network. A process that ends is started again. */
+/* Simulated nodes in one network. A process that ends is started again. */
 #pragma once
 
 #include "shards/worker.h"
@@ -32,8 +32,10 @@ struct sim_cluster {
     struct sim_network network;
     struct sim_group groups[SIM_CLUSTER_PARTITIONS_MAX];
     bool prints_log;
+    void (*stepped)(struct sim_cluster *cluster); /* after each step; or NULL */
     /* Drawn from the seed: */
-    uint32_t size;
+    uint32_t size;     /* the nodes that were added, and those that are about to be */
+    uint32_t founders; /* of a spread cache, in the first seats; 0: it has one leader */
     uint32_t partitions;
     uint32_t cores_max;
     uint32_t slice_elements; /* 0: the default */
@@ -50,8 +52,10 @@ struct sim_cluster {
     bool may_refuse_writes; /* memory or a disk may still count as full */
 };
 
-/* sim_cluster_init - draws the climate and the settings. The nodes start soon, in any order. */
+/* sim_cluster_init - draws the climate, and the settings for three or five nodes with one leader.
+ * The caller may change them, and adds the nodes. Each starts soon. */
 void sim_cluster_init(struct sim_cluster *cluster, struct sim_world *world, bool prints_log);
+struct sim_member *sim_cluster_add(struct sim_cluster *cluster);
 /* sim_cluster_deinit - no node runs. */
 void sim_cluster_deinit(struct sim_cluster *cluster);
 

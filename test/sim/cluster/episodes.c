@@ -4,6 +4,7 @@
 #include "sim/cluster/faults.h"
 #include "sim/cluster/health.h"
 #include "sim/cluster/scenes/scenes.h"
+#include "sim/cluster/users.h"
 
 #define EPISODES_MAX 3
 #define STRIKES_MAX 8
@@ -411,7 +412,7 @@ static void stop(struct sim_cluster *cluster)
     }
 }
 
-void sim_episodes_play(struct sim_users *users, const char *only)
+static void episodes_play(struct sim_users *users, const char *only)
 {
     struct sim_cluster *cluster = users->cluster;
 
@@ -433,4 +434,19 @@ void sim_episodes_play(struct sim_users *users, const char *only)
     }
     audit(users);
     stop(cluster);
+}
+
+uint64_t sim_episodes_play(struct sim_cluster *cluster, const char *only)
+{
+    static struct sim_users users;
+
+    sim_cluster_say(cluster, "%u nodes, %u partitions, %s, election timeout %u ms", cluster->size,
+                    cluster->partitions, cluster->is_async ? "async" : "sync",
+                    (unsigned)(cluster->timeout_ns / SIM_MS));
+    for (uint32_t seat = 0; seat < cluster->size; seat++)
+        (void)sim_cluster_add(cluster);
+    sim_users_init(&users, cluster);
+    episodes_play(&users, only);
+    sim_users_finish(&users);
+    return users.answers_count;
 }

@@ -1,10 +1,13 @@
-/* The course of a run: the cluster forms, lives through a few episodes, is audited, and stops. */
+/* The course of a run: the cluster forms, episodes follow, the keys are read, and all nodes stop.
+ * sim_cluster and sim_spread each have an episodes.c. */
 #pragma once
 
-#include "sim/cluster/users.h"
+#include "sim/cluster/cluster.h"
 
-/* sim_episode_exists - whether there is an episode of this name. */
 bool sim_episode_exists(const char *name);
 
-/* sim_episodes_play - a whole run. only: the name of all its episodes; or NULL. */
-void sim_episodes_play(struct sim_users *users, const char *only);
+/* sim_episodes_play - on a cluster without nodes. Returns how many answers its users have had.
+ *
+ * only       the name of the one kind of episode to play; or NULL
+ */
+uint64_t sim_episodes_play(struct sim_cluster *cluster, const char *only);

@@ -28,17 +28,17 @@ static uint64_t trouble_for(struct sim_cluster *cluster, uint64_t duration_ns)
 
 /* ---- the network ----------------------------------------------------------------------------- */
 
-static uint32_t bit_of(const struct sim_member *member)
+static uint64_t bit_of(const struct sim_member *member)
 {
-    return 1u << member->seat;
+    return UINT64_C(1) << member->seat;
 }
 
-static uint32_t seats_draw(const struct sim_cluster *cluster)
+static uint64_t seats_draw(const struct sim_cluster *cluster)
 {
-    return (uint32_t)sim_below(cluster->world, 1u << cluster->size);
+    return sim_below(cluster->world, UINT64_C(1) << cluster->size);
 }
 
-static void routes_cut(struct sim_cluster *cluster, uint32_t senders, uint32_t receivers)
+static void routes_cut(struct sim_cluster *cluster, uint64_t senders, uint64_t receivers)
 {
     for (uint32_t from = 0; from < cluster->size; from++) {
         for (uint32_t to = 0; to < cluster->size; to++) {
@@ -50,7 +50,7 @@ static void routes_cut(struct sim_cluster *cluster, uint32_t senders, uint32_t r
     }
 }
 
-static void separate(struct sim_cluster *cluster, uint32_t these, uint32_t those)
+static void separate(struct sim_cluster *cluster, uint64_t these, uint64_t those)
 {
     routes_cut(cluster, these, those);
     routes_cut(cluster, those, these);
@@ -58,12 +58,12 @@ static void separate(struct sim_cluster *cluster, uint32_t these, uint32_t those
 
 static void isolate(struct sim_member *victim)
 {
-    separate(victim->cluster, bit_of(victim), ~0u);
+    separate(victim->cluster, bit_of(victim), UINT64_MAX);
 }
 
 static void split(struct sim_member *victim)
 {
-    uint32_t side = bit_of(victim) | seats_draw(victim->cluster);
+    uint64_t side = bit_of(victim) | seats_draw(victim->cluster);
 
     separate(victim->cluster, side, ~side);
 }
@@ -74,12 +74,12 @@ static void bridge(struct sim_member *victim)
     uint32_t size = victim->cluster->size;
     uint64_t middle = (victim->seat + 1 + sim_below(victim->node.world, size - 1)) % size;
 
-    separate(victim->cluster, bit_of(victim), ~(1u << middle));
+    separate(victim->cluster, bit_of(victim), ~(UINT64_C(1) << middle));
 }
 
 static void cut_one_way(struct sim_member *victim)
 {
-    uint32_t others = sim_one_in(victim->node.world, 2) ? ~0u : seats_draw(victim->cluster);
+    uint64_t others = sim_one_in(victim->node.world, 2) ? UINT64_MAX : seats_draw(victim->cluster);
 
     if (sim_one_in(victim->node.world, 2))
         routes_cut(victim->cluster, bit_of(victim), others);
@@ -144,9 +144,9 @@ static void cut_power(struct sim_member *victim)
 {
     connections_harm(victim, 1, false);
     sim_member_crash(victim, true, span(victim));
-    if (victim->cluster->has_names)
+    if (victim->cluster->has_names && victim->cluster->founders == 0)
         victim->node.machine.id =
-            victim->seat + SIM_MACHINES_MAX * (uint32_t)sim_below(victim->node.world, ADDRESSES);
+            victim->seat + GF_SEATS_MAX * (uint32_t)sim_below(victim->node.world, ADDRESSES);
 }
 
 static void terminate(struct sim_member *victim)
@@ -173,7 +173,7 @@ static void change_cores(struct sim_member *victim)
 static void change_peers(struct sim_member *victim)
 {
     if (sim_member_view(victim))
-        victim->peers = SIM_MACHINES_MAX;
+        victim->peers = GF_SEATS_MAX;
     terminate(victim);
 }
 
@@ -245,11 +245,14 @@ static void stall_core(struct sim_member *victim)
 /* A majority of the voters must keep their disks. */
 static void wipe(struct sim_member *victim)
 {
+    struct sim_cluster *cluster = victim->cluster;
+    uint32_t voters = cluster->founders > 0 ? cluster->founders : cluster->size;
+
     crash(victim);
-    if (victim->cluster->wipes == victim->cluster->size / 2)
+    if (victim->seat < voters && cluster->wipes == voters / 2)
         return;
-    victim->cluster->wipes++;
-    victim->peers = victim->cluster->size;
+    cluster->wipes += victim->seat < voters;
+    victim->peers = voters;
     sim_member_replace_disk(victim, NULL);
 }
 
@@ -401,6 +404,51 @@ void sim_faults_disable(struct sim_member *victim)
         FAULT(isolate),        FAULT(bridge),    FAULT(cut_one_way), FAULT(crash_for_good),
         FAULT(stall_for_good), FAULT(slow_disk), FAULT(fill_disk),
     };
+
+    strike_one_of(victim, faults, GF_COUNT(faults));
+}
+
+void sim_faults_strike_cache(struct sim_member *victim)
+{
+    static const struct fault faults[] = {
+        FAULT(isolate),
+        FAULT(split),
+        FAULT(bridge),
+        FAULT(cut_one_way),
+        FAULT(slow_routes),
+        FAULT(silence_connections),
+        FAULT(reset_connections),
+        FAULT(crash),
+        FAULT(crash_briefly),
+        FAULT(cut_power),
+        FAULT(terminate),
+        FAULT(change_cores),
+        FAULT(pause_node),
+        FAULT(stall_core),
+        FAULT(pause_others),
+        FAULT(wipe),
+        FAULT(slow_disk),
+        FAULT(crash_in_write),
+        FAULT(crash_for_good),
+        FAULT(set_clock),
+        FAULT(stall_for_good),
+    };
+
+    strike_one_of(victim, faults, GF_COUNT(faults));
+}
+
+void sim_faults_disturb(struct sim_member *victim)
+{
+    static const struct fault faults[] = {FAULT(reset_connections), FAULT(reset_connections),
+                                          FAULT(reset_connections), FAULT(silence_connections)};
+
+    strike_one_of(victim, faults, GF_COUNT(faults));
+}
+
+void sim_faults_lose(struct sim_member *victim)
+{
+    static const struct fault faults[] = {FAULT(isolate), FAULT(isolate), FAULT(cut_one_way),
+                                          FAULT(stall_for_good), FAULT(crash_for_good)};
 
     strike_one_of(victim, faults, GF_COUNT(faults));
 }

@@ -18,6 +18,12 @@ void sim_faults_disable(struct sim_member *victim);
 /* sim_faults_pause - the victim stands still for a while, or all other nodes do. */
 void sim_faults_pause(struct sim_member *victim);
 
+/* For a spread cache. sim_faults_strike_cache - any fault. sim_faults_disturb - some connections
+ * break or fall silent. sim_faults_lose - the others miss the victim until it is healed. */
+void sim_faults_strike_cache(struct sim_member *victim);
+void sim_faults_disturb(struct sim_member *victim);
+void sim_faults_lose(struct sim_member *victim);
+
 /* sim_faults_fill_memory - its maxmemory is tiny until it is healed. */
 void sim_faults_fill_memory(struct sim_member *victim);
 

@@ -129,7 +129,7 @@ static bool has_draft(const struct gf_server *server)
 const char *sim_health_of_data(struct sim_cluster *cluster)
 {
     const char *wrong = sim_health_of_nodes(cluster);
-    uint64_t digests[SIM_MACHINES_MAX];
+    uint64_t digests[GF_SEATS_MAX];
 
     for (uint32_t seat = 0; seat < cluster->size && !wrong; seat++) {
         const struct gf_server *server = &cluster->members[seat].node.server;

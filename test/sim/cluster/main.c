@@ -1,4 +1,4 @@
-/* The simulator for clusters: plays seeds. README.md describes the options. */
+/* The command line of sim_cluster and sim_spread: plays seeds. README.md describes the options. */
 #include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
@@ -28,7 +28,7 @@ static uint64_t run_once(const struct options *options, uint64_t seed)
     static struct sim_world world;
     static struct sim_clock clock;
     static struct sim_cluster cluster;
-    static struct sim_users users;
+    uint64_t answers_count;
 
     gf_signals_block(); /* a server that restarts raises one at its own process */
     sim_world_init(&world, seed);
@@ -37,15 +37,13 @@ static uint64_t run_once(const struct options *options, uint64_t seed)
     world.kind.crashes = !sim_one_in(&world, 10) || options->episode;
     world.kind.pieces = !options->episode && world.seed % 2 == 1;
     sim_cluster_init(&cluster, &world, options->log || options->trace);
-    sim_users_init(&users, &cluster);
-    sim_episodes_play(&users, options->episode);
-    sim_users_finish(&users);
+    answers_count = sim_episodes_play(&cluster, options->episode);
     sim_cluster_deinit(&cluster);
     sim_world_deinit(&world);
     if (!options->keep_going)
         printf("seed %" PRIu64 ": %u nodes, %u partitions, %" PRIu64 " answers in %" PRIu64
                " ms, %" PRIu64 " steps, hash %016" PRIx64 "\n",
-               seed, cluster.size, cluster.partitions, users.answers_count,
+               seed, cluster.size, cluster.partitions, answers_count,
                (uint64_t)(world.now_ns / SIM_MS), world.steps, world.hash);
     return world.hash;
 }
@@ -74,7 +72,7 @@ static bool passes_apart(const struct options *options, uint64_t seed, uint64_t 
     int status = 0;
 
     if (child < 0) {
-        perror("sim_cluster");
+        perror(options->program);
         exit(2);
     }
     if (child == 0) {
@@ -136,7 +134,7 @@ int main(int argc, char **argv)
     uint64_t failed = 0;
 
     if (argc < 1 || !options_parse(&options, argv + 1)) {
-        fprintf(stderr, "usage: sim_cluster --seed N | --seeds A..B,C [--keep-going] [--twice] "
+        fprintf(stderr, "options: --seed N | --seeds A..B,C [--keep-going] [--twice] "
                         "[--log] [--trace] [--episode NAME]\n");
         return 2;
     }

@@ -17,7 +17,7 @@ add_custom_command(OUTPUT ${copies} COMMAND ${script} copy ${CMAKE_CURRENT_BINAR
 # The linker takes the copies, and so leaves their originals in the libraries.
 add_executable(sim_cluster_planted planted.c ${copies})
 target_include_directories(sim_cluster_planted SYSTEM PRIVATE ${RAFT_INCLUDE})
-target_link_libraries(sim_cluster_planted PRIVATE sim_cluster_world sim_world)
+target_link_libraries(sim_cluster_planted PRIVATE sim_cluster_world sim_nodes sim_world)
 set_target_properties(sim_cluster_planted PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}
                       EXPORT_COMPILE_COMMANDS OFF)
 

@@ -1,0 +1,6 @@
+add_library(sim_spread_world OBJECT verbs.c order.c users.c pushes.c health.c episodes.c)
+target_link_libraries(sim_spread_world PUBLIC sim_world)
+
+add_executable(sim_spread)
+target_link_libraries(sim_spread PRIVATE sim_spread_world sim_nodes sim_world)
+set_target_properties(sim_spread PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

@@ -1,0 +1,264 @@
+/* Reads the directories of all cores. See health.h. */
+#include "sim/spread/health.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "shards/peers/identity.h"
+#include "shards/peers/peers.h"
+#include "shards/spread/state.h"
+
+#define SERVERS_STEPS 32 /* between two looks for a partition with two servers */
+
+const struct gf_worker *sim_health_worker(const struct sim_member *member, uint16_t core)
+{
+    const struct gf_server *server = &member->node.server;
+
+    if (!member->runs || member->node.started < server->cores_count ||
+        core >= server->cores_count || !server->workers[core].spread)
+        return NULL;
+    return &server->workers[core];
+}
+
+static uint64_t cluster_of(const struct sim_member *member)
+{
+    return member->node.server.identity->membership.charter.cluster;
+}
+
+static bool has_lease(const struct sim_member *member, const struct gf_worker *worker)
+{
+    const struct sim_machine *machine = &member->node.machine;
+
+    return worker &&
+           machine->uptime_ns + sim_machine_drifted_ns(machine) < worker->directory->lease_end_ns;
+}
+
+bool sim_health_is_ready(const struct sim_member *member)
+{
+    return has_lease(member, sim_health_worker(member, 0)) && !sim_node_is_stopping(&member->node);
+}
+
+static bool has_key(const struct sim_member *member, const char *key)
+{
+    return sim_health_worker(member, 0) && sim_node_find(&member->node, 0, gf_bytes_of(key));
+}
+
+bool sim_health_find(const struct sim_cluster *cluster, const char *key)
+{
+    for (uint32_t seat = 0; seat < cluster->size; seat++) {
+        if (has_key(&cluster->members[seat], key))
+            return true;
+    }
+    return false;
+}
+
+/* ---- lost keys ------------------------------------------------------------------------------- */
+
+static uint32_t partition_of(const struct gf_worker *worker, const char *key)
+{
+    return gf_router_partition(&worker->server->router, gf_bytes_of(key));
+}
+
+static void partition_lose(struct sim_cache_users *users, const struct gf_worker *worker,
+                           uint32_t id)
+{
+    if (users->is_calm)
+        sim_fail(users->cluster->world, "partition %u begins empty without a fault", id);
+    for (struct sim_family *it = users->families; it < users->families + SIM_FAMILIES; it++) {
+        for (uint32_t key = 0; key < SIM_FAMILY_KEYS; key++) {
+            if (partition_of(worker, it->keys[key]) == id)
+                sim_cache_users_lose(users, it, key, true);
+        }
+    }
+}
+
+/* The participant may have deleted any key that its node serves and lacks. */
+static void keys_drop(struct sim_cache_users *users, const struct sim_member *member,
+                      const struct gf_worker *worker)
+{
+    if (users->is_calm)
+        sim_fail(users->cluster->world, "node %u deletes keys without a fault", member->seat);
+    for (struct sim_family *it = users->families; it < users->families + SIM_FAMILIES; it++) {
+        for (uint32_t key = 0; key < SIM_FAMILY_KEYS; key++) {
+            if (worker->directory->states[partition_of(worker, it->keys[key])] !=
+                    GF_PARTITION_AWAY &&
+                !has_key(member, it->keys[key]))
+                sim_cache_users_lose(users, it, key, false);
+        }
+    }
+}
+
+static void map_take(struct sim_health *health, const struct gf_worker *worker)
+{
+    const struct gf_cluster_map *map = &worker->directory->map;
+    struct sim_cluster *cluster = health->users->cluster;
+    bool has_moves = false;
+
+    sim_cluster_say(cluster, "map %" PRIu64, map->version);
+    for (uint32_t id = 0; id < map->partitions_count; id++) {
+        const struct gf_map_partition *it = &map->partitions[id];
+
+        if (it->since != health->partitions[id].since) {
+            sim_cluster_say(cluster, "  partition %u goes to %s", id,
+                            it->owner == GF_NO_NODE ? "nobody" : map->nodes[it->owner].name);
+            health->moves_count += it->came_by != 0;
+            if (it->came_by == 0)
+                partition_lose(health->users, worker, id);
+        }
+        has_moves |= it->move != 0;
+        health->partitions[id] = *it;
+    }
+    health->version = map->version;
+    if (has_moves && sim_one_in(cluster->world, 1 + map->partitions_count / 8))
+        sim_cache_users_hurry(health->users, 3);
+}
+
+static void core_follow(struct sim_health *health, const struct sim_member *member,
+                        const struct gf_worker *worker)
+{
+    uint64_t *dropped = &health->dropped[member->seat][worker->core->id];
+    uint64_t id = cluster_of(member);
+
+    if (worker->spread->dropped_count > *dropped)
+        keys_drop(health->users, member, worker);
+    *dropped = worker->spread->dropped_count;
+    if (worker->directory->map.version == 0 || id == health->former_id)
+        return;
+    if (id != health->cluster_id) {
+        health->former_id = health->cluster_id;
+        health->cluster_id = id;
+        health->version = 0;
+        memset(health->partitions, 0, sizeof(health->partitions));
+    }
+    if (worker->directory->map.version > health->version)
+        map_take(health, worker);
+}
+
+/* ---- one server at a time -------------------------------------------------------------------- */
+
+static void servers_check(struct sim_health *health, const struct sim_member *member,
+                          const struct gf_worker *worker)
+{
+    const struct gf_directory *directory = worker->directory;
+
+    if (directory->map.version == health->version && cluster_of(member) == health->cluster_id) {
+        for (uint32_t id = 0; id < directory->map.partitions_count; id++) {
+            if (directory->map.partitions[id].owner != health->partitions[id].owner)
+                sim_fail(member->node.world, "there are two maps of one version");
+        }
+        return;
+    }
+    for (uint32_t id = 0; id < directory->map.partitions_count && has_lease(member, worker); id++) {
+        if (directory->states[id] == GF_PARTITION_SERVED &&
+            (directory->map.partitions[id].since != health->partitions[id].since ||
+             cluster_of(member) != health->cluster_id))
+            sim_fail(member->node.world, "node %u serves partition %u, which it has lost",
+                     member->seat, id);
+    }
+}
+
+void sim_health_follow(struct sim_health *health)
+{
+    const struct sim_cluster *cluster = health->users->cluster;
+
+    for (uint32_t seat = 0; seat < cluster->size; seat++) {
+        const struct sim_member *member = &cluster->members[seat];
+        const struct gf_worker *worker;
+
+        for (uint16_t core = 0; core < member->node.server.cores_count; core++) {
+            if (!(worker = sim_health_worker(member, core)))
+                continue;
+            core_follow(health, member, worker);
+            if (cluster->world->steps % SERVERS_STEPS == 0 && worker->directory->map.version != 0)
+                servers_check(health, member, worker);
+        }
+    }
+}
+
+/* ---- a healthy cluster ----------------------------------------------------------------------- */
+
+static const char *map_lack(const struct gf_cluster_map *map, uint32_t size)
+{
+    uint32_t count = 0, least = UINT32_MAX, most = 0, drained = 0;
+
+    for (uint32_t id = 0; id < map->partitions_count; id++) {
+        if (map->partitions[id].move != 0 || map->partitions[id].owner == GF_NO_NODE)
+            return "a move does not end";
+    }
+    for (uint16_t node = 0; node < map->nodes_count; node++) {
+        uint32_t owned = gf_cluster_map_owned(map, node);
+
+        count += map->nodes[node].life != 0;
+        if (!gf_map_node_takes(&map->nodes[node])) {
+            drained += owned;
+            continue;
+        }
+        least = owned < least ? owned : least;
+        most = owned > most ? owned : most;
+    }
+    if (count != size)
+        return "the map has other nodes than the cluster";
+    return most > 0 && (drained > 0 || most > least + 1) ? "the map is not balanced" : NULL;
+}
+
+static bool founders_vote(struct sim_cluster *cluster)
+{
+    struct gf_view view = {0};
+
+    gf_peers_look(sim_member_enter(cluster->members, 0), &view);
+    gf_core_enter(NULL);
+    for (uint32_t seat = 0; seat < cluster->founders; seat++) {
+        if (!(view.seats[seat].status.flags & GF_NODE_VOTES))
+            return false;
+    }
+    return true;
+}
+
+const char *sim_health_lack(struct sim_cluster *cluster)
+{
+    const struct gf_worker *first = sim_health_worker(cluster->members, 0);
+    const char *lack;
+
+    for (uint32_t seat = 0; seat < cluster->size; seat++) {
+        const struct sim_member *member = &cluster->members[seat];
+
+        if (!sim_health_is_ready(member))
+            return member->runs && sim_node_is_stopping(&member->node) ? "a node does not stop"
+                                                                       : "a node has no lease";
+        for (uint16_t core = 0; core < member->node.server.cores_count; core++) {
+            const struct gf_directory *directory = sim_health_worker(member, core)->directory;
+
+            if (cluster_of(member) != cluster_of(cluster->members))
+                return "there are two clusters";
+            if (directory->map.version != first->directory->map.version || !directory->is_settled)
+                return "a move does not end, or a node does not follow the map";
+        }
+    }
+    lack = map_lack(&first->directory->map, cluster->size);
+    return lack || founders_vote(cluster) ? lack : "a founder does not vote";
+}
+
+static void core_print(const struct sim_member *member, const struct gf_worker *worker)
+{
+    const struct gf_directory *directory = worker->directory;
+    const struct gf_cluster_map *map = &directory->map;
+
+    printf("node %u core %u: map %" PRIu64 ", %s lease, %u older requests, partitions ",
+           member->seat, worker->core->id, map->version, has_lease(member, worker) ? "a" : "no",
+           (unsigned)worker->requests_older);
+    for (uint32_t id = 0; id < map->partitions_count; id++)
+        putchar(".SPC"[directory->states[id]]);
+    for (uint32_t id = 0; id < map->partitions_count; id++) {
+        if (map->partitions[id].move != 0 && map->partitions[id].owner == directory->self)
+            printf(", %u moves to %s", id, map->nodes[map->partitions[id].target].name);
+    }
+    putchar('\n');
+}
+
+void sim_health_print(const struct sim_cluster *cluster)
+{
+    for (uint32_t seat = 0; seat < cluster->size && cluster->prints_log; seat++) {
+        for (uint16_t core = 0; sim_health_worker(&cluster->members[seat], core); core++)
+            core_print(&cluster->members[seat], sim_health_worker(&cluster->members[seat], core));
+    }
+}

@@ -1,0 +1,41 @@
+/* What the simulator sees inside the nodes of a spread cache.
+ *
+ * It learns there which keys the cache may lose: those of a partition that a map begins empty, and
+ * those that a participant in doubt deletes. It also checks that no partition has two servers, and
+ * that a version of the map has one content.
+ */
+#pragma once
+
+#include "shards/placement/directory.h"
+#include "sim/spread/users.h"
+
+#define SIM_PARTITIONS_MAX 256
+
+struct sim_health {
+    struct sim_cache_users *users;
+    uint64_t cluster_id; /* of the newest map ... */
+    uint64_t version;
+    uint64_t former_id; /* before the founders lost their disks; or 0 */
+    struct gf_map_partition partitions[SIM_PARTITIONS_MAX];
+    uint32_t moves_count;                                   /* that have ended */
+    uint64_t dropped[SIM_MACHINES_MAX][SIM_NODE_CORES_MAX]; /* gf_spread.dropped_count */
+};
+
+/* sim_health_follow - after each step. */
+void sim_health_follow(struct sim_health *health);
+
+/* sim_health_worker - NULL: that core is no part of a cache now. */
+const struct gf_worker *sim_health_worker(const struct sim_member *member, uint16_t core);
+
+/* sim_health_is_ready - it has a lease, and is not to stop. */
+bool sim_health_is_ready(const struct sim_member *member);
+
+/* sim_health_lack - NULL if all nodes serve by one map, which is balanced, and all founders vote.
+ * Otherwise what is wrong. */
+const char *sim_health_lack(struct sim_cluster *cluster);
+
+/* sim_health_print - the state of each core, for --log. */
+void sim_health_print(const struct sim_cluster *cluster);
+
+/* sim_health_find - some node has this key. */
+bool sim_health_find(const struct sim_cluster *cluster, const char *key);
