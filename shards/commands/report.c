@@ -18,6 +18,7 @@
 #include "shards/requests/session.h"
 #include "shards/scripts/scripts.h"
 #include "shards/server.h"
+#include "shards/spread/blocked.h"
 #include "shards/worker.h"
 
 #define ROUNDS_MAX 200u /* a partition that is on loan in all of them is not counted */

@@ -259,6 +259,8 @@ static void place_begin_turn(struct gf_worker *worker, struct gf_wait_place *pla
     atomic_fetch_or(&waiter->ticket, GF_TICKET_LATE);
     if (waiter->pops)
         gf_waiter_look(worker, place, GF_WAIT_TURN);
+    else if (waiter->is_scout)
+        gf_wait_step(worker, waiter, GF_WAIT_WOKEN, 0);
     else
         gf_waiter_want_all(worker, waiter, (uint32_t)(place - waiter->places));
 }

@@ -377,7 +377,7 @@ static bool keys_walk(struct gf_worker *worker, struct gf_request *request,
     bool overdue = (atomic_load(&waiter->ticket) & GF_TICKET_OVER) != 0;
     bool spans = spans_logs(worker, waiter);
 
-    while (!gf_wait_place_value(worker, place)) {
+    while (waiter->is_scout || !gf_wait_place_value(worker, place)) {
         gf_wait_line_join(worker, place, false);
         await_missing(worker, request, place, spans);
         place++;

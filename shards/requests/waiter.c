@@ -10,7 +10,7 @@
 #include "shards/requests/words.h"
 #include "shards/worker.h"
 
-static bool key_is_source(const struct gf_command *command, uint32_t index)
+bool gf_waiter_awaits_key(const struct gf_command *command, uint32_t index)
 {
     uint32_t flags = command->key_flags;
 
@@ -46,7 +46,7 @@ static void places_init(struct gf_waiter *waiter, const uint32_t *key_words)
         place->hash = gf_keyspace_hash(server->hash_seed, key);
         place->partition = (uint16_t)gf_router_partition(&server->router, key);
         place->core = server->router.owners[place->partition];
-        place->source = key_is_source(waiter->command, i);
+        place->source = gf_waiter_awaits_key(waiter->command, i);
     }
 }
 

@@ -44,6 +44,7 @@ enum gf_wait_step {
     GF_WAIT_YIELD,    /* lines of this core that stand still for the waiter go on        */
     GF_WAIT_LEAVE,    /* take the waiter out of this core's lines                        */
     GF_WAIT_BLOCKED,  /* home: it is in all its lines                                    */
+    GF_WAIT_WOKEN,    /* home: a scout has its turn                                      */
     GF_WAIT_ANSWERED, /* home: the client's request has its reply                        */
     GF_WAIT_RELEASED, /* home: the ticket that was TAKEN while it became ENDING is free  */
 };
@@ -96,6 +97,7 @@ struct gf_waiter {
     bool pops;         /* GF_POPS, and its words are valid                           */
     bool on_one_key;   /* ... and it has no destination                              */
     bool needs_key;    /* XREADGROUP: it fails when its key goes                     */
+    bool is_scout;     /* see gf_waiter_start_scout                                  */
 
     /* Of the core that has TAKEN the ticket. */
     struct gf_request *request; /* the client's; its reply and duration are written        */
@@ -122,6 +124,15 @@ struct gf_waiter *gf_waiter_create(struct gf_request *request, const uint32_t *k
 struct gf_waiter *gf_waiter_acquire(struct gf_waiter *waiter);
 void gf_waiter_release(struct gf_waiter *waiter);
 
+/* gf_waiter_start_scout - like gf_waiters_start, for a command that another node runs. Its words
+ * are its name and the keys that it waits for. A scout lines up whatever the keys hold, and sends
+ * OK. At its turn it sends a push. If the command writes, that line stands still until the scout's
+ * connection closes. */
+void gf_waiter_start_scout(struct gf_request *request);
+
+/* gf_waiter_awaits_key - false for the destination of a move. `index` counts the command's keys. */
+bool gf_waiter_awaits_key(const struct gf_command *command, uint32_t index);
+
 /* gf_waiter_take - take the ticket for a run on all keys, or on one. false: not this core. */
 bool gf_waiter_take(struct gf_waiter *waiter, bool all_keys);
 
@@ -139,6 +150,7 @@ void gf_wait_step_everywhere(struct gf_worker *worker, struct gf_waiter *waiter,
 
 /* The steps at home (waiters.c). */
 void gf_waiter_blocked(struct gf_waiter *waiter);
+void gf_waiter_woken(struct gf_waiter *waiter);
 void gf_waiter_answered(struct gf_waiter *waiter);
 void gf_waiter_released(struct gf_waiter *waiter);
 

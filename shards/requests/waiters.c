@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
 #include "modules/keyspace/keyspace.h"
@@ -103,7 +104,7 @@ static bool waiter_end(struct gf_waiter *waiter, enum gf_wait_end end)
 bool gf_waiters_unblock(struct gf_conn *conn, enum gf_wait_end end)
 {
     GF_ASSERT(conn->blocked);
-    return waiter_end(conn->waiter, end);
+    return !conn->waiter->is_scout && waiter_end(conn->waiter, end);
 }
 
 static bool must_go_away(const struct gf_waiter *waiter)
@@ -206,6 +207,8 @@ void gf_waiter_blocked(struct gf_waiter *waiter)
     waiter->home->stats.timed_waits += waiter->timeout_ms > 0;
     timer_start(waiter);
     gf_waiters_let_pass(conn);
+    if (waiter->is_scout)
+        gf_chain_append(&conn->out, GF_BYTES("+OK\r\n"));
     if (gf_conn_has_output(conn))
         gf_conn_flush_later(conn); /* earlier answers do not wait with it */
     if (conn->ended)
@@ -214,6 +217,16 @@ void gf_waiter_blocked(struct gf_waiter *waiter)
         return;
     gf_waiters_leave(conn);
     gf_conn_close_if_drained(conn);
+}
+
+void gf_waiter_woken(struct gf_waiter *waiter)
+{
+    struct gf_conn *conn = waiter->finished ? NULL : waiter->request->conn;
+
+    if (!conn)
+        return;
+    gf_chain_append(&conn->out, GF_BYTES(">0\r\n"));
+    gf_conn_flush_later(conn);
 }
 
 /* ---- the start ----------------------------------------------------------------------------- */
@@ -278,4 +291,20 @@ void gf_waiters_start(struct gf_request *request, const uint32_t *key_words, uin
     }
     if (conn->waiter)
         gf_conn_hold(conn);
+}
+
+void gf_waiter_start_scout(struct gf_request *request)
+{
+    struct gf_conn *conn = request->conn;
+    uint32_t count = request->words_count - 1;
+    uint32_t *key_words = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*key_words));
+
+    GF_ASSERT(!conn->waiter);
+    for (uint32_t i = 0; i < count; i++)
+        key_words[i] = i + 1;
+    conn->waiter = gf_waiter_create(request, key_words, count);
+    conn->waiter->is_scout = true;
+    gf_free(GF_MEMORY_OTHER, key_words);
+    gf_conn_hold(conn);
+    gf_wait_step(conn->worker, conn->waiter, GF_WAIT_LOOK, 0);
 }

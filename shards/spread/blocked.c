@@ -1,14 +1,14 @@
 /* The states of a blocking command on other nodes. See blocked.h.
  *
- *   RESTING --> AWAY                         on one node's circuit
- *      ^  '---> ATTEMPTING --> SLEEPING      on several
- *      |            ^  '---------> ARMING    the first time, and after each change
- *      |            '----------------'
- *      '--- from each of them, if the map or a node is not as it was taken to be
+ *   RESTING ----> AWAY                                    on one node's circuit
+ *      ^ |  '---> SCOUTING --> ATTEMPTING <--> SLEEPING   on several
+ *      | '------------------------^                       the first attempt, and the last
+ *      '--- after a turn that has brought nothing; or the map or a node is not as it was taken to be
  */
 #include "shards/spread/blocked.h"
 
 #include "core/alloc.h"
+#include "modules/registry.h"
 #include "shards/clients/conn_log.h"
 #include "shards/clients/envelope.h"
 #include "shards/placement/directory.h"
@@ -24,13 +24,12 @@
 
 #define REST_NS 2000000u
 #define NS_PER_MS 1000000u
-#define ALARM_ID (UINT64_C(1) << 62) /* sets the id of its alarms apart from the client's own */
 
-enum state { RESTING, AWAY, ATTEMPTING, ARMING, SLEEPING };
+enum state { RESTING, AWAY, ATTEMPTING, SCOUTING, SLEEPING };
 
-/* A circuit that tracks the keys of one node. */
-struct alarm {
-    struct alarm *next;
+/* Waits for the keys of one node. */
+struct scout {
+    struct scout *next;
     struct gf_blocked *blocked;
     struct gf_circuit *circuit; /* or NULL */
     uint16_t node;
@@ -48,15 +47,15 @@ struct gf_blocked {
     uint64_t end_ns; /* of its timeout; 0: not known yet */
     struct gf_timer timer;
     struct gf_circuit *circuit; /* while it is AWAY */
-    struct alarm *alarms;       /* owned */
-    uint32_t unarmed_count;     /* replies that the alarms owe */
-    bool has_rung;              /* since they were set */
-    bool is_amiss;              /* ... and not for a change */
+    struct gf_request *plug;    /* keeps pushes behind an attempt; or NULL */
+    struct scout *scouts;       /* owned */
+    uint32_t unlined_count;     /* of them: those that are not in their lines yet */
+    bool is_woken;              /* by a scout, since the last attempt began */
+    bool has_turn;              /* ... or before: a line may stand still for it */
+    bool is_amiss;              /* a scout is lost */
     enum gf_wait_end end;
     struct gf_chain reply; /* of an attempt */
 };
-
-static void go_on(struct gf_blocked *blocked);
 
 static void words_replace(struct gf_blocked *blocked, const struct gf_bytes *words, uint32_t count)
 {
@@ -67,15 +66,48 @@ static void words_replace(struct gf_blocked *blocked, const struct gf_bytes *wor
     blocked->words_count = count;
 }
 
-static void alarms_drop(struct gf_blocked *blocked)
+static void scouts_drop(struct gf_blocked *blocked)
 {
-    while (blocked->alarms) {
-        struct alarm *alarm = blocked->alarms;
+    while (blocked->scouts) {
+        struct scout *scout = blocked->scouts;
 
-        blocked->alarms = alarm->next;
-        gf_circuit_close(alarm->circuit);
-        gf_free(GF_MEMORY_OTHER, alarm);
+        blocked->scouts = scout->next;
+        gf_circuit_close(scout->circuit);
+        gf_free(GF_MEMORY_OTHER, scout);
     }
+    blocked->is_woken = blocked->has_turn = blocked->is_amiss = false;
+}
+
+static struct gf_request *request_add(struct gf_conn *conn, const struct gf_command *command)
+{
+    struct gf_request *request = gf_request_acquire(conn->worker, conn);
+
+    request->command = command;
+    request->db = conn->session.db;
+    request->resp = conn->session.resp;
+    request->owner = conn->worker->core->id;
+    gf_list_push_back(&conn->requests, &request->link);
+    conn->requests_count++;
+    return request;
+}
+
+static void plug_pull(struct gf_blocked *blocked)
+{
+    struct gf_request *plug = blocked->plug;
+
+    if (!plug)
+        return;
+    blocked->plug = NULL;
+    plug->state = GF_REQUEST_DONE;
+    gf_request_home(blocked->conn->worker, plug);
+}
+
+/* From now on its client is shown as blocked, and may not shut its socket for sending. */
+static void wait_begin(struct gf_blocked *blocked)
+{
+    blocked->conn->upstream_state = GF_STATE_BLOCKED;
+    if (blocked->conn->ended)
+        gf_conn_close(blocked->conn, true);
 }
 
 /* Sends blocked->reply, which may be empty. */
@@ -87,7 +119,8 @@ static void finish(struct gf_blocked *blocked)
     if (conn->state <= GF_CONN_DRAINING && !blocked->discard)
         gf_chain_splice(&conn->out, &blocked->reply);
     gf_chain_clear(&blocked->reply);
-    alarms_drop(blocked);
+    plug_pull(blocked);
+    scouts_drop(blocked);
     gf_timer_stop(conn->worker->core, &blocked->timer);
     gf_free(GF_MEMORY_BUFFERS, blocked->words);
     gf_free(GF_MEMORY_OTHER, blocked);
@@ -153,8 +186,8 @@ static void away_ended(void *owner, bool may_have_run)
     struct gf_blocked *blocked = owner;
 
     blocked->circuit = NULL;
-    rest(blocked, gf_conn_is_open(blocked->conn) && !may_have_run ? REST_NS : 0);
-    if (may_have_run)
+    rest(blocked, gf_conn_is_open(blocked->conn) ? REST_NS : 0);
+    if (may_have_run && (blocked->command->flags & GF_WRITE))
         gf_conn_cut_off(blocked->conn, GF_INCIDENT_CLOSED,
                         "the node at which it was blocked is gone");
 }
@@ -171,8 +204,7 @@ static void away_send(struct gf_blocked *blocked, struct gf_relay *relay)
     blocked->terms.waited_ms = waited_ms < UINT32_MAX ? (uint32_t)waited_ms : UINT32_MAX;
     blocked->circuit = gf_circuit_open(relay, &blocked->terms, &away_hooks, blocked);
     gf_resp_put_request(gf_circuit_out(blocked->circuit), blocked->words, blocked->words_count);
-    if (blocked->conn->ended)
-        gf_conn_close(blocked->conn, true);
+    wait_begin(blocked);
 }
 
 /* ---- on several nodes ------------------------------------------------------------------------ */
@@ -201,6 +233,16 @@ static void time_out(const struct gf_call *call)
     gf_reply_null_array(&reply);
 }
 
+/* A client that has hung up while it waited gets nothing, though this core may not know yet. */
+static bool is_forsaken(const struct gf_blocked *blocked)
+{
+    struct gf_conn *conn = blocked->conn;
+
+    return conn->state > GF_CONN_DRAINING ||
+           (conn->upstream_state != 0 && conn->handle >= 0 &&
+            conn->driver->ops->hung_up(conn->driver, conn->handle));
+}
+
 static enum gf_txn_verdict attempt_run(struct gf_batch *batch, struct gf_job *job)
 {
     struct gf_blocked *blocked = job->owner;
@@ -209,7 +251,7 @@ static enum gf_txn_verdict attempt_run(struct gf_batch *batch, struct gf_job *jo
     bool is_last = is_over(blocked);
     enum gf_txn_verdict verdict;
 
-    if (blocked->conn->state > GF_CONN_DRAINING)
+    if (is_forsaken(blocked))
         return GF_TXN_GO;
     call.command = blocked->command;
     call.words = blocked->words;
@@ -236,17 +278,24 @@ static void attempt_ended(void *owner)
     struct gf_blocked *blocked = owner;
     struct gf_core *core = blocked->conn->worker->core;
 
+    if (gf_chain_empty(&blocked->reply) && is_forsaken(blocked))
+        gf_conn_close(blocked->conn, true);
     if (!gf_chain_empty(&blocked->reply) || !gf_conn_is_open(blocked->conn)) {
         finish(blocked);
-    } else if (blocked->end_ns == 0) {
+        return;
+    }
+    plug_pull(blocked);
+    if (blocked->end_ns == 0) {
         fail(blocked, GF_MSG_SCRIPT_NO_STACK);
-    } else if (!blocked->alarms || blocked->has_rung || is_over(blocked) ||
-               blocked->end != GF_WAIT_GOES_ON) {
+    } else if (!blocked->scouts || (blocked->has_turn && !blocked->is_woken) || blocked->is_amiss ||
+               is_over(blocked) || blocked->end != GF_WAIT_GOES_ON) {
         rest(blocked, blocked->is_amiss ? REST_NS : 0);
     } else {
         blocked->state = SLEEPING;
-        if (blocked->end_ns != UINT64_MAX)
-            gf_timer_start(core, &blocked->timer, blocked->end_ns - core->now_ns);
+        if (blocked->is_woken || blocked->end_ns != UINT64_MAX)
+            gf_timer_start(core, &blocked->timer,
+                           blocked->is_woken ? 0 : blocked->end_ns - core->now_ns);
+        wait_begin(blocked);
     }
 }
 
@@ -257,84 +306,103 @@ static void attempt_start(struct gf_blocked *blocked)
         gf_spread_job_aside(conn, attempt_run, attempt_ended, blocked)->request;
 
     blocked->state = ATTEMPTING;
+    blocked->has_turn = blocked->is_woken;
+    blocked->is_woken = false;
+    blocked->plug = request_add(conn, blocked->command);
+    gf_request_retire(conn->worker, blocked->plug);
     request->tracks = blocked->terms.flags & GF_CIRCUIT_TRACKS;
     gf_request_retire(conn->worker, request);
     gf_request_start(conn->worker, request);
 }
 
-static void alarm_ring(struct gf_blocked *blocked, bool is_amiss)
+static void scout_ended(void *owner, bool may_have_run)
 {
-    blocked->has_rung = true;
-    blocked->is_amiss |= is_amiss;
-    if (blocked->state == SLEEPING || (blocked->state == ARMING && is_amiss))
-        rest(blocked, is_amiss ? REST_NS : 0);
+    struct scout *scout = owner;
+
+    (void)may_have_run; /* it changes nothing */
+    scout->circuit = NULL;
+    scout->blocked->is_amiss = true;
+    if (scout->blocked->state == SLEEPING || scout->blocked->state == SCOUTING)
+        rest(scout->blocked, REST_NS);
 }
 
-static void alarm_replied(void *owner, struct gf_bytes reply)
+static void scout_replied(void *owner, struct gf_bytes reply)
 {
-    struct gf_blocked *blocked = ((struct alarm *)owner)->blocked;
+    struct scout *scout = owner;
+    struct gf_blocked *blocked = scout->blocked;
 
-    if (gf_resp_is(reply, GF_RESP_PUSH) || gf_resp_is(reply, GF_RESP_BOUNCE) ||
-        gf_resp_is(reply, '-'))
-        alarm_ring(blocked, !gf_resp_is(reply, GF_RESP_PUSH));
-    else if (--blocked->unarmed_count == 0 && blocked->state == ARMING)
+    if (gf_resp_is(reply, GF_RESP_PUSH)) {
+        blocked->is_woken = true;
+        if (blocked->state == SLEEPING)
+            gf_timer_start(blocked->conn->worker->core, &blocked->timer, 0);
+    } else if (!gf_resp_is(reply, '+')) {
+        gf_circuit_close(scout->circuit);
+        scout_ended(scout, false);
+    } else if (--blocked->unlined_count == 0 && blocked->state == SCOUTING) {
         attempt_start(blocked);
-}
-
-static void alarm_ended(void *owner, bool may_have_run)
-{
-    struct alarm *alarm = owner;
-
-    (void)may_have_run; /* it only reads */
-    alarm->circuit = NULL;
-    alarm_ring(alarm->blocked, true);
-}
-
-static const struct gf_circuit_hooks alarm_hooks = {alarm_replied, alarm_ended};
-
-static void alarm_set(struct gf_blocked *blocked, struct gf_bytes key)
-{
-    static const struct gf_bytes on[] = {{"CLIENT", 6}, {"TRACKING", 8}, {"ON", 2}};
-    struct gf_worker *worker = blocked->conn->worker;
-    const struct gf_cluster_map *map = &worker->directory->map;
-    uint16_t node = map->partitions[gf_hold_key_of(worker, key).partition].owner;
-    struct gf_bytes read[] = {GF_BYTES("TYPE"), key};
-    struct alarm *alarm = blocked->alarms;
-
-    while (alarm && alarm->node != node)
-        alarm = alarm->next;
-    if (!alarm) {
-        struct gf_circuit_terms terms = {.client = blocked->terms.client | ALARM_ID,
-                                         .version = map->version,
-                                         .db = blocked->terms.db,
-                                         .flags = GF_CIRCUIT_RESP3};
-
-        alarm = gf_alloc(GF_MEMORY_OTHER, sizeof(*alarm));
-        *alarm = (struct alarm){.next = blocked->alarms, .blocked = blocked, .node = node};
-        alarm->circuit = gf_circuit_open(gf_relay_to(worker, node), &terms, &alarm_hooks, alarm);
-        blocked->alarms = alarm;
-        gf_resp_put_request(gf_circuit_out(alarm->circuit), on, GF_COUNT(on));
-        blocked->unarmed_count++;
     }
-    gf_resp_put_request(gf_circuit_out(alarm->circuit), read, GF_COUNT(read));
-    blocked->unarmed_count++;
 }
 
-static void alarms_set(struct gf_blocked *blocked)
+static const struct gf_circuit_hooks scout_hooks = {scout_replied, scout_ended};
+
+static uint16_t node_of(struct gf_worker *worker, struct gf_bytes key)
+{
+    return worker->directory->map.partitions[gf_hold_key_of(worker, key).partition].owner;
+}
+
+/* Does nothing if the node has one. */
+static void scout_send(struct gf_blocked *blocked, const struct gf_keys *keys, uint16_t node)
+{
+    struct gf_worker *worker = blocked->conn->worker;
+    struct gf_circuit_terms terms = {.client = blocked->terms.client, .db = blocked->terms.db};
+    struct scout *scout = blocked->scouts;
+    struct gf_bytes *words;
+    uint32_t count = 0;
+
+    while (scout && scout->node != node)
+        scout = scout->next;
+    if (scout)
+        return;
+    words = gf_alloc(GF_MEMORY_OTHER, (2 + keys->count) * sizeof(*words));
+    words[count++] = GF_BYTES("@scout");
+    words[count++] = blocked->words[0];
+    for (uint32_t i = 0; i < keys->count; i++) {
+        words[count] = blocked->words[keys->indexes[i]];
+        count += gf_waiter_awaits_key(blocked->command, i) && node_of(worker, words[count]) == node;
+    }
+    scout = gf_alloc(GF_MEMORY_OTHER, sizeof(*scout));
+    *scout = (struct scout){.next = blocked->scouts, .blocked = blocked, .node = node};
+    scout->circuit = gf_circuit_open(gf_relay_to(worker, node), &terms, &scout_hooks, scout);
+    gf_resp_put_request(gf_circuit_out(scout->circuit), words, count);
+    gf_free(GF_MEMORY_OTHER, words);
+    blocked->scouts = scout;
+    blocked->unlined_count++;
+}
+
+/* An attempt follows when they are in line, because a value may have come before them. */
+static void scouts_send(struct gf_blocked *blocked)
 {
     struct gf_keys keys;
 
-    blocked->state = ARMING;
-    blocked->unarmed_count = 0;
+    blocked->state = SCOUTING;
+    blocked->unlined_count = 0;
     gf_keys_init(&keys, blocked->command, blocked->words, blocked->words_count);
-    for (uint32_t i = 0; i < keys.count; i++)
-        alarm_set(blocked, blocked->words[keys.indexes[i]]);
+    for (uint32_t i = 0; i < keys.count; i++) {
+        if (gf_waiter_awaits_key(blocked->command, i))
+            scout_send(blocked, &keys,
+                       node_of(blocked->conn->worker, blocked->words[keys.indexes[i]]));
+    }
     gf_keys_deinit(&keys);
 }
 
 /* ---- the next state -------------------------------------------------------------------------- */
 
-/* After a failure of an alarm, an attempt tells whether there is hope. */
+static bool is_cached(const struct gf_blocked *blocked)
+{
+    return blocked->conn->tracking && !(blocked->command->flags & GF_WRITE);
+}
+
+/* After the loss of a scout, an attempt tells whether there is hope. */
 static void go_on(struct gf_blocked *blocked)
 {
     struct gf_worker *worker = blocked->conn->worker;
@@ -342,8 +410,7 @@ static void go_on(struct gf_blocked *blocked)
     bool was_amiss = blocked->is_amiss;
     struct gf_relay *relay;
 
-    alarms_drop(blocked);
-    blocked->has_rung = blocked->is_amiss = false;
+    scouts_drop(blocked);
     (void)gf_directory_look(worker);
     gf_where_add_command(&where, worker, blocked->command, blocked->words, blocked->words_count);
     relay = where.node == GF_NO_NODE ? NULL : gf_relay_to(worker, where.node);
@@ -356,19 +423,22 @@ static void go_on(struct gf_blocked *blocked)
     else if (!relay || where.must_wait || gf_relay_is_resting(relay) ||
              worker->directory->map.version < blocked->terms.version)
         rest(blocked, REST_NS);
-    else if (!where.is_several && blocked->end == GF_WAIT_GOES_ON)
+    else if (!where.is_several && blocked->end == GF_WAIT_GOES_ON && !is_cached(blocked))
         away_send(blocked, relay);
     else if (blocked->end_ns == 0 || is_over(blocked) || was_amiss)
         attempt_start(blocked);
-    else if (blocked->conn->ended)
-        gf_conn_close(blocked->conn, true);
     else
-        alarms_set(blocked);
+        scouts_send(blocked);
 }
 
 static void timer_fired(struct gf_timer *timer)
 {
-    go_on(gf_container(timer, struct gf_blocked, timer));
+    struct gf_blocked *blocked = gf_container(timer, struct gf_blocked, timer);
+
+    if (blocked->state == SLEEPING && blocked->is_woken)
+        attempt_start(blocked);
+    else
+        go_on(blocked);
 }
 
 static struct gf_blocked *blocked_create(struct gf_conn *conn, const struct gf_command *command,
@@ -386,7 +456,6 @@ static struct gf_blocked *blocked_create(struct gf_conn *conn, const struct gf_c
     };
     words_replace(blocked, words, count);
     gf_remote_of(conn)->blocked = blocked;
-    conn->upstream_state = GF_STATE_BLOCKED;
     gf_conn_pin(conn);
     return blocked;
 }
@@ -419,9 +488,41 @@ bool gf_blocked_send_away(struct gf_waiter *waiter)
     blocked = blocked_create(conn, waiter->command, words, waiter->words_count);
     blocked->since_ns = waiter->since_ns;
     blocked->discard = request->discard;
+    conn->upstream_state = GF_STATE_BLOCKED;
     blocked->terms.flags |= request->tracks ? GF_CIRCUIT_TRACKS : 0;
     rest(blocked, 0);
     return true;
+}
+
+void gf_blocked_scout(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
+{
+    struct gf_worker *worker = conn->worker;
+    const struct gf_command *command =
+        count > 2 ? gf_registry_find(worker->plugins->registry, words[1]) : NULL;
+    struct gf_where where = GF_WHERE_NOWHERE;
+    struct gf_request *request;
+
+    if (!command || !(command->flags & GF_BLOCKING) || !command->group || conn->transaction) {
+        gf_served_refuse(conn);
+        return;
+    }
+    for (uint32_t i = 2; i < count && worker->directory->map.version != 0; i++)
+        gf_where_add_key(&where, worker, words[i]);
+    if (where.node == GF_NO_NODE || !gf_where_is_here(&where, worker)) {
+        gf_spread_bounce(conn, 1);
+        return;
+    }
+    request = request_add(conn, command);
+    gf_request_set_words(request, words + 1, count - 1);
+    gf_waiter_start_scout(request);
+}
+
+bool gf_blocked_is_counted(const struct gf_conn *conn)
+{
+    if (conn->blocked)
+        return !conn->waiter->is_scout;
+    return conn->remote && conn->remote->blocked && conn->upstream_state != 0 &&
+           conn->remote->blocked->state != AWAY;
 }
 
 bool gf_blocked_end(struct gf_conn *conn, enum gf_wait_end end)
@@ -448,6 +549,6 @@ void gf_blocked_leave(struct gf_remote *remote)
     }
     gf_circuit_close(blocked->circuit);
     blocked->circuit = NULL;
-    alarms_drop(blocked);
+    scouts_drop(blocked);
     rest(blocked, 0);
 }

@@ -5,8 +5,12 @@
  * hangs up finishes the circuit, so that no element is popped for nobody. When its partition moves,
  * it bounces, and goes to the next node with the time that is left.
  *
- * With keys on several nodes, it makes attempts that do not block, each a transaction. Before an
- * attempt, it asks the nodes to tell it of changes, by the means of client-side caching.
+ * With keys on several nodes, it makes attempts that do not block, each a transaction. A *scout* on
+ * each node keeps its place in the lines there, and calls for the next attempt at its turn. So all
+ * waiters at a key are served in their order, and one element wakes only one of them.
+ *
+ * No push passes an attempt. So a read that its client caches always makes attempts, and its reply
+ * comes before the invalidation.
  */
 #pragma once
 
@@ -27,6 +31,13 @@ void gf_blocked_start(struct gf_conn *conn, const struct gf_command *command,
 /* gf_blocked_send_away - a wait on this node has ended with GF_WAIT_AWAY, and is about to be
  * answered. Returns whether the connection stays held. */
 bool gf_blocked_send_away(struct gf_waiter *waiter);
+
+/* gf_blocked_scout - "@scout command key ..."; see gf_waiter_start_scout. */
+void gf_blocked_scout(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);
+
+/* gf_blocked_is_counted - in blocked_clients, on any kind of server. A client counts once: on the
+ * node where it blocks, or on its own if it has scouts. */
+bool gf_blocked_is_counted(const struct gf_conn *conn);
 
 /* gf_blocked_end - CLIENT UNBLOCK. false: it does not wait on this node. */
 bool gf_blocked_end(struct gf_conn *conn, enum gf_wait_end end);

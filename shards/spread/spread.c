@@ -45,7 +45,7 @@ static const struct {
     {"@get", gf_node_participant_step},    {"@put", gf_node_participant_step},
     {"@event", gf_events_receive},         {"@move", gf_move_in_receive},
     {"@beat", gf_registrar_beat},          {"@ask", gf_doubt_answer},
-    {"@wish", gf_wishes_receive},
+    {"@wish", gf_wishes_receive},          {"@scout", gf_blocked_scout},
 };
 
 bool gf_spread_step(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
