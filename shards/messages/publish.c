@@ -40,12 +40,12 @@ static void request_answer(struct gf_worker *worker, struct gf_request *request,
     gf_request_home(worker, request);
 }
 
-void gf_publish_leg_home(struct gf_worker *worker, struct gf_publish_leg *leg)
+void gf_publication_reached(struct gf_worker *worker, struct gf_publication *publication,
+                            uint64_t receivers)
 {
-    struct gf_publication *publication = leg->publication;
     struct gf_deliveries *deliveries = &worker->pubsub->deliveries;
 
-    publication->receivers += leg->receivers;
+    publication->receivers += receivers;
     GF_ASSERT(publication->legs_out > 0);
     if (--publication->legs_out > 0)
         return;
@@ -64,6 +64,11 @@ void gf_publish_leg_home(struct gf_worker *worker, struct gf_publish_leg *leg)
         gf_fanout_command_finish(&publication->queued->fanout);
     }
     gf_free(GF_MEMORY_BUFFERS, publication);
+}
+
+void gf_publish_leg_home(struct gf_worker *worker, struct gf_publish_leg *leg)
+{
+    gf_publication_reached(worker, leg->publication, leg->receivers);
 }
 
 static bool core_wants(const struct gf_worker *worker, uint16_t core, int kind)
@@ -273,10 +278,11 @@ bool gf_publish_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
     enum gf_subscription_kind kind = kind_of(ahead->command);
     bool wanted = gf_publish_is_wanted(worker, kind);
     bool fenced = fence_acquire(worker, wanted);
+    bool leaves_node = worker->pubsub->deliveries.to_nodes && !conn->session.is_circuit;
     struct gf_publication *publication;
     struct gf_request *request;
 
-    if (!wanted && !fenced && conn->requests_count == 0) {
+    if (!wanted && !fenced && !leaves_node && conn->requests_count == 0) {
         gf_reply_int(&conn->reply, 0);
         gf_reply_end(&conn->reply);
         return true;
@@ -303,6 +309,10 @@ bool gf_publish_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
         gf_publication_hold_until(worker, publication, conn->position);
     else
         gf_publication_send(worker, publication);
+    if (leaves_node) {
+        gf_request_retire(worker, request); /* a move need not wait for it */
+        worker->pubsub->deliveries.to_nodes(worker, publication);
+    }
     return true;
 }
 
@@ -342,7 +352,7 @@ void gf_publish_run(struct gf_exec *x)
     bool fenced = fence_acquire(worker, wanted);
     struct gf_publication *publication;
 
-    if (!wanted && !fenced) {
+    if (!wanted && !fenced && !worker->pubsub->deliveries.to_nodes) {
         gf_reply_int(x->reply, 0);
         return;
     }
@@ -355,4 +365,6 @@ void gf_publish_run(struct gf_exec *x)
     if (gf_embargo_is_on(worker))
         publication_postpone(gf_session_of(x)->conn, publication);
     gf_publication_send(worker, publication);
+    if (worker->pubsub->deliveries.to_nodes)
+        worker->pubsub->deliveries.to_nodes(worker, publication);
 }

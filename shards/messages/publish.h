@@ -114,6 +114,9 @@ struct gf_deliveries {
     struct gf_channel *channel;           /* of them: the channel or pattern ...      */
     struct gf_subscription *subscription; /* ... and who is next; NULL: none left     */
     struct gf_chain encoded[2];           /* the message to that channel, RESP2 and 3 */
+    /* In a spread cluster: sends a PUBLISH to the other nodes, and raises `legs_out` for each that
+     * it will wait for. Otherwise NULL. */
+    void (*to_nodes)(struct gf_worker *worker, struct gf_publication *publication);
 };
 
 /* gf_publication_create - a message of `size` bytes for `core`, or for GF_ALL_CORES. Fill it in,
@@ -159,6 +162,10 @@ void gf_publish_run(struct gf_exec *x);
 /* gf_publish_leg_arrive - on another core; gf_publish_leg_home - back. */
 void gf_publish_leg_arrive(struct gf_worker *worker, struct gf_publish_leg *leg);
 void gf_publish_leg_home(struct gf_worker *worker, struct gf_publish_leg *leg);
+
+/* gf_publication_reached - one leg less is out. The last one frees the publication. */
+void gf_publication_reached(struct gf_worker *worker, struct gf_publication *publication,
+                            uint64_t receivers);
 
 /* Called by pubsub.c. The two `pass` functions move a delivery in progress past a subscription or
  * channel that is about to be freed. */

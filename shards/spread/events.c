@@ -1,7 +1,8 @@
-/* The circuits that carry a core's keyspace notifications. See events.h. */
+/* The outlets of a core. See events.h. */
 #include "shards/spread/events.h"
 
 #include "core/alloc.h"
+#include "modules/trait.h"
 #include "shards/messages/publish.h"
 #include "shards/messages/pubsub.h"
 #include "shards/placement/directory.h"
@@ -11,84 +12,222 @@
 #include "shards/spread/state.h"
 #include "shards/worker.h"
 
-#define UNSENT_MAX (8u << 20) /* bytes for one node */
-#define NO_CORE GF_CORES_MAX  /* has the key: clients of a core's port hear only of its keys */
+#define UNSENT_MAX (8u << 20)     /* bytes for one node that no publisher waits for */
+#define PIPELINED_MAX (16u << 10) /* bytes of a PUBLISH; a larger one waits for those before it */
+#define LATE_TICKS 10u            /* two election timeouts */
+#define NO_CORE GF_CORES_MAX      /* has the key: clients of a core's port hear only of its keys */
+
+/* A publication that waits for a node's count. */
+struct awaited {
+    struct gf_link link;
+    struct gf_publication *publication;
+};
 
 /* To one node. */
 struct gf_outlet {
+    struct gf_worker *worker;
     uint64_t life;
     struct gf_circuit *circuit; /* or NULL */
+    uint64_t ignored_count;     /* replies that come before those for `awaited` */
+    struct gf_list awaited;     /* oldest first; empty while the node is late; owned */
+    size_t awaited_size;        /* bytes of their channels and messages */
+    size_t unsent_size;         /* at the last tick */
+    uint32_t silent_ticks;
     bool has_lost;
 };
 
+static bool is_late(const struct gf_outlet *outlet)
+{
+    return outlet->silent_ticks > LATE_TICKS;
+}
+
+static void awaited_end(struct gf_outlet *outlet, uint64_t receivers)
+{
+    struct awaited *first = gf_container(gf_list_pop_front(&outlet->awaited), struct awaited, link);
+
+    outlet->awaited_size -= first->publication->channel.size + first->publication->message.size;
+    gf_publication_reached(outlet->worker, first->publication, receivers);
+    gf_free(GF_MEMORY_OTHER, first);
+}
+
+static void awaited_give_up(struct gf_outlet *outlet)
+{
+    for (; !gf_list_empty(&outlet->awaited); outlet->ignored_count++)
+        awaited_end(outlet, 0);
+}
+
 static void circuit_replied(void *owner, struct gf_bytes reply)
 {
-    (void)owner;
-    (void)reply; /* there are none */
+    struct gf_outlet *outlet = owner;
+
+    outlet->silent_ticks = 0;
+    if (outlet->ignored_count > 0)
+        outlet->ignored_count--;
+    else if (!gf_list_empty(&outlet->awaited))
+        awaited_end(outlet, gf_resp_is(reply, ':') ? (uint64_t)gf_resp_number(reply) : 0);
 }
 
 static void circuit_ended(void *owner, bool may_have_run)
 {
     struct gf_outlet *outlet = owner;
 
-    (void)may_have_run;
+    (void)may_have_run; /* nothing is sent again */
+    awaited_give_up(outlet);
     outlet->circuit = NULL;
+    outlet->ignored_count = 0;
     outlet->has_lost = true;
 }
 
 static const struct gf_circuit_hooks circuit_hooks = {circuit_replied, circuit_ended};
 
+static void outlet_close(struct gf_outlet *outlet)
+{
+    if (!outlet->circuit)
+        return;
+    gf_circuit_close(outlet->circuit);
+    circuit_ended(outlet, true);
+}
+
+/* NULL: this place of the map has no other node. */
 static struct gf_outlet *outlet_of(struct gf_worker *worker, uint16_t node)
 {
     const struct gf_directory *directory = worker->directory;
-    struct gf_outlet *outlet = &worker->spread->outlets[node];
     uint64_t life = node != directory->self ? directory->map.nodes[node].life : 0;
+    struct gf_outlet *outlet;
 
+    if (!worker->spread->outlets)
+        worker->spread->outlets = gf_alloc_zero(GF_MEMORY_OTHER, GF_NODES_MAX * sizeof(*outlet));
+    outlet = &worker->spread->outlets[node];
     if (outlet->life != life) {
-        gf_circuit_close(outlet->circuit);
-        *outlet = (struct gf_outlet){.life = life};
+        outlet_close(outlet);
+        *outlet = (struct gf_outlet){.worker = worker, .life = life};
+        gf_list_init(&outlet->awaited);
     }
     return life != 0 ? outlet : NULL;
 }
 
-/* Returns false: the node cannot be reached now. */
-static bool outlet_open(struct gf_worker *worker, struct gf_outlet *outlet, uint16_t node)
+/* The reply to the PING shows that a late node is back. */
+static void outlet_open(struct gf_outlet *outlet, uint16_t node)
 {
-    if (outlet->circuit)
-        return true;
-    if (gf_relay_is_resting(gf_relay_to(worker, node)))
-        return false;
-    outlet->circuit = gf_circuit_open(gf_relay_to(worker, node), &(struct gf_circuit_terms){0},
-                                      &circuit_hooks, outlet);
-    if (outlet->has_lost)
-        gf_resp_put_request(gf_circuit_out(outlet->circuit), &GF_BYTES("@event"), 1);
+    struct gf_relay *relay = gf_relay_to(outlet->worker, node);
+
+    if (outlet->circuit || gf_relay_is_resting(relay))
+        return;
+    outlet->circuit = gf_circuit_open(relay, &(struct gf_circuit_terms){0}, &circuit_hooks, outlet);
+    if (!outlet->has_lost)
+        return;
+    gf_resp_put_request(gf_circuit_out(outlet->circuit), &GF_BYTES("@event"), 1);
+    gf_resp_put_request(gf_circuit_out(outlet->circuit), &GF_BYTES("PING"), 1);
+    outlet->ignored_count++;
     outlet->has_lost = false;
-    return true;
+}
+
+/* Returns the outlet that has taken the request; or NULL. */
+static struct gf_outlet *request_send(struct gf_worker *worker, uint16_t node,
+                                      const struct gf_bytes words[3])
+{
+    struct gf_outlet *outlet = worker->shutdown.since_ms != 0 ? NULL : outlet_of(worker, node);
+
+    if (!outlet)
+        return NULL;
+    outlet_open(outlet, node);
+    if (outlet->circuit && gf_circuit_unsent(outlet->circuit) > UNSENT_MAX + outlet->awaited_size)
+        outlet_close(outlet);
+    if (!outlet->circuit) {
+        outlet->has_lost = true;
+        return NULL;
+    }
+    gf_resp_put_request(gf_circuit_out(outlet->circuit), words, 3);
+    return outlet;
 }
 
 void gf_events_send(struct gf_worker *worker, struct gf_bytes channel, struct gf_bytes message)
 {
     struct gf_bytes words[] = {GF_BYTES("@event"), channel, message};
 
-    if (worker->shutdown.since_ms != 0)
-        return;
-    if (!worker->spread->outlets)
-        worker->spread->outlets =
-            gf_alloc_zero(GF_MEMORY_OTHER, GF_NODES_MAX * sizeof(struct gf_outlet));
-    for (uint16_t node = 0; node < worker->directory->map.nodes_count; node++) {
-        struct gf_outlet *outlet = outlet_of(worker, node);
+    for (uint32_t node = 0; node < worker->directory->map.nodes_count; node++)
+        (void)request_send(worker, (uint16_t)node, words);
+}
+
+static void publication_send(struct gf_worker *worker, struct gf_publication *publication)
+{
+    bool is_shard = publication->kind == GF_SUBSCRIPTION_SHARD;
+    struct gf_bytes words[] = {is_shard ? GF_BYTES("SPUBLISH") : GF_BYTES("PUBLISH"),
+                               publication->channel, publication->message};
+
+    for (uint32_t node = 0; node < worker->directory->map.nodes_count; node++) {
+        struct gf_outlet *outlet = request_send(worker, (uint16_t)node, words);
+        struct awaited *awaited;
 
         if (!outlet)
             continue;
-        if (!outlet_open(worker, outlet, node)) {
-            outlet->has_lost = true;
-        } else if (gf_circuit_unsent(outlet->circuit) > UNSENT_MAX) {
-            gf_circuit_close(outlet->circuit);
-            circuit_ended(outlet, true);
-        } else {
-            gf_resp_put_request(gf_circuit_out(outlet->circuit), words, GF_COUNT(words));
+        if (is_late(outlet)) {
+            outlet->ignored_count++;
+            continue;
         }
+        awaited = gf_alloc(GF_MEMORY_OTHER, sizeof(*awaited));
+        *awaited = (struct awaited){.publication = publication};
+        gf_list_push_back(&outlet->awaited, &awaited->link);
+        outlet->awaited_size += words[1].size + words[2].size;
+        publication->legs_out++;
     }
+}
+
+/* The first outstanding request is never a push. */
+bool gf_events_must_drain(const struct gf_conn *conn, const struct gf_command *command,
+                          const struct gf_bytes *words)
+{
+    const struct gf_request *first =
+        gf_container(gf_list_peek_front(&conn->requests), struct gf_request, link);
+    bool is_publishing = first->command && (first->command->traits & GF_PUBLISHES);
+
+    if (conn->session.is_circuit)
+        return false;
+    if (!(command->traits & GF_PUBLISHES))
+        return is_publishing;
+    return !is_publishing || words[1].size + words[2].size > PIPELINED_MAX;
+}
+
+/* ---- losses ---------------------------------------------------------------------------------- */
+
+static void subscribers_close(struct gf_worker *worker)
+{
+    if (gf_publish_is_wanted(worker, GF_SUBSCRIPTION_CHANNEL) ||
+        gf_publish_is_wanted(worker, GF_SUBSCRIPTION_SHARD))
+        gf_publish_gap(worker, GF_SUBSCRIPTION_CHANNEL, GF_EVERY_CORE);
+}
+
+void gf_events_receive(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
+{
+    if (count != 3)
+        subscribers_close(conn->worker);
+    else if (gf_publish_is_wanted(conn->worker, GF_SUBSCRIPTION_CHANNEL))
+        gf_publish_event(conn->worker, NO_CORE, words[1], words[2]);
+}
+
+/* A long message that is still leaving is no silence. */
+static void outlet_tick(struct gf_outlet *outlet, uint16_t node)
+{
+    size_t unsent_size = outlet->circuit ? gf_circuit_unsent(outlet->circuit) : 0;
+
+    if (!gf_list_empty(&outlet->awaited) && unsent_size >= outlet->unsent_size)
+        outlet->silent_ticks++;
+    outlet->unsent_size = unsent_size;
+    if (is_late(outlet))
+        awaited_give_up(outlet);
+    if (outlet->has_lost)
+        outlet_open(outlet, node);
+}
+
+/* Nobody sends to a node that the map lacks, and the node may never see that map. */
+static bool may_be_given_up(const struct gf_worker *worker)
+{
+    const struct gf_directory *directory = worker->directory;
+    uint64_t margin_ns = gf_directory_timeouts_ns(worker, GF_SILENCE_TIMEOUTS / 2);
+
+    return directory->lease_end_ns != 0 &&
+           (directory->self == GF_NO_NODE ||
+            worker->core->now_ns > directory->lease_end_ns + margin_ns);
 }
 
 void gf_events_tick(struct gf_worker *worker)
@@ -97,25 +236,22 @@ void gf_events_tick(struct gf_worker *worker)
          node++) {
         struct gf_outlet *outlet = outlet_of(worker, node);
 
-        if (outlet && outlet->has_lost)
-            (void)outlet_open(worker, outlet, node);
+        if (outlet)
+            outlet_tick(outlet, node);
     }
+    if (worker->core->id == 0 && may_be_given_up(worker))
+        subscribers_close(worker);
+}
+
+void gf_events_start(struct gf_worker *worker)
+{
+    worker->pubsub->deliveries.to_nodes = publication_send;
 }
 
 void gf_events_leave(struct gf_worker *worker)
 {
     for (uint32_t node = 0; worker->spread->outlets && node < GF_NODES_MAX; node++)
-        gf_circuit_close(worker->spread->outlets[node].circuit);
+        outlet_close(&worker->spread->outlets[node]);
     gf_free(GF_MEMORY_OTHER, worker->spread->outlets);
     worker->spread->outlets = NULL;
-}
-
-void gf_events_receive(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
-{
-    if (!gf_publish_is_wanted(conn->worker, GF_SUBSCRIPTION_CHANNEL))
-        return;
-    if (count == 3)
-        gf_publish_event(conn->worker, NO_CORE, words[1], words[2]);
-    else
-        gf_publish_gap(conn->worker, GF_SUBSCRIPTION_CHANNEL, GF_ALL_CORES);
 }

@@ -16,6 +16,7 @@
 #include "shards/scripts/eval.h"
 #include "shards/server.h"
 #include "shards/spread/blocked.h"
+#include "shards/spread/events.h"
 #include "shards/spread/forward.h"
 #include "shards/spread/job.h"
 #include "shards/spread/listeners.h"
@@ -220,9 +221,12 @@ enum gf_admission_verdict gf_spread_route(struct gf_conn *conn, const struct gf_
     if (conn->session.is_circuit && gf_served_bounced(conn) != 0 &&
         !(command->traits & GF_BEGINS_TRANSACTION))
         return bounce(&r, gf_served_bounced(conn));
-    if (conn->requests_count > 0 && gf_forward_must_drain(conn))
+    if (conn->requests_count > 0 &&
+        (gf_forward_must_drain(conn) || gf_events_must_drain(conn, command, words)))
         return gf_spread_drain(conn);
-    if (!conn->session.is_circuit)
+    if (command->traits & GF_PUBLISHES)
+        conn->attention |= GF_ATTENTION_ROUTE; /* the next request may have to wait for it */
+    else if (!conn->session.is_circuit)
         conn->attention &= ~(uint32_t)GF_ATTENTION_ROUTE;
     if (command->traits & GF_RUNS_SCRIPT)
         return route_script(&r);

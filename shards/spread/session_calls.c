@@ -158,8 +158,6 @@ static const struct row {
     void (*run)(struct span *span);
     bool is_per_port; /* a cluster client asks each port itself */
 } table[] = {
-    {.name = "PUBLISH", .run = add_up},
-    {.name = "SPUBLISH", .run = add_up},
     {.name = "PUBSUB", .subcommand = "CHANNELS", .run = unite, .is_per_port = true},
     {.name = "PUBSUB", .subcommand = "SHARDCHANNELS", .run = unite, .is_per_port = true},
     {.name = "PUBSUB", .subcommand = "NUMSUB", .run = add_up_pairs, .is_per_port = true},

@@ -133,6 +133,7 @@ void gf_spread_start(struct gf_worker *worker)
     gf_list_init(&spread->outcomes);
     worker->spread = spread;
     worker->scripts->over_nodes = &over_nodes_hooks;
+    gf_events_start(worker);
     gf_nodes_start(worker, renewed);
     gf_timer_start(worker->core, &spread->tick, 0);
 }
