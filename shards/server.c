@@ -236,8 +236,9 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
     server->make_driver = server_make_driver;
     settings = &server->settings; /* the directory may overrule what was given */
     error = gf_identity_choose(server, driver, ret_why, why_size);
-    if (error == GF_OK && server->identity && !gf_identity_is_spread(server))
-        error = gf_access_read(server, driver, ret_why, why_size);
+    if (error == GF_OK && server->identity)
+        error = gf_identity_is_spread(server) ? gf_access_check(settings, ret_why, why_size)
+                                              : gf_access_read(server, driver, ret_why, why_size);
     cores = server->cores_count;
     gf_datadir_choose_durability(&server->settings, driver);
     gf_datadir_choose_partitions(&server->settings, cores, driver);

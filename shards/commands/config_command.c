@@ -311,6 +311,11 @@ static bool may_share(struct gf_exec *x)
     return false;
 }
 
+static bool has_peers(const struct gf_worker *worker)
+{
+    return gf_view_is_cluster(&worker->view) || worker->directory;
+}
+
 /* Opens the sockets that `settings` ask for, if they differ from the current ones. */
 static int rebind_begin(struct rebind *rebind, struct gf_worker *worker,
                         const struct gf_settings *settings, char *ret_why, size_t why_size)
@@ -323,7 +328,7 @@ static int rebind_begin(struct rebind *rebind, struct gf_worker *worker,
     if (settings->port == worker->settings.port &&
         strcmp(settings->bind, worker->settings.bind) == 0)
         return GF_OK;
-    if (gf_view_is_cluster(&worker->view))
+    if (has_peers(worker))
         snprintf(ret_why, why_size, "peers use this address; change it with a restart");
     else
         rebind->ports = gf_ports_open_all(worker, settings, ret_why, why_size);
@@ -348,7 +353,7 @@ static bool values_are_good(struct gf_exec *x, struct rebind *rebind)
             gf_settings_set(&settings, option_of(name), x->args->words[i + 1], why, sizeof(why));
         if (error == GF_OK)
             error = gf_settings_check(&settings, why, sizeof(why));
-        if (error == GF_OK && gf_view_is_cluster(&gf_session_of(x)->worker->view))
+        if (error == GF_OK && has_peers(gf_session_of(x)->worker))
             error = gf_access_check(&settings, why, sizeof(why));
     }
     for (uint32_t i = 2; i < x->args->count && error == GF_OK && !rebind->holds_busy; i += 2) {
@@ -379,6 +384,21 @@ static void log_pair(struct gf_conn *conn, const struct config_pair *pair)
 
     gf_conn_log(conn, GF_INCIDENT_CONFIG_SET, "ran CONFIG SET %s '%.*s'",
                 gf_option_public_name(pair->row, name), size, size > 0 ? value.data : "");
+}
+
+/* A node of a spread cluster runs each shared command, also one that its own client has sent. */
+static void log_adopted(const struct gf_worker *worker, const struct config_pair *pair)
+{
+    struct gf_settings next;
+    char name[64];
+    char why[512];
+
+    gf_settings_copy(&next, &worker->settings);
+    if (gf_settings_set(&next, pair->row, pair->value, why, sizeof(why)) == GF_OK &&
+        gf_settings_differ(&worker->settings, &next, pair->row))
+        gf_log_line(GF_LOG_NOTICE, "cluster: %s is changed to the cluster's value",
+                    gf_option_public_name(pair->row, name));
+    gf_settings_deinit(&next);
 }
 
 /* A transaction does not wait, because it holds its keys. */
@@ -420,7 +440,10 @@ static void config_set(struct gf_exec *x)
             .row = option_of(x->args->words[2 + 2 * i]),
             .value = bytes_copy(x->args->words[3 + 2 * i]),
         };
-        log_pair(fanout->conn, &set->pairs[i]);
+        if (fanout->conn->session.is_circuit)
+            log_adopted(fanout->worker, &set->pairs[i]);
+        else
+            log_pair(fanout->conn, &set->pairs[i]);
     }
     gf_fanout_command_start(fanout);
 }

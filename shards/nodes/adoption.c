@@ -2,6 +2,9 @@
 #include "shards/nodes/adoption.h"
 
 #include "core/alloc.h"
+#include "shards/catalog/catalog.h"
+#include "shards/clients/auth.h"
+#include "shards/clients/conn_log.h"
 #include "shards/log/fanout.h"
 #include "shards/nodes/heartbeat.h"
 #include "shards/nodes/state.h"
@@ -13,59 +16,101 @@
 #include "shards/relay/resp.h"
 #include "shards/worker.h"
 
+#define HERITAGE_SIZE_MAX (64u << 20) /* bytes of scripts */
+
+enum stage {
+    WAITING,    /* for the first map */
+    INHERITING, /* it asks another node */
+    RUNNING,    /* the first list, and the heritage */
+    PURGING,
+    WHOLE,
+};
+
 struct gf_adoption {
     struct gf_worker *worker;
+    enum stage stage;
     struct gf_buf list;
-    struct gf_circuit *circuit; /* while commands are under way */
+    struct gf_buf heritage;     /* requests; until they have run */
+    uint16_t next_node;         /* to ask for it */
+    struct gf_timer patience;   /* with the node that is asked */
+    struct gf_circuit *circuit; /* to that node; later to this one, while commands are under way */
     uint32_t unanswered_count;
     uint64_t sent_version;
     uint64_t version;
-    bool is_purging;
     struct gf_fanout purge;
 };
 
 static void commands_send(struct gf_adoption *adoption);
 
-/* Clients that came before the cluster's password have not shown it. */
+static bool is_stopping(const struct gf_worker *worker)
+{
+    return worker->shutdown.since_ms != 0 || worker->nodes->has_left;
+}
+
+/* ---- clients that came first ----------------------------------------------------------------- */
+
+static bool has_shown(const struct gf_conn *conn, const char *password)
+{
+    return password[0] &&
+           conn->session.password_digest == gf_auth_digest(conn->worker, gf_bytes_of(password));
+}
+
+static bool is_stranger(const struct gf_conn *conn)
+{
+    const struct gf_settings *settings = &conn->worker->settings;
+
+    if (conn->session.from_peer || !conn->session.authenticated || !gf_conn_is_open(conn))
+        return false;
+    if (!settings->requirepass[0])
+        return gf_auth_keeps_out(conn);
+    return !has_shown(conn, settings->requirepass) && !has_shown(conn, settings->second_password);
+}
+
 static void purge_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
 {
     (void)fanout;
-    for (struct gf_link *link = gf_list_peek_front(&worker->conns);
-         link && worker->settings.requirepass[0]; link = gf_list_next(&worker->conns, link)) {
+    for (struct gf_link *link = gf_list_peek_front(&worker->conns); link;
+         link = gf_list_next(&worker->conns, link)) {
         struct gf_conn *conn = gf_container(link, struct gf_conn, link);
 
-        if (!conn->session.from_peer && conn->session.authenticated)
-            gf_conn_close(conn, true);
+        if (is_stranger(conn))
+            gf_conn_cut_off(conn, GF_INCIDENT_REFUSED, "the cluster's settings do not admit it");
     }
 }
 
 static void purge_done(struct gf_worker *worker, struct gf_fanout *fanout)
 {
-    gf_container(fanout, struct gf_adoption, purge)->is_purging = false;
+    gf_container(fanout, struct gf_adoption, purge)->stage = WHOLE;
     worker->nodes->busy_count--;
     gf_heartbeat_look(worker);
 }
 
+static void purge_start(struct gf_adoption *adoption)
+{
+    GF_ASSERT(adoption->stage == RUNNING);
+    adoption->stage = PURGING;
+    adoption->worker->nodes->busy_count++;
+    gf_fanout_start(adoption->worker, &adoption->purge);
+}
+
+/* ---- running commands ------------------------------------------------------------------------ */
+
+/* The node that a FUNCTION DELETE came from has run it before. */
 static void circuit_replied(void *owner, struct gf_bytes reply)
 {
     struct gf_adoption *adoption = owner;
-    struct gf_worker *worker = adoption->worker;
 
-    if (gf_resp_is(reply, '-'))
-        gf_log_line(GF_LOG_INFO, "cluster: a shared command has failed here: %.*s",
+    if (gf_resp_is(reply, '-') && !gf_bytes_equal(reply, GF_BYTES("-ERR Library not found\r\n")))
+        gf_log_line(GF_LOG_WARNING, "cluster: a shared command has failed here: %.*s",
                     (int)reply.size - 3, reply.data + 1);
     if (--adoption->unanswered_count > 0)
         return;
     gf_circuit_release(adoption->circuit);
     adoption->circuit = NULL;
-    if (adoption->version == 0 && worker->directory->lease_end_ns == 0) {
-        adoption->is_purging = true;
-        worker->nodes->busy_count++;
-        gf_fanout_start(worker, &adoption->purge);
-    }
     adoption->version = adoption->sent_version;
+    gf_buf_deinit(&adoption->heritage);
     commands_send(adoption);
-    gf_heartbeat_look(worker);
+    gf_heartbeat_look(adoption->worker);
 }
 
 static void circuit_ended(void *owner, bool may_have_run)
@@ -75,29 +120,144 @@ static void circuit_ended(void *owner, bool may_have_run)
     (void)may_have_run; /* they may run twice */
     adoption->circuit = NULL;
     adoption->unanswered_count = 0;
-    if (adoption->worker->shutdown.since_ms == 0 && !adoption->worker->nodes->has_left)
+    if (!is_stopping(adoption->worker))
         commands_send(adoption);
 }
 
 static const struct gf_circuit_hooks circuit_hooks = {circuit_replied, circuit_ended};
 
+static void request_send(struct gf_adoption *adoption, struct gf_bytes request)
+{
+    if (!adoption->circuit)
+        adoption->circuit =
+            gf_circuit_open(gf_relay_to_self(adoption->worker), &(struct gf_circuit_terms){0},
+                            &circuit_hooks, adoption);
+    gf_chain_append(gf_circuit_out(adoption->circuit), request);
+    adoption->unanswered_count++;
+}
+
+/* The heritage comes last, because its pause would hold up the list. */
 static void commands_send(struct gf_adoption *adoption)
 {
     struct gf_bytes rest = gf_buf_bytes(&adoption->list);
     struct gf_shared_command command;
+    struct gf_bytes request;
 
     while (gf_shared_next(&rest, &command)) {
         if (command.version <= adoption->version)
             continue;
-        if (!adoption->circuit)
-            adoption->circuit =
-                gf_circuit_open(gf_relay_to_self(adoption->worker), &(struct gf_circuit_terms){0},
-                                &circuit_hooks, adoption);
-        gf_chain_append(gf_circuit_out(adoption->circuit), command.request);
-        adoption->unanswered_count++;
+        request_send(adoption, command.request);
         adoption->sent_version = command.version;
     }
+    rest = gf_buf_bytes(&adoption->heritage);
+    while ((request = gf_resp_next(&rest)).size > 0)
+        request_send(adoption, request);
+    if (adoption->stage == RUNNING && !adoption->circuit)
+        purge_start(adoption);
 }
+
+/* ---- the heritage ---------------------------------------------------------------------------- */
+
+static void heritage_ask(struct gf_adoption *adoption);
+
+static void heritage_replied(void *owner, struct gf_bytes reply)
+{
+    struct gf_adoption *adoption = owner;
+
+    gf_circuit_close(adoption->circuit);
+    adoption->circuit = NULL;
+    if (gf_resp_is(reply, '$') && !gf_resp_is_null(reply)) {
+        gf_buf_add(&adoption->heritage, gf_resp_body(reply));
+        adoption->next_node = GF_NO_NODE;
+    }
+    heritage_ask(adoption);
+}
+
+static void heritage_ended(void *owner, bool may_have_run)
+{
+    struct gf_adoption *adoption = owner;
+
+    (void)may_have_run; /* it only reads */
+    adoption->circuit = NULL;
+    heritage_ask(adoption);
+}
+
+static const struct gf_circuit_hooks heritage_hooks = {heritage_replied, heritage_ended};
+
+static void patience_fired(struct gf_timer *timer)
+{
+    heritage_replied(gf_container(timer, struct gf_adoption, patience), GF_BYTES(""));
+}
+
+/* Asks the next node; after the last one, it goes on with what it has. */
+static void heritage_ask(struct gf_adoption *adoption)
+{
+    struct gf_worker *worker = adoption->worker;
+    const struct gf_directory *directory = worker->directory;
+
+    GF_ASSERT(adoption->stage == INHERITING);
+    gf_timer_stop(worker->core, &adoption->patience);
+    if (is_stopping(worker))
+        return;
+    while (adoption->next_node < directory->map.nodes_count) {
+        uint16_t node = adoption->next_node++;
+
+        if (node == directory->self || directory->map.nodes[node].life == 0)
+            continue;
+        adoption->circuit = gf_circuit_open(
+            gf_relay_to(worker, node), &(struct gf_circuit_terms){0}, &heritage_hooks, adoption);
+        gf_resp_put_request(gf_circuit_out(adoption->circuit), &GF_BYTES("@heritage"), 1);
+        gf_timer_start(worker->core, &adoption->patience, gf_directory_timeouts_ns(worker, 1));
+        return;
+    }
+    adoption->stage = RUNNING;
+    commands_send(adoption);
+}
+
+static void pause_put(struct gf_chain *out, const struct gf_worker *worker)
+{
+    uint64_t now_ms = gf_core_now_ms(worker->core);
+
+    if (worker->pause.until_ms <= now_ms)
+        return;
+    gf_resp_put_header(out, '*', 4);
+    gf_resp_put_word(out, GF_BYTES("CLIENT"));
+    gf_resp_put_word(out, GF_BYTES("PAUSE"));
+    gf_resp_put_number(out, worker->pause.until_ms - now_ms);
+    gf_resp_put_word(out, worker->pause.writes_only ? GF_BYTES("WRITE") : GF_BYTES("ALL"));
+}
+
+/* Only those of SCRIPT LOAD: whoever has used EVAL has the text, and expects NOSCRIPT. */
+static void scripts_put(struct gf_chain *out, const struct gf_worker *worker)
+{
+    const struct gf_list *pinned = &worker->catalog->scripts.lists[GF_CACHED_PINNED];
+
+    for (struct gf_link *link = gf_list_peek_front(pinned);
+         link && gf_chain_size(out) < HERITAGE_SIZE_MAX; link = gf_list_next(pinned, link)) {
+        struct gf_bytes words[] = {GF_BYTES("SCRIPT"), GF_BYTES("LOAD"),
+                                   gf_container(link, struct gf_cached_script, link)->script->text};
+
+        gf_resp_put_request(out, words, GF_COUNT(words));
+    }
+}
+
+/* A node without a lease so far may not have inherited yet, and answers null. */
+void gf_adoption_bequeath(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
+{
+    struct gf_chain requests = {0};
+
+    (void)words; /* there is only the name */
+    (void)count;
+    if (conn->worker->directory->lease_end_ns == 0) {
+        gf_chain_append(&conn->out, GF_BYTES("$-1\r\n"));
+        return;
+    }
+    scripts_put(&requests, conn->worker);
+    pause_put(&requests, conn->worker);
+    gf_resp_put_chain(&conn->out, &requests);
+}
+
+/* ---- for others ------------------------------------------------------------------------------ */
 
 void gf_adoption_take(struct gf_worker *worker, struct gf_bytes list)
 {
@@ -105,8 +265,18 @@ void gf_adoption_take(struct gf_worker *worker, struct gf_bytes list)
 
     adoption->list.size = 0;
     gf_buf_add(&adoption->list, list);
-    if (!adoption->circuit)
+    if (adoption->stage >= RUNNING && !adoption->circuit)
         commands_send(adoption);
+}
+
+void gf_adoption_look(struct gf_worker *worker)
+{
+    struct gf_adoption *adoption = worker->nodes->adoption;
+
+    if (adoption->stage != WAITING || worker->directory->self == GF_NO_NODE)
+        return;
+    adoption->stage = INHERITING;
+    heritage_ask(adoption);
 }
 
 uint64_t gf_adoption_version(const struct gf_worker *worker)
@@ -116,9 +286,7 @@ uint64_t gf_adoption_version(const struct gf_worker *worker)
 
 bool gf_adoption_is_whole(const struct gf_worker *worker)
 {
-    const struct gf_adoption *adoption = worker->nodes->adoption;
-
-    return !adoption->is_purging && (adoption->version != 0 || adoption->list.size == 0);
+    return worker->nodes->adoption->stage == WHOLE;
 }
 
 void gf_adoption_start(struct gf_worker *worker)
@@ -126,12 +294,15 @@ void gf_adoption_start(struct gf_worker *worker)
     struct gf_adoption *adoption = gf_alloc(GF_MEMORY_OTHER, sizeof(*adoption));
 
     *adoption = (struct gf_adoption){.worker = worker,
+                                     .patience.fired = patience_fired,
                                      .purge = {.on_core = purge_on_core, .done = purge_done}};
     worker->nodes->adoption = adoption;
 }
 
 void gf_adoption_stop(struct gf_worker *worker)
 {
+    gf_timer_stop(worker->core, &worker->nodes->adoption->patience);
     gf_buf_deinit(&worker->nodes->adoption->list);
+    gf_buf_deinit(&worker->nodes->adoption->heritage);
     gf_free(GF_MEMORY_OTHER, worker->nodes->adoption);
 }

@@ -1,5 +1,10 @@
-/* Runs the cluster's shared commands (placement/shared.h) on this node, over a circuit to
- * itself. */
+/* Runs the cluster's shared commands (placement/shared.h) on this node, over a circuit to itself.
+ *
+ * Scripts and a pause of clients are not in that list: they last only while some node runs. So a
+ * node that has its first map asks another one for its *heritage*, the commands that make them.
+ *
+ * Then it closes the clients that the cluster's password or protected mode would have kept out.
+ */
 #pragma once
 
 #include <stdbool.h>
@@ -7,17 +12,24 @@
 
 #include "core/bytes.h"
 
+struct gf_conn;
 struct gf_worker;
 
-/* All on core 0. */
+/* gf_adoption_bequeath - answers "@heritage", on any core. */
+void gf_adoption_bequeath(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);
+
+/* The rest on core 0. */
 void gf_adoption_start(struct gf_worker *worker);
 void gf_adoption_stop(struct gf_worker *worker);
 
 /* gf_adoption_take - the committed list. Its commands that have not run yet follow soon. */
 void gf_adoption_take(struct gf_worker *worker, struct gf_bytes list);
 
+/* gf_adoption_look - all cores have the map that this one has. */
+void gf_adoption_look(struct gf_worker *worker);
+
 /* gf_adoption_version - of the last command that has run. */
 uint64_t gf_adoption_version(const struct gf_worker *worker);
 
-/* gf_adoption_is_whole - the first list that it got has run, or it got none. */
+/* gf_adoption_is_whole - all of the above has been done once, so the node may serve. */
 bool gf_adoption_is_whole(const struct gf_worker *worker);

@@ -221,6 +221,7 @@ void gf_heartbeat_look(struct gf_worker *worker)
 
     if (heartbeat->has_left)
         return;
+    gf_adoption_look(worker);
     if (report->lease_end_ns == 0 && heartbeat->lease_end_ns != 0)
         lease_pass_on(heartbeat);
     if (report->wish.handed != heartbeat->beat.handed ||

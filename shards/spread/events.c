@@ -192,9 +192,12 @@ bool gf_events_must_drain(const struct gf_conn *conn, const struct gf_command *c
 
 static void subscribers_close(struct gf_worker *worker)
 {
-    if (gf_publish_is_wanted(worker, GF_SUBSCRIPTION_CHANNEL) ||
-        gf_publish_is_wanted(worker, GF_SUBSCRIPTION_SHARD))
-        gf_publish_gap(worker, GF_SUBSCRIPTION_CHANNEL, GF_EVERY_CORE);
+    if (!gf_publish_is_wanted(worker, GF_SUBSCRIPTION_CHANNEL) &&
+        !gf_publish_is_wanted(worker, GF_SUBSCRIPTION_SHARD))
+        return;
+    gf_incident_log(worker, GF_INCIDENT_PEER,
+                    "cluster: messages of other nodes may be lost, so subscribers are closed");
+    gf_publish_gap(worker, GF_SUBSCRIPTION_CHANNEL, GF_EVERY_CORE);
 }
 
 void gf_events_receive(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)

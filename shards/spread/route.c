@@ -224,6 +224,9 @@ enum gf_admission_verdict gf_spread_route(struct gf_conn *conn, const struct gf_
     if (conn->requests_count > 0 &&
         (gf_forward_must_drain(conn) || gf_events_must_drain(conn, command, words)))
         return gf_spread_drain(conn);
+    if (!conn->worker->spread->has_served &&
+        gf_session_call_is_early(conn, command, words, r.count))
+        return wait_unless(&r, false);
     if (command->traits & GF_PUBLISHES)
         conn->attention |= GF_ATTENTION_ROUTE; /* the next request may have to wait for it */
     else if (!conn->session.is_circuit)

@@ -204,6 +204,20 @@ bool gf_session_call_spans(const struct gf_conn *conn, const struct gf_command *
     return row_find(conn, command, words, count) != NULL;
 }
 
+/* With its first map the node begins to take in the settings and libraries, which may be secret. */
+bool gf_session_call_is_early(const struct gf_conn *conn, const struct gf_command *command,
+                              const struct gf_bytes *words, uint32_t count)
+{
+    if (conn->session.is_circuit)
+        return false;
+    if ((command->flags & (GF_READ | GF_WRITE | GF_PUBSUB)) ||
+        (command->traits & (GF_RUNS_SCRIPT | GF_RUNS_TRANSACTION)) ||
+        gf_session_call_spans(conn, command, words, count))
+        return true;
+    return conn->worker->directory->map.version != 0 &&
+           (gf_bytes_is(words[0], "CONFIG") || gf_bytes_is(words[0], "FUNCTION"));
+}
+
 /* The reply is needed even if the client wants none. */
 bool gf_session_call_on_conn(struct gf_batch *batch, const struct gf_call *call,
                              struct gf_conn *conn)

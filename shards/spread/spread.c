@@ -3,6 +3,7 @@
 
 #include "core/alloc.h"
 #include "shards/messages/tracking.h"
+#include "shards/nodes/adoption.h"
 #include "shards/nodes/move_in.h"
 #include "shards/nodes/nodes.h"
 #include "shards/nodes/registrar.h"
@@ -46,6 +47,7 @@ static const struct {
     {"@event", gf_events_receive},         {"@move", gf_move_in_receive},
     {"@beat", gf_registrar_beat},          {"@ask", gf_doubt_answer},
     {"@wish", gf_wishes_receive},          {"@scout", gf_blocked_scout},
+    {"@heritage", gf_adoption_bequeath},
 };
 
 bool gf_spread_step(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
@@ -83,6 +85,7 @@ static void renewed(struct gf_worker *worker, bool has_new_map)
     for (struct gf_link *link = gf_list_peek_front(&spread->remotes); link && has_new_map;
          link = gf_list_next(&spread->remotes, link))
         gf_forward_bar(gf_container(link, struct gf_remote, link));
+    spread->has_served |= worker->directory->lease_end_ns != 0;
     waiting_wake(spread);
 }
 

@@ -21,6 +21,7 @@ struct gf_spread {
     struct gf_outlet *outlets; /* of events.c, by node; or NULL; owned */
     uint64_t dropped_count;    /* keys that participants have deleted for want of an undo */
     struct gf_timer tick;
+    bool has_served; /* the node has had its first lease */
 };
 
 /* What a connection has to do with other nodes. It exists only while there is something. */

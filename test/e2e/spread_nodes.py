@@ -102,3 +102,41 @@ class Spread(Cluster):
                         and info(node, "stats")["commands_relayed"] == before):
                     return f"{prefix}:{number}"
         raise AssertionError("not reached")
+
+
+def blocked_count(cluster):
+    return sum(int(info(node, "clients")["blocked_clients"]) for node in cluster.live())
+
+
+class Scattered(Spread):
+    """It stands in for one Server, and each new client connects to the next node."""
+
+    flavour = "gofish"
+
+    def __init__(self, *options, **settings):
+        super().__init__(*options, **settings)
+        self._turns = itertools.cycle(self.nodes)
+        self.wait_settled()
+
+    @property
+    def port(self):
+        return next(self._turns).port
+
+    def client(self, timeout=10.0):
+        return next(self._turns).client(timeout)
+
+    def check_alive(self):
+        for node in self.nodes:
+            node.check_alive()
+
+    def discard(self):
+        for node in self.nodes:
+            node.discard()
+
+
+class Scattering:
+    """In front of a ServerCase among the bases of a class, it runs those tests over three nodes."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.server = Scattered(cores=(1, 2, 1))
