@@ -20,6 +20,7 @@
 #include "shards/settings/word_list.h"
 #include "shards/modules.h"
 #include "shards/peers/identity.h"
+#include "shards/placement/cluster_map.h"
 #include "shards/shutdown.h"
 #include "shards/spread/spread.h"
 
@@ -46,7 +47,7 @@ static void server_make_ids(struct gf_server *server, struct gf_driver *driver)
     driver->ops->random(driver, bytes, sizeof(bytes));
     format_hex(bytes, sizeof(bytes), server->run_id);
     if (gf_identity_is_spread(server)) /* CLIENT ID is unique in the cluster, and below 2^53 */
-        atomic_init(&server->next_client, server->identity->life >> 47 << 36);
+        atomic_init(&server->next_client, gf_life_first_client(server->identity->life));
     else if (server->datadir.node == 0)
         driver->ops->random(driver, &server->hash_seed, sizeof(server->hash_seed));
     server->started_ms = driver->ops->wall_us(driver) / 1000;

@@ -167,9 +167,10 @@ static void pubsub_shardchannels(struct gf_exec *x)
     gather_names(x, GF_SUBSCRIPTION_SHARD, false);
 }
 
+/* Another node gets the names, so that it can count each once. */
 static void pubsub_numpat(struct gf_exec *x)
 {
-    gather_names(x, GF_SUBSCRIPTION_PATTERN, true);
+    gather_names(x, GF_SUBSCRIPTION_PATTERN, !gf_session_of(x)->conn->session.is_circuit);
 }
 
 /* ---- how many listen ----------------------------------------------------------------------- */

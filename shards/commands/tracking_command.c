@@ -10,6 +10,7 @@
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/requests/words.h"
+#include "shards/spread/listeners.h"
 #include "shards/worker.h"
 
 /* What CLIENT TRACKING ON asks for. */
@@ -194,7 +195,10 @@ static void tracking_answer(struct gf_fanout_command *fanout, struct gf_reply *r
             found = true;
         }
     }
-    if (!found) {
+    if (!found && !fanout->conn->session.is_circuit &&
+        gf_listeners_node_of(fanout->worker, options->redirect) != GF_NO_NODE) {
+        options->redirect_core = GF_REDIRECT_TO_NODE;
+    } else if (!found) {
         gf_reply_error(reply, GF_MSG_TRACKING_NO_CLIENT);
         return;
     }

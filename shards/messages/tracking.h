@@ -47,6 +47,8 @@ struct gf_redirect_target {
     struct gf_conn *conn;
 };
 
+#define GF_REDIRECT_TO_NODE UINT16_MAX /* as `redirect_core`: the target is on another node */
+
 #define GF_TRACKING_BATCH 1024u /* keys in one push, at most */
 #define GF_TRACKING_FLUSHES 8   /* that a core waits for; of more, each core is passed on */
 
@@ -65,6 +67,8 @@ struct gf_trackings {
     uint64_t prefixes_count;      /* of them all                            */
     uint64_t flush_seed;          /* of the command whose flush was told    */
     struct gf_tracking_flushing flushing[GF_TRACKING_FLUSHES];
+    /* In a spread cluster: sends an invalidation to the node of the client's target. */
+    void (*to_node)(struct gf_conn *conn, const struct gf_bytes *keys, uint32_t count);
 };
 
 void gf_tracking_init(struct gf_worker *worker);
@@ -87,6 +91,9 @@ void gf_tracking_target(struct gf_conn *conn);
 
 /* gf_tracking_tell - an invalidation from another node. No keys stand for all. */
 void gf_tracking_tell(struct gf_conn *conn, const struct gf_bytes *keys, uint32_t count);
+
+/* gf_tracking_break - the connection that it redirects to is gone. */
+void gf_tracking_break(struct gf_conn *conn);
 
 /* gf_tracking_deliver - a publication for connections of this core. Returns how many there were.
  * gf_tracking_lost - nobody was there to be redirected to. */

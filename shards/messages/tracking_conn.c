@@ -117,7 +117,9 @@ static void redirect(struct gf_worker *worker, const struct gf_tracking *trackin
 static void tell_client(struct gf_worker *worker, const struct gf_tracking *tracking,
                         struct keys keys)
 {
-    if (tracking->redirect != 0)
+    if (tracking->redirect != 0 && tracking->redirect_core == GF_REDIRECT_TO_NODE)
+        worker->tracking->to_node(tracking->conn, keys.items, keys.count);
+    else if (tracking->redirect != 0)
         redirect(worker, tracking, keys);
     else
         tell(tracking->conn, keys, false, tracking->conn->session.resp);
@@ -294,22 +296,27 @@ uint64_t gf_tracking_deliver(struct gf_worker *worker, const struct gf_publicati
     return count;
 }
 
-void gf_tracking_lost(struct gf_worker *worker, const struct gf_publication *publication)
+void gf_tracking_break(struct gf_conn *conn)
 {
-    struct gf_tracking *tracking = client_find(worker, publication->writer);
     struct gf_request *request;
     struct gf_reply reply;
 
-    if (!tracking || tracking->redirect != publication->target)
+    conn->tracking->broken = true;
+    if (conn->session.resp != 3)
         return;
-    tracking->broken = true;
-    if (tracking->conn->session.resp != 3)
-        return;
-    request = gf_push_begin(tracking->conn, &reply);
+    request = gf_push_begin(conn, &reply);
     gf_reply_push(&reply, 2);
     gf_reply_bulk_text(&reply, "tracking-redir-broken");
-    gf_reply_int(&reply, (int64_t)tracking->redirect);
-    gf_push_end(tracking->conn, request, &reply);
+    gf_reply_int(&reply, (int64_t)conn->tracking->redirect);
+    gf_push_end(conn, request, &reply);
+}
+
+void gf_tracking_lost(struct gf_worker *worker, const struct gf_publication *publication)
+{
+    struct gf_tracking *tracking = client_find(worker, publication->writer);
+
+    if (tracking && tracking->redirect == publication->target)
+        gf_tracking_break(tracking->conn);
 }
 
 /* ---- connections --------------------------------------------------------------------------- */

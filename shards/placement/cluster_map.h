@@ -77,6 +77,17 @@ static inline bool gf_map_node_takes(const struct gf_map_node *node)
     return node->life != 0 && !node->is_leaving && !node->is_drained;
 }
 
+/* gf_life_first_client - the ids of a node's clients follow this number. They stay below 2^53. */
+static inline uint64_t gf_life_first_client(uint64_t life)
+{
+    return life >> 47 << 36;
+}
+
+static inline bool gf_life_has_client(uint64_t life, uint64_t client)
+{
+    return client >> 36 == gf_life_first_client(life) >> 36;
+}
+
 /* ---- changes; the caller has raised the version ---------------------------------------------- */
 
 /* gf_cluster_map_add - a node under a new name, or the next life of a name. That one keeps its

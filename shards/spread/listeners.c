@@ -10,13 +10,16 @@
 #include "shards/spread/state.h"
 #include "shards/worker.h"
 
+#define UNSENT_MAX (8u << 20) /* bytes of invalidations for a target */
+
 struct listener {
     struct gf_link link; /* gf_remote.listeners */
     struct gf_conn *conn;
     uint64_t life;
     struct gf_circuit *circuit; /* NULL: it is lost */
     uint32_t unanswered_count;
-    bool is_late; /* its node may have had changes that the client was not told of */
+    bool is_late;   /* its node may have had changes that the client was not told of */
+    bool redirects; /* the client's target is on its node */
 };
 
 static struct listener *listener_next(const struct gf_remote *remote,
@@ -52,6 +55,8 @@ static void circuit_replied(void *owner, struct gf_bytes reply)
     if (gf_resp_is(reply, GF_RESP_PUSH)) {
         if (gf_bytes_is(gf_resp_next_text(&rest), "invalidate"))
             invalidation_pass(listener->conn, rest);
+        else if (listener->conn->tracking)
+            gf_tracking_break(listener->conn);
         return;
     }
     listener->unanswered_count -= listener->unanswered_count > 0;
@@ -72,7 +77,7 @@ static void circuit_ended(void *owner, bool may_have_run)
 
 static const struct gf_circuit_hooks circuit_hooks = {circuit_replied, circuit_ended};
 
-/* OPTIN and OPTOUT are decided here, for each read. REDIRECT, too, is this node's business. */
+/* OPTIN and OPTOUT are decided here, for each read. */
 static void tracking_send(struct listener *listener)
 {
     const struct gf_tracking *tracking = listener->conn->tracking;
@@ -80,7 +85,8 @@ static void tracking_send(struct listener *listener)
     struct gf_chain *out = gf_circuit_out(listener->circuit);
     uint32_t count = tracking->takes_all ? 0 : prefixes->count;
 
-    gf_resp_put_header(out, '*', 3u + tracking->bcast + tracking->noloop + 2 * count);
+    gf_resp_put_header(out, '*',
+                       3u + tracking->bcast + tracking->noloop + 2 * (count + listener->redirects));
     gf_resp_put_word(out, GF_BYTES("CLIENT"));
     gf_resp_put_word(out, GF_BYTES("TRACKING"));
     gf_resp_put_word(out, GF_BYTES("ON"));
@@ -88,12 +94,21 @@ static void tracking_send(struct listener *listener)
         gf_resp_put_word(out, GF_BYTES("BCAST"));
     if (tracking->noloop)
         gf_resp_put_word(out, GF_BYTES("NOLOOP"));
+    if (listener->redirects) {
+        gf_resp_put_word(out, GF_BYTES("REDIRECT"));
+        gf_resp_put_number(out, tracking->redirect);
+    }
     for (const struct gf_bytes *prefix = gf_prefix_set_after(prefixes, NULL); prefix && count > 0;
          prefix = gf_prefix_set_after(prefixes, prefix)) {
         gf_resp_put_word(out, GF_BYTES("PREFIX"));
         gf_resp_put_word(out, *prefix);
     }
     listener->unanswered_count++;
+}
+
+static bool is_redirected_away(const struct gf_conn *conn)
+{
+    return conn->tracking->redirect != 0 && conn->tracking->redirect_core == GF_REDIRECT_TO_NODE;
 }
 
 static void listener_renew(struct gf_conn *conn, uint16_t node, bool is_late)
@@ -112,7 +127,11 @@ static void listener_renew(struct gf_conn *conn, uint16_t node, bool is_late)
     }
     if (listener->circuit || gf_relay_is_resting(gf_relay_to(worker, node)))
         return;
-    listener->is_late = is_late && conn->tracking->bcast;
+    listener->is_late = is_late;
+    listener->redirects =
+        is_redirected_away(conn) && gf_listeners_node_of(worker, conn->tracking->redirect) == node;
+    if (listener->redirects && conn->session.resp == 2)
+        terms.flags = 0; /* the client's protocol decides how its target is told of a flush */
     listener->circuit =
         gf_circuit_open(gf_relay_to(worker, node), &terms, &circuit_hooks, listener);
     tracking_send(listener);
@@ -149,13 +168,23 @@ void gf_listeners_renew(struct gf_conn *conn)
     listeners_renew(conn, true);
 }
 
-/* A listener takes no prefix twice. So those of a broadcasting client begin anew. */
+static struct listener *redirecting_find(const struct gf_conn *conn)
+{
+    struct listener *listener = NULL;
+
+    while ((listener = listener_next(conn->remote, listener)) && !listener->redirects)
+        continue;
+    return listener;
+}
+
+/* A listener takes no prefix twice, and keeps its target. In those cases all begin anew. */
 void gf_listeners_change(struct gf_conn *conn)
 {
     struct listener *listener = NULL;
     bool had_any = listener_next(conn->remote, NULL) != NULL;
 
-    if (had_any && conn->tracking && conn->tracking->bcast)
+    if (had_any && conn->tracking &&
+        (conn->tracking->bcast || is_redirected_away(conn) || redirecting_find(conn)))
         gf_listeners_leave(conn->remote);
     while (conn->tracking && (listener = listener_next(conn->remote, listener))) {
         if (listener->circuit)
@@ -175,8 +204,63 @@ bool gf_listeners_are_ready(const struct gf_conn *conn)
     return true;
 }
 
+void gf_listeners_give_up(struct gf_conn *conn)
+{
+    struct listener *listener = NULL;
+
+    while ((listener = listener_next(conn->remote, listener)))
+        listener->is_late |= listener->unanswered_count > 0;
+}
+
 void gf_listeners_leave(struct gf_remote *remote)
 {
     while (listener_next(remote, NULL))
         listener_destroy(listener_next(remote, NULL));
+}
+
+/* ---- a target on another node ---------------------------------------------------------------- */
+
+uint16_t gf_listeners_node_of(const struct gf_worker *worker, uint64_t client)
+{
+    const struct gf_directory *directory = worker->directory;
+
+    for (uint16_t node = 0; directory && client != 0 && node < directory->map.nodes_count; node++) {
+        uint64_t life = directory->map.nodes[node].life;
+
+        if (life != 0 && node != directory->self && gf_life_has_client(life, client))
+            return node;
+    }
+    return GF_NO_NODE;
+}
+
+/* What is dropped here is made up for by the flush of the next listener, which is late. */
+static void invalidation_send(struct gf_conn *conn, const struct gf_bytes *keys, uint32_t count)
+{
+    struct listener *listener = redirecting_find(conn);
+    struct gf_chain *out;
+
+    if (gf_listeners_node_of(conn->worker, conn->tracking->redirect) == GF_NO_NODE) {
+        gf_tracking_break(conn);
+    } else if (listener && listener->circuit && gf_circuit_unsent(listener->circuit) > UNSENT_MAX) {
+        gf_circuit_close(listener->circuit);
+        listener->circuit = NULL;
+        listener->unanswered_count = 0;
+    } else if (listener && listener->circuit) {
+        out = gf_circuit_out(listener->circuit);
+        gf_resp_put_header(out, '*', 1 + count);
+        gf_resp_put_word(out, GF_BYTES("@invalidate"));
+        for (uint32_t i = 0; i < count; i++)
+            gf_resp_put_word(out, keys[i]);
+    }
+}
+
+void gf_listeners_invalidate(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
+{
+    if (conn->tracking)
+        gf_tracking_tell(conn, words + 1, count - 1);
+}
+
+void gf_listeners_start_passing(struct gf_worker *worker)
+{
+    worker->tracking->to_node = invalidation_send;
 }

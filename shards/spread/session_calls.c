@@ -26,17 +26,22 @@ struct span {
     struct gf_round_of_nodes round; /* has the others' */
 };
 
-static void others_ask(struct span *span)
+static void nodes_ask(struct span *span, bool with_self)
 {
     const struct gf_call *call = span->call;
 
     span->round.terms.flags = call->resp == 3 ? GF_CIRCUIT_RESP3 : 0;
-    gf_round_add_all(&span->round, false);
+    gf_round_add_all(&span->round, with_self);
     for (uint32_t i = 0; i < span->round.count; i++)
         gf_resp_put_request(gf_party_request(span->round.parties[i]), call->words,
                             call->words_count);
     (void)gf_round_await(&span->round,
                          gf_directory_timeouts_ns(span->batch->hold.worker, ANSWER_TIMEOUTS));
+}
+
+static void others_ask(struct span *span)
+{
+    nodes_ask(span, false);
 }
 
 /* ---- joining replies ------------------------------------------------------------------------- */
@@ -75,14 +80,13 @@ static void take_any(struct span *span)
     gf_call_reply_with(span->call, best);
 }
 
-/* Names of channels, each once. */
-static void unite(struct span *span)
+/* Appends the names in all replies, each once. Returns how many there are. */
+static uint64_t names_unite(struct span *span, struct gf_chain *names)
 {
     uint64_t seed = span->batch->hold.worker->server->hash_seed;
     struct gf_touched seen = {0};
-    struct gf_chain names = {0};
+    uint64_t count;
 
-    others_ask(span);
     for (uint32_t i = 0; i <= span->round.count; i++) {
         struct gf_bytes reply = i == 0 ? span->own : gf_party_reply(span->round.parties[i - 1]);
         struct gf_bytes rest = gf_resp_is(reply, '*') ? gf_resp_body(reply) : GF_BYTES("");
@@ -92,12 +96,31 @@ static void unite(struct span *span)
             if (gf_touched_find(&seen, gf_keyspace_hash(seed, name)))
                 continue;
             gf_touched_add(&seen, gf_keyspace_hash(seed, name), 1);
-            gf_chain_append(&names, name);
+            gf_chain_append(names, name);
         }
     }
-    gf_resp_put_header(span->call->reply, '*', seen.count);
-    gf_chain_splice(span->call->reply, &names);
+    count = seen.count;
     gf_touched_deinit(&seen);
+    return count;
+}
+
+static void unite(struct span *span)
+{
+    struct gf_chain names = {0};
+
+    others_ask(span);
+    gf_resp_put_header(span->call->reply, '*', names_unite(span, &names));
+    gf_chain_splice(span->call->reply, &names);
+}
+
+/* On a circuit, PUBSUB NUMPAT answers the names. */
+static void count_patterns(struct span *span)
+{
+    struct gf_chain names = {0};
+
+    nodes_ask(span, true);
+    gf_resp_put_header(span->call->reply, ':', names_unite(span, &names));
+    gf_chain_clear(&names);
 }
 
 /* Pairs of a name and a count, in the same order on all nodes. */
@@ -126,6 +149,45 @@ static void add_up_pairs(struct span *span)
     gf_free(GF_MEMORY_OTHER, rests);
 }
 
+/* The client that a CLIENT TRACKING ON redirects to; or 0. */
+static uint64_t redirect_of(const struct gf_call *call)
+{
+    uint64_t id = 0;
+
+    for (uint32_t i = 3; i + 1 < call->words_count && gf_bytes_is(call->words[2], "ON"); i++) {
+        if (gf_bytes_is(call->words[i], "PREFIX"))
+            i++;
+        else if (gf_bytes_is(call->words[i], "REDIRECT"))
+            (void)gf_bytes_parse_u64(call->words[++i], &id);
+    }
+    return id;
+}
+
+/* This node takes any client of another node for a target, so that node is asked first. */
+static enum gf_message_id track_check(struct span *span)
+{
+    struct gf_worker *worker = span->batch->hold.worker;
+    uint64_t id = redirect_of(span->call);
+    uint16_t node = gf_listeners_node_of(worker, id);
+    struct gf_party *party;
+    struct gf_chain *out;
+
+    gf_listeners_renew(span->conn); /* RESET may have ended its tracking */
+    if (node == GF_NO_NODE)
+        return GF_MSG_NONE;
+    party = gf_round_add(&span->round, node);
+    out = gf_party_request(party);
+    gf_resp_put_header(out, '*', 4);
+    gf_resp_put_word(out, GF_BYTES("CLIENT"));
+    gf_resp_put_word(out, GF_BYTES("LIST"));
+    gf_resp_put_word(out, GF_BYTES("ID"));
+    gf_resp_put_number(out, id);
+    (void)gf_round_await(&span->round, gf_directory_timeouts_ns(worker, ANSWER_TIMEOUTS));
+    return gf_resp_number(gf_party_reply(party)) > (int64_t)strlen("txt:")
+               ? GF_MSG_NONE
+               : GF_MSG_TRACKING_NO_CLIENT;
+}
+
 static void track(struct span *span)
 {
     struct gf_hold *hold = &span->batch->hold;
@@ -135,17 +197,24 @@ static void track(struct span *span)
     gf_listeners_change(span->conn);
     while (!gf_listeners_are_ready(span->conn) && hold->worker->core->now_ns < end_ns)
         gf_hold_yield(hold, LISTENERS_NS);
+    gf_listeners_give_up(span->conn);
     gf_call_reply_with(span->call, span->own);
+}
+
+static void refuse(const struct gf_call *call, enum gf_message_id error)
+{
+    struct gf_reply reply;
+
+    gf_reply_init(&reply, call->reply, call->resp);
+    gf_reply_error(&reply, error);
 }
 
 static void wish(struct span *span)
 {
     enum gf_message_id error = gf_wishes_send(span->batch, span->call, span->own);
-    struct gf_reply reply;
 
-    gf_reply_init(&reply, span->call->reply, span->call->resp);
     if (error != GF_MSG_NONE)
-        gf_reply_error(&reply, error);
+        refuse(span->call, error);
     else
         gf_call_reply_with(span->call, span->own);
 }
@@ -156,17 +225,18 @@ static const struct row {
     const char *name;
     const char *subcommand; /* or NULL */
     void (*run)(struct span *span);
-    bool is_per_port; /* a cluster client asks each port itself */
+    enum gf_message_id (*check)(struct span *span); /* before it runs here; or NULL */
+    bool is_per_port;                               /* a cluster client asks each port itself */
 } table[] = {
     {.name = "PUBSUB", .subcommand = "CHANNELS", .run = unite, .is_per_port = true},
     {.name = "PUBSUB", .subcommand = "SHARDCHANNELS", .run = unite, .is_per_port = true},
     {.name = "PUBSUB", .subcommand = "NUMSUB", .run = add_up_pairs, .is_per_port = true},
     {.name = "PUBSUB", .subcommand = "SHARDNUMSUB", .run = add_up_pairs, .is_per_port = true},
-    {.name = "PUBSUB", .subcommand = "NUMPAT", .run = add_up, .is_per_port = true},
+    {.name = "PUBSUB", .subcommand = "NUMPAT", .run = count_patterns, .is_per_port = true},
     {.name = "CLIENT", .subcommand = "UNBLOCK", .run = add_up},
     {.name = "CLIENT", .subcommand = "PAUSE", .run = tell_all},
     {.name = "CLIENT", .subcommand = "UNPAUSE", .run = tell_all},
-    {.name = "CLIENT", .subcommand = "TRACKING", .run = track},
+    {.name = "CLIENT", .subcommand = "TRACKING", .run = track, .check = track_check},
     {.name = "SCRIPT", .subcommand = "LOAD", .run = tell_all},
     {.name = "SCRIPT", .subcommand = "FLUSH", .run = tell_all},
     {.name = "SCRIPT", .subcommand = "KILL", .run = take_any},
@@ -219,32 +289,44 @@ bool gf_session_call_is_early(const struct gf_conn *conn, const struct gf_comman
 }
 
 /* The reply is needed even if the client wants none. */
+static void span_run(struct span *span, const struct row *row)
+{
+    struct gf_conn *conn = span->conn;
+    struct gf_call here = *span->call;
+    struct gf_chain chain = {0};
+    struct gf_buf own = {0};
+    bool discard = conn->reply.discard;
+
+    here.reply = &chain;
+    here.budget = GF_BUDGET_CLIENT;
+    conn->reply.discard = false;
+    (void)gf_call_on_conn_here(span->batch, &here, conn); /* none of them counts keys */
+    conn->reply.discard = discard && conn->session.reply_mode == GF_REPLY_OFF;
+    gf_buf_take_chain(&own, &chain);
+    span->own = gf_buf_bytes(&own);
+    if (own.size > 0 && (!gf_resp_is(span->own, '-') || row->run == take_any))
+        row->run(span);
+    else if (own.size > 0)
+        gf_call_reply_with(span->call, span->own);
+    gf_buf_deinit(&own);
+}
+
 bool gf_session_call_on_conn(struct gf_batch *batch, const struct gf_call *call,
                              struct gf_conn *conn)
 {
     const struct row *row = row_find(conn, call->command, call->words, call->words_count);
     struct span span = {.batch = batch, .call = call, .conn = conn};
-    struct gf_call here = *call;
-    struct gf_chain chain = {0};
-    struct gf_buf own = {0};
-    bool discard = conn->reply.discard;
+    enum gf_message_id error;
 
     if (!row)
         return false;
-    here.reply = &chain;
-    here.budget = GF_BUDGET_CLIENT;
-    conn->reply.discard = false;
-    (void)gf_call_on_conn_here(batch, &here, conn); /* none of them counts keys */
-    conn->reply.discard = discard && conn->session.reply_mode == GF_REPLY_OFF;
-    gf_buf_take_chain(&own, &chain);
-    span.own = gf_buf_bytes(&own);
     gf_round_init(&span.round, batch);
-    if (own.size > 0 && (!gf_resp_is(span.own, '-') || row->run == take_any))
-        row->run(&span);
-    else if (own.size > 0)
-        gf_call_reply_with(call, span.own);
+    error = row->check ? row->check(&span) : GF_MSG_NONE;
+    if (error == GF_MSG_NONE)
+        span_run(&span, row);
+    else
+        refuse(call, error);
     gf_round_deinit(&span.round);
-    gf_buf_deinit(&own);
     return true;
 }
 

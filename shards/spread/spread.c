@@ -40,13 +40,21 @@ static const struct {
     const char *name;
     void (*run)(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);
 } steps[] = {
-    {"@call", gf_node_participant_step},   {"@lock", gf_node_participant_step},
-    {"@commit", gf_node_participant_step}, {"@abort", gf_node_participant_step},
-    {"@check", gf_node_participant_step},  {"@watched", gf_node_participant_step},
-    {"@get", gf_node_participant_step},    {"@put", gf_node_participant_step},
-    {"@event", gf_events_receive},         {"@move", gf_move_in_receive},
-    {"@beat", gf_registrar_beat},          {"@ask", gf_doubt_answer},
-    {"@wish", gf_wishes_receive},          {"@scout", gf_blocked_scout},
+    {"@call", gf_node_participant_step},
+    {"@lock", gf_node_participant_step},
+    {"@commit", gf_node_participant_step},
+    {"@abort", gf_node_participant_step},
+    {"@check", gf_node_participant_step},
+    {"@watched", gf_node_participant_step},
+    {"@get", gf_node_participant_step},
+    {"@put", gf_node_participant_step},
+    {"@event", gf_events_receive},
+    {"@move", gf_move_in_receive},
+    {"@beat", gf_registrar_beat},
+    {"@ask", gf_doubt_answer},
+    {"@wish", gf_wishes_receive},
+    {"@scout", gf_blocked_scout},
+    {"@invalidate", gf_listeners_invalidate},
     {"@heritage", gf_adoption_bequeath},
 };
 
@@ -85,6 +93,8 @@ static void renewed(struct gf_worker *worker, bool has_new_map)
     for (struct gf_link *link = gf_list_peek_front(&spread->remotes); link && has_new_map;
          link = gf_list_next(&spread->remotes, link))
         gf_forward_bar(gf_container(link, struct gf_remote, link));
+    if (has_new_map)
+        listeners_renew(worker);
     spread->has_served |= worker->directory->lease_end_ns != 0;
     waiting_wake(spread);
 }
@@ -137,6 +147,7 @@ void gf_spread_start(struct gf_worker *worker)
     worker->spread = spread;
     worker->scripts->over_nodes = &over_nodes_hooks;
     gf_events_start(worker);
+    gf_listeners_start_passing(worker);
     gf_nodes_start(worker, renewed);
     gf_timer_start(worker->core, &spread->tick, 0);
 }
