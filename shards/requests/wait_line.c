@@ -170,7 +170,9 @@ static void place_end_turn(struct gf_worker *worker, struct gf_wait_place *place
 
 void gf_wait_line_join(struct gf_worker *worker, struct gf_wait_place *place, bool behind)
 {
-    if (!place->line) {
+    bool is_new = !place->line;
+
+    if (is_new) {
         struct gf_wait_line *line = line_find(worker, place);
 
         place->line = line ? line : line_create(worker, place);
@@ -179,7 +181,8 @@ void gf_wait_line_join(struct gf_worker *worker, struct gf_wait_place *place, bo
         if (!place->line->next)
             place->line->next = &place->link;
     }
-    place->round = place->line->round;
+    if (is_new || !place->waiter->is_scout) /* a scout has not seen the changes since its turn */
+        place->round = place->line->round;
     place_end_turn(worker, place, behind);
 }
 

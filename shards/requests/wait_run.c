@@ -411,7 +411,7 @@ static bool look_run(struct gf_worker *worker, struct gf_request *request)
     /* A line that stands still for it goes on when it leaves, or after the run on all keys. */
     if (atomic_load(&waiter->ticket) & (GF_TICKET_SPENT | GF_TICKET_ALL_KEYS))
         return true;
-    if (!place->line || place->behind)
+    if (!place->line || place->behind || waiter->is_scout)
         return keys_walk(worker, request, place);
     if (gf_wait_place_is_served_by(place, gf_wait_place_value(worker, place)))
         return one_run(worker, request, place);

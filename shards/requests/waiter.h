@@ -127,7 +127,7 @@ void gf_waiter_release(struct gf_waiter *waiter);
 /* gf_waiter_start_scout - like gf_waiters_start, for a command that another node runs. Its words
  * are its name and the keys that it waits for. A scout lines up whatever the keys hold, and sends
  * OK. At its turn it sends a push. If the command writes, that line stands still until the scout's
- * connection closes. */
+ * connection closes, or until a LOOK at its first key. */
 void gf_waiter_start_scout(struct gf_request *request);
 
 /* gf_waiter_awaits_key - false for the destination of a move. `index` counts the command's keys. */

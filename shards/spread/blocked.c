@@ -3,7 +3,7 @@
  *   RESTING ----> AWAY                                    on one node's circuit
  *      ^ |  '---> SCOUTING --> ATTEMPTING <--> SLEEPING   on several
  *      | '------------------------^                       the first attempt, and the last
- *      '--- after a turn that has brought nothing; or the map or a node is not as it was taken to be
+ *      '--- from each of them, if the map or a node is not as it was taken to be
  */
 #include "shards/spread/blocked.h"
 
@@ -32,7 +32,8 @@ struct scout {
     struct scout *next;
     struct gf_blocked *blocked;
     struct gf_circuit *circuit; /* or NULL */
-    uint16_t node;
+    struct gf_relay *relay;     /* of that circuit */
+    bool has_turn;              /* a line may stand still for it */
 };
 
 struct gf_blocked {
@@ -51,7 +52,6 @@ struct gf_blocked {
     struct scout *scouts;       /* owned */
     uint32_t unlined_count;     /* of them: those that are not in their lines yet */
     bool is_woken;              /* by a scout, since the last attempt began */
-    bool has_turn;              /* ... or before: a line may stand still for it */
     bool is_amiss;              /* a scout is lost */
     enum gf_wait_end end;
     struct gf_chain reply; /* of an attempt */
@@ -75,7 +75,7 @@ static void scouts_drop(struct gf_blocked *blocked)
         gf_circuit_close(scout->circuit);
         gf_free(GF_MEMORY_OTHER, scout);
     }
-    blocked->is_woken = blocked->has_turn = blocked->is_amiss = false;
+    blocked->is_woken = blocked->is_amiss = false;
 }
 
 static struct gf_request *request_add(struct gf_conn *conn, const struct gf_command *command)
@@ -273,6 +273,39 @@ static enum gf_txn_verdict attempt_run(struct gf_batch *batch, struct gf_job *jo
     return GF_TXN_GO;
 }
 
+static void pass_replied(void *circuit, struct gf_bytes reply)
+{
+    (void)reply; /* always OK */
+    gf_circuit_release(circuit);
+}
+
+static void pass_ended(void *circuit, bool may_have_run)
+{
+    (void)circuit; /* it ends only with its relay, and so with the scout */
+    (void)may_have_run;
+}
+
+static const struct gf_circuit_hooks pass_hooks = {pass_replied, pass_ended};
+
+/* A scout's own circuit takes no request while it waits. */
+static void turns_pass(struct gf_blocked *blocked)
+{
+    for (struct scout *scout = blocked->scouts; scout; scout = scout->next) {
+        struct gf_circuit *circuit;
+        struct gf_chain *out;
+
+        if (!scout->has_turn)
+            continue;
+        scout->has_turn = false;
+        circuit = gf_circuit_open(scout->relay, &(struct gf_circuit_terms){0}, &pass_hooks, NULL);
+        gf_circuit_own(circuit, &pass_hooks, circuit);
+        out = gf_circuit_out(circuit);
+        gf_resp_put_header(out, '*', 2);
+        gf_resp_put_word(out, GF_BYTES("@pass"));
+        gf_resp_put_number(out, gf_circuit_number(scout->circuit));
+    }
+}
+
 static void attempt_ended(void *owner)
 {
     struct gf_blocked *blocked = owner;
@@ -287,11 +320,13 @@ static void attempt_ended(void *owner)
     plug_pull(blocked);
     if (blocked->end_ns == 0) {
         fail(blocked, GF_MSG_SCRIPT_NO_STACK);
-    } else if (!blocked->scouts || (blocked->has_turn && !blocked->is_woken) || blocked->is_amiss ||
-               is_over(blocked) || blocked->end != GF_WAIT_GOES_ON) {
+    } else if (!blocked->scouts || blocked->is_amiss || is_over(blocked) ||
+               blocked->end != GF_WAIT_GOES_ON) {
         rest(blocked, blocked->is_amiss ? REST_NS : 0);
     } else {
         blocked->state = SLEEPING;
+        if (!blocked->is_woken)
+            turns_pass(blocked);
         if (blocked->is_woken || blocked->end_ns != UINT64_MAX)
             gf_timer_start(core, &blocked->timer,
                            blocked->is_woken ? 0 : blocked->end_ns - core->now_ns);
@@ -306,7 +341,6 @@ static void attempt_start(struct gf_blocked *blocked)
         gf_spread_job_aside(conn, attempt_run, attempt_ended, blocked)->request;
 
     blocked->state = ATTEMPTING;
-    blocked->has_turn = blocked->is_woken;
     blocked->is_woken = false;
     blocked->plug = request_add(conn, blocked->command);
     gf_request_retire(conn->worker, blocked->plug);
@@ -333,6 +367,7 @@ static void scout_replied(void *owner, struct gf_bytes reply)
 
     if (gf_resp_is(reply, GF_RESP_PUSH)) {
         blocked->is_woken = true;
+        scout->has_turn = blocked->command->flags & GF_WRITE;
         if (blocked->state == SLEEPING)
             gf_timer_start(blocked->conn->worker->core, &blocked->timer, 0);
     } else if (!gf_resp_is(reply, '+')) {
@@ -355,11 +390,12 @@ static void scout_send(struct gf_blocked *blocked, const struct gf_keys *keys, u
 {
     struct gf_worker *worker = blocked->conn->worker;
     struct gf_circuit_terms terms = {.client = blocked->terms.client, .db = blocked->terms.db};
+    struct gf_relay *relay = gf_relay_to(worker, node);
     struct scout *scout = blocked->scouts;
     struct gf_bytes *words;
     uint32_t count = 0;
 
-    while (scout && scout->node != node)
+    while (scout && scout->relay != relay)
         scout = scout->next;
     if (scout)
         return;
@@ -371,8 +407,8 @@ static void scout_send(struct gf_blocked *blocked, const struct gf_keys *keys, u
         count += gf_waiter_awaits_key(blocked->command, i) && node_of(worker, words[count]) == node;
     }
     scout = gf_alloc(GF_MEMORY_OTHER, sizeof(*scout));
-    *scout = (struct scout){.next = blocked->scouts, .blocked = blocked, .node = node};
-    scout->circuit = gf_circuit_open(gf_relay_to(worker, node), &terms, &scout_hooks, scout);
+    *scout = (struct scout){.next = blocked->scouts, .blocked = blocked, .relay = relay};
+    scout->circuit = gf_circuit_open(relay, &terms, &scout_hooks, scout);
     gf_resp_put_request(gf_circuit_out(scout->circuit), words, count);
     gf_free(GF_MEMORY_OTHER, words);
     blocked->scouts = scout;
@@ -515,6 +551,21 @@ void gf_blocked_scout(struct gf_conn *conn, const struct gf_bytes *words, uint32
     request = request_add(conn, command);
     gf_request_set_words(request, words + 1, count - 1);
     gf_waiter_start_scout(request);
+}
+
+void gf_blocked_pass(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
+{
+    uint64_t number;
+    struct gf_conn *scout;
+
+    if (count != 2 || !gf_bytes_parse_u64(words[1], &number)) {
+        gf_served_refuse(conn);
+        return;
+    }
+    scout = gf_served_sibling(conn, number);
+    if (scout && scout->blocked && scout->waiter->is_scout)
+        gf_wait_step(conn->worker, scout->waiter, GF_WAIT_LOOK, 0);
+    gf_spread_answer(conn, GF_BYTES("+OK\r\n"));
 }
 
 bool gf_blocked_is_counted(const struct gf_conn *conn)

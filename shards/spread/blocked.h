@@ -32,8 +32,10 @@ void gf_blocked_start(struct gf_conn *conn, const struct gf_command *command,
  * answered. Returns whether the connection stays held. */
 bool gf_blocked_send_away(struct gf_waiter *waiter);
 
-/* gf_blocked_scout - "@scout command key ..."; see gf_waiter_start_scout. */
+/* gf_blocked_scout - "@scout command key ..."; see gf_waiter_start_scout.
+ * gf_blocked_pass - "@pass circuit": that scout's turns have brought nothing, and are over. */
 void gf_blocked_scout(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);
+void gf_blocked_pass(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);
 
 /* gf_blocked_is_counted - in blocked_clients, on any kind of server. A client counts once: on the
  * node where it blocks, or on its own if it has scouts. */

@@ -54,6 +54,7 @@ static const struct {
     {"@ask", gf_doubt_answer},
     {"@wish", gf_wishes_receive},
     {"@scout", gf_blocked_scout},
+    {"@pass", gf_blocked_pass},
     {"@invalidate", gf_listeners_invalidate},
     {"@heritage", gf_adoption_bequeath},
 };
