@@ -7,6 +7,7 @@
 #include "sim/spread/order.h"
 
 #include "core/alloc.h"
+#include "core/assert.h"
 #include "core/hash.h"
 
 #define TRIED_MIN 1024u
