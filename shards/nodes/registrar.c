@@ -12,6 +12,7 @@
 #include "shards/nodes/map_group.h"
 #include "shards/nodes/state.h"
 #include "shards/peers/identity.h"
+#include "shards/peers/peers.h"
 #include "shards/placement/directory.h"
 #include "shards/placement/planner.h"
 #include "shards/placement/shared.h"
@@ -396,7 +397,6 @@ bool gf_registrar_start(struct gf_worker *worker, struct gf_bytes map, struct gf
 {
     struct gf_registrar *registrar = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*registrar));
     uint32_t partitions_count = worker->server->router.partitions_count;
-    uint64_t leader_life;
 
     worker->nodes->registrar = registrar;
     registrar->worker = worker;
@@ -409,10 +409,10 @@ bool gf_registrar_start(struct gf_worker *worker, struct gf_bytes map, struct gf
         return false;
     gf_buf_add(&registrar->next_shared, shared);
     state_take(&registrar->committed, registrar);
-    leader_life = registrar->next.leader_life;
     for (uint32_t number = 0; number < registrar->next.nodes_count; number++) {
         registrar->heard_ns[number] = registrar->since_ns;
-        registrar->has_hung_up[number] = registrar->next.nodes[number].life == leader_life;
+        registrar->has_hung_up[number] =
+            gf_peers_has_hung_up(worker, registrar->next.nodes[number].name);
     }
     change(registrar)->leader_life = worker->server->identity->life;
     changes_log(registrar);

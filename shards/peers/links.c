@@ -101,8 +101,10 @@ static void peer_disconnect(void *owner, const char *why)
     if (peer->view.connected && peer->is_member && !peer->links->are_closed)
         gf_incident_log(peer->links->peers->worker, GF_INCIDENT_PEER, "cluster: %s is gone: %s",
                         name_of(peer), why);
-    if (peer->view.connected)
+    if (peer->view.connected) {
+        peer->has_hung_up = strcmp(why, GF_WIRE_HUNG_UP) == 0;
         peer_set_connected(peer, false);
+    }
     publish(peer->links);
 }
 

@@ -35,6 +35,7 @@ struct gf_peer {
     uint64_t accept_ns;        /* no call is accepted before this time */
     uint64_t look_up_ns;       /* no lookup before this time */
     char why[GF_PEER_WHY_MAX]; /* there is no link */
+    bool has_hung_up;          /* the peer has closed the last link; it was not just silent */
 };
 
 struct gf_links {

@@ -155,6 +155,17 @@ void gf_peers_look(const struct gf_worker *worker, struct gf_view *view)
     view->seats[view->self].links = own_links;
 }
 
+bool gf_peers_has_hung_up(const struct gf_worker *worker, const char *name)
+{
+    for (uint32_t seat = 0; seat < worker->peers->charter->seats_count; seat++) {
+        const struct gf_peer *peer = &worker->peers->links->seats[seat];
+
+        if (strcmp(gf_peers_name(worker->peers, seat)->text, name) == 0)
+            return peer->has_hung_up && !peer->view.connected;
+    }
+    return false;
+}
+
 /* This end of a connection is newer than what the caches of the DNS have. */
 void gf_peers_own_ip(const struct gf_worker *worker, const char *relay_ip,
                      char ret_ip[GF_ADDRESS_TEXT_MAX])

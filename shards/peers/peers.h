@@ -40,6 +40,9 @@ void gf_peers_tell(struct gf_worker *worker, const struct gf_node_status *status
 /* gf_peers_look - fills in view->seats, this node's own included. */
 void gf_peers_look(const struct gf_worker *worker, struct gf_view *view);
 
+/* gf_peers_has_hung_up - the peer of this name has closed its link, as a process does that dies. */
+bool gf_peers_has_hung_up(const struct gf_worker *worker, const char *name);
+
 /* gf_peers_own_ip - where the other nodes reach this one; empty if that is not known yet.
  *
  * relay_ip   this end of a relay to a founder; or empty

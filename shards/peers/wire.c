@@ -106,7 +106,7 @@ static void wire_send_done(struct gf_op *op, int result)
     struct gf_wire *wire = gf_container(op, struct gf_wire, send.op);
 
     if (result <= 0 || wire->state == GF_WIRE_CLOSING) {
-        wire_break(wire, "the connection was closed");
+        wire_break(wire, GF_WIRE_HUNG_UP);
         return;
     }
     gf_chain_consume(&wire->leaving, wire->send.sent);
@@ -191,7 +191,7 @@ static void wire_recv_done(struct gf_op *op, int result)
     if (wire->state == GF_WIRE_RELEASING && result == GF_ECANCELED)
         wire_settle(wire);
     else
-        wire_break(wire, "the connection was closed");
+        wire_break(wire, GF_WIRE_HUNG_UP);
 }
 
 struct gf_wire *gf_wire_open(struct gf_peers *peers, int handle)

@@ -10,6 +10,8 @@
 
 struct gf_peers;
 
+#define GF_WIRE_HUNG_UP "the connection was closed" /* one `why` of `broken` */
+
 struct gf_wire_hooks {
     /* An owner has one of these two. They return NULL, or a fault that breaks the wire. */
     const char *(*frame)(void *owner, const struct gf_frame *frame);
