@@ -77,6 +77,7 @@ gf_library(shards
   nodes/move_keys.c
   nodes/move_notes.c
   nodes/move_out.c
+  nodes/move_records.c
   nodes/nodes.c
   nodes/ownership.c
   nodes/parcel.c

@@ -160,7 +160,8 @@ static struct gf_keyspace *heap_route(void *context, struct gf_bytes key, uint32
     return NULL;
 }
 
-/* The index of a database of one of this core's partitions. */
+/* The index of a database of one of this core's partitions. A keyspace that a move is still filling
+ * has none, and gets the number of databases. */
 static uint32_t database_of(const struct gf_worker *worker,
                             const struct gf_keyspace_context *context,
                             const struct gf_keyspace *keyspace)
@@ -170,7 +171,7 @@ static uint32_t database_of(const struct gf_worker *worker,
     uint32_t db = 0;
 
     GF_ASSERT(partition->owner == worker->core->id);
-    while (partition->databases[db] != keyspace)
+    while (db < partition->databases_count && partition->databases[db] != keyspace)
         db++;
     return db;
 }
@@ -180,11 +181,14 @@ static void key_gone(const struct gf_keyspace_context *context, const struct gf_
                      const struct gf_object *object, uint32_t class)
 {
     struct gf_worker *worker = gf_worker_of(gf_core_here());
+    uint32_t db = database_of(worker, context, keyspace);
 
+    if (db == worker->settings.databases)
+        return;
     if (GF_UNLIKELY(worker->record.on) && class == GF_EVENT_EVICTED)
-        gf_record_evicted(worker, database_of(worker, context, keyspace), gf_object_key(object));
-    gf_events_gone(&worker->events, database_of(worker, context, keyspace), gf_object_key(object),
-                   class, class == GF_EVENT_EXPIRED ? "expired" : "evicted");
+        gf_record_evicted(worker, db, gf_object_key(object));
+    gf_events_gone(&worker->events, db, gf_object_key(object), class,
+                   class == GF_EVENT_EXPIRED ? "expired" : "evicted");
 }
 
 /* Fields of a hash go without a command, and it with the last of them. */

@@ -9,6 +9,7 @@
 
 #include "core/driver.h"
 
+struct gf_keyspace;
 struct gf_worker;
 
 #define GF_BACKGROUND_SLICE_NS 200000u   /* of one turn */
@@ -23,6 +24,7 @@ struct gf_background {
     bool missed;             /* a round has passed over a partition that was not here */
     uint64_t announced;      /* the activity at the last gf_expiry_announce; 0: one is due */
     uint64_t expire_paused;  /* DEBUG SET-ACTIVE-EXPIRE 0 */
+    struct gf_keyspace *const **included; /* gf_eviction_include, by partition; or NULL; owned */
 };
 
 struct gf_background *gf_background_create(struct gf_worker *worker);

@@ -4,6 +4,8 @@
 
 #include "core/core.h"
 #include "modules/keyspace/heap.h"
+#include "shards/memory/background.h"
+#include "shards/server.h"
 #include "shards/worker.h"
 
 #define STUCK_TICKS_MAX 10
@@ -18,16 +20,41 @@ bool gf_eviction_takes_all(const struct gf_worker *worker)
     return policy == GF_ALLKEYS_LRU || policy == GF_ALLKEYS_LFU || policy == GF_ALLKEYS_RANDOM;
 }
 
+void gf_eviction_include(struct gf_worker *worker, uint16_t partition,
+                         struct gf_keyspace *const *databases)
+{
+    struct gf_background *background = worker->background;
+
+    if (!background->included)
+        background->included = (struct gf_keyspace *const **)gf_alloc_zero(
+            GF_MEMORY_OTHER, worker->server->router.partitions_count * sizeof(void *));
+    background->included[partition] = databases;
+}
+
+static struct gf_keyspace *const *included_of(const struct gf_worker *worker, uint16_t partition)
+{
+    return worker->background->included ? worker->background->included[partition] : NULL;
+}
+
+static uint32_t own_count(const struct gf_worker *worker)
+{
+    return worker->owned_count * worker->maxmemory.databases_used;
+}
+
 /* Keyspaces of this core by number: database by database, so that the databases in use are the
- * first numbers. */
+ * first numbers. The included ones follow in the same order. */
 static struct gf_keyspace *evict_at(void *context, uint32_t index)
 {
     struct gf_worker *worker = context;
     uint16_t id = worker->owned[index % worker->owned_count];
+    uint32_t db = index / worker->owned_count;
+    uint32_t used = worker->maxmemory.databases_used;
 
-    return gf_locks_let_tidy(&worker->locks, id)
-               ? worker->partitions[id]->databases[index / worker->owned_count]
-               : NULL;
+    if (!gf_locks_let_tidy(&worker->locks, id))
+        return NULL;
+    if (db < used)
+        return worker->partitions[id]->databases[db];
+    return included_of(worker, id) && db - used < used ? included_of(worker, id)[db - used] : NULL;
 }
 
 static bool evict_is_used(void *context, uint32_t index, uint64_t hash)
@@ -37,10 +64,25 @@ static bool evict_is_used(void *context, uint32_t index, uint64_t hash)
     return !gf_locks_free_key(&worker->locks, worker->owned[index % worker->owned_count], hash);
 }
 
+/* Raises `used` beyond the highest of these databases. */
+static uint64_t keys_count(const struct gf_worker *worker, struct gf_keyspace *const *databases,
+                           uint32_t *used)
+{
+    uint64_t count = 0;
+
+    for (uint32_t db = 0; databases && db < worker->settings.databases; db++) {
+        if (!databases[db])
+            continue;
+        count += gf_evictor_count(&worker->maxmemory.evictor, databases[db]);
+        if (db >= *used)
+            *used = db + 1;
+    }
+    return count;
+}
+
 /* A partition that is away counts as it did the last time: another core may be changing it. */
 void gf_eviction_count(struct gf_worker *worker)
 {
-    const struct gf_evictor *evictor = &worker->maxmemory.evictor;
     uint32_t used = 1;
     uint64_t keys = 0;
 
@@ -49,16 +91,10 @@ void gf_eviction_count(struct gf_worker *worker)
         bool away = gf_locks_is_away(&worker->locks, worker->owned[i]);
 
         if (!away)
-            partition->evictable = 0;
+            partition->evictable = keys_count(worker, partition->databases, &used) +
+                                   keys_count(worker, included_of(worker, partition->id), &used);
         else if (used < worker->maxmemory.databases_used)
             used = worker->maxmemory.databases_used;
-        for (uint32_t db = 0; db < partition->databases_count && !away; db++) {
-            if (!partition->databases[db])
-                continue;
-            partition->evictable += gf_evictor_count(evictor, partition->databases[db]);
-            if (db >= used)
-                used = db + 1;
-        }
         keys += partition->evictable;
     }
     worker->maxmemory.databases_used = used;
@@ -97,7 +133,7 @@ static uint32_t evict(struct gf_worker *worker, int64_t size)
         .at = evict_at,
         .is_used = gf_locks_idle(&worker->locks) ? NULL : evict_is_used,
         .context = worker,
-        .count = worker->owned_count * worker->maxmemory.databases_used,
+        .count = own_count(worker) * (worker->background->included ? 2 : 1),
     };
     struct gf_evict_goal one = {.size = 1, .budget = 1, .now_ms = gf_core_now_ms(worker->core)};
 

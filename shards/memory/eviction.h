@@ -7,7 +7,15 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct gf_keyspace;
 struct gf_worker;
+
+/* gf_eviction_include - keys that are on their way into a partition of this core may go, too.
+ *
+ * databases  as many as the partition has, each perhaps NULL; borrowed. NULL: there are no more
+ */
+void gf_eviction_include(struct gf_worker *worker, uint16_t partition,
+                         struct gf_keyspace *const *databases);
 
 /* gf_eviction_takes_all - the policy is one of allkeys-*. */
 bool gf_eviction_takes_all(const struct gf_worker *worker);

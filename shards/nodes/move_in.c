@@ -1,9 +1,14 @@
-/* Stores the parcels of a move. See move_in.h. */
+/* Stores the records of a move. See move_in.h. */
 #include "shards/nodes/move_in.h"
 
 #include "core/alloc.h"
+#include "core/fiber.h"
+#include "core/pace.h"
 #include "modules/keyspace/pieces.h"
 #include "shards/memory/background.h"
+#include "shards/memory/eviction.h"
+#include "shards/memory/reclaim.h"
+#include "shards/nodes/move_records.h"
 #include "shards/nodes/parcel.h"
 #include "shards/nodes/state.h"
 #include "shards/placement/directory.h"
@@ -16,6 +21,14 @@
 
 #define WORK_PER_PARCEL 4u /* buckets: the tables grow as fast as they fill */
 #define CLOCK_TIMEOUTS 2u  /* a sender's clock that is further ahead is taken to be wrong */
+#define LOOK_ELEMENTS 256u /* between two looks at the clock */
+#define ROOM_NS 200000u    /* between two looks of a message that waits for memory */
+#define SPARED_PART 32u    /* of maxmemory: a node that does not evict keeps it for its clients */
+
+#define STORED "+OK\r\n"
+#define OUTDATED "@0\r\n"
+#define NO_ROOM "-its target has no memory for it, and may not evict\r\n"
+#define UNREADABLE "-its target cannot read a value; all nodes need the same modules\r\n"
 
 /* What one move has brought so far. */
 struct arrival {
@@ -25,19 +38,25 @@ struct arrival {
     uint64_t attempt;
     bool is_complete;
     bool has_draft;
+    struct gf_fibers fibers;
+    struct gf_fiber *fiber;   /* while a message is half stored; or NULL */
+    struct delivery *storing; /* that message */
+    uint64_t slice_end_ns;
     struct gf_piece_draft draft;     /* of the one value that comes in pieces */
     struct gf_keyspace *databases[]; /* owned; NULL until they are used */
 };
 
-/* One message on its way to the partition's core. */
+/* One message. It goes to the partition's core again and again, until it has an answer. */
 struct delivery {
     struct gf_partition_task task; /* first */
     struct gf_conn *conn;          /* pinned */
     uint16_t partition;
     uint64_t kind, move, attempt, wall_us;
-    const char *answer;
+    const char *answer; /* or NULL */
+    uint64_t delay_ns;  /* before it goes there again */
+    struct gf_timer timer;
     size_t size;
-    char parcels[];
+    char records[];
 };
 
 static struct arrival *arrival_find(const struct gf_worker *worker, uint16_t partition)
@@ -57,16 +76,23 @@ static void draft_drop(struct gf_worker *worker, struct arrival *arrival)
     arrival->has_draft = false;
 }
 
+static void database_clear(struct gf_worker *worker, struct arrival *arrival, uint32_t db)
+{
+    if (arrival->databases[db])
+        gf_partition_retire(arrival->partition, arrival->databases[db]);
+    arrival->databases[db] = NULL;
+    gf_background_poke(worker);
+}
+
 static void arrival_drop(struct gf_worker *worker, struct arrival *arrival)
 {
-    for (uint32_t db = 0; db < arrival->partition->databases_count; db++) {
-        if (arrival->databases[db])
-            gf_partition_retire(arrival->partition, arrival->databases[db]);
-    }
+    gf_eviction_include(worker, arrival->partition->id, NULL);
+    for (uint32_t db = 0; db < arrival->partition->databases_count; db++)
+        database_clear(worker, arrival, db);
     draft_drop(worker, arrival);
+    gf_fibers_deinit(&arrival->fibers);
     gf_list_remove(&arrival->link);
     gf_free(GF_MEMORY_OTHER, arrival);
-    gf_background_poke(worker);
 }
 
 static void arrival_create(struct gf_worker *worker, const struct delivery *delivery)
@@ -78,10 +104,24 @@ static void arrival_create(struct gf_worker *worker, const struct delivery *deli
     arrival->partition = partition;
     arrival->move = delivery->move;
     arrival->attempt = delivery->attempt;
+    gf_fibers_init(&arrival->fibers);
+    gf_eviction_include(worker, partition->id, arrival->databases);
     gf_list_push_back(&worker->nodes->arrivals, &arrival->link);
 }
 
-/* ---- on the partition's core ----------------------------------------------------------------- */
+/* ---- on the fiber ---------------------------------------------------------------------------- */
+
+/* Commands copy the pace, so it cannot lead to its arrival. That is the first in the list. */
+static void pace_pause(struct gf_pace *pace)
+{
+    struct gf_core *core = gf_core_here();
+    const struct gf_list *list = &gf_worker_of(core)->nodes->arrivals;
+    const struct arrival *arrival = gf_container(gf_list_peek_front(list), struct arrival, link);
+
+    pace->left = LOOK_ELEMENTS;
+    if (arrival->fiber && gf_core_clock_ns(core) >= arrival->slice_end_ns)
+        gf_fiber_leave(arrival->fiber);
+}
 
 static bool piece_store(struct gf_worker *worker, struct arrival *arrival,
                         const struct gf_parcel *parcel, const struct gf_parcel_place *place)
@@ -93,6 +133,7 @@ static bool piece_store(struct gf_worker *worker, struct arrival *arrival,
     struct gf_value value;
 
     loader.hash_seed = worker->server->hash_seed;
+    loader.pace = place->pace;
     if (parcel->is_first) { /* its earlier state goes now, so that it is not here twice */
         draft_drop(worker, arrival);
         (void)gf_parcel_store(&(struct gf_parcel){.key = parcel->key}, place, NULL);
@@ -111,35 +152,109 @@ static bool piece_store(struct gf_worker *worker, struct arrival *arrival,
 }
 
 static bool parcel_store(struct gf_worker *worker, struct arrival *arrival,
-                         const struct gf_parcel *parcel)
+                         struct gf_loader *loader)
 {
-    struct gf_keyspace **keyspace = &arrival->databases[parcel->db];
-    struct gf_parcel_place place = {.now_ms = gf_core_now_ms(worker->core)};
-
-    if (gf_router_partition(&worker->server->router, parcel->key) != arrival->partition->id)
-        return false;
-    if (!*keyspace)
-        *keyspace = gf_keyspace_create(&arrival->partition->context);
-    place.keyspace = *keyspace;
-    (void)gf_keyspace_work_slice(*keyspace, WORK_PER_PARCEL);
-    return parcel->kind == GF_PARCEL_PIECE ? piece_store(worker, arrival, parcel, &place)
-                                           : gf_parcel_store(parcel, &place, NULL);
-}
-
-static const char *keys_store(struct gf_worker *worker, struct arrival *arrival,
-                              const struct delivery *delivery)
-{
-    struct gf_loader loader = gf_loader_of((struct gf_bytes){delivery->parcels, delivery->size});
+    struct gf_parcel_place place = {.now_ms = gf_core_now_ms(worker->core), .pace = loader->pace};
     struct gf_parcel parcel;
 
-    if (!gf_worker_has_room(worker, delivery->size))
-        return "-its target has no memory for it, and may not evict\r\n";
-    while (!gf_loader_is_done(&loader)) {
-        if (!gf_parcel_load(&loader, arrival->partition->databases_count, &parcel) ||
-            !parcel_store(worker, arrival, &parcel))
-            return "-its target cannot read a value; all nodes need the same modules\r\n";
+    if (!gf_parcel_load(loader, arrival->partition->databases_count, &parcel) ||
+        gf_router_partition(&worker->server->router, parcel.key) != arrival->partition->id)
+        return false;
+    if (!arrival->databases[parcel.db])
+        arrival->databases[parcel.db] = gf_keyspace_create(&arrival->partition->context);
+    place.keyspace = arrival->databases[parcel.db];
+    (void)gf_keyspace_work_slice(place.keyspace, WORK_PER_PARCEL);
+    return parcel.kind == GF_PARCEL_PIECE ? piece_store(worker, arrival, &parcel, &place)
+                                          : gf_parcel_store(&parcel, &place, NULL);
+}
+
+/* A command may pause in the middle of its key, which must not be evicted then. */
+static bool command_run(struct gf_worker *worker, struct arrival *arrival, struct gf_loader *loader)
+{
+    bool has_run;
+
+    gf_eviction_include(worker, arrival->partition->id, NULL);
+    has_run = gf_move_command_run(worker, arrival->partition, arrival->databases, loader);
+    gf_eviction_include(worker, arrival->partition->id, arrival->databases);
+    return has_run;
+}
+
+static bool record_store(struct gf_worker *worker, struct arrival *arrival,
+                         struct gf_loader *loader)
+{
+    uint64_t kind = gf_load_up_to(loader, GF_MOVE_SWAP);
+    uint32_t db_max = arrival->partition->databases_count - 1;
+    struct gf_keyspace *keyspace;
+    uint64_t a, b;
+
+    if (kind == GF_MOVE_PARCEL)
+        return parcel_store(worker, arrival, loader);
+    if (kind == GF_MOVE_COMMAND)
+        return command_run(worker, arrival, loader);
+    a = gf_load_up_to(loader, db_max);
+    if (kind == GF_MOVE_CLEAR) {
+        database_clear(worker, arrival, (uint32_t)a);
+        return gf_loader_ok(loader);
     }
-    return "+OK\r\n";
+    b = gf_load_up_to(loader, db_max);
+    keyspace = arrival->databases[a];
+    arrival->databases[a] = arrival->databases[b];
+    arrival->databases[b] = keyspace;
+    return gf_loader_ok(loader);
+}
+
+static void records_store(void *context)
+{
+    struct arrival *arrival = context;
+    struct delivery *delivery = arrival->storing;
+    struct gf_loader loader = gf_loader_of((struct gf_bytes){delivery->records, delivery->size});
+    struct gf_pace pace = {.left = LOOK_ELEMENTS, .pause = pace_pause};
+    bool is_good = true;
+
+    loader.pace = &pace;
+    while (is_good && !gf_loader_is_done(&loader)) {
+        is_good = record_store(gf_worker_of(gf_core_here()), arrival, &loader);
+        gf_pace_step(&pace, 1);
+    }
+    delivery->answer = is_good ? STORED : UNREADABLE;
+}
+
+/* ---- on the partition's core ----------------------------------------------------------------- */
+
+/* Returns false: the delivery is refused, or waits like a write while memory is being freed. */
+static bool room_find(struct gf_worker *worker, struct delivery *delivery)
+{
+    uint64_t limit = worker->settings.maxmemory;
+    bool is_full = limit != 0 && worker->settings.maxmemory_policy == GF_NOEVICTION &&
+                   gf_maxmemory_free_size(worker) < delivery->size + limit / SPARED_PART;
+
+    if (delivery->size == 0)
+        return true;
+    if (worker->shutdown.since_ms != 0)
+        delivery->answer = OUTDATED;
+    else if (is_full ? gf_reclaim_is_pending(worker->server) : worker->maxmemory.is_waiting)
+        delivery->delay_ns = ROOM_NS;
+    else if (is_full || !gf_worker_has_room(worker, delivery->size))
+        delivery->answer = NO_ROOM;
+    else
+        return true;
+    return false;
+}
+
+static void slice_store(struct gf_worker *worker, struct arrival *arrival,
+                        struct delivery *delivery)
+{
+    arrival->slice_end_ns = gf_core_clock_ns(worker->core) + GF_BACKGROUND_SLICE_NS;
+    gf_list_remove(&arrival->link);
+    gf_list_push_front(&worker->nodes->arrivals, &arrival->link);
+    if (arrival->fiber) {
+        if (gf_fiber_enter(&arrival->fibers, arrival->fiber))
+            arrival->fiber = NULL;
+    } else if (room_find(worker, delivery)) {
+        arrival->storing = delivery;
+        if (!gf_fiber_start(&arrival->fibers, records_store, arrival, &arrival->fiber))
+            records_store(arrival); /* without pauses */
+    }
 }
 
 /* A key that clients have seen expire over there must not come back here. */
@@ -155,22 +270,28 @@ static void delivery_run(struct gf_worker *worker, struct gf_partition_task *tas
     struct arrival *arrival = arrival_find(worker, delivery->partition);
     bool is_same_move = arrival && arrival->move == delivery->move;
 
-    delivery->answer = "@0\r\n";
-    if (delivery->kind == GF_MOVE_BEGIN) {
+    delivery->delay_ns = 0;
+    if (arrival && arrival->fiber && arrival->storing != delivery) {
+        delivery->delay_ns = ROOM_NS;
+    } else if (delivery->kind == GF_MOVE_BEGIN) {
+        delivery->answer = OUTDATED;
         if (arrival &&
             (is_same_move ? arrival->attempt >= delivery->attempt : arrival->move > delivery->move))
             return;
         if (arrival)
             arrival_drop(worker, arrival);
         arrival_create(worker, delivery);
-        delivery->answer = "+OK\r\n";
-    } else if (is_same_move && arrival->attempt == delivery->attempt && !arrival->is_complete) {
-        delivery->answer = keys_store(worker, arrival, delivery);
-        arrival->is_complete = delivery->kind == GF_MOVE_END;
-        if (delivery->answer[0] != '+')
+        delivery->answer = STORED;
+    } else if (!is_same_move || arrival->attempt != delivery->attempt || arrival->is_complete) {
+        delivery->answer = OUTDATED;
+    } else {
+        slice_store(worker, arrival, delivery);
+        if (delivery->answer && delivery->answer[0] != '+') {
             arrival_drop(worker, arrival);
-        else if (arrival->is_complete)
+        } else if (delivery->answer && delivery->kind == GF_MOVE_END) {
+            arrival->is_complete = true;
             clock_catch_up(worker, delivery->wall_us);
+        }
     }
 }
 
@@ -200,7 +321,7 @@ void gf_move_in_look(struct gf_worker *worker)
 
         next = gf_list_next(list, link);
         if (directory->map.version >= arrival->move && it->move != arrival->move &&
-            !(it->came_by == arrival->move && it->owner == directory->self) &&
+            !(it->came_by == arrival->move && it->owner == directory->self) && !arrival->fiber &&
             !gf_locks_is_away(&worker->locks, arrival->partition->id))
             arrival_drop(worker, arrival);
     }
@@ -216,11 +337,24 @@ void gf_move_in_stop(struct gf_worker *worker)
 
 /* ---- on the circuit's core ------------------------------------------------------------------- */
 
+static void delivery_send(struct gf_timer *timer)
+{
+    struct delivery *delivery = gf_container(timer, struct delivery, timer);
+    struct gf_worker *worker = delivery->conn->worker;
+
+    gf_partition_task_start(worker, &delivery->task,
+                            worker->server->router.owners[delivery->partition]);
+}
+
 static void delivery_done(struct gf_worker *worker, struct gf_partition_task *task)
 {
     struct delivery *delivery = gf_container(task, struct delivery, task);
 
-    (void)worker;
+    if (!delivery->answer) {
+        gf_timer_start(worker->core, &delivery->timer, delivery->delay_ns);
+        return;
+    }
+    worker->nodes->busy_count--;
     gf_served_answer(delivery->conn, gf_bytes_of(delivery->answer));
     gf_free(GF_MEMORY_BUFFERS, delivery);
 }
@@ -229,7 +363,9 @@ void gf_move_in_receive(struct gf_conn *conn, const struct gf_bytes *words, uint
 {
     const struct gf_router *router = &conn->worker->server->router;
     struct delivery head = {
-        .task = {.partitions_count = 1, .run = delivery_run, .done = delivery_done}, .conn = conn};
+        .task = {.partitions_count = 1, .run = delivery_run, .done = delivery_done},
+        .conn = conn,
+        .timer.fired = delivery_send};
     struct delivery *delivery;
     uint64_t partition;
 
@@ -245,7 +381,8 @@ void gf_move_in_receive(struct gf_conn *conn, const struct gf_bytes *words, uint
     delivery->partition = (uint16_t)partition;
     delivery->task.partitions = &delivery->partition;
     delivery->size = words[6].size;
-    memcpy(delivery->parcels, words[6].data, words[6].size);
+    memcpy(delivery->records, words[6].data, words[6].size);
     gf_served_defer(conn);
-    gf_partition_task_start(conn->worker, &delivery->task, router->owners[partition]);
+    conn->worker->nodes->busy_count++;
+    delivery_send(&delivery->timer);
 }

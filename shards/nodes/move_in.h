@@ -2,6 +2,11 @@
  *
  * They collect in keyspaces of their own, beside the partition. So no command sees them, whatever
  * it does to all keys, until the map has given the partition to this node (ownership.h).
+ *
+ * They count towards maxmemory, and are evicted like the node's own keys. Without eviction, a move
+ * is refused before it would leave no memory for the node's clients.
+ *
+ * A message is stored on a fiber, a slice in each turn: the check of a large value takes long.
  */
 #pragma once
 
@@ -15,11 +20,11 @@ struct gf_worker;
 
 enum gf_move_message {
     GF_MOVE_BEGIN, /* what earlier attempts have brought is dropped */
-    GF_MOVE_KEYS,  /* parcels (parcel.h) */
+    GF_MOVE_KEYS,  /* records (move_records.h) */
     GF_MOVE_END,   /* the partition is paused, and nothing is missing */
 };
 
-/* gf_move_in_receive - "@move kind partition move attempt time parcels", on any core. */
+/* gf_move_in_receive - "@move kind partition move attempt time records", on any core. */
 void gf_move_in_receive(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);
 
 /* The rest runs on the partition's core. */

@@ -2,7 +2,7 @@
  *
  * First a walk sends all keys. Then those follow that have changed behind it, in rounds. A locked
  * key may be half changed, and waits for a later round. A large one goes in pieces while it is in
- * use (modules/keyspace/pieces.h), and again if it changes after the last piece.
+ * use (modules/keyspace/pieces.h). Then the commands on it follow (move_notes.h).
  */
 #pragma once
 
@@ -22,15 +22,18 @@ struct gf_move_keys {
     uint32_t rounds;
     uint32_t round_left;         /* small keys */
     struct gf_move_note *tapped; /* the large key that is being sent; or NULL */
-    uint64_t pieces_count;       /* of it, so far */
+    bool has_pieces;             /* of it have left */
     uint32_t taps_lost;
 };
 
-/* gf_move_keys_next - appends the parcels of one slice; none if all that are left are locked. */
-void gf_move_keys_next(struct gf_move_keys *keys, struct gf_chain *out);
+/* gf_move_keys_next - appends the queue, and the records of one slice; none if all keys that are
+ * left are locked. Returns whether the target will need more than a moment for them. */
+bool gf_move_keys_next(struct gf_move_keys *keys, struct gf_chain *out);
 
-/* gf_move_keys_are_few - the rest takes a moment, or is not getting smaller.
+/* gf_move_keys_has_large - a large key is left that should not be sent in the pause.
+ * gf_move_keys_are_few - the rest takes a moment, or is not getting smaller.
  * gf_move_keys_are_sent - the target has all. */
+bool gf_move_keys_has_large(const struct gf_move_keys *keys);
 bool gf_move_keys_are_few(const struct gf_move_keys *keys);
 bool gf_move_keys_are_sent(const struct gf_move_keys *keys);
 

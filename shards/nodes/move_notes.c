@@ -5,15 +5,29 @@
 
 #include "core/alloc.h"
 #include "modules/keyspace/cursor.h"
+#include "modules/keyspace/pieces.h"
+#include "modules/row.h"
+#include "shards/nodes/move_records.h"
+#include "shards/nodes/state.h"
+#include "shards/requests/words.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
-struct gf_move_notes *gf_move_notes_create(void)
+#define EVENTS (GF_EVENT_CHANGED | GF_EVENT_NEW)
+#define QUEUE_SIZE_FIRST (16u << 20)
+#define QUEUE_SIZE_MAX (256u << 20)
+
+struct gf_move_notes *gf_move_notes_create(uint32_t databases_count)
 {
     struct gf_move_notes *notes = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*notes));
 
+    notes->dbs = gf_alloc(GF_MEMORY_OTHER, databases_count * sizeof(uint32_t));
+    notes->origins = gf_alloc(GF_MEMORY_OTHER, databases_count * sizeof(uint32_t));
+    for (uint32_t db = 0; db < databases_count; db++)
+        notes->dbs[db] = notes->origins[db] = db;
     gf_list_init(&notes->small);
     gf_list_init(&notes->large);
+    notes->queue_size_max = QUEUE_SIZE_FIRST;
     return notes;
 }
 
@@ -35,70 +49,191 @@ void gf_move_notes_destroy(struct gf_move_notes *notes)
         else
             bucket++;
     }
+    gf_chain_clear(&notes->queue);
+    gf_free(GF_MEMORY_OTHER, notes->dbs);
+    gf_free(GF_MEMORY_OTHER, notes->origins);
     gf_free(GF_MEMORY_OTHER, notes);
 }
 
-struct gf_move_note *gf_move_notes_add(struct gf_move_notes *notes, uint32_t db, uint64_t hash,
-                                       struct gf_bytes key)
+static struct gf_move_note *note_find(const struct gf_move_notes *notes, uint32_t origin,
+                                      uint64_t hash, struct gf_bytes key)
 {
-    struct gf_key_node *found = gf_key_table_find(&notes->table, db, hash, key);
-    struct gf_move_note *note;
+    struct gf_key_node *found = gf_key_table_find(&notes->table, origin, hash, key);
 
-    if (found) {
-        note = gf_container(found, struct gf_move_note, keyed);
-        if (gf_link_is_free(&note->link))
-            gf_list_push_back(&notes->large, &note->link);
-        return note;
-    }
+    return found ? gf_container(found, struct gf_move_note, keyed) : NULL;
+}
+
+void gf_move_notes_add(struct gf_move_notes *notes, uint32_t origin, uint64_t hash,
+                       struct gf_bytes key)
+{
+    struct gf_move_note *note = note_find(notes, origin, hash, key);
+
+    if (note && gf_link_is_free(&note->link) && note->sendings < GF_MOVE_SENDINGS_MAX)
+        gf_list_push_front(&notes->large, &note->link);
+    else if (note && gf_link_is_free(&note->link))
+        gf_list_push_back(&notes->large, &note->link);
+    if (note)
+        return;
     note = gf_alloc(GF_MEMORY_OTHER, sizeof(*note) + key.size);
     *note = (struct gf_move_note){
-        .keyed = {.hash = hash, .db = db, .key = {(const char *)(note + 1), key.size}}};
+        .keyed = {.hash = hash, .db = origin, .key = {(const char *)(note + 1), key.size}}};
     if (key.size > 0)
         memcpy(note + 1, key.data, key.size);
     gf_key_table_add(&notes->table, &note->keyed);
     gf_list_push_back(&notes->small, &note->link);
     notes->small_count++;
-    return note;
 }
 
-static void sink_take(struct gf_event_sink *sink, const struct gf_event *event)
-{
-    const struct gf_worker *worker = gf_container(sink, struct gf_move_sink, sink)->worker;
-    const struct gf_server *server = worker->server;
-    struct gf_move_notes *notes =
-        worker->partitions[gf_router_partition(&server->router, event->key)]->move_notes;
-    uint64_t hash;
+/* ---- commands on large keys ------------------------------------------------------------------ */
 
-    if (!notes || event->db > notes->db)
+/* One run of a command may have several events, with pauses between them. Its seed tells it from
+ * other runs. A write that draws no chances has the seed 0 and ignores it, so it gets one here. */
+static uint64_t run_of(struct gf_move_sink *sink, struct gf_exec *x)
+{
+    if (x->seed == 0)
+        x->seed = sink->last_run += GF_CORES_MAX;
+    return x->seed;
+}
+
+/* Its words are enough to repeat it, as in log/record.c. */
+static bool is_plain(const struct gf_command *command)
+{
+    return gf_command_has_one_key(command) && !(command->flags & (GF_TWO_DATABASES | GF_INEXACT));
+}
+
+static void sink_did(struct gf_events *events, struct gf_exec *x, const struct gf_bytes *words,
+                     uint32_t count)
+{
+    struct gf_event_bus *bus = gf_container(events, struct gf_event_bus, events);
+    struct gf_move_sink *sink = gf_container(bus, struct gf_worker, events)->nodes->move_sink;
+
+    if ((sink->sink.wanted == 0 && bus->lent == 0) || is_plain(x->command))
         return;
-    hash = gf_keyspace_hash(server->hash_seed, event->key);
-    if (event->db < notes->db || gf_cursor_of(hash) <= notes->cursor)
-        (void)gf_move_notes_add(notes, event->db, hash, event->key);
+    gf_chain_clear(&sink->said);
+    gf_move_command_save(&sink->said, x, words, count);
+    sink->said_run = run_of(sink, x);
+}
+
+static bool queue_has_room(struct gf_move_notes *notes, size_t size)
+{
+    if (gf_chain_size(&notes->queue) + size <= notes->queue_size_max)
+        return true;
+    if (notes->queue_size_max < QUEUE_SIZE_MAX)
+        notes->queue_size_max *= 2;
+    return false;
+}
+
+/* Returns whether the target will make this change of a key that it has. Expired fields are hidden
+ * there as they were here. A new key is sent, because the target cannot tell it from one that it
+ * has evicted. */
+static bool change_queue(struct gf_move_sink *sink, struct gf_move_notes *notes,
+                         struct gf_move_note *note, const struct gf_event *event)
+{
+    struct gf_exec *x = event->x;
+
+    if (!x)
+        return event->classes == (GF_EVENT_CHANGED | GF_EVENT_HASH);
+    if (!x->command || !(event->classes & GF_EVENT_CHANGED))
+        return false;
+    if (!is_plain(x->command)) {
+        if (sink->said_run != run_of(sink, x) || !queue_has_room(notes, gf_chain_size(&sink->said)))
+            return false;
+        gf_chain_splice(&notes->queue, &sink->said);
+    } else if (note->run != run_of(sink, x)) {
+        if (!queue_has_room(notes, gf_words_size(x->args->words, x->args->count)))
+            return false;
+        gf_move_command_save(&notes->queue, x, x->args->words, x->args->count);
+        note->run = x->seed;
+    }
+    return true;
+}
+
+/* ---- the sink -------------------------------------------------------------------------------- */
+
+static void change_note(struct gf_move_sink *sink, struct gf_move_notes *notes,
+                        const struct gf_event *event)
+{
+    uint64_t hash = gf_keyspace_hash(sink->worker->server->hash_seed, event->key);
+    uint32_t origin = notes->origins[event->db];
+    struct gf_move_note *note;
+
+    if (origin > notes->origin || (origin == notes->origin && gf_cursor_of(hash) > notes->cursor))
+        return;
+    note = note_find(notes, origin, hash, event->key);
+    if (!note || !gf_link_is_free(&note->link) || !change_queue(sink, notes, note, event))
+        gf_move_notes_add(notes, origin, hash, event->key);
+}
+
+static void sink_take(struct gf_event_sink *base, const struct gf_event *event)
+{
+    struct gf_move_sink *sink = gf_container(base, struct gf_move_sink, sink);
+    const struct gf_worker *worker = sink->worker;
+    struct gf_move_notes *notes =
+        worker->partitions[gf_router_partition(&worker->server->router, event->key)]->move_notes;
+
+    if (notes)
+        change_note(sink, notes, event);
+    if (sink->said_run != 0 && (event->classes & GF_EVENT_CHANGED)) {
+        sink->said_run = 0;
+        gf_chain_clear(&sink->said);
+    }
 }
 
 static void sink_cleared(struct gf_event_sink *sink, struct gf_partition *partition, uint32_t db)
 {
+    struct gf_move_notes *notes = partition->move_notes;
+
     (void)sink;
-    (void)db;
-    if (partition->move_notes)
-        partition->move_notes->are_void = true;
+    if (!notes || !partition->databases[db])
+        return;
+    gf_tap_detach(partition->databases[db]);
+    gf_save_u64(&(struct gf_saver){.chain = &notes->queue}, GF_MOVE_CLEAR);
+    gf_save_u64(&(struct gf_saver){.chain = &notes->queue}, db);
 }
 
 static void sink_swapped(struct gf_event_sink *sink, struct gf_partition *partition, uint32_t a,
                          uint32_t b)
 {
-    (void)b;
-    sink_cleared(sink, partition, a);
+    struct gf_move_notes *notes = partition->move_notes;
+    uint32_t origin;
+
+    (void)sink;
+    if (!notes)
+        return;
+    origin = notes->origins[a];
+    notes->origins[a] = notes->origins[b];
+    notes->origins[b] = origin;
+    notes->dbs[notes->origins[a]] = a;
+    notes->dbs[notes->origins[b]] = b;
+    gf_save_u64(&(struct gf_saver){.chain = &notes->queue}, GF_MOVE_SWAP);
+    gf_save_u64(&(struct gf_saver){.chain = &notes->queue}, a);
+    gf_save_u64(&(struct gf_saver){.chain = &notes->queue}, b);
 }
 
+void gf_move_sink_listen(struct gf_move_sink *sink, bool listens)
+{
+    gf_events_want(&sink->worker->events, &sink->sink, listens ? EVENTS : 0);
+}
+
+/* Keys have no log here, so nobody else wants GF_EXEC_DID. */
 void gf_move_sink_init(struct gf_move_sink *sink, struct gf_worker *worker)
 {
     *sink = (struct gf_move_sink){
-        .sink = {.wanted_lent = GF_EVENT_CHANGED,
+        .sink = {.wanted_lent = EVENTS,
                  .take = sink_take,
                  .cleared = sink_cleared,
                  .swapped = sink_swapped},
         .worker = worker,
+        .last_run = worker->core->id,
     };
     gf_events_add(&worker->events, &sink->sink);
+    worker->nodes->move_sink = sink;
+    worker->events.events.did = sink_did;
+}
+
+void gf_move_sink_deinit(struct gf_move_sink *sink)
+{
+    sink->worker->events.events.did = NULL;
+    gf_events_remove(&sink->worker->events, &sink->sink);
+    gf_chain_clear(&sink->said);
 }

@@ -1,14 +1,14 @@
 /* Sends a partition of this core to the node that the map names as its target.
  *
- *                      few keys are left            no request uses it      the target has all
- *   IDLE --> SENDING ---------------------> PAUSING ----------------> ENDING ---------------->
- *   HANDED
- *               ^---- requests do not end ----'
+ *                  few keys are left         no request uses it        the target has all
+ *   IDLE --> SENDING --------------> PAUSING ---------------> ENDING ---------------> HANDED
+ *               ^-- requests do not end --'
  *
  * The partition serves until it is paused (ownership.h). Once it is HANDED, only a new map ends the
  * pause: one that gives it to the target, or one that calls the move off.
  *
- * Failure: if the circuit ends before that, or a database is flushed, the move begins again.
+ * Failure: if the circuit ends before that, or the target is silent during the pause, the move
+ * begins again. After a refusal it waits first, each time twice as long.
  */
 #pragma once
 
@@ -38,5 +38,6 @@ void gf_move_out_stop(struct gf_worker *worker);
 /* gf_move_out_look - the directory has been renewed. */
 struct gf_pause_wish gf_move_out_look(struct gf_worker *worker, const struct gf_pause_news *news);
 
-/* gf_move_out_sent - bytes of all moves from this core. */
+/* gf_move_out_sent - bytes of all moves from this core. Those that a target has refused before
+ * do not count again, so that a move which gets nowhere shows no progress. */
 uint64_t gf_move_out_sent(const struct gf_worker *worker);

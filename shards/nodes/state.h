@@ -11,9 +11,10 @@ struct gf_worker;
 struct gf_nodes {
     /* The directory has been renewed; perhaps with another map. */
     void (*renewed)(struct gf_worker *worker, bool has_new_map);
-    struct gf_move_out *move_out; /* owned */
-    struct gf_list arrivals;      /* of move_in.c; owned */
-    uint32_t busy_count;          /* fanouts that are under way from here */
+    struct gf_move_out *move_out;   /* owned */
+    struct gf_move_sink *move_sink; /* of move_out */
+    struct gf_list arrivals;        /* of move_in.c; owned */
+    uint32_t busy_count;            /* fanouts and tasks that are under way from here */
     bool has_left;
 
     /* On core 0; owned. NULL on other cores, and where the node has no such part. */
