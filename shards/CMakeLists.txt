@@ -56,6 +56,7 @@ gf_library(shards
   spread/participant.c
   spread/round.c
   spread/route.c
+  spread/script_search.c
   spread/sequence.c
   spread/session_calls.c
   spread/spread.c

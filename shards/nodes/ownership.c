@@ -94,7 +94,7 @@ static void directory_renew(struct gf_worker *worker, const struct order *order)
     directory->self = order->self;
     directory->lease_end_ns = order->lease_end_ns;
     directory->paused_generation = order->paused_generation;
-    directory->is_settled = order->pause.number == 0;
+    directory->is_settled = true;
     for (uint32_t id = 0; id < order->map.partitions_count; id++) {
         directory->states[id] = (uint8_t)state_of(order, id);
         directory->homes[id] = directory->states[id] == GF_PARTITION_SERVED

@@ -65,6 +65,15 @@ bool gf_directory_lets_use(struct gf_worker *worker, uint16_t partition, uint64_
            gf_directory_look(worker);
 }
 
+bool gf_directory_lets_use_all(struct gf_worker *worker, uint64_t generation)
+{
+    const struct gf_directory *directory = worker->directory;
+
+    return directory->is_settled && gf_directory_look(worker) &&
+           (generation < directory->paused_generation ||
+            !memchr(directory->states, GF_PARTITION_PAUSED, directory->map.partitions_count));
+}
+
 uint16_t gf_directory_core_of(struct gf_directory *directory, uint32_t partition)
 {
     const struct gf_cluster_map *map = &directory->map;

@@ -38,7 +38,7 @@ struct gf_directory {
     uint64_t lease_end_ns;      /* by this node's monotonic clock */
     uint64_t paused_generation; /* of requests: the first that may not use a PAUSED partition */
     struct gf_router *routers;  /* of other nodes, by their number of cores; owned */
-    bool is_settled;            /* this node holds the keys of SERVED partitions, and no others */
+    bool is_settled;            /* this node holds the keys of all its partitions, and no others */
 };
 
 struct gf_directory *gf_directory_create(uint32_t partitions_count);
@@ -57,6 +57,9 @@ bool gf_directory_is_overdue(const struct gf_worker *worker, uint64_t since_ns);
 /* gf_directory_lets_use - a request of this generation, which is under way, may use the partition.
  */
 bool gf_directory_lets_use(struct gf_worker *worker, uint16_t partition, uint64_t generation);
+
+/* gf_directory_lets_use_all - the same for all of this node's; and the node holds no other keys. */
+bool gf_directory_lets_use_all(struct gf_worker *worker, uint64_t generation);
 
 /* gf_directory_core_of - behind which of its owner's ports for cluster clients a partition is. */
 uint16_t gf_directory_core_of(struct gf_directory *directory, uint32_t partition);

@@ -179,10 +179,11 @@ static enum gf_admission_verdict check_memory(struct gf_admission *a)
     return waits ? GF_ADMIT_LATER : GF_ADMIT_GO;
 }
 
-/* A follower has answered QUEUED for it, so only the reply to EXEC can tell why it is refused. */
+/* Another node has answered QUEUED for it, so only the reply to EXEC can tell why it is refused. */
 static bool was_queued_elsewhere(const struct gf_admission *a)
 {
-    return gf_conn_is_tunnel(a->conn) && gf_transaction_takes(a->conn, a->command);
+    return (gf_conn_is_tunnel(a->conn) || a->conn->session.is_circuit) &&
+           gf_transaction_takes(a->conn, a->command);
 }
 
 /* The log must have room for what a write changes. */

@@ -45,8 +45,9 @@ struct gf_eval_run {
     uint32_t pauses;
     uint16_t partition; /* of its first key                               */
     uint64_t since_ns;
-    bool had_memory; /* under maxmemory, when it began */
-    bool had_effect; /* it has written or published */
+    uint64_t paused_ns; /* when it last paused between two calls */
+    bool had_memory;    /* under maxmemory, when it began */
+    bool had_effect;    /* it has written or published */
     bool wrote;
     size_t written_size; /* bytes of the words of its writes               */
     struct gf_call_reply *call_reply;

@@ -73,12 +73,22 @@ void gf_eval_yield(struct gf_slice *slice, uint64_t rest_ns)
         run_abort_unless_go(run, GF_TXN_KILLED);
 }
 
+/* A wait for another node renews the slice, so a script that makes calls there may never use one
+ * up.
+ */
 static void host_pause(struct gf_pace *pace)
 {
-    struct gf_hold *hold = &run_of(gf_container(pace, struct gf_lua_host, pace))->batch->hold;
+    struct gf_eval_run *run = run_of(gf_container(pace, struct gf_lua_host, pace));
+    struct gf_hold *hold = &run->batch->hold;
+    bool spans_nodes = run->batch->coordinator != NULL;
 
-    if (gf_slice_is_over(&hold->slice))
+    if (gf_slice_is_over(&hold->slice) ||
+        (spans_nodes && hold->worker->core->now_ns - run->paused_ns > GF_SLICE_NS)) {
         gf_eval_yield(&hold->slice, 0);
+        run->paused_ns = hold->worker->core->now_ns;
+    }
+    if (spans_nodes && hold->txn.terms.busy != GF_TXN_GO)
+        hold->worker->scripts->over_nodes->say_busy(run->batch);
     gf_slice_wind(hold->worker, pace);
 }
 

@@ -22,6 +22,8 @@
 #include "shards/scripts/touched.h"
 #include "shards/txn/txn.h"
 
+#define GF_HOLD_RESTARTS_PATIENT 63u /* after so many, a stuck hold waits longest */
+
 struct gf_hold_key {
     uint64_t hash;
     uint16_t partition;
@@ -41,6 +43,7 @@ struct gf_hold {
     bool in_session; /* it waits for a session command, which counts as running */
     bool wide;       /* other cores lend all their free partitions when asked    */
     uint32_t restarts;
+    uint64_t stuck_ns_max; /* then it takes itself to be in a deadlock; 0: never */
 
     /* The fiber (hold.c). */
     struct gf_fiber *fiber;

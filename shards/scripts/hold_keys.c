@@ -80,6 +80,7 @@ static void keys_forget(struct gf_hold *hold)
     hold->all_since_ms = 0;
     hold->round_trips = 0;
     hold->wide = false;
+    hold->stuck_ns_max = 0;
 }
 
 static bool keys_try(struct gf_hold *hold)

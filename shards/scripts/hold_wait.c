@@ -29,7 +29,8 @@ static uint64_t look_delay_ns(const struct gf_hold *hold)
 /* A script gets more patient with each restart, so that it does not always lose. */
 static bool should_restart(const struct gf_hold *hold, uint32_t others_stuck)
 {
-    return others_stuck > 0 && waited_ns(hold) >= LOOK_MIN_NS * (1 + hold->restarts % 64);
+    return others_stuck > 0 &&
+           waited_ns(hold) >= LOOK_MIN_NS * (1 + hold->restarts % (GF_HOLD_RESTARTS_PATIENT + 1));
 }
 
 /* ---- the token ----------------------------------------------------------------------------- */
@@ -116,6 +117,8 @@ static void stuck_consider_giving_up(struct gf_hold *hold)
         atomic_store(&hold->txn.terms.give_up, GF_TXN_KILLED);
     else if (hold->may_restart && should_restart(hold, others_stuck))
         atomic_store(&hold->txn.terms.give_up, GF_TXN_RESTART);
+    else if (hold->stuck_ns_max != 0 && waited_ns(hold) >= hold->stuck_ns_max)
+        atomic_store(&hold->txn.terms.give_up, GF_TXN_DEADLOCK);
 }
 
 /* It cannot let go, so those who wait for it wait as long as for the script that it waits for. */

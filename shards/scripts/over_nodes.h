@@ -27,6 +27,8 @@ struct gf_over_nodes_hooks {
     enum gf_txn_verdict (*end)(struct gf_batch *batch, enum gf_txn_verdict verdict);
     /* The cluster's token, for a batch that has a coordinator. */
     enum gf_txn_verdict (*want_token)(struct gf_batch *batch);
+    /* Between two calls of a busy script that has a coordinator. */
+    void (*say_busy)(struct gf_batch *batch);
 
     /* In place of gf_call_on_keys and gf_call_on_conn. false: the call concerns this node only. */
     bool (*on_keys)(struct gf_batch *batch, struct gf_call *call, enum gf_txn_verdict *ret_verdict);

@@ -151,9 +151,10 @@ static void run_on_all(struct gf_coordinator *c, const struct gf_call *call)
         (void)gf_walk_partition_of(worker, call->words[1], &partition);
     for (uint32_t i = 0; i < c->round.count; i++) {
         struct gf_party *party = c->round.parties[i];
+        uint16_t node = party == c->own ? worker->directory->self : party->node;
 
-        party->is_asked = party->has_begun && !party->is_token;
-        if (party->is_asked && party->node == worker->directory->map.partitions[partition].owner)
+        party->is_asked = party == c->own || (party->has_begun && !party->is_token);
+        if (party->is_asked && node == worker->directory->map.partitions[partition].owner)
             scanner = party;
         if (party->is_asked && !(call->command->flags & GF_CURSOR))
             gf_coordinator_send(c, party, call, call->words, call->words_count);
@@ -197,6 +198,43 @@ static void keys_note(const struct gf_coordinator *c, const struct gf_hold_key *
     }
 }
 
+/* As on one node, a script is refused for memory only until it, or its EXEC, has written. */
+static bool must_ask_for_room(const struct gf_coordinator *c, const struct gf_call *call)
+{
+    const struct gf_eval_run *run = c->batch->run;
+
+    return run && !run->wrote && !c->has_written && (call->command->flags & GF_GROWS) &&
+           !(run->script->program->flags & GF_SCRIPT_ALLOW_OOM);
+}
+
+/* false: the call has its error. */
+static bool nodes_have_room(struct gf_coordinator *c, const struct gf_call *call,
+                            const struct gf_keys *keys)
+{
+    bool has_room = true;
+
+    for (uint32_t i = 0; i < c->round.count; i++)
+        c->round.parties[i]->is_asked = false;
+    for (uint32_t i = 0; i < keys->count; i++) {
+        struct gf_party *party = gf_coordinator_party(c, call->words[keys->indexes[i]]);
+
+        if (!party->is_asked)
+            gf_resp_put_request(gf_party_request(party), &GF_BYTES("@room"), 1);
+        party->is_asked = true;
+    }
+    (void)gf_coordinator_await(c);
+    for (uint32_t i = 0; i < c->round.count && has_room; i++) {
+        struct gf_bytes reply = c->round.parties[i]->is_asked
+                                    ? gf_coordinator_reply(c, c->round.parties[i])
+                                    : GF_BYTES("");
+
+        has_room = !gf_resp_is(reply, '-');
+        if (!has_room)
+            gf_call_reply_with(call, reply);
+    }
+    return has_room;
+}
+
 static void run_on_keys(struct gf_coordinator *c, const struct gf_call *call,
                         const struct gf_keys *keys, const struct gf_hold_key *places)
 {
@@ -208,7 +246,7 @@ static void run_on_keys(struct gf_coordinator *c, const struct gf_call *call,
     c->needs_room =
         !c->batch->run && !c->batch->job->transaction && (call->command->flags & GF_GROWS);
     if (split_with_locks(c, call, keys, places) || !gf_node_locks_want(c, places, keys->count) ||
-        !may_run(c, call))
+        (must_ask_for_room(c, call) && !nodes_have_room(c, call, keys)) || !may_run(c, call))
         return;
     c->needs_room = false;
     party = c->wait || finds_more(call) ? NULL : party_of_all(c, call, keys);
@@ -230,6 +268,24 @@ static bool is_all_own(struct gf_batch *batch, const struct gf_call *call,
     return !(call->command->flags & (GF_ALL_KEYS | GF_CURSOR)) && !(count > 0 && finds_more(call));
 }
 
+/* For a script that has begun on this node alone. Its hold keeps no undo records, and no node sees
+ * a deadlock that spans several. So it begins again over nodes if it can, and is impatient if
+ * not. */
+static struct gf_coordinator *coordinator_of(struct gf_batch *batch)
+{
+    struct gf_hold *hold = &batch->hold;
+
+    if (batch->coordinator)
+        return batch->coordinator;
+    hold->stuck_ns_max = gf_directory_timeouts_ns(hold->worker, GF_DEADLOCK_TIMEOUTS);
+    (void)gf_coordinator_begin(batch, true);
+    if (hold->may_restart) {
+        batch->job->is_over_nodes = true;
+        (void)gf_coordinator_fail(batch->coordinator, GF_TXN_RESTART);
+    }
+    return batch->coordinator;
+}
+
 bool gf_calls_on_keys(struct gf_batch *batch, struct gf_call *call,
                       enum gf_txn_verdict *ret_verdict)
 {
@@ -244,7 +300,7 @@ bool gf_calls_on_keys(struct gf_batch *batch, struct gf_call *call,
     for (uint32_t i = 0; i < keys.count; i++)
         places[i] = gf_hold_key_of(batch->hold.worker, call->words[keys.indexes[i]]);
     if (!is_all_own(batch, call, places, keys.count)) {
-        c = batch->coordinator ? batch->coordinator : gf_coordinator_begin(batch, true);
+        c = coordinator_of(batch);
         if (call->command->flags & (GF_ALL_KEYS | GF_CURSOR))
             run_on_all(c, call);
         else

@@ -11,6 +11,7 @@
 #include "shards/spread/watches.h"
 #include "shards/worker.h"
 
+#define BUSY_NS 10000000u /* between two times that participants hear it */
 #define RESTARTS_MAX 256u
 #define LOSSES_MAX 8u /* of participants that had their locks; then it does not begin again */
 
@@ -46,18 +47,13 @@ struct gf_party *gf_coordinator_party(const struct gf_coordinator *c, struct gf_
 void gf_coordinator_send(struct gf_coordinator *c, struct gf_party *party,
                          const struct gf_call *call, const struct gf_bytes *words, uint32_t count)
 {
-    const struct gf_eval_run *run = c->batch->run;
-    bool needs_room = run && !run->script->admitted && !c->has_written &&
-                      (run->script->program->flags & GF_SCRIPT_LEGACY) &&
-                      (call->command->flags & GF_GROWS) && words == call->words;
     struct gf_chain *out;
 
     if (c->failure != GF_TXN_GO)
         return;
     out = gf_party_request(party);
-    gf_resp_put_header(out, '*', 4 + count);
+    gf_resp_put_header(out, '*', 3 + count);
     gf_resp_put_word(out, GF_BYTES("@call"));
-    gf_resp_put_number(out, needs_room ? GF_STEP_NEEDS_ROOM : 0);
     gf_resp_put_number(out, call->db);
     gf_resp_put_number(out, call->resp);
     for (uint32_t i = 0; i < count; i++)
@@ -127,9 +123,9 @@ static bool has_keys(const struct gf_party *party)
     return party->has_begun && !party->is_token;
 }
 
-static void step_send(struct gf_party *party, const char *name, bool has_written)
+static void step_send(struct gf_party *party, const char *name, bool flag)
 {
-    struct gf_bytes words[] = {gf_bytes_of(name), has_written ? GF_BYTES("1") : GF_BYTES("0")};
+    struct gf_bytes words[] = {gf_bytes_of(name), flag ? GF_BYTES("1") : GF_BYTES("0")};
 
     gf_resp_put_request(gf_party_request(party), words, GF_COUNT(words));
 }
@@ -285,17 +281,40 @@ enum gf_txn_verdict gf_coordinator_end(struct gf_batch *batch, enum gf_txn_verdi
 
 /* ---- scripts and EXEC ------------------------------------------------------------------------ */
 
+/* A participant that is lost meanwhile is noticed at its next step. */
+void gf_coordinator_say_busy(struct gf_batch *batch)
+{
+    struct gf_coordinator *c = batch->coordinator;
+
+    if (batch->hold.worker->core->now_ns < c->busy_ns + BUSY_NS)
+        return;
+    for (uint32_t i = 0; i < c->round.count; i++) {
+        if (c->round.parties[i]->has_begun)
+            step_send(c->round.parties[i], "@busy", batch->run->script->program->is_function);
+    }
+    (void)gf_round_await(&c->round, 0);
+    c->busy_ns = batch->hold.worker->core->now_ns;
+}
+
+static enum gf_txn_verdict exec_refuse_for_room(struct gf_coordinator *c, struct gf_reply *reply)
+{
+    gf_coordinator_release(c);
+    c->failure = GF_TXN_GO;
+    gf_reply_error_explain(reply, GF_MSG_EXEC_ABORTED_FOR, gf_message_text(GF_MSG_OOM), "");
+    return GF_TXN_GO;
+}
+
 static enum gf_txn_verdict exec_run(struct gf_coordinator *c, struct gf_job *job)
 {
     struct gf_reply reply;
 
+    gf_reply_init(&reply, &job->request->reply, job->request->resp);
     c->needs_room = job->transaction->flags & GF_GROWS;
     if (!gf_watches_lock(c, job))
-        return c->failure;
+        return c->failure == GF_TXN_NO_MEMORY ? exec_refuse_for_room(c, &reply) : c->failure;
     c->needs_room = false;
     if (gf_watches_check(c, job->conn))
         return job->run(c->batch, job);
-    gf_reply_init(&reply, &job->request->reply, job->request->resp);
     gf_reply_null_array(&reply);
     return c->failure;
 }

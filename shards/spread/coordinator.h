@@ -20,6 +20,7 @@ struct gf_coordinator {
     bool has_written;
     bool needs_room;             /* its next locks are refused above maxmemory */
     enum gf_txn_verdict failure; /* GO: none */
+    uint64_t busy_ns;            /* when it last said that its script is busy */
     struct gf_wait *wait;        /* a blocking command may wait; or NULL */
 };
 
@@ -38,6 +39,9 @@ bool gf_coordinator_fail(struct gf_coordinator *c, enum gf_txn_verdict verdict);
 
 /* gf_coordinator_run - the `run` of gf_over_nodes_hooks: a script or an EXEC. */
 enum gf_txn_verdict gf_coordinator_run(struct gf_batch *batch, struct gf_job *job);
+
+/* gf_coordinator_say_busy - those who wait for its keys get BUSY, on all nodes. */
+void gf_coordinator_say_busy(struct gf_batch *batch);
 
 /* ---- calls, on keys that it has (locks.h) ---------------------------------------------------- */
 

@@ -171,6 +171,20 @@ static void copy_put(struct copies *copies, struct copy *copy)
         (void)gf_coordinator_fail(c, GF_TXN_NO_MEMORY);
 }
 
+/* Deletions come last. If a node refuses a value, a large source could not be restored. */
+static void copies_put(struct copies *copies)
+{
+    for (uint32_t deletes = 0; deletes <= 1; deletes++) {
+        for (struct copy *copy = copies->changed; copy && copies->c->failure == GF_TXN_GO;
+             copy = copy->next_changed) {
+            struct gf_parcel_place place = place_of(copies, copy->keyed.db, copy->keyed.key);
+
+            if ((gf_parcel_find(&place) == NULL) == deletes)
+                copy_put(copies, copy);
+        }
+    }
+}
+
 /* ---- the run --------------------------------------------------------------------------------- */
 
 static void copies_init(struct copies *copies, struct gf_coordinator *c, const struct gf_call *call)
@@ -288,9 +302,8 @@ void gf_copies_run(struct gf_coordinator *c, const struct gf_call *call, const s
         (void)space_find(&copies.space, call->db, call->words[keys->indexes[i]]);
     if (copies.error.size == 0 && c->failure == GF_TXN_GO)
         command_run(&copies, c->wait, &chain);
-    for (struct copy *copy = copies.changed;
-         copy && copies.error.size == 0 && c->failure == GF_TXN_GO; copy = copy->next_changed)
-        copy_put(&copies, copy);
+    if (copies.error.size == 0)
+        copies_put(&copies);
     if (copies.error.size > 0)
         gf_call_reply_with(call, gf_buf_bytes(&copies.error));
     else

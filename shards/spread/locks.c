@@ -12,8 +12,7 @@
 
 #define PATIENCE_NS 10000000u /* of a transaction that can begin again; it doubles each time */
 #define DOUBLINGS_MAX 7u
-#define DEADLOCK_TIMEOUTS 2u /* of a script that has written, and lacks the token */
-#define BOUNCED_NS 1000000u  /* between two attempts at a partition that moves */
+#define BOUNCED_NS 1000000u /* between two attempts at a partition that moves */
 
 enum answer { GRANTED, REFUSED, BOUNCED, FAILED };
 
@@ -35,10 +34,13 @@ static struct gf_party *party_of_node(struct gf_coordinator *c, uint16_t node)
 {
     struct gf_party *party = party_find(c, c->batch->hold.worker->directory->map.nodes[node].life);
 
+    if (party && !party->circuit && !party->has_begun) {
+        party->node = node;
+        gf_party_open(party);
+    }
     return party ? party : gf_round_add(&c->round, node);
 }
 
-/* Once a participant of this node has keys, the hold takes no more: it could wait for them. */
 bool gf_node_locks_is_own(struct gf_batch *batch, struct gf_hold_key key)
 {
     const struct gf_coordinator *c = batch->coordinator;
@@ -47,8 +49,7 @@ bool gf_node_locks_is_own(struct gf_batch *batch, struct gf_hold_key key)
         return false;
     if (gf_touched_find(&batch->hold.touched, key.hash))
         return true;
-    return (!c || !party_find(c, gf_node_locks_own_life(c))) &&
-           gf_directory_lets_use(batch->hold.worker, key.partition,
+    return gf_directory_lets_use(batch->hold.worker, key.partition,
                                  batch->job->request->generation);
 }
 
@@ -68,10 +69,11 @@ static void lock_send(struct gf_coordinator *c, struct gf_party *party, enum gf_
     gf_resp_put_number(out, mode);
     gf_resp_put_number(out, c->id);
     gf_resp_put_number(out, c->batch->hold.worker->directory->map.version);
-    gf_resp_put_number(out,
-                       (c->batch->hold.may_restart && !c->has_token ? GF_STEP_MAY_RESTART : 0) |
-                           (c->needs_room ? GF_STEP_NEEDS_ROOM : 0));
+    gf_resp_put_number(out, (c->batch->hold.may_restart ? GF_STEP_MAY_RESTART : 0) |
+                                (c->has_token ? GF_STEP_HAS_TOKEN : 0) |
+                                (c->needs_room ? GF_STEP_NEEDS_ROOM : 0));
     gf_resp_put_chain(out, &party->wanted);
+    party->has_granted &= party->has_begun;
     party->has_begun = true;
     party->is_asked = true;
 }
@@ -84,6 +86,7 @@ static enum answer answer_take(struct gf_coordinator *c, struct gf_party *party)
     party->is_asked = false;
     if (!gf_resp_is(reply, ':') || verdict < 0 || verdict > GF_TXN_NO_MEMORY)
         return BOUNCED;
+    party->has_granted |= verdict == GF_TXN_GO;
     if (verdict == GF_TXN_GO || verdict == GF_TXN_RESTART)
         return verdict == GF_TXN_GO ? GRANTED : REFUSED;
     (void)gf_coordinator_fail(c, (enum gf_txn_verdict)verdict);
@@ -114,7 +117,7 @@ static uint64_t patience_of(const struct gf_coordinator *c)
     if (!c->has_token && !has_keys(c))
         return 0;
     if (!hold->may_restart)
-        return gf_directory_timeouts_ns(hold->worker, DEADLOCK_TIMEOUTS);
+        return gf_directory_timeouts_ns(hold->worker, GF_DEADLOCK_TIMEOUTS);
     return (uint64_t)PATIENCE_NS << (hold->restarts < DOUBLINGS_MAX ? hold->restarts
                                                                     : DOUBLINGS_MAX);
 }
@@ -136,7 +139,8 @@ struct wish {
     struct gf_party **parties; /* NULL where the transaction has the key; owned */
 };
 
-/* Returns false: a partition has no owner. */
+/* Returns false: a partition has no owner, or the job's own hold may not use it yet. A participant
+ * beside that hold could wait for it. */
 static bool parties_find(struct gf_coordinator *c, struct wish *wish)
 {
     const struct gf_cluster_map *map = &c->batch->hold.worker->directory->map;
@@ -147,7 +151,7 @@ static bool parties_find(struct gf_coordinator *c, struct wish *wish)
         wish->parties[i] = NULL;
         if (gf_touched_find(&c->keys, wish->keys[i].hash))
             continue;
-        if (owner == GF_NO_NODE)
+        if (owner == GF_NO_NODE || (c->own && owner == c->batch->hold.worker->directory->self))
             return false;
         wish->parties[i] = party_of_node(c, owner);
     }
@@ -235,19 +239,24 @@ static enum answer wish_ask(struct gf_coordinator *c, struct wish *wish)
     return answer;
 }
 
-/* A party that was lost with keys has lost them. One that was lost without may be asked anew. */
+/* A party that was lost with keys has lost them. One without keys is let go, because its node
+ * may give its partitions away and stop. It may be asked anew. */
 static bool may_ask_again(struct gf_coordinator *c)
 {
     if (c->batch->hold.may_restart)
         return gf_coordinator_fail(c, GF_TXN_RESTART);
+    if (gf_round_is_hopeless(&c->round))
+        return gf_coordinator_fail(c, GF_TXN_LOST);
     for (uint32_t i = 0; i < c->round.count; i++) {
-        const struct gf_party *party = c->round.parties[i];
+        struct gf_party *party = c->round.parties[i];
 
+        if (party->has_begun && !party->has_granted) {
+            gf_party_close(party);
+            party->has_begun = false;
+        }
         if (party->has_begun && !party->circuit && !party->is_token)
             return gf_coordinator_fail(c, GF_TXN_LOST);
     }
-    if (gf_round_is_hopeless(&c->round))
-        return gf_coordinator_fail(c, GF_TXN_LOST);
     gf_hold_yield(&c->batch->hold, BOUNCED_NS);
     return true;
 }
@@ -307,9 +316,10 @@ bool gf_node_locks_try_end(struct gf_coordinator *c)
 
 /* ---- all keys, and the token ----------------------------------------------------------------- */
 
-static enum answer all_ask(struct gf_coordinator *c)
+static enum answer all_ask(struct gf_coordinator *c, enum gf_lock_mode mode)
 {
-    const struct gf_cluster_map *map = &c->batch->hold.worker->directory->map;
+    struct gf_worker *worker = c->batch->hold.worker;
+    const struct gf_cluster_map *map = &worker->directory->map;
 
     for (uint32_t i = 0; i < c->round.count; i++)
         c->round.parties[i]->is_asked = false;
@@ -317,31 +327,39 @@ static enum answer all_ask(struct gf_coordinator *c)
         if (map->partitions[id].owner == GF_NO_NODE)
             return BOUNCED;
     }
+    if (c->own && !gf_directory_lets_use_all(worker, c->batch->job->request->generation))
+        return BOUNCED;
     for (uint16_t node = 0; node < map->nodes_count; node++) {
-        if (map->nodes[node].life != 0)
-            lock_send(c, party_of_node(c, node), GF_LOCK_ALL);
+        if (gf_cluster_map_owned(map, node) > 0 && !(c->own && node == worker->directory->self))
+            lock_send(c, party_of_node(c, node), mode);
     }
     return answers_await(c, patience_of(c));
 }
 
-/* A script that has keys of its own hold would wait for itself. Its next run has none. */
-bool gf_node_locks_want_all(struct gf_coordinator *c)
+static bool all_get(struct gf_coordinator *c, enum gf_lock_mode mode)
 {
     enum answer answer;
 
+    while ((answer = all_ask(c, mode)) == BOUNCED && may_ask_again(c))
+        continue;
+    return answer == GRANTED || gf_coordinator_fail(c, GF_TXN_RESTART);
+}
+
+/* A node cannot take a partition in while all its keys are locked. So a transaction that cannot
+ * give its locks back first sees to it that no move is about to end. */
+bool gf_node_locks_want_all(struct gf_coordinator *c)
+{
+    struct gf_hold *hold = &c->batch->hold;
+
     if (c->has_all || c->failure != GF_TXN_GO)
         return c->failure == GF_TXN_GO;
-    if (c->own) {
-        c->batch->job->is_over_nodes = c->batch->hold.may_restart;
-        return gf_coordinator_fail(c,
-                                   c->batch->hold.may_restart ? GF_TXN_RESTART : GF_TXN_DEADLOCK);
-    }
-    if (c->batch->hold.may_restart && gf_node_locks_want_token(c->batch) != GF_TXN_GO)
+    if (hold->may_restart ? gf_node_locks_want_token(c->batch) != GF_TXN_GO
+                          : !all_get(c, GF_LOCK_STAY))
         return false;
-    while ((answer = all_ask(c)) == BOUNCED && may_ask_again(c))
-        continue;
-    c->has_all = answer == GRANTED;
-    return c->has_all || gf_coordinator_fail(c, GF_TXN_RESTART);
+    if (all_get(c, GF_LOCK_ALL) && c->own)
+        (void)gf_coordinator_fail(c, gf_hold_want_all(hold));
+    c->has_all = c->failure == GF_TXN_GO;
+    return c->has_all;
 }
 
 enum gf_txn_verdict gf_node_locks_want_token(struct gf_batch *batch)

@@ -7,12 +7,14 @@
 
 #include "shards/spread/coordinator.h"
 
+#define GF_DEADLOCK_TIMEOUTS 2u /* of a script that has written, and lacks the token */
+
 /* All but the last return false if the transaction has failed. */
 
 bool gf_node_locks_want(struct gf_coordinator *c, const struct gf_hold_key *keys, uint32_t count);
 
 /* gf_node_locks_want_all - all keys of all nodes. Afterwards the parties that have begun and are
- * not the token's are those of the nodes. */
+ * not the token's are those of the owners; the job's own hold stands for this node. */
 bool gf_node_locks_want_all(struct gf_coordinator *c);
 
 /* gf_node_locks_try_begin - for a transaction without keys. The caller sends reads behind the

@@ -67,9 +67,9 @@ static bool lock_is_served(const struct gf_node_participant *p, const struct loc
     struct gf_worker *worker = p->batch->hold.worker;
     const struct gf_directory *directory = worker->directory;
 
-    if (lock->mode == GF_LOCK_ALL)
-        return directory->map.version == lock->version && directory->is_settled &&
-               gf_directory_look(worker);
+    if (lock->mode == GF_LOCK_ALL || lock->mode == GF_LOCK_STAY)
+        return directory->map.version == lock->version &&
+               gf_directory_lets_use_all(worker, p->batch->job->request->generation);
     for (uint32_t i = 0; i < lock->count; i++) {
         if (!gf_directory_lets_use(worker, lock->keys[i].partition,
                                    p->batch->job->request->generation))
@@ -95,10 +95,13 @@ static enum gf_txn_verdict lock_take(struct gf_node_participant *p, const struct
     struct gf_hold *hold = &p->batch->hold;
 
     hold->may_restart = lock->flags & GF_STEP_MAY_RESTART;
+    hold->restarts = lock->flags & GF_STEP_HAS_TOKEN ? GF_HOLD_RESTARTS_PATIENT : 0;
     if ((lock->flags & GF_STEP_NEEDS_ROOM) && !gf_worker_has_room(hold->worker, 0))
         return GF_TXN_NO_MEMORY;
     if (lock->mode == GF_LOCK_TOKEN)
         return token_take(p);
+    if (lock->mode == GF_LOCK_STAY)
+        return GF_TXN_GO;
     if (lock->mode == GF_LOCK_ALL)
         return gf_hold_want_all(hold);
     if (lock->mode == GF_LOCK_TRY)

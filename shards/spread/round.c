@@ -52,23 +52,30 @@ void gf_party_adopt(struct gf_party *party, struct gf_circuit *circuit)
     gf_circuit_own(circuit, &circuit_hooks, party);
 }
 
+void gf_party_open(struct gf_party *party)
+{
+    struct gf_round_of_nodes *round = party->round;
+    struct gf_worker *worker = round->hold->worker;
+    struct gf_relay *relay = gf_relay_to(worker, party->node);
+
+    GF_ASSERT(!party->circuit);
+    party->life = worker->directory->map.nodes[party->node].life;
+    round->terms.version = worker->directory->map.version;
+    if (!gf_relay_is_resting(relay))
+        party->circuit = gf_circuit_open(relay, &round->terms, &circuit_hooks, party);
+}
+
 struct gf_party *gf_round_add(struct gf_round_of_nodes *round, uint16_t node)
 {
-    struct gf_worker *worker = round->hold->worker;
     struct gf_party *party = gf_alloc(GF_MEMORY_OTHER, sizeof(*party));
-    struct gf_relay *relay = node == GF_NO_NODE ? NULL : gf_relay_to(worker, node);
 
     *party = (struct gf_party){.round = round, .index = round->count, .node = node};
     round->parties = (struct gf_party **)gf_realloc_reserved(
         GF_MEMORY_OTHER, (void *)round->parties, ((round->count | 7u) + 1) * sizeof(void *));
     GF_ASSERT(round->parties != NULL);
     round->parties[round->count++] = party;
-    if (!relay)
-        return party;
-    party->life = worker->directory->map.nodes[node].life;
-    round->terms.version = worker->directory->map.version;
-    if (!gf_relay_is_resting(relay))
-        party->circuit = gf_circuit_open(relay, &round->terms, &circuit_hooks, party);
+    if (node != GF_NO_NODE)
+        gf_party_open(party);
     return party;
 }
 

@@ -21,6 +21,7 @@ struct gf_party {
     struct gf_chain dropped; /* requests while it has no circuit */
     /* Of a transaction (coordinator.c). */
     bool has_begun;    /* it has a participant */
+    bool has_granted;  /* ... which has granted a lock */
     bool is_confirmed; /* it has answered since the last lock of the transaction was granted */
     bool is_token;
     struct gf_chain wanted; /* keys that it is to lock */
@@ -61,6 +62,9 @@ bool gf_round_await(struct gf_round_of_nodes *round, uint64_t patience_ns);
 /* gf_party_reply - the next one; empty if the party was lost before. It is valid until the round
  * waits again. */
 struct gf_bytes gf_party_reply(struct gf_party *party);
+
+/* gf_party_open - a party without a circuit tries its node again. */
+void gf_party_open(struct gf_party *party);
 
 /* gf_party_close - the party is lost. */
 void gf_party_close(struct gf_party *party);

@@ -20,6 +20,7 @@
 #include "shards/spread/forward.h"
 #include "shards/spread/job.h"
 #include "shards/spread/listeners.h"
+#include "shards/spread/script_search.h"
 #include "shards/spread/session_calls.h"
 #include "shards/spread/state.h"
 #include "shards/spread/walk.h"
@@ -165,7 +166,8 @@ static enum gf_admission_verdict route_on_all_keys(const struct request *r)
         return as_job(r, gf_spread_job_command);
     if (!is_final && !gf_conn_sees_one_core(conn))
         return as_job(r, gf_walk_run);
-    if (is_behind(conn) || !directory->is_settled || conn->worker->homes != directory->homes)
+    if (is_behind(conn) ||
+        !gf_directory_lets_use_all(conn->worker, conn->worker->requests_generation))
         return wait_unless(r, false);
     return GF_ADMIT_GO;
 }
@@ -231,6 +233,9 @@ enum gf_admission_verdict gf_spread_route(struct gf_conn *conn, const struct gf_
         conn->attention |= GF_ATTENTION_ROUTE; /* the next request may have to wait for it */
     else if (!conn->session.is_circuit)
         conn->attention &= ~(uint32_t)GF_ATTENTION_ROUTE;
+    if ((command->flags & GF_HOME) &&
+        gf_script_search_admit(conn, command, words, r.count) != GF_ADMIT_GO)
+        return GF_ADMIT_LATER;
     if (command->traits & GF_RUNS_SCRIPT)
         return route_script(&r);
     if (conn->transaction && gf_transaction_is_exec(command))

@@ -18,6 +18,7 @@
 #include "shards/spread/locks.h"
 #include "shards/spread/participant.h"
 #include "shards/spread/route.h"
+#include "shards/spread/script_search.h"
 #include "shards/spread/session_calls.h"
 #include "shards/spread/state.h"
 #include "shards/spread/watches.h"
@@ -32,6 +33,7 @@ static const struct gf_over_nodes_hooks over_nodes_hooks = {
     .run = gf_coordinator_run,
     .end = gf_coordinator_end,
     .want_token = gf_node_locks_want_token,
+    .say_busy = gf_coordinator_say_busy,
     .on_keys = gf_calls_on_keys,
     .on_conn = gf_session_call_on_conn,
 };
@@ -48,6 +50,8 @@ static const struct {
     {"@watched", gf_node_participant_step},
     {"@get", gf_node_participant_step},
     {"@put", gf_node_participant_step},
+    {"@room", gf_node_participant_step},
+    {"@busy", gf_node_participant_step},
     {"@event", gf_events_receive},
     {"@move", gf_move_in_receive},
     {"@beat", gf_registrar_beat},
@@ -57,6 +61,7 @@ static const struct {
     {"@pass", gf_blocked_pass},
     {"@invalidate", gf_listeners_invalidate},
     {"@heritage", gf_adoption_bequeath},
+    {"@scripts", gf_script_search_answer},
 };
 
 bool gf_spread_step(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
@@ -126,6 +131,7 @@ void gf_spread_conn_leave(struct gf_conn *conn)
     gf_node_participant_leave(remote);
     gf_listeners_leave(remote);
     gf_doubt_leave(remote);
+    remote->has_searched = false;
     if (conn->state != GF_CONN_DRAINING) {
         gf_watches_leave(remote);
         gf_forward_leave(remote);

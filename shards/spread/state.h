@@ -39,6 +39,7 @@ struct gf_remote {
     struct gf_blocked *blocked; /* blocked.c; or NULL */
     struct gf_list watches;     /* watches.c */
     struct gf_list listeners;   /* listeners.c */
+    bool has_searched;          /* for the scripts of its next request (script_search.c) */
 
     /* Of a circuit's connection. */
     struct gf_node_participant *participant; /* or NULL */

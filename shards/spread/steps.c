@@ -8,13 +8,12 @@
 #include "shards/placement/wire_format.h"
 #include "shards/relay/resp.h"
 #include "shards/requests/execute.h"
-#include "shards/requests/words.h"
 #include "shards/spread/job.h"
 #include "shards/spread/undo.h"
 #include "shards/spread/where.h"
 #include "shards/worker.h"
 
-#define CALL_HEAD 4u /* words in front of the command */
+#define CALL_HEAD 3u /* words in front of the command */
 #define EVENT_NAME_MAX 64
 
 struct step {
@@ -77,12 +76,12 @@ static bool call_step(const struct step *step)
                            .budget = GF_BUDGET_CLIENT,
                            .reply = step->answer};
     const struct gf_command *container;
-    uint64_t flags, db, resp;
+    uint64_t db, resp;
     bool writes;
 
-    if (step->count <= CALL_HEAD || !number_of(step->words[1], UINT8_MAX, &flags) ||
-        !number_of(step->words[2], step->worker->settings.databases - 1, &db) ||
-        !number_of(step->words[3], 3, &resp) || resp < 2)
+    if (step->count <= CALL_HEAD ||
+        !number_of(step->words[1], step->worker->settings.databases - 1, &db) ||
+        !number_of(step->words[2], 3, &resp) || resp < 2)
         return false;
     call.db = (uint32_t)db;
     call.resp = (uint8_t)resp;
@@ -93,9 +92,6 @@ static bool call_step(const struct step *step)
         return answer_error(step, GF_MSG_CLUSTER_MODULE);
     if (!keys_are_held(step, &call))
         return answer_with(step, "@0\r\n");
-    if ((flags & GF_STEP_NEEDS_ROOM) &&
-        !gf_worker_has_room(step->worker, gf_words_size(call.words, call.words_count)))
-        return answer_error(step, GF_MSG_OOM);
     writes = step->undo && (call.command->flags & GF_WRITE);
     if (writes)
         gf_undo_before_call(step->undo, &call);
@@ -121,6 +117,9 @@ static bool get_step(const struct step *step)
         return false;
     place = gf_undo_place_of(&step->batch->hold, (uint32_t)db, step->words[2]);
     place.pace = gf_hold_pace_init(&pace, &step->batch->hold);
+    if (!step->batch->job->request->no_touch)
+        (void)gf_keyspace_find(place.keyspace, gf_hold_key_of(step->worker, place.key).hash,
+                               place.key, place.now_ms); /* for eviction, it is in use */
     object = gf_parcel_find(&place);
     if (object && gf_parcel_memory(&place, object) > GF_COPY_SIZE_MAX)
         return answer_error(step, GF_MSG_COPY_TOO_LARGE);
@@ -173,6 +172,28 @@ static bool put_step(const struct step *step)
     return is_stored ? answer_with(step, "+OK\r\n") : answer_error(step, GF_MSG_OOM);
 }
 
+/* ---- @room and @busy ------------------------------------------------------------------------- */
+
+static bool room_step(const struct step *step)
+{
+    return gf_worker_has_room(step->worker, 0) ? answer_with(step, "+OK\r\n")
+                                               : answer_error(step, GF_MSG_OOM);
+}
+
+/* A hold refuses those who wait for it when it pauses. */
+static bool busy_step(const struct step *step)
+{
+    struct gf_hold *hold = &step->batch->hold;
+
+    if (step->count != 2)
+        return false;
+    hold->txn.terms.busy =
+        gf_bytes_is(step->words[1], "1") ? GF_TXN_BUSY_FUNCTION : GF_TXN_BUSY_SCRIPT;
+    gf_hold_set_long(hold, true);
+    gf_hold_yield(hold, 0);
+    return answer_with(step, "+OK\r\n");
+}
+
 bool gf_step_run(struct gf_batch *batch, struct gf_undo *undo, const struct gf_bytes *words,
                  uint32_t count, struct gf_chain *answer)
 {
@@ -182,5 +203,9 @@ bool gf_step_run(struct gf_batch *batch, struct gf_undo *undo, const struct gf_b
         return call_step(&step);
     if (gf_bytes_is(words[0], "@get"))
         return get_step(&step);
+    if (gf_bytes_is(words[0], "@room"))
+        return room_step(&step);
+    if (gf_bytes_is(words[0], "@busy"))
+        return busy_step(&step);
     return gf_bytes_is(words[0], "@put") && put_step(&step);
 }

@@ -1,9 +1,11 @@
 /* What a coordinator says to a participant on another node, and what that answers.
  *
  *   @lock mode id version flags keys   ":0" with the locks, another enum gf_txn_verdict without
- *   @call flags db resp words...       the command's reply
+ *   @call db resp words...             the command's reply
  *   @get db key                        its parcel (nodes/parcel.h), or an error
  *   @put parcel events                 "+OK"; events: class and name of each, to be emitted
+ *   @room                              "+OK", or the error of a node above maxmemory
+ *   @busy is_function                  "+OK"; those who wait for its keys have got BUSY
  *   @watched circuit                   ":1" if the watches of that circuit hold, else ":0"
  *   @check                             "+OK"
  *   @commit has_written                "+OK"; the participant ends
@@ -32,14 +34,17 @@ enum gf_lock_mode {
     GF_LOCK_WAIT,
     GF_LOCK_ALL,   /* all keys of the node, which must have that version of the map */
     GF_LOCK_TOKEN, /* the node's token (scripts/README.md) */
+    GF_LOCK_STAY,  /* no key, with the checks of ALL; no partition leaves a participant's node */
 };
 
 enum gf_step_flag {
     GF_STEP_MAY_RESTART = 1u << 0, /* the transaction has had no effect so far */
     GF_STEP_NEEDS_ROOM = 1u << 1,  /* it is refused above maxmemory */
+    GF_STEP_HAS_TOKEN = 1u << 2,   /* in a cycle, the others are to give up first */
 };
 
-/* gf_step_run - @call, @get or @put, on keys that the batch's hold has. Appends the answer.
+/* gf_step_run - @call, @get, @put, @room or @busy, on keys that the batch's hold has. Appends the
+ * answer.
  *
  * undo       gets what a write changes; NULL for the keys of a coordinator's own hold
  * Returns    false: it is none of these, or malformed

@@ -17,7 +17,7 @@ bool gf_walk_partition_of(const struct gf_worker *worker, struct gf_bytes cursor
     const struct gf_router *router = &worker->server->router;
     uint64_t number;
 
-    if (!gf_bytes_parse_u64(cursor, &number) ||
+    if (!gf_scan_cursor_parse(cursor, &number) ||
         gf_scan_cursor_place(number) >= router->partitions_count)
         return false;
     *ret_partition = router->order[gf_scan_cursor_place(number)];
