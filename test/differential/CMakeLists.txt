@@ -29,6 +29,8 @@ set(also_restart_scripts      quick)
 set(also_together_valkey      quick)
 set(also_together             tsan release)
 set(also_differential_follower release)
+set(also_differential_spread  release)
+set(also_differential_moving  release)
 set(also_together_follower    release)
 
 # seeded_test(<name> <limit> <program> <cores> <streams of each seed> <seeds> <arguments...>)
@@ -69,6 +71,9 @@ foreach(cores 1 2)
 endforeach()
 
 seeded_test(differential_follower 180 differential.py 2 12 281 --first 0 --scripts --through follower)
+seeded_test(differential_spread 180 differential.py 2 30 301 --sessions --scripts --through spread)
+seeded_test(differential_moving 180 differential.py 2 20 311 --first 0 --sessions --scripts
+            --through moving)
 seeded_test(together_follower 180 together.py 2 30 291 --first 0 --through follower)
 
 gf_add_test(differential_is_documented BUILDS quick LIMIT 60

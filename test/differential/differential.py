@@ -5,6 +5,7 @@
     differential.py --server … --cores 2 --seeds 7 --streams 5000    by hand, long
     differential.py --server … --seeds 7 --first 123 --streams 1     one stream again
     differential.py --server … --through follower                    a cluster of three
+    differential.py --server … --through moving --sessions --scripts a spread cluster that changes
     differential.py --server redis-server --plant all                proves that faults are found
 
 Before the random ones come the streams that are written down (written.py).
@@ -41,6 +42,7 @@ def options():
     parser.add_argument("--families", default=",".join(streams.FAMILIES))
     parser.add_argument("--without", default="", help="commands to leave out: NAME,NAME")
     parser.add_argument("--scripts", action="store_true", help="with scripts and functions")
+    parser.add_argument("--sessions", action="store_true", help="with MULTI, WATCH and CLIENT REPLY")
     parser.add_argument("--password", action="store_true", help="both servers require one")
     parser.add_argument("--keep-going", type=int, default=1, metavar="N",
                         help="stop after N different differences")
@@ -67,10 +69,12 @@ class Run:
         self.password = b"sesame" if settings.password else None
         self.password_text = self.password and self.password.decode()
         without = set(settings.without.upper().encode().split(b","))
-        if settings.through:
+        if settings.through in ("follower", "leader"):
             without.add(b"DEBUG")   # the nodes allow it, for their digests
+        if settings.through == "moving":
+            without.add(b"WATCH")   # a watch ends when its partition moves
         self.choice = streams.Choice(tuple(settings.families.split(",")), frozenset(without),
-                                     settings.scripts)
+                                     settings.scripts, sessions=settings.sessions)
 
     def all_streams(self, is_over):
         """Name, and how to play it again, and stream: those written down, then random ones."""
@@ -122,7 +126,7 @@ class Run:
             again = self.problem(player, candidate)
             return again is not None and self.subject_of(again) == self.subject_of(problem)
 
-        small = shrink(stream, fails)
+        small = shrink(stream, fails) if fails(stream) else stream
         final = self.problem(player, small)
         if final is None:
             small, final = stream, problem + "\n  (not seen again: does it depend on time?)"

@@ -12,8 +12,8 @@ def parts(words, left, right, queued=()):
 
     queued: the requests of the open transaction."""
     inner = queued if words[0].upper() == b"EXEC" else commands_of(words)
-    if inner and all(reply.kind == "*" and len(reply.value or ()) == len(inner)
-                     for reply in (left, right)):
+    if inner and all(inner) and all(reply.kind == "*" and len(reply.value or ()) == len(inner)
+                                    for reply in (left, right)):
         for part in zip(inner, left.value, right.value):
             yield from parts(*part)
     else:

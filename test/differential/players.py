@@ -9,10 +9,12 @@ from commands_dump import DUMPED, dumps
 from commands_scripts import RUNNERS, commands_of
 from compare import Pair, same
 from nested import QUEUED, parts
-from streams import line
+from streams import LOUD, SILENT, SKIP, line
+from subject import before_step, client_of
 from support import resp
 
 AUDITED_DATABASES = 16
+ENDS = (b"EXEC", b"DISCARD")   # of a transaction
 SHOWN = 800   # characters of a reply in a report, from shortly before the difference
 
 # How the value of a key of each type is read at the end; a new type adds its line.
@@ -32,6 +34,15 @@ def reader(kind, key):
     words = READERS[kind].split()
     return tuple(key if word == b"{}" else word
                  for word in (words if b"{}" in words else [*words, b"{}"]))
+
+
+def answered(requests):
+    """Those that get a reply, in spite of CLIENT REPLY."""
+    is_silent = False
+    for before, words in zip((None, *requests), requests):
+        is_silent = words == SILENT or is_silent and words != LOUD
+        if not is_silent and SKIP not in (before, words):
+            yield words
 
 
 CLOSED = resp.Reply("closed", b"")
@@ -59,9 +70,9 @@ class Player:
         self.requests_count = 0
         self.accepted = {}
 
-    def _client(self, server, authenticated=True):
+    def _client(self, server):
         client = server.client(timeout=10)
-        if self.password and authenticated:
+        if self.password:
             client.call("AUTH", self.password)
         return client
 
@@ -118,7 +129,7 @@ class Player:
     def _pair(self, connection):
         if connection not in self.connections:
             self.connections[connection] = tuple(
-                self._client(server, authenticated=False) for server in self.servers)
+                client_of(server, connection) for server in self.servers)
         return self.connections[connection]
 
     def _filled(self, which, requests):
@@ -127,6 +138,9 @@ class Player:
                 for words in requests]
 
     def _play_step(self, step):
+        before_step(self.servers[1])
+        if SILENT in step.requests or SKIP in step.requests:
+            step = step._replace(requests=(*step.requests, (b"PING",), LOUD))
         pair = self._pair(step.connection)
         started = time.monotonic()
         told = self._filled(0, step.requests), map(self.plant, self._filled(1, step.requests))
@@ -138,7 +152,7 @@ class Player:
                 client.send_raw(b"".join(map(resp.encode, requests)))
             except resp.Closed:
                 pass   # reading tells
-        for words in step.requests:
+        for words in answered(step.requests):
             if not self._compare_replies(step, words, started):
                 return
         self.longest_step = max(self.longest_step, time.monotonic() - started)
@@ -159,7 +173,7 @@ class Player:
         if left == right == QUEUED:
             self.queued.setdefault(step.connection, []).append(words)
             return True
-        queued = self.queued.pop(step.connection, ()) if words[0].upper() == b"EXEC" else ()
+        queued = self.queued.pop(step.connection, ()) if words[0].upper() in ENDS else ()
         for part in parts(words, left, right, queued):
             self._compare_command(step, started, *part)
         return True
@@ -185,7 +199,7 @@ class Player:
         if row is None:
             raise Difference(self._describe(words, left, right))
         self.accepted[row.name] = self.accepted.get(row.name, 0) + 1
-        if closed or row.ends:
+        if closed or row.ends or QUEUED in (left, right):
             raise Over
 
     def _ask(self, connection, words):

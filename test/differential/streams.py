@@ -23,7 +23,7 @@ from commands_sort import SORT
 from commands_strings import STRINGS
 from commands_streams import STREAMS
 from commands_zsets import WAITING_ZSETS, ZSETS
-from grammar import Grammar
+from grammar import KEY_POOLS, Grammar
 
 CONNECTIONS = 3
 STEPS = 60
@@ -62,6 +62,9 @@ SHORT_LIVED = [
     (b"GETEX", lambda g: [g.key(), b"PX", b"1"]),
 ]
 
+# The player ends a step that has one of the first two with the third.
+SILENT, SKIP, LOUD = ((b"CLIENT", b"REPLY", mode) for mode in (b"OFF", b"SKIP", b"ON"))
+
 
 class Step(NamedTuple):
     connection: int
@@ -75,6 +78,7 @@ class Choice(NamedTuple):
     without: frozenset = frozenset()   # names that are left out
     scripts: bool = False              # half of the steps have scripts and functions
     compared: bool = True              # another server must come to the same data
+    sessions: bool = False             # a third of the steps have MULTI, WATCH or CLIENT REPLY
 
     def draw(self, g):
         """The name of a command and its family."""
@@ -128,8 +132,30 @@ def _script_requests(g, choice):
     return ((b"MULTI",), *requests, (b"EXEC",)) if g.chance(0.2) else requests
 
 
+def _session_requests(g, choice):
+    """Accepted differences of streams and SORT change data, and only their replies show it."""
+    roll = g.rng.random()
+    if roll < 0.25 and b"WATCH" not in choice.without:
+        kinds = ("string", "string", "list", "hash", "set", "zset")
+        keys = [g.pick(KEY_POOLS[g.pick(kinds)]) for _ in range(g.rng.randint(1, 4))]
+        return ((b"WATCH", *keys),) if g.chance(0.9) else ((b"UNWATCH",),)
+    if roll < 0.85:
+        inner = _commands(g, choice)
+        if g.chance(0.1):
+            inner.insert(g.rng.randrange(len(inner)), g.pick([(b"PUBLISH", b"a", b"b"), (b"PING",)]))
+        return ((b"MULTI",), *inner, (b"EXEC",) if g.chance(0.95) else (b"DISCARD",))
+    inner = _commands(g, choice, but=("streams", "sort", "dump"))
+    if g.chance(0.2):
+        inner = [(b"MULTI",), *inner, (b"EXEC",)]
+    elif g.chance(0.5):
+        return tuple(words for one in inner for words in ((SKIP, one) if g.chance(0.5) else (one,)))
+    return (SILENT, *inner)
+
+
 def _step(g, choice):
     connection = g.rng.randrange(CONNECTIONS)
+    if choice.sessions and g.chance(0.33):
+        return Step(connection, _session_requests(g, choice))
     if choice.scripts and g.chance(0.5):
         return Step(connection, _script_requests(g, choice))
     if g.chance(0.03):

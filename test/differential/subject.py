@@ -1,19 +1,26 @@
-"""The server under test: a single node, or one node of a cluster of three (--through)."""
+"""The server under test: a single node, one node of a cluster of three, or a spread cluster."""
 
+import itertools
+import os
 import subprocess
 import sys
 import time
 
-from e2e.cluster_nodes import Cluster
-from support.server import PATIENCE, Server, ServerFailed, flavour_of
+sys.path.append(os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "e2e"))
+
+from cluster_nodes import Cluster                                       # noqa: E402
+from spread_churn import Churn                                          # noqa: E402
+from spread_nodes import Spread                                         # noqa: E402
+from support.server import PATIENCE, Server, ServerFailed, flavour_of   # noqa: E402
 
 AGREEMENT_S = 10 * PATIENCE   # for followers to apply what the leader has answered
 SKIPPED = 77                  # the exit status
 
 
 def add_options(parser):
-    parser.add_argument("--through", choices=("follower", "leader"), default=None,
-                        help="talk to this node of a cluster of three, and compare the replicas")
+    parser.add_argument("--through", choices=("follower", "leader", "spread", "moving"),
+                        help="talk to this node of a cluster of three, and compare the replicas; "
+                             "or to several nodes of a spread cluster, whose partitions may move")
 
 
 def require_reference(settings):
@@ -27,6 +34,8 @@ def require_reference(settings):
 
 
 def start(settings, *options, password=None):
+    if settings.through in ("spread", "moving"):
+        return Nodes(settings, options, password)
     if settings.through:
         return Member(settings, options, password)
     return Server(settings.binary, *options, cores=settings.cores, password=password)
@@ -40,6 +49,63 @@ def again(settings):
 def disagreement(server):
     """How the replicas behind this server differ, or None."""
     return server.disagreement() if isinstance(server, Member) else None
+
+
+def client_of(server, connection):
+    """For this connection of a stream."""
+    if isinstance(server, Nodes):
+        return server.entries[connection % len(server.entries)].client()
+    return server.client()
+
+
+def before_step(server):
+    if isinstance(server, Nodes) and server.churn:
+        server.churn.go_on()
+
+
+class Nodes:
+    """A spread cluster that stands in for a Server. Its nodes have one core or --cores.
+
+    Clients use three nodes, of which one is no founder. The others are free to restart.
+    """
+
+    flavour = "gofish"
+
+    def __init__(self, settings, options, password):
+        cores = (1, settings.cores, 1, settings.cores, 1)
+        self.cluster = Spread(*options, size=len(cores), cores=cores, password=password,
+                              secret=True, program=settings.binary)
+        self.cluster.wait_settled()
+        self.entries = [self.cluster[0], self.cluster[1], self.cluster[3]]
+        self.turns = itertools.cycle(self.entries)
+        self.churn = None
+        if settings.through == "moving":
+            self.churn = Churn(self.cluster, spare=self.cluster.others(*self.entries))
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *exception):
+        self.cluster.__exit__(*exception)
+
+    def client(self, timeout=10.0):
+        return next(self.turns).client(timeout)
+
+    def check_alive(self):
+        for node in self.cluster:
+            node._check_stderr()
+            if node in self.entries or node.process.poll() not in (None, 0):
+                node.check_alive()
+
+    def stop(self):
+        if self.churn:
+            self.churn.finish()
+            print(f"{self.churn.count} drains and restarts")
+        self.cluster.stop()
+
+    def discard(self):
+        for node in self.cluster:
+            node.discard()
 
 
 class Member:

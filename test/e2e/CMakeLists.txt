@@ -88,6 +88,7 @@ e2e_once(server_log      180 "${everywhere}" --cores 2)
 e2e_once(dump_restore    180 "release;asan" --cores 2)
 e2e_once(catalog         180 "${everywhere}" --cores 2)
 e2e_once(script_apps     300 "release;asan" --cores 2)
+e2e_once(spread_commands 300 "release;asan" NEEDS tally)
 e2e_once(atomicity       300 "${everywhere}")
 e2e_once(partitions      180 "${everywhere}" --cores 2)
 e2e_once(memory_cap      180 release --cores 2) # a sanitizer needs its address space

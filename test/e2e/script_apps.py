@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """Job queues, locks and rate limiters that need scripts. The libraries are unmodified, and the server
 has its default settings. The programs that use the libraries are in clients/.
+
+SixNodes runs them all once more, through one plain address of a spread cluster.
 """
 
 import json
@@ -14,6 +16,7 @@ import redis
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
+from spread_nodes import Spread                                   # noqa: E402
 from support import node, resp                                    # noqa: E402
 from support.fixture import ServerCase, eventually, run, shell    # noqa: E402
 
@@ -106,6 +109,21 @@ class RedisPyLock(ServerCase):
             with self.redis.lock("lock"):
                 self.redis.script_flush()
             self.assertFalse(self.redis.exists("lock"))
+
+
+class SixNodes(NodeLibraries, WorkerPrograms, RedisPyLock):
+    """The server is a node of a spread cluster, and no founder."""
+
+    @classmethod
+    def setUpClass(cls):
+        node.install()
+        cluster = cls.enterClassContext(Spread(size=6, cores=(1, 2, 1, 1, 1, 2)))
+        cluster.wait_settled()
+        cls.server = cluster[5]
+
+    @classmethod
+    def tearDownClass(cls):
+        """The context stops the nodes."""
 
 
 if __name__ == "__main__":

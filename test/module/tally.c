@@ -4,6 +4,7 @@
  * walk-through in modules/README.md goes through it from top to bottom.
  *
  *   TALLY.ADD key name amount    the counter's new value; key and counter are made as needed
+ *   TALLY.ADDFROM key from name  the same; the amount is that counter of the key `from`
  *   TALLY.GET key name           its value, or null
  *   TALLY.ALL key                all of them, in the order of their names
  *   TALLY.DEL key name           1 if it was there; without counters there is no key
@@ -339,20 +340,18 @@ static bool tally_put(struct gf_exec *x, const struct gf_place *place, struct gf
     return false;
 }
 
-static void add(struct gf_exec *x)
+static void counter_add(struct gf_exec *x, const struct gf_place *place, struct gf_bytes name,
+                        int64_t value)
 {
-    struct gf_place place = gf_place_next(x);
-    struct gf_bytes name = gf_args_next(x->args);
-    int64_t value = gf_args_next_i64(x->args);
     struct tally *tally;
     bool is_stored = true;
 
     if (name.size > NAME_SIZE_MAX)
         gf_args_fail(x->args, GF_MSG_OUT_OF_RANGE);
-    if (!gf_args_finish(x->args, x->reply) || !tally_find(x, &place, &tally))
+    if (!gf_args_finish(x->args, x->reply) || !tally_find(x, place, &tally))
         return;
     if (tally == NULL) {
-        is_stored = tally_put(x, &place, name, value);
+        is_stored = tally_put(x, place, name, value);
     } else {
         bool found;
         uint32_t at = tally_search(tally, name, &found);
@@ -372,8 +371,33 @@ static void add(struct gf_exec *x)
         gf_reply_error(x->reply, GF_MSG_OOM);
         return;
     }
-    gf_exec_changed(x, x->db, place.key, GF_EVENT_MODULE, "tally.add");
+    gf_exec_changed(x, x->db, place->key, GF_EVENT_MODULE, "tally.add");
     gf_reply_int(x->reply, value);
+}
+
+static void add(struct gf_exec *x)
+{
+    struct gf_place place = gf_place_next(x);
+    struct gf_bytes name = gf_args_next(x->args);
+
+    counter_add(x, &place, name, gf_args_next_i64(x->args));
+}
+
+/* Its keys may be on two cores, or on two nodes. The server brings them together. */
+static void add_from(struct gf_exec *x)
+{
+    struct gf_place place = gf_place_next(x);
+    struct gf_place from = gf_place_next(x);
+    struct gf_bytes name = gf_args_next(x->args);
+    struct tally *tally;
+    bool found = false;
+    uint32_t at = 0;
+
+    if (!tally_find(x, &from, &tally))
+        return;
+    if (tally != NULL)
+        at = tally_search(tally, name, &found);
+    counter_add(x, &place, name, found ? tally->counters[at].value : 0);
 }
 
 static void get(struct gf_exec *x)
@@ -444,6 +468,15 @@ static const struct gf_command commands[] = {
         .summary = "Adds to a counter and answers what it is now.",
         GF_ARGS({.name = "key", .type = GF_ARG_KEY}, {.name = "name", .type = GF_ARG_STRING},
                 {.name = "amount", .type = GF_ARG_INTEGER}),
+    },
+    {
+        .name = "TALLY.ADDFROM", .run = add_from, .flags = GF_WRITE | GF_GROWS, .arity = 4,
+        .key_first = 1, .key_last = 2, .key_step = 1,
+        .key_flags = GF_KEY_RW | GF_KEY_ACCESS | GF_KEY_UPDATE,
+        .since = "1.0.0", .group = "module", .complexity = "O(log N), N = counters of a key",
+        .summary = "Adds another key's counter to the one with the same name.",
+        GF_ARGS({.name = "key", .type = GF_ARG_KEY}, {.name = "from", .type = GF_ARG_KEY},
+                {.name = "name", .type = GF_ARG_STRING}),
     },
     {
         .name = "TALLY.GET", .run = get, .flags = GF_READ | GF_FAST, .arity = 3,
