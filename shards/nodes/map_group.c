@@ -250,7 +250,8 @@ void gf_map_group_open(struct gf_worker *worker)
     };
     struct gf_journal_options options = {
         .dir = dir,
-        .node = charter->id,
+        /* No member has this id. The entries of a log whose owner votes all count as committed. */
+        .node = ~charter->id,
         .groups = groups,
         .groups_count = GF_COUNT(groups),
         .segment_size = SEGMENT_SIZE,
