@@ -38,6 +38,7 @@ gf_library(shards
   commands/sentinel_command.c
   commands/server_command.c
   commands/slowlog_command.c
+  commands/spread_status.c
   commands/topology.c
   commands/tracking_command.c
   commands/transaction_command.c

@@ -56,7 +56,7 @@ bool gf_shutdown_wait(struct gf_server *server)
             return false;
         gf_log_follow(server->log);
     }
-    if (server->settings.sigterm_keeps_majority && server->charter.seats_count > 0)
+    if (server->settings.sigterm_keeps_majority && server->identity)
         wait_until_spared(server);
     atomic_store(&server->stopping, 1);
     gf_log_line(GF_LOG_NOTICE, "stopping: finishing what clients asked");

@@ -12,6 +12,7 @@
 #include "shards/clients/cluster.h"
 #include "shards/clients/conn.h"
 #include "shards/commands/office_command.h"
+#include "shards/commands/spread_status.h"
 #include "shards/commands/topology.h"
 #include "shards/map/slot.h"
 #include "shards/requests/session.h"
@@ -493,6 +494,13 @@ static const struct gf_command cluster_subcommands[] = {
         GF_ARGS({.name = "node-name", .type = GF_ARG_STRING, .flags = GF_ARG_OPTIONAL},
                 {.name = "cancel", .type = GF_ARG_TOKEN, .token = "CANCEL",
                  .flags = GF_ARG_OPTIONAL}),
+    },
+    {
+        .name = "STATUS", .run = gf_cluster_status_run, .arity = 2, .traits = GF_ABOUT_REPLICAS,
+        .flags = GF_HOME | GF_STALE_OK | GF_LOADING_OK | GF_NOSCRIPT | GF_NO_MULTI,
+        .since = "7.2.0", .group = "cluster", .complexity = "O(N) in the number of nodes",
+        .summary = "The nodes of a spread cluster, with their figures. Only go-fish has it.",
+        .tips = "nondeterministic_output",
     },
     {
         .name = "ADDSLOTS", .run = cluster_refuse, .flags = CLUSTER_CHANGE, .arity = -3,

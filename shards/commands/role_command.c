@@ -12,7 +12,7 @@
 #include "shards/commands/sentinel_command.h"
 #include "shards/commands/topology.h"
 #include "shards/forward/gate.h"
-#include "shards/placement/directory.h"
+#include "shards/peers/identity.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -255,6 +255,19 @@ static bool is_called_by_nobody(const struct gf_view *view)
     return uncalled_by != 0 && (view->seats[view->self].links & ~uncalled_by) == 0;
 }
 
+static const char *why_spread_is_not_ready(const struct gf_worker *worker)
+{
+    const struct gf_identity *identity = worker->server->identity;
+
+    if (identity->membership.charter.cluster == 0)
+        return "belongs to no cluster yet: see its log";
+    if (gf_topology_is_down(worker))
+        return "has no lease from a leader of the map: see its log";
+    if (identity->membership.charter.seat != GF_NO_SEAT && !atomic_load(&identity->votes))
+        return "has no vote yet";
+    return NULL;
+}
+
 /* A rolling update stops the next node when this one is ready. So a member must not only serve: it
  * must be able to stand in for that node. NULL: it is ready. */
 static const char *why_not_ready(const struct gf_worker *worker)
@@ -265,9 +278,7 @@ static const char *why_not_ready(const struct gf_worker *worker)
     if (atomic_load(&worker->server->stopping) != 0)
         return "is stopping";
     if (worker->directory)
-        return worker->core->now_ns < worker->directory->lease_end_ns
-                   ? NULL
-                   : "has no lease: it reaches no leader of the map";
+        return why_spread_is_not_ready(worker);
     if (view->yields_to_rival)
         return "has met a second database that a recovery has made: see its log";
     if (view->awaits_copy)

@@ -16,6 +16,9 @@ void gf_beat_put(const struct gf_beat *beat, struct gf_chain *out)
     gf_save_u64(&saver, beat->handed);
     gf_save_u64(&saver, beat->handed_partition);
     gf_save_u64(&saver, beat->is_gone);
+    gf_save_u64(&saver, beat->memory.data_size);
+    gf_save_u64(&saver, beat->memory.free_size);
+    gf_save_u64(&saver, beat->memory.is_limited);
     gf_resp_put_header(out, '*', 2);
     gf_resp_put_word(out, GF_BYTES("@beat"));
     gf_resp_put_chain(out, &bytes);
@@ -33,5 +36,8 @@ bool gf_beat_parse(struct gf_beat *beat, struct gf_bytes bytes, uint32_t partiti
     beat->handed = gf_load_u64(&loader);
     beat->handed_partition = (uint16_t)gf_load_up_to(&loader, partitions_count - 1);
     beat->is_gone = gf_load_up_to(&loader, 1);
+    beat->memory.data_size = gf_load_u64(&loader);
+    beat->memory.free_size = gf_load_u64(&loader);
+    beat->memory.is_limited = gf_load_up_to(&loader, 1);
     return gf_loader_ok(&loader) && beat->node.life != 0 && beat->node.cores <= partitions_count;
 }

@@ -13,6 +13,13 @@
 
 #include "shards/placement/cluster_map.h"
 
+/* In bytes. Zeroed: the node has no keys, and takes all that it is given. */
+struct gf_beat_memory {
+    uint64_t data_size;
+    uint64_t free_size; /* if `is_limited` */
+    bool is_limited;    /* it has a maxmemory, and does not evict */
+};
+
 struct gf_beat {
     struct gf_map_node node;
     uint64_t asked_ns;       /* by the node's own clock */
@@ -21,6 +28,7 @@ struct gf_beat {
     uint64_t handed;         /* a move whose target has all keys; or 0 */
     uint16_t handed_partition;
     bool is_gone; /* it has given its lease back, and stops */
+    struct gf_beat_memory memory;
 };
 
 void gf_beat_put(const struct gf_beat *beat, struct gf_chain *out);

@@ -24,7 +24,9 @@
 #define BEAT_TICKS 5u
 #define ANSWER_TICKS 12u   /* without a lease: another founder is asked */
 #define STUCK_TIMEOUTS 20u /* without progress: a node that leaves goes with its keys */
+#define SAYING_TIMEOUTS 4u /* between two lines about a lease that does not come */
 #define PARTING_TICKS 4u   /* for requests that were sent by the last map but one */
+#define REDIRECT_TICKS 18u /* the same with cluster clients, which must each get a MOVED */
 #define FAREWELL_TICKS 20u /* for the leader to hear that the node has gone */
 
 struct gf_heartbeat {
@@ -38,7 +40,8 @@ struct gf_heartbeat {
     struct gf_beat beat; /* the last one */
     uint64_t map_version;
     uint64_t lease_end_ns;
-    bool is_leased; /* as the log was told */
+    uint64_t said_ns; /* the start, or the last line about a refusal */
+    bool is_leased;   /* as the log was told */
     bool has_left;
     char own_ip[GF_ADDRESS_TEXT_MAX]; /* this end of a relay to a founder */
     uint64_t progress;                /* of leaving ... */
@@ -56,12 +59,17 @@ static const struct gf_identity *identity_of(const struct gf_heartbeat *heartbea
 
 static void map_take(struct gf_heartbeat *heartbeat, struct gf_bytes bytes)
 {
+    struct gf_worker *worker = heartbeat->worker;
     struct gf_cluster_map map = {0};
+    uint16_t self;
 
     if (!gf_cluster_map_parse(&map, bytes, heartbeat->worker->server->router.partitions_count)) {
         heartbeat->next_seat = heartbeat->seat + 1;
         return;
     }
+    self = gf_cluster_map_find_life(&map, identity_of(heartbeat)->life);
+    if (map.version > heartbeat->map_version && self != GF_NO_NODE)
+        gf_identity_keep_drained(worker->server, worker->core->driver, map.nodes[self].is_drained);
     if (map.version > heartbeat->map_version)
         heartbeat->map_version = map.version;
     gf_ownership_follow(heartbeat->worker, &map);
@@ -87,6 +95,22 @@ static void lease_take(struct gf_heartbeat *heartbeat, struct gf_bytes asked)
     lease_pass_on(heartbeat);
 }
 
+/* A founder may be down, and a restarted node waits for its old lease. Only a longer wait is
+ * told. */
+static void waiting_say(struct gf_heartbeat *heartbeat, struct gf_bytes why)
+{
+    struct gf_worker *worker = heartbeat->worker;
+    uint64_t since_ns =
+        heartbeat->lease_end_ns > heartbeat->said_ns ? heartbeat->lease_end_ns : heartbeat->said_ns;
+
+    if (worker->core->now_ns < since_ns + gf_directory_timeouts_ns(worker, SAYING_TIMEOUTS))
+        return;
+    heartbeat->said_ns = worker->core->now_ns;
+    gf_incident_log(worker, GF_INCIDENT_PEER, "cluster: the founder %s gives no lease: %.*s",
+                    identity_of(heartbeat)->membership.list.seats[heartbeat->seat].text,
+                    (int)why.size, why.data);
+}
+
 static void refusal_take(struct gf_heartbeat *heartbeat, struct gf_bytes rest)
 {
     struct gf_bytes seat = gf_resp_next_text(&rest);
@@ -94,8 +118,7 @@ static void refusal_take(struct gf_heartbeat *heartbeat, struct gf_bytes rest)
     uint64_t leader;
 
     if (why.size > 0)
-        gf_incident_log(heartbeat->worker, GF_INCIDENT_PEER, "cluster: %s waits to join: %.*s",
-                        identity_of(heartbeat)->self.text, (int)why.size, why.data);
+        waiting_say(heartbeat, why);
     heartbeat->next_seat = gf_bytes_parse_u64(seat, &leader) && leader < GF_SEATS_MAX
                                ? (uint32_t)leader
                                : heartbeat->seat + 1;
@@ -133,6 +156,30 @@ static const struct gf_circuit_hooks circuit_hooks = {circuit_replied, circuit_e
 
 /* ---- beats ----------------------------------------------------------------------------------- */
 
+static struct gf_beat_memory memory_of(struct gf_worker *worker)
+{
+    int64_t data_size = gf_server_memory_of(worker->server, GF_MEMORY_DATA);
+    bool is_limited =
+        worker->settings.maxmemory != 0 && worker->maxmemory.evictor.policy == GF_NOEVICTION;
+
+    return (struct gf_beat_memory){.data_size = data_size > 0 ? (uint64_t)data_size : 0,
+                                   .free_size = is_limited ? gf_maxmemory_free_size(worker) : 0,
+                                   .is_limited = is_limited};
+}
+
+/* Where cluster clients are sent; empty: to the address that the nodes use. */
+static const char *announced_of(const struct gf_heartbeat *heartbeat)
+{
+    const struct gf_settings *settings = &heartbeat->worker->settings;
+
+    if (settings->cluster_announce_ip[0])
+        return settings->cluster_announce_ip;
+    if (settings->cluster_announce_hostname[0] ||
+        settings->cluster_preferred_endpoint_type != GF_ENDPOINT_HOSTNAME)
+        return settings->cluster_announce_hostname;
+    return identity_of(heartbeat)->self.host;
+}
+
 static struct gf_beat beat_of(const struct gf_heartbeat *heartbeat)
 {
     struct gf_worker *worker = heartbeat->worker;
@@ -142,6 +189,8 @@ static struct gf_beat beat_of(const struct gf_heartbeat *heartbeat)
         .node = {.life = identity_of(heartbeat)->life,
                  .port = (uint16_t)settings->port,
                  .cores = worker->core->count,
+                 .timeout_ms = (uint16_t)settings->cluster_election_timeout,
+                 .is_drained = identity_of(heartbeat)->is_drained,
                  .client_port = gf_cluster_port(worker, 0),
                  .has_core_ports = worker->server->core_ports_first != 0,
                  .is_leaving = atomic_load(&worker->server->stopping) != 0},
@@ -151,13 +200,12 @@ static struct gf_beat beat_of(const struct gf_heartbeat *heartbeat)
         .handed = wish->handed,
         .handed_partition = wish->partition,
         .is_gone = heartbeat->beat.is_gone,
+        .memory = memory_of(worker),
     };
 
     snprintf(beat.node.name, sizeof(beat.node.name), "%s", identity_of(heartbeat)->self.text);
     gf_peers_own_ip(worker, heartbeat->own_ip, beat.node.ip);
-    snprintf(beat.node.announced, sizeof(beat.node.announced), "%s",
-             settings->cluster_announce_ip[0] ? settings->cluster_announce_ip
-                                              : settings->cluster_announce_hostname);
+    snprintf(beat.node.announced, sizeof(beat.node.announced), "%s", announced_of(heartbeat));
     return beat;
 }
 
@@ -179,8 +227,10 @@ static void relay_greeted(void *owner, const struct gf_relay_news *news)
     struct gf_heartbeat *heartbeat = owner;
 
     gf_joining_hear(heartbeat->worker, heartbeat->seat, news->membership);
-    if (news->why)
+    if (news->why) {
+        waiting_say(heartbeat, gf_bytes_of(news->why));
         return;
+    }
     snprintf(heartbeat->own_ip, sizeof(heartbeat->own_ip), "%s", news->own_ip);
     beat_send(heartbeat);
 }
@@ -267,6 +317,7 @@ static bool may_go(struct gf_heartbeat *heartbeat)
 static void leaving_tick(struct gf_heartbeat *heartbeat)
 {
     struct gf_worker *worker = heartbeat->worker;
+    uint32_t parting_ticks = heartbeat->beat.node.has_core_ports ? REDIRECT_TICKS : PARTING_TICKS;
     bool is_forgotten = worker->directory->self == GF_NO_NODE && !gf_map_group_hands_over(worker);
 
     if (!heartbeat->beat.is_gone) {
@@ -274,7 +325,7 @@ static void leaving_tick(struct gf_heartbeat *heartbeat)
         if (heartbeat->beat.is_gone)
             gf_ownership_lease(worker, 0);
     } else if (++heartbeat->parting_ticks > FAREWELL_TICKS ||
-               (is_forgotten && heartbeat->parting_ticks > PARTING_TICKS)) {
+               (is_forgotten && heartbeat->parting_ticks > parting_ticks)) {
         atomic_store(&worker->server->has_left, true);
     }
     beat_send(heartbeat);
@@ -320,7 +371,8 @@ void gf_heartbeat_start(struct gf_worker *worker)
 {
     struct gf_heartbeat *heartbeat = gf_alloc(GF_MEMORY_OTHER, sizeof(*heartbeat));
 
-    *heartbeat = (struct gf_heartbeat){.worker = worker, .tick.fired = tick_fired};
+    *heartbeat = (struct gf_heartbeat){
+        .worker = worker, .said_ns = worker->core->now_ns, .tick.fired = tick_fired};
     worker->nodes->heartbeat = heartbeat;
     gf_timer_start(worker->core, &heartbeat->tick, 0);
 }

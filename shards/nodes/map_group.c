@@ -124,11 +124,16 @@ static void view_renew(struct gf_map_group *group, const struct gf_standing *sta
         status.flags |= GF_NODE_LOADING | GF_NODE_INCOMPLETE;
     if (standing->is_voter)
         status.flags |= GF_NODE_VOTES;
+    if (standing->first_leader != GF_NO_SEAT) /* one entry brings a log up to date */
+        status.flags |= GF_NODE_CURRENT;
+    if (atomic_load(&worker->server->is_leaving))
+        status.flags |= GF_NODE_LEAVING;
     if (atomic_load(&worker->server->stopping) != 0)
         status.flags |= GF_NODE_STOPPING;
     gf_peers_tell(worker, &status);
     gf_peers_look(worker, &group->view);
     group->view.voters = standing->voters;
+    atomic_store(&worker->server->is_needed, gf_policy_needs_self(&group->view));
     group->heir = standing->leads_any && (status.flags & GF_NODE_STOPPING)
                       ? gf_policy_heir(&group->view, standing->heirs)
                       : GF_NO_SEAT;

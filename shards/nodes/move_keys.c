@@ -70,6 +70,7 @@ static bool key_visit(void *context, struct gf_object *object)
     struct gf_parcel_place place = place_of(visit->keys, notes->origin, gf_object_key(object));
     uint64_t hash = gf_keyspace_hash(visit->keys->worker->server->hash_seed, place.key);
 
+    visit->keys->walked_count++;
     if (is_locked(visit->keys, hash) || is_large(visit->keys, &place, object))
         gf_move_notes_add(notes, notes->origin, hash, place.key);
     else

@@ -24,6 +24,8 @@ struct gf_move_keys {
     struct gf_move_note *tapped; /* the large key that is being sent; or NULL */
     bool has_pieces;             /* of it have left */
     uint32_t taps_lost;
+    uint64_t keys_count; /* of the partition, when the walk began */
+    uint64_t walked_count;
 };
 
 /* gf_move_keys_next - appends the queue, and the records of one slice; none if all keys that are

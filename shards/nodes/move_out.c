@@ -175,6 +175,10 @@ static void attempt_begin(struct gf_move_out *out, uint16_t id)
     out->keys = (struct gf_move_keys){.worker = worker, .partition = worker->partitions[id]};
     out->keys.partition->move_notes = gf_move_notes_create(out->keys.partition->databases_count);
     gf_move_sink_listen(&out->sink, true);
+    for (uint32_t db = 0; db < out->keys.partition->databases_count; db++) {
+        if (out->keys.partition->databases[db])
+            out->keys.keys_count += gf_keyspace_count(out->keys.partition->databases[db]);
+    }
     out->circuit =
         gf_circuit_open(gf_relay_to(worker, map->partitions[id].target),
                         &(struct gf_circuit_terms){.version = map->version}, &circuit_hooks, out);
@@ -310,6 +314,15 @@ struct gf_pause_wish gf_move_out_look(struct gf_worker *worker, const struct gf_
     return (struct gf_pause_wish){.number = wish,
                                   .partition = out->partition,
                                   .handed = out->state == HANDED ? out->move : 0};
+}
+
+struct gf_move_progress gf_move_out_progress(const struct gf_worker *worker)
+{
+    const struct gf_move_out *out = worker->nodes ? worker->nodes->move_out : NULL;
+
+    if (!out || out->state == IDLE)
+        return (struct gf_move_progress){0};
+    return (struct gf_move_progress){out->keys.keys_count, out->keys.walked_count};
 }
 
 uint64_t gf_move_out_sent(const struct gf_worker *worker)

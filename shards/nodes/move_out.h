@@ -41,3 +41,12 @@ struct gf_pause_wish gf_move_out_look(struct gf_worker *worker, const struct gf_
 /* gf_move_out_sent - bytes of all moves from this core. Those that a target has refused before
  * do not count again, so that a move which gets nowhere shows no progress. */
 uint64_t gf_move_out_sent(const struct gf_worker *worker);
+
+/* Of the walk over the partition that this core sends. Zeroed: it sends none. */
+struct gf_move_progress {
+    uint64_t keys_count; /* when the walk began */
+    uint64_t sent_count;
+};
+
+/* gf_move_out_progress - also outside a spread cluster. */
+struct gf_move_progress gf_move_out_progress(const struct gf_worker *worker);

@@ -63,6 +63,7 @@ struct gf_registrar {
     struct gf_list callers;          /* owned */
     uint64_t heard_ns[GF_NODES_MAX]; /* by node */
     bool has_hung_up[GF_NODES_MAX];
+    struct gf_beat_memory memory[GF_NODES_MAX];
 };
 
 static struct caller *caller_of(struct gf_link *link)
@@ -81,6 +82,18 @@ static bool is_past(const struct gf_registrar *registrar, uint64_t since_ns, uin
     uint64_t limit_ns = gf_directory_timeouts_ns(registrar->worker, timeouts);
 
     return registrar->worker->core->now_ns > since_ns + limit_ns + limit_ns / DRIFT_PART;
+}
+
+/* Timeouts differ while an operator changes them. The longer one counts, because the node measures
+ * its lease with its own. */
+static bool is_unheard(const struct gf_registrar *registrar, uint16_t number, uint32_t timeouts)
+{
+    uint64_t own_ms = registrar->worker->settings.cluster_election_timeout;
+    uint64_t its_ms = registrar->next.nodes[number].timeout_ms;
+
+    return is_past(registrar, registrar->heard_ns[number],
+                   its_ms > own_ms ? (uint32_t)((timeouts * its_ms + own_ms - 1) / own_ms)
+                                   : timeouts);
 }
 
 /* ---- versions -------------------------------------------------------------------------------- */
@@ -189,9 +202,14 @@ static void caller_destroy(struct caller *caller)
 
 static void node_remove(struct gf_registrar *registrar, uint16_t number, const char *why)
 {
-    gf_log_line(GF_LOG_NOTICE, "cluster: %s %s; %u partitions begin empty elsewhere",
-                registrar->next.nodes[number].name, why,
-                gf_cluster_map_owned(&registrar->next, number));
+    const char *name = registrar->next.nodes[number].name;
+    uint32_t count = gf_cluster_map_owned(&registrar->next, number);
+
+    if (count > 0)
+        gf_log_line(GF_LOG_WARNING, "cluster: %s %s; %u partitions begin empty elsewhere", name,
+                    why, count);
+    else
+        gf_log_line(GF_LOG_NOTICE, "cluster: %s %s; it had no partitions", name, why);
     gf_cluster_map_remove(change(registrar), number);
 }
 
@@ -204,7 +222,7 @@ static const char *node_enter(struct gf_registrar *registrar, const struct gf_ma
         return NULL;
     if (gf_cluster_map_find_life(&registrar->next, node->life) != GF_NO_NODE)
         return "it has changed its name";
-    if (number != GF_NO_NODE && !is_past(registrar, registrar->heard_ns[number], GF_LEASE_TIMEOUTS))
+    if (number != GF_NO_NODE && !is_unheard(registrar, number, GF_LEASE_TIMEOUTS))
         return "a node of this name still has a lease; each node needs a name of its own";
     if (!gf_cluster_map_add(change(registrar), node))
         return "the cluster has as many nodes as it can have";
@@ -225,6 +243,7 @@ static void beat_take(struct gf_registrar *registrar, uint16_t number, struct gf
 
     registrar->heard_ns[number] = gf_core_clock_ns(registrar->worker->core);
     registrar->has_hung_up[number] = false;
+    registrar->memory[number] = beat->memory;
     beat->node.is_drained = registrar->next.nodes[number].is_drained;
     if (nodes_differ(&registrar->next.nodes[number], &beat->node))
         change(registrar)->nodes[number] = beat->node;
@@ -312,17 +331,35 @@ void gf_registrar_tick(struct gf_worker *worker)
     struct gf_registrar *registrar = worker->nodes->registrar;
 
     callers_look(registrar);
-    for (uint16_t number = 0; number < registrar->next.nodes_count; number++) {
+    for (uint16_t number = 0; number < (uint16_t)registrar->next.nodes_count; number++) {
         uint32_t limit = registrar->has_hung_up[number] ? GF_LEASE_TIMEOUTS : GF_SILENCE_TIMEOUTS;
 
-        if (registrar->next.nodes[number].life != 0 &&
-            is_past(registrar, registrar->heard_ns[number], limit))
+        if (registrar->next.nodes[number].life != 0 && is_unheard(registrar, number, limit))
             node_remove(registrar, number, "is lost");
     }
     changes_log(registrar);
 }
 
 /* ---- wishes ---------------------------------------------------------------------------------- */
+
+/* The planner shares out evenly, so each node that stays gets an equal part of the keys that go. */
+static bool takers_have_room(const struct gf_registrar *registrar, uint16_t drained,
+                             uint32_t takers_count)
+{
+    const struct gf_cluster_map *map = &registrar->next;
+    uint64_t part_size = 0;
+    uint64_t free_size = UINT64_MAX;
+
+    for (uint16_t i = 0; i < map->nodes_count; i++) {
+        const struct gf_beat_memory *memory = &registrar->memory[i];
+
+        if (i == drained || !gf_map_node_takes(&map->nodes[i]))
+            part_size += gf_cluster_map_owned(map, i) > 0 ? memory->data_size / takers_count : 0;
+        else if (memory->is_limited && memory->free_size < free_size)
+            free_size = memory->free_size;
+    }
+    return part_size <= free_size;
+}
 
 static enum gf_wish_result drain_set(struct gf_registrar *registrar, const struct gf_wish *wish)
 {
@@ -339,8 +376,14 @@ static enum gf_wish_result drain_set(struct gf_registrar *registrar, const struc
     }
     if (number == GF_NO_NODE)
         return GF_WISH_NO_NODE;
-    if (wish->kind == GF_WISH_DRAIN && takers_count == 0)
-        return GF_WISH_LAST_NODE;
+    if (wish->kind == GF_WISH_DRAIN && !map->nodes[number].is_drained) {
+        if (takers_count == 0)
+            return GF_WISH_LAST_NODE;
+        if (!takers_have_room(registrar, number, takers_count))
+            return GF_WISH_NO_ROOM;
+    }
+    gf_log_line(GF_LOG_NOTICE, "cluster: %s %s", map->nodes[number].name,
+                wish->kind == GF_WISH_DRAIN ? "is drained" : "takes partitions again");
     change(registrar)->nodes[number].is_drained = wish->kind == GF_WISH_DRAIN;
     return GF_WISH_WAITS;
 }

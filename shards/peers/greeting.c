@@ -127,6 +127,16 @@ static void call_greet(struct gf_relay_call *call, struct gf_bytes nonce)
     call->has_called = true;
 }
 
+static const char *refusal_explain(const struct gf_relay_call *call,
+                                   const struct gf_membership *other)
+{
+    if (other->charter.cluster == 0)
+        return "it belongs to no cluster yet";
+    if (other->charter.cluster != call->peers->charter->cluster)
+        return "it belongs to another cluster; to join that, a node needs an empty directory";
+    return "another node has that address now";
+}
+
 static const char *call_take_answer(struct gf_relay_call *call, const struct gf_frame *frame)
 {
     struct gf_membership membership;
@@ -138,7 +148,7 @@ static const char *call_take_answer(struct gf_relay_call *call, const struct gf_
         !gf_membership_parse(&membership, (struct gf_bytes){body.data + 1, body.size - 1}))
         return "it belongs to no cluster yet";
     call_end(call, (struct gf_relay_call_result){.wire = body.data[0] ? call->wire : NULL,
-                                                 .why = "another node has that address now",
+                                                 .why = refusal_explain(call, &membership),
                                                  .membership = &membership});
     return NULL;
 }

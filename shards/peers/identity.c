@@ -48,6 +48,13 @@ static const char *list_of_options(const struct gf_settings *settings, struct gf
     return wrong;
 }
 
+/* The options ask for more than one copy of a key in memory; the defaults do not count. */
+static bool wants_copies(const struct gf_settings *settings)
+{
+    return settings->cluster_copies > 1 ||
+           (settings->durability != GF_DURABILITY_NONE && !settings->durability_is_implied);
+}
+
 static int check_copies(const struct choice *choice)
 {
     const struct gf_membership *membership = &choice->identity->membership;
@@ -58,8 +65,10 @@ static int check_copies(const struct choice *choice)
         return refuse(choice->why,
                       "cluster-copies: with cluster-leaders one, each of the peers has "
                       "a copy; for fewer, use --cluster-leaders spread");
-    if (membership->is_spread && !settings->join[0] &&
-        (settings->cluster_copies != 1 || settings->durability != GF_DURABILITY_NONE))
+    if (membership->is_spread &&
+        (settings->join[0]
+             ? wants_copies(settings)
+             : settings->cluster_copies != 1 || settings->durability != GF_DURABILITY_NONE))
         return refuse(choice->why,
                       "cluster-leaders: a spread cluster keeps one copy of each key, in memory; "
                       "say so with --cluster-copies 1 --durability none");
@@ -132,10 +141,11 @@ static void choose_as_member(const struct choice *choice)
         gf_log_line(GF_LOG_WARNING, "peers: the addresses change; they were %s", stored);
         membership->list = given;
     }
-    if (!membership->is_spread &&
-        (settings->cluster_leaders == GF_LEADERS_SPREAD || settings->join[0]))
-        gf_log_line(GF_LOG_WARNING, "cluster-leaders: the cluster in %s has one, and cannot spread",
-                    settings->dir);
+    if (membership->is_spread && settings->join[0])
+        gf_log_line(GF_LOG_NOTICE,
+                    "join: this node has joined the cluster of %s; for another one it needs an "
+                    "empty directory",
+                    stored);
     settings->partitions_is_chosen = settings->partitions == 0;
     overrule("partitions", &settings->partitions, membership->partitions);
     overrule("databases", &settings->databases, membership->databases);
@@ -239,14 +249,20 @@ static int choose_durability(const struct choice *choice)
     struct gf_settings *settings = choice->settings;
 
     if (choice->identity->membership.is_spread) {
-        if (settings->durability == GF_DURABILITY_SYNC)
-            gf_log_line(GF_LOG_WARNING, "durability: sync is ignored; the cluster has none");
+        if (wants_copies(settings))
+            gf_log_line(GF_LOG_WARNING, "durability and cluster-copies are ignored: the cluster "
+                                        "keeps one copy of each key, in memory");
         settings->durability = GF_DURABILITY_NONE;
         settings->durability_is_implied = false;
         settings->cluster_leaders = GF_LEADERS_SPREAD;
         settings->cluster_copies = 1;
         return GF_OK;
     }
+    if (settings->cluster_leaders == GF_LEADERS_SPREAD || settings->join[0])
+        return refuse(choice->why,
+                      "dir: %s belongs to a cluster with one leader, which cannot spread; give "
+                      "this node another directory",
+                      settings->dir);
     if (settings->durability_is_implied)
         settings->durability = GF_DURABILITY_SYNC;
     if (settings->durability == GF_DURABILITY_NONE)
@@ -471,6 +487,39 @@ static int directory_take(const char *dir, struct gf_driver *driver, struct why 
     return GF_OK;
 }
 
+static const char *drained_path(const struct gf_server *server, char path[GF_DATADIR_PATH_MAX])
+{
+    snprintf(path, GF_DATADIR_PATH_MAX, "%s/drained", server->settings.dir);
+    return path;
+}
+
+static bool drained_read(const struct gf_server *server, struct gf_driver *driver)
+{
+    char path[GF_DATADIR_PATH_MAX];
+    char *text;
+    size_t size;
+
+    if (driver->ops->file_read(driver, drained_path(server, path), &text, &size) != GF_OK)
+        return false;
+    gf_free(GF_MEMORY_OTHER, text);
+    gf_log_line(GF_LOG_NOTICE, "cluster: this node is drained; CLUSTER DRAIN CANCEL ends that");
+    return true;
+}
+
+void gf_identity_keep_drained(struct gf_server *server, struct gf_driver *driver, bool is_drained)
+{
+    char path[GF_DATADIR_PATH_MAX];
+    int error;
+
+    if (server->identity->is_drained == is_drained)
+        return;
+    error = is_drained ? driver->ops->file_replace(driver, drained_path(server, path),
+                                                   GF_BYTES("This node takes no partitions.\n"))
+                       : driver->ops->file_remove(driver, drained_path(server, path));
+    if (error == GF_OK || (error == GF_ENOENT && !is_drained))
+        server->identity->is_drained = is_drained;
+}
+
 int gf_identity_open_spread(struct gf_server *server, struct gf_driver *driver, char *ret_why,
                             size_t why_size)
 {
@@ -492,6 +541,7 @@ int gf_identity_open_spread(struct gf_server *server, struct gf_driver *driver, 
         return error;
     while (identity->life == 0)
         driver->ops->random(driver, &identity->life, sizeof(identity->life));
+    identity->is_drained = drained_read(server, driver);
     atomic_init(&identity->version, membership->version);
     server->hash_seed = membership->hash_seed;
     gf_log_line(GF_LOG_NOTICE, "cluster: this is %s, %s a spread cluster", identity->self.text,

@@ -21,6 +21,8 @@ struct gf_identity {
     struct gf_peer_name self;
     struct gf_peer_name join; /* port 0: the option is not given */
     uint64_t life;            /* in a spread cluster: random for each start of a server */
+    _Atomic bool votes;       /* for a leader; core 0 writes it */
+    bool is_drained;          /* in a spread cluster: the directory has the file `drained` */
     bool has_secret;
     bool is_stored; /* the disk has exactly this membership */
 };
@@ -45,3 +47,7 @@ bool gf_identity_is_spread(const struct gf_server *server);
 /* gf_identity_open_spread - in place of gf_datadir_open and gf_identity_store. */
 int gf_identity_open_spread(struct gf_server *server, struct gf_driver *driver, char *ret_why,
                             size_t why_size);
+
+/* gf_identity_keep_drained - on core 0. With that file a drain lasts through restarts, although the
+ * map forgets a node that has stopped. After a failure the next call tries again. */
+void gf_identity_keep_drained(struct gf_server *server, struct gf_driver *driver, bool is_drained);

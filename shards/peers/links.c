@@ -85,6 +85,13 @@ static void peer_set_connected(struct gf_peer *peer, bool connected)
     tell_office(peer->links);
 }
 
+/* In a spread cluster, nodes come and go all the time. */
+static bool has_left_spread(const struct gf_peer *peer)
+{
+    return peer->links->peers->identity->membership.is_spread &&
+           (peer->view.status.flags & GF_NODE_STOPPING);
+}
+
 static void peer_disconnect(void *owner, const char *why)
 {
     struct gf_peer *peer = owner;
@@ -98,7 +105,8 @@ static void peer_disconnect(void *owner, const char *why)
     peer->has_sure_ip = false;
     peer->look_up_ns = 0;
     snprintf(peer->why, sizeof(peer->why), "%s", why);
-    if (peer->view.connected && peer->is_member && !peer->links->are_closed)
+    if (peer->view.connected && peer->is_member && !peer->links->are_closed &&
+        !has_left_spread(peer))
         gf_incident_log(peer->links->peers->worker, GF_INCIDENT_PEER, "cluster: %s is gone: %s",
                         name_of(peer), why);
     if (peer->view.connected) {

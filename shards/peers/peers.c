@@ -134,6 +134,7 @@ void gf_peers_tell(struct gf_worker *worker, const struct gf_node_status *status
                    own->access != status->access;
 
     *own = *status;
+    atomic_store(&worker->server->identity->votes, (status->flags & GF_NODE_VOTES) != 0);
     links->untold_ns = 0;
     if (is_news)
         gf_links_pulse(links);

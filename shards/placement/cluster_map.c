@@ -143,7 +143,7 @@ bool gf_cluster_map_add(struct gf_cluster_map *map, const struct gf_map_node *no
     }
     keys_lose(map, number, number);
     map->nodes[number] = *node;
-    map->nodes[number].is_drained = is_drained;
+    map->nodes[number].is_drained |= is_drained;
     return true;
 }
 
@@ -174,6 +174,7 @@ void gf_map_node_save(const struct gf_map_node *node, struct gf_saver *saver)
     gf_save_bytes(saver, gf_bytes_of(node->announced));
     gf_save_u64(saver, node->port);
     gf_save_u64(saver, node->cores);
+    gf_save_u64(saver, node->timeout_ms);
     gf_save_u64(saver, node->client_port);
     gf_save_u64(saver, node->has_core_ports);
     gf_save_u64(saver, node->is_leaving);
@@ -204,6 +205,7 @@ void gf_map_node_load(struct gf_map_node *node, struct gf_loader *loader)
     text_load(loader, node->announced, sizeof(node->announced));
     node->port = (uint16_t)gf_load_up_to(loader, UINT16_MAX);
     node->cores = (uint16_t)gf_load_up_to(loader, GF_CORES_MAX);
+    node->timeout_ms = (uint16_t)gf_load_up_to(loader, UINT16_MAX);
     node->client_port = (uint16_t)gf_load_up_to(loader, UINT16_MAX);
     node->has_core_ports = gf_load_up_to(loader, 1);
     node->is_leaving = gf_load_up_to(loader, 1);

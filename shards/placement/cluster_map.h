@@ -27,6 +27,7 @@ struct gf_map_node {
     char announced[GF_NODE_NAME_MAX]; /* where clients do, if that differs; or empty */
     uint16_t port;
     uint16_t cores;
+    uint16_t timeout_ms;  /* its cluster-election-timeout, by which it counts its lease */
     uint16_t client_port; /* of its first core, as cluster clients are told */
     bool has_core_ports;  /* else all its partitions are behind client_port */
     bool is_leaving;      /* it stops once it has given its partitions away */

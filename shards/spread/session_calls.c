@@ -188,6 +188,22 @@ static enum gf_message_id track_check(struct span *span)
                : GF_MSG_TRACKING_NO_CLIENT;
 }
 
+/* Lines of text. */
+static void concatenate(struct span *span)
+{
+    struct gf_chain text = {0};
+
+    others_ask(span);
+    gf_chain_append(&text, gf_resp_body(span->own));
+    for (uint32_t i = 0; i < span->round.count; i++) {
+        struct gf_bytes reply = gf_party_reply(span->round.parties[i]);
+
+        if (gf_resp_is(reply, '$'))
+            gf_chain_append(&text, gf_resp_body(reply));
+    }
+    gf_resp_put_chain(span->call->reply, &text);
+}
+
 static void track(struct span *span)
 {
     struct gf_hold *hold = &span->batch->hold;
@@ -247,6 +263,7 @@ static const struct row {
     {.name = "FUNCTION", .subcommand = "RESTORE", .run = wish},
     {.name = "CONFIG", .subcommand = "SET", .run = wish},
     {.name = "CLUSTER", .subcommand = "DRAIN", .run = wish},
+    {.name = "CLUSTER", .subcommand = "STATUS", .run = concatenate},
 };
 
 static const struct row *row_find(const struct gf_conn *conn, const struct gf_command *command,

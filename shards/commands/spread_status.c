@@ -1,0 +1,67 @@
+/* Writes one node's part of CLUSTER STATUS. See spread_status.h. */
+#include "shards/commands/spread_status.h"
+
+#include <inttypes.h>
+
+#include "shards/commands/info.h"
+#include "shards/commands/topology.h"
+#include "shards/peers/identity.h"
+#include "shards/placement/directory.h"
+#include "shards/placement/wire_format.h"
+#include "shards/requests/session.h"
+#include "shards/server.h"
+#include "shards/worker.h"
+
+static void map_write(const struct gf_worker *worker, struct gf_buf *text)
+{
+    const struct gf_peer_list *founders = &worker->server->identity->membership.list;
+    const struct gf_cluster_map *map = &worker->directory->map;
+
+    gf_info_line(text, "map:version=%" PRIu64 ",partitions=%u", map->version,
+                 map->partitions_count);
+    for (uint32_t seat = 0; seat < founders->count; seat++)
+        gf_info_line(text, "founder:name=%s", founders->seats[seat].text);
+    for (uint16_t i = 0; i < map->nodes_count; i++) {
+        const struct gf_map_node *node = &map->nodes[i];
+
+        if (node->life != 0)
+            gf_info_line(text, "node:name=%s,partitions=%u,keeps_map=%d,leaving=%d,drained=%d",
+                         node->name, gf_cluster_map_owned(map, i), node->life == map->leader_life,
+                         node->is_leaving, node->is_drained);
+    }
+    for (uint32_t id = 0; id < map->partitions_count; id++) {
+        const struct gf_map_partition *it = &map->partitions[id];
+
+        if (it->move != 0)
+            gf_info_line(text, "move:partition=%u,from=%s,to=%s", id, map->nodes[it->owner].name,
+                         map->nodes[it->target].name);
+    }
+}
+
+static void status_write(const struct gf_report *report, uint64_t options, struct gf_reply *reply)
+{
+    const struct gf_worker *worker = report->worker;
+    const struct gf_identity *identity = worker->server->identity;
+    struct gf_buf text = {0};
+
+    (void)options;
+    if (!report->conn->session.is_circuit)
+        map_write(worker, &text);
+    gf_info_line(&text,
+                 "report:name=%s,leased=%d,votes=%d,keys=%" PRIu64 ",used_memory=%" PRId64
+                 ",maxmemory=%" PRIu64 ",evicts=%d,move_keys_sent=%" PRIu64 ",move_keys=%" PRIu64,
+                 identity->self.text, !gf_topology_is_down(worker), atomic_load(&identity->votes),
+                 gf_report_keys(report, &report->sum), gf_report_memory(report).used,
+                 report->settings->maxmemory, worker->maxmemory.evictor.policy != GF_NOEVICTION,
+                 report->sum.move_keys_sent, report->sum.move_keys);
+    gf_reply_bulk(reply, gf_buf_bytes(&text));
+    gf_buf_deinit(&text);
+}
+
+void gf_cluster_status_run(struct gf_exec *x)
+{
+    if (gf_session_of(x)->worker->directory)
+        (void)gf_report_gather(x, 0, status_write);
+    else
+        gf_reply_error(x->reply, GF_MSG_NOT_SPREAD);
+}
