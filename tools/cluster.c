@@ -1,43 +1,49 @@
 /* tools/cluster: shows and steers a cluster through any one of its nodes.
  *
  * It reads INFO replication, and sends FAILOVER, CLUSTER FORGET or CLUSTER RECOVER.
+ * cluster_spread.c has the actions on a spread cluster.
  */
 #include <errno.h>
 #include <inttypes.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
-#include "protocol/reply.h"
-#include "tools/client.h"
+#include "tools/cluster_ask.h"
+#include "tools/cluster_spread.h"
 
 #define NODES_MAX 5
-#define TEXT_MAX 272 /* a host and its port */
 #define TIMEOUT_S 5
 #define TIMEOUT_MAX_S 3600
-#define STATUS_DEGRADED 3
-#define STATUS_NO_LEADER 4
+#define PATIENCE_S 60
 
 static const char usage[] =
     "usage: %s [--host HOST] [--port PORT] [--password TEXT] [--timeout SECONDS] [ACTION]\n\n"
-    "  status                 who leads, who follows, and how far behind (the default)\n"
+    "  status                 the nodes, and how they are (the default)\n\n"
+    "For a cluster with one leader:\n"
     "  hand-over [HOST:PORT]  make a follower the leader\n"
     "  forget HOST:PORT       take the vote from a node that is down\n"
     "  recover                after the loss of a majority, go on with this node's data\n"
     "      --yes              do not ask for confirmation\n"
     "      --force            even if this node has no vote, or another one has more data\n\n"
+    "For a spread cluster:\n"
+    "  drain [NAME]           move all keys off a node, and wait until it is empty\n"
+    "      --patience SECONDS stop waiting after so long without progress (60)\n"
+    "      --cancel           let it take keys again\n\n"
     "Any node can be asked; the default is 127.0.0.1 6379. REDISCLI_AUTH can hold the password.\n"
     "It has 5 seconds, or --timeout, to give its first answer.\n"
     "Exit status: 0 done, 1 failed, 2 wrong arguments.\n"
-    "Of status also: 3 a node needs attention, 4 there is no leader.\n";
+    "Of status also: 3 a node needs attention, 4 there is no leader, 5 partitions are moving.\n"
+    "Of drain also: 3 it makes no progress, 4 there is no leader.\n";
 
 struct arguments {
     struct client_options server;
     const char *action;
-    char *host; /* of the node that the action names; or NULL */
+    char *name; /* of the node that the action names; or NULL */
+    char *host; /* its parts, but for drain */
     const char *port;
     unsigned timeout_s;
+    unsigned patience_s;
+    bool cancels;
     bool yes;
     bool force;
 };
@@ -62,50 +68,7 @@ struct cluster {
     int64_t version; /* 0: it has not formed */
 };
 
-/* ---- asking -------------------------------------------------------------------------------- */
-
-/* `words` ends at the first NULL. An error of the server ends the program. */
-static struct gf_bytes call(struct client *client, const char *const *words)
-{
-    struct gf_chain chain = {0};
-    struct client_element answer;
-    struct gf_reply request;
-    size_t count = 0;
-
-    while (words[count])
-        count++;
-    gf_reply_init(&request, &chain, 2);
-    gf_reply_array(&request, count);
-    for (size_t i = 0; i < count; i++)
-        gf_reply_bulk_text(&request, words[i]);
-    gf_reply_end(&request);
-    client_send(client, &chain);
-    answer = client_read(client);
-    if (answer.type == '-')
-        client_fail(CLIENT_FAILED, "%.*s", (int)answer.text.size, answer.text.data);
-    return answer.text;
-}
-
-/* The text behind `label`, up to the first of `ends`; empty if there is no such label. */
-static struct gf_bytes text_after(struct gf_bytes text, const char *label, const char *ends)
-{
-    const char *at = memmem(text.data, text.size, label, strlen(label));
-    const char *end = text.data + text.size;
-    struct gf_bytes value = {.data = at ? at + strlen(label) : end};
-
-    while (value.data + value.size < end && !strchr(ends, value.data[value.size]))
-        value.size++;
-    return value;
-}
-
-static int64_t number_after(struct gf_bytes text, const char *label)
-{
-    int64_t number;
-
-    if (!gf_bytes_parse_i64(text_after(text, label, ",\r"), &number))
-        client_fail(CLIENT_FAILED, "this server is not a node of a go-fish cluster");
-    return number;
-}
+/* ---- reading ------------------------------------------------------------------------------- */
 
 static struct node node_parse(struct gf_bytes line)
 {
@@ -126,9 +89,8 @@ static struct node node_parse(struct gf_bytes line)
     return node;
 }
 
-static struct cluster cluster_read(struct client *client)
+static struct cluster cluster_parse(struct gf_bytes info)
 {
-    struct gf_bytes info = call(client, (const char *[]){"INFO", "replication", NULL});
     struct cluster cluster = {
         .own = number_after(info, "own_node:"),
         .leader = number_after(info, "leader_node:"),
@@ -148,31 +110,6 @@ static struct cluster cluster_read(struct client *client)
     }
     if (cluster.own < 0 || cluster.own >= cluster.count || cluster.leader >= cluster.count)
         client_fail(CLIENT_FAILED, "INFO replication names a node that it does not list");
-    return cluster;
-}
-
-static void on_timeout(int number)
-{
-    static const char text[] = ": this node does not answer; ask another one\n";
-    const char *name = program_invocation_short_name;
-
-    (void)number;
-    (void)!write(STDERR_FILENO, name, strlen(name)); /* the exit status says it too */
-    (void)!write(STDERR_FILENO, text, sizeof(text) - 1);
-    _exit(CLIENT_FAILED);
-}
-
-/* A node that hangs or is cut off is a common reason to run this program. The alarm also covers the
- * name lookup and the connect. */
-static struct cluster cluster_open(struct client *client, const struct arguments *arguments)
-{
-    struct cluster cluster;
-
-    (void)signal(SIGALRM, on_timeout); /* cannot fail for this signal */
-    alarm(arguments->timeout_s);
-    client_open_as_probe(client, &arguments->server);
-    cluster = cluster_read(client);
-    alarm(0);
     return cluster;
 }
 
@@ -266,8 +203,8 @@ static void hand_over(struct client *client, const struct arguments *arguments,
         printf("%s leads already.\n", name);
         return;
     }
-    call(client, (const char *[]){"FAILOVER", arguments->host ? "TO" : NULL, arguments->host,
-                                  arguments->port, NULL});
+    ask(client, (const char *[]){"FAILOVER", arguments->host ? "TO" : NULL, arguments->host,
+                                 arguments->port, NULL});
     puts("The new leader is in office.");
 }
 
@@ -276,7 +213,7 @@ static void forget(struct client *client, const struct arguments *arguments)
     char name[TEXT_MAX];
 
     snprintf(name, sizeof(name), "%s:%s", arguments->host, arguments->port);
-    call(client, (const char *[]){"CLUSTER", "FORGET", name, NULL});
+    ask(client, (const char *[]){"CLUSTER", "FORGET", name, NULL});
     printf("%s has no vote now. It gets one again when it returns and has caught up.\n", name);
 }
 
@@ -324,8 +261,8 @@ static void recover(struct client *client, const struct arguments *arguments,
            own->name);
     if (!arguments->yes && !is_confirmed())
         client_fail(CLIENT_FAILED, "not confirmed; nothing was changed");
-    call(client, (const char *[]){"CLUSTER", "RECOVER", "ACCEPT-DATA-LOSS",
-                                  arguments->force ? "FORCE" : NULL, NULL});
+    ask(client, (const char *[]){"CLUSTER", "RECOVER", "ACCEPT-DATA-LOSS",
+                                 arguments->force ? "FORCE" : NULL, NULL});
     printf("\n%s restarts, and serves when it has read its log.\n"
            "Now stop ALL other nodes. Then empty their data directories, and start them.\n",
            own->name);
@@ -348,12 +285,12 @@ static void target_parse(struct arguments *arguments, char *word)
     arguments->port = colon + 1;
 }
 
-static unsigned timeout_parse(const char *word)
+static unsigned seconds_parse(const char *option, const char *word)
 {
     uint64_t seconds;
 
     if (!gf_bytes_parse_u64(gf_bytes_of(word), &seconds) || seconds < 1 || seconds > TIMEOUT_MAX_S)
-        client_fail(CLIENT_USAGE, "--timeout takes a number from 1 to %d", TIMEOUT_MAX_S);
+        client_fail(CLIENT_USAGE, "%s takes a number from 1 to %d", option, TIMEOUT_MAX_S);
     return (unsigned)seconds;
 }
 
@@ -364,7 +301,8 @@ static bool is_action(const struct arguments *arguments, const char *name)
 
 static struct arguments arguments_parse(int argc, char **argv)
 {
-    struct arguments arguments = {.server = CLIENT_OPTIONS_DEFAULT, .timeout_s = TIMEOUT_S};
+    struct arguments arguments = {
+        .server = CLIENT_OPTIONS_DEFAULT, .timeout_s = TIMEOUT_S, .patience_s = PATIENCE_S};
     bool fits;
 
     for (int i = 1; i < argc; i++) {
@@ -375,40 +313,86 @@ static struct arguments arguments_parse(int argc, char **argv)
         if (i + 1 < argc && client_option(&arguments.server, argv[i], argv[i + 1]))
             i++;
         else if (i + 1 < argc && strcmp(argv[i], "--timeout") == 0)
-            arguments.timeout_s = timeout_parse(argv[++i]);
+            arguments.timeout_s = seconds_parse("--timeout", argv[++i]);
+        else if (i + 1 < argc && strcmp(argv[i], "--patience") == 0)
+            arguments.patience_s = seconds_parse("--patience", argv[++i]);
+        else if (strcmp(argv[i], "--cancel") == 0)
+            arguments.cancels = true;
         else if (strcmp(argv[i], "--yes") == 0)
             arguments.yes = true;
         else if (strcmp(argv[i], "--force") == 0)
             arguments.force = true;
-        else if (argv[i][0] == '-' || arguments.host)
+        else if (argv[i][0] == '-' || arguments.name)
             client_fail(CLIENT_USAGE, "unexpected argument '%s'; try --help", argv[i]);
         else if (arguments.action)
-            target_parse(&arguments, argv[i]);
+            arguments.name = argv[i];
         else
             arguments.action = argv[i];
     }
+    if (is_action(&arguments, "drain"))
+        return arguments;
+    if (arguments.name)
+        target_parse(&arguments, arguments.name);
     fits = arguments.host ? is_action(&arguments, "forget")
                           : is_action(&arguments, "status") || is_action(&arguments, "recover");
-    if (!fits && !is_action(&arguments, "hand-over"))
+    if (arguments.cancels || (!fits && !is_action(&arguments, "hand-over")))
         client_fail(CLIENT_USAGE, "no such action, or not with these arguments; try --help");
     return arguments;
 }
 
+static int run_with_leader(struct client *client, const struct arguments *arguments,
+                           struct gf_bytes info)
+{
+    struct cluster cluster = cluster_parse(info);
+
+    if (is_action(arguments, "drain"))
+        client_fail(CLIENT_FAILED, "drain is for a spread cluster; here each node has all keys");
+    if (is_action(arguments, "hand-over"))
+        hand_over(client, arguments, &cluster);
+    else if (is_action(arguments, "forget"))
+        forget(client, arguments);
+    else if (is_action(arguments, "recover"))
+        recover(client, arguments, &cluster);
+    else
+        return status(&cluster);
+    return 0;
+}
+
+static int run_spread(struct client *client, const struct arguments *arguments)
+{
+    struct spread_options options = {arguments->name, arguments->timeout_s, arguments->patience_s};
+
+    if (is_action(arguments, "hand-over"))
+        client_fail(CLIENT_FAILED, "in a spread cluster all nodes lead; drain empties one");
+    if (is_action(arguments, "forget"))
+        client_fail(CLIENT_FAILED, "a spread cluster forgets a lost node by itself; a lost founder "
+                                   "is replaced by an empty node of its name");
+    if (is_action(arguments, "recover"))
+        client_fail(CLIENT_FAILED,
+                    "a spread cluster has no data on disk to recover; if most founders "
+                    "are lost, start all founders with empty directories");
+    if (!is_action(arguments, "drain"))
+        return spread_status(client, &options);
+    return arguments->cancels ? spread_drain_cancel(client, &options)
+                              : spread_drain(client, &options);
+}
+
+/* A node that hangs or is cut off is a common reason to run this program. The limit also covers the
+ * name lookup and the connect. */
 int main(int argc, char **argv)
 {
     struct arguments arguments = arguments_parse(argc, argv);
     struct client client;
-    struct cluster cluster = cluster_open(&client, &arguments);
-    int exit_status = 0;
+    struct gf_bytes info;
+    int exit_status;
 
-    if (is_action(&arguments, "hand-over"))
-        hand_over(&client, &arguments, &cluster);
-    else if (is_action(&arguments, "forget"))
-        forget(&client, &arguments);
-    else if (is_action(&arguments, "recover"))
-        recover(&client, &arguments, &cluster);
-    else
-        exit_status = status(&cluster);
+    ask_limit(arguments.timeout_s);
+    client_open_as_probe(&client, &arguments.server);
+    info = ask(&client, (const char *[]){"INFO", "replication", "cluster", NULL});
+    ask_limit(0);
+    exit_status = text_after(info, "cluster_map_version:", "\r").size > 0
+                      ? run_spread(&client, &arguments)
+                      : run_with_leader(&client, &arguments, info);
     client_close(&client);
     return exit_status;
 }

@@ -2,16 +2,42 @@
 """What cluster clients and operators see of a spread cluster, and what it does with bad input."""
 
 import os
+import re
+import subprocess
 import sys
+import time
 import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
-from spread_nodes import Spread                         # noqa: E402
-from support.fixture import eventually, run             # noqa: E402
-from support.resp import Client, Closed, plain          # noqa: E402
+from cluster_nodes import PORTS_PER_NODE, Cluster, Node                    # noqa: E402
+from spread_nodes import OPTIONS, Spread, info, keys_count, share          # noqa: E402
+from support.fixture import binary, eventually, run, shell, start_server   # noqa: E402
+from support.resp import Client, Closed, plain                             # noqa: E402
+from support.server import PATIENCE, free_port                             # noqa: E402
 
 SLOTS = 16384
+KEYS = [f"key:{number}" for number in range(600)]
+DEGRADED, NO_LEADER, MOVING = 3, 4, 5   # exit statuses of the tool
+
+
+def tool_line(node, *words):
+    program = os.path.join(os.path.dirname(binary()), "tools", "cluster")
+    return [program, "--port", str(node.port), "--timeout", "60", *map(str, words)]
+
+
+def tool(node, *words):
+    status, output, errors = shell(tool_line(node, *words), timeout=90)
+    return status, output + errors
+
+
+def fill(node, size=10):
+    with node.client(timeout=60) as client:
+        client.pipeline([("SET", key, "v" * size) for key in KEYS])
+
+
+def warnings(node, since):
+    return [line for line in node.stderr()[since:].splitlines() if " warning cluster:" in line]
 
 
 def fields(reply):
@@ -32,6 +58,41 @@ class Case(unittest.TestCase):
     def check_error(self, reply, text):
         self.assertTrue(reply.is_error(), reply)
         self.assertIn(text, reply.value.decode())
+
+    def check_tool(self, status, pattern, node, *words):
+        result = tool(node, *words)
+        self.assertEqual(result[0], status, result[1])
+        self.assertRegex(result[1], pattern)
+
+    def wait_status(self, status, pattern, node):
+        said = []
+
+        def fits():
+            said[:] = tool(node)
+            return said[0] == status and re.search(pattern, said[1])
+
+        self.assertTrue(eventually(fits, 30), said)
+
+    def check_keys(self, node):
+        self.assertEqual(plain(node.call("EXISTS", *KEYS)), len(KEYS))
+
+    def settled(self, *options, **settings):
+        cluster = self.enterContext(Spread(*options, partitions=16, **settings))
+        cluster.wait_settled()
+        return cluster
+
+    def stranger(self, *options, name=None, timeout_ms=1000):
+        """A node with only these options."""
+        port = free_port(PORTS_PER_NODE)
+        node = Node(port, ["--node-name", name or f"127.0.0.1:{port}", "--pin-cores", "no",
+                           "--cluster-election-timeout", int(timeout_ms * PATIENCE), *options])
+        self.addCleanup(node.discard)
+        node.start()
+        return node
+
+    def check_refused(self, node, text):
+        self.assertEqual(node.wait_exit(), 1)
+        self.assertIn(text, node.log())
 
 
 class SlotMap(Case):
@@ -107,6 +168,231 @@ class SlotMap(Case):
         for words in (("MEET", "127.0.0.1", added.port), ("ADDSLOTS", 1), ("FAILOVER",),
                       ("FORGET", added.name), ("RECOVER", "ACCEPT-DATA-LOSS")):
             self.check_error(cluster[0].call("CLUSTER", *words), "--join")
+
+
+class Status(Case):
+    def test_it_shows_nodes_founders_and_trouble(self):
+        cluster = self.settled("--maxmemory", "500mb", size=4, cores=(1, 1, 1, 2), password="word",
+                               secret=True)
+        os.environ["REDISCLI_AUTH"] = "word"
+        self.addCleanup(os.environ.pop, "REDISCLI_AUTH")
+        cluster[3].call("MSET", *(word for key in KEYS for word in (key, "v")))
+        for node in cluster:
+            role = "-" if node is cluster[3] else "(yes|keeps the map)"
+            self.check_tool(0, rf"(?s)4 nodes hold {len(KEYS)} keys.*\n{node.name} +serving +4 +25 % +"
+                               rf"{keys_count(node)} +[\d.]+ +500  {role}\n", cluster[3])
+        leader = cluster.map_leader()
+        self.check_tool(0, rf"{leader.name} .* keeps the map", cluster[3])
+        self.check_tool(1, "all nodes lead", leader, "hand-over")
+        self.check_tool(1, "by itself", leader, "forget", cluster[3].name)
+        self.check_tool(1, "empty directories", leader, "recover", "--yes")
+        self.check_tool(2, "try --help", leader, "status", "--cancel")
+
+        second, third = cluster.others(leader, cluster[3])
+        second.pause()
+        self.check_tool(DEGRADED, rf"{second.name} +(SILENT|MISSING)", leader)
+        second.kill()
+        self.wait_status(DEGRADED, rf"(?s){second.name} +MISSING.*Only 2 of the 3 founders", leader)
+        third.kill()
+        self.wait_status(NO_LEADER, "NO LEASE", cluster[3])
+        self.check_tool(NO_LEADER, "no lease", cluster[3], "drain")
+        cluster[3].wait_log("gives no lease")
+        cluster.start()
+        self.wait_status(0, "4 nodes", cluster[3])
+
+
+class Draining(Case):
+    def test_it_lasts_until_it_is_cancelled(self):
+        cluster = self.settled(size=4)
+        node = cluster[3]
+        fill(node)
+        self.check_tool(1, "no node is named", cluster[0], "drain", "nobody:1")
+        self.check_tool(1, "both", cluster[0], "drain", "127.0.0.1")
+        self.check_tool(0, f"{node.name} is empty", cluster[0], "drain", node.name)
+        self.check_keys(node)
+        for stop in (node.end, node.kill):
+            self.wait(lambda: os.path.exists(os.path.join(node.directory, "drained")))
+            stop()
+            node.start()
+            cluster.wait_settled()
+            self.check_tool(0, rf"{node.name} +drained +0 ", cluster[0])
+        self.check_tool(0, "takes partitions again", node, "drain", "--cancel")
+        self.wait(lambda: share(node) == 4)
+        node.end()
+        node.start()
+        self.wait(lambda: share(node) == 4)
+
+        for founder in cluster.others(node):
+            self.check_tool(0, "It is a founder", founder, "drain")
+        self.check_tool(1, "no other node", node, "drain")
+        self.assertEqual(keys_count(node), len(KEYS))
+
+    def test_it_needs_room_unless_the_others_evict(self):
+        cluster = self.settled()
+        fill(cluster[0], 100_000)   # 20 MB on each node
+        limit = max(int(info(node, "memory")["used_memory"]) for node in cluster) + (2 << 20)
+        cluster[0].call("CONFIG", "SET", "maxmemory", limit)
+        self.check_tool(1, "no room", cluster[0], "drain")
+        self.check_keys(cluster[0])
+        cluster[0].call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+        self.check_tool(0, "(?s)will evict.*is empty", cluster[0], "drain")
+
+    def test_a_drain_that_is_stuck(self):
+        """The new node has no room, and finds no key that it may evict."""
+        cluster = self.settled()
+        fill(cluster[0], 50_000)
+        full = self.stranger("--join", cluster[0].name, "--maxmemory", "8mb",
+                             "--maxmemory-policy", "volatile-lru")
+        self.wait_status(MOVING, rf"Partition \d+ moves from \S+ to {full.name}", cluster[0])
+        self.check_tool(0, "is empty", cluster[0], "drain", full.name)
+        self.wait_status(0, "drained", cluster[0])
+        self.check_tool(0, "again", full, "drain", "--cancel")
+
+        self.check_tool(DEGRADED, "(?s)keys are left.*no progress", cluster[0], "drain", "--patience", 1)
+        with subprocess.Popen(tool_line(cluster[0], "drain"), stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True) as waiting:
+            self.addCleanup(waiting.kill)
+            next(line for line in waiting.stdout if "keys are left" in line)
+            self.check_tool(0, "again", cluster[1], "drain", cluster[0].name, "--cancel")
+            self.assertIn("was cancelled", waiting.stdout.read())
+        self.assertEqual(waiting.returncode, 1)
+        self.check_keys(cluster[0])
+
+
+class Leaving(Case):
+    def test_a_polite_stop_gives_no_warning(self):
+        cluster = self.settled(size=4)
+        fill(cluster[0])
+        marks = [len(node.stderr()) for node in cluster]
+        for node in cluster:
+            node.end()
+            node.start()
+            cluster.wait_settled()
+            for other in cluster:
+                self.check_keys(other)
+        for node, mark in zip(cluster, marks):
+            self.assertEqual(warnings(node, mark), [])
+            self.assertNotIn("begin empty", node.stderr())
+
+    def test_a_founder_waits_until_the_majority_can_spare_it(self):
+        cluster = self.settled("--sigterm-keeps-majority", "yes")
+        cluster[0].end()
+        fill(cluster[1])
+        cluster[1].process.terminate()
+        cluster[1].wait_log("stops when the others have a majority")
+        self.check_keys(cluster[1])
+        cluster[0].start()
+        self.assertEqual(cluster[1].wait_exit(60), 0)
+        self.check_keys(cluster[2])
+
+
+class Founders(Case):
+    def test_directories_are_lost(self):
+        cluster = self.settled(size=4)
+        fill(cluster[3])
+        for node in cluster[:3]:   # each must vote again before the next one goes
+            node.end()
+            node.wipe()
+            node.start()
+            self.wait(node.is_ready)
+        self.check_keys(cluster[3])
+
+        for node in cluster[:3]:
+            node.kill()
+        for node in cluster[:3]:
+            node.wipe()
+        cluster.start()
+        self.wait(lambda: cluster[3].log().count("this node joins") == 2)
+        cluster.wait_settled()
+        self.assertEqual(plain(cluster[3].call("DBSIZE")), 0)
+
+    def test_another_machine_takes_a_founders_place(self):
+        """The steps are those of docs/runbook.md."""
+        cluster = self.settled(size=4)
+        fill(cluster[0])
+        old, new = cluster[0], cluster.add(start=False)
+        old.end()
+        for node in cluster.others(old):
+            node.options += ["--peers", cluster.peers.replace(old.name, new.name)]
+        for node in cluster.others(old, new):
+            node.end()
+            node.start()
+            self.wait(node.is_ready)
+        new.start()
+        self.wait_status(0, rf"(?s)4 nodes hold {len(KEYS)} keys.*{new.name} .*(yes|keeps)", cluster[3])
+
+
+class BadInput(Case):
+    def test_options_that_do_not_go_together(self):
+        peers = ("--peers", "127.0.0.1:1,127.0.0.1:2,127.0.0.1:3")
+        for text, options in (
+                ("peers: the option is missing", OPTIONS),
+                ("--cluster-copies 1 --durability none", (*peers, *OPTIONS[:2])),
+                ("--cluster-copies 1 --durability none", (*peers, *OPTIONS, "--cluster-copies", 3)),
+                ("--cluster-copies 1 --durability none", ("--join", "127.0.0.1:1", "--durability", "async")),
+                ("--cluster-copies 1 --durability none", ("--join", "127.0.0.1:1", "--cluster-copies", 3)),
+                ("join: a node is written host:port", ("--join", "a,b")),
+                ("sentinel-port", ("--join", "127.0.0.1:1", "--sentinel-port", 2))):
+            with self.subTest(options):
+                self.check_refused(self.stranger(*options), text)
+
+    def test_a_single_node(self):
+        with start_server() as single:
+            self.stranger("--join", f"127.0.0.1:{single.port}", timeout_ms=100).wait_log("does not speak like")
+            self.stranger("--join", f"127.0.0.1:{free_port()}", timeout_ms=100).wait_log("takes no connection")
+            single.end()
+            single.restart("--join", f"127.0.0.1:{free_port()}", ready=False)
+            self.assertEqual(single.wait_exit(), 1)
+            self.assertIn("has stored data", single.stderr())
+            single.restart()
+
+    def test_a_cluster_with_one_leader(self):
+        cluster = self.enterContext(Cluster())
+        cluster.wait_ready()
+        self.stranger("--join", cluster[0].name, timeout_ms=100).wait_log("cannot grow")
+        self.check_tool(1, "for a spread cluster", cluster[0], "drain")
+        self.check_error(cluster[0].call("CLUSTER", "STATUS"), "--cluster-leaders spread")
+        cluster[2].end()
+        cluster[2].start(*OPTIONS)
+        self.check_refused(cluster[2], "cannot spread")
+        cluster[2].wipe()
+        cluster[2].start(*OPTIONS)
+        cluster[2].wait_log("only one of the two has --cluster-leaders spread")
+        cluster[2].kill()
+
+    def test_nodes_that_do_not_belong(self):
+        cluster = self.settled(size=4, secret=True)
+        secret = ("--cluster-secret-file", cluster.secret_file.name)
+        fill(cluster[0])
+        without_secret = self.stranger("--join", cluster[3].name, timeout_ms=100)
+        without_secret.wait_log("the secrets differ")
+        self.check_error(without_secret.call("HEALTH"), "no cluster yet")
+        self.check_tool(NO_LEADER, "NO LEASE", without_secret)
+        without_secret.end()
+        for taken in (cluster[3], cluster[0]):
+            twin = self.stranger("--join", cluster[1].name, *secret, name=taken.name)
+            twin.wait_log("a name of its own")
+            twin.end()
+        self.check_keys(cluster[0])
+
+        cluster[3].end()
+        for node in cluster[:3]:
+            node.kill()
+        other = self.settled(secret=True)
+        cluster[3].start("--peers", "", "--join", other[0].name)
+        cluster[3].wait_log("needs an empty directory")
+        cluster[3].wait_log("gives no lease")
+        self.check_tool(0, "3 nodes", other[0])
+
+    def test_a_node_with_a_longer_timeout_keeps_its_lease(self):
+        """Else two nodes would serve its partitions."""
+        cluster = self.settled()
+        slow = self.stranger("--join", cluster[0].name, timeout_ms=3000)
+        self.wait(lambda: share(slow) == 4)
+        slow.kill()
+        killed = time.monotonic()
+        self.wait(lambda: info(cluster[0])["cluster_nodes"] == "3")
+        self.assertGreater(time.monotonic() - killed, 4 * PATIENCE)   # its lease, less one beat
 
 
 if __name__ == "__main__":

@@ -1,0 +1,26 @@
+/* What the two halves of tools/cluster share: asking a node, and reading "name=value" in its
+ * answer.
+ *
+ * What goes wrong ends the program, as in client.h.
+ */
+#pragma once
+
+#include "tools/client.h"
+
+#define TEXT_MAX 272 /* a host and its port */
+
+/* Exit statuses, beside those of client.h. */
+#define STATUS_DEGRADED 3
+#define STATUS_NO_LEADER 4
+#define STATUS_MOVING 5
+
+/* ask_limit - the program fails after so many seconds; 0 takes the limit back. */
+void ask_limit(unsigned seconds);
+
+/* ask - `words` ends at the first NULL. The answer is valid until the next call. */
+struct gf_bytes ask(struct client *client, const char *const *words);
+
+/* text_after - the text behind `label`, up to the first of `ends`; empty if there is no such
+ * label. */
+struct gf_bytes text_after(struct gf_bytes text, const char *label, const char *ends);
+int64_t number_after(struct gf_bytes text, const char *label);
