@@ -84,6 +84,16 @@ static bool is_behind(const struct gf_conn *conn)
            gf_served_terms(conn)->version > conn->worker->directory->map.version;
 }
 
+/* A node that leaves redirects only once the map lacks it. A client that fetched the map before
+ * might keep a rarely used slot here, and learn better only when the node has gone. */
+static bool redirects(const struct gf_conn *conn)
+{
+    const struct gf_directory *directory = conn->worker->directory;
+
+    return conn->session.on_core_port && !conn->transaction &&
+           (directory->self == GF_NO_NODE || !directory->map.nodes[directory->self].is_leaving);
+}
+
 /* Returns GO if the caller is to pass it on, or to run it over several nodes. */
 static enum gf_admission_verdict not_here(const struct request *r, const struct gf_where *where)
 {
@@ -96,7 +106,7 @@ static enum gf_admission_verdict not_here(const struct request *r, const struct 
         return wait_unless(r, false);
     if (gf_spread_is_final(conn))
         return bounce(r, worker->directory->map.version);
-    if (is_away && conn->session.on_core_port && !conn->transaction)
+    if (is_away && redirects(conn))
         return moved(r, where);
     if (conn->requests_count > 0 && (!is_away || conn->jobs_count > 0 || conn->tracking))
         return gf_spread_drain(conn);

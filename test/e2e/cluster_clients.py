@@ -4,6 +4,7 @@
 The programs clients/failover.* get the ports of the nodes, and run until their input ends. Each of
 their clients writes new keys and reads them back. It prints a line for each attempt:
 `NAME ok KEY`, `NAME wrong KEY` or `NAME error TEXT`. Plain clients use the first port only.
+The variable MODES names the modes that take part.
 """
 
 import collections
@@ -16,13 +17,13 @@ import unittest
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from e2e.cluster_nodes import Cluster                   # noqa: E402
+from e2e.spread_nodes import Spread, share              # noqa: E402
 from support.fixture import eventually, run, shell      # noqa: E402
 from support.node import INSTALLED, SOURCES, install    # noqa: E402
 from support.resp import plain                          # noqa: E402
 from support.server import ROOT                         # noqa: E402
 
-CLIENTS = [f"{library}/{mode}" for library in ("redis-py", "ioredis", "node-redis", "go-redis")
-           for mode in ("plain", "cluster", "sentinel")]
+LIBRARIES = ("redis-py", "ioredis", "node-redis", "go-redis")
 GO_BUILD = os.path.join(ROOT, "build", "go-clients")
 PROGRAMS = ([sys.executable, os.path.join(SOURCES, "failover.py")],
             ["node", os.path.join(INSTALLED, "failover.mjs")],
@@ -38,11 +39,17 @@ class Failovers(unittest.TestCase):
             timeout=180, environment={"GO111MODULE": "off", "GOPATH": "/usr/share/gocode",
                                       "GOCACHE": os.path.join(GO_BUILD, "cache")})
         self.assertEqual(status, 0, errors)
-        self.lines = {kind: {name: [] for name in CLIENTS} for kind in ("ok", "wrong", "error")}
 
-    def start(self, command):
+    def start_all(self, nodes, *modes):
+        self.lines = {kind: {f"{library}/{mode}": [] for library in LIBRARIES for mode in modes}
+                      for kind in ("ok", "wrong", "error")}
+        for program in PROGRAMS:
+            self.start(program + [str(node.port) for node in nodes], modes)
+        self.all_go_on("the start")
+
+    def start(self, command, modes):
         process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                   text=True)
+                                   text=True, env={**os.environ, "MODES": " ".join(modes)})
 
         def read():
             with process:
@@ -61,22 +68,25 @@ class Failovers(unittest.TestCase):
 
     def all_go_on(self, event):
         done = self.lines["ok"]
-        goals = {name: len(done[name]) + STEPS for name in CLIENTS}
+        goals = {name: len(done[name]) + STEPS for name in done}
 
         def stuck():
-            return [name for name in CLIENTS if len(done[name]) < goals[name]]
+            return [name for name in done if len(done[name]) < goals[name]]
 
         eventually(lambda: not stuck(), 30)
         print(f"errors until after {event}: {self.seen('error')}")
         self.assertEqual(stuck(), [], event)
 
+    def check_writes(self, node):
+        self.assertEqual(self.seen("wrong"), {})
+        keys = [key.encode() for done in self.lines["ok"].values() for key in done[:]]
+        self.assertEqual(set(keys) - set(plain(node.call("MGET", *keys))), set())
+
     def test_all_clients_side_by_side(self):
         cluster = self.enterContext(Cluster("--cluster-enabled", "yes", cores=2))
         cluster.wait_ready()
         first = cluster.wait_leader()
-        for program in PROGRAMS:
-            self.start(program + [str(node.port) for node in (first, *cluster.others(first))])
-        self.all_go_on("the start")
+        self.start_all((first, *cluster.others(first)), "plain", "cluster", "sentinel")
 
         self.assertEqual(first.call("FAILOVER").value, b"OK")
         self.all_go_on("a hand-over")
@@ -92,10 +102,30 @@ class Failovers(unittest.TestCase):
             node.start()
             cluster.wait_ready()
         self.all_go_on("a rolling restart")
+        self.check_writes(first)
 
-        self.assertEqual(self.seen("wrong"), {})
-        keys = [key.encode() for done in self.lines["ok"].values() for key in done[:]]
-        self.assertEqual(set(keys) - set(plain(first.call("MGET", *keys))), set())
+    def test_cluster_clients_of_a_spread_cluster(self):
+        cluster = self.enterContext(Spread("--cluster-enabled", "yes", cores=(1, 2, 1)))
+        cluster.wait_settled()
+        self.start_all(cluster.nodes, "cluster")
+
+        cluster.add(cores=2)
+        cluster.wait_settled()
+        self.all_go_on("a join")
+
+        self.assertEqual(cluster[0].call("CLUSTER", "DRAIN").value, b"OK")
+        self.assertTrue(eventually(lambda: share(cluster[0]) == 0, 30))
+        self.all_go_on("a drain")
+        self.assertEqual(cluster[0].call("CLUSTER", "DRAIN", "CANCEL").value, b"OK")
+
+        for node in cluster:
+            node.end()
+            self.all_go_on("a stop")
+            node.start()
+            cluster.wait_settled()
+            self.all_go_on("a restart")
+        self.assertEqual(self.seen("error"), {})
+        self.check_writes(cluster[0])
 
 
 if __name__ == "__main__":

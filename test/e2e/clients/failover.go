@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path"
+	"strings"
 	"time"
 
 	redis "gopkg.in/redis.v5"
@@ -24,6 +26,9 @@ func step(client redis.Cmdable, key string) (interface{}, error) {
 }
 
 func work(name string, client redis.Cmdable) {
+	if !strings.Contains(os.Getenv("MODES"), path.Base(name)) {
+		return
+	}
 	for number := 0; ; number++ {
 		key := fmt.Sprintf("%s:%d", name, number)
 		if value, err := step(client, key); err != nil {

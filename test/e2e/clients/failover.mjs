@@ -5,6 +5,7 @@ import { createClient, createCluster, createSentinel } from "redis";
 
 const nodes = process.argv.slice(2).map((port) => ({ host: "127.0.0.1", port: Number(port) }));
 const script = "return redis.call('GET', KEYS[1])";
+const modes = process.env.MODES.split(" ");
 const ignore = () => {}; // the clients reconnect by themselves
 
 async function work(name, client, evaluate) {
@@ -28,20 +29,24 @@ async function work(name, client, evaluate) {
 
 process.stdin.on("end", () => process.exit()).resume();
 
-for (const [mode, client] of Object.entries({
-  plain: new Redis(nodes[0]),
-  cluster: new Redis.Cluster(nodes),
-  sentinel: new Redis({ name: "mymaster", sentinels: [...nodes] }),
+for (const [mode, make] of Object.entries({
+  plain: () => new Redis(nodes[0]),
+  cluster: () => new Redis.Cluster(nodes),
+  sentinel: () => new Redis({ name: "mymaster", sentinels: [...nodes] }),
 })) {
+  if (!modes.includes(mode)) continue;
+  const client = make();
   client.on("error", ignore);
   work(`ioredis/${mode}`, client, (key) => client.eval(script, 1, key));
 }
 
-for (const [mode, client] of Object.entries({
-  plain: createClient({ socket: nodes[0] }),
-  cluster: createCluster({ rootNodes: nodes.map((socket) => ({ socket })) }),
-  sentinel: createSentinel({ name: "mymaster", sentinelRootNodes: nodes }),
+for (const [mode, make] of Object.entries({
+  plain: () => createClient({ socket: nodes[0] }),
+  cluster: () => createCluster({ rootNodes: nodes.map((socket) => ({ socket })) }),
+  sentinel: () => createSentinel({ name: "mymaster", sentinelRootNodes: nodes }),
 })) {
+  if (!modes.includes(mode)) continue;
+  const client = make();
   await client.on("error", ignore).connect();
   work(`node-redis/${mode}`, client, (key) => client.eval(script, { keys: [key] }));
 }

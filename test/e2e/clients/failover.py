@@ -13,6 +13,7 @@ from redis.cluster import ClusterNode
 from redis.retry import Retry
 
 NODES = [("127.0.0.1", int(port)) for port in sys.argv[1:]]
+MODES = os.environ["MODES"].split()
 RETRY = {"retry": Retry(ExponentialBackoff(cap=1, base=0.05), 10),
          "retry_on_error": [redis.ConnectionError]}
 SCRIPT = "return redis.call('GET', KEYS[1])"
@@ -23,8 +24,9 @@ def say(*words):
 
 
 def cluster_client():
+    """See docs/cluster.md. A spread cluster, which has no Sentinel, needs the default."""
     return redis.RedisCluster(startup_nodes=[ClusterNode(*node) for node in NODES],
-                              dynamic_startup_nodes=False)   # see docs/cluster.md
+                              dynamic_startup_nodes="sentinel" not in MODES)
 
 
 def work(name, client):
@@ -49,5 +51,6 @@ for item in {
     "redis-py/cluster": cluster_client(),
     "redis-py/sentinel": redis.Sentinel(NODES).master_for("mymaster", **RETRY),
 }.items():
-    threading.Thread(target=work, args=item, daemon=True).start()
+    if item[0].split("/")[1] in MODES:
+        threading.Thread(target=work, args=item, daemon=True).start()
 sys.stdin.read()
