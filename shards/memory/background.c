@@ -27,6 +27,13 @@ static struct gf_partition *partition_next(struct gf_worker *worker)
     return gf_locks_let_tidy(&worker->locks, id) ? worker->partitions[id] : NULL;
 }
 
+/* The keys of a partition that is not served may have gone to another node, which announces their
+ * expiry. */
+static bool may_expire(const struct gf_worker *worker, const struct gf_partition *partition)
+{
+    return !worker->background->expire_paused && worker->homes[partition->id] == worker->core->id;
+}
+
 /* One slice: goes round the partitions until its time is over or a whole round found nothing to
  * do. */
 static void background_work_done(struct gf_op *op, int result)
@@ -52,7 +59,7 @@ static void background_work_done(struct gf_op *op, int result)
         background->missed |= !partition;
         if (partition) {
             more |= gf_partition_work(partition, PARTITION_BUDGET);
-            more |= !paused && !background->expire_paused && gf_expiry_slice(worker, partition);
+            more |= !paused && may_expire(worker, partition) && gf_expiry_slice(worker, partition);
         }
         background->round_idle = more ? 0 : background->round_idle + 1;
         if (gf_core_clock_ns(worker->core) >= end_ns) {

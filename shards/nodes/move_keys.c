@@ -33,6 +33,13 @@ static struct gf_parcel_place place_of(const struct gf_move_keys *keys, uint32_t
                                     .now_ms = gf_core_now_ms(keys->worker->core)};
 }
 
+/* A key that has expired and is not freed yet goes along, so that the target announces it. */
+static const struct gf_object *object_find(struct gf_parcel_place place)
+{
+    place.now_ms = 0;
+    return gf_parcel_find(&place);
+}
+
 static struct gf_chain *parcel_begin(struct gf_chain *out)
 {
     gf_save_u64(&(struct gf_saver){.chain = out}, GF_MOVE_PARCEL);
@@ -93,8 +100,7 @@ static void walk(struct gf_move_keys *keys, struct gf_chain *out)
 
         if (keyspace) {
             notes->cursor =
-                gf_keyspace_scan_while(keyspace, notes->cursor, SLICE_KEYS,
-                                       gf_core_now_ms(keys->worker->core), key_visit, &visit);
+                gf_keyspace_scan_while(keyspace, notes->cursor, SLICE_KEYS, 0, key_visit, &visit);
             notes->origin += notes->cursor == 0;
             return;
         }
@@ -116,7 +122,7 @@ static void small_send(struct gf_move_keys *keys, struct gf_chain *out)
         return;
     }
     notes->small_count--;
-    object = gf_parcel_find(&place);
+    object = object_find(place);
     if (is_large(keys, &place, object)) {
         gf_list_push_front(&notes->large, &note->link);
         return;
@@ -171,7 +177,7 @@ static bool large_send(struct gf_move_keys *keys, struct gf_chain *out)
 {
     const struct gf_move_note *note = keys->tapped;
     struct gf_parcel_place place = place_of(keys, note->keyed.db, note->keyed.key);
-    const struct gf_object *object = gf_parcel_find(&place);
+    const struct gf_object *object = object_find(place);
     bool goes_on = object && keys->has_pieces && gf_keyspace_tap(place.keyspace);
     struct gf_chain bytes = {0};
     struct gf_piece piece;

@@ -218,7 +218,7 @@ class Changes(Listening, unittest.TestCase):
                 short = next(names)
                 writer.pipeline([("INCR", key), ("SET", short, 1, "PX", 20)])
                 expected.append(("incrby", key))
-                expected.extend((event, short) for event in ("new", "set", "expire"))
+                expected.extend((event, short) for event in ("new", "set", "expire", "expired"))
             return condition()
 
         joiner = self.server.add()
@@ -228,18 +228,12 @@ class Changes(Listening, unittest.TestCase):
         self.server.wait_settled()
         self.assertTrue(eventually(lambda: writer.call("DBSIZE") == number(len(self.KEYS))))
         for subscriber in subscribers:
-            events, expired = [], []
+            events = []
             while len(events) < len(expected):
                 channel, key = (text.decode() for text in plain(subscriber.read())[2:])
-                (expired if channel.endswith(":expired") else events).append(
-                    (channel.split(":")[1], key))
+                events.append((channel.split(":")[1], key))
             self.assertCountEqual(events, expected)
-            subscriber.send("PING")
-            while (message := plain(subscriber.read()))[0] != b"pong":
-                expired.append((message[2].decode().split(":")[1], message[3].decode()))
-            self.assertEqual(len(expired), len(set(expired)))
-            self.assertLessEqual(set(expired), {("expired", key) for event, key in expected
-                                                if event == "expire"})
+            self.assertEqual(plain(subscriber.call("PING"))[0], b"pong")
 
     def test_no_cache_stays_stale(self):
         home, victim = self.server[0], self.server[3]
