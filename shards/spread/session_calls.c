@@ -237,12 +237,32 @@ static void wish(struct span *span)
 
 /* ---- the table ------------------------------------------------------------------------------- */
 
+static bool sets_shared(const struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
+{
+    (void)conn;
+    return gf_config_set_is_shared(words, count);
+}
+
+/* The other filters of CLIENT KILL, like CLIENT LIST, speak of one node. */
+static bool kills_elsewhere(const struct gf_conn *conn, const struct gf_bytes *words,
+                            uint32_t count)
+{
+    uint64_t id;
+
+    for (uint32_t i = 2; i + 1 < count; i += 2) {
+        if (gf_bytes_is(words[i], "ID") && gf_bytes_parse_u64(words[i + 1], &id))
+            return gf_listeners_node_of(conn->worker, id) != GF_NO_NODE;
+    }
+    return false;
+}
+
 static const struct row {
     const char *name;
     const char *subcommand; /* or NULL */
     void (*run)(struct span *span);
     enum gf_message_id (*check)(struct span *span); /* before it runs here; or NULL */
-    bool is_per_port;                               /* a cluster client asks each port itself */
+    bool (*applies)(const struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);
+    bool is_per_port; /* a cluster client asks each port itself */
 } table[] = {
     {.name = "PUBSUB", .subcommand = "CHANNELS", .run = unite, .is_per_port = true},
     {.name = "PUBSUB", .subcommand = "SHARDCHANNELS", .run = unite, .is_per_port = true},
@@ -250,6 +270,7 @@ static const struct row {
     {.name = "PUBSUB", .subcommand = "SHARDNUMSUB", .run = add_up_pairs, .is_per_port = true},
     {.name = "PUBSUB", .subcommand = "NUMPAT", .run = count_patterns, .is_per_port = true},
     {.name = "CLIENT", .subcommand = "UNBLOCK", .run = add_up},
+    {.name = "CLIENT", .subcommand = "KILL", .run = add_up, .applies = kills_elsewhere},
     {.name = "CLIENT", .subcommand = "PAUSE", .run = tell_all},
     {.name = "CLIENT", .subcommand = "UNPAUSE", .run = tell_all},
     {.name = "CLIENT", .subcommand = "TRACKING", .run = track, .check = track_check},
@@ -261,7 +282,7 @@ static const struct row {
     {.name = "FUNCTION", .subcommand = "DELETE", .run = wish},
     {.name = "FUNCTION", .subcommand = "FLUSH", .run = wish},
     {.name = "FUNCTION", .subcommand = "RESTORE", .run = wish},
-    {.name = "CONFIG", .subcommand = "SET", .run = wish},
+    {.name = "CONFIG", .subcommand = "SET", .run = wish, .applies = sets_shared},
     {.name = "CLUSTER", .subcommand = "DRAIN", .run = wish},
     {.name = "CLUSTER", .subcommand = "STATUS", .run = concatenate},
 };
@@ -274,7 +295,7 @@ static const struct row *row_find(const struct gf_conn *conn, const struct gf_co
             (row->subcommand && strcmp(command->name, row->subcommand) != 0))
             continue;
         if ((row->is_per_port && gf_conn_sees_one_core(conn)) ||
-            (gf_bytes_is(words[0], "CONFIG") && !gf_config_set_is_shared(words, count)))
+            (row->applies && !row->applies(conn, words, count)))
             return NULL;
         return row;
     }

@@ -1,7 +1,7 @@
 /* The session commands that concern other nodes. Each runs here first, as on a single node, and its
  * reply decides what the others are told:
  *
- *   CLIENT UNBLOCK, PUBSUB                           all nodes; the counts are added up
+ *   CLIENT UNBLOCK, CLIENT KILL ID, PUBSUB           all nodes; the counts are added up
  *   SCRIPT LOAD and FLUSH, CLIENT PAUSE, UNPAUSE     all nodes
  *   SCRIPT KILL, FUNCTION KILL                       all nodes; one success is enough
  *   CONFIG SET, FUNCTION LOAD, DELETE, FLUSH, RESTORE, CLUSTER DRAIN      the map's leader

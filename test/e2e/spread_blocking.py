@@ -27,7 +27,7 @@ def texts(reply):
 
 
 class AsOnOneNode(Scattering, blocking.Blocking):
-    # The node of a key hears of a hang-up one hop later; and CLIENT KILL is of one node.
+    # The node of a key hears of a hang-up one hop later; and CLIENT LIST is of one node.
     test_those_who_have_just_died_take_nothing = None
     test_killed_and_unblocked = None
 
@@ -95,7 +95,7 @@ class Places(Scattering, Waiting, ServerCase):
                 self.assertEqual(client.read(), blocking.UNBLOCKED if how == "ERROR" else NULL_ARRAY)
                 self.assertEqual(node.call("CLIENT", "UNBLOCK", client.id), number(0))
             client = self.wait(home, "BLPOP", *keys, 0)
-            self.assertEqual(home.call("CLIENT", "KILL", "ID", client.id), number(1))
+            self.assertEqual(self.server[2].call("CLIENT", "KILL", "ID", client.id), number(1))
             self.assertTrue(eventually(lambda: blocked_count(self.server) == 0))
 
     def test_a_client_that_has_just_died_takes_nothing_from_several_nodes(self):
