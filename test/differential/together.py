@@ -76,6 +76,8 @@ class Side:
         self.control = server.client()
         for words in (["FLUSHALL"], ["CLIENT", "UNPAUSE"]):
             self.control.call(*words)
+        nodes = server.cluster if isinstance(server, subjects.Nodes) else ()
+        self.nodes = [node.client() for node in nodes]   # each shows only its own clients
         self.connections = [Connection(server, protocol) for protocol in schedule.protocols]
 
     def __enter__(self):
@@ -84,7 +86,8 @@ class Side:
     def __exit__(self, *unused):
         for connection in self.connections:
             connection.close()
-        self.control.close()
+        for client in (self.control, *self.nodes):
+            client.close()
 
     def send(self, step):
         connection = self.connections[step.connection]
@@ -103,12 +106,16 @@ class Side:
         return word
 
     def waiting(self):
-        """Which connections wait for keys."""
-        rows = self.control.call("CLIENT", "LIST").value.decode().splitlines()
+        """Which connections wait for keys; None while one is on its way to another node."""
+        rows = [row for client in self.nodes or [self.control]
+                for row in client.call("CLIENT", "LIST").value.decode().splitlines()]
         flags = {int(row.split("id=")[1].split()[0]): row.split("flags=")[1].split()[0]
                  for row in rows}
-        return [index for index, connection in enumerate(self.connections)
-                if "b" in flags.get(connection.id, "")]
+        waiting = [index for index, connection in enumerate(self.connections)
+                   if "b" in flags.get(connection.id, "")]
+        lined_up = sum(int(client.call("INFO", "clients").value.split(b"blocked_clients:")[1]
+                           .split()[0]) for client in self.nodes)
+        return None if self.nodes and lined_up != len(waiting) else waiting
 
     def everything(self):
         """What each connection has been sent so far; the server is known to do one thing at a time."""
@@ -310,7 +317,8 @@ class Run:
 
     def start_subject(self):
         # With a log, a blocked client may be told a little later: when the disk has what woke it.
-        durability = ["--durability", "async" if self.settings.through else "none"]
+        durability = ["--durability", "async" if self.settings.through in ("follower", "leader")
+                      else "none"]
         options = durability if flavour_of(self.settings.binary) == "gofish" else []
         return subjects.start(self.settings, *options)
 
