@@ -78,10 +78,12 @@ static inline bool gf_map_node_takes(const struct gf_map_node *node)
     return node->life != 0 && !node->is_leaving && !node->is_drained;
 }
 
-/* gf_life_first_client - the ids of a node's clients follow this number. They stay below 2^53. */
+/* gf_life_first_client - the ids of a node's clients follow this number. They stay below 2^53.
+ * The upper 17 bits tell the node. The lower ones keep the ids of two nodes apart if those
+ * agree. */
 static inline uint64_t gf_life_first_client(uint64_t life)
 {
-    return life >> 47 << 36;
+    return life >> 47 << 36 | (life & ((UINT64_C(1) << 35) - 1));
 }
 
 static inline bool gf_life_has_client(uint64_t life, uint64_t client)
