@@ -6,21 +6,30 @@
 #include "modules/lua/errors.h"
 
 #define LEVEL_SLOTS 8 /* of Lua's stack, for one level of nesting */
+#define LEVELS_MAX 64 /* far more than any command's reply has; each takes C stack */
 
 struct reader {
     struct gf_lua_run *run;
     lua_State *L;
     const char *next, *end;
+    uint32_t level;
 };
 
 static void value_push(struct reader *reader);
+
+/* In a spread cluster, the reply may be another node's. So a fault is an error of the script. */
+static void require(const struct reader *reader, bool holds)
+{
+    if (GF_UNLIKELY(!holds))
+        luaL_error(reader->L, "the reply of a command is malformed");
+}
 
 /* Takes `size` bytes, and skips the CR LF behind them. */
 static struct gf_bytes bytes_read(struct reader *reader, size_t size)
 {
     struct gf_bytes bytes = {.data = reader->next, .size = size};
 
-    GF_ASSERT(size + 2 <= (size_t)(reader->end - reader->next));
+    require(reader, size <= INT64_MAX && size + 2 <= (size_t)(reader->end - reader->next));
     reader->next += size + 2;
     return bytes;
 }
@@ -39,7 +48,7 @@ static int64_t integer_read(struct reader *reader)
     int64_t value = 0;
     bool is_integer = gf_bytes_parse_i64(line_read(reader), &value);
 
-    GF_ASSERT(is_integer);
+    require(reader, is_integer);
     return value;
 }
 
@@ -79,7 +88,7 @@ static void verbatim_push(struct reader *reader)
     struct gf_bytes text = bytes_read(reader, (size_t)integer_read(reader)); /* "txt:…" */
     lua_State *L = reader->L;
 
-    GF_ASSERT(text.size >= 4);
+    require(reader, text.size >= 4);
     lua_newtable(L);
     lua_pushlstring(L, text.data + 4, text.size - 4);
     lua_setfield(L, -2, "string");
@@ -139,7 +148,7 @@ static void tagged_push(struct reader *reader, enum gf_lua_name tag,
 
 static void value_push(struct reader *reader)
 {
-    GF_ASSERT(reader->next < reader->end);
+    require(reader, reader->next < reader->end && ++reader->level <= LEVELS_MAX);
     gf_pace_step(&reader->run->pace, 1);
     switch (*reader->next++) {
     case '$':
@@ -177,10 +186,11 @@ static void value_push(struct reader *reader)
         lua_pushboolean(reader->L, bytes_read(reader, 1).data[0] == 't');
         break;
     default:
-        GF_ASSERT(reader->next[-1] == '_');
+        require(reader, reader->next[-1] == '_');
         bytes_read(reader, 0);
         lua_pushnil(reader->L);
     }
+    reader->level--;
 }
 
 void gf_lua_from_resp(struct gf_lua_run *run, struct gf_bytes reply)

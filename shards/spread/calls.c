@@ -11,7 +11,41 @@
 #include "shards/spread/walk.h"
 #include "shards/worker.h"
 
+#define LINE_SIZE_MAX 70u
+#define SUMMAND_MAX (INT64_MAX / GF_NODES_MAX)
+
 /* ---- parts ----------------------------------------------------------------------------------- */
+
+static bool is_short_line(struct gf_bytes reply)
+{
+    return reply.size <= LINE_SIZE_MAX &&
+           memchr(reply.data, '\r', reply.size) == reply.data + reply.size - 2;
+}
+
+/* gf_merge trusts its parts, and these are other nodes'. `first` is the first of them. */
+static bool part_fits(enum gf_merge kind, struct gf_bytes part, struct gf_bytes first,
+                      uint32_t keys_count)
+{
+    struct gf_bytes rest = gf_resp_body(part);
+    bool fits = gf_resp_is(part, '*') && !gf_resp_is_null(part);
+
+    if (part.size == 0 || gf_resp_is(part, GF_RESP_BOUNCE))
+        return false;
+    if (gf_resp_is(part, '-') || gf_resp_is(first, '-') || kind == GF_MERGE_ANY ||
+        kind == GF_MERGE_OK)
+        return true;
+    if (kind == GF_MERGE_SUM)
+        return gf_resp_is(part, ':') && is_short_line(part) &&
+               (uint64_t)gf_resp_number(part) <= SUMMAND_MAX;
+    if (kind == GF_MERGE_XOR)
+        return gf_resp_is(part, '+') && is_short_line(part) && part.size == first.size;
+    while (kind == GF_MERGE_KEYS && fits && rest.size > 0) {
+        struct gf_bytes element = gf_resp_next(&rest);
+
+        fits = gf_resp_is(element, '$') || is_short_line(element);
+    }
+    return fits && (kind != GF_MERGE_KEYS || gf_resp_count(part) == keys_count);
+}
 
 bool gf_calls_merge(struct gf_round_of_nodes *round, const struct gf_call *call,
                     struct gf_party *const *key_parties, uint32_t keys_count)
@@ -25,16 +59,21 @@ bool gf_calls_merge(struct gf_round_of_nodes *round, const struct gf_call *call,
                                    .key_parts = places + round->count,
                                    .keys_count = keys_count,
                                    .seed = gf_worker_seed(round->hold->worker)};
+    struct gf_bytes first = {0};
     struct gf_reply reply;
     bool is_whole = true;
 
     for (uint32_t i = 0; i < round->count; i++) {
         struct gf_bytes part =
             round->parties[i]->is_asked ? gf_party_reply(round->parties[i]) : GF_BYTES("");
+        uint32_t count = 0;
 
         if (!round->parties[i]->is_asked)
             continue;
-        is_whole &= part.size > 0 && !gf_resp_is(part, GF_RESP_BOUNCE);
+        for (uint32_t k = 0; k < keys_count; k++)
+            count += key_parties[k] == round->parties[i];
+        first = first.size > 0 ? first : part;
+        is_whole &= part_fits(input.kind, part, first, count);
         round->parties[i]->is_confirmed = true;
         gf_chain_append(&chains[i], part);
         places[i] = input.replies_count;

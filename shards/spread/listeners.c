@@ -36,7 +36,7 @@ static struct listener *listener_next(const struct gf_remote *remote,
 /* No keys stand for all. */
 static void invalidation_pass(struct gf_conn *conn, struct gf_bytes list)
 {
-    uint32_t count = gf_resp_number(list) > 0 ? (uint32_t)gf_resp_number(list) : 0;
+    uint32_t count = (uint32_t)gf_resp_count(list);
     struct gf_bytes *keys = gf_alloc(GF_MEMORY_OTHER, (count + 1) * sizeof(*keys));
     struct gf_bytes rest = gf_resp_body(list);
 

@@ -30,13 +30,15 @@ static bool number_of(struct gf_bytes word, uint64_t max, uint64_t *ret_number)
     return gf_bytes_parse_u64(word, ret_number) && *ret_number <= max;
 }
 
-/* Reads are sent along with a @lock that may be refused. */
+/* Reads are sent along with a @lock that may be refused. The partitions in a @lock are only its
+ * sender's word. */
 static bool is_held(const struct step *step, struct gf_bytes key)
 {
     const struct gf_hold *hold = &step->batch->hold;
+    struct gf_hold_key place = gf_hold_key_of(step->worker, key);
 
     return hold->all_since_ms != 0 ||
-           gf_touched_find(&hold->touched, gf_hold_key_of(step->worker, key).hash);
+           (gf_touched_find(&hold->touched, place.hash) && hold->uses[place.partition].is_listed);
 }
 
 static bool answer_with(const struct step *step, const char *text)

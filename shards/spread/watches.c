@@ -233,7 +233,8 @@ bool gf_watches_hold(const struct gf_conn *conn, struct gf_bytes circuit, struct
         const struct gf_watch *watch = gf_container(link, struct gf_watch, link);
 
         if (partitions[watch->partition].since > gf_served_terms(watcher)->version ||
-            !gf_touched_find(&hold->touched, watch->hash))
+            !gf_touched_find(&hold->touched, watch->hash) ||
+            (hold->all_since_ms == 0 && !hold->uses[watch->partition].is_listed))
             return false;
     }
     return gf_watch_holds(hold->worker, &watcher->watches);
