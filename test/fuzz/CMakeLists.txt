@@ -22,6 +22,8 @@ gf_fuzz(parser_fuzz.c gf_protocol 20000)
 gf_fuzz(settings_fuzz.c gf_shards 20000)
 gf_fuzz(peer_fuzz.c gf_shards 20000)
 gf_fuzz(tunnel_fuzz.c gf_shards 20000)
+gf_fuzz(spread_fuzz.c gf_shards 20000)
+target_sources(spread_fuzz PRIVATE ../support/exec_fixture.c)
 gf_fuzz(dump_fuzz.c gf_modules 3000)
 target_sources(dump_fuzz PRIVATE ../support/exec_fixture.c ../support/exec_reload.c
                                  ../support/exec_words.c)
@@ -54,6 +56,9 @@ if(TARGET sim_world) # not with ThreadSanitizer
     set(rounds 300) # tens of times slower
   endif()
   gf_fuzz(node_fuzz.c sim_world ${rounds})
+  math(EXPR rounds "${rounds} / 5")
+  gf_fuzz(relay_fuzz.c sim_world ${rounds})
+  target_sources(relay_fuzz PRIVATE fake_node.c relay_seeds.c)
   gf_fuzz(entry_fuzz.c sim_world 300)
   target_sources(entry_fuzz PRIVATE ../support/follower_fixture.c)
 endif()

@@ -375,8 +375,10 @@ struct sim_machine *sim_network_reach(const struct sim_machine *from, const char
     const struct sim_network *network = from->network;
     uint64_t id = 0;
 
-    SIM_CHECK(from->world, strncmp(ip, "10.0.0.", 7) == 0);
-    SIM_CHECK(from->world, gf_bytes_parse_u64(gf_bytes_of(ip + 7), &id));
+    if (strncmp(ip, "10.0.0.", 7) != 0 || !gf_bytes_parse_u64(gf_bytes_of(ip + 7), &id)) {
+        SIM_CHECK(from->world, network->has_liars);
+        return NULL;
+    }
     for (uint32_t to = 0; to < network->count; to++) {
         if (network->machines[to]->id == id && !network->routes[from->place][to].is_cut &&
             !network->routes[to][from->place].is_cut)

@@ -37,6 +37,7 @@ struct sim_network {
     uint32_t count;
     struct sim_route routes[SIM_MACHINES_MAX][SIM_MACHINES_MAX]; /* by sender, then receiver */
     uint32_t names[SIM_MACHINES_MAX]; /* the id that the name "node-<place>" resolves to */
+    bool has_liars;                   /* a node may be told an address that cannot be */
 };
 
 struct sim_machine {

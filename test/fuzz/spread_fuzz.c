@@ -1,0 +1,164 @@
+/* The formats of a spread cluster. The input is tried as each of them.
+ *
+ * An accepted map, beat or list must be written and read back unchanged, and the planner must keep
+ * a map valid. A parcel leaves its keyspace intact. Replies end at the same bytes in any split.
+ */
+#include "fuzz/fuzz.h"
+
+#include "shards/nodes/beat.h"
+#include "shards/nodes/parcel.h"
+#include "shards/peers/greeting.h"
+#include "shards/placement/planner.h"
+#include "shards/placement/shared.h"
+#include "shards/placement/wire_format.h"
+#include "shards/relay/resp.h"
+#include "support/exec_fixture.h"
+
+#define INPUT_MAX 1500
+#define PARTITIONS 4
+#define NODE(life, name, flags) life "\3" name ":1\3::1\0\1\2\1\1" flags
+
+const struct gf_bytes fuzz_seeds[] = {
+    GF_BYTES("\1\11\5\3" NODE("\5", "a", "\0\0") "\0" NODE(
+        "\6", "b", "\0\0") "\4"
+                           "\1\3\1\0\10\1\0\2\1\0\1\0\1\0\0\0\0\0\0\0"),
+    GF_BYTES("\1\11\5\2" NODE("\5", "a", "\1\0")
+                 NODE("\6", "b", "\0\1") "\4"
+                                         "\1\2\1\0\10\2\0\2\1\0\1\0\1\0\0\0\0\0\0\0"),
+    GF_BYTES(NODE("\5", "a", "\0\0") "\xff\x7f\11\2\10\3\0"),
+    GF_BYTES("\2\2cx\6PING\r\n\3\1f\0"),
+    GF_BYTES("\1\7\5\6\1"),
+    GF_BYTES("\1\0\1k\0\5\4\0\0\1v\0\1\1k\1\2\1k\xff\x7f\5\7\4\0\2\1f\1v"),
+    GF_BYTES(
+        "*3\r\n$1\r\na\r\n%1\r\n+k\r\n_\r\n|1\r\n:1\r\n#t\r\n$-1\r\n>1\r\n=4\r\ntxt:\r\n@1\r\n"),
+    {0},
+};
+
+static void try_map(struct gf_bytes input)
+{
+    struct gf_cluster_map map = {0};
+    struct gf_buf bytes = {0}, again = {0};
+
+    if (!gf_cluster_map_parse(&map, input, PARTITIONS))
+        return;
+    gf_cluster_map_format(&map, &bytes);
+    GF_ASSERT(gf_cluster_map_parse(&map, gf_buf_bytes(&bytes), PARTITIONS));
+    gf_cluster_map_format(&map, &again);
+    GF_ASSERT(gf_bytes_equal(gf_buf_bytes(&bytes), gf_buf_bytes(&again)));
+    map.version++;
+    (void)gf_planner_run(&map);
+    GF_ASSERT(gf_cluster_map_is_valid(&map));
+    gf_cluster_map_deinit(&map);
+    gf_buf_deinit(&bytes);
+    gf_buf_deinit(&again);
+}
+
+static void try_beat(struct gf_bytes input)
+{
+    struct gf_chain chain = {0};
+    struct gf_buf request = {0};
+    struct gf_beat beat, again;
+    struct gf_bytes rest;
+
+    if (!gf_beat_parse(&beat, input, PARTITIONS))
+        return;
+    gf_beat_put(&beat, &chain);
+    gf_buf_take_chain(&request, &chain);
+    rest = gf_resp_body(gf_buf_bytes(&request));
+    (void)gf_resp_next(&rest);
+    GF_ASSERT(gf_beat_parse(&again, gf_resp_next_text(&rest), PARTITIONS));
+    GF_ASSERT(strcmp(again.node.name, beat.node.name) == 0 && again.node.life == beat.node.life);
+    GF_ASSERT(again.handed_partition == beat.handed_partition && again.is_gone == beat.is_gone);
+    gf_buf_deinit(&request);
+}
+
+static void try_shared(struct gf_bytes input)
+{
+    struct gf_shared_command command;
+    struct gf_buf list = {0};
+
+    for (struct gf_bytes rest = input; gf_shared_next(&rest, &command);) {
+        gf_shared_put(&list, &command);
+        GF_ASSERT(gf_shared_is_valid(gf_buf_bytes(&list)) && list.size <= input.size);
+        GF_ASSERT(gf_shared_version(gf_buf_bytes(&list)) == command.version);
+    }
+    gf_buf_deinit(&list);
+}
+
+/* The input gets a right proof, or the parser would never look at it. */
+static void try_greeting(struct gf_bytes input)
+{
+    static const struct gf_proof_key key;
+    static const struct gf_nonces nonces;
+    struct gf_chain chain = {0};
+    struct gf_buf bytes = {0};
+    struct gf_greeting greeting;
+    struct gf_frame frame = {GF_FRAME_RELAY_CALL, input};
+
+    GF_ASSERT(gf_greeting_parse(&greeting, &frame, &key, &nonces) != GF_OK);
+    gf_frame_put_proved(&chain, frame, &key, &nonces);
+    gf_buf_take_chain(&bytes, &chain);
+    GF_ASSERT(gf_frame_parse(gf_buf_bytes(&bytes), &frame) == (int)bytes.size);
+    GF_ASSERT(gf_greeting_parse(&greeting, &frame, &key, &nonces) != GF_EACCES);
+    gf_buf_deinit(&bytes);
+}
+
+static void try_parcels(struct gf_bytes input)
+{
+    static struct exec_fixture fixture;
+    struct gf_loader loader = gf_loader_of(input);
+    struct gf_parcel_place place = {0};
+    struct gf_parcel parcel;
+
+    if (!fixture.registry)
+        exec_fixture_init(&fixture);
+    place.keyspace = fixture.keyspaces[0][0];
+    place.now_ms = fixture.now_ms;
+    fixture.context.lfu = input.size % 2;
+    while (gf_parcel_load(&loader, EXEC_DATABASES, &parcel)) {
+        (void)gf_parcel_store(&parcel, &place, NULL);
+        gf_keyspace_check(place.keyspace);
+        GF_ASSERT(gf_parcel_store(&(struct gf_parcel){.key = parcel.key}, &place, NULL));
+    }
+}
+
+static void reply_walk(struct gf_bytes reply)
+{
+    struct gf_bytes rest = gf_resp_body(reply);
+
+    (void)gf_resp_is_null(reply);
+    for (uint64_t left = gf_resp_count(reply); left > 0; left--)
+        GF_ASSERT(gf_resp_next(&rest).size > 0);
+}
+
+static void try_replies(struct gf_bytes input)
+{
+    struct gf_resp_scanner scanner = {0};
+    struct gf_bytes rest = input;
+    struct gf_bytes reply = gf_resp_next(&rest);
+
+    for (const char *at = input.data; at < input.data + input.size; at++) {
+        bool ends = gf_resp_scan(&scanner, (struct gf_bytes){at, 1}) == 1;
+
+        GF_ASSERT(ends == (reply.size > 0 && at + 1 == rest.data));
+        if (ends) {
+            reply_walk(reply);
+            reply = gf_resp_next(&rest);
+        }
+    }
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct gf_bytes input = {.data = (const char *)data, .size = size};
+
+    if (size > INPUT_MAX)
+        return 0;
+    try_map(input);
+    try_beat(input);
+    try_shared(input);
+    try_greeting(input);
+    try_parcels(input);
+    try_replies(input);
+    return 0;
+}
