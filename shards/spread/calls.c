@@ -2,9 +2,12 @@
 #include "shards/spread/calls.h"
 
 #include "core/alloc.h"
+#include "modules/registry.h"
 #include "shards/placement/directory.h"
 #include "shards/relay/resp.h"
 #include "shards/requests/merge.h"
+#include "shards/requests/transaction.h"
+#include "shards/requests/words.h"
 #include "shards/spread/copies.h"
 #include "shards/spread/locks.h"
 #include "shards/spread/sequence.h"
@@ -13,6 +16,10 @@
 
 #define LINE_SIZE_MAX 70u
 #define SUMMAND_MAX (INT64_MAX / GF_NODES_MAX)
+
+/* Of the commands of an EXEC that go in one round trip. */
+#define AHEAD_COUNT_MAX 256u
+#define AHEAD_SIZE_MAX (1u << 20) /* bytes */
 
 /* ---- parts ----------------------------------------------------------------------------------- */
 
@@ -223,6 +230,60 @@ static bool finds_more(const struct gf_call *call)
     return call->command->finds_more && call->command->finds_more(call->words, call->words_count);
 }
 
+/* Of a queued command that runs on one node; otherwise NULL. */
+static struct gf_party *party_of_queued(const struct gf_coordinator *c, const struct gf_call *call)
+{
+    struct gf_party *party;
+    struct gf_keys keys;
+
+    if ((call->command->flags & (GF_HOME | GF_ALL_KEYS | GF_CURSOR)) || finds_more(call))
+        return NULL;
+    gf_keys_init(&keys, call->command, call->words, call->words_count);
+    party = keys.count > 0 ? party_of_all(c, call, &keys) : NULL;
+    gf_keys_deinit(&keys);
+    return party;
+}
+
+/* No command of an EXEC depends on another one's reply. So this one takes those behind it along. */
+static void queued_send(struct gf_coordinator *c, struct gf_call call)
+{
+    const struct gf_transaction *transaction = c->batch->job->transaction;
+    size_t size = 0;
+
+    while (transaction->commands[c->queued_index].words != call.words)
+        c->queued_index++;
+    while (c->queued_index < transaction->commands_count && c->ahead_count < AHEAD_COUNT_MAX &&
+           size < AHEAD_SIZE_MAX) {
+        const struct gf_queued *queued = &transaction->commands[c->queued_index];
+        struct gf_party *party;
+
+        call.command = queued->command;
+        call.words = queued->words;
+        call.words_count = queued->words_count;
+        party = party_of_queued(c, &call);
+        if (!party)
+            break;
+        gf_coordinator_send(c, party, &call, call.words, call.words_count);
+        size += gf_words_size(call.words, call.words_count);
+        c->queued_index++;
+        c->ahead_count++;
+    }
+    (void)gf_coordinator_await(c);
+}
+
+static void run_queued(struct gf_coordinator *c, struct gf_party *party, const struct gf_call *call)
+{
+    struct gf_bytes reply;
+
+    if (c->ahead_count == 0)
+        queued_send(c, *call);
+    GF_ASSERT(c->ahead_count > 0);
+    c->ahead_count--;
+    reply = gf_coordinator_reply(c, party);
+    if (reply.size > 0)
+        gf_call_reply_with(call, reply);
+}
+
 /* A key in the partition of a script's hash tag counts as declared, as on one node. */
 static void keys_note(const struct gf_coordinator *c, const struct gf_hold_key *places,
                       uint32_t count)
@@ -289,7 +350,9 @@ static void run_on_keys(struct gf_coordinator *c, const struct gf_call *call,
         return;
     c->needs_room = false;
     party = c->wait || finds_more(call) ? NULL : party_of_all(c, call, keys);
-    if (party)
+    if (party && c->batch->job->transaction && !c->batch->run)
+        run_queued(c, party, call);
+    else if (party)
         run_on_party(c, party, call);
     else if (gf_command_is_sum(call->command))
         gf_calls_split(c, call, keys);
@@ -325,6 +388,27 @@ static struct gf_coordinator *coordinator_of(struct gf_batch *batch)
     return batch->coordinator;
 }
 
+/* Other nodes know a renamed command by its own name. A client's requests have that already. */
+static void run_by_own_name(struct gf_coordinator *c, struct gf_call call,
+                            const struct gf_keys *keys, const struct gf_hold_key *places)
+{
+    const struct gf_registry *registry = c->batch->hold.worker->plugins->registry;
+    const struct gf_command *named =
+        c->batch->run ? gf_registry_find_public(registry, call.words[0]) : NULL;
+    size_t size = call.words_count * sizeof(*call.words);
+    struct gf_bytes *words = NULL;
+
+    if (named && !gf_bytes_is(call.words[0], named->name)) {
+        call.words = words = memcpy(gf_alloc(GF_MEMORY_OTHER, size), call.words, size);
+        words[0] = gf_bytes_of(named->name);
+    }
+    if (call.command->flags & (GF_ALL_KEYS | GF_CURSOR))
+        run_on_all(c, &call);
+    else
+        run_on_keys(c, &call, keys, places);
+    gf_free(GF_MEMORY_OTHER, words);
+}
+
 bool gf_calls_on_keys(struct gf_batch *batch, struct gf_call *call,
                       enum gf_txn_verdict *ret_verdict)
 {
@@ -340,10 +424,7 @@ bool gf_calls_on_keys(struct gf_batch *batch, struct gf_call *call,
         places[i] = gf_hold_key_of(batch->hold.worker, call->words[keys.indexes[i]]);
     if (!is_all_own(batch, call, places, keys.count)) {
         c = coordinator_of(batch);
-        if (call->command->flags & (GF_ALL_KEYS | GF_CURSOR))
-            run_on_all(c, call);
-        else
-            run_on_keys(c, call, &keys, places);
+        run_by_own_name(c, *call, &keys, places);
         /* An EXEC goes on to its end, where the failure replaces its reply. */
         *ret_verdict = batch->job->transaction && !batch->run ? GF_TXN_GO : c->failure;
     }

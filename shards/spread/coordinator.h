@@ -22,6 +22,10 @@ struct gf_coordinator {
     enum gf_txn_verdict failure; /* GO: none */
     uint64_t busy_ns;            /* when it last said that its script is busy */
     struct gf_wait *wait;        /* a blocking command may wait; or NULL */
+
+    /* Of an EXEC (calls.c). */
+    uint32_t queued_index; /* no command from there on is sent */
+    uint32_t ahead_count;  /* of those that are sent, and whose replies are not taken */
 };
 
 /* gf_coordinator_begin - sets batch->coordinator.

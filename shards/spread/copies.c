@@ -9,6 +9,7 @@
 #include "shards/spread/locks.h"
 #include "shards/worker.h"
 
+#define FETCHES_MAX 16u  /* in one round trip; their bytes are in memory beside the copies */
 #define WORK_PER_COPY 4u /* buckets, so that the table grows with the copies */
 
 /* One key that the command has asked for. */
@@ -86,49 +87,80 @@ static void reader_note(struct copies *copies, uint32_t db, struct gf_bytes key)
         (void)gf_coordinator_call(copies->c, key, &call, words, GF_COUNT(words));
 }
 
-static void copy_fetch(struct copies *copies, const struct gf_parcel_place *place)
+static void copy_ask(struct copies *copies, uint32_t db, struct gf_bytes key)
+{
+    struct gf_chain *out = gf_party_request(gf_coordinator_party(copies->c, key));
+
+    gf_resp_put_header(out, '*', 3);
+    gf_resp_put_word(out, GF_BYTES("@get"));
+    gf_resp_put_number(out, db);
+    gf_resp_put_word(out, key);
+}
+
+static void copy_take(struct copies *copies, uint32_t db, struct gf_bytes key)
 {
     struct gf_coordinator *c = copies->c;
-    struct gf_hold_key key = gf_hold_key_of(c->batch->hold.worker, place->key);
-    struct gf_parcel_place paced = *place;
+    struct gf_bytes reply = gf_coordinator_reply(c, gf_coordinator_party(c, key));
+    struct gf_parcel_place place = place_of(copies, db, key);
     struct gf_hold_pace pace;
-    struct gf_party *party;
-    struct gf_chain *out;
-    struct gf_bytes reply;
     struct gf_loader loader;
     struct gf_parcel parcel;
 
-    if (copies->error.size > 0 || !gf_node_locks_want(c, &key, 1))
-        return;
-    reader_note(copies, place->db, place->key);
-    party = gf_coordinator_party(c, place->key);
-    out = gf_party_request(party);
-    gf_resp_put_header(out, '*', 3);
-    gf_resp_put_word(out, GF_BYTES("@get"));
-    gf_resp_put_number(out, place->db);
-    gf_resp_put_word(out, place->key);
-    (void)gf_coordinator_await(c);
-    reply = gf_coordinator_reply(c, party);
     if (!is_good(copies, reply))
         return;
     loader = gf_loader_of(gf_resp_body(reply));
-    paced.pace = gf_hold_pace_init(&pace, &c->batch->hold);
-    (void)gf_keyspace_work_slice(place->keyspace, WORK_PER_COPY);
+    place.pace = gf_hold_pace_init(&pace, &c->batch->hold);
+    (void)gf_keyspace_work_slice(place.keyspace, WORK_PER_COPY);
     if (!gf_parcel_load(&loader, copies->space.databases, &parcel) ||
-        parcel.kind == GF_PARCEL_PIECE || !gf_parcel_store(&parcel, &paced, NULL))
+        parcel.kind == GF_PARCEL_PIECE || !gf_parcel_store(&parcel, &place, NULL))
         (void)gf_coordinator_fail(c, GF_TXN_NO_MEMORY);
+}
+
+/* In one round trip. The transaction has these keys. */
+static void copies_fetch(struct copies *copies, uint32_t db, const struct gf_bytes *keys,
+                         uint32_t count)
+{
+    if (copies->error.size > 0 || copies->c->failure != GF_TXN_GO)
+        return;
+    for (uint32_t i = 0; i < count; i++)
+        reader_note(copies, db, keys[i]);
+    for (uint32_t i = 0; i < count; i++)
+        copy_ask(copies, db, keys[i]);
+    (void)gf_coordinator_await(copies->c);
+    for (uint32_t i = 0; i < count; i++)
+        copy_take(copies, db, keys[i]);
+}
+
+static void copies_fetch_named(struct copies *copies, const struct gf_keys *keys)
+{
+    const struct gf_call *call = copies->call;
+    struct gf_bytes wanted[FETCHES_MAX];
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < keys->count; i++) {
+        bool is_new;
+
+        wanted[count] = call->words[keys->indexes[i]];
+        (void)copy_find(copies, call->db, wanted[count], &is_new);
+        count += is_new;
+        if (count < FETCHES_MAX && i + 1 < keys->count)
+            continue;
+        copies_fetch(copies, call->db, wanted, count);
+        count = 0;
+    }
 }
 
 static struct gf_keyspace *space_find(struct gf_space *space, uint32_t db, struct gf_bytes key)
 {
     struct copies *copies = gf_container(space, struct copies, space);
-    struct gf_parcel_place place = place_of(copies, db, key);
+    struct gf_hold_key place = gf_hold_key_of(copies->c->batch->hold.worker, key);
     bool is_new;
 
     (void)copy_find(copies, db, key, &is_new);
-    if (is_new && copies->fetches)
-        copy_fetch(copies, &place);
-    return place.keyspace;
+    if (is_new && copies->fetches && copies->error.size == 0 &&
+        gf_node_locks_want(copies->c, &place, 1))
+        copies_fetch(copies, db, &key, 1);
+    return place_of(copies, db, key).keyspace;
 }
 
 /* ---- writing back ---------------------------------------------------------------------------- */
@@ -298,8 +330,7 @@ void gf_copies_run(struct gf_coordinator *c, const struct gf_call *call, const s
 
     copies_init(&copies, c, call);
     copies.fetches = true;
-    for (uint32_t i = 0; i < keys->count; i++)
-        (void)space_find(&copies.space, call->db, call->words[keys->indexes[i]]);
+    copies_fetch_named(&copies, keys);
     if (copies.error.size == 0 && c->failure == GF_TXN_GO)
         command_run(&copies, c->wait, &chain);
     if (copies.error.size == 0)

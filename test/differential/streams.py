@@ -101,11 +101,11 @@ def _request(g, choice):
     return tuple(words)
 
 
-def _commands(g, choice, but=()):
+def _commands(g, choice, but=(), not_nested=NOT_NESTED):
     """A few commands for a script or a transaction, from the data types except `but`."""
     families = tuple(name for name in choice.families if name not in ("server", *but))
     choice = choice._replace(families=families or ("strings",),
-                             without=choice.without | (NOT_NESTED if choice.compared else set()))
+                             without=choice.without | (not_nested if choice.compared else set()))
     return [_request(g, choice) for _ in range(g.rng.randint(1, 6))]
 
 
@@ -140,7 +140,7 @@ def _session_requests(g, choice):
         keys = [g.pick(KEY_POOLS[g.pick(kinds)]) for _ in range(g.rng.randint(1, 4))]
         return ((b"WATCH", *keys),) if g.chance(0.9) else ((b"UNWATCH",),)
     if roll < 0.85:
-        inner = _commands(g, choice)
+        inner = _commands(g, choice, not_nested=ALONE)
         if g.chance(0.1):
             inner.insert(g.rng.randrange(len(inner)), g.pick([(b"PUBLISH", b"a", b"b"), (b"PING",)]))
         return ((b"MULTI",), *inner, (b"EXEC",) if g.chance(0.95) else (b"DISCARD",))

@@ -27,7 +27,8 @@ class Case(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Spread(*cls.options, size=len(cls.cores), cores=cls.cores))
+        cls.cluster = cls.enterClassContext(Spread(*cls.options, size=len(cls.cores), cores=cls.cores,
+                                                   secret=True))
         cls.cluster.wait_settled()
 
     def setUp(self):
@@ -221,6 +222,12 @@ class Values(Case):
             found += some
         self.assertEqual(sorted(found), keys)
 
+    def test_a_long_transaction_and_a_union_of_many_keys(self):
+        keys = [f"set:{i % 50}" for i in range(700)]
+        requests = [("SADD", key, i) if i % 300 else ("SUNION", *keys[:60]) for i, key in enumerate(keys)]
+        replies = plain(self.client.pipeline([("MULTI",), *requests, ("EXEC",)])[-1])
+        self.assertEqual([len(reply) for reply in replies if reply != 1], [0, 299, 598])
+
     def test_a_watched_key_of_another_node_ends_exec(self):
         self.check(OK, "WATCH", self.b)
         self.check(OK, "SET", self.b, 1, client=self.connect(2))
@@ -265,7 +272,7 @@ class FullNode(Case):
 
 
 class Scripts(Case):
-    options = ("--busy-reply-threshold", 50)
+    options = ("--busy-reply-threshold", 50, "--rename-command", "LMOVE", "SHIFT")
 
     def kill(self, kind, *words):
         """The request holds self.b and self.c without end."""
@@ -294,6 +301,12 @@ class Scripts(Case):
         self.check(bulk(1), "EVAL", text, 1, self.a, "GET", self.a)
         self.check(OK, "SET", self.b, 1)
         self.check(number(2), "EVAL", text, 1, self.a, "DBSIZE")
+
+    def test_a_script_may_call_a_renamed_command(self):
+        self.check(number(2), "RPUSH", self.b, "x", "y")
+        for target, element in ((self.c, "x"), (f"{{{self.b}}}", "y")):
+            self.check(bulk(element), "EVAL", "return redis.call('shift', KEYS[1], KEYS[2], 'left', 'left')",
+                       3, self.b, target, self.c)
 
     def test_a_sha_works_on_a_node_that_has_not_seen_its_script(self):
         for index, ask in enumerate((lambda sha: [("EVALSHA", sha, 0)],
