@@ -21,6 +21,7 @@
 struct gf_joining {
     struct gf_worker *worker;
     char ips[JOIN_SEAT + 1][GF_ADDRESS_TEXT_MAX];
+    bool has_used_map[JOIN_SEAT + 1]; /* for the last address */
     uint64_t clusters[GF_SEATS_MAX]; /* that the founders last named */
     uint32_t seat;                   /* that a blank node asks */
     uint32_t ticks;
@@ -36,17 +37,32 @@ static const struct gf_peer_name *name_of(const struct gf_worker *worker, uint32
     return seat == JOIN_SEAT ? &identity->join : &identity->membership.list.seats[seat];
 }
 
+/* A founder may restart at a new address, which the map has long before the caches of the DNS. A
+ * node without a lease may have an old map, and tries the two in turn. NULL: ask the DNS. */
+static const char *address_in_map(struct gf_joining *joining, uint32_t seat)
+{
+    struct gf_worker *worker = joining->worker;
+    const struct gf_cluster_map *map = &worker->directory->map;
+    uint16_t number = gf_cluster_map_find(map, name_of(worker, seat)->text);
+
+    joining->has_used_map[seat] = !joining->has_used_map[seat] || gf_directory_look(worker);
+    return number != GF_NO_NODE && joining->has_used_map[seat] ? map->nodes[number].ip : NULL;
+}
+
 const char *gf_joining_address(struct gf_worker *worker, uint32_t seat)
 {
     struct gf_joining *joining = worker->nodes->joining;
     struct gf_driver *driver = worker->core->driver;
     const char *host = name_of(worker, seat)->host;
+    const char *known;
     char ip[GF_ADDRESS_TEXT_MAX];
 
     if (!joining)
         return worker->peers->contacts[seat].ip;
     if (gf_host_is_numeric(host))
         return host;
+    if ((known = address_in_map(joining, seat)))
+        return known;
     if (!driver->ops->look_up || !driver->ops->look_up(driver, host, ip))
         return joining->ips[seat];
     for (uint32_t same = 0; same <= JOIN_SEAT; same++) {
