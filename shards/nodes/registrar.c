@@ -128,7 +128,7 @@ static void changes_log(struct gf_registrar *registrar)
 
     if (!registrar->is_changed || registrar->logged_position != 0 || awaits_founders(registrar))
         return;
-    (void)gf_planner_run(&registrar->next);
+    (void)gf_planner_run(&registrar->next, registrar->worker->directory->routers);
     GF_ASSERT(gf_cluster_map_is_valid(&registrar->next));
     registrar->is_changed = false;
     state_take(logged, registrar);

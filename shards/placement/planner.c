@@ -8,6 +8,8 @@
 #include "core/hash.h"
 #include "shards/map/router.h"
 
+#define ORPHANS_SEEN 128u /* for one choice; all would take quadratic time in a new cluster */
+
 /* One node, as it will be after the moves under way. */
 struct load {
     uint32_t count;
@@ -20,8 +22,10 @@ struct load {
 
 struct planner {
     struct gf_cluster_map *map;
-    struct load *loads;                         /* by node; owned */
-    struct gf_router routers[GF_CORES_MAX + 1]; /* by number of cores; made when needed */
+    struct load *loads; /* by node; owned */
+    struct gf_router *routers;
+    uint16_t *orphans; /* the partitions without an owner; owned */
+    uint32_t orphans_count;
     uint32_t takers_count;
     bool has_changed;
 };
@@ -69,6 +73,8 @@ static void partition_count(struct planner *planner, uint32_t id)
 
     if (it->owner != GF_NO_NODE)
         load_add(&planner->loads[it->owner], id, 1);
+    else
+        planner->orphans[planner->orphans_count++] = (uint16_t)id;
     if (it->move == 0)
         return;
     if (gf_map_node_takes(&planner->map->nodes[it->target])) {
@@ -148,12 +154,23 @@ static uint32_t partition_choose(const struct planner *planner, uint16_t from, u
 static bool orphan_place(struct planner *planner)
 {
     struct gf_cluster_map *map = planner->map;
-    uint16_t to = taker_find(planner, UINT32_MAX);
-    uint32_t id =
-        to == GF_NO_NODE ? map->partitions_count : partition_choose(planner, GF_NO_NODE, to);
+    uint16_t to = planner->orphans_count > 0 ? taker_find(planner, UINT32_MAX) : GF_NO_NODE;
+    uint64_t best_cost = UINT64_MAX;
+    uint32_t best = 0;
+    uint32_t id;
 
-    if (id == map->partitions_count)
+    if (to == GF_NO_NODE)
         return false;
+    for (uint32_t i = 0; i < planner->orphans_count && i < ORPHANS_SEEN; i++) {
+        uint64_t cost = cost_of(planner, planner->orphans[i], GF_NO_NODE, to);
+
+        if (cost < best_cost) {
+            best = i;
+            best_cost = cost;
+        }
+    }
+    id = planner->orphans[best];
+    planner->orphans[best] = planner->orphans[--planner->orphans_count];
     map->partitions[id] =
         (struct gf_map_partition){.owner = to, .target = GF_NO_NODE, .since = map->version};
     load_add(&planner->loads[to], id, 1);
@@ -211,12 +228,14 @@ static bool move_begin(struct planner *planner)
     return true;
 }
 
-bool gf_planner_run(struct gf_cluster_map *map)
+bool gf_planner_run(struct gf_cluster_map *map, struct gf_router *routers)
 {
     struct planner *planner = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*planner));
     bool has_changed;
 
     planner->map = map;
+    planner->routers = routers;
+    planner->orphans = gf_alloc(GF_MEMORY_OTHER, map->partitions_count * sizeof(uint16_t));
     planner->loads = gf_alloc_zero(GF_MEMORY_OTHER, (map->nodes_count + 1) * sizeof(struct load));
     for (uint16_t i = 0; i < map->nodes_count; i++) {
         if (map->nodes[i].life != 0)
@@ -229,8 +248,7 @@ bool gf_planner_run(struct gf_cluster_map *map)
     has_changed = planner->has_changed;
     for (uint32_t i = 0; i < map->nodes_count; i++)
         gf_free(GF_MEMORY_OTHER, planner->loads[i].cores);
-    for (uint32_t cores = 1; cores <= GF_CORES_MAX; cores++)
-        gf_router_deinit(&planner->routers[cores]);
+    gf_free(GF_MEMORY_OTHER, planner->orphans);
     gf_free(GF_MEMORY_OTHER, planner->loads);
     gf_free(GF_MEMORY_OTHER, planner);
     return has_changed;

@@ -12,7 +12,12 @@
 
 #include "shards/placement/cluster_map.h"
 
+struct gf_router;
+
 #define GF_MOVES_IN_MAX 2u
 
-/* gf_planner_run - the caller has raised the map's version. Returns whether the map has changed. */
-bool gf_planner_run(struct gf_cluster_map *map);
+/* gf_planner_run - the caller has raised the map's version. Returns whether the map has changed.
+ *
+ * routers    as gf_directory.routers; it makes those that are missing, which takes long
+ */
+bool gf_planner_run(struct gf_cluster_map *map, struct gf_router *routers);

@@ -10,11 +10,14 @@
 
 static struct gf_cluster_map map;
 static struct test_random chance = {27};
+static struct gf_router routers[9];
 static uint32_t names_count;
 
 static void teardown(void)
 {
     gf_cluster_map_deinit(&map);
+    for (size_t i = 0; i < GF_COUNT(routers); i++)
+        gf_router_deinit(&routers[i]);
 }
 
 TestSuite(planner, .fini = teardown, .timeout = 300);
@@ -38,7 +41,7 @@ static uint32_t plan(void)
     bool is_bounded = true;
 
     map.version++;
-    (void)gf_planner_run(&map);
+    (void)gf_planner_run(&map, routers);
     cr_assert(gf_cluster_map_is_valid(&map));
     for (uint32_t id = 0; id < map.partitions_count; id++) {
         const struct gf_map_partition *it = &map.partitions[id];
@@ -100,7 +103,7 @@ static uint32_t settle(void)
 
 static void found(uint32_t nodes_count, uint32_t partitions_count)
 {
-    gf_cluster_map_deinit(&map);
+    teardown();
     gf_cluster_map_init(&map, partitions_count);
     while (map.nodes_count < nodes_count)
         (void)node_add();
@@ -110,7 +113,6 @@ static void found(uint32_t nodes_count, uint32_t partitions_count)
 /* The most partitions that any core has beyond its node's mean, rounded up. */
 static uint32_t core_excess(void)
 {
-    struct gf_router routers[9] = {0};
     uint32_t worst = 0;
 
     for (uint32_t node = 0; node < map.nodes_count; node++) {
@@ -119,16 +121,12 @@ static uint32_t core_excess(void)
         uint32_t mean =
             cores > 0 ? (gf_cluster_map_owned(&map, (uint16_t)node) + cores - 1) / cores : 0;
 
-        if (cores > 0 && !routers[cores].owners)
-            gf_router_init(&routers[cores], map.partitions_count, cores);
         for (uint32_t id = 0; id < map.partitions_count; id++) {
             if (map.partitions[id].owner == node &&
                 ++loads[routers[cores].owners[id]] > mean + worst)
                 worst++;
         }
     }
-    for (size_t i = 0; i < GF_COUNT(routers); i++)
-        gf_router_deinit(&routers[i]);
     return worst;
 }
 
@@ -142,7 +140,7 @@ Test(planner, new_cluster_is_even_and_stays_as_it_is)
         found(sizes[i].nodes_count, sizes[i].partitions_count);
         cr_expect_leq(core_excess(), 1);
         map.version++;
-        cr_expect_not(gf_planner_run(&map));
+        cr_expect_not(gf_planner_run(&map, routers));
     }
 }
 
