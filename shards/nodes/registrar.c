@@ -331,7 +331,7 @@ void gf_registrar_tick(struct gf_worker *worker)
     struct gf_registrar *registrar = worker->nodes->registrar;
 
     callers_look(registrar);
-    for (uint16_t number = 0; number < (uint16_t)registrar->next.nodes_count; number++) {
+    for (uint16_t number = 0; number < registrar->next.nodes_count; number++) {
         uint32_t limit = registrar->has_hung_up[number] ? GF_LEASE_TIMEOUTS : GF_SILENCE_TIMEOUTS;
 
         if (registrar->next.nodes[number].life != 0 && is_unheard(registrar, number, limit))

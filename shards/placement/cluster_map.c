@@ -31,7 +31,7 @@ void gf_cluster_map_deinit(struct gf_cluster_map *map)
 }
 
 /* New places are free. */
-static void nodes_resize(struct gf_cluster_map *map, uint32_t count)
+static void nodes_resize(struct gf_cluster_map *map, uint16_t count)
 {
     struct gf_map_node *nodes = gf_alloc_zero(GF_MEMORY_OTHER, (count + 1) * sizeof(*nodes));
 
@@ -138,7 +138,7 @@ bool gf_cluster_map_add(struct gf_cluster_map *map, const struct gf_map_node *no
     if (number == GF_NO_NODE && map->nodes_count == GF_NODES_MAX)
         return false;
     if (number == GF_NO_NODE) {
-        number = (uint16_t)map->nodes_count;
+        number = map->nodes_count;
         nodes_resize(map, map->nodes_count + 1);
     }
     keys_lose(map, number, number);
@@ -244,7 +244,7 @@ static void map_load(struct gf_cluster_map *map, struct gf_loader *loader)
         gf_loader_fail(loader);
     map->version = gf_load_up_to(loader, INT64_MAX);
     map->leader_life = gf_load_u64(loader);
-    nodes_resize(map, (uint32_t)gf_load_up_to(loader, GF_NODES_MAX));
+    nodes_resize(map, (uint16_t)gf_load_up_to(loader, GF_NODES_MAX));
     for (uint32_t i = 0; i < map->nodes_count; i++)
         gf_map_node_load(&map->nodes[i], loader);
     if (gf_load_u64(loader) != map->partitions_count)

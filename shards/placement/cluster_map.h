@@ -52,7 +52,7 @@ struct gf_map_partition {
 struct gf_cluster_map {
     uint64_t version;
     uint64_t leader_life; /* of the node that has made this version */
-    uint32_t nodes_count; /* free places included */
+    uint16_t nodes_count; /* free places included */
     uint32_t partitions_count;
     struct gf_map_node *nodes;           /* owned */
     struct gf_map_partition *partitions; /* owned */
