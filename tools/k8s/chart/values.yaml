@@ -1,8 +1,16 @@
 image: localhost/gofish:0.2.0
 imagePullSecrets: []
 
-# 3 or 5. It cannot change after the installation.
+# false = a database: each pod has all keys, on its volume.
+# true = a cache: each pod has a share of the keys, in memory, and there may be any number of pods.
+# It cannot change after the installation.
+spread: false
+
+# 3 or 5: the pods of a database, or the founders of a cache. It cannot change either.
 size: 3
+
+# The pods of a cache; at least `size`. Empty = as many as there are, so `kubectl scale` lasts.
+replicas: ""
 
 # What clients give with AUTH, and what the nodes prove to each other.
 # An empty one is generated at the installation, and kept by upgrades.
@@ -10,7 +18,7 @@ password: ""
 clusterSecret: ""
 # It works as well as `password`, while that is being changed: ../README.md has the steps.
 secondPassword: ""
-# For port 26379. Empty = none, which is what many Sentinel clients expect.
+# For port 26379, which a cache lacks. Empty = none, which is what many Sentinel clients expect.
 sentinelPassword: ""
 sentinelSecondPassword: ""
 # Instead of all five: the name of your own Secret, with the keys `password` and `cluster-secret`,
@@ -27,7 +35,7 @@ resources:
   limits: {memory: 1Gi}
 
 storage:
-  size: 8Gi
+  size: "" # 8Gi; for a cache, which stores no keys, 1Gi
   className: "" # the default class
 
 # true = a pod stays pending rather than share a machine with another one.

@@ -9,7 +9,9 @@ spec:
   selector: {app: {{ .Release.Name }}}
   ports:
     - {name: redis, port: 6379}
+    {{- if not .Values.spread }}
     - {name: sentinel, port: 26379}
+    {{- end }}
 ---
 # Applications connect here. Every ready node serves reads and writes, and calls itself master.
 apiVersion: v1
@@ -20,4 +22,6 @@ spec:
   selector: {app: {{ .Release.Name }}}
   ports:
     - {name: redis, port: 6379, targetPort: redis} # by name, so that it also fits older pods
+    {{- if not .Values.spread }}
     - {name: sentinel, port: 26379, targetPort: sentinel}
+    {{- end }}

@@ -4,10 +4,28 @@
 {{- if not (has $size (list 3 5)) }}
   {{- fail "size must be 3 or 5" }}
 {{- end }}
+{{- $spread := .Values.spread }}
+{{- if not (kindIs "bool" $spread | or (kindIs "invalid" $spread)) }}
+  {{- fail "spread must be true or false" }}
+{{- end }}
+{{- $replicas := $size }}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
-  {{- if not (has (printf "--cluster-size=%d" $size) (first .spec.template.spec.containers).args) }}
+  {{- $args := (first .spec.template.spec.containers).args }}
+  {{- if not (has (printf "--cluster-size=%d" $size) $args) }}
     {{- fail "the size of a cluster cannot change" }}
   {{- end }}
+  {{- if eq (has "--cluster-leaders=spread" $args) (not $spread) }}
+    {{- fail "spread cannot change: install another release" }}
+  {{- end }}
+  {{- if $spread }}
+    {{- $replicas = max $size .spec.replicas }}
+  {{- end }}
+{{- end }}
+{{- with .Values.replicas }}
+  {{- if or (not $spread) (lt (int .) $size) }}
+    {{- fail "replicas needs spread, and must be at least size" }}
+  {{- end }}
+  {{- $replicas = int . }}
 {{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -15,7 +33,7 @@ metadata:
   name: {{ $name }}
 spec:
   serviceName: {{ $name }}
-  replicas: {{ $size }}
+  replicas: {{ $replicas }}
   podManagementPolicy: Parallel # no pod gets ready alone
   minReadySeconds: 5
   selector:
@@ -29,8 +47,13 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
+      {{- if $spread }}
+      # A pod gives its keys away before it ends, and a founder waits until the majority can spare
+      # it. A pod that is killed earlier loses its keys.
+      {{- else }}
       # An update also stops a pod while another one is down. That pod then goes on serving, until
       # the majority can spare it. Otherwise a stop takes seconds.
+      {{- end }}
       terminationGracePeriodSeconds: 604800
       {{- range $key, $value := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" }}
       {{- if $value }}
@@ -69,8 +92,15 @@ spec:
             - --peers={{ $name }}-{0..{{ sub $size 1 }}}.{{ $name }}.$(NAMESPACE).svc:6379
             - --cluster-secret-file=/etc/gofish/cluster-secret
             - --dir=/data
+            {{- if $spread }}
+            - --node-name=$(POD).{{ $name }}.$(NAMESPACE).svc
+            - --cluster-leaders=spread
+            - --cluster-copies=1
+            - --durability=none
+            {{- else }}
             - --balancer-port=6380
             - --sentinel-port=26379
+            {{- end }}
             - --sigterm-keeps-majority=yes
             {{- range $option, $value := .Values.options }}
             - {{ printf "--%s=%v" $option $value | toYaml }}
@@ -79,24 +109,35 @@ spec:
             - name: NAMESPACE
               valueFrom:
                 fieldRef: {fieldPath: metadata.namespace}
+            {{- if $spread }}
+            - name: POD
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
+            {{- end }}
             - name: GOFISH_REQUIREPASS
               valueFrom:
                 secretKeyRef: {name: {{ $secret }}, key: password}
             - name: GOFISH_SECOND_PASSWORD
               valueFrom:
                 secretKeyRef: {name: {{ $secret }}, key: second-password, optional: true}
+            {{- if not $spread }}
             - name: GOFISH_SENTINEL_PASSWORD
               valueFrom:
                 secretKeyRef: {name: {{ $secret }}, key: sentinel-password, optional: true}
             - name: GOFISH_SENTINEL_SECOND_PASSWORD
               valueFrom:
                 secretKeyRef: {name: {{ $secret }}, key: sentinel-second-password, optional: true}
+            {{- end }}
             - name: REDISCLI_AUTH # for gofish-cluster
               value: $(GOFISH_REQUIREPASS)
           ports:
+            {{- if $spread }}
+            - {name: redis, containerPort: 6379}
+            {{- else }}
             - {name: node, containerPort: 6379}
             - {name: redis, containerPort: 6380}
             - {name: sentinel, containerPort: 26379}
+            {{- end }}
           resources: {{- toYaml .Values.resources | nindent 12 }}
           readinessProbe:
             exec: {command: [gofish, ready]}
@@ -133,4 +174,4 @@ spec:
         storageClassName: {{ . }}
         {{- end }}
         resources:
-          requests: {storage: {{ .Values.storage.size }}}
+          requests: {storage: {{ .Values.storage.size | default (ternary "8Gi" "1Gi" (not $spread)) }}}
