@@ -32,7 +32,7 @@ struct gf_adoption {
     struct gf_buf list;
     struct gf_buf heritage;     /* requests; until they have run */
     uint16_t next_node;         /* to ask for it */
-    struct gf_timer patience;   /* with the node that is asked */
+    struct gf_timer patience;   /* with the node that is asked; later a rest before a retry */
     struct gf_circuit *circuit; /* to that node; later to this one, while commands are under way */
     uint32_t unanswered_count;
     uint64_t sent_version;
@@ -121,13 +121,33 @@ static void circuit_ended(void *owner, bool may_have_run)
     adoption->circuit = NULL;
     adoption->unanswered_count = 0;
     if (!is_stopping(adoption->worker))
-        commands_send(adoption);
+        gf_timer_start(adoption->worker->core, &adoption->patience,
+                       gf_directory_timeouts_ns(adoption->worker, 1));
 }
 
 static const struct gf_circuit_hooks circuit_hooks = {circuit_replied, circuit_ended};
 
+/* Anything else would end the circuit, or get another number of replies than one. */
+static bool is_one_request(struct gf_bytes request)
+{
+    struct gf_resp_scanner scanner = {0};
+    struct gf_bytes rest = gf_resp_body(request);
+    struct gf_bytes word;
+
+    if (!gf_resp_is(request, '*') || gf_resp_count(request) == 0 ||
+        gf_resp_scan(&scanner, request) != request.size)
+        return false;
+    while ((word = gf_resp_next(&rest)).size > 0) {
+        if (!gf_resp_is(word, '$') || gf_resp_is_null(word))
+            return false;
+    }
+    return true;
+}
+
 static void request_send(struct gf_adoption *adoption, struct gf_bytes request)
 {
+    if (!is_one_request(request))
+        return;
     if (!adoption->circuit)
         adoption->circuit =
             gf_circuit_open(gf_relay_to_self(adoption->worker), &(struct gf_circuit_terms){0},
@@ -152,7 +172,10 @@ static void commands_send(struct gf_adoption *adoption)
     rest = gf_buf_bytes(&adoption->heritage);
     while ((request = gf_resp_next(&rest)).size > 0)
         request_send(adoption, request);
-    if (adoption->stage == RUNNING && !adoption->circuit)
+    if (adoption->circuit)
+        return;
+    adoption->version = adoption->sent_version;
+    if (adoption->stage == RUNNING)
         purge_start(adoption);
 }
 
@@ -186,7 +209,12 @@ static const struct gf_circuit_hooks heritage_hooks = {heritage_replied, heritag
 
 static void patience_fired(struct gf_timer *timer)
 {
-    heritage_replied(gf_container(timer, struct gf_adoption, patience), GF_BYTES(""));
+    struct gf_adoption *adoption = gf_container(timer, struct gf_adoption, patience);
+
+    if (adoption->stage == INHERITING)
+        heritage_replied(adoption, GF_BYTES(""));
+    else if (!adoption->circuit && !is_stopping(adoption->worker))
+        commands_send(adoption);
 }
 
 /* Asks the next node; after the last one, it goes on with what it has. */
