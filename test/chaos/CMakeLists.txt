@@ -5,4 +5,7 @@ set(chaos ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/chaos.py --server $<TARGET_FI
 gf_add_test(chaos_short BUILDS quick LIMIT 300
             COMMAND ${chaos} --seconds 0 --faults crash hand_over isolate)
 gf_add_test(chaos BUILDS release LIMIT 600 LABELS soak COMMAND ${chaos} --seconds 60)
-set_tests_properties(chaos_short chaos PROPERTIES SKIP_RETURN_CODE 77)
+gf_add_test(chaos_spread BUILDS release LIMIT 300 WAITS
+            COMMAND ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/spread_cuts.py
+                    --server $<TARGET_FILE:gofish>)
+set_tests_properties(chaos_short chaos chaos_spread PROPERTIES SKIP_RETURN_CODE 77)

@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 """A spread cluster grows, shrinks and loses nodes under load. A lost node costs only its keys."""
 
-import contextlib
 import os
 import random
 import sys
@@ -10,70 +9,18 @@ import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
-from spread_load import Load, ask, owners, slot_of        # noqa: E402
-from spread_nodes import FOUNDERS, Spread, info, share    # noqa: E402
-from support import resp                                  # noqa: E402
-from support.fixture import eventually, run               # noqa: E402
-from support.server import PATIENCE                       # noqa: E402
+from spread_load import TRANSFER, Load, ask, owners, slot_of, writers   # noqa: E402
+from spread_nodes import FOUNDERS, Spread, info, share                  # noqa: E402
+from support import resp                                                # noqa: E402
+from support.fixture import eventually, run                             # noqa: E402
+from support.server import PATIENCE                                     # noqa: E402
 
 ELECTION_MS = 500
 KEYS = [f"key:{n}" for n in range(1000)]
-TRANSFER = """
-    if redis.call('EXISTS', KEYS[1], KEYS[2]) < 2 then
-        redis.call('MSET', KEYS[1], 100, KEYS[2], 100)
-    end
-    redis.call('DECRBY', KEYS[1], ARGV[1])
-    redis.call('INCRBY', KEYS[2], ARGV[1])
-"""
 
 
 def sleep_timeouts(count):
     time.sleep(count * ELECTION_MS * PATIENCE / 1000)
-
-
-class Writer:
-    """Writes groups of keys on several nodes, and judges what it reads of them.
-
-    A group has one version, and a pair of accounts has 200. A key may be missing.
-    """
-
-    def __init__(self, node, name):
-        self.node = node
-        self.client = node.client(60)
-        self.chance = random.Random(name)
-        self.groups = [[f"{name}:group:{n}:{i}" for i in range(3)] for n in range(8)]
-        self.pairs = [[f"{name}:pair:{n}:{i}" for i in range(2)] for n in range(8)]
-        self.acknowledged = [0] * len(self.groups)
-        self.version = 0
-
-    def write(self, n):
-        self.version += 1
-        ask(self.client, [("MSET", *(word for key in self.groups[n] for word in (key, self.version)))])
-        self.acknowledged[n] = self.version
-        ask(self.client, [("EVAL", TRANSFER, 2, *self.pairs[n], self.chance.randrange(1, 9))])
-
-    def check(self, n):
-        group, pair = ask(self.client, [("MGET", *self.groups[n]), ("MGET", *self.pairs[n])])
-        versions = {int(value) for value in group if value is not None}
-        assert len(versions) <= 1, f"half of an MSET: {group}"
-        assert all(it >= self.acknowledged[n] for it in versions), f"an old value: {group}"
-        assert None in pair or sum(map(int, pair)) == 200, f"half of a transfer: {pair}"
-
-    def step(self):
-        """After a write that may have run, it is disconnected."""
-        n = self.chance.randrange(len(self.groups))
-        self.check(n)
-        try:
-            self.write(n)
-        except resp.Closed:
-            self.client.close()
-            self.client = self.node.client(60)
-        self.check(n)
-
-    def close(self):
-        with self.client:
-            for n in range(len(self.groups)):
-                self.check(n)
 
 
 class Faults(unittest.TestCase):
@@ -101,17 +48,6 @@ class Faults(unittest.TestCase):
         self.cluster.wait_settled()
         shares = [share(node) for node in self.cluster.live()]
         self.assertLessEqual(max(shares) - min(shares), 1, shares)
-
-    @contextlib.contextmanager
-    def writers(self, nodes):
-        with contextlib.ExitStack() as stack:
-            loads = []
-            for number, node in enumerate(nodes):
-                writer = stack.enter_context(contextlib.closing(Writer(node, f"w{number}")))
-                loads.append(stack.enter_context(Load(writer.step)))
-            yield
-            for load in loads:
-                load.wait_steps(5)
 
     def test_three_nodes_become_nine_and_three_again_under_transfers(self):
         self.begin(FOUNDERS, cores=(1, 2, 1))
@@ -147,7 +83,7 @@ class Faults(unittest.TestCase):
             victim = {"plain": self.cluster[3], "founder": self.cluster.others(leader)[0],
                       "leader": leader}[role]
             lost = self.keys_of(victim)
-            with self.subTest(role), self.writers(self.cluster.others(victim)):
+            with self.subTest(role), writers(self.cluster.others(victim)):
                 victim.kill()
                 self.check_even()
                 self.check_lost(lost)
@@ -160,7 +96,7 @@ class Faults(unittest.TestCase):
         self.begin(4)
         victim = self.cluster[3]
         lost = self.keys_of(victim)
-        with self.writers(self.cluster.others(victim)):
+        with writers(self.cluster.others(victim)):
             victim.kill()
             victim.start()
             self.check_even()
@@ -171,7 +107,7 @@ class Faults(unittest.TestCase):
         self.begin(4)
         for victim, timeouts in (self.cluster[3], 0.5), (self.cluster[3], 3), (None, 3):
             victim = victim or self.cluster.map_leader()
-            with self.writers(self.cluster.others(victim)):
+            with writers(self.cluster.others(victim)):
                 victim.pause()
                 sleep_timeouts(timeouts)
                 victim.resume()
@@ -180,7 +116,7 @@ class Faults(unittest.TestCase):
 
     def check_long_pause(self, victim):
         lost = self.keys_of(victim)
-        with victim.client(60) as client, self.writers(self.cluster.others(victim)):
+        with victim.client(60) as client, writers(self.cluster.others(victim)):
             ask(client, [("PING",)])
             victim.pause()
             self.check_even()
