@@ -126,6 +126,7 @@ bool gf_parcel_store(const struct gf_parcel *parcel, const struct gf_parcel_plac
         return parcel->kind == GF_PARCEL_MISSING;
     object = gf_keyspace_give(place->keyspace, hash, parcel->key, value, parcel->expire_ms,
                               place->now_ms);
+    (void)gf_keyspace_made(place->keyspace, hash, place->now_ms); /* no command has made it */
     if (!object)
         gf_value_deinit(value, context);
     else if (context->lfu)

@@ -9,6 +9,7 @@
 #include "shards/spread/locks.h"
 #include "shards/worker.h"
 
+#define ALL_EVENTS (GF_EVENT_CHANGED | (GF_EVENT_CHANGED - 1))
 #define FETCHES_MAX 16u  /* in one round trip; their bytes are in memory beside the copies */
 #define WORK_PER_COPY 4u /* buckets, so that the table grows with the copies */
 
@@ -165,14 +166,20 @@ static struct gf_keyspace *space_find(struct gf_space *space, uint32_t db, struc
 
 /* ---- writing back ---------------------------------------------------------------------------- */
 
+/* An event of a key that has not changed, such as "keymiss", is this node's to emit. */
 static void events_emit(struct gf_events *events, struct gf_exec *x, uint32_t classes,
                         const char *name, uint32_t db, struct gf_bytes key)
 {
     struct copies *copies = gf_container(events, struct copies, events);
     bool is_new;
     struct copy *copy = copy_find(copies, db, key, &is_new);
+    struct gf_events *real = &copies->c->batch->hold.worker->events.events;
 
-    (void)x;
+    if (gf_chain_empty(&copy->events) && !(classes & (GF_EVENT_CHANGED | GF_EVENT_NEW))) {
+        if (copies->fetches && (real->wanted & classes))
+            real->emit(real, x, classes, name, db, key);
+        return;
+    }
     if (gf_chain_empty(&copy->events)) {
         *copies->changed_end = copy;
         copies->changed_end = &copy->next_changed;
@@ -228,7 +235,7 @@ static void copies_init(struct copies *copies, struct gf_coordinator *c, const s
         .space = {.find = space_find,
                   .databases = (uint32_t)worker->settings.databases,
                   .value_mib_max = worker->space.space.value_mib_max},
-        .events = {.wanted = GF_EVENT_CHANGED | GF_EVENT_NEW, .emit = events_emit},
+        .events = {.wanted = ALL_EVENTS, .emit = events_emit},
         .c = c,
         .call = call,
         .context = {.types = gf_registry_types(worker->plugins->registry),

@@ -166,6 +166,10 @@ static bool put_step(const struct step *step)
         gf_undo_before_key(step->undo, parcel.db, parcel.key);
     place = gf_undo_place_of(hold, parcel.db, parcel.key);
     place.pace = gf_hold_pace_init(&pace, hold);
+    if (!gf_parcel_find(&place) &&
+        gf_keyspace_peek(place.keyspace, gf_hold_key_of(step->worker, place.key).hash, place.key,
+                         0))
+        gf_events_gone(&step->worker->events, place.db, place.key, GF_EVENT_EXPIRED, "expired");
     is_stored = gf_parcel_store(&parcel, &place, NULL);
     events_emit(step, &parcel);
     if (step->undo)

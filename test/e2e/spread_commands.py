@@ -212,6 +212,18 @@ class Values(Case):
         self.assertEqual(plain(self.client.call("SUNION", self.b, self.c)), [b"x"])
         self.assertLess(self.client.call("OBJECT", "IDLETIME", self.b).value, 5000)
 
+    def test_a_command_on_copies_has_its_own_events(self):
+        self.check(OK, "MSET", self.b, 1, self.c, 2)
+        self.configure("notify-keyspace-events", "KAmn")
+        listener = self.connect(1)
+        for key, words, events in (
+                (self.c, ("COPY", self.b, self.c, "REPLACE"), [b"copy_to"]),
+                (self.a, ("LCS", self.a, self.c), [b"keymiss"]),
+                (self.a, ("RENAME", self.b, self.a), [b"new", b"rename_to"])):
+            listener.call("SUBSCRIBE", f"__keyspace@0__:{key}")
+            self.assertFalse(self.client.call(*words).is_error())
+            self.assertEqual([plain(listener.read())[2] for _ in events], events)
+
     def test_a_cursor_may_have_any_spelling_and_go_to_any_node(self):
         keys = sorted(b"key:%d" % i for i in range(300))
         self.check(OK, "MSET", *itertools.chain(*((key, 0) for key in keys)))
