@@ -37,10 +37,13 @@ struct gf_adoption {
     uint32_t unanswered_count;
     uint64_t sent_version;
     uint64_t version;
+    bool has_conflict; /* a library was refused, because another one has a function of its name */
+    bool rebuilds;     /* the commands under way make all libraries anew */
     struct gf_fanout purge;
 };
 
 static void commands_send(struct gf_adoption *adoption);
+static void libraries_rebuild(struct gf_adoption *adoption);
 
 static bool is_stopping(const struct gf_worker *worker)
 {
@@ -95,16 +98,29 @@ static void purge_start(struct gf_adoption *adoption)
 
 /* ---- running commands ------------------------------------------------------------------------ */
 
+static bool begins_with(struct gf_bytes bytes, const char *text)
+{
+    return bytes.size >= strlen(text) && memcmp(bytes.data, text, strlen(text)) == 0;
+}
+
 /* The node that a FUNCTION DELETE came from has run it before. */
 static void circuit_replied(void *owner, struct gf_bytes reply)
 {
     struct gf_adoption *adoption = owner;
+    bool is_conflict = begins_with(reply, "-ERR Function ");
 
-    if (gf_resp_is(reply, '-') && !gf_bytes_equal(reply, GF_BYTES("-ERR Library not found\r\n")))
+    if (gf_resp_is(reply, '-') && !begins_with(reply, "-ERR Library not found") &&
+        (adoption->rebuilds || !is_conflict))
         gf_log_line(GF_LOG_WARNING, "cluster: a shared command has failed here: %.*s",
                     (int)reply.size - 3, reply.data + 1);
+    adoption->has_conflict |= is_conflict;
     if (--adoption->unanswered_count > 0)
         return;
+    if (adoption->has_conflict && !adoption->rebuilds) {
+        libraries_rebuild(adoption);
+        return;
+    }
+    adoption->rebuilds = false;
     gf_circuit_release(adoption->circuit);
     adoption->circuit = NULL;
     adoption->version = adoption->sent_version;
@@ -120,6 +136,8 @@ static void circuit_ended(void *owner, bool may_have_run)
     (void)may_have_run; /* they may run twice */
     adoption->circuit = NULL;
     adoption->unanswered_count = 0;
+    adoption->has_conflict |= adoption->rebuilds;
+    adoption->rebuilds = false;
     if (!is_stopping(adoption->worker))
         gf_timer_start(adoption->worker->core, &adoption->patience,
                        gf_directory_timeouts_ns(adoption->worker, 1));
@@ -154,6 +172,22 @@ static void request_send(struct gf_adoption *adoption, struct gf_bytes request)
                             &circuit_hooks, adoption);
     gf_chain_append(gf_circuit_out(adoption->circuit), request);
     adoption->unanswered_count++;
+}
+
+/* Whether a library meets a conflict depends on the lists that this node has skipped, and on its own
+ * clients. So from then on it runs the list from the start, as a new node does, until all fit. */
+static void libraries_rebuild(struct gf_adoption *adoption)
+{
+    struct gf_bytes rest = gf_buf_bytes(&adoption->list);
+    struct gf_shared_command command;
+
+    adoption->has_conflict = false;
+    adoption->rebuilds = true;
+    request_send(adoption, GF_BYTES("*2\r\n$8\r\nFUNCTION\r\n$5\r\nFLUSH\r\n"));
+    while (gf_shared_next(&rest, &command)) {
+        if (begins_with(command.subject, GF_SHARED_LIBRARIES))
+            request_send(adoption, command.request);
+    }
 }
 
 /* The heritage comes last, because its pause would hold up the list. */

@@ -13,6 +13,10 @@
 
 #define GF_SHARED_SIZE_MAX (16u << 20) /* bytes; each version of the map is logged with them */
 
+/* How subjects begin. */
+#define GF_SHARED_SETTINGS "c"
+#define GF_SHARED_LIBRARIES "f"
+
 struct gf_shared_command {
     uint64_t version; /* of the map that brought it */
     struct gf_bytes subject;

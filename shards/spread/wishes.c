@@ -10,6 +10,7 @@
 #include "shards/nodes/registrar.h"
 #include "shards/peers/identity.h"
 #include "shards/placement/directory.h"
+#include "shards/placement/shared.h"
 #include "shards/placement/wire_format.h"
 #include "shards/relay/resp.h"
 #include "shards/relay/served.h"
@@ -113,7 +114,7 @@ static enum gf_message_id settings_share(struct gf_batch *batch, const struct gf
         words[count++] = call->words[i];
         words[count++] = call->words[i + 1];
     }
-    error = share(batch, "c", gf_buf_bytes(&names), words, count);
+    error = share(batch, GF_SHARED_SETTINGS, gf_buf_bytes(&names), words, count);
     gf_buf_deinit(&names);
     gf_free(GF_MEMORY_BUFFERS, words);
     return error;
@@ -128,14 +129,14 @@ static enum gf_message_id libraries_share(struct gf_batch *batch, const struct g
     char digest[sizeof("-ffffffffffffffff")];
 
     if (gf_bytes_is(words[1], "LOAD"))
-        return share(batch, "f", gf_resp_body(reply),
+        return share(batch, GF_SHARED_LIBRARIES, gf_resp_body(reply),
                      (struct gf_bytes[]){words[0], words[1], GF_BYTES("REPLACE"), last}, 4);
     if (gf_bytes_is(words[1], "DELETE"))
-        return share(batch, "f", words[2], words, call->words_count);
+        return share(batch, GF_SHARED_LIBRARIES, words[2], words, call->words_count);
     if (gf_bytes_is(words[1], "FLUSH") || (call->words_count == 4 && gf_bytes_is(last, "FLUSH")))
-        return share(batch, "f", GF_BYTES(""), words, call->words_count);
+        return share(batch, GF_SHARED_LIBRARIES, GF_BYTES(""), words, call->words_count);
     snprintf(digest, sizeof(digest), "-%" PRIx64, gf_hash64(words[2].data, words[2].size, 0));
-    return share(batch, "f", gf_bytes_of(digest),
+    return share(batch, GF_SHARED_LIBRARIES, gf_bytes_of(digest),
                  (struct gf_bytes[]){words[0], words[1], words[2], GF_BYTES("REPLACE")}, 4);
 }
 

@@ -80,6 +80,29 @@ class Sharing(SharedCase):
         cluster.wait_settled()
         self.check_all(b"9", {"one": 3})
 
+    def test_all_nodes_keep_the_same_of_two_libraries_in_conflict(self):
+        cluster = self.start()
+        leader = cluster.map_leader()
+        nodes = cluster.others(leader)
+        clients = [self.enterContext(node.client(30)) for node in nodes]
+
+        def libraries():
+            return [[it[1] for it in plain(node.call("FUNCTION", "LIST"))] for node in cluster.live()]
+
+        leader.pause()
+        for client, name in zip(clients, "ab"):
+            client.send("FUNCTION", "LOAD", library("same", 1).replace("name=same", f"name={name}"))
+        eventually(lambda: all(libraries()))
+        leader.resume()
+        for client in clients:
+            client.read()
+        cluster.wait_settled()
+        self.assertTrue(eventually(lambda: libraries() in ([[b"a"]] * 3, [[b"b"]] * 3)), libraries())
+        self.assertEqual(leader.call("FUNCTION", "DELETE", libraries()[0][0]), OK)
+        cluster.add()
+        cluster.wait_settled()
+        self.assertTrue(eventually(lambda: libraries() == libraries()[:1] * 4), libraries())
+
     def test_scripts_and_a_pause_outlast_a_rolling_restart(self):
         cluster = self.start()
         flushed = cluster[0].call("SCRIPT", "LOAD", "return 0").value
