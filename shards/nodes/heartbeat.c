@@ -284,7 +284,7 @@ void gf_heartbeat_look(struct gf_worker *worker)
 static bool has_taker(const struct gf_directory *directory)
 {
     for (uint16_t i = 0; i < directory->map.nodes_count; i++) {
-        if (i != directory->self && gf_map_node_takes(&directory->map.nodes[i]))
+        if (i != directory->self && gf_map_node_stays(&directory->map.nodes[i]))
             return true;
     }
     return false;

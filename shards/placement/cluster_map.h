@@ -72,10 +72,15 @@ uint16_t gf_cluster_map_find_life(const struct gf_cluster_map *map, uint64_t lif
 /* gf_cluster_map_owned - how many partitions the node owns. */
 uint32_t gf_cluster_map_owned(const struct gf_cluster_map *map, uint16_t node);
 
-/* gf_map_node_takes - the planner may give it partitions. */
+static inline bool gf_map_node_stays(const struct gf_map_node *node)
+{
+    return node->life != 0 && !node->is_leaving;
+}
+
+/* gf_map_node_takes - the planner may give it partitions. Without such a node, any that stays. */
 static inline bool gf_map_node_takes(const struct gf_map_node *node)
 {
-    return node->life != 0 && !node->is_leaving && !node->is_drained;
+    return gf_map_node_stays(node) && !node->is_drained;
 }
 
 /* gf_life_first_client - the ids of a node's clients follow this number. They stay below 2^53.

@@ -27,8 +27,14 @@ struct planner {
     uint16_t *orphans; /* the partitions without an owner; owned */
     uint32_t orphans_count;
     uint32_t takers_count;
+    bool needs_drained; /* all other nodes are leaving or gone */
     bool has_changed;
 };
+
+static bool takes(const struct planner *planner, const struct gf_map_node *node)
+{
+    return planner->needs_drained ? gf_map_node_stays(node) : gf_map_node_takes(node);
+}
 
 static void load_add(struct load *load, uint32_t partition, int by)
 {
@@ -53,7 +59,7 @@ static void load_init(struct planner *planner, uint16_t number)
         .owners = router->owners,
         .name_hash = gf_hash64(node->name, strlen(node->name), 0),
     };
-    planner->takers_count += gf_map_node_takes(node);
+    planner->takers_count += takes(planner, node);
 }
 
 static void move_count(struct planner *planner, uint32_t id)
@@ -77,7 +83,7 @@ static void partition_count(struct planner *planner, uint32_t id)
         planner->orphans[planner->orphans_count++] = (uint16_t)id;
     if (it->move == 0)
         return;
-    if (gf_map_node_takes(&planner->map->nodes[it->target])) {
+    if (takes(planner, &planner->map->nodes[it->target])) {
         move_count(planner, id);
         return;
     }
@@ -95,7 +101,7 @@ static uint16_t taker_find(const struct planner *planner, uint32_t incoming_limi
     for (uint16_t i = 0; i < planner->map->nodes_count; i++) {
         const struct gf_map_node *node = &planner->map->nodes[i];
 
-        if ((planner->takers_count > 0 ? gf_map_node_takes(node) : node->life != 0) &&
+        if ((planner->takers_count > 0 ? takes(planner, node) : node->life != 0) &&
             planner->loads[i].incoming_count < incoming_limit &&
             (best == GF_NO_NODE || planner->loads[i].count < planner->loads[best].count))
             best = i;
@@ -108,7 +114,7 @@ static uint32_t urgency_of(const struct planner *planner, uint16_t node)
 {
     uint32_t count = planner->loads[node].count;
 
-    return count > 0 && !gf_map_node_takes(&planner->map->nodes[node]) ? UINT32_MAX : count;
+    return count > 0 && !takes(planner, &planner->map->nodes[node]) ? UINT32_MAX : count;
 }
 
 /* The fullest node; or GF_NO_NODE. Of several, one that does not send yet. */
@@ -197,7 +203,7 @@ static struct imbalance imbalance_of(const struct planner *planner)
     for (uint16_t i = 0; i < map->nodes_count; i++) {
         uint32_t count = planner->loads[i].count;
 
-        if (!gf_map_node_takes(&map->nodes[i]))
+        if (!takes(planner, &map->nodes[i]))
             it.surplus += count;
         else if (count > it.high)
             it.surplus += count - it.high;
@@ -237,6 +243,9 @@ bool gf_planner_run(struct gf_cluster_map *map, struct gf_router *routers)
     planner->routers = routers;
     planner->orphans = gf_alloc(GF_MEMORY_OTHER, map->partitions_count * sizeof(uint16_t));
     planner->loads = gf_alloc_zero(GF_MEMORY_OTHER, (map->nodes_count + 1) * sizeof(struct load));
+    planner->needs_drained = true;
+    for (uint16_t i = 0; i < map->nodes_count; i++)
+        planner->needs_drained &= !gf_map_node_takes(&map->nodes[i]);
     for (uint16_t i = 0; i < map->nodes_count; i++) {
         if (map->nodes[i].life != 0)
             load_init(planner, i);

@@ -226,6 +226,8 @@ class Draining(Case):
             self.check_tool(0, "It is a founder", founder, "drain")
         self.check_tool(1, "no other node", node, "drain")
         self.assertEqual(keys_count(node), len(KEYS))
+        node.end()   # now the drained ones must do
+        self.check_keys(cluster[0])
 
     def test_it_needs_room_unless_the_others_evict(self):
         cluster = self.settled()
