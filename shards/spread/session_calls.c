@@ -262,7 +262,8 @@ static const struct row {
     void (*run)(struct span *span);
     enum gf_message_id (*check)(struct span *span); /* before it runs here; or NULL */
     bool (*applies)(const struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);
-    bool is_per_port; /* a cluster client asks each port itself */
+    bool is_per_port;    /* a cluster client asks each port itself */
+    bool needs_no_lease; /* an operator asks it of a node that cannot join */
 } table[] = {
     {.name = "PUBSUB", .subcommand = "CHANNELS", .run = unite, .is_per_port = true},
     {.name = "PUBSUB", .subcommand = "SHARDCHANNELS", .run = unite, .is_per_port = true},
@@ -284,7 +285,7 @@ static const struct row {
     {.name = "FUNCTION", .subcommand = "RESTORE", .run = wish},
     {.name = "CONFIG", .subcommand = "SET", .run = wish, .applies = sets_shared},
     {.name = "CLUSTER", .subcommand = "DRAIN", .run = wish},
-    {.name = "CLUSTER", .subcommand = "STATUS", .run = concatenate},
+    {.name = "CLUSTER", .subcommand = "STATUS", .run = concatenate, .needs_no_lease = true},
 };
 
 static const struct row *row_find(const struct gf_conn *conn, const struct gf_command *command,
@@ -316,7 +317,9 @@ bool gf_session_call_spans(const struct gf_conn *conn, const struct gf_command *
 bool gf_session_call_is_early(const struct gf_conn *conn, const struct gf_command *command,
                               const struct gf_bytes *words, uint32_t count)
 {
-    if (conn->session.is_circuit)
+    const struct row *row = row_find(conn, command, words, count);
+
+    if (conn->session.is_circuit || (row && row->needs_no_lease))
         return false;
     if ((command->flags & (GF_READ | GF_WRITE | GF_PUBSUB)) ||
         (command->traits & (GF_RUNS_SCRIPT | GF_RUNS_TRANSACTION)) ||
