@@ -185,7 +185,8 @@ class Values(Case):
     def test_a_copy_may_be_larger_than_a_request(self):
         self.configure("proto-max-bulk-len", "1mb")
         self.configure("client-query-buffer-limit", "1mb")
-        self.client.pipeline([("RPUSH", self.b, os.urandom(MB // 4))] * 12)
+        for length in range(1, 13):
+            self.check(number(length), "RPUSH", self.b, os.urandom(MB // 4))
         self.check(OK, "RENAME", self.b, self.c)
         self.check(number(12), "LLEN", self.c)
 
