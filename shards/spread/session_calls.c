@@ -54,15 +54,15 @@ static void tell_all(struct span *span)
 
 static void add_up(struct span *span)
 {
-    int64_t sum = gf_resp_number(span->own);
+    uint64_t sum = (uint64_t)gf_resp_number(span->own);
 
     others_ask(span);
     for (uint32_t i = 0; i < span->round.count; i++) {
         struct gf_bytes reply = gf_party_reply(span->round.parties[i]);
 
-        sum += gf_resp_is(reply, ':') ? gf_resp_number(reply) : 0;
+        sum += gf_resp_is(reply, ':') ? (uint64_t)gf_resp_number(reply) : 0;
     }
-    gf_resp_put_header(span->call->reply, ':', (uint64_t)sum);
+    gf_resp_put_header(span->call->reply, ':', sum);
 }
 
 static void take_any(struct span *span)
@@ -137,14 +137,14 @@ static void add_up_pairs(struct span *span)
     gf_chain_append(span->call->reply,
                     (struct gf_bytes){span->own.data, span->own.size - own.size});
     while ((name = gf_resp_next(&own)).size > 0) {
-        int64_t sum = gf_resp_number(gf_resp_next(&own));
+        uint64_t sum = (uint64_t)gf_resp_number(gf_resp_next(&own));
 
         for (uint32_t i = 0; i < span->round.count; i++) {
             (void)gf_resp_next(&rests[i]);
-            sum += gf_resp_number(gf_resp_next(&rests[i]));
+            sum += (uint64_t)gf_resp_number(gf_resp_next(&rests[i]));
         }
         gf_chain_append(span->call->reply, name);
-        gf_resp_put_header(span->call->reply, ':', (uint64_t)sum);
+        gf_resp_put_header(span->call->reply, ':', sum);
     }
     gf_free(GF_MEMORY_OTHER, rests);
 }

@@ -85,5 +85,7 @@ const struct gf_bytes fuzz_seeds[] = {
     GF_BYTES("c CLIENT TRACKING ON\np >2 $10 invalidate :4294967295\n"),
     GF_BYTES("r get :x\nc EVAL \"return(redis.call('get','c'))\" 1 a\nw 1\n"
              "r get |0 :1\nc EVAL \"return(redis.call('get','c'))\" 1 a\n"),
+    GF_BYTES("r PUBSUB *2 $1 x :9223372036854775807\nc PUBSUB NUMSUB x\n"
+             "r CLIENT :9223372036854775807\nc CLIENT UNBLOCK 1\n"),
     {0},
 };

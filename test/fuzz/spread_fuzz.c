@@ -5,6 +5,7 @@
  */
 #include "fuzz/fuzz.h"
 
+#include "shards/map/router.h"
 #include "shards/nodes/beat.h"
 #include "shards/nodes/parcel.h"
 #include "shards/peers/greeting.h"
@@ -36,6 +37,7 @@ const struct gf_bytes fuzz_seeds[] = {
 
 static void try_map(struct gf_bytes input)
 {
+    struct gf_router routers[PARTITIONS + 1] = {0};
     struct gf_cluster_map map = {0};
     struct gf_buf bytes = {0}, again = {0};
 
@@ -46,7 +48,9 @@ static void try_map(struct gf_bytes input)
     gf_cluster_map_format(&map, &again);
     GF_ASSERT(gf_bytes_equal(gf_buf_bytes(&bytes), gf_buf_bytes(&again)));
     map.version++;
-    (void)gf_planner_run(&map);
+    (void)gf_planner_run(&map, routers);
+    for (size_t cores = 1; cores <= PARTITIONS; cores++)
+        gf_router_deinit(&routers[cores]);
     GF_ASSERT(gf_cluster_map_is_valid(&map));
     gf_cluster_map_deinit(&map);
     gf_buf_deinit(&bytes);
