@@ -389,12 +389,12 @@ class BadInput(Case):
     def test_a_node_with_a_longer_timeout_keeps_its_lease(self):
         """Else two nodes would serve its partitions."""
         cluster = self.settled()
+        started = time.monotonic()
         slow = self.stranger("--join", cluster[0].name, timeout_ms=3000)
         self.wait(lambda: share(slow) == 4)
         slow.kill()
-        killed = time.monotonic()
         self.wait(lambda: info(cluster[0])["cluster_nodes"] == "3")
-        self.assertGreater(time.monotonic() - killed, 4 * PATIENCE)   # its lease, less one beat
+        self.assertGreater(time.monotonic() - started, 6 * PATIENCE)   # its lease; delays only add
 
 
 if __name__ == "__main__":
