@@ -174,8 +174,8 @@ static void request_send(struct gf_adoption *adoption, struct gf_bytes request)
     adoption->unanswered_count++;
 }
 
-/* Whether a library meets a conflict depends on the lists that this node has skipped, and on its own
- * clients. So from then on it runs the list from the start, as a new node does, until all fit. */
+/* Whether a library meets a conflict depends on the lists that this node has skipped, and on its
+ * own clients. So after one it runs the list from the start, like a new node, until all fit. */
 static void libraries_rebuild(struct gf_adoption *adoption)
 {
     struct gf_bytes rest = gf_buf_bytes(&adoption->list);
