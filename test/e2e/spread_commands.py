@@ -11,7 +11,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from spread_churn import Churn
-from spread_nodes import Spread, share
+from spread_nodes import Spread, info, share
 from support.fixture import affordable, binary, eventually, run
 from support.resp import NULL_ARRAY, OK, bulk, number, plain
 
@@ -314,6 +314,31 @@ class Scripts(Case):
         self.check(bulk(1), "EVAL", text, 1, self.a, "GET", self.a)
         self.check(OK, "SET", self.b, 1)
         self.check(number(2), "EVAL", text, 1, self.a, "DBSIZE")
+
+    def test_a_cycle_over_two_nodes_ends_the_script_without_the_token(self):
+        def has_token(node):
+            before = info(node, "stats")["commands_relayed"]
+            node.call("EXISTS", "")   # a key of partition 0
+            return info(node, "stats")["commands_relayed"] == before
+
+        home = 1 if has_token(self.cluster[0]) else 0
+        own = (self.a, self.b)[home]
+        first, second, listener = self.connect(home), self.connect(2), self.connect(2)
+        text = ("redis.call('incr', KEYS[1]) if not ARGV[1] then return 0 end "
+                "redis.call('incr', ARGV[1]) redis.call('publish', 'holds', 'first') "
+                "while redis.call('pubsub', 'numsub', 'go')[2] == 0 do end "
+                "return redis.call('incr', ARGV[2])")
+        self.configure("busy-reply-threshold", 0)
+        self.check(number(0), "EVAL", text, 1, own, client=first)
+        listener.call("SUBSCRIBE", "holds")
+        first.send("EVAL", text, 1, own, self.c, f"{{{own}}}")
+        listener.read()
+        second.send("EVAL", "redis.call('incr', ARGV[1]) redis.call('publish', 'holds', 'second') "
+                    "return redis.call('exists', ARGV[2])", 0, f"{{{own}}}", self.c)
+        listener.read()
+        listener.call("SUBSCRIBE", "go")
+        self.check_error(b"ERR Script stopped", first.read())
+        self.assertEqual(second.read().kind, ":")
 
     def test_a_script_may_call_a_renamed_command(self):
         self.check(number(2), "RPUSH", self.b, "x", "y")
