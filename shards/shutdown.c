@@ -15,6 +15,7 @@
 #include "shards/forward/gate.h"
 #include "shards/messages/monitor.h"
 #include "shards/messages/publish.h"
+#include "shards/peers/identity.h"
 #include "shards/scripts/scripts.h"
 #include "shards/server.h"
 #include "shards/spread/spread.h"
@@ -56,7 +57,8 @@ bool gf_shutdown_wait(struct gf_server *server)
             return false;
         gf_log_follow(server->log);
     }
-    if (server->settings.sigterm_keeps_majority && server->identity)
+    if (server->settings.sigterm_keeps_majority &&
+        (server->charter.seats_count > 0 || gf_identity_is_spread(server)))
         wait_until_spared(server);
     atomic_store(&server->stopping, 1);
     gf_log_line(GF_LOG_NOTICE, "stopping: finishing what clients asked");
