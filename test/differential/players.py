@@ -199,6 +199,7 @@ class Player:
         if row is None:
             raise Difference(self._describe(words, left, right))
         self.accepted[row.name] = self.accepted.get(row.name, 0) + 1
+        # If only one server has queued the command, the two transactions differ from here on.
         if closed or row.ends or QUEUED in (left, right):
             raise Over
 
