@@ -16,6 +16,7 @@
 
 #define DRAINING_NS 100000u   /* between two rounds while a partition drains, at first */
 #define PATIENCE_NS 20000000u /* for the requests before a pause; it doubles at each refusal */
+#define SWAPPING_NS 1000000u  /* between two rounds while a swap waits for its partition */
 #define DOUBLINGS_MAX 6u
 
 enum phase { OPEN, DRAINING, QUIET, SWAPPING };
@@ -34,6 +35,7 @@ struct order {
     uint64_t lease_end_ns;
     uint64_t generation; /* of requests */
     bool is_draining;
+    bool is_swapping;           /* a swap waits for its partition */
     struct gf_pause_wish pause; /* number 0: none */
     uint64_t paused_generation;
     struct gf_pause_news news;
@@ -121,6 +123,8 @@ static void round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
         return;
     directory_renew(worker, order);
     gf_requests_begin_generation(worker, order->generation);
+    if (order->is_swapping)
+        gf_locks_back_off(&worker->locks);
     gf_move_in_look(worker);
     report->wish = gf_move_out_look(worker, &order->news);
     report->sent_size = gf_move_out_sent(worker);
@@ -175,6 +179,8 @@ static void swap_done(struct gf_worker *worker, struct gf_partition_task *task)
     round_soon(ownership);
 }
 
+/* A command on all keys may wait for a script that waits for this partition. So the swap passes
+ * such a command, and makes it give the partition back if it has that already. */
 static void swap_start(struct gf_ownership *ownership, uint32_t id)
 {
     struct gf_worker *worker = ownership->worker;
@@ -183,6 +189,7 @@ static void swap_start(struct gf_ownership *ownership, uint32_t id)
     *swap = (struct swap){
         .task = {.partitions = &swap->partition,
                  .partitions_count = 1,
+                 .is_first = true,
                  .run = swap_run,
                  .done = swap_done},
         .partition = (uint16_t)id,
@@ -226,11 +233,12 @@ static void phases_advance(struct gf_ownership *ownership)
 
     for (uint16_t core = 0; core < ownership->worker->core->count; core++)
         is_drained &= ownership->cores[core].is_drained;
-    order->is_draining = false;
+    order->is_draining = order->is_swapping = false;
     ownership->report.holds_keys = false;
     for (uint32_t id = 0; id < order->map.partitions_count; id++) {
         begins |= phase_advance(ownership, id, is_drained);
         order->is_draining |= ownership->phases[id] == DRAINING;
+        order->is_swapping |= ownership->phases[id] == SWAPPING;
         ownership->report.holds_keys |= ownership->held[id] != 0;
     }
     if (!begins)
@@ -300,6 +308,8 @@ static void round_done(struct gf_worker *worker, struct gf_fanout *fanout)
     else if (ownership->order.is_draining)
         gf_timer_start(worker->core, &ownership->rest,
                        DRAINING_NS + (worker->core->now_ns - ownership->draining_ns) / 16);
+    else if (ownership->order.is_swapping)
+        gf_timer_start(worker->core, &ownership->rest, SWAPPING_NS);
     gf_heartbeat_look(worker);
 }
 

@@ -40,6 +40,7 @@ void gf_partition_task_arrive(struct gf_worker *worker, struct gf_partition_task
         .hashes = task->hashes,
         .count = task->partitions_count,
         .names = task->names,
+        .is_first = task->is_first,
         .granted = task_granted,
     };
     if (gf_locks_claim(&worker->locks, &task->claim))
