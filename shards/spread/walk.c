@@ -4,6 +4,7 @@
 #include "core/alloc.h"
 #include "modules/arguments/scan.h"
 #include "shards/placement/directory.h"
+#include "shards/placement/wire_format.h"
 #include "shards/relay/resp.h"
 #include "shards/server.h"
 #include "shards/spread/calls.h"
@@ -34,10 +35,35 @@ static enum gf_txn_verdict round_end(struct gf_round_of_nodes *round, bool is_do
     return is_hopeless ? GF_TXN_DOWN : GF_TXN_RESTART;
 }
 
+/* A node may take a partition in while KEYS waits there. Its old owner has named those keys. */
+static void newcomers_drop(struct gf_party *party, const struct gf_cluster_map *map)
+{
+    const struct gf_router *router = &party->round->hold->worker->server->router;
+    struct gf_bytes rest = gf_resp_body(gf_buf_bytes(&party->replies));
+    struct gf_chain reply = {0}, keys = {0};
+    uint64_t count = 0;
+
+    if (!gf_resp_is(gf_buf_bytes(&party->replies), '*'))
+        return;
+    for (struct gf_bytes key; (key = gf_resp_next(&rest)).size > 0;) {
+        if (map->partitions[gf_router_partition(router, gf_resp_body(key))].owner != party->node)
+            continue;
+        gf_chain_append(&keys, key);
+        count++;
+    }
+    gf_resp_put_header(&reply, '*', count);
+    gf_chain_splice(&reply, &keys);
+    party->replies.size = 0;
+    gf_buf_take_chain(&party->replies, &reply);
+}
+
 static enum gf_txn_verdict gather(struct gf_batch *batch, const struct gf_call *call)
 {
+    struct gf_cluster_map map = {0};
     struct gf_round_of_nodes round;
 
+    if (gf_bytes_is(call->words[0], "KEYS"))
+        gf_cluster_map_copy(&map, &batch->hold.worker->directory->map);
     gf_round_init(&round, batch);
     gf_round_add_all(&round, true);
     for (uint32_t i = 0; i < round.count; i++) {
@@ -45,6 +71,9 @@ static enum gf_txn_verdict gather(struct gf_batch *batch, const struct gf_call *
         round.parties[i]->is_asked = true;
     }
     (void)gf_round_await(&round, 0);
+    for (uint32_t i = 0; i < round.count && map.partitions; i++)
+        newcomers_drop(round.parties[i], &map);
+    gf_cluster_map_deinit(&map);
     return round_end(&round, gf_calls_merge(&round, call, NULL, 0));
 }
 
