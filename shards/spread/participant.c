@@ -162,7 +162,7 @@ static void commit_step(struct gf_node_participant *p)
 
 static void losses_count(const struct gf_node_participant *p, uint64_t count)
 {
-    p->batch->hold.worker->spread->dropped_count += count;
+    p->batch->hold.worker->spread->dropped_count += count > 0;
     if (count > 0)
         gf_incident_log(p->batch->hold.worker, GF_INCIDENT_PEER,
                         "cluster: a command over several nodes was cut short; %llu of its keys "
@@ -232,6 +232,7 @@ static void doubt_end(struct gf_node_participant *p)
         losses_count(p, gf_undo_restore(&p->undo));
     else if (outcome == GF_OUTCOME_UNKNOWN)
         losses_count(p, gf_undo_delete(&p->undo));
+    p->batch->hold.worker->spread->dropped_count += outcome == GF_OUTCOME_UNKNOWN;
 }
 
 static enum gf_txn_verdict participant_run(struct gf_batch *batch, struct gf_job *job)

@@ -27,7 +27,7 @@ struct arrival {
     size_t size;
 };
 
-static struct sim_socket *socket_peer(const struct sim_socket *socket)
+struct sim_socket *sim_peer(const struct sim_socket *socket)
 {
     return &socket->connection->ends[1 - socket->side];
 }
@@ -44,7 +44,7 @@ static void connection_free_if_over(struct sim_connection *connection)
 /* NULL: one end is a client's, or there is no network. */
 static struct sim_route *route_to(const struct sim_socket *to)
 {
-    const struct sim_machine *from = socket_peer(to)->machine;
+    const struct sim_machine *from = sim_peer(to)->machine;
 
     if (!from || !to->machine || !from->network)
         return NULL;
@@ -105,9 +105,9 @@ static void connected_arrive(struct sim_socket *socket)
             listener->port == socket->port && socket->process == machine->processes)
             listeners[count++] = listener;
     }
-    if (count == 0 || (machine->refuses_machines && socket_peer(socket)->machine)) {
+    if (count == 0 || (machine->refuses_machines && sim_peer(socket)->machine)) {
         socket->closed = true;
-        arrival_send(socket_peer(socket), ARRIVAL_RESET, 0);
+        arrival_send(sim_peer(socket), ARRIVAL_RESET, 0);
         return;
     }
     struct sim_socket *listener = listeners[sim_below(machine->world, count)];
@@ -135,8 +135,8 @@ static void arrival_fire(struct sim_event *event)
     sim_note(to->world, "arrives", (int64_t)kind, (int64_t)size);
     if (to->closed) {
         /* Bytes for an end that is gone: the sender is told, as by a system. */
-        if (kind == ARRIVAL_BYTES && !socket_peer(to)->closed && !socket_peer(to)->in.broken)
-            arrival_send(socket_peer(to), ARRIVAL_RESET, 0);
+        if (kind == ARRIVAL_BYTES && !sim_peer(to)->closed && !sim_peer(to)->in.broken)
+            arrival_send(sim_peer(to), ARRIVAL_RESET, 0);
     } else if (kind == ARRIVAL_CONNECTED) {
         connected_arrive(to);
     } else if (!to->in.broken) {
@@ -156,14 +156,24 @@ static void arrival_fire(struct sim_event *event)
 
 void sim_break(struct sim_socket *socket)
 {
-    sim_note(socket->world, "breaks", socket->handle, socket_peer(socket)->handle);
-    arrival_send(socket_peer(socket), ARRIVAL_RESET, 0);
+    sim_note(socket->world, "breaks", socket->handle, sim_peer(socket)->handle);
+    arrival_send(sim_peer(socket), ARRIVAL_RESET, 0);
     arrival_send(socket, ARRIVAL_RESET, 0);
+}
+
+void sim_break_here(struct sim_socket *socket)
+{
+    socket_reset(socket);
+    arrival_send(sim_peer(socket), ARRIVAL_RESET, 0);
+    if (socket->readable)
+        socket->readable(socket);
+    if (socket->writable)
+        socket->writable(socket);
 }
 
 void sim_silence(struct sim_socket *socket, uint64_t until_ns)
 {
-    struct sim_stream *stream = &socket_peer(socket)->in;
+    struct sim_stream *stream = &sim_peer(socket)->in;
 
     if (stream->last_ns < until_ns)
         stream->last_ns = until_ns;
@@ -172,7 +182,7 @@ void sim_silence(struct sim_socket *socket, uint64_t until_ns)
 int sim_write(struct sim_socket *socket, const char *data, size_t size)
 {
     struct sim_world *world = socket->world;
-    struct sim_socket *peer = socket_peer(socket);
+    struct sim_socket *peer = sim_peer(socket);
     size_t room;
 
     SIM_CHECK(world, !socket->closed);
@@ -199,7 +209,7 @@ int sim_write(struct sim_socket *socket, const char *data, size_t size)
 int sim_read(struct sim_socket *socket, char *data, size_t size)
 {
     bool was_full = socket->in.bytes.size == socket->in.window;
-    struct sim_socket *peer = socket_peer(socket);
+    struct sim_socket *peer = sim_peer(socket);
 
     SIM_CHECK(socket->world, !socket->closed);
     if (socket->in.broken)
@@ -227,8 +237,8 @@ static void listener_close(struct sim_socket *socket)
 void sim_end(struct sim_socket *socket)
 {
     SIM_CHECK(socket->world, !socket->closed);
-    if (!socket_peer(socket)->closed)
-        arrival_send(socket_peer(socket), ARRIVAL_END, 0);
+    if (!sim_peer(socket)->closed)
+        arrival_send(sim_peer(socket), ARRIVAL_END, 0);
 }
 
 bool sim_is_whole(const struct sim_socket *socket)
@@ -259,8 +269,8 @@ void sim_close(struct sim_socket *socket, bool linger)
     if (!machine && socket->in.bytes.size > 0)
         linger = false;
     gf_buf_deinit(&socket->in.bytes);
-    if (!socket_peer(socket)->closed)
-        arrival_send(socket_peer(socket), linger ? ARRIVAL_END : ARRIVAL_RESET, 0);
+    if (!sim_peer(socket)->closed)
+        arrival_send(sim_peer(socket), linger ? ARRIVAL_END : ARRIVAL_RESET, 0);
     connection_free_if_over(socket->connection);
 }
 
@@ -334,7 +344,7 @@ struct sim_socket *sim_connect(struct sim_world *world, struct sim_machine *from
 
 void sim_make_local(struct sim_socket *socket)
 {
-    char *text = socket_peer(socket)->peer.text;
+    char *text = sim_peer(socket)->peer.text;
 
     snprintf(text, sizeof(socket->local.text), "127.0.0.1%.6s", strchr(socket->local.text, ':'));
     memcpy(socket->local.text, text, sizeof(socket->local.text));

@@ -112,6 +112,11 @@ void sim_silence(struct sim_socket *socket, uint64_t until_ns);
 /* sim_break - both ends get a reset. */
 void sim_break(struct sim_socket *socket);
 
+/* sim_break_here - this end has its reset now, and loses what is on its way to it. */
+void sim_break_here(struct sim_socket *socket);
+/* sim_peer - the other end of a connection. */
+struct sim_socket *sim_peer(const struct sim_socket *socket);
+
 /* sim_listen - Returns a handle or GF_EADDRINUSE. */
 int sim_listen(struct sim_machine *machine, uint16_t port, bool shared);
 /* sim_handle_open - the lowest free handle, as a system does; GF_EMFILE. */

@@ -4,3 +4,5 @@ target_link_libraries(sim_spread_world PUBLIC sim_world)
 add_executable(sim_spread)
 target_link_libraries(sim_spread PRIVATE sim_spread_world sim_nodes sim_world)
 set_target_properties(sim_spread PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
+
+sim_plants(sim_spread sim_spread_world)

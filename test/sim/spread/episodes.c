@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "shards/nodes/state.h"
 #include "shards/spread/state.h"
 #include "sim/cluster/faults.h"
 #include "sim/spread/health.h"
@@ -193,6 +194,24 @@ static void plan(struct sim_cluster *cluster)
     }
 }
 
+static void contend(struct sim_cluster *cluster)
+{
+    sim_cache_users_hurry(&users, 16);
+    sim_cluster_run(cluster, cluster->timeout_ns);
+}
+
+static void plan_with_streams(struct sim_cluster *cluster)
+{
+    users.streams = true;
+    plan(cluster);
+}
+
+static void plan_with_flushes(struct sim_cluster *cluster)
+{
+    users.flush_one_in = 8;
+    plan(cluster);
+}
+
 static void restart_in_turn(struct sim_cluster *cluster)
 {
     const struct sim_member *keeper = keeper_find(cluster);
@@ -207,11 +226,32 @@ static void restart_in_turn(struct sim_cluster *cluster)
     }
 }
 
+/* A join moves no more than the new node's share. */
+static void grow(struct sim_cluster *cluster)
+{
+    const struct gf_cluster_map *map = &sim_health_worker(cluster->members, 0)->directory->map;
+    uint32_t moves_count = health.moves_count;
+    uint32_t takers_count = 1;
+
+    for (uint32_t node = 0; node < map->nodes_count; node++)
+        takers_count += gf_map_node_takes(&map->nodes[node]);
+    if (cluster->size == SIM_MACHINES_MAX)
+        return;
+    get_busy(cluster);
+    node_add(cluster);
+    await(cluster, sim_health_lack);
+    if (health.moves_count - moves_count > (cluster->partitions + takers_count - 1) / takers_count)
+        sim_fail(cluster->world, "a join moves too many partitions");
+}
+
 /* ---- faults ---------------------------------------------------------------------------------- */
 
 static bool is_handing_over(const struct gf_worker *worker)
 {
-    return !worker->directory->is_settled;
+    const struct gf_directory *directory = worker->directory;
+
+    return !directory->is_settled ||
+           memchr(directory->states, GF_PARTITION_PAUSED, directory->map.partitions_count);
 }
 
 static bool has_participant(const struct gf_worker *worker)
@@ -248,21 +288,25 @@ static struct sim_member *aim(struct sim_cluster *cluster,
 }
 
 /* In a move, or in a command over nodes. */
-static void strike(struct sim_cluster *cluster, void (*fault)(struct sim_member *victim),
-                   bool in_move)
+static struct sim_member *strike(struct sim_cluster *cluster,
+                                 void (*fault)(struct sim_member *victim), bool in_move)
 {
+    struct sim_member *victim;
+
     if (in_move)
         change(cluster, NULL);
     get_busy(cluster);
-    fault(in_move ? aim(cluster, is_handing_over, 2 * cluster->timeout_ns)
-                  : aim(cluster, has_participant, 50 * cluster->world->climate.delay_max_ns));
+    victim = in_move ? aim(cluster, is_handing_over, 2 * cluster->timeout_ns)
+                     : aim(cluster, has_participant, 50 * cluster->world->climate.delay_max_ns);
+    fault(victim);
+    return victim;
 }
 
 /* Faults pile up. */
 static void storm(struct sim_cluster *cluster)
 {
     for (uint64_t left = 1 + sim_below(cluster->world, STRIKES_MAX); left > 0; left--) {
-        strike(cluster, sim_faults_strike_cache, sim_one_in(cluster->world, 2));
+        (void)strike(cluster, sim_faults_strike_cache, sim_one_in(cluster->world, 2));
         if (sim_one_in(cluster->world, 2))
             sim_cluster_run(cluster, sim_cluster_span(cluster, 8));
         if (sim_one_in(cluster->world, 4))
@@ -275,16 +319,163 @@ static void storm(struct sim_cluster *cluster)
 static void break_relays(struct sim_cluster *cluster)
 {
     for (uint64_t left = 3 * (1 + sim_below(cluster->world, STRIKES_MAX)); left > 0; left--) {
-        strike(cluster, sim_faults_disturb, sim_one_in(cluster->world, 8));
+        (void)strike(cluster, sim_faults_disturb, sim_one_in(cluster->world, 8));
         sim_cluster_run(cluster, sim_below(cluster->world, cluster->timeout_ns / 2));
     }
 }
 
-/* A node is away until the others have taken its partitions, and comes back. */
+static const char *survivors_lack(struct sim_cluster *cluster)
+{
+    const struct sim_cache_user *admin = &users.all[SIM_OPERATOR];
+
+    (void)cluster;
+    return admin->client.requests_count > 0 ? "the survivors do not answer" : NULL;
+}
+
+static bool takes_part(const struct sim_member *member)
+{
+    for (uint16_t core = 0; sim_health_worker(member, core); core++) {
+        if (has_participant(sim_health_worker(member, core)))
+            return true;
+    }
+    return false;
+}
+
+/* A number that changes when a participant on this node writes, or when one commits. */
+static uint64_t progress_of(const struct sim_member *member, bool commits)
+{
+    uint64_t sum = 0;
+
+    for (uint16_t core = 0; sim_health_worker(member, core); core++) {
+        const struct gf_worker *worker = sim_health_worker(member, core);
+        const struct gf_list *remotes = &worker->spread->remotes;
+
+        for (struct gf_link *link = gf_list_peek_front(remotes); link && commits;
+             link = gf_list_next(remotes, link))
+            sum += gf_container(link, struct gf_remote, link)->committed;
+        sum += commits ? 0 : worker->key_counts.changes;
+    }
+    return sum;
+}
+
+static void progress_await(struct sim_cluster *cluster, bool commits)
+{
+    uint64_t limit_ns = cluster->world->now_ns + 100 * cluster->world->climate.delay_max_ns;
+    uint64_t before = 0;
+
+    for (bool is_first = true; cluster->world->now_ns < limit_ns; is_first = false) {
+        uint64_t sum = 0;
+
+        for (uint32_t seat = 0; seat < cluster->size; seat++)
+            sum += progress_of(&cluster->members[seat], commits);
+        if (!is_first && sum != before)
+            return;
+        before = sum;
+        sim_cluster_step(cluster);
+    }
+}
+
+/* What other nodes send to it is lost or comes late. They may hear of a loss only later. */
+static void participant_harm(struct sim_member *member)
+{
+    struct sim_cluster *cluster = member->cluster;
+    bool breaks = !sim_one_in(cluster->world, 3);
+    uint64_t until_ns = cluster->world->now_ns +
+                        (breaks && sim_one_in(cluster->world, 2) ? 0 : cluster->timeout_ns / 20);
+
+    sim_cluster_say(cluster, "FAULT %s, node %u", breaks ? "break" : "delay", member->seat);
+    for (int i = 0; i < SIM_HANDLES_MAX; i++) {
+        struct sim_socket *socket = member->node.machine.handles[i];
+
+        if (!socket || !socket->connection || socket->side == 0 || !sim_peer(socket)->machine ||
+            (!breaks && sim_one_in(cluster->world, 3)))
+            continue;
+        sim_silence(breaks ? socket : sim_peer(socket), until_ns);
+        if (breaks)
+            sim_break_here(socket);
+    }
+}
+
+/* Participants lose their coordinators around the commit. Some cannot ask the others either. */
+static void cast_doubt(struct sim_cluster *cluster)
+{
+    struct sim_world *world = cluster->world;
+
+    for (uint32_t left = 3 * STRIKES_MAX; left > 0; left--) {
+        bool commits = sim_one_in(world, 2);
+        bool isolates = commits && sim_one_in(world, 3);
+
+        sim_cache_users_hurry(&users, 1);
+        progress_await(cluster, commits);
+        if (!commits)
+            sim_cluster_run(cluster, sim_size(world, 4 * world->climate.delay_max_ns));
+        for (uint32_t seat = 0; seat < cluster->size; seat++) {
+            if (!takes_part(&cluster->members[seat]))
+                continue;
+            participant_harm(&cluster->members[seat]);
+            for (uint32_t to = 0; to < cluster->size && isolates; to++)
+                cluster->network.routes[seat][to].is_cut |= to != seat && !sim_one_in(world, 4);
+        }
+        sim_cluster_run(cluster, isolates ? 3 * cluster->timeout_ns : cluster->timeout_ns / 5);
+        sim_faults_heal_network(cluster);
+    }
+}
+
+/* A node is away until the others have taken its partitions. They serve all keys without it. */
 static void lose_node(struct sim_cluster *cluster)
 {
-    strike(cluster, sim_faults_lose, sim_one_in(cluster->world, 3));
-    sim_cluster_run(cluster, (GF_SILENCE_TIMEOUTS + 4) * cluster->timeout_ns);
+    bool in_move = sim_one_in(cluster->world, 3);
+    const struct sim_member *victim = strike(cluster, sim_faults_lose, in_move);
+
+    sim_cluster_run(cluster, (GF_SILENCE_TIMEOUTS + 2 * AFTERMATH) * cluster->timeout_ns);
+    get_busy(cluster);
+    if (in_move)
+        return;
+    sim_cache_user_connect(&users.all[SIM_OPERATOR],
+                           &cluster->members[(victim->seat + 1) % cluster->size]);
+    sim_cache_users_audit(&users);
+    await(cluster, survivors_lack);
+}
+
+static const char *moves_lack(struct sim_cluster *cluster)
+{
+    for (uint32_t id = 0; id < cluster->partitions; id++) {
+        if (health.partitions[id].move != 0)
+            return "a move does not end";
+    }
+    return NULL;
+}
+
+/* A node that has just joined is lost while partitions move to it. */
+static void lose_target(struct sim_cluster *cluster)
+{
+    uint64_t limit_ns = cluster->world->now_ns + PATIENCE / 8 * cluster->timeout_ns;
+
+    if (cluster->size == SIM_MACHINES_MAX)
+        return;
+    node_add(cluster);
+    while (!moves_lack(cluster) && cluster->world->now_ns < limit_ns)
+        sim_cluster_step(cluster);
+    get_busy(cluster);
+    sim_faults_lose(&cluster->members[cluster->size - 1]);
+    await(cluster, moves_lack);
+}
+
+/* The map's leader reaches no other founder, and has a change to make. */
+static void cut_leader(struct sim_cluster *cluster)
+{
+    for (uint32_t from = 0; from < cluster->founders; from++) {
+        if (!sim_health_worker(&cluster->members[from], 0)->nodes->registrar)
+            continue;
+        sim_cluster_say(cluster, "FAULT cut_leader, node %u", from);
+        for (uint32_t to = 0; to < cluster->founders; to++)
+            cluster->network.routes[from][to].is_cut = cluster->network.routes[to][from].is_cut =
+                to != from;
+        sim_cache_user_connect(&users.all[SIM_OPERATOR], &cluster->members[from]);
+    }
+    drain(member_draw(cluster), sim_one_in(cluster->world, 2));
+    get_busy(cluster);
+    sim_cluster_run(cluster, (2 + sim_below(cluster->world, 6)) * cluster->timeout_ns);
     get_busy(cluster);
 }
 
@@ -339,9 +530,7 @@ static void relays_open(struct sim_cluster *cluster)
     struct sim_cache_user *admin = &users.all[SIM_OPERATOR];
 
     for (uint32_t seat = 0; seat < cluster->size; seat++) {
-        sim_client_close(&admin->client, false);
-        admin->member = &cluster->members[seat];
-        sim_client_connect(&admin->client, &admin->member->node.machine, SIM_CLUSTER_PORT, false);
+        sim_cache_user_connect(admin, &cluster->members[seat]);
         sim_cache_call_send(sim_cache_call_create(admin), "DBSIZE");
         await(cluster, answers_lack);
     }
@@ -373,17 +562,56 @@ static void census(struct sim_cluster *cluster)
 
 /* ---- a run ----------------------------------------------------------------------------------- */
 
+static bool has_one_key(const struct sim_verb *verb)
+{
+    return verb->keys_count == 1;
+}
+
+static bool is_plain(const struct sim_verb *verb)
+{
+    return !strstr(verb->text, "EVAL");
+}
+
+static bool has_several_keys(const struct sim_verb *verb)
+{
+    return verb->keys_count > 1 && is_plain(verb);
+}
+
+static bool is_script(const struct sim_verb *verb)
+{
+    return strstr(verb->text, "DECRBY'");
+}
+
+static bool strays(const struct sim_verb *verb)
+{
+    return verb->flags & SIM_VERB_STRAYS;
+}
+
 static const struct episode {
     const char *name;
     void (*play)(struct sim_cluster *cluster);
+    bool (*focus)(const struct sim_verb *verb); /* or NULL */
     uint32_t one_in; /* how often it is played when it is drawn; 0: never */
     bool is_planned;
 } episodes[] = {
     {.name = "plan", .play = plan, .one_in = 1, .is_planned = true},
+    {.name = "pipelines",
+     .play = plan_with_streams,
+     .focus = has_one_key,
+     .one_in = 4,
+     .is_planned = true},
+    {.name = "scripts", .play = plan, .focus = is_script, .one_in = 4, .is_planned = true},
+    {.name = "contention", .play = contend, .focus = is_plain, .one_in = 8, .is_planned = true},
+    {.name = "strays", .play = contend, .focus = strays, .one_in = 8, .is_planned = true},
+    {.name = "flushes", .play = plan_with_flushes, .one_in = 8, .is_planned = true},
     {.name = "rolling", .play = restart_in_turn, .one_in = 4, .is_planned = true},
+    {.name = "grow", .play = grow, .one_in = 8, .is_planned = true},
     {.name = "storm", .play = storm, .one_in = 1},
-    {.name = "relays", .play = break_relays, .one_in = 2},
+    {.name = "relays", .play = break_relays, .one_in = 3},
+    {.name = "doubt", .play = cast_doubt, .focus = has_several_keys, .one_in = 3},
     {.name = "lose-node", .play = lose_node, .one_in = 2},
+    {.name = "lose-target", .play = lose_target, .one_in = 6},
+    {.name = "cut-leader", .play = cut_leader, .one_in = 6},
     {.name = "lose-founders", .play = lose_founders, .one_in = 12},
     {.name = "census", .play = census, .is_planned = true},
 };
@@ -465,12 +693,14 @@ uint64_t sim_episodes_play(struct sim_cluster *cluster, const char *only)
     health.users = &users;
     await(cluster, sim_health_lack);
     users.is_calm = true;
-    users.are_paused = false;
+    rest(cluster);
     for (uint64_t left = 1 + sim_below(cluster->world, EPISODES_MAX); left > 0; left--) {
         const struct episode *episode = only ? episode_find(only) : episode_draw(cluster->world);
 
         sim_cluster_say(cluster, "EPISODE %s", episode->name);
         users.is_calm = episode->is_planned;
+        users.focus = episode->focus;
+        users.streams = false;
         episode->play(cluster);
         rest(cluster);
         if (episode->one_in == 0)

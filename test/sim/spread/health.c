@@ -6,6 +6,7 @@
 
 #include "shards/peers/identity.h"
 #include "shards/peers/peers.h"
+#include "shards/placement/planner.h"
 #include "shards/spread/state.h"
 
 #define SERVERS_STEPS 32 /* between two looks for a partition with two servers */
@@ -62,8 +63,10 @@ static uint32_t partition_of(const struct gf_worker *worker, const char *key)
 static void partition_lose(struct sim_cache_users *users, const struct gf_worker *worker,
                            uint32_t id)
 {
-    if (users->is_calm)
+    if (users->is_calm) {
+        sim_health_print(users->cluster);
         sim_fail(users->cluster->world, "partition %u begins empty without a fault", id);
+    }
     for (struct sim_family *it = users->families; it < users->families + SIM_FAMILIES; it++) {
         for (uint32_t key = 0; key < SIM_FAMILY_KEYS; key++) {
             if (partition_of(worker, it->keys[key]) == id)
@@ -72,7 +75,7 @@ static void partition_lose(struct sim_cache_users *users, const struct gf_worker
     }
 }
 
-/* The participant may have deleted any key that its node serves and lacks. */
+/* The participant may have deleted any key of its node. */
 static void keys_drop(struct sim_cache_users *users, const struct sim_member *member,
                       const struct gf_worker *worker)
 {
@@ -80,12 +83,33 @@ static void keys_drop(struct sim_cache_users *users, const struct sim_member *me
         sim_fail(users->cluster->world, "node %u deletes keys without a fault", member->seat);
     for (struct sim_family *it = users->families; it < users->families + SIM_FAMILIES; it++) {
         for (uint32_t key = 0; key < SIM_FAMILY_KEYS; key++) {
-            if (worker->directory->states[partition_of(worker, it->keys[key])] !=
-                    GF_PARTITION_AWAY &&
-                !has_key(member, it->keys[key]))
+            if (worker->directory->states[partition_of(worker, it->keys[key])] != GF_PARTITION_AWAY)
                 sim_cache_users_lose(users, it, key, false);
         }
     }
+}
+
+static void moves_check(struct sim_world *world, const struct gf_cluster_map *map)
+{
+    uint32_t counts[SIM_MACHINES_MAX] = {0};
+
+    for (uint32_t id = 0; id < map->partitions_count; id++) {
+        if (map->partitions[id].move != 0 && ++counts[map->partitions[id].target] > GF_MOVES_IN_MAX)
+            sim_fail(world, "a node receives too many partitions at once");
+    }
+}
+
+/* The partition has a key of the family that gets the most calls. */
+static bool is_wanted(const struct sim_cache_users *users, const struct gf_worker *worker,
+                      uint32_t id)
+{
+    const struct sim_family *family = &users->families[users->focus ? 0 : users->favorite];
+
+    for (uint32_t key = 0; key < SIM_FAMILY_KEYS; key++) {
+        if (partition_of(worker, family->keys[key]) == id)
+            return true;
+    }
+    return false;
 }
 
 static void map_take(struct sim_health *health, const struct gf_worker *worker)
@@ -105,12 +129,15 @@ static void map_take(struct sim_health *health, const struct gf_worker *worker)
             if (it->came_by == 0)
                 partition_lose(health->users, worker, id);
         }
-        has_moves |= it->move != 0;
+        has_moves |= it->move != health->partitions[id].move && it->move != 0 &&
+                     is_wanted(health->users, worker, id);
         health->partitions[id] = *it;
     }
     health->version = map->version;
-    if (has_moves && sim_one_in(cluster->world, 1 + map->partitions_count / 8))
-        sim_cache_users_hurry(health->users, 3);
+    health->leader_life = map->leader_life;
+    moves_check(cluster->world, map);
+    if (has_moves)
+        sim_cache_users_hurry(health->users, health->users->streams ? 16 : 6);
 }
 
 static void core_follow(struct sim_health *health, const struct sim_member *member,
@@ -143,7 +170,8 @@ static void servers_check(struct sim_health *health, const struct sim_member *me
 
     if (directory->map.version == health->version && cluster_of(member) == health->cluster_id) {
         for (uint32_t id = 0; id < directory->map.partitions_count; id++) {
-            if (directory->map.partitions[id].owner != health->partitions[id].owner)
+            if (directory->map.partitions[id].owner != health->partitions[id].owner ||
+                directory->map.leader_life != health->leader_life)
                 sim_fail(member->node.world, "there are two maps of one version");
         }
         return;

@@ -15,6 +15,7 @@ struct sim_health {
     struct sim_cache_users *users;
     uint64_t cluster_id; /* of the newest map ... */
     uint64_t version;
+    uint64_t leader_life;
     uint64_t former_id; /* before the founders lost their disks; or 0 */
     struct gf_map_partition partitions[SIM_PARTITIONS_MAX];
     uint32_t moves_count;                                   /* that have ended */

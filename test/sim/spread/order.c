@@ -11,7 +11,7 @@
 #include "core/hash.h"
 
 #define TRIED_MIN 1024u
-#define TRIED_MAX (1u << 18)
+#define TRIED_MAX (1u << 16)
 #define GUESS_BITS 64u /* guesses that are open together; with more, an order may be missed */
 
 struct tried {
@@ -126,12 +126,43 @@ static bool overtakes(const struct search *search, uint32_t first, uint32_t inde
     return false;
 }
 
-/* The operations before the result may come next: none that is owed had ended before them. */
-static uint32_t window_of(struct search *search, uint32_t first)
+/* The operations that may come next: none that is owed had ended before they were sent. */
+struct window {
+    uint32_t end;
+    uint32_t keys; /* an operation on other keys can wait until the first answer is explained */
+};
+
+static bool is_open(const struct search *search, const struct state *state, uint32_t index)
+{
+    const struct sim_operation *it = &search->operations[index];
+
+    return !search->is_placed[index] && it->fate != SIM_FATE_VOID && it->end_tick >= state->tick;
+}
+
+static uint32_t keys_reach(const struct search *search, const struct state *state, uint32_t end,
+                           const struct sim_operation *due)
+{
+    uint32_t keys = keys_of(due);
+
+    for (uint32_t before = 0; keys != before && keys + 1 != 1u << SIM_FAMILY_KEYS;) {
+        uint32_t first = search->guesses_count > 0 ? 0 : state->first;
+
+        before = keys;
+        for (uint32_t i = first; i < end; i++) {
+            const struct sim_operation *it = &search->operations[i];
+
+            if (is_open(search, state, i) && ((keys_of(it) & keys) || it->end_tick < due->end_tick))
+                keys |= keys_of(it);
+        }
+    }
+    return keys;
+}
+
+static struct window window_of(struct search *search, const struct state *state)
 {
     const struct sim_operation *all = search->operations;
-    const struct sim_operation *due = &all[first];
-    uint32_t end = first;
+    const struct sim_operation *due = &all[state->first];
+    uint32_t end = state->first;
 
     for (; end < search->count && all[end].sent_tick <= due->end_tick; end++) {
         if (is_owed(search, end) && all[end].end_tick < due->end_tick)
@@ -139,7 +170,7 @@ static uint32_t window_of(struct search *search, uint32_t first)
     }
     if (!search->furthest || due->end_tick > search->furthest->end_tick)
         search->furthest = due;
-    return end;
+    return (struct window){end, keys_reach(search, state, end, due)};
 }
 
 static bool complete(struct search *search, struct state *state);
@@ -185,13 +216,13 @@ static bool guess_try(struct search *search, const struct state *state, uint32_t
     return digest_of(&next.keys) != digest_of(&state->keys) && place(search, &next, index);
 }
 
-static bool guesses_try(struct search *search, const struct state *state, uint32_t end)
+static bool guesses_try(struct search *search, const struct state *state, struct window window)
 {
-    for (uint32_t i = 0; i < search->guesses_count && search->guesses[i] < end; i++) {
+    for (uint32_t i = 0; i < search->guesses_count && search->guesses[i] < window.end; i++) {
         uint32_t index = search->guesses[i];
         const struct sim_operation *it = &search->operations[index];
 
-        if (search->is_placed[index] || it->end_tick < state->tick ||
+        if (!is_open(search, state, index) || !(keys_of(it) & window.keys) ||
             overtakes(search, state->first, index))
             continue;
         if (guess_try(search, state, index, it->verb) ||
@@ -232,25 +263,25 @@ static uint32_t next_to_end(const struct search *search, uint32_t first, uint32_
 
 static bool complete(struct search *search, struct state *state)
 {
-    uint32_t end;
+    struct window window;
 
     while (state->first < search->count && !is_owed(search, state->first))
         state->first++;
     if (state->first == search->count || !is_new(search, state))
         return state->first == search->count;
-    end = window_of(search, state->first);
-    for (uint32_t i = next_to_end(search, state->first, end, 0); i < end;
-         i = next_to_end(search, state->first, end, search->operations[i].end_tick)) {
+    window = window_of(search, state);
+    for (uint32_t i = next_to_end(search, state->first, window.end, 0); i < window.end;
+         i = next_to_end(search, state->first, window.end, search->operations[i].end_tick)) {
         struct state next;
 
-        if (!fits(search, state, i, &next))
+        if (!(keys_of(&search->operations[i]) & window.keys) || !fits(search, state, i, &next))
             continue;
         if (place(search, &next, i))
             return true;
         if (is_harmless(search, state, i))
             return false;
     }
-    return state->row < search->row_max && guesses_try(search, state, end);
+    return state->row < search->row_max && guesses_try(search, state, window);
 }
 
 const struct sim_operation *sim_order_find(const struct sim_operation *operations, uint32_t count,
@@ -272,6 +303,8 @@ const struct sim_operation *sim_order_find(const struct sim_operation *operation
         search.tried_capacity = 0;
         tried_resize(&search, TRIED_MIN);
         is_found = complete(&search, &(struct state){0});
+        if (rows[i] >= search.guesses_count)
+            break;
     }
     *ret_is_too_long = search.tried_count >= TRIED_MAX;
     gf_free(GF_MEMORY_OTHER, search.is_placed);

@@ -41,18 +41,19 @@ void sim_pushes_publish(struct sim_cache_user *user)
 static void message_hear(struct sim_cache_users *users, int32_t number)
 {
     struct sim_world *world = users->cluster->world;
+    uint32_t connection = users->all[SIM_SUBSCRIBER].connection;
     struct sim_message *message;
 
     SIM_CHECK(world, number >= 0 && (uint32_t)number < users->messages_count);
     message = &users->messages[number];
-    if (message->is_heard)
+    if (message->heard_by == connection)
         sim_fail(world, "a subscriber hears message %d twice", number);
     for (uint32_t later = (uint32_t)number; later < users->messages_count; later++) {
-        if (users->messages[later].is_heard &&
+        if (users->messages[later].heard_by == connection &&
             users->messages[later].publisher == message->publisher)
             sim_fail(world, "a subscriber hears message %d after %u", number, later);
     }
-    message->is_heard = true;
+    message->heard_by = connection;
 }
 
 /* ---- caches ---------------------------------------------------------------------------------- */
@@ -71,12 +72,14 @@ static void cacher_read(struct sim_cache_user *user)
     struct sim_world *world = user->client.world;
 
     for (uint32_t i = 0; i < SIM_FAMILIES; i++) {
-        uint32_t key = (uint32_t)sim_below(world, SIM_FAMILY_KEYS);
-        struct sim_arguments arguments = sim_arguments_draw(world, key);
         struct sim_family *family = &user->users->families[i];
 
-        if (family->type == SIM_STRINGS && !user->cache[i][key].is_there)
-            sim_cache_call_verb(user, family, &sim_verb_get, &arguments)->ended = read_ended;
+        for (uint32_t key = 0; key < SIM_FAMILY_KEYS && family->type == SIM_STRINGS; key++) {
+            struct sim_arguments arguments = sim_arguments_draw(world, key);
+
+            if (!user->cache[i][key].is_there && sim_one_in(world, 2))
+                sim_cache_call_verb(user, family, &sim_verb_get, &arguments)->ended = read_ended;
+        }
     }
 }
 
@@ -156,7 +159,8 @@ const char *sim_pushes_lack(struct sim_cache_users *users)
         }
     }
     for (uint32_t i = 0; i < users->messages_count && is_listening(subscriber); i++) {
-        if (users->messages[i].owed_to == subscriber->connection && !users->messages[i].is_heard) {
+        if (users->messages[i].owed_to == subscriber->connection &&
+            users->messages[i].heard_by != subscriber->connection) {
             snprintf(text, sizeof(text), "a subscriber misses message %u", i);
             return text;
         }

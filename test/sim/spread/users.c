@@ -10,7 +10,10 @@
 #include "sim/spread/pushes.h"
 
 #define PAUSE_TIMEOUTS 8
+#define STREAM_MAX 3u /* requests under way */
 #define TEXT_MAX 512
+#define BALLAST "b0 0 b1 1 b2 2 b3 3 b4 4 b5 5 b6 6 b7 7 b8 8 b9 9"
+#define BALLAST_COUNT 10
 #define NUMBER_STEP 101 /* more than the INCRs between two SETs, and prime to SIM_ITEMS_MAX */
 
 /* ---- histories ------------------------------------------------------------------------------- */
@@ -84,16 +87,18 @@ void sim_cache_users_check(struct sim_cache_users *users)
     for (struct sim_family *it = users->families; it < users->families + SIM_FAMILIES; it++) {
         const struct sim_operation *wrong;
         char text[TEXT_MAX];
-        bool is_too_long;
 
         for (uint32_t i = 0; i < it->operations_count; i++) {
             if (it->operations[i].end_tick == SIM_OPEN)
                 it->operations[i].end_tick = users->ticks;
         }
-        wrong = sim_order_find(it->operations, it->operations_count, &is_too_long);
+        if (it->is_unchecked)
+            continue;
+        wrong = sim_order_find(it->operations, it->operations_count, &it->is_unchecked);
+        it->is_unchecked &= wrong != NULL;
         if (!wrong)
             continue;
-        if (is_too_long) {
+        if (it->is_unchecked) {
             printf("seed %" PRIu64 ": unchecked: the search for an order takes too long\n",
                    users->cluster->world->seed);
             continue;
@@ -260,6 +265,17 @@ void sim_cache_call_send(struct sim_cache_call *call, const char *format, ...)
     }
 }
 
+void sim_cache_user_connect(struct sim_cache_user *user, struct sim_member *member)
+{
+    sim_client_close(&user->client, false);
+    user->watched_family = NULL;
+    user->member = member;
+    user->connection = ++user->users->connections;
+    user->may_be_dropped = user->has_erred = user->is_listening = user->is_watching = false;
+    memset(user->cache, 0, sizeof(user->cache));
+    sim_client_connect(&user->client, &member->node.machine, SIM_CLUSTER_PORT, false);
+}
+
 /* Without faults, only a node that is ready, as behind a load balancer. */
 static bool takes_users(const struct sim_cache_users *users, const struct sim_member *member)
 {
@@ -277,11 +293,7 @@ static bool user_connect(struct sim_cache_user *user)
             return false;
         member = &cluster->members[(member->seat + 1) % cluster->size];
     }
-    user->member = member;
-    user->connection = ++user->users->connections;
-    user->may_be_dropped = user->has_erred = user->is_listening = user->is_watching = false;
-    memset(user->cache, 0, sizeof(user->cache));
-    sim_client_connect(&user->client, &member->node.machine, SIM_CLUSTER_PORT, false);
+    sim_cache_user_connect(user, member);
     return true;
 }
 
@@ -320,27 +332,26 @@ struct sim_cache_call *sim_cache_call_verb(struct sim_cache_user *user, struct s
 
 /* ---- one user -------------------------------------------------------------------------------- */
 
-static void swap_ended(struct sim_cache_call *call, const struct sim_reply *reply)
-{
-    (void)reply;
-    call->user->is_watching = false;
-}
-
+/* The EXEC follows at the next turn, which may be much later. */
 static void watch_ended(struct sim_cache_call *call, const struct sim_reply *reply)
 {
-    struct sim_arguments arguments = call->operation->arguments;
+    struct sim_cache_user *user = call->user;
 
-    if (!call->user->client.socket)
-        return;
-    if (!reply) {
-        call = sim_cache_call_create(call->user);
-        sim_cache_call_send(call, "UNWATCH");
-    } else {
-        arguments.watched[0] = sim_number_of(&reply->elements[0]);
-        arguments.watched[1] = sim_number_of(&reply->elements[1]);
-        call = sim_cache_call_verb(call->user, call->family, &sim_verb_swap, &arguments);
+    user->is_watching = false;
+    if (reply) {
+        user->watched_family = call->family;
+        user->watched = call->operation->arguments;
+        user->watched.watched[0] = sim_number_of(&reply->elements[0]);
+        user->watched.watched[1] = sim_number_of(&reply->elements[1]);
+    } else if (user->client.socket) {
+        sim_cache_call_send(sim_cache_call_create(user), "UNWATCH");
     }
-    call->ended = swap_ended;
+}
+
+static void swap(struct sim_cache_user *user)
+{
+    (void)sim_cache_call_verb(user, user->watched_family, &sim_verb_swap, &user->watched);
+    user->watched_family = NULL;
 }
 
 static void flush(struct sim_cache_user *user)
@@ -350,6 +361,7 @@ static void flush(struct sim_cache_user *user)
     const struct sim_cache_call *call =
         sim_cache_call_verb(user, users->families, &sim_verb_flush, &arguments);
 
+    users->has_ballast = false;
     for (uint32_t i = 0; i < SIM_FAMILIES && call; i++) {
         if (i > 0)
             *operation_add(users, &users->families[i], &sim_verb_flush, &arguments) =
@@ -361,6 +373,25 @@ static void flush(struct sim_cache_user *user)
     }
 }
 
+static void walk_ended(struct sim_cache_call *call, const struct sim_reply *reply)
+{
+    const struct sim_cache_users *users = call->user->users;
+
+    if (reply && users->is_calm && users->has_ballast && reply->integer != BALLAST_COUNT)
+        sim_fail(users->cluster->world, "KEYS finds %" PRId64 " keys of the ballast",
+                 reply->integer);
+}
+
+static void walk(struct sim_cache_user *user)
+{
+    struct sim_cache_call *call = sim_cache_call_create(user);
+
+    if (!call)
+        return;
+    call->ended = walk_ended;
+    sim_cache_call_send(call, "KEYS b?");
+}
+
 /* The calls of one pipeline mostly have a key in common. */
 static void user_work(struct sim_cache_user *user, bool blocks)
 {
@@ -368,8 +399,11 @@ static void user_work(struct sim_cache_user *user, bool blocks)
     struct sim_world *world = user->client.world;
     struct sim_family *family = &users->families[users->favorite];
     uint32_t key = (uint32_t)sim_below(world, SIM_FAMILY_KEYS);
+    bool is_focused = users->focus && !blocks && !sim_one_in(world, 8);
 
-    if (sim_one_in(world, 2))
+    if (is_focused)
+        family = users->families;
+    else if (sim_one_in(world, 2))
         family = &users->families[sim_below(world, SIM_FAMILIES)];
     while (blocks && family->type != SIM_LISTS)
         family = &users->families[sim_below(world, SIM_FAMILIES)];
@@ -379,6 +413,8 @@ static void user_work(struct sim_cache_user *user, bool blocks)
             world, sim_one_in(world, 4) ? (uint32_t)sim_below(world, SIM_FAMILY_KEYS) : key);
         struct sim_cache_call *call;
 
+        while (is_focused && !users->focus(verb))
+            verb = sim_verb_draw(world, family->type, blocks);
         if ((verb->flags & SIM_VERB_PUSHES) && family->elements_max >= SIM_ITEMS_MAX / 2)
             continue;
         call = sim_cache_call_verb(user, family, verb, &arguments);
@@ -386,13 +422,15 @@ static void user_work(struct sim_cache_user *user, bool blocks)
             call->ended = watch_ended;
             user->is_watching = true;
         }
-    } while (!blocks && !user->is_watching && sim_one_in(world, 2));
+    } while (!blocks && !user->is_watching && !users->streams && sim_one_in(world, 2));
 }
 
 static void user_turn(struct sim_event *event)
 {
     struct sim_cache_user *user = gf_container(event, struct sim_cache_user, turn);
     struct sim_client *client = &user->client;
+    bool streams = user->users->streams && user->haste > 0 && client->id >= SIM_FIRST_WORKER &&
+                   client->requests_count <= STREAM_MAX;
 
     turn_schedule(user, sim_cluster_span(user->users->cluster, PAUSE_TIMEOUTS));
     if (user->users->are_paused || client->id == SIM_OPERATOR)
@@ -401,15 +439,21 @@ static void user_turn(struct sim_event *event)
         user->may_be_dropped = true;
         sim_client_close(client, sim_one_in(client->world, 2));
     }
-    if (client->requests_count > 0)
+    if (streams)
+        turn_schedule(user, sim_below(client->world, 6 * client->world->climate.delay_max_ns));
+    if (client->requests_count > 0 && (!streams || user->is_watching))
         return;
     user->haste -= user->haste > 0;
     if (client->id < SIM_FIRST_BLOCKER)
         sim_pushes_listen(user);
+    else if (user->watched_family && client->socket)
+        swap(user);
     else if (client->id >= SIM_FIRST_WORKER && sim_one_in(client->world, user->users->flush_one_in))
         flush(user);
     else if (client->id >= SIM_FIRST_WORKER && sim_one_in(client->world, 20))
         sim_pushes_publish(user);
+    else if (client->id >= SIM_FIRST_WORKER && sim_one_in(client->world, 20))
+        walk(user);
     else
         user_work(user, client->id < SIM_FIRST_WORKER);
 }
@@ -445,8 +489,9 @@ void sim_cache_users_feed(struct sim_cache_users *users)
 
 static void audit_ended(struct sim_cache_call *call, const struct sim_reply *reply)
 {
-    SIM_CHECK(call->user->client.world, reply != NULL);
-    if (call->family->type == SIM_LISTS)
+    if (!reply)
+        sim_fail(call->user->client.world, "the survivors do not answer: %s", call->text);
+    if (call->family->type == SIM_LISTS && call->user->users->is_calm)
         call->family->elements_max = reply->elements_count;
     for (uint32_t key = 0; key < SIM_FAMILY_KEYS && call->family->type == SIM_STRINGS; key++)
         call->family->audited[key] = sim_number_of(&reply->elements[key]);
@@ -457,6 +502,8 @@ void sim_cache_users_audit(struct sim_cache_users *users)
     struct sim_cache_user *admin = &users->all[SIM_OPERATOR];
     struct sim_arguments arguments = arguments_of(0);
 
+    sim_cache_call_send(sim_cache_call_create(admin), "MSET " BALLAST);
+    users->has_ballast = users->is_calm;
     for (struct sim_family *it = users->families; it < users->families + SIM_FAMILIES; it++)
         sim_cache_call_verb(admin, it, sim_verb_audit(it->type), &arguments)->ended = audit_ended;
 }

@@ -30,6 +30,7 @@ struct sim_family {
     char keys[SIM_FAMILY_KEYS][SIM_KEY_TEXT_MAX];
     uint32_t elements_max;            /* that its lists may have */
     int32_t audited[SIM_FAMILY_KEYS]; /* its strings at the last audit */
+    bool is_unchecked;                /* a search for its order was cut short */
     uint32_t operations_count;
     struct sim_operation operations[SIM_OPERATIONS_MAX];
 };
@@ -43,20 +44,22 @@ struct sim_cache_user {
     struct sim_client client;
     struct sim_cache_users *users;
     struct sim_event turn;
-    struct sim_member *member; /* that it is connected to */
-    uint32_t connection;       /* no other has had this number */
-    uint32_t haste;            /* turns that it still makes without a pause */
-    bool may_be_dropped;       /* its node was asked to stop */
-    bool has_erred;            /* in a command before the last of its call */
-    bool is_listening;         /* SUBSCRIBE or CLIENT TRACKING is confirmed */
-    bool is_watching;          /* between WATCH and EXEC */
+    struct sim_member *member;         /* that it is connected to */
+    uint32_t connection;               /* no other has had this number */
+    uint32_t haste;                    /* turns that it still makes without a pause */
+    bool may_be_dropped;               /* its node was asked to stop */
+    bool has_erred;                    /* in a command before the last of its call */
+    bool is_listening;                 /* SUBSCRIBE or CLIENT TRACKING is confirmed */
+    bool is_watching;                  /* between WATCH and EXEC */
+    struct sim_family *watched_family; /* the EXEC is due at its next turn; or NULL */
+    struct sim_arguments watched;
     struct sim_cached cache[SIM_FAMILIES][SIM_FAMILY_KEYS];
 };
 
 struct sim_message {
     uint32_t publisher; /* its connection */
     uint32_t owed_to;   /* the connection of a subscriber; or 0 */
-    bool is_heard;
+    uint32_t heard_by;  /* ... that has heard it last */
 };
 
 struct sim_cache_users {
@@ -65,13 +68,17 @@ struct sim_cache_users {
     struct sim_family families[SIM_FAMILIES];
     struct sim_message messages[SIM_MESSAGES_MAX];
     uint32_t messages_count;
-    uint32_t favorite;     /* the family that gets the most calls in this run */
+    uint32_t favorite; /* the family that gets the most calls in this run */
+    /* Or NULL. Most calls are for the first family, with verbs for which it holds. */
+    bool (*focus)(const struct sim_verb *verb);
     uint32_t flush_one_in; /* of the calls; 0: none */
     uint64_t ticks;        /* see sim/client.h */
     struct gf_list calls;  /* under way */
     uint32_t calls_count;  /* so far */
     uint32_t connections;  /* so far */
     uint64_t answers_count;
+    bool has_ballast; /* keys that only a rest writes, and that KEYS must find exactly once */
+    bool streams;     /* a worker in haste does not wait for its answers */
     bool are_paused;
     bool is_calm; /* no fault since the last rest: no error, no disconnect, and no lost key */
 };
@@ -100,7 +107,7 @@ void sim_cache_users_hurry(struct sim_cache_users *users, uint32_t turns);
 /* sim_cache_users_feed - pushes an element for a blocker whose lists are empty. */
 void sim_cache_users_feed(struct sim_cache_users *users);
 
-/* sim_cache_users_audit - reads all keys. */
+/* sim_cache_users_audit - reads all keys, and writes the ballast. */
 void sim_cache_users_audit(struct sim_cache_users *users);
 
 /* sim_cache_users_check - at a rest: checks the histories. Nothing can run any more. */
@@ -109,6 +116,9 @@ void sim_cache_users_check(struct sim_cache_users *users);
 /* sim_cache_users_lose - at this moment the key goes missing; if not `is_certain`, it may. */
 void sim_cache_users_lose(struct sim_cache_users *users, struct sim_family *family, uint32_t key,
                           bool is_certain);
+
+/* sim_cache_user_connect - it hangs up first. */
+void sim_cache_user_connect(struct sim_cache_user *user, struct sim_member *member);
 
 /* sim_cache_call_create - NULL: the user finds no node. The caller sends it. */
 struct sim_cache_call *sim_cache_call_create(struct sim_cache_user *user);

@@ -1,34 +1,41 @@
-# The planted faults test the simulator, so one build is enough.
-if(NOT CMAKE_BUILD_TYPE STREQUAL Debug OR GF_SYSTEM_ALLOC)
-  return()
-endif()
+# sim_plants(<program> <library>) - <program>_planted has the faults of the caller's plants.toml.
+function(sim_plants program library)
+  # The planted faults test the simulator, so one build is enough.
+  if(NOT CMAKE_BUILD_TYPE STREQUAL Debug OR GF_SYSTEM_ALLOC)
+    return()
+  endif()
 
-set(script ${CMAKE_CURRENT_SOURCE_DIR}/plants.py)
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS plants.toml)
+  set(here ${CMAKE_CURRENT_FUNCTION_LIST_DIR})
+  set(chooser planted.c)
+  set(script ${here}/plants.py --table ${CMAKE_CURRENT_SOURCE_DIR}/plants.toml)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS plants.toml)
 
-file(STRINGS plants.toml paths REGEX "^@ ")
-list(TRANSFORM paths REPLACE "@ ([^ ]+) .*" "\\1")
-list(REMOVE_DUPLICATES paths)
-list(TRANSFORM paths PREPEND ${CMAKE_SOURCE_DIR}/ OUTPUT_VARIABLE originals)
-list(TRANSFORM paths PREPEND ${CMAKE_CURRENT_BINARY_DIR}/ OUTPUT_VARIABLE copies)
-add_custom_command(OUTPUT ${copies} COMMAND ${script} copy ${CMAKE_CURRENT_BINARY_DIR}
-                   DEPENDS ${script} plants.toml ${originals} COMMENT "Planting faults")
+  file(STRINGS plants.toml paths REGEX "^@ ")
+  list(TRANSFORM paths REPLACE "@ ([^ ]+) .*" "\\1")
+  list(REMOVE_DUPLICATES paths)
+  list(TRANSFORM paths PREPEND ${CMAKE_SOURCE_DIR}/ OUTPUT_VARIABLE originals)
+  list(TRANSFORM paths PREPEND ${CMAKE_CURRENT_BINARY_DIR}/ OUTPUT_VARIABLE copies)
+  add_custom_command(OUTPUT ${copies} COMMAND ${script} copy ${CMAKE_CURRENT_BINARY_DIR}
+                     DEPENDS ${here}/plants.py plants.toml ${originals} COMMENT "Planting faults")
 
-# The linker takes the copies, and so leaves their originals in the libraries.
-add_executable(sim_cluster_planted planted.c ${copies})
-target_include_directories(sim_cluster_planted SYSTEM PRIVATE ${RAFT_INCLUDE})
-target_link_libraries(sim_cluster_planted PRIVATE sim_cluster_world sim_nodes sim_world)
-set_target_properties(sim_cluster_planted PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}
-                      EXPORT_COMPILE_COMMANDS OFF)
+  # The linker takes the copies, and so leaves their originals in the libraries.
+  add_executable(${program}_planted ${here}/${chooser} ${copies})
+  target_include_directories(${program}_planted SYSTEM PRIVATE ${RAFT_INCLUDE})
+  target_link_libraries(${program}_planted PRIVATE ${library} sim_nodes sim_world)
+  set_target_properties(${program}_planted PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}
+                        EXPORT_COMPILE_COMMANDS OFF)
 
-# A test ends at the first seed that finds its fault. It may play far more than it should need,
-# because any change to the server changes all runs.
-file(STRINGS plants.toml lines REGEX "^(\\[.*\\]|one_in = [0-9]+)$")
-while(lines)
-  list(POP_FRONT lines name one_in)
-  string(REGEX MATCH "[a-z_]+" name ${name})
-  string(REGEX MATCH "[0-9]+" one_in ${one_in})
-  math(EXPR seeds "100 + 30 * ${one_in}")
-  gf_add_test(sim_cluster_finds_${name} BUILDS debug LIMIT 300 LABELS sim
-              COMMAND ${script} find $<TARGET_FILE:sim_cluster_planted> ${name} --seeds 1..${seeds})
-endwhile()
+  # A test ends at the first seed that finds its fault. It may play far more than it should need,
+  # because any change to the server changes all runs.
+  file(STRINGS plants.toml lines REGEX "^(\\[.*\\]|one_in = [0-9]+)$")
+  while(lines)
+    list(POP_FRONT lines name one_in)
+    string(REGEX MATCH "[a-z_]+" name ${name})
+    string(REGEX MATCH "[0-9]+" one_in ${one_in})
+    math(EXPR seeds "100 + 30 * ${one_in}")
+    gf_add_test(${program}_finds_${name} BUILDS debug LIMIT 300 LABELS sim
+                COMMAND ${script} find $<TARGET_FILE:${program}_planted> ${name} --seeds 1..${seeds})
+  endwhile()
+endfunction()
+
+sim_plants(sim_cluster sim_cluster_world)

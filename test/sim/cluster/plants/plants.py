@@ -4,6 +4,8 @@
     plants.py copy DIR                      write the changed copies of the server's files
     plants.py find SIM PLANT --seeds A..B   one seed must show the plant's symptom
     plants.py count SIM PLANT --seeds A..B  how many do, and what the others show
+
+`--table FILE` in front of the verb names another table than the one beside this script.
 """
 import argparse
 import collections
@@ -16,7 +18,7 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[3]
-PLANTS = tomllib.loads((HERE / "plants.toml").read_text("utf-8"))
+PLANTS = {}
 PATIENCE_S = 60  # for one seed; a fault may make the server loop
 EDIT = r"@ (\S+) (\w+)\n- (.+)\n((?:\+ .+\n)*)"
 
@@ -102,6 +104,7 @@ def count(options):
 
 def main():
     parser = argparse.ArgumentParser(usage=__doc__)
+    parser.add_argument("--table", type=Path, default=HERE / "plants.toml")
     verbs = parser.add_subparsers(required=True)
     for action in copy, find, count:
         verb = verbs.add_parser(action.__name__)
@@ -110,9 +113,12 @@ def main():
             verb.add_argument("dir", type=Path)
         else:
             verb.add_argument("sim")
-            verb.add_argument("plant", choices=PLANTS)
+            verb.add_argument("plant")
             verb.add_argument("--seeds", required=True)
     options = parser.parse_args()
+    PLANTS.update(tomllib.loads(options.table.read_text("utf-8")))
+    if options.action is not copy and options.plant not in PLANTS:
+        parser.error(f"the plants are: {' '.join(PLANTS)}")
     options.action(options)
 
 
