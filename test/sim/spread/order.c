@@ -11,8 +11,8 @@
 #include "core/hash.h"
 
 #define TRIED_MIN 1024u
-#define TRIED_MAX (1u << 16)
-#define GUESS_BITS 64u /* guesses that are open together; with more, an order may be missed */
+#define TRIED_MAX (1u << 19) /* states of the last search; the earlier ones get a sixteenth */
+#define GUESS_BITS 64u       /* guesses that are open together; with more, an order may be missed */
 
 struct tried {
     uint64_t digest; /* of the keys and the answered operations so far; 0: free */
@@ -29,6 +29,7 @@ struct search {
     struct tried *tried; /* owned */
     uint32_t tried_count;
     uint32_t tried_capacity;
+    uint32_t tried_max;
     const struct sim_operation *furthest;
 };
 
@@ -94,7 +95,7 @@ static bool is_new(struct search *search, const struct state *state)
     uint64_t guess = state->guess ? 1 + (uint64_t)(state->guess - search->operations) : 0;
     struct tried tried = {(digest_of(&state->keys) ^ state->placed_digest ^ guess << 40) | 1, 0};
 
-    if (search->tried_count >= TRIED_MAX)
+    if (search->tried_count >= search->tried_max)
         return false;
     if (2 * search->tried_count >= search->tried_capacity)
         tried_resize(search, 2 * search->tried_capacity);
@@ -300,6 +301,7 @@ const struct sim_operation *sim_order_find(const struct sim_operation *operation
     }
     for (size_t i = 0; i < GF_COUNT(rows) && !is_found; i++) {
         search.row_max = rows[i];
+        search.tried_max = rows[i] >= search.guesses_count ? TRIED_MAX : TRIED_MAX / 16;
         search.tried_capacity = 0;
         tried_resize(&search, TRIED_MIN);
         is_found = complete(&search, &(struct state){0});

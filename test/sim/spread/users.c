@@ -520,8 +520,8 @@ void sim_cache_users_init(struct sim_cache_users *users, struct sim_cluster *clu
     for (uint32_t i = 0; i < SIM_FAMILIES; i++) {
         users->families[i].type = i < SIM_FAMILY_TYPES ? i : SIM_STRINGS;
         for (uint32_t key = 0; key < SIM_FAMILY_KEYS; key++)
-            snprintf(users->families[i].keys[key], SIM_KEY_TEXT_MAX, "f%u:%u:%u", i, key,
-                     (unsigned)sim_below(world, 100));
+            snprintf(users->families[i].keys[key], SIM_KEY_TEXT_MAX,
+                     i == 0 ? "{f%u:%u:%u}" : "f%u:%u:%u", i, key, (unsigned)sim_below(world, 100));
     }
     for (int id = 0; id < SIM_CACHE_USERS; id++) {
         struct sim_cache_user *user = &users->all[id];

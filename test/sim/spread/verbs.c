@@ -256,7 +256,8 @@ static void run_union(struct sim_run *run)
 
 #define TRANSFER(from, to, amount)                                                                 \
     "{redis.call('DECRBY'," from "," amount "),redis.call('INCRBY'," to "," amount ")}"
-/* Its text is new. The first run keeps to its declared key, so the node trusts the second. */
+/* Its text is new. The first run keeps to its declared key, so the node trusts the second,
+ * if both keys have one hash tag. */
 #define STRAY "EVAL return" TRANSFER("KEYS[1]", "ARGV[1]or(KEYS[1])", "$n")
 
 const struct sim_verb sim_verb_get = {"GET $a", run_get, 1, SIM_VERB_READS};
@@ -289,7 +290,7 @@ static const struct sim_verb strings[] = {
     {"MULTI;DECRBY $a $n;INCRBY $b $n;EXEC", run_transfer, 2, 0},
     {"EVAL return" TRANSFER("KEYS[1]", "KEYS[2]", "ARGV[1]") " 2 $a $b $n", run_transfer, 2, 0},
     {"EVAL return" TRANSFER("ARGV[1]", "ARGV[2]", "ARGV[3]") " 0 $a $b $n", run_transfer, 2, 0},
-    {STRAY " 1 {$a}x;" STRAY " 1 $a $b", run_transfer, 2, SIM_VERB_STRAYS},
+    {STRAY " 1 $ax;" STRAY " 1 $a $b", run_transfer, 2, SIM_VERB_STRAYS},
 };
 
 static const struct sim_verb lists[] = {
