@@ -64,6 +64,7 @@ struct gf_hold {
     uint64_t all_since_ms; /* it has all keys of the node; 0: it has not    */
     uint32_t round_trips;  /* that it has made for more keys                */
     bool has_token;
+    bool acts_for_token; /* it is a participant of the transaction with a spread cluster's token */
     struct gf_participant *stuck_at;
     uint64_t stuck_since_ns;
 };

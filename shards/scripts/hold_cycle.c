@@ -37,6 +37,11 @@ static bool waits_for(const struct gf_hold_waiter *waiter, const struct gf_hold_
     return false;
 }
 
+static bool outranks(const struct gf_hold *hold, const struct gf_hold *other)
+{
+    return hold->acts_for_token || (hold->has_token && !other->acts_for_token);
+}
+
 /* The newcomer is in every cycle, so it gives up. If it has the token, the hold before it in each
  * cycle does. Holds that are giving up already are in no cycle. */
 static void cycles_break(struct gf_hold_waiter *newcomer, struct gf_hold_waiter *others)
@@ -51,7 +56,7 @@ static void cycles_break(struct gf_hold_waiter *newcomer, struct gf_hold_waiter 
             if (!waits_for(other, newcomer)) {
                 other->next_to_visit = at->next_to_visit;
                 at->next_to_visit = other;
-            } else if (newcomer->hold->has_token) {
+            } else if (outranks(newcomer->hold, other->hold)) {
                 atomic_store(&other->hold->txn.terms.give_up, GF_TXN_DEADLOCK);
             } else {
                 atomic_store(&newcomer->hold->txn.terms.give_up, GF_TXN_DEADLOCK);

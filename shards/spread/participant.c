@@ -95,7 +95,8 @@ static enum gf_txn_verdict lock_take(struct gf_node_participant *p, const struct
     struct gf_hold *hold = &p->batch->hold;
 
     hold->may_restart = lock->flags & GF_STEP_MAY_RESTART;
-    hold->restarts = lock->flags & GF_STEP_HAS_TOKEN ? GF_HOLD_RESTARTS_PATIENT : 0;
+    hold->acts_for_token = lock->flags & GF_STEP_HAS_TOKEN;
+    hold->restarts = hold->acts_for_token ? GF_HOLD_RESTARTS_PATIENT : 0;
     if ((lock->flags & GF_STEP_NEEDS_ROOM) && !gf_worker_has_room(hold->worker, 0))
         return GF_TXN_NO_MEMORY;
     if (lock->mode == GF_LOCK_TOKEN)
@@ -252,7 +253,7 @@ static enum gf_txn_verdict participant_run(struct gf_batch *batch, struct gf_job
         p->words = NULL;
         gf_hold_await(&batch->hold, step_answer);
     }
-    batch->hold.killed = false;
+    batch->hold.killed = batch->hold.acts_for_token = false;
     if (!p->is_decided && gf_undo_has_changes(&p->undo))
         doubt_end(p);
     gf_undo_deinit(&p->undo);

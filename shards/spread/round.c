@@ -117,12 +117,23 @@ static bool keeps_token(const struct gf_round_of_nodes *round)
            gf_cluster_map_find_life(map, round->token->life) == map->partitions[0].owner;
 }
 
+/* It will begin again anyway. Until then its locks may keep a partition from arriving, for which
+ * the holder of another of its keys waits. */
+static bool waits_in_vain(const struct gf_round_of_nodes *round)
+{
+    for (uint32_t i = 0; i < round->count && round->hold->may_restart; i++) {
+        if (gf_resp_is(gf_buf_bytes(&round->parties[i]->replies), GF_RESP_BOUNCE))
+            return true;
+    }
+    return false;
+}
+
 static void patience_fired(struct gf_timer *timer)
 {
     struct gf_round_of_nodes *round = gf_container(timer, struct gf_round_of_nodes, patience);
     struct gf_worker *worker = round->hold->worker;
 
-    if (keeps_token(round)) {
+    if (keeps_token(round) && !waits_in_vain(round)) {
         gf_timer_start(worker->core, timer, gf_directory_timeouts_ns(worker, 1));
         return;
     }
