@@ -24,6 +24,17 @@ static struct sim_health health;
 
 /* ---- waiting --------------------------------------------------------------------------------- */
 
+static void calls_print(const struct sim_cluster *cluster)
+{
+    for (struct gf_link *link = gf_list_peek_front(&users.calls); link;
+         link = gf_list_next(&users.calls, link)) {
+        const struct sim_cache_call *call = gf_container(link, struct sim_cache_call, link);
+
+        sim_cluster_say(cluster, "user %d on %u, sent %.3f, still waits: %s", call->user->client.id,
+                        call->user->member->seat, (double)call->request.sent_ns / 1e6, call->text);
+    }
+}
+
 /* The patience begins again with each move that ends. */
 static void await(struct sim_cluster *cluster, const char *(*judge)(struct sim_cluster *))
 {
@@ -36,6 +47,7 @@ static void await(struct sim_cluster *cluster, const char *(*judge)(struct sim_c
 
         if (cluster->world->now_ns > since_ns + PATIENCE * cluster->timeout_ns) {
             sim_health_print(cluster);
+            calls_print(cluster);
             sim_fail(cluster->world, "%s", wrong);
         }
         if (moves_count > moves_max + cluster->size * cluster->partitions / 4)
