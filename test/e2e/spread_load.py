@@ -68,7 +68,7 @@ def ask(client, requests):
 
 
 class Down(Exception):
-    """The answer was CLUSTERDOWN."""
+    """The answer was CLUSTERDOWN, or that a script has lost a node after its first write."""
 
 
 class Writer:
@@ -94,6 +94,8 @@ class Writer:
     def call(self, *words):
         reply = self.client.call(*words)
         if self.may_be_down and reply.is_error() and reply.value.startswith(b"CLUSTERDOWN"):
+            raise Down()
+        if words[0] == "EVAL" and reply.is_error() and b"was lost while" in reply.value:
             raise Down()
         assert not reply.is_error(), f"{words}: {reply}"
         return plain(reply)

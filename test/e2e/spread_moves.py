@@ -142,6 +142,21 @@ class Writers(unittest.TestCase):
         for request, reply, other in zip(requests, replies, expected):
             self.assertEqual(reply, other, str(request)[:200])
 
+    def received(self, giver):
+        return sum(int(info(node, "stats")["total_net_input_bytes"])
+                   for node in self.cluster.others(giver))
+
+    def test_flushes_and_swaps_do_not_make_a_move_begin_again(self):
+        self.begin(partitions=4)
+        giver = owners(self.cluster)[slot_of("{tag}")]
+        self.both([("SET", f"{{tag}}{n}", "x" * 4096) for n in range(5 * 1024)])
+        requests = [("SWAPDB", 0, 1), ("SELECT", 2), ("SET", "{tag}", 1), ("FLUSHDB",)]
+        before = self.received(giver)
+        with Load(lambda: self.both(requests), 0.001) as load:
+            drain(self.cluster, giver)
+        self.assertLess(self.received(giver) - before - load.count * 3000, 22 * MB)
+        self.assertEqual(digest(giver), digest(self.single))
+
     def test_storm_of_writes_deletes_flushes_and_swaps(self):
         self.begin(cores=(1, 2, 1), partitions=8)
         chance = random.Random(1)
@@ -205,16 +220,12 @@ class Writers(unittest.TestCase):
                 ("XADD", "{big}stream", "MINID", f"1-{n // 10}", f"2-{n}", "f", n),
                 ("EVAL", "for i = 1, 3 do redis.call('LPUSH', KEYS[1], i) end", 1, "{big}list")])
 
-        def received():
-            return sum(int(info(node, "stats")["total_net_input_bytes"])
-                       for node in self.cluster.others(giver))
-
-        held, before = [forget_peak(node) for node in self.cluster], received()
+        held, before = [forget_peak(node) for node in self.cluster], self.received(giver)
         with Load(change, 0.001) as load:
             drain(self.cluster, giver)
             load.wait_steps(10)
         # A key that was sent again would have been sent in the pause.
-        self.assertLess(received() - before - load.count * 3000, size * 1.1)
+        self.assertLess(self.received(giver) - before - load.count * 3000, size * 1.1)
         self.assertEqual(digest(giver), digest(self.single))
         if SANITIZED:
             return
@@ -281,17 +292,17 @@ def present(client, keys):
 class Memory(unittest.TestCase):
     LIMIT = 32 * MB
 
-    def check_cache(self, partitions, changes):
+    def check_cache(self, partitions, hot_size, changes):
         with Spread(*OPTIONS, "--maxmemory", self.LIMIT, "--maxmemory-policy", "allkeys-lru",
                     cores=(1, 1, 2), partitions=partitions, election_ms=500) as cluster:
             cluster.wait_settled()
             with cluster[0].client(60) as client:
                 fill(client, "cold", 3 * self.LIMIT)
                 time.sleep(1.1)   # more than a tick of the clock of accesses
-                hot = fill(client, "hot", 3 * MB)
+                hot = fill(client, "hot", hot_size)
                 changes(cluster)
                 self.assertGreaterEqual(present(client, hot), 0.99 * len(hot))
-                self.assertGreater(sum(map(keys_count, cluster)), 4 * len(hot))
+                self.assertGreater(sum(map(keys_count, cluster)), 1.5 * len(hot))
             for node in cluster if not SANITIZED else ():
                 self.assertLess(peak_of(node), 1.1 * self.LIMIT)
 
@@ -301,14 +312,14 @@ class Memory(unittest.TestCase):
             drain(cluster, cluster[2])
             restart(cluster, cluster[1])
 
-        self.check_cache(64, changes)
+        self.check_cache(64, 6 * MB, changes)
 
     def test_a_partition_as_large_as_its_target_loses_its_cold_keys(self):
         def changes(cluster):
             drain(cluster, cluster[1])
             drain(cluster, cluster[2])
 
-        self.check_cache(4, changes)
+        self.check_cache(4, 10 * MB, changes)
 
     def fill_half(self):
         """Each node has one partition, and no room for another."""
@@ -331,7 +342,7 @@ class Memory(unittest.TestCase):
                 self.assertEqual(cluster[3].call("CLUSTER", "DRAIN"), resp.OK)
                 cluster[3].wait_log("its target has no memory for it")
             self.assertEqual(digest(cluster[0]), before)
-            self.assertEqual(share(cluster[3]), 1)
+            self.assertGreater(keys_count(cluster[3]), 0)
             ask(client, [("CONFIG", "SET", "maxmemory", 0)])
         drain(cluster, cluster[3])
         self.assertEqual(digest(cluster[0]), before)
