@@ -12,7 +12,9 @@
 
 #define PATIENCE_NS 10000000u /* of a transaction that can begin again; it doubles each time */
 #define DOUBLINGS_MAX 7u
-#define BOUNCED_NS 1000000u /* between two attempts at a partition that moves */
+#define STRAY_DOUBLINGS_MAX 3u /* ... if it waits out of order: in a cycle it gives up first */
+#define STRAY_RESTARTS_MAX 8u  /* then it begins with the token, and the others give up */
+#define BOUNCED_NS 1000000u    /* between two attempts at a partition that moves */
 
 enum answer { GRANTED, REFUSED, BOUNCED, FAILED };
 
@@ -122,6 +124,17 @@ static uint64_t patience_of(const struct gf_coordinator *c)
                                                                     : DOUBLINGS_MAX);
 }
 
+/* For further keys, which may come out of order. */
+static uint64_t stray_patience_of(struct gf_coordinator *c)
+{
+    const struct gf_hold *hold = &c->batch->hold;
+
+    if (!hold->may_restart || hold->restarts <= STRAY_DOUBLINGS_MAX)
+        return patience_of(c);
+    c->batch->job->wants_token |= hold->restarts >= STRAY_RESTARTS_MAX;
+    return (uint64_t)PATIENCE_NS << STRAY_DOUBLINGS_MAX;
+}
+
 static enum answer answers_await(struct gf_coordinator *c, uint64_t patience_ns)
 {
     if (gf_round_await(&c->round, patience_ns))
@@ -229,7 +242,7 @@ static enum answer wish_ask(struct gf_coordinator *c, struct wish *wish)
     }
     while (answer <= REFUSED && (party = wish_lowest(wish, &is_only))) {
         wish_send(c, wish, party, GF_LOCK_WAIT);
-        answer = answers_await(c, patience_of(c));
+        answer = answers_await(c, had_keys ? stray_patience_of(c) : patience_of(c));
         wish_note(c, wish);
         if (answer == REFUSED) /* it would wait for a script that may wait for this one */
             break;
