@@ -80,21 +80,17 @@ static enum gf_outcome nodes_ask(struct gf_batch *batch, uint64_t id, uint64_t c
     return outcome;
 }
 
-/* A node that has left the map meanwhile may have told another participant something else. */
 enum gf_outcome gf_doubt_resolve(struct gf_batch *batch, uint64_t id, uint64_t coordinator)
 {
     struct gf_worker *worker = batch->hold.worker;
     uint64_t timeout_ns = gf_directory_timeouts_ns(worker, 1);
     uint64_t end_ns = worker->core->now_ns + ASKING_TIMEOUTS * timeout_ns;
-    uint64_t version = worker->directory->map.version;
     enum gf_outcome outcome = nodes_ask(batch, id, coordinator, timeout_ns);
 
     while (outcome == GF_OUTCOME_UNKNOWN && worker->core->now_ns < end_ns &&
            worker->shutdown.since_ms == 0) {
         gf_hold_yield(&batch->hold, timeout_ns / ASK_AGAIN_PART);
         outcome = nodes_ask(batch, id, coordinator, timeout_ns);
-        if (outcome == GF_OUTCOME_ABORTED && worker->directory->map.version != version)
-            return GF_OUTCOME_UNKNOWN;
     }
     if (outcome == GF_OUTCOME_COMMITTED)
         outcome_keep(worker, id);

@@ -24,6 +24,7 @@ struct gf_node_participant {
     struct gf_batch *batch; /* while its fiber runs */
     uint64_t id;            /* of the transaction */
     uint64_t coordinator;   /* the life of its node */
+    uint64_t lives_sum;     /* of the map when it began */
     uint64_t first_since;   /* of the first partition in which it has locked ... */
     uint16_t first_partition;
     struct gf_bytes *words; /* the step that is due; or NULL; owned */
@@ -225,10 +226,14 @@ static void step_answer(struct gf_hold *hold)
     gf_conn_release(conn);
 }
 
+/* A node that has left the map since the beginning was not asked, and may have committed. */
 static void doubt_end(struct gf_node_participant *p)
 {
     enum gf_outcome outcome = gf_doubt_resolve(p->batch, p->id, p->coordinator);
+    uint64_t gone = p->lives_sum - p->batch->hold.worker->spread->lives_sum;
 
+    if (outcome == GF_OUTCOME_ABORTED && gone != 0 && gone != p->coordinator)
+        outcome = GF_OUTCOME_UNKNOWN;
     if (outcome == GF_OUTCOME_ABORTED)
         losses_count(p, gf_undo_restore(&p->undo));
     else if (outcome == GF_OUTCOME_UNKNOWN)
@@ -283,7 +288,9 @@ void gf_node_participant_step(struct gf_conn *conn, const struct gf_bytes *words
 
     if (is_new) {
         p = remote->participant = gf_alloc(GF_MEMORY_OTHER, sizeof(*p));
-        *p = (struct gf_node_participant){.conn = conn, .coordinator = gf_served_caller(conn)};
+        *p = (struct gf_node_participant){.conn = conn,
+                                          .coordinator = gf_served_caller(conn),
+                                          .lives_sum = conn->worker->spread->lives_sum};
     }
     p->words = gf_words_copy(words, count);
     p->words_count = count;

@@ -99,8 +99,12 @@ static void renewed(struct gf_worker *worker, bool has_new_map)
     for (struct gf_link *link = gf_list_peek_front(&spread->remotes); link && has_new_map;
          link = gf_list_next(&spread->remotes, link))
         gf_forward_bar(gf_container(link, struct gf_remote, link));
-    if (has_new_map)
+    if (has_new_map) {
+        spread->lives_sum = 0;
+        for (uint32_t node = 0; node < worker->directory->map.nodes_count; node++)
+            spread->lives_sum += worker->directory->map.nodes[node].life;
         listeners_renew(worker);
+    }
     spread->has_served |= worker->directory->lease_end_ns != 0;
     waiting_wake(spread);
 }

@@ -19,6 +19,7 @@ struct gf_spread {
     struct gf_list remotes;    /* gf_remote.link; owned */
     struct gf_list outcomes;   /* of doubt.c, oldest first; owned */
     struct gf_outlet *outlets; /* of events.c, by node; or NULL; owned */
+    uint64_t lives_sum;        /* of the nodes in the map */
     uint64_t dropped_count;    /* rises when a participant has deleted what it had written */
     struct gf_timer tick;
     bool has_served; /* the node has had its first lease */
