@@ -311,7 +311,7 @@ static bool may_go(struct gf_heartbeat *heartbeat)
         return true;
     }
     return directory->map.nodes[directory->self].is_leaving && !report->holds_keys &&
-           gf_cluster_map_owned(&directory->map, directory->self) == 0;
+           !report->has_guests && gf_cluster_map_owned(&directory->map, directory->self) == 0;
 }
 
 static void leaving_tick(struct gf_heartbeat *heartbeat)

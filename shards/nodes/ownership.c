@@ -25,6 +25,7 @@ struct core_report {
     struct gf_pause_wish wish;
     uint64_t sent_size;
     bool is_drained;
+    bool has_guests;
 };
 
 /* What a round tells the cores. Core 0 changes it only between two rounds. */
@@ -112,6 +113,18 @@ static void directory_renew(struct gf_worker *worker, const struct order *order)
     }
 }
 
+static bool has_guests(const struct gf_worker *worker)
+{
+    for (struct gf_link *link = gf_list_peek_front(&worker->conns); link;
+         link = gf_list_next(&worker->conns, link)) {
+        const struct gf_conn *conn = gf_container(link, struct gf_conn, link);
+
+        if (conn->session.is_circuit && conn->jobs_count > 0)
+            return true;
+    }
+    return false;
+}
+
 static void round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
 {
     struct gf_ownership *ownership = gf_container(fanout, struct gf_ownership, fanout);
@@ -128,6 +141,7 @@ static void round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
     gf_move_in_look(worker);
     report->wish = gf_move_out_look(worker, &order->news);
     report->sent_size = gf_move_out_sent(worker);
+    report->has_guests = atomic_load(&worker->server->stopping) != 0 && has_guests(worker);
     report->is_drained =
         order->is_draining && gf_waiters_send_away(worker) == 0 && worker->requests_older == 0;
     /* The cluster's token is that of this partition's node, so a move would make a second one. */
@@ -231,8 +245,11 @@ static void phases_advance(struct gf_ownership *ownership)
     bool is_drained = true;
     bool begins = false;
 
-    for (uint16_t core = 0; core < ownership->worker->core->count; core++)
+    ownership->report.has_guests = false;
+    for (uint16_t core = 0; core < ownership->worker->core->count; core++) {
         is_drained &= ownership->cores[core].is_drained;
+        ownership->report.has_guests |= ownership->cores[core].has_guests;
+    }
     order->is_draining = order->is_swapping = false;
     ownership->report.holds_keys = false;
     for (uint32_t id = 0; id < order->map.partitions_count; id++) {

@@ -41,7 +41,8 @@ struct gf_ownership_report {
     struct gf_pause_wish wish; /* that is being granted */
     uint64_t lease_end_ns;     /* as all cores have it */
     uint64_t sent_size;        /* bytes of all moves from this node */
-    bool holds_keys;           /* of some partition */
+    bool has_guests; /* it is to stop, and still runs a script for another node's client */
+    bool holds_keys; /* of some partition */
 };
 
 const struct gf_ownership_report *gf_ownership_report(const struct gf_worker *worker);
