@@ -6,6 +6,7 @@
 #include "core/hash.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
+#include "shards/placement/directory.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -33,7 +34,11 @@ bool gf_auth_needed(const struct gf_worker *worker, const struct gf_session *ses
 
 bool gf_auth_is_provisional(const struct gf_worker *worker, const struct gf_session *session)
 {
-    return worker->access.is_unconfirmed && !session->on_sentinel_port;
+    if (session->on_sentinel_port)
+        return false;
+    if (worker->directory)
+        return gf_core_clock_ns(worker->core) >= worker->directory->lease_end_ns;
+    return worker->access.is_unconfirmed;
 }
 
 uint64_t gf_auth_digest(const struct gf_worker *worker, struct gf_bytes password)
@@ -87,6 +92,22 @@ bool gf_auth_keeps_out(const struct gf_conn *conn)
            !gf_auth_is_local(conn);
 }
 
+static bool has_shown(const struct gf_conn *conn, const char *password)
+{
+    return password[0] &&
+           conn->session.password_digest == gf_auth_digest(conn->worker, gf_bytes_of(password));
+}
+
+bool gf_auth_is_stranger(const struct gf_conn *conn)
+{
+    const struct gf_settings *settings = &conn->worker->settings;
+
+    if (!settings->requirepass[0])
+        return gf_auth_keeps_out(conn);
+    return conn->session.authenticated && !has_shown(conn, settings->requirepass) &&
+           !has_shown(conn, settings->second_password);
+}
+
 bool gf_auth_allows(const struct gf_conn *conn, uint64_t access)
 {
     switch ((enum gf_debug_access)access) {
@@ -105,6 +126,8 @@ void gf_auth_set(struct gf_conn *conn, bool authenticated)
     authenticated |= conn->session.from_peer; /* the client's own node checks that */
     if (authenticated && !conn->session.authenticated)
         conn->session.is_provisional = gf_auth_is_provisional(conn->worker, &conn->session);
+    if (conn->session.is_provisional && conn->worker->directory)
+        conn->attention |= GF_ATTENTION_ROUTE;
     conn->session.authenticated = authenticated;
     conn->parser.authenticated = authenticated;
     if (authenticated)

@@ -26,6 +26,9 @@ bool gf_auth_needed(const struct gf_worker *worker, const struct gf_session *ses
 /* gf_auth_is_provisional - if the client gets in now, it may be by an outdated password. */
 bool gf_auth_is_provisional(const struct gf_worker *worker, const struct gf_session *session);
 
+/* gf_auth_is_stranger - it is in, but would not get in the same way by the present settings. */
+bool gf_auth_is_stranger(const struct gf_conn *conn);
+
 /* gf_auth_set - from now on it is, or is not, authenticated. */
 void gf_auth_set(struct gf_conn *conn, bool authenticated);
 

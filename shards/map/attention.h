@@ -25,5 +25,5 @@ enum gf_attention {
     GF_ATTENTION_VERSION = 1u << 16,   /* worker: some commands are held back (release.h) */
     GF_ATTENTION_SENTINEL = 1u << 17,  /* conn: it came in on sentinel-port */
     GF_ATTENTION_LARGE = 1u << 18,     /* conn: a large request arrives under a cap on memory */
-    GF_ATTENTION_ROUTE = 1u << 19,     /* conn: earlier requests may have to go again (spread/) */
+    GF_ATTENTION_ROUTE = 1u << 19,     /* conn: spread/ must see its next request */
 };

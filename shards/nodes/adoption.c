@@ -3,9 +3,6 @@
 
 #include "core/alloc.h"
 #include "shards/catalog/catalog.h"
-#include "shards/clients/auth.h"
-#include "shards/clients/conn_log.h"
-#include "shards/log/fanout.h"
 #include "shards/nodes/heartbeat.h"
 #include "shards/nodes/state.h"
 #include "shards/placement/directory.h"
@@ -14,6 +11,7 @@
 #include "shards/relay/circuit.h"
 #include "shards/relay/relay.h"
 #include "shards/relay/resp.h"
+#include "shards/server.h"
 #include "shards/worker.h"
 
 #define HERITAGE_SIZE_MAX (64u << 20) /* bytes of scripts */
@@ -21,9 +19,7 @@
 enum stage {
     WAITING,    /* for the first map */
     INHERITING, /* it asks another node */
-    RUNNING,    /* the first list, and the heritage */
-    PURGING,
-    WHOLE,
+    RUNNING,
 };
 
 struct gf_adoption {
@@ -39,7 +35,6 @@ struct gf_adoption {
     uint64_t version;
     bool has_conflict; /* a library was refused, because another one has a function of its name */
     bool rebuilds;     /* the commands under way make all libraries anew */
-    struct gf_fanout purge;
 };
 
 static void commands_send(struct gf_adoption *adoption);
@@ -48,52 +43,6 @@ static void libraries_rebuild(struct gf_adoption *adoption);
 static bool is_stopping(const struct gf_worker *worker)
 {
     return worker->shutdown.since_ms != 0 || worker->nodes->has_left;
-}
-
-/* ---- clients that came first ----------------------------------------------------------------- */
-
-static bool has_shown(const struct gf_conn *conn, const char *password)
-{
-    return password[0] &&
-           conn->session.password_digest == gf_auth_digest(conn->worker, gf_bytes_of(password));
-}
-
-static bool is_stranger(const struct gf_conn *conn)
-{
-    const struct gf_settings *settings = &conn->worker->settings;
-
-    if (conn->session.from_peer || !conn->session.authenticated || !gf_conn_is_open(conn))
-        return false;
-    if (!settings->requirepass[0])
-        return gf_auth_keeps_out(conn);
-    return !has_shown(conn, settings->requirepass) && !has_shown(conn, settings->second_password);
-}
-
-static void purge_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
-{
-    (void)fanout;
-    for (struct gf_link *link = gf_list_peek_front(&worker->conns); link;
-         link = gf_list_next(&worker->conns, link)) {
-        struct gf_conn *conn = gf_container(link, struct gf_conn, link);
-
-        if (is_stranger(conn))
-            gf_conn_cut_off(conn, GF_INCIDENT_REFUSED, "the cluster's settings do not admit it");
-    }
-}
-
-static void purge_done(struct gf_worker *worker, struct gf_fanout *fanout)
-{
-    gf_container(fanout, struct gf_adoption, purge)->stage = WHOLE;
-    worker->nodes->busy_count--;
-    gf_heartbeat_look(worker);
-}
-
-static void purge_start(struct gf_adoption *adoption)
-{
-    GF_ASSERT(adoption->stage == RUNNING);
-    adoption->stage = PURGING;
-    adoption->worker->nodes->busy_count++;
-    gf_fanout_start(adoption->worker, &adoption->purge);
 }
 
 /* ---- running commands ------------------------------------------------------------------------ */
@@ -206,11 +155,9 @@ static void commands_send(struct gf_adoption *adoption)
     rest = gf_buf_bytes(&adoption->heritage);
     while ((request = gf_resp_next(&rest)).size > 0)
         request_send(adoption, request);
-    if (adoption->circuit)
-        return;
-    adoption->version = adoption->sent_version;
-    if (adoption->stage == RUNNING)
-        purge_start(adoption);
+    atomic_store(&adoption->worker->server->is_adopting, adoption->circuit != NULL);
+    if (!adoption->circuit)
+        adoption->version = adoption->sent_version;
 }
 
 /* ---- the heritage ---------------------------------------------------------------------------- */
@@ -274,6 +221,7 @@ static void heritage_ask(struct gf_adoption *adoption)
     }
     adoption->stage = RUNNING;
     commands_send(adoption);
+    gf_heartbeat_look(worker);
 }
 
 static void pause_put(struct gf_chain *out, const struct gf_worker *worker)
@@ -348,16 +296,14 @@ uint64_t gf_adoption_version(const struct gf_worker *worker)
 
 bool gf_adoption_is_whole(const struct gf_worker *worker)
 {
-    return worker->nodes->adoption->stage == WHOLE;
+    return worker->nodes->adoption->stage == RUNNING && !atomic_load(&worker->server->is_adopting);
 }
 
 void gf_adoption_start(struct gf_worker *worker)
 {
     struct gf_adoption *adoption = gf_alloc(GF_MEMORY_OTHER, sizeof(*adoption));
 
-    *adoption = (struct gf_adoption){.worker = worker,
-                                     .patience.fired = patience_fired,
-                                     .purge = {.on_core = purge_on_core, .done = purge_done}};
+    *adoption = (struct gf_adoption){.worker = worker, .patience.fired = patience_fired};
     worker->nodes->adoption = adoption;
 }
 

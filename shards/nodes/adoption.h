@@ -2,8 +2,6 @@
  *
  * Scripts and a pause of clients are not in that list: they last only while some node runs. So a
  * node that has its first map asks another one for its *heritage*, the commands that make them.
- *
- * Then it closes the clients that the cluster's password or protected mode would have kept out.
  */
 #pragma once
 
@@ -31,5 +29,5 @@ void gf_adoption_look(struct gf_worker *worker);
 /* gf_adoption_version - of the last command that has run. */
 uint64_t gf_adoption_version(const struct gf_worker *worker);
 
-/* gf_adoption_is_whole - all of the above has been done once, so the node may serve. */
+/* gf_adoption_is_whole - the heritage and the last list have run. */
 bool gf_adoption_is_whole(const struct gf_worker *worker);

@@ -76,11 +76,19 @@ static void map_take(struct gf_heartbeat *heartbeat, struct gf_bytes bytes)
     gf_cluster_map_deinit(&map);
 }
 
-/* A node serves only with the cluster's settings, which may include a password. */
+static bool has_lapsed(const struct gf_worker *worker)
+{
+    return gf_ownership_report(worker)->lease_end_ns <= worker->core->now_ns;
+}
+
+/* A node that was without a lease may have missed a change of the password, so it runs the shared
+ * commands first. For any other node, the client of that change waits. */
 static void lease_pass_on(struct gf_heartbeat *heartbeat)
 {
-    if (gf_adoption_is_whole(heartbeat->worker) && !heartbeat->beat.is_gone)
-        gf_ownership_lease(heartbeat->worker, heartbeat->lease_end_ns);
+    struct gf_worker *worker = heartbeat->worker;
+
+    if ((gf_adoption_is_whole(worker) || !has_lapsed(worker)) && !heartbeat->beat.is_gone)
+        gf_ownership_lease(worker, heartbeat->lease_end_ns);
 }
 
 static void lease_take(struct gf_heartbeat *heartbeat, struct gf_bytes asked)
@@ -272,7 +280,7 @@ void gf_heartbeat_look(struct gf_worker *worker)
     if (heartbeat->has_left)
         return;
     gf_adoption_look(worker);
-    if (report->lease_end_ns == 0 && heartbeat->lease_end_ns != 0)
+    if (has_lapsed(worker) && heartbeat->lease_end_ns > worker->core->now_ns)
         lease_pass_on(heartbeat);
     if (report->wish.handed != heartbeat->beat.handed ||
         gf_adoption_version(worker) != heartbeat->beat.shared_version)

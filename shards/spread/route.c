@@ -7,6 +7,8 @@
 #include "modules/trait.h"
 #include "shards/catalog/catalog.h"
 #include "shards/catalog/script_text.h"
+#include "shards/clients/auth.h"
+#include "shards/clients/conn_log.h"
 #include "shards/placement/directory.h"
 #include "shards/relay/relay.h"
 #include "shards/relay/served.h"
@@ -223,12 +225,28 @@ static enum gf_admission_verdict route_script(const struct request *r)
     return GF_ADMIT_GO;
 }
 
+/* The client came in while the node had no lease. Under a lease, the settings are the cluster's. */
+static enum gf_admission_verdict route_provisional(const struct request *r)
+{
+    struct gf_conn *conn = r->conn;
+    bool must_wait;
+
+    conn->session.is_provisional = !gf_directory_look(conn->worker);
+    must_wait = conn->session.is_provisional &&
+                gf_session_call_is_early(conn, r->command, r->words, r->count);
+    if (!gf_auth_is_stranger(conn))
+        return must_wait ? wait_unless(r, false) : GF_ADMIT_GO;
+    gf_conn_cut_off(conn, GF_INCIDENT_REFUSED, "the cluster's settings do not admit it");
+    return GF_ADMIT_PASSED;
+}
+
 enum gf_admission_verdict gf_spread_route(struct gf_conn *conn, const struct gf_ahead *ahead,
                                           const struct gf_bytes *words)
 {
     const struct gf_command *command = ahead->command;
     struct request r = {conn, command, words, ahead->parsed.words_count};
     struct gf_where where = GF_WHERE_NOWHERE;
+    enum gf_admission_verdict verdict;
 
     if (conn->session.is_circuit && gf_served_bounced(conn) != 0 &&
         !(command->traits & GF_BEGINS_TRANSACTION))
@@ -236,12 +254,11 @@ enum gf_admission_verdict gf_spread_route(struct gf_conn *conn, const struct gf_
     if (conn->requests_count > 0 &&
         (gf_forward_must_drain(conn) || gf_events_must_drain(conn, command, words)))
         return gf_spread_drain(conn);
-    if (!conn->worker->spread->has_served &&
-        gf_session_call_is_early(conn, command, words, r.count))
-        return wait_unless(&r, false);
+    if (conn->session.is_provisional && (verdict = route_provisional(&r)) != GF_ADMIT_GO)
+        return verdict;
     if (command->traits & GF_PUBLISHES)
         conn->attention |= GF_ATTENTION_ROUTE; /* the next request may have to wait for it */
-    else if (!conn->session.is_circuit)
+    else if (!conn->session.is_circuit && !conn->session.is_provisional)
         conn->attention &= ~(uint32_t)GF_ATTENTION_ROUTE;
     if ((command->flags & GF_HOME) &&
         gf_script_search_admit(conn, command, words, r.count) != GF_ADMIT_GO)

@@ -313,19 +313,19 @@ bool gf_session_call_spans(const struct gf_conn *conn, const struct gf_command *
     return row_find(conn, command, words, count) != NULL;
 }
 
-/* With its first map the node begins to take in the settings and libraries, which may be secret. */
+/* Settings and libraries may be secret, and may arrive before the password that guards them. */
 bool gf_session_call_is_early(const struct gf_conn *conn, const struct gf_command *command,
                               const struct gf_bytes *words, uint32_t count)
 {
     const struct row *row = row_find(conn, command, words, count);
 
-    if (conn->session.is_circuit || (row && row->needs_no_lease))
+    if (row && row->needs_no_lease)
         return false;
     if ((command->flags & (GF_READ | GF_WRITE | GF_PUBSUB)) ||
         (command->traits & (GF_RUNS_SCRIPT | GF_RUNS_TRANSACTION)) ||
-        gf_session_call_spans(conn, command, words, count))
+        gf_bytes_is(words[0], "MONITOR") || gf_session_call_spans(conn, command, words, count))
         return true;
-    return conn->worker->directory->map.version != 0 &&
+    return atomic_load(&conn->worker->server->is_adopting) &&
            (gf_bytes_is(words[0], "CONFIG") || gf_bytes_is(words[0], "FUNCTION"));
 }
 

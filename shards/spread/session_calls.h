@@ -17,7 +17,7 @@
 bool gf_session_call_spans(const struct gf_conn *conn, const struct gf_command *command,
                            const struct gf_bytes *words, uint32_t count);
 
-/* gf_session_call_is_early - any request of a client that must wait for the node's first lease.
+/* gf_session_call_is_early - any request of a provisional client that must wait for the lease.
  * Until then the node may lack the cluster's password, and other nodes send it no messages. */
 bool gf_session_call_is_early(const struct gf_conn *conn, const struct gf_command *command,
                               const struct gf_bytes *words, uint32_t count);

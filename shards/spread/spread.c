@@ -105,7 +105,6 @@ static void renewed(struct gf_worker *worker, bool has_new_map)
             spread->lives_sum += worker->directory->map.nodes[node].life;
         listeners_renew(worker);
     }
-    spread->has_served |= worker->directory->lease_end_ns != 0;
     waiting_wake(spread);
 }
 

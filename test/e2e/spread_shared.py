@@ -2,6 +2,7 @@
 """What all nodes of a spread cluster share: settings, libraries, scripts and a pause; and the
 commands about one server or one connection on a node of it."""
 
+import contextlib
 import os
 import select
 import sys
@@ -166,6 +167,25 @@ class Passwords(SharedCase):
             self.assertNotIn(f"'requirepass', $'{PASSWORD}", repr(it.call("SLOWLOG", "GET", -1)))
         self.assertLessEqual({reply for reply in replies if not reply.is_error()},
                              {resp.array(bulk("requirepass"), bulk(""))})
+
+    def test_a_node_that_has_missed_the_password_admits_nobody_without_it(self):
+        cluster = self.start(secret=True)
+        leader = cluster.map_leader()
+        node = next(iter(cluster.others(leader)))
+        key = cluster.key_on(leader)
+        old = self.enterContext(node.client(30))
+        self.assertEqual(old.call("SET", key, "secret"), OK)
+        node.pause()
+        self.assertEqual(leader.call("CONFIG", "SET", "requirepass", PASSWORD), OK)
+        eager, watcher, idle = (self.enterContext(node.client(30)) for _ in range(3))
+        eager.send("GET", key)
+        watcher.send("MONITOR")
+        node.resume()
+        self.assertEqual(old.call("GET", key), bulk("secret"))
+        idle.send("GET", key)
+        for stranger in eager, watcher, idle:
+            with contextlib.suppress(OSError, resp.Closed):
+                self.check_error("NOAUTH", stranger.read())
 
     def test_a_client_with_the_password_stays_while_its_node_joins(self):
         cluster = self.start(secret=True, password=PASSWORD)
