@@ -10,6 +10,8 @@
 #include "shards/spread/state.h"
 #include "shards/worker.h"
 
+#define REFUSALS_MAX 3u
+
 static void answered(struct gf_party *party, uint32_t count)
 {
     party->unanswered_count -= count;
@@ -162,6 +164,14 @@ bool gf_round_await(struct gf_round_of_nodes *round, uint64_t patience_ns)
     return !round->is_late;
 }
 
+static bool is_lost_in_map(const struct gf_party *party)
+{
+    const struct gf_cluster_map *map = &party->round->hold->worker->directory->map;
+
+    return !party->circuit && party->life != 0 &&
+           gf_cluster_map_find_life(map, party->life) == party->node;
+}
+
 bool gf_round_is_hopeless(const struct gf_round_of_nodes *round)
 {
     struct gf_worker *worker = round->hold->worker;
@@ -169,12 +179,28 @@ bool gf_round_is_hopeless(const struct gf_round_of_nodes *round)
     for (uint32_t i = 0; i < round->count; i++) {
         const struct gf_party *party = round->parties[i];
 
-        if (!party->circuit && party->life != 0 &&
-            gf_cluster_map_find_life(&worker->directory->map, party->life) == party->node &&
-            gf_relay_is_overdue(gf_relay_to(worker, party->node)))
+        if (is_lost_in_map(party) && gf_relay_is_overdue(gf_relay_to(worker, party->node)))
             return true;
     }
     return gf_spread_is_down(worker);
+}
+
+/* A node that lives may end the circuit each time, such as for the size of the reply. */
+enum gf_txn_verdict gf_round_failure(const struct gf_round_of_nodes *round, struct gf_job *job)
+{
+    struct gf_worker *worker = round->hold->worker;
+    bool is_refused = false;
+
+    for (uint32_t i = 0; i < round->count; i++) {
+        const struct gf_party *party = round->parties[i];
+
+        is_refused |=
+            is_lost_in_map(party) && !gf_relay_is_resting(gf_relay_to(worker, party->node));
+    }
+    job->losses_count += is_refused;
+    if (job->losses_count > REFUSALS_MAX)
+        return GF_TXN_LOST;
+    return gf_round_is_hopeless(round) ? GF_TXN_DOWN : GF_TXN_RESTART;
 }
 
 void gf_round_init(struct gf_round_of_nodes *round, struct gf_batch *batch)

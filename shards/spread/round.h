@@ -74,3 +74,6 @@ void gf_party_adopt(struct gf_party *party, struct gf_circuit *circuit);
 
 /* gf_round_is_hopeless - a lost party is not worth another attempt. */
 bool gf_round_is_hopeless(const struct gf_round_of_nodes *round);
+
+/* gf_round_failure - the verdict for a job without locks whose round has lacked an answer. */
+enum gf_txn_verdict gf_round_failure(const struct gf_round_of_nodes *round, struct gf_job *job);

@@ -77,20 +77,43 @@ static bool set_move(const struct sequence *s)
     return true;
 }
 
-/* "BLPOP a b c 0" becomes "BLPOP a a a 0", then "BLPOP b b b 0". None of them blocks. */
+/* One round trip for all keys. Returns a flag for each; the caller frees that. */
+static bool *keys_exist(const struct sequence *s)
+{
+    bool *exists = gf_alloc(GF_MEMORY_OTHER, s->keys->count * sizeof(*exists));
+
+    for (uint32_t i = 0; i < s->keys->count; i++) {
+        struct gf_bytes words[] = {GF_BYTES("EXISTS"), s->words[s->keys->indexes[i]]};
+
+        gf_coordinator_send(s->c, gf_coordinator_party(s->c, words[1]), s->call, words, 2);
+    }
+    (void)gf_coordinator_await(s->c);
+    for (uint32_t i = 0; i < s->keys->count; i++) {
+        struct gf_party *party = gf_coordinator_party(s->c, s->words[s->keys->indexes[i]]);
+
+        exists[i] = !gf_bytes_equal(gf_coordinator_reply(s->c, party), GF_BYTES(":0\r\n"));
+    }
+    return exists;
+}
+
+/* "BLPOP a b c 0" becomes "BLPOP b b b 0" if b is the first key that exists. That does not block. */
 static bool pop(const struct sequence *s)
 {
     size_t size = s->call->words_count * sizeof(*s->words);
     struct gf_bytes *words = memcpy(gf_alloc(GF_MEMORY_OTHER, size), s->words, size);
     struct gf_bytes reply = GF_BYTES("_\r\n");
+    bool *exists = keys_exist(s);
 
     for (uint32_t i = 0; i < s->keys->count && gf_resp_is_null(reply); i++) {
         struct gf_bytes key = s->words[s->keys->indexes[i]];
 
+        if (!exists[i])
+            continue;
         for (uint32_t k = 0; k < s->keys->count; k++)
             words[s->keys->indexes[k]] = key;
         reply = gf_coordinator_call(s->c, key, s->call, words, s->call->words_count);
     }
+    gf_free(GF_MEMORY_OTHER, exists);
     gf_free(GF_MEMORY_OTHER, words);
     if (reply.size > 0 && !gf_resp_is_null(reply))
         gf_call_reply_with(s->call, reply);

@@ -25,14 +25,13 @@ bool gf_walk_partition_of(const struct gf_worker *worker, struct gf_bytes cursor
     return true;
 }
 
-static enum gf_txn_verdict round_end(struct gf_round_of_nodes *round, bool is_done)
+static enum gf_txn_verdict round_end(struct gf_round_of_nodes *round, struct gf_job *job,
+                                     bool is_done)
 {
-    bool is_hopeless = !is_done && gf_round_is_hopeless(round);
+    enum gf_txn_verdict verdict = is_done ? GF_TXN_GO : gf_round_failure(round, job);
 
     gf_round_deinit(round);
-    if (is_done)
-        return GF_TXN_GO;
-    return is_hopeless ? GF_TXN_DOWN : GF_TXN_RESTART;
+    return verdict;
 }
 
 /* A node may take a partition in while KEYS waits there. Its old owner has named those keys. */
@@ -74,7 +73,7 @@ static enum gf_txn_verdict gather(struct gf_batch *batch, const struct gf_call *
     for (uint32_t i = 0; i < round.count && map.partitions; i++)
         newcomers_drop(round.parties[i], &map);
     gf_cluster_map_deinit(&map);
-    return round_end(&round, gf_calls_merge(&round, call, NULL, 0));
+    return round_end(&round, batch->job, gf_calls_merge(&round, call, NULL, 0));
 }
 
 /* ---- SCAN ------------------------------------------------------------------------------------ */
@@ -138,7 +137,7 @@ static enum gf_txn_verdict stop_run(struct gf_batch *batch, struct scan *scan)
     is_done = reply.size > 0 && !gf_resp_is(reply, GF_RESP_BOUNCE);
     if (is_done)
         stop_take(scan, reply);
-    return round_end(&round, is_done);
+    return round_end(&round, batch->job, is_done);
 }
 
 /* If a later stop cannot run now, the client gets the cursor in front of it. */

@@ -114,7 +114,7 @@ static enum gf_txn_verdict node_watch(struct gf_batch *batch, struct gf_conn *co
     gf_resp_put_request(gf_party_request(party), call->words, call->words_count);
     (void)gf_round_await(&round, 0);
     if (!gf_resp_is(gf_party_reply(party), '+'))
-        verdict = gf_round_is_hopeless(&round) ? GF_TXN_DOWN : GF_TXN_RESTART;
+        verdict = gf_round_failure(&round, batch->job);
     for (uint32_t i = 1; i < call->words_count && verdict == GF_TXN_GO; i++) {
         struct gf_hold_key key = gf_hold_key_of(worker, call->words[i]);
 

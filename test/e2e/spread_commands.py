@@ -235,6 +235,21 @@ class Values(Case):
             found += some
         self.assertEqual(sorted(found), keys)
 
+    def test_keys_ends_if_a_node_may_not_send_so_many(self):
+        self.check(OK, "MSET", *itertools.chain(*((b"%1000d" % i, 0) for i in range(9000))))
+        for node in self.cluster:
+            self.addCleanup(node.call, "CONFIG", "SET", "client-output-buffer-limit", "normal 0 0 0")
+            node.call("CONFIG", "SET", "client-output-buffer-limit", "normal 1mb 0 0")
+        self.check_error(b"ERR", self.client.call("KEYS", "*"))
+
+    def test_a_pop_from_the_last_of_many_keys_asks_each_once(self):
+        keys = [f"list:{i}" for i in range(3000)]
+        self.client.call("RPUSH", keys[-1], "x")
+        before = sum(int(info(node, "stats")["total_net_input_bytes"]) for node in self.cluster)
+        self.assertEqual(plain(self.client.call("BLPOP", *keys, 0)), [b"list:2999", b"x"])
+        after = sum(int(info(node, "stats")["total_net_input_bytes"]) for node in self.cluster)
+        self.assertLess(after - before, 500 * len(keys))
+
     def test_a_long_transaction_and_a_union_of_many_keys(self):
         keys = [f"set:{i % 50}" for i in range(700)]
         requests = [("SADD", key, i) if i % 300 else ("SUNION", *keys[:60]) for i, key in enumerate(keys)]
