@@ -54,6 +54,17 @@ static bool part_fits(enum gf_merge kind, struct gf_bytes part, struct gf_bytes 
     return fits && (kind != GF_MERGE_KEYS || gf_resp_count(part) == keys_count);
 }
 
+/* The caller frees the result. */
+static uint32_t *keys_count_by_party(const struct gf_round_of_nodes *round,
+                                     struct gf_party *const *key_parties, uint32_t keys_count)
+{
+    uint32_t *counts = gf_alloc_zero(GF_MEMORY_OTHER, (round->count + 1) * sizeof(*counts));
+
+    for (uint32_t i = 0; i < keys_count; i++)
+        counts[key_parties[i]->index]++;
+    return counts;
+}
+
 bool gf_calls_merge(struct gf_round_of_nodes *round, const struct gf_call *call,
                     struct gf_party *const *key_parties, uint32_t keys_count)
 {
@@ -61,6 +72,7 @@ bool gf_calls_merge(struct gf_round_of_nodes *round, const struct gf_call *call,
     struct gf_chain **replies =
         (struct gf_chain **)gf_alloc(GF_MEMORY_OTHER, (round->count + 1) * sizeof(void *));
     uint32_t *places = gf_alloc(GF_MEMORY_OTHER, (round->count + keys_count + 1) * sizeof(*places));
+    uint32_t *counts = keys_count_by_party(round, key_parties, keys_count);
     struct gf_merge_input input = {.kind = call->command->merge,
                                    .replies = replies,
                                    .key_parts = places + round->count,
@@ -73,14 +85,11 @@ bool gf_calls_merge(struct gf_round_of_nodes *round, const struct gf_call *call,
     for (uint32_t i = 0; i < round->count; i++) {
         struct gf_bytes part =
             round->parties[i]->is_asked ? gf_party_reply(round->parties[i]) : GF_BYTES("");
-        uint32_t count = 0;
 
         if (!round->parties[i]->is_asked)
             continue;
-        for (uint32_t k = 0; k < keys_count; k++)
-            count += key_parties[k] == round->parties[i];
         first = first.size > 0 ? first : part;
-        is_whole &= part_fits(input.kind, part, first, count);
+        is_whole &= part_fits(input.kind, part, first, counts[i]);
         round->parties[i]->is_confirmed = true;
         gf_chain_append(&chains[i], part);
         places[i] = input.replies_count;
@@ -96,6 +105,7 @@ bool gf_calls_merge(struct gf_round_of_nodes *round, const struct gf_call *call,
     gf_free(GF_MEMORY_OTHER, chains);
     gf_free(GF_MEMORY_OTHER, (void *)replies);
     gf_free(GF_MEMORY_OTHER, places);
+    gf_free(GF_MEMORY_OTHER, counts);
     return is_whole && input.replies_count > 0;
 }
 
@@ -108,22 +118,31 @@ static struct gf_party **parts_send(struct gf_coordinator *c, const struct gf_ca
     struct gf_bytes *words = gf_alloc(GF_MEMORY_OTHER, call->words_count * sizeof(*words));
     uint32_t first = (uint32_t)call->command->key_first;
     uint32_t step = (uint32_t)call->command->key_step;
+    uint32_t *ends; /* by party: of its words, which follow those of the party before */
 
-    memcpy(words, call->words, first * sizeof(*words));
     for (uint32_t i = 0; i < keys->count; i++)
         parties[i] = gf_coordinator_party(c, call->words[keys->indexes[i]]);
-    for (uint32_t at = 0; at < c->round.count; at++) {
-        struct gf_party *party = c->round.parties[at];
-        uint32_t count = first;
+    ends = keys_count_by_party(&c->round, parties, keys->count);
+    for (uint32_t at = 0, end = 0; at < c->round.count; at++) {
+        uint32_t count = ends[at];
 
-        for (uint32_t i = 0; i < keys->count; i++) {
-            for (uint32_t k = 0; parties[i] == party && k < step; k++)
-                words[count++] = call->words[keys->indexes[i] + k];
-        }
-        party->is_asked = count > first;
-        if (party->is_asked)
-            gf_coordinator_send(c, party, call, words, count);
+        ends[at] = end; /* until the next loop has sorted its keys in */
+        end += count * step;
     }
+    for (uint32_t i = 0; i < keys->count; i++) {
+        memcpy(words + first + ends[parties[i]->index], call->words + keys->indexes[i],
+               step * sizeof(*words));
+        ends[parties[i]->index] += step;
+    }
+    for (uint32_t at = 0, start = 0; at < c->round.count; start = ends[at++]) {
+        struct gf_party *party = c->round.parties[at];
+
+        party->is_asked = ends[at] > start;
+        memcpy(words + start, call->words, first * sizeof(*words)); /* over what has been sent */
+        if (party->is_asked)
+            gf_coordinator_send(c, party, call, words + start, first + ends[at] - start);
+    }
+    gf_free(GF_MEMORY_OTHER, ends);
     gf_free(GF_MEMORY_OTHER, words);
     return parties;
 }

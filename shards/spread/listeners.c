@@ -65,11 +65,17 @@ static void circuit_replied(void *owner, struct gf_bytes reply)
     listener->is_late = false;
 }
 
+static void listener_lose(struct listener *listener)
+{
+    listener->circuit = NULL;
+    listener->conn->remote->listened_version = 0;
+}
+
 static void circuit_ended(void *owner, bool may_have_run)
 {
     struct listener *listener = owner;
 
-    listener->circuit = NULL;
+    listener_lose(listener);
     if (may_have_run || listener->unanswered_count == 0)
         invalidation_pass(listener->conn, GF_BYTES("_\r\n"));
     listener->unanswered_count = 0;
@@ -111,7 +117,8 @@ static bool is_redirected_away(const struct gf_conn *conn)
     return conn->tracking->redirect != 0 && conn->tracking->redirect_core == GF_REDIRECT_TO_NODE;
 }
 
-static void listener_renew(struct gf_conn *conn, uint16_t node, bool is_late)
+/* Returns whether the node has a listener with a circuit. */
+static bool listener_renew(struct gf_conn *conn, uint16_t node, bool is_late)
 {
     struct gf_worker *worker = conn->worker;
     uint64_t life = worker->directory->map.nodes[node].life;
@@ -126,7 +133,7 @@ static void listener_renew(struct gf_conn *conn, uint16_t node, bool is_late)
         gf_list_push_back(&gf_remote_of(conn)->listeners, &listener->link);
     }
     if (listener->circuit || gf_relay_is_resting(gf_relay_to(worker, node)))
-        return;
+        return listener->circuit != NULL;
     listener->is_late = is_late;
     listener->redirects =
         is_redirected_away(conn) && gf_listeners_node_of(worker, conn->tracking->redirect) == node;
@@ -135,10 +142,12 @@ static void listener_renew(struct gf_conn *conn, uint16_t node, bool is_late)
     listener->circuit =
         gf_circuit_open(gf_relay_to(worker, node), &terms, &circuit_hooks, listener);
     tracking_send(listener);
+    return true;
 }
 
 static void listener_destroy(struct listener *listener)
 {
+    listener->conn->remote->listened_version = 0;
     gf_list_remove(&listener->link);
     gf_circuit_close(listener->circuit);
     gf_free(GF_MEMORY_OTHER, listener);
@@ -148,7 +157,10 @@ static void listeners_renew(struct gf_conn *conn, bool is_late)
 {
     const struct gf_directory *directory = conn->worker->directory;
     bool listens = conn->tracking && !conn->session.is_circuit && gf_conn_is_open(conn);
+    bool is_whole = listens;
 
+    if (listens && conn->remote && conn->remote->listened_version == directory->map.version)
+        return;
     for (struct listener *it = listener_next(conn->remote, NULL), *next; it; it = next) {
         next = listener_next(conn->remote, it);
         if (!listens ||
@@ -157,10 +169,12 @@ static void listeners_renew(struct gf_conn *conn, bool is_late)
     }
     for (uint16_t node = 0; listens && node < directory->map.nodes_count; node++) {
         if (directory->map.nodes[node].life != 0 && node != directory->self)
-            listener_renew(conn, node, is_late);
+            is_whole &= listener_renew(conn, node, is_late);
     }
-    if (conn->remote)
-        gf_remote_tidy(conn->remote);
+    if (!conn->remote)
+        return;
+    conn->remote->listened_version = is_whole ? directory->map.version : 0;
+    gf_remote_tidy(conn->remote);
 }
 
 void gf_listeners_renew(struct gf_conn *conn)
@@ -243,7 +257,7 @@ static void invalidation_send(struct gf_conn *conn, const struct gf_bytes *keys,
         gf_tracking_break(conn);
     } else if (listener && listener->circuit && gf_circuit_unsent(listener->circuit) > UNSENT_MAX) {
         gf_circuit_close(listener->circuit);
-        listener->circuit = NULL;
+        listener_lose(listener);
         listener->unanswered_count = 0;
     } else if (listener && listener->circuit) {
         out = gf_circuit_out(listener->circuit);

@@ -22,7 +22,6 @@ struct gf_spread {
     uint64_t lives_sum;        /* of the nodes in the map */
     uint64_t dropped_count;    /* rises when a participant has deleted what it had written */
     struct gf_timer tick;
-    bool has_served; /* the node has had its first lease */
 };
 
 /* What a connection has to do with other nodes. It exists only while there is something. */
@@ -40,6 +39,7 @@ struct gf_remote {
     struct gf_blocked *blocked; /* blocked.c; or NULL */
     struct gf_list watches;     /* watches.c */
     struct gf_list listeners;   /* listeners.c */
+    uint64_t listened_version;  /* of the map whose nodes all have one of them; or 0 */
     bool has_searched;          /* for the scripts of its next request (script_search.c) */
 
     /* Of a circuit's connection. */
