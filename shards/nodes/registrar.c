@@ -22,8 +22,7 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-#define DRIFT_PART 16u     /* of a lease: clocks may differ in their pace by so much */
-#define GATHER_TIMEOUTS 2u /* a new cluster waits so long for its founders, so that nothing moves */
+#define DRIFT_PART 16u      /* of a lease: clocks may differ in their pace by so much */
 #define SHARING_TIMEOUTS 4u /* for a connected node to run a shared command */
 
 /* One version, as bytes. */
@@ -115,18 +114,19 @@ static void state_take(struct state *state, const struct gf_registrar *registrar
     gf_buf_add(&state->shared, gf_buf_bytes(&registrar->next_shared));
 }
 
-static bool awaits_founders(const struct gf_registrar *registrar)
+/* The founders may have lost their directories, and nodes of their old cluster still have leases.
+ * Meanwhile the first nodes enter, so that nothing has to move. */
+static bool is_too_young(const struct gf_registrar *registrar)
 {
     return registrar->committed.version == 0 &&
-           !is_past(registrar, registrar->since_ns, GATHER_TIMEOUTS) &&
-           registrar->next.nodes_count < registrar->worker->server->identity->membership.list.count;
+           !is_past(registrar, registrar->since_ns, GF_LEASE_TIMEOUTS);
 }
 
 static void changes_log(struct gf_registrar *registrar)
 {
     struct state *logged = &registrar->logged;
 
-    if (!registrar->is_changed || registrar->logged_position != 0 || awaits_founders(registrar))
+    if (!registrar->is_changed || registrar->logged_position != 0 || is_too_young(registrar))
         return;
     (void)gf_planner_run(&registrar->next, registrar->worker->directory->routers);
     GF_ASSERT(gf_cluster_map_is_valid(&registrar->next));

@@ -491,8 +491,7 @@ static void cut_leader(struct sim_cluster *cluster)
     get_busy(cluster);
 }
 
-/* All founders lose their disks, and found the cluster anew. They stay away for a lease, because
- * the new cluster knows nothing of the old one's. */
+/* All founders lose their disks, and found the cluster anew. */
 static void lose_founders(struct sim_cluster *cluster)
 {
     get_busy(cluster);
@@ -500,7 +499,6 @@ static void lose_founders(struct sim_cluster *cluster)
         sim_member_crash(&cluster->members[seat], true, PATIENCE * cluster->timeout_ns);
         sim_member_replace_disk(&cluster->members[seat], NULL);
     }
-    sim_cluster_run(cluster, (GF_LEASE_TIMEOUTS + 1) * cluster->timeout_ns);
 }
 
 /* ---- counts for planning --------------------------------------------------------------------- */
