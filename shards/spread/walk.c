@@ -56,6 +56,29 @@ static void newcomers_drop(struct gf_party *party, const struct gf_cluster_map *
     gf_buf_take_chain(&party->replies, &reply);
 }
 
+static void all_ask(struct gf_round_of_nodes *round, const struct gf_call *call)
+{
+    for (uint32_t i = 0; i < round->count; i++) {
+        gf_resp_put_request(gf_party_request(round->parties[i]), call->words, call->words_count);
+        round->parties[i]->is_asked = true;
+    }
+    (void)gf_round_await(round, 0);
+}
+
+/* A count cannot be corrected like that. So it is asked for again: a node with a newer map bounces. */
+static bool counts_hold(struct gf_round_of_nodes *round, const struct gf_call *call)
+{
+    all_ask(round, call);
+    for (uint32_t i = 0; i < round->count; i++) {
+        struct gf_bytes rest = gf_buf_bytes(&round->parties[i]->replies);
+
+        (void)gf_resp_next(&rest);
+        if (rest.size == 0 || gf_resp_is(rest, GF_RESP_BOUNCE))
+            return false;
+    }
+    return true;
+}
+
 static enum gf_txn_verdict gather(struct gf_batch *batch, const struct gf_call *call)
 {
     struct gf_cluster_map map = {0};
@@ -65,11 +88,9 @@ static enum gf_txn_verdict gather(struct gf_batch *batch, const struct gf_call *
         gf_cluster_map_copy(&map, &batch->hold.worker->directory->map);
     gf_round_init(&round, batch);
     gf_round_add_all(&round, true);
-    for (uint32_t i = 0; i < round.count; i++) {
-        gf_resp_put_request(gf_party_request(round.parties[i]), call->words, call->words_count);
-        round.parties[i]->is_asked = true;
-    }
-    (void)gf_round_await(&round, 0);
+    all_ask(&round, call);
+    if (gf_bytes_is(call->words[0], "DBSIZE") && !counts_hold(&round, call))
+        return round_end(&round, batch->job, false);
     for (uint32_t i = 0; i < round.count && map.partitions; i++)
         newcomers_drop(round.parties[i], &map);
     gf_cluster_map_deinit(&map);
