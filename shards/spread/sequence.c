@@ -96,7 +96,7 @@ static bool *keys_exist(const struct sequence *s)
     return exists;
 }
 
-/* "BLPOP a b c 0" becomes "BLPOP b b b 0" if b is the first key that exists. That does not block. */
+/* "BLPOP a b c 0" becomes "BLPOP b b b 0" if b is the first key that exists. That never blocks. */
 static bool pop(const struct sequence *s)
 {
     size_t size = s->call->words_count * sizeof(*s->words);

@@ -65,7 +65,7 @@ static void all_ask(struct gf_round_of_nodes *round, const struct gf_call *call)
     (void)gf_round_await(round, 0);
 }
 
-/* A count cannot be corrected like that. So it is asked for again: a node with a newer map bounces. */
+/* A count may include such a partition. So it asks again: a node with a newer map bounces. */
 static bool counts_hold(struct gf_round_of_nodes *round, const struct gf_call *call)
 {
     all_ask(round, call);
