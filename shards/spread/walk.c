@@ -66,17 +66,29 @@ static void all_ask(struct gf_round_of_nodes *round, const struct gf_call *call)
 }
 
 /* A count may include such a partition. So it asks again: a node with a newer map bounces. */
-static bool counts_hold(struct gf_round_of_nodes *round, const struct gf_call *call)
+static enum gf_txn_verdict count_run(struct gf_batch *batch, const struct gf_call *call)
 {
-    all_ask(round, call);
-    for (uint32_t i = 0; i < round->count; i++) {
-        struct gf_bytes rest = gf_buf_bytes(&round->parties[i]->replies);
+    struct gf_round_of_nodes round;
+    struct gf_call first = *call;
+    struct gf_chain sum = {0};
+    bool is_done;
 
-        (void)gf_resp_next(&rest);
-        if (rest.size == 0 || gf_resp_is(rest, GF_RESP_BOUNCE))
-            return false;
+    first.reply = &sum;
+    gf_round_init(&round, batch);
+    gf_round_add_all(&round, true);
+    all_ask(&round, call);
+    is_done = gf_calls_merge(&round, &first, NULL, 0);
+    if (is_done)
+        all_ask(&round, call);
+    for (uint32_t i = 0; i < round.count && is_done; i++) {
+        struct gf_bytes reply = gf_party_reply(round.parties[i]);
+
+        is_done = reply.size > 0 && !gf_resp_is(reply, GF_RESP_BOUNCE);
     }
-    return true;
+    if (is_done)
+        gf_chain_splice(call->reply, &sum);
+    gf_chain_clear(&sum);
+    return round_end(&round, batch->job, is_done);
 }
 
 static enum gf_txn_verdict gather(struct gf_batch *batch, const struct gf_call *call)
@@ -89,8 +101,6 @@ static enum gf_txn_verdict gather(struct gf_batch *batch, const struct gf_call *
     gf_round_init(&round, batch);
     gf_round_add_all(&round, true);
     all_ask(&round, call);
-    if (gf_bytes_is(call->words[0], "DBSIZE") && !counts_hold(&round, call))
-        return round_end(&round, batch->job, false);
     for (uint32_t i = 0; i < round.count && map.partitions; i++)
         newcomers_drop(round.parties[i], &map);
     gf_cluster_map_deinit(&map);
@@ -186,5 +196,7 @@ enum gf_txn_verdict gf_walk_run(struct gf_batch *batch, struct gf_job *job)
 {
     struct gf_call call = gf_spread_job_call(job);
 
-    return call.command->flags & GF_CURSOR ? scan_run(batch, &call) : gather(batch, &call);
+    if (call.command->flags & GF_CURSOR)
+        return scan_run(batch, &call);
+    return gf_bytes_is(call.words[0], "DBSIZE") ? count_run(batch, &call) : gather(batch, &call);
 }
