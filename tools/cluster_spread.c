@@ -31,6 +31,7 @@ struct node {
     bool evicts;
     int64_t keys;
     int64_t used_memory;
+    int64_t free_memory; /* for keys, if it has a maxmemory */
     int64_t maxmemory;
     int64_t move_keys_sent;
     int64_t move_keys;
@@ -88,6 +89,7 @@ static const struct node *report_parse(struct node *node, struct gf_bytes line)
     node->keys = number_after(line, ",keys=");
     node->used_memory = number_after(line, ",used_memory=");
     node->maxmemory = number_after(line, ",maxmemory=");
+    node->free_memory = number_after(line, ",free_memory=");
     node->move_keys_sent = number_after(line, ",move_keys_sent=");
     node->move_keys = number_after(line, ",move_keys=");
     return node;
@@ -310,7 +312,7 @@ static void evictions_warn(const struct cluster *cluster, const struct node *dra
             continue;
         if (node->maxmemory == 0 || !node->evicts)
             return;
-        lack_size -= node->maxmemory - node->used_memory;
+        lack_size -= node->free_memory;
     }
     if (lack_size > 0 && drained->keys > 0)
         puts("The other nodes have too little room for its keys, and will evict some.");

@@ -42,6 +42,7 @@ static void status_write(const struct gf_report *report, uint64_t options, struc
 {
     const struct gf_worker *worker = report->worker;
     const struct gf_identity *identity = worker->server->identity;
+    uint64_t free_size = report->settings->maxmemory ? gf_maxmemory_free_size(report->worker) : 0;
     struct gf_buf text = {0};
 
     (void)options;
@@ -49,11 +50,13 @@ static void status_write(const struct gf_report *report, uint64_t options, struc
         map_write(worker, &text);
     gf_info_line(&text,
                  "report:name=%s,leased=%d,votes=%d,keys=%" PRIu64 ",used_memory=%" PRId64
-                 ",maxmemory=%" PRIu64 ",evicts=%d,move_keys_sent=%" PRIu64 ",move_keys=%" PRIu64,
+                 ",maxmemory=%" PRIu64 ",free_memory=%" PRIu64 ",evicts=%d,move_keys_sent=%" PRIu64
+                 ",move_keys=%" PRIu64,
                  identity->self.text, !gf_topology_is_down(worker), atomic_load(&identity->votes),
                  gf_report_keys(report, &report->sum), gf_report_memory(report).used,
-                 report->settings->maxmemory, worker->maxmemory.evictor.policy != GF_NOEVICTION,
-                 report->sum.move_keys_sent, report->sum.move_keys);
+                 report->settings->maxmemory, free_size,
+                 report->settings->maxmemory_policy != GF_NOEVICTION, report->sum.move_keys_sent,
+                 report->sum.move_keys);
     gf_reply_bulk(reply, gf_buf_bytes(&text));
     gf_buf_deinit(&text);
 }

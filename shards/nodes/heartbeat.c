@@ -168,7 +168,7 @@ static struct gf_beat_memory memory_of(struct gf_worker *worker)
 {
     int64_t data_size = gf_server_memory_of(worker->server, GF_MEMORY_DATA);
     bool is_limited =
-        worker->settings.maxmemory != 0 && worker->maxmemory.evictor.policy == GF_NOEVICTION;
+        worker->settings.maxmemory != 0 && worker->settings.maxmemory_policy == GF_NOEVICTION;
 
     return (struct gf_beat_memory){.data_size = data_size > 0 ? (uint64_t)data_size : 0,
                                    .free_size = is_limited ? gf_maxmemory_free_size(worker) : 0,
