@@ -169,6 +169,19 @@ static bool participants_confirm(struct gf_coordinator *c)
     return c->failure == GF_TXN_GO;
 }
 
+/* The same for the job's own hold. A partition that it has cannot move, but it can be lost. */
+static bool own_confirm(struct gf_coordinator *c)
+{
+    struct gf_hold *hold = &c->batch->hold;
+    const struct gf_directory *directory = hold->worker->directory;
+    bool is_valid = gf_directory_look(hold->worker);
+
+    for (uint32_t id = 0; id < directory->map.partitions_count; id++)
+        is_valid &= !hold->uses[id].is_listed || directory->states[id] == GF_PARTITION_SERVED ||
+                    directory->states[id] == GF_PARTITION_PAUSED;
+    return is_valid || gf_coordinator_fail(c, GF_TXN_LOST);
+}
+
 struct tally {
     uint32_t asked_count;
     uint32_t committed_count;
@@ -259,7 +272,8 @@ enum gf_txn_verdict gf_coordinator_end(struct gf_batch *batch, enum gf_txn_verdi
 
     c->round.token = NULL;
     (void)gf_coordinator_fail(c, verdict);
-    if (c->failure == GF_TXN_GO && (!c->has_written || participants_confirm(c)))
+    if (c->failure == GF_TXN_GO && (!c->own || own_confirm(c)) &&
+        (!c->has_written || participants_confirm(c)))
         is_known = commit(c);
     verdict = c->failure == GF_TXN_GO ? GF_TXN_GO : verdict_of(c, gf_round_is_hopeless(&c->round));
     if (verdict != GF_TXN_GO) {

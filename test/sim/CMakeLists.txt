@@ -57,7 +57,7 @@ sim_test(sim_cluster_update  1..6     1..1     --episode update)
 add_subdirectory(spread)
 set(sim_program sim_spread)
 sim_test(sim_spread_fixed 1..5     1..1     ${twice})
-sim_test(sim_spread_seeds 101..140 101..104)
+sim_test(sim_spread_seeds 101..140,1262,1988,3161 101..104)
 sim_test(sim_spread_anew  1..25    1..1     --episode lose-founders)
 
 # The planted faults say something about the checker, not about a build; this one is quick to link.
