@@ -117,6 +117,12 @@ static bool is_behind(const struct gf_rpc *candidate, const struct gf_group_hist
            (candidate->index_term == last_term && candidate->index < history->last_index);
 }
 
+/* A node that abstains does not repeat a campaign by itself, so one that has run out is over. */
+static bool is_standing(const struct gf_replica *replica)
+{
+    return gf_consensus_campaigns(replica) && replica->patience > 1;
+}
+
 void gf_election_canvassed(struct gf_replica *replica, uint64_t peer, const struct gf_rpc *message)
 {
     bool is_pre_vote = (message->kind & GF_VOTE_PRE) != 0;
@@ -132,7 +138,7 @@ void gf_election_canvassed(struct gf_replica *replica, uint64_t peer, const stru
     gf_consensus_canvassed(replica, peer, message);
     if (replica->history.vote == peer && !is_pre_vote)
         patience_renew(replica);
-    else if (is_pre_vote && replica->leader == GF_NO_SEAT && !gf_consensus_campaigns(replica) &&
+    else if (is_pre_vote && replica->leader == GF_NO_SEAT && !is_standing(replica) &&
              is_behind(message, &replica->history))
         campaign(replica);
 }
