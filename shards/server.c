@@ -174,6 +174,12 @@ static bool is_blank(const struct gf_server *server)
     return server->charter.seats_count > 0 && server->charter.cluster == 0;
 }
 
+static int witness_refuse(const char *reason, char *ret_why, size_t why_size)
+{
+    snprintf(ret_why, why_size, "cluster-witness: %s", reason);
+    return GF_EINVAL;
+}
+
 /* A single node's data becomes a cluster's only when its logs are flat. A run that moves logs takes
  * no part in the cluster, so its peers see it as down, never as blank. */
 static int server_take_seat(struct gf_server *server, struct gf_driver *driver, char *ret_why,
@@ -183,6 +189,10 @@ static int server_take_seat(struct gf_server *server, struct gf_driver *driver, 
     bool grows = gf_identity_must_grow(server);
     int error;
 
+    if (grows && server->settings.cluster_witness)
+        return witness_refuse("dir has a single node's data, which a witness could not serve; "
+                              "give the witness an empty directory",
+                              ret_why, why_size);
     if (grows && (!datadir->is_flat || datadir->partitions != server->settings.partitions)) {
         gf_move_plan(server, GF_MOVE_GROWING);
         return GF_OK;
@@ -202,6 +212,12 @@ static int server_open_data(struct gf_server *server, struct gf_driver *driver, 
     struct gf_datadir *datadir = &server->datadir;
     int error;
 
+    if (server->settings.cluster_witness && !server->identity)
+        return witness_refuse("a single node cannot be a witness; name its cluster with --peers",
+                              ret_why, why_size);
+    if (server->settings.cluster_witness && gf_identity_is_spread(server))
+        return witness_refuse("only a cluster with one leader has witnesses, not a spread one",
+                              ret_why, why_size);
     if (gf_identity_is_spread(server))
         return gf_identity_open_spread(server, driver, ret_why, why_size);
     if (server->settings.durability == GF_DURABILITY_NONE)

@@ -53,6 +53,7 @@ struct node {
     char flags[TEXT_MAX];
     bool is_connected;
     bool votes;
+    bool is_witness;
     int64_t behind; /* log entries */
     int64_t lag_ms;
     int64_t since_s;
@@ -77,6 +78,7 @@ static struct node node_parse(struct gf_bytes line)
     struct node node = {
         .is_connected = number_after(line, "connected=") != 0,
         .votes = number_after(line, "votes=") != 0,
+        .is_witness = gf_bytes_is(text_after(line, "witness=", ",\r"), "1"), /* 0.1.0 lacks it */
         .behind = number_after(line, "behind="),
         .lag_ms = number_after(line, "lag_ms="),
         .since_s = number_after(line, "since_seconds="),
@@ -142,6 +144,8 @@ static void nodes_print(const struct cluster *cluster)
         const struct node *node = &cluster->nodes[i];
         const char *state = i == cluster->leader ? "leader" : role;
 
+        if (node->is_witness)
+            state = "witness";
         printf("%-*s  %-8s  %7s  %-5s  %10" PRId64 "  %6" PRId64 "  %s\n", width, node->name,
                node->is_connected ? state : "DOWN", duration_text(node->since_s, since),
                node->votes ? "yes" : "no", node->behind, node->lag_ms,
@@ -168,10 +172,29 @@ static void version_print(const struct cluster *cluster)
     }
 }
 
+/* Returns whether there are too many. */
+static bool witnesses_print(const struct cluster *cluster)
+{
+    int64_t count = 0;
+
+    for (int64_t i = 0; i < cluster->count; i++)
+        count += cluster->nodes[i].is_witness;
+    if (count <= cluster->count / 2)
+        return false;
+    printf("\n%" PRId64 " of %" PRId64 " nodes are witnesses, so %s.\n"
+           "Restart %" PRId64 " of them with --cluster-witness no.\n",
+           count, cluster->count,
+           count == cluster->count ? "NO NODE CAN LEAD"
+                                   : "losing a minority of the nodes can stop the cluster",
+           count - cluster->count / 2);
+    return true;
+}
+
 static int status(const struct cluster *cluster)
 {
     const char *own = cluster->nodes[cluster->own].name;
     char since[TEXT_MAX];
+    bool is_degraded;
 
     duration_text(cluster->leader_since_s, since);
     if (cluster->leader < 0)
@@ -180,14 +203,13 @@ static int status(const struct cluster *cluster)
         printf("%s has led for %s, as %s sees it.\n\n", cluster->nodes[cluster->leader].name, since,
                own);
     nodes_print(cluster);
+    is_degraded = witnesses_print(cluster);
     version_print(cluster);
     if (cluster->leader < 0)
         return STATUS_NO_LEADER;
-    for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->count; node++) {
-        if (!node->is_connected || !node->votes || strcmp(node->flags, "none") != 0)
-            return STATUS_DEGRADED;
-    }
-    return 0;
+    for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->count; node++)
+        is_degraded |= !node->is_connected || !node->votes || strcmp(node->flags, "none") != 0;
+    return is_degraded ? STATUS_DEGRADED : 0;
 }
 
 /* ---- changes ------------------------------------------------------------------------------- */
@@ -253,6 +275,10 @@ static void recover(struct client *client, const struct arguments *arguments,
         client_fail(CLIENT_FAILED, "the cluster has a leader: there is nothing to recover");
     if (best != own && !arguments->force)
         client_fail(CLIENT_FAILED, "%s has more of the data: recover there", best->name);
+    if (own->is_witness)
+        client_fail(CLIENT_FAILED,
+                    "%s is a witness: restart it with --cluster-witness no, and recover then",
+                    own->name);
     printf("\nWARNING: %s is to found a new cluster from its own data. This cannot be undone.\n"
            "  * Acknowledged writes that have not reached this node are LOST.\n"
            "  * Of the last writes over several partitions, only a part may remain.\n"

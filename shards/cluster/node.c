@@ -24,6 +24,8 @@ void gf_node_init(struct gf_worker *worker)
         .last_leader = GF_NO_SEAT,
         .leader_since_ms = gf_core_now_ms(worker->core),
     };
+    if (worker->settings.cluster_witness)
+        worker->view.seats[charter->seat].status.flags = GF_NODE_WITNESS;
     worker->core->follow_ns = UINT64_MAX; /* the office sets the clock */
 }
 
@@ -73,6 +75,9 @@ void gf_node_start(struct gf_worker *worker)
 {
     struct gf_op *changed = worker->core->id == 0 ? gf_office_start(worker) : NULL;
 
+    if (worker->core->id == 0 && worker->settings.cluster_witness)
+        gf_log_line(GF_LOG_NOTICE, "cluster: this node is a witness: it stores the log and votes, "
+                                   "but holds no keys");
     worker->attention |= GF_ATTENTION_LOADING;
     gf_durable_init(worker);
     gf_gate_start(worker);

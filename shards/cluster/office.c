@@ -373,6 +373,17 @@ static void round_start(struct gf_timer *timer)
     gf_fanout_start(office->worker, &round->fanout);
 }
 
+/* Feeding a node that was away can take long, and nobody serves meanwhile. */
+static void witness_say(const struct gf_office *office, uint32_t first_leader_before)
+{
+    const struct gf_view *view = &office->round.view;
+
+    if (gf_view_is_witness(view, view->self) && first_leader_before != view->self &&
+        own_seat(office)->status.first_leader == view->self)
+        gf_log_line(GF_LOG_NOTICE, "cluster: this witness is elected; it hands over to the first "
+                                   "node that has caught up with its log");
+}
+
 static void round_done(struct gf_worker *worker, struct gf_fanout *fanout)
 {
     struct gf_office *office = gf_container(fanout, struct gf_office, round.fanout);
@@ -391,6 +402,7 @@ static void round_done(struct gf_worker *worker, struct gf_fanout *fanout)
     gf_supervisor_tell(worker, &office->supervisor);
     gf_rebuild_look(worker, &office->rebuild, &office->report.standing);
     office->round.order = decide(office);
+    witness_say(office, before.first_leader);
     office->is_poked |= own_seat(office)->status.first_leader != before.first_leader ||
                         office->round.view.leader != leader_before;
     if (office->is_poked)

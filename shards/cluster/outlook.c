@@ -30,6 +30,8 @@ static struct gf_node_status status_of(const struct gf_worker *worker, enum gf_r
         status.flags |= GF_NODE_SERVES_SYNC;
     if (worker->settings.durability == GF_DURABILITY_SYNC)
         status.flags |= GF_NODE_WANTS_SYNC;
+    if (worker->settings.cluster_witness)
+        status.flags |= GF_NODE_WITNESS;
     if (role == GF_ROLE_DEPOSED)
         status.flags |= GF_NODE_LOADING;
     if (gf_view_uncalled_by(&worker->view, worker->view.self) != 0)
@@ -89,7 +91,8 @@ static void flags_change(struct gf_worker *worker, uint32_t before, uint32_t now
     if ((before ^ now) & GF_NODE_LOADING)
         gf_pages_hurry(worker->server->pages, (now & GF_NODE_LOADING) != 0);
     if (before & ~now & GF_NODE_LOADING)
-        gf_log_line(GF_LOG_NOTICE, "cluster: this node has all the data");
+        gf_log_line(GF_LOG_NOTICE, "cluster: this node has %s",
+                    now & GF_NODE_WITNESS ? "the whole log" : "all the data");
     if (~before & now & GF_NODE_VOTES)
         gf_log_line(GF_LOG_NOTICE, "cluster: this node has a vote");
     if (~before & now & GF_NODE_OTHER_PASSWORD)
@@ -106,6 +109,22 @@ static void flags_change(struct gf_worker *worker, uint32_t before, uint32_t now
         uncallable_say(&worker->view);
     if (before & ~now & GF_NODE_UNCALLABLE)
         gf_log_line(GF_LOG_NOTICE, "cluster: no connected peer fails to call this node any more");
+}
+
+static void witnesses_say(const struct gf_view *view, uint32_t before)
+{
+    uint32_t now = gf_view_witnesses(view);
+    uint32_t count = (uint32_t)__builtin_popcount(now);
+
+    if (now == before || !gf_policy_has_too_many_witnesses(view))
+        return;
+    gf_log_line(GF_LOG_WARNING,
+                "cluster: %u of %u nodes are witnesses, so %s; restart %u of them with "
+                "--cluster-witness no",
+                count, view->seats_count,
+                count == view->seats_count ? "NO NODE CAN LEAD"
+                                           : "losing a minority of the nodes can stop the cluster",
+                count - view->seats_count / 2);
 }
 
 /* Only RECOVER makes a sole voter lead with `sync`: there, the operator has accepted the risk. */
@@ -142,10 +161,12 @@ void gf_outlook_renew(struct gf_worker *worker, struct gf_view *view,
                       const struct gf_round_report *report)
 {
     struct gf_node_status status = status_of(worker, view->role, report);
+    uint32_t witnesses = gf_view_witnesses(view);
 
     flags_change(worker, view->seats[view->self].status.flags, status.flags);
     gf_peers_tell(worker, &status);
     gf_peers_look(worker, view);
+    witnesses_say(view, witnesses);
     view->voters = report->standing.voters;
     copies_change(worker, view);
     view->has_quorum = report->standing.has_quorum && !view->awaits_copy;

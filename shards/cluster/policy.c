@@ -2,7 +2,8 @@
 #include "shards/cluster/policy.h"
 
 #define UNABLE (GF_NODE_BROKEN | GF_NODE_STOPPING)
-#define UNFIT (UNABLE | GF_NODE_LOADING | GF_NODE_LAGGING | GF_NODE_BAD_DISK | GF_NODE_UNCALLABLE)
+#define NO_HEIR (UNABLE | GF_NODE_WITNESS)
+#define UNFIT (NO_HEIR | GF_NODE_LOADING | GF_NODE_LAGGING | GF_NODE_BAD_DISK | GF_NODE_UNCALLABLE)
 
 /* The connected nodes that have all flags of `with`, and none of `without`. */
 static uint32_t seats_find(const struct gf_view *view, uint32_t with, uint32_t without)
@@ -43,13 +44,18 @@ bool gf_policy_is_unfit(const struct gf_seat_view *seat)
     return (seat->status.flags & UNFIT) != 0;
 }
 
+bool gf_policy_has_too_many_witnesses(const struct gf_view *view)
+{
+    return (uint32_t)__builtin_popcount(gf_view_witnesses(view)) > view->seats_count / 2;
+}
+
 /* The highest seat, because a StatefulSet is updated from there: that node is through already. */
 uint32_t gf_policy_heir(const struct gf_view *view, uint32_t candidates)
 {
     uint32_t seats = candidates & others_find(view, GF_NODE_VOTES, UNFIT);
 
-    if (seats == 0 && (view->seats[view->self].status.flags & UNABLE))
-        seats = candidates & others_find(view, GF_NODE_VOTES, UNABLE);
+    if (seats == 0 && (view->seats[view->self].status.flags & NO_HEIR))
+        seats = candidates & others_find(view, GF_NODE_VOTES, NO_HEIR);
     return seats == 0 ? GF_NO_SEAT : 31u - (uint32_t)__builtin_clz(seats);
 }
 
@@ -83,16 +89,20 @@ static uint32_t gatherer_find(const struct gf_view *view)
     return GF_NO_SEAT;
 }
 
-/* Fit nodes stand first, by seat. The leader does not count: it is the one to be replaced. */
+/* Fit nodes stand first and witnesses last, each kind by seat. The leader does not count: it is the
+ * one to be replaced. */
 static uint32_t rank_find(const struct gf_view *view)
 {
     const struct gf_seat_view *own = &view->seats[view->self];
     uint32_t rivals = others_find(view, 0, 0) & ~(1u << own->status.first_leader);
     uint32_t fit = seats_find(view, 0, UNFIT);
+    uint32_t holders = ~gf_view_witnesses(view);
     uint32_t lower = (1u << view->self) - 1;
+    uint32_t earlier = gf_policy_is_unfit(own) ? fit | (holders & lower) : fit & lower;
 
-    return (uint32_t)__builtin_popcount(rivals &
-                                        (gf_policy_is_unfit(own) ? fit | lower : fit & lower));
+    if (gf_view_is_witness(view, view->self))
+        earlier = holders | lower;
+    return (uint32_t)__builtin_popcount(rivals & earlier);
 }
 
 /* A node with entries to apply could not serve any sooner if it were elected now. But it would
@@ -102,6 +112,15 @@ static bool cannot_serve(const struct gf_view *view, const struct gf_standing *s
     return standing->unplayed > 0 || (view->seats[view->self].status.flags & GF_NODE_BROKEN);
 }
 
+/* For the same reason, a witness waits for a node that could serve. A voter that loads stands by
+ * itself when it is done, but a node that knows of no vote may need the witness to learn of it. */
+static bool has_nobody_to_feed(const struct gf_view *view)
+{
+    uint32_t loading = others_find(view, GF_NODE_VOTES | GF_NODE_LOADING, 0);
+
+    return gf_view_is_witness(view, view->self) && (others_find(view, 0, NO_HEIR) & ~loading) == 0;
+}
+
 struct gf_course gf_policy_course(const struct gf_view *view, const struct gf_standing *standing,
                                   uint32_t heir)
 {
@@ -109,7 +128,7 @@ struct gf_course gf_policy_course(const struct gf_view *view, const struct gf_st
         .first_seat = heir,
         .rest_seat = gatherer_find(view),
         .rank = rank_find(view),
-        .abstains = cannot_serve(view, standing),
+        .abstains = cannot_serve(view, standing) || has_nobody_to_feed(view),
     };
 
     for (uint32_t i = 0; i < view->seats_count; i++) {
@@ -144,8 +163,8 @@ bool gf_policy_others_can_elect(const struct gf_view *view)
 
 bool gf_policy_throttles(const struct gf_view *view, uint32_t heirs)
 {
-    uint32_t running =
-        others_find(view, GF_NODE_VOTES, GF_NODE_LOADING | GF_NODE_BROKEN | GF_NODE_BAD_DISK);
+    uint32_t running = others_find(
+        view, GF_NODE_VOTES, GF_NODE_LOADING | GF_NODE_BROKEN | GF_NODE_BAD_DISK | GF_NODE_WITNESS);
 
     /* One whose log is far behind applies the little that it gets in time, but cannot take over. */
     if (running & heirs)
@@ -181,7 +200,8 @@ bool gf_policy_needs_self(const struct gf_view *view)
 
 bool gf_policy_has_roomy_followers(const struct gf_view *view)
 {
-    return is_majority(view, others_find(view, 0, GF_NODE_TIGHT_DISK | GF_NODE_BAD_DISK));
+    return is_majority(
+        view, others_find(view, 0, GF_NODE_TIGHT_DISK | GF_NODE_BAD_DISK | GF_NODE_WITNESS));
 }
 
 uint8_t gf_policy_version(const struct gf_view *view)
@@ -249,7 +269,7 @@ static uint64_t held_bits(const struct gf_view *view, const uint64_t lacks[GF_SE
         uint32_t count = 0;
 
         for (uint32_t i = 0; i < view->seats_count; i++)
-            count += view->seats[i].id != 0 && !(lacks[i] & bit);
+            count += view->seats[i].id != 0 && !(lacks[i] & bit) && !gf_view_is_witness(view, i);
         if (count <= view->seats_count / 2)
             held |= bit;
     }

@@ -2,6 +2,9 @@
  *
  * The node that leads group 0 is to lead all groups. Others hand theirs over to it, never the other
  * way round. To move everything, it hands over group 0.
+ *
+ * A witness is never fit to lead, but its log may be the only one with the last commits. So it
+ * stands for election last, feeds the others, and hands over to the first that has caught up.
  */
 #pragma once
 
@@ -13,6 +16,9 @@ uint32_t gf_policy_leader(const struct gf_view *view);
 
 /* gf_policy_is_unfit - another node should lead in its place. */
 bool gf_policy_is_unfit(const struct gf_seat_view *seat);
+
+/* gf_policy_has_too_many_witnesses - the loss of a minority can leave only witnesses. */
+bool gf_policy_has_too_many_witnesses(const struct gf_view *view);
 
 /* gf_policy_heir - the best of the seats in `candidates` (bits) to take over; or GF_NO_SEAT. */
 uint32_t gf_policy_heir(const struct gf_view *view, uint32_t candidates);
@@ -40,7 +46,8 @@ bool gf_policy_lacks_disks(const struct gf_view *view);
 bool gf_policy_needs_self(const struct gf_view *view);
 
 /* gf_policy_has_roomy_followers - the other nodes with room for a rewrite are a majority. Then the
- * leader keeps no reserve on its disk, but hands over when that is full. */
+ * leader keeps no reserve on its disk, but hands over when that is full. A witness does not
+ * count, because it does not know how large the next rewrite is. */
 bool gf_policy_has_roomy_followers(const struct gf_view *view);
 
 /* gf_policy_version - the highest that a majority of the voters has stored; or 0. */
@@ -59,5 +66,6 @@ bool gf_policy_yields_to_rival(const struct gf_view *view);
 bool gf_policy_may_have_rival(const struct gf_view *view);
 
 /* gf_policy_hold_modules - sets which modules and commands some node lacks, unless a majority is
- * known to have them. A follower breaks at the first entry that needs what it lacks. */
+ * known to have them. A follower breaks at the first entry that needs what it lacks. A witness
+ * could not stand in for it, so it does not count. */
 void gf_policy_hold_modules(struct gf_view *view);

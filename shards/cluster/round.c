@@ -27,6 +27,7 @@ static bool is_steady(const struct gf_worker *worker, const struct gf_round_core
 
 static void serve(struct gf_worker *worker, struct gf_round_core *core)
 {
+    GF_ASSERT(!worker->settings.cluster_witness);
     core->serves = true;
     gf_core_raise_clock(worker->core, 0); /* this turn may have begun before core 0 raised it */
     gf_apply_pause(worker);
@@ -164,7 +165,8 @@ static void report_log(const struct gf_worker *worker, struct gf_round_core *cor
         return;
     report->clock_ms = gf_promise_logged_ms(worker);
     report->is_applied = report->standing.has_played && gf_apply_is_idle(worker) &&
-                         gf_apply_is_whole(worker) && !worker->apply.is_broken;
+                         gf_apply_is_whole(worker) && !worker->apply.is_broken &&
+                         !worker->settings.cluster_witness;
     report->is_decided = report->is_applied && !gf_verdicts_are_needed(worker);
     if (report->standing.is_loading || !gf_apply_is_whole(worker))
         report->flags |= GF_NODE_LOADING;
@@ -172,7 +174,7 @@ static void report_log(const struct gf_worker *worker, struct gf_round_core *cor
         report->flags |= GF_NODE_INCOMPLETE;
     if (worker->apply.is_broken)
         report->flags |= GF_NODE_BROKEN;
-    if (gf_maxmemory_is_exceeded(worker))
+    if (gf_maxmemory_is_exceeded(worker) && !worker->settings.cluster_witness)
         report->flags |= GF_NODE_OVER_MEMORY;
 }
 

@@ -30,7 +30,7 @@ struct gf_round_report {
     bool is_stuck;     /* a batch has waited for seconds */
     /* On all cores: */
     bool is_open;    /* the log */
-    bool is_applied; /* all of it, and the data is whole */
+    bool is_applied; /* all of it, and the data is whole; never on a witness */
     bool is_decided; /* no joint commit is open */
     bool is_steady;  /* no group has changed hands since gf_round_pin */
     bool is_drained;

@@ -21,7 +21,7 @@ struct gf_sentinel_picture gf_sentinel_picture_of(const struct gf_view *view)
         if (!view->seats[seat].connected)
             continue;
         picture.connected |= 1u << seat;
-        if (!(view->seats[seat].status.flags & GF_NODE_LOADING))
+        if (!(view->seats[seat].status.flags & (GF_NODE_LOADING | GF_NODE_WITNESS)))
             picture.up |= 1u << seat;
     }
     return picture;

@@ -14,7 +14,7 @@ struct gf_worker;
 struct gf_sentinel_picture {
     uint32_t master;    /* the last leader; or GF_NO_SEAT */
     uint32_t connected; /* a bit for each seat */
-    uint32_t up;        /* the same: connected, and not loading */
+    uint32_t up;        /* the same: connected, not loading, and no witness */
 };
 
 struct gf_sentinel_picture gf_sentinel_picture_of(const struct gf_view *view);

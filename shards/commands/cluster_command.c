@@ -49,9 +49,15 @@ static void reply_slots_node(struct gf_reply *reply, const struct gf_topology_no
         reply_field(reply, "hostname", host->name);
 }
 
+static bool is_in_shard(const struct gf_topology_node *node, uint16_t master)
+{
+    return node->master == master && !node->is_witness;
+}
+
 static bool serves(const struct gf_topology_node *node, uint16_t master)
 {
-    return node->master == master && (node->is_master || (node->is_connected && !node->is_loading));
+    return is_in_shard(node, master) &&
+           (node->is_master || (node->is_connected && !node->is_loading));
 }
 
 static void reply_range(struct gf_reply *reply, const struct gf_topology *topology,
@@ -142,7 +148,7 @@ static uint32_t replicas_count(const struct gf_topology *topology, uint16_t mast
     uint32_t count = 0;
 
     for (uint32_t i = topology->masters_count; i < topology->nodes_count; i++)
-        count += topology->nodes[i].master == master;
+        count += is_in_shard(&topology->nodes[i], master);
     return count;
 }
 
@@ -160,7 +166,7 @@ static void cluster_shards(struct gf_exec *x)
         gf_reply_bulk_text(x->reply, "nodes");
         gf_reply_array(x->reply, 1 + replicas_count(&topology, master));
         for (uint32_t i = 0; i < topology.nodes_count; i++) {
-            if (topology.nodes[i].master == master)
+            if (is_in_shard(&topology.nodes[i], master))
                 reply_shards_node(x->reply, &topology.nodes[i]);
         }
     }
@@ -188,11 +194,13 @@ static void text_add_ranges_of(struct gf_buf *text, const struct gf_router *rout
 static const char *line_of(const struct gf_topology *topology, const struct gf_topology_node *node,
                            char line[LINE_MAX])
 {
+    const char *role = node->is_master ? "master" : "slave";
+
     snprintf(line, LINE_MAX, "%s %s:%u@0%s%s %s%s%s %s 0 0 %" PRIu64 " %s", node->id,
              node->host->ip, node->port, node->host->name[0] ? "," : "", node->host->name,
-             node == topology->myself ? "myself," : "", node->is_master ? "master" : "slave",
+             node == topology->myself ? "myself," : "", node->is_witness ? "noflags" : role,
              node->is_connected ? "" : ",fail",
-             node->is_master ? "-" : topology->nodes[node->master].id,
+             node->is_master || node->is_witness ? "-" : topology->nodes[node->master].id,
              topology->epoch + node->master, node->is_connected ? "connected" : "disconnected");
     return line;
 }
@@ -298,7 +306,7 @@ static void reply_replicas(struct gf_reply *reply, const struct gf_topology *top
 
     gf_reply_array(reply, replicas_count(topology, master));
     for (uint32_t i = topology->masters_count; i < topology->nodes_count; i++) {
-        if (topology->nodes[i].master == master)
+        if (is_in_shard(&topology->nodes[i], master))
             gf_reply_bulk_text(reply, line_of(topology, &topology->nodes[i], line));
     }
 }

@@ -169,6 +169,8 @@ static bool hand_over_begin(struct gf_worker *worker, struct errand *errand)
     errand->aborts = aborts;
     if (worker->view.role != GF_ROLE_LEADER)
         return errand_end(errand, "the leader is already changing");
+    if (errand->seat != GF_NO_SEAT && gf_view_is_witness(&worker->view, errand->seat))
+        return errand_end(errand, "that node is a witness: it holds no keys, and cannot lead");
     errand_set_waiting(errand, !gf_office_hand_over(worker, errand->seat));
     if (errand->is_waiting) {
         errand->failure = errand->seat == GF_NO_SEAT ? "no follower is fit to lead"
@@ -362,6 +364,8 @@ static const char *why_not_recover(const struct gf_view *view, bool is_forced)
         return "another node is about to lead; if it never does, FORCE goes on without it";
     if (flags & GF_NODE_INCOMPLETE)
         return "the log of this node is incomplete, or has not been read yet";
+    if (flags & GF_NODE_WITNESS)
+        return "this node is a witness; restart it with --cluster-witness no, and try again";
     if (flags & GF_NODE_BROKEN)
         return "this node cannot apply its log";
     if (!(flags & GF_NODE_VOTES) && !is_forced)

@@ -54,7 +54,7 @@ const char *gf_role_setting(const struct gf_conn *conn, const struct gf_option *
     return text;
 }
 
-/* A bit for each connected node that follows the leader. */
+/* A bit for each connected node that follows the leader, and holds keys. */
 static uint32_t replicas_of(const struct gf_view *view)
 {
     bool is_own = gf_role_is_master(view) || view->last_leader == GF_NO_SEAT;
@@ -63,7 +63,7 @@ static uint32_t replicas_of(const struct gf_view *view)
 
     for (uint32_t seat = 0; seat < view->seats_count; seat++)
         seats |= (uint32_t)(seat != master && view->seats[seat].connected) << seat;
-    return seats;
+    return seats & ~gf_view_witnesses(view);
 }
 
 static uint64_t own_offset(const struct gf_view *view)
@@ -132,6 +132,7 @@ static void info_master(const struct gf_report *report, struct gf_buf *text)
     const struct gf_view *view = &report->worker->view;
     struct master master = master_of(report->worker);
     bool is_up = view->leader != GF_NO_SEAT;
+    bool is_witness = gf_view_is_witness(view, view->self);
 
     gf_info_line(text, "master_host:%s", master.host);
     gf_info_number(text, "master_port", master.port);
@@ -143,9 +144,12 @@ static void info_master(const struct gf_report *report, struct gf_buf *text)
     if (!is_up)
         gf_info_number(text, "master_link_down_since_seconds",
                        seconds_since(report, view->leader_since_ms));
-    gf_info_option(report, "slave_priority", "replica-priority", text);
+    if (is_witness)
+        gf_info_number(text, "slave_priority", 0);
+    else
+        gf_info_option(report, "slave_priority", "replica-priority", text);
     gf_info_number(text, "slave_read_only", 0); /* it passes writes on */
-    gf_info_number(text, "replica_announced", 1);
+    gf_info_number(text, "replica_announced", !is_witness);
 }
 
 static void info_replicas(const struct gf_worker *worker, uint32_t replicas, struct gf_buf *text)
@@ -211,12 +215,13 @@ static void info_seats(const struct gf_report *report, struct gf_buf *text)
         const struct gf_seat_view *node = &view->seats[seat];
         struct gf_buf troubles = troubles_of(node);
 
-        gf_info_line(text,
-                     "node%u:host=%s,port=%u,connected=%d,votes=%u,flags=%s,offset=%" PRIu64
-                     ",behind=%" PRIu64 ",lag_ms=%" PRIu64 ",since_seconds=%" PRIu64 ",speaks=%u",
-                     seat, node->host, node->port, node->connected, view->voters >> seat & 1,
-                     troubles.data, node->status.offset, front - node->status.offset,
-                     node->status.lag_ms, seconds_since(report, node->since_ms), node->speaks);
+        gf_info_line(
+            text,
+            "node%u:host=%s,port=%u,connected=%d,votes=%u,flags=%s,offset=%" PRIu64
+            ",behind=%" PRIu64 ",lag_ms=%" PRIu64 ",since_seconds=%" PRIu64 ",speaks=%u,witness=%d",
+            seat, node->host, node->port, node->connected, view->voters >> seat & 1, troubles.data,
+            node->status.offset, front - node->status.offset, node->status.lag_ms,
+            seconds_since(report, node->since_ms), node->speaks, gf_view_is_witness(view, seat));
         gf_buf_deinit(&troubles);
     }
 }
@@ -283,6 +288,9 @@ static const char *why_not_ready(const struct gf_worker *worker)
         return "has met a second database that a recovery has made: see its log";
     if (view->awaits_copy)
         return "waits for a second node to copy its data";
+    if (gf_view_witnesses(view) == (1u << view->seats_count) - 1 && gf_view_is_cluster(view))
+        return "is a witness like all others, so none can lead: restart most of them with "
+               "--cluster-witness no";
     if (view->leader == GF_NO_SEAT)
         return "knows no leader";
     if (flags & GF_NODE_BROKEN)

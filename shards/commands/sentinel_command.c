@@ -63,9 +63,15 @@ static uint32_t others_of(const struct gf_view *view, uint32_t except)
     return seats;
 }
 
-static uint32_t others_count(const struct gf_view *view, uint32_t except)
+static uint32_t nodes_count(const struct gf_view *view)
 {
-    return (uint32_t)__builtin_popcount(others_of(view, except));
+    return (uint32_t)__builtin_popcount(others_of(view, GF_NO_SEAT));
+}
+
+/* A witness is a Sentinel, but no replica. */
+static uint32_t replicas_of(const struct gf_view *view)
+{
+    return others_of(view, view->last_leader) & ~gf_view_witnesses(view);
 }
 
 static uint32_t other_sentinels(const struct gf_view *view, bool on_sentinel_port)
@@ -124,9 +130,9 @@ static void reply_master(struct gf_exec *x)
     reply_common(x, master);
     reply_text(x->reply, "role-reported", "master");
     reply_number(x->reply, "config-epoch", view->seats[view->last_leader].status.term);
-    reply_number(x->reply, "num-slaves", others_count(view, view->last_leader));
+    reply_number(x->reply, "num-slaves", (uint64_t)__builtin_popcount(replicas_of(view)));
     reply_number(x->reply, "num-other-sentinels", (uint64_t)__builtin_popcount(sentinels));
-    reply_number(x->reply, "quorum", others_count(view, GF_NO_SEAT) / 2 + 1);
+    reply_number(x->reply, "quorum", nodes_count(view) / 2 + 1);
 }
 
 static void reply_replica(struct gf_exec *x, uint32_t seat)
@@ -209,7 +215,7 @@ static void replicas(struct gf_exec *x)
     const struct gf_view *view = &gf_session_of(x)->worker->view;
 
     if (knows_master(x))
-        reply_seats(x, others_of(view, view->last_leader), reply_replica);
+        reply_seats(x, replicas_of(view), reply_replica);
 }
 
 static void sentinels(struct gf_exec *x)
@@ -230,7 +236,7 @@ static void check_quorum(struct gf_exec *x)
         return;
     for (uint32_t seat = 0; seat < view->seats_count; seat++)
         usable += view->seats[seat].connected && (view->voters & (1u << seat));
-    if (usable <= others_count(view, GF_NO_SEAT) / 2) {
+    if (usable <= nodes_count(view) / 2) {
         gf_reply_error_format(x->reply, GF_MSG_NO_QUORUM, gf_bytes_of_u64(text, usable),
                               GF_BYTES(""));
         return;
@@ -288,11 +294,11 @@ void gf_sentinel_info(const struct gf_worker *worker, struct gf_buf *text)
                   "sentinel_scripts_queue_length");
     if (leader == GF_NO_SEAT)
         return;
-    gf_info_line(text, "master0:name=%s,status=%s,address=%s:%u,slaves=%u,sentinels=%d",
-                 worker->settings.sentinel_master_name,
-                 gf_topology_is_down(worker) ? "odown" : "ok",
-                 gf_cluster_seat_host(worker, leader).endpoint, view->seats[leader].port,
-                 others_count(view, leader), __builtin_popcount(other_sentinels(view, true)) + 1);
+    gf_info_line(
+        text, "master0:name=%s,status=%s,address=%s:%u,slaves=%d,sentinels=%d",
+        worker->settings.sentinel_master_name, gf_topology_is_down(worker) ? "odown" : "ok",
+        gf_cluster_seat_host(worker, leader).endpoint, view->seats[leader].port,
+        __builtin_popcount(replicas_of(view)), __builtin_popcount(other_sentinels(view, true)) + 1);
 }
 
 /* clang-format off */

@@ -62,6 +62,7 @@ static uint16_t ports_count(const struct gf_worker *worker, uint32_t seat)
 static void seat_describe(struct gf_topology_node *node, const struct gf_seat_view *seat)
 {
     node->port = gf_seat_core_port(seat, node->core);
+    node->is_witness = !node->is_master && (seat->status.flags & GF_NODE_WITNESS);
     node->is_connected = seat->connected;
     node->is_loading = (seat->status.flags & (GF_NODE_LOADING | GF_NODE_BROKEN)) != 0;
     node->offset = seat->status.offset;
@@ -120,7 +121,9 @@ static void init_from_view(struct gf_topology *topology, struct gf_conn *conn)
     }
     seat_add(topology, conn, leader);
     for (uint32_t seat = 0; seat < view->seats_count; seat++) {
-        if (seat != leader && gf_topology_lists(view, seat))
+        bool is_hidden = seat != view->self && gf_view_is_witness(view, seat);
+
+        if (seat != leader && !is_hidden && gf_topology_lists(view, seat))
             seat_add(topology, conn, seat);
     }
 }

@@ -4,6 +4,8 @@
  * follower is a replica of master N, modulo the number of masters. Every port serves every key, so
  * this also works between processes with different numbers of cores.
  *
+ * A witness is nobody's replica. Only it lists itself, because CLUSTER NODES must have `myself`.
+ *
  * A single node is the leader in seat 0, without followers. In a spread cluster all are masters,
  * and the map says whose slots are whose.
  */
@@ -21,6 +23,7 @@ struct gf_topology_node {
     uint16_t master; /* its index in gf_topology.nodes; a master's own */
     uint16_t port;
     bool is_master;
+    bool is_witness; /* and no master */
     bool is_connected;
     bool is_loading;
     uint64_t offset;

@@ -40,10 +40,13 @@ static void wait_on_core(struct gf_worker *worker, struct gf_fanout_command *fan
     copies->own_disk |= gf_replicas_has_stored(durable->replicas, copies->position);
 }
 
+/* WAITAOF counts disks. WAIT counts replicas to read from, and a witness is none. */
 static struct copies copies_of_all(const struct gf_fanout_command *fanout)
 {
     struct copies all = {.followers = UINT32_MAX, .own_disk = true};
 
+    if (!gf_container(fanout, struct wait, fanout)->wanted.is_waitaof)
+        all.followers = ~gf_view_witnesses(&fanout->worker->view);
     for (uint32_t core = 0; core < fanout->cores_count; core++) {
         const struct copies *copies = gf_fanout_command_slot(fanout, core);
 

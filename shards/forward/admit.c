@@ -116,7 +116,8 @@ static enum gf_admission_verdict wait_for_password(const struct gf_admission *a)
 enum gf_admission_verdict gf_gate_admit(const struct gf_admission *a)
 {
     const struct gf_view *view = &a->worker->view;
-    bool is_readable = view->role == GF_ROLE_FOLLOWER && view->readable &&
+    bool is_witness = a->worker->settings.cluster_witness;
+    bool is_readable = view->role == GF_ROLE_FOLLOWER && view->readable && !is_witness &&
                        !(a->worker->attention & GF_ATTENTION_REBUILD); /* the view comes later */
     enum gf_place place;
 
@@ -129,6 +130,8 @@ enum gf_admission_verdict gf_gate_admit(const struct gf_admission *a)
     case GF_PLACE_HERE:
         return run_here(a);
     case GF_PLACE_OWN_DATA:
+        if (is_witness)
+            return refuse(a, GF_MSG_WITNESS_HAS_NO_KEYS);
         if (view->role == GF_ROLE_YIELDING)
             return hold(a->conn);
         return is_readable ? run_here(a) : refuse(a, GF_MSG_LOADING);

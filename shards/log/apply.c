@@ -451,6 +451,7 @@ void gf_apply_start(struct gf_worker *worker)
     worker->apply.playable.done = playable_done;
     gf_replay_init(&worker->replay, worker);
     worker->replay.pace = &applier->pace;
+    worker->replay.skips_keys = worker->settings.cluster_witness;
     worker->replay.safe = UINT64_MAX; /* what is committed counts, whatever its epoch */
 }
 

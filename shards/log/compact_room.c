@@ -55,11 +55,15 @@ static int64_t data_account(const struct gf_worker *worker)
     return booked(worker->core) - worker->compact.misbooked;
 }
 
+/* A witness goes by the data that the last rewrite has written. */
 static uint64_t data_size(const struct gf_worker *worker)
 {
+    double ratio = worker->compact.ratio > 0 ? worker->compact.ratio : RATIO;
     int64_t data = data_account(worker);
     uint64_t size = data > 0 ? (uint64_t)data : 0;
 
+    if (worker->replay.skips_keys)
+        return (uint64_t)((double)gf_compact_written_size(worker) / ratio);
     if (worker->server->router.owners[GF_LIBRARIES_PARTITION] == worker->core->id)
         size += worker->library_hooks->size(worker);
     return size;

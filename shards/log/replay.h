@@ -79,6 +79,7 @@ struct gf_replay {
     uint64_t commands;               /* so far                                         */
     uint16_t partition;              /* whose entry ran last                           */
     struct gf_pace *pace;            /* of apply.h; NULL at the start of a single node */
+    bool skips_keys;                 /* a witness runs only libraries and settings     */
     bool has_news;                   /* libraries or settings have changed             */
     bool has_strayed;                /* the command used a key of another partition    */
     char refused[192];               /* why an entry could not run                     */

@@ -172,6 +172,8 @@ bool gf_replay_value(struct gf_worker *worker, const struct gf_entry_reader *rea
     struct gf_keyspace *keyspace;
     struct gf_value value;
 
+    if (GF_UNLIKELY(worker->replay.skips_keys))
+        return true;
     if (reader->seen.db >= worker->partitions[partition]->databases_count) {
         refuse(worker, (struct gf_bytes)GF_BYTES("a key"), reader->seen.db);
         return false;
@@ -227,6 +229,8 @@ bool gf_replay_command(struct gf_worker *worker, const struct gf_entry_reader *r
     const struct gf_command *command = gf_registry_find_words(
         worker->plugins->registry, reader->words, reader->words_count, &container);
 
+    if (GF_UNLIKELY(worker->replay.skips_keys) && !(command && (command->flags & GF_HOME)))
+        return true;
     if (!command || !(command->flags & (GF_WRITE | GF_HOME)) ||
         !gf_command_arity_ok(command, reader->words_count) ||
         reader->seen.db >= partition->databases_count) {

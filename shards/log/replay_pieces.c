@@ -77,7 +77,7 @@ bool gf_replay_draft_step(struct gf_worker *worker, uint16_t partition,
 {
     if (piece->bytes.size == 0)
         gf_replay_drop_draft(worker, partition, piece->draft);
-    else if (worker->replay.logs[partition].state != GF_REPLAY_CUT)
+    else if (worker->replay.logs[partition].state != GF_REPLAY_CUT && !worker->replay.skips_keys)
         return gf_replay_piece(worker, partition, piece);
     return true;
 }

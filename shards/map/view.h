@@ -37,6 +37,7 @@ enum gf_node_flag {
     GF_NODE_SERVES_SYNC = 1u << 11,    /* it leads, and its answers wait for a majority */
     GF_NODE_LEAVING = 1u << 12,        /* it stops as soon as the majority can spare it */
     GF_NODE_OTHER_PASSWORD = 1u << 13, /* it refuses the password that most nodes take */
+    GF_NODE_WITNESS = 1u << 14,        /* it stores the log and votes, but holds no keys */
     GF_NODE_TIGHT_DISK = 1u << 16,     /* a rewrite would hardly fit; since version 2 */
     GF_NODE_UNCALLABLE = 1u << 18,     /* a peer cannot open connections to it */
     GF_NODE_CANNOT_CALL = 1u << 19,    /* shifted by a seat: it cannot call that node */
@@ -93,9 +94,9 @@ struct gf_view {
     uint64_t held_writes;     /* ... and for each of their writes that no majority has */
     uint8_t version;          /* of the cluster, as far as a leader may use it      */
     bool may_lack_scripts;    /* it has followed a leader that could not log them   */
-    bool readable;            /* a follower's data is whole, and committed          */
-    bool has_quorum;          /* the connected nodes are enough for this one to lead */
-    bool awaits_copy;         /* it alone has a vote, and must not lead for `sync` */
+    bool readable;    /* a follower's data is whole and committed; a witness has only settings */
+    bool has_quorum;  /* the connected nodes are enough for this one to lead */
+    bool awaits_copy; /* it alone has a vote, and must not lead for `sync` */
     bool yields_to_rival;     /* a rival is known, and this side must not lead */
     bool serves_sync;         /* fixed when this node takes office */
     bool throttled;           /* no follower keeps up: writes wait                  */
@@ -113,6 +114,21 @@ static inline bool gf_view_is_cluster(const struct gf_view *view)
 static inline bool gf_view_has_version(const struct gf_view *view, uint8_t version)
 {
     return !gf_view_is_cluster(view) || view->version >= version;
+}
+
+/* gf_view_witnesses - a bit for each node that is a witness, or was one when it was last seen. */
+static inline uint32_t gf_view_witnesses(const struct gf_view *view)
+{
+    uint32_t seats = 0;
+
+    for (uint32_t i = 0; i < view->seats_count; i++)
+        seats |= (uint32_t)((view->seats[i].status.flags & GF_NODE_WITNESS) != 0) << i;
+    return seats;
+}
+
+static inline bool gf_view_is_witness(const struct gf_view *view, uint32_t seat)
+{
+    return (view->seats[seat].status.flags & GF_NODE_WITNESS) != 0;
 }
 
 /* gf_view_uncalled_by - a bit for each connected node that cannot call the one in this seat. */

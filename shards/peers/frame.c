@@ -215,13 +215,20 @@ void gf_card_put(struct gf_chain *out, enum gf_frame_kind kind, const struct gf_
                         nonces);
 }
 
+/* A witness's flag BROKEN is inverted on the wire. So a release that knows no witnesses takes it
+ * for broken: it counts its vote, but never hands over to it. The function is its own inverse. */
+static uint32_t flags_translate(uint32_t flags)
+{
+    return flags & GF_NODE_WITNESS ? flags ^ GF_NODE_BROKEN : flags;
+}
+
 bool gf_pulse_parse(struct gf_pulse *pulse, struct gf_bytes body, uint32_t seats_count)
 {
     static const char no_tail[GF_PULSE_TAIL_SIZE];
     struct gf_node_status *status = &pulse->status;
     struct reader reader = {.rest = body};
 
-    status->flags = (uint32_t)take_number(&reader, 3, UINT32_MAX);
+    status->flags = flags_translate((uint32_t)take_number(&reader, 3, UINT32_MAX));
     pulse->version = (uint8_t)take_number(&reader, 1, UINT8_MAX);
     status->first_leader = (uint32_t)take_number(&reader, 1, GF_NO_SEAT);
     status->term = take_number(&reader, 8, UINT64_MAX);
@@ -249,7 +256,7 @@ void gf_pulse_put(struct gf_chain *out, const struct gf_pulse *pulse)
 {
     struct writer writer = {0};
 
-    put_number(&writer, 3, pulse->status.flags);
+    put_number(&writer, 3, flags_translate(pulse->status.flags));
     put_number(&writer, 1, pulse->version);
     put_number(&writer, 1, pulse->status.first_leader);
     put_number(&writer, 8, pulse->status.term);

@@ -53,6 +53,7 @@ sim_test(sim_cluster_seeds   101..200,3240 101..108)
 sim_test(sim_cluster_leaders 201..220 201..202 --episode topple)
 sim_test(sim_cluster_votes   1..40    1..2     --episode slow-votes)
 sim_test(sim_cluster_update  1..6     1..1     --episode update)
+sim_test(sim_cluster_witness 1..20    1..2     --episode witness)
 
 add_subdirectory(spread)
 set(sim_program sim_spread)

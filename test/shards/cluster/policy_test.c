@@ -119,3 +119,58 @@ Test(policy, no_node_stays_for_a_cluster_that_ends_or_has_no_majority)
     cr_expect_not(is_needed("dll", 1));
     cr_expect_not(is_needed("dddrl", 4));
 }
+
+/* Seat 0 is a witness, and no node is known to lead. */
+static struct gf_view view_with_witness(uint32_t self, uint32_t first_flags, uint32_t second_flags)
+{
+    const uint32_t flags[] = {GF_NODE_WITNESS, first_flags, second_flags};
+    struct gf_view view = {.seats_count = 3, .self = self, .voters = 0x7};
+
+    for (uint32_t seat = 0; seat < view.seats_count; seat++) {
+        view.seats[seat].connected = true;
+        view.seats[seat].status.flags = GF_NODE_VOTES | flags[seat];
+        view.seats[seat].status.first_leader = GF_NO_SEAT;
+    }
+    return view;
+}
+
+static struct gf_course course_of(struct gf_view view)
+{
+    return gf_policy_course(&view, &(struct gf_standing){0}, GF_NO_SEAT);
+}
+
+Test(policy, a_witness_stands_last_and_only_for_a_node_that_could_serve)
+{
+    cr_expect_eq(course_of(view_with_witness(2, GF_NODE_LAGGING, 0)).rank, 0);
+    cr_expect_eq(course_of(view_with_witness(1, GF_NODE_LAGGING, 0)).rank, 1);
+    cr_expect_eq(course_of(view_with_witness(0, GF_NODE_LAGGING, 0)).rank, 2);
+    cr_expect_not(course_of(view_with_witness(0, GF_NODE_LOADING, 0)).abstains);
+    cr_expect(course_of(view_with_witness(0, GF_NODE_LOADING, GF_NODE_BROKEN)).abstains);
+}
+
+Test(policy, a_witness_hands_over_and_is_never_handed_to)
+{
+    struct gf_view witness = view_with_witness(0, GF_NODE_LOADING, GF_NODE_STOPPING);
+    struct gf_view leaver = view_with_witness(2, GF_NODE_BROKEN, GF_NODE_STOPPING);
+
+    cr_expect_eq(gf_policy_heir(&witness, UINT32_MAX), 1);
+    cr_expect_eq(gf_policy_heir(&leaver, UINT32_MAX), GF_NO_SEAT);
+}
+
+Test(policy, a_witness_decides_neither_the_throttle_nor_the_reserve)
+{
+    cr_expect(throttles(GF_NODE_WITNESS, GF_NODE_LAGGING));
+    cr_expect_not(throttles(GF_NODE_WITNESS | GF_NODE_LAGGING, GF_NODE_LOADING));
+    cr_expect_not(has_roomy_followers(GF_NODE_WITNESS, 0));
+}
+
+Test(policy, a_module_that_only_the_leader_and_a_witness_have_is_held_back)
+{
+    struct gf_view view = view_with_witness(1, 0, 0);
+
+    for (uint32_t seat = 0; seat < view.seats_count; seat++)
+        view.seats[seat].id = 1;
+    view.seats[2].lacked_modules = 1;
+    gf_policy_hold_modules(&view);
+    cr_expect_eq(view.held_modules, 1);
+}

@@ -124,11 +124,13 @@ static void member_start(struct sim_event *event)
     uint64_t size_max = machine->disk.size_max;
     struct gf_settings settings;
 
-    sim_cluster_say(member->cluster, "node %u starts with %u cores", member->seat, member->cores);
+    sim_cluster_say(member->cluster, "node %u starts with %u cores%s", member->seat, member->cores,
+                    member->is_witness ? ", as a witness" : "");
     settings_load(member, &settings);
     machine->uptime_ns = sim_size(machine->world, 100000 * SIM_S);
     machine->disk.size_max = UINT64_MAX; /* the small files of a new directory always fit */
     settings.release = member->release;
+    settings.cluster_witness = member->is_witness;
     member->runs = sim_node_start(&member->node, &settings);
     if (member->runs && member->module)
         module_add(&member->node.server, member->module);
@@ -375,6 +377,12 @@ void sim_cluster_init(struct sim_cluster *cluster, struct sim_world *world, bool
     settings_draw(cluster);
 }
 
+void sim_cluster_draw_witnesses(struct sim_cluster *cluster)
+{
+    while ((uint32_t)__builtin_popcount(cluster->witnesses) < cluster->size / 2)
+        cluster->witnesses |= 1u << sim_below(cluster->world, cluster->size);
+}
+
 struct sim_member *sim_cluster_add(struct sim_cluster *cluster)
 {
     struct sim_world *world = cluster->world;
@@ -390,6 +398,7 @@ struct sim_member *sim_cluster_add(struct sim_cluster *cluster)
     member->node.logged = member_logged;
     member->cluster = cluster;
     member->seat = seat;
+    member->is_witness = seat < GF_SEATS_MAX && (cluster->witnesses >> seat & 1);
     member->peers = cluster->founders > 0 ? cluster->founders : cluster->size;
     member->cores = 1 + (uint32_t)sim_below(world, cluster->cores_max);
     member->start.fire = member_start;

@@ -13,8 +13,9 @@ struct sim_member {
     struct sim_node node;
     struct sim_cluster *cluster;
     uint32_t seat;
-    uint32_t cores; /* at its next start */
-    uint32_t peers; /* on its next command line; 1: none */
+    uint32_t cores;  /* at its next start */
+    uint32_t peers;  /* on its next command line; 1: none */
+    bool is_witness; /* at its next start */
     bool runs;
     bool is_old_copy; /* of its disk, and it has not noticed that yet */
     uint64_t rest_ns; /* between the end of this process and the start of the next */
@@ -34,8 +35,9 @@ struct sim_cluster {
     bool prints_log;
     void (*stepped)(struct sim_cluster *cluster); /* after each step; or NULL */
     /* Drawn from the seed: */
-    uint32_t size;     /* the nodes that were added, and those that are about to be */
-    uint32_t founders; /* of a spread cache, in the first seats; 0: it has one leader */
+    uint32_t size;      /* the nodes that were added, and those that are about to be */
+    uint32_t founders;  /* of a spread cache, in the first seats; 0: it has one leader */
+    uint32_t witnesses; /* a bit for each seat that may be one; a minority */
     uint32_t partitions;
     uint32_t cores_max;
     uint32_t slice_elements; /* 0: the default */
@@ -56,6 +58,8 @@ struct sim_cluster {
  * The caller may change them, and adds the nodes. Each starts soon. */
 void sim_cluster_init(struct sim_cluster *cluster, struct sim_world *world, bool prints_log);
 struct sim_member *sim_cluster_add(struct sim_cluster *cluster);
+/* sim_cluster_draw_witnesses - sets `witnesses`. Nodes that are added later begin as such. */
+void sim_cluster_draw_witnesses(struct sim_cluster *cluster);
 /* sim_cluster_deinit - no node runs. */
 void sim_cluster_deinit(struct sim_cluster *cluster);
 

@@ -8,6 +8,7 @@
 
 #define EPISODES_MAX 3
 #define STRIKES_MAX 8
+#define WITNESS_SEEDS 5 /* one of so many has witnesses from the start */
 #define LOOKS_PER_TIMEOUT 10
 /* In election timeouts: */
 #define PATIENCE 30 /* for anything that must happen */
@@ -297,6 +298,7 @@ static const struct episode {
     {.name = "pause-last", .scene = sim_scene_pause_last, .one_in = 30},
     {.name = "one-way", .scene = sim_scene_one_way, .one_in = 30},
     {.name = "lose-link", .scene = sim_scene_lose_link, .one_in = 30},
+    {.name = "witness", .scene = sim_scene_witness, .one_in = 30},
     {.name = "diverge", .scene = sim_scene_diverge, .one_in = 30},
     {.name = "late-entry", .scene = sim_scene_late_entry, .one_in = 30},
     {.name = "full-follower", .scene = sim_scene_full_follower, .one_in = 30},
@@ -349,6 +351,7 @@ static void begin_alone(struct sim_users *users)
     if (cluster->bad_clock == first->seat)
         cluster->bad_clock = (first->seat + 1) % cluster->size;
     first->peers = 1;
+    first->is_witness = false;
     while (!first->runs || !sim_node_is_serving(&first->node))
         bear(cluster, since_ns, "a single node does not start");
     sim_users_prepare(users, first->seat);
@@ -443,6 +446,8 @@ uint64_t sim_episodes_play(struct sim_cluster *cluster, const char *only)
     sim_cluster_say(cluster, "%u nodes, %u partitions, %s, election timeout %u ms", cluster->size,
                     cluster->partitions, cluster->is_async ? "async" : "sync",
                     (unsigned)(cluster->timeout_ns / SIM_MS));
+    if (!only && cluster->world->seed % WITNESS_SEEDS == 0)
+        sim_cluster_draw_witnesses(cluster);
     for (uint32_t seat = 0; seat < cluster->size; seat++)
         (void)sim_cluster_add(cluster);
     sim_users_init(&users, cluster);

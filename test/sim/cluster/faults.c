@@ -163,8 +163,11 @@ static void end_all(struct sim_member *victim)
         ways[way](&victim->cluster->members[seat]);
 }
 
+/* A node that may be a witness also becomes one, or ceases to be one. */
 static void change_cores(struct sim_member *victim)
 {
+    if (victim->seat < GF_SEATS_MAX && (victim->cluster->witnesses >> victim->seat & 1))
+        victim->is_witness = !victim->is_witness;
     victim->cores = 1 + (uint32_t)sim_below(victim->node.world, victim->cluster->cores_max);
     crash(victim);
 }

@@ -22,8 +22,9 @@ static const char *view_judge(const struct gf_view *view, uint32_t leader)
     if (view->voters != (1u << view->seats_count) - 1)
         return "a node has no vote";
     for (uint32_t seat = 0; seat < view->seats_count; seat++) {
-        uint32_t flags = view->seats[seat].status.flags &
-                         ~(uint32_t)(GF_NODE_LEADS | GF_NODE_WANTS_SYNC | GF_NODE_SERVES_SYNC);
+        uint32_t flags =
+            view->seats[seat].status.flags &
+            ~(uint32_t)(GF_NODE_LEADS | GF_NODE_WANTS_SYNC | GF_NODE_SERVES_SYNC | GF_NODE_WITNESS);
 
         if (!view->seats[seat].connected)
             return "two nodes are not connected";
@@ -104,7 +105,12 @@ static uint64_t digest_of(const struct gf_server *server, uint64_t now_ms)
             } while (cursor != 0);
         }
     }
-    return digest.sum + server->workers[server->cores_count - 1].settings.slowlog_max_len;
+    return digest.sum;
+}
+
+static uint64_t setting_of(const struct gf_server *server)
+{
+    return server->workers[server->cores_count - 1].settings.slowlog_max_len;
 }
 
 /* A value may be in pieces while a command pauses. */
@@ -126,10 +132,23 @@ static bool has_draft(const struct gf_server *server)
     return false;
 }
 
+static const char *copy_judge(const struct gf_server *server, const struct sim_member *leader)
+{
+    uint64_t digest = digest_of(server, now_ms_of(leader));
+
+    if (setting_of(server) != setting_of(&leader->node.server))
+        return "the replicas have different digests of their settings";
+    if (server->settings.cluster_witness)
+        return digest != 0 ? "a witness holds keys" : NULL;
+    return digest != digest_of(&leader->node.server, now_ms_of(leader))
+               ? "the replicas have different digests"
+               : NULL;
+}
+
 const char *sim_health_of_data(struct sim_cluster *cluster)
 {
     const char *wrong = sim_health_of_nodes(cluster);
-    uint64_t digests[GF_SEATS_MAX];
+    const struct sim_member *leader = sim_cluster_leader(cluster);
 
     for (uint32_t seat = 0; seat < cluster->size && !wrong; seat++) {
         const struct gf_server *server = &cluster->members[seat].node.server;
@@ -138,9 +157,10 @@ const char *sim_health_of_data(struct sim_cluster *cluster)
             return "a lock is never released";
         if (has_draft(server))
             return "a draft is never stored or discarded";
-        digests[seat] = digest_of(server, now_ms_of(sim_cluster_leader(cluster)));
-        if (digests[seat] != digests[0])
-            return "the replicas have different digests";
+    }
+    for (uint32_t seat = 0; seat < cluster->size && !wrong; seat++) {
+        if (seat != leader->seat)
+            wrong = copy_judge(&cluster->members[seat].node.server, leader);
     }
     return wrong;
 }

@@ -19,6 +19,7 @@ struct options {
     bool log;
     bool trace;
     bool twice;
+    bool witness; /* in every seed */
     bool keep_going;
 };
 
@@ -37,6 +38,8 @@ static uint64_t run_once(const struct options *options, uint64_t seed)
     world.kind.crashes = !sim_one_in(&world, 10) || options->episode;
     world.kind.pieces = !options->episode && world.seed % 2 == 1;
     sim_cluster_init(&cluster, &world, options->log || options->trace);
+    if (options->witness)
+        sim_cluster_draw_witnesses(&cluster);
     answers_count = sim_episodes_play(&cluster, options->episode);
     sim_cluster_deinit(&cluster);
     sim_world_deinit(&world);
@@ -59,8 +62,9 @@ static void failure_print(const struct options *options, uint64_t seed, FILE *er
         return;
     while (fgets(line, sizeof(line), errors))
         printf("%s", line);
-    printf("sim: repeat with: %s --seed %" PRIu64 "%s%s --log\n", options->program, seed,
-           options->episode ? " --episode " : "", options->episode ? options->episode : "");
+    printf("sim: repeat with: %s --seed %" PRIu64 "%s%s%s --log\n", options->program, seed,
+           options->episode ? " --episode " : "", options->episode ? options->episode : "",
+           options->witness ? " --witness" : "");
 }
 
 /* In a process of its own, because what crashed nodes have allocated would change the next run.
@@ -114,6 +118,8 @@ static bool options_parse(struct options *options, char **words)
             options->trace = true;
         else if (strcmp(*words, "--twice") == 0)
             options->twice = true;
+        else if (strcmp(*words, "--witness") == 0)
+            options->witness = true;
         else if (strcmp(*words, "--keep-going") == 0)
             options->keep_going = true;
         else if (words[1] && strcmp(*words, "--episode") == 0 && sim_episode_exists(words[1]))
@@ -135,7 +141,7 @@ int main(int argc, char **argv)
 
     if (argc < 1 || !options_parse(&options, argv + 1)) {
         fprintf(stderr, "options: --seed N | --seeds A..B,C [--keep-going] [--twice] "
-                        "[--log] [--trace] [--episode NAME]\n");
+                        "[--log] [--trace] [--episode NAME] [--witness]\n");
         return 2;
     }
     setvbuf(stdout, NULL, _IOLBF, 0);

@@ -1,5 +1,6 @@
 /* Scenes about who may lead, and what a leader may answer. */
 #include "sim/cluster/faults.h"
+#include "sim/cluster/health.h"
 #include "sim/cluster/scenes/probe.h"
 #include "sim/cluster/scenes/scenes.h"
 #include "sim/cluster/scenes/stage.h"
@@ -180,6 +181,8 @@ void sim_scene_full_leader(struct sim_member *leader)
     struct sim_key key = sim_stage_key(leader);
     struct sim_probe probe;
 
+    if (!sim_stage_has_heir(leader, cluster->size / 2 + 1))
+        return;
     for (uint32_t i = 1; i <= cluster->size / 2; i++)
         cluster->network.routes[leader->seat][sim_stage_follower(leader, i)->seat].is_cut = true;
     cluster->may_refuse_writes = true;
@@ -223,4 +226,42 @@ void sim_scene_crash_founders(struct sim_cluster *cluster)
     sim_cluster_say(cluster, "FAULT crash_founders");
     for (uint32_t seat = 0; seat < cluster->size; seat++)
         sim_member_crash(&cluster->members[seat], true, 0);
+}
+
+/* Returns the leader. */
+static struct sim_member *witnesses_start(struct sim_cluster *cluster)
+{
+    sim_cluster_draw_witnesses(cluster);
+    for (uint32_t seat = 0; seat < cluster->size; seat++) {
+        struct sim_member *member = &cluster->members[seat];
+
+        if (member->is_witness || !(cluster->witnesses >> seat & 1))
+            continue;
+        member->is_witness = true;
+        sim_member_stop(member, 1);
+        SIM_RUN_UNTIL(cluster, SIM_STAGE_PATIENCE, !sim_health_of_nodes(cluster));
+    }
+    return sim_stage_await_leader(cluster, NULL);
+}
+
+/* Only the leader and the witnesses have a write, and the leader dies. */
+void sim_scene_witness(struct sim_member *leader)
+{
+    struct sim_cluster *cluster = leader->cluster;
+    struct sim_key key = sim_stage_key(leader);
+
+    leader = witnesses_start(cluster);
+    for (uint32_t i = 1; i < cluster->size; i++) {
+        if (!sim_stage_follower(leader, i)->is_witness)
+            sim_stage_kill(sim_stage_follower(leader, i));
+    }
+    sim_ask(cluster, "SET %s 1", key.name);
+    if (sim_one_in(cluster->world, 2)) /* the others then have to load the partition anew */
+        sim_stage_rewrite(leader, key.partition);
+    sim_cluster_run(cluster, cluster->timeout_ns);
+    sim_faults_heal(cluster);
+    sim_stage_kill(leader);
+    (void)sim_stage_await_leader(cluster, leader);
+    if (sim_ask(cluster, "GET %s", key.name) != 1)
+        sim_cluster_fail(cluster, "an acknowledged write is lost");
 }

@@ -173,6 +173,8 @@ void sim_scene_lose_link(struct sim_member *leader)
     struct sim_cluster *cluster = leader->cluster;
     struct sim_member *lost = sim_stage_follower(leader, 1);
 
+    if (!sim_stage_has_heir(leader, 2))
+        return;
     cluster->network.routes[leader->seat][lost->seat].is_cut = true;
     cluster->network.routes[lost->seat][leader->seat].is_cut = true;
     SIM_RUN_UNTIL(cluster, SIM_STAGE_PATIENCE, sim_cluster_leader(cluster) != leader);

@@ -27,6 +27,7 @@ void sim_scene_quiet_crash(struct sim_member *leader);
 void sim_scene_slow_votes(struct sim_member *leader);
 void sim_scene_full_leader(struct sim_member *leader);
 void sim_scene_long_log(struct sim_member *leader);
+void sim_scene_witness(struct sim_member *leader);
 
 /* pauses.c */
 void sim_scene_pause_leader(struct sim_member *leader);

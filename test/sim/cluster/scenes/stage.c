@@ -43,6 +43,15 @@ struct sim_member *sim_stage_follower(const struct sim_member *leader, uint32_t 
     return &leader->cluster->members[(leader->seat + distance) % leader->cluster->size];
 }
 
+bool sim_stage_has_heir(const struct sim_member *leader, uint32_t distance)
+{
+    for (; distance < leader->cluster->size; distance++) {
+        if (!sim_stage_follower(leader, distance)->is_witness)
+            return true;
+    }
+    return false;
+}
+
 static bool has_new_leader(struct sim_cluster *cluster, const struct sim_member *former)
 {
     const struct sim_member *leader = sim_cluster_leader(cluster);

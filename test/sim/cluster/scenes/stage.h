@@ -30,6 +30,9 @@ struct gf_worker *sim_stage_enter(struct sim_member *member, uint16_t partition)
 /* sim_stage_follower - the node so many seats behind the leader, from 1. */
 struct sim_member *sim_stage_follower(const struct sim_member *leader, uint32_t distance);
 
+/* sim_stage_has_heir - some follower that is at least `distance` seats behind is no witness. */
+bool sim_stage_has_heir(const struct sim_member *leader, uint32_t distance);
+
 /* sim_stage_await_leader - runs until a node other than `former` is in office. */
 struct sim_member *sim_stage_await_leader(struct sim_cluster *cluster,
                                           const struct sim_member *former);
