@@ -169,16 +169,22 @@ static bool participants_confirm(struct gf_coordinator *c)
     return c->failure == GF_TXN_GO;
 }
 
-/* The same for the job's own hold. A partition that it has cannot move, but it can be lost. */
+/* The same for the job's own hold. A partition in which it has a key cannot move, but it can be
+ * lost. The hold may also have borrowed partitions that this node has never served. */
 static bool own_confirm(struct gf_coordinator *c)
 {
-    struct gf_hold *hold = &c->batch->hold;
-    const struct gf_directory *directory = hold->worker->directory;
-    bool is_valid = gf_directory_look(hold->worker);
+    const struct gf_txn *txn = &c->batch->hold.txn;
+    const struct gf_directory *directory = txn->worker->directory;
+    bool is_valid = gf_directory_look(txn->worker) && directory->self != GF_NO_NODE;
 
-    for (uint32_t id = 0; id < directory->map.partitions_count; id++)
-        is_valid &= !hold->uses[id].is_listed || directory->states[id] == GF_PARTITION_SERVED ||
-                    directory->states[id] == GF_PARTITION_PAUSED;
+    for (const struct gf_participant *p = txn->participants; p < txn->participants + txn->count;
+         p++) {
+        for (uint32_t i = 0; i < p->keys_had; i++) {
+            enum gf_partition_state state = directory->states[p->key_partitions[i]];
+
+            is_valid &= state == GF_PARTITION_SERVED || state == GF_PARTITION_PAUSED;
+        }
+    }
     return is_valid || gf_coordinator_fail(c, GF_TXN_LOST);
 }
 
