@@ -87,13 +87,19 @@ static bool is_behind(const struct gf_conn *conn)
 }
 
 /* A node that leaves redirects only once the map lacks it. A client that fetched the map before
- * might keep a rarely used slot here, and learn better only when the node has gone. */
-static bool redirects(const struct gf_conn *conn)
+ * might keep a rarely used slot here, and learn better only when the node has gone.
+ * The target of a move does not redirect: the owner may have the next map, and would send the
+ * client back. */
+static bool redirects(const struct gf_conn *conn, const struct gf_where *where)
 {
     const struct gf_directory *directory = conn->worker->directory;
+    uint32_t partition = where->first_slot >> conn->worker->server->router.slot_shift;
 
-    return conn->session.on_core_port && !conn->transaction &&
-           (directory->self == GF_NO_NODE || !directory->map.nodes[directory->self].is_leaving);
+    if (!conn->session.on_core_port || conn->transaction)
+        return false;
+    return directory->self == GF_NO_NODE ||
+           (!directory->map.nodes[directory->self].is_leaving &&
+            directory->map.partitions[partition].target != directory->self);
 }
 
 /* Returns GO if the caller is to pass it on, or to run it over several nodes. */
@@ -108,7 +114,7 @@ static enum gf_admission_verdict not_here(const struct request *r, const struct 
         return wait_unless(r, false);
     if (gf_spread_is_final(conn))
         return bounce(r, worker->directory->map.version);
-    if (is_away && redirects(conn))
+    if (is_away && redirects(conn, where))
         return moved(r, where);
     if (conn->requests_count > 0 && (!is_away || conn->jobs_count > 0 || conn->tracking))
         return gf_spread_drain(conn);

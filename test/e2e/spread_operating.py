@@ -137,6 +137,23 @@ class SlotMap(Case):
             else:
                 self.assertLessEqual(abs(owner - port), 1)   # a port of the same node
 
+    def test_the_target_of_a_move_sends_no_client_back(self):
+        """Its map may be the older one. Here the move never ends, because the keys do not fit."""
+        cluster = self.settled("--cluster-enabled", "yes")
+        fill(cluster[0], 250_000)
+        full = self.stranger("--join", cluster[0].name, "--cluster-enabled", "yes", "--maxmemory", "6mb")
+
+        def moving():
+            status = full.call("CLUSTER", "STATUS") if answers(full) else None
+            return re.findall(rb"move:partition=(\d+)", repr(status).encode())
+
+        self.wait(moving)
+        partition = int(moving()[0])
+        key = next(key for key in KEYS
+                   if plain(full.call("CLUSTER", "KEYSLOT", key)) * 16 // SLOTS == partition)
+        with Client(full.port + 1) as client:
+            self.assertEqual(client.call("STRLEN", key).value, 250_000)
+
     def test_it_follows_the_nodes(self):
         def epoch():
             return int(fields(cluster[0].call("CLUSTER", "INFO"))["cluster_current_epoch"])
