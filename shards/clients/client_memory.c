@@ -10,6 +10,8 @@
 #define RECOUNT_NS 10000000u
 #define LIMIT_MIN (128u << 10) /* as in Redis: a client must be able to correct a tiny limit */
 #define ALIKE_PART 8           /* clients within this part of the largest are closed in any order */
+#define WINDOW_MIN 16u         /* requests in flight */
+#define WINDOW_SIZE (256u << 10) /* bytes of their replies, beyond that number */
 
 static size_t load(const _Atomic size_t *size)
 {
@@ -157,6 +159,22 @@ bool gf_client_memory_enforce(struct gf_conn *conn)
     return true;
 }
 
+void gf_client_memory_reset_window(struct gf_conn *conn)
+{
+    conn->requests_max =
+        conn->worker->maxmemory.clients_limit != 0 ? WINDOW_MIN : GF_CONN_REQUESTS_MAX;
+}
+
+void gf_client_memory_fit_window(struct gf_conn *conn, size_t reply_size)
+{
+    size_t fitting = WINDOW_SIZE / (reply_size + 1);
+
+    if (fitting < conn->requests_max)
+        conn->requests_max = fitting > WINDOW_MIN ? (uint32_t)fitting : WINDOW_MIN;
+    else if (conn->requests_max < GF_CONN_REQUESTS_MAX)
+        conn->requests_max++;
+}
+
 void gf_client_memory_forget(struct gf_conn *conn)
 {
     book(conn, 0);
@@ -166,11 +184,13 @@ void gf_client_memory_apply(struct gf_worker *worker)
 {
     uint64_t limit = gf_settings_clients_size(&worker->settings);
     struct gf_link *link = gf_list_peek_front(&worker->conns);
-    bool is_new = limit > 0 && worker->maxmemory.clients_limit == 0;
+    bool is_switched = (limit > 0) != (worker->maxmemory.clients_limit > 0);
 
     worker->maxmemory.clients_limit = limit > 0 && limit < LIMIT_MIN ? LIMIT_MIN : limit;
-    for (; link && is_new; link = gf_list_next(&worker->conns, link))
+    for (; link && is_switched; link = gf_list_next(&worker->conns, link)) {
+        gf_client_memory_reset_window(gf_container(link, struct gf_conn, link));
         gf_client_memory_count(gf_container(link, struct gf_conn, link));
+    }
 }
 
 void gf_client_memory_init(struct gf_worker *worker)

@@ -7,6 +7,9 @@
  *
  * Sending does not lower the count, so that a plain request pays nothing. Instead, each core counts
  * its clients again every few milliseconds, for as long as one of them holds a buffer.
+ *
+ * Replies that other cores have built are counted only when they are home. So under a limit, a
+ * connection begins with few requests in flight, and gets more while its replies are small.
  */
 #pragma once
 
@@ -39,6 +42,10 @@ void gf_client_memory_count(struct gf_conn *conn);
 /* gf_client_memory_enforce - the same, but closes it if the node is over the limit and no client
  * holds much more. Returns whether it did. */
 bool gf_client_memory_enforce(struct gf_conn *conn);
+
+/* These set gf_conn.requests_max: for a new connection or limit; after a reply of so many bytes. */
+void gf_client_memory_reset_window(struct gf_conn *conn);
+void gf_client_memory_fit_window(struct gf_conn *conn, size_t reply_size);
 
 /* gf_client_memory_forget - the connection leaves this core. */
 void gf_client_memory_forget(struct gf_conn *conn);

@@ -46,6 +46,7 @@ struct gf_conn *gf_conn_open_on(struct gf_worker *worker, struct gf_driver *driv
     conn->driver = driver;
     conn->handle = handle;
     conn->session = *session;
+    gf_client_memory_reset_window(conn);
     gf_parser_init(&conn->parser,
                    session->on_sentinel_port ? &sentinel_limits : &worker->parser_limits);
     conn->parser.authenticated = session->authenticated;

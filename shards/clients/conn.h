@@ -52,7 +52,7 @@ struct gf_waiter;
 struct gf_worker;
 
 #define GF_CONN_AHEAD 16             /* requests parsed ahead of the one that runs */
-#define GF_CONN_REQUESTS_MAX 1024    /* in flight on other cores, then reading stops */
+#define GF_CONN_REQUESTS_MAX 1024    /* in flight on other cores */
 #define GF_CONN_IN_HIGH (64 * 1024)  /* unparsed bytes when stopped, then no reading */
 #define GF_CONN_IN_LARGE (32 * 1024) /* bytes of one request: memory is made for it ahead */
 #define GF_CONN_SEND_PARTS 16
@@ -110,6 +110,7 @@ struct gf_conn {
     uint64_t out_since_ns;   /* since when the output is over its soft limit; 0 = not */
     struct gf_list requests; /* gf_request.link, in order                            */
     uint32_t requests_count;
+    uint32_t requests_max;              /* then reading stops; client_memory.h may lower it */
     struct gf_transaction *transaction; /* between MULTI and EXEC; or NULL; owned           */
     struct gf_list watches;             /* gf_watch.link: WATCH; owned                          */
     struct gf_multi *gathered;          /* commands that go together; only while it is dispatched */

@@ -148,7 +148,7 @@ static uint32_t run_ahead(struct gf_conn *conn, uint32_t count)
             gf_multi_depart(conn);
             break;
         }
-        if (GF_UNLIKELY(conn->requests_count >= GF_CONN_REQUESTS_MAX)) {
+        if (GF_UNLIKELY(conn->requests_count >= conn->requests_max)) {
             conn->full = true;
             gf_conn_hold(conn);
             break;

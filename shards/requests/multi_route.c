@@ -201,7 +201,7 @@ bool gf_multi_gather(struct gf_conn *conn, const struct gf_ahead *ahead,
     bool joins;
 
     if (!is_gathered(conn, ahead) || is_full(worker, multi) ||
-        conn->requests_count >= GF_CONN_REQUESTS_MAX ||
+        conn->requests_count >= conn->requests_max ||
         ((command->flags & GF_GROWS) && !gf_worker_has_room(worker, 0)))
         return false;
     gf_plan_init(&plan, worker, command);

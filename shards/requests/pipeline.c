@@ -7,12 +7,15 @@
 #include "shards/requests/handover.h"
 #include "shards/requests/receive.h"
 #include "shards/requests/request.h"
+#include "shards/worker.h"
 
 void gf_conn_complete(struct gf_conn *conn, struct gf_request *request)
 {
     struct gf_link *link;
 
     GF_ASSERT(request->answered);
+    if (GF_UNLIKELY(conn->worker->maxmemory.clients_limit != 0))
+        gf_client_memory_fit_window(conn, gf_chain_size(&request->reply));
     if (GF_UNLIKELY(request->reply.sealed_size > 0))
         gf_answer_limit_parked(conn, request);
     while ((link = gf_list_peek_front(&conn->requests))) {
@@ -26,7 +29,7 @@ void gf_conn_complete(struct gf_conn *conn, struct gf_request *request)
         gf_request_release(conn->worker, first);
     }
     gf_conn_flush_later(conn);
-    if (conn->full && conn->requests_count <= GF_CONN_REQUESTS_MAX / 2) {
+    if (conn->full && conn->requests_count <= conn->requests_max / 2) {
         conn->full = false;
         gf_conn_release(conn);
     }

@@ -123,6 +123,31 @@ Test(conn, is_not_read_while_it_has_too_much_in_flight)
     node_client_close(&client);
 }
 
+static uint32_t gets_in_flight(struct node_client *client)
+{
+    node_client_send_gets(client, far, 1000);
+    for (uint32_t i = 0; i < 20; i++)
+        node_turn(&node, 0); /* core 1 stands still */
+    return client->conn->requests_count;
+}
+
+/* Nobody counts the replies that the other core builds, until they are home. */
+Test(conn, has_few_large_replies_in_flight_under_maxmemory_clients)
+{
+    struct node_client client;
+
+    node_client_open(&client, &node, 0);
+    node_client_format(&client, "CONFIG SET maxmemory-clients 64mb\r\n");
+    node_client_expect(&client, "+OK\r\n");
+    cr_assert_eq(gets_in_flight(&client), 16);
+    while (client.conn->requests_max < 100)
+        node_turn_all(&node, 1);
+    gf_client_memory_fit_window(client.conn, 10000);
+    cr_assert_eq(client.conn->requests_max, 26);
+    node_client_expect_times(&client, "$-1\r\n", 1000);
+    node_client_close(&client);
+}
+
 /* The ring to the other core is full: nothing is dropped, and nothing more is read meanwhile. */
 Test(conn, is_not_read_while_the_ring_is_full)
 {
