@@ -3,10 +3,10 @@
 
 import os
 import sys
-import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
+from e2e import cluster_commands                                               # noqa: E402
 from e2e.cluster_commands import OK, RECOVER, ask, info, pairs, probes, tool   # noqa: E402
 from e2e.cluster_nodes import VERSION, Cluster                                 # noqa: E402
 from support.fixture import eventually, run                                    # noqa: E402
@@ -20,7 +20,7 @@ def node_line(asked, seat):
     return dict(field.split("=") for field in info(asked)[f"node{seat}"].split(","))
 
 
-class Case(unittest.TestCase):
+class Case(cluster_commands.Case):
     def wait(self, condition):
         self.assertTrue(eventually(condition, 60))
 
@@ -32,14 +32,7 @@ class Case(unittest.TestCase):
         self.settle()
 
     def settle(self):
-        def all_agree():
-            self.leader = self.cluster.wait_leader()
-            return all(status == 0 and text.startswith(f"{self.leader.name} has led")
-                       for status, text in map(tool, self.cluster))
-
-        self.cluster.start()
-        self.cluster.wait_ready()
-        self.wait(all_agree)
+        super().settle()
         self.assertIsNot(self.leader, self.witness)
         self.follower, = self.cluster.others(self.leader, self.witness)
 
@@ -47,11 +40,6 @@ class Case(unittest.TestCase):
         with node.client(60) as client:
             replies = client.pipeline([("SET", f"{name}:{i}", "x" * size) for i in range(count)])
         self.assertEqual(set(map(plain, replies)), {OK})
-
-    def check_tool(self, status, pattern, *words):
-        result = tool(*words)
-        self.assertEqual(result[0], status, result)
-        self.assertRegex(result[1], pattern)
 
 
 class Losses(Case):
@@ -191,8 +179,8 @@ class Resources(Case):
         self.assertEqual(node_line(self.leader, 2)["flags"], "none")
         self.assertLess(int(info(self.witness, "memory")["used_memory_dataset"]), 1 << 20)
         self.assertEqual(ask(self.witness, "FLUSHALL"), OK)
-        self.assertEqual(ask(self.witness, "SAVE"), OK)
-        self.wait(lambda: log_size() < 12 << 20)
+        self.wait(lambda: not self.witness.call("BGREWRITEAOF").is_error())   # one may be under way
+        self.wait(lambda: log_size() <= 6 << 20)
 
 
 class WrongOptions(Case):
