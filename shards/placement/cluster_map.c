@@ -1,7 +1,7 @@
 /* Changes, checks and encodes the map. See cluster_map.h.
  *
  * Its bytes are the numbers and texts of modules/keyspace/dump.h: FORMAT, the version, the life
- * of its maker, the number of nodes, each node, the number of partitions, and each partition.
+ * of its maker, the copies, the number of nodes, each node, the number of partitions, and each partition.
  */
 #include "shards/placement/cluster_map.h"
 
@@ -20,7 +20,8 @@ void gf_cluster_map_init(struct gf_cluster_map *map, uint32_t partitions_count)
         .partitions = gf_alloc(GF_MEMORY_OTHER, partitions_count * sizeof(*map->partitions)),
     };
     for (uint32_t id = 0; id < partitions_count; id++)
-        map->partitions[id] = (struct gf_map_partition){.owner = GF_NO_NODE, .target = GF_NO_NODE};
+        map->partitions[id] = (struct gf_map_partition){
+            .owner = GF_NO_NODE, .target = GF_NO_NODE, .copies.leaver = GF_NO_NODE};
 }
 
 void gf_cluster_map_deinit(struct gf_cluster_map *map)
@@ -48,6 +49,7 @@ void gf_cluster_map_copy(struct gf_cluster_map *to, const struct gf_cluster_map 
     gf_cluster_map_init(to, from->partitions_count);
     to->version = from->version;
     to->leader_life = from->leader_life;
+    to->copies_count = from->copies_count;
     nodes_resize(to, from->nodes_count);
     for (uint32_t i = 0; i < from->nodes_count; i++)
         to->nodes[i] = from->nodes[i];
@@ -59,9 +61,34 @@ static bool is_node(const struct gf_cluster_map *map, uint16_t node)
     return node < map->nodes_count && map->nodes[node].life != 0;
 }
 
+static bool has_id(const struct gf_cluster_map *map, uint16_t node)
+{
+    return node < map->nodes_count && map->nodes[node].id != 0;
+}
+
+static bool copies_are_valid(const struct gf_cluster_map *map, const struct gf_map_partition *it)
+{
+    const struct gf_map_copies *copies = &it->copies;
+
+    if (map->copies_count == 0 || copies->count == 0)
+        return map->copies_count == copies->count;
+    for (uint32_t i = 0; i < copies->count; i++) {
+        if (!has_id(map, copies->nodes[i]) || gf_map_copies_find(copies, copies->nodes[i]) != i)
+            return false;
+    }
+    if ((it->owner != GF_NO_NODE && !gf_map_copies_have(copies, it->owner)) ||
+        (it->target != GF_NO_NODE && !gf_map_copies_have(copies, it->target)))
+        return false;
+    if (copies->change == 0)
+        return copies->lacking == 0 && copies->leaver == GF_NO_NODE;
+    return copies->change <= map->version && copies->lacking >> copies->count == 0 &&
+           (copies->leaver == GF_NO_NODE ||
+            (has_id(map, copies->leaver) && !gf_map_copies_have(copies, copies->leaver)));
+}
+
 static bool partition_is_valid(const struct gf_cluster_map *map, const struct gf_map_partition *it)
 {
-    if (it->since > map->version || it->move > map->version)
+    if (it->since > map->version || it->move > map->version || !copies_are_valid(map, it))
         return false;
     if (it->owner != GF_NO_NODE && (!is_node(map, it->owner) || it->since == 0))
         return false;
@@ -73,7 +100,7 @@ static bool partition_is_valid(const struct gf_cluster_map *map, const struct gf
 bool gf_cluster_map_is_valid(const struct gf_cluster_map *map)
 {
     for (uint32_t i = 0; i < map->nodes_count; i++) {
-        if (map->nodes[i].life != 0 && map->nodes[i].cores > map->partitions_count)
+        if (map->nodes[i].cores > map->partitions_count)
             return false;
     }
     for (uint32_t id = 0; id < map->partitions_count; id++) {
@@ -86,7 +113,7 @@ bool gf_cluster_map_is_valid(const struct gf_cluster_map *map)
 uint16_t gf_cluster_map_find(const struct gf_cluster_map *map, const char *name)
 {
     for (uint16_t i = 0; i < map->nodes_count; i++) {
-        if (map->nodes[i].life != 0 && strcmp(map->nodes[i].name, name) == 0)
+        if (gf_map_node_exists(&map->nodes[i]) && strcmp(map->nodes[i].name, name) == 0)
             return i;
     }
     return GF_NO_NODE;
@@ -110,17 +137,34 @@ uint32_t gf_cluster_map_owned(const struct gf_cluster_map *map, uint16_t node)
     return count;
 }
 
+uint32_t gf_cluster_map_held(const struct gf_cluster_map *map, uint16_t node)
+{
+    uint32_t count = 0;
+
+    if (map->copies_count == 0)
+        return gf_cluster_map_owned(map, node);
+    for (uint32_t id = 0; id < map->partitions_count; id++)
+        count += gf_map_copies_have(&map->partitions[id].copies, node) ||
+                 map->partitions[id].copies.leaver == node;
+    return count;
+}
+
 /* ---- changes --------------------------------------------------------------------------------- */
 
-/* What the node held is lost. Its partitions begin empty, with `heir` as their owner. */
-static void keys_lose(struct gf_cluster_map *map, uint16_t node, uint16_t heir)
+static void owner_set(struct gf_cluster_map *map, struct gf_map_partition *it, uint16_t owner)
+{
+    *it = (struct gf_map_partition){
+        .owner = owner, .target = GF_NO_NODE, .since = map->version, .copies = it->copies};
+}
+
+/* The node's partitions get `heir` as their owner, and no move leads to it any more. */
+static void partitions_take(struct gf_cluster_map *map, uint16_t node, uint16_t heir)
 {
     for (uint32_t id = 0; id < map->partitions_count; id++) {
         struct gf_map_partition *it = &map->partitions[id];
 
         if (it->owner == node)
-            *it = (struct gf_map_partition){
-                .owner = heir, .target = GF_NO_NODE, .since = map->version};
+            owner_set(map, it, heir);
         if (it->target == node) {
             it->target = GF_NO_NODE;
             it->move = 0;
@@ -128,20 +172,42 @@ static void keys_lose(struct gf_cluster_map *map, uint16_t node, uint16_t heir)
     }
 }
 
+static void copies_lose(struct gf_cluster_map *map, uint16_t node)
+{
+    for (uint32_t id = 0; id < map->partitions_count; id++) {
+        struct gf_map_copies *copies = &map->partitions[id].copies;
+
+        if (!gf_map_copies_have(copies, node))
+            continue;
+        copies->lacking |= (uint8_t)(1u << gf_map_copies_find(copies, node));
+        copies->change = map->version;
+    }
+}
+
+/* A free place; or GF_NO_NODE. */
+static uint16_t place_make(struct gf_cluster_map *map)
+{
+    uint16_t number = 0;
+
+    while (number < map->nodes_count && gf_map_node_exists(&map->nodes[number]))
+        number++;
+    if (number == GF_NODES_MAX)
+        return GF_NO_NODE;
+    if (number == map->nodes_count)
+        nodes_resize(map, map->nodes_count + 1);
+    return number;
+}
+
 bool gf_cluster_map_add(struct gf_cluster_map *map, const struct gf_map_node *node)
 {
     uint16_t number = gf_cluster_map_find(map, node->name);
     bool is_drained = number != GF_NO_NODE && map->nodes[number].is_drained;
 
-    if (number == GF_NO_NODE)
-        number = gf_cluster_map_find_life(map, 0);
-    if (number == GF_NO_NODE && map->nodes_count == GF_NODES_MAX)
+    if (number == GF_NO_NODE && (number = place_make(map)) == GF_NO_NODE)
         return false;
-    if (number == GF_NO_NODE) {
-        number = map->nodes_count;
-        nodes_resize(map, map->nodes_count + 1);
-    }
-    keys_lose(map, number, number);
+    partitions_take(map, number, map->copies_count == 0 ? number : GF_NO_NODE);
+    if (map->nodes[number].id != node->id)
+        copies_lose(map, number);
     map->nodes[number] = *node;
     map->nodes[number].is_drained |= is_drained;
     return true;
@@ -149,17 +215,49 @@ bool gf_cluster_map_add(struct gf_cluster_map *map, const struct gf_map_node *no
 
 void gf_cluster_map_remove(struct gf_cluster_map *map, uint16_t node)
 {
-    keys_lose(map, node, GF_NO_NODE);
-    map->nodes[node] = (struct gf_map_node){0};
+    partitions_take(map, node, GF_NO_NODE);
+    map->nodes[node].life = 0;
+    map->nodes[node].is_leaving = false;
+    if (map->copies_count == 0)
+        map->nodes[node] = (struct gf_map_node){0};
 }
 
 void gf_cluster_map_hand_over(struct gf_cluster_map *map, uint16_t partition)
 {
     struct gf_map_partition *it = &map->partitions[partition];
+    uint64_t move = it->move;
 
-    GF_ASSERT(it->move != 0);
-    *it = (struct gf_map_partition){
-        .owner = it->target, .target = GF_NO_NODE, .since = map->version, .came_by = it->move};
+    GF_ASSERT(move != 0);
+    owner_set(map, it, it->target);
+    it->came_by = move;
+}
+
+void gf_cluster_map_found(struct gf_cluster_map *map, uint8_t copies_count,
+                          const struct gf_map_node *founders, uint8_t count)
+{
+    struct gf_map_copies copies = {.count = count, .leaver = GF_NO_NODE};
+
+    GF_ASSERT(map->nodes_count == 0 && count <= GF_COPIES_MAX);
+    map->copies_count = copies_count;
+    nodes_resize(map, count);
+    for (uint16_t i = 0; i < count; i++) {
+        map->nodes[i] = founders[i];
+        copies.nodes[i] = i;
+    }
+    for (uint32_t id = 0; id < map->partitions_count; id++)
+        map->partitions[id].copies = copies;
+}
+
+void gf_cluster_map_agree(struct gf_cluster_map *map, uint16_t partition, uint64_t index,
+                          uint64_t term)
+{
+    struct gf_map_copies *copies = &map->partitions[partition].copies;
+
+    copies->lacking = 0;
+    copies->leaver = GF_NO_NODE;
+    copies->change = 0;
+    copies->agreed_index = index;
+    copies->agreed_term = term;
 }
 
 /* ---- bytes ----------------------------------------------------------------------------------- */
@@ -167,9 +265,11 @@ void gf_cluster_map_hand_over(struct gf_cluster_map *map, uint16_t partition)
 void gf_map_node_save(const struct gf_map_node *node, struct gf_saver *saver)
 {
     gf_save_u64(saver, node->life);
-    if (node->life == 0)
+    gf_save_u64(saver, node->id);
+    if (!gf_map_node_exists(node))
         return;
     gf_save_bytes(saver, gf_bytes_of(node->name));
+    gf_save_bytes(saver, gf_bytes_of(node->zone));
     gf_save_bytes(saver, gf_bytes_of(node->ip));
     gf_save_bytes(saver, gf_bytes_of(node->announced));
     gf_save_u64(saver, node->port);
@@ -179,6 +279,9 @@ void gf_map_node_save(const struct gf_map_node *node, struct gf_saver *saver)
     gf_save_u64(saver, node->has_core_ports);
     gf_save_u64(saver, node->is_leaving);
     gf_save_u64(saver, node->is_drained);
+    gf_save_u64(saver, node->is_loading);
+    gf_save_u64(saver, node->is_full);
+    gf_save_u64(saver, node->is_given_up);
 }
 
 /* The texts end up in replies and log lines. */
@@ -198,9 +301,11 @@ static void text_load(struct gf_loader *loader, char *text, size_t capacity)
 void gf_map_node_load(struct gf_map_node *node, struct gf_loader *loader)
 {
     *node = (struct gf_map_node){.life = gf_load_u64(loader)};
-    if (node->life == 0)
+    node->id = gf_load_u64(loader);
+    if (!gf_map_node_exists(node))
         return;
     text_load(loader, node->name, sizeof(node->name));
+    text_load(loader, node->zone, sizeof(node->zone));
     text_load(loader, node->ip, sizeof(node->ip));
     text_load(loader, node->announced, sizeof(node->announced));
     node->port = (uint16_t)gf_load_up_to(loader, UINT16_MAX);
@@ -210,8 +315,35 @@ void gf_map_node_load(struct gf_map_node *node, struct gf_loader *loader)
     node->has_core_ports = gf_load_up_to(loader, 1);
     node->is_leaving = gf_load_up_to(loader, 1);
     node->is_drained = gf_load_up_to(loader, 1);
+    node->is_loading = gf_load_up_to(loader, 1);
+    node->is_full = gf_load_up_to(loader, 1);
+    node->is_given_up = gf_load_up_to(loader, 1);
     if (node->cores == 0 || !node->name[0])
         gf_loader_fail(loader);
+}
+
+static void copies_save(const struct gf_map_copies *copies, struct gf_saver *saver)
+{
+    gf_save_u64(saver, copies->count);
+    for (uint32_t i = 0; i < copies->count; i++)
+        gf_save_u64(saver, copies->nodes[i]);
+    gf_save_u64(saver, copies->lacking);
+    gf_save_u64(saver, (uint16_t)(copies->leaver + 1));
+    gf_save_u64(saver, copies->change);
+    gf_save_u64(saver, copies->agreed_index);
+    gf_save_u64(saver, copies->agreed_term);
+}
+
+static void copies_load(struct gf_map_copies *copies, struct gf_loader *loader)
+{
+    copies->count = (uint8_t)gf_load_up_to(loader, GF_COPIES_MAX);
+    for (uint32_t i = 0; i < copies->count; i++)
+        copies->nodes[i] = (uint16_t)gf_load_up_to(loader, GF_NODES_MAX);
+    copies->lacking = (uint8_t)gf_load_up_to(loader, UINT8_MAX);
+    copies->leaver = (uint16_t)(gf_load_up_to(loader, GF_NODES_MAX) - 1);
+    copies->change = gf_load_u64(loader);
+    copies->agreed_index = gf_load_up_to(loader, INT64_MAX / 2);
+    copies->agreed_term = gf_load_up_to(loader, INT64_MAX / 2);
 }
 
 void gf_cluster_map_format(const struct gf_cluster_map *map, struct gf_buf *out)
@@ -222,6 +354,7 @@ void gf_cluster_map_format(const struct gf_cluster_map *map, struct gf_buf *out)
     gf_save_u64(&saver, FORMAT);
     gf_save_u64(&saver, map->version);
     gf_save_u64(&saver, map->leader_life);
+    gf_save_u64(&saver, map->copies_count);
     gf_save_u64(&saver, map->nodes_count);
     for (uint32_t i = 0; i < map->nodes_count; i++)
         gf_map_node_save(&map->nodes[i], &saver);
@@ -234,6 +367,8 @@ void gf_cluster_map_format(const struct gf_cluster_map *map, struct gf_buf *out)
         gf_save_u64(&saver, it->since);
         gf_save_u64(&saver, it->came_by);
         gf_save_u64(&saver, it->move);
+        if (map->copies_count > 0)
+            copies_save(&it->copies, &saver);
     }
     gf_buf_take_chain(out, &chain);
 }
@@ -244,6 +379,7 @@ static void map_load(struct gf_cluster_map *map, struct gf_loader *loader)
         gf_loader_fail(loader);
     map->version = gf_load_up_to(loader, INT64_MAX);
     map->leader_life = gf_load_u64(loader);
+    map->copies_count = (uint8_t)gf_load_up_to(loader, GF_COPIES_MAX);
     nodes_resize(map, (uint16_t)gf_load_up_to(loader, GF_NODES_MAX));
     for (uint32_t i = 0; i < map->nodes_count; i++)
         gf_map_node_load(&map->nodes[i], loader);
@@ -257,6 +393,8 @@ static void map_load(struct gf_cluster_map *map, struct gf_loader *loader)
         it->since = gf_load_u64(loader);
         it->came_by = gf_load_u64(loader);
         it->move = gf_load_u64(loader);
+        if (map->copies_count > 0)
+            copies_load(&it->copies, loader);
     }
 }
 

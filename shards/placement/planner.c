@@ -177,8 +177,10 @@ static bool orphan_place(struct planner *planner)
     }
     id = planner->orphans[best];
     planner->orphans[best] = planner->orphans[--planner->orphans_count];
-    map->partitions[id] =
-        (struct gf_map_partition){.owner = to, .target = GF_NO_NODE, .since = map->version};
+    map->partitions[id] = (struct gf_map_partition){.owner = to,
+                                                    .target = GF_NO_NODE,
+                                                    .since = map->version,
+                                                    .copies = map->partitions[id].copies};
     load_add(&planner->loads[to], id, 1);
     return true;
 }
