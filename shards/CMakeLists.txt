@@ -296,6 +296,9 @@ gf_library(shards
   placement/cluster_map.c
   placement/directory.c
   placement/planner.c
+  placement/planner_copies.c
+  placement/planner_loads.c
+  placement/planner_owners.c
   placement/shared.c
 
   map/detached.c

@@ -1,7 +1,8 @@
 /* Changes, checks and encodes the map. See cluster_map.h.
  *
  * Its bytes are the numbers and texts of modules/keyspace/dump.h: FORMAT, the version, the life
- * of its maker, the copies, the number of nodes, each node, the number of partitions, and each partition.
+ * of its maker, the copies, the number of nodes, each node, the number of partitions, and each
+ * partition.
  */
 #include "shards/placement/cluster_map.h"
 

@@ -56,8 +56,8 @@ struct gf_map_copies {
     uint64_t agreed_term;
 };
 
-/* A move is known by the version of the map that began it. With copies, it brings no keys: the owner
- * hands over to a node that has them. */
+/* A move is known by the version of the map that began it. With copies, it brings no keys: the
+ * owner hands over to a node that has them. */
 struct gf_map_partition {
     uint16_t owner;              /* or GF_NO_NODE */
     uint16_t target;             /* of `move`; or GF_NO_NODE */

@@ -7,6 +7,8 @@
 #include "core/core.h"
 #include "core/hash.h"
 #include "shards/map/router.h"
+#include "shards/placement/planner_copies.h"
+#include "shards/placement/planner_owners.h"
 
 #define ORPHANS_SEEN 128u /* for one choice; all would take quadratic time in a new cluster */
 
@@ -236,7 +238,7 @@ static bool move_begin(struct planner *planner)
     return true;
 }
 
-bool gf_planner_run(struct gf_cluster_map *map, struct gf_router *routers)
+static bool run_without_copies(struct gf_cluster_map *map, struct gf_router *routers)
 {
     struct planner *planner = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*planner));
     bool has_changed;
@@ -263,4 +265,21 @@ bool gf_planner_run(struct gf_cluster_map *map, struct gf_router *routers)
     gf_free(GF_MEMORY_OTHER, planner->loads);
     gf_free(GF_MEMORY_OTHER, planner);
     return has_changed;
+}
+
+/* A pass may make room for more, so passes repeat until one changes nothing. */
+static bool run_with_copies(struct gf_cluster_map *map, struct gf_router *routers)
+{
+    for (bool has_changed = false;; has_changed = true) {
+        bool have_owners_changed = gf_planner_owners_run(map, routers);
+
+        if (!gf_planner_copies_run(map, routers) && !have_owners_changed)
+            return has_changed;
+    }
+}
+
+bool gf_planner_run(struct gf_cluster_map *map, struct gf_router *routers)
+{
+    return map->copies_count == 0 ? run_without_copies(map, routers)
+                                  : run_with_copies(map, routers);
 }

@@ -7,6 +7,9 @@
  *
  * A node sends one partition at a time, and receives GF_MOVES_IN_MAX. So the planner runs again
  * after each move, and a move under way counts at its target.
+ *
+ * With copies, planner_copies.h chooses their nodes, and planner_owners.h the owner among them. A
+ * node then receives GF_MOVES_IN_MAX copies at a time.
  */
 #pragma once
 

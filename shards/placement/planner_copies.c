@@ -1,0 +1,491 @@
+/* Chooses the nodes that keep copies. See planner_copies.h. */
+#include "shards/placement/planner_copies.h"
+
+#include <string.h>
+
+#include "core/alloc.h"
+#include "shards/placement/planner.h"
+#include "shards/placement/planner_loads.h"
+
+/* These two bound the time of a pass. */
+#define COPIES_SEEN 128u /* for one choice of a copy to move */
+#define WAITS_MAX 128u   /* partitions whose best node is busy; its next step brings another run */
+
+#define NO_COPY GF_COPIES_MAX /* as an index in gf_map_copies.nodes */
+
+struct node {
+    uint16_t zone;           /* index in planner.zones */
+    uint32_t incoming_count; /* its lacking copies */
+    bool is_leaver;          /* of some partition */
+    bool is_lost;            /* its copies are to be replaced */
+    bool receives;           /* it may get copies, now or after those that it lacks */
+};
+
+struct zone {
+    const char *name; /* borrowed from the map */
+    uint32_t receivers_count;
+    bool is_even; /* its emptiest node has found no copy to take */
+};
+
+struct planner {
+    struct gf_cluster_map *map;
+    struct gf_loads loads; /* lists: the copies that may move, as the pass begins */
+    struct node *nodes;    /* owned */
+    struct zone *zones;    /* owned */
+    uint32_t zones_count;
+    uint32_t share;       /* copies for each node that is not lost, rounded up */
+    uint32_t waits_count; /* see WAITS_MAX */
+    bool may_repair;      /* at most a third of the nodes are down */
+    bool is_calm;         /* no node with copies restarts or is lost */
+    bool has_changed;
+};
+
+/* ---- counting -------------------------------------------------------------------------------- */
+
+static bool is_pinned(const struct gf_map_partition *it, uint32_t index)
+{
+    return it->copies.nodes[index] == it->owner || it->copies.nodes[index] == it->target;
+}
+
+static bool is_running(const struct planner *planner, uint16_t node)
+{
+    return node != GF_NO_NODE && planner->map->nodes[node].life != 0;
+}
+
+static bool is_free(const struct planner *planner, uint16_t node)
+{
+    return planner->nodes[node].incoming_count < GF_MOVES_IN_MAX;
+}
+
+static void partition_count(struct planner *planner, uint32_t id)
+{
+    const struct gf_map_partition *it = &planner->map->partitions[id];
+
+    for (uint32_t i = 0; i < it->copies.count; i++) {
+        uint16_t node = it->copies.nodes[i];
+
+        gf_load_add(&planner->loads.nodes[node], id, 1);
+        planner->nodes[node].incoming_count += gf_map_copies_lack(&it->copies, i);
+        if (!is_pinned(it, i))
+            gf_loads_list(&planner->loads, node, id);
+    }
+    if (it->copies.leaver != GF_NO_NODE)
+        planner->nodes[it->copies.leaver].is_leaver = true;
+}
+
+static void nodes_forget(struct planner *planner)
+{
+    for (uint32_t i = 0; i < planner->map->nodes_count; i++) {
+        struct gf_map_node *node = &planner->map->nodes[i];
+
+        if (node->life == 0 && (node->is_given_up || node->is_drained) &&
+            planner->loads.nodes[i].count == 0 && !planner->nodes[i].is_leaver) {
+            *node = (struct gf_map_node){0};
+            planner->has_changed = true;
+        }
+    }
+}
+
+static bool may_repair(const struct gf_cluster_map *map)
+{
+    uint32_t count = 0, down_count = 0;
+
+    for (uint32_t i = 0; i < map->nodes_count; i++) {
+        count += gf_map_node_exists(&map->nodes[i]);
+        down_count += gf_map_node_exists(&map->nodes[i]) && map->nodes[i].life == 0;
+    }
+    return 3 * down_count <= count;
+}
+
+static uint16_t zone_number(struct planner *planner, const char *name)
+{
+    for (uint32_t i = 0; name[0] && i < planner->zones_count; i++) {
+        if (strcmp(planner->zones[i].name, name) == 0)
+            return (uint16_t)i;
+    }
+    planner->zones[planner->zones_count].name = name;
+    return (uint16_t)planner->zones_count++;
+}
+
+/* No partition waits for a wiped node, which lacks more copies than a node may receive. */
+static void nodes_judge(struct planner *planner)
+{
+    const struct gf_cluster_map *map = planner->map;
+    uint32_t keepers_count = 0;
+
+    planner->may_repair = may_repair(map);
+    planner->is_calm = true;
+    for (uint32_t i = 0; i < map->nodes_count; i++) {
+        const struct gf_map_node *node = &map->nodes[i];
+        struct node *it = &planner->nodes[i];
+
+        it->zone = zone_number(planner, node->zone);
+        it->is_lost =
+            node->is_drained || (node->life == 0 && node->is_given_up && planner->may_repair);
+        it->receives = gf_map_node_takes(node) && node->id != 0 && !node->is_full &&
+                       it->incoming_count <= GF_MOVES_IN_MAX;
+        planner->zones[it->zone].receivers_count += it->receives;
+        keepers_count += gf_map_node_exists(node) && !it->is_lost;
+        if (planner->loads.nodes[i].count > 0 && (!gf_map_node_takes(node) || node->is_loading))
+            planner->is_calm = false;
+    }
+    if (keepers_count > 0)
+        planner->share =
+            (map->partitions_count * map->copies_count + keepers_count - 1) / keepers_count;
+}
+
+/* How many of the copies are in the zone, apart from the one at index `out`. */
+static uint32_t mates_count(const struct planner *planner, const struct gf_map_copies *copies,
+                            uint32_t out, uint32_t zone)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < copies->count; i++)
+        count += i != out && planner->nodes[copies->nodes[i]].zone == zone;
+    return count;
+}
+
+static uint32_t own_mates_count(const struct planner *planner, const struct gf_map_copies *copies,
+                                uint32_t index)
+{
+    return mates_count(planner, copies, index, planner->nodes[copies->nodes[index]].zone);
+}
+
+/* ---- changing a wish ------------------------------------------------------------------------- */
+
+/* There is room for one leaver. The recorded one stays if it runs, or if the other is down and may
+ * never have voted. */
+static void copy_remove(struct planner *planner, uint32_t id, uint32_t index)
+{
+    struct gf_map_copies *copies = &planner->map->partitions[id].copies;
+    uint16_t node = copies->nodes[index];
+    uint32_t below = (1u << index) - 1;
+    bool is_unknown = gf_map_copies_lack(copies, index) && !is_running(planner, node);
+
+    if (copies->leaver == GF_NO_NODE || !(is_running(planner, copies->leaver) || is_unknown))
+        copies->leaver = node;
+    gf_load_add(&planner->loads.nodes[node], id, -1);
+    planner->nodes[node].incoming_count -= gf_map_copies_lack(copies, index);
+    copies->lacking = (uint8_t)((copies->lacking & below) | (copies->lacking >> 1 & ~below));
+    copies->count--;
+    for (uint32_t i = index; i < copies->count; i++)
+        copies->nodes[i] = copies->nodes[i + 1];
+    copies->nodes[copies->count] = 0;
+}
+
+/* Takes the copy at index `out` away, unless that is NO_COPY. Gives `to` one, unless that is
+ * GF_NO_NODE. */
+static void wish_change(struct planner *planner, uint32_t id, uint32_t out, uint16_t to)
+{
+    struct gf_map_copies *copies = &planner->map->partitions[id].copies;
+
+    if (copies->leaver == to)
+        copies->leaver = GF_NO_NODE;
+    if (out != NO_COPY)
+        copy_remove(planner, id, out);
+    if (to != GF_NO_NODE) {
+        copies->lacking |= (uint8_t)(1u << copies->count);
+        copies->nodes[copies->count++] = to;
+        gf_load_add(&planner->loads.nodes[to], id, 1);
+        planner->nodes[to].incoming_count++;
+    }
+    copies->change = planner->map->version;
+    planner->has_changed = true;
+}
+
+/* Gives the partition a new copy, in place of the one at index `out`. The best zone comes first,
+ * then the leaver, which may still have the log, then the emptiest node. If the best node is busy,
+ * another does only if its copy will not have to move again. */
+static void copy_place(struct planner *planner, uint32_t id, uint32_t out)
+{
+    const struct gf_map_copies *copies = &planner->map->partitions[id].copies;
+    uint32_t best_rank = UINT32_MAX, free_rank = UINT32_MAX;
+    uint64_t free_cost = UINT64_MAX;
+    uint16_t to = GF_NO_NODE;
+
+    for (uint16_t node = 0; node < planner->map->nodes_count; node++) {
+        const struct gf_load *load = &planner->loads.nodes[node];
+        uint32_t rank;
+        uint64_t cost;
+
+        if (!planner->nodes[node].receives || gf_map_copies_have(copies, node))
+            continue;
+        rank = mates_count(planner, copies, out, planner->nodes[node].zone) << 16 |
+               (node == copies->leaver ? 0 : load->count + 1);
+        best_rank = rank < best_rank ? rank : best_rank;
+        if (!is_free(planner, node) || rank > free_rank)
+            continue;
+        cost = gf_load_cost(load, NULL, id);
+        if (rank < free_rank || cost < free_cost) {
+            to = node;
+            free_rank = rank;
+            free_cost = cost;
+        }
+    }
+    if (best_rank == UINT32_MAX)
+        return;
+    if (free_rank == best_rank ||
+        (free_rank >> 16 == best_rank >> 16 && planner->loads.nodes[to].count < planner->share))
+        wish_change(planner, id, out, to);
+    else
+        planner->waits_count++;
+}
+
+/* ---- repairs --------------------------------------------------------------------------------- */
+
+/* Without a majority the log cannot change, and a new copy would only keep its node busy. */
+static bool has_majority(const struct planner *planner, const struct gf_map_copies *copies)
+{
+    uint32_t count = is_running(planner, copies->leaver);
+
+    for (uint32_t i = 0; i < copies->count; i++)
+        count += is_running(planner, copies->nodes[i]);
+    return 2 * count > copies->count;
+}
+
+static bool must_go(const struct planner *planner, const struct gf_map_copies *copies,
+                    uint32_t index)
+{
+    const struct gf_map_node *node = &planner->map->nodes[copies->nodes[index]];
+    bool is_lost = planner->nodes[copies->nodes[index]].is_lost;
+
+    if (!gf_map_copies_lack(copies, index))
+        return is_lost && (copies->change == 0 || (node->life == 0 && node->is_given_up)) &&
+               has_majority(planner, copies);
+    if (node->life == 0)
+        return is_lost || planner->may_repair || copies->leaver != GF_NO_NODE;
+    return is_lost || node->is_full;
+}
+
+/* The index of a copy that must go, if possible on a node that is down; or NO_COPY. */
+static uint32_t broken_find(const struct planner *planner, const struct gf_map_partition *it)
+{
+    uint32_t found = NO_COPY;
+
+    for (uint32_t i = 0; i < it->copies.count; i++) {
+        if (must_go(planner, &it->copies, i) && !is_pinned(it, i) &&
+            (found == NO_COPY || is_running(planner, it->copies.nodes[found])))
+            found = i;
+    }
+    return found;
+}
+
+/* is_urgent: only copies on nodes that are down are replaced. */
+static void partition_repair(struct planner *planner, uint32_t id, bool is_urgent)
+{
+    const struct gf_map_partition *it = &planner->map->partitions[id];
+    const struct gf_map_copies *copies = &it->copies;
+    uint32_t out = planner->is_calm && copies->change == 0 ? NO_COPY : broken_find(planner, it);
+
+    if (is_urgent != (out != NO_COPY && !is_running(planner, copies->nodes[out])))
+        return;
+    if (out != NO_COPY && copies->count > planner->map->copies_count)
+        wish_change(planner, id, out, GF_NO_NODE);
+    else if (out != NO_COPY || (copies->count < planner->map->copies_count && copies->change == 0 &&
+                                has_majority(planner, copies)))
+        copy_place(planner, id, out);
+}
+
+static void partitions_repair(struct planner *planner, bool is_urgent)
+{
+    planner->waits_count = 0;
+    for (uint32_t id = 0; id < planner->map->partitions_count && planner->waits_count < WAITS_MAX;
+         id++)
+        partition_repair(planner, id, is_urgent);
+}
+
+/* ---- surplus and zones ----------------------------------------------------------------------- */
+
+/* The index of the copy in the most crowded zone, on the fullest node and core; or NO_COPY. */
+static uint32_t spare_find(const struct planner *planner, uint32_t id)
+{
+    const struct gf_map_partition *it = &planner->map->partitions[id];
+    uint32_t found = NO_COPY;
+    uint64_t most = 0;
+
+    for (uint32_t i = 0; i < it->copies.count; i++) {
+        const struct gf_load *load = &planner->loads.nodes[it->copies.nodes[i]];
+        uint64_t weight;
+
+        if (is_pinned(it, i))
+            continue;
+        weight = (uint64_t)own_mates_count(planner, &it->copies, i) << 48 |
+                 (uint64_t)load->count << 32 |
+                 (uint64_t)gf_load_of_core(load, id) * load->cores_count;
+        if (weight > most) {
+            found = i;
+            most = weight;
+        }
+    }
+    return found;
+}
+
+/* Returns whether every partition had the wanted number of copies. */
+static bool partitions_trim(struct planner *planner)
+{
+    bool is_done = true;
+
+    for (uint32_t id = 0; id < planner->map->partitions_count; id++) {
+        const struct gf_map_copies *copies = &planner->map->partitions[id].copies;
+        uint32_t out;
+
+        is_done &= copies->count == planner->map->copies_count;
+        if (copies->count <= planner->map->copies_count || copies->change != 0)
+            continue;
+        out = spare_find(planner, id);
+        if (out != NO_COPY)
+            wish_change(planner, id, out, GF_NO_NODE);
+    }
+    return is_done;
+}
+
+/* A node could take the copy at index `out` to a zone with fewer of the other copies. */
+static bool has_better_zone(const struct planner *planner, const struct gf_map_copies *copies,
+                            uint32_t out)
+{
+    uint32_t mates = own_mates_count(planner, copies, out);
+
+    for (uint32_t zone = 0; mates > 0 && zone < planner->zones_count; zone++) {
+        uint32_t others_count = planner->zones[zone].receivers_count;
+
+        if (others_count == 0 || mates_count(planner, copies, out, zone) >= mates)
+            continue;
+        for (uint32_t i = 0; i < copies->count; i++) {
+            const struct node *node = &planner->nodes[copies->nodes[i]];
+
+            others_count -= node->zone == zone && node->receives;
+        }
+        if (others_count > 0)
+            return true;
+    }
+    return false;
+}
+
+/* Returns whether the zones of every partition were as good as they can be. */
+static bool zones_spread(struct planner *planner)
+{
+    bool is_done = true;
+
+    if (planner->zones_count == 1 || planner->zones_count == planner->map->nodes_count)
+        return true;
+    for (uint32_t id = 0; id < planner->map->partitions_count && planner->waits_count < WAITS_MAX;
+         id++) {
+        const struct gf_map_copies *copies = &planner->map->partitions[id].copies;
+        uint32_t out = spare_find(planner, id);
+
+        if (out == NO_COPY || !has_better_zone(planner, copies, out))
+            continue;
+        is_done = false;
+        if (copies->change == 0)
+            copy_place(planner, id, out);
+    }
+    return is_done;
+}
+
+/* ---- balance --------------------------------------------------------------------------------- */
+
+/* The best copy so far for the node `to`. */
+struct offer {
+    uint16_t to;
+    uint16_t from; /* or GF_NO_NODE */
+    uint32_t partition;
+    uint32_t load; /* of `from`; at first the least that a giver must have */
+    uint64_t cost;
+    uint32_t seen_count; /* of the copies on nodes with that load */
+};
+
+static void offer_improve(const struct planner *planner, struct offer *offer, uint16_t from)
+{
+    const struct gf_loads *loads = &planner->loads;
+    const struct gf_load *giver = &loads->nodes[from];
+
+    for (uint32_t at = giver->first; at != 0; at = loads->entries[at].next) {
+        uint32_t id = loads->entries[at].partition;
+        const struct gf_map_copies *copies = &planner->map->partitions[id].copies;
+        uint32_t out = gf_map_copies_find(copies, from);
+        uint64_t cost;
+
+        if (giver->count == offer->load && offer->seen_count == COPIES_SEEN)
+            return;
+        if (copies->change != 0 || gf_map_copies_have(copies, offer->to) ||
+            mates_count(planner, copies, out, planner->nodes[offer->to].zone) >
+                own_mates_count(planner, copies, out))
+            continue;
+        if (giver->count > offer->load)
+            *offer = (struct offer){.to = offer->to, .load = giver->count, .cost = UINT64_MAX};
+        offer->seen_count++;
+        cost = gf_load_cost(&loads->nodes[offer->to], giver, id);
+        if (cost < offer->cost) {
+            offer->from = from;
+            offer->partition = id;
+            offer->cost = cost;
+        }
+    }
+}
+
+/* Gives the node a copy of the fullest node that has one for it. false: none has. */
+static bool copy_take(struct planner *planner, uint16_t to)
+{
+    struct offer offer = {.to = to,
+                          .from = GF_NO_NODE,
+                          .load = planner->loads.nodes[to].count + 2,
+                          .cost = UINT64_MAX};
+    const struct gf_map_copies *copies;
+
+    for (uint32_t i = planner->map->nodes_count; i-- > 0;) {
+        uint16_t from = planner->loads.order[i];
+
+        if (planner->loads.nodes[from].count >= offer.load)
+            offer_improve(planner, &offer, from);
+    }
+    if (offer.from == GF_NO_NODE)
+        return false;
+    copies = &planner->map->partitions[offer.partition].copies;
+    wish_change(planner, offer.partition, gf_map_copies_find(copies, offer.from), to);
+    return true;
+}
+
+/* While an emptier node is busy, no node takes more than its share: it would have to pass the
+ * surplus on. */
+static void nodes_even(struct planner *planner)
+{
+    bool is_emptier_busy = false;
+
+    gf_loads_sort(&planner->loads);
+    for (uint32_t i = 0; i < planner->map->nodes_count; i++) {
+        uint16_t to = planner->loads.order[i];
+        struct zone *zone = &planner->zones[planner->nodes[to].zone];
+
+        if (!planner->nodes[to].receives)
+            continue;
+        while (!zone->is_even && is_free(planner, to) &&
+               !(is_emptier_busy && planner->loads.nodes[to].count >= planner->share))
+            zone->is_even = !copy_take(planner, to);
+        is_emptier_busy |= !is_free(planner, to);
+    }
+}
+
+bool gf_planner_copies_run(struct gf_cluster_map *map, struct gf_router *routers)
+{
+    struct planner planner = {
+        .map = map,
+        .nodes = gf_alloc_zero(GF_MEMORY_OTHER, (map->nodes_count + 1) * sizeof(struct node)),
+        .zones = gf_alloc_zero(GF_MEMORY_OTHER, (map->nodes_count + 1) * sizeof(struct zone)),
+    };
+
+    gf_loads_init(&planner.loads, map, routers);
+    for (uint32_t id = 0; id < map->partitions_count; id++)
+        partition_count(&planner, id);
+    nodes_forget(&planner);
+    nodes_judge(&planner);
+    if (!planner.is_calm)
+        partitions_repair(&planner, true);
+    partitions_repair(&planner, false);
+    if (planner.is_calm && partitions_trim(&planner) && planner.waits_count == 0 &&
+        zones_spread(&planner))
+        nodes_even(&planner);
+    gf_loads_deinit(&planner.loads);
+    gf_free(GF_MEMORY_OTHER, planner.nodes);
+    gf_free(GF_MEMORY_OTHER, planner.zones);
+    return planner.has_changed;
+}
