@@ -17,16 +17,29 @@
 
 #define INPUT_MAX 1500
 #define PARTITIONS 4
-#define NODE(life, name, flags) life "\3" name ":1\3::1\0\1\2\1\1" flags
+/* flags: leaving, drained, loading, full, given up. */
+#define NODE(life_and_id, name, zone, flags)                                                       \
+    life_and_id "\3" name ":1" zone "\3::1\0\1\2\1\1\1" flags
+#define PLAIN "\0\0\0\0\0"
+#define NO_NODE "\0\0"
 
+/* clang-format off */
 const struct gf_bytes fuzz_seeds[] = {
-    GF_BYTES("\1\11\5\3" NODE("\5", "a", "\0\0") "\0" NODE(
-        "\6", "b", "\0\0") "\4"
-                           "\1\3\1\0\10\1\0\2\1\0\1\0\1\0\0\0\0\0\0\0"),
-    GF_BYTES("\1\11\5\2" NODE("\5", "a", "\1\0")
-                 NODE("\6", "b", "\0\1") "\4"
-                                         "\1\2\1\0\10\2\0\2\1\0\1\0\1\0\0\0\0\0\0\0"),
-    GF_BYTES(NODE("\5", "a", "\0\0") "\xff\x7f\11\2\10\3\0"),
+    GF_BYTES("\1\11\5\0\3" NODE("\5\0", "a", "\0", PLAIN) NO_NODE NODE("\6\0", "b", "\0", PLAIN)
+             "\4\1\3\1\0\10\1\0\2\1\0\1\0\1\0\0\0\0\0\0\0"),
+    GF_BYTES("\1\11\5\0\2" NODE("\5\0", "a", "\0", "\1\0\0\0\0")
+             NODE("\6\0", "b", "\0", "\0\1\0\0\0")
+             "\4\1\2\1\0\10\2\0\2\1\0\1\0\1\0\0\0\0\0\0\0"),
+    /* With copies: a move, a change, a partition without an owner, and one with a surplus. */
+    GF_BYTES("\1\11\5\3\5" NODE("\5\1", "a", "\1x", PLAIN) NODE("\6\2", "b", "\1x", PLAIN)
+             NODE("\7\3", "c", "\1y", PLAIN) NODE("\10\4", "d", "\0", PLAIN)
+             NODE("\0\5", "e", "\1y", "\0\0\0\0\1") "\4"
+             "\1\2\1\0\10" "\3\0\1\2\0\0\0\7\1"
+             "\1\0\2\1\0" "\3\0\1\3\4\3\10\0\0"
+             "\0\0\0\0\0" "\3\0\1\4\0\0\0\0\0"
+             "\1\0\1\0\0" "\4\0\1\2\3\0\0\0\0\0"),
+    GF_BYTES(NODE("\5\0", "a", "\0", PLAIN) "\xff\x7f\11\2\10\3\0\1\2\1"),
+    /* clang-format on */
     GF_BYTES("\2\2cx\6PING\r\n\3\1f\0"),
     GF_BYTES("\1\7\5\6\1"),
     GF_BYTES("\1\0\1k\0\5\4\0\0\1v\0\1\1k\1\2\1k\xff\x7f\5\7\4\0\2\1f\1v"),
