@@ -7,8 +7,9 @@
 #include "shards/placement/planner.h"
 #include "shards/placement/planner_loads.h"
 
-/* These two bound the time of a pass. */
+/* These bound the time of a pass. */
 #define COPIES_SEEN 128u /* for one choice of a copy to move */
+#define SWAPS_TRIED 256u /* in vain */
 #define WAITS_MAX 128u   /* partitions whose best node is busy; its next step brings another run */
 
 #define NO_COPY GF_COPIES_MAX /* as an index in gf_map_copies.nodes */
@@ -37,6 +38,8 @@ struct planner {
     uint32_t waits_count; /* see WAITS_MAX */
     bool may_repair;      /* at most a third of the nodes are down */
     bool is_calm;         /* no node with copies restarts or is lost */
+    bool do_copies_change;
+    bool do_owners_move;
     bool has_changed;
 };
 
@@ -69,6 +72,8 @@ static void partition_count(struct planner *planner, uint32_t id)
         if (!is_pinned(it, i))
             gf_loads_list(&planner->loads, node, id);
     }
+    planner->do_copies_change |= it->copies.change != 0;
+    planner->do_owners_move |= it->move != 0;
     if (it->copies.leaver != GF_NO_NODE)
         planner->nodes[it->copies.leaver].is_leaver = true;
 }
@@ -423,6 +428,13 @@ static void offer_improve(const struct planner *planner, struct offer *offer, ui
     }
 }
 
+static void offer_accept(struct planner *planner, const struct offer *offer)
+{
+    const struct gf_map_copies *copies = &planner->map->partitions[offer->partition].copies;
+
+    wish_change(planner, offer->partition, gf_map_copies_find(copies, offer->from), offer->to);
+}
+
 /* Gives the node a copy of the fullest node that has one for it. false: none has. */
 static bool copy_take(struct planner *planner, uint16_t to)
 {
@@ -430,8 +442,10 @@ static bool copy_take(struct planner *planner, uint16_t to)
                           .from = GF_NO_NODE,
                           .load = planner->loads.nodes[to].count + 2,
                           .cost = UINT64_MAX};
-    const struct gf_map_copies *copies;
 
+    /* The fullest nodes may own all their copies for now. Others must not give in their place. */
+    if (planner->do_owners_move && offer.load < planner->share)
+        offer.load = planner->share;
     for (uint32_t i = planner->map->nodes_count; i-- > 0;) {
         uint16_t from = planner->loads.order[i];
 
@@ -440,8 +454,7 @@ static bool copy_take(struct planner *planner, uint16_t to)
     }
     if (offer.from == GF_NO_NODE)
         return false;
-    copies = &planner->map->partitions[offer.partition].copies;
-    wish_change(planner, offer.partition, gf_map_copies_find(copies, offer.from), to);
+    offer_accept(planner, &offer);
     return true;
 }
 
@@ -465,6 +478,77 @@ static void nodes_even(struct planner *planner)
     }
 }
 
+/* How a node's cores gain from giving one copy and taking another: half the fall in the sum of the
+ * squares of their loads, scaled as in gf_load_cost. */
+static int64_t swap_gain(const struct gf_load *load, uint32_t given, uint32_t taken)
+{
+    if (load->owners[given] == load->owners[taken])
+        return 0;
+    return ((int64_t)gf_load_of_core(load, given) - gf_load_of_core(load, taken) - 1) *
+           load->cores_count;
+}
+
+static bool swap_try(struct planner *planner, uint16_t node, uint16_t other)
+{
+    const struct gf_load *loads = planner->loads.nodes;
+    struct offer out = {.to = other, .from = GF_NO_NODE}, in = {.to = node, .from = GF_NO_NODE};
+    int64_t gain;
+
+    offer_improve(planner, &out, node);
+    if (out.from != GF_NO_NODE)
+        offer_improve(planner, &in, other);
+    if (in.from == GF_NO_NODE)
+        return false;
+    gain = swap_gain(&loads[node], out.partition, in.partition);
+    if (gain <= 0 || gain + swap_gain(&loads[other], in.partition, out.partition) <= 0)
+        return false;
+    offer_accept(planner, &out);
+    offer_accept(planner, &in);
+    return true;
+}
+
+/* A swap costs two copies, so a core may have one more than its share. */
+static bool has_crowded_core(const struct gf_load *load)
+{
+    uint32_t share = (load->count + load->cores_count - 1) / load->cores_count;
+
+    for (uint32_t core = 0; core < load->cores_count; core++) {
+        if (load->cores[core] > share + 1)
+            return true;
+    }
+    return false;
+}
+
+static bool may_swap(const struct planner *planner, uint16_t node)
+{
+    return planner->nodes[node].receives && planner->nodes[node].incoming_count == 0;
+}
+
+static void cores_even(struct planner *planner)
+{
+    uint16_t count = planner->map->nodes_count;
+    uint32_t tries_count = 0;
+
+    for (uint16_t node = 0; node < count; node++) {
+        if (!has_crowded_core(&planner->loads.nodes[node]))
+            continue;
+        for (uint32_t i = 1; i < count && may_swap(planner, node) && tries_count < SWAPS_TRIED;
+             i++) {
+            uint16_t other = (uint16_t)((node + i) % count);
+
+            if (may_swap(planner, other))
+                tries_count += !swap_try(planner, node, other);
+        }
+    }
+}
+
+static void balance(struct planner *planner)
+{
+    nodes_even(planner);
+    if (!planner->has_changed && !planner->do_copies_change)
+        cores_even(planner);
+}
+
 bool gf_planner_copies_run(struct gf_cluster_map *map, struct gf_router *routers)
 {
     struct planner planner = {
@@ -483,7 +567,7 @@ bool gf_planner_copies_run(struct gf_cluster_map *map, struct gf_router *routers
     partitions_repair(&planner, false);
     if (planner.is_calm && partitions_trim(&planner) && planner.waits_count == 0 &&
         zones_spread(&planner))
-        nodes_even(&planner);
+        balance(&planner);
     gf_loads_deinit(&planner.loads);
     gf_free(GF_MEMORY_OTHER, planner.nodes);
     gf_free(GF_MEMORY_OTHER, planner.zones);

@@ -5,10 +5,12 @@
  *   2. Copies beyond the wanted number are removed.
  *   3. A copy moves to a zone that has fewer copies of its partition.
  *   4. A copy moves to a node that has at least two fewer, unless the zones would suffer.
+ *   5. A node with a crowded core swaps a copy with another node, on the same condition.
  *
- * Steps 2 to 4 wait while a node with copies restarts, and each waits for the steps before it. Step
- * 3 lowers the number of pairs of copies that share a zone. Step 4 does not raise it, and lowers
- * the sum of the squares of the nodes' loads. So the changes end, however uneven the zones are.
+ * Steps 2 to 5 wait while a node with copies restarts, and each waits for the steps before it.
+ * Step 3 lowers the number of pairs of copies that share a zone. Step 4 lowers the sum of the
+ * squares of the nodes' loads, and step 5 that of the cores. No step undoes the gain of an earlier
+ * one. So the changes end, however uneven the zones are.
  *
  * A copy counts at its node as soon as it is wished for. The copy of an owner, or of a move's
  * target, is never taken out.

@@ -63,12 +63,17 @@ void gf_loads_sort(struct gf_loads *loads)
         loads->order[i] = (uint16_t)keys[i];
 }
 
+/* How far the partition's core is above the node's mean. It is scaled to the whole node, so that
+ * nodes with different numbers of cores compare. */
+static int64_t core_excess(const struct gf_load *load, uint32_t partition)
+{
+    return (int64_t)gf_load_of_core(load, partition) * load->cores_count - load->count;
+}
+
 uint64_t gf_load_cost(const struct gf_load *taker, const struct gf_load *giver, uint32_t partition)
 {
-    /* Scaled to the whole node, so that nodes with different numbers of cores compare. */
-    uint64_t taken = (uint64_t)gf_load_of_core(taker, partition) * taker->cores_count;
-    uint64_t left = giver ? gf_load_of_core(giver, partition) : 0;
+    int64_t excess = core_excess(taker, partition) - (giver ? core_excess(giver, partition) : 0);
 
-    return (taken < UINT16_MAX ? taken : UINT16_MAX) << 32 | (UINT16_MAX - left) << 16 |
+    return (uint64_t)(excess + INT32_MAX) << 16 |
            (uint16_t)~gf_hash64(&partition, sizeof(partition), taker->name_hash);
 }

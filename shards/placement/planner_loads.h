@@ -36,8 +36,8 @@ void gf_loads_deinit(struct gf_loads *loads);
 /* gf_loads_sort - puts the emptiest node first in `order`. */
 void gf_loads_sort(struct gf_loads *loads);
 
-/* gf_load_cost - of giving the partition to `taker`; lower is better, and it is below 2^48. The
- * taker's emptiest core comes first, then the giver's fullest core, then the highest hash.
+/* gf_load_cost - of giving the partition to `taker`; lower is better, and it is below 2^48. An
+ * empty core of the taker and a full core of the giver come first, then the highest hash.
  *
  * giver   may be NULL
  */
