@@ -182,15 +182,15 @@ static uint32_t steps_end(void)
     uint32_t count = 0;
 
     map.version++;
-    for (uint16_t id = 0; id < map.partitions_count; id++) {
+    for (uint32_t id = 0; id < map.partitions_count; id++) {
         const struct gf_map_partition *it = &map.partitions[id];
         bool changes = it->copies.change != 0 && can_agree(&it->copies);
 
         count += changes + (it->move != 0);
         if (changes && test_random_below(&chance, 2) == 0)
-            gf_cluster_map_agree(&map, id, map.version, 1);
+            gf_cluster_map_agree(&map, (uint16_t)id, map.version, 1);
         if (it->move != 0 && test_random_below(&chance, 2) == 0) {
-            gf_cluster_map_hand_over(&map, id);
+            gf_cluster_map_hand_over(&map, (uint16_t)id);
             handed_count++;
         }
     }
@@ -442,7 +442,7 @@ Test(planner_copies, joins_at_once_move_few_copies_twice_and_leave_even_cores)
 
 Test(planner_copies, rolling_restart_moves_no_copy)
 {
-    for (uint32_t count = 3; count <= 12; count++) {
+    for (uint16_t count = 3; count <= 12; count++) {
         zones = count % 2 == 0 ? "" : "aabc";
         found(count, 3, 64);
         for (uint16_t node = 0; node < count; node++) {
