@@ -7,6 +7,8 @@
 #include <raft.h>
 
 #include "core/alloc.h"
+#include "raft/poll.h"
+#include "raft/seating.h"
 #include "raft/step.h"
 
 /* The library's clock stands still, except that it jumps this far when a timer is to run out. */
@@ -52,10 +54,10 @@ static void message_send(struct gf_replica *replica, const struct raft_message *
     const struct raft_append_entries_result *result = &message->append_entries_result;
     const struct raft_request_vote *canvass = &message->request_vote;
     const struct raft_request_vote_result *vote = &message->request_vote_result;
-    uint32_t seat = gf_seat_of(message->server_id);
+    uint32_t seat = gf_seating_find(replica, message->server_id);
     struct gf_rpc rpc = {0};
 
-    if (seat == GF_NO_SEAT || replica->followers[seat].id != message->server_id)
+    if (seat == GF_NO_SEAT)
         return;
     if (message->type == RAFT_APPEND_ENTRIES_RESULT) {
         rpc.type = result->rejected ? GF_RPC_REJECT : GF_RPC_ACK;
@@ -118,6 +120,7 @@ static struct raft_update step(struct gf_replica *replica, struct raft_event *ev
 {
     struct gf_group_history *history = &replica->history;
     struct raft *raft = replica->raft;
+    uint64_t term = history->term;
     struct raft_update update;
     int error;
 
@@ -128,6 +131,8 @@ static struct raft_update step(struct gf_replica *replica, struct raft_event *ev
         gf_history_set_state(history, raft->current_term, raft->voted_for);
         gf_replicas_flush(replica->set);
     }
+    if (GF_UNLIKELY(history->term != term) && replica->set->options.is_spread)
+        gf_poll_tell_term(replica);
     if ((update.flags & (RAFT_UPDATE_ENTRIES)) && entry)
         entry_write(replica, update.entries.index, entry);
     else if (update.flags & (RAFT_UPDATE_ENTRIES))
@@ -194,6 +199,11 @@ bool gf_consensus_leads(const struct gf_replica *replica)
 bool gf_consensus_campaigns(const struct gf_replica *replica)
 {
     return replica->raft->state == RAFT_CANDIDATE;
+}
+
+bool gf_consensus_counts_votes(const struct gf_replica *replica)
+{
+    return gf_consensus_campaigns(replica) && !replica->raft->candidate_state.in_pre_vote;
 }
 
 uint64_t gf_consensus_commit_index(const struct gf_replica *replica)

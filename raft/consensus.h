@@ -17,6 +17,8 @@ void gf_consensus_close(struct gf_replica *replica);
 
 bool gf_consensus_leads(const struct gf_replica *replica);
 bool gf_consensus_campaigns(const struct gf_replica *replica);
+/* gf_consensus_counts_votes - it campaigns, and has won the pre-vote. */
+bool gf_consensus_counts_votes(const struct gf_replica *replica);
 uint64_t gf_consensus_commit_index(const struct gf_replica *replica);
 
 /* gf_consensus_committed - the history has taken over the commit index. */
@@ -39,7 +41,7 @@ void gf_consensus_check_quorum(struct gf_replica *replica);
 /* gf_consensus_append - message->index is not below the commit index. entry: or NULL. */
 void gf_consensus_append(struct gf_replica *replica, uint64_t peer, const struct gf_rpc *message,
                          struct gf_kept *entry);
-/* gf_consensus_reset - the log lacks `base`, which is beyond its commit index. */
+/* gf_consensus_reset - the log begins again at `base`: beyond its commit index, or at entry 1. */
 void gf_consensus_reset(struct gf_replica *replica, const struct gf_base *base);
 void gf_consensus_take_over(struct gf_replica *replica, uint64_t peer,
                             const struct gf_rpc *message);

@@ -2,12 +2,15 @@
 #include "raft/election.h"
 
 #include "raft/consensus.h"
+#include "raft/seating.h"
 #include "raft/serve.h"
+#include "raft/wish.h"
 
 /* A follower votes for others a little before it would stand itself: ticks are not in phase. */
 #define LOYAL_TICKS (GF_ELECTION_TICKS - 2)
 #define RANK_TICKS 2u
 #define DOUBLINGS_MAX 3u
+#define WISH_TICKS (2 * GF_ELECTION_TICKS) /* for which the wanted leader stands alone */
 #define SUSPECT_TICKS 6u /* of silence, that a broken connection counts as */
 
 /* Terms that pass without a leader may mean that votes take longer than an election, because disks
@@ -17,7 +20,13 @@ static void patience_renew(struct gf_replica *replica)
     uint64_t terms = replica->history.term - replica->led_term;
     uint64_t doublings = terms / 2 < DOUBLINGS_MAX ? terms / 2 : DOUBLINGS_MAX;
 
-    replica->patience = (GF_ELECTION_TICKS + RANK_TICKS * replica->set->course.rank) << doublings;
+    if (!replica->set->options.is_spread)
+        replica->patience = GF_ELECTION_TICKS + RANK_TICKS * replica->set->course.rank;
+    else if (replica->wish.leader == replica->set->options.id)
+        replica->patience = GF_ELECTION_TICKS;
+    else
+        replica->patience = GF_ELECTION_TICKS + WISH_TICKS + RANK_TICKS * gf_wish_rank(replica);
+    replica->patience <<= doublings;
 }
 
 static void leader_note(struct gf_replica *replica, uint32_t seat)
@@ -45,11 +54,18 @@ void gf_election_suspect(struct gf_replica *replica)
     replica->silence = SUSPECT_TICKS;
 }
 
+/* It has dropped a log in which it had promised more than it holds now. */
+static bool is_below_floor(const struct gf_replica *replica)
+{
+    return replica->history.last_index < replica->history.floor;
+}
+
 static void campaign(struct gf_replica *replica)
 {
     patience_renew(replica);
     replica->patience += replica->set->jitter;
-    gf_consensus_campaign(replica);
+    if (!is_below_floor(replica))
+        gf_consensus_campaign(replica);
 }
 
 static bool has_quorum(const struct gf_replica *replica)
@@ -57,7 +73,7 @@ static bool has_quorum(const struct gf_replica *replica)
     const struct gf_members *members = &replica->history.members;
     uint32_t count = gf_members_votes(members, replica->set->options.id);
 
-    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++)
+    for (uint32_t seat = 0; seat < GF_GROUP_SEATS; seat++)
         count += (replica->answered >> seat & 1) &&
                  gf_members_votes(members, replica->followers[seat].id);
     return count > members->voters_count / 2;
@@ -82,7 +98,7 @@ static void leader_tick(struct gf_replica *replica)
         replica->lacks_quorum = !has_quorum(replica);
         replica->answered = 0;
     }
-    if (replica->lacks_quorum ? !gf_serve_is_in_office(replica->set) : is_due)
+    if (replica->lacks_quorum ? !replica->serves || !gf_serve_is_in_office(replica->set) : is_due)
         gf_consensus_check_quorum(replica);
 }
 
@@ -109,6 +125,13 @@ void gf_election_tick(struct gf_replica *replica)
         campaign(replica);
 }
 
+/* A pre-vote costs nothing, and is repeated. A real election gets its time. */
+void gf_election_claim(struct gf_replica *replica)
+{
+    if (may_stand(replica->set) && !gf_replica_is_mute(replica) && !gf_consensus_counts_votes(replica))
+        campaign(replica);
+}
+
 static bool is_behind(const struct gf_rpc *candidate, const struct gf_group_history *history)
 {
     uint64_t last_term = gf_history_term_of(history, history->last_index);
@@ -126,9 +149,10 @@ static bool is_standing(const struct gf_replica *replica)
 void gf_election_canvassed(struct gf_replica *replica, uint64_t peer, const struct gf_rpc *message)
 {
     bool is_pre_vote = (message->kind & GF_VOTE_PRE) != 0;
-    bool is_loyal = replica->leader != GF_NO_SEAT && replica->leader != gf_seat_of(peer);
+    bool is_loyal = replica->leader != GF_NO_SEAT && replica->leader != gf_seating_find(replica, peer) &&
+                    replica->wish.leader != peer;
 
-    if (is_loyal && !(message->kind & GF_VOTE_INVITED))
+    if ((is_loyal && !(message->kind & GF_VOTE_INVITED)) || is_below_floor(replica))
         return;
     if (message->term > replica->history.term)
         leader_note(replica, GF_NO_SEAT);
@@ -149,7 +173,9 @@ void gf_election_hand_over(struct gf_replica *replica)
     const struct gf_group_history *history = &replica->history;
     uint32_t seat = history->group == 0 ? set->course.first_seat : set->course.rest_seat;
 
-    if (set->serves || seat == GF_NO_SEAT || replica->invited_tick == set->tick ||
+    if (set->options.is_spread)
+        seat = gf_seating_find(replica, replica->wish.leader);
+    if (replica->serves || seat == GF_NO_SEAT || replica->invited_tick == set->tick ||
         replica->followers[seat].match < history->last_index ||
         history->members_index > history->commit_index ||
         !gf_members_votes(&history->members, replica->followers[seat].id))

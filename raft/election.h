@@ -19,6 +19,10 @@ void gf_election_suspect(struct gf_replica *replica);
 
 void gf_election_tick(struct gf_replica *replica);
 
+/* gf_election_claim - in a spread cluster: this node is wanted as the leader, and is not yet. Nodes
+ * with the same wish vote for it although they hear another. */
+void gf_election_claim(struct gf_replica *replica);
+
 /* gf_election_answered - on a leader: the follower in this seat is alive. */
 void gf_election_answered(struct gf_replica *replica, uint32_t seat);
 

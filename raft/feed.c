@@ -4,6 +4,7 @@
 #include "core/reserve.h"
 #include "raft/election.h"
 #include "raft/scan.h"
+#include "raft/seating.h"
 
 #define CLOSE_TICKS 4u
 #define ABSENCE_TICKS (10 * GF_ELECTION_TICKS) /* a node that is away for less may have paused */
@@ -85,7 +86,7 @@ static bool follower_send(const struct gf_replica *replica, struct gf_follower *
 
 void gf_feed_send(struct gf_replica *replica)
 {
-    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
+    for (uint32_t seat = 0; seat < GF_GROUP_SEATS; seat++) {
         struct gf_follower *follower = &replica->followers[seat];
 
         if (follower_send(replica, follower) && !follower->lane->scan)
@@ -94,6 +95,13 @@ void gf_feed_send(struct gf_replica *replica)
 }
 
 /* ---- from the disk --------------------------------------------------------------------------- */
+
+static struct gf_follower *follower_on(struct gf_replica *replica, const struct gf_lane *lane)
+{
+    uint32_t seat = replica && replica->leads ? gf_seating_of(replica, lane) : GF_NO_SEAT;
+
+    return seat != GF_NO_SEAT ? &replica->followers[seat] : NULL;
+}
 
 /* Sends what is in memory. Returns where a scan finds the rest; UINT64_MAX: there is none. */
 static uint64_t lane_send(struct gf_lane *lane)
@@ -104,9 +112,9 @@ static uint64_t lane_send(struct gf_lane *lane)
     for (uint32_t i = 0; i < set->groups_count; i++) {
         /* Each time another group is the first to use the credit. */
         struct gf_replica *replica = &set->groups[(i + set->tick) % set->groups_count];
-        struct gf_follower *follower = &replica->followers[lane->seat];
+        struct gf_follower *follower = follower_on(replica, lane);
 
-        if (follower->lane == lane && follower_send(replica, follower)) {
+        if (follower && follower_send(replica, follower)) {
             uint64_t position = gf_history_position_of(&replica->history, follower->next);
 
             first = position < first ? position : first;
@@ -118,12 +126,12 @@ static uint64_t lane_send(struct gf_lane *lane)
 static void record_send(struct gf_lane *lane, const struct gf_record *record)
 {
     struct gf_replica *replica = gf_replica_find(lane->set, record->group);
-    struct gf_follower *follower = replica ? &replica->followers[lane->seat] : NULL;
+    struct gf_follower *follower = follower_on(replica, lane);
     struct gf_rpc message;
     struct gf_kept *large;
     char *block;
 
-    if (!follower || follower->lane != lane || !is_fed(replica, follower) ||
+    if (!follower || !is_fed(replica, follower) ||
         follower->next <= replica->history.base.index ||
         !gf_history_is_entry(&replica->history, record, follower->next))
         return;
@@ -210,7 +218,7 @@ void gf_feed_heartbeat(struct gf_replica *replica, uint32_t seat)
 
 void gf_feed_tell_commit(struct gf_replica *replica)
 {
-    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
+    for (uint32_t seat = 0; seat < GF_GROUP_SEATS; seat++) {
         const struct gf_follower *follower = &replica->followers[seat];
 
         if (is_fed(replica, follower) && follower->told < replica->history.commit_index &&
@@ -221,7 +229,7 @@ void gf_feed_tell_commit(struct gf_replica *replica)
 
 void gf_feed_begin(struct gf_replica *replica)
 {
-    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
+    for (uint32_t seat = 0; seat < GF_GROUP_SEATS; seat++) {
         replica->followers[seat].next = 0;
         replica->followers[seat].match = 0;
         gf_feed_heartbeat(replica, seat);
@@ -234,7 +242,7 @@ void gf_feed_tick(struct gf_replica *replica)
     if (replica->set->tick % GF_HEARTBEAT_TICKS != 0)
         return;
     gf_feed_send(replica);
-    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++)
+    for (uint32_t seat = 0; seat < GF_GROUP_SEATS; seat++)
         gf_feed_heartbeat(replica, seat);
 }
 
@@ -267,7 +275,7 @@ uint64_t gf_feed_sent(const struct gf_replica *replica)
 {
     uint64_t sent = replica->history.last_index;
 
-    for (uint32_t seat = 0; seat < GF_SEATS_MAX && replica->leads; seat++) {
+    for (uint32_t seat = 0; seat < GF_GROUP_SEATS && replica->leads; seat++) {
         const struct gf_follower *follower = &replica->followers[seat];
 
         if (is_expected_back(replica, follower))
@@ -282,7 +290,7 @@ uint64_t gf_feed_acked(const struct gf_replica *replica)
 {
     uint64_t acked = replica->history.last_index;
 
-    for (uint32_t seat = 0; seat < GF_SEATS_MAX && replica->leads; seat++) {
+    for (uint32_t seat = 0; seat < GF_GROUP_SEATS && replica->leads; seat++) {
         const struct gf_follower *follower = &replica->followers[seat];
 
         if (is_waited_for(replica, follower) && follower->match < acked)
@@ -294,10 +302,10 @@ uint64_t gf_feed_acked(const struct gf_replica *replica)
 bool gf_feed_is_behind(const struct gf_lane *lane)
 {
     for (uint32_t i = 0; i < lane->set->groups_count; i++) {
-        const struct gf_replica *replica = &lane->set->groups[i];
-        const struct gf_follower *follower = &replica->followers[lane->seat];
+        struct gf_replica *replica = &lane->set->groups[i];
+        const struct gf_follower *follower = follower_on(replica, lane);
 
-        if (follower->lane == lane && is_fed(replica, follower) &&
+        if (follower && is_fed(replica, follower) &&
             follower->next <= replica->history.commit_index)
             return true;
     }
@@ -306,7 +314,7 @@ bool gf_feed_is_behind(const struct gf_lane *lane)
 
 void gf_feed_count(const struct gf_replica *replica, size_t size)
 {
-    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
+    for (uint32_t seat = 0; seat < GF_GROUP_SEATS; seat++) {
         if (replica->followers[seat].lane)
             gf_flow_add(&replica->followers[seat].lane->flow, GF_RPC_HEADER_MAX + size);
     }

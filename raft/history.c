@@ -1,6 +1,7 @@
 /* Changes to a group's log, in memory and as records. See history.h. */
 #include "raft/history.h"
 
+#include <endian.h>
 #include <string.h>
 
 #include "core/alloc.h"
@@ -222,10 +223,13 @@ static void history_write(const struct gf_group_history *history, struct gf_reco
 
 static void history_write_state(struct gf_group_history *history)
 {
+    uint64_t floor = htole64(history->floor);
+
     history->state_mark = history_position(history);
     history_write(history, (struct gf_record){.type = GF_RECORD_HARDSTATE,
                                               .index = history->vote,
-                                              .term = history->term});
+                                              .term = history->term,
+                                              .payload = {(const char *)&floor, floor != 0 ? sizeof(floor) : 0}});
 }
 
 /* All that a reader needs who has nothing from before. */

@@ -80,7 +80,8 @@ struct gf_group_history {
     struct gf_wal *wal; /* borrowed; NULL if the records are only checked */
     uint64_t term;
     uint64_t vote;
-    uint64_t state_batch; /* of the write-ahead log, which makes these two durable */
+    uint64_t floor;       /* spread.h; 0: the log was never dropped */
+    uint64_t state_batch; /* of the write-ahead log, which makes these three durable */
     uint64_t state_mark;  /* ... and their position                                */
 
     uint64_t last_index; /* 0: nothing is known yet */

@@ -4,6 +4,9 @@
  * may belong to a rewrite that was given up, or even truncated. The true base then follows later,
  * because segments are released only up to it.
  */
+#include <endian.h>
+#include <string.h>
+
 #include "raft/history.h"
 
 static const char *restore_state(struct gf_group_history *history, const struct gf_record *record)
@@ -12,6 +15,10 @@ static const char *restore_state(struct gf_group_history *history, const struct 
         return "has a term that is lower than one before";
     if (record->term == history->term && history->vote != 0 && record->index != history->vote)
         return "has voted twice in one term";
+    if (record->payload.size == sizeof(history->floor)) {
+        memcpy(&history->floor, record->payload.data, sizeof(history->floor));
+        history->floor = le64toh(history->floor);
+    }
     gf_history_set_state(history, record->term, record->index);
     return NULL;
 }

@@ -261,6 +261,7 @@ static void journal_write(struct gf_journal *journal)
 {
     struct journal_list batch = journal->open;
     uint64_t now_ms = journal_now_ms(journal);
+    bool is_asked = journal->is_asked;
 
     GF_ASSERT(journal->flying.count == 0);
 
@@ -292,7 +293,7 @@ static void journal_write(struct gf_journal *journal)
     if (journal->is_abandoned)
         journal_settle(journal);
     else if (journal->replicas)
-        gf_serve_send(journal->replicas, journal->submitted);
+        gf_serve_send(journal->replicas, journal->submitted, is_asked);
     else
         gf_wal_write(journal->wal);
 }

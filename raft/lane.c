@@ -8,6 +8,8 @@
 #include "raft/feed.h"
 #include "raft/replica.h"
 #include "raft/scan.h"
+#include "raft/seating.h"
+#include "raft/serve.h"
 #include "raft/wal.h"
 
 #define WINDOW_PART 16u /* of the tail may be in flight on a lane: 4 MiB without maxmemory */
@@ -116,12 +118,13 @@ static void lane_vouch(struct gf_lane *lane)
 {
     for (uint32_t i = 0; i < lane->set->groups_count; i++) {
         struct gf_replica *replica = &lane->set->groups[i];
+        uint32_t seat = replica->leader;
 
-        if (replica->leader != lane->seat || replica->followers[lane->seat].lane != lane ||
+        if (seat == GF_NO_SEAT || replica->followers[seat].lane != lane ||
             replica->silence <= GF_HEARTBEAT_TICKS)
             continue;
-        gf_election_set_leader(replica, lane->seat);
-        gf_replica_send(replica, lane->seat,
+        gf_election_set_leader(replica, seat);
+        gf_replica_send(replica, seat,
                         (struct gf_rpc){.type = GF_RPC_ACK, .term = replica->history.term});
     }
 }
@@ -130,10 +133,10 @@ void gf_lane_excuse(struct gf_lane *lane)
 {
     for (uint32_t i = 0; i < lane->set->groups_count; i++) {
         struct gf_replica *replica = &lane->set->groups[i];
-        const struct gf_follower *follower = &replica->followers[lane->seat];
+        uint32_t seat = gf_seating_of(replica, lane);
 
-        if (replica->leads && follower->lane == lane)
-            gf_election_answered(replica, lane->seat);
+        if (replica->leads && seat != GF_NO_SEAT)
+            gf_election_answered(replica, seat);
     }
     lane_vouch(lane);
 }
@@ -171,6 +174,21 @@ static const char *credit_receive(struct gf_lane *lane, uint64_t credit)
     return NULL;
 }
 
+static const char *poll_receive(struct gf_lane *lane, const struct gf_rpc *message)
+{
+    if (!lane->set->options.is_spread || (message->type == GF_RPC_POLLED && message->index > lane->poll_sent))
+        return "it polls, or answers a poll, out of turn";
+    if (lane->set->is_stale)
+        return NULL;
+    if (message->type == GF_RPC_POLL) {
+        gf_lane_send(lane, &(struct gf_rpc){.type = GF_RPC_POLLED, .index = message->index}, NULL);
+    } else {
+        lane->poll_answered = message->index;
+        gf_serve_polled(lane->set);
+    }
+    return NULL;
+}
+
 static const char *message_deliver(struct gf_lane *lane)
 {
     const struct gf_rpc *message = &lane->message;
@@ -178,7 +196,9 @@ static const char *message_deliver(struct gf_lane *lane)
 
     if (message->type == GF_RPC_CREDIT)
         return credit_receive(lane, message->index);
-    if (!replica || replica->followers[lane->seat].lane != lane)
+    if (message->type == GF_RPC_POLL || message->type == GF_RPC_POLLED)
+        return poll_receive(lane, message);
+    if (!replica || !lane->carries[message->group])
         return "it speaks of a partition that does not belong on this connection";
     lane->received += cost_of(message);
     return lane->set->is_stale ? NULL : gf_replica_receive(replica, lane, message, lane->payload);
@@ -251,21 +271,14 @@ struct gf_lane *gf_lane_open(struct gf_replicas *replicas, struct gf_lane_owner 
     *lane = (struct gf_lane){.set = replicas,
                              .owner = owner,
                              .peer = peer,
-                             .seat = gf_seat_of(peer),
+                             .carries = gf_alloc_zero(GF_MEMORY_LOG, replicas->by_id_count * sizeof(bool)),
                              .catch_up.done = gf_feed_catch_up};
-    GF_ASSERT(replicas->runs);
-    GF_ASSERT(lane->seat != GF_NO_SEAT && lane->seat != replicas->seat);
+    GF_ASSERT(replicas->runs && peer != replicas->options.id);
+    GF_ASSERT(replicas->options.is_spread || gf_seat_of(peer) != GF_NO_SEAT);
     gf_list_push_back(&replicas->lanes, &lane->link);
     for (uint32_t i = 0; i < groups_count; i++) {
-        struct gf_replica *replica = gf_replica_find(replicas, groups[i]);
-        struct gf_follower *follower = &replica->followers[lane->seat];
-        uint64_t match = follower->id == peer ? follower->match : 0;
-
-        GF_ASSERT(!follower->lane);
-        *follower = (struct gf_follower){
-            .lane = lane, .id = peer, .match = match, .heard_tick = follower->heard_tick};
-        if (replica->leads)
-            gf_feed_heartbeat(replica, lane->seat);
+        lane->carries[groups[i]] = true;
+        gf_seating_connect(gf_replica_find(replicas, groups[i]), lane);
     }
     return lane;
 }
@@ -274,11 +287,12 @@ void gf_lane_close(struct gf_lane *lane)
 {
     for (uint32_t i = 0; i < lane->set->groups_count; i++) {
         struct gf_replica *replica = &lane->set->groups[i];
+        uint32_t seat = gf_seating_of(replica, lane);
 
-        if (replica->followers[lane->seat].lane != lane)
+        if (seat == GF_NO_SEAT)
             continue;
-        replica->followers[lane->seat].lane = NULL;
-        if (replica->leader == lane->seat)
+        replica->followers[seat].lane = NULL;
+        if (replica->leader == seat)
             gf_election_suspect(replica);
     }
     gf_scan_close(lane->scan);
@@ -287,5 +301,6 @@ void gf_lane_close(struct gf_lane *lane)
     gf_kept_release(lane->large);
     gf_chain_clear(&lane->behind);
     gf_list_remove(&lane->link);
+    gf_free(GF_MEMORY_LOG, lane->carries);
     gf_free(GF_MEMORY_LOG, lane);
 }

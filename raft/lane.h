@@ -20,8 +20,8 @@ struct gf_lane_owner {
     void (*wake)(struct gf_lane_owner *owner);
 };
 
-/* gf_lane_open - to the node `peer` (an id). Any earlier lane to its seat that has one of these
- * groups must be closed first.
+/* gf_lane_open - to the node `peer` (an id). Any earlier lane to it, or to its seat, that has
+ * one of these groups must be closed first.
  *
  * groups     that live on both cores; borrowed for the call
  */

@@ -55,6 +55,8 @@ static bool memory_next(struct gf_replica *replica, struct gf_play *ret_play)
 {
     struct gf_kept *entry = gf_history_find(&replica->history, replica->played + 1);
 
+    if (replica->serves)
+        return false;
     if (replica->is_wiped) {
         replica->is_wiped = false;
         playable_add(replica);
@@ -89,7 +91,7 @@ static void scan_begin(struct gf_replicas *set)
         const struct gf_group_history *history = &set->groups[i].history;
         uint64_t next = set->groups[i].played + 1;
 
-        if (next < history->first_kept && gf_history_position_of(history, next) < first)
+        if (!set->groups[i].serves && next < history->first_kept && gf_history_position_of(history, next) < first)
             first = gf_history_position_of(history, next);
     }
     set->needs_scan = first != UINT64_MAX;
@@ -104,7 +106,7 @@ static bool record_play(struct gf_replicas *set, const struct gf_record *record,
 {
     struct gf_replica *replica = gf_replica_find(set, record->group);
 
-    if (!replica || record->index >= replica->history.first_kept ||
+    if (!replica || replica->serves || record->index >= replica->history.first_kept ||
         !gf_history_is_entry(&replica->history, record, replica->played + 1))
         return false;
     set->scan_is_idle = false;
@@ -144,7 +146,7 @@ bool gf_replicas_next(struct gf_replicas *replicas, struct gf_play *ret_play)
 
     gf_kept_release(replicas->lent);
     replicas->lent = NULL;
-    if (!replicas->runs || replicas->serves)
+    if (!replicas->runs || (replicas->serves && !replicas->options.is_spread))
         return false;
     while ((link = gf_list_pop_front(&replicas->playable))) {
         if (memory_next(gf_container(link, struct gf_replica, playable_link), ret_play))

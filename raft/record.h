@@ -9,7 +9,8 @@ struct gf_kept;
 
 enum gf_record_type {
     GF_RECORD_ENTRY = 1, /* of a group's log: index, term, payload                       */
-    GF_RECORD_HARDSTATE, /* of a group: term, and in `index` who it voted for            */
+    GF_RECORD_HARDSTATE, /* of a group: term, and in `index` who it voted for; payload:
+                          * 8 bytes of its floor (spread.h), if it has one               */
     GF_RECORD_TRUNCATE,  /* of a group: its entries from `index` on are no more          */
     GF_RECORD_BEGIN,     /* of a group: the last entry had this index and term; payload: its
                           * members. Who has nothing from before can begin here          */

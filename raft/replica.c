@@ -5,8 +5,10 @@
 #include "raft/election.h"
 #include "raft/feed.h"
 #include "raft/play.h"
+#include "raft/seating.h"
 #include "raft/serve.h"
 #include "raft/wal.h"
+#include "raft/wish.h"
 
 #define TELL_NS 5000000u  /* a commit waits so long for an entry to carry it to the followers */
 #define SPARE_PART 256u   /* of the tail is kept anyway: after a failover, a follower may need it */
@@ -48,7 +50,7 @@ void gf_replica_send(struct gf_replica *replica, uint32_t seat, struct gf_rpc me
 static void held_send(struct gf_replica *replica)
 {
     replica->holds = false;
-    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
+    for (uint32_t seat = 0; seat < GF_GROUP_SEATS; seat++) {
         struct gf_follower *follower = &replica->followers[seat];
 
         if (follower->held.type != GF_RPC_NONE)
@@ -73,17 +75,6 @@ void gf_replica_append(struct gf_replica *replica, uint8_t kind, struct gf_bytes
 
 /* ---- consequences ---------------------------------------------------------------------------- */
 
-static void files_release(const struct gf_replicas *set)
-{
-    uint64_t needed = UINT64_MAX;
-
-    for (uint32_t i = 0; i < set->groups_count; i++) {
-        if (set->groups[i].history.base.mark < needed)
-            needed = set->groups[i].history.base.mark;
-    }
-    gf_wal_release(set->wal, needed);
-}
-
 /* A reader that is left behind has to begin again, so the base waits for it, within limits. */
 static void base_move(struct gf_replica *replica)
 {
@@ -97,7 +88,7 @@ static void base_move(struct gf_replica *replica)
     gf_history_rebase(history);
     if (replica->played < history->base.index)
         gf_play_wipe(replica);
-    files_release(replica->set);
+    gf_replicas_release_files(replica->set);
     gf_replicas_flush(replica->set);
 }
 
@@ -124,11 +115,12 @@ static void role_change(struct gf_replica *replica)
     replica->leads = !replica->leads;
     replica->lacks_quorum = false;
     replica->answered = 0;
-    replica->set->tenure++;
+    replica->set->tenure += replica->serves || !replica->set->options.is_spread;
     gf_serve_give_up(replica);
     gf_election_set_leader(replica, replica->leads ? replica->set->seat : GF_NO_SEAT);
     if (!replica->leads)
         return;
+    gf_seating_follow(replica);
     gf_feed_begin(replica);
     if (gf_history_term_of(history, history->last_index) != history->term)
         gf_replica_append(replica, GF_ENTRY_BARRIER, GF_BYTES(""));
@@ -143,6 +135,8 @@ void gf_replica_update(struct gf_replica *replica)
 
     if (GF_UNLIKELY(gf_consensus_leads(replica) != replica->leads))
         role_change(replica);
+    if (GF_UNLIKELY(replica->seated_index != replica->history.members_index))
+        gf_seating_follow(replica);
     if (commit_index <= replica->history.commit_index)
         return;
     gf_history_commit(&replica->history, commit_index);
@@ -151,7 +145,7 @@ void gf_replica_update(struct gf_replica *replica)
         role_change(replica);
     if (replica->leads && gf_timer_is_idle(&set->teller))
         gf_timer_start(set->core, &set->teller, TELL_NS);
-    if (set->serves)
+    if (replica->serves)
         gf_serve_committed(replica);
     else
         gf_play_offer(replica);
@@ -183,26 +177,31 @@ static const char *reset_receive(struct gf_replica *replica, uint64_t peer,
     if (gf_history_term_of(history, base.index) != base.term) {
         gf_consensus_reset(replica, &base);
         gf_play_wipe(replica);
-        files_release(replica->set);
+        gf_replicas_release_files(replica->set);
     }
     gf_consensus_append(replica, peer, message, NULL);
     return NULL;
 }
 
 /* ENTRY, HEARTBEAT, COMMIT or RESET of this term. */
-static const char *log_receive(struct gf_replica *replica, const struct gf_lane *lane,
+static const char *log_receive(struct gf_replica *replica, uint32_t seat,
                                struct gf_rpc message, struct gf_kept *payload)
 {
     const struct gf_group_history *history = &replica->history;
+    uint64_t peer = replica->followers[seat].id;
     struct gf_members members;
 
     if (replica->leads)
         return "it claims to lead in this node's term";
     if (message.match > history->last_index) {
-        replica->set->is_stale = true;
+        if (history->last_index < history->floor)
+            gf_replica_send(replica, seat, (struct gf_rpc){.type = GF_RPC_DROPPED, .term = message.term});
+        else
+            replica->set->is_stale = true;
         return NULL;
     }
-    gf_election_set_leader(replica, lane->seat);
+    gf_election_set_leader(replica, seat);
+    replica->followed = peer;
     replica->leader_commit = message.commit;
     replica->heard_commit = message.commit;
     /* Committed entries are the same everywhere. The library would let its commit index fall. */
@@ -215,62 +214,82 @@ static const char *log_receive(struct gf_replica *replica, const struct gf_lane 
         message.index_term != gf_history_term_of(history, message.index))
         return "its log differs from entries that are committed";
     if (payload && message.type == GF_RPC_RESET)
-        return reset_receive(replica, lane->peer, &message, payload);
+        return reset_receive(replica, peer, &message, payload);
     if (payload && payload->kind == GF_ENTRY_MEMBERS &&
         !gf_members_parse_exact(gf_kept_payload(payload), &members))
         return "it has sent a list of members that does not read";
-    gf_consensus_append(replica, lane->peer, &message, payload);
+    gf_consensus_append(replica, peer, &message, payload);
     return NULL;
 }
 
 /* ACK or REJECT of this term. */
-static const char *answer_receive(struct gf_replica *replica, const struct gf_lane *lane,
+static const char *answer_receive(struct gf_replica *replica, uint32_t seat,
                                   const struct gf_rpc *message)
 {
-    if (!replica->leads)
+    if (!replica->leads || (replica->set->options.is_spread &&
+                            !gf_members_has(&replica->history.members, replica->followers[seat].id)))
         return NULL;
     if (message->index > replica->history.last_index)
         return "it acknowledges entries that do not exist";
-    gf_feed_answered(replica, lane->seat, message);
+    gf_feed_answered(replica, seat, message);
     gf_replica_update(replica);
+    if (GF_UNLIKELY(replica->is_changing) && replica->leads)
+        gf_wish_change_members(replica);
     if (replica->leads)
         gf_election_hand_over(replica);
     return NULL;
 }
 
-static const char *current_receive(struct gf_replica *replica, const struct gf_lane *lane,
+static void rewrite_receive(struct gf_replica *replica, uint64_t base_index)
+{
+    if (!replica->leads || base_index < replica->history.next_base.index)
+        return;
+    replica->set->rewrite_asked = true;
+    replica->asked_base = replica->history.next_base.index;
+}
+
+static const char *current_receive(struct gf_replica *replica, uint32_t seat,
                                    const struct gf_rpc *message, struct gf_kept *payload)
 {
+    struct gf_follower *follower = &replica->followers[seat];
+
     switch (message->type) {
     case GF_RPC_ENTRY:
     case GF_RPC_HEARTBEAT:
     case GF_RPC_COMMIT:
     case GF_RPC_RESET:
-        return log_receive(replica, lane, *message, payload);
+        return log_receive(replica, seat, *message, payload);
     case GF_RPC_ACK:
     case GF_RPC_REJECT:
-        return answer_receive(replica, lane, message);
+        return answer_receive(replica, seat, message);
     case GF_RPC_TAKE_OVER:
-        gf_consensus_take_over(replica, lane->peer, message);
+        gf_consensus_take_over(replica, follower->id, message);
         break;
     case GF_RPC_QUESTION:
-        gf_replica_send(replica, lane->seat,
+        gf_replica_send(replica, seat,
                         (struct gf_rpc){.type = GF_RPC_CONFIRM,
                                         .term = message->term,
                                         .index = message->index});
         break;
     case GF_RPC_CONFIRM:
-        gf_serve_confirmed(replica, lane->peer, message->index);
+        gf_serve_confirmed(replica, follower->id, message->index);
         break;
     case GF_RPC_REWRITE:
-        replica->set->rewrite_asked |=
-            replica->leads && message->index >= replica->history.next_base.index;
+        rewrite_receive(replica, message->index);
         break;
     case GF_RPC_VOTE:
-        gf_consensus_voted(replica, lane->peer, message);
+        gf_consensus_voted(replica, follower->id, message);
+        break;
+    case GF_RPC_READY:
+        follower->ready_tick = replica->set->tick;
+        break;
+    case GF_RPC_DROPPED:
+        follower->next = follower->match = 0;
         break;
     case GF_RPC_CANVASS:
     case GF_RPC_CREDIT:
+    case GF_RPC_POLL:
+    case GF_RPC_POLLED:
     case GF_RPC_NONE:
     case GF_RPC_TYPES_END:
         break;
@@ -278,28 +297,31 @@ static const char *current_receive(struct gf_replica *replica, const struct gf_l
     return NULL;
 }
 
-const char *gf_replica_receive(struct gf_replica *replica, const struct gf_lane *lane,
+const char *gf_replica_receive(struct gf_replica *replica, struct gf_lane *lane,
                                const struct gf_rpc *message, struct gf_kept *payload)
 {
+    uint32_t seat = gf_seating_admit(replica, lane);
     uint64_t term = replica->history.term;
     const char *wrong = NULL;
 
-    replica->followers[lane->seat].heard_tick = replica->set->tick;
+    if (seat == GF_NO_SEAT)
+        return NULL;
+    replica->followers[seat].heard_tick = replica->set->tick;
     if (message->type == GF_RPC_CANVASS) {
         gf_election_canvassed(replica, lane->peer, message);
     } else if (message->type == GF_RPC_VOTE && (message->kind & GF_VOTE_PRE)) {
         gf_consensus_voted(replica, lane->peer, message); /* its term is none yet */
     } else if (message->term < term) {
         if (message->type == GF_RPC_HEARTBEAT || message->type == GF_RPC_QUESTION)
-            gf_replica_send(replica, lane->seat,
-                            (struct gf_rpc){.type = GF_RPC_REJECT, .term = term});
+            gf_replica_send(replica, seat, (struct gf_rpc){.type = GF_RPC_REJECT, .term = term});
     } else {
         if (message->term > term) {
             gf_consensus_learn_term(replica, message->term);
             gf_replica_update(replica);
             gf_election_set_leader(replica, GF_NO_SEAT);
         }
-        wrong = current_receive(replica, lane, message, payload);
+        if (replica->followers[seat].lane == lane) /* a member may have taken the seat */
+            wrong = current_receive(replica, seat, message, payload);
     }
     gf_replica_update(replica);
     return wrong;

@@ -11,11 +11,13 @@
 #include "raft/lane.h"
 #include "raft/replicas.h"
 #include "raft/rpc.h"
+#include "raft/spread.h"
 
 struct gf_journal_options;
 
 #define GF_ELECTION_TICKS 10u
 #define GF_HEARTBEAT_TICKS 2u
+#define GF_GROUP_SEATS GF_NO_SEAT /* seating.h */
 
 /* What a group knows of the node in one seat. */
 struct gf_follower {
@@ -26,6 +28,7 @@ struct gf_follower {
     uint64_t next;      /* index to send; 0: the node has yet to say where its log stands */
     uint64_t match;     /* index that its disk has */
     uint64_t told;      /* commit index that it was sent */
+    uint64_t ready_tick; /* of its last READY; or 0 */
     struct gf_rpc held; /* waits until this node's term and vote are durable; or GF_RPC_NONE */
 };
 
@@ -34,6 +37,7 @@ struct gf_replica {
     struct gf_replicas *set;
     struct raft *raft; /* owned */
     bool leads;
+    bool serves;            /* the owner appends to it; otherwise it is played */
     bool holds;             /* some follower has a held message */
     bool is_wiped;          /* the owner has yet to be told to forget the partition */
     bool is_loading;        /* it has not caught up since then */
@@ -57,9 +61,17 @@ struct gf_replica {
     uint64_t current_end;  /* tick until which the last goal that it reached makes it current */
     uint64_t led_term;     /* the last one in which it knew a leader */
     uint64_t invited_tick; /* of the last TAKE_OVER */
+    uint64_t seated_index; /* history.members_index when they last got seats */
     struct gf_link playable_link;
+    struct gf_link served_link;
     struct gf_group_history history;
-    struct gf_follower followers[GF_SEATS_MAX];
+    struct gf_follower followers[GF_GROUP_SEATS];
+
+    /* In a spread cluster. */
+    struct gf_group_wish wish;
+    bool is_changing;    /* it leads, and its members are not the wanted ones */
+    uint64_t followed;   /* id of the last leader that it has answered in its term; or 0 */
+    uint64_t asked_base; /* a member wants a later base than this one */
 };
 
 struct gf_lane {
@@ -67,7 +79,9 @@ struct gf_lane {
     struct gf_replicas *set;
     struct gf_lane_owner *owner;
     uint64_t peer;
-    uint32_t seat;
+    bool *carries;          /* by group; owned */
+    uint64_t poll_sent;     /* position of the last POLL ... */
+    uint64_t poll_answered; /* ... and of the last POLLED */
     /* Bytes of entries since it was opened: */
     uint64_t sent;
     uint64_t credit; /* ... that the peer has found room for */
@@ -132,7 +146,9 @@ struct gf_replicas {
     /* Serving (serve.c). */
     bool serves;
     uint64_t served_tenure;
-    uint32_t awaited_count; /* entries of the batch in flight that are not committed */
+    struct gf_list served;  /* gf_replica.served_link */
+    uint32_t awaited_count; /* entries of the batch in flight that are not committed, and its poll */
+    bool is_polling;
     uint64_t position;      /* of that batch; it also numbers its question */
     uint32_t confirmed;     /* a bit for each seat that has answered it; 0: none is open */
     struct gf_op settle;
@@ -178,6 +194,14 @@ static inline bool gf_replica_is_established(const struct gf_replica *replica)
            replica->history.commit_index >= replica->leader_commit;
 }
 
+/* gf_replica_is_current - it votes, hears a leader, and has played nearly all. */
+static inline bool gf_replica_is_current(const struct gf_replica *replica)
+{
+    return replica->leader != GF_NO_SEAT && !replica->is_loading && !replica->history.lacks_end &&
+           replica->lag_ticks <= 1 &&
+           gf_members_votes(&replica->history.members, replica->set->options.id);
+}
+
 /* gf_replica_known_commit - the last index that it knows to be committed, here or at its leader. */
 static inline uint64_t gf_replica_known_commit(const struct gf_replica *replica)
 {
@@ -196,6 +220,10 @@ struct gf_replicas *gf_replicas_create(struct gf_core *core, struct gf_wal *wal,
 void gf_replicas_prepare(struct gf_replicas *set);
 void gf_replicas_start(struct gf_replicas *set);
 void gf_replicas_durable(struct gf_replicas *set);
+/* gf_replicas_first_base - the entry with which all logs begin. */
+struct gf_base gf_replicas_first_base(const struct gf_replicas *set);
+/* gf_replicas_release_files - those that no group needs go with the next write. */
+void gf_replicas_release_files(struct gf_replicas *set);
 /* gf_replicas_played - so many bytes of entries were given to the owner. */
 void gf_replicas_played(struct gf_replicas *set, size_t size);
 /* gf_replicas_leave - all lanes are closed, and no entry is being applied. */
@@ -210,7 +238,7 @@ void gf_replica_send(struct gf_replica *replica, uint32_t seat, struct gf_rpc me
 bool gf_replica_is_mute(const struct gf_replica *replica);
 
 /* gf_replica_receive - Returns NULL, or what the peer has done wrong. */
-const char *gf_replica_receive(struct gf_replica *replica, const struct gf_lane *lane,
+const char *gf_replica_receive(struct gf_replica *replica, struct gf_lane *lane,
                                const struct gf_rpc *message, struct gf_kept *payload);
 
 /* On a leader. gf_replica_submit takes the caller's reference; gf_replica_append copies. */

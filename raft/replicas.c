@@ -12,6 +12,7 @@
 #include "raft/play.h"
 #include "raft/serve.h"
 #include "raft/wal.h"
+#include "raft/wish.h"
 
 #define JITTER_TICKS 5u
 #define SCAN_RETRY_TICKS 2u
@@ -94,7 +95,7 @@ static void flow_tick(struct gf_replicas *set)
     if (commits != set->commits)
         set->commit_tick = set->tick;
     set->commits = commits;
-    is_behind = set->needs_scan && !set->serves && set->tick < set->commit_tick + GF_ELECTION_TICKS;
+    is_behind = set->needs_scan && (!set->serves || set->options.is_spread) && set->tick < set->commit_tick + GF_ELECTION_TICKS;
     gf_flow_tick(&set->flow, is_behind, gf_lane_window(set));
 }
 
@@ -102,6 +103,8 @@ static void group_tick(struct gf_replica *replica)
 {
     gf_history_check(&replica->history);
     gf_election_tick(replica);
+    if (replica->set->options.is_spread)
+        gf_wish_follow(replica);
     gf_replica_update(replica);
     if (replica->leads) {
         gf_membership_tick(replica);
@@ -189,6 +192,41 @@ void gf_replicas_durable(struct gf_replicas *set)
     lanes_visit(set, gf_lane_give_credit);
 }
 
+static uint64_t oldest_mark(const struct gf_replicas *set, uint64_t last_index_min)
+{
+    uint64_t mark = gf_wal_position(set->wal);
+
+    for (uint32_t i = 0; i < set->groups_count; i++) {
+        const struct gf_group_history *history = &set->groups[i].history;
+
+        if (history->last_index >= last_index_min && history->base.mark < mark)
+            mark = history->base.mark;
+    }
+    return mark;
+}
+
+/* No leader rewrites a group that this node does not hold. So its first entry is written again. */
+static void empty_groups_move(struct gf_replicas *set)
+{
+    uint64_t size = gf_wal_before(set->wal, oldest_mark(set, 2));
+
+    for (uint32_t i = 0; i < set->groups_count; i++) {
+        struct gf_group_history *history = &set->groups[i].history;
+        struct gf_base first = history->base;
+
+        if (history->last_index == 1 && gf_wal_before(set->wal, first.mark) < size)
+            gf_history_reset(history, &first);
+    }
+    gf_replicas_flush(set);
+}
+
+void gf_replicas_release_files(struct gf_replicas *set)
+{
+    if (set->options.is_spread)
+        empty_groups_move(set);
+    gf_wal_release(set->wal, oldest_mark(set, 0));
+}
+
 void gf_replicas_played(struct gf_replicas *set, size_t size)
 {
     if (set->flow.ticks == 0)
@@ -217,7 +255,7 @@ void gf_replicas_confirm(struct gf_replicas *replicas)
 
 void gf_replicas_propose(struct gf_replicas *replicas, uint16_t group, struct gf_bytes entry)
 {
-    GF_ASSERT(!replicas->serves);
+    GF_ASSERT(!gf_replica_find(replicas, group)->serves);
     gf_replica_append(gf_replica_find(replicas, group), GF_ENTRY_COMMAND, entry);
 }
 
@@ -282,7 +320,7 @@ struct gf_replicas *gf_replicas_create(struct gf_core *core, struct gf_wal *wal,
         .course = {.first_seat = GF_NO_SEAT,
                    .rest_seat = GF_NO_SEAT,
                    .rank = gf_seat_of(options->replicas->id)},
-        .seat = gf_seat_of(options->replicas->id),
+        .seat = options->replicas->is_spread ? GF_GROUP_SEATS - 1 : gf_seat_of(options->replicas->id),
         .groups = gf_alloc_zero(GF_MEMORY_LOG, count * sizeof(*set->groups)),
         .groups_count = count,
         .by_id_count = options->groups[count - 1] + 1u,
@@ -294,6 +332,7 @@ struct gf_replicas *gf_replicas_create(struct gf_core *core, struct gf_wal *wal,
     };
     gf_list_init(&set->lanes);
     gf_list_init(&set->playable);
+    gf_list_init(&set->served);
     set->by_id = gf_alloc_zero(GF_MEMORY_LOG, set->by_id_count * sizeof(struct gf_replica *));
     for (uint32_t i = 0; i < count; i++) {
         set->by_id[options->groups[i]] = &set->groups[i];
@@ -307,14 +346,21 @@ struct gf_replicas *gf_replicas_create(struct gf_core *core, struct gf_wal *wal,
 }
 
 /* Entry 1 is the same on all nodes, so it is committed. */
-static void history_found(struct gf_group_history *history, const uint64_t *founders)
+struct gf_base gf_replicas_first_base(const struct gf_replicas *set)
 {
     struct gf_base first = {.index = 1, .term = 1};
 
     for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
-        if (founders[seat] != 0)
-            gf_members_put(&first.members, founders[seat], true);
+        if (set->options.founders[seat] != 0)
+            gf_members_put(&first.members, set->options.founders[seat], true);
     }
+    return first;
+}
+
+static void history_found(struct gf_group_history *history, const struct gf_replicas *set)
+{
+    struct gf_base first = gf_replicas_first_base(set);
+
     history->term = 1;
     gf_history_reset(history, &first);
 }
@@ -339,7 +385,7 @@ static void group_prepare(struct gf_replica *replica)
 
     history->is_restoring = false;
     if (history->last_index == 0)
-        history_found(history, options->founders);
+        history_found(history, replica->set);
     if (options->alone)
         history_seize(history, options->id);
     /* The library lets a sole voter lead on in its old term. But learners may have entries of that

@@ -1,5 +1,7 @@
 /* The groups of one core in a cluster, as the server sees them. They belong to its journal.
  *
+ * This is the cluster with one leader; spread.h says what differs in a spread one.
+ *
  * Each group elects its own leader. The server says which node should lead (gf_replicas_steer).
  * The core is in one of two modes:
  *
@@ -34,6 +36,7 @@ struct gf_replicas_options {
     /* This node becomes the only member, and all of its log counts. For a node that grows into a
      * cluster, or that has lost the majority for good. */
     bool alone;
+    bool is_spread; /* spread.h; of gf_course, only tail_size counts then */
     /* Whether the owner had changed its data when it appended this entry. */
     bool (*changes_data)(struct gf_bytes entry);
     /* The owner's; they are deferred (GF_PHASE_WORK) when ... */

@@ -36,6 +36,11 @@ enum gf_rpc_type {
     GF_RPC_VOTE,
     /* Of the lane itself: `index` bytes of entries have found room, since it was opened. */
     GF_RPC_CREDIT,
+    /* Only in a spread cluster. The first two are of the lane, and `index` numbers the poll. */
+    GF_RPC_POLL,    /* poll.h                                                  */
+    GF_RPC_POLLED,  /* all earlier changes of a term have been told            */
+    GF_RPC_READY,   /* to a leader: this heir has played nearly all            */
+    GF_RPC_DROPPED, /* to a leader: the log that was acknowledged is no more   */
     GF_RPC_TYPES_END
 };
 

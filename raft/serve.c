@@ -2,6 +2,7 @@
 #include "raft/serve.h"
 
 #include "raft/play.h"
+#include "raft/poll.h"
 
 #define COPY_SIZE_MAX (2u << 20) /* the journal reuses the memory of smaller entries */
 
@@ -13,14 +14,31 @@ static void settle_done(struct gf_op *op, int result)
     set->owner->committed(set->owner);
 }
 
+void gf_serve_take(struct gf_replica *replica)
+{
+    GF_ASSERT(replica->set->serves && !replica->serves);
+    replica->serves = true;
+    replica->is_loading = false;
+    gf_list_push_back(&replica->set->served, &replica->served_link);
+}
+
+void gf_serve_release(struct gf_replica *replica)
+{
+    replica->serves = false;
+    gf_list_remove(&replica->served_link);
+    gf_play_offer(replica);
+}
+
 void gf_serve_begin(struct gf_replicas *set)
 {
-    gf_play_stop(set);
     set->serves = true;
     set->served_tenure = set->tenure;
     set->settle.done = settle_done;
+    if (set->options.is_spread)
+        return;
+    gf_play_stop(set);
     for (uint32_t i = 0; i < set->groups_count; i++)
-        set->groups[i].is_loading = false;
+        gf_serve_take(&set->groups[i]);
 }
 
 static void entry_lose(struct gf_replica *replica, struct gf_bytes entry)
@@ -47,6 +65,7 @@ void gf_serve_cancel(struct gf_replicas *set)
     set->served_tenure = UINT64_MAX;
     set->awaited_count = 0;
     set->confirmed = 0;
+    set->is_polling = false;
     gf_core_defer_cancel(set->core, &set->settle);
 }
 
@@ -55,10 +74,11 @@ void gf_serve_end(struct gf_replicas *set)
     GF_ASSERT(set->awaited_count == 0);
     set->serves = false;
     for (uint32_t i = 0; i < set->groups_count; i++) {
+        if (!set->groups[i].serves)
+            continue;
+        gf_serve_release(&set->groups[i]);
         if (set->groups[i].is_ahead)
             gf_play_wipe(&set->groups[i]);
-        else
-            gf_play_offer(&set->groups[i]);
     }
 }
 
@@ -71,6 +91,7 @@ void gf_serve_add(struct gf_replica *replica, uint8_t flags, struct gf_buf *payl
     uint8_t kind = GF_ENTRY_COMMAND | flags;
     struct gf_kept *entry;
 
+    GF_ASSERT(replica->serves);
     if (!gf_serve_is_in_office(replica->set)) {
         entry_lose(replica, bytes);
         return;
@@ -162,20 +183,37 @@ void gf_serve_confirmed(struct gf_replica *replica, uint64_t peer, uint64_t ques
     gf_replicas_defer(set, &set->settle);
 }
 
-void gf_serve_send(struct gf_replicas *set, uint64_t position)
+void gf_serve_polled(struct gf_replicas *set)
+{
+    if (!set->is_polling || !gf_serve_is_in_office(set) || !gf_poll_is_won(set))
+        return;
+    set->is_polling = false;
+    if (--set->awaited_count == 0)
+        gf_replicas_defer(set, &set->settle);
+}
+
+void gf_serve_send(struct gf_replicas *set, uint64_t position, bool is_asked)
 {
     if (!gf_serve_is_in_office(set))
         return;
     set->position = position;
-    if (set->awaited_count > 0)
+    if (set->options.is_spread && is_asked) {
+        set->is_polling = true;
+        set->awaited_count++;
+    } else if (set->awaited_count == 0) {
+        set->confirmed = 1u << set->seat;
+    } else {
         return;
-    set->confirmed = 1u << set->seat;
+    }
     gf_serve_tick(set);
 }
 
 /* A question is repeated, because it may have been lost with its lane. */
 void gf_serve_tick(struct gf_replicas *set)
 {
+    gf_serve_polled(set);
+    if (gf_serve_is_in_office(set) && set->is_polling)
+        gf_poll_send(set);
     gf_serve_confirmed(&set->groups[0], set->options.id, set->position);
     if (gf_serve_is_in_office(set) && set->confirmed != 0)
         question_send(set);

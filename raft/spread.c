@@ -1,0 +1,111 @@
+/* What the server asks of single groups. See spread.h. */
+#include "raft/spread.h"
+
+#include "raft/election.h"
+#include "raft/feed.h"
+#include "raft/seating.h"
+#include "raft/serve.h"
+#include "raft/wal.h"
+#include "raft/wish.h"
+
+#define READY_TICKS 3u /* for which an heir's word holds */
+
+void gf_group_wish(struct gf_replicas *replicas, uint16_t group, const struct gf_group_wish *wish)
+{
+    struct gf_replica *replica = gf_replica_find(replicas, group);
+
+    replica->wish = *wish;
+    if (!replicas->runs || replicas->is_stale)
+        return;
+    gf_wish_follow(replica);
+    gf_replica_update(replica);
+    if (replica->leads)
+        gf_election_hand_over(replica);
+}
+
+static bool has_heir(const struct gf_replica *replica)
+{
+    uint32_t seat = gf_seating_find(replica, replica->wish.heir);
+
+    return seat != GF_NO_SEAT && gf_feed_is_close(replica, seat) &&
+           gf_members_votes(&replica->history.committed_members, replica->wish.heir) &&
+           replica->set->tick < replica->followers[seat].ready_tick + READY_TICKS;
+}
+
+struct gf_group_standing gf_group_standing(const struct gf_replicas *replicas, uint16_t group)
+{
+    const struct gf_replica *replica = gf_replica_find(replicas, group);
+    const struct gf_group_history *history = &replica->history;
+    bool leads = gf_replica_is_established(replica);
+
+    return (struct gf_group_standing){
+        .is_held = history->last_index > 1,
+        .is_current = replica->serves || gf_replica_is_current(replica),
+        .may_serve = leads && !replica->is_wiped && replica->played == history->last_index,
+        .lacks_quorum = replica->lacks_quorum,
+        .has_heir = leads && has_heir(replica),
+        .agrees = leads && history->members_index <= history->commit_index && gf_wish_is_met(replica),
+        .commit_index = history->commit_index,
+        .commit_term = gf_history_term_of(history, history->commit_index),
+        .term = history->term,
+        .last_index = history->last_index,
+    };
+}
+
+void gf_group_serve(struct gf_replicas *replicas, uint16_t group)
+{
+    GF_ASSERT(gf_group_standing(replicas, group).may_serve);
+    gf_serve_take(gf_replica_find(replicas, group));
+}
+
+void gf_group_release(struct gf_replicas *replicas, uint16_t group)
+{
+    struct gf_replica *replica = gf_replica_find(replicas, group);
+
+    GF_ASSERT(replica->awaited == 0);
+    gf_serve_release(replica);
+}
+
+uint64_t gf_group_confirm(struct gf_replicas *replicas, uint16_t group)
+{
+    struct gf_replica *replica = gf_replica_find(replicas, group);
+
+    gf_replica_append(replica, GF_ENTRY_BARRIER, GF_BYTES(""));
+    return replica->history.last_index;
+}
+
+bool gf_groups_are_steady(const struct gf_replicas *replicas)
+{
+    return gf_serve_is_in_office(replicas);
+}
+
+bool gf_groups_are_stale(const struct gf_replicas *replicas)
+{
+    return replicas->is_stale;
+}
+
+void gf_groups_ask_rewrites(struct gf_replicas *replicas, uint64_t size)
+{
+    for (uint32_t i = 0; i < replicas->groups_count; i++) {
+        struct gf_replica *replica = &replicas->groups[i];
+        const struct gf_base *base = &replica->history.next_base;
+
+        if (replica->history.last_index == 1 || replica->is_loading ||
+            gf_wal_before(replicas->wal, base->mark) >= size)
+            continue;
+        if (replica->leads)
+            replica->asked_base = base->index;
+        else if (replica->leader != GF_NO_SEAT)
+            gf_replica_send(replica, replica->leader,
+                            (struct gf_rpc){.type = GF_RPC_REWRITE,
+                                            .term = replica->history.term,
+                                            .index = base->index});
+    }
+}
+
+bool gf_group_is_asked(const struct gf_replicas *replicas, uint16_t group)
+{
+    const struct gf_replica *replica = gf_replica_find(replicas, group);
+
+    return replica->asked_base == replica->history.next_base.index;
+}

@@ -1,0 +1,61 @@
+/* The groups of one core in a spread cluster. Each has its own members, leader and mode.
+ *
+ * A core has all its groups, also those of which this node is no member. Their logs hold only the
+ * first entry, which names the founders. A group that the node has dropped goes back to that, and
+ * keeps a *floor*: it neither votes nor stands until its log has reached that index again.
+ *
+ * The journal serves from the start (gf_journal_serve), and takes entries for the groups that the
+ * owner has begun to serve. All others are played. If a served group stops leading, no batch is
+ * settled any more, as in replicas.h.
+ */
+#pragma once
+
+#include "raft/replicas.h"
+
+/* What the server wants of one group. Zeroed: nothing. */
+struct gf_group_wish {
+    uint64_t leader; /* it stands at once, and others only if it does not; or 0 */
+    uint64_t heir;   /* is to lead next, and tells the leader when it could; or 0 */
+    uint64_t members[GF_SEATS_MAX];
+    uint32_t members_count;
+    /* A committed entry up to which the log had exactly these members; 0: none is known. A node that
+     * is not among them drops its log, unless that has a later entry. */
+    uint64_t agreed_index;
+    uint64_t agreed_term;
+};
+
+void gf_group_wish(struct gf_replicas *replicas, uint16_t group, const struct gf_group_wish *wish);
+
+struct gf_group_standing {
+    bool is_held;      /* its log has more than the first entry */
+    bool is_current;   /* it votes, hears a leader, and has played nearly all */
+    bool may_serve;    /* it leads, and has played all entries, which are committed */
+    bool lacks_quorum; /* it leads, but no majority answers it */
+    bool has_heir;     /* the wish's heir could serve at once */
+    bool agrees;       /* it leads, and has committed exactly the wanted members ... */
+    uint64_t commit_index; /* ... by this entry */
+    uint64_t commit_term;
+    uint64_t term;
+    uint64_t last_index;
+};
+
+struct gf_group_standing gf_group_standing(const struct gf_replicas *replicas, uint16_t group);
+
+/* gf_group_serve - it may serve, and none of its entries is being applied.
+ * gf_group_release - all that was appended to it is settled: it is played from there on. */
+void gf_group_serve(struct gf_replicas *replicas, uint16_t group);
+void gf_group_release(struct gf_replicas *replicas, uint16_t group);
+
+/* gf_group_confirm - on a leader: appends an empty entry, and returns its index. Once that is
+ * committed in the same term, this node still led at the time of the call. */
+uint64_t gf_group_confirm(struct gf_replicas *replicas, uint16_t group);
+
+/* gf_groups_are_steady - the journal serves, and no served group has stopped leading. */
+bool gf_groups_are_steady(const struct gf_replicas *replicas);
+/* gf_groups_are_stale - as gf_standing.is_stale. */
+bool gf_groups_are_stale(const struct gf_replicas *replicas);
+
+/* gf_groups_ask_rewrites - of the groups that keep the oldest `size` bytes of this core's log, from
+ * their leaders. gf_group_is_asked - some member has asked since the group's last rewrite. */
+void gf_groups_ask_rewrites(struct gf_replicas *replicas, uint64_t size);
+bool gf_group_is_asked(const struct gf_replicas *replicas, uint16_t group);

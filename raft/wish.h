@@ -1,0 +1,24 @@
+/* Makes one group of a spread cluster follow its wish (spread.h).
+ *
+ * A leader changes the members one at a time:
+ *
+ *     add a learner --> it catches up --> remove a dead voter --> promote --> remove a live one
+ *
+ * So a live copy goes only when its successor votes, and a dead one never raises the majority. A
+ * step depends only on the log and the wish, so a new wish may come at any time.
+ */
+#pragma once
+
+#include "raft/replica.h"
+
+/* gf_wish_follow - each tick, and when the wish has changed. */
+void gf_wish_follow(struct gf_replica *replica);
+
+/* gf_wish_change_members - on a leader: takes the next step, if it can. */
+void gf_wish_change_members(struct gf_replica *replica);
+
+/* gf_wish_is_met - the latest members are the wanted ones, and all vote. */
+bool gf_wish_is_met(const struct gf_replica *replica);
+
+/* gf_wish_rank - this node's place among the wanted members. */
+uint32_t gf_wish_rank(const struct gf_replica *replica);
