@@ -54,6 +54,7 @@ gf_library(shards
   spread/job.c
   spread/listeners.c
   spread/locks.c
+  spread/logged.c
   spread/participant.c
   spread/round.c
   spread/route.c
@@ -64,6 +65,7 @@ gf_library(shards
   spread/state.c
   spread/steps.c
   spread/stream_read.c
+  spread/testimony.c
   spread/undo.c
   spread/walk.c
   spread/watches.c
@@ -72,8 +74,12 @@ gf_library(shards
 
   nodes/adoption.c
   nodes/beat.c
+  nodes/copies.c
   nodes/heartbeat.c
+  nodes/inheritance.c
+  nodes/inquiry.c
   nodes/joining.c
+  nodes/lanes.c
   nodes/map_group.c
   nodes/move_in.c
   nodes/move_keys.c
@@ -84,6 +90,7 @@ gf_library(shards
   nodes/ownership.c
   nodes/parcel.c
   nodes/registrar.c
+  nodes/wave.c
 
   relay/circuit.c
   relay/frames.c
@@ -247,6 +254,7 @@ gf_library(shards
   log/replay_joint.c
   log/replay_pieces.c
   log/replay_steps.c
+  log/serving.c
   log/upkeep.c
   log/verdicts.c
 

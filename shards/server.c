@@ -218,8 +218,12 @@ static int server_open_data(struct gf_server *server, struct gf_driver *driver, 
     if (server->settings.cluster_witness && gf_identity_is_spread(server))
         return witness_refuse("only a cluster with one leader has witnesses, not a spread one",
                               ret_why, why_size);
-    if (gf_identity_is_spread(server))
-        return gf_identity_open_spread(server, driver, ret_why, why_size);
+    if (gf_identity_is_spread(server)) {
+        error = gf_identity_open_spread(server, driver, ret_why, why_size);
+        if (error == GF_OK && gf_identity_has_copies(server))
+            gf_move_plan(server, GF_MOVE_MEMBER);
+        return error;
+    }
     if (server->settings.durability == GF_DURABILITY_NONE)
         return GF_OK;
     error =
@@ -236,6 +240,18 @@ static int server_open_data(struct gf_server *server, struct gf_driver *driver, 
         return error;
     server->hash_seed = datadir->hash_seed;
     return GF_OK;
+}
+
+/* A run that only moves its logs to other cores takes no part in the cluster. */
+static bool runs_spread(const struct gf_server *server)
+{
+    return gf_identity_is_spread(server) && server->move == GF_MOVE_NONE;
+}
+
+/* A node of a spread cluster passes requests on while it reads its logs. */
+static bool loads_first(const struct gf_server *server)
+{
+    return server->datadir.node != 0 && !runs_spread(server);
 }
 
 static int server_make_driver(struct gf_server *server, struct gf_driver **ret_driver);
@@ -279,11 +295,11 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
                     cores, machine_cores);
     server_make_ids(server, driver);
     atomic_init(&server->reading, server->datadir.node != 0 ? cores : 0);
-    atomic_init(&server->loading, server->datadir.node != 0 ? cores : 0);
+    atomic_init(&server->loading, loads_first(server) ? cores : 0);
     gf_cluster_choose_default(&server->settings, &server->datadir);
     server->core_ports_first = server_free_core_ports(server, driver);
     server->pages = gf_pages_create();
-    gf_pages_hurry(server->pages, server->datadir.node != 0);
+    gf_pages_hurry(server->pages, loads_first(server));
     gf_router_init(&server->router, (uint32_t)settings->partitions, cores);
     if (server->charter.seats_count > 0 || gf_identity_is_spread(server))
         gf_router_use_common_order(&server->router);
@@ -413,10 +429,11 @@ static int core_start(struct gf_core *core, void *context)
         error = gf_listeners_start(worker, why, sizeof(why));
         if (error == GF_OK && gf_view_is_cluster(&worker->view)) {
             gf_node_start(worker);
+        } else if (error == GF_OK && runs_spread(server)) {
+            gf_spread_start(worker);
+            gf_listeners_accept(worker);
         } else if (error == GF_OK) {
             gf_durable_start(worker);
-            if (gf_identity_is_spread(server))
-                gf_spread_start(worker);
             if (!worker->durable.journal)
                 gf_listeners_accept(worker); /* else: loading.h */
         } else {
@@ -493,7 +510,7 @@ int gf_server_run(struct gf_server *server)
     if (error == GF_OK) {
         if (server->beacon && !gf_beacon_start(server->beacon, threads, server->cores_count))
             gf_log_line(GF_LOG_WARNING, "cluster: out of threads: long commands cause failovers");
-        if (server->datadir.node == 0)
+        if (!loads_first(server))
             gf_server_say_ready(server);
         if (server->started)
             server->started(server->started_context);

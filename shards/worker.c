@@ -137,6 +137,7 @@ static const struct gf_memory_hooks memory_hooks = {
     .is_replaying = gf_upkeep_is_replaying,
     .limit_log = gf_upkeep_limit_log,
     .follows = gf_worker_follows,
+    .followed = gf_serving_followed,
     .keeps_expired = gf_upkeep_keeps_expired,
     .expiry_limit_ms = gf_upkeep_expiry_limit_ms,
     .expired = gf_upkeep_expired,
@@ -153,6 +154,8 @@ static struct gf_keyspace *heap_route(void *context, struct gf_bytes key, uint32
 
     if (worker->server->router.owners[id] != worker->core->id)
         return NULL; /* a refused entry of a peer has left this key behind */
+    if (!gf_serving_has(worker->durable.serving, (uint16_t)id))
+        partition = worker->replay.partitions[id];
     for (uint32_t db = 0; db < partition->databases_count; db++) {
         if (partition->databases[db] && seen++ == index)
             return partition->databases[db];

@@ -553,6 +553,12 @@ uint64_t gf_keyspace_average_ttl_ms(const struct gf_keyspace *keyspace, uint64_t
     return mean_ms > now_ms ? mean_ms - now_ms : 0;
 }
 
+void gf_keyspace_set_context(struct gf_keyspace *keyspace,
+                             const struct gf_keyspace_context *context)
+{
+    keyspace->context = context;
+}
+
 const struct gf_keyspace_context *gf_keyspace_context_of(const struct gf_keyspace *keyspace)
 {
     return keyspace->context;

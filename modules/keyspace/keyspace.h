@@ -243,7 +243,11 @@ uint8_t gf_object_frequency(const struct gf_keyspace_context *context,
 void gf_object_set_idle_ms(struct gf_object *object, uint64_t idle_ms, uint64_t now_ms);
 void gf_object_set_frequency(struct gf_object *object, uint8_t frequency, uint64_t now_ms);
 
-/* gf_keyspace_context_of - the context given at creation. */
+/* gf_keyspace_set_context - one with the same types, seed and heap. */
+void gf_keyspace_set_context(struct gf_keyspace *keyspace,
+                             const struct gf_keyspace_context *context);
+
+/* gf_keyspace_context_of - the context that it was given last. */
 const struct gf_keyspace_context *gf_keyspace_context_of(const struct gf_keyspace *keyspace);
 
 /* gf_keyspace_check - asserts every invariant; O(n). */

@@ -87,7 +87,7 @@ static bool change_begin(struct gf_worker *keeper, struct gf_library_change *cha
     if (change->refusal != GF_MSG_NONE)
         return true;
     keeper->key_counts.changes++;
-    if (!keeper->record.on)
+    if (!keeper->record.on || keeper->directory) /* a spread cluster keeps them with its map */
         return true;
     change_record(keeper, change);
     gf_durable_watch(keeper);

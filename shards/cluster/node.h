@@ -12,9 +12,6 @@ void gf_node_init(struct gf_worker *worker);
 /* gf_node_start - lets clients and peers in, and opens the log unless the node is blank. */
 void gf_node_start(struct gf_worker *worker);
 
-/* gf_node_logs_opened - on core 0: from now on, a log that is missing was lost. */
-void gf_node_logs_opened(struct gf_worker *worker);
-
 /* gf_node_leave - the core takes part no more; may be repeated. gf_node_is_quiet - nothing of that
  * is under way. gf_node_stop - when the log is quiet, too. */
 void gf_node_leave(struct gf_worker *worker);

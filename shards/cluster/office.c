@@ -109,7 +109,7 @@ static enum gf_order after_starting(struct gf_office *office)
         return enter(office, LEAVING, GF_ORDER_LEAVE);
     if (!office->report.is_open)
         return GF_ORDER_REPORT;
-    gf_node_logs_opened(office->worker);
+    gf_loading_logs_opened(office->worker);
     return enter(office, FOLLOWING, GF_ORDER_CONNECT);
 }
 

@@ -28,7 +28,7 @@ bool gf_ahead_entry_changes(struct gf_bytes entry)
     return what != GF_ENTRY_END;
 }
 
-static uint64_t partition_take_freed_ms(const struct gf_partition *partition)
+uint64_t gf_ahead_take_freed_ms(const struct gf_partition *partition)
 {
     uint64_t latest_ms = 0;
 
@@ -45,14 +45,14 @@ void gf_ahead_begin(struct gf_worker *worker)
 {
     for (uint32_t i = 0; i < worker->owned_count; i++) {
         if (!gf_locks_is_away(&worker->locks, worker->owned[i]))
-            (void)partition_take_freed_ms(worker->partitions[worker->owned[i]]);
+            (void)gf_ahead_take_freed_ms(worker->partitions[worker->owned[i]]);
     }
 }
 
 void gf_ahead_rewind_expired(struct gf_worker *worker, uint64_t promised_ms)
 {
     for (uint32_t i = 0; i < worker->owned_count; i++) {
-        if (partition_take_freed_ms(worker->partitions[worker->owned[i]]) > promised_ms)
+        if (gf_ahead_take_freed_ms(worker->partitions[worker->owned[i]]) > promised_ms)
             gf_replicas_rewind_group(worker->durable.replicas, worker->owned[i]);
     }
 }

@@ -9,6 +9,9 @@
  * Locks: an entry that runs in one go on a free partition takes none. One that pauses locks its
  * whole partition, so readers never see half of an entry.
  *
+ * In a spread cluster no request sees the keys that it changes (serving.h). So it neither locks nor
+ * hides anything there.
+ *
  * Failure: the partition stays locked until all cores refuse reads. Then the log is played again.
  * After a second failure the entries are discarded, so the node still acknowledges and votes.
  *
@@ -178,14 +181,19 @@ static bool play_pull(struct gf_applier *applier)
     return applier->has_play;
 }
 
+static bool has_readers(const struct gf_applier *applier)
+{
+    return !applier->worker->durable.serving;
+}
+
 static bool play_needs_hiding(const struct gf_applier *applier)
 {
-    return applier->play.kind != GF_PLAY_ENTRY && !applier->is_hidden;
+    return applier->play.kind != GF_PLAY_ENTRY && !applier->is_hidden && has_readers(applier);
 }
 
 static bool play_needs_lock(const struct gf_applier *applier)
 {
-    return applier->lock == LOCK_NONE &&
+    return applier->lock == LOCK_NONE && has_readers(applier) &&
            !gf_locks_free(&applier->worker->locks, applier->play.group);
 }
 
@@ -242,7 +250,7 @@ static void lock_ask(struct gf_applier *applier)
 /* The partition was free when the entry began, and nothing else has run since. */
 static void lock_keep(struct gf_applier *applier)
 {
-    if (applier->lock == LOCK_HELD)
+    if (applier->lock == LOCK_HELD || !has_readers(applier))
         return;
     claim_init(applier);
     gf_locks_take(&applier->worker->locks, &applier->claim);
@@ -301,7 +309,7 @@ static void failure_handle(struct gf_applier *applier)
     struct gf_worker *worker = applier->worker;
     char *why = worker->replay.refused;
 
-    if (!applier->is_hidden && !applier->has_left) {
+    if (!applier->is_hidden && !applier->has_left && has_readers(applier)) {
         set_hidden(applier, true);
         return;
     }
@@ -317,7 +325,9 @@ static void failure_handle(struct gf_applier *applier)
     applier->has_failed = false;
     applier->probation_ns = UINT64_MAX;
     lock_drop(applier);
-    if (!worker->apply.is_broken && !applier->has_left)
+    if (!worker->apply.is_broken && !applier->has_left && !has_readers(applier))
+        gf_replicas_rewind_group(worker->durable.replicas, applier->play.group);
+    else if (!worker->apply.is_broken && !applier->has_left)
         gf_replicas_rewind(worker->durable.replicas);
     applier_wake(applier);
 }
@@ -414,10 +424,17 @@ bool gf_apply_is_idle(const struct gf_worker *worker)
 
     if (!applier)
         return true;
-    if (applier->lock != LOCK_NONE || applier->is_in_round)
+    if (applier->lock != LOCK_NONE || applier->fiber || applier->is_in_round)
         return false;
     return applier->has_left ||
            (!applier->has_play && (applier->is_hidden || !worker->replay.has_news));
+}
+
+bool gf_apply_is_at(const struct gf_worker *worker, uint16_t partition)
+{
+    const struct gf_applier *applier = worker->apply.applier;
+
+    return (applier->has_play || applier->has_failed) && applier->play.group == partition;
 }
 
 bool gf_apply_is_whole(const struct gf_worker *worker)

@@ -27,6 +27,9 @@ void gf_apply_stop(struct gf_worker *worker);
 /* gf_apply_is_idle - no entry is half applied, and all cores have what entries have changed. */
 bool gf_apply_is_idle(const struct gf_worker *worker);
 
+/* gf_apply_is_at - an entry of this partition counts as played, and is not applied yet. */
+bool gf_apply_is_at(const struct gf_worker *worker, uint16_t partition);
+
 /* gf_apply_is_whole - this core is not building its partitions from the log, and is not broken.
  * While any core is, commands on keys answer LOADING on all cores. */
 bool gf_apply_is_whole(const struct gf_worker *worker);

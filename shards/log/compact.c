@@ -7,6 +7,7 @@
 #include "modules/keyspace/keyspace.h"
 #include "raft/journal.h"
 #include "raft/replicas.h"
+#include "raft/spread.h"
 #include "shards/log/compact_keys.h"
 #include "shards/log/compact_resume.h"
 #include "shards/log/compact_room.h"
@@ -36,6 +37,8 @@ static uint16_t partition_next(const struct gf_worker *worker)
     const uint64_t *marks = worker->compact.marks;
     uint16_t oldest = worker->owned[0];
 
+    if (worker->durable.serving)
+        return (uint16_t)gf_compact_asked_partition(worker);
     for (uint32_t i = 1; i < worker->owned_count; i++) {
         if (marks[worker->owned[i]] < marks[oldest])
             oldest = worker->owned[i];
@@ -45,8 +48,9 @@ static uint16_t partition_next(const struct gf_worker *worker)
 
 static void log_rewrite(struct gf_worker *worker, const char *event)
 {
-    gf_incident_log(worker, GF_INCIDENT_REWRITE, "rewrite %s: this core's log has %.1f MiB", event,
-                    (double)gf_journal_size(worker->durable.journal) / (1 << 20));
+    if (!worker->durable.serving)
+        gf_incident_log(worker, GF_INCIDENT_REWRITE, "rewrite %s: this core's log has %.1f MiB",
+                        event, (double)gf_journal_size(worker->durable.journal) / (1 << 20));
 }
 
 static void libraries_write(struct gf_worker *worker)
@@ -78,7 +82,7 @@ static void partition_begin(struct gf_worker *worker, uint16_t partition)
     gf_record_anew(worker, partition);
     if (worker->durable.replicas)
         gf_promise_restate(worker, partition);
-    if (partition == GF_LIBRARIES_PARTITION)
+    if (partition == GF_LIBRARIES_PARTITION && !worker->durable.serving)
         libraries_write(worker);
 }
 
@@ -92,7 +96,7 @@ static void partition_end(struct gf_worker *worker)
     compact->marks[compact->partition] = compact->mark;
     if (compact->written - compact->before > compact->most)
         compact->most = compact->written - compact->before;
-    if (++compact->rounds % worker->owned_count != 0)
+    if (++compact->rounds % gf_compact_round_length(worker) != 0)
         return;
     compact->last_mark = compact->mark;
     compact->keys = compact->written;
@@ -134,7 +138,7 @@ static bool file_begin(struct gf_worker *worker)
 {
     struct gf_compact *compact = &worker->compact;
     bool rolls = (compact->asked || gf_compact_has_long_command(worker)) &&
-                 !gf_compact_is_scarce(worker) &&
+                 !gf_compact_is_scarce(worker) && !worker->durable.serving &&
                  gf_compact_partitions_left(worker) == worker->owned_count;
 
     if (rolls && !compact->rolls) {
@@ -158,7 +162,7 @@ enum step {
 
 static bool round_is_over(const struct gf_worker *worker)
 {
-    return !worker->compact.active && worker->compact.rounds % worker->owned_count == 0;
+    return !worker->compact.active && worker->compact.rounds % gf_compact_round_length(worker) == 0;
 }
 
 /* Some file holds nothing that a partition needs, once the disk has what was written. */
@@ -235,7 +239,7 @@ static void compact_settled(struct gf_worker *worker, struct gf_settle *settle)
         compact_defer(worker);
         return;
     }
-    if (!compact->active && !compact->released) {
+    if (!compact->active && !compact->released && !worker->durable.serving) {
         uint64_t start = gf_journal_appended(journal);
 
         if (waits_for_epoch(worker))
@@ -258,7 +262,7 @@ static void compact_settled(struct gf_worker *worker, struct gf_settle *settle)
         gf_compact_measure_log(worker);
         log_rewrite(worker, "is done");
     }
-    if (round_is_over(worker) && compact->asked && compact->wanted == 0)
+    if (round_is_over(worker) && compact->asked && compact->wanted == 0 && !worker->durable.serving)
         compact_asked(worker);
     compact->released = false;
     compact->has_waited = true;
@@ -373,6 +377,19 @@ void gf_compact_swapped(struct gf_worker *worker, uint16_t partition)
     compact->own += gf_journal_appended(worker->durable.journal) - start;
 }
 
+void gf_compact_leave_partition(struct gf_worker *worker, uint16_t partition)
+{
+    struct gf_compact *compact = &worker->compact;
+
+    if (!gf_compact_is_writing(compact, partition))
+        return;
+    gf_compact_keys_abandon(worker);
+    compact->active = compact->is_running = false;
+    compact->written = 0;
+    if (!gf_link_is_free(&compact->claim.link))
+        gf_locks_cancel(&worker->locks, &compact->claim);
+}
+
 static bool compact_is_idle(const struct gf_compact *compact)
 {
     return !gf_op_is_deferred(&compact->op) && gf_link_is_free(&compact->settle.link) &&
@@ -395,6 +412,12 @@ void gf_compact_tick(struct gf_worker *worker)
 
     if (!replicas)
         return;
+    if (worker->durable.serving) {
+        gf_groups_ask_rewrites(replicas, gf_compact_old_size(worker));
+        if (worker->compact.asked && round_is_over(worker) && !gf_compact_may_write(worker))
+            compact_asked(worker);
+        return;
+    }
     if (!worker->record.on && gf_compact_is_overdue(worker))
         gf_replicas_ask_rewrite(replicas);
     if (gf_replicas_rewrite_asked(replicas) && worker->record.on && round_is_over(worker) &&
@@ -430,6 +453,10 @@ void gf_compact_now(struct gf_worker *worker)
     if (!worker->compact.asked)
         save_begin(worker);
     worker->compact.asked = true;
+    if (worker->durable.serving) {
+        gf_groups_ask_rewrites(worker->durable.replicas, UINT64_MAX);
+        return;
+    }
     /* One that runs already is enough, and ends with all of them. */
     worker->compact.wanted = (uint32_t)gf_compact_partitions_left(worker) - worker->compact.active;
     if (worker->compact.is_running && worker->compact.is_resumed) /* that keeps older entries */
@@ -450,7 +477,8 @@ void gf_compact_start(struct gf_worker *worker)
     compact->marks = gf_alloc_zero(GF_MEMORY_OTHER, worker->server->router.partitions_count *
                                                         sizeof(*compact->marks));
     gf_compact_measure_start(worker);
-    gf_compact_resume(worker);
+    if (!worker->durable.serving)
+        gf_compact_resume(worker);
     gf_compact_measure(worker);
     if (!compact->is_running || !round_is_over(worker))
         return;

@@ -17,6 +17,9 @@
  * A locked key may have changes that are not in the log yet, or may not count. The walk stops in
  * front of it and queues for that key like a command; all other keys stay free meanwhile.
  *
+ * In a spread cluster, a core asks for the rewrites that its oldest files wait for, and each
+ * partition's leader makes them. Each is a round of its own.
+ *
  * BGSAVE starts a new log file, so that all older files can be removed.
  *
  * A rewrite needs disk space for a second copy of the data, and writers must not outrun it: see
@@ -125,6 +128,9 @@ void gf_compact_now(struct gf_worker *worker);
 
 /* gf_compact_swapped - two databases of a partition have changed places: it begins again. */
 void gf_compact_swapped(struct gf_worker *worker, uint16_t partition);
+
+/* gf_compact_leave_partition - the core serves it no more, so its rewrite is given up. */
+void gf_compact_leave_partition(struct gf_worker *worker, uint16_t partition);
 
 /* gf_compact_is_writing - some keys of this partition may not have been written yet. */
 static inline bool gf_compact_is_writing(const struct gf_compact *compact, uint32_t partition)

@@ -7,8 +7,10 @@
 #include "modules/keyspace/keyspace.h"
 #include "raft/frame_size.h"
 #include "raft/journal.h"
+#include "raft/spread.h"
 #include "shards/log/compact_reserve.h"
 #include "shards/log/compact_resume.h"
+#include "shards/map/command_run.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -69,9 +71,16 @@ static uint64_t data_size(const struct gf_worker *worker)
     return size;
 }
 
+uint32_t gf_compact_round_length(const struct gf_worker *worker)
+{
+    return worker->durable.serving ? 1 : worker->owned_count;
+}
+
 uint64_t gf_compact_partitions_left(const struct gf_worker *worker)
 {
-    return worker->owned_count - worker->compact.rounds % worker->owned_count;
+    uint32_t length = gf_compact_round_length(worker);
+
+    return length - worker->compact.rounds % length;
 }
 
 /* Bytes of the log that the data takes. */
@@ -85,7 +94,8 @@ static uint64_t keys_size(const struct gf_worker *worker)
 /* Some partitions have been written anew, or a part of one; nothing is gained before all are. */
 static bool has_begun(const struct gf_worker *worker)
 {
-    return worker->compact.active || gf_compact_partitions_left(worker) < worker->owned_count;
+    return worker->compact.active ||
+           gf_compact_partitions_left(worker) < gf_compact_round_length(worker);
 }
 
 /* All have been written, and the disk does not have them yet, or still has what was before. */
@@ -404,7 +414,7 @@ void gf_compact_measure_log(struct gf_worker *worker)
     compact->base = size;
     compact->used = less(kept_size(worker), less(all, useful));
     compact->is_running = false;
-    if (!compact->is_resumed)
+    if (!compact->is_resumed && !worker->durable.serving)
         compact->extra = least > compact->keys ? least - compact->keys : 0;
 }
 
@@ -491,6 +501,9 @@ static bool is_called_for(const struct gf_worker *worker)
 
 static bool is_due(const struct gf_worker *worker)
 {
+    if (worker->durable.serving)
+        return worker->view.role != GF_ROLE_DEPOSED &&
+               gf_compact_asked_partition(worker) != GF_NO_PARTITION;
     return gf_compact_room_for_round(worker) >= gf_compact_need_size(worker) &&
            is_called_for(worker);
 }
@@ -537,7 +550,8 @@ bool gf_compact_needs_room(const struct gf_worker *worker)
     if (is_ending(worker))
         return !is_stuck(worker);
     return gf_compact_may_write(worker) ||
-           (!has_begun(worker) && is_called_for(worker) && gf_compact_others_rewrite(worker));
+           (!has_begun(worker) && !worker->durable.serving && is_called_for(worker) &&
+            gf_compact_others_rewrite(worker));
 }
 
 /* Bytes by which the log has grown faster than the round allows. Keys can take more room in the log
@@ -615,4 +629,34 @@ bool gf_compact_is_overdue(const struct gf_worker *worker)
         return false;
     return past > size_limit(worker) / 2 * 3 ||
            (past > ample && gf_compact_share_size(worker) < ample);
+}
+
+uint32_t gf_compact_asked_partition(const struct gf_worker *worker)
+{
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        uint16_t id = worker->owned[i];
+
+        if (gf_serving_has(worker->durable.serving, id) &&
+            gf_group_is_asked(worker->durable.replicas, id))
+            return id;
+    }
+    return GF_NO_PARTITION;
+}
+
+/* The last rewrites say how small the log can get, unless much has been deleted since. */
+uint64_t gf_compact_old_size(struct gf_worker *worker)
+{
+    struct gf_serving *serving = worker->durable.serving;
+    uint64_t size = gf_journal_size(worker->durable.journal);
+    uint64_t least = LOG_SEGMENTS_MIN * worker->settings.durability_segment_size +
+                     LOG_PER_DATA * gf_compact_written_size(worker);
+
+    if (data_size(worker) > serving->data_peak)
+        serving->data_peak = data_size(worker);
+    if (size <= size_limit(worker) && !gf_compact_is_overdue(worker))
+        return 0;
+    if (data_size(worker) >= serving->data_peak / 2)
+        return size > least ? size / GAIN_PART : 0;
+    serving->data_peak = data_size(worker);
+    return UINT64_MAX;
 }

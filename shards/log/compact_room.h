@@ -115,3 +115,11 @@ bool gf_compact_is_scarce(const struct gf_worker *worker);
 
 /* gf_compact_is_overdue - on a follower: the leader should have rewritten this log long ago. */
 bool gf_compact_is_overdue(const struct gf_worker *worker);
+
+/* gf_compact_round_length - partitions of one round. */
+uint32_t gf_compact_round_length(const struct gf_worker *worker);
+
+/* In a spread cluster. gf_compact_old_size - bytes at the log's beginning that should go.
+ * gf_compact_asked_partition - a served one whose rewrite is asked for; or GF_NO_PARTITION. */
+uint64_t gf_compact_old_size(struct gf_worker *worker);
+uint32_t gf_compact_asked_partition(const struct gf_worker *worker);

@@ -26,7 +26,8 @@
  *   DONE        8 bytes             the JOINT with these 8 bytes, before it in this log, counts
  *   ABORT       8 bytes             ... does not count; in a cluster (verdicts.h)
  *   FORGET      8 bytes             of the DONEs so far, only those still matter whose numbers are
- *                                   this one or up to 2^40 above it; in a cluster (open_joints.h)
+ *                                   this one or up to 2^40 above it; in a cluster (open_joints.h).
+ *                                   In a spread one: only those behind the FORGET before this one
  *   CLOCK       number              no answer depends on a later time; in a cluster (promise.h)
  *   USED        size, bytes         these keys were used; in a cluster (heat.h)
  *   EPOCH       number              what follows belongs to what other logs, or partitions, have of

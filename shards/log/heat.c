@@ -18,7 +18,7 @@ static bool is_wanted(const struct gf_worker *worker)
 {
     enum gf_eviction_policy policy = worker->maxmemory.evictor.policy;
 
-    return worker->record.on && gf_view_is_cluster(&worker->view) &&
+    return gf_record_is_replicated(&worker->record) &&
            gf_view_has_version(&worker->view, FIRST_VERSION) &&
            (policy == GF_ALLKEYS_LRU || policy == GF_ALLKEYS_LFU || policy == GF_VOLATILE_LRU ||
             policy == GF_VOLATILE_LFU);
@@ -64,7 +64,8 @@ static void partition_collect(struct gf_worker *worker, struct gf_partition *par
         if (!partition->databases[db])
             continue;
         notes = gf_keyspace_take_uses(partition->databases[db], since_ms);
-        if (notes.size > 0 && since_ms != 0 && log_takes_notes(worker))
+        if (notes.size > 0 && since_ms != 0 && log_takes_notes(worker) &&
+            gf_serving_has(worker->durable.serving, partition->id))
             gf_record_used(worker, partition->id, db,
                            (struct gf_bytes){.data = notes.data, .size = notes.size});
         worker->heat.notes += notes.size / GF_USE_SIZE;
@@ -108,9 +109,9 @@ bool gf_heat_replay(struct gf_worker *worker, uint16_t partition, const struct g
 
     if (notes.size % GF_USE_SIZE != 0)
         return false;
-    if (seen->db >= worker->partitions[partition]->databases_count)
+    if (seen->db >= worker->replay.partitions[partition]->databases_count)
         return true;
-    keyspace = worker->partitions[partition]->databases[seen->db];
+    keyspace = worker->replay.partitions[partition]->databases[seen->db];
     for (size_t at = 0; keyspace && at < notes.size; at += GF_USE_SIZE) {
         gf_keyspace_apply_use(keyspace, notes.data + at, seen->now_ms);
         gf_pace_step(worker->replay.pace, NOTE_ELEMENTS);

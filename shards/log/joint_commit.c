@@ -1,6 +1,8 @@
 /* Frees a joint commit, and remembers those that are complete. See joint_commit.h. */
 #include "shards/log/joint_commit.h"
 
+#include <string.h>
+
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "shards/log/record.h"
@@ -45,6 +47,27 @@ void gf_outcomes_forget(struct gf_outcomes *outcomes, uint64_t floor)
     outcomes->count = kept;
     if (kept == 0 && outcomes->capacity > OUTCOMES_FIRST)
         gf_outcomes_deinit(outcomes);
+}
+
+void gf_outcomes_age(struct gf_outcomes *outcomes)
+{
+    outcomes->count -= outcomes->old_count;
+    if (outcomes->count == 0) {
+        gf_outcomes_deinit(outcomes);
+        return;
+    }
+    memmove(outcomes->numbers, outcomes->numbers + outcomes->old_count,
+            outcomes->count * sizeof(*outcomes->numbers));
+    outcomes->old_count = outcomes->count;
+}
+
+bool gf_outcomes_have(const struct gf_outcomes *outcomes, uint64_t number)
+{
+    for (uint32_t i = outcomes->count; i > 0; i--) {
+        if (outcomes->numbers[i - 1] == number)
+            return true;
+    }
+    return false;
 }
 
 void gf_outcomes_deinit(struct gf_outcomes *outcomes)

@@ -40,6 +40,7 @@ struct gf_joint {
     uint32_t cores_count;           /* that have a staged entry                             */
     uint16_t *partitions;           /* that have a staged entry, when there is a number; owned */
     uint32_t partitions_count;
+    bool is_aborted; /* over nodes: it does not count, and its changes have been undone */
 };
 
 void gf_joint_deinit(struct gf_joint *joint);
@@ -55,9 +56,13 @@ struct gf_outcomes {
     uint64_t *numbers; /* in no order, perhaps repeated; owned */
     uint32_t count;
     uint32_t capacity;
+    uint32_t old_count; /* in a spread cluster: the first ones, from before the last FORGET */
 };
 
 void gf_outcomes_add(struct gf_outcomes *outcomes, uint64_t number);
 /* gf_outcomes_forget - what a FORGET step does (entry.h). */
 void gf_outcomes_forget(struct gf_outcomes *outcomes, uint64_t floor);
+/* gf_outcomes_age - the same in a spread cluster. */
+void gf_outcomes_age(struct gf_outcomes *outcomes);
+bool gf_outcomes_have(const struct gf_outcomes *outcomes, uint64_t number);
 void gf_outcomes_deinit(struct gf_outcomes *outcomes);

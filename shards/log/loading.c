@@ -11,6 +11,8 @@
 #include "core/log.h"
 #include "core/reserve.h"
 #include "raft/journal.h"
+#include "raft/replicas.h"
+#include "shards/log/ahead.h"
 #include "shards/log/compact.h"
 #include "shards/log/datadir.h"
 #include "shards/log/move.h"
@@ -125,7 +127,7 @@ void gf_loading_open_log(struct gf_worker *worker, const struct gf_replicas_opti
         .segment_size =
             (uint32_t)(settings->durability_segment_size / GF_FILE_BLOCK * GF_FILE_BLOCK),
         .read_ahead_size = worker->durable.waiting_max, /* what the run had for writing */
-        .format = log_format(settings, replicas != NULL),
+        .format = replicas && replicas->is_spread ? 0 : log_format(settings, replicas != NULL),
         .only_read = !own,
         .replicas = replicas,
     };
@@ -279,6 +281,64 @@ static void loading_opened(struct gf_journal_owner *owner, int error, const char
         directory_complete(worker);
     }
     loading_meet(&loading->meet);
+}
+
+/* ---- a member of a cluster ----------------------------------------------------------------- */
+
+void gf_loading_open_member(struct gf_worker *worker, const struct gf_charter *charter,
+                            struct gf_op *changed)
+{
+    const struct gf_server *server = worker->server;
+    struct gf_replicas_options replicas = {
+        .id = charter->id,
+        .election_timeout_ms = (uint32_t)worker->settings.cluster_election_timeout,
+        .entry_size_max = server->memory_size > 0 ? server->memory_size : UINT32_MAX,
+        .alone = charter->alone,
+        .is_spread = worker->durable.serving != NULL,
+        .changes_data = gf_ahead_entry_changes,
+        .playable = &worker->apply.playable,
+        .changed = changed,
+    };
+
+    memcpy(replicas.founders, charter->founders, sizeof(replicas.founders));
+    gf_loading_open_log(worker, &replicas);
+    worker->durable.replicas = gf_journal_replicas(worker->durable.journal);
+    gf_progress_start(worker);
+}
+
+bool gf_loading_member_opened(struct gf_worker *worker, int error, const char *reason)
+{
+    worker->loading.told = true;
+    gf_progress_stop(worker);
+    if (worker->loading.left)
+        return false;
+    if (error == GF_ECORRUPT) {
+        gf_log_line(GF_LOG_WARNING, "%s", reason);
+        reason = GF_DATADIR_MEMBER_ADVICE;
+    }
+    if (error != GF_OK) {
+        gf_durable_give_up(worker, reason);
+        return false;
+    }
+    if (reason[0])
+        gf_log_line(GF_LOG_NOTICE, "%s", reason);
+    worker->durable.open = true;
+    atomic_fetch_sub(&worker->server->reading, 1);
+    return true;
+}
+
+/* A node that lost a log and began an empty one would vote as if it had promised nothing. */
+void gf_loading_logs_opened(struct gf_worker *worker)
+{
+    struct gf_datadir datadir = worker->server->datadir;
+    char why[512];
+
+    if (datadir.has_logs)
+        return;
+    datadir.has_logs = true;
+    if (gf_datadir_change(&worker->settings, &datadir, worker->core->driver, why, sizeof(why)) !=
+        GF_OK)
+        gf_durable_give_up(worker, why);
 }
 
 /* ---- start and end ------------------------------------------------------------------------- */

@@ -31,6 +31,7 @@
 #include "core/timer.h"
 
 struct gf_bytes;
+struct gf_charter;
 struct gf_command;
 struct gf_move_copy;
 struct gf_replicas_options;
@@ -58,9 +59,17 @@ void gf_loading_stop(struct gf_worker *worker);
 
 /* gf_loading_open_log - opens the core's next log as durable.journal, for durable.owner.
  *
- * replicas   NULL on a single node. A member of a cluster calls this in place of gf_loading_start.
+ * replicas   NULL on a single node.
  */
 void gf_loading_open_log(struct gf_worker *worker, const struct gf_replicas_options *replicas);
+
+/* For a member of a cluster, in place of gf_loading_start; `changed` as in gf_replicas_options.
+ * gf_loading_member_opened - from durable.owner.opened. Returns whether the log is open.
+ * gf_loading_logs_opened - on core 0: from now on, a log that is missing was lost. */
+void gf_loading_open_member(struct gf_worker *worker, const struct gf_charter *charter,
+                            struct gf_op *changed);
+bool gf_loading_member_opened(struct gf_worker *worker, int error, const char *reason);
+void gf_loading_logs_opened(struct gf_worker *worker);
 
 /* gf_loading_leave - the server stops: what is still being read is not needed any more.
  * gf_loading_has_left - nor is it being read any more. */

@@ -15,7 +15,8 @@ struct share {
     uint64_t number;
     const struct gf_joint *joint;         /* while it is undecided */
     const struct gf_staged_entry *staged; /* ... its parts here    */
-    uint64_t position;                    /* afterwards: of its DONEs */
+    uint64_t position;                    /* of its parts; afterwards, of its DONEs */
+    uint64_t serial;                      /* gf_open_joints_mark when it began */
 };
 
 /* What a reader of one partition's log remembers. */
@@ -28,6 +29,7 @@ struct gf_open_joints {
     struct gf_list undecided; /* share.link, oldest first; owned */
     struct gf_list decided;   /* the same                        */
     struct gf_settle settle;  /* waits for the first of `decided` */
+    uint64_t next_serial;
     struct remembered partitions[];
 };
 
@@ -89,10 +91,28 @@ void gf_open_joints_add(struct gf_worker *worker, const struct gf_joint *joint,
     struct share *share = gf_alloc(GF_MEMORY_LOG, sizeof(*share));
     uint64_t lowest = atomic_load(&record->lowest_open);
 
-    *share = (struct share){.number = joint->number, .joint = joint, .staged = staged};
+    *share = (struct share){.number = joint->number,
+                            .joint = joint,
+                            .staged = staged,
+                            .serial = record->open_joints->next_serial++};
     gf_list_push_back(&record->open_joints->undecided, &share->link);
     if (lower(lowest, joint->number) != lowest)
         atomic_store(&record->lowest_open, joint->number);
+}
+
+void gf_open_joints_appended(struct gf_worker *worker)
+{
+    share_of(worker->record.open_joints->undecided.head.prev)->position =
+        gf_durable_written(worker);
+}
+
+static void partition_decide_spread(struct gf_worker *worker, uint16_t partition,
+                                    const struct gf_joint *joint)
+{
+    if (!joint->is_aborted)
+        gf_outcomes_add(gf_replay_outcomes(&worker->replay, partition), joint->number);
+    gf_record_outcome(worker, partition, joint->is_aborted ? GF_ENTRY_ABORT : GF_ENTRY_DONE,
+                      joint->number);
 }
 
 static void partition_decide(struct gf_worker *worker, uint16_t partition, uint64_t number,
@@ -126,10 +146,15 @@ void gf_open_joints_decide(struct gf_worker *worker, const struct gf_joint *join
     struct share *share = share_find(&open->undecided, joint->number);
     uint64_t floor = lowest_of_node(worker->server);
 
-    for (const struct gf_staged_entry *entry = share->staged; entry; entry = entry->next)
-        partition_decide(worker, entry->partition, joint->number, floor);
+    for (const struct gf_staged_entry *entry = share->staged; entry; entry = entry->next) {
+        if (worker->durable.serving)
+            partition_decide_spread(worker, entry->partition, joint);
+        else
+            partition_decide(worker, entry->partition, joint->number, floor);
+    }
     gf_list_remove(&share->link);
-    *share = (struct share){.number = joint->number, .position = gf_durable_written(worker)};
+    *share = (struct share){
+        .number = joint->number, .position = gf_durable_written(worker), .serial = share->serial};
     gf_list_push_back(&open->decided, &share->link);
     if (gf_link_is_free(&open->settle.link))
         shares_close(worker, &open->settle);
@@ -138,8 +163,10 @@ void gf_open_joints_decide(struct gf_worker *worker, const struct gf_joint *join
 void gf_open_joints_restate(struct gf_worker *worker, uint16_t partition)
 {
     struct gf_open_joints *open = worker->record.open_joints;
-    struct gf_outcomes *outcomes = &open->partitions[partition].outcomes;
-    uint64_t floor = lowest_of_node(worker->server);
+    bool is_spread = worker->durable.serving != NULL;
+    struct gf_outcomes *outcomes = is_spread ? gf_replay_outcomes(&worker->replay, partition)
+                                             : &open->partitions[partition].outcomes;
+    uint64_t floor = is_spread ? 1 : lowest_of_node(worker->server);
 
     for (uint32_t i = 0; i < outcomes->count; i++) {
         if (floor != 0 && outcomes->numbers[i] >= floor)
@@ -154,6 +181,46 @@ void gf_open_joints_restate(struct gf_worker *worker, uint16_t partition)
                 gf_record_part(worker, entry, share->joint);
         }
     }
+}
+
+uint64_t gf_open_joints_position(const struct gf_worker *worker, uint16_t partition,
+                                 uint64_t number)
+{
+    const struct gf_list *shares = &worker->record.open_joints->undecided;
+
+    for (struct gf_link *link = gf_list_peek_front(shares); link;
+         link = gf_list_next(shares, link)) {
+        const struct share *share = share_of(link);
+
+        for (const struct gf_staged_entry *entry = share->staged; entry && share->number == number;
+             entry = entry->next) {
+            if (entry->partition == partition)
+                return share->position;
+        }
+    }
+    return 0;
+}
+
+uint64_t gf_open_joints_mark(const struct gf_worker *worker)
+{
+    return worker->record.open_joints->next_serial;
+}
+
+static bool has_earlier(const struct gf_list *shares, uint64_t mark)
+{
+    for (struct gf_link *link = gf_list_peek_front(shares); link;
+         link = gf_list_next(shares, link)) {
+        if (share_of(link)->serial < mark)
+            return true;
+    }
+    return false;
+}
+
+bool gf_open_joints_are_closed(const struct gf_worker *worker, uint64_t mark)
+{
+    const struct gf_open_joints *open = worker->record.open_joints;
+
+    return !has_earlier(&open->undecided, mark) && !has_earlier(&open->decided, mark);
 }
 
 void gf_open_joints_start(struct gf_worker *worker)

@@ -1,4 +1,5 @@
-/* CLOCK steps. A core promises in the log of its first partition. See promise.h. */
+/* CLOCK steps. A core promises in the log of its first partition; in a spread cluster, in all that
+ * it serves. See promise.h. */
 #include "shards/log/promise.h"
 
 #include "shards/worker.h"
@@ -17,7 +18,10 @@ static void promise_make(struct gf_worker *worker)
 
     promise->until_ms =
         gf_core_now_ms(worker->core) + worker->settings.cluster_election_timeout / LEAD_PART;
-    clock_log(worker, worker->owned[0], promise->until_ms);
+    for (uint32_t i = 0; i < (worker->durable.serving ? worker->owned_count : 1); i++) {
+        if (gf_serving_has(worker->durable.serving, worker->owned[i]))
+            clock_log(worker, worker->owned[i], promise->until_ms);
+    }
     promise->position = gf_journal_position(worker->durable.journal);
 }
 
@@ -39,7 +43,9 @@ void gf_promise_settled(struct gf_worker *worker)
 
 void gf_promise_restate(struct gf_worker *worker, uint16_t partition)
 {
-    if (partition == worker->owned[0])
+    if (worker->durable.serving)
+        gf_promise_extend(worker, partition);
+    else if (partition == worker->owned[0])
         promise_make(worker);
     else
         clock_log(worker, partition, gf_core_now_ms(worker->core));
@@ -49,6 +55,31 @@ void gf_promise_end(struct gf_worker *worker)
 {
     clock_log(worker, worker->owned[0], gf_core_now_ms(worker->core));
     gf_clock_watch_logged(&worker->clock_watch, gf_core_now_ms(worker->core));
+}
+
+void gf_promise_extend(struct gf_worker *worker, uint16_t partition)
+{
+    uint64_t now_ms = gf_core_now_ms(worker->core);
+    uint64_t until_ms = worker->durable.promise.until_ms;
+
+    clock_log(worker, partition, until_ms > now_ms ? until_ms : now_ms);
+}
+
+void gf_promise_withdraw(struct gf_worker *worker, uint16_t partition)
+{
+    gf_core_read_clocks(worker->core);
+    clock_log(worker, partition, gf_core_now_ms(worker->core));
+}
+
+bool gf_promise_is_reached(struct gf_worker *worker, uint16_t partition)
+{
+    uint64_t promised_ms = worker->replay.logs[partition].promised_ms;
+    uint64_t lead_ms = worker->settings.cluster_election_timeout / LEAD_PART;
+
+    gf_core_raise_clock(worker->core, worker->clock_watch.logged_ms * 1000);
+    if (promised_ms > gf_core_now_ms(worker->core) + lead_ms)
+        gf_core_raise_clock(worker->core, (promised_ms - lead_ms) * 1000);
+    return promised_ms <= gf_core_now_ms(worker->core);
 }
 
 uint64_t gf_promise_logged_ms(const struct gf_worker *worker)

@@ -10,6 +10,7 @@
  */
 #pragma once
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct gf_worker;
@@ -33,3 +34,12 @@ void gf_promise_end(struct gf_worker *worker);
 
 /* gf_promise_logged_ms - on a follower: the latest time in the entries that it has applied. */
 uint64_t gf_promise_logged_ms(const struct gf_worker *worker);
+
+/* In a spread cluster. gf_promise_extend - the core's promise holds in this partition, too.
+ * gf_promise_withdraw - no more commands run on it. */
+void gf_promise_extend(struct gf_worker *worker, uint16_t partition);
+void gf_promise_withdraw(struct gf_worker *worker, uint16_t partition);
+
+/* gf_promise_is_reached - the clock shows what the partition's last leader has promised. A clock
+ * that is further behind than a promise can lead is raised. */
+bool gf_promise_is_reached(struct gf_worker *worker, uint16_t partition);

@@ -23,7 +23,8 @@ static const struct gf_bytes *key_of(const struct gf_worker *worker, enum gf_ent
 /* Where the key would be; NULL: nothing is there yet. */
 static const struct gf_keyspace *keyspace_of(const struct gf_worker *worker, uint32_t db)
 {
-    const struct gf_partition *partition = worker->partitions[worker->replay.read_ahead.partition];
+    const struct gf_partition *partition =
+        worker->replay.partitions[worker->replay.read_ahead.partition];
 
     return db < partition->databases_count ? partition->databases[db] : NULL;
 }

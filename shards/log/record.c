@@ -179,6 +179,14 @@ void gf_staged_entries_include(struct gf_staged_entry **staged, uint16_t partiti
         (void)gf_entry_mark(page.entry, page.state);
 }
 
+bool gf_record_is_served(const struct gf_worker *worker, uint16_t partition)
+{
+    const struct gf_server *server = worker->server;
+
+    return gf_serving_has(server->workers[server->router.owners[partition]].durable.serving,
+                          partition);
+}
+
 void gf_staged_entries_free(struct gf_staged_entry *staged)
 {
     while (staged) {
@@ -362,7 +370,7 @@ static void record_cleared(struct gf_event_sink *sink, struct gf_partition *part
 {
     const struct gf_bytes word = GF_BYTES("FLUSHDB");
 
-    if (partition->databases[db])
+    if (partition->databases[db] && gf_record_is_served(worker_of(sink), partition->id))
         record_databases(worker_of(sink), partition, db, &word, 1);
 }
 
@@ -376,7 +384,8 @@ static void record_swapped(struct gf_event_sink *sink, struct gf_partition *part
         {.data = numbers[1], .size = gf_u64_format(numbers[1], b)},
     };
 
-    if (!partition->databases[a] && !partition->databases[b])
+    if ((!partition->databases[a] && !partition->databases[b]) ||
+        !gf_record_is_served(worker_of(sink), partition->id))
         return;
     record_databases(worker_of(sink), partition, 0, words, GF_COUNT(words));
     if (worker_of(sink)->record.staged)
@@ -672,6 +681,14 @@ void gf_record_evicted(struct gf_worker *worker, uint32_t db, struct gf_bytes ke
     gf_durable_changed(worker, &hash);
 }
 
+void gf_record_key(struct gf_worker *worker, struct gf_staged_entry **staged, uint32_t db,
+                   struct gf_bytes key, uint64_t now_ms)
+{
+    worker->record.staged = staged;
+    add_key(worker, db, key, now_ms, true);
+    worker->record.staged = NULL;
+}
+
 void gf_record_caught_up(struct gf_worker *worker, struct gf_staged_entry **staged, uint32_t db,
                          struct gf_bytes key, uint64_t now_ms, uint64_t then_ms)
 {
@@ -699,7 +716,8 @@ void gf_record_expired(struct gf_worker *worker, uint16_t partition, uint64_t un
     if (gf_journal_room(journal) != SIZE_MAX || worker->shutdown.since_ms != 0)
         return;
     /* Followers must learn of the last removal, too. */
-    if (until_ms < state->expired_ms + (gf_view_is_cluster(&worker->view) ? 1 : EXPIRED_EVERY_MS) &&
+    if (until_ms <
+            state->expired_ms + (gf_record_is_replicated(&worker->record) ? 1 : EXPIRED_EVERY_MS) &&
         gf_journal_appended(journal) < state->expired_at + EXPIRED_EVERY_SIZE)
         return;
     gf_entry_add_expired(gf_page_of_log(worker, partition).entry, state, until_ms);
@@ -739,7 +757,7 @@ void gf_record_start(struct gf_worker *worker)
     record->sink.swapped = record_swapped;
     gf_events_add(&worker->events, &record->sink);
     record->on = true;
-    if (gf_view_is_cluster(&worker->view))
+    if (gf_view_is_cluster(&worker->view) || worker->durable.serving)
         gf_open_joints_start(worker);
 }
 

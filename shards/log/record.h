@@ -116,6 +116,13 @@ struct gf_buf *gf_record_command(struct gf_worker *worker, uint16_t partition,
 /* gf_record_evicted - a key goes, because memory is short; while `on`. */
 void gf_record_evicted(struct gf_worker *worker, uint32_t db, struct gf_bytes key);
 
+/* gf_record_key - stages what a key holds now, which no command has put there; while `on`. */
+void gf_record_key(struct gf_worker *worker, struct gf_staged_entry **staged, uint32_t db,
+                   struct gf_bytes key, uint64_t now_ms);
+
+/* gf_record_is_served - a partition that a command has, of any core, takes entries (serving.h). */
+bool gf_record_is_served(const struct gf_worker *worker, uint16_t partition);
+
 /* gf_record_caught_up - what had expired of a key by now_ms is removed, and commands with the
  * earlier time then_ms follow. Stages what makes the replay remove the same; while `on`. That is
  * DEL, or for expiring fields `PEXPIREAT key 0 GT`, which no client can get into a log because it

@@ -229,7 +229,7 @@ void gf_replay_conclude(struct gf_worker *worker)
 
 void gf_replay_init(struct gf_replay *replay, const struct gf_worker *worker)
 {
-    *replay = (struct gf_replay){0};
+    *replay = (struct gf_replay){.partitions = worker->partitions};
     gf_list_init(&replay->aside);
     replay->logs_count = worker->server->router.partitions_count;
     replay->logs = gf_alloc_zero(GF_MEMORY_OTHER, replay->logs_count * sizeof(*replay->logs));

@@ -27,6 +27,7 @@
 #include "shards/log/entry.h"
 #include "shards/log/read_ahead.h"
 
+struct gf_partition;
 struct gf_worker;
 
 /* What is known of a partition, of which the beginning of the log is gone. */
@@ -64,9 +65,10 @@ struct gf_replay_log {
  * all of them have (server.h: reading, loading). */
 struct gf_replay {
     struct gf_entry_reader reader;
-    struct gf_entry_reader inner;    /* of an entry within an entry                    */
-    struct gf_read_ahead read_ahead; /* ahead of the reader                            */
-    struct gf_replay_log *logs;      /* by partition; owned                            */
+    struct gf_entry_reader inner;           /* of an entry within an entry                    */
+    struct gf_read_ahead read_ahead;        /* ahead of the reader                            */
+    struct gf_partition *const *partitions; /* that it changes: the worker's, or see serving.h */
+    struct gf_replay_log *logs;             /* by partition; owned                            */
     uint32_t logs_count;
     struct gf_replay_joints *joints; /* by partition, from the first joint on; owned */
     struct gf_replay_draft *drafts;  /* values in pieces (replay_pieces.h); owned      */

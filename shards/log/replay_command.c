@@ -66,10 +66,10 @@ static bool command_run(struct gf_worker *worker, const struct gf_entry_reader *
 
         if (is_foreign(worker, *space->given, key))
             return false;
-        x.keyspace = gf_partition_keyspace(worker->partitions[*space->given], x.db);
+        x.keyspace = gf_partition_keyspace(worker->replay.partitions[*space->given], x.db);
         x.key_hash = gf_keyspace_hash(worker->server->hash_seed, key);
         if (GF_UNLIKELY(is_purge(reader->words, reader->words_count)))
-            gf_expiry_replay_key(worker->partitions[*space->given], x.db, key, x.now_ms,
+            gf_expiry_replay_key(worker->replay.partitions[*space->given], x.db, key, x.now_ms,
                                  worker->replay.pace);
     } else if (!(command->flags & GF_ALL_KEYS)) {
         return false;
@@ -135,7 +135,7 @@ static bool draft_give(struct gf_worker *worker, const struct gf_entry_reader *r
                        uint16_t partition, uint64_t hash)
 {
     struct gf_keyspace *keyspace =
-        gf_partition_keyspace(worker->partitions[partition], reader->seen.db);
+        gf_partition_keyspace(worker->replay.partitions[partition], reader->seen.db);
     struct gf_value value;
 
     return gf_replay_take_draft(worker, partition, reader->value.draft, &value) &&
@@ -149,7 +149,7 @@ static bool piece_load(struct gf_worker *worker, const struct gf_entry_reader *r
     const struct gf_entry_value *entry = &reader->value;
     bool is_whole = worker->replay.logs[partition].state == GF_REPLAY_WHOLE;
     struct gf_keyspace *keyspace =
-        gf_partition_keyspace(worker->partitions[partition], reader->seen.db);
+        gf_partition_keyspace(worker->replay.partitions[partition], reader->seen.db);
 
     if (entry->is_first)
         gf_replay_drop_draft(worker, partition, entry->draft);
@@ -174,7 +174,7 @@ bool gf_replay_value(struct gf_worker *worker, const struct gf_entry_reader *rea
 
     if (GF_UNLIKELY(worker->replay.skips_keys))
         return true;
-    if (reader->seen.db >= worker->partitions[partition]->databases_count) {
+    if (reader->seen.db >= worker->replay.partitions[partition]->databases_count) {
         refuse(worker, (struct gf_bytes)GF_BYTES("a key"), reader->seen.db);
         return false;
     }
@@ -193,7 +193,7 @@ bool gf_replay_value(struct gf_worker *worker, const struct gf_entry_reader *rea
         return piece_load(worker, reader, partition, hash);
     if (entry->draft != 0)
         return draft_give(worker, reader, partition, hash);
-    keyspace = gf_partition_keyspace(worker->partitions[partition], reader->seen.db);
+    keyspace = gf_partition_keyspace(worker->replay.partitions[partition], reader->seen.db);
     /* A follower has every key that its leader rewrites. */
     if (pace && entry->anew && log->state == GF_REPLAY_WHOLE &&
         gf_keyspace_peek(keyspace, hash, entry->key, reader->seen.now_ms))
@@ -224,7 +224,7 @@ static size_t words_size(const struct gf_entry_reader *reader)
 bool gf_replay_command(struct gf_worker *worker, const struct gf_entry_reader *reader,
                        struct gf_partition_space *space)
 {
-    const struct gf_partition *partition = worker->partitions[*space->given];
+    const struct gf_partition *partition = worker->replay.partitions[*space->given];
     const struct gf_command *container;
     const struct gf_command *command = gf_registry_find_words(
         worker->plugins->registry, reader->words, reader->words_count, &container);
@@ -248,7 +248,7 @@ bool gf_replay_command(struct gf_worker *worker, const struct gf_entry_reader *r
     gf_clock_watch_logged(&worker->clock_watch, reader->seen.now_ms);
     if (GF_LIKELY(!(command->flags & GF_HOME)))
         return command_run(worker, reader, command, space);
-    if (partition->id != GF_LIBRARIES_PARTITION)
+    if (partition->id != GF_LIBRARIES_PARTITION || worker->durable.serving)
         return false;
     worker->replay.has_news = true;
     return worker->library_hooks->replay(worker, reader->words, reader->words_count);
@@ -262,7 +262,7 @@ static struct gf_keyspace *space_find(struct gf_space *space, uint32_t db, struc
 
     (void)space;
     replay->has_strayed |= gf_router_partition(&worker->server->router, key) != replay->partition;
-    return gf_partition_keyspace(worker->partitions[replay->partition], db);
+    return gf_partition_keyspace(worker->replay.partitions[replay->partition], db);
 }
 
 /* SWAPDB: the walk no longer says which keys are there. The rewrite begins again, but only behind
@@ -280,6 +280,7 @@ void gf_replay_space_init(struct gf_worker *worker, uint16_t partition,
 {
     worker->replay.partition = partition;
     *ret_space = worker->space;
+    ret_space->partitions = worker->replay.partitions;
     ret_space->space.find = space_find;
     ret_space->space.swap = space_swap;
     ret_space->space.value_mib_max = 0;

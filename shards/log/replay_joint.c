@@ -55,6 +55,18 @@ static struct gf_aside *aside_find(const struct gf_replay *replay, uint16_t part
     return NULL;
 }
 
+bool gf_replay_has_aside(const struct gf_replay *replay, uint16_t partition, uint64_t number)
+{
+    return aside_find(replay, partition, number) != NULL;
+}
+
+const struct gf_aside *gf_replay_first_aside(struct gf_replay *replay, uint16_t partition)
+{
+    struct gf_link *link = gf_list_peek_front(&joints_of(replay, partition)->asides);
+
+    return link ? gf_container(link, struct gf_aside, partition_link) : NULL;
+}
+
 void gf_replay_joint_add(struct gf_replay *replay, uint16_t partition,
                          const struct gf_entry_joint *joint)
 {
@@ -135,7 +147,7 @@ bool gf_replay_joint_done(struct gf_worker *worker, uint16_t partition, uint64_t
     struct gf_aside *aside = aside_find(&worker->replay, partition, number);
     bool ran;
 
-    if (gf_view_is_cluster(&worker->view))
+    if (gf_view_is_cluster(&worker->view) || worker->durable.serving)
         gf_outcomes_add(gf_replay_outcomes(&worker->replay, partition), number);
     else
         gf_joints_add(&worker->replay.done, number);

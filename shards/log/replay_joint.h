@@ -27,6 +27,10 @@ struct gf_aside {
 void gf_replay_joint_add(struct gf_replay *replay, uint16_t partition,
                          const struct gf_entry_joint *joint);
 
+bool gf_replay_has_aside(const struct gf_replay *replay, uint16_t partition, uint64_t number);
+/* gf_replay_first_aside - of the partition; or NULL. */
+const struct gf_aside *gf_replay_first_aside(struct gf_replay *replay, uint16_t partition);
+
 /* gf_replay_joint_done - the log says that a part counts: runs it. */
 bool gf_replay_joint_done(struct gf_worker *worker, uint16_t partition, uint64_t number);
 

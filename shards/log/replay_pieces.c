@@ -118,14 +118,18 @@ void gf_replay_drop_drafts(struct gf_worker *worker, uint16_t partition)
     }
 }
 
+void gf_replay_discard_drafts_of(struct gf_worker *worker, uint16_t partition)
+{
+    for (const struct gf_replay_draft *it = worker->replay.drafts; it; it = it->next) {
+        if (it->partition == partition && it->id != GF_REWRITE_DRAFT)
+            gf_record_discard(worker, partition, it->id);
+    }
+    gf_replay_drop_drafts(worker, partition);
+    gf_background_poke(worker);
+}
+
 void gf_replay_discard_drafts(struct gf_worker *worker)
 {
-    struct gf_replay_draft **first = &worker->replay.drafts;
-
-    while (*first) {
-        if ((*first)->id != GF_REWRITE_DRAFT)
-            gf_record_discard(worker, (*first)->partition, (*first)->id);
-        draft_remove(worker, first);
-        gf_background_poke(worker);
-    }
+    while (worker->replay.drafts)
+        gf_replay_discard_drafts_of(worker, worker->replay.drafts->partition);
 }

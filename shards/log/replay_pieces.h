@@ -35,3 +35,4 @@ void gf_replay_drop_drafts(struct gf_worker *worker, uint16_t partition);
 /* gf_replay_discard_drafts - the replay has ended, and this core writes the logs now. The drafts
  * that are left will never be stored: frees them, and logs that for all other readers. */
 void gf_replay_discard_drafts(struct gf_worker *worker);
+void gf_replay_discard_drafts_of(struct gf_worker *worker, uint16_t partition);

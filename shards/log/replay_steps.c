@@ -21,9 +21,9 @@ void gf_replay_reset(struct gf_worker *worker, uint16_t partition, enum gf_repla
         return;
     log->state = state;
     log->walk = (struct gf_entry_walk){0};
-    for (uint32_t db = 0; db < worker->partitions[partition]->databases_count; db++)
-        gf_partition_clear(worker->partitions[partition], db);
-    if (partition != GF_LIBRARIES_PARTITION)
+    for (uint32_t db = 0; db < worker->replay.partitions[partition]->databases_count; db++)
+        gf_partition_clear(worker->replay.partitions[partition], db);
+    if (partition != GF_LIBRARIES_PARTITION || worker->durable.serving)
         return;
     worker->library_hooks->forget(worker);
     worker->replay.has_news = true;
@@ -45,8 +45,8 @@ static void expired_run(struct gf_worker *worker, uint16_t partition, uint64_t u
 
     gf_clock_watch_logged(&worker->clock_watch, until_ms);
     if (!replay->pace || until_ms + RECENT_MS < gf_core_now_ms(worker->core))
-        worker->stats.expired_at_start +=
-            gf_expiry_replay(worker->partitions[partition], until_ms, log->read_size, replay->pace);
+        worker->stats.expired_at_start += gf_expiry_replay(worker->replay.partitions[partition],
+                                                           until_ms, log->read_size, replay->pace);
     log->expired_ms = until_ms;
     log->read_size = 0;
 }
@@ -90,7 +90,10 @@ static bool step_run(struct gf_worker *worker, struct gf_partition_space *space,
         gf_replay_joint_abort(replay, partition, reader->joint.number);
         return true;
     case GF_ENTRY_FORGET:
-        gf_outcomes_forget(gf_replay_outcomes(replay, partition), reader->joint.number);
+        if (worker->durable.serving)
+            gf_outcomes_age(gf_replay_outcomes(replay, partition));
+        else
+            gf_outcomes_forget(gf_replay_outcomes(replay, partition), reader->joint.number);
         return true;
     case GF_ENTRY_ANEW:
         gf_replay_reset(worker, partition, GF_REPLAY_ANEW);
@@ -151,7 +154,7 @@ enum gf_replay_result gf_replay_steps(struct gf_worker *worker, uint16_t partiti
             log->read_size += entry.size;
             log->begun.size += entry.size;
             if (!replay->pace)
-                partition_tidy(worker->partitions[partition]);
+                partition_tidy(worker->replay.partitions[partition]);
             return GF_REPLAY_DONE;
         }
         if (what == GF_ENTRY_EPOCH && reader->epoch > replay->safe) {

@@ -29,7 +29,7 @@ void gf_upkeep_limit_log(struct gf_worker *worker, size_t size)
 /* A leader frees only what it can tell its successor about, whose clock may be behind. */
 bool gf_upkeep_keeps_expired(const struct gf_worker *worker)
 {
-    return gf_view_is_cluster(&worker->view) && worker->record.on &&
+    return gf_record_is_replicated(&worker->record) &&
            (gf_journal_room(worker->durable.journal) != SIZE_MAX ||
             worker->shutdown.since_ms != 0 || worker->view.role == GF_ROLE_DEPOSED);
 }
@@ -50,12 +50,13 @@ static uint64_t leader_time_ms(const struct gf_worker *worker)
 
 uint64_t gf_upkeep_expiry_limit_ms(const struct gf_worker *worker, uint16_t partition)
 {
-    return gf_worker_follows(worker) ? worker->replay.logs[partition].expired_ms
-                                     : leader_time_ms(worker);
+    return gf_worker_follows(worker) || !gf_serving_has(worker->durable.serving, partition)
+               ? worker->replay.logs[partition].expired_ms
+               : leader_time_ms(worker);
 }
 
 void gf_upkeep_expired(struct gf_worker *worker, uint16_t partition, uint64_t until_ms)
 {
-    if (worker->record.on)
+    if (worker->record.on && gf_serving_has(worker->durable.serving, partition))
         gf_record_expired(worker, partition, until_ms);
 }

@@ -34,6 +34,15 @@ static bool may_expire(const struct gf_worker *worker, const struct gf_partition
     return !worker->background->expire_paused && worker->homes[partition->id] == worker->core->id;
 }
 
+/* Its expiry goes only as far as its leader's has. */
+static bool followed_work(struct gf_worker *worker, uint16_t id)
+{
+    struct gf_partition *followed = worker->memory_hooks->followed(worker, id);
+
+    return followed &&
+           (gf_partition_work(followed, PARTITION_BUDGET) || gf_expiry_slice(worker, followed));
+}
+
 /* One slice: goes round the partitions until its time is over or a whole round found nothing to
  * do. */
 static void background_work_done(struct gf_op *op, int result)
@@ -60,6 +69,7 @@ static void background_work_done(struct gf_op *op, int result)
         if (partition) {
             more |= gf_partition_work(partition, PARTITION_BUDGET);
             more |= !paused && may_expire(worker, partition) && gf_expiry_slice(worker, partition);
+            more |= followed_work(worker, partition->id);
         }
         background->round_idle = more ? 0 : background->round_idle + 1;
         if (gf_core_clock_ns(worker->core) >= end_ns) {
@@ -93,8 +103,11 @@ void gf_background_catch_up(struct gf_worker *worker)
 static bool anything_volatile(const struct gf_worker *worker)
 {
     for (uint32_t i = 0; i < worker->owned_count; i++) {
-        const struct gf_partition *partition = worker->partitions[worker->owned[i]];
+        const struct gf_partition *partition =
+            worker->memory_hooks->followed(worker, worker->owned[i]);
 
+        if (!partition)
+            partition = worker->partitions[worker->owned[i]];
         if (partition->owner != worker->core->id)
             return true; /* on loan: it may have some */
         for (uint32_t db = 0; db < partition->databases_count; db++) {

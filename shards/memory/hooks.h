@@ -5,6 +5,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct gf_partition;
 struct gf_worker;
 
 struct gf_memory_hooks {
@@ -16,6 +17,8 @@ struct gf_memory_hooks {
     void (*limit_log)(struct gf_worker *worker, size_t size);
     /* Only the entries of a leader may change the core's data. */
     bool (*follows)(const struct gf_worker *worker);
+    /* The keys of a partition that the core only follows, if they may be touched now; or NULL. */
+    struct gf_partition *(*followed)(const struct gf_worker *worker, uint16_t partition);
     /* The log could not tell of a removal now, so expired data stays. */
     bool (*keeps_expired)(const struct gf_worker *worker);
     /* The Unix time up to which the log lets data of the partition expire. */

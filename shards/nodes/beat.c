@@ -19,6 +19,16 @@ void gf_beat_put(const struct gf_beat *beat, struct gf_chain *out)
     gf_save_u64(&saver, beat->memory.data_size);
     gf_save_u64(&saver, beat->memory.free_size);
     gf_save_u64(&saver, beat->memory.is_limited);
+    gf_save_u64(&saver, beat->wave.number);
+    gf_save_u64(&saver, beat->wave.version);
+    gf_save_u64(&saver, beat->wave.has_outcomes);
+    gf_save_u64(&saver, beat->agreements_count);
+    for (uint32_t i = 0; i < beat->agreements_count; i++) {
+        gf_save_u64(&saver, beat->agreements[i].partition);
+        gf_save_u64(&saver, beat->agreements[i].change);
+        gf_save_u64(&saver, beat->agreements[i].index);
+        gf_save_u64(&saver, beat->agreements[i].term);
+    }
     gf_resp_put_header(out, '*', 2);
     gf_resp_put_word(out, GF_BYTES("@beat"));
     gf_resp_put_chain(out, &bytes);
@@ -39,5 +49,15 @@ bool gf_beat_parse(struct gf_beat *beat, struct gf_bytes bytes, uint32_t partiti
     beat->memory.data_size = gf_load_u64(&loader);
     beat->memory.free_size = gf_load_u64(&loader);
     beat->memory.is_limited = gf_load_up_to(&loader, 1);
+    beat->wave.number = gf_load_u64(&loader);
+    beat->wave.version = gf_load_u64(&loader);
+    beat->wave.has_outcomes = gf_load_up_to(&loader, 1);
+    beat->agreements_count = (uint32_t)gf_load_up_to(&loader, GF_AGREEMENTS_MAX);
+    for (uint32_t i = 0; i < beat->agreements_count; i++) {
+        beat->agreements[i].partition = (uint16_t)gf_load_up_to(&loader, partitions_count - 1);
+        beat->agreements[i].change = gf_load_u64(&loader);
+        beat->agreements[i].index = gf_load_up_to(&loader, INT64_MAX / 2);
+        beat->agreements[i].term = gf_load_up_to(&loader, INT64_MAX / 2);
+    }
     return gf_loader_ok(&loader) && beat->node.life != 0 && beat->node.cores <= partitions_count;
 }

@@ -4,13 +4,14 @@
  *   "@beat" bytes     ---->
  *                     <----      ["map", bytes]      when it is newer than the node's
  *                     <----      ["shared", bytes]   the same (placement/shared.h)
- *                     <----      ["lease", asked]    the node may serve by that map
+ *                     <----      ["lease", asked, wave]  the node may serve by that map
  *                     <----      ["no", seat, why]   ask that founder, or another
  *
  * All that the leader says are pushes. It sends a new map at once, without being asked.
  */
 #pragma once
 
+#include "shards/nodes/copies.h"
 #include "shards/placement/cluster_map.h"
 
 /* In bytes. Zeroed: the node has no keys, and takes all that it is given. */
@@ -29,6 +30,10 @@ struct gf_beat {
     uint16_t handed_partition;
     bool is_gone; /* it has given its lease back, and stops */
     struct gf_beat_memory memory;
+    /* With copies: */
+    struct gf_wave_report wave;
+    uint32_t agreements_count;
+    struct gf_agreement agreements[GF_AGREEMENTS_MAX];
 };
 
 void gf_beat_put(const struct gf_beat *beat, struct gf_chain *out);

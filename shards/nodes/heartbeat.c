@@ -42,6 +42,7 @@ struct gf_heartbeat {
     uint64_t lease_end_ns;
     uint64_t said_ns; /* the start, or the last line about a refusal */
     bool is_leased;   /* as the log was told */
+    bool goes;        /* it waits for no move any more */
     bool has_left;
     char own_ip[GF_ADDRESS_TEXT_MAX]; /* this end of a relay to a founder */
     uint64_t progress;                /* of leaving ... */
@@ -91,13 +92,16 @@ static void lease_pass_on(struct gf_heartbeat *heartbeat)
         gf_ownership_lease(worker, heartbeat->lease_end_ns);
 }
 
-static void lease_take(struct gf_heartbeat *heartbeat, struct gf_bytes asked)
+static void lease_take(struct gf_heartbeat *heartbeat, struct gf_bytes rest)
 {
     struct gf_worker *worker = heartbeat->worker;
-    uint64_t asked_ns;
+    uint64_t asked_ns, wave;
 
-    if (!gf_bytes_parse_u64(asked, &asked_ns) || asked_ns > heartbeat->beat.asked_ns)
+    if (!gf_bytes_parse_u64(gf_resp_next_text(&rest), &asked_ns) ||
+        asked_ns > heartbeat->beat.asked_ns)
         return;
+    if (gf_bytes_parse_u64(gf_resp_next_text(&rest), &wave))
+        gf_ownership_wave(worker, (struct gf_wave_news){wave, asked_ns});
     heartbeat->unanswered_ticks = 0;
     heartbeat->lease_end_ns = asked_ns + gf_directory_timeouts_ns(worker, GF_LEASE_TIMEOUTS);
     lease_pass_on(heartbeat);
@@ -145,7 +149,7 @@ static void circuit_replied(void *owner, struct gf_bytes reply)
     else if (gf_bytes_is(name, "shared"))
         gf_adoption_take(heartbeat->worker, gf_resp_next_text(&rest));
     else if (gf_bytes_is(name, "lease"))
-        lease_take(heartbeat, gf_resp_next_text(&rest));
+        lease_take(heartbeat, rest);
     else
         refusal_take(heartbeat, rest);
 }
@@ -188,6 +192,20 @@ static const char *announced_of(const struct gf_heartbeat *heartbeat)
     return identity_of(heartbeat)->self.host;
 }
 
+static void copies_tell(struct gf_worker *worker, struct gf_beat *beat)
+{
+    const struct gf_ownership_report *report = gf_ownership_report(worker);
+
+    beat->node.id = worker->server->identity->membership.charter.id;
+    snprintf(beat->node.zone, sizeof(beat->node.zone), "%s", worker->settings.cluster_zone);
+    beat->node.is_loading = !report->has_caught_up;
+    beat->node.is_full = atomic_load(&worker->server->disk[GF_DISK_FULL]) > 0 ||
+                         (beat->memory.is_limited && beat->memory.free_size == 0);
+    beat->wave = report->copies.wave;
+    beat->agreements_count = report->copies.agreements_count;
+    memcpy(beat->agreements, report->copies.agreements, sizeof(beat->agreements));
+}
+
 static struct gf_beat beat_of(const struct gf_heartbeat *heartbeat)
 {
     struct gf_worker *worker = heartbeat->worker;
@@ -211,6 +229,8 @@ static struct gf_beat beat_of(const struct gf_heartbeat *heartbeat)
         .memory = memory_of(worker),
     };
 
+    if (worker->nodes->copies)
+        copies_tell(worker, &beat);
     snprintf(beat.node.name, sizeof(beat.node.name), "%s", identity_of(heartbeat)->self.text);
     gf_peers_own_ip(worker, heartbeat->own_ip, beat.node.ip);
     snprintf(beat.node.announced, sizeof(beat.node.announced), "%s", announced_of(heartbeat));
@@ -272,6 +292,17 @@ static void founder_ask(struct gf_heartbeat *heartbeat, uint32_t seat)
         beat_send(heartbeat);
 }
 
+static bool has_new_agreements(const struct gf_beat *beat, const struct gf_copies_report *report)
+{
+    for (uint32_t i = 0; i < report->agreements_count; i++) {
+        if (i >= beat->agreements_count ||
+            beat->agreements[i].change != report->agreements[i].change ||
+            beat->agreements[i].partition != report->agreements[i].partition)
+            return true;
+    }
+    return false;
+}
+
 void gf_heartbeat_look(struct gf_worker *worker)
 {
     struct gf_heartbeat *heartbeat = worker->nodes->heartbeat;
@@ -283,6 +314,7 @@ void gf_heartbeat_look(struct gf_worker *worker)
     if (has_lapsed(worker) && heartbeat->lease_end_ns > worker->core->now_ns)
         lease_pass_on(heartbeat);
     if (report->wish.handed != heartbeat->beat.handed ||
+        has_new_agreements(&heartbeat->beat, &report->copies) ||
         gf_adoption_version(worker) != heartbeat->beat.shared_version)
         beat_send(heartbeat);
 }
@@ -329,7 +361,11 @@ static void leaving_tick(struct gf_heartbeat *heartbeat)
     bool is_forgotten = worker->directory->self == GF_NO_NODE && !gf_map_group_hands_over(worker);
 
     if (!heartbeat->beat.is_gone) {
-        heartbeat->beat.is_gone = may_go(heartbeat);
+        heartbeat->goes = heartbeat->goes || may_go(heartbeat);
+        if (heartbeat->goes && worker->nodes->copies)
+            gf_ownership_give_up(worker);
+        heartbeat->beat.is_gone = heartbeat->goes && (!worker->nodes->copies ||
+                                                      gf_ownership_report(worker)->has_given_up);
         if (heartbeat->beat.is_gone)
             gf_ownership_lease(worker, 0);
     } else if (++heartbeat->parting_ticks > FAREWELL_TICKS ||

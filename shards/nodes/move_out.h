@@ -21,6 +21,7 @@ struct gf_worker;
 struct gf_pause_wish {
     uint64_t number; /* differs for each attempt */
     uint16_t partition;
+    uint64_t yields; /* with copies: the move, once the node is to give the partition up */
     uint64_t handed; /* the move, once the target has all */
 };
 

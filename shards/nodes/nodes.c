@@ -3,6 +3,7 @@
 
 #include "core/alloc.h"
 #include "shards/nodes/adoption.h"
+#include "shards/nodes/copies.h"
 #include "shards/nodes/heartbeat.h"
 #include "shards/nodes/joining.h"
 #include "shards/nodes/map_group.h"
@@ -26,11 +27,14 @@ void gf_nodes_start(struct gf_worker *worker,
 
     *nodes = (struct gf_nodes){.renewed = renewed};
     gf_list_init(&nodes->arrivals);
+    gf_list_init(&nodes->inherited);
     worker->nodes = nodes;
     worker->directory = gf_directory_create(worker->server->router.partitions_count);
     gf_peers_start(worker, is_first && is_founder ? gf_map_group_create(worker) : NULL);
     gf_relays_start(worker);
     gf_move_out_start(worker);
+    if (gf_identity_has_copies(worker->server))
+        gf_copies_start(worker);
     if (!is_first)
         return;
     if (is_founder)
@@ -63,6 +67,8 @@ void gf_nodes_leave(struct gf_worker *worker)
     }
     if (nodes->joining)
         gf_joining_leave(worker);
+    if (nodes->copies)
+        gf_copies_leave(worker);
     gf_move_out_leave(worker);
     gf_relays_leave(worker);
     gf_peers_leave(worker);
@@ -75,7 +81,8 @@ bool gf_nodes_are_quiet(const struct gf_worker *worker)
     const struct gf_nodes *nodes = worker->nodes;
 
     return nodes->has_left && nodes->busy_count == 0 && gf_relays_are_quiet(worker) &&
-           gf_peers_are_quiet(worker) && (!nodes->group || gf_map_group_is_quiet(worker));
+           gf_peers_are_quiet(worker) && gf_apply_is_idle(worker) &&
+           (!nodes->group || gf_map_group_is_quiet(worker));
 }
 
 void gf_nodes_stop(struct gf_worker *worker)
@@ -93,6 +100,8 @@ void gf_nodes_stop(struct gf_worker *worker)
         gf_joining_stop(worker);
     if (nodes->group)
         gf_map_group_stop(worker);
+    if (nodes->copies)
+        gf_copies_stop(worker);
     gf_move_out_stop(worker);
     gf_move_in_stop(worker);
     gf_directory_destroy(worker->directory);

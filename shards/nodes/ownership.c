@@ -8,6 +8,7 @@
 #include "shards/nodes/move_in.h"
 #include "shards/nodes/state.h"
 #include "shards/peers/identity.h"
+#include "shards/peers/peers.h"
 #include "shards/placement/directory.h"
 #include "shards/relay/relay.h"
 #include "shards/requests/partition_task.h"
@@ -17,7 +18,9 @@
 #define DRAINING_NS 100000u   /* between two rounds while a partition drains, at first */
 #define PATIENCE_NS 20000000u /* for the requests before a pause; it doubles at each refusal */
 #define SWAPPING_NS 1000000u  /* between two rounds while a swap waits for its partition */
+#define PENDING_NS 500000u    /* between two rounds while a copy is pending, at first */
 #define DOUBLINGS_MAX 6u
+#define TICKS_PER_TIMEOUT 10u
 
 enum phase { OPEN, DRAINING, QUIET, SWAPPING };
 
@@ -26,6 +29,7 @@ struct core_report {
     uint64_t sent_size;
     bool is_drained;
     bool has_guests;
+    struct gf_copies_report copies;
 };
 
 /* What a round tells the cores. Core 0 changes it only between two rounds. */
@@ -40,6 +44,11 @@ struct order {
     struct gf_pause_wish pause; /* number 0: none */
     uint64_t paused_generation;
     struct gf_pause_news news;
+    /* With copies: */
+    enum gf_tenure tenure;
+    bool gives_up;
+    struct gf_wave_news wave;
+    bool *may_begin; /* owned */
 };
 
 struct gf_ownership {
@@ -50,6 +59,9 @@ struct gf_ownership {
     uint8_t *phases; /* enum phase; owned */
     uint64_t draining_ns; /* since when */
     uint32_t refusals;    /* of pauses in a row */
+    uint64_t busy_ns;     /* when the map, or what the node holds, last changed */
+    bool gives_up;
+    struct gf_wave_news wave;
     bool is_out;
     bool is_due; /* there is news for the next round */
     bool has_left;
@@ -61,7 +73,7 @@ struct gf_ownership {
 };
 
 /* The ownership that the map gives this node; or 0. */
-static uint64_t wanted_of(const struct order *order, uint32_t id)
+static uint64_t given_of(const struct order *order, uint32_t id)
 {
     const struct gf_map_partition *it = &order->map.partitions[id];
 
@@ -73,13 +85,24 @@ static bool is_paused(const struct order *order, uint32_t id)
     return order->pause.number != 0 && order->pause.partition == id;
 }
 
+/* The same, unless the node is giving the partition up. */
+static uint64_t wanted_of(const struct order *order, uint32_t id)
+{
+    uint64_t move = order->map.partitions[id].move;
+    bool is_yielded = is_paused(order, id) && move != 0 && order->pause.yields == move;
+
+    return order->tenure != GF_TENURE_SERVING || order->gives_up || is_yielded
+               ? 0
+               : given_of(order, id);
+}
+
 /* ---- on each core ---------------------------------------------------------------------------- */
 
 static enum gf_partition_state state_of(const struct order *order, uint32_t id)
 {
-    if (wanted_of(order, id) == 0)
+    if (given_of(order, id) == 0)
         return GF_PARTITION_AWAY;
-    if (wanted_of(order, id) != order->held[id])
+    if (wanted_of(order, id) == 0 || wanted_of(order, id) != order->held[id])
         return GF_PARTITION_CLOSED;
     return is_paused(order, id) ? GF_PARTITION_PAUSED : GF_PARTITION_SERVED;
 }
@@ -103,7 +126,8 @@ static void directory_renew(struct gf_worker *worker, const struct order *order)
         directory->homes[id] = directory->states[id] == GF_PARTITION_SERVED
                                    ? worker->server->router.owners[id]
                                    : GF_NOT_HERE;
-        directory->is_settled &= wanted_of(order, id) == order->held[id];
+        directory->is_settled &=
+            wanted_of(order, id) == order->held[id] && given_of(order, id) == order->held[id];
     }
     (void)gf_directory_look(worker);
     worker->nodes->renewed(worker, is_news);
@@ -130,6 +154,12 @@ static void round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
     struct gf_ownership *ownership = gf_container(fanout, struct gf_ownership, fanout);
     const struct order *order = &ownership->order;
     struct core_report *report = &ownership->cores[worker->core->id];
+    struct gf_copies_order copies_order = {.tenure = order->tenure,
+                                           .has_new_map =
+                                               worker->directory->map.version != order->map.version,
+                                           .news = order->news,
+                                           .wave = order->wave,
+                                           .may_begin = order->may_begin};
 
     *report = (struct core_report){0};
     if (worker->nodes->has_left)
@@ -138,8 +168,13 @@ static void round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
     gf_requests_begin_generation(worker, order->generation);
     if (order->is_swapping)
         gf_locks_back_off(&worker->locks);
-    gf_move_in_look(worker);
-    report->wish = gf_move_out_look(worker, &order->news);
+    if (worker->nodes->copies) {
+        gf_copies_look(worker, &copies_order, &report->copies);
+        report->wish = report->copies.wish;
+    } else {
+        gf_move_in_look(worker);
+        report->wish = gf_move_out_look(worker, &order->news);
+    }
     report->sent_size = gf_move_out_sent(worker);
     report->has_guests = atomic_load(&worker->server->stopping) != 0 && has_guests(worker);
     report->is_drained =
@@ -182,6 +217,25 @@ static void swap_run(struct gf_worker *worker, struct gf_partition_task *task)
     gf_background_poke(worker);
 }
 
+/* With copies. A partition may have ceased to be ready since the last round. */
+static void swap_run_logged(struct gf_worker *worker, struct gf_partition_task *task)
+{
+    struct swap *swap = gf_container(task, struct swap, task);
+    struct gf_partition *partition = worker->partitions[swap->partition];
+
+    if (swap->had_keys) {
+        gf_serving_end(worker, swap->partition);
+        for (uint32_t db = 0; db < partition->databases_count; db++)
+            gf_events_cleared(&worker->events, partition, db);
+    }
+    if (!swap->had_keys && gf_serving_may_begin(worker, swap->partition))
+        gf_serving_begin(worker, swap->partition);
+    else
+        swap->since = 0;
+    gf_stamps_note_partition(worker, swap->partition);
+    gf_background_poke(worker);
+}
+
 static void swap_done(struct gf_worker *worker, struct gf_partition_task *task)
 {
     struct gf_ownership *ownership = worker->nodes->ownership;
@@ -189,6 +243,7 @@ static void swap_done(struct gf_worker *worker, struct gf_partition_task *task)
 
     ownership->held[swap->partition] = swap->since;
     ownership->phases[swap->partition] = OPEN;
+    ownership->busy_ns = worker->core->now_ns;
     gf_free(GF_MEMORY_OTHER, swap);
     round_soon(ownership);
 }
@@ -204,7 +259,7 @@ static void swap_start(struct gf_ownership *ownership, uint32_t id)
         .task = {.partitions = &swap->partition,
                  .partitions_count = 1,
                  .is_first = true,
-                 .run = swap_run,
+                 .run = worker->nodes->copies ? swap_run_logged : swap_run,
                  .done = swap_done},
         .partition = (uint16_t)id,
         .since = wanted_of(&ownership->order, id),
@@ -233,7 +288,7 @@ static bool phase_advance(struct gf_ownership *ownership, uint32_t id, bool is_d
         return true;
     } else if (*phase != DRAINING || is_drained) {
         *phase = QUIET;
-        if (must_swap)
+        if (must_swap && (ownership->held[id] != 0 || !order->may_begin || order->may_begin[id]))
             swap_start(ownership, id);
     }
     return false;
@@ -256,7 +311,8 @@ static void phases_advance(struct gf_ownership *ownership)
         begins |= phase_advance(ownership, id, is_drained);
         order->is_draining |= ownership->phases[id] == DRAINING;
         order->is_swapping |= ownership->phases[id] == SWAPPING;
-        ownership->report.holds_keys |= ownership->held[id] != 0;
+        ownership->report.holds_keys |=
+            order->held[id] != 0 || ownership->held[id] != 0 || ownership->phases[id] == SWAPPING;
     }
     if (!begins)
         return;
@@ -300,8 +356,72 @@ static void pause_advance(struct gf_ownership *ownership)
         ownership->refusals += ownership->refusals < DOUBLINGS_MAX;
         wish = (struct gf_pause_wish){0};
     }
-    ownership->is_due |= wish.number != order->pause.number;
+    ownership->is_due |= wish.number != order->pause.number || wish.yields != order->pause.yields;
     order->pause = wish;
+}
+
+static const char *loss_of(const struct gf_ownership *ownership)
+{
+    const struct order *order = &ownership->order;
+
+    for (uint32_t id = 0; id < order->map.partitions_count; id++) {
+        if (order->held[id] != 0 && order->held[id] != given_of(order, id))
+            return "the map has given one of its partitions to another node";
+    }
+    return ownership->report.copies.loss;
+}
+
+static enum gf_tenure tenure_next(struct gf_ownership *ownership)
+{
+    const struct gf_ownership_report *report = &ownership->report;
+
+    switch (ownership->order.tenure) {
+    case GF_TENURE_OPENING:
+        if (!report->copies.is_open)
+            return GF_TENURE_OPENING;
+        gf_loading_logs_opened(ownership->worker);
+        break;
+    case GF_TENURE_SERVING:
+        if (!loss_of(ownership))
+            break;
+        gf_log_line(GF_LOG_WARNING, "cluster: this node closes its waiting clients: %s",
+                    loss_of(ownership));
+        return GF_TENURE_FREEZING;
+    case GF_TENURE_FREEZING:
+        return GF_TENURE_ABANDONING;
+    case GF_TENURE_ABANDONING:
+        return report->holds_keys ? GF_TENURE_ABANDONING : GF_TENURE_RESUMING;
+    case GF_TENURE_RESUMING:
+        return report->copies.has_resumed ? GF_TENURE_SERVING : GF_TENURE_RESUMING;
+    }
+    return GF_TENURE_SERVING;
+}
+
+static void copies_advance(struct gf_ownership *ownership)
+{
+    struct gf_worker *worker = ownership->worker;
+    struct gf_ownership_report *report = &ownership->report;
+    enum gf_tenure tenure = ownership->order.tenure;
+
+    report->copies = ownership->cores[0].copies;
+    for (uint16_t core = 1; core < worker->core->count; core++)
+        gf_copies_add(&report->copies, &ownership->cores[core].copies);
+    ownership->order.tenure = tenure_next(ownership);
+    ownership->is_due |= ownership->order.tenure != tenure;
+    report->holds_keys |= report->copies.is_ending;
+    report->has_given_up = ownership->order.gives_up && !report->holds_keys;
+    report->has_caught_up |= !report->copies.is_behind;
+    if (report->copies.is_stale && atomic_load(&worker->server->stopping) == 0)
+        gf_peers_rejoin(worker);
+}
+
+/* Groups tell nobody what happens to them. So rounds come often while something is expected. */
+static uint64_t copies_rest_ns(const struct gf_ownership *ownership)
+{
+    uint64_t tick_ns = gf_directory_timeouts_ns(ownership->worker, 1) / TICKS_PER_TIMEOUT;
+    uint64_t rest_ns = PENDING_NS + (ownership->worker->core->now_ns - ownership->busy_ns) / 16;
+
+    return ownership->report.copies.is_pending && rest_ns < tick_ns ? rest_ns : tick_ns;
 }
 
 static void round_done(struct gf_worker *worker, struct gf_fanout *fanout)
@@ -314,6 +434,8 @@ static void round_done(struct gf_worker *worker, struct gf_fanout *fanout)
         return;
     phases_advance(ownership);
     pause_advance(ownership);
+    if (worker->nodes->copies)
+        copies_advance(ownership);
     report->wish = ownership->order.pause;
     report->lease_end_ns = ownership->order.lease_end_ns;
     report->sent_size = 0;
@@ -327,6 +449,8 @@ static void round_done(struct gf_worker *worker, struct gf_fanout *fanout)
                        DRAINING_NS + (worker->core->now_ns - ownership->draining_ns) / 16);
     else if (ownership->order.is_swapping)
         gf_timer_start(worker->core, &ownership->rest, SWAPPING_NS);
+    else if (worker->nodes->copies)
+        gf_timer_start(worker->core, &ownership->rest, copies_rest_ns(ownership));
     gf_heartbeat_look(worker);
 }
 
@@ -340,6 +464,8 @@ static void round_start(struct gf_timer *timer)
         gf_cluster_map_copy(&order->map, &ownership->map);
     order->self = gf_cluster_map_find_life(&order->map, worker->server->identity->life);
     order->lease_end_ns = ownership->lease_end_ns;
+    order->gives_up = ownership->gives_up;
+    order->wave = ownership->wave;
     memcpy(order->held, ownership->held, order->map.partitions_count * sizeof(*order->held));
     ownership->is_due = false;
     ownership->is_out = true;
@@ -383,12 +509,24 @@ void gf_ownership_follow(struct gf_worker *worker, const struct gf_cluster_map *
     if (map->version <= ownership->map.version)
         return;
     gf_cluster_map_copy(&ownership->map, map);
+    ownership->busy_ns = worker->core->now_ns;
     round_soon(ownership);
 }
 
 void gf_ownership_lease(struct gf_worker *worker, uint64_t end_ns)
 {
     worker->nodes->ownership->lease_end_ns = end_ns;
+    round_soon(worker->nodes->ownership);
+}
+
+void gf_ownership_wave(struct gf_worker *worker, struct gf_wave_news wave)
+{
+    worker->nodes->ownership->wave = wave;
+}
+
+void gf_ownership_give_up(struct gf_worker *worker)
+{
+    worker->nodes->ownership->gives_up = true;
     round_soon(worker->nodes->ownership);
 }
 
@@ -407,6 +545,9 @@ void gf_ownership_start(struct gf_worker *worker)
         .held = gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(uint64_t)),
         .phases = gf_alloc_zero(GF_MEMORY_OTHER, count),
         .order.held = gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(uint64_t)),
+        .order.tenure = worker->nodes->copies ? GF_TENURE_OPENING : GF_TENURE_SERVING,
+        .order.may_begin =
+            worker->nodes->copies ? gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(bool)) : NULL,
         .order.generation = worker->requests_generation,
         .cores = gf_alloc_zero(GF_MEMORY_OTHER, worker->core->count * sizeof(struct core_report)),
         .fanout = {.on_core = round_on_core, .done = round_done},
@@ -415,6 +556,9 @@ void gf_ownership_start(struct gf_worker *worker)
     gf_cluster_map_init(&ownership->map, count);
     gf_cluster_map_init(&ownership->order.map, count);
     worker->nodes->ownership = ownership;
+    ownership->busy_ns = worker->core->now_ns;
+    if (worker->nodes->copies)
+        gf_timer_start(worker->core, &ownership->rest, PENDING_NS);
 }
 
 void gf_ownership_leave(struct gf_worker *worker)
@@ -432,6 +576,7 @@ void gf_ownership_stop(struct gf_worker *worker)
     gf_free(GF_MEMORY_OTHER, ownership->held);
     gf_free(GF_MEMORY_OTHER, ownership->phases);
     gf_free(GF_MEMORY_OTHER, ownership->order.held);
+    gf_free(GF_MEMORY_OTHER, ownership->order.may_begin);
     gf_free(GF_MEMORY_OTHER, ownership->cores);
     gf_free(GF_MEMORY_OTHER, ownership);
 }

@@ -9,14 +9,15 @@
  *              waits of clients that are blocked on it, and reports when the older ones are done.
  *   QUIET      A move may send its last keys. If the move is called off, the partition opens again.
  *   SWAPPING   Its keys are dropped. A partition that the node gains has only this phase, in which
- *              it gets the keys that a move has brought.
+ *              it gets the keys that a move has brought. With copies, the keys go to the applier
+ *              instead, or come from it (log/serving.h).
  */
 #pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "shards/nodes/move_out.h"
+#include "shards/nodes/copies.h"
 
 struct gf_cluster_map;
 struct gf_worker;
@@ -36,13 +37,21 @@ void gf_ownership_follow(struct gf_worker *worker, const struct gf_cluster_map *
 /* gf_ownership_lease - for the newest map; 0 gives the lease back. */
 void gf_ownership_lease(struct gf_worker *worker, uint64_t end_ns);
 
+/* gf_ownership_wave - for the next round. gf_ownership_give_up - with copies: the node stops, and
+ * ends all its partitions although they are still its own. */
+void gf_ownership_wave(struct gf_worker *worker, struct gf_wave_news wave);
+void gf_ownership_give_up(struct gf_worker *worker);
+
 /* What the last round has found. */
 struct gf_ownership_report {
     struct gf_pause_wish wish; /* that is being granted */
     uint64_t lease_end_ns;     /* as all cores have it */
     uint64_t sent_size;        /* bytes of all moves from this node */
-    bool has_guests; /* it is to stop, and still runs a script for another node's client */
-    bool holds_keys; /* of some partition */
+    bool has_guests;    /* it is to stop, and still runs a script for another node's client */
+    bool holds_keys;    /* of some partition */
+    bool has_given_up;  /* gf_ownership_give_up is done */
+    bool has_caught_up; /* with all its copies, at some time since the start */
+    struct gf_copies_report copies;
 };
 
 const struct gf_ownership_report *gf_ownership_report(const struct gf_worker *worker);

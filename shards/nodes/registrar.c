@@ -23,6 +23,7 @@
 #include "shards/worker.h"
 
 #define DRIFT_PART 16u      /* of a lease: clocks may differ in their pace by so much */
+#define OWNER_TIMEOUTS 3u   /* with copies: of silence, until its partitions get other owners */
 #define SHARING_TIMEOUTS 4u /* for a connected node to run a shared command */
 
 /* One version, as bytes. */
@@ -63,6 +64,8 @@ struct gf_registrar {
     uint64_t heard_ns[GF_NODES_MAX]; /* by node */
     bool has_hung_up[GF_NODES_MAX];
     struct gf_beat_memory memory[GF_NODES_MAX];
+    uint64_t wave;
+    struct gf_wave_report waves[GF_NODES_MAX];
 };
 
 static struct caller *caller_of(struct gf_link *link)
@@ -166,7 +169,8 @@ static void caller_tell(const struct gf_registrar *registrar, struct caller *cal
     caller->map_version = committed->version;
     if (caller->position != 0 && caller->position <= registrar->settled &&
         caller->version <= committed->version) {
-        gf_resp_put_number(push(caller->conn, "lease", 1), caller->asked_ns);
+        gf_resp_put_number(push(caller->conn, "lease", 2), caller->asked_ns);
+        gf_resp_put_number(&caller->conn->out, registrar->wave);
         caller->position = 0;
     }
 }
@@ -206,11 +210,39 @@ static void node_remove(struct gf_registrar *registrar, uint16_t number, const c
     uint32_t count = gf_cluster_map_owned(&registrar->next, number);
 
     if (count > 0)
-        gf_log_line(GF_LOG_WARNING, "cluster: %s %s; %u partitions begin empty elsewhere", name,
-                    why, count);
+        gf_log_line(GF_LOG_WARNING, "cluster: %s %s; %u partitions %s", name, why, count,
+                    registrar->next.copies_count > 0 ? "get other leaders"
+                                                     : "begin empty elsewhere");
     else
         gf_log_line(GF_LOG_NOTICE, "cluster: %s %s; it had no partitions", name, why);
     gf_cluster_map_remove(change(registrar), number);
+}
+
+/* With copies, no lease has to run out first: the groups refuse a former owner. */
+static bool is_lost(const struct gf_registrar *registrar, uint16_t number,
+                    uint32_t silence_timeouts)
+{
+    uint64_t heard_ns = registrar->heard_ns[number];
+
+    if (registrar->next.copies_count == 0)
+        return is_unheard(registrar, number,
+                          registrar->has_hung_up[number] ? GF_LEASE_TIMEOUTS : silence_timeouts);
+    return registrar->next.nodes[number].life == 0 ||
+           is_unheard(registrar, number, OWNER_TIMEOUTS) ||
+           (registrar->has_hung_up[number] &&
+            registrar->worker->core->now_ns >
+                heard_ns + gf_directory_timeouts_ns(registrar->worker, 3) / 4);
+}
+
+static bool has_other_name(const struct gf_cluster_map *map, uint16_t number,
+                           const struct gf_map_node *node)
+{
+    for (uint16_t i = 0; i < map->nodes_count; i++) {
+        if (i != number &&
+            (map->nodes[i].life == node->life || (node->id != 0 && map->nodes[i].id == node->id)))
+            return true;
+    }
+    return false;
 }
 
 /* Returns NULL, or why the node is not in the map. */
@@ -220,21 +252,26 @@ static const char *node_enter(struct gf_registrar *registrar, const struct gf_ma
 
     if (number != GF_NO_NODE && registrar->next.nodes[number].life == node->life)
         return NULL;
-    if (gf_cluster_map_find_life(&registrar->next, node->life) != GF_NO_NODE)
+    if (has_other_name(&registrar->next, number, node))
         return "it has changed its name";
-    if (number != GF_NO_NODE && !is_unheard(registrar, number, GF_LEASE_TIMEOUTS))
+    if ((node->id != 0) != (registrar->next.copies_count > 0))
+        return "it differs from the cluster in whether it keeps logs";
+    if (number != GF_NO_NODE && !is_lost(registrar, number, GF_LEASE_TIMEOUTS))
         return "a node of this name still has a lease; each node needs a name of its own";
     if (!gf_cluster_map_add(change(registrar), node))
         return "the cluster has as many nodes as it can have";
     gf_log_line(GF_LOG_NOTICE, "cluster: %s %s", node->name,
-                number == GF_NO_NODE ? "joins" : "has restarted, and its partitions are empty");
+                number == GF_NO_NODE ? "joins"
+                : node->id != 0      ? "is up"
+                                     : "has restarted, and its partitions are empty");
     return NULL;
 }
 
 static bool nodes_differ(const struct gf_map_node *a, const struct gf_map_node *b)
 {
     return strcmp(a->ip, b->ip) != 0 || strcmp(a->announced, b->announced) != 0 ||
-           a->client_port != b->client_port || a->is_leaving != b->is_leaving;
+           a->client_port != b->client_port || a->is_leaving != b->is_leaving ||
+           a->is_loading != b->is_loading || a->is_full != b->is_full;
 }
 
 static void beat_take(struct gf_registrar *registrar, uint16_t number, struct gf_beat *beat)
@@ -245,6 +282,16 @@ static void beat_take(struct gf_registrar *registrar, uint16_t number, struct gf
     registrar->has_hung_up[number] = false;
     registrar->memory[number] = beat->memory;
     beat->node.is_drained = registrar->next.nodes[number].is_drained;
+    beat->node.id = registrar->next.nodes[number].id;
+    beat->node.is_given_up = false;
+    registrar->waves[number] = beat->wave;
+    for (uint32_t i = 0; i < beat->agreements_count; i++) {
+        const struct gf_agreement *it = &beat->agreements[i];
+
+        if (it->change != 0 &&
+            it->change == registrar->next.partitions[it->partition].copies.change)
+            gf_cluster_map_agree(change(registrar), it->partition, it->index, it->term);
+    }
     if (nodes_differ(&registrar->next.nodes[number], &beat->node))
         change(registrar)->nodes[number] = beat->node;
     if (beat->handed != 0 && handed->move == beat->handed && handed->owner == number)
@@ -326,17 +373,40 @@ static void callers_look(struct gf_registrar *registrar)
     }
 }
 
+static void absence_look(struct gf_registrar *registrar, uint16_t number)
+{
+    const struct gf_map_node *node = &registrar->next.nodes[number];
+    uint64_t limit_ns = registrar->worker->settings.cluster_replace_after * UINT64_C(1000000000);
+
+    if (node->life != 0 || node->id == 0 || node->is_given_up || limit_ns == 0 ||
+        registrar->worker->core->now_ns < registrar->heard_ns[number] + limit_ns)
+        return;
+    gf_log_line(GF_LOG_WARNING, "cluster: %s stays away, so its copies are replaced", node->name);
+    change(registrar)->nodes[number].is_given_up = true;
+}
+
+bool gf_registrar_has_caller(const struct gf_conn *conn)
+{
+    const struct gf_registrar *registrar = conn->worker->nodes->registrar;
+    const struct caller *caller = NULL;
+
+    while (registrar && (caller = caller_next(registrar, caller)) && caller->conn != conn)
+        continue;
+    return caller != NULL;
+}
+
 void gf_registrar_tick(struct gf_worker *worker)
 {
     struct gf_registrar *registrar = worker->nodes->registrar;
 
     callers_look(registrar);
     for (uint16_t number = 0; number < registrar->next.nodes_count; number++) {
-        uint32_t limit = registrar->has_hung_up[number] ? GF_LEASE_TIMEOUTS : GF_SILENCE_TIMEOUTS;
-
-        if (registrar->next.nodes[number].life != 0 && is_unheard(registrar, number, limit))
+        if (registrar->next.nodes[number].life != 0 &&
+            is_lost(registrar, number, GF_SILENCE_TIMEOUTS))
             node_remove(registrar, number, "is lost");
+        absence_look(registrar, number);
     }
+    registrar->wave += gf_wave_has_passed(&registrar->next, registrar->waves, registrar->wave);
     changes_log(registrar);
 }
 
@@ -368,7 +438,7 @@ static enum gf_wish_result drain_set(struct gf_registrar *registrar, const struc
     uint32_t takers_count = 0;
 
     for (uint16_t i = 0; i < map->nodes_count; i++) {
-        if (map->nodes[i].life != 0 &&
+        if (gf_map_node_exists(&map->nodes[i]) &&
             gf_bytes_equal(wish->subject, gf_bytes_of(map->nodes[i].name)))
             number = i;
         else
@@ -377,7 +447,7 @@ static enum gf_wish_result drain_set(struct gf_registrar *registrar, const struc
     if (number == GF_NO_NODE)
         return GF_WISH_NO_NODE;
     if (wish->kind == GF_WISH_DRAIN && !map->nodes[number].is_drained) {
-        if (takers_count == 0)
+        if (takers_count == 0 || takers_count < map->copies_count)
             return GF_WISH_LAST_NODE;
         if (!takers_have_room(registrar, number, takers_count))
             return GF_WISH_NO_ROOM;
@@ -435,6 +505,20 @@ enum gf_wish_result gf_registrar_wish(struct gf_worker *worker, struct gf_wish *
 
 /* ---- start and end --------------------------------------------------------------------------- */
 
+/* All logs begin with the founders as their members. */
+static void copies_found(struct gf_registrar *registrar, const struct gf_membership *membership)
+{
+    struct gf_map_node founders[GF_SEATS_MAX];
+
+    for (uint32_t seat = 0; seat < membership->list.count; seat++) {
+        founders[seat] = (struct gf_map_node){.id = membership->charter.founders[seat], .cores = 1};
+        snprintf(founders[seat].name, sizeof(founders[seat].name), "%s",
+                 membership->list.seats[seat].text);
+    }
+    gf_cluster_map_found(change(registrar), membership->copies, founders,
+                         (uint8_t)membership->list.count);
+}
+
 bool gf_registrar_start(struct gf_worker *worker, struct gf_bytes map, struct gf_bytes shared,
                         uint64_t term)
 {
@@ -452,6 +536,9 @@ bool gf_registrar_start(struct gf_worker *worker, struct gf_bytes map, struct gf
         return false;
     gf_buf_add(&registrar->next_shared, shared);
     state_take(&registrar->committed, registrar);
+    registrar->wave = term << 32;
+    if (map.size == 0 && worker->nodes->copies)
+        copies_found(registrar, &worker->server->identity->membership);
     for (uint32_t number = 0; number < registrar->next.nodes_count; number++) {
         registrar->heard_ns[number] = registrar->since_ns;
         registrar->has_hung_up[number] =

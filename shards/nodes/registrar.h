@@ -28,6 +28,9 @@ void gf_registrar_stop(struct gf_worker *worker);
 void gf_registrar_tick(struct gf_worker *worker);
 void gf_registrar_settled(struct gf_worker *worker, uint64_t position);
 
+/* gf_registrar_has_caller - a node beats on this connection. On any core. */
+bool gf_registrar_has_caller(const struct gf_conn *conn);
+
 /* gf_registrar_beat - "@beat bytes" (beat.h). Also on a node that does not lead. */
 void gf_registrar_beat(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);
 

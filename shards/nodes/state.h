@@ -14,6 +14,9 @@ struct gf_nodes {
     struct gf_move_out *move_out;   /* owned */
     struct gf_move_sink *move_sink; /* of move_out */
     struct gf_list arrivals;        /* of move_in.c; owned */
+    struct gf_copies *copies;       /* NULL without logs; owned */
+    struct gf_lanes *lanes;         /* once all those logs are open; owned */
+    struct gf_list inherited;       /* of inheritance.c; owned */
     uint32_t busy_count;            /* fanouts and tasks that are under way from here */
     bool has_left;
 

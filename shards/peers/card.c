@@ -56,7 +56,7 @@ enum gf_refusal gf_card_judge(const struct gf_card *card, const struct gf_peers 
     const struct gf_membership *other = &card->membership;
     bool are_members = own->charter.cluster != 0 && other->charter.cluster != 0;
 
-    if (own->is_spread != other->is_spread)
+    if (own->is_spread != other->is_spread || own->copies != other->copies)
         return GF_REFUSAL_OTHER_KIND;
     if (are_members && !is_same_cluster(own, other))
         return GF_REFUSAL_OTHER_CLUSTER;
@@ -99,7 +99,8 @@ static const char *const reasons[GF_REFUSALS_COUNT] = {
         "one of the two releases of gofish does not speak the cluster's version; ",
     [GF_REFUSAL_OTHER_DATA] =
         "both have data; that of a single node can only start a cluster of otherwise empty nodes",
-    [GF_REFUSAL_OTHER_KIND] = "only one of the two has --cluster-leaders spread",
+    [GF_REFUSAL_OTHER_KIND] =
+        "only one of the two has --cluster-leaders spread, or their cluster-copies differ",
 };
 
 const char *gf_card_explain(const struct gf_card *card, enum gf_refusal refusal,

@@ -36,6 +36,14 @@ int gf_greeting_parse(struct gf_greeting *greeting, const struct gf_frame *frame
     greeting->from_life = gf_load_u64(&loader);
     greeting->to_life = gf_load_u64(&loader);
     greeting->core = (uint16_t)gf_load_up_to(&loader, GF_CORES_MAX);
+    greeting->lane = (struct gf_lane_end){0};
+    if (gf_loader_left(&loader) > 0) {
+        greeting->lane.id = gf_load_u64(&loader);
+        greeting->lane.cores = (uint16_t)gf_load_up_to(&loader, GF_CORES_MAX);
+        greeting->lane.core = (uint16_t)gf_load_up_to(&loader, GF_CORES_MAX);
+        if (greeting->lane.id == 0 || greeting->lane.core >= greeting->lane.cores)
+            return GF_EINVAL;
+    }
     return gf_loader_ok(&loader) ? GF_OK : GF_EINVAL;
 }
 
@@ -44,8 +52,9 @@ void gf_greeting_answer(struct gf_peers *peers, int handle, const struct gf_gree
 {
     struct gf_membership membership = gf_peers_membership(peers);
     struct gf_wire *wire = gf_wire_open(peers, handle);
-    bool accepts = peers->accept_relay && greeting->cluster != 0 &&
-                   greeting->cluster == membership.charter.cluster &&
+    bool is_lane = greeting->lane.id != 0;
+    bool accepts = (is_lane ? peers->accept_lane != NULL : peers->accept_relay != NULL) &&
+                   greeting->cluster != 0 && greeting->cluster == membership.charter.cluster &&
                    (greeting->to_life == 0 || greeting->to_life == peers->identity->life);
     char body[1 + GF_MEMBERSHIP_TEXT_MAX] = {(char)accepts};
     size_t size =
@@ -54,7 +63,9 @@ void gf_greeting_answer(struct gf_peers *peers, int handle, const struct gf_gree
     gf_frame_put_proved(gf_wire_out(wire),
                         (struct gf_frame){GF_FRAME_RELAY_ANSWER, {.data = body, .size = size}},
                         &peers->identity->key, nonces);
-    if (accepts)
+    if (accepts && is_lane)
+        peers->accept_lane(peers->worker, wire, greeting);
+    else if (accepts)
         peers->accept_relay(peers->worker, wire, greeting->from_life);
     else
         gf_wire_finish(wire);
@@ -118,7 +129,12 @@ static void call_greet(struct gf_relay_call *call, struct gf_bytes nonce)
     gf_save_u64(&saver, peers->charter->cluster);
     gf_save_u64(&saver, peers->identity->life);
     gf_save_u64(&saver, call->options.to_life);
-    gf_save_u64(&saver, peers->core->id);
+    gf_save_u64(&saver, call->options.is_lane ? call->options.core : peers->core->id);
+    if (call->options.is_lane) {
+        gf_save_u64(&saver, peers->charter->id);
+        gf_save_u64(&saver, peers->core->count);
+        gf_save_u64(&saver, peers->core->id);
+    }
     gf_buf_take_chain(&body, &chain);
     gf_frame_put_proved(gf_wire_out(call->wire),
                         (struct gf_frame){GF_FRAME_RELAY_CALL, gf_buf_bytes(&body)},

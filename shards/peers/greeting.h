@@ -12,11 +12,19 @@ struct gf_peers;
 struct gf_relay_call;
 struct gf_wire;
 
+/* One end of a lane (nodes/lanes.h), which has the same handshake. */
+struct gf_lane_end {
+    uint64_t id;
+    uint16_t core;
+    uint16_t cores;
+};
+
 struct gf_greeting {
     uint64_t cluster;
     uint64_t from_life;
-    uint64_t to_life; /* 0: whichever node has that address */
-    uint16_t core;    /* of the caller; the answerer takes it modulo its own cores */
+    uint64_t to_life;        /* 0: whichever node has that address */
+    uint16_t core;           /* of the answerer, modulo its cores */
+    struct gf_lane_end lane; /* of the caller; zeroed for a relay */
 };
 
 /* Borrowed for the callback, except that the owner takes the wire. */
@@ -30,6 +38,8 @@ struct gf_relay_call_options {
     const char *ip;
     uint16_t port;
     uint64_t to_life;
+    bool is_lane;
+    uint16_t core; /* of a lane's other end */
     void (*done)(void *owner, const struct gf_relay_call_result *result);
     void *owner;
 };

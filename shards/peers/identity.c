@@ -8,6 +8,7 @@
 
 #include "shards/map/release.h"
 #include "shards/peers/host.h"
+#include "shards/placement/cluster_map.h"
 #include "shards/server.h"
 
 #define SPREAD_PARTITIONS 256u /* four for each of 64 cores */
@@ -55,23 +56,30 @@ static bool wants_copies(const struct gf_settings *settings)
            (settings->durability != GF_DURABILITY_NONE && !settings->durability_is_implied);
 }
 
+/* A node that joins learns the copies from its cluster. */
 static int check_copies(const struct choice *choice)
 {
-    const struct gf_membership *membership = &choice->identity->membership;
+    struct gf_membership *membership = &choice->identity->membership;
     const struct gf_settings *settings = choice->settings;
+    bool has_logs = settings->durability != GF_DURABILITY_NONE;
 
     if (!membership->is_spread && settings->cluster_copies != 0 &&
         settings->cluster_copies != membership->list.count)
         return refuse(choice->why,
                       "cluster-copies: with cluster-leaders one, each of the peers has "
                       "a copy; for fewer, use --cluster-leaders spread");
-    if (membership->is_spread &&
-        (settings->join[0]
-             ? wants_copies(settings)
-             : settings->cluster_copies != 1 || settings->durability != GF_DURABILITY_NONE))
+    membership->copies = 0;
+    if (!membership->is_spread || membership->charter.seat == GF_NO_SEAT)
+        return GF_OK;
+    if (has_logs ? settings->cluster_copies % 2 == 0 && settings->cluster_copies != 0
+                 : settings->cluster_copies != 1)
         return refuse(choice->why,
-                      "cluster-leaders: a spread cluster keeps one copy of each key, in memory; "
-                      "say so with --cluster-copies 1 --durability none");
+                      "cluster-copies: a spread cluster has 3 or 5, or 1 with --durability none");
+    if (has_logs && settings->cluster_copies == 1)
+        return refuse(choice->why,
+                      "cluster-copies: one copy is kept in memory; say so with --durability none");
+    if (has_logs)
+        membership->copies = settings->cluster_copies != 0 ? (uint8_t)settings->cluster_copies : 3;
     return GF_OK;
 }
 
@@ -229,6 +237,9 @@ static int choose_names(const struct choice *choice)
     uint32_t seat = identity->membership.charter.seat;
     char host[GF_NODE_NAME_MAX] = "localhost";
 
+    if (strlen(settings->cluster_zone) >= GF_ZONE_MAX ||
+        strpbrk(settings->cluster_zone, " \t\r\n,"))
+        return refuse(choice->why, "cluster-zone: one word of fewer than %u bytes", GF_ZONE_MAX);
     if (settings->join[0] && !gf_peer_name_parse(&identity->join, settings->join, settings->port))
         return refuse(choice->why, "join: a node is written host:port, or [IPv6 address]:port");
     if (seat != GF_NO_SEAT) {
@@ -248,8 +259,18 @@ static int choose_durability(const struct choice *choice)
 {
     struct gf_settings *settings = choice->settings;
 
+    if (choice->identity->membership.copies != 0) {
+        if (settings->durability == GF_DURABILITY_NONE && !settings->durability_is_implied)
+            return refuse(choice->why,
+                          "durability: this cluster keeps copies, so it needs sync or async");
+        if (settings->durability_is_implied)
+            settings->durability = GF_DURABILITY_SYNC;
+        settings->cluster_leaders = GF_LEADERS_SPREAD;
+        overrule("cluster-copies", &settings->cluster_copies, choice->identity->membership.copies);
+        return GF_OK;
+    }
     if (choice->identity->membership.is_spread) {
-        if (wants_copies(settings))
+        if (wants_copies(settings) && choice->identity->membership.charter.cluster != 0)
             gf_log_line(GF_LOG_WARNING, "durability and cluster-copies are ignored: the cluster "
                                         "keeps one copy of each key, in memory");
         settings->durability = GF_DURABILITY_NONE;
@@ -469,6 +490,12 @@ bool gf_identity_is_spread(const struct gf_server *server)
     return server->identity && server->identity->membership.is_spread;
 }
 
+bool gf_identity_has_copies(const struct gf_server *server)
+{
+    return server->identity && server->identity->membership.copies != 0 &&
+           server->identity->membership.charter.cluster != 0;
+}
+
 static int directory_take(const char *dir, struct gf_driver *driver, struct why why)
 {
     struct gf_datadir datadir;
@@ -485,6 +512,38 @@ static int directory_take(const char *dir, struct gf_driver *driver, struct why 
                       "this node another directory",
                       dir);
     return GF_OK;
+}
+
+/* A member without its logs would vote as if it had promised nothing, so it takes another id. A blank
+ * founder opens the directory too, and so keeps the id that the others know. */
+static int logs_open(struct gf_server *server, struct gf_driver *driver, struct why why)
+{
+    struct gf_identity *identity = server->identity;
+    struct gf_membership *membership = &identity->membership;
+    struct gf_datadir *datadir = &server->datadir;
+    bool had_none = gf_datadir_read(driver, server->settings.dir, datadir) == GF_ENOENT;
+    int error = gf_datadir_open(&server->settings, server->cores_count, driver, datadir, why.text,
+                                why.size);
+
+    if (error == GF_OK && !datadir->is_new && !datadir->is_member)
+        return refuse(why,
+                      "dir: %s has stored data, which a spread cluster would not read; give "
+                      "this node another directory",
+                      server->settings.dir);
+    if (error != GF_OK || membership->charter.cluster == 0)
+        return error;
+    if (had_none) {
+        gf_membership_renew_id(membership, driver);
+        identity->is_stored = false;
+    }
+    if (membership->is_stale && !datadir->is_new)
+        set_logs_aside(server);
+    if (datadir->is_member && !membership->is_stale)
+        return GF_OK;
+    identity->is_stored = false;
+    datadir->is_member = true;
+    datadir->hash_seed = membership->hash_seed;
+    return gf_datadir_change(&server->settings, datadir, driver, why.text, why.size);
 }
 
 static const char *drained_path(const struct gf_server *server, char path[GF_DATADIR_PATH_MAX])
@@ -527,7 +586,8 @@ int gf_identity_open_spread(struct gf_server *server, struct gf_driver *driver, 
     struct gf_membership *membership = &identity->membership;
     struct why why = {.text = ret_why, .size = why_size};
     bool is_founder = membership->charter.seat != GF_NO_SEAT;
-    int error = directory_take(server->settings.dir, driver, why);
+    int error = membership->copies != 0 ? logs_open(server, driver, why)
+                                        : directory_take(server->settings.dir, driver, why);
 
     if (membership->charter.cluster == 0) {
         driver->ops->random(driver, &membership->hash_seed, sizeof(membership->hash_seed));

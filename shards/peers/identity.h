@@ -40,9 +40,10 @@ bool gf_identity_must_grow(const struct gf_server *server);
 int gf_identity_store(struct gf_server *server, struct gf_driver *driver, char *ret_why,
                       size_t why_size);
 
-/* gf_identity_is_spread - this is a node of a spread cluster. Its keys are kept like those of a
- * single node without a log, so server->charter and server->datadir stay zeroed. */
+/* gf_identity_is_spread - this is a node of a spread cluster; server->charter stays zeroed.
+ * gf_identity_has_copies - and a member of one whose partitions have logs. */
 bool gf_identity_is_spread(const struct gf_server *server);
+bool gf_identity_has_copies(const struct gf_server *server);
 
 /* gf_identity_open_spread - in place of gf_datadir_open and gf_identity_store. */
 int gf_identity_open_spread(struct gf_server *server, struct gf_driver *driver, char *ret_why,

@@ -77,6 +77,7 @@ bool gf_membership_parse(struct gf_membership *membership, struct gf_bytes text)
 {
     struct gf_charter *charter = &membership->charter;
     struct lines lines = {.rest = text};
+    uint64_t copies;
 
     membership->version = (uint8_t)take_number(&lines, "gofish-cluster", 1, UINT8_MAX);
     charter->id = take_number(&lines, "id", 1, UINT64_MAX);
@@ -93,6 +94,9 @@ bool gf_membership_parse(struct gf_membership *membership, struct gf_bytes text)
     charter->has_grown = take_optional(&lines, "grown");
     membership->recoveries = take_optional(&lines, "recoveries");
     membership->is_spread = take_optional(&lines, "spread");
+    copies = take_optional(&lines, "copies");
+    membership->copies = (uint8_t)copies;
+    lines.failed |= copies != 0 && (!membership->is_spread || (copies != 3 && copies != 5));
     charter->seats_count = membership->list.count;
     charter->seat = gf_seat_of(charter->id);
     return !lines.failed && charter_is_valid(charter, membership->is_spread) &&
@@ -129,6 +133,8 @@ struct gf_bytes gf_membership_format(const struct gf_membership *membership,
         size = put_number(text, size, "recoveries", membership->recoveries);
     if (membership->is_spread)
         size = put_number(text, size, "spread", 1);
+    if (membership->copies != 0)
+        size = put_number(text, size, "copies", membership->copies);
     GF_ASSERT(size < GF_MEMBERSHIP_TEXT_MAX);
     return (struct gf_bytes){.data = text, .size = size};
 }

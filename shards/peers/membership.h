@@ -14,6 +14,7 @@
  *     grown 1                         only in a cluster that began with a single node's data
  *     recoveries 1                    only in a cluster that CLUSTER RECOVER has founded
  *     spread 1                        only in a spread cluster; there, an id may have no seat
+ *     copies 3                        only in a spread cluster with logs
  *
  * A later release may only add lines at the end. They are passed over, and lost at the next write.
  *
@@ -35,6 +36,7 @@ struct gf_membership {
     uint64_t databases;
     uint64_t recoveries; /* that this cluster descends from; they all keep the hash seed */
     bool is_stale;       /* the logs belong to an earlier id: the next start sets them aside */
+    uint8_t copies;      /* of each partition of a spread cluster; 0: one, without a log */
     bool is_spread;      /* then `list` has only the founders */
     struct gf_peer_list list;
 };

@@ -215,8 +215,12 @@ uint64_t gf_peers_time_us(const struct gf_worker *worker)
 
 void gf_peers_rejoin(struct gf_worker *worker)
 {
-    if (!worker->peers->links->are_closed && gf_forming_rejoin(worker->peers))
-        gf_links_close(worker->peers->links);
+    struct gf_links *links = worker->peers->links;
+
+    if (!links)
+        (void)gf_forming_rejoin(worker->peers);
+    else if (!links->are_closed && gf_forming_rejoin(worker->peers))
+        gf_links_close(links);
 }
 
 void gf_peers_secede(struct gf_worker *worker)

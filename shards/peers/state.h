@@ -6,6 +6,7 @@
 #include "core/core.h"
 #include "shards/peers/identity.h"
 
+struct gf_greeting;
 struct gf_replicas;
 struct gf_wire;
 
@@ -28,6 +29,8 @@ struct gf_peers {
     struct gf_replicas *replicas; /* of the map's group, in a spread cluster; or NULL; borrowed */
     /* Takes the wire of a relay from the node with that life. NULL: relays are refused. */
     void (*accept_relay)(struct gf_worker *worker, struct gf_wire *wire, uint64_t life);
+    void (*accept_lane)(struct gf_worker *worker, struct gf_wire *wire,
+                        const struct gf_greeting *greeting);
     struct gf_beacon *beacon; /* NULL in the simulator */
     uint64_t election_ns;
     uint64_t patience_ns; /* for a handshake, and with a silent link */

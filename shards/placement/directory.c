@@ -74,17 +74,21 @@ bool gf_directory_lets_use_all(struct gf_worker *worker, uint64_t generation)
             !memchr(directory->states, GF_PARTITION_PAUSED, directory->map.partitions_count));
 }
 
+const uint16_t *gf_directory_owners(struct gf_directory *directory, uint16_t cores)
+{
+    struct gf_router *router = &directory->routers[cores];
+
+    if (!router->owners)
+        gf_router_init(router, directory->map.partitions_count, cores);
+    return router->owners;
+}
+
 uint16_t gf_directory_core_of(struct gf_directory *directory, uint32_t partition)
 {
     const struct gf_cluster_map *map = &directory->map;
     const struct gf_map_node *node = &map->nodes[map->partitions[partition].owner];
-    struct gf_router *router = &directory->routers[node->cores];
 
-    if (!node->has_core_ports)
-        return 0;
-    if (!router->owners)
-        gf_router_init(router, map->partitions_count, node->cores);
-    return router->owners[partition];
+    return node->has_core_ports ? gf_directory_owners(directory, node->cores)[partition] : 0;
 }
 
 void gf_directory_limit_scan(const struct gf_worker *worker, struct gf_partition_space *space)

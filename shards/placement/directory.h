@@ -61,6 +61,9 @@ bool gf_directory_lets_use(struct gf_worker *worker, uint16_t partition, uint64_
 /* gf_directory_lets_use_all - the same for all of this node's; and the node holds no other keys. */
 bool gf_directory_lets_use_all(struct gf_worker *worker, uint64_t generation);
 
+/* gf_directory_owners - the core of each partition on a node with so many cores. */
+const uint16_t *gf_directory_owners(struct gf_directory *directory, uint16_t cores);
+
 /* gf_directory_core_of - behind which of its owner's ports for cluster clients a partition is. */
 uint16_t gf_directory_core_of(struct gf_directory *directory, uint32_t partition);
 

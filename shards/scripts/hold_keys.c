@@ -178,6 +178,12 @@ enum gf_txn_verdict gf_hold_lock(struct gf_hold *hold, const struct gf_hold_key 
     return verdict;
 }
 
+void gf_hold_prepare(struct gf_hold *hold)
+{
+    (void)gf_hold_call(hold, gf_txn_prepare);
+    gf_hold_resume(hold);
+}
+
 uint64_t gf_hold_commit(struct gf_hold *hold)
 {
     atomic_store_explicit(&hold->txn.terms.busy, GF_TXN_GO, memory_order_relaxed);

@@ -6,7 +6,9 @@
 #include "shards/placement/wire_format.h"
 #include "shards/relay/resp.h"
 #include "shards/requests/transaction.h"
+#include "shards/server.h"
 #include "shards/spread/locks.h"
+#include "shards/spread/logged.h"
 #include "shards/spread/steps.h"
 #include "shards/spread/watches.h"
 #include "shards/worker.h"
@@ -32,6 +34,20 @@ bool gf_coordinator_fail(struct gf_coordinator *c, enum gf_txn_verdict verdict)
     if (c->failure == GF_TXN_GO)
         c->failure = verdict;
     return false;
+}
+
+void gf_coordinator_use(struct gf_coordinator *c, uint32_t partition, struct gf_party *party)
+{
+    const struct gf_worker *worker = c->batch->hold.worker;
+
+    if (!worker->durable.serving)
+        return;
+    if (!c->holders)
+        c->holders = (struct gf_party **)gf_alloc_zero(
+            GF_MEMORY_OTHER, worker->server->router.partitions_count * sizeof(void *));
+    if (c->holders[partition] && c->holders[partition] != party)
+        (void)gf_coordinator_fail(c, GF_TXN_LOST);
+    c->holders[partition] = party;
 }
 
 /* ---- calls ----------------------------------------------------------------------------------- */
@@ -148,6 +164,8 @@ void gf_coordinator_release(struct gf_coordinator *c)
 {
     participants_abort(c, false);
     gf_touched_clear(&c->keys);
+    gf_free(GF_MEMORY_OTHER, (void *)c->holders);
+    c->holders = NULL;
 }
 
 /* Each participant has had its locks, and its node its lease, after the last lock was granted. So
@@ -237,6 +255,91 @@ static bool commit(struct gf_coordinator *c)
     return true;
 }
 
+/* The partitions that the transaction has used. Returns how many. */
+static uint32_t partitions_list(struct gf_coordinator *c, uint16_t *partitions)
+{
+    const struct gf_txn *txn = &c->batch->hold.txn;
+    uint32_t count = 0;
+
+    for (const struct gf_participant *p = txn->participants; p < txn->participants + txn->count;
+         p++) {
+        for (uint32_t i = 0; i < p->keys_had; i++)
+            gf_coordinator_use(c, p->key_partitions[i], c->own);
+    }
+    for (uint32_t id = 0; c->holders && id < txn->worker->server->router.partitions_count; id++) {
+        if (c->holders[id])
+            partitions[count++] = (uint16_t)id;
+    }
+    return count;
+}
+
+static void prepare_send(struct gf_party *party, const uint16_t *partitions, uint32_t count)
+{
+    struct gf_chain *out = gf_party_request(party);
+    struct gf_chain list = {0};
+
+    for (uint32_t i = 0; i < count; i++)
+        gf_save_u64(&(struct gf_saver){.chain = &list}, partitions[i]);
+    gf_resp_put_header(out, '*', 2);
+    gf_resp_put_word(out, GF_BYTES("@prepare"));
+    gf_resp_put_chain(out, &list);
+}
+
+/* The job's own parts come first, because no question could keep them from coming late. Returns
+ * false: an answer is missing. If all have answered and parts are, the transaction fails. */
+static bool participants_prepare(struct gf_coordinator *c, const uint16_t *partitions,
+                                 uint32_t count)
+{
+    uint64_t parts_count =
+        c->own ? gf_logged_prepare(&c->batch->hold, c->id, partitions, count) : 0;
+    bool is_known = true;
+
+    for (uint32_t i = 0; i < c->round.count; i++)
+        c->round.parties[i]->is_asked = false;
+    for (uint32_t i = 0; i < count; i++) {
+        struct gf_party *party = c->holders[partitions[i]];
+
+        if (party != c->own && !party->is_asked)
+            prepare_send(party, partitions, count);
+        party->is_asked = party != c->own;
+    }
+    (void)gf_round_await(&c->round, 0);
+    for (uint32_t i = 0; i < c->round.count; i++) {
+        struct gf_bytes reply = gf_party_reply(c->round.parties[i]);
+
+        is_known &= !c->round.parties[i]->is_asked || reply.size > 0;
+        parts_count += gf_resp_is(reply, ':') ? (uint64_t)gf_resp_number(reply) : 0;
+    }
+    if (is_known && parts_count != count)
+        (void)gf_coordinator_fail(c, GF_TXN_LOST);
+    return is_known;
+}
+
+/* With copies. A participant that is lost now finds the outcome by itself. */
+static bool commit_logged(struct gf_coordinator *c)
+{
+    struct gf_hold *hold = &c->batch->hold;
+    uint16_t *partitions =
+        gf_alloc(GF_MEMORY_OTHER, hold->worker->server->router.partitions_count * sizeof(uint16_t));
+    uint32_t count = partitions_list(c, partitions);
+    bool is_known = c->failure != GF_TXN_GO || participants_prepare(c, partitions, count);
+
+    gf_free(GF_MEMORY_OTHER, partitions);
+    for (uint32_t i = 0; i < c->round.count && c->failure == GF_TXN_GO; i++) {
+        struct gf_party *party = c->round.parties[i];
+
+        if (!is_known)
+            gf_party_close(party);
+        else if (party->has_begun)
+            step_send(party, party->is_asked ? "@commit" : "@abort", true);
+        party->has_begun = false;
+    }
+    (void)gf_round_await(&c->round, 0);
+    if (!is_known && c->own && (!hold->txn.is_prepared || !gf_logged_resolve(hold)))
+        gf_logged_abort(hold, NULL);
+    return is_known;
+}
+
 /* A command has no effect but its writes, which are undone. A script may have published. */
 static bool may_begin_again(const struct gf_coordinator *c)
 {
@@ -274,17 +377,23 @@ enum gf_txn_verdict gf_coordinator_end(struct gf_batch *batch, enum gf_txn_verdi
 {
     struct gf_coordinator *c = batch->coordinator;
     struct gf_request *request = batch->job->request;
+    bool has_logs = batch->hold.worker->durable.serving != NULL;
     bool is_known = true;
 
     c->round.token = NULL;
     (void)gf_coordinator_fail(c, verdict);
-    if (c->failure == GF_TXN_GO && (!c->own || own_confirm(c)) &&
-        (!c->has_written || participants_confirm(c)))
-        is_known = commit(c);
+    if (c->failure == GF_TXN_GO && (!c->own || own_confirm(c))) {
+        if (c->has_written && has_logs)
+            is_known = commit_logged(c);
+        else if (!c->has_written || participants_confirm(c))
+            is_known = commit(c);
+    }
     verdict = c->failure == GF_TXN_GO ? GF_TXN_GO : verdict_of(c, gf_round_is_hopeless(&c->round));
     if (verdict != GF_TXN_GO) {
         participants_abort(c, true);
         gf_request_drop_reply(request);
+        if (c->own && has_logs)
+            gf_logged_abort(&batch->hold, NULL);
     }
     if (!is_known) {
         gf_incident_log(batch->hold.worker, GF_INCIDENT_CLOSED,
@@ -294,6 +403,7 @@ enum gf_txn_verdict gf_coordinator_end(struct gf_batch *batch, enum gf_txn_verdi
     }
     gf_round_deinit(&c->round);
     gf_touched_deinit(&c->keys);
+    gf_free(GF_MEMORY_OTHER, (void *)c->holders);
     gf_free(GF_MEMORY_OTHER, c);
     batch->coordinator = NULL;
     return verdict;

@@ -13,8 +13,9 @@ struct gf_coordinator {
     struct gf_batch *batch;
     struct gf_round_of_nodes round;
     uint64_t id;
-    struct gf_touched keys; /* that it has; `declared_by` is the index of the party */
-    struct gf_party *own;   /* stands for the job's own hold; NULL if that takes no keys */
+    struct gf_touched keys;    /* that it has; `declared_by` is the index of the party */
+    struct gf_party *own;      /* stands for the job's own hold; NULL if that takes no keys */
+    struct gf_party **holders; /* with copies: by partition, the party that has used it; owned */
     bool has_all;
     bool has_token;
     bool has_written;
@@ -40,6 +41,10 @@ enum gf_txn_verdict gf_coordinator_end(struct gf_batch *batch, enum gf_txn_verdi
 
 /* gf_coordinator_fail - returns false. */
 bool gf_coordinator_fail(struct gf_coordinator *c, enum gf_txn_verdict verdict);
+
+/* gf_coordinator_use - the party has keys of this partition. If another has had some, a node was
+ * lost in between, and the transaction fails. */
+void gf_coordinator_use(struct gf_coordinator *c, uint32_t partition, struct gf_party *party);
 
 /* gf_coordinator_run - the `run` of gf_over_nodes_hooks: a script or an EXEC. */
 enum gf_txn_verdict gf_coordinator_run(struct gf_batch *batch, struct gf_job *job);

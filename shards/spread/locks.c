@@ -190,12 +190,13 @@ static void wish_send(struct gf_coordinator *c, const struct wish *wish,
     }
 }
 
-static void key_note(struct gf_coordinator *c, uint64_t hash, const struct gf_party *party)
+static void key_note(struct gf_coordinator *c, struct gf_hold_key key, struct gf_party *party)
 {
-    if (gf_touched_find(&c->keys, hash))
+    if (gf_touched_find(&c->keys, key.hash))
         return;
-    gf_touched_add(&c->keys, hash, 1);
-    gf_touched_find(&c->keys, hash)->declared_by = party->index;
+    gf_touched_add(&c->keys, key.hash, 1);
+    gf_touched_find(&c->keys, key.hash)->declared_by = party->index;
+    gf_coordinator_use(c, key.partition, party);
 }
 
 /* Of the parties that are marked. */
@@ -203,7 +204,7 @@ static void wish_note(struct gf_coordinator *c, struct wish *wish)
 {
     for (uint32_t i = 0; i < wish->count; i++) {
         if (wish->parties[i] && wish->parties[i]->is_asked) {
-            key_note(c, wish->keys[i].hash, wish->parties[i]);
+            key_note(c, wish->keys[i], wish->parties[i]);
             wish->parties[i] = NULL;
         }
     }
@@ -280,7 +281,7 @@ static bool own_keys_want(struct gf_coordinator *c, const struct gf_hold_key *ke
         if (gf_touched_find(&c->keys, keys[i].hash) || !gf_node_locks_is_own(c->batch, keys[i]))
             continue;
         (void)gf_coordinator_fail(c, gf_hold_want(&c->batch->hold, &keys[i], 1));
-        key_note(c, keys[i].hash, c->own);
+        key_note(c, keys[i], c->own);
     }
     return c->failure == GF_TXN_GO;
 }
@@ -345,6 +346,12 @@ static enum answer all_ask(struct gf_coordinator *c, enum gf_lock_mode mode)
     for (uint16_t node = 0; node < map->nodes_count; node++) {
         if (gf_cluster_map_owned(map, node) > 0 && !(c->own && node == worker->directory->self))
             lock_send(c, party_of_node(c, node), mode);
+    }
+    for (uint32_t id = 0; id < map->partitions_count && mode == GF_LOCK_ALL; id++) {
+        uint16_t node = map->partitions[id].owner;
+
+        gf_coordinator_use(
+            c, id, c->own && node == worker->directory->self ? c->own : party_of_node(c, node));
     }
     return answers_await(c, patience_of(c));
 }

@@ -11,6 +11,7 @@
 #include "shards/server.h"
 #include "shards/spread/doubt.h"
 #include "shards/spread/job.h"
+#include "shards/spread/logged.h"
 #include "shards/spread/state.h"
 #include "shards/spread/steps.h"
 #include "shards/spread/undo.h"
@@ -150,16 +151,46 @@ static bool still_serves(const struct gf_node_participant *p)
 
 /* ---- steps ----------------------------------------------------------------------------------- */
 
-/* Writes are confirmed before the first @commit leaves, so that no participant can refuse. */
-static void commit_step(struct gf_node_participant *p)
+static bool has_logs(const struct gf_node_participant *p)
 {
-    bool has_written = p->words_count > 1 && gf_bytes_is(p->words[1], "1");
+    return p->batch->hold.worker->durable.serving != NULL;
+}
 
+static bool prepare_step(struct gf_node_participant *p)
+{
+    struct gf_hold *hold = &p->batch->hold;
+    uint32_t partitions_count = hold->worker->server->router.partitions_count;
+    struct gf_loader loader = gf_loader_of(p->words[p->words_count - 1]);
+    uint16_t *partitions = gf_alloc(GF_MEMORY_OTHER, partitions_count * sizeof(*partitions));
+    uint32_t count = 0;
+    bool is_good;
+
+    while (gf_loader_left(&loader) > 0 && count < partitions_count)
+        partitions[count++] = (uint16_t)gf_load_up_to(&loader, partitions_count - 1);
+    is_good = p->words_count == 2 && gf_loader_is_done(&loader) && has_logs(p) && p->id != 0;
+    if (is_good)
+        gf_resp_put_header(&p->answer, ':', gf_logged_prepare(hold, p->id, partitions, count));
+    gf_free(GF_MEMORY_OTHER, partitions);
+    return is_good;
+}
+
+/* Writes are confirmed before the first @commit leaves, so that no participant can refuse.
+ * Returns false: it has writes for the log that are not prepared. */
+static bool commit_step(struct gf_node_participant *p)
+{
+    struct gf_hold *hold = &p->batch->hold;
+    bool has_written = p->words_count > 1 && gf_bytes_is(p->words[1], "1");
+    bool is_valid = has_written || still_serves(p);
+
+    if (has_logs(p) && has_written != hold->txn.is_prepared)
+        return false;
     p->is_decided = true;
-    if (has_written)
+    if (has_logs(p) && !has_written)
+        gf_logged_confirm(hold);
+    else if (has_written && !has_logs(p))
         p->conn->remote->committed = p->id;
-    gf_chain_append(&p->answer,
-                    has_written || still_serves(p) ? GF_BYTES("+OK\r\n") : GF_BYTES("@0\r\n"));
+    gf_chain_append(&p->answer, is_valid ? GF_BYTES("+OK\r\n") : GF_BYTES("@0\r\n"));
+    return true;
 }
 
 static void losses_count(const struct gf_node_participant *p, uint64_t count)
@@ -177,16 +208,23 @@ static bool step_run(struct gf_node_participant *p)
 {
     struct gf_bytes name = p->words[0];
 
+    if (gf_bytes_is(name, "@commit"))
+        return commit_step(p);
+    if (p->batch->hold.txn.is_prepared && !gf_bytes_is(name, "@abort"))
+        return false;
     if (gf_bytes_is(name, "@lock"))
         return lock_step(p);
-    if (gf_bytes_is(name, "@commit")) {
-        commit_step(p);
-    } else if (gf_bytes_is(name, "@abort")) {
+    if (gf_bytes_is(name, "@abort")) {
         p->is_decided = true;
-        losses_count(p, gf_undo_restore(&p->undo));
+        if (has_logs(p))
+            gf_logged_abort(&p->batch->hold, &p->undo);
+        else
+            losses_count(p, gf_undo_restore(&p->undo));
         gf_chain_append(&p->answer, GF_BYTES("+OK\r\n"));
     } else if (!still_serves(p)) {
         gf_chain_append(&p->answer, GF_BYTES("@0\r\n"));
+    } else if (gf_bytes_is(name, "@prepare")) {
+        return prepare_step(p);
     } else if (gf_bytes_is(name, "@check")) {
         gf_chain_append(&p->answer, GF_BYTES("+OK\r\n"));
     } else if (gf_bytes_is(name, "@watched") && p->words_count == 2) {
@@ -259,8 +297,12 @@ static enum gf_txn_verdict participant_run(struct gf_batch *batch, struct gf_job
         gf_hold_await(&batch->hold, step_answer);
     }
     batch->hold.killed = batch->hold.acts_for_token = false;
-    if (!p->is_decided && gf_undo_has_changes(&p->undo))
+    if (!p->is_decided && has_logs(p)) {
+        if (!batch->hold.txn.is_prepared || !gf_logged_resolve(&batch->hold))
+            gf_logged_abort(&batch->hold, &p->undo);
+    } else if (!p->is_decided && gf_undo_has_changes(&p->undo)) {
         doubt_end(p);
+    }
     gf_undo_deinit(&p->undo);
     p->batch = NULL;
     return GF_TXN_GO;

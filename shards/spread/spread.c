@@ -21,6 +21,7 @@
 #include "shards/spread/script_search.h"
 #include "shards/spread/session_calls.h"
 #include "shards/spread/state.h"
+#include "shards/spread/testimony.h"
 #include "shards/spread/watches.h"
 #include "shards/spread/wishes.h"
 #include "shards/worker.h"
@@ -45,6 +46,7 @@ static const struct {
     {"@call", gf_node_participant_step},
     {"@lock", gf_node_participant_step},
     {"@commit", gf_node_participant_step},
+    {"@prepare", gf_node_participant_step},
     {"@abort", gf_node_participant_step},
     {"@check", gf_node_participant_step},
     {"@watched", gf_node_participant_step},
@@ -56,6 +58,7 @@ static const struct {
     {"@move", gf_move_in_receive},
     {"@beat", gf_registrar_beat},
     {"@ask", gf_doubt_answer},
+    {"@part", gf_testimony_answer},
     {"@wish", gf_wishes_receive},
     {"@scout", gf_blocked_scout},
     {"@pass", gf_blocked_pass},
@@ -154,6 +157,7 @@ void gf_spread_start(struct gf_worker *worker)
     gf_list_init(&spread->waiting);
     gf_list_init(&spread->remotes);
     gf_list_init(&spread->outcomes);
+    gf_list_init(&spread->preparing);
     worker->spread = spread;
     worker->scripts->over_nodes = &over_nodes_hooks;
     gf_events_start(worker);

@@ -18,6 +18,7 @@ struct gf_spread {
     struct gf_list waiting;    /* gf_conn.gate_link: held until the next look */
     struct gf_list remotes;    /* gf_remote.link; owned */
     struct gf_list outcomes;   /* of doubt.c, oldest first; owned */
+    struct gf_list preparing;  /* of logged.c */
     struct gf_outlet *outlets; /* of events.c, by node; or NULL; owned */
     uint64_t lives_sum;        /* of the nodes in the map */
     uint64_t dropped_count;    /* rises when a participant has deleted what it had written */

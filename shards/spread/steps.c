@@ -171,6 +171,9 @@ static bool put_step(const struct step *step)
                          0))
         gf_events_gone(&step->worker->events, place.db, place.key, GF_EVENT_EXPIRED, "expired");
     is_stored = gf_parcel_store(&parcel, &place, NULL);
+    if (step->worker->record.on)
+        gf_record_key(step->worker, &hold->txn.terms.joint.staged, place.db, place.key,
+                      place.now_ms);
     events_emit(step, &parcel);
     if (step->undo)
         gf_undo_after(step->undo);

@@ -8,6 +8,7 @@
  *   @busy is_function                  "+OK"; those who wait for its keys have got BUSY
  *   @watched circuit                   ":1" if the watches of that circuit hold, else ":0"
  *   @check                             "+OK"
+ *   @prepare partitions                 with copies: how many parts it has committed (logged.h)
  *   @commit has_written                "+OK"; the participant ends
  *   @abort                             "+OK"; it undoes its writes, and ends
  *

@@ -106,11 +106,19 @@ static void sink_swapped(struct gf_event_sink *sink, struct gf_partition *partit
     undo->last->is_swap = undo->last->is_changed = true;
 }
 
+static void sink_cleared(struct gf_event_sink *sink, struct gf_partition *partition, uint32_t db)
+{
+    (void)partition;
+    (void)db;
+    undo_of(sink)->has_flushed = true;
+}
+
 static void sink_add(struct gf_undo *undo)
 {
     struct gf_event_bus *bus = &undo->batch->hold.worker->events;
 
-    undo->sink = (struct gf_event_sink){.take = sink_take, .swapped = sink_swapped};
+    undo->sink =
+        (struct gf_event_sink){.take = sink_take, .cleared = sink_cleared, .swapped = sink_swapped};
     gf_events_add(bus, &undo->sink);
     gf_events_want(bus, &undo->sink, GF_EVENT_CHANGED);
 }
@@ -161,6 +169,15 @@ bool gf_undo_has_changes(const struct gf_undo *undo)
             return true;
     }
     return false;
+}
+
+bool gf_undo_is_complete(const struct gf_undo *undo)
+{
+    for (const struct gf_undo_record *it = undo->last; it; it = it->before) {
+        if (it->is_changed && !it->is_swap && it->parcel.size == 0)
+            return false;
+    }
+    return !undo->has_flushed;
 }
 
 /* ---- taking back ----------------------------------------------------------------------------- */

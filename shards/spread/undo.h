@@ -19,8 +19,9 @@ struct gf_hold;
 /* All functions run on the batch's fiber, while its hold has the keys. */
 struct gf_undo {
     struct gf_batch *batch;
-    struct gf_event_sink sink;   /* tells which keys a command changes */
-    struct gf_key_table keys;    /* the records since the last SWAPDB */
+    struct gf_event_sink sink; /* tells which keys a command changes */
+    struct gf_key_table keys;  /* the records since the last SWAPDB */
+    bool has_flushed;
     struct gf_undo_record *last; /* of all, linked backwards; owned */
 };
 
@@ -34,6 +35,9 @@ void gf_undo_after(struct gf_undo *undo);
 
 /* gf_undo_has_changes - a key has changed, or two databases. */
 bool gf_undo_has_changes(const struct gf_undo *undo);
+
+/* gf_undo_is_complete - all that has changed can be restored. */
+bool gf_undo_is_complete(const struct gf_undo *undo);
 
 /* gf_undo_restore - all is as before, but for what a flush has removed. gf_undo_delete - all that
  * has changed is missing. Both return how many keys they have deleted that had a value before. */

@@ -111,6 +111,8 @@ static uint64_t staged_append(struct gf_worker *worker, const struct gf_particip
         gf_open_joints_add(worker, joint, p->staged);
     for (const struct gf_staged_entry *entry = p->staged; entry; entry = entry->next)
         gf_record_staged(worker, entry, joint);
+    if (joint->number != 0 && is_replicated)
+        gf_open_joints_appended(worker);
     gf_durable_watch(worker);
     return gf_journal_position(worker->durable.journal);
 }

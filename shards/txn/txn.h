@@ -20,6 +20,7 @@ struct gf_txn {
     struct gf_txn_terms terms;
 
     enum gf_txn_verdict verdict; /* of the last function */
+    bool is_prepared;            /* by gf_txn_prepare */
     bool has_travelled;          /* since the last commit: a step went to another core */
     uint64_t position; /* after a commit without terms.waits: of this core's log, for the answers */
 
@@ -60,6 +61,19 @@ void gf_txn_back_off(struct gf_txn *txn);
 /* gf_txn_commit - log the staged changes as one unit, and give everything back. Afterwards the
  * transaction can be used again. */
 void gf_txn_commit(struct gf_txn *txn, gf_txn_done *done);
+
+/* For one node's share of a transaction over nodes. These two run nobody else, so a fiber may call.
+ *
+ * gf_txn_name - its staged changes become parts of that joint. Returns how many parts it has; 0 if
+ * it has changed a partition that the joint does not name. Otherwise gf_txn_prepare follows.
+ * gf_txn_discard - its changes have been undone. The commit logs none, and aborts prepared parts. */
+uint32_t gf_txn_name(struct gf_txn *txn, uint64_t number, const uint16_t *partitions,
+                     uint32_t count);
+void gf_txn_discard(struct gf_txn *txn);
+bool gf_txn_has_changes(const struct gf_txn *txn);
+
+/* gf_txn_prepare - logs the parts, and waits until they are committed. The keys stay locked. */
+void gf_txn_prepare(struct gf_txn *txn, gf_txn_done *done);
 
 /* gf_txn_abort - give everything back. Nothing has been changed. */
 void gf_txn_abort(struct gf_txn *txn, gf_txn_done *done);

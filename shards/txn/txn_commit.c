@@ -1,5 +1,7 @@
 /* The end of a transaction: its staged changes reach the logs, all or none, and its keys are
  * released. README.md has the three ways. */
+#include <string.h>
+
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
@@ -21,10 +23,9 @@ static void staged_move_first(struct gf_staged_entry **from, struct gf_staged_en
 
 /* In a cluster, each partition that was used gets a staged entry, though perhaps an empty one. A
  * wide transaction has also borrowed partitions in which it has used no key. */
-static void staged_include_used(struct gf_txn *txn)
+static void staged_include_used(struct gf_txn *txn, uint8_t seen[GF_PARTITIONS_MAX / 8])
 {
     struct gf_joint *joint = &txn->terms.joint;
-    uint8_t seen[GF_PARTITIONS_MAX / 8] = {0};
 
     for (const struct gf_staged_entry *entry = joint->staged; entry; entry = entry->next)
         (void)gf_partition_is_new(seen, entry->partition);
@@ -34,7 +35,8 @@ static void staged_include_used(struct gf_txn *txn)
         const uint16_t *used = is_whole ? p->partitions : p->key_partitions;
 
         for (uint32_t i = 0; i < (is_whole ? p->partitions_count : p->keys_had); i++) {
-            if (gf_partition_is_new(seen, used[i]))
+            if (gf_partition_is_new(seen, used[i]) &&
+                (!is_whole || gf_record_is_served(txn->worker, used[i])))
                 gf_staged_entries_include(&joint->staged, used[i]);
         }
     }
@@ -72,13 +74,13 @@ static void staged_deal(struct gf_txn *txn)
     struct gf_joint *joint = &txn->terms.joint;
     bool has_entry[GF_CORES_MAX] = {0};
 
-    if (gf_record_is_replicated(&worker->record))
-        staged_include_used(txn);
+    if (gf_record_is_replicated(&worker->record) && !txn->is_prepared)
+        staged_include_used(txn, (uint8_t[GF_PARTITIONS_MAX / 8]){0});
     for (const struct gf_staged_entry *entry = joint->staged; entry; entry = entry->next) {
         joint->cores_count += !has_entry[owners[entry->partition]];
         has_entry[owners[entry->partition]] = true;
     }
-    if (needs_two_phases(worker, joint))
+    if (!txn->is_prepared && needs_two_phases(worker, joint))
         joint_name(worker, joint);
     while (joint->staged) {
         struct gf_participant *p = gf_txn_participant(txn, owners[joint->staged->partition]);
@@ -103,7 +105,7 @@ static void committed(struct gf_txn *txn)
         p->is_prepared = false;
     }
     gf_joint_deinit(&txn->terms.joint);
-    txn->has_travelled = false;
+    txn->has_travelled = txn->is_prepared = false;
     if (is_in_epoch)
         gf_epoch_leave(txn->worker);
     txn->done(txn);
@@ -171,10 +173,15 @@ void gf_txn_commit(struct gf_txn *txn, gf_txn_done *done)
 {
     struct gf_worker *worker = txn->worker;
     struct gf_joint *joint = &txn->terms.joint;
-    bool has_remote = staged_collect(txn);
+    bool has_remote;
 
     txn->done = done;
     txn->position = 0;
+    if (txn->is_prepared) {
+        writers_prepared(txn);
+        return;
+    }
+    has_remote = staged_collect(txn);
     if (joint->staged)
         staged_deal(txn);
     if (joint->number != 0 || (worker->durable.sync && txn->terms.is_logged && has_remote)) {
@@ -194,4 +201,59 @@ void gf_txn_commit(struct gf_txn *txn, gf_txn_done *done)
         txn->position = gf_durable_seen(worker);
     }
     gf_txn_send_holders(txn, GF_STEP_COMMIT, committed);
+}
+
+/* ---- over nodes ------------------------------------------------------------------------------ */
+
+uint32_t gf_txn_name(struct gf_txn *txn, uint64_t number, const uint16_t *partitions,
+                     uint32_t count)
+{
+    struct gf_joint *joint = &txn->terms.joint;
+    uint8_t named[GF_PARTITIONS_MAX / 8] = {0};
+    uint8_t others[GF_PARTITIONS_MAX / 8];
+    uint32_t parts_count = 0;
+
+    (void)staged_collect(txn);
+    for (uint32_t i = 0; i < count; i++)
+        (void)gf_partition_is_new(named, partitions[i]);
+    for (size_t i = 0; i < sizeof(others); i++)
+        others[i] = (uint8_t)~named[i];
+    for (const struct gf_staged_entry *entry = joint->staged; entry; entry = entry->next) {
+        if (gf_partition_is_new(named, entry->partition))
+            return 0;
+    }
+    staged_include_used(txn, others);
+    for (const struct gf_staged_entry *entry = joint->staged; entry; entry = entry->next)
+        parts_count++;
+    if (parts_count == 0)
+        return 0;
+    joint->number = number;
+    joint->partitions_count = count;
+    joint->partitions = memcpy(gf_alloc(GF_MEMORY_LOG, count * sizeof(*partitions)), partitions,
+                               count * sizeof(*partitions));
+    return parts_count;
+}
+
+/* A participant without parts may only have borrowed partitions. */
+void gf_txn_prepare(struct gf_txn *txn, gf_txn_done *done)
+{
+    txn->is_prepared = true;
+    staged_deal(txn);
+    for (struct gf_participant *p = txn->participants; p < txn->participants + txn->count; p++) {
+        if (gf_participant_holds(p))
+            p->next = p->staged ? GF_STEP_PREPARE : GF_STEP_PAUSE;
+    }
+    gf_txn_round(txn, done);
+}
+
+bool gf_txn_has_changes(const struct gf_txn *txn)
+{
+    return txn->is_prepared || txn->terms.joint.staged;
+}
+
+void gf_txn_discard(struct gf_txn *txn)
+{
+    gf_staged_entries_free(txn->terms.joint.staged);
+    txn->terms.joint.staged = NULL;
+    txn->terms.joint.is_aborted = txn->is_prepared;
 }

@@ -1,0 +1,108 @@
+/* Prepares, resolves and aborts a hold. See logged.h. */
+#include "shards/spread/logged.h"
+
+#include "shards/nodes/copies.h"
+#include "shards/nodes/inquiry.h"
+#include "shards/spread/state.h"
+#include "shards/spread/undo.h"
+#include "shards/worker.h"
+
+#define LOOK_NS 1000000u
+
+struct preparing {
+    struct gf_link link; /* gf_spread.preparing */
+    uint64_t number;
+};
+
+/* What the fiber waits for. */
+struct wait {
+    struct gf_hold *hold;
+    struct gf_settle settle;
+    bool is_over;
+    bool counts;
+};
+
+static bool is_deposed(const struct gf_hold *hold)
+{
+    return hold->worker->view.role == GF_ROLE_DEPOSED;
+}
+
+bool gf_logged_is_preparing(const struct gf_worker *worker, uint64_t number)
+{
+    const struct gf_list *list = &worker->spread->preparing;
+
+    for (struct gf_link *link = gf_list_peek_front(list); link; link = gf_list_next(list, link)) {
+        if (gf_container(link, struct preparing, link)->number == number)
+            return true;
+    }
+    return false;
+}
+
+uint32_t gf_logged_prepare(struct gf_hold *hold, uint64_t number, const uint16_t *partitions,
+                           uint32_t count)
+{
+    struct preparing preparing = {.number = number};
+    uint32_t parts_count = gf_txn_name(&hold->txn, number, partitions, count);
+
+    if (parts_count == 0)
+        return 0;
+    gf_list_push_back(&hold->worker->spread->preparing, &preparing.link);
+    gf_hold_prepare(hold);
+    gf_list_remove(&preparing.link);
+    return parts_count;
+}
+
+static void inquiry_done(void *owner, bool counts)
+{
+    struct wait *wait = owner;
+
+    wait->is_over = true;
+    wait->counts = counts;
+}
+
+bool gf_logged_resolve(struct gf_hold *hold)
+{
+    const struct gf_joint *joint = &hold->txn.terms.joint;
+    struct wait wait = {.hold = hold};
+    struct gf_inquiry *inquiry = gf_inquiry_start(hold->worker, joint->number, joint->partitions,
+                                                  joint->partitions_count, inquiry_done, &wait);
+
+    while (!wait.is_over && !is_deposed(hold))
+        gf_hold_yield(hold, LOOK_NS);
+    gf_inquiry_destroy(inquiry);
+    return wait.counts && !is_deposed(hold);
+}
+
+/* In an abandoned log the hold's commit is lost, and so its partitions are built again. */
+void gf_logged_abort(struct gf_hold *hold, struct gf_undo *undo)
+{
+    if (!gf_txn_has_changes(&hold->txn))
+        return;
+    if (!is_deposed(hold) && undo && gf_undo_is_complete(undo) && gf_undo_restore(undo) == 0) {
+        gf_txn_discard(&hold->txn);
+        return;
+    }
+    if (!is_deposed(hold))
+        gf_copies_depose(hold->worker, "it cannot undo a command over several nodes");
+    while (!hold->worker->durable.serving->is_abandoned)
+        gf_hold_yield(hold, LOOK_NS);
+}
+
+static void settled(struct gf_worker *worker, struct gf_settle *settle)
+{
+    struct wait *wait = gf_container(settle, struct wait, settle);
+
+    (void)worker;
+    wait->is_over = true;
+    gf_hold_wake(wait->hold);
+}
+
+void gf_logged_confirm(struct gf_hold *hold)
+{
+    struct wait wait = {.hold = hold,
+                        .settle = {.position = gf_hold_commit(hold), .done = settled}};
+
+    wait.is_over = !gf_durable_wait(hold->worker, &wait.settle);
+    while (!wait.is_over)
+        gf_hold_wait(hold);
+}
