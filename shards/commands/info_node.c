@@ -203,7 +203,7 @@ static void info_spread(const struct gf_worker *worker, struct gf_buf *text)
     const struct gf_directory *directory = worker->directory;
     const struct gf_cluster_map *map = &directory->map;
     bool is_leased = worker->core->now_ns < directory->lease_end_ns;
-    uint32_t nodes = 0, served = 0, held = 0, moving = 0;
+    uint32_t nodes = 0, served = 0, moving = 0;
 
     for (uint32_t i = 0; i < map->nodes_count; i++)
         nodes += map->nodes[i].life != 0;
@@ -211,13 +211,13 @@ static void info_spread(const struct gf_worker *worker, struct gf_buf *text)
         const struct gf_map_partition *it = &map->partitions[id];
 
         served += is_leased && directory->states[id] == GF_PARTITION_SERVED;
-        held += directory->states[id] != GF_PARTITION_AWAY;
-        moving += it->move != 0 && (it->owner == directory->self || it->target == directory->self);
+        moving += (it->move != 0 && (it->owner == directory->self || it->target == directory->self)) ||
+ (it->copies.change != 0 && gf_map_copies_have(&it->copies, directory->self));
     }
     gf_info_number(text, "cluster_nodes", nodes);
     gf_info_number(text, "cluster_map_version", map->version);
     gf_info_number(text, "partitions_served", served);
-    gf_info_number(text, "partitions_held", held);
+    gf_info_number(text, "partitions_held", directory->self != GF_NO_NODE ? gf_cluster_map_held(map, directory->self) : 0);
     gf_info_number(text, "partitions_moving", moving);
 }
 
