@@ -10,8 +10,10 @@
 #define DRIFT_MAX_PPM 3000
 #define INVARIANTS_STEPS 128 /* between two checks of all nodes */
 #define SPREAD_OPTIONS                                                                             \
-    "cluster-leaders spread\ncluster-copies 1\ndurability none\nnotify-keyspace-events \"\"\n"     \
+    "cluster-leaders spread\nnotify-keyspace-events \"\"\n"                                        \
     "set-max-intset-entries 2\nlist-max-listpack-size 2\n"
+#define CACHE_OPTIONS SPREAD_OPTIONS "cluster-copies 1\ndurability none\n"
+#define COPIES_OPTIONS SPREAD_OPTIONS "cluster-copies 3\ndurability sync\ncluster-replace-after 3\n"
 
 void sim_cluster_say(const struct sim_cluster *cluster, const char *format, ...)
 {
@@ -67,6 +69,7 @@ static void config_write(const struct sim_member *member, struct sim_disk *disk)
 {
     const struct sim_cluster *cluster = member->cluster;
     const char *prefix = cluster->has_names ? "node-" : "10.0.0.";
+    const char *spread_options = cluster->has_copies ? COPIES_OPTIONS : CACHE_OPTIONS;
     char peers[128] = "";
     char text[768];
 
@@ -80,7 +83,7 @@ static void config_write(const struct sim_member *member, struct sim_disk *disk)
              "maxmemory %umb\nmaxmemory-policy volatile-random\nset-max-listpack-entries 4\n%s",
              peers, (unsigned)(cluster->timeout_ns / SIM_MS), member->cores, cluster->partitions,
              cluster->is_async ? "async" : "sync", cluster->maxmemory_mb,
-             cluster->founders > 0 ? SPREAD_OPTIONS : "");
+             cluster->founders > 0 ? spread_options : "");
     SIM_CHECK(disk->world, sim_disk_replace(disk, "/gofish.conf", gf_bytes_of(text)) == GF_OK);
 }
 
@@ -295,7 +298,7 @@ void sim_cluster_step(struct sim_cluster *cluster)
         if (cluster->members[seat].runs)
             member_follow(&cluster->members[seat]);
     }
-    if (world->steps % INVARIANTS_STEPS == 0)
+    if (world->steps % INVARIANTS_STEPS == 0 && !cluster->has_copies)
         (void)sim_cluster_find(cluster, core_follow);
     if (cluster->stepped)
         cluster->stepped(cluster);

@@ -250,11 +250,12 @@ static void wipe(struct sim_member *victim)
 {
     struct sim_cluster *cluster = victim->cluster;
     uint32_t voters = cluster->founders > 0 ? cluster->founders : cluster->size;
+    bool counts = victim->seat < voters || cluster->has_copies;
 
     crash(victim);
-    if (victim->seat < voters && cluster->wipes == voters / 2)
+    if (counts && cluster->wipes == (cluster->has_copies ? 1 : voters / 2))
         return;
-    cluster->wipes += victim->seat < voters;
+    cluster->wipes += counts;
     victim->peers = voters;
     sim_member_replace_disk(victim, NULL);
 }

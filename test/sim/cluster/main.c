@@ -20,6 +20,7 @@ struct options {
     bool trace;
     bool twice;
     bool witness; /* in every seed */
+    bool copies;  /* likewise */
     bool keep_going;
 };
 
@@ -40,6 +41,7 @@ static uint64_t run_once(const struct options *options, uint64_t seed)
     sim_cluster_init(&cluster, &world, options->log || options->trace);
     if (options->witness)
         sim_cluster_draw_witnesses(&cluster);
+    cluster.has_copies = options->copies;
     answers_count = sim_episodes_play(&cluster, options->episode);
     sim_cluster_deinit(&cluster);
     sim_world_deinit(&world);
@@ -62,9 +64,9 @@ static void failure_print(const struct options *options, uint64_t seed, FILE *er
         return;
     while (fgets(line, sizeof(line), errors))
         printf("%s", line);
-    printf("sim: repeat with: %s --seed %" PRIu64 "%s%s%s --log\n", options->program, seed,
+    printf("sim: repeat with: %s --seed %" PRIu64 "%s%s%s%s --log\n", options->program, seed,
            options->episode ? " --episode " : "", options->episode ? options->episode : "",
-           options->witness ? " --witness" : "");
+           options->witness ? " --witness" : "", options->copies ? " --copies" : "");
 }
 
 /* In a process of its own, because what crashed nodes have allocated would change the next run.
@@ -120,6 +122,8 @@ static bool options_parse(struct options *options, char **words)
             options->twice = true;
         else if (strcmp(*words, "--witness") == 0)
             options->witness = true;
+        else if (strcmp(*words, "--copies") == 0)
+            options->copies = true;
         else if (strcmp(*words, "--keep-going") == 0)
             options->keep_going = true;
         else if (words[1] && strcmp(*words, "--episode") == 0 && sim_episode_exists(words[1]))
@@ -141,7 +145,7 @@ int main(int argc, char **argv)
 
     if (argc < 1 || !options_parse(&options, argv + 1)) {
         fprintf(stderr, "options: --seed N | --seeds A..B,C [--keep-going] [--twice] "
-                        "[--log] [--trace] [--episode NAME] [--witness]\n");
+                        "[--log] [--trace] [--episode NAME] [--witness] [--copies]\n");
         return 2;
     }
     setvbuf(stdout, NULL, _IOLBF, 0);

@@ -177,7 +177,7 @@ static void change(struct sim_cluster *cluster, const struct sim_member *keeper)
         get_busy(cluster);
         if (!sim_one_in(cluster->world, 3))
             drain(member, true);
-    } else if (member->seat >= cluster->founders || founders_are_ready(cluster)) {
+    } else if (cluster->has_copies ? !sim_health_lack(cluster) : member->seat >= cluster->founders || founders_are_ready(cluster)) {
         restart(member);
     }
 }
@@ -252,7 +252,7 @@ static void grow(struct sim_cluster *cluster)
     get_busy(cluster);
     node_add(cluster);
     await(cluster, sim_health_lack);
-    if (health.moves_count - moves_count > (cluster->partitions + takers_count - 1) / takers_count)
+    if (!cluster->has_copies && health.moves_count - moves_count > (cluster->partitions + takers_count - 1) / takers_count)
         sim_fail(cluster->world, "a join moves too many partitions");
 }
 
@@ -495,6 +495,8 @@ static void cut_leader(struct sim_cluster *cluster)
 static void lose_founders(struct sim_cluster *cluster)
 {
     get_busy(cluster);
+    if (cluster->has_copies)
+        return;
     for (uint32_t seat = 0; seat < cluster->founders; seat++) {
         sim_member_crash(&cluster->members[seat], true, PATIENCE * cluster->timeout_ns);
         sim_member_replace_disk(&cluster->members[seat], NULL);

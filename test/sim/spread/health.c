@@ -79,7 +79,7 @@ static void partition_lose(struct sim_cache_users *users, const struct gf_worker
 static void keys_drop(struct sim_cache_users *users, const struct sim_member *member,
                       const struct gf_worker *worker)
 {
-    if (users->is_calm)
+    if (users->is_calm || users->cluster->has_copies)
         sim_fail(users->cluster->world, "node %u deletes keys without a fault", member->seat);
     for (struct sim_family *it = users->families; it < users->families + SIM_FAMILIES; it++) {
         for (uint32_t key = 0; key < SIM_FAMILY_KEYS; key++) {
@@ -126,7 +126,7 @@ static void map_take(struct sim_health *health, const struct gf_worker *worker)
             sim_cluster_say(cluster, "  partition %u goes to %s", id,
                             it->owner == GF_NO_NODE ? "nobody" : map->nodes[it->owner].name);
             health->moves_count += it->came_by != 0;
-            if (it->came_by == 0)
+            if (it->came_by == 0 && !cluster->has_copies)
                 partition_lose(health->users, worker, id);
         }
         has_moves |= it->move != health->partitions[id].move && it->move != 0 &&
@@ -135,7 +135,8 @@ static void map_take(struct sim_health *health, const struct gf_worker *worker)
     }
     health->version = map->version;
     health->leader_life = map->leader_life;
-    moves_check(cluster->world, map);
+    if (!cluster->has_copies) /* else a move brings no keys */
+        moves_check(cluster->world, map);
     if (has_moves)
         sim_cache_users_hurry(health->users, health->users->streams ? 16 : 6);
 }
@@ -212,6 +213,8 @@ static const char *map_lack(const struct gf_cluster_map *map, uint32_t size)
     for (uint32_t id = 0; id < map->partitions_count; id++) {
         if (map->partitions[id].move != 0 || map->partitions[id].owner == GF_NO_NODE)
             return "a move does not end";
+        if (map->partitions[id].copies.change != 0)
+            return "a change of copies does not end";
     }
     for (uint16_t node = 0; node < map->nodes_count; node++) {
         uint32_t owned = gf_cluster_map_owned(map, node);
@@ -226,6 +229,8 @@ static const char *map_lack(const struct gf_cluster_map *map, uint32_t size)
     }
     if (count != size)
         return "the map has other nodes than the cluster";
+    if (map->copies_count > 0) /* a drain may have to wait for room */
+        return NULL;
     return most > 0 && (drained > 0 || most > least + 1) ? "the map is not balanced" : NULL;
 }
 
