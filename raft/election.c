@@ -125,10 +125,12 @@ void gf_election_tick(struct gf_replica *replica)
         campaign(replica);
 }
 
-/* A pre-vote costs nothing, and is repeated. A real election gets its time. */
+/* A pre-vote costs nothing, and is repeated. A real election gets its time. An owner that has an
+ * heir does not stand: the heir may serve already, by a map that has not arrived here. */
 void gf_election_claim(struct gf_replica *replica)
 {
-    if (may_stand(replica->set) && !gf_replica_is_mute(replica) && !gf_consensus_counts_votes(replica))
+    if (replica->wish.heir == 0 && may_stand(replica->set) && !gf_replica_is_mute(replica) &&
+        !gf_consensus_counts_votes(replica))
         campaign(replica);
 }
 

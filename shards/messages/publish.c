@@ -135,6 +135,8 @@ void gf_publication_send(struct gf_worker *worker, struct gf_publication *public
         else
             gf_outbox_post(worker, &leg->outgoing);
     }
+    if (publication->leaves_node)
+        worker->pubsub->deliveries.to_nodes(worker, publication);
 }
 
 void gf_publication_start(struct gf_worker *worker, struct gf_publication *publication)
@@ -305,14 +307,13 @@ bool gf_publish_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
     publication->request = request;
     publication->channel = request->words[1];
     publication->message = request->words[2];
+    publication->leaves_node = leaves_node;
     if (gf_embargo_is_on(worker))
         gf_publication_hold_until(worker, publication, conn->position);
     else
         gf_publication_send(worker, publication);
-    if (leaves_node) {
+    if (leaves_node)
         gf_request_retire(worker, request); /* a move need not wait for it */
-        worker->pubsub->deliveries.to_nodes(worker, publication);
-    }
     return true;
 }
 
@@ -336,8 +337,10 @@ static void publication_postpone(struct gf_conn *conn, struct gf_publication *pu
         gf_publication_create(worker, publication->kind, core, publication->size);
 
     publication->only_counts = true;
+    publication->leaves_node = false;
     if (!copy)
         return;
+    copy->leaves_node = worker->pubsub->deliveries.to_nodes != NULL;
     publication_fill(copy, publication->channel, publication->message);
     gf_publication_hold(worker, copy, conn->session.id);
 }
@@ -362,9 +365,8 @@ void gf_publish_run(struct gf_exec *x)
     publication->queued = gf_container(gf_fanout_command_create(x, &receivers_kind),
                                        struct gf_publish_fanout, fanout);
     gf_fanout_command_hold(&publication->queued->fanout);
+    publication->leaves_node = worker->pubsub->deliveries.to_nodes != NULL;
     if (gf_embargo_is_on(worker))
         publication_postpone(gf_session_of(x)->conn, publication);
     gf_publication_send(worker, publication);
-    if (worker->pubsub->deliveries.to_nodes)
-        worker->pubsub->deliveries.to_nodes(worker, publication);
 }

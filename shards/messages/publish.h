@@ -81,6 +81,7 @@ struct gf_publication {
     bool gap;            /* messages were lost: disconnect their subscribers */
     bool fenced;         /* each core reads its sockets first                     */
     bool only_counts;    /* its receivers; a held copy is delivered later         */
+    bool leaves_node;    /* other nodes get it when the cores here do             */
     uint8_t resp;        /* REDIRECT: protocol of the caching client */
     uint16_t key_owner;  /* of a keyspace notification; else GF_ALL_CORES */
     uint32_t keys_count; /* REDIRECT: 0 = a flush */

@@ -177,6 +177,8 @@ static void servers_check(struct sim_health *health, const struct sim_member *me
         }
         return;
     }
+    if (member->cluster->has_copies) /* the partition's group stops a former owner */
+        return;
     for (uint32_t id = 0; id < directory->map.partitions_count && has_lease(member, worker); id++) {
         if (directory->states[id] == GF_PARTITION_SERVED &&
             (directory->map.partitions[id].since != health->partitions[id].since ||
