@@ -183,6 +183,7 @@ void gf_election_hand_over(struct gf_replica *replica)
         !gf_members_votes(&history->members, replica->followers[seat].id))
         return;
     replica->invited_tick = set->tick;
+    replica->invited_term = history->term;
     gf_replica_send(replica, seat,
                     (struct gf_rpc){.type = GF_RPC_TAKE_OVER,
                                     .term = history->term,

@@ -61,6 +61,7 @@ struct gf_replica {
     uint64_t current_end;  /* tick until which the last goal that it reached makes it current */
     uint64_t led_term;     /* the last one in which it knew a leader */
     uint64_t invited_tick; /* of the last TAKE_OVER */
+    uint64_t invited_term;
     uint64_t seated_index; /* history.members_index when they last got seats */
     struct gf_link playable_link;
     struct gf_link served_link;

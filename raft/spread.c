@@ -32,6 +32,13 @@ static bool has_heir(const struct gf_replica *replica)
            replica->set->tick < replica->followers[seat].ready_tick + READY_TICKS;
 }
 
+/* The other node may still take over, although the map has named this one again. */
+static bool has_invited(const struct gf_replica *replica)
+{
+    return replica->invited_term == replica->history.term &&
+           replica->set->tick <= replica->invited_tick + 1;
+}
+
 struct gf_group_standing gf_group_standing(const struct gf_replicas *replicas, uint16_t group)
 {
     const struct gf_replica *replica = gf_replica_find(replicas, group);
@@ -41,7 +48,7 @@ struct gf_group_standing gf_group_standing(const struct gf_replicas *replicas, u
     return (struct gf_group_standing){
         .is_held = history->last_index > 1,
         .is_current = replica->serves || gf_replica_is_current(replica),
-        .may_serve = leads && !replica->is_wiped && replica->played == history->last_index,
+        .may_serve = leads && !replica->is_wiped && !has_invited(replica) && replica->played == history->last_index,
         .lacks_quorum = replica->lacks_quorum,
         .has_heir = leads && has_heir(replica),
         .agrees = leads && history->members_index <= history->commit_index && gf_wish_is_met(replica),

@@ -392,7 +392,7 @@ enum gf_txn_verdict gf_coordinator_end(struct gf_batch *batch, enum gf_txn_verdi
     if (verdict != GF_TXN_GO) {
         participants_abort(c, true);
         gf_request_drop_reply(request);
-        if (c->own && has_logs)
+        if (c->own && batch->hold.txn.is_prepared) /* else its writes stay, as after an error */
             gf_logged_abort(&batch->hold, NULL);
     }
     if (!is_known) {
