@@ -287,7 +287,16 @@ static void core_print(const struct sim_member *member, const struct gf_worker *
         if (map->partitions[id].move != 0 && map->partitions[id].owner == directory->self)
             printf(", %u moves to %s", id, map->nodes[map->partitions[id].target].name);
     }
+    for (uint32_t id = 0; id < map->partitions_count; id++) {
+        const struct gf_map_copies *copies = &map->partitions[id].copies;
+
+        if (copies->change != 0 && map->partitions[id].owner == directory->self)
+            printf(", %u changes its copies (lacking %#x, leaver %u)", id, copies->lacking,
+                   copies->leaver);
+    }
     putchar('\n');
+    if (worker->durable.open)
+        sim_groups_print(worker->durable.replicas);
 }
 
 void sim_health_print(const struct sim_cluster *cluster)
