@@ -26,6 +26,7 @@ struct gf_copies {
     uint64_t settled;    /* the journal's position ... */
     uint64_t settled_ns; /* ... when that last grew, or nothing was waiting */
     uint64_t wishes_count;
+    uint64_t rest_end_ns; /* no pause begins before; what has bounced off the last gets its turn */
     uint64_t move; /* that `wish` is for */
     struct gf_pause_wish wish;
     struct gf_wave_core wave;
@@ -78,6 +79,8 @@ static void hand_over_look(struct gf_worker *worker, const struct gf_pause_news 
 
     if (wish->number == 0)
         return;
+    if (news->refused == wish->number)
+        copies->rest_end_ns = worker->core->now_ns + gf_directory_timeouts_ns(worker, 1) / 10;
     if (worker->directory->map.partitions[wish->partition].move != copies->move ||
         news->refused == wish->number) {
         *wish = (struct gf_pause_wish){0};
@@ -176,6 +179,7 @@ static bool partition_look(struct gf_worker *worker, uint16_t id,
     if (is_owner && state == GF_SERVING_FOLLOWED)
         gf_inheritance_look(worker, id);
     if (is_owner && it->move != 0 && worker->nodes->copies->wish.number == 0 &&
+        worker->core->now_ns >= worker->nodes->copies->rest_end_ns &&
         (standing.has_heir || state == GF_SERVING_FOLLOWED))
         hand_over_begin(worker, id);
     if (it->copies.change != 0 && standing.agrees && report->agreements_count < GF_AGREEMENTS_MAX)

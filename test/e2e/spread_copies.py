@@ -173,7 +173,7 @@ class Logs(unittest.TestCase):
 
         def largest():
             return max(sum(os.path.getsize(os.path.join(folder, name))
-                           for folder, _, names in os.walk(node.dir) if "logs" in folder for name in names)
+                           for folder, _, names in os.walk(node.directory) if "logs" in folder for name in names)
                        for node in cluster)
 
         self.assertTrue(eventually(lambda: largest() < 12 << 20, 30), largest())
