@@ -54,7 +54,6 @@ static const struct gf_request_hooks request_hooks = {
     .step = gf_spread_step,
     .unwatch = gf_watches_forget,
     .send_away = gf_blocked_send_away,
-    .event = gf_events_send,
 };
 
 static uint64_t keyless_size(const struct gf_worker *keeper)

@@ -24,10 +24,7 @@ static void publish(struct gf_notify *notify, const char *kind, const struct gf_
     gf_buf_add_text(&notify->channel, start);
     gf_buf_add(&notify->channel, what);
     channel = (struct gf_bytes){.data = notify->channel.data, .size = notify->channel.size};
-    if (notify->worker->directory)
-        notify->worker->request_hooks->event(notify->worker, channel, message);
-    if (gf_publish_is_wanted(notify->worker, GF_SUBSCRIPTION_CHANNEL))
-        gf_publish_event(notify->worker, owner, channel, message);
+    gf_publish_event(notify->worker, owner, channel, message);
 }
 
 static void notify_take(struct gf_event_sink *sink, const struct gf_event *event)

@@ -192,15 +192,24 @@ static void publication_fill(struct gf_publication *publication, struct gf_bytes
               &publication->message);
 }
 
+static void nodes_tell_of_loss(struct gf_worker *worker)
+{
+    if (worker->pubsub->deliveries.to_nodes)
+        worker->pubsub->deliveries.to_nodes(worker, NULL);
+}
+
 void gf_publish_event(struct gf_worker *worker, uint16_t key_owner, struct gf_bytes channel,
                       struct gf_bytes message)
 {
     struct gf_publication *publication = gf_publication_create(
         worker, GF_SUBSCRIPTION_CHANNEL, GF_ALL_CORES, channel.size + message.size);
 
+    if (!publication && key_owner != GF_OTHER_NODE)
+        nodes_tell_of_loss(worker);
     if (!publication)
         return;
     publication->key_owner = key_owner;
+    publication->leaves_node = worker->pubsub->deliveries.to_nodes && key_owner != GF_OTHER_NODE;
     publication_fill(publication, channel, message);
     gf_publication_start(worker, publication);
 }
@@ -338,8 +347,10 @@ static void publication_postpone(struct gf_conn *conn, struct gf_publication *pu
 
     publication->only_counts = true;
     publication->leaves_node = false;
-    if (!copy)
+    if (!copy) {
+        nodes_tell_of_loss(worker);
         return;
+    }
     copy->leaves_node = worker->pubsub->deliveries.to_nodes != NULL;
     publication_fill(copy, publication->channel, publication->message);
     gf_publication_hold(worker, copy, conn->session.id);

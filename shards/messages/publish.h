@@ -63,6 +63,7 @@ enum gf_publication_kind {
 
 #define GF_ALL_CORES UINT16_MAX        /* that have somebody for it */
 #define GF_EVERY_CORE (UINT16_MAX - 1) /* with or without: the message is fenced */
+#define GF_OTHER_NODE (UINT16_MAX - 2) /* has the key */
 
 /* What one core does for a message. The home core's, or another's while it is lent to it. */
 struct gf_publish_leg {
@@ -115,8 +116,8 @@ struct gf_deliveries {
     struct gf_channel *channel;           /* of them: the channel or pattern ...      */
     struct gf_subscription *subscription; /* ... and who is next; NULL: none left     */
     struct gf_chain encoded[2];           /* the message to that channel, RESP2 and 3 */
-    /* In a spread cluster: sends a PUBLISH to the other nodes, and raises `legs_out` for each that
-     * it will wait for. Otherwise NULL. */
+    /* In a spread cluster: sends a message to the other nodes, and raises `legs_out` for each that
+     * it will wait for. Without a publication it tells them of a loss. Otherwise NULL. */
     void (*to_nodes)(struct gf_worker *worker, struct gf_publication *publication);
 };
 
@@ -135,7 +136,8 @@ void gf_publish_gap(struct gf_worker *worker, int kind, uint16_t only);
 
 /* gf_publish_event - send a keyspace notification to its subscribers, soon; nobody waits for it.
  *
- * key_owner  the core of its key; subscribers on the ports of other cores are left out
+ * key_owner  the core of its key; subscribers on the ports of other cores are left out.
+ *            GF_OTHER_NODE: it has come from another node, and is not passed on.
  */
 void gf_publish_event(struct gf_worker *worker, uint16_t key_owner, struct gf_bytes channel,
                       struct gf_bytes message);

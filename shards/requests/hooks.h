@@ -55,6 +55,4 @@ struct gf_request_hooks {
     void (*unwatch)(struct gf_conn *conn);
     /* Takes over a wait that has ended with GF_WAIT_AWAY. true: its connection stays held. */
     bool (*send_away)(struct gf_waiter *waiter);
-    /* Sends a keyspace notification to the other nodes. */
-    void (*event)(struct gf_worker *worker, struct gf_bytes channel, struct gf_bytes message);
 };

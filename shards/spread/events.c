@@ -15,7 +15,6 @@
 #define UNSENT_MAX (8u << 20)     /* bytes for one node that no publisher waits for */
 #define PIPELINED_MAX (16u << 10) /* bytes of a PUBLISH; a larger one waits for those before it */
 #define LATE_TICKS 10u            /* two election timeouts */
-#define NO_CORE GF_CORES_MAX      /* has the key: clients of a core's port hear only of its keys */
 
 /* A publication that waits for a node's count. */
 struct awaited {
@@ -141,9 +140,21 @@ static struct gf_outlet *request_send(struct gf_worker *worker, uint16_t node,
     return outlet;
 }
 
-void gf_events_send(struct gf_worker *worker, struct gf_bytes channel, struct gf_bytes message)
+static void loss_note(struct gf_worker *worker)
 {
-    struct gf_bytes words[] = {GF_BYTES("@event"), channel, message};
+    for (uint32_t node = 0; node < worker->directory->map.nodes_count; node++) {
+        struct gf_outlet *outlet = worker->shutdown.since_ms ? NULL : outlet_of(worker, (uint16_t)node);
+
+        if (!outlet)
+            continue;
+        outlet_close(outlet);
+        outlet->has_lost = true;
+    }
+}
+
+static void event_send(struct gf_worker *worker, const struct gf_publication *event)
+{
+    struct gf_bytes words[] = {GF_BYTES("@event"), event->channel, event->message};
 
     for (uint32_t node = 0; node < worker->directory->map.nodes_count; node++)
         (void)request_send(worker, (uint16_t)node, words);
@@ -171,6 +182,16 @@ static void publication_send(struct gf_worker *worker, struct gf_publication *pu
         outlet->awaited_size += words[1].size + words[2].size;
         publication->legs_out++;
     }
+}
+
+static void nodes_tell(struct gf_worker *worker, struct gf_publication *publication)
+{
+    if (!publication)
+        loss_note(worker);
+    else if (publication->key_owner != GF_ALL_CORES)
+        event_send(worker, publication);
+    else
+        publication_send(worker, publication);
 }
 
 /* The first outstanding request is never a push. */
@@ -205,7 +226,7 @@ void gf_events_receive(struct gf_conn *conn, const struct gf_bytes *words, uint3
     if (count != 3)
         subscribers_close(conn->worker);
     else if (gf_publish_is_wanted(conn->worker, GF_SUBSCRIPTION_CHANNEL))
-        gf_publish_event(conn->worker, NO_CORE, words[1], words[2]);
+        gf_publish_event(conn->worker, GF_OTHER_NODE, words[1], words[2]);
 }
 
 /* A long message that is still leaving is no silence. */
@@ -248,7 +269,7 @@ void gf_events_tick(struct gf_worker *worker)
 
 void gf_events_start(struct gf_worker *worker)
 {
-    worker->pubsub->deliveries.to_nodes = publication_send;
+    worker->pubsub->deliveries.to_nodes = nodes_tell;
 }
 
 void gf_events_leave(struct gf_worker *worker)

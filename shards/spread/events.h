@@ -21,8 +21,6 @@ struct gf_worker;
 
 void gf_events_start(struct gf_worker *worker);
 
-void gf_events_send(struct gf_worker *worker, struct gf_bytes channel, struct gf_bytes message);
-
 /* gf_events_must_drain - the request may not start before those that are outstanding are answered.
  * A subscriber must see what was written before a PUBLISH, and a later script may publish from
  * another node. So a PUBLISH is under way only beside others. */
