@@ -26,6 +26,7 @@ static bool list_next(struct gf_play *ret_play)
 #define gf_apply_start copy_start
 #define gf_apply_leave copy_leave
 #define gf_apply_stop copy_stop
+#define gf_apply_is_at copy_is_at
 #define gf_apply_is_idle copy_is_idle
 #define gf_apply_is_whole copy_is_whole
 #define gf_apply_pause copy_pause
