@@ -11,7 +11,7 @@
 #define RANK_TICKS 2u
 #define DOUBLINGS_MAX 3u
 #define WISH_TICKS (2 * GF_ELECTION_TICKS) /* for which the wanted leader stands alone */
-#define SUSPECT_TICKS 6u /* of silence, that a broken connection counts as */
+#define SUSPECT_TICKS 6u                   /* of silence, that a broken connection counts as */
 
 /* Terms that pass without a leader may mean that votes take longer than an election, because disks
  * are slow. So the patience grows with them. */
@@ -151,7 +151,8 @@ static bool is_standing(const struct gf_replica *replica)
 void gf_election_canvassed(struct gf_replica *replica, uint64_t peer, const struct gf_rpc *message)
 {
     bool is_pre_vote = (message->kind & GF_VOTE_PRE) != 0;
-    bool is_loyal = replica->leader != GF_NO_SEAT && replica->leader != gf_seating_find(replica, peer) &&
+    bool is_loyal = replica->leader != GF_NO_SEAT &&
+                    replica->leader != gf_seating_find(replica, peer) &&
                     replica->wish.leader != peer;
 
     if ((is_loyal && !(message->kind & GF_VOTE_INVITED)) || is_below_floor(replica))

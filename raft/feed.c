@@ -131,8 +131,7 @@ static void record_send(struct gf_lane *lane, const struct gf_record *record)
     struct gf_kept *large;
     char *block;
 
-    if (!follower || !is_fed(replica, follower) ||
-        follower->next <= replica->history.base.index ||
+    if (!follower || !is_fed(replica, follower) || follower->next <= replica->history.base.index ||
         !gf_history_is_entry(&replica->history, record, follower->next))
         return;
     message = entry_announce(replica, follower, record->kind, record->payload.size);

@@ -226,10 +226,11 @@ static void history_write_state(struct gf_group_history *history)
     uint64_t floor = htole64(history->floor);
 
     history->state_mark = history_position(history);
-    history_write(history, (struct gf_record){.type = GF_RECORD_HARDSTATE,
-                                              .index = history->vote,
-                                              .term = history->term,
-                                              .payload = {(const char *)&floor, floor != 0 ? sizeof(floor) : 0}});
+    history_write(history, (struct gf_record){
+                               .type = GF_RECORD_HARDSTATE,
+                               .index = history->vote,
+                               .term = history->term,
+                               .payload = {(const char *)&floor, floor != 0 ? sizeof(floor) : 0}});
 }
 
 /* All that a reader needs who has nothing from before. */

@@ -176,7 +176,8 @@ static const char *credit_receive(struct gf_lane *lane, uint64_t credit)
 
 static const char *poll_receive(struct gf_lane *lane, const struct gf_rpc *message)
 {
-    if (!lane->set->options.is_spread || (message->type == GF_RPC_POLLED && message->index > lane->poll_sent))
+    if (!lane->set->options.is_spread ||
+        (message->type == GF_RPC_POLLED && message->index > lane->poll_sent))
         return "it polls, or answers a poll, out of turn";
     if (lane->set->is_stale)
         return NULL;
@@ -271,7 +272,8 @@ struct gf_lane *gf_lane_open(struct gf_replicas *replicas, struct gf_lane_owner 
     *lane = (struct gf_lane){.set = replicas,
                              .owner = owner,
                              .peer = peer,
-                             .carries = gf_alloc_zero(GF_MEMORY_LOG, replicas->by_id_count * sizeof(bool)),
+                             .carries =
+                                 gf_alloc_zero(GF_MEMORY_LOG, replicas->by_id_count * sizeof(bool)),
                              .catch_up.done = gf_feed_catch_up};
     GF_ASSERT(replicas->runs && peer != replicas->options.id);
     GF_ASSERT(replicas->options.is_spread || gf_seat_of(peer) != GF_NO_SEAT);

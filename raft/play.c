@@ -91,7 +91,8 @@ static void scan_begin(struct gf_replicas *set)
         const struct gf_group_history *history = &set->groups[i].history;
         uint64_t next = set->groups[i].played + 1;
 
-        if (!set->groups[i].serves && next < history->first_kept && gf_history_position_of(history, next) < first)
+        if (!set->groups[i].serves && next < history->first_kept &&
+            gf_history_position_of(history, next) < first)
             first = gf_history_position_of(history, next);
     }
     set->needs_scan = first != UINT64_MAX;

@@ -6,8 +6,8 @@
 static const struct gf_replica *served_next(const struct gf_replicas *set,
                                             const struct gf_replica *replica)
 {
-    struct gf_link *link =
-        replica ? gf_list_next(&set->served, &replica->served_link) : gf_list_peek_front(&set->served);
+    struct gf_link *link = replica ? gf_list_next(&set->served, &replica->served_link)
+                                   : gf_list_peek_front(&set->served);
 
     return link ? gf_container(link, struct gf_replica, served_link) : NULL;
 }
@@ -55,7 +55,8 @@ bool gf_poll_is_won(const struct gf_replicas *set)
 /* It does not wait until the term is durable, because it promises nothing. */
 void gf_poll_tell_term(struct gf_replica *replica)
 {
-    struct gf_lane *lane = replica->followed != 0 ? gf_seating_lane(replica, replica->followed) : NULL;
+    struct gf_lane *lane =
+        replica->followed != 0 ? gf_seating_lane(replica, replica->followed) : NULL;
 
     replica->followed = 0;
     if (lane)

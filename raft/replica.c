@@ -184,8 +184,8 @@ static const char *reset_receive(struct gf_replica *replica, uint64_t peer,
 }
 
 /* ENTRY, HEARTBEAT, COMMIT or RESET of this term. */
-static const char *log_receive(struct gf_replica *replica, uint32_t seat,
-                               struct gf_rpc message, struct gf_kept *payload)
+static const char *log_receive(struct gf_replica *replica, uint32_t seat, struct gf_rpc message,
+                               struct gf_kept *payload)
 {
     const struct gf_group_history *history = &replica->history;
     uint64_t peer = replica->followers[seat].id;
@@ -229,8 +229,9 @@ static const char *log_receive(struct gf_replica *replica, uint32_t seat,
 static const char *answer_receive(struct gf_replica *replica, uint32_t seat,
                                   const struct gf_rpc *message)
 {
-    if (!replica->leads || (replica->set->options.is_spread &&
-                            !gf_members_has(&replica->history.members, replica->followers[seat].id)))
+    if (!replica->leads ||
+        (replica->set->options.is_spread &&
+         !gf_members_has(&replica->history.members, replica->followers[seat].id)))
         return NULL;
     if (message->index > replica->history.last_index)
         return "it acknowledges entries that do not exist";

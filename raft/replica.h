@@ -25,11 +25,11 @@ struct gf_follower {
     uint64_t id;          /* of the node that was connected last */
     uint64_t heard_tick;  /* of its last message; or 0 */
     /* While the group leads: */
-    uint64_t next;      /* index to send; 0: the node has yet to say where its log stands */
-    uint64_t match;     /* index that its disk has */
-    uint64_t told;      /* commit index that it was sent */
+    uint64_t next;       /* index to send; 0: the node has yet to say where its log stands */
+    uint64_t match;      /* index that its disk has */
+    uint64_t told;       /* commit index that it was sent */
     uint64_t ready_tick; /* of its last READY; or 0 */
-    struct gf_rpc held; /* waits until this node's term and vote are durable; or GF_RPC_NONE */
+    struct gf_rpc held;  /* waits until this node's term and vote are durable; or GF_RPC_NONE */
 };
 
 /* One group. */
@@ -147,11 +147,12 @@ struct gf_replicas {
     /* Serving (serve.c). */
     bool serves;
     uint64_t served_tenure;
-    struct gf_list served;  /* gf_replica.served_link */
-    uint32_t awaited_count; /* entries of the batch in flight that are not committed, and its poll */
+    struct gf_list served; /* gf_replica.served_link */
+    uint32_t
+        awaited_count; /* entries of the batch in flight that are not committed, and its poll */
     bool is_polling;
-    uint64_t position;      /* of that batch; it also numbers its question */
-    uint32_t confirmed;     /* a bit for each seat that has answered it; 0: none is open */
+    uint64_t position;  /* of that batch; it also numbers its question */
+    uint32_t confirmed; /* a bit for each seat that has answered it; 0: none is open */
     struct gf_op settle;
 
     /* Playing (play.c). */

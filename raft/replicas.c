@@ -95,7 +95,8 @@ static void flow_tick(struct gf_replicas *set)
     if (commits != set->commits)
         set->commit_tick = set->tick;
     set->commits = commits;
-    is_behind = set->needs_scan && (!set->serves || set->options.is_spread) && set->tick < set->commit_tick + GF_ELECTION_TICKS;
+    is_behind = set->needs_scan && (!set->serves || set->options.is_spread) &&
+                set->tick < set->commit_tick + GF_ELECTION_TICKS;
     gf_flow_tick(&set->flow, is_behind, gf_lane_window(set));
 }
 
@@ -320,7 +321,8 @@ struct gf_replicas *gf_replicas_create(struct gf_core *core, struct gf_wal *wal,
         .course = {.first_seat = GF_NO_SEAT,
                    .rest_seat = GF_NO_SEAT,
                    .rank = gf_seat_of(options->replicas->id)},
-        .seat = options->replicas->is_spread ? GF_GROUP_SEATS - 1 : gf_seat_of(options->replicas->id),
+        .seat =
+            options->replicas->is_spread ? GF_GROUP_SEATS - 1 : gf_seat_of(options->replicas->id),
         .groups = gf_alloc_zero(GF_MEMORY_LOG, count * sizeof(*set->groups)),
         .groups_count = count,
         .by_id_count = options->groups[count - 1] + 1u,

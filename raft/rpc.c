@@ -16,7 +16,8 @@ static const uint8_t numbers_count[GF_RPC_TYPES_END] = {
     [GF_RPC_ENTRY] = 7,     [GF_RPC_HEARTBEAT] = 5, [GF_RPC_COMMIT] = 5,  [GF_RPC_RESET] = 6,
     [GF_RPC_TAKE_OVER] = 3, [GF_RPC_QUESTION] = 2,  [GF_RPC_ACK] = 2,     [GF_RPC_REJECT] = 2,
     [GF_RPC_CONFIRM] = 2,   [GF_RPC_REWRITE] = 2,   [GF_RPC_CANVASS] = 3, [GF_RPC_VOTE] = 1,
-    [GF_RPC_CREDIT] = 2, [GF_RPC_POLL] = 2, [GF_RPC_POLLED] = 2, [GF_RPC_READY] = 1, [GF_RPC_DROPPED] = 1,
+    [GF_RPC_CREDIT] = 2,    [GF_RPC_POLL] = 2,      [GF_RPC_POLLED] = 2,  [GF_RPC_READY] = 1,
+    [GF_RPC_DROPPED] = 1,
 };
 
 size_t gf_rpc_header_size(uint8_t first)

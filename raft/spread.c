@@ -48,10 +48,12 @@ struct gf_group_standing gf_group_standing(const struct gf_replicas *replicas, u
     return (struct gf_group_standing){
         .is_held = history->last_index > 1,
         .is_current = replica->serves || gf_replica_is_current(replica),
-        .may_serve = leads && !replica->is_wiped && !has_invited(replica) && replica->played == history->last_index,
+        .may_serve = leads && !replica->is_wiped && !has_invited(replica) &&
+                     replica->played == history->last_index,
         .lacks_quorum = replica->lacks_quorum,
         .has_heir = leads && has_heir(replica),
-        .agrees = leads && history->members_index <= history->commit_index && gf_wish_is_met(replica),
+        .agrees =
+            leads && history->members_index <= history->commit_index && gf_wish_is_met(replica),
         .commit_index = history->commit_index,
         .commit_term = gf_history_term_of(history, history->commit_index),
         .term = history->term,

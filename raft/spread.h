@@ -27,12 +27,12 @@ struct gf_group_wish {
 void gf_group_wish(struct gf_replicas *replicas, uint16_t group, const struct gf_group_wish *wish);
 
 struct gf_group_standing {
-    bool is_held;      /* its log has more than the first entry */
-    bool is_current;   /* it votes, hears a leader, and has played nearly all */
-    bool may_serve;    /* it leads, and has played all entries, which are committed */
-    bool lacks_quorum; /* it leads, but no majority answers it */
-    bool has_heir;     /* the wish's heir could serve at once */
-    bool agrees;       /* it leads, and has committed exactly the wanted members ... */
+    bool is_held;          /* its log has more than the first entry */
+    bool is_current;       /* it votes, hears a leader, and has played nearly all */
+    bool may_serve;        /* it leads, and has played all entries, which are committed */
+    bool lacks_quorum;     /* it leads, but no majority answers it */
+    bool has_heir;         /* the wish's heir could serve at once */
+    bool agrees;           /* it leads, and has committed exactly the wanted members ... */
     uint64_t commit_index; /* ... by this entry */
     uint64_t commit_term;
     uint64_t term;

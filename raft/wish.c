@@ -82,7 +82,8 @@ static bool can_spare(const struct gf_replica *replica, uint64_t id)
     uint32_t alive_count = 0;
 
     for (uint32_t i = 0; i < members->count; i++)
-        alive_count += members->votes[i] && members->ids[i] != id && is_alive(replica, members->ids[i]);
+        alive_count +=
+            members->votes[i] && members->ids[i] != id && is_alive(replica, members->ids[i]);
     return members->voters_count > 2 && alive_count > (members->voters_count - 1) / 2;
 }
 

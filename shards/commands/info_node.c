@@ -211,13 +211,15 @@ static void info_spread(const struct gf_worker *worker, struct gf_buf *text)
         const struct gf_map_partition *it = &map->partitions[id];
 
         served += is_leased && directory->states[id] == GF_PARTITION_SERVED;
-        moving += (it->move != 0 && (it->owner == directory->self || it->target == directory->self)) ||
- (it->copies.change != 0 && gf_map_copies_have(&it->copies, directory->self));
+        moving +=
+            (it->move != 0 && (it->owner == directory->self || it->target == directory->self)) ||
+            (it->copies.change != 0 && gf_map_copies_have(&it->copies, directory->self));
     }
     gf_info_number(text, "cluster_nodes", nodes);
     gf_info_number(text, "cluster_map_version", map->version);
     gf_info_number(text, "partitions_served", served);
-    gf_info_number(text, "partitions_held", directory->self != GF_NO_NODE ? gf_cluster_map_held(map, directory->self) : 0);
+    gf_info_number(text, "partitions_held",
+                   directory->self != GF_NO_NODE ? gf_cluster_map_held(map, directory->self) : 0);
     gf_info_number(text, "partitions_moving", moving);
 }
 

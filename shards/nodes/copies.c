@@ -27,7 +27,7 @@ struct gf_copies {
     uint64_t settled_ns; /* ... when that last grew, or nothing was waiting */
     uint64_t wishes_count;
     uint64_t rest_end_ns; /* no pause begins before; what has bounced off the last gets its turn */
-    uint64_t move; /* that `wish` is for */
+    uint64_t move;        /* that `wish` is for */
     struct gf_pause_wish wish;
     struct gf_wave_core wave;
 };

@@ -143,7 +143,8 @@ static struct gf_outlet *request_send(struct gf_worker *worker, uint16_t node,
 static void loss_note(struct gf_worker *worker)
 {
     for (uint32_t node = 0; node < worker->directory->map.nodes_count; node++) {
-        struct gf_outlet *outlet = worker->shutdown.since_ms ? NULL : outlet_of(worker, (uint16_t)node);
+        struct gf_outlet *outlet =
+            worker->shutdown.since_ms ? NULL : outlet_of(worker, (uint16_t)node);
 
         if (!outlet)
             continue;

@@ -45,7 +45,7 @@ struct sim_cluster {
     uint32_t tail_size;  /* smaller than any maxmemory allows, as the data is tiny; or 0 */
     uint32_t bad_clock;  /* the seat whose wall clock may jump */
     uint64_t timeout_ns; /* of elections; the unit of all durations */
-    bool has_copies; /* a spread cluster keeps three of each partition */
+    bool has_copies;     /* a spread cluster keeps three of each partition */
     bool is_async;
     bool has_names;
     /* What faults have done: */

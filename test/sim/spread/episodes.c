@@ -177,7 +177,9 @@ static void change(struct sim_cluster *cluster, const struct sim_member *keeper)
         get_busy(cluster);
         if (!sim_one_in(cluster->world, 3))
             drain(member, true);
-    } else if (cluster->has_copies ? !sim_health_lack(cluster) : member->seat >= cluster->founders || founders_are_ready(cluster)) {
+    } else if (cluster->has_copies
+                   ? !sim_health_lack(cluster)
+                   : member->seat >= cluster->founders || founders_are_ready(cluster)) {
         restart(member);
     }
 }
@@ -252,7 +254,8 @@ static void grow(struct sim_cluster *cluster)
     get_busy(cluster);
     node_add(cluster);
     await(cluster, sim_health_lack);
-    if (!cluster->has_copies && health.moves_count - moves_count > (cluster->partitions + takers_count - 1) / takers_count)
+    if (!cluster->has_copies &&
+        health.moves_count - moves_count > (cluster->partitions + takers_count - 1) / takers_count)
         sim_fail(cluster->world, "a join moves too many partitions");
 }
 
