@@ -60,6 +60,9 @@ set(sim_program sim_spread)
 sim_test(sim_spread_fixed 1..5     1..1     ${twice})
 sim_test(sim_spread_seeds 101..140,1262,1988,3161 101..104)
 sim_test(sim_spread_anew  1..25    1..1     --episode lose-founders)
+sim_test(sim_spread_copies_fixed 2..5 4..5 --copies ${twice})
+gf_add_test(sim_spread_copies BUILDS release LIMIT 900 LABELS sim soak
+            COMMAND sim_spread --seeds 101..220 --copies)
 
 # The planted faults say something about the checker, not about a build; this one is quick to link.
 if(NOT GF_VERIFY OR GF_SYSTEM_ALLOC)
