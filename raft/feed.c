@@ -3,6 +3,7 @@
 
 #include "core/reserve.h"
 #include "raft/election.h"
+#include "raft/lane_state.h"
 #include "raft/scan.h"
 #include "raft/seating.h"
 

@@ -6,6 +6,7 @@
 #include "core/alloc.h"
 #include "raft/election.h"
 #include "raft/feed.h"
+#include "raft/lane_state.h"
 #include "raft/replica.h"
 #include "raft/scan.h"
 #include "raft/seating.h"

@@ -1,6 +1,7 @@
 /* Sends polls, and counts their answers. See poll.h. */
 #include "raft/poll.h"
 
+#include "raft/lane_state.h"
 #include "raft/seating.h"
 
 static const struct gf_replica *served_next(const struct gf_replicas *set,

@@ -4,6 +4,7 @@
 #include "raft/consensus.h"
 #include "raft/election.h"
 #include "raft/feed.h"
+#include "raft/lane_state.h"
 #include "raft/play.h"
 #include "raft/seating.h"
 #include "raft/serve.h"

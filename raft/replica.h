@@ -75,39 +75,6 @@ struct gf_replica {
     uint64_t asked_base; /* a member wants a later base than this one */
 };
 
-struct gf_lane {
-    struct gf_link link;
-    struct gf_replicas *set;
-    struct gf_lane_owner *owner;
-    uint64_t peer;
-    bool *carries;          /* by group; owned */
-    uint64_t poll_sent;     /* position of the last POLL ... */
-    uint64_t poll_answered; /* ... and of the last POLLED */
-    /* Bytes of entries since it was opened: */
-    uint64_t sent;
-    uint64_t credit; /* ... that the peer has found room for */
-    uint64_t received;
-    uint64_t credited; /* ... as the peer was told */
-    /* A large entry that leaves in pieces: */
-    struct gf_kept *large;  /* a reference; or NULL */
-    size_t large_sent;      /* bytes */
-    struct gf_chain behind; /* the messages that follow it */
-    /* The message that is arriving: */
-    char header[GF_RPC_HEADER_MAX];
-    size_t header_size;
-    struct gf_rpc message;
-    struct gf_kept *payload; /* owned; NULL while the header arrives */
-    size_t payload_size;
-    bool has_data; /* a payload has arrived since the last tick, or a part of one */
-    /* For followers that are behind (feed.c): */
-    bool is_starved; /* an entry waits for credit */
-    uint32_t starved_ticks;
-    struct gf_flow flow; /* of this node's writes, and the peer's credit */
-    struct gf_op catch_up;
-    struct gf_scan *scan; /* owned; or NULL */
-    bool scan_is_idle;    /* it has found nothing to send */
-};
-
 /* What replication tells its journal. */
 struct gf_replicas_owner {
     void (*committed)(struct gf_replicas_owner *owner);             /* the batch in flight */
@@ -147,9 +114,8 @@ struct gf_replicas {
     /* Serving (serve.c). */
     bool serves;
     uint64_t served_tenure;
-    struct gf_list served; /* gf_replica.served_link */
-    uint32_t
-        awaited_count; /* entries of the batch in flight that are not committed, and its poll */
+    struct gf_list served;  /* gf_replica.served_link */
+    uint32_t awaited_count; /* uncommitted entries of the batch in flight, and its poll */
     bool is_polling;
     uint64_t position;  /* of that batch; it also numbers its question */
     uint32_t confirmed; /* a bit for each seat that has answered it; 0: none is open */
@@ -253,24 +219,3 @@ void gf_replica_update(struct gf_replica *replica);
 void gf_replica_durable(struct gf_replica *replica);
 /* gf_replica_tidy - gives back the memory and the disk space that nobody needs. */
 void gf_replica_tidy(struct gf_replica *replica);
-
-/* ---- lane.c ---------------------------------------------------------------------------------- */
-
-/* gf_lane_window - bytes of entries that may be in flight on each lane. */
-size_t gf_lane_window(const struct gf_replicas *set);
-
-/* gf_lane_send - `payload` has message->size bytes. */
-void gf_lane_send(struct gf_lane *lane, const struct gf_rpc *message, const char *payload);
-/* gf_lane_send_kept - the same, but the lane may keep a reference instead of copying it all. */
-void gf_lane_send_kept(struct gf_lane *lane, const struct gf_rpc *message, struct gf_kept *entry);
-/* gf_lane_has_room - for another entry. If not, lane->catch_up runs when there is. */
-bool gf_lane_has_room(struct gf_lane *lane);
-/* gf_lane_is_stuck - the peer has had no room for seconds. Nothing is kept for it any more. */
-static inline bool gf_lane_is_stuck(const struct gf_lane *lane)
-{
-    return lane->starved_ticks > 10 * GF_ELECTION_TICKS;
-}
-
-/* gf_lane_give_credit - for what has come, unless the disk or the playing is behind. */
-void gf_lane_give_credit(struct gf_lane *lane);
-void gf_lane_tick(struct gf_lane *lane);

@@ -8,6 +8,7 @@
 #include "raft/election.h"
 #include "raft/feed.h"
 #include "raft/journal.h"
+#include "raft/lane_state.h"
 #include "raft/membership.h"
 #include "raft/play.h"
 #include "raft/serve.h"

@@ -2,6 +2,7 @@
 #include "raft/seating.h"
 
 #include "raft/feed.h"
+#include "raft/lane_state.h"
 
 struct gf_lane *gf_seating_lane(const struct gf_replica *replica, uint64_t id)
 {

@@ -68,8 +68,7 @@ bool gf_keyspace_clear_slice(struct gf_keyspace *keyspace, uint32_t budget);
 /* gf_keyspace_hash - the hash of a key; the same in every keyspace with the same hash_seed. */
 uint64_t gf_keyspace_hash(uint64_t hash_seed, struct gf_bytes key);
 
-/* gf_keyspace_guess - see gf_table_guess: for prefetches only. The table is the first member of a
- * keyspace. */
+/* gf_keyspace_guess - gf_table_guess, for prefetches only. A keyspace begins with its table. */
 static inline const struct gf_object *gf_keyspace_guess(const struct gf_keyspace *keyspace,
                                                         uint64_t hash)
 {
@@ -238,17 +237,14 @@ size_t gf_keyspace_evict(struct gf_keyspace *keyspace, enum gf_eviction_policy p
 uint64_t gf_object_idle_ms(const struct gf_object *object, uint64_t now_ms);
 uint8_t gf_object_frequency(const struct gf_keyspace_context *context,
                             const struct gf_object *object, uint64_t now_ms);
-/* gf_object_set_idle_ms, gf_object_set_frequency - for RESTORE and tests; only one of them means
- * something, by context->lfu. */
+/* For RESTORE and tests. context->lfu decides which of the two has an effect. */
 void gf_object_set_idle_ms(struct gf_object *object, uint64_t idle_ms, uint64_t now_ms);
 void gf_object_set_frequency(struct gf_object *object, uint8_t frequency, uint64_t now_ms);
 
-/* gf_keyspace_set_context - one with the same types, seed and heap. */
+/* The context. A new one must have the same types, seed and heap. */
+const struct gf_keyspace_context *gf_keyspace_context_of(const struct gf_keyspace *keyspace);
 void gf_keyspace_set_context(struct gf_keyspace *keyspace,
                              const struct gf_keyspace_context *context);
-
-/* gf_keyspace_context_of - the context that it was given last. */
-const struct gf_keyspace_context *gf_keyspace_context_of(const struct gf_keyspace *keyspace);
 
 /* gf_keyspace_check - asserts every invariant; O(n). */
 void gf_keyspace_check(const struct gf_keyspace *keyspace);

@@ -514,8 +514,8 @@ static int directory_take(const char *dir, struct gf_driver *driver, struct why 
     return GF_OK;
 }
 
-/* A member without its logs would vote as if it had promised nothing, so it takes another id. A blank
- * founder opens the directory too, and so keeps the id that the others know. */
+/* A member without its logs would vote as if it had promised nothing, so it takes another id. A
+ * blank founder opens the directory too, and so keeps the id that the others know. */
 static int logs_open(struct gf_server *server, struct gf_driver *driver, struct why why)
 {
     struct gf_identity *identity = server->identity;

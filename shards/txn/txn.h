@@ -66,7 +66,7 @@ void gf_txn_commit(struct gf_txn *txn, gf_txn_done *done);
  *
  * gf_txn_name - its staged changes become parts of that joint. Returns how many parts it has; 0 if
  * it has changed a partition that the joint does not name. Otherwise gf_txn_prepare follows.
- * gf_txn_discard - its changes have been undone. The commit logs none, and aborts prepared parts. */
+ * gf_txn_discard - its changes have been undone. The commit logs none, and aborts its parts. */
 uint32_t gf_txn_name(struct gf_txn *txn, uint64_t number, const uint16_t *partitions,
                      uint32_t count);
 void gf_txn_discard(struct gf_txn *txn);

@@ -5,6 +5,7 @@
 #include <raft.h>
 #include <stdio.h>
 
+#include "raft/lane_state.h"
 #include "raft/replica.h"
 #include "raft/wal.h"
 
