@@ -5,6 +5,7 @@
 
 #include "raft/journal/replica_fixture.h"
 #include "raft/journal/wal_memory.h"
+#include "raft/lane_state.h"
 
 #define NOTHING GF_BYTES("")
 
