@@ -196,7 +196,7 @@ static const char *log_receive(struct gf_replica *replica, uint32_t seat, struct
         return "it claims to lead in this node's term";
     /* It may have dropped what the leader has sent, also before it has acknowledged that. */
     if (history->last_index < history->floor &&
-        (message.match > history->last_index ||
+        (history->last_index < message.match ||
          (message.type == GF_RPC_HEARTBEAT && history->last_index == 1)))
         gf_replica_send(replica, seat,
                         (struct gf_rpc){.type = GF_RPC_DROPPED, .term = message.term});
