@@ -124,7 +124,10 @@ static bool keeps_token(const struct gf_round_of_nodes *round)
 static bool waits_in_vain(const struct gf_round_of_nodes *round)
 {
     for (uint32_t i = 0; i < round->count && round->hold->may_restart; i++) {
-        if (gf_resp_is(gf_buf_bytes(&round->parties[i]->replies), GF_RESP_BOUNCE))
+        const struct gf_party *party = round->parties[i];
+
+        if (gf_resp_is(gf_buf_bytes(&party->replies), GF_RESP_BOUNCE) ||
+            (party->is_asked && !party->circuit))
             return true;
     }
     return false;
