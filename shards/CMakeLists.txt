@@ -89,6 +89,7 @@ gf_library(shards
   nodes/nodes.c
   nodes/ownership.c
   nodes/parcel.c
+  nodes/reach.c
   nodes/registrar.c
   nodes/wave.c
 
@@ -302,6 +303,7 @@ gf_library(shards
   figures/timing.c
 
   placement/cluster_map.c
+  placement/cuts.c
   placement/directory.c
   placement/planner.c
   placement/planner_copies.c

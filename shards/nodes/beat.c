@@ -19,6 +19,9 @@ void gf_beat_put(const struct gf_beat *beat, struct gf_chain *out)
     gf_save_u64(&saver, beat->memory.data_size);
     gf_save_u64(&saver, beat->memory.free_size);
     gf_save_u64(&saver, beat->memory.is_limited);
+    gf_save_u64(&saver, beat->missed.count);
+    for (uint32_t i = 0; i < beat->missed.count; i++)
+        gf_save_u64(&saver, beat->missed.lives[i]);
     gf_save_u64(&saver, beat->wave.number);
     gf_save_u64(&saver, beat->wave.version);
     gf_save_u64(&saver, beat->wave.has_outcomes);
@@ -49,6 +52,9 @@ bool gf_beat_parse(struct gf_beat *beat, struct gf_bytes bytes, uint32_t partiti
     beat->memory.data_size = gf_load_u64(&loader);
     beat->memory.free_size = gf_load_u64(&loader);
     beat->memory.is_limited = gf_load_up_to(&loader, 1);
+    beat->missed.count = (uint32_t)gf_load_up_to(&loader, GF_MISSED_MAX);
+    for (uint32_t i = 0; i < beat->missed.count; i++)
+        beat->missed.lives[i] = gf_load_u64(&loader);
     beat->wave.number = gf_load_u64(&loader);
     beat->wave.version = gf_load_u64(&loader);
     beat->wave.has_outcomes = gf_load_up_to(&loader, 1);
@@ -59,5 +65,6 @@ bool gf_beat_parse(struct gf_beat *beat, struct gf_bytes bytes, uint32_t partiti
         beat->agreements[i].index = gf_load_up_to(&loader, INT64_MAX / 2);
         beat->agreements[i].term = gf_load_up_to(&loader, INT64_MAX / 2);
     }
-    return gf_loader_ok(&loader) && beat->node.life != 0 && beat->node.cores <= partitions_count;
+    return gf_loader_ok(&loader) && beat->node.life != 0 && beat->node.cut_life == 0 &&
+           beat->node.cores <= partitions_count;
 }

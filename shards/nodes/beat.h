@@ -5,6 +5,7 @@
  *                     <----      ["map", bytes]      when it is newer than the node's
  *                     <----      ["shared", bytes]   the same (placement/shared.h)
  *                     <----      ["lease", asked, wave]  the node may serve by that map
+ *                     <----      ["out"]             no lease, until its cuts have healed
  *                     <----      ["no", seat, why]   ask that founder, or another
  *
  * All that the leader says are pushes. It sends a new map at once, without being asked.
@@ -12,7 +13,7 @@
 #pragma once
 
 #include "shards/nodes/copies.h"
-#include "shards/placement/cluster_map.h"
+#include "shards/placement/cuts.h"
 
 /* In bytes. Zeroed: the node has no keys, and takes all that it is given. */
 struct gf_beat_memory {
@@ -30,6 +31,7 @@ struct gf_beat {
     uint16_t handed_partition;
     bool is_gone; /* it has given its lease back, and stops */
     struct gf_beat_memory memory;
+    struct gf_missed missed;
     /* With copies: */
     struct gf_wave_report wave;
     uint32_t agreements_count;

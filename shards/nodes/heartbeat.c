@@ -10,6 +10,7 @@
 #include "shards/nodes/joining.h"
 #include "shards/nodes/map_group.h"
 #include "shards/nodes/ownership.h"
+#include "shards/nodes/reach.h"
 #include "shards/nodes/state.h"
 #include "shards/peers/identity.h"
 #include "shards/peers/peers.h"
@@ -136,6 +137,12 @@ static void refusal_take(struct gf_heartbeat *heartbeat, struct gf_bytes rest)
                                : heartbeat->seat + 1;
 }
 
+static void out_take(struct gf_heartbeat *heartbeat)
+{
+    heartbeat->unanswered_ticks = 0;
+    waiting_say(heartbeat, GF_BYTES("this node and some others cannot call each other"));
+}
+
 static void circuit_replied(void *owner, struct gf_bytes reply)
 {
     struct gf_heartbeat *heartbeat = owner;
@@ -150,6 +157,8 @@ static void circuit_replied(void *owner, struct gf_bytes reply)
         gf_adoption_take(heartbeat->worker, gf_resp_next_text(&rest));
     else if (gf_bytes_is(name, "lease"))
         lease_take(heartbeat, rest);
+    else if (gf_bytes_is(name, "out"))
+        out_take(heartbeat);
     else
         refusal_take(heartbeat, rest);
 }
@@ -227,6 +236,7 @@ static struct gf_beat beat_of(const struct gf_heartbeat *heartbeat)
         .handed_partition = wish->partition,
         .is_gone = heartbeat->beat.is_gone,
         .memory = memory_of(worker),
+        .missed = gf_reach_missed(worker),
     };
 
     if (worker->nodes->copies)
@@ -399,6 +409,7 @@ static void tick_fired(struct gf_timer *timer)
 
     gf_timer_start(worker->core, timer, gf_directory_timeouts_ns(worker, 1) / TICKS_PER_TIMEOUT);
     lease_say(heartbeat);
+    gf_reach_tick(worker);
     if (++heartbeat->unanswered_ticks > ANSWER_TICKS && heartbeat->next_seat == GF_NO_SEAT)
         heartbeat->next_seat = heartbeat->seat + 1;
     if (leader != GF_NO_SEAT && (leader != heartbeat->seat || heartbeat->next_seat != GF_NO_SEAT))

@@ -135,6 +135,8 @@ static void call_done(void *owner, const struct gf_relay_call_result *result)
     carrier->call = NULL;
     if (result->wire)
         carrier_connect(carrier, result->wire);
+    else
+        gf_directory_suspect(carrier->worker->directory, carrier->life);
 }
 
 static void lane_accept(struct gf_worker *worker, struct gf_wire *wire,
@@ -153,7 +155,7 @@ static void carrier_call(struct carrier *carrier)
 {
     struct gf_worker *worker = carrier->worker;
     const struct gf_cluster_map *map = &worker->directory->map;
-    uint16_t node = gf_cluster_map_find_life(map, carrier->life);
+    uint16_t node = gf_cluster_map_find_any_life(map, carrier->life);
     struct gf_relay_call_options options = {.to_life = carrier->life,
                                             .is_lane = true,
                                             .core = carrier->end.core,
@@ -193,13 +195,14 @@ void gf_lanes_follow(struct gf_worker *worker)
 
     for (uint32_t i = 0; lanes && i < map->nodes_count; i++) {
         const struct gf_map_node *node = &map->nodes[i];
-        bool is_new = node->life != 0 && node->life != lanes->called_lives[i];
+        uint64_t life = node->life != 0 ? node->life : node->cut_life; /* that one still votes */
+        bool is_new = life != 0 && life != lanes->called_lives[i];
         struct gf_lane_end end = {.id = node->id, .cores = node->cores};
 
-        lanes->called_lives[i] = node->life;
+        lanes->called_lives[i] = life;
         for (; is_new && end.id > worker->peers->charter->id && end.core < end.cores; end.core++) {
             if (groups_find(worker, end, NULL) > 0)
-                carrier_call(carrier_create(worker, end, node->life));
+                carrier_call(carrier_create(worker, end, life));
         }
     }
 }

@@ -36,7 +36,8 @@ struct gf_map_group {
     uint64_t tenure;     /* in which it serves */
     struct gf_buf state; /* the last entry that it has played or appended */
     struct gf_view view;
-    uint32_t heir; /* seat; or GF_NO_SEAT */
+    uint32_t heir;         /* seat; or GF_NO_SEAT */
+    uint64_t yield_end_ns; /* until then it hands over, because it is cut off from other nodes */
     struct gf_timer tick;
     struct gf_op look;
 };
@@ -134,7 +135,10 @@ static void view_renew(struct gf_map_group *group, const struct gf_standing *sta
     gf_peers_look(worker, &group->view);
     group->view.voters = standing->voters;
     atomic_store(&worker->server->is_needed, gf_policy_needs_self(&group->view));
-    group->heir = standing->leads_any && (status.flags & GF_NODE_STOPPING)
+    if (gf_registrar_is_cut_off(worker))
+        group->yield_end_ns = worker->core->now_ns + gf_directory_timeouts_ns(worker, 1);
+    group->heir = standing->leads_any && ((status.flags & GF_NODE_STOPPING) ||
+                                          worker->core->now_ns < group->yield_end_ns)
                       ? gf_policy_heir(&group->view, standing->heirs)
                       : GF_NO_SEAT;
 }

@@ -27,7 +27,7 @@ void gf_map_group_stop(struct gf_worker *worker);
 /* gf_map_group_leader - the seat that leads, as far as this node knows; or GF_NO_SEAT. */
 uint32_t gf_map_group_leader(const struct gf_worker *worker);
 
-/* gf_map_group_hands_over - it leads, is to stop, and has somebody who can take over. */
+/* gf_map_group_hands_over - it leads, is to stop or is cut off, and has an heir. */
 bool gf_map_group_hands_over(const struct gf_worker *worker);
 
 /* For the registrar. Both return a position for gf_registrar_settled.

@@ -9,6 +9,7 @@
 #include "shards/nodes/map_group.h"
 #include "shards/nodes/move_in.h"
 #include "shards/nodes/ownership.h"
+#include "shards/nodes/reach.h"
 #include "shards/nodes/state.h"
 #include "shards/peers/identity.h"
 #include "shards/peers/peers.h"
@@ -28,6 +29,7 @@ void gf_nodes_start(struct gf_worker *worker,
     *nodes = (struct gf_nodes){.renewed = renewed};
     gf_list_init(&nodes->arrivals);
     gf_list_init(&nodes->inherited);
+    gf_list_init(&nodes->suspects);
     worker->nodes = nodes;
     worker->directory = gf_directory_create(worker->server->router.partitions_count);
     gf_peers_start(worker, is_first && is_founder ? gf_map_group_create(worker) : NULL);
@@ -64,6 +66,7 @@ void gf_nodes_leave(struct gf_worker *worker)
     if (nodes->heartbeat) {
         gf_heartbeat_leave(worker);
         gf_ownership_leave(worker);
+        gf_reach_leave(worker);
     }
     if (nodes->joining)
         gf_joining_leave(worker);

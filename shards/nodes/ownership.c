@@ -6,6 +6,7 @@
 #include "shards/memory/background.h"
 #include "shards/nodes/heartbeat.h"
 #include "shards/nodes/move_in.h"
+#include "shards/nodes/reach.h"
 #include "shards/nodes/state.h"
 #include "shards/peers/identity.h"
 #include "shards/peers/peers.h"
@@ -29,6 +30,7 @@ struct core_report {
     uint64_t sent_size;
     bool is_drained;
     bool has_guests;
+    struct gf_node_set suspects;
     struct gf_copies_report copies;
 };
 
@@ -161,7 +163,8 @@ static void round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
                                            .wave = order->wave,
                                            .may_begin = order->may_begin};
 
-    *report = (struct core_report){0};
+    *report = (struct core_report){.suspects = worker->directory->suspects};
+    worker->directory->suspects = (struct gf_node_set){0};
     if (worker->nodes->has_left)
         return;
     directory_renew(worker, order);
@@ -424,6 +427,16 @@ static uint64_t copies_rest_ns(const struct gf_ownership *ownership)
     return ownership->report.copies.is_pending && rest_ns < tick_ns ? rest_ns : tick_ns;
 }
 
+static void suspects_call(struct gf_ownership *ownership, const struct gf_node_set *suspects)
+{
+    const struct gf_cluster_map *map = &ownership->order.map;
+
+    for (uint32_t node = 0; node < map->nodes_count; node++) {
+        if (suspects->words[node / 64] >> node % 64 & 1)
+            gf_reach_suspect(ownership->worker, map->nodes[node].life);
+    }
+}
+
 static void round_done(struct gf_worker *worker, struct gf_fanout *fanout)
 {
     struct gf_ownership *ownership = gf_container(fanout, struct gf_ownership, fanout);
@@ -439,8 +452,10 @@ static void round_done(struct gf_worker *worker, struct gf_fanout *fanout)
     report->wish = ownership->order.pause;
     report->lease_end_ns = ownership->order.lease_end_ns;
     report->sent_size = 0;
-    for (uint16_t core = 0; core < worker->core->count; core++)
+    for (uint16_t core = 0; core < worker->core->count; core++) {
         report->sent_size += ownership->cores[core].sent_size;
+        suspects_call(ownership, &ownership->cores[core].suspects);
+    }
     ownership->is_out = false;
     if (ownership->is_due)
         round_soon(ownership);

@@ -10,6 +10,7 @@
 #include "core/alloc.h"
 #include "shards/nodes/beat.h"
 #include "shards/nodes/map_group.h"
+#include "shards/nodes/reach.h"
 #include "shards/nodes/state.h"
 #include "shards/peers/identity.h"
 #include "shards/peers/peers.h"
@@ -24,6 +25,7 @@
 
 #define DRIFT_PART 16u      /* of a lease: clocks may differ in their pace by so much */
 #define OWNER_TIMEOUTS 3u   /* with copies: of silence, until its partitions get other owners */
+#define CUT_TIMEOUTS 8u     /* of failed calls between two nodes, until one is given up */
 #define SHARING_TIMEOUTS 4u /* for a connected node to run a shared command */
 
 /* One version, as bytes. */
@@ -61,9 +63,12 @@ struct gf_registrar {
     uint64_t committed_ns;
     uint64_t settled;
     struct gf_list callers;          /* owned */
-    uint64_t heard_ns[GF_NODES_MAX]; /* by node */
+    uint64_t heard_ns[GF_NODES_MAX]; /* by node: its last beat that could get a lease */
+    uint64_t beat_ns[GF_NODES_MAX];  /* ... and its last of all */
     bool has_hung_up[GF_NODES_MAX];
     struct gf_beat_memory memory[GF_NODES_MAX];
+    struct gf_cuts cuts;
+    bool is_cut_off; /* this node itself */
     uint64_t wave;
     struct gf_wave_report waves[GF_NODES_MAX];
 };
@@ -249,6 +254,7 @@ static bool has_other_name(const struct gf_cluster_map *map, uint16_t number,
 static const char *node_enter(struct gf_registrar *registrar, const struct gf_map_node *node)
 {
     uint16_t number = gf_cluster_map_find(&registrar->next, node->name);
+    bool was_cut_off = number != GF_NO_NODE && registrar->next.nodes[number].cut_life != 0;
 
     if (number != GF_NO_NODE && registrar->next.nodes[number].life == node->life)
         return NULL;
@@ -262,6 +268,7 @@ static const char *node_enter(struct gf_registrar *registrar, const struct gf_ma
         return "the cluster has as many nodes as it can have";
     gf_log_line(GF_LOG_NOTICE, "cluster: %s %s", node->name,
                 number == GF_NO_NODE ? "joins"
+                : was_cut_off        ? "is back"
                 : node->id != 0      ? "is up"
                                      : "has restarted, and its partitions are empty");
     return NULL;
@@ -279,6 +286,7 @@ static void beat_take(struct gf_registrar *registrar, uint16_t number, struct gf
     const struct gf_map_partition *handed = &registrar->next.partitions[beat->handed_partition];
 
     registrar->heard_ns[number] = gf_core_clock_ns(registrar->worker->core);
+    registrar->beat_ns[number] = registrar->heard_ns[number];
     registrar->has_hung_up[number] = false;
     registrar->memory[number] = beat->memory;
     beat->node.is_drained = registrar->next.nodes[number].is_drained;
@@ -310,6 +318,22 @@ static void lease_ask(struct gf_registrar *registrar, struct caller *caller,
     caller->position = gf_map_group_ask(registrar->worker);
 }
 
+/* Returns whether the node is cut off, and stays out. A new leader has to hear of the cuts
+ * first. */
+static bool cuts_take(struct gf_registrar *registrar, const struct gf_beat *beat)
+{
+    const struct gf_cluster_map *map = &registrar->next;
+    uint16_t number = gf_cluster_map_find_any_life(map, beat->node.life);
+
+    if (number == GF_NO_NODE)
+        return false;
+    registrar->beat_ns[number] = registrar->worker->core->now_ns;
+    gf_cuts_tell(&registrar->cuts, map, number, &beat->missed, registrar->beat_ns[number]);
+    return map->nodes[number].cut_life != 0 &&
+           (map->nodes[number].life != 0 || gf_cuts_keep_out(&registrar->cuts, map, number) ||
+            !is_past(registrar, registrar->since_ns, 2 * GF_LEASE_TIMEOUTS));
+}
+
 void gf_registrar_beat(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
 {
     struct gf_worker *worker = conn->worker;
@@ -327,6 +351,12 @@ void gf_registrar_beat(struct gf_conn *conn, const struct gf_bytes *words, uint3
         if (number != GF_NO_NODE)
             node_remove(registrar, number, "has stopped");
         caller_tell(registrar, caller_find(registrar, conn, &beat));
+    } else if (cuts_take(registrar, &beat)) {
+        struct caller *caller = caller_find(registrar, conn, &beat);
+
+        caller->shared_run = beat.shared_version;
+        caller_tell(registrar, caller);
+        (void)push(conn, "out", 0);
     } else if ((why = node_enter(registrar, &beat.node))) {
         refuse(conn, gf_map_group_leader(worker), why);
     } else {
@@ -385,6 +415,54 @@ static void absence_look(struct gf_registrar *registrar, uint16_t number)
     change(registrar)->nodes[number].is_given_up = true;
 }
 
+/* A node that died with the former leader has closed no connection to this one. */
+static void stranger_look(struct gf_registrar *registrar, uint16_t number)
+{
+    uint64_t life = registrar->next.nodes[number].life;
+
+    if (life == 0 || registrar->heard_ns[number] != registrar->since_ns)
+        return;
+    gf_reach_suspect(registrar->worker, life);
+    registrar->has_hung_up[number] |= gf_reach_is_refused(registrar->worker, life);
+}
+
+/* A node that is silent here too is no case of a cut. */
+static void silence_look(struct gf_registrar *registrar, uint16_t number)
+{
+    const struct gf_map_node *node = &registrar->next.nodes[number];
+
+    if (is_past(registrar, registrar->beat_ns[number], GF_LEASE_TIMEOUTS))
+        gf_cuts_excuse(&registrar->cuts, number, registrar->worker->core->now_ns);
+    if (node->life == 0 && node->cut_life != 0 &&
+        is_past(registrar, registrar->beat_ns[number], GF_SILENCE_TIMEOUTS)) {
+        change(registrar)->nodes[number].cut_life = 0;
+        gf_cluster_map_remove(&registrar->next, number);
+    }
+}
+
+/* The victim counts as hung up, so it is lost when its lease has run out. */
+static void cuts_look(struct gf_registrar *registrar)
+{
+    uint64_t limit_ns = gf_directory_timeouts_ns(registrar->worker, CUT_TIMEOUTS);
+    uint64_t now_ns = registrar->worker->core->now_ns;
+    uint16_t number = gf_cuts_victim(&registrar->cuts, &registrar->next,
+                                     now_ns > limit_ns ? now_ns - limit_ns : 0);
+    struct gf_map_node *node = number != GF_NO_NODE ? &registrar->next.nodes[number] : NULL;
+
+    registrar->is_cut_off = node && node->life == registrar->next.leader_life;
+    if (!node || registrar->is_cut_off)
+        return;
+    gf_log_line(GF_LOG_WARNING, "cluster: %s is cut off from some nodes, and gets no more lease",
+                node->name);
+    change(registrar)->nodes[number].cut_life = node->life;
+    registrar->has_hung_up[number] = true;
+}
+
+bool gf_registrar_is_cut_off(const struct gf_worker *worker)
+{
+    return worker->nodes->registrar && worker->nodes->registrar->is_cut_off;
+}
+
 bool gf_registrar_has_caller(const struct gf_conn *conn)
 {
     const struct gf_registrar *registrar = conn->worker->nodes->registrar;
@@ -401,11 +479,14 @@ void gf_registrar_tick(struct gf_worker *worker)
 
     callers_look(registrar);
     for (uint16_t number = 0; number < registrar->next.nodes_count; number++) {
+        stranger_look(registrar, number);
         if (registrar->next.nodes[number].life != 0 &&
             is_lost(registrar, number, GF_SILENCE_TIMEOUTS))
             node_remove(registrar, number, "is lost");
         absence_look(registrar, number);
+        silence_look(registrar, number);
     }
+    cuts_look(registrar);
     registrar->wave += gf_wave_has_passed(&registrar->next, registrar->waves, registrar->wave);
     changes_log(registrar);
 }
@@ -541,6 +622,7 @@ bool gf_registrar_start(struct gf_worker *worker, struct gf_bytes map, struct gf
         copies_found(registrar, &worker->server->identity->membership);
     for (uint32_t number = 0; number < registrar->next.nodes_count; number++) {
         registrar->heard_ns[number] = registrar->since_ns;
+        registrar->beat_ns[number] = registrar->since_ns;
         registrar->has_hung_up[number] =
             gf_peers_has_hung_up(worker, registrar->next.nodes[number].name);
     }
@@ -557,6 +639,7 @@ void gf_registrar_stop(struct gf_worker *worker)
     while (!gf_list_empty(&registrar->callers))
         caller_destroy(caller_next(registrar, NULL));
     gf_cluster_map_deinit(&registrar->next);
+    gf_cuts_deinit(&registrar->cuts);
     gf_buf_deinit(&registrar->next_shared);
     gf_buf_deinit(&registrar->logged.map);
     gf_buf_deinit(&registrar->logged.shared);

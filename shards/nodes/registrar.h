@@ -7,6 +7,9 @@
  *
  * A node whose connection has closed is given up after that lease. One that is only silent may have
  * a long command or a paused machine, and keeps its keys for GF_SILENCE_TIMEOUTS.
+ *
+ * Of two nodes that both beat and cannot call each other, one gets no further lease, and is given
+ * up too (placement/cuts.h). It still gets the maps, and enters again when the calls succeed.
  */
 #pragma once
 
@@ -27,6 +30,9 @@ bool gf_registrar_start(struct gf_worker *worker, struct gf_bytes map, struct gf
 void gf_registrar_stop(struct gf_worker *worker);
 void gf_registrar_tick(struct gf_worker *worker);
 void gf_registrar_settled(struct gf_worker *worker, uint64_t position);
+
+/* gf_registrar_is_cut_off - this node should be given up for its cuts, so another must lead. */
+bool gf_registrar_is_cut_off(const struct gf_worker *worker);
 
 /* gf_registrar_has_caller - a node beats on this connection. On any core. */
 bool gf_registrar_has_caller(const struct gf_conn *conn);

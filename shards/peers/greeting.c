@@ -165,7 +165,8 @@ static const char *call_take_answer(struct gf_relay_call *call, const struct gf_
         return "it belongs to no cluster yet";
     call_end(call, (struct gf_relay_call_result){.wire = body.data[0] ? call->wire : NULL,
                                                  .why = refusal_explain(call, &membership),
-                                                 .membership = &membership});
+                                                 .membership = &membership,
+                                                 .is_refused = !body.data[0]});
     return NULL;
 }
 
@@ -194,8 +195,11 @@ static void call_connect_done(struct gf_op *op, int result)
     call->wire = result >= 0 ? gf_wire_open(call->peers, result) : NULL;
     if (!call->options.done) {
         gf_relay_call_cancel(call);
+    } else if (result == GF_EMFILE) {
+        call_broken(call, gf_error_text(result));
     } else if (!call->wire) {
-        call_broken(call, result == GF_EMFILE ? gf_error_text(result) : "it takes no connection");
+        call_end(call, (struct gf_relay_call_result){.why = "it takes no connection",
+                                                     .is_refused = true});
     } else {
         gf_wire_own(call->wire, &call_hooks, call);
         driver->ops->random(driver, call->nonces.caller, GF_NONCE_SIZE);

@@ -32,6 +32,7 @@ struct gf_relay_call_result {
     struct gf_wire *wire;                   /* NULL: it has failed ... */
     const char *why;                        /* ... for this reason */
     const struct gf_membership *membership; /* of the answerer, if it has proved the secret */
+    bool is_refused; /* nobody listens at that address, or another node does */
 };
 
 struct gf_relay_call_options {

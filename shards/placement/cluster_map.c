@@ -129,6 +129,15 @@ uint16_t gf_cluster_map_find_life(const struct gf_cluster_map *map, uint64_t lif
     return GF_NO_NODE;
 }
 
+uint16_t gf_cluster_map_find_any_life(const struct gf_cluster_map *map, uint64_t life)
+{
+    for (uint16_t i = 0; i < map->nodes_count; i++) {
+        if (gf_map_node_has_life(&map->nodes[i], life))
+            return i;
+    }
+    return GF_NO_NODE;
+}
+
 uint32_t gf_cluster_map_owned(const struct gf_cluster_map *map, uint16_t node)
 {
     uint32_t count = 0;
@@ -219,7 +228,7 @@ void gf_cluster_map_remove(struct gf_cluster_map *map, uint16_t node)
     partitions_take(map, node, GF_NO_NODE);
     map->nodes[node].life = 0;
     map->nodes[node].is_leaving = false;
-    if (map->copies_count == 0)
+    if (map->copies_count == 0 && map->nodes[node].cut_life == 0)
         map->nodes[node] = (struct gf_map_node){0};
 }
 
@@ -266,6 +275,7 @@ void gf_cluster_map_agree(struct gf_cluster_map *map, uint16_t partition, uint64
 void gf_map_node_save(const struct gf_map_node *node, struct gf_saver *saver)
 {
     gf_save_u64(saver, node->life);
+    gf_save_u64(saver, node->cut_life);
     gf_save_u64(saver, node->id);
     if (!gf_map_node_exists(node))
         return;
@@ -302,6 +312,7 @@ static void text_load(struct gf_loader *loader, char *text, size_t capacity)
 void gf_map_node_load(struct gf_map_node *node, struct gf_loader *loader)
 {
     *node = (struct gf_map_node){.life = gf_load_u64(loader)};
+    node->cut_life = gf_load_u64(loader);
     node->id = gf_load_u64(loader);
     if (!gf_map_node_exists(node))
         return;

@@ -22,9 +22,11 @@ struct gf_saver;
 #define GF_COPIES_MAX 5u
 
 /* A node's number is its index in the map. A later node may get the same number.
- * With copies, a node that is down keeps its place: it has an id, and no life. */
+ * With copies, a node that is down keeps its place: it has an id, and no life. So does any node
+ * that is cut off (cuts.h), so that the others can go on calling it. */
 struct gf_map_node {
     uint64_t life;                    /* random for each start of a server; 0: none runs */
+    uint64_t cut_life;                /* the life that gets no lease because of a cut; or 0 */
     uint64_t id;                      /* with copies: its id in the partitions' groups; else 0 */
     char zone[GF_ZONE_MAX];           /* empty: it is a zone of its own */
     char name[GF_MAP_NAME_MAX];       /* host:port; it stays through restarts */
@@ -95,6 +97,8 @@ bool gf_cluster_map_is_valid(const struct gf_cluster_map *map);
 /* The number of a node; or GF_NO_NODE. A name also finds one that is down. */
 uint16_t gf_cluster_map_find(const struct gf_cluster_map *map, const char *name);
 uint16_t gf_cluster_map_find_life(const struct gf_cluster_map *map, uint64_t life);
+/* gf_cluster_map_find_any_life - also of a node that is cut off. */
+uint16_t gf_cluster_map_find_any_life(const struct gf_cluster_map *map, uint64_t life);
 
 /* gf_cluster_map_owned - how many partitions the node owns. */
 uint32_t gf_cluster_map_owned(const struct gf_cluster_map *map, uint16_t node);
@@ -104,7 +108,12 @@ uint32_t gf_cluster_map_held(const struct gf_cluster_map *map, uint16_t node);
 
 static inline bool gf_map_node_exists(const struct gf_map_node *node)
 {
-    return node->life != 0 || node->id != 0;
+    return node->life != 0 || node->id != 0 || node->cut_life != 0;
+}
+
+static inline bool gf_map_node_has_life(const struct gf_map_node *node, uint64_t life)
+{
+    return life != 0 && (node->life == life || node->cut_life == life);
 }
 
 /* gf_map_copies_find - the node's index in copies->nodes; or copies->count. */
@@ -153,8 +162,8 @@ static inline bool gf_life_has_client(uint64_t life, uint64_t client)
  * id. false: the map is full. */
 bool gf_cluster_map_add(struct gf_cluster_map *map, const struct gf_map_node *node);
 
-/* gf_cluster_map_remove - its partitions have no owner until the planner has run. With copies, the
- * node is only down. */
+/* gf_cluster_map_remove - its partitions have no owner until the planner has run. With copies, or
+ * with a cut_life, the node is only down. */
 void gf_cluster_map_remove(struct gf_cluster_map *map, uint16_t node);
 
 /* gf_cluster_map_hand_over - the partition's move has brought all keys to its target. */

@@ -45,6 +45,14 @@ bool gf_directory_look(struct gf_worker *worker)
     return is_leased;
 }
 
+void gf_directory_suspect(struct gf_directory *directory, uint64_t life)
+{
+    uint16_t node = gf_cluster_map_find_any_life(&directory->map, life);
+
+    if (node != GF_NO_NODE)
+        directory->suspects.words[node / 64] |= UINT64_C(1) << node % 64;
+}
+
 uint64_t gf_directory_timeouts_ns(const struct gf_worker *worker, uint32_t count)
 {
     return count * worker->settings.cluster_election_timeout * 1000000u;

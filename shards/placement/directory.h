@@ -29,16 +29,22 @@ enum gf_partition_state {
     GF_PARTITION_CLOSED, /* this node owns it, and is not ready */
 };
 
+/* A bit for each number of a node. */
+struct gf_node_set {
+    uint64_t words[GF_NODES_MAX / 64];
+};
+
 struct gf_directory {
     struct gf_cluster_map map;
-    uint16_t self;              /* GF_NO_NODE: the map lacks this node */
-    uint8_t *states;            /* enum gf_partition_state, by partition; owned */
-    uint16_t *homes;            /* the core of each SERVED partition, else GF_NOT_HERE; owned */
-    uint16_t *nowhere;          /* all GF_NOT_HERE: `homes` without a lease; owned */
-    uint64_t lease_end_ns;      /* by this node's monotonic clock */
-    uint64_t paused_generation; /* of requests: the first that may not use a PAUSED partition */
-    struct gf_router *routers;  /* of other nodes, by their number of cores; owned */
-    bool is_settled;            /* this node holds the keys of all its partitions, and no others */
+    uint16_t self;               /* GF_NO_NODE: the map lacks this node */
+    uint8_t *states;             /* enum gf_partition_state, by partition; owned */
+    uint16_t *homes;             /* the core of each SERVED partition, else GF_NOT_HERE; owned */
+    uint16_t *nowhere;           /* all GF_NOT_HERE: `homes` without a lease; owned */
+    uint64_t lease_end_ns;       /* by this node's monotonic clock */
+    uint64_t paused_generation;  /* of requests: the first that may not use a PAUSED partition */
+    struct gf_router *routers;   /* of other nodes, by their number of cores; owned */
+    bool is_settled;             /* this node holds the keys of all its partitions, and no others */
+    struct gf_node_set suspects; /* since the last renewal (gf_directory_suspect) */
 };
 
 struct gf_directory *gf_directory_create(uint32_t partitions_count);
@@ -47,6 +53,9 @@ void gf_directory_destroy(struct gf_directory *directory);
 /* gf_directory_look - sets worker->homes by the lease. It reads the clock, because the process may
  * have stood still since its turn began. Returns whether there is a lease. */
 bool gf_directory_look(struct gf_worker *worker);
+
+/* gf_directory_suspect - a connection to that node fails, or is silent (nodes/reach.h). */
+void gf_directory_suspect(struct gf_directory *directory, uint64_t life);
 
 /* gf_directory_timeouts_ns - so many election timeouts. */
 uint64_t gf_directory_timeouts_ns(const struct gf_worker *worker, uint32_t count);

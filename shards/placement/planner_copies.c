@@ -83,7 +83,7 @@ static void nodes_forget(struct planner *planner)
     for (uint32_t i = 0; i < planner->map->nodes_count; i++) {
         struct gf_map_node *node = &planner->map->nodes[i];
 
-        if (node->life == 0 && (node->is_given_up || node->is_drained) &&
+        if (node->life == 0 && node->cut_life == 0 && (node->is_given_up || node->is_drained) &&
             planner->loads.nodes[i].count == 0 && !planner->nodes[i].is_leaver) {
             *node = (struct gf_map_node){0};
             planner->has_changed = true;

@@ -77,6 +77,7 @@ static void relay_fail(void *owner, const char *why)
                         relay->ip, relay->port, why);
     if (relay->failing_ns == 0)
         relay->failing_ns = worker->core->now_ns;
+    gf_directory_suspect(worker->directory, relay->life);
     relay->rest_end_ns = worker->core->now_ns + gf_directory_timeouts_ns(worker, 1) / REST_PART;
     relay_disconnect(relay);
 }
@@ -283,6 +284,8 @@ static void relay_tick(struct gf_relay *relay)
             relay->failing_ns = 0;
         return;
     }
+    if (relay->silent_ticks >= PING_TICKS && !relay->is_accepted)
+        gf_directory_suspect(relay->worker->directory, relay->life);
     if (++relay->silent_ticks > GF_SILENCE_TIMEOUTS)
         relay_fail(relay, "it is silent");
     else if (!relay->is_accepted && ++relay->ticks % PING_TICKS == 0)

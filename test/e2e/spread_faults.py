@@ -170,6 +170,16 @@ class Faults(unittest.TestCase):
         self.check_even()
         self.check_lost([])
 
+    def test_a_node_that_nobody_can_call_stays_out_and_holds_up_no_drain(self):
+        self.begin(FOUNDERS, election_ms=ELECTION_MS // 2)
+        hidden = self.cluster.add(start=False)
+        hidden.start("--node-name", f"127.0.0.2:{hidden.port}", "--bind", "127.0.0.1")
+        hidden.wait_log("cannot call each other")
+        self.assertFalse(hidden.is_ready())
+        self.assertEqual(self.cluster[1].call("CLUSTER", "DRAIN"), resp.OK)
+        self.assertTrue(eventually(lambda: share(self.cluster[1]) == 0, 60))
+        self.check_lost([], self.cluster[1])
+
     def test_all_nodes_stop_at_once_and_start_empty(self):
         self.begin(5, cores=(1, 2, 1, 2, 1))
         for node in self.cluster:

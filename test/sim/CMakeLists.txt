@@ -60,6 +60,13 @@ set(sim_program sim_spread)
 sim_test(sim_spread_fixed 1..5     1..1     ${twice})
 sim_test(sim_spread_seeds 101..140,1262,1988,3161 101..104)
 sim_test(sim_spread_anew  1..25    1..1     --episode lose-founders)
+sim_test(sim_spread_cuts  1..8     1..1     --episode cut-off)
+gf_add_test(sim_spread_lost BUILDS release LIMIT 900 LABELS sim
+            COMMAND sim_spread --seeds 61..70 --episode lose-node)
+gf_add_test(sim_spread_two BUILDS release LIMIT 900 LABELS sim
+            COMMAND sim_spread --seeds 1..5 --episode lose-two)
+gf_add_test(sim_spread_copies_cuts BUILDS release LIMIT 900 LABELS sim
+            COMMAND sim_spread --seeds 3..5 --episode cut-off --copies)
 sim_test(sim_spread_copies_fixed 2..5 4..5 --copies ${twice})
 gf_add_test(sim_spread_copies BUILDS release LIMIT 900 LABELS sim soak
             COMMAND sim_spread --seeds 101..220 --copies)

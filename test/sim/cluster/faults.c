@@ -451,7 +451,7 @@ void sim_faults_disturb(struct sim_member *victim)
 
 void sim_faults_lose(struct sim_member *victim)
 {
-    static const struct fault faults[] = {FAULT(isolate), FAULT(isolate), FAULT(stall_for_good),
+    static const struct fault faults[] = {FAULT(isolate), FAULT(cut_one_way), FAULT(stall_for_good),
                                           FAULT(crash_for_good)};
 
     strike_one_of(victim, faults, GF_COUNT(faults));

@@ -1,4 +1,4 @@
-add_library(sim_spread_world OBJECT verbs.c order.c users.c pushes.c health.c episodes.c)
+add_library(sim_spread_world OBJECT verbs.c order.c users.c pushes.c health.c losses.c episodes.c)
 target_link_libraries(sim_spread_world PUBLIC sim_world)
 
 add_executable(sim_spread)

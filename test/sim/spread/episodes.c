@@ -7,6 +7,7 @@
 #include "shards/spread/state.h"
 #include "sim/cluster/faults.h"
 #include "sim/spread/health.h"
+#include "sim/spread/losses.h"
 #include "sim/spread/pushes.h"
 
 #define EPISODES_MAX 2
@@ -436,7 +437,8 @@ static void cast_doubt(struct sim_cluster *cluster)
     }
 }
 
-/* A node is away until the others have taken its partitions. They serve all keys without it. */
+/* A node is away until the others have taken its partitions. They serve all keys without it. If
+ * it is cut off from only some, those may be given up instead. */
 static void lose_node(struct sim_cluster *cluster)
 {
     bool in_move = sim_one_in(cluster->world, 3);
@@ -447,9 +449,23 @@ static void lose_node(struct sim_cluster *cluster)
     if (in_move)
         return;
     sim_cache_user_connect(&users.all[SIM_OPERATOR],
-                           &cluster->members[(victim->seat + 1) % cluster->size]);
+                           sim_health_is_ready(victim)
+                               ? sim_losses_outlast(&users)
+                               : &cluster->members[(victim->seat + 1) % cluster->size]);
     sim_cache_users_audit(&users);
     await(cluster, survivors_lack);
+}
+
+static void cut_off(struct sim_cluster *cluster)
+{
+    get_busy(cluster);
+    sim_losses_cut_off(&users);
+}
+
+static void lose_two(struct sim_cluster *cluster)
+{
+    get_busy(cluster);
+    sim_losses_lose_two(&users);
 }
 
 static const char *moves_lack(struct sim_cluster *cluster)
@@ -626,6 +642,8 @@ static const struct episode {
     {.name = "doubt", .play = cast_doubt, .focus = has_several_keys, .one_in = 3},
     {.name = "lose-node", .play = lose_node, .one_in = 2},
     {.name = "lose-target", .play = lose_target, .one_in = 6},
+    {.name = "lose-two", .play = lose_two, .one_in = 12},
+    {.name = "cut-off", .play = cut_off, .one_in = 6},
     {.name = "cut-leader", .play = cut_leader, .one_in = 6},
     {.name = "lose-founders", .play = lose_founders, .one_in = 12},
     {.name = "census", .play = census, .is_planned = true},

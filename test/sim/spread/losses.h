@@ -1,0 +1,18 @@
+/* Losses that the map's leader does not see by itself: cuts between other nodes, and a death at the
+ * moment of an election.
+ */
+#pragma once
+
+#include "sim/spread/users.h"
+
+/* sim_losses_outlast - every node calls all others, and the cluster gets the time to settle the
+ * cuts that show. Returns a node that still serves. */
+struct sim_member *sim_losses_outlast(struct sim_cache_users *users);
+
+/* sim_losses_cut_off - a node is cut off from some others, and still reaches the map's leader. Only
+ * one node is given up for that, and it stays out while the cut lasts. */
+void sim_losses_cut_off(struct sim_cache_users *users);
+
+/* sim_losses_lose_two - the map's leader dies together with a node that is no founder. The next
+ * leader gives both up after one lease. */
+void sim_losses_lose_two(struct sim_cache_users *users);
