@@ -22,8 +22,8 @@ struct gf_joining {
     struct gf_worker *worker;
     char ips[JOIN_SEAT + 1][GF_ADDRESS_TEXT_MAX];
     bool has_used_map[JOIN_SEAT + 1]; /* for the last address */
-    uint64_t clusters[GF_SEATS_MAX]; /* that the founders last named */
-    uint32_t seat;                   /* that a blank node asks */
+    uint64_t clusters[GF_SEATS_MAX];  /* that the founders last named */
+    uint32_t seat;                    /* that a blank node asks */
     uint32_t ticks;
     const char *why; /* it is still blank */
     struct gf_relay_call *call;
@@ -85,7 +85,7 @@ void gf_joining_hear(struct gf_worker *worker, uint32_t seat,
     struct gf_joining *joining = worker->nodes->joining;
     uint32_t count = 0;
 
-    if (!joining || !membership)
+    if (!joining || !membership || own->copies != 0)
         return;
     joining->clusters[seat] = membership->is_spread ? membership->charter.cluster : 0;
     for (uint32_t i = 0; i < own->list.count; i++)

@@ -5,6 +5,7 @@
  *
  * When most founders belong to another cluster, they have lost their directories and have founded
  * it anew. The old cluster can grant no lease any more, so the node joins the new one, empty.
+ * A node with copies never does: its logs may be all that is left of the keys.
  */
 #pragma once
 

@@ -1,12 +1,17 @@
 /* Both sides of a relay's handshake. See greeting.h. */
 #include "shards/peers/greeting.h"
 
+#include <inttypes.h>
+
 #include "shards/peers/call.h"
 #include "shards/peers/state.h"
 #include "shards/peers/wire.h"
 #include "shards/placement/wire_format.h"
+#include "shards/server.h"
+#include "shards/worker.h"
 
-#define RELAY_VERSION 1u /* of all that nodes say on relays */
+#define RELAY_VERSION 1u   /* of all that nodes say on relays */
+#define MEMBER_TIMEOUTS 6u /* in which a node without a lease calls every founder again */
 
 struct gf_relay_call {
     struct gf_peers *peers;
@@ -47,6 +52,16 @@ int gf_greeting_parse(struct gf_greeting *greeting, const struct gf_frame *frame
     return gf_loader_ok(&loader) ? GF_OK : GF_EINVAL;
 }
 
+static void founding_put_off(struct gf_peers *peers, uint64_t cluster)
+{
+    atomic_store(&peers->worker->server->workers[0].peers->founding_ns,
+                 peers->core->now_ns + MEMBER_TIMEOUTS * peers->election_ns);
+    gf_incident_log(peers->worker, GF_INCIDENT_PEER,
+                    "cluster: a node of cluster %" PRIu64 " calls, so no new cluster forms; give "
+                    "the founders their directories back, or empty those of all nodes",
+                    cluster);
+}
+
 void gf_greeting_answer(struct gf_peers *peers, int handle, const struct gf_greeting *greeting,
                         const struct gf_nonces *nonces)
 {
@@ -63,6 +78,9 @@ void gf_greeting_answer(struct gf_peers *peers, int handle, const struct gf_gree
     gf_frame_put_proved(gf_wire_out(wire),
                         (struct gf_frame){GF_FRAME_RELAY_ANSWER, {.data = body, .size = size}},
                         &peers->identity->key, nonces);
+    if (greeting->cluster != 0 && membership.charter.cluster == 0 && membership.copies != 0 &&
+        membership.charter.seat == 0)
+        founding_put_off(peers, greeting->cluster);
     if (accepts && is_lane)
         peers->accept_lane(peers->worker, wire, greeting);
     else if (accepts)

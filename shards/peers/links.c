@@ -116,6 +116,14 @@ static void peer_disconnect(void *owner, const char *why)
     publish(peer->links);
 }
 
+/* The founders may have lost their directories, while other nodes keep copies. A second cluster
+ * would answer that all keys are missing. So a founder first listens for calls of such nodes. */
+static bool may_have_members(const struct gf_peers *peers)
+{
+    return peers->identity->membership.copies != 0 && !peers->charter->alone &&
+           peers->core->now_ns < atomic_load(&peers->founding_ns);
+}
+
 /* Blank nodes have links only to blank nodes, and one with data only to empty ones. */
 static void consider_forming(struct gf_links *links)
 {
@@ -123,7 +131,8 @@ static void consider_forming(struct gf_links *links)
     uint64_t founders[GF_SEATS_MAX] = {0};
     uint8_t version = UINT8_MAX;
 
-    if (charter->cluster != 0 || (charter->seat != 0 && !charter->alone))
+    if (charter->cluster != 0 || (charter->seat != 0 && !charter->alone) ||
+        may_have_members(links->peers))
         return;
     for (uint32_t seat = 0; seat < charter->seats_count; seat++) {
         if (!links->seats[seat].view.connected || links->seats[seat].has_data)

@@ -50,6 +50,7 @@ void gf_peers_start(struct gf_worker *worker, struct gf_op *changed)
         .patience_ns = 2 * election_ns,
         .tick_ns = election_ns / 10 < TICK_MAX_NS ? election_ns / 10 : TICK_MAX_NS,
         .tick.fired = peers_tick,
+        .founding_ns = gf_core_clock_ns(worker->core) + election_ns,
     };
     worker->peers = peers;
     for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {

@@ -51,6 +51,8 @@ struct gf_peers {
     struct gf_list carriers[GF_SEATS_MAX];
     struct gf_links *links;   /* on core 0 of a node that has a seat; owned */
     _Atomic uint32_t doubted; /* on core 0: a bit for each seat that some core has failed to dial */
+    _Atomic uint64_t
+        founding_ns; /* on core 0 of a blank founder with copies: it waits until then */
 };
 
 /* gf_peers_membership - with the version that the disk has now. */
