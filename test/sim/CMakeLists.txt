@@ -70,6 +70,7 @@ gf_add_test(sim_spread_copies_cuts BUILDS release LIMIT 900 LABELS sim
 sim_test(sim_spread_copies_fixed 2..5 4..5 --copies ${twice})
 gf_add_test(sim_spread_copies BUILDS release LIMIT 900 LABELS sim soak
             COMMAND sim_spread --seeds 101..220 --copies)
+sim_test(sim_spread_copies_anew 2..4 3..3 --copies --episode lose-founders)
 
 # The planted faults say something about the checker, not about a build; this one is quick to link.
 if(NOT GF_VERIFY OR GF_SYSTEM_ALLOC)

@@ -13,7 +13,8 @@
     "cluster-leaders spread\nnotify-keyspace-events \"\"\n"                                        \
     "set-max-intset-entries 2\nlist-max-listpack-size 2\n"
 #define CACHE_OPTIONS SPREAD_OPTIONS "cluster-copies 1\ndurability none\n"
-#define COPIES_OPTIONS SPREAD_OPTIONS "cluster-copies 3\ndurability sync\ncluster-replace-after 3\n"
+#define COPIES_OPTIONS                                                                             \
+    SPREAD_OPTIONS "cluster-copies %u\ncluster-zone \"%.*s\"\ncluster-replace-after 3\n"
 
 void sim_cluster_say(const struct sim_cluster *cluster, const char *format, ...)
 {
@@ -69,10 +70,13 @@ static void config_write(const struct sim_member *member, struct sim_disk *disk)
 {
     const struct sim_cluster *cluster = member->cluster;
     const char *prefix = cluster->has_names ? "node-" : "10.0.0.";
-    const char *spread_options = cluster->has_copies ? COPIES_OPTIONS : CACHE_OPTIONS;
+    char spread_options[256] = CACHE_OPTIONS;
     char peers[128] = "";
     char text[768];
 
+    if (cluster->has_copies)
+        snprintf(spread_options, sizeof(spread_options), COPIES_OPTIONS, cluster->copies,
+                 cluster->zones > 0, &"abcd"[member->zone]);
     if (member->peers > 1)
         snprintf(peers, sizeof(peers),
                  "cluster-secret-file /secret\npeers %s{0..%u}\nnode-name %s%u\n", prefix,
@@ -298,7 +302,7 @@ void sim_cluster_step(struct sim_cluster *cluster)
         if (cluster->members[seat].runs)
             member_follow(&cluster->members[seat]);
     }
-    if (world->steps % INVARIANTS_STEPS == 0 && !cluster->has_copies)
+    if (world->steps % INVARIANTS_STEPS == 0 && cluster->founders == 0)
         (void)sim_cluster_find(cluster, core_follow);
     if (cluster->stepped)
         cluster->stepped(cluster);
@@ -404,6 +408,8 @@ struct sim_member *sim_cluster_add(struct sim_cluster *cluster)
     member->is_witness = seat < GF_SEATS_MAX && (cluster->witnesses >> seat & 1);
     member->peers = cluster->founders > 0 ? cluster->founders : cluster->size;
     member->cores = 1 + (uint32_t)sim_below(world, cluster->cores_max);
+    if (cluster->zones > 0)
+        member->zone = (seat + sim_one_in(world, 4)) % cluster->zones;
     member->start.fire = member_start;
     sim_member_replace_disk(member, NULL);
     sim_member_rest(member, sim_cluster_span(cluster, 1));

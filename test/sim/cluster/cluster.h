@@ -13,8 +13,9 @@ struct sim_member {
     struct sim_node node;
     struct sim_cluster *cluster;
     uint32_t seat;
-    uint32_t cores;  /* at its next start */
-    uint32_t peers;  /* on its next command line; 1: none */
+    uint32_t cores; /* at its next start */
+    uint32_t peers; /* on its next command line; 1: none */
+    uint32_t zone;
     bool is_witness; /* at its next start */
     bool runs;
     bool is_old_copy; /* of its disk, and it has not noticed that yet */
@@ -45,7 +46,9 @@ struct sim_cluster {
     uint32_t tail_size;  /* smaller than any maxmemory allows, as the data is tiny; or 0 */
     uint32_t bad_clock;  /* the seat whose wall clock may jump */
     uint64_t timeout_ns; /* of elections; the unit of all durations */
-    bool has_copies;     /* a spread cluster keeps three of each partition */
+    bool has_copies;     /* of the partitions of a spread cluster ... */
+    uint32_t copies;     /* ... so many */
+    uint32_t zones;      /* 0: nodes name none */
     bool is_async;
     bool has_names;
     /* What faults have done: */

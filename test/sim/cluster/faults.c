@@ -251,9 +251,10 @@ static void wipe(struct sim_member *victim)
     struct sim_cluster *cluster = victim->cluster;
     uint32_t voters = cluster->founders > 0 ? cluster->founders : cluster->size;
     bool counts = victim->seat < voters || cluster->has_copies;
+    uint32_t fewest = cluster->has_copies && cluster->copies < voters ? cluster->copies : voters;
 
     crash(victim);
-    if (counts && cluster->wipes == (cluster->has_copies ? 1 : voters / 2))
+    if (counts && cluster->wipes == fewest / 2)
         return;
     cluster->wipes += counts;
     victim->peers = voters;
@@ -333,12 +334,12 @@ static void forget(struct sim_member *victim)
     gf_core_enter(NULL);
 }
 
-static void rewrite(struct sim_cluster *cluster)
+void sim_faults_rewrite(struct sim_member *member)
 {
-    struct sim_member *leader = sim_cluster_leader(cluster);
+    uint16_t cores = member && sim_member_view(member) ? member->node.server.cores_count : 0;
 
-    for (uint16_t core = 0; leader && core < leader->node.server.cores_count; core++) {
-        struct gf_worker *worker = sim_member_enter(leader, core);
+    for (uint16_t core = 0; core < cores; core++) {
+        struct gf_worker *worker = sim_member_enter(member, core);
 
         if (worker->record.on && !worker->compact.asked)
             gf_compact_now(worker);
@@ -441,6 +442,21 @@ void sim_faults_strike_cache(struct sim_member *victim)
     strike_one_of(victim, faults, GF_COUNT(faults));
 }
 
+void sim_faults_strike_copies(struct sim_member *victim)
+{
+    static const struct fault faults[] = {
+        FAULT(end_all),   FAULT(wipe), FAULT(fail_write), FAULT(isolate_with_slow_disk),
+        FAULT(fill_disk),
+    };
+
+    if (sim_one_in(victim->node.world, 3))
+        sim_faults_rewrite(victim);
+    if (sim_one_in(victim->node.world, 4))
+        strike_one_of(victim, faults, GF_COUNT(faults));
+    else
+        sim_faults_strike_cache(victim);
+}
+
 void sim_faults_disturb(struct sim_member *victim)
 {
     static const struct fault faults[] = {FAULT(reset_connections), FAULT(reset_connections),
@@ -541,7 +557,7 @@ struct sim_member *sim_faults_aim(struct sim_cluster *cluster, uint64_t patience
     if (cluster->wipes > 0 && sim_one_in(world, 2))
         state = is_changing_members;
     else if (state == is_rewriting)
-        rewrite(cluster);
+        sim_faults_rewrite(sim_cluster_leader(cluster));
     else if (state != holds_locks && sim_one_in(world, 2))
         (void)sim_faults_hand_over(cluster);
     while (!victim && world->now_ns < limit_ns) {

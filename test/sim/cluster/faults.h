@@ -24,6 +24,12 @@ void sim_faults_strike_cache(struct sim_member *victim);
 void sim_faults_disturb(struct sim_member *victim);
 void sim_faults_lose(struct sim_member *victim);
 
+/* sim_faults_strike_copies - the faults of a cache, and those that need logs. */
+void sim_faults_strike_copies(struct sim_member *victim);
+
+/* sim_faults_rewrite - as BGREWRITEAOF on this node. */
+void sim_faults_rewrite(struct sim_member *member);
+
 /* sim_faults_fill_memory - its maxmemory is tiny until it is healed. */
 void sim_faults_fill_memory(struct sim_member *victim);
 

@@ -9,6 +9,8 @@
 #include "raft/replica.h"
 #include "raft/wal.h"
 
+#define COPIES_MIN 3
+
 static const char *violation_find(const struct gf_replica *replica, const struct sim_group *group)
 {
     const struct gf_group_history *history = &replica->history;
@@ -63,6 +65,33 @@ static const char *leader_judge(const struct gf_replica *replica, const struct s
     return NULL;
 }
 
+static uint32_t founder_bit(const struct gf_replicas *set)
+{
+    for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
+        if (set->options.founders[seat] == set->options.id)
+            return 1u << seat;
+    }
+    return 0;
+}
+
+/* A founder that has dropped its log is a voter of the first entry, but for its floor. */
+static const char *spread_judge(const struct gf_replica *replica, const struct sim_group *group)
+{
+    const struct gf_group_history *history = &replica->history;
+    bool is_empty = history->last_index == 1;
+
+    if (replica->serves && gf_groups_are_steady(replica->set) && !replica->leads)
+        return "a node serves what it does not lead";
+    if (history->members.count < COPIES_MIN)
+        return "a voter goes before its successor is there";
+    if (is_empty && history->floor == 0 && (group->holders & founder_bit(replica->set)))
+        return "a founder forgets that it has dropped a log";
+    if (is_empty && history->floor > 0 && group->commit_index >= history->floor &&
+        gf_members_votes(&group->members, replica->set->options.id))
+        return "a voter has dropped its log";
+    return NULL;
+}
+
 static void group_update(struct sim_group *group, const struct gf_replica *replica,
                          uint32_t process)
 {
@@ -77,7 +106,10 @@ static void group_update(struct sim_group *group, const struct gf_replica *repli
         group->commit_index = history->commit_index;
         group->commit_term = gf_history_term_of(history, history->commit_index);
         group->witness_term = history->term;
+        group->members = history->committed_members;
     }
+    if (history->commit_index > 1 && history->persisted_index > 1)
+        group->holders |= founder_bit(replica->set);
 }
 
 const char *sim_groups_check(const struct gf_replicas *replicas, struct sim_group *seen,
@@ -93,6 +125,8 @@ const char *sim_groups_check(const struct gf_replicas *replicas, struct sim_grou
         violation = violation_find(replica, &seen[replica->history.group]);
         if (!violation && replica->leads)
             violation = leader_judge(replica, &seen[replica->history.group], process);
+        if (!violation && replicas->options.is_spread)
+            violation = spread_judge(replica, &seen[replica->history.group]);
         group_update(&seen[replica->history.group], replica, process);
     }
     return violation;
@@ -137,6 +171,15 @@ bool sim_groups_are_voting(const struct gf_replicas *replicas)
 bool sim_groups_are_changing(const struct gf_replicas *replicas)
 {
     return replicas->groups[0].history.members_index > replicas->groups[0].history.commit_index;
+}
+
+bool sim_groups_change_any(const struct gf_replicas *replicas)
+{
+    for (uint32_t i = 0; i < replicas->groups_count; i++) {
+        if (replicas->groups[i].leads && replicas->groups[i].is_changing)
+            return true;
+    }
+    return false;
 }
 
 uint64_t sim_groups_counted(const struct gf_replicas *replicas)

@@ -5,6 +5,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "raft/members.h"
+
 struct gf_lane_owner;
 struct gf_replicas;
 
@@ -14,8 +16,10 @@ struct sim_group {
     uint64_t leader;  /* its id */
     uint32_t process; /* how often its node had been restarted */
     uint64_t commit_index;
-    uint64_t commit_term;  /* of that entry */
-    uint64_t witness_term; /* of the node that knew it to be committed */
+    uint64_t commit_term;      /* of that entry */
+    uint64_t witness_term;     /* of the node that knew it to be committed */
+    struct gf_members members; /* at that entry */
+    uint32_t holders; /* a bit for each founder whose disk has had more than the first entry */
 };
 
 /* sim_groups_check - against `seen`, which it updates. Returns a violation or NULL. */
@@ -30,6 +34,9 @@ uint64_t sim_groups_loading(const struct gf_replicas *replicas, const uint64_t *
 /* Of the core's first group: a vote is on its way to the disk; a change of members is open. */
 bool sim_groups_are_voting(const struct gf_replicas *replicas);
 bool sim_groups_are_changing(const struct gf_replicas *replicas);
+
+/* sim_groups_change_any - it leads a group whose members are not yet the wanted ones. */
+bool sim_groups_change_any(const struct gf_replicas *replicas);
 
 /* Also of the first group: the committed entries behind libraft's last snapshot. */
 uint64_t sim_groups_counted(const struct gf_replicas *replicas);

@@ -1,156 +1,26 @@
-/* The episodes of a spread cache. Each begins and ends with a rest. See cluster/episodes.h. */
+/* The episodes of a spread cluster. Each begins and ends with a rest. See cluster/episodes.h. */
 #include "sim/cluster/episodes.h"
 
-#include <stdio.h>
-
+#include "shards/log/open_joints.h"
 #include "shards/nodes/state.h"
 #include "shards/spread/state.h"
 #include "sim/cluster/faults.h"
-#include "sim/spread/health.h"
+#include "sim/spread/census.h"
+#include "sim/spread/copies.h"
+#include "sim/spread/course.h"
 #include "sim/spread/losses.h"
-#include "sim/spread/pushes.h"
+#include "sim/spread/trials.h"
 
 #define EPISODES_MAX 2
 #define STRIKES_MAX 5
-#define NODES_MAX 12
-#define LOOKS_PER_TIMEOUT 10
-#define AIM_STEPS_MAX 60 /* within the delicate state */
-#define DRIFT_FACTOR 8   /* clocks then differ by up to 4.8 %, and the leases allow 6.25 % */
-/* In election timeouts: */
-#define PATIENCE 40 /* for anything that must happen */
-#define AFTERMATH 3 /* until the last dead connection has been replaced */
-
-static struct sim_cache_users users;
-static struct sim_health health;
-
-/* ---- waiting --------------------------------------------------------------------------------- */
-
-static void calls_print(const struct sim_cluster *cluster)
-{
-    for (struct gf_link *link = gf_list_peek_front(&users.calls); link;
-         link = gf_list_next(&users.calls, link)) {
-        const struct sim_cache_call *call = gf_container(link, struct sim_cache_call, link);
-
-        sim_cluster_say(cluster, "user %d on %u, sent %.3f, still waits: %s", call->user->client.id,
-                        call->user->member->seat, (double)call->request.sent_ns / 1e6, call->text);
-    }
-}
-
-/* The patience begins again with each move that ends. */
-static void await(struct sim_cluster *cluster, const char *(*judge)(struct sim_cluster *))
-{
-    uint64_t since_ns = cluster->world->now_ns;
-    uint32_t moves_max = health.moves_count + 4 * cluster->partitions;
-    const char *wrong;
-
-    while ((wrong = judge(cluster))) {
-        uint32_t moves_count = health.moves_count;
-
-        if (cluster->world->now_ns > since_ns + PATIENCE * cluster->timeout_ns) {
-            sim_health_print(cluster);
-            calls_print(cluster);
-            sim_fail(cluster->world, "%s", wrong);
-        }
-        if (moves_count > moves_max + cluster->size * cluster->partitions / 4)
-            sim_fail(cluster->world, "partitions move without end");
-        sim_cluster_run(cluster, cluster->timeout_ns / LOOKS_PER_TIMEOUT);
-        if (health.moves_count != moves_count)
-            since_ns = cluster->world->now_ns;
-    }
-}
-
-static const char *answers_lack(struct sim_cluster *cluster)
-{
-    static char text[192];
-    const struct gf_link *first = gf_list_peek_front(&users.calls);
-    const struct sim_cache_call *call;
-
-    (void)cluster;
-    if (!first)
-        return NULL;
-    sim_cache_users_feed(&users);
-    call = gf_container(first, struct sim_cache_call, link);
-    snprintf(text, sizeof(text), "a request is never answered: user %d on node %u: %s",
-             call->user->client.id, call->user->member->seat, call->text);
-    return text;
-}
-
-static const char *pushes_lack(struct sim_cluster *cluster)
-{
-    (void)cluster;
-    return sim_pushes_lack(&users);
-}
-
-static void heal(struct sim_cluster *cluster)
-{
-    sim_faults_heal(cluster);
-    sim_cache_users_hurry(&users, 3);
-    if (cluster->troubled_ns > cluster->world->now_ns)
-        sim_cluster_run(cluster, cluster->troubled_ns - cluster->world->now_ns);
-    await(cluster, sim_health_lack);
-    users.are_paused = true;
-    sim_cluster_run(cluster, AFTERMATH * cluster->timeout_ns);
-}
-
-/* The cluster becomes healthy, all requests end, and everything so far is checked. */
-static void rest(struct sim_cluster *cluster)
-{
-    if (!users.is_calm)
-        heal(cluster);
-    await(cluster, sim_health_lack);
-    users.are_paused = true;
-    await(cluster, answers_lack);
-    await(cluster, sim_health_lack);
-    sim_cluster_say(cluster, "REST");
-    sim_client_close(&users.all[SIM_OPERATOR].client, false);
-    users.is_calm = true;
-    cluster->wipes = 0;
-    sim_cache_users_audit(&users);
-    await(cluster, answers_lack);
-    sim_cache_users_check(&users);
-    await(cluster, pushes_lack);
-    users.are_paused = false;
-}
-
-static void get_busy(struct sim_cluster *cluster)
-{
-    sim_cache_users_hurry(&users, 4);
-    sim_cluster_run(cluster, sim_size(cluster->world, 40 * cluster->world->climate.delay_max_ns));
-}
-
-static struct sim_member *member_draw(struct sim_cluster *cluster)
-{
-    return &cluster->members[sim_below(cluster->world, cluster->size)];
-}
 
 /* ---- planned changes ------------------------------------------------------------------------- */
-
-static void node_add(struct sim_cluster *cluster)
-{
-    struct sim_member *member = sim_cluster_add(cluster);
-
-    sim_cluster_say(cluster, "JOIN node %u", member->seat);
-    if (cluster->world->seed % 4 == 0)
-        member->node.machine.drift_ppm *= DRIFT_FACTOR;
-}
-
-static void drain(const struct sim_member *member, bool cancels)
-{
-    struct sim_cache_call *call = sim_cache_call_create(&users.all[SIM_OPERATOR]);
-
-    if (!call)
-        return;
-    call->may_fail = true; /* the node may be away */
-    sim_cache_call_send(call, "CLUSTER DRAIN %s%u:%u%s",
-                        member->cluster->has_names ? "node-" : "10.0.0.", member->seat,
-                        SIM_CLUSTER_PORT, cancels ? " CANCEL" : "");
-}
 
 static void restart(struct sim_member *member)
 {
     sim_cluster_say(member->cluster, "SIGTERM for node %u", member->seat);
     for (int id = 0; id < SIM_CACHE_USERS; id++)
-        users.all[id].may_be_dropped |= users.all[id].member == member;
+        sim_course.users.all[id].may_be_dropped |= sim_course.users.all[id].member == member;
     sim_member_stop(member, sim_cluster_span(member->cluster, 2));
 }
 
@@ -166,18 +36,18 @@ static bool founders_are_ready(const struct sim_cluster *cluster)
 /* `keeper` stays able to take all keys, and one founder stops at a time. */
 static void change(struct sim_cluster *cluster, const struct sim_member *keeper)
 {
-    struct sim_member *member = member_draw(cluster);
+    struct sim_member *member = sim_course_draw(cluster);
     uint64_t kind = sim_below(cluster->world, 3);
 
-    if (kind == 0 && cluster->size < NODES_MAX) {
-        node_add(cluster);
+    if (kind == 0 && cluster->size < SIM_NODES_MAX) {
+        sim_course_add(cluster);
     } else if (member == keeper || !sim_health_is_ready(member)) {
         return;
     } else if (kind == 1) {
-        drain(member, false);
-        get_busy(cluster);
+        sim_course_drain(member, false);
+        sim_course_get_busy(cluster);
         if (!sim_one_in(cluster->world, 3))
-            drain(member, true);
+            sim_course_drain(member, true);
     } else if (cluster->has_copies
                    ? !sim_health_lack(cluster)
                    : member->seat >= cluster->founders || founders_are_ready(cluster)) {
@@ -188,7 +58,7 @@ static void change(struct sim_cluster *cluster, const struct sim_member *keeper)
 static const struct sim_member *keeper_find(struct sim_cluster *cluster)
 {
     for (;;) {
-        const struct sim_member *member = member_draw(cluster);
+        const struct sim_member *member = sim_course_draw(cluster);
         const struct gf_directory *directory = sim_health_worker(member, 0)->directory;
 
         if (gf_map_node_takes(&directory->map.nodes[directory->self]))
@@ -202,7 +72,7 @@ static void plan(struct sim_cluster *cluster)
     const struct sim_member *keeper = keeper_find(cluster);
 
     for (uint64_t left = 1 + sim_below(cluster->world, STRIKES_MAX); left > 0; left--) {
-        get_busy(cluster);
+        sim_course_get_busy(cluster);
         change(cluster, keeper);
         if (sim_one_in(cluster->world, 2))
             sim_cluster_run(cluster, sim_cluster_span(cluster, 2));
@@ -211,19 +81,19 @@ static void plan(struct sim_cluster *cluster)
 
 static void contend(struct sim_cluster *cluster)
 {
-    sim_cache_users_hurry(&users, 16);
+    sim_cache_users_hurry(&sim_course.users, 16);
     sim_cluster_run(cluster, cluster->timeout_ns);
 }
 
 static void plan_with_streams(struct sim_cluster *cluster)
 {
-    users.streams = true;
+    sim_course.users.streams = true;
     plan(cluster);
 }
 
 static void plan_with_flushes(struct sim_cluster *cluster)
 {
-    users.flush_one_in = 8;
+    sim_course.users.flush_one_in = 8;
     plan(cluster);
 }
 
@@ -235,28 +105,42 @@ static void restart_in_turn(struct sim_cluster *cluster)
     for (uint32_t left = 3; left > 0; left--, seat = (seat + 1) % cluster->size) {
         if (seat == keeper->seat)
             continue;
-        get_busy(cluster);
+        sim_course_get_busy(cluster);
         restart(&cluster->members[seat]);
-        await(cluster, sim_health_lack);
+        sim_course_await(cluster, sim_health_lack);
     }
+}
+
+/* The new node's copies, and a few swaps that even out the cores. */
+static void copies_limit_check(struct sim_cluster *cluster, uint32_t placed_count)
+{
+    const struct gf_cluster_map *map = &sim_health_worker(cluster->members, 0)->directory->map;
+    uint32_t held =
+        gf_cluster_map_held(map, sim_health_node(map, &cluster->members[cluster->size - 1]));
+
+    if (placed_count > held + held / 5 + 2 * cluster->cores_max)
+        sim_fail(cluster->world, "a join moves %u copies for %u", placed_count, held);
 }
 
 /* A join moves no more than the new node's share. */
 static void grow(struct sim_cluster *cluster)
 {
     const struct gf_cluster_map *map = &sim_health_worker(cluster->members, 0)->directory->map;
-    uint32_t moves_count = health.moves_count;
+    uint32_t moves_count = sim_course.health.moves_count;
+    uint32_t copies_count = sim_course.health.copies_count;
     uint32_t takers_count = 1;
 
     for (uint32_t node = 0; node < map->nodes_count; node++)
         takers_count += gf_map_node_takes(&map->nodes[node]);
     if (cluster->size == SIM_MACHINES_MAX)
         return;
-    get_busy(cluster);
-    node_add(cluster);
-    await(cluster, sim_health_lack);
-    if (!cluster->has_copies &&
-        health.moves_count - moves_count > (cluster->partitions + takers_count - 1) / takers_count)
+    sim_course_get_busy(cluster);
+    sim_course_add(cluster);
+    sim_course_await(cluster, sim_health_lack);
+    if (cluster->has_copies)
+        copies_limit_check(cluster, sim_course.health.copies_count - copies_count);
+    else if (sim_course.health.moves_count - moves_count >
+             (cluster->partitions + takers_count - 1) / takers_count)
         sim_fail(cluster->world, "a join moves too many partitions");
 }
 
@@ -268,6 +152,11 @@ static bool is_handing_over(const struct gf_worker *worker)
 
     return !directory->is_settled ||
            memchr(directory->states, GF_PARTITION_PAUSED, directory->map.partitions_count);
+}
+
+static bool is_changing_members(const struct gf_worker *worker)
+{
+    return worker->durable.open && sim_groups_change_any(worker->durable.replicas);
 }
 
 static bool has_participant(const struct gf_worker *worker)
@@ -282,38 +171,20 @@ static bool has_participant(const struct gf_worker *worker)
     return false;
 }
 
-/* Runs until some node is in this state, and a little further. Returns that node or any. */
-static struct sim_member *aim(struct sim_cluster *cluster,
-                              bool (*state)(const struct gf_worker *worker), uint64_t patience_ns)
-{
-    uint64_t limit_ns = cluster->world->now_ns + patience_ns;
-    struct sim_member *member = member_draw(cluster);
-
-    while (cluster->world->now_ns < limit_ns) {
-        const struct gf_worker *worker;
-
-        sim_cluster_step(cluster);
-        member = member_draw(cluster);
-        worker = sim_health_worker(member, (uint16_t)sim_below(cluster->world, member->cores));
-        if (worker && state(worker))
-            break;
-    }
-    for (uint64_t steps = sim_size(cluster->world, AIM_STEPS_MAX); steps > 0; steps--)
-        sim_cluster_step(cluster);
-    return sim_one_in(cluster->world, 3) ? member_draw(cluster) : member;
-}
-
 /* In a move, or in a command over nodes. */
 static struct sim_member *strike(struct sim_cluster *cluster,
                                  void (*fault)(struct sim_member *victim), bool in_move)
 {
+    bool in_change = cluster->has_copies && sim_one_in(cluster->world, 2);
     struct sim_member *victim;
 
     if (in_move)
         change(cluster, NULL);
-    get_busy(cluster);
-    victim = in_move ? aim(cluster, is_handing_over, 2 * cluster->timeout_ns)
-                     : aim(cluster, has_participant, 50 * cluster->world->climate.delay_max_ns);
+    sim_course_get_busy(cluster);
+    victim = in_move ? sim_course_aim(cluster, in_change ? is_changing_members : is_handing_over,
+                                      2 * cluster->timeout_ns)
+                     : sim_course_aim(cluster, has_participant,
+                                      50 * cluster->world->climate.delay_max_ns);
     fault(victim);
     return victim;
 }
@@ -322,7 +193,9 @@ static struct sim_member *strike(struct sim_cluster *cluster,
 static void storm(struct sim_cluster *cluster)
 {
     for (uint64_t left = 1 + sim_below(cluster->world, STRIKES_MAX); left > 0; left--) {
-        (void)strike(cluster, sim_faults_strike_cache, sim_one_in(cluster->world, 2));
+        (void)strike(cluster,
+                     cluster->has_copies ? sim_faults_strike_copies : sim_faults_strike_cache,
+                     sim_one_in(cluster->world, 2));
         if (sim_one_in(cluster->world, 2))
             sim_cluster_run(cluster, sim_cluster_span(cluster, 8));
         if (sim_one_in(cluster->world, 4))
@@ -340,14 +213,6 @@ static void break_relays(struct sim_cluster *cluster)
     }
 }
 
-static const char *survivors_lack(struct sim_cluster *cluster)
-{
-    const struct sim_cache_user *admin = &users.all[SIM_OPERATOR];
-
-    (void)cluster;
-    return admin->client.requests_count > 0 ? "the survivors do not answer" : NULL;
-}
-
 static bool takes_part(const struct sim_member *member)
 {
     for (uint16_t core = 0; sim_health_worker(member, core); core++) {
@@ -357,7 +222,7 @@ static bool takes_part(const struct sim_member *member)
     return false;
 }
 
-/* A number that changes when a participant on this node writes, or when one commits. */
+/* A number that changes when a participant on this node writes, or when one commits or prepares. */
 static uint64_t progress_of(const struct sim_member *member, bool commits)
 {
     uint64_t sum = 0;
@@ -369,7 +234,10 @@ static uint64_t progress_of(const struct sim_member *member, bool commits)
         for (struct gf_link *link = gf_list_peek_front(remotes); link && commits;
              link = gf_list_next(remotes, link))
             sum += gf_container(link, struct gf_remote, link)->committed;
-        sum += commits ? 0 : worker->key_counts.changes;
+        if (!commits)
+            sum += worker->key_counts.changes;
+        else if (worker->record.open_joints)
+            sum += gf_open_joints_mark(worker);
     }
     return sum;
 }
@@ -421,7 +289,7 @@ static void cast_doubt(struct sim_cluster *cluster)
         bool commits = sim_one_in(world, 2);
         bool isolates = commits && sim_one_in(world, 3);
 
-        sim_cache_users_hurry(&users, 1);
+        sim_cache_users_hurry(&sim_course.users, 1);
         progress_await(cluster, commits);
         if (!commits)
             sim_cluster_run(cluster, sim_size(world, 4 * world->climate.delay_max_ns));
@@ -444,34 +312,31 @@ static void lose_node(struct sim_cluster *cluster)
     bool in_move = sim_one_in(cluster->world, 3);
     const struct sim_member *victim = strike(cluster, sim_faults_lose, in_move);
 
-    sim_cluster_run(cluster, (GF_SILENCE_TIMEOUTS + 2 * AFTERMATH) * cluster->timeout_ns);
-    get_busy(cluster);
+    sim_cluster_run(cluster, (GF_SILENCE_TIMEOUTS + 2 * SIM_AFTERMATH) * cluster->timeout_ns);
+    sim_course_get_busy(cluster);
     if (in_move)
         return;
-    sim_cache_user_connect(&users.all[SIM_OPERATOR],
-                           sim_health_is_ready(victim)
-                               ? sim_losses_outlast(&users)
-                               : &cluster->members[(victim->seat + 1) % cluster->size]);
-    sim_cache_users_audit(&users);
-    await(cluster, survivors_lack);
+    sim_course_audit(sim_health_is_ready(victim) ? sim_losses_outlast(&sim_course.users) : &cluster->members[(victim->seat + 1) % cluster->size]);
 }
 
 static void cut_off(struct sim_cluster *cluster)
 {
-    get_busy(cluster);
-    sim_losses_cut_off(&users);
+    sim_course_get_busy(cluster);
+    sim_losses_cut_off(&sim_course.users);
 }
 
 static void lose_two(struct sim_cluster *cluster)
 {
-    get_busy(cluster);
-    sim_losses_lose_two(&users);
+    sim_course_get_busy(cluster);
+    sim_losses_lose_two(&sim_course.users);
 }
 
 static const char *moves_lack(struct sim_cluster *cluster)
 {
     for (uint32_t id = 0; id < cluster->partitions; id++) {
-        if (health.partitions[id].move != 0)
+        const struct gf_map_partition *it = &sim_course.health.partitions[id];
+
+        if (it->move != 0 || it->copies.change != 0)
             return "a move does not end";
     }
     return NULL;
@@ -480,16 +345,17 @@ static const char *moves_lack(struct sim_cluster *cluster)
 /* A node that has just joined is lost while partitions move to it. */
 static void lose_target(struct sim_cluster *cluster)
 {
-    uint64_t limit_ns = cluster->world->now_ns + PATIENCE / 8 * cluster->timeout_ns;
+    uint64_t limit_ns = cluster->world->now_ns + SIM_PATIENCE / 8 * cluster->timeout_ns;
 
     if (cluster->size == SIM_MACHINES_MAX)
         return;
-    node_add(cluster);
+    sim_course_add(cluster);
     while (!moves_lack(cluster) && cluster->world->now_ns < limit_ns)
         sim_cluster_step(cluster);
-    get_busy(cluster);
+    sim_course_get_busy(cluster);
     sim_faults_lose(&cluster->members[cluster->size - 1]);
-    await(cluster, moves_lack);
+    if (cluster->size > cluster->copies) /* else no node could take its place */
+        sim_course_await(cluster, moves_lack);
 }
 
 /* The map's leader reaches no other founder, and has a change to make. */
@@ -502,93 +368,24 @@ static void cut_leader(struct sim_cluster *cluster)
         for (uint32_t to = 0; to < cluster->founders; to++)
             cluster->network.routes[from][to].is_cut = cluster->network.routes[to][from].is_cut =
                 to != from;
-        sim_cache_user_connect(&users.all[SIM_OPERATOR], &cluster->members[from]);
+        sim_cache_user_connect(&sim_course.users.all[SIM_OPERATOR], &cluster->members[from]);
     }
-    drain(member_draw(cluster), sim_one_in(cluster->world, 2));
-    get_busy(cluster);
+    sim_course_drain(sim_course_draw(cluster), sim_one_in(cluster->world, 2));
+    sim_course_get_busy(cluster);
     sim_cluster_run(cluster, (2 + sim_below(cluster->world, 6)) * cluster->timeout_ns);
-    get_busy(cluster);
+    sim_course_get_busy(cluster);
 }
 
 /* All founders lose their disks, and found the cluster anew. */
 static void lose_founders(struct sim_cluster *cluster)
 {
-    get_busy(cluster);
-    if (cluster->has_copies)
+    sim_course_get_busy(cluster);
+    if (cluster->has_copies) {
+        sim_trial_lose_founders(cluster);
         return;
-    for (uint32_t seat = 0; seat < cluster->founders; seat++) {
-        sim_member_crash(&cluster->members[seat], true, PATIENCE * cluster->timeout_ns);
-        sim_member_replace_disk(&cluster->members[seat], NULL);
     }
-}
-
-/* ---- counts for planning --------------------------------------------------------------------- */
-
-static void counts_print(struct sim_cluster *cluster)
-{
-    const uint64_t seconds = 15; /* a multiple of the time between two pings of a relay */
-    uint64_t sends[SIM_MACHINES_MAX];
-    uint64_t sends_sum = 0, sends_max = 0, sockets_sum = 0, sockets_max = 0;
-    struct gf_buf map = {0};
-
-    for (uint32_t seat = 0; seat < cluster->size; seat++)
-        sends[seat] = cluster->members[seat].node.machine.sends_count;
-    sim_cluster_run(cluster, seconds * SIM_S);
-    for (uint32_t seat = 0; seat < cluster->size; seat++) {
-        const struct sim_machine *machine = &cluster->members[seat].node.machine;
-        uint64_t count = machine->sends_count - sends[seat];
-        uint64_t sockets = 0;
-
-        for (int i = 0; i < SIM_HANDLES_MAX; i++)
-            sockets += machine->handles[i] && machine->handles[i]->connection;
-        sends_sum += count;
-        sends_max = count > sends_max ? count : sends_max;
-        sockets_sum += sockets;
-        sockets_max = sockets > sockets_max ? sockets : sockets_max;
-    }
-    gf_cluster_map_format(&sim_health_worker(cluster->members, 0)->directory->map, &map);
-    printf("%2u nodes: idle messages per node and second %.0f (most %.0f), connections per node "
-           "%.0f (most %.0f), map %zu bytes\n",
-           cluster->size, (double)sends_sum / (double)(seconds * cluster->size),
-           (double)sends_max / (double)seconds, (double)sockets_sum / cluster->size,
-           (double)sockets_max, map.size);
-    gf_buf_deinit(&map);
-}
-
-/* DBSIZE makes a node call all others. */
-static void relays_open(struct sim_cluster *cluster)
-{
-    struct sim_cache_user *admin = &users.all[SIM_OPERATOR];
-
-    for (uint32_t seat = 0; seat < cluster->size; seat++) {
-        sim_cache_user_connect(admin, &cluster->members[seat]);
-        sim_cache_call_send(sim_cache_call_create(admin), "DBSIZE");
-        await(cluster, answers_lack);
-    }
-    sim_client_close(&admin->client, false);
-}
-
-static void census(struct sim_cluster *cluster)
-{
-    static const uint32_t sizes[] = {3, 9, SIM_MACHINES_MAX};
-
-    users.are_paused = true;
-    for (size_t i = 0; i < GF_COUNT(sizes); i++) {
-        uint32_t moves_count;
-
-        while (cluster->size + 1 < sizes[i])
-            node_add(cluster);
-        await(cluster, sim_health_lack);
-        moves_count = health.moves_count;
-        if (cluster->size < sizes[i]) {
-            node_add(cluster);
-            await(cluster, sim_health_lack);
-            printf("%2u nodes: the last join has moved %u of %u partitions\n", cluster->size,
-                   health.moves_count - moves_count, cluster->partitions);
-        }
-        relays_open(cluster);
-        counts_print(cluster);
-    }
+    for (uint32_t seat = 0; seat < cluster->founders; seat++)
+        sim_course_wipe(&cluster->members[seat], SIM_PATIENCE * cluster->timeout_ns);
 }
 
 /* ---- a run ----------------------------------------------------------------------------------- */
@@ -624,6 +421,7 @@ static const struct episode {
     bool (*focus)(const struct sim_verb *verb); /* or NULL */
     uint32_t one_in; /* how often it is played when it is drawn; 0: never */
     bool is_planned;
+    bool needs_copies;
 } episodes[] = {
     {.name = "plan", .play = plan, .one_in = 1, .is_planned = true},
     {.name = "pipelines",
@@ -646,7 +444,18 @@ static const struct episode {
     {.name = "cut-off", .play = cut_off, .one_in = 6},
     {.name = "cut-leader", .play = cut_leader, .one_in = 6},
     {.name = "lose-founders", .play = lose_founders, .one_in = 12},
-    {.name = "census", .play = census, .is_planned = true},
+    {.name = "regain", .play = sim_trial_regain, .one_in = 4, .needs_copies = true},
+    {.name = "retire", .play = sim_trial_retire, .one_in = 4, .needs_copies = true},
+    {.name = "replace", .play = sim_trial_replace, .one_in = 4, .needs_copies = true},
+    {.name = "lose-majority", .play = sim_trial_lose_majority, .one_in = 6, .needs_copies = true},
+    {.name = "usurp", .play = sim_trial_usurp, .one_in = 4, .needs_copies = true},
+    {.name = "inherit",
+     .play = sim_trial_inherit,
+     .focus = has_several_keys,
+     .one_in = 3,
+     .needs_copies = true},
+    {.name = "clocks", .play = sim_trial_clocks, .one_in = 6, .needs_copies = true},
+    {.name = "census", .play = sim_census_play, .is_planned = true},
 };
 
 static const struct episode *episode_find(const char *name)
@@ -663,12 +472,15 @@ bool sim_episode_exists(const char *name)
     return episode_find(name) != NULL;
 }
 
-static const struct episode *episode_draw(struct sim_world *world)
+static const struct episode *episode_draw(const struct sim_cluster *cluster)
 {
+    struct sim_world *world = cluster->world;
+
     for (;;) {
         const struct episode *episode = &episodes[sim_below(world, GF_COUNT(episodes))];
 
-        if ((episode->is_planned || world->kind.crashes) && sim_one_in(world, episode->one_in))
+        if ((episode->is_planned || world->kind.crashes) &&
+            (cluster->has_copies || !episode->needs_copies) && sim_one_in(world, episode->one_in))
             return episode;
     }
 }
@@ -676,7 +488,19 @@ static const struct episode *episode_draw(struct sim_world *world)
 static void stepped(struct sim_cluster *cluster)
 {
     (void)cluster;
-    sim_health_follow(&health);
+    sim_health_follow(&sim_course.health);
+}
+
+/* With `async`, a fault may lose acknowledged writes, so only runs without faults have it. */
+static void copies_draw(struct sim_cluster *cluster)
+{
+    struct sim_world *world = cluster->world;
+
+    cluster->copies = sim_one_in(world, 5) ? 5 : 3;
+    cluster->zones = sim_one_in(world, 2) ? 0 : 2 + (uint32_t)sim_below(world, 3);
+    cluster->is_async = !world->kind.crashes && sim_one_in(world, 2);
+    if (cluster->partitions > 16 && sim_one_in(world, 2))
+        cluster->partitions = 16;
 }
 
 /* Returns how many nodes it begins with. */
@@ -692,7 +516,12 @@ static uint32_t settings_draw(struct sim_cluster *cluster, const char *only)
     cluster->cores_max = sim_one_in(world, 3) ? 3 : 2;
     cluster->maxmemory_mb = 0;
     cluster->bad_clock = (uint32_t)sim_below(world, cluster->founders);
-    if (only && episode_find(only)->play == census) {
+    cluster->has_copies |= only && episode_find(only)->needs_copies;
+    if (cluster->has_copies)
+        copies_draw(cluster);
+    if (only && episode_find(only)->play == sim_census_play) {
+        cluster->copies = 3;
+        cluster->zones = 0;
         cluster->partitions = SIM_PARTITIONS_MAX;
         cluster->timeout_ns = 500 * SIM_MS;
         cluster->cores_max = 1;
@@ -703,7 +532,7 @@ static uint32_t settings_draw(struct sim_cluster *cluster, const char *only)
         cluster->cores_max = 1;
         return SIM_MACHINES_MAX;
     }
-    return cluster->founders - 1 + (uint32_t)sim_size(world, NODES_MAX - 1 - cluster->founders);
+    return cluster->founders - 1 + (uint32_t)sim_size(world, SIM_NODES_MAX - 1 - cluster->founders);
 }
 
 static const char *stop_lack(struct sim_cluster *cluster)
@@ -718,31 +547,35 @@ static const char *stop_lack(struct sim_cluster *cluster)
 uint64_t sim_episodes_play(struct sim_cluster *cluster, const char *only)
 {
     for (uint32_t left = settings_draw(cluster, only); left > 0; left--)
-        node_add(cluster);
-    sim_cluster_say(cluster, "%u founders, %u partitions, election timeout %u ms",
-                    cluster->founders, cluster->partitions,
-                    (unsigned)(cluster->timeout_ns / SIM_MS));
-    sim_cache_users_init(&users, cluster);
-    health.users = &users;
-    await(cluster, sim_health_lack);
-    users.is_calm = true;
-    rest(cluster);
+        sim_course_add(cluster);
+    sim_cluster_say(
+        cluster, "%u founders, %u partitions, %u copies, %u zones, election timeout %u ms",
+        cluster->founders, cluster->partitions, cluster->has_copies ? cluster->copies : 1,
+        cluster->zones, (unsigned)(cluster->timeout_ns / SIM_MS));
+    sim_cache_users_init(&sim_course.users, cluster);
+    sim_course.health.users = &sim_course.users;
+    sim_course_await(cluster, sim_health_lack);
+    sim_course.users.is_calm = true;
+    sim_course_rest(cluster);
     for (uint64_t left = 1 + sim_below(cluster->world, EPISODES_MAX); left > 0; left--) {
-        const struct episode *episode = only ? episode_find(only) : episode_draw(cluster->world);
+        const struct episode *episode = only ? episode_find(only) : episode_draw(cluster);
 
         sim_cluster_say(cluster, "EPISODE %s", episode->name);
-        users.is_calm = episode->is_planned;
-        users.focus = episode->focus;
-        users.streams = false;
+        sim_course.users.is_calm = episode->is_planned;
+        sim_course.users.focus = episode->focus;
+        sim_course.users.streams = false;
         episode->play(cluster);
-        rest(cluster);
+        sim_course_rest(cluster);
         if (episode->one_in == 0)
             break;
     }
-    sim_cache_users_deinit(&users);
+    sim_course.users.are_paused = true;
+    if (cluster->has_copies && sim_one_in(cluster->world, 4))
+        sim_course_await(cluster, sim_copies_outcomes_lack);
+    sim_cache_users_deinit(&sim_course.users);
     cluster->stepped = NULL;
     for (uint32_t seat = 0; seat < cluster->size; seat++)
-        sim_member_stop(&cluster->members[seat], 100 * cluster->timeout_ns * PATIENCE);
-    await(cluster, stop_lack);
-    return users.answers_count;
+        sim_member_stop(&cluster->members[seat], 100 * cluster->timeout_ns * SIM_PATIENCE);
+    sim_course_await(cluster, stop_lack);
+    return sim_course.users.answers_count;
 }

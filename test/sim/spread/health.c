@@ -8,8 +8,12 @@
 #include "shards/peers/peers.h"
 #include "shards/placement/planner.h"
 #include "shards/spread/state.h"
+#include "sim/spread/copies.h"
 
-#define SERVERS_STEPS 32 /* between two looks for a partition with two servers */
+/* Steps between two looks ... */
+#define MAPS_STEPS 8     /* for a new map, if no key can be lost with it */
+#define SERVERS_STEPS 32 /* for a partition with two servers */
+#define GROUPS_STEPS 256 /* into the groups */
 
 const struct gf_worker *sim_health_worker(const struct sim_member *member, uint16_t core)
 {
@@ -21,9 +25,54 @@ const struct gf_worker *sim_health_worker(const struct sim_member *member, uint1
     return &server->workers[core];
 }
 
-static uint64_t cluster_of(const struct sim_member *member)
+uint64_t sim_health_cluster(const struct sim_member *member)
 {
     return member->node.server.identity->membership.charter.cluster;
+}
+
+uint64_t sim_health_id(const struct sim_member *member)
+{
+    return member->node.server.identity->membership.charter.id;
+}
+
+const struct gf_worker *sim_health_worker_of(const struct sim_member *member, uint16_t partition)
+{
+    return member->runs ? sim_health_worker(member, member->node.server.router.owners[partition])
+                        : NULL;
+}
+
+const char *sim_health_name(const struct sim_member *member)
+{
+    static char name[GF_MAP_NAME_MAX];
+
+    snprintf(name, sizeof(name), "%s%u:%u", member->cluster->has_names ? "node-" : "10.0.0.",
+             member->seat, SIM_CLUSTER_PORT);
+    return name;
+}
+
+uint16_t sim_health_node(const struct gf_cluster_map *map, const struct sim_member *member)
+{
+    return gf_cluster_map_find(map, sim_health_name(member));
+}
+
+struct sim_member *sim_health_owner(struct sim_cluster *cluster, uint16_t partition)
+{
+    const struct gf_cluster_map *map = NULL;
+
+    for (uint32_t seat = 0; seat < cluster->size; seat++) {
+        const struct gf_worker *worker = sim_health_worker(&cluster->members[seat], 0);
+
+        if (worker && (!map || worker->directory->map.version > map->version))
+            map = &worker->directory->map;
+    }
+    for (uint32_t seat = 0; map && seat < cluster->size; seat++) {
+        uint16_t owner = map->partitions[partition].owner;
+
+        if (owner != GF_NO_NODE && cluster->members[seat].runs &&
+            map->nodes[owner].life == cluster->members[seat].node.server.identity->life)
+            return &cluster->members[seat];
+    }
+    return NULL;
 }
 
 static bool has_lease(const struct sim_member *member, const struct gf_worker *worker)
@@ -119,6 +168,10 @@ static void map_take(struct sim_health *health, const struct gf_worker *worker)
     bool has_moves = false;
 
     sim_cluster_say(cluster, "map %" PRIu64, map->version);
+    if (cluster->has_copies)
+        sim_copies_take(health, map);
+    else
+        moves_check(cluster->world, map);
     for (uint32_t id = 0; id < map->partitions_count; id++) {
         const struct gf_map_partition *it = &map->partitions[id];
 
@@ -135,8 +188,6 @@ static void map_take(struct sim_health *health, const struct gf_worker *worker)
     }
     health->version = map->version;
     health->leader_life = map->leader_life;
-    if (!cluster->has_copies) /* else a move brings no keys */
-        moves_check(cluster->world, map);
     if (has_moves)
         sim_cache_users_hurry(health->users, health->users->streams ? 16 : 6);
 }
@@ -145,7 +196,7 @@ static void core_follow(struct sim_health *health, const struct sim_member *memb
                         const struct gf_worker *worker)
 {
     uint64_t *dropped = &health->dropped[member->seat][worker->core->id];
-    uint64_t id = cluster_of(member);
+    uint64_t id = sim_health_cluster(member);
 
     if (worker->spread->dropped_count > *dropped)
         keys_drop(health->users, member, worker);
@@ -157,6 +208,7 @@ static void core_follow(struct sim_health *health, const struct sim_member *memb
         health->cluster_id = id;
         health->version = 0;
         memset(health->partitions, 0, sizeof(health->partitions));
+        memset(health->groups, 0, sizeof(health->groups));
     }
     if (worker->directory->map.version > health->version)
         map_take(health, worker);
@@ -169,7 +221,8 @@ static void servers_check(struct sim_health *health, const struct sim_member *me
 {
     const struct gf_directory *directory = worker->directory;
 
-    if (directory->map.version == health->version && cluster_of(member) == health->cluster_id) {
+    if (directory->map.version == health->version &&
+        sim_health_cluster(member) == health->cluster_id) {
         for (uint32_t id = 0; id < directory->map.partitions_count; id++) {
             if (directory->map.partitions[id].owner != health->partitions[id].owner ||
                 directory->map.leader_life != health->leader_life)
@@ -177,12 +230,12 @@ static void servers_check(struct sim_health *health, const struct sim_member *me
         }
         return;
     }
-    if (member->cluster->has_copies) /* the partition's group stops a former owner */
+    if (member->cluster->has_copies) /* a former owner may serve until its group stops it */
         return;
     for (uint32_t id = 0; id < directory->map.partitions_count && has_lease(member, worker); id++) {
         if (directory->states[id] == GF_PARTITION_SERVED &&
             (directory->map.partitions[id].since != health->partitions[id].since ||
-             cluster_of(member) != health->cluster_id))
+             sim_health_cluster(member) != health->cluster_id))
             sim_fail(member->node.world, "node %u serves partition %u, which it has lost",
                      member->seat, id);
     }
@@ -190,10 +243,12 @@ static void servers_check(struct sim_health *health, const struct sim_member *me
 
 void sim_health_follow(struct sim_health *health)
 {
-    const struct sim_cluster *cluster = health->users->cluster;
+    struct sim_cluster *cluster = health->users->cluster;
 
+    if (cluster->has_copies && cluster->world->steps % MAPS_STEPS != 0)
+        return;
     for (uint32_t seat = 0; seat < cluster->size; seat++) {
-        const struct sim_member *member = &cluster->members[seat];
+        struct sim_member *member = &cluster->members[seat];
         const struct gf_worker *worker;
 
         for (uint16_t core = 0; core < member->node.server.cores_count; core++) {
@@ -202,6 +257,9 @@ void sim_health_follow(struct sim_health *health)
             core_follow(health, member, worker);
             if (cluster->world->steps % SERVERS_STEPS == 0 && worker->directory->map.version != 0)
                 servers_check(health, member, worker);
+            if (cluster->has_copies && cluster->world->steps % GROUPS_STEPS == 0 &&
+                sim_health_cluster(member) == health->cluster_id)
+                sim_copies_follow(health, member, core);
         }
     }
 }
@@ -231,8 +289,8 @@ static const char *map_lack(const struct gf_cluster_map *map, uint32_t size)
     }
     if (count != size)
         return "the map has other nodes than the cluster";
-    if (map->copies_count > 0) /* a drain may have to wait for room */
-        return NULL;
+    if (map->copies_count > 0)
+        return sim_copies_map_lack(map);
     return most > 0 && (drained > 0 || most > least + 1) ? "the map is not balanced" : NULL;
 }
 
@@ -263,7 +321,7 @@ const char *sim_health_lack(struct sim_cluster *cluster)
         for (uint16_t core = 0; core < member->node.server.cores_count; core++) {
             const struct gf_directory *directory = sim_health_worker(member, core)->directory;
 
-            if (cluster_of(member) != cluster_of(cluster->members))
+            if (sim_health_cluster(member) != sim_health_cluster(cluster->members))
                 return "there are two clusters";
             if (directory->map.version != first->directory->map.version || !directory->is_settled)
                 return "a move does not end, or a node does not follow the map";

@@ -1,8 +1,9 @@
-/* What the simulator sees inside the nodes of a spread cache.
+/* What the simulator sees inside the nodes of a spread cluster.
  *
  * It learns there which keys the cache may lose: those of a partition that a map begins empty, and
  * those that a participant in doubt deletes. It also checks that no partition has two servers, and
- * that a version of the map has one content.
+ * that a version of the map has one content. With copies no key may be lost, and copies.h checks
+ * more.
  */
 #pragma once
 
@@ -18,7 +19,9 @@ struct sim_health {
     uint64_t leader_life;
     uint64_t former_id; /* before the founders lost their disks; or 0 */
     struct gf_map_partition partitions[SIM_PARTITIONS_MAX];
-    uint32_t moves_count;                                   /* that have ended */
+    uint32_t moves_count;  /* that have ended */
+    uint32_t copies_count; /* that the maps have given to nodes */
+    struct sim_group groups[SIM_PARTITIONS_MAX];
     uint64_t dropped[SIM_MACHINES_MAX][SIM_NODE_CORES_MAX]; /* gf_spread.dropped_count */
 };
 
@@ -27,6 +30,21 @@ void sim_health_follow(struct sim_health *health);
 
 /* sim_health_worker - NULL: that core is no part of a cache now. */
 const struct gf_worker *sim_health_worker(const struct sim_member *member, uint16_t core);
+
+/* sim_health_worker_of - the same for the core that has this partition. */
+const struct gf_worker *sim_health_worker_of(const struct sim_member *member, uint16_t partition);
+
+/* Of a running node: the ids of its cluster, and of itself. */
+uint64_t sim_health_cluster(const struct sim_member *member);
+uint64_t sim_health_id(const struct sim_member *member);
+
+/* sim_health_name - as in the map; valid until the next call. sim_health_node - its number in this
+ * map; or GF_NO_NODE. */
+const char *sim_health_name(const struct sim_member *member);
+uint16_t sim_health_node(const struct gf_cluster_map *map, const struct sim_member *member);
+
+/* sim_health_owner - by the newest map that a running node has; or NULL. */
+struct sim_member *sim_health_owner(struct sim_cluster *cluster, uint16_t partition);
 
 /* sim_health_is_ready - it has a lease, and is not to stop. */
 bool sim_health_is_ready(const struct sim_member *member);

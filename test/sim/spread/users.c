@@ -127,7 +127,7 @@ static bool is_refusal(const struct sim_reply *reply)
 {
     return is_error(reply, "CLUSTERDOWN") || is_error(reply, "LOADING") ||
            is_error(reply, "EXECABORT") || is_error(reply, "was lost while") ||
-           is_error(reply, "BUSY") || is_deadlock(reply);
+           is_error(reply, "BUSY") || is_error(reply, "MISCONF") || is_deadlock(reply);
 }
 
 static void turn_schedule(struct sim_cache_user *user, uint64_t delay_ns)
@@ -154,11 +154,13 @@ static void operation_end(const struct sim_cache_call *call, struct sim_operatio
     }
 }
 
-/* A flush has no undo, so an attempt that fails loses keys. Their operations follow its own. */
+/* Without logs a flush has no undo, so an attempt that fails loses keys. Their operations follow
+ * its own. */
 static void flush_end(const struct sim_cache_call *call, const struct sim_reply *reply)
 {
     struct sim_cache_users *users = call->user->users;
-    bool may_be_cut = !users->is_calm || !reply || is_refusal(reply);
+    bool may_be_cut =
+        !users->cluster->has_copies && (!users->is_calm || !reply || is_refusal(reply));
 
     for (struct sim_family *it = users->families; it < users->families + SIM_FAMILIES; it++) {
         struct sim_operation *flush = it->operations;

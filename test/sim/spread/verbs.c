@@ -261,6 +261,7 @@ static void run_union(struct sim_run *run)
 #define STRAY "EVAL return" TRANSFER("KEYS[1]", "ARGV[1]or(KEYS[1])", "$n")
 
 const struct sim_verb sim_verb_get = {"GET $a", run_get, 1, SIM_VERB_READS};
+const struct sim_verb sim_verb_increment = {"INCR $a", run_incr, 1, 0};
 const struct sim_verb sim_verb_push = {"RPUSH $a $n", run_push, 1, SIM_VERB_PUSHES};
 const struct sim_verb sim_verb_swap = {"MULTI;DECRBY $a $n;INCRBY $c $n;EXEC", run_swap, 3, 0};
 const struct sim_verb sim_verb_debit = {"", run_debit, 1, 0};

@@ -48,7 +48,8 @@ struct sim_verb {
     uint32_t flags;      /* enum sim_verb_flag */
 };
 
-extern const struct sim_verb sim_verb_get;   /* of a string */
+extern const struct sim_verb sim_verb_get; /* of a string */
+extern const struct sim_verb sim_verb_increment;
 extern const struct sim_verb sim_verb_push;  /* to a list */
 extern const struct sim_verb sim_verb_swap;  /* the transaction after WATCH */
 extern const struct sim_verb sim_verb_debit; /* the first half of a transfer */

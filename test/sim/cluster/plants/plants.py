@@ -66,10 +66,15 @@ def copy(options):
             target.write_text(source, "utf-8")
 
 
-def commands(options):
+def episodes(options):
+    named = PLANTS[options.plant]["episode"]
+    return [named] if isinstance(named, str) else named
+
+
+def commands(options, episode):
     first, last = map(int, options.seeds.split(".."))
     for seed in range(first, last + 1):
-        yield [options.sim, "--seed", str(seed), "--episode", PLANTS[options.plant]["episode"]]
+        yield [options.sim, "--seed", str(seed), "--episode", *episode.split()]
 
 
 def failure(command, plant):
@@ -82,9 +87,9 @@ def failure(command, plant):
     return "" if run.returncode == 0 else run.stderr.partition("\n")[0] or "the server has crashed"
 
 
-def findings(options):
+def findings(options, episode):
     """Yields the runs that show the symptom, and that pass without the plant."""
-    for command in commands(options):
+    for command in commands(options, episode):
         if said := failure(command, options.plant):
             fits = re.search(PLANTS[options.plant]["symptom"], said) and not failure(command, "")
             print(f"SIM_PLANT={options.plant}", *command)
@@ -94,12 +99,14 @@ def findings(options):
 
 
 def find(options):
-    if not any(findings(options)):
+    if not all(any(findings(options, episode)) for episode in episodes(options)):
         sys.exit("the planted fault was not found")
 
 
 def count(options):
-    print(f"found by {len(list(findings(options)))} of the seeds {options.seeds}")
+    for episode in episodes(options):
+        found = list(findings(options, episode))
+        print(f"{episode}: found by {len(found)} of the seeds {options.seeds}")
 
 
 def main():

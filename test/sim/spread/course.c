@@ -1,0 +1,227 @@
+/* Waits, rests and the operator's commands. See course.h. */
+#include "sim/spread/course.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "sim/cluster/faults.h"
+#include "sim/spread/copies.h"
+#include "sim/spread/pushes.h"
+
+#define LOOKS_PER_TIMEOUT 10
+#define AIM_STEPS_MAX 60 /* within the delicate state */
+#define DRIFT_FACTOR 8   /* clocks then differ by up to 4.8 %, and the leases allow 6.25 % */
+
+struct sim_course sim_course;
+
+/* ---- waiting --------------------------------------------------------------------------------- */
+
+static void calls_print(const struct sim_cluster *cluster)
+{
+    for (struct gf_link *link = gf_list_peek_front(&sim_course.users.calls); link;
+         link = gf_list_next(&sim_course.users.calls, link)) {
+        const struct sim_cache_call *call = gf_container(link, struct sim_cache_call, link);
+
+        sim_cluster_say(cluster, "user %d on %u, sent %.3f, still waits: %s", call->user->client.id,
+                        call->user->member->seat, (double)call->request.sent_ns / 1e6, call->text);
+    }
+}
+
+/* The patience begins again with each move that ends. */
+void sim_course_await(struct sim_cluster *cluster, const char *(*judge)(struct sim_cluster *))
+{
+    uint64_t since_ns = cluster->world->now_ns;
+    uint32_t moves_max = sim_course.health.moves_count + 4 * cluster->partitions;
+    const char *wrong;
+
+    while ((wrong = judge(cluster))) {
+        uint32_t moves_count = sim_course.health.moves_count;
+
+        if (cluster->world->now_ns > since_ns + SIM_PATIENCE * cluster->timeout_ns) {
+            sim_health_print(cluster);
+            calls_print(cluster);
+            sim_fail(cluster->world, "%s", wrong);
+        }
+        if (moves_count > moves_max + cluster->size * cluster->partitions / 4)
+            sim_fail(cluster->world, "partitions move without end");
+        sim_cluster_run(cluster, cluster->timeout_ns / LOOKS_PER_TIMEOUT);
+        if (sim_course.health.moves_count != moves_count)
+            since_ns = cluster->world->now_ns;
+    }
+}
+
+const char *sim_course_answers_lack(struct sim_cluster *cluster)
+{
+    static char text[192];
+    const struct gf_link *first = gf_list_peek_front(&sim_course.users.calls);
+    const struct sim_cache_call *call;
+
+    (void)cluster;
+    if (!first)
+        return NULL;
+    sim_cache_users_feed(&sim_course.users);
+    call = gf_container(first, struct sim_cache_call, link);
+    snprintf(text, sizeof(text), "a request is never answered: user %d on node %u: %s",
+             call->user->client.id, call->user->member->seat, call->text);
+    return text;
+}
+
+static const char *pushes_lack(struct sim_cluster *cluster)
+{
+    (void)cluster;
+    return sim_pushes_lack(&sim_course.users);
+}
+
+static void heal(struct sim_cluster *cluster)
+{
+    sim_faults_heal(cluster);
+    sim_cache_users_hurry(&sim_course.users, 3);
+    if (cluster->troubled_ns > cluster->world->now_ns)
+        sim_cluster_run(cluster, cluster->troubled_ns - cluster->world->now_ns);
+    sim_course_await(cluster, sim_health_lack);
+    sim_course.users.are_paused = true;
+    sim_cluster_run(cluster, SIM_AFTERMATH * cluster->timeout_ns);
+}
+
+/* The cluster becomes healthy, all requests end, and everything so far is checked. */
+void sim_course_rest(struct sim_cluster *cluster)
+{
+    if (!sim_course.users.is_calm)
+        heal(cluster);
+    sim_course_await(cluster, sim_health_lack);
+    sim_course_quiet(cluster);
+    sim_course_await(cluster, sim_health_lack);
+    sim_cluster_say(cluster, "REST");
+    sim_client_close(&sim_course.users.all[SIM_OPERATOR].client, false);
+    sim_course.users.is_calm = true;
+    cluster->wipes = 0;
+    sim_cache_users_audit(&sim_course.users);
+    sim_course_await(cluster, sim_course_answers_lack);
+    sim_cache_users_check(&sim_course.users);
+    sim_course_await(cluster, pushes_lack);
+    if (cluster->has_copies)
+        sim_course_await(cluster, sim_copies_data_lack);
+    sim_course.users.are_paused = false;
+}
+
+static const char *survivors_lack(struct sim_cluster *cluster)
+{
+    const struct sim_cache_user *admin = &sim_course.users.all[SIM_OPERATOR];
+
+    (void)cluster;
+    return admin->client.requests_count > 0 ? "the survivors do not answer" : NULL;
+}
+
+void sim_course_audit(struct sim_member *survivor)
+{
+    sim_cache_user_connect(&sim_course.users.all[SIM_OPERATOR], survivor);
+    sim_cache_users_audit(&sim_course.users);
+    sim_course_await(survivor->cluster, survivors_lack);
+}
+
+/* ---- acting ---------------------------------------------------------------------------------- */
+
+void sim_course_quiet(struct sim_cluster *cluster)
+{
+    sim_course.users.are_paused = true;
+    sim_course_await(cluster, sim_course_answers_lack);
+}
+
+static void ask_ended(struct sim_cache_call *call, const struct sim_reply *reply)
+{
+    (void)call;
+    sim_course.answer = reply ? sim_number_of(reply) : SIM_NO_ANSWER;
+}
+
+int32_t sim_course_ask(struct sim_member *member, const char *format, ...)
+{
+    struct sim_cluster *cluster = member->cluster;
+    struct sim_cache_user *admin = &sim_course.users.all[SIM_OPERATOR];
+    uint64_t limit_ns = cluster->world->now_ns + SIM_PATIENCE * cluster->timeout_ns;
+    struct sim_cache_call *call;
+    char text[128];
+    va_list arguments;
+
+    va_start(arguments, format);
+    vsnprintf(text, sizeof(text), format, arguments);
+    va_end(arguments);
+    if (!admin->client.socket || admin->member != member)
+        sim_cache_user_connect(admin, member);
+    call = sim_cache_call_create(admin);
+    call->ended = ask_ended;
+    sim_course.answer = SIM_NO_ANSWER;
+    sim_cache_call_send(call, "%s", text);
+    while (admin->client.requests_count > 0 && cluster->world->now_ns < limit_ns)
+        sim_cluster_step(cluster);
+    return sim_course.answer;
+}
+
+const char *sim_course_key(const struct sim_member *member, const char *prefix, uint16_t partition)
+{
+    static char key[SIM_KEY_TEXT_MAX];
+    uint32_t number = 0;
+
+    do
+        snprintf(key, sizeof(key), "%s:%u", prefix, number++);
+    while (gf_router_partition(&member->node.server.router, gf_bytes_of(key)) != partition);
+    return key;
+}
+
+void sim_course_get_busy(struct sim_cluster *cluster)
+{
+    sim_cache_users_hurry(&sim_course.users, 4);
+    sim_cluster_run(cluster, sim_size(cluster->world, 40 * cluster->world->climate.delay_max_ns));
+}
+
+struct sim_member *sim_course_draw(struct sim_cluster *cluster)
+{
+    return &cluster->members[sim_below(cluster->world, cluster->size)];
+}
+
+void sim_course_add(struct sim_cluster *cluster)
+{
+    struct sim_member *member = sim_cluster_add(cluster);
+
+    sim_cluster_say(cluster, "JOIN node %u", member->seat);
+    if (cluster->world->seed % 4 == 0)
+        member->node.machine.drift_ppm *= DRIFT_FACTOR;
+}
+
+void sim_course_wipe(struct sim_member *member, uint64_t rest_ns)
+{
+    sim_cluster_say(member->cluster, "FAULT wipe, node %u", member->seat);
+    sim_member_crash(member, true, rest_ns);
+    sim_member_replace_disk(member, NULL);
+}
+
+void sim_course_drain(const struct sim_member *member, bool cancels)
+{
+    struct sim_cache_call *call = sim_cache_call_create(&sim_course.users.all[SIM_OPERATOR]);
+
+    if (!call)
+        return;
+    call->may_fail = true; /* the node may be away */
+    sim_cache_call_send(call, "CLUSTER DRAIN %s%s", sim_health_name(member),
+                        cancels ? " CANCEL" : "");
+}
+
+struct sim_member *sim_course_aim(struct sim_cluster *cluster,
+                                  bool (*state)(const struct gf_worker *worker),
+                                  uint64_t patience_ns)
+{
+    uint64_t limit_ns = cluster->world->now_ns + patience_ns;
+    struct sim_member *member = sim_course_draw(cluster);
+
+    while (cluster->world->now_ns < limit_ns) {
+        const struct gf_worker *worker;
+
+        sim_cluster_step(cluster);
+        member = sim_course_draw(cluster);
+        worker = sim_health_worker(member, (uint16_t)sim_below(cluster->world, member->cores));
+        if (worker && state(worker))
+            break;
+    }
+    for (uint64_t steps = sim_size(cluster->world, AIM_STEPS_MAX); steps > 0; steps--)
+        sim_cluster_step(cluster);
+    return sim_one_in(cluster->world, 3) ? sim_course_draw(cluster) : member;
+}
