@@ -17,6 +17,7 @@ gf_library(shards
   commands/config_apply.c
   commands/config_command.c
   commands/config_log.c
+  commands/conversion_record.c
   commands/connection_command.c
   commands/debug_command.c
   commands/disk_command.c
@@ -129,6 +130,7 @@ gf_library(shards
   peers/version.c
   peers/welcome.c
   peers/wire.c
+  cluster/conversion.c
   cluster/node.c
   cluster/office.c
   cluster/outlook.c

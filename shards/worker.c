@@ -15,6 +15,7 @@
 #include "shards/cluster/node.h"
 #include "shards/commands/config_apply.h"
 #include "shards/commands/config_log.h"
+#include "shards/commands/conversion_record.h"
 #include "shards/forward/gate.h"
 #include "shards/forward/tunnel_request.h"
 #include "shards/inbox.h"
@@ -74,6 +75,8 @@ static bool keyless_replay(struct gf_worker *keeper, const struct gf_bytes *word
         return gf_library_record_replay(keeper, words, count);
     if (gf_bytes_is(words[0], "SCRIPT") || gf_bytes_is(words[0], "EVAL"))
         return gf_script_record_replay(keeper, words, count);
+    if (gf_bytes_is(words[0], "CLUSTER"))
+        return gf_conversion_record_replay(keeper, words, count);
     return gf_config_log_replay(keeper, words, count);
 }
 

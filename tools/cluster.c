@@ -1,6 +1,6 @@
 /* tools/cluster: shows and steers a cluster through any one of its nodes.
  *
- * It reads INFO replication, and sends FAILOVER, CLUSTER FORGET or CLUSTER RECOVER.
+ * It reads INFO replication, and sends FAILOVER, or CLUSTER FORGET, SPREAD or RECOVER.
  * cluster_spread.c has the actions on a spread cluster.
  */
 #include <errno.h>
@@ -12,6 +12,7 @@
 #include "tools/cluster_spread.h"
 
 #define NODES_MAX 5
+#define SPREAD_VERSION 2 /* of a cluster whose nodes know CLUSTER SPREAD */
 #define TIMEOUT_S 5
 #define TIMEOUT_MAX_S 3600
 #define PATIENCE_S 60
@@ -22,6 +23,7 @@ static const char usage[] =
     "For a cluster with one leader:\n"
     "  hand-over [HOST:PORT]  make a follower the leader\n"
     "  forget HOST:PORT       take the vote from a node that is down\n"
+    "  spread [--yes]         turn it into a spread cluster with copies, for good\n"
     "  recover                after the loss of a majority, go on with this node's data\n"
     "      --yes              do not ask for confirmation\n"
     "      --force            even if this node has no vote, or another one has more data\n\n"
@@ -256,13 +258,33 @@ static const struct node *best_survivor(const struct cluster *cluster)
     return best;
 }
 
-static bool is_confirmed(void)
+static bool is_confirmed(const char *action)
 {
     char answer[32];
 
-    printf("Type 'recover' to go on: ");
+    printf("Type '%s' to go on: ", action);
     fflush(stdout);
-    return fgets(answer, sizeof(answer), stdin) && strcmp(answer, "recover\n") == 0;
+    return fgets(answer, sizeof(answer), stdin) && strncmp(answer, action, strlen(action)) == 0 &&
+           strcmp(answer + strlen(action), "\n") == 0;
+}
+
+/* The leader checks all conditions, unless it is too old to know the command. */
+static void spread(struct client *client, const struct arguments *arguments,
+                   const struct cluster *cluster)
+{
+    for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->count; node++) {
+        if (node->is_connected && node->speaks < SPREAD_VERSION)
+            client_fail(CLIENT_FAILED, "%s runs an older release; update it first", node->name);
+    }
+    printf("The cluster is to spread, with %" PRId64 " copies of each key. This cannot be undone.\n"
+           "  * All nodes restart at once. Clients wait until the nodes have read their logs.\n"
+           "  * Sentinel clients stop working, because there will be no master.\n"
+           "  * Keys, settings and function libraries stay. Scripts must be loaded again.\n",
+           cluster->count);
+    if (!arguments->yes && !is_confirmed("spread"))
+        client_fail(CLIENT_FAILED, "not confirmed; nothing was changed");
+    ask(client, (const char *[]){"CLUSTER", "SPREAD", NULL});
+    puts("\nIt is decided, and the nodes restart. The action status tells when they serve.");
 }
 
 static void recover(struct client *client, const struct arguments *arguments,
@@ -285,7 +307,7 @@ static void recover(struct client *client, const struct arguments *arguments,
            "  * If the missing nodes still run elsewhere, there will be two databases.\n"
            "If enough nodes can return with their disks, start them instead: that loses nothing.\n",
            own->name);
-    if (!arguments->yes && !is_confirmed())
+    if (!arguments->yes && !is_confirmed("recover"))
         client_fail(CLIENT_FAILED, "not confirmed; nothing was changed");
     ask(client, (const char *[]){"CLUSTER", "RECOVER", "ACCEPT-DATA-LOSS",
                                  arguments->force ? "FORCE" : NULL, NULL});
@@ -360,7 +382,8 @@ static struct arguments arguments_parse(int argc, char **argv)
     if (arguments.name)
         target_parse(&arguments, arguments.name);
     fits = arguments.host ? is_action(&arguments, "forget")
-                          : is_action(&arguments, "status") || is_action(&arguments, "recover");
+                          : is_action(&arguments, "status") || is_action(&arguments, "recover") ||
+                                is_action(&arguments, "spread");
     if (arguments.cancels || (!fits && !is_action(&arguments, "hand-over")))
         client_fail(CLIENT_USAGE, "no such action, or not with these arguments; try --help");
     return arguments;
@@ -377,6 +400,8 @@ static int run_with_leader(struct client *client, const struct arguments *argume
         hand_over(client, arguments, &cluster);
     else if (is_action(arguments, "forget"))
         forget(client, arguments);
+    else if (is_action(arguments, "spread"))
+        spread(client, arguments, &cluster);
     else if (is_action(arguments, "recover"))
         recover(client, arguments, &cluster);
     else
@@ -397,6 +422,10 @@ static int run_spread(struct client *client, const struct arguments *arguments)
         client_fail(CLIENT_FAILED,
                     "a spread cluster has no data on disk to recover; if most founders "
                     "are lost, start all founders with empty directories");
+    if (is_action(arguments, "spread")) {
+        puts("The cluster is spread already.");
+        return 0;
+    }
     if (!is_action(arguments, "drain"))
         return spread_status(client, &options);
     return arguments->cancels ? spread_drain_cancel(client, &options)

@@ -3,6 +3,7 @@
 
 #include "core/alloc.h"
 #include "core/log.h"
+#include "shards/cluster/conversion.h"
 #include "shards/cluster/node.h"
 #include "shards/cluster/outlook.h"
 #include "shards/cluster/policy.h"
@@ -48,8 +49,10 @@ struct gf_office {
     uint64_t gave_up_ns;  /* when yielding last failed; or 0 */
     uint64_t alone_ns;    /* while suspended: when the others last could not elect anybody */
     uint64_t linked_ns;   /* while leading: when no follower last reached more voters */
+    uint64_t prepared_ns; /* since when it is prepared to spread; or 0 */
     uint32_t heir;        /* seat; or GF_NO_SEAT */
     uint64_t forgotten;
+    bool spreads;     /* it is to propose that in place of taking office */
     bool was_drained; /* in the round before */
     bool is_poked;    /* during the round */
     struct gf_rebuild rebuild;
@@ -132,6 +135,30 @@ static bool may_leave(const struct gf_office *office)
            (!office->report.standing.leads_any || heir_find(office) == GF_NO_SEAT);
 }
 
+/* A node may have gone while the leader yielded. */
+static bool spreads_now(struct gf_office *office)
+{
+    char why[GF_CONVERSION_WHY_MAX];
+
+    if (!office->spreads)
+        return false;
+    office->spreads = false;
+    if (gf_conversion_is_possible(office->worker, &office->round.view, why))
+        return true;
+    gf_log_line(GF_LOG_WARNING, "cluster: CLUSTER SPREAD is given up: %s", why);
+    return false;
+}
+
+static enum gf_order stay_prepared(struct gf_office *office)
+{
+    if (office->prepared_ns == 0)
+        office->prepared_ns = now_ns(office);
+    if (office->stopping_ns == 0)
+        gf_conversion_look(office->worker, &office->round.view,
+                           now_ns(office) - office->prepared_ns);
+    return GF_ORDER_REPORT;
+}
+
 /* All groups say that they lead. One of them may be out of date, and another node may have served
  * since it was elected. So all confirm it once more. */
 static enum gf_order take_step(struct gf_office *office)
@@ -141,6 +168,8 @@ static enum gf_order take_step(struct gf_office *office)
         return enter(office, FOLLOWING, GF_ORDER_CONFIRM);
     }
     office->round.view.serves_sync = gf_policy_wants_sync(&office->round.view);
+    if (office->report.is_decided && spreads_now(office))
+        return enter(office, FOLLOWING, GF_ORDER_SPREAD);
     if (office->report.is_decided)
         return enter(office, TAKING, GF_ORDER_SERVE);
     office->round.verdicts = gf_verdicts_create(office->round.cores_count);
@@ -157,6 +186,9 @@ static enum gf_order after_following(struct gf_office *office)
         gf_peers_rejoin(office->worker);
     if (office->stopping_ns != 0 && may_leave(office))
         return enter(office, LEAVING, GF_ORDER_LEAVE);
+    if (gf_conversion_is_prepared(office->worker))
+        return stay_prepared(office);
+    office->spreads &= is_first;
     if (!is_first || is_past(office, office->since_ns, 1))
         office->heir = GF_NO_SEAT;
     if (is_first && !is_ready && office->heir == GF_NO_SEAT &&
@@ -184,6 +216,7 @@ static enum gf_order depose(struct gf_office *office, const char *reason)
 {
     gf_log_line(GF_LOG_WARNING, "cluster: this node leads no more: %s", reason);
     office->heir = GF_NO_SEAT;
+    office->spreads = false;
     office->round.view.role = GF_ROLE_DEPOSED;
     return enter(office, DEPOSED, GF_ORDER_FREEZE);
 }
@@ -223,12 +256,14 @@ static enum gf_order after_leading(struct gf_office *office)
         office->heir = heir_find(office);
     if (office->heir == GF_NO_SEAT)
         office->heir = better_heir_find(office);
-    if (office->heir == GF_NO_SEAT && !stops && !must_change_durability(office))
+    if (office->heir == GF_NO_SEAT && !stops && !office->spreads && !must_change_durability(office))
         return GF_ORDER_REPORT;
     if (office->heir != GF_NO_SEAT)
         gf_log_line(GF_LOG_NOTICE, "cluster: handing over to %s:%u",
                     office->round.view.seats[office->heir].host,
                     office->round.view.seats[office->heir].port);
+    else if (office->spreads)
+        gf_log_line(GF_LOG_NOTICE, "cluster: this node leaves office for CLUSTER SPREAD");
     else if (!stops)
         gf_log_line(GF_LOG_NOTICE, "cluster: durability changes to %s, the strictest of all nodes",
                     office->round.view.serves_sync ? "async" : "sync");
@@ -251,6 +286,7 @@ static enum gf_order suspend(struct gf_office *office)
     GF_ASSERT(office->state == LEADING || office->state == YIELDING);
     gf_log_line(GF_LOG_WARNING, "cluster: this node hears no majority, and takes no requests");
     office->heir = GF_NO_SEAT;
+    office->spreads = false;
     office->alone_ns = now_ns(office);
     return enter_as(office, SUSPENDED, GF_ROLE_SUSPENDED);
 }
@@ -286,6 +322,7 @@ static enum gf_order after_yielding(struct gf_office *office)
         return depose(office, "its disk takes no writes, and its commands do not end");
     gf_log_line(GF_LOG_WARNING, "cluster: the hand-over is given up: commands do not end");
     office->gave_up_ns = now_ns(office);
+    office->spreads = false;
     office->heir = GF_NO_SEAT;
     return enter_as(office, LEADING, GF_ROLE_LEADER);
 }
@@ -443,6 +480,17 @@ bool gf_office_forget(struct gf_worker *worker, uint32_t seat)
     if (office->state != LEADING || office->round.view.seats[seat].connected)
         return false;
     office->forgotten = office->report.standing.first_ids[seat];
+    return true;
+}
+
+bool gf_office_spread(struct gf_worker *worker)
+{
+    struct gf_office *office = worker->office;
+
+    if (office->state != LEADING || office->heir != GF_NO_SEAT)
+        return false;
+    office->spreads = true;
+    poke_done(&office->poke, GF_OK);
     return true;
 }
 

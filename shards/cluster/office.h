@@ -43,3 +43,7 @@ bool gf_office_hand_over(struct gf_worker *worker, uint32_t seat);
 /* gf_office_forget - the leader takes the vote from the node in this seat.
  * false: this node does not lead, or that one is connected. */
 bool gf_office_forget(struct gf_worker *worker, uint32_t seat);
+
+/* gf_office_spread - the leader begins a conversion (conversion.h), which is given up if any node
+ * takes office first. false: this node does not lead, or hands over. */
+bool gf_office_spread(struct gf_worker *worker);

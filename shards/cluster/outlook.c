@@ -2,6 +2,7 @@
 #include "shards/cluster/outlook.h"
 
 #include "core/log.h"
+#include "shards/cluster/conversion.h"
 #include "shards/cluster/policy.h"
 #include "shards/map/release.h"
 #include "shards/peers/peers.h"
@@ -32,6 +33,8 @@ static struct gf_node_status status_of(const struct gf_worker *worker, enum gf_r
         status.flags |= GF_NODE_WANTS_SYNC;
     if (worker->settings.cluster_witness)
         status.flags |= GF_NODE_WITNESS;
+    if (gf_conversion_is_prepared(worker))
+        status.flags |= GF_NODE_PREPARED;
     if (role == GF_ROLE_DEPOSED)
         status.flags |= GF_NODE_LOADING;
     if (gf_view_uncalled_by(&worker->view, worker->view.self) != 0)

@@ -2,6 +2,7 @@
 #include "shards/cluster/round.h"
 
 #include "shards/catalog/script_record.h"
+#include "shards/cluster/conversion.h"
 #include "shards/cluster/node.h"
 #include "shards/cluster/sentinel_events.h"
 #include "shards/forward/gate.h"
@@ -98,6 +99,9 @@ static void order_run(struct gf_worker *worker, struct gf_round *round, struct g
         break;
     case GF_ORDER_PROPOSE:
         gf_verdicts_propose(worker, round->verdicts);
+        break;
+    case GF_ORDER_SPREAD:
+        gf_conversion_propose(worker);
         break;
     case GF_ORDER_SERVE:
         serve(worker, core);

@@ -9,11 +9,12 @@ enum gf_order {
     GF_ORDER_REPORT,
     GF_ORDER_CONNECT,
     GF_ORDER_LEAVE,
-    /* These five are skipped on a core whose groups have changed hands since gf_round_pin. */
+    /* These six are skipped on a core whose groups have changed hands since gf_round_pin. */
     GF_ORDER_CONFIRM,
     GF_ORDER_LIST,
     GF_ORDER_TESTIFY,
     GF_ORDER_PROPOSE,
+    GF_ORDER_SPREAD,
     GF_ORDER_SERVE,
     /* These are skipped on a core that does not serve. */
     GF_ORDER_FREEZE,

@@ -495,6 +495,13 @@ static const struct gf_command cluster_subcommands[] = {
                  .flags = GF_ARG_OPTIONAL}),
     },
     {
+        .name = "SPREAD", .run = gf_cluster_spread_run, .arity = -2, .traits = GF_ABOUT_REPLICAS,
+        .flags = CLUSTER_CHANGE | GF_NOSCRIPT | GF_NO_MULTI,
+        .since = "7.2.0", .group = "cluster", .complexity = "O(N) in the size of the log",
+        .summary = "Turns a cluster with one leader into a spread one, for good. "
+                   "Only go-fish has it.",
+    },
+    {
         .name = "DRAIN", .run = cluster_drain, .arity = -2, .traits = GF_ABOUT_REPLICAS,
         .flags = GF_HOME | CLUSTER_ADMIN | GF_NOSCRIPT | GF_NO_MULTI,
         .since = "7.2.0", .group = "cluster", .complexity = "O(1)",

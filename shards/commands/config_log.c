@@ -74,13 +74,22 @@ void gf_config_log_add(struct gf_worker *worker, const struct gf_option *row)
     gf_durable_watch(worker);
 }
 
+const struct gf_settings *gf_config_log_find(const struct gf_worker *keeper,
+                                             const struct gf_option *row)
+{
+    const struct gf_config_log *log = keeper->config_log;
+    size_t count;
+
+    return log && log->has_record[row - gf_settings_rows(&count)] ? &log->settings : NULL;
+}
+
 void gf_config_log_rewrite(struct gf_worker *keeper)
 {
     size_t count;
     const struct gf_option *rows = gf_settings_rows(&count);
 
-    for (size_t i = 0; keeper->config_log && i < count; i++) {
-        if (keeper->config_log->has_record[i])
+    for (size_t i = 0; i < count; i++) {
+        if (gf_config_log_find(keeper, &rows[i]))
             record_write(keeper, &rows[i]);
     }
 }
@@ -126,8 +135,7 @@ void gf_config_log_adopt(struct gf_worker *worker, const struct gf_worker *keepe
 
     gf_access_review(worker, wanted);
     for (const struct gf_option *row = rows; row < rows + count; row++) {
-        gf_access_note(worker, row,
-                       keeper->config_log && keeper->config_log->has_record[row - rows]);
+        gf_access_note(worker, row, gf_config_log_find(keeper, row) != NULL);
         if (!gf_settings_is_shared(row) || !gf_settings_differ(&worker->settings, wanted, row))
             continue;
         setting_copy(&worker->settings, wanted, row);

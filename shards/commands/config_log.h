@@ -11,11 +11,16 @@
 
 struct gf_bytes;
 struct gf_option;
+struct gf_settings;
 struct gf_worker;
 
 /* gf_config_log_add - CONFIG SET has changed an option of this core. The leader's keeper logs it,
  * if it is shared. */
 void gf_config_log_add(struct gf_worker *worker, const struct gf_option *row);
+
+/* gf_config_log_find - settings with the logged value of the option; NULL: it has no record. */
+const struct gf_settings *gf_config_log_find(const struct gf_worker *keeper,
+                                             const struct gf_option *row);
 
 /* The hooks of log/hooks.h. gf_config_log_forget frees all memory. */
 void gf_config_log_rewrite(struct gf_worker *keeper);

@@ -139,8 +139,10 @@ static void load_start(struct gf_exec *x, enum gf_library_action action, struct 
     const struct gf_session_exec *session = gf_session_of(x);
     struct edit *edit;
 
-    /* EXEC has checked the memory for all its commands. */
-    if (!session->queued && !gf_worker_has_room(session->worker, input.size)) {
+    /* EXEC has checked the memory for all its commands. A circuit brings a library that the
+     * cluster has taken already. */
+    if (!session->queued && !session->conn->session.is_circuit &&
+        !gf_worker_has_room(session->worker, input.size)) {
         gf_reply_error(x->reply, GF_MSG_OOM);
         return;
     }

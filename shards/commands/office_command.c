@@ -1,4 +1,4 @@
-/* FAILOVER, and CLUSTER FAILOVER, FORGET and RECOVER.
+/* FAILOVER, and CLUSTER FAILOVER, FORGET, SPREAD and RECOVER.
  *
  * The office lives on core 0. Each command is an errand: a step that runs there again and again,
  * until it has a result or its time is over. All but RECOVER have been passed to the leader.
@@ -6,6 +6,7 @@
 #include "shards/commands/office_command.h"
 
 #include "shards/clients/conn.h"
+#include "shards/cluster/conversion.h"
 #include "shards/cluster/office.h"
 #include "shards/commands/topology.h"
 #include "shards/peers/peers.h"
@@ -29,10 +30,11 @@ struct errand {
     bool is_forced;
     bool has_begun; /* until then, a client that disconnects cancels it */
     bool is_done;
-    bool is_waiting;       /* for a fit follower; ABORT ends that */
-    uint32_t aborts;       /* of the server, at the last step */
-    uint64_t led_since_ms; /* when a hand-over began, this node had led since then */
-    uint64_t deadline_ms;  /* monotonic */
+    bool is_waiting;                 /* for a fit follower; ABORT ends that */
+    uint32_t aborts;                 /* of the server, at the last step */
+    uint64_t led_since_ms;           /* when a hand-over began, this node had led since then */
+    uint64_t deadline_ms;            /* monotonic */
+    char why[GF_CONVERSION_WHY_MAX]; /* room for a failure that names a node */
 };
 
 static uint64_t deadline_in(const struct gf_worker *worker, uint32_t timeouts)
@@ -47,13 +49,15 @@ static void errand_set_waiting(struct errand *errand, bool is_waiting)
     errand->is_waiting = is_waiting;
 }
 
+static bool spread_watch(struct gf_worker *worker, struct errand *errand);
+
 static void errand_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
     struct errand *errand = gf_container(fanout, struct errand, fanout);
 
     if (worker->core->id != 0)
         return;
-    if (atomic_load(&worker->server->stopping) != 0) {
+    if (atomic_load(&worker->server->stopping) != 0 && errand->step != spread_watch) {
         errand->failure = "the node is stopping";
         errand->is_done = true;
         return;
@@ -323,6 +327,51 @@ void gf_cluster_forget_run(struct gf_exec *x)
         errand_start(x, (struct errand){.step = forget_begin,
                                         .seat = seat,
                                         .deadline_ms = deadline_in(conn->worker, END_LIMIT)});
+}
+
+/* ---- CLUSTER SPREAD ------------------------------------------------------------------------ */
+
+/* A node that stops leaves the outcome to the others. */
+static bool spread_watch(struct gf_worker *worker, struct errand *errand)
+{
+    const struct gf_view *view = &worker->view;
+
+    if (gf_conversion_is_prepared(worker))
+        return errand_end(errand, NULL);
+    if (view->leader != GF_NO_SEAT && view->leader_since_ms != errand->led_since_ms)
+        return errand_end(errand, "it was given up, and nothing has changed; see the leader's log");
+    return atomic_load(&worker->server->stopping) != 0;
+}
+
+static bool spread_begin(struct gf_worker *worker, struct errand *errand)
+{
+    errand->failure = errand->why;
+    if (!gf_conversion_is_possible(worker, &worker->view, errand->why))
+        return false;
+    if (worker->view.role != GF_ROLE_LEADER || !gf_office_spread(worker))
+        return errand_end(errand, "the leader is changing");
+    errand->step = spread_watch;
+    errand->has_begun = true;
+    errand->failure = "it has begun, but the outcome is not known yet; ask again";
+    errand->led_since_ms = worker->view.leader_since_ms;
+    errand->deadline_ms = deadline_in(worker, END_LIMIT);
+    return false;
+}
+
+/* Further words are for the log alone. A cluster that is spread answers OK, so that a client may
+ * ask again after it has lost its connection. */
+void gf_cluster_spread_run(struct gf_exec *x)
+{
+    const struct gf_worker *worker = gf_session_of(x)->worker;
+
+    x->args->index = 2;
+    if (!gf_args_finish(x->args, x->reply))
+        return;
+    if (worker->directory)
+        gf_reply_ok(x->reply);
+    else if (gf_office_has_cluster(x))
+        errand_start(x, (struct errand){.step = spread_begin,
+                                        .deadline_ms = deadline_in(worker, BEGIN_LIMIT)});
 }
 
 /* ---- CLUSTER RECOVER ----------------------------------------------------------------------- */

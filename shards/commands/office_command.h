@@ -11,6 +11,7 @@ void gf_failover_to_any(struct gf_exec *x);
 void gf_cluster_failover_run(struct gf_exec *x);
 void gf_cluster_forget_run(struct gf_exec *x);
 void gf_cluster_recover_run(struct gf_exec *x);
+void gf_cluster_spread_run(struct gf_exec *x);
 
 /* gf_office_has_cluster - this is a cluster with one leader; if not, that is answered. */
 bool gf_office_has_cluster(struct gf_exec *x);

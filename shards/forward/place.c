@@ -165,6 +165,7 @@ static const struct row {
     /* The node. */
     {.name = "CLUSTER", .subcommand = "FAILOVER", .place = GF_PLACE_LEADER},
     {.name = "CLUSTER", .subcommand = "FORGET", .place = GF_PLACE_LEADER},
+    {.name = "CLUSTER", .subcommand = "SPREAD", .place = GF_PLACE_LEADER},
     {.name = "CLUSTER", .subcommand = "COUNTKEYSINSLOT", .place = GF_PLACE_OWN_DATA},
     {.name = "CLUSTER", .subcommand = "GETKEYSINSLOT", .place = GF_PLACE_OWN_DATA},
     {.name = "CLUSTER"},

@@ -19,7 +19,7 @@ struct gf_library_hooks {
     uint64_t (*size)(const struct gf_worker *worker);
     /* A rewrite of the partition begins: logs all libraries, scripts and settings. */
     void (*rewrite)(struct gf_worker *worker);
-    /* Replays a FUNCTION, SCRIPT, EVAL or CONFIG record. false: it is damaged. */
+    /* Replays a FUNCTION, SCRIPT, EVAL, CONFIG or CLUSTER record. false: it is damaged. */
     bool (*replay)(struct gf_worker *worker, const struct gf_bytes *words, uint32_t count);
     /* The replay of the partition starts over. */
     void (*forget)(struct gf_worker *worker);

@@ -248,8 +248,10 @@ bool gf_replay_command(struct gf_worker *worker, const struct gf_entry_reader *r
     gf_clock_watch_logged(&worker->clock_watch, reader->seen.now_ms);
     if (GF_LIKELY(!(command->flags & GF_HOME)))
         return command_run(worker, reader, command, space);
-    if (partition->id != GF_LIBRARIES_PARTITION || worker->durable.serving)
+    if (partition->id != GF_LIBRARIES_PARTITION)
         return false;
+    if (worker->durable.serving)
+        return true; /* it is from before CLUSTER SPREAD, and the map has what it made */
     worker->replay.has_news = true;
     return worker->library_hooks->replay(worker, reader->words, reader->words_count);
 }

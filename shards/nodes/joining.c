@@ -105,7 +105,7 @@ static void call_done(void *owner, const struct gf_relay_call_result *result)
     if (!membership)
         joining->why = result->why;
     else if (!membership->is_spread)
-        joining->why = "it has cluster-leaders one, and such a cluster cannot grow";
+        joining->why = "it has cluster-leaders one, and cannot grow until CLUSTER SPREAD";
     else if (membership->charter.cluster == 0)
         joining->why = "its cluster has not formed yet";
     else

@@ -7,6 +7,7 @@
 #include "core/alloc.h"
 #include "raft/journal.h"
 #include "raft/replicas.h"
+#include "shards/cluster/conversion.h"
 #include "shards/cluster/policy.h"
 #include "shards/nodes/registrar.h"
 #include "shards/nodes/state.h"
@@ -35,6 +36,10 @@ struct gf_map_group {
     bool resigns;        /* its last batch has not been abandoned yet */
     uint64_t tenure;     /* in which it serves */
     struct gf_buf state; /* the last entry that it has played or appended */
+    /* In a converted cluster, until this node has a map (cluster/conversion.h): */
+    bool is_converting;
+    bool lacks_shared;
+    struct gf_buf first_shared;
     struct gf_view view;
     uint32_t heir;         /* seat; or GF_NO_SEAT */
     uint64_t yield_end_ns; /* until then it hands over, because it is cut off from other nodes */
@@ -55,12 +60,29 @@ static void state_take(struct gf_map_group *group, struct gf_bytes entry)
 
 /* ---- leading --------------------------------------------------------------------------------- */
 
+/* The first map would lack the settings and libraries of the former cluster. */
+static bool cannot_found(const struct gf_map_group *group)
+{
+    return group->is_converting && group->lacks_shared && group->state.size == 0;
+}
+
+static void conversion_look(struct gf_map_group *group)
+{
+    if (!group->is_converting || group->worker->directory->map.version == 0)
+        return;
+    group->is_converting = false;
+    gf_buf_deinit(&group->first_shared);
+    gf_conversion_finish(group->worker);
+}
+
 static void serve(struct gf_map_group *group, const struct gf_standing *standing)
 {
     struct gf_loader loader = gf_loader_of(gf_buf_bytes(&group->state));
     struct gf_bytes map = gf_load_bytes(&loader);
     struct gf_bytes shared = gf_load_bytes(&loader);
 
+    if (group->state.size == 0)
+        shared = gf_buf_bytes(&group->first_shared);
     group->tenure = standing->tenure;
     gf_journal_serve(group->journal);
     if ((group->state.size > 0 && !gf_loader_is_done(&loader)) ||
@@ -123,6 +145,8 @@ static void view_renew(struct gf_map_group *group, const struct gf_standing *sta
 
     if (!group->is_open)
         status.flags |= GF_NODE_LOADING | GF_NODE_INCOMPLETE;
+    if (cannot_found(group))
+        status.flags |= GF_NODE_LOADING;
     if (standing->is_voter)
         status.flags |= GF_NODE_VOTES;
     if (standing->first_leader != GF_NO_SEAT) /* one entry brings a log up to date */
@@ -137,10 +161,11 @@ static void view_renew(struct gf_map_group *group, const struct gf_standing *sta
     atomic_store(&worker->server->is_needed, gf_policy_needs_self(&group->view));
     if (gf_registrar_is_cut_off(worker))
         group->yield_end_ns = worker->core->now_ns + gf_directory_timeouts_ns(worker, 1);
-    group->heir = standing->leads_any && ((status.flags & GF_NODE_STOPPING) ||
-                                          worker->core->now_ns < group->yield_end_ns)
-                      ? gf_policy_heir(&group->view, standing->heirs)
-                      : GF_NO_SEAT;
+    group->heir =
+        standing->leads_any && ((status.flags & GF_NODE_STOPPING) || cannot_found(group) ||
+                                worker->core->now_ns < group->yield_end_ns)
+            ? gf_policy_heir(&group->view, standing->heirs)
+            : GF_NO_SEAT;
 }
 
 static void play(struct gf_map_group *group)
@@ -160,6 +185,7 @@ static void look(struct gf_map_group *group)
     resign_finish(group);
     if (group->resigns)
         return;
+    conversion_look(group);
     if (group->is_open) {
         play(group);
         standing = gf_replicas_standing(group->replicas);
@@ -177,7 +203,7 @@ static void look(struct gf_map_group *group)
     else if (worker->nodes->registrar)
         gf_registrar_tick(worker);
     else if (standing.leads_all && standing.has_played && !standing.lacks_quorum &&
-             group->heir == GF_NO_SEAT)
+             group->heir == GF_NO_SEAT && !cannot_found(group))
         serve(group, &standing);
     gf_replicas_steer(group->replicas, &course);
     gf_journal_look_for_room(group->journal);
@@ -271,6 +297,8 @@ void gf_map_group_open(struct gf_worker *worker)
     gf_timer_start(worker->core, &group->tick, 0);
     if (charter->cluster == 0)
         return;
+    group->is_converting = worker->server->identity->membership.is_converted;
+    group->lacks_shared = group->is_converting && !gf_conversion_read(worker, &group->first_shared);
     memcpy(replicas.founders, charter->founders, sizeof(replicas.founders));
     snprintf(dir, sizeof(dir), "%s/map-%" PRIu64, worker->settings.dir, charter->id);
     group->journal = gf_journal_open(worker->core, &options, &group->owner);
@@ -344,5 +372,6 @@ void gf_map_group_stop(struct gf_worker *worker)
         gf_journal_close(group->journal);
     gf_core_defer_cancel(worker->core, &group->look);
     gf_buf_deinit(&group->state);
+    gf_buf_deinit(&group->first_shared);
     gf_free(GF_MEMORY_OTHER, group);
 }

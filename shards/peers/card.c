@@ -50,12 +50,29 @@ static bool has_common_version(const struct gf_card *card, const struct gf_peers
            gf_release_speaks(gf_release_of(&peers->worker->settings), version);
 }
 
+static bool is_left_behind(const struct gf_membership *node, const struct gf_membership *converted)
+{
+    if (node->is_spread || !converted->is_converted || node->list.count != converted->list.count ||
+        node->charter.seat == converted->charter.seat)
+        return false;
+    return gf_membership_is_empty(node) ? gf_peer_list_equal(&node->list, &converted->list)
+                                        : is_same_cluster(node, converted);
+}
+
+bool gf_card_is_to_follow(const struct gf_card *card, const struct gf_peers *peers)
+{
+    return is_left_behind(&peers->identity->membership, &card->membership) &&
+           has_common_version(card, peers);
+}
+
 enum gf_refusal gf_card_judge(const struct gf_card *card, const struct gf_peers *peers)
 {
     const struct gf_membership *own = &peers->identity->membership;
     const struct gf_membership *other = &card->membership;
     bool are_members = own->charter.cluster != 0 && other->charter.cluster != 0;
 
+    if (is_left_behind(own, other) || is_left_behind(other, own))
+        return has_common_version(card, peers) ? GF_REFUSAL_NOT_NOW : GF_REFUSAL_OTHER_VERSION;
     if (own->is_spread != other->is_spread || own->copies != other->copies)
         return GF_REFUSAL_OTHER_KIND;
     if (are_members && !is_same_cluster(own, other))

@@ -14,6 +14,10 @@ enum gf_refusal gf_card_judge(const struct gf_card *card, const struct gf_peers 
  * cluster may take writes. */
 bool gf_card_is_of_rival(const struct gf_card *card, const struct gf_peers *peers);
 
+/* gf_card_is_to_follow - CLUSTER SPREAD has converted that node's cluster. This node is a member
+ * that has missed that, or an empty one with the options of before. It is to take that charter. */
+bool gf_card_is_to_follow(const struct gf_card *card, const struct gf_peers *peers);
+
 /* gf_card_explain - a refusal by either side, for people. `card` is that of the other node. */
 const char *gf_card_explain(const struct gf_card *card, enum gf_refusal refusal,
                             char text[GF_PEER_WHY_MAX]);

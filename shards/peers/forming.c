@@ -73,6 +73,17 @@ bool gf_forming_secede(struct gf_peers *peers)
     return restart_as(peers, &next, GF_LOG_WARNING, "this node goes on alone, as the new");
 }
 
+bool gf_forming_spread(struct gf_peers *peers)
+{
+    struct gf_membership next = gf_peers_membership(peers);
+
+    memcpy(next.charter.founders, peers->identity->spread_founders, sizeof(next.charter.founders));
+    next.charter.alone = next.charter.has_grown = false;
+    next.is_spread = next.is_converted = true;
+    next.copies = (uint8_t)next.list.count;
+    return restart_as(peers, &next, GF_LOG_NOTICE, "this node restarts as a founder of the spread");
+}
+
 bool gf_forming_end_alone(struct gf_peers *peers)
 {
     struct gf_membership next = gf_peers_membership(peers);

@@ -101,7 +101,7 @@ static int choose_as_blank(const struct choice *choice)
         return refuse(choice->why,
                       "peers: cannot tell which of them this node is; name it with --node-name. A "
                       "node that is not in the list cannot join: the size of a cluster cannot "
-                      "change");
+                      "change. For a spread cluster, add --cluster-leaders spread");
     if (charter->id == 0 || gf_seat_of(charter->id) != charter->seat)
         gf_membership_renew_id(membership, choice->driver);
     if (membership->is_spread && settings->partitions == 0)
@@ -281,8 +281,8 @@ static int choose_durability(const struct choice *choice)
     }
     if (settings->cluster_leaders == GF_LEADERS_SPREAD || settings->join[0])
         return refuse(choice->why,
-                      "dir: %s belongs to a cluster with one leader, which cannot spread; give "
-                      "this node another directory",
+                      "dir: %s belongs to a cluster with one leader, which cannot spread by an "
+                      "option; start this node as before, and run gofish-cluster spread",
                       settings->dir);
     if (settings->durability_is_implied)
         settings->durability = GF_DURABILITY_SYNC;
@@ -290,6 +290,15 @@ static int choose_durability(const struct choice *choice)
         return refuse(choice->why, "durability: a node of a cluster needs sync or async");
     settings->cluster_leaders = GF_LEADERS_ONE;
     return GF_OK;
+}
+
+/* The options that a node had before CLUSTER SPREAD must still start it. */
+static void drop_sentinel_port(const struct choice *choice)
+{
+    if (!choice->identity->membership.is_converted || choice->settings->sentinel_port == 0)
+        return;
+    gf_log_line(GF_LOG_WARNING, "sentinel-port is ignored: a spread cluster has no master");
+    choice->settings->sentinel_port = 0;
 }
 
 static int choose_options(const struct choice *choice)
@@ -307,6 +316,7 @@ static int choose_options(const struct choice *choice)
         error = settings->cluster_secret_file[0] ? read_secret(choice) : check_loopback(choice);
     if (error != GF_OK)
         return error;
+    drop_sentinel_port(choice);
     if (!settings->bind_is_given)
         choose_bind(choice);
     gf_peer_list_format(list, text);

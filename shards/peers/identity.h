@@ -23,6 +23,9 @@ struct gf_identity {
     uint64_t life;            /* in a spread cluster: random for each start of a server */
     _Atomic bool votes;       /* for a leader; core 0 writes it */
     bool is_drained;          /* in a spread cluster: the directory has the file `drained` */
+    /* The keeper sets these once, in a cluster that is to spread (cluster/conversion.h): */
+    uint64_t spread_founders[GF_SEATS_MAX];
+    _Atomic bool is_prepared;
     bool has_secret;
     bool is_stored; /* the disk has exactly this membership */
 };

@@ -324,6 +324,11 @@ static void peer_call_done(void *owner, const struct gf_call_result *result)
         peer_connect(peer, result->card, result->wire);
         return;
     }
+    if (result->card && gf_card_is_to_follow(result->card, peers) &&
+        gf_forming_join(peer->links->peers, &result->card->membership)) {
+        gf_links_close(peer->links);
+        return;
+    }
     if (result->card)
         gf_links_note_rival(peer->links, result->card);
     if (result->lasts)

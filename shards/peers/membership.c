@@ -97,6 +97,8 @@ bool gf_membership_parse(struct gf_membership *membership, struct gf_bytes text)
     copies = take_optional(&lines, "copies");
     membership->copies = (uint8_t)copies;
     lines.failed |= copies != 0 && (!membership->is_spread || (copies != 3 && copies != 5));
+    membership->is_converted = take_optional(&lines, "converted");
+    lines.failed |= membership->is_converted && copies == 0;
     charter->seats_count = membership->list.count;
     charter->seat = gf_seat_of(charter->id);
     return !lines.failed && charter_is_valid(charter, membership->is_spread) &&
@@ -135,6 +137,8 @@ struct gf_bytes gf_membership_format(const struct gf_membership *membership,
         size = put_number(text, size, "spread", 1);
     if (membership->copies != 0)
         size = put_number(text, size, "copies", membership->copies);
+    if (membership->is_converted)
+        size = put_number(text, size, "converted", 1);
     GF_ASSERT(size < GF_MEMBERSHIP_TEXT_MAX);
     return (struct gf_bytes){.data = text, .size = size};
 }

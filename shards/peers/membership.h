@@ -15,6 +15,7 @@
  *     recoveries 1                    only in a cluster that CLUSTER RECOVER has founded
  *     spread 1                        only in a spread cluster; there, an id may have no seat
  *     copies 3                        only in a spread cluster with logs
+ *     converted 1                     only in a spread cluster that has had one leader
  *
  * A later release may only add lines at the end. They are passed over, and lost at the next write.
  *
@@ -38,6 +39,7 @@ struct gf_membership {
     bool is_stale;       /* the logs belong to an earlier id: the next start sets them aside */
     uint8_t copies;      /* of each partition of a spread cluster; 0: one, without a log */
     bool is_spread;      /* then `list` has only the founders */
+    bool is_converted;   /* by CLUSTER SPREAD; the options of its nodes may not say `spread` */
     struct gf_peer_list list;
 };
 

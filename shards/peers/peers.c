@@ -229,3 +229,9 @@ void gf_peers_secede(struct gf_worker *worker)
     if (!worker->peers->links->are_closed && gf_forming_secede(worker->peers))
         gf_links_close(worker->peers->links);
 }
+
+void gf_peers_spread(struct gf_worker *worker)
+{
+    if (!worker->peers->links->are_closed && gf_forming_spread(worker->peers))
+        gf_links_close(worker->peers->links);
+}

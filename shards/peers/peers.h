@@ -63,3 +63,6 @@ void gf_peers_rejoin(struct gf_worker *worker);
 /* gf_peers_secede - the majority is lost for good. The server restarts as the only member of a new
  * cluster with the same seats, which nodes with empty directories then join. */
 void gf_peers_secede(struct gf_worker *worker);
+
+/* gf_peers_spread - the node is prepared. The server restarts as a founder of a spread cluster. */
+void gf_peers_spread(struct gf_worker *worker);

@@ -20,7 +20,7 @@ class Accepted(NamedTuple):
 def _new_in_7_2(pair):
     new = {b"client|setinfo", b"client|no-touch", b"client|maint_notifications", b"client|capa",
            b"waitaof", b"client|durability", b"cluster|myshardid", b"cluster|recover", b"health",
-           b"cluster|drain", b"cluster|status"}
+           b"cluster|drain", b"cluster|status", b"cluster|spread"}
     new |= {b"hexpire", b"hpexpire", b"hexpireat", b"hpexpireat", b"httl", b"hpttl", b"hexpiretime",
             b"hpexpiretime", b"hpersist", b"hgetdel", b"hgetex", b"hsetex"}
     if (pair.name, pair.sub) == (b"command", b"list") and pair.left.kind == pair.right.kind == "*":
@@ -337,7 +337,7 @@ TOGETHER = [
 ACCEPTED = [
     Accepted("new-in-7.2", "CLIENT SETINFO, NO-TOUCH, CAPA, MAINT_NOTIFICATIONS and WAITAOF "
              "are newer than 7.0; CLIENT DURABILITY is this server's own, and COMMAND LIST knows "
-             "DEBUG's subcommands, SENTINEL, HEALTH, and CLUSTER RECOVER, DRAIN and STATUS",
+             "DEBUG's subcommands, SENTINEL, HEALTH, and CLUSTER RECOVER, SPREAD, DRAIN, STATUS",
              _new_in_7_2),
     Accepted("rank-with-score", "ZRANK and ZREVRANK have WITHSCORE, as since 7.2",
              _rank_with_score),

@@ -207,6 +207,7 @@ class WrongOptions(Case):
             node = cluster[0]
             self.check_refusal(node, "not a spread one", "--cluster-leaders", "spread",
                                "--cluster-copies", 1, "--durability", "none")
+            self.check_refusal(node, "not a spread one", "--cluster-leaders", "spread")
             member, node.options = node.options, ["--durability", "sync"]
             self.check_refusal(node, "a single node cannot be a witness")
             node.start()

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""A cluster of the previous release is updated node by node under load, and loses nothing.
+"""A cluster of the previous release is updated node by node under load, and then spreads.
 
     test/e2e/rolling_update.py --server build/release/gofish [--old OLD/gofish]
 
@@ -16,11 +16,12 @@ import subprocess
 import sys
 import threading
 import time
-import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
-from cluster_nodes import VERSION, Cluster                 # noqa: E402
+from cluster_nodes import VERSION                          # noqa: E402
+from spread_nodes import Convertible, share                # noqa: E402
+from spread_operating import Case                          # noqa: E402
 from support import resp, stored                           # noqa: E402
 from support.fixture import binary, eventually, run        # noqa: E402
 from support.server import ROOT                            # noqa: E402
@@ -143,12 +144,12 @@ class Scripts(Writer):
         return [elements, [entry[1][1] for entry in answer(node, "XRANGE", stream, "-", "+")]]
 
 
-class RollingUpdate(unittest.TestCase):
+class RollingUpdate(Case):
     def until(self, condition):
         self.assertTrue(eventually(condition, PATIENCE_S))
 
     def setUp(self):
-        self.cluster = self.enterContext(Cluster(*OPTIONS, cores=(2, 1, 2), program=OLD))
+        self.cluster = self.enterContext(Convertible(*OPTIONS, cores=(2, 1, 2), program=OLD))
         self.cluster.wait_ready()
         leader = self.cluster.wait_leader()
         self.assertEqual(leader.call("FUNCTION", "LOAD", LIBRARY), resp.bulk("steps"))
@@ -182,6 +183,14 @@ class RollingUpdate(unittest.TestCase):
         self.until(lambda: all(writer.acknowledged >= goal
                                for writer, goal in zip(self.writers, goals)))
 
+    def check_data(self, stage, node):
+        """The writers are locked, or have ended."""
+        for writer in self.writers:
+            wanted = [element(step + 1) for step in range(writer.acknowledged)]
+            for found in writer.found(node):
+                self.assertTrue(found[:len(wanted)] == wanted, f"{stage}: {writer.name}")
+        self.assertTrue(self.other_keys(node) == self.others, stage)
+
     def check(self, stage, version):
         """The leader has every acknowledged write, and all nodes have the same data."""
         self.work()
@@ -189,11 +198,7 @@ class RollingUpdate(unittest.TestCase):
             for writer in self.writers:
                 locks.enter_context(writer.lock)
             leader = self.cluster.wait_leader()
-            for writer in self.writers:
-                wanted = [element(step + 1) for step in range(writer.acknowledged)]
-                for found in writer.found(leader):
-                    self.assertTrue(found[:len(wanted)] == wanted, f"{stage}: {writer.name}")
-            self.assertTrue(self.other_keys(leader) == self.others, stage)
+            self.check_data(stage, leader)
             self.write_all_types()
             self.until(lambda: self.all_say(answer(leader, "DEBUG", "DIGEST"), version))
         print(f"{stage}: steps {[writer.acknowledged for writer in self.writers]}", file=sys.stderr)
@@ -248,6 +253,33 @@ class RollingUpdate(unittest.TestCase):
         self.check("after a crash of all", VERSION)
         print("errors:", sum((writer.errors for writer in self.writers), collections.Counter()),
               file=sys.stderr)
+
+    def test_it_spreads_afterwards(self):
+        first, second, third = self.cluster
+        self.restart(first, binary())
+        self.restart(second, binary())
+        self.let_lead(third)
+        self.check_tool(1, f"{third.name} runs an older release", first, "spread", "--yes")
+        self.let_lead(first)
+        self.check_error(second.call("CLUSTER", "SPREAD"), f"{third.name} runs an older release")
+        self.restart(third, binary())
+        self.check_tool(0, "It is decided", third, "spread", "--yes")
+        first.kill()
+        first.start()
+        self.cluster.wait_settled()
+        self.cluster.add("--cluster-leaders", "spread")
+        self.until(lambda: share(self.cluster[3]) == 2)
+        self.cluster.wait_settled()
+        second.kill()
+        goals = [writer.acknowledged + 5 * STEPS_AT_ONCE for writer in self.writers]
+        for writer, goal in zip(self.writers, goals):
+            self.until(lambda: writer.acknowledged >= goal)
+            writer.ends = True
+            writer.join()
+        self.check_data("spread", self.cluster[3])
+        second.binary = OLD
+        second.start()
+        self.assertEqual(second.wait_exit(60), 1)
 
 
 def old_from(argv):

@@ -72,16 +72,15 @@ class Teller(threading.Thread):
                 threading.Event().wait(0.02)
 
 
-class Transfers(unittest.TestCase):
-    def start(self, *options, **settings):
-        self.cluster = self.enterContext(Spread(*COPIES, *options, partitions=16, **settings))
-        self.cluster.wait_settled()
+class Bank(unittest.TestCase):
+    """Tellers work on self.cluster."""
+
+    def start_tellers(self):
         self.tellers = [Teller(self.cluster, number) for number in range(4)]
         self.addCleanup(self.stop_tellers)
         for teller in self.tellers:
             teller.start()
         self.all_go_on()
-        return self.cluster
 
     def stop_tellers(self):
         for teller in self.tellers:
@@ -104,6 +103,14 @@ class Transfers(unittest.TestCase):
                 self.assertEqual(teller.faults, [])
                 self.assertIn(int(client.call("GET", teller.counter).value),
                               range(teller.least, teller.most + 1))
+
+
+class Transfers(Bank):
+    def start(self, *options, **settings):
+        self.cluster = self.enterContext(Spread(*COPIES, *options, partitions=16, **settings))
+        self.cluster.wait_settled()
+        self.start_tellers()
+        return self.cluster
 
     def test_nodes_join_and_are_drained_without_an_error(self):
         cluster = self.start(cores=(1, 2, 1))

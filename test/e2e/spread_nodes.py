@@ -104,6 +104,27 @@ class Spread(Cluster):
         raise AssertionError("not reached")
 
 
+class Convertible(Spread):
+    """It has one leader until CLUSTER SPREAD. The arguments are those of Cluster."""
+
+    def __init__(self, *options, **settings):
+        Cluster.__init__(self, *options, **settings)
+
+    def add(self, *options):
+        """One more node, with the founders' command line and these options."""
+        node = super().add(start=False)
+        node.options += options
+        node.start()
+        return node
+
+    def is_settled(self):
+        told = [text for text in (info(node).get("partitions_served") for node in self.live()) if text]
+        if len(told) < len(self.live()):
+            return False
+        self.partitions = int(resp.plain(self.live()[0].call("CONFIG", "GET", "partitions"))[1])
+        return super().is_settled()
+
+
 def blocked_count(cluster):
     return sum(int(info(node, "clients")["blocked_clients"]) for node in cluster.live())
 

@@ -113,21 +113,22 @@ class SecondRelease(Released, unittest.TestCase):
     partitions = 64
 
 
+def unpack_members(cluster):
+    """The members get the ports of this run. Returns the contents."""
+    with tarfile.open(DATA / "c7430c1-cluster.tar.xz") as archive:
+        files = {member.name: archive.extractfile(member).read() for member in archive}
+    contents = json.loads(files.pop("contents.json"))
+    for name, data in files.items():
+        path = pathlib.Path(cluster[int(name[0])].directory, name[2:])
+        if path.name == "cluster":
+            data = re.sub(rb"(?m)^peers .*", b"peers " + cluster.peers.encode(), data)
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(data)
+    return contents
+
+
 class Members(unittest.TestCase):
     """The three directories of a cluster of version 1, whose nodes were killed."""
-
-    def unpack(self, cluster):
-        """The members get the ports of this run. Returns the contents."""
-        with tarfile.open(DATA / "c7430c1-cluster.tar.xz") as archive:
-            files = {member.name: archive.extractfile(member).read() for member in archive}
-        contents = json.loads(files.pop("contents.json"))
-        for name, data in files.items():
-            path = pathlib.Path(cluster[int(name[0])].directory, name[2:])
-            if path.name == "cluster":
-                data = re.sub(rb"(?m)^peers .*", b"peers " + cluster.peers.encode(), data)
-            path.parent.mkdir(parents=True, exist_ok=True)
-            path.write_bytes(data)
-        return contents
 
     def check(self, cluster, contents):
         cluster.start()
@@ -146,7 +147,7 @@ class Members(unittest.TestCase):
     def test_open_take_writes_and_are_rewritten(self):
         with Cluster(*stored.OPTIONS, "--durability", "sync", "--enable-debug-command", "yes",
                      cores=(1, 2, 2), start=False) as cluster:
-            leader = self.check(cluster, self.unpack(cluster))
+            leader = self.check(cluster, unpack_members(cluster))
             stored.write(leader, 3)
             stored.rewrite(leader)
             contents = stored.contents(leader)

@@ -1,0 +1,205 @@
+#!/usr/bin/python3
+"""CLUSTER SPREAD turns a cluster with one leader into a spread one, whenever its nodes are killed."""
+
+import contextlib
+import os
+import pathlib
+import sys
+import threading
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+
+import spread_copies                                       # noqa: E402
+import stored_data                                         # noqa: E402
+from cluster_nodes import Cluster                          # noqa: E402
+from spread_nodes import Convertible, info, share          # noqa: E402
+from spread_operating import Case                          # noqa: E402
+from support import resp, stored                           # noqa: E402
+from support.fixture import eventually, run                # noqa: E402
+from support.resp import OK                                # noqa: E402
+from support.server import free_port                       # noqa: E402
+
+OPTIONS = ("--durability-segment-size", "1mb")
+LIBRARY = """#!lua name=%s
+redis.register_function{function_name='%s', flags={'no-writes'}, callback=function() return 42 end}"""
+YIELDS = "leaves office for CLUSTER SPREAD"
+PREPARED = "it is to spread"
+RESTARTS = "restarts as a founder"
+KEEPS_MAP = "this node keeps the map"
+
+
+def ask_to_spread(node):
+    with contextlib.suppress(OSError, resp.Closed):
+        return node.call("CLUSTER", "SPREAD") == OK
+    return False
+
+
+class Conversion(Case):
+    def share_something(self, node):
+        for words in (("FUNCTION", "LOAD", LIBRARY % ("gone", "gone")),
+                      ("FUNCTION", "LOAD", LIBRARY % ("kept", "kept")),
+                      ("FUNCTION", "DELETE", "gone"), ("CONFIG", "SET", "timeout", 5000),
+                      ("CONFIG", "SET", "timeout", 7000)):
+            self.assertFalse(node.call(*words).is_error())
+
+    def check_shared(self, cluster):
+        for node in cluster.live():
+            self.assertEqual(node.call("FCALL", "kept", 0), resp.number(42))
+            self.assertTrue(node.call("FCALL", "gone", 0).is_error())
+            self.assertEqual(node.call("CONFIG", "GET", "timeout").value[1], resp.bulk(7000))
+
+
+class Orderly(Conversion):
+    def test_the_directories_of_the_last_release_spread_and_grow(self):
+        cluster = self.enterContext(Convertible(*stored.OPTIONS, cores=(1, 2, 2), start=False))
+        contents = stored_data.unpack_members(cluster)
+        cluster.start()
+        cluster.wait_ready()
+        cluster[1].kill()       # so the founders are no longer those of the first day
+        cluster[1].wipe()
+        cluster[1].start()
+        cluster.wait_ready()
+        follower = cluster.others(cluster.wait_leader())[0]
+        self.check_tool(1, "not confirmed", follower, "spread")
+        self.wait(lambda: ask_to_spread(follower))
+        cluster.wait_settled()
+        self.assertTrue(stored.contents(cluster[0]) == contents)
+        self.check_tool(0, "spread already", cluster[0], "spread")
+
+        cluster.add("--join", cluster[0].name)
+        self.wait(lambda: share(cluster[3]) > 0)
+        cluster[0].kill()
+        cluster[0].wipe()
+        cluster[0].start()      # with the options of a cluster with one leader
+        cluster.wait_settled()
+        cluster[2].kill()
+        self.assertTrue(stored.contents(cluster[0]) == contents)
+        for node in cluster.live():
+            self.assertEqual(node.call("FCALL", "answer", 0), resp.number(42))
+            self.assertEqual(node.call("CONFIG", "GET", "timeout").value[1], resp.bulk(7000))
+
+    def test_five_full_nodes_keep_their_password_and_their_options(self):
+        cluster = self.enterContext(Convertible(*OPTIONS, "--partitions", 8, size=5, secret=True,
+                                                start=False))
+        cluster[0].options += ["--sentinel-port", free_port()]
+        cluster.start()
+        cluster.wait_ready()
+        leader = cluster.wait_leader()
+        self.share_something(leader)
+        self.assertEqual(leader.call("SETRANGE", "large", 12 << 20, "x").value, (12 << 20) + 1)
+        self.assertEqual(leader.call("CONFIG", "SET", "requirepass", "new", "second-password", "old",
+                                     "maxmemory", "10mb"), OK)
+        for node in cluster:
+            node.password = "old"
+        self.check_tool(0, "(?s)5 copies.*It is decided", leader,
+                        "--password", "new", "spread", "--yes")
+        for _ in range(2):
+            cluster.wait_settled()
+            self.check_shared(cluster)
+            for node in cluster:
+                self.assertEqual(info(node)["partitions_held"], "8")
+                self.assertEqual(node.call("STRLEN", "large").value, (12 << 20) + 1)
+                with node.client() as client:
+                    self.check_error(client.call("GET", "key"), "NOAUTH")
+                self.wait(lambda: not {"shared", "access"} & set(os.listdir(node.directory)))
+            for node in cluster:
+                node.kill()
+            cluster.start()
+        cluster[0].wait_log("sentinel-port is ignored")
+        cluster.wait_settled()
+
+    def test_it_is_refused_while_a_node_is_away_or_a_witness(self):
+        cluster = self.enterContext(Cluster(*OPTIONS, "--partitions", 8))
+        cluster.wait_ready()
+        leader = cluster.wait_leader()
+        first, second = cluster.others(leader)
+        self.check_error(first.call("CLUSTER", "SPREAD", "1"), "syntax")
+        second.kill()
+        self.wait_status(3, "DOWN", leader)
+        self.check_error(first.call("CLUSTER", "SPREAD"), f"{second.name} is away")
+        second.start("--cluster-witness", "yes")
+        cluster.wait_ready()
+        self.check_tool(1, f"{second.name} is a witness", first, "spread", "--yes")
+        self.assertEqual(first.call("SET", "key", 1), OK)
+        self.assertNotIn(YIELDS, leader.log())
+
+
+class Crashes(Conversion, spread_copies.Bank):
+    def start(self):
+        self.cluster = self.enterContext(Convertible(*OPTIONS, "--partitions", 16, cores=(2, 1, 2)))
+        self.cluster.wait_ready()
+        self.share_something(self.cluster.wait_leader())
+        self.start_tellers()
+        return self.cluster
+
+    def spread_until(self, leader, line):
+        """Returns soon after the leader has logged the line."""
+        def ask():
+            while line not in leader.log() and leader.runs() and not ask_to_spread(leader):
+                threading.Event().wait(0.05)
+
+        asker = threading.Thread(target=ask, daemon=True)
+        asker.start()
+        self.addCleanup(asker.join, 30)
+        leader.wait_log(line)
+
+    def finish(self):
+        """The command may have been lost, and may be repeated."""
+        self.cluster.start()
+        self.wait(lambda: ask_to_spread(self.cluster[0]))
+        self.cluster.wait_settled()
+        self.check_shared(self.cluster)
+        self.check()
+
+    def test_the_leader_is_killed_when_it_yields(self):
+        leader = self.start().wait_leader()
+        self.spread_until(leader, YIELDS)
+        leader.kill()
+        self.all_go_on()
+        self.finish()
+
+    def test_all_are_killed_at_each_step(self):
+        cluster = self.start()
+        self.spread_until(cluster.wait_leader(), PREPARED)
+        for line in RESTARTS, KEEPS_MAP, None:
+            for node in cluster:
+                node.kill()
+            cluster.start()
+            self.wait(lambda: not line or any(line in node.log() or KEEPS_MAP in node.log()
+                                              for node in cluster))
+        self.finish()
+
+    def test_nodes_without_the_settings_make_no_map(self):
+        cluster = self.start()
+        self.spread_until(cluster.wait_leader(), PREPARED)
+        self.wait(lambda: all("a founder of a spread cluster" in node.log() for node in cluster))
+        for node in cluster:
+            node.kill()
+        unprepared = [node for node in cluster if RESTARTS not in node.log()]
+        for node in (unprepared + cluster.others(*unprepared))[:2]:
+            pathlib.Path(node.directory, "shared").unlink(missing_ok=True)
+            node.start()
+        eventually(lambda: any(KEEPS_MAP in node.log() for node in cluster), 3)   # their chance
+        self.finish()
+
+    def test_a_node_that_has_missed_it_follows(self):
+        cluster = self.start()
+        leader = cluster.wait_leader()
+        late = cluster.others(leader)[0]
+        late.pause()            # the leader takes it for present for two election timeouts
+        while not ask_to_spread(leader) and PREPARED not in leader.log():
+            late.resume()
+            cluster.wait_ready()
+            late.pause()
+        late.kill()
+        self.all_go_on()
+        late.start()
+        late.wait_log("this node joins")
+        cluster.wait_settled()
+        leader.kill()
+        self.check_shared(cluster)
+        self.check()
+
+
+if __name__ == "__main__":
+    run()
