@@ -28,24 +28,24 @@ static struct bundle *bundle_find(const struct gf_embargo *embargo, const void *
     return NULL;
 }
 
-static void item_release(struct gf_worker *worker, struct gf_settle *item, bool is_committed)
+static void item_release(struct gf_worker *worker, struct gf_settle *item, uint64_t position)
 {
-    item->position = is_committed ? 0 : gf_durable_seen(worker);
-    if (!gf_durable_wait(worker, item))
+    item->position = position;
+    if (position == GF_EMBARGO_VOID || !gf_durable_wait(worker, item))
         item->done(worker, item);
 }
 
-static void bundle_release(struct gf_worker *worker, const void *cause, bool is_committed)
+static bool bundle_release(struct gf_worker *worker, struct bundle *bundle, uint64_t position)
 {
-    struct bundle *bundle = bundle_find(&worker->embargo, cause);
     struct gf_link *link;
 
     if (!bundle)
-        return;
+        return false;
     gf_name_table_remove(&worker->embargo.bundles, &bundle->named);
     while ((link = gf_list_pop_front(&bundle->items)))
-        item_release(worker, gf_container(link, struct gf_settle, link), is_committed);
+        item_release(worker, gf_container(link, struct gf_settle, link), position);
     gf_free(GF_MEMORY_OTHER, bundle);
+    return true;
 }
 
 bool gf_embargo_is_on(const struct gf_worker *worker)
@@ -59,7 +59,7 @@ void gf_embargo_hold(struct gf_worker *worker, struct gf_settle *item)
     struct bundle *bundle;
 
     if (!embargo->cause) {
-        item_release(worker, item, false);
+        item_release(worker, item, gf_durable_seen(worker));
         return;
     }
     bundle = bundle_find(embargo, embargo->cause);
@@ -74,10 +74,18 @@ void gf_embargo_hold(struct gf_worker *worker, struct gf_settle *item)
 
 void gf_embargo_lift(struct gf_worker *worker, const void *cause)
 {
-    bundle_release(worker, cause, true);
+    (void)bundle_release(worker, bundle_find(&worker->embargo, cause), 0);
 }
 
 void gf_embargo_logged(struct gf_worker *worker, const void *cause)
 {
-    bundle_release(worker, cause, false);
+    struct bundle *bundle = bundle_find(&worker->embargo, cause);
+
+    if (bundle)
+        (void)bundle_release(worker, bundle, gf_durable_seen(worker));
+}
+
+bool gf_embargo_void(struct gf_worker *worker, const void *cause)
+{
+    return bundle_release(worker, bundle_find(&worker->embargo, cause), GF_EMBARGO_VOID);
 }

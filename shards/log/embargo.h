@@ -11,6 +11,7 @@
 #pragma once
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "shards/map/name_table.h"
 
@@ -33,3 +34,8 @@ void gf_embargo_hold(struct gf_worker *worker, struct gf_settle *item);
  * gf_embargo_logged - they are in this core's log, and need no second phase. */
 void gf_embargo_lift(struct gf_worker *worker, const void *cause);
 void gf_embargo_logged(struct gf_worker *worker, const void *cause);
+
+/* gf_embargo_void - they were undone, or may never count. Its items are done at once, with this
+ * position. Returns whether there were any. */
+#define GF_EMBARGO_VOID UINT64_MAX
+bool gf_embargo_void(struct gf_worker *worker, const void *cause);

@@ -198,6 +198,12 @@ static void nodes_tell_of_loss(struct gf_worker *worker)
         worker->pubsub->deliveries.to_nodes(worker, NULL);
 }
 
+void gf_publish_loss(struct gf_worker *worker)
+{
+    nodes_tell_of_loss(worker);
+    gf_publish_gap(worker, GF_SUBSCRIPTION_CHANNEL, GF_EVERY_CORE);
+}
+
 void gf_publish_event(struct gf_worker *worker, uint16_t key_owner, struct gf_bytes channel,
                       struct gf_bytes message)
 {
@@ -282,12 +288,33 @@ static bool has_write_under_way(const struct gf_conn *conn)
     return false;
 }
 
+/* The publication answers a request with these words. */
+static struct gf_publication *request_create(struct gf_conn *conn, const struct gf_command *command,
+                                             const struct gf_bytes words[3], bool fenced)
+{
+    struct gf_worker *worker = conn->worker;
+    struct gf_request *request = gf_request_acquire(worker, conn);
+    struct gf_publication *publication =
+        publication_create(worker, kind_of(command), fenced ? GF_EVERY_CORE : worker->core->id, 0);
+
+    request->command = command;
+    request->resp = conn->session.resp;
+    request->db = conn->session.db;
+    request->owner = worker->core->id;
+    gf_request_set_words(request, words, 3);
+    gf_list_push_back(&conn->requests, &request->link);
+    conn->requests_count++;
+    publication->request = request;
+    publication->channel = request->words[1];
+    publication->message = request->words[2];
+    return publication;
+}
+
 bool gf_publish_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
                          const struct gf_bytes *words)
 {
     struct gf_worker *worker = conn->worker;
-    enum gf_subscription_kind kind = kind_of(ahead->command);
-    bool wanted = gf_publish_is_wanted(worker, kind);
+    bool wanted = gf_publish_is_wanted(worker, kind_of(ahead->command));
     bool fenced = fence_acquire(worker, wanted);
     bool leaves_node = worker->pubsub->deliveries.to_nodes && !conn->session.is_circuit;
     struct gf_publication *publication;
@@ -304,18 +331,8 @@ bool gf_publish_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
     }
     if (fenced && !rings_have_room(worker))
         return false;
-    request = gf_request_acquire(worker, conn);
-    request->command = ahead->command;
-    request->resp = conn->session.resp;
-    request->db = conn->session.db;
-    request->owner = worker->core->id;
-    gf_request_set_words(request, words, ahead->parsed.words_count);
-    gf_list_push_back(&conn->requests, &request->link);
-    conn->requests_count++;
-    publication = publication_create(worker, kind, fenced ? GF_EVERY_CORE : worker->core->id, 0);
-    publication->request = request;
-    publication->channel = request->words[1];
-    publication->message = request->words[2];
+    publication = request_create(conn, ahead->command, words, fenced);
+    request = publication->request;
     publication->leaves_node = leaves_node;
     if (gf_embargo_is_on(worker))
         gf_publication_hold_until(worker, publication, conn->position);
@@ -324,6 +341,17 @@ bool gf_publish_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
     if (leaves_node)
         gf_request_retire(worker, request); /* a move need not wait for it */
     return true;
+}
+
+void gf_publish_count(struct gf_conn *conn, const struct gf_command *command,
+                      struct gf_bytes channel)
+{
+    struct gf_bytes words[] = {gf_bytes_of(command->name), channel, GF_BYTES("")};
+    bool fenced = fence_acquire(conn->worker, gf_publish_is_wanted(conn->worker, kind_of(command)));
+    struct gf_publication *publication = request_create(conn, command, words, fenced);
+
+    publication->only_counts = true;
+    gf_publication_send(conn->worker, publication);
 }
 
 static void receivers_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
@@ -346,7 +374,6 @@ static void publication_postpone(struct gf_conn *conn, struct gf_publication *pu
         gf_publication_create(worker, publication->kind, core, publication->size);
 
     publication->only_counts = true;
-    publication->leaves_node = false;
     if (!copy) {
         nodes_tell_of_loss(worker);
         return;

@@ -40,6 +40,7 @@
 
 struct gf_ahead;
 struct gf_channel;
+struct gf_command;
 struct gf_conn;
 struct gf_exec;
 struct gf_publication;
@@ -81,7 +82,7 @@ struct gf_publication {
     uint8_t kind;        /* enum gf_subscription_kind or gf_publication_kind      */
     bool gap;            /* messages were lost: disconnect their subscribers */
     bool fenced;         /* each core reads its sockets first                     */
-    bool only_counts;    /* its receivers; a held copy is delivered later         */
+    bool only_counts;    /* its receivers: it is void, or a copy is held          */
     bool leaves_node;    /* other nodes get it when the cores here do             */
     uint8_t resp;        /* REDIRECT: protocol of the caching client */
     uint16_t key_owner;  /* of a keyspace notification; else GF_ALL_CORES */
@@ -134,6 +135,9 @@ void gf_publication_send(struct gf_worker *worker, struct gf_publication *public
  * closed. */
 void gf_publish_gap(struct gf_worker *worker, int kind, uint16_t only);
 
+/* gf_publish_loss - the same for the subscribers of all cores and nodes. */
+void gf_publish_loss(struct gf_worker *worker);
+
 /* gf_publish_event - send a keyspace notification to its subscribers, soon; nobody waits for it.
  *
  * key_owner  the core of its key; subscribers on the ports of other cores are left out.
@@ -158,6 +162,10 @@ bool gf_publish_is_wanted(const struct gf_worker *worker, int kind);
  */
 bool gf_publish_dispatch(struct gf_conn *conn, const struct gf_ahead *ahead,
                          const struct gf_bytes *words);
+
+/* gf_publish_count - answers as that command would, and delivers nothing. */
+void gf_publish_count(struct gf_conn *conn, const struct gf_command *command,
+                      struct gf_bytes channel);
 
 /* gf_publish_run - the rows' run, within a transaction: answers when every core has delivered. */
 void gf_publish_run(struct gf_exec *x);

@@ -21,11 +21,28 @@ static size_t held_size(const struct gf_publication *publication)
     return sizeof(struct held) + sizeof(*publication) + publication->size;
 }
 
+/* The readers of a key have been forgotten, so they get its invalidation in any case. A deposed
+ * node of a spread cluster ends all waits, and does not know which writes will count. */
+static void held_check(struct gf_worker *worker, struct held *held)
+{
+    struct gf_publication *publication = held->publication;
+    bool is_in_doubt = worker->durable.serving && worker->view.role == GF_ROLE_DEPOSED;
+
+    if (publication->kind >= GF_PUBLICATION_INVALIDATE ||
+        (!is_in_doubt && held->settle.position != GF_EMBARGO_VOID))
+        return;
+    publication->only_counts = true;
+    publication->leaves_node = false;
+    if (is_in_doubt && !publication->request)
+        gf_publish_loss(worker);
+}
+
 static void held_settled(struct gf_worker *worker, struct gf_settle *settle)
 {
     struct gf_deliveries *deliveries = &worker->pubsub->deliveries;
     struct held *held = gf_container(settle, struct held, settle);
 
+    held_check(worker, held);
     while (held && --held->waits == 0) {
         struct held *behind = held->behind;
 

@@ -2,6 +2,7 @@
 #include "shards/spread/events.h"
 
 #include "core/alloc.h"
+#include "modules/registry.h"
 #include "modules/trait.h"
 #include "shards/messages/publish.h"
 #include "shards/messages/pubsub.h"
@@ -9,6 +10,7 @@
 #include "shards/relay/circuit.h"
 #include "shards/relay/relay.h"
 #include "shards/relay/resp.h"
+#include "shards/relay/served.h"
 #include "shards/spread/state.h"
 #include "shards/worker.h"
 
@@ -167,6 +169,10 @@ static void publication_send(struct gf_worker *worker, struct gf_publication *pu
     struct gf_bytes words[] = {is_shard ? GF_BYTES("SPUBLISH") : GF_BYTES("PUBLISH"),
                                publication->channel, publication->message};
 
+    if (publication->only_counts) {
+        words[2] = words[0];
+        words[0] = GF_BYTES("@count");
+    }
     for (uint32_t node = 0; node < worker->directory->map.nodes_count; node++) {
         struct gf_outlet *outlet = request_send(worker, (uint16_t)node, words);
         struct awaited *awaited;
@@ -180,7 +186,7 @@ static void publication_send(struct gf_worker *worker, struct gf_publication *pu
         awaited = gf_alloc(GF_MEMORY_OTHER, sizeof(*awaited));
         *awaited = (struct awaited){.publication = publication};
         gf_list_push_back(&outlet->awaited, &awaited->link);
-        outlet->awaited_size += words[1].size + words[2].size;
+        outlet->awaited_size += publication->channel.size + publication->message.size;
         publication->legs_out++;
     }
 }
@@ -228,6 +234,17 @@ void gf_events_receive(struct gf_conn *conn, const struct gf_bytes *words, uint3
         subscribers_close(conn->worker);
     else if (gf_publish_is_wanted(conn->worker, GF_SUBSCRIPTION_CHANNEL))
         gf_publish_event(conn->worker, GF_OTHER_NODE, words[1], words[2]);
+}
+
+void gf_events_count(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
+{
+    const struct gf_command *command =
+        count == 3 ? gf_registry_find(conn->worker->plugins->registry, words[2]) : NULL;
+
+    if (command && (command->traits & GF_PUBLISHES))
+        gf_publish_count(conn, command, words[1]);
+    else
+        gf_served_refuse(conn);
 }
 
 /* A long message that is still leaving is no silence. */

@@ -30,6 +30,9 @@ bool gf_events_must_drain(const struct gf_conn *conn, const struct gf_command *c
 /* gf_events_receive - "@event channel message"; "@event" alone tells of a loss. */
 void gf_events_receive(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);
 
+/* gf_events_count - "@count channel PUBLISH|SPUBLISH": the receivers of a message that is held. */
+void gf_events_count(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);
+
 /* gf_events_tick - five times in an election timeout: tells of losses, finds late nodes, and
  * forgets those that have gone. gf_events_leave - forgets all. */
 void gf_events_tick(struct gf_worker *worker);

@@ -55,6 +55,7 @@ static const struct {
     {"@room", gf_node_participant_step},
     {"@busy", gf_node_participant_step},
     {"@event", gf_events_receive},
+    {"@count", gf_events_count},
     {"@move", gf_move_in_receive},
     {"@beat", gf_registrar_beat},
     {"@ask", gf_doubt_answer},
