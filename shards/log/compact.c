@@ -302,6 +302,14 @@ static void compact_granted(struct gf_claim *claim)
         compact->op.done(&compact->op, GF_OK);
 }
 
+static void compact_refused(struct gf_claim *claim, enum gf_claim_refusal why)
+{
+    struct gf_worker *worker = gf_container(claim, struct gf_worker, compact.claim);
+
+    (void)why;
+    gf_compact_leave_partition(worker, worker->compact.partition);
+}
+
 static void compact_queue(struct gf_worker *worker)
 {
     struct gf_compact *compact = &worker->compact;
@@ -313,6 +321,7 @@ static void compact_queue(struct gf_worker *worker)
         .count = 1,
         .reads = true,
         .granted = compact_granted,
+        .refused = worker->durable.serving ? compact_refused : NULL,
     };
     is_free = gf_locks_claim(&worker->locks, &compact->claim);
     GF_ASSERT(!is_free);

@@ -10,6 +10,7 @@
 #include "raft/spread.h"
 #include "shards/log/compact_reserve.h"
 #include "shards/log/compact_resume.h"
+#include "shards/log/replay_joint.h"
 #include "shards/map/command_run.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -17,6 +18,7 @@
 /* A log may be so many times as large as its core's data, and so many segments larger: one that was
  * just written anew must not be too large. That takes the data's size, and the segment where it
  * begins, the one where it ends, and the next one. */
+#define OLD_LOCK_MS 1000u
 #define LOG_PER_DATA 2u
 #define LOG_SEGMENTS_MIN 4u
 #define SPARE_PART 16u  /* of a segment, and of the data: what a round may take besides the keys */
@@ -631,13 +633,22 @@ bool gf_compact_is_overdue(const struct gf_worker *worker)
            (past > ample && gf_compact_share_size(worker) < ample);
 }
 
+/* Its rewrite would stop at a locked key, and hold up those of the core's other partitions. */
+static bool has_old_lock(const struct gf_worker *worker, uint16_t id)
+{
+    uint64_t now_ms = gf_core_now_ms(worker->core);
+
+    return gf_replay_first_aside(&worker->replay, id) ||
+           gf_locks_held_since(&worker->locks, id, now_ms) + OLD_LOCK_MS < now_ms;
+}
+
 uint32_t gf_compact_asked_partition(const struct gf_worker *worker)
 {
     for (uint32_t i = 0; i < worker->owned_count; i++) {
         uint16_t id = worker->owned[i];
 
         if (gf_serving_has(worker->durable.serving, id) &&
-            gf_group_is_asked(worker->durable.replicas, id))
+            gf_group_is_asked(worker->durable.replicas, id) && !has_old_lock(worker, id))
             return id;
     }
     return GF_NO_PARTITION;

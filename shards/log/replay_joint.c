@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "core/alloc.h"
+#include "modules/registry.h"
 #include "shards/log/joint_commit.h"
 #include "shards/log/record.h"
 #include "shards/log/replay_command.h"
@@ -60,9 +61,10 @@ bool gf_replay_has_aside(const struct gf_replay *replay, uint16_t partition, uin
     return aside_find(replay, partition, number) != NULL;
 }
 
-const struct gf_aside *gf_replay_first_aside(struct gf_replay *replay, uint16_t partition)
+const struct gf_aside *gf_replay_first_aside(const struct gf_replay *replay, uint16_t partition)
 {
-    struct gf_link *link = gf_list_peek_front(&joints_of(replay, partition)->asides);
+    struct gf_link *link =
+        replay->joints ? gf_list_peek_front(&replay->joints[partition].asides) : NULL;
 
     return link ? gf_container(link, struct gf_aside, partition_link) : NULL;
 }
@@ -156,6 +158,74 @@ bool gf_replay_joint_done(struct gf_worker *worker, uint16_t partition, uint64_t
     ran = aside_run(worker, aside);
     aside_free(aside);
     return ran;
+}
+
+/* The applier may have paused within an entry of another partition. */
+bool gf_replay_joint_done_served(struct gf_worker *worker, uint16_t partition, uint64_t number)
+{
+    struct gf_replay *replay = &worker->replay;
+    struct gf_replay paused = *replay;
+    bool ran;
+
+    replay->inner = (struct gf_entry_reader){0};
+    replay->partitions = worker->partitions;
+    replay->pace = NULL;
+    ran = gf_replay_joint_done(worker, partition, number);
+    gf_entry_reader_deinit(&replay->inner);
+    replay->inner = paused.inner;
+    replay->partitions = paused.partitions;
+    replay->pace = paused.pace;
+    replay->partition = paused.partition;
+    replay->has_strayed = paused.has_strayed;
+    return ran;
+}
+
+static void hash_add(const struct gf_worker *worker, struct gf_buf *hashes, struct gf_bytes key)
+{
+    uint64_t hash = gf_keyspace_hash(worker->server->hash_seed, key);
+
+    gf_buf_add(hashes, (struct gf_bytes){.data = (const char *)&hash, .size = sizeof(hash)});
+}
+
+static bool command_keys_add(const struct gf_worker *worker, const struct gf_entry_reader *reader,
+                             struct gf_buf *hashes)
+{
+    const struct gf_command *container;
+    const struct gf_command *command = gf_registry_find_words(
+        worker->plugins->registry, reader->words, reader->words_count, &container);
+    uint32_t *indexes, count;
+
+    if (!command || !gf_command_arity_ok(command, reader->words_count) ||
+        (command->flags & (GF_ALL_KEYS | GF_HOME)))
+        return false;
+    indexes = gf_alloc(GF_MEMORY_OTHER, reader->words_count * sizeof(*indexes));
+    count =
+        gf_command_keys(command, reader->words, reader->words_count, indexes, reader->words_count);
+    for (uint32_t i = 0; i < count; i++)
+        hash_add(worker, hashes, reader->words[indexes[i]]);
+    gf_free(GF_MEMORY_OTHER, indexes);
+    return true;
+}
+
+bool gf_replay_aside_keys(struct gf_worker *worker, const struct gf_aside *aside,
+                          struct gf_buf *hashes, uint64_t *since_ms)
+{
+    struct gf_limits limits = worker->replay.logs[aside->partition].limits;
+    struct gf_entry_reader reader = {0};
+    enum gf_entry_result what;
+    bool is_known = true;
+
+    gf_entry_read(&reader, aside->entry, &limits);
+    while (is_known && (what = gf_entry_next(&reader)) != GF_ENTRY_END) {
+        if (what == GF_ENTRY_VALUE && reader.value.draft == 0)
+            hash_add(worker, hashes, reader.value.key);
+        else
+            is_known = what == GF_ENTRY_RAN && command_keys_add(worker, &reader, hashes);
+        if (reader.seen.now_ms < *since_ms)
+            *since_ms = reader.seen.now_ms;
+    }
+    gf_entry_reader_deinit(&reader);
+    return is_known;
 }
 
 void gf_replay_joint_abort(struct gf_replay *replay, uint16_t partition, uint64_t number)

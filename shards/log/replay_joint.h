@@ -29,10 +29,18 @@ void gf_replay_joint_add(struct gf_replay *replay, uint16_t partition,
 
 bool gf_replay_has_aside(const struct gf_replay *replay, uint16_t partition, uint64_t number);
 /* gf_replay_first_aside - of the partition; or NULL. */
-const struct gf_aside *gf_replay_first_aside(struct gf_replay *replay, uint16_t partition);
+const struct gf_aside *gf_replay_first_aside(const struct gf_replay *replay, uint16_t partition);
 
 /* gf_replay_joint_done - the log says that a part counts: runs it. */
 bool gf_replay_joint_done(struct gf_worker *worker, uint16_t partition, uint64_t number);
+
+/* gf_replay_joint_done_served - the same in a partition that this core serves (serving.h). */
+bool gf_replay_joint_done_served(struct gf_worker *worker, uint16_t partition, uint64_t number);
+
+/* gf_replay_aside_keys - appends the hashes of the keys that a part changes, and lowers *since_ms
+ * to its clock. Returns false: it may change any key, or needs a draft. */
+bool gf_replay_aside_keys(struct gf_worker *worker, const struct gf_aside *aside,
+                          struct gf_buf *hashes, uint64_t *since_ms);
 
 /* gf_replay_joint_abort - the log says that a part does not count: drops it. */
 void gf_replay_joint_abort(struct gf_replay *replay, uint16_t partition, uint64_t number);

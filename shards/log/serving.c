@@ -43,9 +43,7 @@ bool gf_serving_is_applied(const struct gf_worker *worker, uint16_t partition)
 bool gf_serving_may_begin(struct gf_worker *worker, uint16_t partition)
 {
     return gf_groups_are_steady(worker->durable.replicas) &&
-           gf_serving_is_applied(worker, partition) &&
-           !gf_replay_first_aside(&worker->replay, partition) &&
-           gf_promise_is_reached(worker, partition);
+           gf_serving_is_applied(worker, partition) && gf_promise_is_reached(worker, partition);
 }
 
 void gf_serving_begin(struct gf_worker *worker, uint16_t partition)
@@ -180,9 +178,10 @@ enum gf_evidence gf_serving_evidence(struct gf_worker *worker, uint16_t partitio
         return GF_EVIDENCE_LATER;
     if (gf_outcomes_have(gf_replay_outcomes(&worker->replay, partition), number))
         return GF_EVIDENCE_DONE;
+    if (gf_replay_has_aside(&worker->replay, partition, number))
+        return GF_EVIDENCE_PART;
     if (is_followed)
-        return gf_replay_has_aside(&worker->replay, partition, number) ? GF_EVIDENCE_PART
-                                                                       : GF_EVIDENCE_NONE;
+        return GF_EVIDENCE_NONE;
     position = gf_open_joints_position(worker, partition, number);
     if (position != 0)
         return position <= worker->durable.settled ? GF_EVIDENCE_PART : GF_EVIDENCE_LATER;

@@ -50,7 +50,7 @@ static inline bool gf_serving_has(const struct gf_serving *serving, uint16_t par
 /* gf_serving_is_applied - the core leads the partition, and has applied all of its log. */
 bool gf_serving_is_applied(const struct gf_worker *worker, uint16_t partition);
 
-/* gf_serving_may_begin - that, and no part is undecided, and the clock has reached its promise. */
+/* gf_serving_may_begin - that, and the clock has reached its promise. */
 bool gf_serving_may_begin(struct gf_worker *worker, uint16_t partition);
 
 /* No request uses the partition, and it is on this core. */

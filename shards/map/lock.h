@@ -59,6 +59,7 @@ enum gf_claim_refusal {
     GF_CLAIM_BACK_OFF,      /* its owner must release all its locks, and may then begin again */
     GF_CLAIM_BUSY_SCRIPT,   /* it waits for a script that has run for too long */
     GF_CLAIM_BUSY_FUNCTION, /* the same, for a function */
+    GF_CLAIM_DOWN,          /* it waits for a write whose outcome a lost partition has */
 };
 
 /* One party that wants partitions of this core. Embedded in its owner; zeroed = idle. */
@@ -222,11 +223,11 @@ void gf_locks_cancel(struct gf_locks *locks, struct gf_claim *claim);
 void gf_locks_back_off(struct gf_locks *locks);
 
 /* gf_locks_refuse - refuse every claim that waits now and conflicts with `held`, a granted claim.
- * Claims that only wait behind those are not refused. `why` is one of the two BUSY reasons. */
+ * Claims that only wait behind those are not refused. `why` is not GF_CLAIM_BACK_OFF. */
 void gf_locks_refuse(struct gf_locks *locks, const struct gf_claim *held,
                      enum gf_claim_refusal why);
 
-/* gf_claim_refusal_message - the BUSY error for a refusal other than GF_CLAIM_BACK_OFF. */
+/* gf_claim_refusal_message - the error for a refusal other than GF_CLAIM_BACK_OFF. */
 enum gf_message_id gf_claim_refusal_message(enum gf_claim_refusal why);
 
 /* gf_locks_take - lock what the caller has just found not to be held, ahead of all waiting claims.

@@ -110,5 +110,7 @@ void gf_locks_refuse(struct gf_locks *locks, const struct gf_claim *held, enum g
 enum gf_message_id gf_claim_refusal_message(enum gf_claim_refusal why)
 {
     GF_ASSERT(why != GF_CLAIM_BACK_OFF);
+    if (why == GF_CLAIM_DOWN)
+        return GF_MSG_CLUSTER_DOWN;
     return why == GF_CLAIM_BUSY_SCRIPT ? GF_MSG_BUSY_SCRIPT : GF_MSG_BUSY_FUNCTION;
 }

@@ -5,6 +5,7 @@
 #include "raft/spread.h"
 #include "shards/clients/conn_log.h"
 #include "shards/log/ahead.h"
+#include "shards/log/replay_joint.h"
 #include "shards/nodes/inheritance.h"
 #include "shards/nodes/lanes.h"
 #include "shards/nodes/ownership.h"
@@ -174,11 +175,14 @@ static bool partition_look(struct gf_worker *worker, uint16_t id,
     enum gf_serving_state state = worker->durable.serving->partitions[id].state;
     uint32_t place = gf_map_copies_find(&it->copies, directory->self);
     bool is_owner = it->owner != GF_NO_NODE && it->owner == directory->self;
+    bool has_locks = state == GF_SERVING_SERVED && gf_replay_first_aside(&worker->replay, id);
 
-    order->may_begin[id] = is_owner && gf_serving_may_begin(worker, id);
-    if (is_owner && state == GF_SERVING_FOLLOWED)
+    order->may_begin[id] = is_owner && gf_inheritance_may_begin(worker, id);
+    if (is_owner)
         gf_inheritance_look(worker, id);
-    if (is_owner && it->move != 0 && worker->nodes->copies->wish.number == 0 &&
+    if (has_locks && order->gives_up)
+        worker->nodes->copies->loss = "it stops, and has an undecided write";
+    if (is_owner && it->move != 0 && !has_locks && worker->nodes->copies->wish.number == 0 &&
         worker->core->now_ns >= worker->nodes->copies->rest_end_ns &&
         (standing.has_heir || state == GF_SERVING_FOLLOWED))
         hand_over_begin(worker, id);
@@ -262,13 +266,13 @@ void gf_copies_start(struct gf_worker *worker)
 /* In an orderly stop it serves nothing any more. */
 void gf_copies_leave(struct gf_worker *worker)
 {
-    gf_inheritance_tidy(worker);
     gf_lanes_stop(worker);
     gf_apply_leave(worker);
-    if (!worker->record.on)
-        return;
-    gf_serving_freeze(worker);
-    gf_serving_abandon(worker);
+    if (worker->record.on) {
+        gf_serving_freeze(worker);
+        gf_serving_abandon(worker);
+    }
+    gf_inheritance_tidy(worker);
 }
 
 void gf_copies_stop(struct gf_worker *worker)

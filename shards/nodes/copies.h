@@ -32,6 +32,7 @@ struct gf_agreement {
 struct gf_copies_order {
     enum gf_tenure tenure;
     bool has_new_map;
+    bool gives_up;
     struct gf_pause_news news;
     struct gf_wave_news wave;
     bool *may_begin; /* by partition; each core writes its own */

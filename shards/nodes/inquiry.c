@@ -9,10 +9,12 @@
 #include "shards/worker.h"
 
 #define REST_PART 100u /* of an election timeout, after a question without an answer */
+#define LONG_TIMEOUTS 6u
 
 struct gf_inquiry {
     struct gf_worker *worker;
     uint64_t number;
+    uint64_t since_ns;
     void (*done)(void *owner, bool counts);
     void *owner;
     struct gf_circuit *circuit; /* of the question under way; or NULL */
@@ -100,6 +102,7 @@ struct gf_inquiry *gf_inquiry_start(struct gf_worker *worker, uint64_t number,
 
     *inquiry = (struct gf_inquiry){.worker = worker,
                                    .number = number,
+                                   .since_ns = worker->core->now_ns,
                                    .done = done,
                                    .owner = owner,
                                    .timer.fired = timer_fired,
@@ -108,6 +111,12 @@ struct gf_inquiry *gf_inquiry_start(struct gf_worker *worker, uint64_t number,
     memcpy(inquiry->partitions, partitions, size);
     gf_timer_start(worker->core, &inquiry->timer, 0);
     return inquiry;
+}
+
+bool gf_inquiry_is_long(const struct gf_inquiry *inquiry)
+{
+    return inquiry->worker->core->now_ns >
+           inquiry->since_ns + gf_directory_timeouts_ns(inquiry->worker, LONG_TIMEOUTS);
 }
 
 void gf_inquiry_destroy(struct gf_inquiry *inquiry)

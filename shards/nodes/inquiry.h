@@ -21,5 +21,8 @@ struct gf_inquiry *gf_inquiry_start(struct gf_worker *worker, uint64_t number,
                                     const uint16_t *partitions, uint32_t count,
                                     void (*done)(void *owner, bool counts), void *owner);
 
+/* gf_inquiry_is_long - it has lasted longer than a failover, so some partition is down. */
+bool gf_inquiry_is_long(const struct gf_inquiry *inquiry);
+
 /* gf_inquiry_destroy - at any time, also within `done`. Accepts NULL. */
 void gf_inquiry_destroy(struct gf_inquiry *inquiry);

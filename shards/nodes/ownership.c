@@ -5,6 +5,7 @@
 #include "shards/log/fanout.h"
 #include "shards/memory/background.h"
 #include "shards/nodes/heartbeat.h"
+#include "shards/nodes/inheritance.h"
 #include "shards/nodes/move_in.h"
 #include "shards/nodes/reach.h"
 #include "shards/nodes/state.h"
@@ -128,6 +129,11 @@ static void directory_renew(struct gf_worker *worker, const struct order *order)
         directory->homes[id] = directory->states[id] == GF_PARTITION_SERVED
                                    ? worker->server->router.owners[id]
                                    : GF_NOT_HERE;
+        if (directory->states[id] != GF_PARTITION_CLOSED &&
+            order->map.partitions[id].owner != GF_NO_NODE)
+            directory->unserved_ns[id] = 0;
+        else if (directory->unserved_ns[id] == 0)
+            directory->unserved_ns[id] = worker->core->now_ns;
         directory->is_settled &=
             wanted_of(order, id) == order->held[id] && given_of(order, id) == order->held[id];
     }
@@ -159,6 +165,7 @@ static void round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
     struct gf_copies_order copies_order = {.tenure = order->tenure,
                                            .has_new_map =
                                                worker->directory->map.version != order->map.version,
+                                           .gives_up = order->gives_up,
                                            .news = order->news,
                                            .wave = order->wave,
                                            .may_begin = order->may_begin};
@@ -231,8 +238,8 @@ static void swap_run_logged(struct gf_worker *worker, struct gf_partition_task *
         for (uint32_t db = 0; db < partition->databases_count; db++)
             gf_events_cleared(&worker->events, partition, db);
     }
-    if (!swap->had_keys && gf_serving_may_begin(worker, swap->partition))
-        gf_serving_begin(worker, swap->partition);
+    if (!swap->had_keys && gf_inheritance_may_begin(worker, swap->partition))
+        gf_inheritance_begin(worker, swap->partition);
     else
         swap->since = 0;
     gf_stamps_note_partition(worker, swap->partition);

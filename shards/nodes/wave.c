@@ -2,6 +2,7 @@
 #include "shards/nodes/wave.h"
 
 #include "shards/log/open_joints.h"
+#include "shards/nodes/state.h"
 #include "shards/placement/directory.h"
 #include "shards/worker.h"
 
@@ -28,7 +29,7 @@ struct gf_wave_report gf_wave_look(struct gf_worker *worker, struct gf_wave_core
         return report;
     }
     outcomes_age(worker, core, news);
-    if (worker->directory->is_settled &&
+    if (worker->directory->is_settled && gf_list_empty(&worker->nodes->inherited) &&
         (core->passing.number != news.number ||
          core->passing.version != worker->directory->map.version)) {
         core->passing = (struct gf_wave_report){news.number, worker->directory->map.version, false};

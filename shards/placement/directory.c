@@ -14,6 +14,7 @@ struct gf_directory *gf_directory_create(uint32_t partitions_count)
         .states = gf_alloc_zero(GF_MEMORY_OTHER, partitions_count),
         .homes = gf_alloc(GF_MEMORY_OTHER, partitions_count * sizeof(uint16_t)),
         .nowhere = gf_alloc(GF_MEMORY_OTHER, partitions_count * sizeof(uint16_t)),
+        .unserved_ns = gf_alloc_zero(GF_MEMORY_OTHER, partitions_count * sizeof(uint64_t)),
         .routers = gf_alloc_zero(GF_MEMORY_OTHER, (GF_CORES_MAX + 1) * sizeof(struct gf_router)),
     };
     gf_cluster_map_init(&directory->map, partitions_count);
@@ -33,6 +34,7 @@ void gf_directory_destroy(struct gf_directory *directory)
     gf_free(GF_MEMORY_OTHER, directory->states);
     gf_free(GF_MEMORY_OTHER, directory->homes);
     gf_free(GF_MEMORY_OTHER, directory->nowhere);
+    gf_free(GF_MEMORY_OTHER, directory->unserved_ns);
     gf_free(GF_MEMORY_OTHER, directory);
 }
 
@@ -61,6 +63,22 @@ uint64_t gf_directory_timeouts_ns(const struct gf_worker *worker, uint32_t count
 bool gf_directory_is_overdue(const struct gf_worker *worker, uint64_t since_ns)
 {
     return worker->core->now_ns > since_ns + gf_directory_timeouts_ns(worker, GF_WAIT_TIMEOUTS);
+}
+
+bool gf_directory_is_down(const struct gf_worker *worker, uint32_t partition)
+{
+    uint64_t since_ns = worker->directory->unserved_ns[partition];
+
+    return since_ns != 0 && gf_directory_is_overdue(worker, since_ns);
+}
+
+bool gf_directory_is_any_down(const struct gf_worker *worker)
+{
+    for (uint32_t id = 0; id < worker->directory->map.partitions_count; id++) {
+        if (gf_directory_is_down(worker, id))
+            return true;
+    }
+    return false;
 }
 
 bool gf_directory_lets_use(struct gf_worker *worker, uint16_t partition, uint64_t generation)

@@ -36,11 +36,12 @@ struct gf_node_set {
 
 struct gf_directory {
     struct gf_cluster_map map;
-    uint16_t self;               /* GF_NO_NODE: the map lacks this node */
-    uint8_t *states;             /* enum gf_partition_state, by partition; owned */
-    uint16_t *homes;             /* the core of each SERVED partition, else GF_NOT_HERE; owned */
-    uint16_t *nowhere;           /* all GF_NOT_HERE: `homes` without a lease; owned */
-    uint64_t lease_end_ns;       /* by this node's monotonic clock */
+    uint16_t self;         /* GF_NO_NODE: the map lacks this node */
+    uint8_t *states;       /* enum gf_partition_state, by partition; owned */
+    uint16_t *homes;       /* the core of each SERVED partition, else GF_NOT_HERE; owned */
+    uint16_t *nowhere;     /* all GF_NOT_HERE: `homes` without a lease; owned */
+    uint64_t *unserved_ns; /* by partition: since when it is CLOSED or has no owner; or 0; owned */
+    uint64_t lease_end_ns; /* by this node's monotonic clock */
     uint64_t paused_generation;  /* of requests: the first that may not use a PAUSED partition */
     struct gf_router *routers;   /* of other nodes, by their number of cores; owned */
     bool is_settled;             /* this node holds the keys of all its partitions, and no others */
@@ -62,6 +63,11 @@ uint64_t gf_directory_timeouts_ns(const struct gf_worker *worker, uint32_t count
 
 /* gf_directory_is_overdue - a wait for another node that began then has lasted too long. */
 bool gf_directory_is_overdue(const struct gf_worker *worker, uint64_t since_ns);
+
+/* gf_directory_is_down - the partition has been CLOSED, or without an owner, for longer than that.
+ * Only its owner knows the first. */
+bool gf_directory_is_down(const struct gf_worker *worker, uint32_t partition);
+bool gf_directory_is_any_down(const struct gf_worker *worker);
 
 /* gf_directory_lets_use - a request of this generation, which is under way, may use the partition.
  */

@@ -454,7 +454,7 @@ static void go_on(struct gf_blocked *blocked)
         finish(blocked);
     else if (blocked->end == GF_WAIT_UNBLOCKED)
         fail(blocked, GF_MSG_UNBLOCKED);
-    else if (gf_spread_is_down(worker) || (relay && gf_relay_is_overdue(relay)))
+    else if (where.is_down || gf_spread_is_down(worker) || (relay && gf_relay_is_overdue(relay)))
         fail(blocked, GF_MSG_CLUSTER_DOWN);
     else if (!relay || where.must_wait || gf_relay_is_resting(relay) ||
              worker->directory->map.version < blocked->terms.version)

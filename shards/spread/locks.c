@@ -164,6 +164,8 @@ static bool parties_find(struct gf_coordinator *c, struct wish *wish)
         wish->parties[i] = NULL;
         if (gf_touched_find(&c->keys, wish->keys[i].hash))
             continue;
+        if (gf_directory_is_down(c->batch->hold.worker, wish->keys[i].partition))
+            return gf_coordinator_fail(c, GF_TXN_DOWN);
         if (owner == GF_NO_NODE || (c->own && owner == c->batch->hold.worker->directory->self))
             return false;
         wish->parties[i] = party_of_node(c, owner);
@@ -257,7 +259,7 @@ static enum answer wish_ask(struct gf_coordinator *c, struct wish *wish)
  * may give its partitions away and stop. It may be asked anew. */
 static bool may_ask_again(struct gf_coordinator *c)
 {
-    if (c->batch->hold.may_restart)
+    if (c->failure != GF_TXN_GO || c->batch->hold.may_restart)
         return gf_coordinator_fail(c, GF_TXN_RESTART);
     if (gf_round_is_hopeless(&c->round))
         return gf_coordinator_fail(c, GF_TXN_LOST);
@@ -337,8 +339,10 @@ static enum answer all_ask(struct gf_coordinator *c, enum gf_lock_mode mode)
 
     for (uint32_t i = 0; i < c->round.count; i++)
         c->round.parties[i]->is_asked = false;
+    if (gf_directory_is_any_down(worker))
+        (void)gf_coordinator_fail(c, GF_TXN_DOWN);
     for (uint32_t id = 0; id < map->partitions_count; id++) {
-        if (map->partitions[id].owner == GF_NO_NODE)
+        if (map->partitions[id].owner == GF_NO_NODE || c->failure != GF_TXN_GO)
             return BOUNCED;
     }
     if (c->own && !gf_directory_lets_use_all(worker, c->batch->job->request->generation))
@@ -399,6 +403,7 @@ enum gf_txn_verdict gf_node_locks_want_token(struct gf_batch *batch)
     c->has_token = answers_await(c, patience_of(c)) == GRANTED;
     c->round.token = c->has_token ? party : NULL;
     if (!c->has_token)
-        (void)gf_coordinator_fail(c, GF_TXN_RESTART);
+        (void)gf_coordinator_fail(c, gf_directory_is_down(batch->hold.worker, 0) ? GF_TXN_DOWN
+                                                                                 : GF_TXN_RESTART);
     return c->failure;
 }

@@ -1,6 +1,7 @@
 /* Prepares, resolves and aborts a hold. See logged.h. */
 #include "shards/spread/logged.h"
 
+#include "shards/messages/publish.h"
 #include "shards/nodes/copies.h"
 #include "shards/nodes/inquiry.h"
 #include "shards/spread/state.h"
@@ -8,6 +9,7 @@
 #include "shards/worker.h"
 
 #define LOOK_NS 1000000u
+#define REFUSAL_NS 20000000u /* between two times that those who wait for its keys are refused */
 
 struct preparing {
     struct gf_link link; /* gf_spread.preparing */
@@ -67,10 +69,31 @@ bool gf_logged_resolve(struct gf_hold *hold)
     struct gf_inquiry *inquiry = gf_inquiry_start(hold->worker, joint->number, joint->partitions,
                                                   joint->partitions_count, inquiry_done, &wait);
 
-    while (!wait.is_over && !is_deposed(hold))
+    while (!wait.is_over && !is_deposed(hold) && !gf_inquiry_is_long(inquiry))
         gf_hold_yield(hold, LOOK_NS);
+    hold->txn.terms.busy = GF_TXN_DOWN;
+    while (!wait.is_over && !is_deposed(hold))
+        gf_hold_yield(hold, REFUSAL_NS);
+    hold->txn.terms.busy = GF_TXN_GO;
     gf_inquiry_destroy(inquiry);
     return wait.counts && !is_deposed(hold);
+}
+
+static void messages_drop(struct gf_hold *hold)
+{
+    (void)gf_embargo_void(hold->worker, &hold->txn.terms.joint.staged);
+}
+
+static void messages_lose(struct gf_hold *hold)
+{
+    if (gf_embargo_void(hold->worker, &hold->txn.terms.joint.staged))
+        gf_publish_loss(hold->worker);
+}
+
+void gf_logged_drop_messages(struct gf_hold *hold, bool is_aborted)
+{
+    if (hold->worker->embargo.bundles.count > 0)
+        gf_hold_await(hold, is_aborted ? messages_drop : messages_lose);
 }
 
 /* In an abandoned log the hold's commit is lost, and so its partitions are built again. */
@@ -80,6 +103,7 @@ void gf_logged_abort(struct gf_hold *hold, struct gf_undo *undo)
         return;
     if (!is_deposed(hold) && undo && gf_undo_is_complete(undo) && gf_undo_restore(undo) == 0) {
         gf_txn_discard(&hold->txn);
+        gf_logged_drop_messages(hold, true);
         return;
     }
     if (!is_deposed(hold))

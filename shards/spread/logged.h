@@ -19,12 +19,16 @@ uint32_t gf_logged_prepare(struct gf_hold *hold, uint64_t number, const uint16_t
                            uint32_t count);
 
 /* gf_logged_resolve - for a prepared hold that has lost its coordinator: whether the joint counts.
- * A node that is deposed meanwhile gets false. */
+ * A node that is deposed meanwhile gets false. If it takes long, its keys answer CLUSTERDOWN. */
 bool gf_logged_resolve(struct gf_hold *hold);
 
 /* gf_logged_abort - the hold's changes do not count. If `undo` is NULL, or cannot restore them all,
  * the node is deposed. */
 void gf_logged_abort(struct gf_hold *hold, struct gf_undo *undo);
+
+/* gf_logged_drop_messages - those that the hold has published or caused (log/embargo.h). If its
+ * transaction may count all the same, subscribers are closed. */
+void gf_logged_drop_messages(struct gf_hold *hold, bool is_aborted);
 
 /* gf_logged_confirm - a hold that has only read gives its keys back, and waits for a read check. */
 void gf_logged_confirm(struct gf_hold *hold);

@@ -80,6 +80,17 @@ static bool lock_is_served(const struct gf_node_participant *p, const struct loc
     return true;
 }
 
+static bool lock_is_down(const struct gf_worker *worker, const struct lock *lock)
+{
+    bool is_down = lock->mode == GF_LOCK_TOKEN && gf_directory_is_down(worker, 0);
+
+    if (lock->mode == GF_LOCK_ALL || lock->mode == GF_LOCK_STAY)
+        return gf_directory_is_any_down(worker);
+    for (uint32_t i = 0; i < lock->count; i++)
+        is_down |= gf_directory_is_down(worker, lock->keys[i].partition);
+    return is_down;
+}
+
 /* The token goes with partition 0, which does not move while it is taken (nodes/ownership.c). */
 static enum gf_txn_verdict token_take(struct gf_node_participant *p)
 {
@@ -123,7 +134,9 @@ static bool lock_step(struct gf_node_participant *p)
     struct lock lock;
     bool is_good = lock_parse(p, &lock);
 
-    if (is_good && lock_is_served(p, &lock)) {
+    if (is_good && lock_is_down(hold->worker, &lock)) {
+        gf_resp_put_header(&p->answer, ':', GF_TXN_DOWN);
+    } else if (is_good && lock_is_served(p, &lock)) {
         p->id = lock.id;
         if (p->first_since == 0 && lock.count > 0) {
             p->first_partition = lock.keys[0].partition;

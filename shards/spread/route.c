@@ -110,8 +110,8 @@ static enum gf_admission_verdict not_here(const struct request *r, const struct 
     bool is_away = gf_where_is_away(where, worker);
     struct gf_relay *relay;
 
-    if (is_behind(conn) || (where->must_wait && !where->is_several))
-        return wait_unless(r, false);
+    if (is_behind(conn) || where->is_down || (where->must_wait && !where->is_several))
+        return wait_unless(r, where->is_down);
     if (gf_spread_is_final(conn))
         return bounce(r, worker->directory->map.version);
     if (is_away && redirects(conn, where))
@@ -186,7 +186,7 @@ static enum gf_admission_verdict route_on_all_keys(const struct request *r)
         return as_job(r, gf_walk_run);
     if (is_behind(conn) ||
         !gf_directory_lets_use_all(conn->worker, conn->worker->requests_generation))
-        return wait_unless(r, false);
+        return wait_unless(r, gf_directory_is_any_down(conn->worker));
     return GF_ADMIT_GO;
 }
 
@@ -218,6 +218,16 @@ static enum gf_admission_verdict route_exec(const struct request *r)
         return GF_ADMIT_GO;
     gf_forward_exec(conn, where.node, r->command);
     return GF_ADMIT_PASSED;
+}
+
+/* A partition that is not served yet may still take in the writes of its last leader. */
+static enum gf_admission_verdict route_watch(const struct request *r)
+{
+    struct gf_where where = GF_WHERE_NOWHERE;
+
+    for (uint32_t i = 1; i < r->count; i++)
+        gf_where_add_key(&where, r->conn->worker, r->words[i]);
+    return where.must_wait ? wait_unless(r, where.is_down) : GF_ADMIT_GO;
 }
 
 /* The sender has the script, and sends its text the next time. */
@@ -273,6 +283,8 @@ enum gf_admission_verdict gf_spread_route(struct gf_conn *conn, const struct gf_
         return route_script(&r);
     if (conn->transaction && gf_transaction_is_exec(command))
         return route_exec(&r);
+    if ((command->traits & GF_WATCHES) && gf_spread_is_final(conn))
+        return route_watch(&r);
     if ((command->flags & GF_HOME) || (command->traits & GF_PUBLISHES))
         return gf_session_call_spans(conn, command, words, r.count)
                    ? as_job(&r, gf_session_call_run)

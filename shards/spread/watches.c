@@ -106,6 +106,7 @@ static enum gf_txn_verdict node_watch(struct gf_batch *batch, struct gf_conn *co
     enum gf_txn_verdict verdict = GF_TXN_GO;
     struct gf_round_of_nodes round;
     struct gf_party *party;
+    struct gf_bytes reply;
 
     gf_round_init(&round, batch);
     party = gf_round_add(&round, set->circuit ? GF_NO_NODE : node);
@@ -113,7 +114,10 @@ static enum gf_txn_verdict node_watch(struct gf_batch *batch, struct gf_conn *co
         gf_party_adopt(party, set->circuit);
     gf_resp_put_request(gf_party_request(party), call->words, call->words_count);
     (void)gf_round_await(&round, 0);
-    if (!gf_resp_is(gf_party_reply(party), '+'))
+    reply = gf_party_reply(party);
+    if (gf_resp_is(reply, '-'))
+        verdict = GF_TXN_DOWN;
+    else if (!gf_resp_is(reply, '+'))
         verdict = gf_round_failure(&round, batch->job);
     for (uint32_t i = 1; i < call->words_count && verdict == GF_TXN_GO; i++) {
         struct gf_hold_key key = gf_hold_key_of(worker, call->words[i]);
@@ -144,7 +148,8 @@ enum gf_txn_verdict gf_watches_add(struct gf_batch *batch, const struct gf_call 
     words[0] = call->words[0];
     for (uint32_t count = call->words_count; count > 1 && verdict == GF_TXN_GO;) {
         const struct gf_map_partition *partitions = worker->directory->map.partitions;
-        uint16_t node = partitions[gf_hold_key_of(worker, left[1]).partition].owner;
+        uint16_t first = gf_hold_key_of(worker, left[1]).partition;
+        uint16_t node = partitions[first].owner;
         uint32_t rest = 1;
 
         part.words_count = 1;
@@ -156,7 +161,9 @@ enum gf_txn_verdict gf_watches_add(struct gf_batch *batch, const struct gf_call 
         }
         count = rest;
         if (node == GF_NO_NODE)
-            verdict = gf_spread_is_down(worker) ? GF_TXN_DOWN : GF_TXN_RESTART;
+            verdict = gf_spread_is_down(worker) || gf_directory_is_down(worker, first)
+                          ? GF_TXN_DOWN
+                          : GF_TXN_RESTART;
         else
             verdict = node_watch(batch, conn, node, &part);
     }

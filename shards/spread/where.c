@@ -31,6 +31,7 @@ void gf_where_add_partition(struct gf_where *where, const struct gf_worker *work
 {
     uint16_t owner = worker->directory->map.partitions[id].owner;
 
+    where->is_down |= gf_directory_is_down(worker, id);
     if (owner == GF_NO_NODE) {
         where->must_wait = true;
         return;

@@ -29,6 +29,7 @@ struct gf_where {
     uint16_t node;   /* of the first key; GF_NO_NODE: there is none yet */
     bool is_several; /* its keys are on several nodes, or only its run will tell them */
     bool must_wait;  /* a partition has no owner, or this node owns it and does not serve it now */
+    bool is_down;    /* ... and has not for too long */
     uint32_t first_slot;
 };
 

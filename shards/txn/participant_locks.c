@@ -231,6 +231,11 @@ bool gf_participant_try(struct gf_worker *worker, struct gf_participant *p)
 /* Of a paused script. A participant that waits may have been granted its claim afterwards. */
 static void say_busy(struct gf_worker *worker, const struct gf_participant *p)
 {
+    static const enum gf_claim_refusal refusals[] = {
+        [GF_TXN_BUSY_SCRIPT] = GF_CLAIM_BUSY_SCRIPT,
+        [GF_TXN_BUSY_FUNCTION] = GF_CLAIM_BUSY_FUNCTION,
+        [GF_TXN_DOWN] = GF_CLAIM_DOWN,
+    };
     enum gf_txn_verdict busy = p->terms->busy;
     struct gf_claim held;
 
@@ -238,8 +243,7 @@ static void say_busy(struct gf_worker *worker, const struct gf_participant *p)
         return;
     held = p->has_all ? takes_claim(p->partitions, p->partitions_count)
                       : keys_claim(p, 0, p->keys_locked);
-    gf_locks_refuse(&worker->locks, &held,
-                    busy == GF_TXN_BUSY_SCRIPT ? GF_CLAIM_BUSY_SCRIPT : GF_CLAIM_BUSY_FUNCTION);
+    gf_locks_refuse(&worker->locks, &held, refusals[busy]);
 }
 
 void gf_participant_back_off(struct gf_worker *worker, const struct gf_participant *p)
@@ -336,6 +340,7 @@ static void claim_refused(struct gf_claim *claim, enum gf_claim_refusal refusal)
         [GF_CLAIM_BACK_OFF] = GF_TXN_RESTART,
         [GF_CLAIM_BUSY_SCRIPT] = GF_TXN_BUSY_SCRIPT,
         [GF_CLAIM_BUSY_FUNCTION] = GF_TXN_BUSY_FUNCTION,
+        [GF_CLAIM_DOWN] = GF_TXN_DOWN,
     };
     struct gf_participant *p = gf_container(claim, struct gf_participant, claim);
 
