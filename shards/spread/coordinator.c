@@ -294,6 +294,8 @@ static bool participants_prepare(struct gf_coordinator *c, const uint16_t *parti
         c->own ? gf_logged_prepare(&c->batch->hold, c->id, partitions, count) : 0;
     bool is_known = true;
 
+    if (c->batch->hold.worker->view.role == GF_ROLE_DEPOSED) /* its wait has ended without them */
+        return !gf_coordinator_fail(c, GF_TXN_LOST);
     for (uint32_t i = 0; i < c->round.count; i++)
         c->round.parties[i]->is_asked = false;
     for (uint32_t i = 0; i < count; i++) {
@@ -395,6 +397,8 @@ enum gf_txn_verdict gf_coordinator_end(struct gf_batch *batch, enum gf_txn_verdi
         if (c->own && batch->hold.txn.is_prepared) /* else its writes stay, as after an error */
             gf_logged_abort(&batch->hold, NULL);
     }
+    if (c->has_written && !c->own && (verdict != GF_TXN_GO || !is_known))
+        gf_logged_drop_messages(&batch->hold, is_known);
     if (!is_known) {
         gf_incident_log(batch->hold.worker, GF_INCIDENT_CLOSED,
                         "client id=%llu is closed: its write over several nodes may have happened",
