@@ -439,7 +439,8 @@ uint64_t gf_durable_answers(struct gf_worker *worker, const struct gf_run *run, 
 {
     bool one_key = gf_command_has_one_key(run->command);
 
-    if (!gf_command_has_keys(run->command))
+    /* A transaction asks when it commits. A check now would delay its parts by a batch. */
+    if (!gf_command_has_keys(run->command) || (run->staged && worker->durable.serving))
         return 0;
     if (changed && one_key && worker->durable.replicas && !run->staged)
         return gf_journal_position(worker->durable.journal);

@@ -1,0 +1,128 @@
+#!/usr/bin/python3
+"""A spread cluster with copies, and writes over several nodes that a failure cuts short."""
+
+import os
+import sys
+import unittest
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+
+from spread_copies import COPIES, held           # noqa: E402
+from spread_nodes import Spread, info, share     # noqa: E402
+from support import resp                         # noqa: E402
+from support.fixture import eventually, run      # noqa: E402
+
+UNTIL_LOST = """redis.call('set', KEYS[1], 'new') redis.call('publish', 'news', 'undone')
+                while true do redis.call('get', KEYS[2]) end"""
+TELL = "redis.call('set', KEYS[1], 'new') return redis.call(ARGV[1], 'news', 'written')"
+
+
+class Messages(unittest.TestCase):
+    def setUp(self):
+        self.cluster = self.enterContext(Spread(*COPIES, "--notify-keyspace-events", "E$",
+                                                cores=(1, 2, 1), partitions=16))
+        self.cluster.wait_settled()
+
+    def subscriber(self, node, *words):
+        client = self.enterContext(node.client())
+        client.call(*words)
+        return client
+
+    def test_a_script_counts_the_receivers_on_all_nodes(self):
+        for publish, subscribe in ("PUBLISH", "SUBSCRIBE"), ("SPUBLISH", "SSUBSCRIBE"):
+            clients = [self.subscriber(node, subscribe, "news") for node in self.cluster]
+            self.assertEqual(self.cluster[0].call("EVAL", TELL, 1, "key", publish).value, 3)
+            self.assertEqual(self.cluster[1].call(publish, "news", "next").value, 3)
+            for client in clients:
+                self.assertEqual({resp.plain(client.read())[-1] for _ in range(2)}, {b"written", b"next"})
+
+    def test_nobody_hears_of_a_write_that_is_undone(self):
+        first, second, lost = self.cluster
+        keys = [self.cluster.key_on(node) for node in (second, lost)]
+        clients = [self.subscriber(node, "PSUBSCRIBE", "*") for node in (first, second)]
+        with first.client(60) as writer:
+            writer.send("EVAL", UNTIL_LOST, 2, *keys)
+            self.assertTrue(eventually(lambda: "cmdstat_get" in info(lost, "commandstats")))
+            lost.kill()
+            self.assertIn(b"was lost", writer.read().value)
+            self.assertIsNone(writer.call("GET", keys[0]).value)
+            writer.call("PUBLISH", "news", "next")
+        for client in clients:
+            self.assertEqual(resp.plain(client.read())[-1], b"next")
+
+
+class LostMajority(unittest.TestCase):
+    """Two nodes of five hang, and with them a third of the partitions. One write has a part in all
+    partitions of the other three nodes."""
+
+    PARTITIONS = 128
+
+    def tags_of_founders(self):
+        """By partition."""
+        ports = {port for node in self.cluster.nodes[:3] for port in range(node.port, node.port + 4)}
+        with self.cluster[0].client() as client:
+            ranges = [row[:2] for row in resp.plain(client.call("CLUSTER", "SLOTS")) if row[2][1] in ports]
+            slots = client.pipeline([("CLUSTER", "KEYSLOT", tag) for tag in range(3000)])
+        return list({slot.value * self.PARTITIONS // 16384: tag for tag, slot in enumerate(slots)
+                     if any(first <= slot.value <= last for first, last in ranges)}.values())
+
+    def takes_write(self, key):
+        try:
+            with self.cluster[1].client(60) as client:
+                return client.call("SET", key, 1).value == b"OK"
+        except resp.Closed:
+            return False
+
+    def cut_short(self):
+        """Returns the keys of the write, and those of them whose partitions serve."""
+        cluster = self.cluster
+        self.assertTrue(eventually(lambda: all(held(node) >= 75 and share(node) >= 25 for node in cluster), 90))
+        cluster.wait_settled()
+        keys = [f"{{{tag}}}:written" for tag in self.tags_of_founders()]
+        with cluster[0].client(60) as writer:
+            for node in cluster.nodes[3:]:
+                node.pause()
+            writer.send("MSET", *(word for key in keys for word in (key, "new")))
+            writer.is_closed(60)
+        served = []
+
+        def most_are_served():
+            before = list(served)
+            served[:] = [key for key in keys if self.takes_write(key.replace("written", "other"))]
+            return len(served) > len(keys) // 2 and served == before
+
+        self.assertTrue(eventually(most_are_served, 60), len(served))
+        return keys, served
+
+    def heal(self):
+        for node in self.cluster.nodes[3:]:
+            node.resume()
+        self.cluster.wait_settled()
+
+    def test_only_the_keys_of_an_undecided_write_are_down(self):
+        cluster = self.cluster = self.enterContext(Spread(
+            *COPIES, "--cluster-enabled", "yes", size=5, cores=(1, 2, 1, 1, 1), partitions=self.PARTITIONS,
+            election_ms=300))
+        for _ in range(5):      # a node may have logged something else first, and then lacks its parts
+            keys, served = self.cut_short()
+            if cluster[0].call("GET", served[0]).is_error():
+                break
+            self.heal()
+        down = next(key for key in keys if key not in served)
+        others = [key.replace("written", "other") for key in served]
+        for node in cluster.live():
+            self.assertEqual(resp.plain(node.call("MGET", *others)), [b"1"] * len(others))
+            for words in (("GET", served[0]), ("MSET", served[0], 1, served[-1], 1), ("BLPOP", down, 0),
+                          ("DEL", down, *others), ("WATCH", down), ("DBSIZE",), ("KEYS", "*"), ("FLUSHALL",),
+                          ("EVAL", "return redis.call('get', ARGV[1])", 0, down)):
+                self.assertIn(b"CLUSTERDOWN", node.call(*words).value, words)
+
+        self.heal()
+        values = resp.plain(cluster[3].call("MGET", *keys))
+        self.assertEqual(len(set(values)), 1)
+        cluster[0].kill()
+        self.assertEqual(resp.plain(cluster[4].call("MGET", *keys)), values)
+
+
+if __name__ == "__main__":
+    run()
