@@ -47,6 +47,11 @@ bool gf_forming_join(struct gf_peers *peers, const struct gf_membership *member)
 
     next.charter.id = peers->charter->id;
     next.charter.seat = peers->charter->seat;
+    if (peers->identity->membership.list.count == 0)
+        next.charter.seat = gf_peer_list_find_proven_self(&next.list, &peers->worker->settings,
+                                                          peers->core->driver);
+    if (next.charter.seat != peers->charter->seat)
+        gf_membership_renew_id(&next, peers->core->driver);
     next.charter.alone = false;
     next.is_stale = false;
     return restart_as(peers, &next, GF_LOG_NOTICE, "this node joins");

@@ -10,7 +10,8 @@
 bool gf_forming_found(struct gf_peers *peers, const uint64_t founders[GF_SEATS_MAX],
                       uint8_t version);
 
-/* gf_forming_join - a blank node has met a member, or see gf_card_is_to_follow. */
+/* gf_forming_join - a blank node has met a member, or see gf_card_is_to_follow. A founder that has
+ * lost its directory, and knew no list of peers, takes its seat. */
 bool gf_forming_join(struct gf_peers *peers, const struct gf_membership *member);
 
 /* See gf_peers_rejoin, gf_peers_secede and gf_peers_spread. */

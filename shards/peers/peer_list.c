@@ -193,18 +193,25 @@ static uint32_t narrow(const struct self *self, uint32_t seats,
     return seats;
 }
 
-uint32_t gf_peer_list_find_self(const struct gf_peer_list *list, const struct gf_settings *settings,
-                                struct gf_driver *driver)
+static struct self self_of(const struct gf_peer_list *list, const struct gf_settings *settings,
+                           struct gf_driver *driver)
 {
     struct self self = {.list = list, .settings = settings, .driver = driver};
-    uint32_t all = (1u << list->count) - 1;
-    uint32_t seats;
 
     if (settings->node_name[0])
         snprintf(self.name, sizeof(self.name), "%s", settings->node_name);
     else if (driver->ops->host_name)
         driver->ops->host_name(driver, self.name, sizeof(self.name));
-    seats = narrow(&self, all, has_name);
+    return self;
+}
+
+uint32_t gf_peer_list_find_self(const struct gf_peer_list *list, const struct gf_settings *settings,
+                                struct gf_driver *driver)
+{
+    struct self self = self_of(list, settings, driver);
+    uint32_t all = (1u << list->count) - 1;
+    uint32_t seats = narrow(&self, all, has_name);
+
     if (seats == 0)
         seats = narrow(&self, all, has_first_label);
     /* Several nodes may run on this machine, and only one of them be listed by its name. */
@@ -218,4 +225,19 @@ uint32_t gf_peer_list_find_self(const struct gf_peer_list *list, const struct gf
     seats = narrow(&self, seats, has_local_address);
     seats = narrow(&self, seats, has_bound_address);
     return __builtin_popcount(seats) == 1 ? (uint32_t)__builtin_ctz(seats) : GF_NO_SEAT;
+}
+
+uint32_t gf_peer_list_find_proven_self(const struct gf_peer_list *list,
+                                       const struct gf_settings *settings, struct gf_driver *driver)
+{
+    struct self self = self_of(list, settings, driver);
+    uint32_t seat = gf_peer_list_find_self(list, settings, driver);
+    const struct gf_peer_name *peer = seat != GF_NO_SEAT ? &list->seats[seat] : NULL;
+
+    if (!peer || !has_port(&self, peer))
+        return GF_NO_SEAT;
+    return has_name(&self, peer) || has_first_label(&self, peer) ||
+                   (has_local_address(&self, peer) && has_bound_address(&self, peer))
+               ? seat
+               : GF_NO_SEAT;
 }

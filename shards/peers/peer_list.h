@@ -40,3 +40,9 @@ uint32_t gf_peer_list_find(const struct gf_peer_list *list, const struct gf_peer
  * else by port and address; or GF_NO_SEAT. It may block. */
 uint32_t gf_peer_list_find_self(const struct gf_peer_list *list, const struct gf_settings *settings,
                                 struct gf_driver *driver);
+
+/* gf_peer_list_find_proven_self - the same in a list that the node was not given, and that may well
+ * lack it. The port must agree, and so must the name or the address. */
+uint32_t gf_peer_list_find_proven_self(const struct gf_peer_list *list,
+                                       const struct gf_settings *settings,
+                                       struct gf_driver *driver);

@@ -154,6 +154,23 @@ class SlotMap(Case):
         with Client(full.port + 1) as client:
             self.assertEqual(client.call("STRLEN", key).value, 250_000)
 
+    def test_nodes_are_announced_by_host_name(self):
+        def hosts():
+            return {master[1] - 1: master[0] for _, _, master in plain(cluster[1].call("CLUSTER", "SLOTS"))}
+
+        cluster = self.settled("--cluster-enabled", "yes", election_ms=500)
+        named = cluster.add(start=False)
+        named.start("--node-name", f"localhost:{named.port}", "--cluster-preferred-endpoint-type", "hostname")
+        self.assertEqual(plain(cluster[0].call("CONFIG", "SET", "cluster-announce-hostname", "a.test")), b"OK")
+        expected = {cluster[0].port: b"a.test", cluster[1].port: b"127.0.0.1",
+                    cluster[2].port: b"127.0.0.1", named.port: b"localhost"}
+        self.assertTrue(eventually(lambda: hosts() == expected, 30), hosts())
+        cluster.wait_settled()
+        with Client(cluster[1].port + 1) as client:
+            self.check_moved(client, cluster[1].port + 1, plain(client.call("CLUSTER", "SLOTS")))
+        for option in "cluster-announce-hostname", "cluster-announce-ip":
+            self.check_error(cluster[0].call("CONFIG", "SET", option, "two words"), option)
+
     def test_it_follows_the_nodes(self):
         def epoch():
             return int(fields(cluster[0].call("CLUSTER", "INFO"))["cluster_current_epoch"])
@@ -324,6 +341,21 @@ class Founders(Case):
         self.wait(lambda: cluster[3].log().count("this node joins") == 2)
         cluster.wait_settled()
         self.assertEqual(plain(cluster[3].call("DBSIZE")), 0)
+
+    def test_a_founder_with_an_empty_directory_and_only_join_votes_again(self):
+        for copies, name in (((), ()),
+                             (("--cluster-copies", 3, "--durability", "async"), ("--node-name", "127.0.0.1"))):
+            with self.subTest(copies), Spread(*copies, partitions=16, election_ms=500) as cluster:
+                cluster.wait_settled()
+                cluster[0].end()
+                cluster[0].wipe()
+                cluster[0].options = ["--join", cluster[1].name, "--pin-cores", "no", *name,
+                                      "--cluster-election-timeout", int(500 * PATIENCE)]
+                cluster[0].start()
+                cluster[0].wait_log("a founder of a spread cluster")
+                cluster.wait_settled()
+                cluster[1].kill()
+                cluster.wait_settled()
 
     def test_another_machine_takes_a_founders_place(self):
         """The steps are those of docs/runbook.md."""
