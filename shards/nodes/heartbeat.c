@@ -29,6 +29,7 @@
 #define PARTING_TICKS 4u   /* for requests that were sent by the last map but one */
 #define REDIRECT_TICKS 18u /* the same with cluster clients, which must each get a MOVED */
 #define FAREWELL_TICKS 20u /* for the leader to hear that the node has gone */
+#define DISMISS_TICKS 40u  /* after that, for the last requests of its own clients */
 
 struct gf_heartbeat {
     struct gf_worker *worker;
@@ -378,9 +379,11 @@ static void leaving_tick(struct gf_heartbeat *heartbeat)
                                                       gf_ownership_report(worker)->has_given_up);
         if (heartbeat->beat.is_gone)
             gf_ownership_lease(worker, 0);
-    } else if (++heartbeat->parting_ticks > FAREWELL_TICKS ||
-               (is_forgotten && heartbeat->parting_ticks > parting_ticks)) {
+    } else if (++heartbeat->parting_ticks > FAREWELL_TICKS + (is_forgotten ? DISMISS_TICKS : 0) ||
+               gf_ownership_report(worker)->has_dismissed) {
         atomic_store(&worker->server->has_left, true);
+    } else if (is_forgotten && heartbeat->parting_ticks > parting_ticks) {
+        gf_ownership_dismiss(worker);
     }
     beat_send(heartbeat);
 }

@@ -1,8 +1,9 @@
 /* This node's side of the beats (beat.h): it finds the map's leader, and asks for the lease.
  *
  * On close: the node says that it leaves, and the planner moves its partitions away. Then it gives
- * its lease back, and the ordinary shutdown begins. It goes with its keys if no other node can take
- * them, or if no move makes progress.
+ * its lease back, and answers its own clients' last requests, which may need new maps and several
+ * attempts. Only then does the ordinary shutdown begin. It goes with its keys if no other node can
+ * take them, or if no move makes progress.
  */
 #pragma once
 

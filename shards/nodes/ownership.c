@@ -31,6 +31,7 @@ struct core_report {
     uint64_t sent_size;
     bool is_drained;
     bool has_guests;
+    bool has_dismissed;
     struct gf_node_set suspects;
     struct gf_copies_report copies;
 };
@@ -47,6 +48,7 @@ struct order {
     struct gf_pause_wish pause; /* number 0: none */
     uint64_t paused_generation;
     struct gf_pause_news news;
+    bool dismisses;
     /* With copies: */
     enum gf_tenure tenure;
     bool gives_up;
@@ -65,6 +67,7 @@ struct gf_ownership {
     uint64_t busy_ns;     /* when the map, or what the node holds, last changed */
     bool gives_up;
     struct gf_wave_news wave;
+    bool dismisses;
     bool is_out;
     bool is_due; /* there is news for the next round */
     bool has_left;
@@ -123,6 +126,7 @@ static void directory_renew(struct gf_worker *worker, const struct order *order)
     directory->self = order->self;
     directory->lease_end_ns = order->lease_end_ns;
     directory->paused_generation = order->paused_generation;
+    directory->dismisses = order->dismisses;
     directory->is_settled = true;
     for (uint32_t id = 0; id < order->map.partitions_count; id++) {
         directory->states[id] = (uint8_t)state_of(order, id);
@@ -157,6 +161,23 @@ static bool has_guests(const struct gf_worker *worker)
     return false;
 }
 
+/* Returns whether all their requests are answered. */
+static bool clients_dismiss(struct gf_worker *worker)
+{
+    bool is_done = true;
+
+    for (struct gf_link *link = gf_list_peek_front(&worker->conns), *next; link; link = next) {
+        struct gf_conn *conn = gf_container(link, struct gf_conn, link);
+
+        next = gf_list_next(&worker->conns, link);
+        if (conn->session.is_circuit)
+            continue;
+        is_done &= conn->requests_count == 0;
+        gf_conn_close(conn, true);
+    }
+    return is_done;
+}
+
 static void round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
 {
     struct gf_ownership *ownership = gf_container(fanout, struct gf_ownership, fanout);
@@ -187,6 +208,7 @@ static void round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
     }
     report->sent_size = gf_move_out_sent(worker);
     report->has_guests = atomic_load(&worker->server->stopping) != 0 && has_guests(worker);
+    report->has_dismissed = order->dismisses && clients_dismiss(worker);
     report->is_drained =
         order->is_draining && gf_waiters_send_away(worker) == 0 && worker->requests_older == 0;
     /* The cluster's token is that of this partition's node, so a move would make a second one. */
@@ -311,9 +333,11 @@ static void phases_advance(struct gf_ownership *ownership)
     bool begins = false;
 
     ownership->report.has_guests = false;
+    ownership->report.has_dismissed = true;
     for (uint16_t core = 0; core < ownership->worker->core->count; core++) {
         is_drained &= ownership->cores[core].is_drained;
         ownership->report.has_guests |= ownership->cores[core].has_guests;
+        ownership->report.has_dismissed &= ownership->cores[core].has_dismissed;
     }
     order->is_draining = order->is_swapping = false;
     ownership->report.holds_keys = false;
@@ -487,6 +511,7 @@ static void round_start(struct gf_timer *timer)
     order->self = gf_cluster_map_find_life(&order->map, worker->server->identity->life);
     order->lease_end_ns = ownership->lease_end_ns;
     order->gives_up = ownership->gives_up;
+    order->dismisses = ownership->dismisses;
     order->wave = ownership->wave;
     memcpy(order->held, ownership->held, order->map.partitions_count * sizeof(*order->held));
     ownership->is_due = false;
@@ -549,6 +574,12 @@ void gf_ownership_wave(struct gf_worker *worker, struct gf_wave_news wave)
 void gf_ownership_give_up(struct gf_worker *worker)
 {
     worker->nodes->ownership->gives_up = true;
+    round_soon(worker->nodes->ownership);
+}
+
+void gf_ownership_dismiss(struct gf_worker *worker)
+{
+    worker->nodes->ownership->dismisses = true;
     round_soon(worker->nodes->ownership);
 }
 

@@ -42,6 +42,9 @@ void gf_ownership_lease(struct gf_worker *worker, uint64_t end_ns);
 void gf_ownership_wave(struct gf_worker *worker, struct gf_wave_news wave);
 void gf_ownership_give_up(struct gf_worker *worker);
 
+/* gf_ownership_dismiss - the node's own clients are closed once their requests are answered. */
+void gf_ownership_dismiss(struct gf_worker *worker);
+
 /* What the last round has found. */
 struct gf_ownership_report {
     struct gf_pause_wish wish; /* that is being granted */
@@ -50,6 +53,7 @@ struct gf_ownership_report {
     bool has_guests;    /* it is to stop, and still runs a script for another node's client */
     bool holds_keys;    /* of some partition */
     bool has_given_up;  /* gf_ownership_give_up is done */
+    bool has_dismissed; /* so is gf_ownership_dismiss */
     bool has_caught_up; /* with all its copies, at some time since the start */
     struct gf_copies_report copies;
 };

@@ -45,6 +45,7 @@ struct gf_directory {
     uint64_t paused_generation;  /* of requests: the first that may not use a PAUSED partition */
     struct gf_router *routers;   /* of other nodes, by their number of cores; owned */
     bool is_settled;             /* this node holds the keys of all its partitions, and no others */
+    bool dismisses;              /* it is about to end, and starts no request of its own clients */
     struct gf_node_set suspects; /* since the last renewal (gf_directory_suspect) */
 };
 

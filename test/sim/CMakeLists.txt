@@ -63,6 +63,8 @@ sim_test(sim_spread_anew  1..25    1..1     --episode lose-founders)
 sim_test(sim_spread_cuts  1..8     1..1     --episode cut-off)
 gf_add_test(sim_spread_lost BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 61..70 --episode lose-node)
+gf_add_test(sim_spread_parting BUILDS release LIMIT 900 LABELS sim
+            COMMAND sim_spread --seeds 1..15 --episode parting)
 gf_add_test(sim_spread_two BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 1..5 --episode lose-two)
 gf_add_test(sim_spread_copies_cuts BUILDS release LIMIT 900 LABELS sim

@@ -111,6 +111,20 @@ static void restart_in_turn(struct sim_cluster *cluster)
     }
 }
 
+static void part(struct sim_cluster *cluster)
+{
+    struct sim_member *member = sim_course_draw(cluster);
+
+    if (member == keeper_find(cluster))
+        return;
+    for (int id = SIM_FIRST_WORKER; id < SIM_CACHE_USERS; id++) {
+        if (sim_course.users.all[id].client.requests_count == 0)
+            sim_cache_user_connect(&sim_course.users.all[id], member);
+    }
+    restart(member);
+    sim_losses_part(&sim_course.users, member);
+}
+
 /* The new node's copies, and a few swaps that even out the cores. */
 static void copies_limit_check(struct sim_cluster *cluster, uint32_t placed_count)
 {
@@ -316,7 +330,9 @@ static void lose_node(struct sim_cluster *cluster)
     sim_course_get_busy(cluster);
     if (in_move)
         return;
-    sim_course_audit(sim_health_is_ready(victim) ? sim_losses_outlast(&sim_course.users) : &cluster->members[(victim->seat + 1) % cluster->size]);
+    sim_course_audit(sim_health_is_ready(victim)
+                         ? sim_losses_outlast(&sim_course.users)
+                         : &cluster->members[(victim->seat + 1) % cluster->size]);
 }
 
 static void cut_off(struct sim_cluster *cluster)
@@ -434,6 +450,7 @@ static const struct episode {
     {.name = "strays", .play = contend, .focus = strays, .one_in = 8, .is_planned = true},
     {.name = "flushes", .play = plan_with_flushes, .one_in = 8, .is_planned = true},
     {.name = "rolling", .play = restart_in_turn, .one_in = 4, .is_planned = true},
+    {.name = "parting", .play = part, .one_in = 8, .is_planned = true},
     {.name = "grow", .play = grow, .one_in = 8, .is_planned = true},
     {.name = "storm", .play = storm, .one_in = 1},
     {.name = "relays", .play = break_relays, .one_in = 3},

@@ -2,9 +2,11 @@
 #include "sim/spread/losses.h"
 
 #include "shards/nodes/state.h"
+#include "sim/cluster/faults.h"
 #include "sim/spread/health.h"
 
 #define LASTING_NS (3600 * SIM_S)
+#define SLOW_ROUTE_NS (20 * SIM_MS) /* requests then last beyond the next tick of a core */
 /* In election timeouts: */
 #define CUT_LIMIT 22   /* from the first request into a cut until a node is given up */
 #define DEATH_LIMIT 6  /* from an election until the dead are given up */
@@ -100,4 +102,21 @@ void sim_losses_lose_two(struct sim_cache_users *users)
     sim_cluster_run(cluster, DEATH_LIMIT * cluster->timeout_ns);
     if (!leader || running_count(map_of(leader)) > cluster->size - 2)
         sim_fail(cluster->world, "a dead node is given up late");
+}
+
+void sim_losses_part(struct sim_cache_users *users, const struct sim_member *member)
+{
+    struct sim_cluster *cluster = users->cluster;
+    uint64_t limit_ns = cluster->world->now_ns + STEADY_SPAN * cluster->timeout_ns;
+    const struct gf_worker *worker;
+
+    while ((worker = sim_health_worker(member, 0)) && worker->directory->self != GF_NO_NODE &&
+           cluster->world->now_ns < limit_ns)
+        sim_cluster_step(cluster);
+    for (uint32_t to = 0; to < cluster->size; to++)
+        cluster->network.routes[member->seat][to].delay_max_ns = SLOW_ROUTE_NS;
+    sim_cache_users_hurry(users, 16);
+    while (member->runs && sim_node_is_stopping(&member->node) && cluster->world->now_ns < limit_ns)
+        sim_cluster_step(cluster);
+    sim_faults_heal_network(cluster);
 }

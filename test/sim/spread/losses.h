@@ -1,5 +1,5 @@
-/* Losses that the map's leader does not see by itself: cuts between other nodes, and a death at the
- * moment of an election.
+/* Ways to lose a node that need aiming: a cut that spares the map's leader, a death at the moment
+ * of an election, and a stop under busy clients.
  */
 #pragma once
 
@@ -16,3 +16,7 @@ void sim_losses_cut_off(struct sim_cache_users *users);
 /* sim_losses_lose_two - the map's leader dies together with a node that is no founder. The next
  * leader gives both up after one lease. */
 void sim_losses_lose_two(struct sim_cache_users *users);
+
+/* sim_losses_part - the node is stopping. Its clients are busy in its last moments, and their
+ * requests take long. */
+void sim_losses_part(struct sim_cache_users *users, const struct sim_member *member);

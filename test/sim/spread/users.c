@@ -186,7 +186,7 @@ static void call_judge(const struct sim_cache_call *call, const struct sim_reply
         return;
     if (reply && !is_refusal(reply) && reply->kind == SIM_REPLY_ERROR && !may_fail)
         sim_fail(user->client.world, "an error that cannot be: %s: %s", text, call->text);
-    if ((!reply || is_refusal(reply)) && user->users->is_calm && !user->may_be_dropped)
+    if (user->users->is_calm && (reply ? is_refusal(reply) : !user->may_be_dropped))
         sim_fail(user->client.world, "a request fails without a fault: %s: user %d on node %u: %s",
                  text, user->client.id, user->member->seat, call->text);
 }
@@ -233,7 +233,7 @@ static void prelude_ended(struct sim_request *request, const struct sim_reply *r
 
     if (reply && reply->kind == SIM_REPLY_ERROR) {
         user->has_erred = true;
-        if (user->users->is_calm && !user->may_be_dropped)
+        if (user->users->is_calm)
             sim_fail(user->client.world, "a request fails without a fault: %.*s",
                      (int)reply->text.size, reply->text.data);
     }
