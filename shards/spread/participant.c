@@ -206,9 +206,10 @@ static bool commit_step(struct gf_node_participant *p)
     return true;
 }
 
-static void losses_count(const struct gf_node_participant *p, uint64_t count)
+/* In doubt, a new key is a loss too, although `count` lacks it: the others may have committed. */
+static void losses_count(const struct gf_node_participant *p, uint64_t count, bool is_in_doubt)
 {
-    p->batch->hold.worker->spread->dropped_count += count > 0;
+    p->batch->hold.worker->spread->dropped_count += count > 0 || is_in_doubt;
     if (count > 0)
         gf_incident_log(p->batch->hold.worker, GF_INCIDENT_PEER,
                         "cluster: a command over several nodes was cut short; %llu of its keys "
@@ -232,7 +233,7 @@ static bool step_run(struct gf_node_participant *p)
         if (has_logs(p))
             gf_logged_abort(&p->batch->hold, &p->undo);
         else
-            losses_count(p, gf_undo_restore(&p->undo));
+            losses_count(p, gf_undo_restore(&p->undo), false);
         gf_chain_append(&p->answer, GF_BYTES("+OK\r\n"));
     } else if (!still_serves(p)) {
         gf_chain_append(&p->answer, GF_BYTES("@0\r\n"));
@@ -286,10 +287,9 @@ static void doubt_end(struct gf_node_participant *p)
     if (outcome == GF_OUTCOME_ABORTED && gone != 0 && gone != p->coordinator)
         outcome = GF_OUTCOME_UNKNOWN;
     if (outcome == GF_OUTCOME_ABORTED)
-        losses_count(p, gf_undo_restore(&p->undo));
+        losses_count(p, gf_undo_restore(&p->undo), false);
     else if (outcome == GF_OUTCOME_UNKNOWN)
-        losses_count(p, gf_undo_delete(&p->undo));
-    p->batch->hold.worker->spread->dropped_count += outcome == GF_OUTCOME_UNKNOWN;
+        losses_count(p, gf_undo_delete(&p->undo), true);
 }
 
 static enum gf_txn_verdict participant_run(struct gf_batch *batch, struct gf_job *job)
