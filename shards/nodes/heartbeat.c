@@ -229,6 +229,7 @@ static struct gf_beat beat_of(const struct gf_heartbeat *heartbeat)
                  .is_drained = identity_of(heartbeat)->is_drained,
                  .client_port = gf_cluster_port(worker, 0),
                  .has_core_ports = worker->server->core_ports_first != 0,
+                 .is_full = gf_ownership_report(worker)->is_full,
                  .is_leaving = atomic_load(&worker->server->stopping) != 0},
         .asked_ns = worker->core->now_ns,
         .map_version = heartbeat->map_version,
@@ -341,13 +342,23 @@ static bool has_taker(const struct gf_directory *directory)
     return false;
 }
 
+/* Without copies, moves that are refused and begun anew make versions without end. */
+static uint64_t progress_of(const struct gf_cluster_map *map)
+{
+    uint64_t version = map->copies_count > 0 ? map->version : 0;
+
+    for (uint32_t id = 0; id < map->partitions_count; id++)
+        version = map->partitions[id].since > version ? map->partitions[id].since : version;
+    return version;
+}
+
 /* Other nodes' moves count as progress, because this node's may wait for their end. */
 static bool may_go(struct gf_heartbeat *heartbeat)
 {
     struct gf_worker *worker = heartbeat->worker;
     const struct gf_directory *directory = worker->directory;
     const struct gf_ownership_report *report = gf_ownership_report(worker);
-    uint64_t progress = report->sent_size + directory->map.version;
+    uint64_t progress = report->sent_size + progress_of(&directory->map);
     uint64_t now_ns = worker->core->now_ns;
 
     if (heartbeat->progress_ns == 0 || progress != heartbeat->progress)

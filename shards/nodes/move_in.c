@@ -287,6 +287,7 @@ static void delivery_run(struct gf_worker *worker, struct gf_partition_task *tas
     } else {
         slice_store(worker, arrival, delivery);
         if (delivery->answer && delivery->answer[0] != '+') {
+            worker->nodes->has_refused = true;
             arrival_drop(worker, arrival);
         } else if (delivery->answer && delivery->kind == GF_MOVE_END) {
             arrival->is_complete = true;

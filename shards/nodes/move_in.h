@@ -4,7 +4,8 @@
  * it does to all keys, until the map has given the partition to this node (ownership.h).
  *
  * They count towards maxmemory, and are evicted like the node's own keys. Without eviction, a move
- * is refused before it would leave no memory for the node's clients.
+ * is refused before it would leave no memory for the node's clients. The node then tells the
+ * planner that it is full.
  *
  * A message is stored on a fiber, a slice in each turn: the check of a large value takes long.
  */

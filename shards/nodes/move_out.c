@@ -27,7 +27,7 @@ struct setbacks {
     uint32_t withdrawals;
     uint32_t silences;
     uint32_t refusals;
-    uint64_t refused_size; /* bytes of the longest attempt that was refused */
+    uint64_t refused_size; /* bytes of the longest refused attempt since a move has ended */
 };
 
 struct gf_move_out {
@@ -115,6 +115,7 @@ static void circuit_replied(void *owner, struct gf_bytes reply)
     } else if (--out->unanswered_count == 0 && out->has_ended) {
         gf_circuit_release(out->circuit);
         out->circuit = NULL;
+        out->setbacks.refused_size = 0;
         enter(out, HANDED);
     } else {
         step_in(out, 0);
@@ -162,7 +163,7 @@ static void attempt_begin(struct gf_move_out *out, uint16_t id)
     const struct gf_cluster_map *map = &worker->directory->map;
 
     if (!is_same_move(out, id))
-        out->setbacks = (struct setbacks){0};
+        out->setbacks = (struct setbacks){.refused_size = out->setbacks.refused_size};
     out->state = SENDING;
     out->partition = id;
     out->move = map->partitions[id].move;

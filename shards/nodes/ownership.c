@@ -21,6 +21,7 @@
 #define PATIENCE_NS 20000000u /* for the requests before a pause; it doubles at each refusal */
 #define SWAPPING_NS 1000000u  /* between two rounds while a swap waits for its partition */
 #define PENDING_NS 500000u    /* between two rounds while a copy is pending, at first */
+#define FULL_TIMEOUTS 40u     /* after a refusal; longer than a giver rests before it tries again */
 #define DOUBLINGS_MAX 6u
 #define TICKS_PER_TIMEOUT 10u
 
@@ -32,6 +33,7 @@ struct core_report {
     bool is_drained;
     bool has_guests;
     bool has_dismissed;
+    bool has_refused;
     struct gf_node_set suspects;
     struct gf_copies_report copies;
 };
@@ -64,6 +66,7 @@ struct gf_ownership {
     uint8_t *phases; /* enum phase; owned */
     uint64_t draining_ns; /* since when */
     uint32_t refusals;    /* of pauses in a row */
+    uint64_t full_end_ns; /* until then it counts as full */
     uint64_t busy_ns;     /* when the map, or what the node holds, last changed */
     bool gives_up;
     struct gf_wave_news wave;
@@ -207,6 +210,8 @@ static void round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
         report->wish = gf_move_out_look(worker, &order->news);
     }
     report->sent_size = gf_move_out_sent(worker);
+    report->has_refused = worker->nodes->has_refused;
+    worker->nodes->has_refused = false;
     report->has_guests = atomic_load(&worker->server->stopping) != 0 && has_guests(worker);
     report->has_dismissed = order->dismisses && clients_dismiss(worker);
     report->is_drained =
@@ -275,6 +280,8 @@ static void swap_done(struct gf_worker *worker, struct gf_partition_task *task)
 
     ownership->held[swap->partition] = swap->since;
     ownership->phases[swap->partition] = OPEN;
+    if (swap->since != 0 && swap->came_by != 0)
+        ownership->full_end_ns = 0;
     ownership->busy_ns = worker->core->now_ns;
     gf_free(GF_MEMORY_OTHER, swap);
     round_soon(ownership);
@@ -486,7 +493,11 @@ static void round_done(struct gf_worker *worker, struct gf_fanout *fanout)
     for (uint16_t core = 0; core < worker->core->count; core++) {
         report->sent_size += ownership->cores[core].sent_size;
         suspects_call(ownership, &ownership->cores[core].suspects);
+        if (ownership->cores[core].has_refused)
+            ownership->full_end_ns =
+                worker->core->now_ns + gf_directory_timeouts_ns(worker, FULL_TIMEOUTS);
     }
+    report->is_full = worker->core->now_ns < ownership->full_end_ns;
     ownership->is_out = false;
     if (ownership->is_due)
         round_soon(ownership);

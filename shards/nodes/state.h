@@ -19,6 +19,7 @@ struct gf_nodes {
     struct gf_list inherited;       /* of inheritance.c; owned */
     struct gf_list suspects;        /* of reach.c, on core 0; owned */
     uint32_t busy_count;            /* fanouts and tasks that are under way from here */
+    bool has_refused;               /* a move to this core, since the last round */
     bool has_left;
 
     /* On core 0; owned. NULL on other cores, and where the node has no such part. */

@@ -39,9 +39,9 @@ struct gf_map_node {
     bool has_core_ports;  /* else all its partitions are behind client_port */
     bool is_leaving;      /* it stops once it has given its partitions away */
     bool is_drained;      /* CLUSTER DRAIN: it is to hold nothing */
+    bool is_full;         /* it has no memory or disk for another partition or copy */
     /* With copies: */
     bool is_loading;  /* it has not caught up since its start, so it could not serve at once */
-    bool is_full;     /* it has no memory or disk for another copy */
     bool is_given_up; /* it has been down for cluster-replace-after */
 };
 

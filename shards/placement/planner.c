@@ -20,6 +20,7 @@ struct load {
     uint64_t name_hash;
     uint32_t incoming_count;
     bool sends;
+    uint32_t refused; /* 1 + the partition that it sends to a full node; or 0 */
 };
 
 struct planner {
@@ -74,7 +75,15 @@ static void move_count(struct planner *planner, uint32_t id)
     load_add(&planner->loads[it->target], id, 1);
 }
 
-/* A move to a node that takes no partitions any more is called off. */
+static void move_call_off(struct planner *planner, struct gf_map_partition *it)
+{
+    it->target = GF_NO_NODE;
+    it->move = 0;
+    planner->has_changed = true;
+}
+
+/* A move to a node that takes no partitions any more is called off. One to a full node does not
+ * count, so that its giver can get another. */
 static void partition_count(struct planner *planner, uint32_t id)
 {
     struct gf_map_partition *it = &planner->map->partitions[id];
@@ -85,18 +94,17 @@ static void partition_count(struct planner *planner, uint32_t id)
         planner->orphans[planner->orphans_count++] = (uint16_t)id;
     if (it->move == 0)
         return;
-    if (takes(planner, &planner->map->nodes[it->target])) {
+    if (!takes(planner, &planner->map->nodes[it->target]))
+        move_call_off(planner, it);
+    else if (planner->map->nodes[it->target].is_full)
+        planner->loads[it->owner].refused = 1 + id;
+    else
         move_count(planner, id);
-        return;
-    }
-    it->target = GF_NO_NODE;
-    it->move = 0;
-    planner->has_changed = true;
 }
 
-/* The emptiest node with fewer than so many moves towards it; or GF_NO_NODE. While no node takes
- * partitions, any must do for those without an owner. */
-static uint16_t taker_find(const struct planner *planner, uint32_t incoming_limit)
+/* The emptiest node that can be the target of a move, or the owner of an orphan; or GF_NO_NODE.
+ * While no node takes partitions, any must do for an orphan. */
+static uint16_t taker_find(const struct planner *planner, bool is_move)
 {
     uint16_t best = GF_NO_NODE;
 
@@ -104,7 +112,7 @@ static uint16_t taker_find(const struct planner *planner, uint32_t incoming_limi
         const struct gf_map_node *node = &planner->map->nodes[i];
 
         if ((planner->takers_count > 0 ? takes(planner, node) : node->life != 0) &&
-            planner->loads[i].incoming_count < incoming_limit &&
+            (!is_move || (planner->loads[i].incoming_count < GF_MOVES_IN_MAX && !node->is_full)) &&
             (best == GF_NO_NODE || planner->loads[i].count < planner->loads[best].count))
             best = i;
     }
@@ -142,7 +150,7 @@ static uint64_t cost_of(const struct planner *planner, uint32_t id, uint16_t fro
            (uint32_t)~gf_hash64(&id, sizeof(id), taker->name_hash);
 }
 
-/* Returns partitions_count if `from` has none that stays. */
+/* Returns partitions_count if `from` has none. */
 static uint32_t partition_choose(const struct planner *planner, uint16_t from, uint16_t to)
 {
     const struct gf_cluster_map *map = planner->map;
@@ -150,8 +158,7 @@ static uint32_t partition_choose(const struct planner *planner, uint16_t from, u
     uint64_t best_cost = UINT64_MAX;
 
     for (uint32_t id = 0; id < map->partitions_count; id++) {
-        if (map->partitions[id].owner == from && map->partitions[id].move == 0 &&
-            cost_of(planner, id, from, to) < best_cost) {
+        if (map->partitions[id].owner == from && cost_of(planner, id, from, to) < best_cost) {
             best = id;
             best_cost = cost_of(planner, id, from, to);
         }
@@ -162,7 +169,7 @@ static uint32_t partition_choose(const struct planner *planner, uint16_t from, u
 static bool orphan_place(struct planner *planner)
 {
     struct gf_cluster_map *map = planner->map;
-    uint16_t to = planner->orphans_count > 0 ? taker_find(planner, UINT32_MAX) : GF_NO_NODE;
+    uint16_t to = planner->orphans_count > 0 ? taker_find(planner, false) : GF_NO_NODE;
     uint64_t best_cost = UINT64_MAX;
     uint32_t best = 0;
     uint32_t id;
@@ -196,13 +203,33 @@ struct imbalance {
     uint32_t deficit;
 };
 
+/* A full node keeps what it has if that is below the mean, which raises the mean of the others. */
+static struct imbalance mean_of(const struct planner *planner)
+{
+    const struct gf_cluster_map *map = planner->map;
+
+    for (uint32_t high = 0;;) {
+        uint32_t count = map->partitions_count, sharers_count = planner->takers_count;
+
+        for (uint16_t i = 0; i < map->nodes_count; i++) {
+            if (map->nodes[i].is_full && takes(planner, &map->nodes[i]) &&
+                planner->loads[i].count < high) {
+                count -= planner->loads[i].count;
+                sharers_count--;
+            }
+        }
+        if (sharers_count == 0)
+            return (struct imbalance){high, high, 0, 0};
+        if (count <= high * sharers_count)
+            return (struct imbalance){count / sharers_count, high, 0, 0};
+        high = (count + sharers_count - 1) / sharers_count;
+    }
+}
+
 static struct imbalance imbalance_of(const struct planner *planner)
 {
     const struct gf_cluster_map *map = planner->map;
-    struct imbalance it = {
-        .low = map->partitions_count / planner->takers_count,
-        .high = (map->partitions_count + planner->takers_count - 1) / planner->takers_count,
-    };
+    struct imbalance it = mean_of(planner);
 
     for (uint16_t i = 0; i < map->nodes_count; i++) {
         uint32_t count = planner->loads[i].count;
@@ -211,7 +238,7 @@ static struct imbalance imbalance_of(const struct planner *planner)
             it.surplus += count;
         else if (count > it.high)
             it.surplus += count - it.high;
-        else if (count < it.low)
+        else if (count < it.low && !map->nodes[i].is_full)
             it.deficit += it.low - count;
     }
     return it;
@@ -223,7 +250,7 @@ static bool move_begin(struct planner *planner)
     struct gf_cluster_map *map = planner->map;
     struct imbalance it = imbalance_of(planner);
     uint16_t from = giver_find(planner, (it.surplus >= it.deficit ? it.high : it.low) + 1);
-    uint16_t to = taker_find(planner, GF_MOVES_IN_MAX);
+    uint16_t to = taker_find(planner, true);
     uint32_t id;
 
     if (from == GF_NO_NODE || to == GF_NO_NODE ||
@@ -232,6 +259,8 @@ static bool move_begin(struct planner *planner)
     id = partition_choose(planner, from, to);
     if (id == map->partitions_count)
         return false;
+    if (planner->loads[from].refused != 0)
+        move_call_off(planner, &map->partitions[planner->loads[from].refused - 1]);
     map->partitions[id].target = to;
     map->partitions[id].move = map->version;
     move_count(planner, id);

@@ -8,6 +8,9 @@
  * A node sends one partition at a time, and receives GF_MOVES_IN_MAX. So the planner runs again
  * after each move, and a move under way counts at its target.
  *
+ * A node that has refused a partition is full, and no move to it begins. The others share what it
+ * cannot take. A move to it is called off as soon as the giver has another; until then it is tried.
+ *
  * With copies, planner_copies.h chooses their nodes, and planner_owners.h the owner among them. A
  * node then receives GF_MOVES_IN_MAX copies at a time.
  */

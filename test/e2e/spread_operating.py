@@ -284,6 +284,8 @@ class Draining(Case):
         self.wait_status(0, "drained", cluster[0])
         self.check_tool(0, "again", full, "drain", "--cancel")
 
+        for node in cluster[1:3]:   # the full node refuses, so cluster[0] gets their keys
+            self.check_tool(0, "is empty", node, "drain")
         self.check_tool(DEGRADED, "(?s)keys are left.*no progress", cluster[0], "drain", "--patience", 1)
         with subprocess.Popen(tool_line(cluster[0], "drain"), stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True) as waiting:

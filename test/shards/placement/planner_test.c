@@ -258,3 +258,67 @@ Test(planner, nodes_that_all_leave_keep_every_partition_served)
     cr_expect_eq(plan(), 0);
     cr_expect_eq(gf_cluster_map_owned(&map, 0) + gf_cluster_map_owned(&map, 1), 64);
 }
+
+/* Moves to a full node never end. Returns how many of them are left. */
+static uint32_t settle_around_full(void)
+{
+    for (uint32_t rounds = 0; rounds < 2 * map.partitions_count; rounds++) {
+        uint32_t stuck_count = 0, ended_count = 0;
+
+        map.version++;
+        (void)gf_planner_run(&map, routers);
+        cr_assert(gf_cluster_map_is_valid(&map));
+        for (uint32_t id = 0; id < map.partitions_count; id++) {
+            if (map.partitions[id].move == 0)
+                continue;
+            if (map.nodes[map.partitions[id].target].is_full) {
+                stuck_count++;
+            } else {
+                gf_cluster_map_hand_over(&map, (uint16_t)id);
+                ended_count++;
+            }
+        }
+        if (ended_count == 0)
+            return stuck_count;
+    }
+    cr_assert_fail("the moves do not end");
+    return 0;
+}
+
+Test(planner, shares_out_what_a_full_node_refuses)
+{
+    for (uint32_t full_count = 1; full_count <= 5; full_count++) {
+        uint32_t counts[7], least = UINT32_MAX, most = 0;
+
+        found(7, 64);
+        map.nodes[0].is_drained = true;
+        (void)plan();
+        for (uint16_t node = 1; node <= full_count; node++) {
+            map.nodes[node].is_full = true;
+            counts[node] = gf_cluster_map_owned(&map, node);
+        }
+        cr_expect_eq(settle_around_full(), 0);
+        cr_expect_eq(gf_cluster_map_owned(&map, 0), 0);
+        for (uint16_t node = 1; node < 7; node++) {
+            uint32_t owned = gf_cluster_map_owned(&map, node);
+
+            cr_expect(node > full_count || owned == counts[node]);
+            least = node > full_count && owned < least ? owned : least;
+            most = owned > most ? owned : most;
+            map.nodes[node].is_full = false;
+        }
+        cr_expect_leq(most, least + 1);
+        (void)settle();
+    }
+}
+
+Test(planner, keeps_a_refused_move_while_there_is_no_other)
+{
+    found(3, 64);
+    map.nodes[0].is_drained = true;
+    cr_assert_eq(plan(), 1);
+    map.nodes[1].is_full = map.nodes[2].is_full = true;
+    map.version++;
+    cr_expect_not(gf_planner_run(&map, routers));
+    cr_expect_eq(settle_around_full(), 1);
+}
