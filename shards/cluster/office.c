@@ -85,7 +85,10 @@ static const struct gf_seat_view *own_seat(const struct gf_office *office)
 
 static uint32_t heir_find(const struct gf_office *office)
 {
-    return gf_policy_heir(&office->round.view, office->report.standing.heirs);
+    const struct gf_view *view = &office->round.view;
+    uint32_t heir = gf_policy_heir(view, office->report.standing.heirs);
+
+    return heir != GF_NO_SEAT ? heir : gf_policy_go_between(view, office->report.standing.heirs);
 }
 
 /* The next round has this order, and begins at once. */

@@ -53,10 +53,29 @@ bool gf_policy_has_too_many_witnesses(const struct gf_view *view)
 uint32_t gf_policy_heir(const struct gf_view *view, uint32_t candidates)
 {
     uint32_t seats = candidates & others_find(view, GF_NODE_VOTES, UNFIT);
+    uint32_t writers = others_find(view, GF_NODE_VOTES, NO_HEIR | GF_NODE_BAD_DISK);
 
+    if (gf_view_is_witness(view, view->self) && writers != 0)
+        candidates &= writers;
     if (seats == 0 && (view->seats[view->self].status.flags & NO_HEIR))
         seats = candidates & others_find(view, GF_NODE_VOTES, NO_HEIR);
     return seats == 0 ? GF_NO_SEAT : 31u - (uint32_t)__builtin_clz(seats);
+}
+
+uint32_t gf_policy_go_between(const struct gf_view *view, uint32_t candidates)
+{
+    uint32_t lost = view->voters & ~seats_find(view, 0, 0) & ~gf_view_witnesses(view);
+    uint32_t seats = candidates & others_find(view, GF_NODE_VOTES | GF_NODE_WITNESS,
+                                              UNABLE | GF_NODE_BAD_DISK | GF_NODE_LOADING);
+
+    if ((view->seats[view->self].status.flags & (GF_NODE_BAD_DISK | GF_NODE_WITNESS)) !=
+        GF_NODE_BAD_DISK)
+        return GF_NO_SEAT;
+    for (uint32_t i = 0; i < view->seats_count; i++) {
+        if ((seats >> i & 1) && (view->seats[i].links & lost))
+            return i;
+    }
+    return GF_NO_SEAT;
 }
 
 uint32_t gf_policy_better_linked(const struct gf_view *view)

@@ -4,7 +4,8 @@
  * way round. To move everything, it hands over group 0.
  *
  * A witness is never fit to lead, but its log may be the only one with the last commits. So it
- * stands for election last, feeds the others, and hands over to the first that has caught up.
+ * stands for election last, feeds the others, and hands over to the first that has caught up. It
+ * passes over one with a bad disk while another has a good one.
  */
 #pragma once
 
@@ -22,6 +23,10 @@ bool gf_policy_has_too_many_witnesses(const struct gf_view *view);
 
 /* gf_policy_heir - the best of the seats in `candidates` (bits) to take over; or GF_NO_SEAT. */
 uint32_t gf_policy_heir(const struct gf_view *view, uint32_t candidates);
+
+/* gf_policy_go_between - for a leader with a bad disk and no heir: a witness among `candidates`
+ * that reaches a data node which this one does not; or GF_NO_SEAT. */
+uint32_t gf_policy_go_between(const struct gf_view *view, uint32_t candidates);
 
 /* gf_policy_better_linked - the seats (bits) that are connected to more voters than this node. */
 uint32_t gf_policy_better_linked(const struct gf_view *view);

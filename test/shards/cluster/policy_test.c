@@ -157,6 +157,20 @@ Test(policy, a_witness_hands_over_and_is_never_handed_to)
     cr_expect_eq(gf_policy_heir(&leaver, UINT32_MAX), GF_NO_SEAT);
 }
 
+Test(policy, a_leader_with_a_bad_disk_reaches_its_heir_through_a_witness)
+{
+    struct gf_view leader = view_with_witness(1, GF_NODE_BAD_DISK, 0);
+    struct gf_view witness = view_with_witness(0, GF_NODE_BAD_DISK, 0);
+
+    leader.seats[2].connected = false;
+    cr_expect_eq(gf_policy_go_between(&leader, UINT32_MAX), GF_NO_SEAT);
+    leader.seats[0].links = 1u << 1 | 1u << 2;
+    cr_expect_eq(gf_policy_go_between(&leader, UINT32_MAX), 0);
+    cr_expect_eq(gf_policy_heir(&witness, 1u << 1), GF_NO_SEAT);
+    witness.seats[2].connected = false;
+    cr_expect_eq(gf_policy_heir(&witness, 1u << 1), 1);
+}
+
 Test(policy, a_witness_decides_neither_the_throttle_nor_the_reserve)
 {
     cr_expect(throttles(GF_NODE_WITNESS, GF_NODE_LAGGING));

@@ -173,7 +173,8 @@ void sim_scene_slow_votes(struct sim_member *leader)
 }
 
 /* The leader reaches a bare majority, so each commit needs its own disk. That fills up while a
- * joint holds its locks. The others are well, and must take over. */
+ * joint holds its locks. The others are well, and must take over, if need be by way of a
+ * witness. */
 void sim_scene_full_leader(struct sim_member *leader)
 {
     struct sim_cluster *cluster = leader->cluster;
@@ -181,8 +182,6 @@ void sim_scene_full_leader(struct sim_member *leader)
     struct sim_key key = sim_stage_key(leader);
     struct sim_probe probe;
 
-    if (!sim_stage_has_heir(leader, cluster->size / 2 + 1))
-        return;
     for (uint32_t i = 1; i <= cluster->size / 2; i++)
         cluster->network.routes[leader->seat][sim_stage_follower(leader, i)->seat].is_cut = true;
     cluster->may_refuse_writes = true;

@@ -167,18 +167,19 @@ void sim_scene_one_way(struct sim_member *leader)
     leader->node.machine.refuses_machines = false;
 }
 
-/* The leader loses one follower, whom all others still reach. */
+/* The leader loses one follower, whom all others still reach. If the only other is a witness, the
+ * leader stays: that follower would be no better off in its place. */
 void sim_scene_lose_link(struct sim_member *leader)
 {
     struct sim_cluster *cluster = leader->cluster;
     struct sim_member *lost = sim_stage_follower(leader, 1);
 
-    if (!sim_stage_has_heir(leader, 2))
-        return;
     cluster->network.routes[leader->seat][lost->seat].is_cut = true;
     cluster->network.routes[lost->seat][leader->seat].is_cut = true;
     SIM_RUN_UNTIL(cluster, SIM_STAGE_PATIENCE, sim_cluster_leader(cluster) != leader);
-    if (sim_cluster_leader(cluster) == leader)
-        sim_cluster_fail(cluster, "a node leads that reaches fewer than another");
-    write_check(lost);
+    if (sim_stage_has_heir(leader, 2) == (sim_cluster_leader(cluster) == leader))
+        sim_cluster_fail(cluster, sim_stage_has_heir(leader, 2)
+                                      ? "a node leads that reaches fewer than another"
+                                      : "a leader yields although no heir reaches more");
+    write_check(sim_stage_has_heir(leader, 2) ? lost : sim_stage_follower(leader, 2));
 }
