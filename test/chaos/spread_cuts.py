@@ -3,7 +3,6 @@
 
 import os
 import sys
-import time
 import unittest
 
 TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
@@ -75,10 +74,12 @@ class Cuts(unittest.TestCase):
     def test_the_leader_hears_nobody(self):
         self.check_isolation(self.leader(), outgoing=False)
 
-    def test_two_nodes_that_keep_their_leases_cannot_reach_each_other(self):
+    def test_of_two_nodes_that_cannot_reach_each_other_one_is_given_up(self):
+        ends = self.others(self.leader())[0], self.nodes[3]
         with writers(self.nodes, may_be_down=True):
-            with cut(self.others(self.leader())[0], [self.nodes[3]]):
-                time.sleep(20 * ELECTION_S)   # relays fail after 10, and requests after 16
+            with cut(ends[0], [ends[1]]):
+                self.assertTrue(eventually(lambda: 0 in map(share, ends), 60))
+                self.wait_shared(self.others(min(ends, key=share)))
             self.wait_shared(self.nodes)
 
 

@@ -10,7 +10,7 @@ import unittest
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from spread_load import TRANSFER, Load, ask, owners, slot_of, writers   # noqa: E402
-from spread_nodes import FOUNDERS, Spread, share                        # noqa: E402
+from spread_nodes import FOUNDERS, Spread, info, share                  # noqa: E402
 from support import resp                                                # noqa: E402
 from support.fixture import eventually, run                             # noqa: E402
 from support.server import PATIENCE                                     # noqa: E402
@@ -50,6 +50,7 @@ class Faults(unittest.TestCase):
         self.assertLessEqual(max(shares) - min(shares), 1, shares)
 
     def test_three_nodes_become_nine_and_three_again_under_transfers(self):
+        # No lease may lapse, although twelve busy threads may share two cores.
         self.begin(FOUNDERS, cores=(1, 2, 1), election_ms=2 * ELECTION_MS)
         accounts = [f"account:{n}" for n in range(30)]
         self.write(accounts, 100)
@@ -166,6 +167,8 @@ class Faults(unittest.TestCase):
                          resp.OK)
         sleep_timeouts(1)
         self.assertEqual(sum(map(share, self.cluster.live())), self.cluster.partitions)
+        self.check_lost([])
+        self.assertEqual(info(self.cluster[0])["cluster_nodes"], "4")   # it is not given up yet
         self.cluster[3].resume()
         self.check_even()
         self.check_lost([])

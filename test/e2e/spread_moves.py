@@ -292,7 +292,7 @@ def present(client, keys):
 class Memory(unittest.TestCase):
     LIMIT = 32 * MB
 
-    def check_cache(self, partitions, hot_size, changes):
+    def check_cache(self, partitions, hot_size, kept_size, changes):
         with Spread(*OPTIONS, "--maxmemory", self.LIMIT, "--maxmemory-policy", "allkeys-lru",
                     cores=(1, 1, 2), partitions=partitions, election_ms=500) as cluster:
             cluster.wait_settled()
@@ -302,7 +302,7 @@ class Memory(unittest.TestCase):
                 hot = fill(client, "hot", hot_size)
                 changes(cluster)
                 self.assertGreaterEqual(present(client, hot), 0.99 * len(hot))
-                self.assertGreater(sum(map(keys_count, cluster)), 1.5 * len(hot))
+                self.assertGreater(sum(map(keys_count, cluster)), kept_size // 2000)
             for node in cluster if not SANITIZED else ():
                 self.assertLess(peak_of(node), 1.1 * self.LIMIT)
 
@@ -312,14 +312,14 @@ class Memory(unittest.TestCase):
             drain(cluster, cluster[2])
             restart(cluster, cluster[1])
 
-        self.check_cache(64, 6 * MB, changes)
+        self.check_cache(64, 6 * MB, 24 * MB, changes)
 
     def test_a_partition_as_large_as_its_target_loses_its_cold_keys(self):
         def changes(cluster):
             drain(cluster, cluster[1])
             drain(cluster, cluster[2])
 
-        self.check_cache(4, 10 * MB, changes)
+        self.check_cache(4, 10 * MB, 15 * MB, changes)
 
     def fill_half(self):
         """Each node has one partition, and no room for another."""
@@ -337,12 +337,13 @@ class Memory(unittest.TestCase):
         writes = [("SET", tag, "x" * 2000) for tag in tags]
         with cluster[0].client(60) as client:
             ask(client, writes)
-            before = digest(cluster[0])
+            before, count = digest(cluster[0]), keys_count(cluster[3])
             with Load(lambda: ask(client, writes), 0.001):
                 self.assertEqual(cluster[3].call("CLUSTER", "DRAIN"), resp.OK)
                 cluster[3].wait_log("its target has no memory for it")
             self.assertEqual(digest(cluster[0]), before)
-            self.assertGreater(keys_count(cluster[3]), 0)
+            self.assertEqual(keys_count(cluster[3]), count)
+            self.assertEqual(owners(cluster).count(cluster[3]), SLOTS // 4)
             ask(client, [("CONFIG", "SET", "maxmemory", 0)])
         drain(cluster, cluster[3])
         self.assertEqual(digest(cluster[0]), before)
