@@ -15,6 +15,7 @@ static struct gf_node_status status_of(const struct gf_worker *worker, enum gf_r
                                        const struct gf_round_report *report)
 {
     const struct gf_standing *standing = &report->standing;
+    int64_t data_size = gf_server_memory_of(worker->server, GF_MEMORY_DATA);
     struct gf_node_status status = {
         .flags = report->flags | gf_peers_uncalled(worker) * GF_NODE_CANNOT_CALL,
         .first_leader = standing->first_leader,
@@ -22,6 +23,7 @@ static struct gf_node_status status_of(const struct gf_worker *worker, enum gf_r
         .offset = standing->offset,
         .lag_ms = standing->lag_ms,
         .access = gf_access_digest(worker),
+        .data_size = data_size > 0 ? (uint64_t)data_size : 1,
         .sentinel_port = (uint16_t)worker->settings.sentinel_port,
     };
 

@@ -59,15 +59,25 @@ static int64_t data_account(const struct gf_worker *worker)
     return booked(worker->core) - worker->compact.misbooked;
 }
 
-/* A witness goes by the data that the last rewrite has written. */
+/* A witness goes by the data that the last rewrite has written. It sees no deletions, and the ratio
+ * may be that of other data. But no core has more than the leader's whole node. */
+static uint64_t witness_data_size(const struct gf_worker *worker)
+{
+    const struct gf_view *view = &worker->view;
+    double ratio = worker->compact.ratio > 0 ? worker->compact.ratio : RATIO;
+    uint64_t size = (uint64_t)((double)gf_compact_written_size(worker) / ratio);
+    uint64_t most = view->leader != GF_NO_SEAT ? view->seats[view->leader].status.data_size : 0;
+
+    return most != 0 && most < size ? most : size;
+}
+
 static uint64_t data_size(const struct gf_worker *worker)
 {
-    double ratio = worker->compact.ratio > 0 ? worker->compact.ratio : RATIO;
     int64_t data = data_account(worker);
     uint64_t size = data > 0 ? (uint64_t)data : 0;
 
     if (worker->replay.skips_keys)
-        return (uint64_t)((double)gf_compact_written_size(worker) / ratio);
+        return witness_data_size(worker);
     if (worker->server->router.owners[GF_LIBRARIES_PARTITION] == worker->core->id)
         size += worker->library_hooks->size(worker);
     return size;
@@ -625,11 +635,14 @@ bool gf_compact_is_scarce(const struct gf_worker *worker)
 bool gf_compact_is_overdue(const struct gf_worker *worker)
 {
     uint64_t past = gf_journal_past(worker->durable.journal);
-    uint64_t ample = LOG_PER_DATA * (data_size(worker) + worker->settings.durability_segment_size);
+    uint64_t segment_size = worker->settings.durability_segment_size;
+    uint64_t ample = LOG_PER_DATA * (data_size(worker) + segment_size);
+    uint64_t limit = size_limit(worker);
 
     if (worker->apply.is_broken && past <= LOG_PER_DATA * gf_compact_written_size(worker))
         return false;
-    return past > size_limit(worker) / 2 * 3 ||
+    return past > limit / 2 * 3 ||
+           gf_journal_size(worker->durable.journal) > 2 * (limit - segment_size) ||
            (past > ample && gf_compact_share_size(worker) < ample);
 }
 

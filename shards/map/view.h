@@ -55,6 +55,7 @@ struct gf_node_status {
     uint64_t lag_ms;
     uint64_t access;        /* gf_access_digest */
     uint64_t passwords[2];  /* digests of those that it takes; 0: not known */
+    uint64_t data_size;     /* bytes of memory, at least 1; 0: not known */
     uint16_t sentinel_port; /* 0: none */
 };
 

@@ -168,7 +168,7 @@ class Clients(Case):
 class Resources(Case):
     def test_its_limit_evicts_nothing_and_rewrites_free_its_disk(self):
         self.begin("--durability-segment-size", "1mb", "--maxmemory-policy", "allkeys-random",
-                   "--maxmemory", "200mb", own=("--maxmemory", "16mb"), cores=(2, 2, 1))
+                   "--maxmemory", "200mb", own=("--maxmemory", "16mb"), cores=(4, 4, 1))
 
         def log_size():
             return int(info(self.witness, "persistence")["aof_current_size"])
@@ -178,8 +178,13 @@ class Resources(Case):
         self.assertEqual(ask(self.witness, "DBSIZE"), 300)
         self.assertEqual(node_line(self.leader, 2)["flags"], "none")
         self.assertLess(int(info(self.witness, "memory")["used_memory_dataset"]), 1 << 20)
-        self.assertEqual(ask(self.witness, "FLUSHALL"), OK)
+
+        # What follows a rewrite is too little for the next one on any core of the leader.
         self.wait(lambda: not self.witness.call("BGREWRITEAOF").is_error())   # one may be under way
+        self.wait(lambda: log_size() <= 6 << 20)
+        self.write(self.leader, "key", count=8000, size=1000)
+        self.wait(lambda: log_size() > 6 << 20)
+        self.assertEqual(ask(self.witness, "FLUSHALL"), OK)
         self.wait(lambda: log_size() <= 6 << 20)
 
 
