@@ -113,6 +113,7 @@ static bool is_on_disk(const struct gf_group_history *history, uint64_t index)
 {
     uint64_t batch = gf_history_find(history, index)->batch;
 
+    batch = batch > history->copy_batch ? batch : history->copy_batch;
     return batch == 0 || batch <= gf_wal_durable(history->wal);
 }
 
@@ -285,6 +286,8 @@ void gf_history_reset(struct gf_group_history *history, const struct gf_base *ba
     history->begun = history->base;
     history->lacks_end = base->index > 1;
     history->bases_passed = 0;
+    if (base->index == 1)
+        history->rewrite_size = 0;
 }
 
 static void members_take(const struct gf_kept *entry, struct gf_members *ret_members)

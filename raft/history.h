@@ -89,6 +89,8 @@ struct gf_group_history {
     uint64_t commit_index;
     uint64_t noted_index; /* the commit index in the write-ahead log */
 
+    uint64_t copy_batch; /* until that is durable, a scan would not find its entries (carry.h) */
+
     uint64_t first_kept;
     struct gf_kept **kept; /* a ring, by index; owned */
     uint64_t kept_capacity;

@@ -200,7 +200,11 @@ static const char *message_deliver(struct gf_lane *lane)
         return credit_receive(lane, message->index);
     if (message->type == GF_RPC_POLL || message->type == GF_RPC_POLLED)
         return poll_receive(lane, message);
-    if (!replica || !lane->carries[message->group])
+    if (message->type == GF_RPC_NEED && lane->set->options.is_spread) {
+        gf_need_receive(lane, (struct gf_need){.amount = message->index, .flags = message->kind});
+        return NULL;
+    }
+    if (message->type == GF_RPC_NEED || !replica || !lane->carries[message->group])
         return "it speaks of a partition that does not belong on this connection";
     lane->received += cost_of(message);
     return lane->set->is_stale ? NULL : gf_replica_receive(replica, lane, message, lane->payload);

@@ -1,6 +1,7 @@
 /* The inside of a lane (lane.h), and how groups send over it. Private to raft/. */
 #pragma once
 
+#include "raft/need.h"
 #include "raft/replica.h"
 
 struct gf_lane {
@@ -11,6 +12,9 @@ struct gf_lane {
     bool *carries;          /* by group; owned */
     uint64_t poll_sent;     /* position of the last POLL ... */
     uint64_t poll_answered; /* ... and of the last POLLED */
+    struct gf_need need;    /* of the peer ... */
+    uint64_t need_tick;     /* ... and when it came */
+    uint64_t need_told;     /* gf_replicas.needs_count of the last one that was sent */
     /* Bytes of entries since it was opened: */
     uint64_t sent;
     uint64_t credit; /* ... that the peer has found room for */

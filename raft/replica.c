@@ -295,6 +295,7 @@ static const char *current_receive(struct gf_replica *replica, uint32_t seat,
     case GF_RPC_CREDIT:
     case GF_RPC_POLL:
     case GF_RPC_POLLED:
+    case GF_RPC_NEED:
     case GF_RPC_NONE:
     case GF_RPC_TYPES_END:
         break;

@@ -70,9 +70,11 @@ struct gf_replica {
 
     /* In a spread cluster. */
     struct gf_group_wish wish;
-    bool is_changing;    /* it leads, and its members are not the wanted ones */
-    uint64_t followed;   /* id of the last leader that it has answered in its term; or 0 */
-    uint64_t asked_base; /* a member wants a later base than this one */
+    bool is_changing;     /* it leads, and its members are not the wanted ones */
+    uint64_t followed;    /* id of the last leader that it has answered in its term; or 0 */
+    uint64_t asked_base;  /* a member wants a later base than this one */
+    uint64_t still_index; /* history.last_index, as carry.c has seen it ... */
+    uint64_t still_tick;  /* ... since this tick */
 };
 
 /* What replication tells its journal. */
@@ -110,6 +112,11 @@ struct gf_replicas {
     struct gf_op flush;
     uint64_t scan_tick;      /* no scan begins before it: one lacked memory or a file */
     uint64_t scan_said_tick; /* when that was last logged; or 0 */
+
+    /* In a spread cluster. */
+    struct gf_carry *carry;   /* owned; or NULL */
+    struct gf_op *need_heard; /* borrowed; or NULL */
+    uint64_t needs_count;     /* that it has told */
 
     /* Serving (serve.c). */
     bool serves;

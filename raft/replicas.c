@@ -4,6 +4,7 @@
 #include "core/alloc.h"
 #include "core/log.h"
 #include "core/random.h"
+#include "raft/carry.h"
 #include "raft/consensus.h"
 #include "raft/election.h"
 #include "raft/feed.h"
@@ -428,6 +429,7 @@ void gf_replicas_leave(struct gf_replicas *set)
     groups_visit(set, commit_note);
     gf_wal_write(set->wal);
     gf_play_stop(set);
+    gf_carry_stop(set);
     gf_serve_cancel(set);
     gf_timer_stop(set->core, &set->ticker);
     gf_timer_stop(set->core, &set->teller);

@@ -41,6 +41,7 @@ enum gf_rpc_type {
     GF_RPC_POLLED,  /* all earlier changes of a term have been told            */
     GF_RPC_READY,   /* to a leader: this heir has played nearly all            */
     GF_RPC_DROPPED, /* to a leader: the log that was acknowledged is no more   */
+    GF_RPC_NEED,    /* of the lane: need.h; `kind` has the flags, `index` the amount */
     GF_RPC_TYPES_END
 };
 

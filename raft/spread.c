@@ -1,6 +1,7 @@
 /* What the server asks of single groups. See spread.h. */
 #include "raft/spread.h"
 
+#include "raft/carry.h"
 #include "raft/election.h"
 #include "raft/feed.h"
 #include "raft/seating.h"
@@ -110,6 +111,12 @@ void gf_groups_ask_rewrites(struct gf_replicas *replicas, uint64_t size)
                                             .term = replica->history.term,
                                             .index = base->index});
     }
+}
+
+void gf_groups_carry(struct gf_replicas *replicas, uint64_t room_size)
+{
+    if (replicas->runs && gf_wal_past(replicas->wal) > 0)
+        gf_carry_look(replicas, room_size);
 }
 
 bool gf_group_is_asked(const struct gf_replicas *replicas, uint16_t group)

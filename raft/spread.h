@@ -59,3 +59,7 @@ bool gf_groups_are_stale(const struct gf_replicas *replicas);
  * their leaders. gf_group_is_asked - some member has asked since the group's last rewrite. */
 void gf_groups_ask_rewrites(struct gf_replicas *replicas, uint64_t size);
 bool gf_group_is_asked(const struct gf_replicas *replicas, uint16_t group);
+
+/* gf_groups_carry - while the log is too large: groups that nobody rewrites are copied to its end
+ * (carry.h), into at most `room_size` bytes each. */
+void gf_groups_carry(struct gf_replicas *replicas, uint64_t room_size);

@@ -92,6 +92,7 @@ gf_library(shards
   nodes/parcel.c
   nodes/reach.c
   nodes/registrar.c
+  nodes/room.c
   nodes/wave.c
 
   relay/circuit.c
@@ -296,6 +297,7 @@ gf_library(shards
   memory/maxmemory.c
   memory/pressure.c
   memory/reclaim.c
+  memory/shortage.c
 
   figures/clock_watch.c
   figures/incident.c

@@ -300,6 +300,10 @@ static void slice_run(struct gf_applier *applier)
         lock_drop(applier);
     if (gf_extent_settle() || gf_reclaim_is_pending(worker->server))
         gf_background_poke(worker);
+    if (worker->durable.serving &&
+        atomic_load_explicit(&worker->core->memory.bytes[GF_MEMORY_DATA], memory_order_relaxed) >
+            worker->memory_ceiling)
+        gf_maxmemory_check(worker);
     if (!applier->is_dry || applier->is_hidden || worker->replay.has_news)
         applier_wake(applier);
 }

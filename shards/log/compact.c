@@ -422,7 +422,11 @@ void gf_compact_tick(struct gf_worker *worker)
     if (!replicas)
         return;
     if (worker->durable.serving) {
-        gf_groups_ask_rewrites(replicas, gf_compact_old_size(worker));
+        uint64_t old_size = gf_compact_old_size(worker);
+
+        gf_groups_ask_rewrites(replicas, old_size);
+        if (old_size > 0)
+            gf_groups_carry(replicas, gf_compact_room_for_round(worker));
         if (worker->compact.asked && round_is_over(worker) && !gf_compact_may_write(worker))
             compact_asked(worker);
         return;

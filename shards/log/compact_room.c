@@ -667,20 +667,27 @@ uint32_t gf_compact_asked_partition(const struct gf_worker *worker)
     return GF_NO_PARTITION;
 }
 
-/* The last rewrites say how small the log can get, unless much has been deleted since. */
+/* The last rewrites say how small the log can get, unless much has been deleted since. On a tight
+ * disk a smaller gain counts, because no rewrite would fit later. */
 uint64_t gf_compact_old_size(struct gf_worker *worker)
 {
     struct gf_serving *serving = worker->durable.serving;
     uint64_t size = gf_journal_size(worker->durable.journal);
-    uint64_t least = LOG_SEGMENTS_MIN * worker->settings.durability_segment_size +
-                     LOG_PER_DATA * gf_compact_written_size(worker);
+    uint64_t segment_size = worker->settings.durability_segment_size;
+    uint64_t written = gf_compact_written_size(worker);
+    uint64_t data = data_size(worker);
+    bool is_tight = gf_compact_is_tight(worker);
 
-    if (data_size(worker) > serving->data_peak)
-        serving->data_peak = data_size(worker);
-    if (size <= size_limit(worker) && !gf_compact_is_overdue(worker))
+    if (data > serving->data_peak)
+        serving->data_peak = data;
+    if (size <= size_limit(worker) && !gf_compact_is_overdue(worker) && !is_tight)
         return 0;
-    if (data_size(worker) >= serving->data_peak / 2)
-        return size > least ? size / GAIN_PART : 0;
-    serving->data_peak = data_size(worker);
-    return UINT64_MAX;
+    if (data + serving->data_peak / (is_tight ? NEXT_PART : 2) < serving->data_peak) {
+        serving->data_peak = data;
+        return UINT64_MAX;
+    }
+    if (is_tight &&
+        gf_journal_past(worker->durable.journal) > written + written / GAIN_PART + segment_size)
+        return size / GAIN_PART;
+    return size > LOG_SEGMENTS_MIN * segment_size + LOG_PER_DATA * written ? size / GAIN_PART : 0;
 }

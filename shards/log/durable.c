@@ -13,6 +13,7 @@
 #include "shards/log/compact_reserve.h"
 #include "shards/log/compact_room.h"
 #include "shards/map/command_run.h"
+#include "shards/memory/shortage.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -215,6 +216,11 @@ static bool disk_is(const struct gf_worker *worker, enum gf_disk_state state)
     return atomic_load_explicit(&worker->server->disk[state], memory_order_relaxed) > 0;
 }
 
+static bool followers_lack_disk(const struct gf_worker *worker)
+{
+    return worker->view.lacks_disks || gf_shortage_of_followers(worker, GF_SHORTAGE_DISK);
+}
+
 /* On a full disk, the rewrite may be waiting for the very writes that make room. */
 static bool outruns(const struct gf_worker *worker)
 {
@@ -244,7 +250,7 @@ static void disk_look(struct gf_worker *worker)
     bool scarce = gf_compact_is_scarce(worker);
     enum gf_reserve_state reserve = scarce ? reserve_look(worker) : GF_RESERVE_KEPT;
     const bool now[GF_DISK_STATES] = {
-        [GF_DISK_SCARCE] = scarce || worker->view.lacks_disks || gf_compact_is_pressed(worker) ||
+        [GF_DISK_SCARCE] = scarce || followers_lack_disk(worker) || gf_compact_is_pressed(worker) ||
                            gf_journal_paces_writes(durable->journal),
         /* What has no place on it waits for somebody who makes room: it is full, not behind. */
         [GF_DISK_BEHIND] =
@@ -328,7 +334,7 @@ enum gf_durable_verdict gf_durable_admits(struct gf_worker *worker, uint32_t fla
 {
     if (!(flags & (GF_WRITE | GF_GROWS)) || worker->view.role == GF_ROLE_FOLLOWER)
         return GF_DURABLE_GO;
-    if (worker->view.lacks_disks && (flags & GF_GROWS))
+    if (followers_lack_disk(worker) && (flags & GF_GROWS))
         return GF_DURABLE_FULL;
     if (worker->durable.open) {
         gf_compact_look(worker);

@@ -8,6 +8,7 @@
 #include "modules/keyspace/keyspace.h"
 #include "shards/memory/expiry.h"
 #include "shards/memory/reclaim.h"
+#include "shards/memory/shortage.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -52,13 +53,16 @@ static void background_work_done(struct gf_op *op, int result)
     uint64_t end_ns = gf_core_clock_ns(worker->core) + GF_BACKGROUND_SLICE_NS;
     uint64_t expired = worker->counters.keys_expired;
     bool paused = (worker->attention & GF_ATTENTION_PAUSE) != 0; /* the data must not change */
-    bool pressed;
+    bool pressed = false;
 
     (void)result; /* always GF_OK */
     if (worker->memory_hooks->is_replaying(worker))
         return;
     /* A core that serves early must not evict its keys for those that others still read. */
-    pressed = !paused && !gf_loading_is_on(worker) && gf_maxmemory_make_room_ahead(worker, end_ns);
+    if (!paused && !gf_loading_is_on(worker)) {
+        pressed = gf_shortage_evict(worker, end_ns);
+        pressed |= gf_maxmemory_make_room_ahead(worker, end_ns);
+    }
     if (pressed)
         background->round_idle = 0;
     while (background->round_idle < worker->owned_count) {

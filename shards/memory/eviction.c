@@ -5,6 +5,7 @@
 #include "core/core.h"
 #include "modules/keyspace/heap.h"
 #include "shards/memory/background.h"
+#include "shards/memory/shortage.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -50,7 +51,7 @@ static struct gf_keyspace *evict_at(void *context, uint32_t index)
     uint32_t db = index / worker->owned_count;
     uint32_t used = worker->maxmemory.databases_used;
 
-    if (!gf_locks_let_tidy(&worker->locks, id))
+    if (gf_shortage_spares(worker, id) || !gf_locks_let_tidy(&worker->locks, id))
         return NULL;
     if (db < used)
         return worker->partitions[id]->databases[db];

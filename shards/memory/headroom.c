@@ -5,6 +5,7 @@
 #include "core/core.h"
 #include "core/reserve.h"
 #include "shards/server.h"
+#include "shards/memory/shortage.h"
 #include "shards/worker.h"
 
 #define BASE_SIZE ((size_t)96 << 20) /* the allocator maps 32 MiB at a time, for each thread */
@@ -45,7 +46,7 @@ static bool allocator_has_spare(void)
 
 static int64_t ceiling_of(const struct gf_worker *worker)
 {
-    if (worker->headroom.is_exhausted)
+    if (worker->headroom.is_exhausted || gf_shortage_of_followers(worker, GF_SHORTAGE_MEMORY))
         return INT64_MIN;
     if (!gf_reserve_is_capped())
         return INT64_MAX;

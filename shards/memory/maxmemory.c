@@ -9,6 +9,7 @@
 #include "shards/memory/eviction.h"
 #include "shards/memory/footprint.h"
 #include "shards/memory/reclaim.h"
+#include "shards/memory/shortage.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -214,6 +215,12 @@ static bool may_evict(const struct gf_worker *worker)
            !worker->memory_hooks->follows(worker);
 }
 
+static bool has_keys(const struct gf_worker *worker)
+{
+    return worker->maxmemory.shortage ? gf_shortage_has_keys(worker)
+                                      : gf_pressure_has_keys(worker->server);
+}
+
 /* How many times a write's bytes are in memory after it has run. */
 static int64_t stored_copies(const struct gf_worker *worker)
 {
@@ -251,7 +258,7 @@ static void follow_excess(struct gf_worker *worker, int64_t room)
         memory->is_new = false;
         memory->excess = may_evict(worker) && gf_footprint_fits(worker, 0) ? -room : 0;
     }
-    if (room >= 0 || (memory->excess > 0 && !gf_pressure_has_keys(worker->server)))
+    if (room >= 0 || (memory->excess > 0 && !has_keys(worker)))
         memory->excess = 0;
     else
         memory->excess = at_most(memory->excess, memory_limit(worker) / RESERVE_PART - room);
@@ -313,7 +320,8 @@ static void set_waiting(struct gf_worker *worker, bool is_waiting)
 
     worker->maxmemory.is_waiting = is_waiting && runs_writes;
     worker->attention &= ~(uint32_t)GF_ATTENTION_MEMORY;
-    if (runs_writes && (is_waiting || is_crowded(worker)))
+    if (runs_writes &&
+        (is_waiting || is_crowded(worker) || gf_shortage_of_followers(worker, GF_SHORTAGE_WAIT)))
         worker->attention |= GF_ATTENTION_MEMORY;
 }
 
@@ -323,7 +331,7 @@ bool gf_maxmemory_delays(struct gf_worker *worker, bool has_requests)
     if (worker->maxmemory.is_waiting)
         gf_incident_log(worker, GF_INCIDENT_EVICTION_BEHIND,
                         "eviction falls behind: writes wait until memory is free");
-    return worker->maxmemory.is_waiting ||
+    return worker->maxmemory.is_waiting || gf_shortage_of_followers(worker, GF_SHORTAGE_WAIT) ||
            (has_requests && (worker->attention & GF_ATTENTION_MEMORY));
 }
 
@@ -340,7 +348,8 @@ static void share_room(struct gf_worker *worker, int64_t room)
     room = at_most(room, memory_limit(worker) / CEILING_PART_MAX);
     if (gf_reserve_is_capped())
         room = at_most(room, GF_HEADROOM_STEP);
-    if (is_crowded(worker) || worker->headroom.is_exhausted)
+    if (is_crowded(worker) || worker->headroom.is_exhausted ||
+        gf_shortage_of_followers(worker, GF_SHORTAGE_MEMORY))
         room = -1;
     worker->memory_ceiling = room >= 0 ? core_data(worker) + room / worker->core->count : INT64_MIN;
 }
@@ -370,20 +379,25 @@ static bool purge_allocator(struct gf_worker *worker)
     return true;
 }
 
+bool gf_maxmemory_evict(struct gf_worker *worker, int64_t size)
+{
+    if (!gf_eviction_step(worker, size))
+        return false;
+    gf_incident_log(worker, GF_INCIDENT_EVICTING, "maxmemory is reached: keys are evicted");
+    /* Otherwise a storm of writes could take all that is evicted, for ever. */
+    worker->maxmemory.excess = at_least(worker->maxmemory.excess - EXCESS_STEP, 0);
+    return true;
+}
+
 static enum progress evict(struct gf_worker *worker, int64_t missing, bool is_urgent)
 {
-    struct gf_maxmemory *memory = &worker->maxmemory;
     int64_t share = gf_pressure_share(worker, -missing);
 
     /* Others hold more: they must evict, and this core too when that takes too long. */
     if (share == 0 && gf_pressure_ask(worker) && !is_urgent)
         return PROGRESS_LATER;
-    if (gf_eviction_step(worker, share > 0 ? share : missing)) {
-        gf_incident_log(worker, GF_INCIDENT_EVICTING, "maxmemory is reached: keys are evicted");
-        /* Otherwise a storm of writes could take all that is evicted, for ever. */
-        memory->excess = at_least(memory->excess - EXCESS_STEP, 0);
+    if (gf_maxmemory_evict(worker, share > 0 ? share : missing))
         return PROGRESS_MADE;
-    }
     if (gf_pressure_ask(worker) || gf_eviction_is_worth_waiting(worker))
         return PROGRESS_LATER;
     return PROGRESS_NONE;
@@ -392,6 +406,7 @@ static enum progress evict(struct gf_worker *worker, int64_t missing, bool is_ur
 /* One step towards `missing` bytes, after a look. */
 static enum progress step(struct gf_worker *worker, int64_t missing, bool is_urgent)
 {
+    worker->maxmemory.has_reclaimed = false;
     if (gf_reclaim_garbage(worker) || gf_reclaim_pages(worker))
         return PROGRESS_MADE;
     if (worker->maxmemory.has_garbage) {
@@ -400,6 +415,11 @@ static enum progress step(struct gf_worker *worker, int64_t missing, bool is_urg
     }
     if (purge_allocator(worker))
         return PROGRESS_MADE;
+    worker->maxmemory.has_reclaimed = true;
+    if (worker->maxmemory.shortage) {
+        gf_shortage_look(worker);
+        return may_evict(worker) && gf_shortage_has_keys(worker) ? PROGRESS_LATER : PROGRESS_NONE;
+    }
     return may_evict(worker) ? evict(worker, missing, is_urgent) : PROGRESS_NONE;
 }
 
@@ -465,6 +485,12 @@ bool gf_maxmemory_admits(struct gf_worker *worker, size_t size)
 {
     if (worker->headroom.is_exhausted || !gf_headroom_renew(worker))
         return false;
+    if (gf_shortage_of_followers(worker, GF_SHORTAGE_MEMORY)) {
+        gf_incident_log(worker, GF_INCIDENT_MEMORY_FULL,
+                        "a node with copies of this node's partitions has reached its maxmemory: "
+                        "writes are refused");
+        return false;
+    }
     if (worker->settings.maxmemory == 0)
         return true;
     /* With no key to evict, it is buffers that fill the memory. To refuse would not empty them, and
@@ -561,7 +587,9 @@ bool gf_maxmemory_make_room_ahead(struct gf_worker *worker, uint64_t end_ns)
     /* When nothing is left that may go, writes need not wait. */
     set_waiting(worker, progress != PROGRESS_NONE && must_wait(worker, room));
     share_room(worker, room);
-    return progress == PROGRESS_MADE || worker->maxmemory.is_waiting;
+    return progress == PROGRESS_MADE ||
+           (worker->maxmemory.is_waiting &&
+            !(worker->maxmemory.shortage && worker->maxmemory.has_reclaimed));
 }
 
 /* ---- Followers ---- */
@@ -569,6 +597,20 @@ bool gf_maxmemory_make_room_ahead(struct gf_worker *worker, uint64_t end_ns)
 bool gf_maxmemory_is_exceeded(const struct gf_worker *worker)
 {
     return worker->memory_is_over && !worker->maxmemory.has_garbage;
+}
+
+uint64_t gf_maxmemory_missing_size(struct gf_worker *worker)
+{
+    if (worker->settings.maxmemory == 0 || !worker->maxmemory.has_reclaimed)
+        return 0;
+    return (uint64_t)at_least(node_reserve(worker) - look(worker), 0);
+}
+
+void gf_maxmemory_heed(struct gf_worker *worker)
+{
+    set_waiting(worker, worker->maxmemory.is_waiting);
+    if (gf_shortage_of_followers(worker, GF_SHORTAGE_MEMORY))
+        worker->memory_ceiling = INT64_MIN;
 }
 
 /* Evictions do not help a node that does not apply them. */
@@ -605,9 +647,8 @@ void gf_maxmemory_check(struct gf_worker *worker)
         return;
     room = look(worker);
     share_room(worker, room);
-    set_waiting(worker,
-                must_wait(worker, room) && !gf_loading_is_on(worker) &&
-                    (worker->maxmemory.has_garbage || gf_pressure_has_keys(worker->server)));
+    set_waiting(worker, must_wait(worker, room) && !gf_loading_is_on(worker) &&
+                            (worker->maxmemory.has_garbage || has_keys(worker)));
     if (room < node_reserve(worker))
         gf_background_poke(worker);
 }
@@ -655,6 +696,7 @@ void gf_maxmemory_tick(struct gf_worker *worker)
     gf_footprint_apply(worker);
     gf_eviction_tick(worker);
     relief_adjust(worker);
+    gf_shortage_look(worker);
     memory->expected = faded(memory->expected);
     memory->arrived = faded(memory->arrived);
     if (node_outsize(worker->server) == 0)

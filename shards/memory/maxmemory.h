@@ -16,7 +16,8 @@
  * and does not wait for the rest.
  *
  * A follower never evicts. While it is over its limit, its leader evicts further ahead of the
- * writes, by up to an eighth of the leader's own limit.
+ * writes, by up to an eighth of the leader's own limit. In a spread cluster with copies, all
+ * eviction goes through shortage.h.
  */
 #pragma once
 
@@ -56,6 +57,13 @@ struct gf_maxmemory {
     bool is_sparse;           /* garbage has left the allocator with nearly empty pages */
     bool is_waiting;          /* far over the limit: writes wait */
     bool blind;               /* there is no telling what is resident (the simulator)            */
+    bool has_reclaimed;       /* the last step found nothing to free without evicting */
+
+    /* In a spread cluster with copies (shortage.h); at the last look. */
+    struct gf_shortage *shortage;    /* or NULL; owned */
+    _Atomic uint64_t held_keys;      /* of served and followed partitions */
+    _Atomic uint64_t held_evictable; /* those that a leader may evict */
+    _Atomic uint32_t followers_lack; /* enum gf_shortage_flag */
 };
 
 /* gf_server_memory - bytes of all cores, all kinds; remembers the peak. Any core. */
@@ -121,6 +129,13 @@ uint32_t gf_maxmemory_value_mib_max(const struct gf_worker *worker);
 /* gf_maxmemory_free_size - bytes that the node can take without evicting or refusing anything.
  * There must be a limit. */
 uint64_t gf_maxmemory_free_size(struct gf_worker *worker);
+
+/* For shortage.c. gf_maxmemory_missing_size - bytes that only eviction can free, and that should be
+ * free. gf_maxmemory_evict - as gf_eviction_step. gf_maxmemory_heed - what the followers lack may
+ * have changed. */
+uint64_t gf_maxmemory_missing_size(struct gf_worker *worker);
+bool gf_maxmemory_evict(struct gf_worker *worker, int64_t size);
+void gf_maxmemory_heed(struct gf_worker *worker);
 
 /* gf_maxmemory_is_exceeded - the node was over its limit at the last tick, with no garbage left. */
 bool gf_maxmemory_is_exceeded(const struct gf_worker *worker);

@@ -13,14 +13,8 @@
 #pragma once
 
 #include "shards/nodes/copies.h"
+#include "shards/nodes/room.h"
 #include "shards/placement/cuts.h"
-
-/* In bytes. Zeroed: the node has no keys, and takes all that it is given. */
-struct gf_beat_memory {
-    uint64_t data_size;
-    uint64_t free_size; /* if `is_limited` */
-    bool is_limited;    /* it has a maxmemory, and does not evict */
-};
 
 struct gf_beat {
     struct gf_map_node node;
@@ -30,7 +24,7 @@ struct gf_beat {
     uint64_t handed;         /* a move whose target has all keys; or 0 */
     uint16_t handed_partition;
     bool is_gone; /* it has given its lease back, and stops */
-    struct gf_beat_memory memory;
+    struct gf_node_room memory;
     struct gf_missed missed;
     /* With copies: */
     struct gf_wave_report wave;

@@ -6,6 +6,7 @@
 #include "shards/clients/conn_log.h"
 #include "shards/log/ahead.h"
 #include "shards/log/replay_joint.h"
+#include "shards/memory/shortage.h"
 #include "shards/nodes/inheritance.h"
 #include "shards/nodes/lanes.h"
 #include "shards/nodes/ownership.h"
@@ -249,8 +250,10 @@ static void log_opened(struct gf_journal_owner *owner, int error, const char *re
 {
     struct gf_worker *worker = gf_container(owner, struct gf_worker, durable.owner);
 
-    if (gf_loading_member_opened(worker, error, reason) && !worker->nodes->has_left)
+    if (gf_loading_member_opened(worker, error, reason) && !worker->nodes->has_left) {
         gf_serving_open(worker);
+        gf_shortage_start(worker, worker->durable.replicas);
+    }
 }
 
 void gf_copies_start(struct gf_worker *worker)
@@ -267,6 +270,7 @@ void gf_copies_start(struct gf_worker *worker)
 void gf_copies_leave(struct gf_worker *worker)
 {
     gf_lanes_stop(worker);
+    gf_shortage_stop(worker);
     gf_apply_leave(worker);
     if (worker->record.on) {
         gf_serving_freeze(worker);

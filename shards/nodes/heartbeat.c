@@ -178,17 +178,6 @@ static const struct gf_circuit_hooks circuit_hooks = {circuit_replied, circuit_e
 
 /* ---- beats ----------------------------------------------------------------------------------- */
 
-static struct gf_beat_memory memory_of(struct gf_worker *worker)
-{
-    int64_t data_size = gf_server_memory_of(worker->server, GF_MEMORY_DATA);
-    bool is_limited =
-        worker->settings.maxmemory != 0 && worker->settings.maxmemory_policy == GF_NOEVICTION;
-
-    return (struct gf_beat_memory){.data_size = data_size > 0 ? (uint64_t)data_size : 0,
-                                   .free_size = is_limited ? gf_maxmemory_free_size(worker) : 0,
-                                   .is_limited = is_limited};
-}
-
 /* Where cluster clients are sent; empty: to the address that the nodes use. */
 static const char *announced_of(const struct gf_heartbeat *heartbeat)
 {
@@ -237,7 +226,7 @@ static struct gf_beat beat_of(const struct gf_heartbeat *heartbeat)
         .handed = wish->handed,
         .handed_partition = wish->partition,
         .is_gone = heartbeat->beat.is_gone,
-        .memory = memory_of(worker),
+        .memory = gf_node_room_measure(worker),
         .missed = gf_reach_missed(worker),
     };
 

@@ -66,7 +66,7 @@ struct gf_registrar {
     uint64_t heard_ns[GF_NODES_MAX]; /* by node: its last beat that could get a lease */
     uint64_t beat_ns[GF_NODES_MAX];  /* ... and its last of all */
     bool has_hung_up[GF_NODES_MAX];
-    struct gf_beat_memory memory[GF_NODES_MAX];
+    struct gf_node_room memory[GF_NODES_MAX];
     struct gf_cuts cuts;
     bool is_cut_off; /* this node itself */
     uint64_t wave;
@@ -136,6 +136,7 @@ static void changes_log(struct gf_registrar *registrar)
 
     if (!registrar->is_changed || registrar->logged_position != 0 || is_too_young(registrar))
         return;
+    (void)gf_rooms_judge(registrar->memory, &registrar->next);
     (void)gf_planner_run(&registrar->next, registrar->worker->directory->routers);
     GF_ASSERT(gf_cluster_map_is_valid(&registrar->next));
     registrar->is_changed = false;
@@ -487,30 +488,13 @@ void gf_registrar_tick(struct gf_worker *worker)
         silence_look(registrar, number);
     }
     cuts_look(registrar);
+    if (gf_rooms_judge(registrar->memory, &registrar->next))
+        (void)change(registrar);
     registrar->wave += gf_wave_has_passed(&registrar->next, registrar->waves, registrar->wave);
     changes_log(registrar);
 }
 
 /* ---- wishes ---------------------------------------------------------------------------------- */
-
-/* The planner shares out evenly, so each node that stays gets an equal part of the keys that go. */
-static bool takers_have_room(const struct gf_registrar *registrar, uint16_t drained,
-                             uint32_t takers_count)
-{
-    const struct gf_cluster_map *map = &registrar->next;
-    uint64_t part_size = 0;
-    uint64_t free_size = UINT64_MAX;
-
-    for (uint16_t i = 0; i < map->nodes_count; i++) {
-        const struct gf_beat_memory *memory = &registrar->memory[i];
-
-        if (i == drained || !gf_map_node_takes(&map->nodes[i]))
-            part_size += gf_cluster_map_owned(map, i) > 0 ? memory->data_size / takers_count : 0;
-        else if (memory->is_limited && memory->free_size < free_size)
-            free_size = memory->free_size;
-    }
-    return part_size <= free_size;
-}
 
 static enum gf_wish_result drain_set(struct gf_registrar *registrar, const struct gf_wish *wish)
 {
@@ -528,10 +512,12 @@ static enum gf_wish_result drain_set(struct gf_registrar *registrar, const struc
     if (number == GF_NO_NODE)
         return GF_WISH_NO_NODE;
     if (wish->kind == GF_WISH_DRAIN && !map->nodes[number].is_drained) {
+        enum gf_room_verdict room = gf_rooms_judge_drain(registrar->memory, map, number);
+
         if (takers_count == 0 || takers_count < map->copies_count)
             return GF_WISH_LAST_NODE;
-        if (!takers_have_room(registrar, number, takers_count))
-            return GF_WISH_NO_ROOM;
+        if (room != GF_ROOM_ENOUGH)
+            return room == GF_ROOM_LACKS_DISK ? GF_WISH_NO_DISK : GF_WISH_NO_ROOM;
     }
     gf_log_line(GF_LOG_NOTICE, "cluster: %s %s", map->nodes[number].name,
                 wish->kind == GF_WISH_DRAIN ? "is drained" : "takes partitions again");

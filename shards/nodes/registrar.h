@@ -56,6 +56,7 @@ enum gf_wish_result {
     GF_WISH_TOO_LARGE,
     GF_WISH_NO_NODE,
     GF_WISH_NO_ROOM,   /* its keys would not fit into the other nodes, and these do not evict */
+    GF_WISH_NO_DISK,   /* its copies would not fit on their disks */
     GF_WISH_LAST_NODE, /* no other node could take its partitions */
 };
 

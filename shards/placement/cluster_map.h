@@ -42,6 +42,7 @@ struct gf_map_node {
     bool is_full;         /* it has no memory or disk for another partition or copy */
     /* With copies: */
     bool is_loading;  /* it has not caught up since its start, so it could not serve at once */
+    bool is_tight;    /* further copies would fill it; only the map's leader has this */
     bool is_given_up; /* it has been down for cluster-replace-after */
 };
 

@@ -128,7 +128,7 @@ static void nodes_judge(struct planner *planner)
         it->is_lost =
             node->is_drained || (node->life == 0 && node->is_given_up && planner->may_repair);
         it->receives = gf_map_node_takes(node) && node->id != 0 && !node->is_full &&
-                       it->incoming_count <= GF_MOVES_IN_MAX;
+                       !node->is_tight && it->incoming_count <= GF_MOVES_IN_MAX;
         planner->zones[it->zone].receivers_count += it->receives;
         keepers_count += gf_map_node_exists(node) && !it->is_lost;
         if (planner->loads.nodes[i].count > 0 && (!gf_map_node_takes(node) || node->is_loading))

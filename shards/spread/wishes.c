@@ -62,6 +62,7 @@ static enum gf_message_id wish_send(struct gf_batch *batch, struct gf_wish wish)
         [GF_WISH_WAITS] = GF_MSG_NOT_SHARED,           [GF_WISH_DONE] = GF_MSG_NONE,
         [GF_WISH_TOO_LARGE] = GF_MSG_SHARED_TOO_LARGE, [GF_WISH_NO_NODE] = GF_MSG_DRAIN_NO_NODE,
         [GF_WISH_NO_ROOM] = GF_MSG_DRAIN_NO_ROOM,      [GF_WISH_LAST_NODE] = GF_MSG_DRAIN_LAST_NODE,
+        [GF_WISH_NO_DISK] = GF_MSG_DRAIN_NO_DISK,
     };
     struct gf_worker *worker = batch->hold.worker;
     uint64_t since_ns = worker->core->now_ns;

@@ -10,6 +10,7 @@ import unittest
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from e2e.cluster_nodes import Cluster                              # noqa: E402
+from e2e.spread_nodes import Spread                                # noqa: E402
 from support import resp                                           # noqa: E402
 from support.fixture import eventually, run, shell, start_server   # noqa: E402
 
@@ -89,6 +90,21 @@ class FullDisk(unittest.TestCase):
         keys = self.fill(leader, 1)
         self.delete(leader, keys[:len(keys) // 4 * 3], 50, "DEL")
         self.check_writes_go_on(leader)
+
+    def test_a_spread_cluster_keeps_within_its_smallest_disk(self):
+        cluster = Spread(*OPTIONS, "--cluster-copies", 3, size=4, partitions=32, start=False)
+        for node, megabytes in zip(cluster, (40, 40, 8, 40)):
+            node.options += ["--dir", self.disk(node, megabytes)]
+        self.enterContext(cluster).start()
+        cluster.wait_settled()
+        keys = self.fill(cluster[0], 500)
+        self.assertIn(b"disks have no room", cluster[3].call("CLUSTER", "DRAIN").value)
+        self.delete(cluster[0], keys[:len(keys) // 2], 50, "DEL")
+        self.check_writes_go_on(cluster[0])
+        with cluster[0].client(60) as client:
+            for _ in range(20000 // 100):
+                self.assertEqual(client.pipeline([("SET", key, os.urandom(500)) for key in keys[-100:]]),
+                                 [resp.OK] * 100)
 
 
 if __name__ == "__main__":

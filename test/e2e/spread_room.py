@@ -1,0 +1,186 @@
+#!/usr/bin/python3
+"""Memory and disk of a spread cluster with copies, whose nodes lead some partitions and follow others."""
+
+import contextlib
+import itertools
+import os
+import select
+import sys
+import time
+import unittest
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+
+from big_keys import peak_of                                 # noqa: E402
+from spread_nodes import Spread, info, keys_count, share     # noqa: E402
+from support import resp                                     # noqa: E402
+from support.fixture import eventually, run                  # noqa: E402
+from support.server import SANITIZED                         # noqa: E402
+
+MB = 1 << 20
+VALUE_SIZE = 2000
+COPIES = ("--cluster-copies", "3", "--durability", "sync", "--durability-segment-size", "1mb")
+
+
+def held(node):
+    return int(info(node).get("partitions_held", 0))
+
+
+def data_size(node):
+    return int(info(node, "memory")["used_memory_dataset"])
+
+
+def log_size(node):
+    return int(info(node, "persistence")["aof_current_size"])
+
+
+class Case(unittest.TestCase):
+    def start(self, *options, own=None, partitions=32, **settings):
+        """`own` has further options for some nodes, by their numbers."""
+        self.cluster = Spread(*COPIES, *options, partitions=partitions, start=False, **settings)
+        for number, more in (own or {}).items():
+            self.cluster[number].options += more
+        self.enterContext(self.cluster).start()
+        self.settle()
+        return self.cluster
+
+    def settle(self):
+        def is_even():
+            counts = [held(node) for node in self.cluster.live()]
+            return sum(counts) == 3 * self.cluster.partitions and max(counts) - min(counts) <= 1
+
+        self.wait(is_even)
+        self.cluster.wait_settled()
+
+    def wait(self, condition):
+        self.assertTrue(eventually(condition, 60), [
+            (held(node), data_size(node), log_size(node)) for node in self.cluster.live()])
+
+    def write(self, keys, node=None):
+        """Stops at the first error. Returns the keys that were taken, and that error or None."""
+        keys, taken = iter(keys), []
+        with (node or self.cluster.live()[0]).client(60) as client:
+            while names := list(itertools.islice(keys, 100)):
+                replies = client.pipeline([("SET", name, os.urandom(VALUE_SIZE), *self.expiry)
+                                           for name in names])
+                taken += [name for name, reply in zip(names, replies) if reply == resp.OK]
+                for reply in filter(resp.Reply.is_error, replies):
+                    return taken, reply.value
+        return taken, None
+
+    expiry = ()
+
+    def fill(self, size, prefix="key"):
+        keys, error = self.write(f"{prefix}:{i}" for i in range(size // VALUE_SIZE))
+        self.assertIsNone(error)
+        return keys
+
+    def check_peak(self, node, limit):
+        if not SANITIZED:
+            self.assertLess(peak_of(node), 1.25 * limit)
+
+    def drain(self, node):
+        self.assertEqual(node.call("CLUSTER", "DRAIN"), resp.OK)
+        self.wait(lambda: held(node) == 0 and self.cluster.is_settled())
+
+
+class Caches(Case):
+    LIMIT = 32 * MB
+
+    def check_even(self, nodes):
+        counts = [keys_count(node) for node in nodes]
+        self.assertGreater(min(counts), max(counts) / 2, counts)
+        self.assertGreater(sum(counts) * VALUE_SIZE, self.LIMIT / 4)
+
+    def test_all_leaders_evict_for_the_smallest_node(self):
+        cluster = self.start("--maxmemory-policy", "allkeys-lru", "--maxmemory", 4 * self.LIMIT,
+                             own={1: ["--maxmemory", self.LIMIT]}, cores=(1, 2, 2))
+        self.fill(2 * self.LIMIT)
+        self.check_peak(cluster[1], self.LIMIT)
+        self.check_even(cluster)
+
+    def test_full_caches_make_room_for_a_drain(self):
+        self.expiry = ("EX", 3600)
+        cluster = self.start("--maxmemory-policy", "volatile-lru", "--maxmemory", self.LIMIT, size=4)
+        self.fill(2 * self.LIMIT)
+        self.check_even(cluster)
+        self.drain(cluster[3])
+        self.check_even(cluster.nodes[:3])
+        for node in cluster:
+            self.check_peak(node, self.LIMIT)
+
+
+class Stores(Case):
+    LIMIT = 32 * MB
+
+    def test_a_full_follower_stops_the_growth_of_what_it_follows(self):
+        cluster = self.start(own={1: ["--maxmemory", self.LIMIT]}, cores=(2, 1, 1))
+        tag = cluster.key_on(cluster[0])
+        keys, error = self.write(f"{{{tag}}}{i}" for i in range(2 * self.LIMIT // VALUE_SIZE))
+        self.assertRegex(error or b"", b"^OOM")
+        self.check_peak(cluster[1], self.LIMIT)
+        self.assertIn("a node with copies of this node's partitions has reached", cluster[0].log())
+        self.assertEqual(cluster[0].call("DEL", *keys[:len(keys) // 2]).value, len(keys) // 2)
+        self.wait(lambda: self.write(keys[:100])[1] is None)
+
+    def test_copies_go_only_where_there_is_room(self):
+        cluster = self.start("--maxmemory", self.LIMIT, "--cluster-replace-after", 1, size=4)
+        keys, error = self.write(itertools.count())
+        self.assertRegex(error, b"^OOM")
+        spare = keys[:len(keys) // 8]
+        self.assertEqual(cluster[0].call("DEL", *spare).value, len(spare))
+        self.assertIn(b"no room for its keys", cluster[3].call("CLUSTER", "DRAIN").value)
+
+        cluster[3].kill()
+        cluster.map_leader().wait_log("stays away")
+        self.assertFalse(eventually(lambda: any(held(node) == 32 for node in cluster.live()), 3))
+        self.assertIsNone(self.write(spare[:10])[1])
+        for node in cluster.live():
+            self.check_peak(node, self.LIMIT)
+        self.assertEqual(cluster[0].call("CONFIG", "SET", "maxmemory", 2 * self.LIMIT), resp.OK)
+        self.settle()
+        self.assertEqual(cluster[0].call("DBSIZE").value, len(keys) - len(spare) + 10)
+
+
+class Logs(Case):
+    def test_a_drained_node_gives_back_its_memory_and_its_disk(self):
+        cluster = self.start(size=4, cores=(1, 1, 1, 2))
+        self.fill(24 * MB)
+        self.drain(cluster[3])
+        self.wait(lambda: data_size(cluster[3]) < MB and log_size(cluster[3]) <= 4 * MB)
+        self.assertEqual(cluster[0].call("FLUSHALL"), resp.OK)
+        self.wait(lambda: all(data_size(node) < MB and log_size(node) <= 6 * MB for node in cluster))
+
+    def overwrite_what_serves(self, size):
+        """false: a node has closed its clients, because it has lost a partition."""
+        with contextlib.ExitStack() as stack, contextlib.suppress(OSError, resp.Closed):
+            clients = {os.urandom(8).hex(): stack.enter_context(self.cluster[0].client(1))
+                       for _ in range(30)}
+            for key, client in clients.items():
+                client.send("GET", key)
+            time.sleep(1)
+            keys = [key for key, client in clients.items()
+                    if select.select([client.sock], [], [], 0)[0] and not client.read().is_error()]
+            return keys and not self.write(itertools.islice(itertools.cycle(keys), size // VALUE_SIZE))[1]
+        return False
+
+    def test_a_partition_without_a_majority_keeps_no_files(self):
+        cluster = self.start(size=5, partitions=16, election_ms=300)
+        keys = self.fill(MB)
+        values = resp.plain(cluster[0].call("MGET", *keys))
+        for node in cluster.nodes[3:]:
+            node.kill()
+        self.wait(lambda: self.overwrite_what_serves(24 * MB))
+        self.assertLess(sum(map(share, cluster.live())), 16)
+        self.wait(lambda: all(log_size(node) <= 8 * MB for node in cluster.live()))
+
+        for node in cluster.live():
+            node.kill()
+        cluster[3].wipe()
+        cluster.start()
+        cluster.wait_settled()
+        self.assertEqual(resp.plain(cluster[3].call("MGET", *keys)), values)
+
+
+if __name__ == "__main__":
+    run()
