@@ -20,6 +20,7 @@ void gf_beat_put(const struct gf_beat *beat, struct gf_chain *out)
     gf_save_u64(&saver, beat->memory.free_size);
     gf_save_u64(&saver, beat->memory.is_limited);
     gf_save_u64(&saver, beat->memory.disk_size);
+    gf_save_u64(&saver, beat->has_strays);
     gf_save_u64(&saver, beat->missed.count);
     for (uint32_t i = 0; i < beat->missed.count; i++)
         gf_save_u64(&saver, beat->missed.lives[i]);
@@ -54,6 +55,7 @@ bool gf_beat_parse(struct gf_beat *beat, struct gf_bytes bytes, uint32_t partiti
     beat->memory.free_size = gf_load_u64(&loader);
     beat->memory.is_limited = gf_load_up_to(&loader, 1);
     beat->memory.disk_size = gf_load_u64(&loader);
+    beat->has_strays = gf_load_up_to(&loader, 1);
     beat->missed.count = (uint32_t)gf_load_up_to(&loader, GF_MISSED_MAX);
     for (uint32_t i = 0; i < beat->missed.count; i++)
         beat->missed.lives[i] = gf_load_u64(&loader);

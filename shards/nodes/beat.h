@@ -26,6 +26,7 @@ struct gf_beat {
     bool is_gone; /* it has given its lease back, and stops */
     struct gf_node_room memory;
     struct gf_missed missed;
+    bool has_strays; /* gf_map_group_has_strays */
     /* With copies: */
     struct gf_wave_report wave;
     uint32_t agreements_count;

@@ -228,6 +228,7 @@ static struct gf_beat beat_of(const struct gf_heartbeat *heartbeat)
         .is_gone = heartbeat->beat.is_gone,
         .memory = gf_node_room_measure(worker),
         .missed = gf_reach_missed(worker),
+        .has_strays = gf_map_group_has_strays(worker),
     };
 
     if (worker->nodes->copies)

@@ -22,6 +22,16 @@
 #define SEGMENT_SIZE (1u << 20)
 #define TAIL_SIZE (1u << 20)
 #define TICKS_PER_TIMEOUT 10u
+#define STRAYS_MAX 4u
+#define STRAY_TIMEOUTS 2u  /* for which a node keeps coming back, until it counts as a stray */
+#define RETURN_TIMEOUTS 4u /* within which a stray has tried the other founders, and is back */
+
+/* A node that has sent its beats here while another founder led. */
+struct stray {
+    uint64_t life;
+    uint64_t first_ns;
+    uint64_t last_ns;
+};
 
 static const uint16_t groups[] = {0};
 
@@ -42,7 +52,9 @@ struct gf_map_group {
     struct gf_buf first_shared;
     struct gf_view view;
     uint32_t heir;         /* seat; or GF_NO_SEAT */
-    uint64_t yield_end_ns; /* until then it hands over, because it is cut off from other nodes */
+    uint32_t yield_seats;  /* to which it hands over ... */
+    uint64_t yield_end_ns; /* ... until then */
+    struct stray strays[STRAYS_MAX];
     struct gf_timer tick;
     struct gf_op look;
 };
@@ -159,13 +171,11 @@ static void view_renew(struct gf_map_group *group, const struct gf_standing *sta
     gf_peers_look(worker, &group->view);
     group->view.voters = standing->voters;
     atomic_store(&worker->server->is_needed, gf_policy_needs_self(&group->view));
-    if (gf_registrar_is_cut_off(worker))
-        group->yield_end_ns = worker->core->now_ns + gf_directory_timeouts_ns(worker, 1);
-    group->heir =
-        standing->leads_any && ((status.flags & GF_NODE_STOPPING) || cannot_found(group) ||
-                                worker->core->now_ns < group->yield_end_ns)
-            ? gf_policy_heir(&group->view, standing->heirs)
-            : GF_NO_SEAT;
+    if (status.flags & GF_NODE_STOPPING)
+        gf_map_group_yield(worker, UINT32_MAX);
+    group->heir = standing->leads_any && worker->core->now_ns < group->yield_end_ns
+                      ? gf_policy_heir(&group->view, standing->heirs & group->yield_seats)
+                      : GF_NO_SEAT;
 }
 
 static void play(struct gf_map_group *group)
@@ -317,6 +327,52 @@ uint32_t gf_map_group_leader(const struct gf_worker *worker)
 bool gf_map_group_hands_over(const struct gf_worker *worker)
 {
     return worker->nodes->group && worker->nodes->group->heir != GF_NO_SEAT;
+}
+
+void gf_map_group_yield(struct gf_worker *worker, uint32_t seats)
+{
+    worker->nodes->group->yield_seats = seats;
+    worker->nodes->group->yield_end_ns = worker->core->now_ns + gf_directory_timeouts_ns(worker, 1);
+}
+
+static bool is_recent(const struct gf_worker *worker, const struct stray *stray)
+{
+    return stray->life != 0 && worker->core->now_ns < stray->last_ns + gf_directory_timeouts_ns(
+                                                                           worker, RETURN_TIMEOUTS);
+}
+
+void gf_map_group_turn_away(struct gf_worker *worker, uint64_t life)
+{
+    struct stray *place = NULL;
+
+    if (gf_map_group_leader(worker) == GF_NO_SEAT)
+        return;
+    for (uint32_t i = 0; i < STRAYS_MAX; i++) {
+        struct stray *stray = &worker->nodes->group->strays[i];
+
+        if (!is_recent(worker, stray)) {
+            place = stray;
+        } else if (stray->life == life) {
+            stray->last_ns = worker->core->now_ns;
+            return;
+        }
+    }
+    if (place)
+        *place = (struct stray){life, worker->core->now_ns, worker->core->now_ns};
+}
+
+bool gf_map_group_has_strays(const struct gf_worker *worker)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; worker->nodes->group && i < STRAYS_MAX; i++) {
+        const struct stray *stray = &worker->nodes->group->strays[i];
+
+        count +=
+            is_recent(worker, stray) &&
+            stray->last_ns > stray->first_ns + gf_directory_timeouts_ns(worker, STRAY_TIMEOUTS);
+    }
+    return count >= 2;
 }
 
 struct gf_op *gf_map_group_create(struct gf_worker *worker)

@@ -30,6 +30,15 @@ uint32_t gf_map_group_leader(const struct gf_worker *worker);
 /* gf_map_group_hands_over - it leads, is to stop or is cut off, and has an heir. */
 bool gf_map_group_hands_over(const struct gf_worker *worker);
 
+/* gf_map_group_turn_away - that life of a node has sent its beat here, and not to the leader.
+ * gf_map_group_has_strays - two nodes keep doing so: they reach this founder, and not the
+ * leader. */
+void gf_map_group_turn_away(struct gf_worker *worker, uint64_t life);
+bool gf_map_group_has_strays(const struct gf_worker *worker);
+
+/* gf_map_group_yield - it leads, and is to hand over to one of these seats (bits) if it can. */
+void gf_map_group_yield(struct gf_worker *worker, uint32_t seats);
+
 /* For the registrar. Both return a position for gf_registrar_settled.
  *
  * gf_map_group_append - the next state.

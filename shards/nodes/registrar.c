@@ -26,6 +26,7 @@
 #define DRIFT_PART 16u      /* of a lease: clocks may differ in their pace by so much */
 #define OWNER_TIMEOUTS 3u   /* with copies: of silence, until its partitions get other owners */
 #define CUT_TIMEOUTS 8u     /* of failed calls between two nodes, until one is given up */
+#define TENURE_TIMEOUTS 14u /* before it yields for strays; by then it has given up the silent */
 #define SHARING_TIMEOUTS 4u /* for a connected node to run a shared command */
 
 /* One version, as bytes. */
@@ -68,7 +69,6 @@ struct gf_registrar {
     bool has_hung_up[GF_NODES_MAX];
     struct gf_node_room memory[GF_NODES_MAX];
     struct gf_cuts cuts;
-    bool is_cut_off; /* this node itself */
     uint64_t wave;
     struct gf_wave_report waves[GF_NODES_MAX];
 };
@@ -307,6 +307,19 @@ static void beat_take(struct gf_registrar *registrar, uint16_t number, struct gf
         gf_cluster_map_hand_over(change(registrar), beat->handed_partition);
 }
 
+/* One node that misses the leader is given up. For several, it is cheaper to give up the leader. */
+static void strays_take(struct gf_registrar *registrar, const struct gf_beat *beat)
+{
+    const struct gf_peer_list *founders = &registrar->worker->server->identity->membership.list;
+
+    if (!beat->has_strays || !is_past(registrar, registrar->since_ns, TENURE_TIMEOUTS))
+        return;
+    for (uint32_t seat = 0; seat < founders->count; seat++) {
+        if (strcmp(founders->seats[seat].text, beat->node.name) == 0)
+            gf_map_group_yield(registrar->worker, 1u << seat);
+    }
+}
+
 /* A lease that waits for its confirmation is not put off by a later beat. */
 static void lease_ask(struct gf_registrar *registrar, struct caller *caller,
                       const struct gf_beat *beat)
@@ -345,6 +358,7 @@ void gf_registrar_beat(struct gf_conn *conn, const struct gf_bytes *words, uint3
     if (count != 2 || !gf_beat_parse(&beat, words[1], worker->server->router.partitions_count)) {
         gf_served_refuse(conn);
     } else if (!registrar) {
+        gf_map_group_turn_away(worker, beat.node.life);
         refuse(conn, gf_map_group_leader(worker), "");
     } else if (beat.is_gone) {
         uint16_t number = gf_cluster_map_find_life(&registrar->next, beat.node.life);
@@ -363,6 +377,7 @@ void gf_registrar_beat(struct gf_conn *conn, const struct gf_bytes *words, uint3
     } else {
         beat_take(registrar, gf_cluster_map_find_life(&registrar->next, beat.node.life), &beat);
         lease_ask(registrar, caller_find(registrar, conn, &beat), &beat);
+        strays_take(registrar, &beat);
     }
     if (registrar)
         changes_log(registrar);
@@ -450,18 +465,16 @@ static void cuts_look(struct gf_registrar *registrar)
                                      now_ns > limit_ns ? now_ns - limit_ns : 0);
     struct gf_map_node *node = number != GF_NO_NODE ? &registrar->next.nodes[number] : NULL;
 
-    registrar->is_cut_off = node && node->life == registrar->next.leader_life;
-    if (!node || registrar->is_cut_off)
+    if (!node)
         return;
+    if (node->life == registrar->next.leader_life) {
+        gf_map_group_yield(registrar->worker, UINT32_MAX);
+        return;
+    }
     gf_log_line(GF_LOG_WARNING, "cluster: %s is cut off from some nodes, and gets no more lease",
                 node->name);
     change(registrar)->nodes[number].cut_life = node->life;
     registrar->has_hung_up[number] = true;
-}
-
-bool gf_registrar_is_cut_off(const struct gf_worker *worker)
-{
-    return worker->nodes->registrar && worker->nodes->registrar->is_cut_off;
 }
 
 bool gf_registrar_has_caller(const struct gf_conn *conn)

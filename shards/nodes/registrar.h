@@ -10,6 +10,8 @@
  *
  * Of two nodes that both beat and cannot call each other, one gets no further lease, and is given
  * up too (placement/cuts.h). It still gets the maps, and enters again when the calls succeed.
+ * If that would be this node, or if several nodes reach only another founder, it hands the map
+ * over.
  */
 #pragma once
 
@@ -30,9 +32,6 @@ bool gf_registrar_start(struct gf_worker *worker, struct gf_bytes map, struct gf
 void gf_registrar_stop(struct gf_worker *worker);
 void gf_registrar_tick(struct gf_worker *worker);
 void gf_registrar_settled(struct gf_worker *worker, uint64_t position);
-
-/* gf_registrar_is_cut_off - this node should be given up for its cuts, so another must lead. */
-bool gf_registrar_is_cut_off(const struct gf_worker *worker);
 
 /* gf_registrar_has_caller - a node beats on this connection. On any core. */
 bool gf_registrar_has_caller(const struct gf_conn *conn);

@@ -67,6 +67,8 @@ gf_add_test(sim_spread_lost BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 61..70 --episode lose-node)
 gf_add_test(sim_spread_parting BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 1..15 --episode parting)
+gf_add_test(sim_spread_strand BUILDS release LIMIT 900 LABELS sim
+            COMMAND sim_spread --seeds 1..5 --episode strand)
 gf_add_test(sim_spread_two BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 1..5 --episode lose-two)
 gf_add_test(sim_spread_copies_cuts BUILDS release LIMIT 900 LABELS sim

@@ -341,6 +341,12 @@ static void cut_off(struct sim_cluster *cluster)
     sim_losses_cut_off(&sim_course.users);
 }
 
+static void strand(struct sim_cluster *cluster)
+{
+    sim_course_get_busy(cluster);
+    sim_losses_strand(&sim_course.users);
+}
+
 static void lose_two(struct sim_cluster *cluster)
 {
     sim_course_get_busy(cluster);
@@ -458,6 +464,7 @@ static const struct episode {
     {.name = "lose-node", .play = lose_node, .one_in = 2},
     {.name = "lose-target", .play = lose_target, .one_in = 6},
     {.name = "lose-two", .play = lose_two, .one_in = 12},
+    {.name = "strand", .play = strand, .one_in = 12},
     {.name = "cut-off", .play = cut_off, .one_in = 6},
     {.name = "cut-leader", .play = cut_leader, .one_in = 6},
     {.name = "lose-founders", .play = lose_founders, .one_in = 12},

@@ -57,12 +57,38 @@ struct sim_member *sim_losses_outlast(struct sim_cache_users *users)
     sim_fail(cluster->world, "no node survives a cut");
 }
 
+static void one_is_out_check(struct sim_cache_users *users)
+{
+    struct sim_cluster *cluster = users->cluster;
+    const struct sim_member *survivor = sim_losses_outlast(users);
+
+    for (uint32_t left = STEADY_SPAN; left > 0; left--) {
+        if (running_count(map_of(survivor)) != cluster->size - 1)
+            sim_fail(cluster->world, "%u of %u nodes serve beside a cut",
+                     running_count(map_of(survivor)), cluster->size);
+        sim_cluster_run(cluster, cluster->timeout_ns);
+    }
+}
+
+void sim_losses_strand(struct sim_cache_users *users)
+{
+    struct sim_cluster *cluster = users->cluster;
+    const struct sim_member *leader = leader_find(cluster);
+
+    if (!leader || cluster->size < cluster->founders + 2)
+        return;
+    sim_cluster_say(cluster, "FAULT strand, node %u", leader->seat);
+    for (uint32_t seat = cluster->founders; seat < cluster->size; seat++)
+        cluster->network.routes[leader->seat][seat].is_cut = true;
+    sim_cluster_run(cluster, CUT_LIMIT * cluster->timeout_ns);
+    one_is_out_check(users);
+}
+
 void sim_losses_cut_off(struct sim_cache_users *users)
 {
     struct sim_cluster *cluster = users->cluster;
     const struct sim_member *leader = leader_find(cluster);
     uint32_t victim, first;
-    const struct sim_member *survivor;
 
     if (!leader)
         return;
@@ -77,13 +103,7 @@ void sim_losses_cut_off(struct sim_cache_users *users)
             cluster->network.routes[victim][seat].is_cut = true;
         }
     }
-    survivor = sim_losses_outlast(users);
-    for (uint32_t left = STEADY_SPAN; left > 0; left--) {
-        if (running_count(map_of(survivor)) != cluster->size - 1)
-            sim_fail(cluster->world, "%u of %u nodes serve beside a cut",
-                     running_count(map_of(survivor)), cluster->size);
-        sim_cluster_run(cluster, cluster->timeout_ns);
-    }
+    one_is_out_check(users);
 }
 
 void sim_losses_lose_two(struct sim_cache_users *users)

@@ -13,6 +13,9 @@ struct sim_member *sim_losses_outlast(struct sim_cache_users *users);
  * one node is given up for that, and it stays out while the cut lasts. */
 void sim_losses_cut_off(struct sim_cache_users *users);
 
+/* sim_losses_strand - the map's leader reaches only the founders. It alone is given up. */
+void sim_losses_strand(struct sim_cache_users *users);
+
 /* sim_losses_lose_two - the map's leader dies together with a node that is no founder. The next
  * leader gives both up after one lease. */
 void sim_losses_lose_two(struct sim_cache_users *users);
