@@ -8,4 +8,7 @@ gf_add_test(chaos BUILDS release LIMIT 600 LABELS soak COMMAND ${chaos} --second
 gf_add_test(chaos_spread BUILDS release LIMIT 300 WAITS
             COMMAND ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/spread_cuts.py
                     --server $<TARGET_FILE:gofish>)
-set_tests_properties(chaos_short chaos chaos_spread PROPERTIES SKIP_RETURN_CODE 77)
+gf_add_test(chaos_copies BUILDS release LIMIT 400 WAITS
+            COMMAND ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/spread_transfers.py
+                    --server $<TARGET_FILE:gofish>)
+set_tests_properties(chaos_short chaos chaos_spread chaos_copies PROPERTIES SKIP_RETURN_CODE 77)
