@@ -27,9 +27,10 @@ class Teller(threading.Thread):
     """Each transfer also raises its own counter. So that must end between the transfers that were
     acknowledged and those that were tried."""
 
-    def __init__(self, cluster, number):
+    def __init__(self, cluster, number, nodes=()):
         super().__init__(daemon=True)
         self.cluster, self.counter = cluster, f"counter:{number}"
+        self.nodes = list(nodes)   # that it connects to; none: all that run
         self.random = random.Random(number)
         self.least = self.most = self.answers = 0
         self.faults, self.errors = [], collections.Counter()
@@ -63,7 +64,7 @@ class Teller(threading.Thread):
     def run(self):
         while not self.ends:
             try:
-                with self.random.choice(self.cluster.live() or self.cluster.nodes).client(60) as client:
+                with self.random.choice(self.nodes or self.cluster.live() or self.cluster.nodes).client(60) as client:
                     for _ in range(20):
                         self.transfer(client)
                         self.audit(client)
@@ -114,8 +115,12 @@ class Transfers(Bank):
 
     def test_nodes_join_and_are_drained_without_an_error(self):
         cluster = self.start(cores=(1, 2, 1))
+        for teller in self.tellers:
+            teller.nodes = list(cluster)   # a node that starts takes no clients yet
         cluster.add(cores=2).wait_log("this node serves")
         cluster.add().wait_log("this node serves")
+        for teller in self.tellers:
+            teller.nodes = []
         self.assertTrue(eventually(lambda: all(held(node) in (9, 10) and share(node) in (3, 4)
                                                for node in cluster), 60), [info(node) for node in cluster])
         for node in cluster[0], cluster[3]:

@@ -377,15 +377,16 @@ class Founders(Case):
 
 class BadInput(Case):
     def test_options_that_do_not_go_together(self):
-        peers = ("--peers", "127.0.0.1:1,127.0.0.1:2,127.0.0.1:3")
+        names = [f"127.0.0.1:{free_port()}" for _ in range(3)]
+        peers = ("--peers", ",".join(names), "--node-name", names[0])
         for text, options in (
                 ("peers: the option is missing", OPTIONS),
-                ("--cluster-copies 1 --durability none", (*peers, *OPTIONS[:2])),
-                ("--cluster-copies 1 --durability none", (*peers, *OPTIONS, "--cluster-copies", 3)),
-                ("--cluster-copies 1 --durability none", ("--join", "127.0.0.1:1", "--durability", "async")),
-                ("--cluster-copies 1 --durability none", ("--join", "127.0.0.1:1", "--cluster-copies", 3)),
+                ("say so with --durability none", (*peers, *OPTIONS, "--durability", "sync")),
+                ("3 or 5, or 1 with --durability none", (*peers, *OPTIONS, "--cluster-copies", 3)),
+                ("3 or 5, or 1 with", (*peers, *OPTIONS, "--cluster-copies", 2, "--durability", "sync")),
+                ("cluster-zone: one word", (*peers, *OPTIONS, "--cluster-zone", "a,b")),
                 ("join: a node is written host:port", ("--join", "a,b")),
-                ("sentinel-port", ("--join", "127.0.0.1:1", "--sentinel-port", 2))):
+                ("sentinel-port", ("--join", names[0], "--sentinel-port", free_port()))):
             with self.subTest(options):
                 self.check_refused(self.stranger(*options), text)
 
