@@ -2,6 +2,7 @@
 #include "raft/election.h"
 
 #include "raft/consensus.h"
+#include "raft/recovery.h"
 #include "raft/seating.h"
 #include "raft/serve.h"
 #include "raft/wish.h"
@@ -57,7 +58,7 @@ void gf_election_suspect(struct gf_replica *replica)
 /* It has dropped a log in which it had promised more than it holds now. */
 static bool is_below_floor(const struct gf_replica *replica)
 {
-    return replica->history.last_index < replica->history.floor;
+    return replica->history.last_index < replica->history.floor || gf_recovery_is_awaited(replica);
 }
 
 static void campaign(struct gf_replica *replica)

@@ -6,6 +6,7 @@
 #include "raft/feed.h"
 #include "raft/lane_state.h"
 #include "raft/play.h"
+#include "raft/recovery.h"
 #include "raft/seating.h"
 #include "raft/serve.h"
 #include "raft/wal.h"
@@ -306,10 +307,14 @@ static const char *current_receive(struct gf_replica *replica, uint32_t seat,
 const char *gf_replica_receive(struct gf_replica *replica, struct gf_lane *lane,
                                const struct gf_rpc *message, struct gf_kept *payload)
 {
-    uint32_t seat = gf_seating_admit(replica, lane);
-    uint64_t term = replica->history.term;
     const char *wrong = NULL;
+    uint32_t seat;
+    uint64_t term;
 
+    if (GF_UNLIKELY(message->term > replica->history.term))
+        gf_recovery_meet(replica, message->term);
+    seat = gf_seating_admit(replica, lane);
+    term = replica->history.term;
     if (seat == GF_NO_SEAT)
         return NULL;
     replica->followers[seat].heard_tick = replica->set->tick;

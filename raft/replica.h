@@ -98,6 +98,7 @@ struct gf_replicas {
 
     bool runs; /* from gf_replicas_start to gf_replicas_leave */
     bool is_stale;
+    bool may_recover; /* recovery.h */
     bool rewrite_asked;
     bool needs_room;
     uint64_t tenure;

@@ -143,6 +143,26 @@ uint32_t gf_replicas_copies(const struct gf_replicas *replicas, uint64_t positio
     return position <= replicas->position ? seats : 0;
 }
 
+struct gf_group_disks gf_group_disks(const struct gf_replicas *replicas, uint16_t group,
+                                     uint64_t position)
+{
+    const struct gf_replica *replica = gf_replica_find(replicas, group);
+    const struct gf_group_history *history = &replica->history;
+    struct gf_group_disks disks = {0};
+
+    if (!replica->leads || position > replicas->position)
+        return disks;
+    disks.is_stored = reaches(history, history->persisted_index, position);
+    for (uint32_t seat = 0; seat < GF_GROUP_SEATS; seat++) {
+        const struct gf_follower *follower = &replica->followers[seat];
+
+        disks.followers_count += follower->lane &&
+                                 gf_members_votes(&history->members, follower->id) &&
+                                 reaches(history, follower->match, position);
+    }
+    return disks;
+}
+
 bool gf_replicas_has_stored(const struct gf_replicas *replicas, uint64_t position)
 {
     for (uint32_t i = 0; i < replicas->groups_count; i++) {

@@ -45,6 +45,7 @@ struct gf_group_standing gf_group_standing(const struct gf_replicas *replicas, u
     const struct gf_replica *replica = gf_replica_find(replicas, group);
     const struct gf_group_history *history = &replica->history;
     bool leads = gf_replica_is_established(replica);
+    uint64_t known = gf_replica_known_commit(replica);
 
     return (struct gf_group_standing){
         .is_held = history->last_index > 1,
@@ -59,6 +60,9 @@ struct gf_group_standing gf_group_standing(const struct gf_replicas *replicas, u
         .commit_term = gf_history_term_of(history, history->commit_index),
         .term = history->term,
         .last_index = history->last_index,
+        .entries_count = history->last_index - history->base.index,
+        .entries_goal =
+            (known > history->last_index ? known : history->last_index) - history->base.index,
     };
 }
 

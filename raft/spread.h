@@ -22,6 +22,7 @@ struct gf_group_wish {
      * that is not among them drops its log, unless that has a later entry. */
     uint64_t agreed_index;
     uint64_t agreed_term;
+    uint64_t recoveries; /* this node is to seize the group (recovery.h); or 0 */
 };
 
 void gf_group_wish(struct gf_replicas *replicas, uint16_t group, const struct gf_group_wish *wish);
@@ -37,9 +38,20 @@ struct gf_group_standing {
     uint64_t commit_term;
     uint64_t term;
     uint64_t last_index;
+    uint64_t entries_count; /* in its log ... */
+    uint64_t entries_goal;  /* ... and with those that its leader has committed */
 };
 
 struct gf_group_standing gf_group_standing(const struct gf_replicas *replicas, uint16_t group);
+
+/* Whose disks have all that was appended to a served group, up to a position of the journal. */
+struct gf_group_disks {
+    uint32_t followers_count; /* that vote */
+    bool is_stored;           /* on this node's own */
+};
+
+struct gf_group_disks gf_group_disks(const struct gf_replicas *replicas, uint16_t group,
+                                     uint64_t position);
 
 /* gf_group_serve - it may serve, and none of its entries is being applied.
  * gf_group_release - all that was appended to it is settled: it is played from there on. */

@@ -5,6 +5,7 @@
 #include "raft/election.h"
 #include "raft/feed.h"
 #include "raft/play.h"
+#include "raft/recovery.h"
 #include "raft/seating.h"
 
 #define MEMBERS_MAX (GF_GROUP_SEATS - 1) /* a node that is no member can seat them all */
@@ -143,6 +144,8 @@ static bool is_removed(const struct gf_replica *replica)
 
     if (wish->agreed_index == 0 || replica->serves || is_wanted(replica, replica->set->options.id))
         return false;
+    if (gf_recoveries_of(wish->agreed_term) < gf_recoveries_of(history->term))
+        return false;
     if (history->last_index == 1 &&
         (history->floor > 0 || !gf_members_has(&history->members, replica->set->options.id)))
         return false;
@@ -150,14 +153,10 @@ static bool is_removed(const struct gf_replica *replica)
            (last_term == wish->agreed_term && history->last_index <= wish->agreed_index);
 }
 
-/* With that term, it takes nothing more from a leader for whom it is still a member. */
-static void drop(struct gf_replica *replica)
+void gf_wish_drop_log(struct gf_replica *replica)
 {
     struct gf_base first = gf_replicas_first_base(replica->set);
 
-    gf_consensus_learn_term(replica, replica->wish.agreed_term);
-    if (replica->wish.agreed_index > replica->history.floor)
-        replica->history.floor = replica->wish.agreed_index;
     gf_consensus_reset(replica, &first);
     replica->leader_commit = replica->heard_commit = 0;
     replica->log_goal = replica->lag_goal = 0;
@@ -166,10 +165,22 @@ static void drop(struct gf_replica *replica)
     gf_replicas_release_files(replica->set);
 }
 
+/* With that term, it takes nothing more from a leader for whom it is still a member. */
+static void drop(struct gf_replica *replica)
+{
+    gf_recovery_meet(replica, replica->wish.agreed_term);
+    gf_consensus_learn_term(replica, replica->wish.agreed_term);
+    if (replica->wish.agreed_index > replica->history.floor)
+        replica->history.floor = replica->wish.agreed_index;
+    gf_wish_drop_log(replica);
+}
+
 void gf_wish_follow(struct gf_replica *replica)
 {
     uint64_t self = replica->set->options.id;
 
+    if (replica->wish.recoveries != 0)
+        gf_recovery_seize(replica->set, replica->history.group, replica->wish.recoveries);
     gf_seating_follow(replica);
     if (replica->leads)
         gf_wish_change_members(replica);

@@ -20,5 +20,8 @@ void gf_wish_change_members(struct gf_replica *replica);
 /* gf_wish_is_met - the latest members are the wanted ones, and all vote. */
 bool gf_wish_is_met(const struct gf_replica *replica);
 
+/* gf_wish_drop_log - the log goes back to its first entry, and the floor is written. */
+void gf_wish_drop_log(struct gf_replica *replica);
+
 /* gf_wish_rank - this node's place among the wanted members. */
 uint32_t gf_wish_rank(const struct gf_replica *replica);

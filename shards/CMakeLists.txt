@@ -44,6 +44,7 @@ gf_library(shards
   commands/tracking_command.c
   commands/transaction_command.c
   commands/wait_copies.c
+  commands/wait_nodes.c
 
   spread/blocked.c
   spread/calls.c
@@ -309,6 +310,7 @@ gf_library(shards
   placement/cluster_map.c
   placement/cuts.c
   placement/directory.c
+  placement/majority.c
   placement/planner.c
   placement/planner_copies.c
   placement/planner_loads.c

@@ -488,11 +488,13 @@ static const struct gf_command cluster_subcommands[] = {
         .traits = GF_ABOUT_REPLICAS,
         .flags = GF_HOME | CLUSTER_ADMIN | GF_NOSCRIPT | GF_LOADING_OK,
         .since = "7.2.0", .group = "cluster", .complexity = "O(N) in the size of the log",
-        .summary = "After the loss of a majority, founds a new cluster from this node's data. "
+        .summary = "After the loss of a majority, goes on with the copy that is left. "
                    "Only go-fish has it.",
         GF_ARGS({.name = "accept", .type = GF_ARG_TOKEN, .token = "ACCEPT-DATA-LOSS"},
-                {.name = "force", .type = GF_ARG_TOKEN, .token = "FORCE",
-                 .flags = GF_ARG_OPTIONAL}),
+                {.name = "what", .type = GF_ARG_ONEOF, .flags = GF_ARG_OPTIONAL,
+                 GF_ARGS({.name = "force", .type = GF_ARG_TOKEN, .token = "FORCE"},
+                         {.name = "map", .type = GF_ARG_TOKEN, .token = "MAP"},
+                         {.name = "partition", .type = GF_ARG_INTEGER, .token = "PARTITION"})}),
     },
     {
         .name = "SPREAD", .run = gf_cluster_spread_run, .arity = -2, .traits = GF_ABOUT_REPLICAS,

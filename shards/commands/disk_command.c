@@ -7,7 +7,7 @@
 #include "core/core.h"
 #include "modules/trait.h"
 #include "shards/clients/conn.h"
-#include "shards/commands/wait_copies.h"
+#include "shards/commands/wait_nodes.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"
@@ -112,7 +112,17 @@ static int64_t read_timeout(struct gf_args *args)
 
 static bool is_in_cluster(struct gf_exec *x)
 {
-    return gf_view_is_cluster(&gf_session_of(x)->worker->view);
+    const struct gf_worker *worker = gf_session_of(x)->worker;
+
+    return gf_view_is_cluster(&worker->view) || worker->durable.serving;
+}
+
+static void wait_in_cluster(struct gf_exec *x, struct gf_copies_wanted wanted)
+{
+    if (gf_session_of(x)->worker->durable.serving)
+        gf_wait_nodes(x, wanted);
+    else
+        gf_wait_copies(x, wanted);
 }
 
 /* On a single node there is nothing to wait for. A script's connection has no socket, and does not
@@ -125,7 +135,7 @@ static void wait_replicas(struct gf_exec *x)
     if (!gf_args_finish(x->args, x->reply))
         return;
     if (is_in_cluster(x) && gf_session_of(x)->conn->handle >= 0)
-        gf_wait_copies(x, wanted);
+        wait_in_cluster(x, wanted);
     else
         gf_reply_int(x->reply, 0);
 }
@@ -199,10 +209,10 @@ static void wait_disks(struct gf_exec *x)
     if (!gf_args_finish(x->args, x->reply))
         return;
     if (is_in_cluster(x))
-        gf_wait_copies(x, (struct gf_copies_wanted){.followers = followers,
-                                                    .own_disk = local > 0,
-                                                    .is_waitaof = true,
-                                                    .timeout_ms = timeout_ms});
+        wait_in_cluster(x, (struct gf_copies_wanted){.followers = followers,
+                                                     .own_disk = local > 0,
+                                                     .is_waitaof = true,
+                                                     .timeout_ms = timeout_ms});
     else if (local > 0 && !log)
         gf_reply_error(x->reply, GF_MSG_NO_APPEND_ONLY_FILE);
     else if (log && !gf_session_of(x)->queued)

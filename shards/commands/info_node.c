@@ -11,6 +11,7 @@
 #include "shards/forward/gate.h"
 #include "shards/memory/background.h"
 #include "shards/placement/directory.h"
+#include "shards/placement/majority.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -198,12 +199,13 @@ void gf_info_cpu(const struct gf_report *report, struct gf_buf *text)
 }
 
 /* A partition is held while its keys are here, and served while requests are admitted for it. */
-static void info_spread(const struct gf_worker *worker, struct gf_buf *text)
+static void info_spread(const struct gf_report *report, struct gf_buf *text)
 {
+    const struct gf_worker *worker = report->worker;
     const struct gf_directory *directory = worker->directory;
     const struct gf_cluster_map *map = &directory->map;
     bool is_leased = worker->core->now_ns < directory->lease_end_ns;
-    uint32_t nodes = 0, served = 0, moving = 0;
+    uint32_t nodes = 0, served = 0, owned = 0, moving = 0, short_count = 0, lost = 0;
 
     for (uint32_t i = 0; i < map->nodes_count; i++)
         nodes += map->nodes[i].life != 0;
@@ -211,16 +213,24 @@ static void info_spread(const struct gf_worker *worker, struct gf_buf *text)
         const struct gf_map_partition *it = &map->partitions[id];
 
         served += is_leased && directory->states[id] == GF_PARTITION_SERVED;
+        short_count += gf_majority_is_short(map, id);
+        lost += gf_majority_is_lost(map, id);
+        if (directory->self == GF_NO_NODE)
+            continue;
+        owned += it->owner == directory->self;
         moving +=
             (it->move != 0 && (it->owner == directory->self || it->target == directory->self)) ||
+            it->copies.leaver == directory->self ||
             (it->copies.change != 0 && gf_map_copies_have(&it->copies, directory->self));
     }
     gf_info_number(text, "cluster_nodes", nodes);
     gf_info_number(text, "cluster_map_version", map->version);
     gf_info_number(text, "partitions_served", served);
     gf_info_number(text, "partitions_held",
-                   directory->self != GF_NO_NODE ? gf_cluster_map_held(map, directory->self) : 0);
+                   worker->durable.serving ? report->sum.copies_held : owned);
     gf_info_number(text, "partitions_moving", moving);
+    gf_info_number(text, "partitions_short_of_copies", short_count);
+    gf_info_number(text, "partitions_without_majority", lost);
 }
 
 /* Cluster clients find their cores by CLUSTER SLOTS, however many there are; some of them ask here
@@ -229,7 +239,7 @@ void gf_info_cluster(const struct gf_report *report, struct gf_buf *text)
 {
     gf_info_number(text, "cluster_enabled", report->settings->cluster_enabled);
     if (report->worker->directory)
-        info_spread(report->worker, text);
+        info_spread(report, text);
 }
 
 void gf_info_modules(const struct gf_report *report, struct gf_buf *text)

@@ -9,6 +9,7 @@
 #include "shards/cluster/conversion.h"
 #include "shards/cluster/office.h"
 #include "shards/commands/topology.h"
+#include "shards/nodes/map_group.h"
 #include "shards/peers/peers.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
@@ -127,7 +128,12 @@ bool gf_office_has_cluster(struct gf_exec *x)
 
     if (gf_view_is_cluster(&worker->view))
         return true;
-    if (worker->directory)
+    if (worker->durable.serving)
+        gf_reply_error_explain(x->reply, GF_MSG_OFFICE_FAILED, "CLUSTER",
+                               "a spread cluster places its slots and their copies itself. Start a "
+                               "node with --join to add it; CLUSTER DRAIN empties one, or replaces "
+                               "one that is down");
+    else if (worker->directory)
         gf_reply_error_explain(x->reply, GF_MSG_OFFICE_FAILED, "CLUSTER",
                                "a spread cluster places its slots itself, and has no replicas. "
                                "Start a node with --join to add it; CLUSTER DRAIN empties one, "
@@ -450,6 +456,45 @@ static bool recover(struct gf_worker *worker, struct errand *errand)
                                   : "the data directory cannot be written; see the log");
 }
 
+static bool map_recovery_watch(struct gf_worker *worker, struct errand *errand)
+{
+    return !gf_topology_is_down(worker) && errand_end(errand, NULL);
+}
+
+/* The founders must be missing for all of the delay. */
+static bool map_recover(struct gf_worker *worker, struct errand *errand)
+{
+    const char *why = gf_map_group_why_not_recover(worker);
+
+    if (why)
+        return errand_end(errand, why);
+    if (deadline_in(worker, END_LIMIT - RECOVER_DELAY) < errand->deadline_ms)
+        return false;
+    gf_map_group_recover(worker);
+    errand->step = map_recovery_watch;
+    errand->has_begun = true;
+    errand->failure = "it has begun, but the node has no lease yet";
+    errand->deadline_ms = deadline_in(worker, END_LIMIT);
+    return false;
+}
+
+/* For partitions, spread/wishes.c goes on from here. */
+static void recover_spread(struct gf_exec *x, struct errand plan)
+{
+    uint32_t count = gf_session_of(x)->worker->server->router.partitions_count;
+    bool is_map = gf_args_skip_if(x->args, "MAP");
+
+    if (!is_map && gf_args_skip_if(x->args, "PARTITION"))
+        (void)gf_args_next_range(x->args, 0, count - 1, GF_MSG_OUT_OF_RANGE);
+    if (!gf_args_finish(x->args, x->reply))
+        return;
+    plan.step = map_recover;
+    if (is_map)
+        errand_start(x, plan);
+    else
+        gf_reply_ok(x->reply);
+}
+
 void gf_cluster_recover_run(struct gf_exec *x)
 {
     struct errand plan = {.step = recover,
@@ -458,6 +503,10 @@ void gf_cluster_recover_run(struct gf_exec *x)
     x->args->index = 2;
     if (!gf_args_skip_if(x->args, "ACCEPT-DATA-LOSS"))
         gf_args_fail(x->args, GF_MSG_SYNTAX);
+    if (gf_session_of(x)->worker->durable.serving) {
+        recover_spread(x, plan);
+        return;
+    }
     plan.is_forced = gf_args_skip_if(x->args, "FORCE");
     if (gf_office_has_cluster(x) && gf_args_finish(x->args, x->reply))
         errand_start(x, plan);

@@ -13,6 +13,7 @@
 #include "shards/commands/topology.h"
 #include "shards/forward/gate.h"
 #include "shards/peers/identity.h"
+#include "shards/placement/directory.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -263,6 +264,7 @@ static bool is_called_by_nobody(const struct gf_view *view)
 static const char *why_spread_is_not_ready(const struct gf_worker *worker)
 {
     const struct gf_identity *identity = worker->server->identity;
+    const struct gf_directory *directory = worker->directory;
 
     if (identity->membership.charter.cluster == 0)
         return "belongs to no cluster yet: see its log";
@@ -270,6 +272,8 @@ static const char *why_spread_is_not_ready(const struct gf_worker *worker)
         return "has no lease from a leader of the map: see its log";
     if (identity->membership.charter.seat != GF_NO_SEAT && !atomic_load(&identity->votes))
         return "has no vote yet";
+    if (directory->self != GF_NO_NODE && directory->map.nodes[directory->self].is_loading)
+        return "has copies that have not caught up yet";
     return NULL;
 }
 

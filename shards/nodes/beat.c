@@ -24,6 +24,8 @@ void gf_beat_put(const struct gf_beat *beat, struct gf_chain *out)
     gf_save_u64(&saver, beat->missed.count);
     for (uint32_t i = 0; i < beat->missed.count; i++)
         gf_save_u64(&saver, beat->missed.lives[i]);
+    gf_save_u64(&saver, beat->asks_to_stop);
+    gf_save_u64(&saver, beat->deposed_version);
     gf_save_u64(&saver, beat->wave.number);
     gf_save_u64(&saver, beat->wave.version);
     gf_save_u64(&saver, beat->wave.has_outcomes);
@@ -59,6 +61,8 @@ bool gf_beat_parse(struct gf_beat *beat, struct gf_bytes bytes, uint32_t partiti
     beat->missed.count = (uint32_t)gf_load_up_to(&loader, GF_MISSED_MAX);
     for (uint32_t i = 0; i < beat->missed.count; i++)
         beat->missed.lives[i] = gf_load_u64(&loader);
+    beat->asks_to_stop = gf_load_up_to(&loader, 1);
+    beat->deposed_version = gf_load_u64(&loader);
     beat->wave.number = gf_load_u64(&loader);
     beat->wave.version = gf_load_u64(&loader);
     beat->wave.has_outcomes = gf_load_up_to(&loader, 1);

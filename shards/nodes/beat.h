@@ -28,6 +28,8 @@ struct gf_beat {
     struct gf_missed missed;
     bool has_strays; /* gf_map_group_has_strays */
     /* With copies: */
+    bool asks_to_stop;        /* after SIGTERM, with sigterm-keeps-majority */
+    uint64_t deposed_version; /* of its map when it was last deposed; or 0 */
     struct gf_wave_report wave;
     uint32_t agreements_count;
     struct gf_agreement agreements[GF_AGREEMENTS_MAX];

@@ -14,6 +14,7 @@
 #include "shards/nodes/state.h"
 #include "shards/peers/identity.h"
 #include "shards/placement/directory.h"
+#include "shards/placement/majority.h"
 #include "shards/scripts/scripts.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -27,6 +28,7 @@ struct gf_copies {
     uint64_t quorum_ns;  /* when all served groups last had a majority */
     uint64_t settled;    /* the journal's position ... */
     uint64_t settled_ns; /* ... when that last grew, or nothing was waiting */
+    uint64_t deposed_version;
     uint64_t wishes_count;
     uint64_t rest_end_ns; /* no pause begins before; what has bounced off the last gets its turn */
     uint64_t move;        /* that `wish` is for */
@@ -57,6 +59,9 @@ static void wishes_pass_on(struct gf_worker *worker)
 
         for (uint32_t k = 0; k < it->copies.count; k++)
             wish.members[k] = id_of(map, it->copies.nodes[k]);
+        if (it->copies.count == 1 && it->copies.lacking == 0 &&
+            it->copies.nodes[0] == worker->directory->self)
+            wish.recoveries = it->copies.recoveries;
         gf_group_wish(worker->durable.replicas, worker->owned[i], &wish);
     }
 }
@@ -109,6 +114,7 @@ static bool is_involved(const struct gf_conn *conn)
 static void freeze(struct gf_worker *worker)
 {
     gf_serving_freeze(worker);
+    worker->nodes->copies->deposed_version = worker->directory->map.version;
     for (struct gf_link *link = gf_list_peek_front(&worker->conns); link;
          link = gf_list_next(&worker->conns, link)) {
         struct gf_conn *conn = gf_container(link, struct gf_conn, link);
@@ -164,7 +170,32 @@ void gf_copies_depose(struct gf_worker *worker, const char *why)
     gf_ownership_poke(worker);
 }
 
+uint64_t gf_copies_deposed_version(const struct gf_worker *worker)
+{
+    return worker->nodes->copies->deposed_version;
+}
+
+uint64_t gf_copies_loss_version(const struct gf_worker *worker)
+{
+    uint64_t known = worker->directory->map.loss_version;
+    uint64_t deposed = worker->nodes->copies->deposed_version;
+
+    return deposed != 0 && deposed >= known ? deposed + 1 : known;
+}
+
 /* ---- each round ------------------------------------------------------------------------------ */
+
+/* A new copy does not count while the one that it replaces still runs. Without a majority, a copy
+ * cannot catch up. */
+static bool is_behind(const struct gf_directory *directory, uint16_t id, bool is_current)
+{
+    const struct gf_map_copies *copies = &directory->map.partitions[id].copies;
+    uint32_t place = gf_map_copies_find(copies, directory->self);
+
+    if (place == copies->count || gf_majority_is_lost(&directory->map, id))
+        return false;
+    return copies->lacking >> place & 1 ? gf_majority_is_short(&directory->map, id) : !is_current;
+}
 
 /* Returns whether the partition is served, and lacks its majority. */
 static bool partition_look(struct gf_worker *worker, uint16_t id,
@@ -174,7 +205,6 @@ static bool partition_look(struct gf_worker *worker, uint16_t id,
     const struct gf_map_partition *it = &directory->map.partitions[id];
     struct gf_group_standing standing = gf_group_standing(worker->durable.replicas, id);
     enum gf_serving_state state = worker->durable.serving->partitions[id].state;
-    uint32_t place = gf_map_copies_find(&it->copies, directory->self);
     bool is_owner = it->owner != GF_NO_NODE && it->owner == directory->self;
     bool has_locks = state == GF_SERVING_SERVED && gf_replay_first_aside(&worker->replay, id);
 
@@ -190,8 +220,7 @@ static bool partition_look(struct gf_worker *worker, uint16_t id,
     if (it->copies.change != 0 && standing.agrees && report->agreements_count < GF_AGREEMENTS_MAX)
         report->agreements[report->agreements_count++] = (struct gf_agreement){
             id, it->copies.change, standing.commit_index, standing.commit_term};
-    report->is_behind |= place < it->copies.count && !(it->copies.lacking >> place & 1) &&
-                         it->owner != GF_NO_NODE && !standing.is_current;
+    report->is_behind |= is_behind(directory, id, standing.is_current);
     report->is_pending |=
         is_owner && (state != GF_SERVING_SERVED || it->move != 0 || it->copies.change != 0);
     return state != GF_SERVING_FOLLOWED && standing.lacks_quorum;
@@ -204,6 +233,7 @@ void gf_copies_look(struct gf_worker *worker, const struct gf_copies_order *orde
     bool had_lanes = worker->nodes->lanes != NULL;
     bool lacks_quorum = false;
 
+    worker->view.leader_since_ms = worker->directory->map.loss_version; /* for WAIT */
     report->is_open = worker->durable.open;
     report->is_behind = order->tenure == GF_TENURE_OPENING || worker->directory->self == GF_NO_NODE;
     report->is_pending = order->tenure != GF_TENURE_SERVING;
@@ -242,6 +272,30 @@ void gf_copies_add(struct gf_copies_report *sum, const struct gf_copies_report *
     for (uint32_t i = 0; i < core->agreements_count && sum->agreements_count < GF_AGREEMENTS_MAX;
          i++)
         sum->agreements[sum->agreements_count++] = core->agreements[i];
+}
+
+struct gf_copies_figures gf_copies_figures(const struct gf_worker *worker)
+{
+    struct gf_copies_figures figures = {0};
+
+    if (!worker->durable.serving || !worker->durable.open)
+        return figures;
+    for (uint32_t i = 0; i < worker->owned_count; i++) {
+        const struct gf_directory *directory = worker->directory;
+        uint16_t id = worker->owned[i];
+        struct gf_group_standing standing = gf_group_standing(worker->durable.replicas, id);
+        const struct gf_map_copies *copies =
+            directory->self != GF_NO_NODE ? &directory->map.partitions[id].copies : NULL;
+        bool is_wanted = copies && gf_map_copies_have(copies, directory->self);
+
+        figures.held_count +=
+            standing.is_held || is_wanted || (copies && copies->leaver == directory->self);
+        if (is_wanted && (copies->lacking >> gf_map_copies_find(copies, directory->self) & 1)) {
+            figures.entries_count += standing.entries_count;
+            figures.entries_goal += standing.entries_goal;
+        }
+    }
+    return figures;
 }
 
 /* ---- start and end --------------------------------------------------------------------------- */

@@ -45,7 +45,7 @@ struct gf_copies_report {
     bool has_resumed;
     bool is_stale;   /* the directory is an old copy */
     bool is_ending;  /* a partition that it has given up has uncommitted entries */
-    bool is_behind;  /* a copy in which it votes has not caught up */
+    bool is_behind;  /* a copy that a partition needs has not caught up */
     bool is_pending; /* something is about to happen, so the next look should come soon */
     struct gf_pause_wish wish;
     struct gf_wave_report wave;
@@ -61,6 +61,20 @@ void gf_copies_stop(struct gf_worker *worker);
 void gf_copies_look(struct gf_worker *worker, const struct gf_copies_order *order,
                     struct gf_copies_report *report);
 void gf_copies_add(struct gf_copies_report *sum, const struct gf_copies_report *core);
+
+/* For INFO, of one core. All are 0 without copies. */
+struct gf_copies_figures {
+    uint64_t held_count;    /* partitions whose logs are here, or are to be */
+    uint64_t entries_count; /* of the copies that are arriving ... */
+    uint64_t entries_goal;  /* ... and how many their leaders have */
+};
+
+struct gf_copies_figures gf_copies_figures(const struct gf_worker *worker);
+
+/* gf_copies_deposed_version - as in a beat. gf_copies_loss_version - that of the map; or, if the
+ * map has yet to hear that this node was deposed, no more than it will be then. */
+uint64_t gf_copies_deposed_version(const struct gf_worker *worker);
+uint64_t gf_copies_loss_version(const struct gf_worker *worker);
 
 /* gf_copies_depose - on any core: memory has a change that the log must not get, and that cannot be
  * undone. The caller keeps its keys until the log is abandoned (log/serving.h). */

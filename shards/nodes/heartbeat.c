@@ -200,6 +200,9 @@ static void copies_tell(struct gf_worker *worker, struct gf_beat *beat)
     beat->node.is_loading = !report->has_caught_up;
     beat->node.is_full = atomic_load(&worker->server->disk[GF_DISK_FULL]) > 0 ||
                          (beat->memory.is_limited && beat->memory.free_size == 0);
+    beat->asks_to_stop =
+        atomic_load(&worker->server->is_leaving) && !gf_map_group_needs_self(worker);
+    beat->deposed_version = gf_copies_deposed_version(worker);
     beat->wave = report->copies.wave;
     beat->agreements_count = report->copies.agreements_count;
     memcpy(beat->agreements, report->copies.agreements, sizeof(beat->agreements));
@@ -366,6 +369,20 @@ static bool may_go(struct gf_heartbeat *heartbeat)
            !report->has_guests && gf_cluster_map_owned(&directory->map, directory->self) == 0;
 }
 
+/* For sigterm-keeps-majority. With copies the map's leader decides, so that nodes which ask at the
+ * same time do not count on each other. */
+static bool is_needed(const struct gf_heartbeat *heartbeat)
+{
+    const struct gf_worker *worker = heartbeat->worker;
+    const struct gf_directory *directory = worker->directory;
+    uint64_t silence_ns = gf_directory_timeouts_ns(worker, GF_SILENCE_TIMEOUTS);
+
+    if (!worker->nodes->copies || directory->self == GF_NO_NODE ||
+        worker->core->now_ns > heartbeat->lease_end_ns + silence_ns)
+        return gf_map_group_needs_self(worker);
+    return !directory->map.nodes[directory->self].is_leaving;
+}
+
 static void leaving_tick(struct gf_heartbeat *heartbeat)
 {
     struct gf_worker *worker = heartbeat->worker;
@@ -414,6 +431,7 @@ static void tick_fired(struct gf_timer *timer)
     gf_timer_start(worker->core, timer, gf_directory_timeouts_ns(worker, 1) / TICKS_PER_TIMEOUT);
     lease_say(heartbeat);
     gf_reach_tick(worker);
+    atomic_store(&worker->server->is_needed, is_needed(heartbeat));
     if (++heartbeat->unanswered_ticks > ANSWER_TICKS && heartbeat->next_seat == GF_NO_SEAT)
         heartbeat->next_seat = heartbeat->seat + 1;
     if (leader != GF_NO_SEAT && (leader != heartbeat->seat || heartbeat->next_seat != GF_NO_SEAT))

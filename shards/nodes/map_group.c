@@ -6,6 +6,7 @@
 
 #include "core/alloc.h"
 #include "raft/journal.h"
+#include "raft/recovery.h"
 #include "raft/replicas.h"
 #include "shards/cluster/conversion.h"
 #include "shards/cluster/policy.h"
@@ -170,7 +171,6 @@ static void view_renew(struct gf_map_group *group, const struct gf_standing *sta
     gf_peers_tell(worker, &status);
     gf_peers_look(worker, &group->view);
     group->view.voters = standing->voters;
-    atomic_store(&worker->server->is_needed, gf_policy_needs_self(&group->view));
     if (status.flags & GF_NODE_STOPPING)
         gf_map_group_yield(worker, UINT32_MAX);
     group->heir = standing->leads_any && worker->core->now_ns < group->yield_end_ns
@@ -313,6 +313,7 @@ void gf_map_group_open(struct gf_worker *worker)
     snprintf(dir, sizeof(dir), "%s/map-%" PRIu64, worker->settings.dir, charter->id);
     group->journal = gf_journal_open(worker->core, &options, &group->owner);
     group->replicas = gf_journal_replicas(group->journal);
+    gf_recovery_allow(group->replicas);
 }
 
 /* ---- for others ------------------------------------------------------------------------------ */
@@ -373,6 +374,39 @@ bool gf_map_group_has_strays(const struct gf_worker *worker)
             stray->last_ns > stray->first_ns + gf_directory_timeouts_ns(worker, STRAY_TIMEOUTS);
     }
     return count >= 2;
+}
+
+bool gf_map_group_needs_self(const struct gf_worker *worker)
+{
+    return worker->nodes->group && gf_policy_needs_self(&worker->nodes->group->view);
+}
+
+const char *gf_map_group_why_not_recover(const struct gf_worker *worker)
+{
+    const struct gf_map_group *group = worker->nodes->group;
+    uint32_t voters_count = 0;
+
+    if (!group || !group->is_open || (group->state.size == 0 && !worker->nodes->registrar))
+        return "this node does not have the map; ask a founder that has kept its directory";
+    for (uint32_t seat = 0; seat < group->view.seats_count; seat++) {
+        const struct gf_seat_view *node = &group->view.seats[seat];
+
+        if (node->connected && node->status.first_leader != GF_NO_SEAT)
+            return "the map has a leader";
+        voters_count += node->connected && (node->status.flags & GF_NODE_VOTES);
+    }
+    if (2 * voters_count > group->view.seats_count)
+        return "a majority of the founders is connected";
+    return NULL;
+}
+
+void gf_map_group_recover(struct gf_worker *worker)
+{
+    struct gf_replicas *replicas = worker->nodes->group->replicas;
+
+    gf_log_line(GF_LOG_WARNING, "cluster: this node recovers the map, without the other founders");
+    gf_recovery_seize(replicas, groups[0],
+                      gf_recoveries_of(gf_replicas_standing(replicas).first_term) + 1);
 }
 
 struct gf_op *gf_map_group_create(struct gf_worker *worker)

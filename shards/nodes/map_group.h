@@ -39,6 +39,14 @@ bool gf_map_group_has_strays(const struct gf_worker *worker);
 /* gf_map_group_yield - it leads, and is to hand over to one of these seats (bits) if it can. */
 void gf_map_group_yield(struct gf_worker *worker, uint32_t seats);
 
+/* gf_map_group_needs_self - its majority cannot spare this node now (policy.h). */
+bool gf_map_group_needs_self(const struct gf_worker *worker);
+
+/* gf_map_group_why_not_recover - NULL: this node has the map, and no majority of the founders is
+ * there. gf_map_group_recover - then it goes on alone, and the others join it (raft/recovery.h). */
+const char *gf_map_group_why_not_recover(const struct gf_worker *worker);
+void gf_map_group_recover(struct gf_worker *worker);
+
 /* For the registrar. Both return a position for gf_registrar_settled.
  *
  * gf_map_group_append - the next state.

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "core/alloc.h"
+#include "raft/recovery.h"
 #include "shards/nodes/beat.h"
 #include "shards/nodes/map_group.h"
 #include "shards/nodes/reach.h"
@@ -15,6 +16,7 @@
 #include "shards/peers/identity.h"
 #include "shards/peers/peers.h"
 #include "shards/placement/directory.h"
+#include "shards/placement/majority.h"
 #include "shards/placement/planner.h"
 #include "shards/placement/shared.h"
 #include "shards/placement/wire_format.h"
@@ -27,6 +29,7 @@
 #define OWNER_TIMEOUTS 3u   /* with copies: of silence, until its partitions get other owners */
 #define CUT_TIMEOUTS 8u     /* of failed calls between two nodes, until one is given up */
 #define TENURE_TIMEOUTS 14u /* before it yields for strays; by then it has given up the silent */
+#define RECOVER_TIMEOUTS 6u /* of silence, until a node may count as lost for good */
 #define SHARING_TIMEOUTS 4u /* for a connected node to run a shared command */
 
 /* One version, as bytes. */
@@ -69,6 +72,8 @@ struct gf_registrar {
     bool has_hung_up[GF_NODES_MAX];
     struct gf_node_room memory[GF_NODES_MAX];
     struct gf_cuts cuts;
+    bool asks_to_stop[GF_NODES_MAX];
+    uint64_t asked_ns[GF_NODES_MAX]; /* since when */
     uint64_t wave;
     struct gf_wave_report waves[GF_NODES_MAX];
 };
@@ -292,7 +297,17 @@ static void beat_take(struct gf_registrar *registrar, uint16_t number, struct gf
     registrar->memory[number] = beat->memory;
     beat->node.is_drained = registrar->next.nodes[number].is_drained;
     beat->node.id = registrar->next.nodes[number].id;
-    beat->node.is_given_up = false;
+    beat->node.is_given_up = registrar->next.nodes[number].is_given_up;
+    beat->node.is_leaving |= registrar->next.nodes[number].is_leaving;
+    if (!registrar->asks_to_stop[number])
+        registrar->asked_ns[number] = registrar->heard_ns[number];
+    registrar->asks_to_stop[number] = beat->asks_to_stop && registrar->next.copies_count > 0;
+    if (beat->deposed_version != 0 && beat->deposed_version >= registrar->next.loss_version &&
+        beat->deposed_version <= registrar->committed.version) {
+        struct gf_cluster_map *map = change(registrar);
+
+        map->loss_version = map->version;
+    }
     registrar->waves[number] = beat->wave;
     for (uint32_t i = 0; i < beat->agreements_count; i++) {
         const struct gf_agreement *it = &beat->agreements[i];
@@ -477,6 +492,24 @@ static void cuts_look(struct gf_registrar *registrar)
     registrar->has_hung_up[number] = true;
 }
 
+/* The permission waits until all nodes that were signaled together have asked. */
+static void departure_look(struct gf_registrar *registrar, uint16_t number)
+{
+    const struct gf_cluster_map *map = &registrar->next;
+    const struct gf_map_node *node = &map->nodes[number];
+
+    if (!registrar->asks_to_stop[number] || !gf_map_node_stays(node))
+        return;
+    if (!node->is_given_up && gf_majority_shrinks(map, registrar->asks_to_stop)) {
+        gf_log_line(GF_LOG_NOTICE,
+                    "cluster: %s stops together with others, so its copies move first", node->name);
+        change(registrar)->nodes[number].is_given_up = true;
+    } else if (is_past(registrar, registrar->asked_ns[number], 1) &&
+               gf_majority_can_spare(map, registrar->asks_to_stop, number)) {
+        change(registrar)->nodes[number].is_leaving = true;
+    }
+}
+
 bool gf_registrar_has_caller(const struct gf_conn *conn)
 {
     const struct gf_registrar *registrar = conn->worker->nodes->registrar;
@@ -499,6 +532,7 @@ void gf_registrar_tick(struct gf_worker *worker)
             node_remove(registrar, number, "is lost");
         absence_look(registrar, number);
         silence_look(registrar, number);
+        departure_look(registrar, number);
     }
     cuts_look(registrar);
     if (gf_rooms_judge(registrar->memory, &registrar->next))
@@ -527,7 +561,9 @@ static enum gf_wish_result drain_set(struct gf_registrar *registrar, const struc
     if (wish->kind == GF_WISH_DRAIN && !map->nodes[number].is_drained) {
         enum gf_room_verdict room = gf_rooms_judge_drain(registrar->memory, map, number);
 
-        if (takers_count == 0 || takers_count < map->copies_count)
+        if (takers_count < map->copies_count)
+            return GF_WISH_FEW_NODES;
+        if (takers_count == 0)
             return GF_WISH_LAST_NODE;
         if (room != GF_ROOM_ENOUGH)
             return room == GF_ROOM_LACKS_DISK ? GF_WISH_NO_DISK : GF_WISH_NO_ROOM;
@@ -536,6 +572,42 @@ static enum gf_wish_result drain_set(struct gf_registrar *registrar, const struc
                 wish->kind == GF_WISH_DRAIN ? "is drained" : "takes partitions again");
     change(registrar)->nodes[number].is_drained = wish->kind == GF_WISH_DRAIN;
     return GF_WISH_WAITS;
+}
+
+/* A node that has just gone may be restarting, and one that runs may not have found this leader. */
+static bool is_early_to_recover(const struct gf_registrar *registrar)
+{
+    for (uint16_t i = 0; i < registrar->next.nodes_count; i++) {
+        const struct gf_map_node *node = &registrar->next.nodes[i];
+
+        if (node->id != 0 && node->life == 0 && !is_unheard(registrar, i, RECOVER_TIMEOUTS))
+            return true;
+    }
+    return !is_past(registrar, registrar->since_ns, RECOVER_TIMEOUTS);
+}
+
+static enum gf_wish_result recover(struct gf_registrar *registrar, const struct gf_wish *wish)
+{
+    const struct gf_cluster_map *map = &registrar->next;
+    uint16_t self = gf_cluster_map_find_life(map, map->leader_life);
+    enum gf_wish_result result = GF_WISH_NOT_LOST;
+    uint64_t only;
+
+    for (uint32_t id = 0; id < map->partitions_count && self != GF_NO_NODE; id++) {
+        bool has_survivor = gf_majority_survivor(map, id) != GF_NO_NODE;
+
+        if (!gf_majority_is_lost(map, id) ||
+            (gf_bytes_parse_u64(wish->subject, &only) && only != id))
+            continue;
+        gf_majority_recover(change(registrar), id, self);
+        gf_log_line(GF_LOG_WARNING,
+                    "cluster: partition %u is recovered on %s: %s, and writes over several "
+                    "partitions may be torn",
+                    id, map->nodes[map->partitions[id].owner].name,
+                    has_survivor ? "its last writes may be lost" : "no whole copy of it is left");
+        result = GF_WISH_WAITS;
+    }
+    return result;
 }
 
 static enum gf_wish_result share(struct gf_registrar *registrar, const struct gf_wish *wish)
@@ -576,7 +648,12 @@ enum gf_wish_result gf_registrar_wish(struct gf_worker *worker, struct gf_wish *
         return GF_WISH_WAITS;
     if (wish->term == registrar->term)
         return is_done(registrar, wish) ? GF_WISH_DONE : GF_WISH_WAITS;
-    result = wish->kind == GF_WISH_SHARE ? share(registrar, wish) : drain_set(registrar, wish);
+    if (wish->kind == GF_WISH_RECOVER && is_early_to_recover(registrar))
+        return GF_WISH_WAITS;
+    if (wish->kind == GF_WISH_RECOVER)
+        result = recover(registrar, wish);
+    else
+        result = wish->kind == GF_WISH_SHARE ? share(registrar, wish) : drain_set(registrar, wish);
     wish->term = registrar->term;
     wish->version = registrar->next.version;
     changes_log(registrar);
@@ -617,6 +694,10 @@ bool gf_registrar_start(struct gf_worker *worker, struct gf_bytes map, struct gf
     gf_buf_add(&registrar->next_shared, shared);
     state_take(&registrar->committed, registrar);
     registrar->wave = term << 32;
+    /* Nodes may have versions that a recovery of the map has lost. */
+    if (gf_recoveries_of(registrar->next.version) < gf_recoveries_of(term))
+        registrar->next.loss_version = registrar->next.version = gf_recoveries_of(term)
+                                                                 << GF_RECOVERY_SHIFT;
     if (map.size == 0 && worker->nodes->copies)
         copies_found(registrar, &worker->server->identity->membership);
     for (uint32_t number = 0; number < registrar->next.nodes_count; number++) {

@@ -42,8 +42,8 @@ void gf_registrar_beat(struct gf_conn *conn, const struct gf_bytes *words, uint3
 /* A change that an operator asks for. The asker repeats it, with the ticket of the last answer,
  * until it is done. */
 struct gf_wish {
-    enum { GF_WISH_SHARE, GF_WISH_DRAIN, GF_WISH_UNDRAIN } kind;
-    struct gf_bytes subject; /* or the name of the node */
+    enum { GF_WISH_SHARE, GF_WISH_DRAIN, GF_WISH_UNDRAIN, GF_WISH_RECOVER } kind;
+    struct gf_bytes subject; /* or the name of the node; or a partition's number, empty for all */
     struct gf_bytes request;
     uint64_t term; /* the ticket; 0 at first */
     uint64_t version;
@@ -56,6 +56,8 @@ enum gf_wish_result {
     GF_WISH_NO_NODE,
     GF_WISH_NO_ROOM,   /* its keys would not fit into the other nodes, and these do not evict */
     GF_WISH_NO_DISK,   /* its copies would not fit on their disks */
+    GF_WISH_FEW_NODES, /* the others could not keep all copies */
+    GF_WISH_NOT_LOST,  /* there is nothing to recover */
     GF_WISH_LAST_NODE, /* no other node could take its partitions */
 };
 

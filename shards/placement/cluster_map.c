@@ -1,8 +1,8 @@
 /* Changes, checks and encodes the map. See cluster_map.h.
  *
  * Its bytes are the numbers and texts of modules/keyspace/dump.h: FORMAT, the version, the life
- * of its maker, the copies, the number of nodes, each node, the number of partitions, and each
- * partition.
+ * of its maker, the copies, the number of nodes, each node, the number of partitions, each
+ * partition, and with copies the version of the last loss.
  */
 #include "shards/placement/cluster_map.h"
 
@@ -50,6 +50,7 @@ void gf_cluster_map_copy(struct gf_cluster_map *to, const struct gf_cluster_map 
     gf_cluster_map_init(to, from->partitions_count);
     to->version = from->version;
     to->leader_life = from->leader_life;
+    to->loss_version = from->loss_version;
     to->copies_count = from->copies_count;
     nodes_resize(to, from->nodes_count);
     for (uint32_t i = 0; i < from->nodes_count; i++)
@@ -173,6 +174,8 @@ static void partitions_take(struct gf_cluster_map *map, uint16_t node, uint16_t 
     for (uint32_t id = 0; id < map->partitions_count; id++) {
         struct gf_map_partition *it = &map->partitions[id];
 
+        if (it->owner == node && map->copies_count > 0)
+            map->loss_version = map->version;
         if (it->owner == node)
             owner_set(map, it, heir);
         if (it->target == node) {
@@ -344,6 +347,7 @@ static void copies_save(const struct gf_map_copies *copies, struct gf_saver *sav
     gf_save_u64(saver, copies->change);
     gf_save_u64(saver, copies->agreed_index);
     gf_save_u64(saver, copies->agreed_term);
+    gf_save_u64(saver, copies->recoveries);
 }
 
 static void copies_load(struct gf_map_copies *copies, struct gf_loader *loader)
@@ -356,6 +360,7 @@ static void copies_load(struct gf_map_copies *copies, struct gf_loader *loader)
     copies->change = gf_load_u64(loader);
     copies->agreed_index = gf_load_up_to(loader, INT64_MAX / 2);
     copies->agreed_term = gf_load_up_to(loader, INT64_MAX / 2);
+    copies->recoveries = (uint16_t)gf_load_up_to(loader, UINT16_MAX);
 }
 
 void gf_cluster_map_format(const struct gf_cluster_map *map, struct gf_buf *out)
@@ -382,6 +387,8 @@ void gf_cluster_map_format(const struct gf_cluster_map *map, struct gf_buf *out)
         if (map->copies_count > 0)
             copies_save(&it->copies, &saver);
     }
+    if (map->copies_count > 0)
+        gf_save_u64(&saver, map->loss_version);
     gf_buf_take_chain(out, &chain);
 }
 
@@ -408,6 +415,8 @@ static void map_load(struct gf_cluster_map *map, struct gf_loader *loader)
         if (map->copies_count > 0)
             copies_load(&it->copies, loader);
     }
+    if (map->copies_count > 0)
+        map->loss_version = gf_load_up_to(loader, map->version);
 }
 
 bool gf_cluster_map_parse(struct gf_cluster_map *map, struct gf_bytes bytes,

@@ -43,7 +43,7 @@ struct gf_map_node {
     /* With copies: */
     bool is_loading;  /* it has not caught up since its start, so it could not serve at once */
     bool is_tight;    /* further copies would fill it; only the map's leader has this */
-    bool is_given_up; /* it has been down for cluster-replace-after */
+    bool is_given_up; /* it has been down for cluster-replace-after, or is going for good */
 };
 
 /* The nodes that are to keep a partition's log. This is a wish: the log itself says who its members
@@ -51,9 +51,10 @@ struct gf_map_node {
 struct gf_map_copies {
     uint16_t nodes[GF_COPIES_MAX];
     uint8_t count;
-    uint8_t lacking; /* a bit for each of `nodes` that is not known to vote yet */
-    uint16_t leaver; /* may still be a member, until the change ends; or GF_NO_NODE */
-    uint64_t change; /* the version that last changed the wish; 0: the log agrees with it */
+    uint8_t lacking;     /* a bit for each of `nodes` that is not known to vote yet */
+    uint16_t leaver;     /* may still be a member, until the change ends; or GF_NO_NODE */
+    uint16_t recoveries; /* after the loss of its majority (majority.h) */
+    uint64_t change;     /* the version that last changed the wish; 0: the log agrees with it */
     /* Without a change: up to this entry, the log had exactly these members. 0: not known. */
     uint64_t agreed_index;
     uint64_t agreed_term;
@@ -80,9 +81,10 @@ struct gf_map_partition {
  */
 struct gf_cluster_map {
     uint64_t version;
-    uint64_t leader_life; /* of the node that has made this version */
-    uint16_t nodes_count; /* free places included */
-    uint8_t copies_count; /* that each partition is to have, 3 or 5; 0: there are no logs */
+    uint64_t leader_life;  /* of the node that has made this version */
+    uint64_t loss_version; /* with copies: the last one that tells of a failover */
+    uint16_t nodes_count;  /* free places included */
+    uint8_t copies_count;  /* that each partition is to have, 3 or 5; 0: there are no logs */
     uint32_t partitions_count;
     struct gf_map_node *nodes;           /* owned */
     struct gf_map_partition *partitions; /* owned */
@@ -140,7 +142,7 @@ static inline bool gf_map_node_stays(const struct gf_map_node *node)
 /* gf_map_node_takes - the planner may give it partitions. Without such a node, any that stays. */
 static inline bool gf_map_node_takes(const struct gf_map_node *node)
 {
-    return gf_map_node_stays(node) && !node->is_drained;
+    return gf_map_node_stays(node) && !node->is_drained && !node->is_given_up;
 }
 
 /* gf_life_first_client - the ids of a node's clients follow this number. They stay below 2^53.

@@ -126,7 +126,7 @@ static void nodes_judge(struct planner *planner)
 
         it->zone = zone_number(planner, node->zone);
         it->is_lost =
-            node->is_drained || (node->life == 0 && node->is_given_up && planner->may_repair);
+            node->is_drained || (node->is_given_up && (node->life != 0 || planner->may_repair));
         it->receives = gf_map_node_takes(node) && node->id != 0 && !node->is_full &&
                        !node->is_tight && it->incoming_count <= GF_MOVES_IN_MAX;
         planner->zones[it->zone].receivers_count += it->receives;

@@ -227,12 +227,25 @@ static void refuse(const struct gf_call *call, enum gf_message_id error)
 
 static void wish(struct span *span)
 {
-    enum gf_message_id error = gf_wishes_send(span->batch, span->call, span->own);
+    gf_wishes_send(span->batch, span->call, span->own);
+}
 
-    if (error != GF_MSG_NONE)
-        refuse(span->call, error);
-    else
-        gf_call_reply_with(span->call, span->own);
+/* The answer is an error unless all nodes agree. */
+static void need_all(struct span *span)
+{
+    others_ask(span);
+    for (uint32_t i = 0; i < span->round.count; i++) {
+        struct gf_bytes reply = gf_party_reply(span->round.parties[i]);
+
+        if (gf_bytes_equal(reply, span->own))
+            continue;
+        if (reply.size > 0)
+            gf_call_reply_with(span->call, reply);
+        else
+            refuse(span->call, GF_MSG_CLUSTER_DOWN);
+        return;
+    }
+    gf_call_reply_with(span->call, span->own);
 }
 
 /* ---- the table ------------------------------------------------------------------------------- */
@@ -241,6 +254,19 @@ static bool sets_shared(const struct gf_conn *conn, const struct gf_bytes *words
 {
     (void)conn;
     return gf_config_set_is_shared(words, count);
+}
+
+static bool has_logs(const struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
+{
+    (void)words;
+    (void)count;
+    return conn->worker->durable.serving != NULL;
+}
+
+static bool recovers_partitions(const struct gf_conn *conn, const struct gf_bytes *words,
+                                uint32_t count)
+{
+    return has_logs(conn, words, count) && !gf_bytes_is(words[count - 1], "MAP");
 }
 
 /* The other filters of CLIENT KILL, like CLIENT LIST, speak of one node. */
@@ -285,6 +311,10 @@ static const struct row {
     {.name = "FUNCTION", .subcommand = "RESTORE", .run = wish},
     {.name = "CONFIG", .subcommand = "SET", .run = wish, .applies = sets_shared},
     {.name = "CLUSTER", .subcommand = "DRAIN", .run = wish},
+    {.name = "SAVE", .run = need_all, .applies = has_logs, .is_per_port = true},
+    {.name = "BGSAVE", .run = tell_all, .applies = has_logs, .is_per_port = true},
+    {.name = "BGREWRITEAOF", .run = tell_all, .applies = has_logs, .is_per_port = true},
+    {.name = "CLUSTER", .subcommand = "RECOVER", .run = wish, .applies = recovers_partitions},
     {.name = "CLUSTER", .subcommand = "STATUS", .run = concatenate, .needs_no_lease = true},
 };
 

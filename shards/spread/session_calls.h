@@ -3,8 +3,9 @@
  *
  *   CLIENT UNBLOCK, CLIENT KILL ID, PUBSUB           all nodes; the counts are added up
  *   SCRIPT LOAD and FLUSH, CLIENT PAUSE, UNPAUSE     all nodes
+ *   SAVE, BGSAVE, BGREWRITEAOF                       all nodes; SAVE needs all their answers
  *   SCRIPT KILL, FUNCTION KILL                       all nodes; one success is enough
- *   CONFIG SET, FUNCTION LOAD, DELETE, FLUSH, RESTORE, CLUSTER DRAIN      the map's leader
+ *   CONFIG SET, FUNCTION LOAD, DELETE, FLUSH, RESTORE, CLUSTER DRAIN, RECOVER     the map's leader
  *   WATCH, CLIENT TRACKING                           watches.h, listeners.h
  *
  * A node that does not answer within two election timeouts is left out.

@@ -56,14 +56,8 @@ static enum gf_wish_result wish_ask(struct gf_batch *batch, struct gf_wish *wish
     return result > 0 && result <= GF_WISH_LAST_NODE ? (enum gf_wish_result)result : GF_WISH_WAITS;
 }
 
-static enum gf_message_id wish_send(struct gf_batch *batch, struct gf_wish wish)
+static enum gf_wish_result wish_send(struct gf_batch *batch, struct gf_wish wish)
 {
-    static const enum gf_message_id errors[] = {
-        [GF_WISH_WAITS] = GF_MSG_NOT_SHARED,           [GF_WISH_DONE] = GF_MSG_NONE,
-        [GF_WISH_TOO_LARGE] = GF_MSG_SHARED_TOO_LARGE, [GF_WISH_NO_NODE] = GF_MSG_DRAIN_NO_NODE,
-        [GF_WISH_NO_ROOM] = GF_MSG_DRAIN_NO_ROOM,      [GF_WISH_LAST_NODE] = GF_MSG_DRAIN_LAST_NODE,
-        [GF_WISH_NO_DISK] = GF_MSG_DRAIN_NO_DISK,
-    };
     struct gf_worker *worker = batch->hold.worker;
     uint64_t since_ns = worker->core->now_ns;
     enum gf_wish_result result;
@@ -71,39 +65,37 @@ static enum gf_message_id wish_send(struct gf_batch *batch, struct gf_wish wish)
     while ((result = wish_ask(batch, &wish)) == GF_WISH_WAITS &&
            !gf_directory_is_overdue(worker, since_ns) && !gf_spread_is_down(worker))
         gf_hold_yield(&batch->hold, AGAIN_NS);
-    if (result == GF_WISH_WAITS && wish.kind != GF_WISH_SHARE)
-        return GF_MSG_CLUSTER_DOWN;
-    return errors[result];
+    return result;
 }
 
 /* A subject ends with a zero byte, unless it is to replace all that begin with it. */
-static enum gf_message_id share(struct gf_batch *batch, const char *kind, struct gf_bytes name,
-                                const struct gf_bytes *words, uint32_t count)
+static enum gf_wish_result share(struct gf_batch *batch, const char *kind, struct gf_bytes name,
+                                 const struct gf_bytes *words, uint32_t count)
 {
     struct gf_buf subject = {0}, request = {0};
     struct gf_chain chain = {0};
-    enum gf_message_id error;
+    enum gf_wish_result result;
 
     gf_buf_add_text(&subject, kind);
     gf_buf_add(&subject, name);
     gf_buf_add(&subject, (struct gf_bytes){.data = "", .size = name.size > 0});
     gf_resp_put_request(&chain, words, count);
     gf_buf_take_chain(&request, &chain);
-    error = wish_send(batch, (struct gf_wish){.kind = GF_WISH_SHARE,
-                                              .subject = gf_buf_bytes(&subject),
-                                              .request = gf_buf_bytes(&request)});
+    result = wish_send(batch, (struct gf_wish){.kind = GF_WISH_SHARE,
+                                               .subject = gf_buf_bytes(&subject),
+                                               .request = gf_buf_bytes(&request)});
     gf_buf_deinit(&subject);
     gf_buf_deinit(&request);
-    return error;
+    return result;
 }
 
 /* Options that are set together may be valid only together. So their names are one subject. */
-static enum gf_message_id settings_share(struct gf_batch *batch, const struct gf_call *call)
+static enum gf_wish_result settings_share(struct gf_batch *batch, const struct gf_call *call)
 {
     struct gf_bytes *words = gf_words_copy(call->words, call->words_count);
     struct gf_buf names = {0};
     uint32_t count = 2;
-    enum gf_message_id error;
+    enum gf_wish_result result;
 
     for (uint32_t i = 2; i + 1 < call->words_count; i += 2) {
         const struct gf_option *row = gf_settings_find(call->words[i]);
@@ -115,15 +107,15 @@ static enum gf_message_id settings_share(struct gf_batch *batch, const struct gf
         words[count++] = call->words[i];
         words[count++] = call->words[i + 1];
     }
-    error = share(batch, GF_SHARED_SETTINGS, gf_buf_bytes(&names), words, count);
+    result = share(batch, GF_SHARED_SETTINGS, gf_buf_bytes(&names), words, count);
     gf_buf_deinit(&names);
     gf_free(GF_MEMORY_BUFFERS, words);
-    return error;
+    return result;
 }
 
 /* This node runs them again, too, so they must not fail for what is there. */
-static enum gf_message_id libraries_share(struct gf_batch *batch, const struct gf_call *call,
-                                          struct gf_bytes reply)
+static enum gf_wish_result libraries_share(struct gf_batch *batch, const struct gf_call *call,
+                                           struct gf_bytes reply)
 {
     const struct gf_bytes *words = call->words;
     struct gf_bytes last = words[call->words_count - 1];
@@ -142,7 +134,7 @@ static enum gf_message_id libraries_share(struct gf_batch *batch, const struct g
 }
 
 /* CLUSTER DRAIN [name] [CANCEL] */
-static enum gf_message_id drain(struct gf_batch *batch, const struct gf_call *call)
+static enum gf_wish_result drain(struct gf_batch *batch, const struct gf_call *call)
 {
     bool cancels =
         call->words_count > 2 && gf_bytes_is(call->words[call->words_count - 1], "CANCEL");
@@ -154,13 +146,54 @@ static enum gf_message_id drain(struct gf_batch *batch, const struct gf_call *ca
                                 .request = GF_BYTES("")});
 }
 
-enum gf_message_id gf_wishes_send(struct gf_batch *batch, const struct gf_call *call,
-                                  struct gf_bytes reply)
+/* CLUSTER RECOVER ACCEPT-DATA-LOSS [PARTITION number] */
+static enum gf_wish_result recover(struct gf_batch *batch, const struct gf_call *call)
 {
-    if (gf_bytes_is(call->words[0], "CONFIG"))
-        return settings_share(batch, call);
-    return gf_bytes_is(call->words[0], "CLUSTER") ? drain(batch, call)
-                                                  : libraries_share(batch, call, reply);
+    struct gf_bytes partition = call->words_count == 5 ? call->words[4] : GF_BYTES("");
+
+    return wish_send(
+        batch,
+        (struct gf_wish){.kind = GF_WISH_RECOVER, .subject = partition, .request = GF_BYTES("")});
+}
+
+void gf_wishes_send(struct gf_batch *batch, const struct gf_call *call, struct gf_bytes reply)
+{
+    static const struct {
+        enum gf_message_id error;
+        const char *why;
+    } refusals[] = {
+        [GF_WISH_WAITS] = {.error = GF_MSG_NOT_SHARED},
+        [GF_WISH_TOO_LARGE] = {.error = GF_MSG_SHARED_TOO_LARGE},
+        [GF_WISH_NO_NODE] = {.error = GF_MSG_DRAIN_NO_NODE},
+        [GF_WISH_NO_ROOM] = {.error = GF_MSG_DRAIN_NO_ROOM},
+        [GF_WISH_NO_DISK] = {.error = GF_MSG_DRAIN_NO_DISK},
+        [GF_WISH_FEW_NODES] =
+            {.why = "fewer nodes than cluster-copies would be left; add a node first"},
+        [GF_WISH_NOT_LOST] = {.why = "the majority is there, so there is nothing to recover"},
+        [GF_WISH_LAST_NODE] = {.error = GF_MSG_DRAIN_LAST_NODE},
+    };
+    bool is_shared = !gf_bytes_is(call->words[0], "CLUSTER");
+    enum gf_wish_result result;
+    struct gf_reply to;
+
+    if (!is_shared)
+        result = gf_bytes_is(call->words[1], "DRAIN") ? drain(batch, call) : recover(batch, call);
+    else if (gf_bytes_is(call->words[0], "CONFIG"))
+        result = settings_share(batch, call);
+    else
+        result = libraries_share(batch, call, reply);
+    if (result == GF_WISH_DONE) {
+        gf_call_reply_with(call, reply);
+        return;
+    }
+    gf_reply_init(&to, call->reply, call->resp);
+    if (refusals[result].why)
+        gf_reply_error_explain(&to, GF_MSG_OFFICE_FAILED, call->command->name,
+                               refusals[result].why);
+    else if (result == GF_WISH_WAITS && !is_shared)
+        gf_reply_error(&to, GF_MSG_CLUSTER_DOWN);
+    else
+        gf_reply_error(&to, refusals[result].error);
 }
 
 /* ---- answering ------------------------------------------------------------------------------- */
@@ -200,7 +233,7 @@ void gf_wishes_receive(struct gf_conn *conn, const struct gf_bytes *words, uint3
     struct arrival *arrival;
     uint64_t kind;
 
-    if (count != 6 || !gf_bytes_parse_u64(words[1], &kind) || kind > GF_WISH_UNDRAIN ||
+    if (count != 6 || !gf_bytes_parse_u64(words[1], &kind) || kind > GF_WISH_RECOVER ||
         !gf_bytes_parse_u64(words[4], &wish.term) || !gf_bytes_parse_u64(words[5], &wish.version)) {
         gf_served_refuse(conn);
         return;

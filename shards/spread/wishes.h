@@ -6,11 +6,10 @@
 
 #include "shards/spread/job.h"
 
-/* gf_wishes_send - for a CONFIG SET, a change of the libraries or a CLUSTER DRAIN that has
- * succeeded on this node with this reply. Returns when the connected nodes have it: GF_MSG_NONE, or
- * an error. */
-enum gf_message_id gf_wishes_send(struct gf_batch *batch, const struct gf_call *call,
-                                  struct gf_bytes reply);
+/* gf_wishes_send - for a CONFIG SET, a change of the libraries, or a CLUSTER DRAIN or RECOVER that
+ * has succeeded on this node with this reply. When the connected nodes have it, that becomes the
+ * reply of the call; or else an error does. */
+void gf_wishes_send(struct gf_batch *batch, const struct gf_call *call, struct gf_bytes reply);
 
 /* gf_wishes_receive - on any core of any node. */
 void gf_wishes_receive(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);
