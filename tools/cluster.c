@@ -28,9 +28,12 @@ static const char usage[] =
     "      --yes              do not ask for confirmation\n"
     "      --force            even if this node has no vote, or another one has more data\n\n"
     "For a spread cluster:\n"
-    "  drain [NAME]           move all keys off a node, and wait until it is empty\n"
+    "  drain [NAME]           move all keys off a node, and wait until it is empty;\n"
+    "                         with copies, this also replaces a node that is down\n"
     "      --patience SECONDS stop waiting after so long without progress (60)\n"
-    "      --cancel           let it take keys again\n\n"
+    "      --cancel           let it take keys again\n"
+    "  recover [PARTITION]    with copies: go on without a majority that is lost for good\n"
+    "      --yes              do not ask for confirmation\n\n"
     "Any node can be asked; the default is 127.0.0.1 6379. REDISCLI_AUTH can hold the password.\n"
     "It has 5 seconds, or --timeout, to give its first answer.\n"
     "Exit status: 0 done, 1 failed, 2 wrong arguments.\n"
@@ -258,16 +261,6 @@ static const struct node *best_survivor(const struct cluster *cluster)
     return best;
 }
 
-static bool is_confirmed(const char *action)
-{
-    char answer[32];
-
-    printf("Type '%s' to go on: ", action);
-    fflush(stdout);
-    return fgets(answer, sizeof(answer), stdin) && strncmp(answer, action, strlen(action)) == 0 &&
-           strcmp(answer + strlen(action), "\n") == 0;
-}
-
 /* The leader checks all conditions, unless it is too old to know the command. */
 static void spread(struct client *client, const struct arguments *arguments,
                    const struct cluster *cluster)
@@ -281,8 +274,8 @@ static void spread(struct client *client, const struct arguments *arguments,
            "  * Sentinel clients stop working, because there will be no master.\n"
            "  * Keys, settings and function libraries stay. Scripts must be loaded again.\n",
            cluster->count);
-    if (!arguments->yes && !is_confirmed("spread"))
-        client_fail(CLIENT_FAILED, "not confirmed; nothing was changed");
+    if (!arguments->yes)
+        ask_to_confirm("spread");
     ask(client, (const char *[]){"CLUSTER", "SPREAD", NULL});
     puts("\nIt is decided, and the nodes restart. The action status tells when they serve.");
 }
@@ -307,8 +300,8 @@ static void recover(struct client *client, const struct arguments *arguments,
            "  * If the missing nodes still run elsewhere, there will be two databases.\n"
            "If enough nodes can return with their disks, start them instead: that loses nothing.\n",
            own->name);
-    if (!arguments->yes && !is_confirmed("recover"))
-        client_fail(CLIENT_FAILED, "not confirmed; nothing was changed");
+    if (!arguments->yes)
+        ask_to_confirm("recover");
     ask(client, (const char *[]){"CLUSTER", "RECOVER", "ACCEPT-DATA-LOSS",
                                  arguments->force ? "FORCE" : NULL, NULL});
     printf("\n%s restarts, and serves when it has read its log.\n"
@@ -377,13 +370,12 @@ static struct arguments arguments_parse(int argc, char **argv)
         else
             arguments.action = argv[i];
     }
-    if (is_action(&arguments, "drain"))
+    if (is_action(&arguments, "drain") || (is_action(&arguments, "recover") && !arguments.cancels))
         return arguments;
     if (arguments.name)
         target_parse(&arguments, arguments.name);
     fits = arguments.host ? is_action(&arguments, "forget")
-                          : is_action(&arguments, "status") || is_action(&arguments, "recover") ||
-                                is_action(&arguments, "spread");
+                          : is_action(&arguments, "status") || is_action(&arguments, "spread");
     if (arguments.cancels || (!fits && !is_action(&arguments, "hand-over")))
         client_fail(CLIENT_USAGE, "no such action, or not with these arguments; try --help");
     return arguments;
@@ -396,6 +388,8 @@ static int run_with_leader(struct client *client, const struct arguments *argume
 
     if (is_action(arguments, "drain"))
         client_fail(CLIENT_FAILED, "drain is for a spread cluster; here each node has all keys");
+    if (is_action(arguments, "recover") && arguments->name)
+        client_fail(CLIENT_USAGE, "only a spread cluster recovers single partitions; try --help");
     if (is_action(arguments, "hand-over"))
         hand_over(client, arguments, &cluster);
     else if (is_action(arguments, "forget"))
@@ -411,17 +405,17 @@ static int run_with_leader(struct client *client, const struct arguments *argume
 
 static int run_spread(struct client *client, const struct arguments *arguments)
 {
-    struct spread_options options = {arguments->name, arguments->timeout_s, arguments->patience_s};
+    struct spread_options options = {arguments->name, arguments->timeout_s, arguments->patience_s,
+                                     arguments->yes};
 
     if (is_action(arguments, "hand-over"))
         client_fail(CLIENT_FAILED, "in a spread cluster all nodes lead; drain empties one");
     if (is_action(arguments, "forget"))
-        client_fail(CLIENT_FAILED, "a spread cluster forgets a lost node by itself; a lost founder "
-                                   "is replaced by an empty node of its name");
-    if (is_action(arguments, "recover"))
         client_fail(CLIENT_FAILED,
-                    "a spread cluster has no data on disk to recover; if most founders "
-                    "are lost, start all founders with empty directories");
+                    "a spread cluster forgets a lost node by itself, and at once "
+                    "with drain; a lost founder is replaced by an empty node of its name");
+    if (is_action(arguments, "recover"))
+        return spread_recover(client, &options);
     if (is_action(arguments, "spread")) {
         puts("The cluster is spread already.");
         return 0;

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <signal.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -64,4 +65,15 @@ int64_t number_after(struct gf_bytes text, const char *label)
     if (!gf_bytes_parse_i64(text_after(text, label, ",\r"), &number))
         client_fail(CLIENT_FAILED, "this server is not a node of a go-fish cluster");
     return number;
+}
+
+void ask_to_confirm(const char *action)
+{
+    char answer[32];
+
+    printf("Type '%s' to go on: ", action);
+    fflush(stdout);
+    if (!fgets(answer, sizeof(answer), stdin) || strncmp(answer, action, strlen(action)) != 0 ||
+        strcmp(answer + strlen(action), "\n") != 0)
+        client_fail(CLIENT_FAILED, "not confirmed; nothing was changed");
 }

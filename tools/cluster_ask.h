@@ -20,6 +20,9 @@ void ask_limit(unsigned seconds);
 /* ask - `words` ends at the first NULL. The answer is valid until the next call. */
 struct gf_bytes ask(struct client *client, const char *const *words);
 
+/* ask_to_confirm - the program fails unless the operator types this word. */
+void ask_to_confirm(const char *action);
+
 /* text_after - the text behind `label`, up to the first of `ends`; empty if there is no such
  * label. */
 struct gf_bytes text_after(struct gf_bytes text, const char *label, const char *ends);

@@ -1,4 +1,4 @@
-/* Reads CLUSTER STATUS, and sends CLUSTER DRAIN. See cluster_spread.h. */
+/* Prints CLUSTER STATUS, and sends CLUSTER DRAIN and RECOVER. See cluster_spread.h. */
 #include "tools/cluster_spread.h"
 
 #include <inttypes.h>
@@ -7,138 +7,12 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "tools/cluster_ask.h"
+#include "tools/cluster_map.h"
 
-#define NODES_MAX (1024 + 5 + 1) /* of a map; founders that it lacks; the node that is asked */
-#define LOOK_US 200000u          /* between two looks at a drain */
+#define SLOTS 16384
+#define LISTED_MAX 12   /* partitions in one sentence */
+#define LOOK_US 200000u /* between two looks at a drain */
 #define MB (1024.0 * 1024.0)
-
-struct node {
-    char name[TEXT_MAX];
-    bool is_founder;
-    /* From the map. */
-    bool is_member;
-    bool keeps_map;
-    bool is_leaving;
-    bool is_drained;
-    int64_t partitions;
-    const struct node *target; /* of the partition that it sends; or NULL */
-    int64_t moving;            /* that partition */
-    /* From the node itself. */
-    bool has_answered;
-    bool is_leased;
-    bool votes;
-    bool evicts;
-    int64_t keys;
-    int64_t used_memory;
-    int64_t free_memory; /* for keys, if it has a maxmemory */
-    int64_t maxmemory;
-    int64_t move_keys_sent;
-    int64_t move_keys;
-};
-
-struct cluster {
-    struct node nodes[NODES_MAX]; /* the founders come first */
-    int count;
-    const struct node *own;
-    int64_t version;
-    int64_t partitions;
-};
-
-static const struct node *end_of(const struct cluster *cluster)
-{
-    return cluster->nodes + cluster->count;
-}
-
-/* ---- asking -------------------------------------------------------------------------------- */
-
-/* A new name gets the next place. */
-static struct node *node_after(struct cluster *cluster, struct gf_bytes line, const char *label)
-{
-    struct gf_bytes name = text_after(line, label, ",\r");
-    struct node *node = cluster->nodes;
-
-    while (node < end_of(cluster) && !gf_bytes_equal(name, gf_bytes_of(node->name)))
-        node++;
-    if (node < end_of(cluster))
-        return node;
-    if (cluster->count++ == NODES_MAX)
-        client_fail(CLIENT_FAILED, "CLUSTER STATUS names too many nodes");
-    *node = (struct node){0};
-    snprintf(node->name, TEXT_MAX, "%.*s", (int)name.size, name.data);
-    return node;
-}
-
-static void member_parse(struct node *node, struct gf_bytes line)
-{
-    node->is_member = true;
-    node->partitions = number_after(line, ",partitions=");
-    node->keeps_map = number_after(line, ",keeps_map=") != 0;
-    node->is_leaving = number_after(line, ",leaving=") != 0;
-    node->is_drained = number_after(line, ",drained=") != 0;
-}
-
-static const struct node *report_parse(struct node *node, struct gf_bytes line)
-{
-    if (node->has_answered) /* the node that is asked waits for a name that is in use */
-        return node;
-    node->has_answered = true;
-    node->is_leased = number_after(line, ",leased=") != 0;
-    node->votes = number_after(line, ",votes=") != 0;
-    node->evicts = number_after(line, ",evicts=") != 0;
-    node->keys = number_after(line, ",keys=");
-    node->used_memory = number_after(line, ",used_memory=");
-    node->maxmemory = number_after(line, ",maxmemory=");
-    node->free_memory = number_after(line, ",free_memory=");
-    node->move_keys_sent = number_after(line, ",move_keys_sent=");
-    node->move_keys = number_after(line, ",move_keys=");
-    return node;
-}
-
-static void line_parse(struct cluster *cluster, struct gf_bytes line)
-{
-    struct gf_bytes kind = text_after(line, "", ":");
-
-    if (gf_bytes_is(kind, "map")) {
-        cluster->version = number_after(line, "version=");
-        cluster->partitions = number_after(line, "partitions=");
-    } else if (gf_bytes_is(kind, "founder")) {
-        node_after(cluster, line, "name=")->is_founder = true;
-    } else if (gf_bytes_is(kind, "node")) {
-        member_parse(node_after(cluster, line, "name="), line);
-    } else if (gf_bytes_is(kind, "move")) {
-        struct node *from = node_after(cluster, line, ",from=");
-
-        from->target = node_after(cluster, line, ",to=");
-        from->moving = number_after(line, "partition=");
-    } else if (gf_bytes_is(kind, "report")) {
-        const struct node *node = report_parse(node_after(cluster, line, "name="), line);
-
-        cluster->own = cluster->own ? cluster->own : node;
-    }
-}
-
-static void cluster_read(struct cluster *cluster, struct client *client,
-                         const struct spread_options *options)
-{
-    struct gf_bytes rest;
-
-    ask_limit(options->timeout_s);
-    rest = ask(client, (const char *[]){"CLUSTER", "STATUS", NULL});
-    ask_limit(0);
-    cluster->count = 0;
-    cluster->own = NULL;
-    cluster->version = cluster->partitions = 0;
-    while (rest.size > 0) {
-        struct gf_bytes line = text_after(rest, "", "\n");
-        size_t size = line.size + (line.size < rest.size);
-
-        line_parse(cluster, line);
-        rest = (struct gf_bytes){.data = rest.data + size, .size = rest.size - size};
-    }
-    if (!cluster->own || cluster->partitions <= 0)
-        client_fail(CLIENT_FAILED, "CLUSTER STATUS lacks the map, or this node's report");
-}
 
 /* ---- status -------------------------------------------------------------------------------- */
 
@@ -147,19 +21,25 @@ static const char *trouble_of(const struct cluster *cluster, const struct node *
 {
     if (!node->is_member && !node->has_answered)
         return cluster->own->is_leased ? "MISSING" : "unknown";
+    if (node->is_cut_off)
+        return "CUT OFF";
     if (!node->has_answered)
-        return "SILENT";
-    return node->is_leased ? NULL : "NO LEASE";
+        return node->is_down ? "DOWN" : "SILENT";
+    if (!node->is_leased)
+        return "NO LEASE";
+    if (node->is_loading)
+        return "loading";
+    return node->is_full ? "FULL" : NULL;
 }
 
 static const char *state_of(const struct cluster *cluster, const struct node *node)
 {
     if (trouble_of(cluster, node))
         return trouble_of(cluster, node);
-    if (node->is_leaving)
+    if (node->is_leaving || node->is_given_up)
         return "leaving";
     if (node->is_drained)
-        return node->partitions > 0 ? "draining" : "drained";
+        return node->copies > 0 ? "draining" : "drained";
     return "serving";
 }
 
@@ -172,9 +52,21 @@ static const char *role_of(const struct cluster *cluster, const struct node *nod
     return node->keeps_map && cluster->own->is_leased ? "keeps the map" : "yes";
 }
 
+/* Only a cluster with copies has these columns. */
+static void copies_columns_print(const struct cluster *cluster, const char *copies,
+                                 const char *zone)
+{
+    int width = (int)strlen("zone");
+
+    for (const struct node *node = cluster->nodes; node < end_of(cluster); node++)
+        width = (int)strlen(node->zone) > width ? (int)strlen(node->zone) : width;
+    if (cluster->copies > 1)
+        printf("%6s  %-*s  ", copies, width, zone[0] ? zone : "-");
+}
+
 static void node_print(const struct cluster *cluster, const struct node *node, int width)
 {
-    char keys[TEXT_MAX] = "-", used[TEXT_MAX] = "-", limit[TEXT_MAX] = "-";
+    char keys[TEXT_MAX] = "-", used[TEXT_MAX] = "-", limit[TEXT_MAX] = "-", copies[TEXT_MAX];
 
     if (node->has_answered) {
         snprintf(keys, sizeof(keys), "%" PRId64, node->keys);
@@ -182,10 +74,11 @@ static void node_print(const struct cluster *cluster, const struct node *node, i
     }
     if (node->maxmemory > 0)
         snprintf(limit, sizeof(limit), "%.0f", (double)node->maxmemory / MB);
-    printf("%-*s  %-8s  %10" PRId64 "  %3.0f %%  %10s  %8s  %8s  %s\n", width, node->name,
-           state_of(cluster, node), node->partitions,
-           100 * (double)node->partitions / (double)cluster->partitions, keys, used, limit,
-           role_of(cluster, node));
+    snprintf(copies, sizeof(copies), "%" PRId64, node->copies);
+    printf("%-*s  %-8s  %10" PRId64 "  %3.0f %%  ", width, node->name, state_of(cluster, node),
+           node->partitions, 100 * (double)node->partitions / (double)cluster->partitions);
+    copies_columns_print(cluster, copies, node->zone);
+    printf("%10s  %8s  %8s  %s\n", keys, used, limit, role_of(cluster, node));
 }
 
 static void nodes_print(const struct cluster *cluster)
@@ -194,8 +87,9 @@ static void nodes_print(const struct cluster *cluster)
 
     for (const struct node *node = cluster->nodes; node < end_of(cluster); node++)
         width = (int)strlen(node->name) > width ? (int)strlen(node->name) : width;
-    printf("%-*s  state     partitions  share        keys   used MB  limit MB  founder\n", width,
-           "node");
+    printf("%-*s  state     partitions  share  ", width, "node");
+    copies_columns_print(cluster, "copies", "zone");
+    puts("      keys   used MB  limit MB  founder");
     for (const struct node *node = cluster->nodes; node < end_of(cluster); node++)
         node_print(cluster, node, width);
 }
@@ -219,6 +113,43 @@ static bool moves_print(const struct cluster *cluster)
     return has_moves;
 }
 
+/* Returns whether any copies change. */
+static bool arrivals_print(const struct cluster *cluster)
+{
+    const char *gap = "\n";
+
+    for (const struct node *node = cluster->nodes; node < end_of(cluster); node++) {
+        if (node->arriving_count == 0)
+            continue;
+        printf("%s%s gets %" PRId64 " %s", gap, node->name, node->arriving_count,
+               node->arriving_count == 1 ? "copy" : "copies");
+        if (node->copy_entries_goal > 0)
+            printf(": %" PRId64 " of %" PRId64 " log entries have arrived", node->copy_entries,
+                   node->copy_entries_goal);
+        puts(".");
+        gap = "";
+    }
+    return cluster->copies_change;
+}
+
+/* Returns how many partitions are in that state. */
+static int partitions_print(const struct cluster *cluster, unsigned state, const char *what)
+{
+    int count = 0, listed_count = 0;
+
+    for (int id = 0; id < cluster->partitions; id++)
+        count += cluster->by_id[id].state == state;
+    if (count == 0)
+        return 0;
+    printf("\n%d of %" PRId64 " partitions %s:", count, cluster->partitions, what);
+    for (int id = 0; id < cluster->partitions && listed_count < LISTED_MAX; id++) {
+        if (cluster->by_id[id].state == state)
+            printf("%s %d", listed_count++ > 0 ? "," : "", id);
+    }
+    puts(count > LISTED_MAX ? " ..." : ".");
+    return count;
+}
+
 /* Returns whether all of them vote. */
 static bool founders_print(const struct cluster *cluster)
 {
@@ -237,13 +168,13 @@ static bool founders_print(const struct cluster *cluster)
 
 int spread_status(struct client *client, const struct spread_options *options)
 {
-    struct cluster cluster;
-    bool has_moves, is_well;
+    static struct cluster cluster;
+    bool has_moves, is_well, has_lost;
     int64_t members = 0, keys = 0;
 
-    cluster_read(&cluster, client, options);
+    cluster_read(&cluster, client, options->timeout_s);
     for (const struct node *node = cluster.nodes; node < end_of(&cluster); node++) {
-        members += node->is_member;
+        members += node->is_member && !node->is_down;
         keys += node->keys;
     }
     if (cluster.own->is_leased)
@@ -255,10 +186,13 @@ int spread_status(struct client *client, const struct spread_options *options)
                cluster.own->name);
     nodes_print(&cluster);
     has_moves = moves_print(&cluster);
-    is_well = founders_print(&cluster);
+    has_moves |= arrivals_print(&cluster);
+    is_well = partitions_print(&cluster, PARTITION_SHORT, "are short of copies") == 0;
+    has_lost = partitions_print(&cluster, PARTITION_LOST, "have NO MAJORITY, and do not serve") > 0;
+    is_well &= founders_print(&cluster);
     for (const struct node *node = cluster.nodes; node < end_of(&cluster); node++)
         is_well &= !trouble_of(&cluster, node);
-    if (!cluster.own->is_leased)
+    if (!cluster.own->is_leased || has_lost)
         return STATUS_NO_LEADER;
     if (!is_well)
         return STATUS_DEGRADED;
@@ -291,7 +225,7 @@ static struct node drain_send(struct cluster *cluster, struct client *client,
 {
     const struct node *node;
 
-    cluster_read(cluster, client, options);
+    cluster_read(cluster, client, options->timeout_s);
     if (!cluster->own->is_leased)
         client_fail(STATUS_NO_LEADER, "this node has no lease; ask another one");
     node = options->name ? member_find(cluster, options->name) : cluster->own;
@@ -307,7 +241,7 @@ static void evictions_warn(const struct cluster *cluster, const struct node *dra
     int64_t lack_size = drained->used_memory;
 
     for (const struct node *node = cluster->nodes; node < end_of(cluster); node++) {
-        if (!node->has_answered || node->is_drained || node->is_leaving ||
+        if (!node->has_answered || node->is_given_up || node->is_drained || node->is_leaving ||
             strcmp(node->name, drained->name) == 0)
             continue;
         if (node->maxmemory == 0 || !node->evicts)
@@ -338,9 +272,28 @@ static void progress_renew(struct progress *progress, const struct cluster *clus
     int64_t keys_sent = 0;
 
     for (const struct node *node = cluster->nodes; node < end_of(cluster); node++)
-        keys_sent += node->move_keys_sent;
+        keys_sent += node->move_keys_sent + node->copy_entries;
     if (cluster->version != progress->version || keys_sent > progress->keys_sent)
         *progress = (struct progress){cluster->version, keys_sent, now_s()};
+}
+
+/* A node drops a log only when the partition has committed members without it. One that cannot say
+ * so may be a member of any partition whose copies change. NULL: the map has forgotten it. */
+static bool is_empty(const struct cluster *cluster, const struct node *node)
+{
+    if (node && node->copies > 0)
+        return false;
+    return (node && node->has_answered) || !cluster->copies_change;
+}
+
+static void rest_print(const struct cluster *cluster, const struct node *node)
+{
+    if (cluster->copies > 1)
+        printf("%" PRId64 " copies are left.\n", node->copies);
+    else
+        printf("%" PRId64 " partitions and %" PRId64 " keys are left.\n", node->partitions,
+               node->keys);
+    fflush(stdout);
 }
 
 /* The map of the node that is asked may be behind the answer to CLUSTER DRAIN. So a drain counts as
@@ -355,20 +308,18 @@ static void drain_wait(struct cluster *cluster, struct client *client,
     for (;; usleep(LOOK_US)) {
         const struct node *node;
 
-        cluster_read(cluster, client, options);
+        cluster_read(cluster, client, options->timeout_s);
         node = member_find(cluster, name);
-        if (!node)
+        if (cluster->copies == 1 && (!node || node->is_down))
             client_fail(CLIENT_FAILED, "%s has stopped or is lost", name);
-        if (has_begun && !node->is_drained)
+        if (has_begun && node && !node->is_drained)
             client_fail(CLIENT_FAILED, "the drain was cancelled");
-        has_begun |= node->is_drained;
-        if (has_begun && node->partitions == 0)
+        has_begun |= !node || node->is_drained;
+        if (has_begun && is_empty(cluster, node))
             return;
         progress_renew(&progress, cluster);
-        if (has_begun && shown_s != progress.since_s) {
-            printf("%" PRId64 " partitions and %" PRId64 " keys are left.\n", node->partitions,
-                   node->keys);
-            fflush(stdout);
+        if (has_begun && node && shown_s != progress.since_s) {
+            rest_print(cluster, node);
             shown_s = progress.since_s;
         }
         if (now_s() > progress.since_s + options->patience_s)
@@ -379,24 +330,99 @@ static void drain_wait(struct cluster *cluster, struct client *client,
 
 int spread_drain(struct client *client, const struct spread_options *options)
 {
-    struct cluster cluster;
+    static struct cluster cluster;
     struct node node = drain_send(&cluster, client, options, NULL);
 
     printf("%s is being drained. That goes on without this program; --cancel ends it.\n",
            node.name);
     evictions_warn(&cluster, &node);
     drain_wait(&cluster, client, options, node.name);
-    printf("%s is empty.\n", node.name);
-    if (node.is_founder)
+    printf(node.is_down ? "%s is replaced.\n" : "%s is empty.\n", node.name);
+    if (node.is_founder && node.is_down)
+        puts("It is a founder. The map needs a node of that name again, with any directory.");
+    else if (node.is_founder)
         puts("It is a founder, and still helps to keep the map. Keep it running, or replace it.");
     return 0;
 }
 
 int spread_drain_cancel(struct client *client, const struct spread_options *options)
 {
-    struct cluster cluster;
+    static struct cluster cluster;
     struct node node = drain_send(&cluster, client, options, "CANCEL");
 
     printf("%s takes partitions again.\n", node.name);
+    return 0;
+}
+
+/* ---- recover ------------------------------------------------------------------------------- */
+
+static void map_recover(const struct cluster *cluster, struct client *client,
+                        const struct spread_options *options)
+{
+    if (!cluster->own->is_founder)
+        client_fail(CLIENT_FAILED,
+                    "this node has no lease. If no node has one, recover on a founder "
+                    "that has kept its directory");
+    printf(
+        "WARNING: %s is to go on with its own copy of the map. This cannot be undone.\n"
+        "  * The last changes of settings and function libraries may be LOST.\n"
+        "  * If the missing founders still run elsewhere, there will be two clusters.\n"
+        "If enough founders can return with their disks, start them instead: that loses nothing.\n",
+        cluster->own->name);
+    if (!options->yes)
+        ask_to_confirm("recover");
+    ask(client, (const char *[]){"CLUSTER", "RECOVER", "ACCEPT-DATA-LOSS", "MAP", NULL});
+    puts("\nThe map has a leader again, and the other founders can join it.\n"
+         "If the action status then shows partitions without a majority, recover once more.");
+}
+
+/* Returns how many it has listed. */
+static int losses_print(const struct cluster *cluster, const char *only)
+{
+    int slots_count = SLOTS / (int)cluster->partitions;
+    int count = 0;
+
+    for (int id = 0; id < cluster->partitions; id++) {
+        const struct node *survivor = cluster->by_id[id].survivor;
+        char number[TEXT_MAX];
+
+        snprintf(number, sizeof(number), "%d", id);
+        if (cluster->by_id[id].state != PARTITION_LOST || (only && strcmp(only, number) != 0))
+            continue;
+        printf(
+            "Partition %d, slots %d-%d: %s%s.\n", id, id * slots_count, (id + 1) * slots_count - 1,
+            survivor ? "goes on with the copy of " : "no whole copy runs, so ALL KEYS may be LOST",
+            survivor ? survivor->name : "");
+        count++;
+    }
+    return count;
+}
+
+int spread_recover(struct client *client, const struct spread_options *options)
+{
+    static struct cluster cluster;
+
+    cluster_read(&cluster, client, options->timeout_s);
+    if (cluster.copies == 1)
+        client_fail(CLIENT_FAILED, "this cluster has no data on disk to recover; if most founders "
+                                   "are lost, start all founders with empty directories");
+    if (!cluster.own->is_leased) {
+        map_recover(&cluster, client, options);
+        return 0;
+    }
+    if (losses_print(&cluster, options->name) == 0)
+        client_fail(CLIENT_FAILED, "the majority is there, so there is nothing to recover");
+    puts("\nWARNING: this cannot be undone.\n"
+         "  * Acknowledged writes to these slots that have not reached that copy are LOST.\n"
+         "  * A transaction, script or command that wrote these slots together with others may be\n"
+         "    TORN: only a part of it remains. Writes to other slots alone are safe.\n"
+         "  * Nodes that return later drop their copies of these partitions.\n"
+         "If the nodes that are down can return with their disks, start them: that loses nothing.");
+    if (!options->yes)
+        ask_to_confirm("recover");
+    ask(client, (const char *[]){"CLUSTER", "RECOVER", "ACCEPT-DATA-LOSS",
+                                 options->name ? "PARTITION" : NULL, options->name, NULL});
+    puts(
+        "\nThey serve again, from one disk until they have more copies. Now drain the lost nodes.");
     return 0;
 }

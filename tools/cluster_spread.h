@@ -4,11 +4,13 @@
 #include "tools/client.h"
 
 struct spread_options {
-    const char *name;    /* of the node to drain; NULL: the one that is asked */
+    const char *name;    /* of the node to drain, or the partition to recover; or NULL */
     unsigned timeout_s;  /* for each answer */
     unsigned patience_s; /* for a drain that makes no progress */
+    bool yes;            /* a recovery needs no confirmation */
 };
 
 int spread_status(struct client *client, const struct spread_options *options);
+int spread_recover(struct client *client, const struct spread_options *options);
 int spread_drain(struct client *client, const struct spread_options *options);
 int spread_drain_cancel(struct client *client, const struct spread_options *options);

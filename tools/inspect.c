@@ -212,7 +212,11 @@ static void datadir_print(const struct inspect *inspect)
         printf("node %016" PRIx64 ", %" PRIu64 " partitions, ", datadir->node, datadir->partitions);
     printf("%" PRIu64 " %s; %s uses it\n", datadir->cores, datadir->cores == 1 ? "core" : "cores",
            inspect->is_used ? "a server" : "no server");
-    if (charter->cluster != 0)
+    if (charter->cluster != 0 && inspect->membership.is_spread)
+        printf("It belongs to a node of the spread cluster %016" PRIx64 ", and has copies of some "
+               "partitions.\n",
+               charter->cluster);
+    else if (charter->cluster != 0)
         printf("It belongs to %s, one of %" PRIu32 " nodes of cluster %016" PRIx64 ".\n",
                inspect->membership.list.seats[charter->seat].text, charter->seats_count,
                charter->cluster);

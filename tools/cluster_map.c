@@ -1,0 +1,130 @@
+/* Reads the lines of CLUSTER STATUS. See cluster_map.h. */
+#include "tools/cluster_map.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* A new name gets the next place. */
+static struct node *node_after(struct cluster *cluster, struct gf_bytes line, const char *label)
+{
+    struct gf_bytes name = text_after(line, label, ",\r");
+    struct node *node = cluster->nodes;
+
+    while (node < end_of(cluster) && !gf_bytes_equal(name, gf_bytes_of(node->name)))
+        node++;
+    if (node < end_of(cluster))
+        return node;
+    if (cluster->count++ == NODES_MAX)
+        client_fail(CLIENT_FAILED, "CLUSTER STATUS names too many nodes");
+    *node = (struct node){0};
+    snprintf(node->name, TEXT_MAX, "%.*s", (int)name.size, name.data);
+    return node;
+}
+
+static void member_parse(struct node *node, struct gf_bytes line)
+{
+    struct gf_bytes zone = text_after(line, ",zone=", ",\r");
+
+    node->is_member = true;
+    node->partitions = number_after(line, ",partitions=");
+    node->keeps_map = number_after(line, ",keeps_map=") != 0;
+    node->is_leaving = number_after(line, ",leaving=") != 0;
+    node->is_drained = number_after(line, ",drained=") != 0;
+    node->is_down = number_after(line, ",down=") != 0;
+    node->is_cut_off = number_after(line, ",cut_off=") != 0;
+    node->is_loading = number_after(line, ",loading=") != 0;
+    node->is_full = number_after(line, ",full=") != 0;
+    node->is_given_up = number_after(line, ",given_up=") != 0;
+    node->copies = number_after(line, ",copies=");
+    snprintf(node->zone, TEXT_MAX, "%.*s", (int)zone.size, zone.data);
+}
+
+static const struct node *report_parse(struct node *node, struct gf_bytes line)
+{
+    if (node->has_answered) /* the node that is asked waits for a name that is in use */
+        return node;
+    node->has_answered = true;
+    node->is_leased = number_after(line, ",leased=") != 0;
+    node->votes = number_after(line, ",votes=") != 0;
+    node->evicts = number_after(line, ",evicts=") != 0;
+    node->keys = number_after(line, ",keys=");
+    node->used_memory = number_after(line, ",used_memory=");
+    node->maxmemory = number_after(line, ",maxmemory=");
+    node->free_memory = number_after(line, ",free_memory=");
+    node->move_keys_sent = number_after(line, ",move_keys_sent=");
+    node->move_keys = number_after(line, ",move_keys=");
+    node->copy_entries = number_after(line, ",copy_entries=");
+    node->copy_entries_goal = number_after(line, ",copy_entries_goal=");
+    if (number_after(line, ",copies=") > node->copies)
+        node->copies = number_after(line, ",copies=");
+    return node;
+}
+
+/* NULL: the name is empty. */
+static struct node *node_if_named(struct cluster *cluster, struct gf_bytes line, const char *label)
+{
+    return text_after(line, label, ",\r").size > 0 ? node_after(cluster, line, label) : NULL;
+}
+
+static struct partition *partition_of(struct cluster *cluster, struct gf_bytes line)
+{
+    int64_t id = number_after(line, "partition=");
+
+    if (id < 0 || id >= PARTITIONS_MAX)
+        client_fail(CLIENT_FAILED, "CLUSTER STATUS names a partition that cannot be");
+    return &cluster->by_id[id];
+}
+
+static void line_parse(struct cluster *cluster, struct gf_bytes line)
+{
+    struct gf_bytes kind = text_after(line, "", ":");
+
+    if (gf_bytes_is(kind, "map")) {
+        cluster->version = number_after(line, "version=");
+        cluster->partitions = number_after(line, "partitions=");
+        cluster->copies = number_after(line, "copies=");
+    } else if (gf_bytes_is(kind, "founder")) {
+        node_after(cluster, line, "name=")->is_founder = true;
+    } else if (gf_bytes_is(kind, "node")) {
+        member_parse(node_after(cluster, line, "name="), line);
+    } else if (gf_bytes_is(kind, "move")) {
+        struct node *from = node_after(cluster, line, ",from=");
+
+        from->target = node_after(cluster, line, ",to=");
+        from->moving = number_after(line, "partition=");
+    } else if (gf_bytes_is(kind, "copy")) {
+        struct node *to = node_if_named(cluster, line, ",to=");
+
+        cluster->copies_change = true;
+        if (to)
+            to->arriving_count++;
+    } else if (gf_bytes_is(kind, "short")) {
+        partition_of(cluster, line)->state = PARTITION_SHORT;
+    } else if (gf_bytes_is(kind, "lost")) {
+        *partition_of(cluster, line) =
+            (struct partition){PARTITION_LOST, node_if_named(cluster, line, ",survivor=")};
+    } else if (gf_bytes_is(kind, "report")) {
+        const struct node *node = report_parse(node_after(cluster, line, "name="), line);
+
+        cluster->own = cluster->own ? cluster->own : node;
+    }
+}
+
+void cluster_read(struct cluster *cluster, struct client *client, unsigned timeout_s)
+{
+    struct gf_bytes rest;
+
+    ask_limit(timeout_s);
+    rest = ask(client, (const char *[]){"CLUSTER", "STATUS", NULL});
+    ask_limit(0);
+    memset(cluster, 0, sizeof(*cluster));
+    while (rest.size > 0) {
+        struct gf_bytes line = text_after(rest, "", "\n");
+        size_t size = line.size + (line.size < rest.size);
+
+        line_parse(cluster, line);
+        rest = (struct gf_bytes){.data = rest.data + size, .size = rest.size - size};
+    }
+    if (!cluster->own || cluster->partitions <= 0 || cluster->partitions > PARTITIONS_MAX)
+        client_fail(CLIENT_FAILED, "CLUSTER STATUS lacks the map, or this node's report");
+}
