@@ -109,41 +109,39 @@ bool gf_calls_merge(struct gf_round_of_nodes *round, const struct gf_call *call,
     return is_whole && input.replies_count > 0;
 }
 
-/* Returns the party of each key; the caller frees that. */
+static void words_put(struct gf_chain *part, const struct gf_bytes *words, uint32_t count)
+{
+    for (uint32_t i = 0; part && i < count; i++)
+        gf_resp_put_word(part, words[i]);
+}
+
+/* Each party gets the words in front of the first key, and then its own keys with their arguments.
+ * Returns the party of each key; the caller frees that. */
 static struct gf_party **parts_send(struct gf_coordinator *c, const struct gf_call *call,
                                     const struct gf_keys *keys)
 {
     struct gf_party **parties =
         (struct gf_party **)gf_alloc(GF_MEMORY_OTHER, keys->count * sizeof(void *));
-    struct gf_bytes *words = gf_alloc(GF_MEMORY_OTHER, call->words_count * sizeof(*words));
+    struct gf_chain **parts =
+        (struct gf_chain **)gf_alloc_zero(GF_MEMORY_OTHER, c->round.count * sizeof(void *));
     uint32_t first = (uint32_t)call->command->key_first;
     uint32_t step = (uint32_t)call->command->key_step;
-    uint32_t *ends; /* by party: of its words, which follow those of the party before */
+    uint32_t *counts;
 
     for (uint32_t i = 0; i < keys->count; i++)
         parties[i] = gf_coordinator_party(c, call->words[keys->indexes[i]]);
-    ends = keys_count_by_party(&c->round, parties, keys->count);
-    for (uint32_t at = 0, end = 0; at < c->round.count; at++) {
-        uint32_t count = ends[at];
-
-        ends[at] = end; /* until the next loop has sorted its keys in */
-        end += count * step;
+    counts = keys_count_by_party(&c->round, parties, keys->count);
+    for (uint32_t at = 0; at < c->round.count; at++) {
+        c->round.parties[at]->is_asked = counts[at] > 0;
+        if (counts[at] > 0)
+            parts[at] =
+                gf_coordinator_send_head(c, c->round.parties[at], call, first + counts[at] * step);
+        words_put(parts[at], call->words, first);
     }
-    for (uint32_t i = 0; i < keys->count; i++) {
-        memcpy(words + first + ends[parties[i]->index], call->words + keys->indexes[i],
-               step * sizeof(*words));
-        ends[parties[i]->index] += step;
-    }
-    for (uint32_t at = 0, start = 0; at < c->round.count; start = ends[at++]) {
-        struct gf_party *party = c->round.parties[at];
-
-        party->is_asked = ends[at] > start;
-        memcpy(words + start, call->words, first * sizeof(*words)); /* over what has been sent */
-        if (party->is_asked)
-            gf_coordinator_send(c, party, call, words + start, first + ends[at] - start);
-    }
-    gf_free(GF_MEMORY_OTHER, ends);
-    gf_free(GF_MEMORY_OTHER, words);
+    for (uint32_t i = 0; i < keys->count; i++)
+        words_put(parts[parties[i]->index], call->words + keys->indexes[i], step);
+    gf_free(GF_MEMORY_OTHER, counts);
+    gf_free(GF_MEMORY_OTHER, (void *)parts);
     return parties;
 }
 

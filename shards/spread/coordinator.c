@@ -60,21 +60,29 @@ struct gf_party *gf_coordinator_party(const struct gf_coordinator *c, struct gf_
     return found ? c->round.parties[found->declared_by] : NULL;
 }
 
-void gf_coordinator_send(struct gf_coordinator *c, struct gf_party *party,
-                         const struct gf_call *call, const struct gf_bytes *words, uint32_t count)
+struct gf_chain *gf_coordinator_send_head(struct gf_coordinator *c, struct gf_party *party,
+                                          const struct gf_call *call, uint32_t words_count)
 {
     struct gf_chain *out;
 
     if (c->failure != GF_TXN_GO)
-        return;
+        return NULL;
     out = gf_party_request(party);
-    gf_resp_put_header(out, '*', 3 + count);
+    gf_resp_put_header(out, '*', 3 + words_count);
     gf_resp_put_word(out, GF_BYTES("@call"));
     gf_resp_put_number(out, call->db);
     gf_resp_put_number(out, call->resp);
-    for (uint32_t i = 0; i < count; i++)
-        gf_resp_put_word(out, words[i]);
     c->has_written |= (call->command->flags & GF_WRITE) != 0;
+    return out;
+}
+
+void gf_coordinator_send(struct gf_coordinator *c, struct gf_party *party,
+                         const struct gf_call *call, const struct gf_bytes *words, uint32_t count)
+{
+    struct gf_chain *out = gf_coordinator_send_head(c, party, call, count);
+
+    for (uint32_t i = 0; out && i < count; i++)
+        gf_resp_put_word(out, words[i]);
 }
 
 /* The job's own hold runs the same steps as a participant. */

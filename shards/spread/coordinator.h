@@ -61,6 +61,11 @@ struct gf_party *gf_coordinator_party(const struct gf_coordinator *c, struct gf_
 void gf_coordinator_send(struct gf_coordinator *c, struct gf_party *party,
                          const struct gf_call *call, const struct gf_bytes *words, uint32_t count);
 
+/* gf_coordinator_send_head - the same, but the caller appends the words to the result, before the
+ * next wait. NULL: the transaction has failed. */
+struct gf_chain *gf_coordinator_send_head(struct gf_coordinator *c, struct gf_party *party,
+                                          const struct gf_call *call, uint32_t words_count);
+
 /* gf_coordinator_await - for all that was sent. false: the transaction has failed. */
 bool gf_coordinator_await(struct gf_coordinator *c);
 
