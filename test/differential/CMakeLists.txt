@@ -39,6 +39,9 @@ function(seeded_test name limit program cores streams seeds)
   if(cores GREATER 1)
     set(builds asan ${also_${name}})
   endif()
+  if(name MATCHES "_copies")
+    set(builds release)
+  endif()
   if(program MATCHES "restart|wire")
     set(waits WAITS)
   endif()
@@ -74,6 +77,10 @@ seeded_test(differential_follower 180 differential.py 2 12 281 --first 0 --scrip
 seeded_test(differential_spread 180 differential.py 2 30 301 --sessions --scripts --through spread)
 seeded_test(differential_moving 180 differential.py 2 20 311 --first 0 --sessions --scripts
             --through moving)
+seeded_test(differential_copies 180 differential.py 2 12 321 --first 0 --sessions --scripts
+            --through spread)
+set_property(TEST differential_copies_2 APPEND PROPERTY ENVIRONMENT GF_COPIES=3)
+seeded_test(restart_copies 240 restart.py 2 10 331 --scripts --copies)
 seeded_test(together_follower 180 together.py 2 30 291 --first 0 --through follower)
 
 gf_add_test(differential_is_documented BUILDS quick LIMIT 60

@@ -4,12 +4,15 @@ and then: what was there before is there afterwards, to the last detail.
 
     restart.py --server build/release/gofish                       one minute, a fresh seed
     restart.py --server … --cores 2 --seeds 7 --streams 1000       by hand, long
+    restart.py --server … --copies                                 a spread cluster of four nodes
 
 Each seed has a server of its own, which lives for several generations: some streams are played, it
 is killed (or ends politely), starts again on what it left, and goes on. Every second generation
 waits for the disk (`sync`). Now and then go-fish writes its log anew (BGSAVE), in the middle of
 everything; with files as small as can be, the next start finds nothing older. A difference is printed
 with the requests of its generation that name the key; the whole seed repeats it.
+
+With --copies, the data is compared after the loss of one node, and again after all have ended.
 """
 
 import argparse
@@ -25,6 +28,7 @@ import streams                                        # noqa: E402
 from commands_dump import DUMPED, dumps               # noqa: E402
 from compare import libraries                         # noqa: E402
 from players import reader                            # noqa: E402
+from subject import Copies                            # noqa: E402
 from support import durable, resp, seeds              # noqa: E402
 from support.server import Server, ServerFailed, binary_from, flavour_of   # noqa: E402
 
@@ -68,6 +72,7 @@ def options():
     seeds.add_options(parser, "stream")
     parser.add_argument("--steps", type=int, default=streams.STEPS, help="steps of a stream")
     parser.add_argument("--scripts", action="store_true", help="with scripts and functions")
+    parser.add_argument("--copies", action="store_true", help="a spread cluster with three copies")
     parser.add_argument("--option", action="append", default=[], help="passed on to the server")
     settings = parser.parse_args(rest)
     settings.binary = binary
@@ -220,7 +225,8 @@ class Run:
         """All generations of a seed; gives what went wrong, or ""."""
         chooser = random.Random(seed)
         level, chosen = self.options(0)
-        with Server(self.settings.binary, *chosen, cores=self.settings.cores) as server:
+        kind = Copies if self.settings.copies else Server
+        with kind(self.settings.binary, *chosen, cores=self.settings.cores) as server:
             for number in itertools.count(1):
                 part = list(itertools.islice(indexes, GENERATION))
                 if not part:
@@ -232,6 +238,11 @@ class Run:
                     generation.play(stream, chooser)
                 generation.close()
                 before = data(server)
+                if self.settings.copies:
+                    time.sleep(durable.lost_seconds_max(server, level))
+                    server.kill_one(chooser)
+                    if told := difference(before, data(server), generation):
+                        return f"after the loss of a node with {level}, generation {number}\n{told}"
                 polite = chooser.random() < 0.25
                 if polite:
                     server.end()
@@ -260,8 +271,8 @@ class Run:
                 told = f"{type(broken).__name__}: {broken}"
             if told:
                 failures += 1
-                print(f"\nDIFFERENCE with --seeds {seed} --cores {settings.cores}: {told}\n",
-                      flush=True)
+                print(f"\nDIFFERENCE with --seeds {seed} --cores {settings.cores}"
+                      f"{' --copies' * settings.copies}: {told}\n", flush=True)
         print(f"{self.streams_count} streams, {self.restarts_count} restarts, {self.keys_count} "
               f"keys compared, {failures} differences")
         return failures

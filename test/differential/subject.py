@@ -10,7 +10,8 @@ sys.path.append(os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__f
 
 from cluster_nodes import Cluster                                       # noqa: E402
 from spread_churn import Churn                                          # noqa: E402
-from spread_nodes import Spread                                         # noqa: E402
+from spread_nodes import Spread, share                                  # noqa: E402
+from support.fixture import eventually                                  # noqa: E402
 from support.server import PATIENCE, Server, ServerFailed, flavour_of   # noqa: E402
 
 AGREEMENT_S = 10 * PATIENCE   # for followers to apply what the leader has answered
@@ -106,6 +107,51 @@ class Nodes:
     def discard(self):
         for node in self.cluster:
             node.discard()
+
+
+class Copies:
+    """A spread cluster with three copies on four nodes, which stands in for a Server that restarts."""
+
+    flavour = "gofish"
+
+    def __init__(self, program, *options, cores):
+        self.cluster = Spread(size=4, cores=(1, cores, 1, cores), partitions=16, copies_count=3,
+                              election_ms=500, start=False, program=program)
+        self.turns = itertools.count()
+        self.restart(*options)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *exception):
+        self.cluster.__exit__(*exception)
+
+    def client(self):
+        nodes = self.cluster.live()
+        return nodes[next(self.turns) % len(nodes)].client(30)
+
+    def kill_one(self, chooser):
+        """Returns when the others serve all partitions."""
+        chooser.choice(self.cluster.nodes).kill()
+        if not eventually(lambda: sum(map(share, self.cluster.live())) == self.cluster.partitions, 60):
+            raise ServerFailed("the other nodes do not take over")
+
+    def kill(self):
+        for node in self.cluster.live():
+            node.kill()
+
+    def end(self):
+        nodes = self.cluster.live()
+        for node in nodes:
+            node.process.terminate()
+        for node in nodes:
+            if node.wait_exit(30) != 0:
+                raise ServerFailed(f"SIGTERM ended it with {node.process.returncode}:\n{node.log()}")
+
+    def restart(self, *options):
+        for node in self.cluster:
+            node.start(*options)
+        self.cluster.wait_settled()
 
 
 class Member:

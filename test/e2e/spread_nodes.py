@@ -5,10 +5,12 @@
         cluster[3].call("MSET", "a", "1", "b", "2")
         cluster.add().wait_log("this node serves")
 
-The first three nodes are the founders. Nodes are those of cluster_nodes.py.
+The first three nodes are the founders. Nodes are those of cluster_nodes.py. It is a cache without
+copies, unless the environment has GF_COPIES=3.
 """
 
 import itertools
+import os
 
 from cluster_nodes import PORTS_PER_NODE, Cluster, Node
 from support import resp
@@ -16,6 +18,7 @@ from support.fixture import eventually
 from support.server import ServerFailed, free_port
 
 FOUNDERS = 3
+COPIES_COUNT = int(os.environ.get("GF_COPIES", "1"))
 OPTIONS = ("--cluster-leaders", "spread", "--cluster-copies", "1", "--durability", "none")
 KEEPS_MAP = "cluster: this node keeps the map"
 
@@ -43,9 +46,12 @@ def keys_count(node):
 class Spread(Cluster):
     """`cores` is a number, or one for each node. The other arguments are those of Cluster."""
 
-    def __init__(self, *options, size=FOUNDERS, cores=1, partitions=64, start=True, **settings):
+    def __init__(self, *options, size=FOUNDERS, cores=1, partitions=64, start=True,
+                 copies_count=COPIES_COUNT, **settings):
         counts = [cores] * size if isinstance(cores, int) else cores
         self.partitions = partitions
+        if copies_count > 1:
+            options = ("--cluster-copies", copies_count, "--durability", "sync", *options)
         super().__init__(*OPTIONS, "--partitions", partitions, *options, size=FOUNDERS,
                          cores=counts[:FOUNDERS], start=False, **settings)
         for count in counts[FOUNDERS:]:
