@@ -555,7 +555,8 @@ uint64_t gf_maxmemory_free_size(struct gf_worker *worker)
 }
 
 /* In a cache not all buffers count, so they must fit beside the rest that cannot be evicted. A
- * follower cannot evict, and its leader decides at EXEC. */
+ * follower cannot evict, and its leader decides at EXEC. So do the nodes of the keys in a spread
+ * cluster. */
 bool gf_maxmemory_may_queue(struct gf_worker *worker, size_t size)
 {
     bool is_cache = worker->maxmemory.evictor.policy != GF_NOEVICTION;
@@ -564,9 +565,10 @@ bool gf_maxmemory_may_queue(struct gf_worker *worker, size_t size)
 
     if (worker->settings.maxmemory == 0)
         return gf_maxmemory_admits(worker, size);
-    if (worker->headroom.is_exhausted || (is_cache && held + (int64_t)size > memory_limit(worker)))
+    if (worker->headroom.is_exhausted ||
+        ((is_cache || worker->directory) && held + (int64_t)size > memory_limit(worker)))
         return false;
-    return gf_maxmemory_make_room(worker, size) ||
+    return gf_maxmemory_make_room(worker, size) || worker->directory ||
            (is_cache && worker->memory_hooks->follows(worker));
 }
 

@@ -293,7 +293,8 @@ bool gf_transaction_exec(struct gf_conn *conn, const struct gf_command *exec, st
         answer_error(conn, exec, GF_MSG_EXEC_ABORTED);
         return true;
     }
-    if ((transaction->flags & GF_GROWS) && !gf_worker_has_room(worker, transaction->size)) {
+    if ((transaction->flags & GF_GROWS) && !transaction->is_over_nodes &&
+        !gf_worker_has_room(worker, transaction->size)) {
         answer_error(conn, exec, GF_MSG_EXEC_ABORTED_FOR);
         return true;
     }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "core/assert.h"
+#include "shards/placement/directory.h"
 #include "shards/requests/execute.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -46,6 +47,19 @@ static bool keys_share_tag(const struct gf_bytes *keys, uint32_t count)
     return count > 0;
 }
 
+/* In a spread cluster, it has declared no key of this node. */
+static bool passes_through(const struct gf_worker *worker, const struct gf_eval *script)
+{
+    for (uint32_t i = 0; worker->directory && i < script->keys_count; i++) {
+        struct gf_bytes key = script->words[GF_EVAL_KEY_FIRST + i];
+
+        if (worker->directory->states[gf_router_partition(&worker->server->router, key)] !=
+            GF_PARTITION_AWAY)
+            return false;
+    }
+    return worker->directory != NULL;
+}
+
 static enum gf_message_id flags_check(const struct gf_conn *conn, struct gf_eval *script)
 {
     uint32_t flags = script->program->flags;
@@ -57,7 +71,7 @@ static enum gf_message_id flags_check(const struct gf_conn *conn, struct gf_eval
     if (says_writes && script->read_only)
         return GF_MSG_SCRIPT_WRITE_FLAG;
     if (says_writes && !(flags & GF_SCRIPT_ALLOW_OOM) && !script->admitted &&
-        !gf_worker_has_room(conn->worker, 0))
+        !gf_worker_has_room(conn->worker, 0) && !passes_through(conn->worker, script))
         return GF_MSG_OOM;
     return GF_MSG_NONE;
 }

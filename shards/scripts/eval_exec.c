@@ -85,10 +85,10 @@ static void command_run(struct gf_batch *batch, struct gf_job *job, const struct
 }
 
 /* Decided once, so that a transaction is not refused halfway. EXEC has already checked one whose
- * plain commands need room. */
+ * plain commands need room. Over nodes, the coordinator asks the nodes of the keys. */
 static bool exec_has_room(struct gf_worker *worker, const struct gf_transaction *transaction)
 {
-    if (transaction->flags & GF_GROWS)
+    if ((transaction->flags & GF_GROWS) || transaction->is_over_nodes)
         return true;
     if ((worker->attention & GF_ATTENTION_DISK) &&
         gf_durable_admits(worker, GF_WRITE | GF_GROWS) == GF_DURABLE_FULL)

@@ -10,6 +10,7 @@
 #include "shards/requests/words.h"
 #include "shards/scripts/call.h"
 #include "shards/scripts/eval.h"
+#include "shards/scripts/job.h"
 #include "shards/scripts/over_nodes.h"
 #include "shards/scripts/scripts.h"
 #include "shards/server.h"
@@ -300,7 +301,7 @@ enum gf_txn_verdict gf_eval_run(struct gf_batch *batch, const struct gf_eval *sc
         .script = script,
         .number = ++worker->scripts->runs,
         .db = request->db,
-        .had_memory = script->read_only ||
+        .had_memory = script->read_only || batch->job->is_over_nodes ||
                       gf_worker_has_room(worker, gf_words_size(script->words, script->words_count)),
         .since_ns = worker->core->now_ns,
         .call_reply = &call_reply,

@@ -11,7 +11,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from spread_churn import Churn
-from spread_nodes import Spread, info, share
+from spread_nodes import COPIES_COUNT, Spread, info, share
 from support.fixture import affordable, binary, eventually, run
 from support.resp import NULL_ARRAY, OK, bulk, number, plain
 
@@ -262,6 +262,7 @@ class Values(Case):
         self.assertEqual(self.client.pipeline([("MULTI",), ("SET", self.c, 1), ("EXEC",)])[-1], NULL_ARRAY)
 
 
+@unittest.skipIf(COPIES_COUNT > 1, "all nodes would be full")
 class FullNode(Case):
     """The second node is over maxmemory."""
 
@@ -281,6 +282,37 @@ class FullNode(Case):
             self.check_error(b"EXECABORT Transaction discarded because of: OOM", replies[-1])
         self.check(number(0), "EXISTS", self.a, self.b)
         self.check(number(2), "DEL", self.c, f"{{{self.b}}}")
+
+    def test_it_passes_transactions_and_scripts_on(self):
+        client = self.connect(1)
+        for keys in ([self.a], [self.a, self.c]):
+            writes = [("SET", key, 1) for key in keys]
+            scripts = [("EVAL", head + body, len(keys), *keys) for head in ("", "#!lua\n")
+                       for body in ("return redis.call('set', KEYS[#KEYS], 1)",
+                                    "return redis.call('set', KEYS[#KEYS] .. '', 1)")]
+            self.assertEqual(client.pipeline(scripts), [OK] * len(scripts))
+            for requests in (writes, scripts):
+                self.assertEqual(client.pipeline([("MULTI",), *requests, ("EXEC",)])[-1].value,
+                                 (OK,) * len(requests))
+        for request in (("SET", self.b, 1), ("EVAL", "return redis.call('set', KEYS[1], 1)", 1, self.b),
+                        ("EVAL", "#!lua\nreturn redis.call('set', ARGV[1], 1)", 0, self.b)):
+            self.check_error(b"OOM", client.call(*request))
+            self.assertIn("OOM", repr(client.pipeline([("MULTI",), request, ("EXEC",)])[-1]))
+
+    def test_its_queue_of_a_transaction_has_a_limit(self):
+        replies = self.connect(1).pipeline([("MULTI",), *[("SET", self.a, "x" * MB)] * 40, ("EXEC",)])
+        self.check_error(b"EXECABORT", replies[-1])
+
+    def test_a_key_is_renamed_onto_it(self):
+        for size in (10, 4 * MB):
+            self.check(OK, "SET", self.c, "x" * size)
+            self.check(OK, "RENAME", self.c, self.b, client=self.connect(size > MB))
+            self.check(number(size), "STRLEN", self.b)
+
+    def test_it_gets_a_library(self):
+        self.check(bulk("one"), "FUNCTION", "LOAD", "#!lua name=one\nredis.register_function{"
+                   "function_name='one', callback=function() return 1 end, flags={'no-writes'}}")
+        self.check(number(1), "FCALL", "one", 0, client=self.connect(1))
 
     def test_a_value_that_does_not_fit_stays_where_it_is(self):
         self.configure("maxmemory-clients", "2mb")
@@ -340,17 +372,16 @@ class Scripts(Case):
         own = (self.a, self.b)[home]
         first, second, listener = self.connect(home), self.connect(2), self.connect(2)
         text = ("redis.call('incr', KEYS[1]) if not ARGV[1] then return 0 end "
-                "redis.call('incr', ARGV[1]) redis.call('publish', 'holds', 'first') "
+                "redis.call('incr', ARGV[1]) redis.log(3, 'the first holds') "
                 "while redis.call('pubsub', 'numsub', 'go')[2] == 0 do end "
                 "return redis.call('incr', ARGV[2])")
         self.configure("busy-reply-threshold", 0)
         self.check(number(0), "EVAL", text, 1, own, client=first)
-        listener.call("SUBSCRIBE", "holds")
         first.send("EVAL", text, 1, own, self.c, f"{{{own}}}")
-        listener.read()
-        second.send("EVAL", "redis.call('incr', ARGV[1]) redis.call('publish', 'holds', 'second') "
+        self.cluster[home].wait_log("the first holds")
+        second.send("EVAL", "redis.call('incr', ARGV[1]) redis.log(3, 'the second holds') "
                     "return redis.call('exists', ARGV[2])", 0, f"{{{own}}}", self.c)
-        listener.read()
+        self.cluster[2].wait_log("the second holds")
         listener.call("SUBSCRIBE", "go")
         self.check_error(b"ERR Script stopped", first.read())
         self.assertEqual(second.read().kind, ":")
