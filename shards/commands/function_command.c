@@ -85,8 +85,8 @@ static struct edit *edit_create(struct gf_exec *x, enum gf_library_action action
 
     edit->word = gf_words_copy(&word, 1);
     gf_library_change_init(&edit->change, edit->fanout.worker, action, change_done);
-    edit->change.may_repeat =
-        gf_conn_sees_one_core(edit->fanout.conn) && edit->fanout.cores_count > 1;
+    edit->change.may_repeat = gf_conn_sees_one_core(edit->fanout.conn) &&
+                              (edit->fanout.cores_count > 1 || edit->fanout.worker->directory);
     gf_fanout_command_hold(&edit->fanout);
     return edit;
 }

@@ -8,6 +8,7 @@
 #include "shards/relay/resp.h"
 #include "shards/settings/scope.h"
 #include "shards/spread/listeners.h"
+#include "shards/spread/locks.h"
 #include "shards/spread/round.h"
 #include "shards/spread/state.h"
 #include "shards/spread/watches.h"
@@ -16,7 +17,8 @@
 #include "shards/worker.h"
 
 #define ANSWER_TIMEOUTS 2u
-#define LISTENERS_NS 100000u /* between two looks at them */
+#define LISTENERS_NS 100000u  /* between two looks at them */
+#define LIBRARIES_NS 1000000u /* ... and at the libraries of a node that is behind */
 
 struct span {
     struct gf_batch *batch;
@@ -248,6 +250,20 @@ static void need_all(struct span *span)
     gf_call_reply_with(span->call, span->own);
 }
 
+/* A node that the last change has not waited for has no lease until it has run that change. */
+static enum gf_message_id libraries_await(struct span *span)
+{
+    struct gf_hold *hold = &span->batch->hold;
+    uint64_t since_ns = hold->worker->core->now_ns;
+
+    while (!gf_directory_look(hold->worker) || atomic_load(&hold->worker->server->is_adopting)) {
+        if (gf_spread_is_down(hold->worker) || gf_directory_is_overdue(hold->worker, since_ns))
+            return GF_MSG_CLUSTER_DOWN;
+        gf_hold_yield(hold, LIBRARIES_NS);
+    }
+    return GF_MSG_NONE;
+}
+
 /* ---- the table ------------------------------------------------------------------------------- */
 
 static bool sets_shared(const struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
@@ -305,10 +321,10 @@ static const struct row {
     {.name = "SCRIPT", .subcommand = "FLUSH", .run = tell_all},
     {.name = "SCRIPT", .subcommand = "KILL", .run = take_any},
     {.name = "FUNCTION", .subcommand = "KILL", .run = take_any},
-    {.name = "FUNCTION", .subcommand = "LOAD", .run = wish},
-    {.name = "FUNCTION", .subcommand = "DELETE", .run = wish},
-    {.name = "FUNCTION", .subcommand = "FLUSH", .run = wish},
-    {.name = "FUNCTION", .subcommand = "RESTORE", .run = wish},
+    {.name = "FUNCTION", .subcommand = "LOAD", .run = wish, .check = libraries_await},
+    {.name = "FUNCTION", .subcommand = "DELETE", .run = wish, .check = libraries_await},
+    {.name = "FUNCTION", .subcommand = "FLUSH", .run = wish, .check = libraries_await},
+    {.name = "FUNCTION", .subcommand = "RESTORE", .run = wish, .check = libraries_await},
     {.name = "CONFIG", .subcommand = "SET", .run = wish, .applies = sets_shared},
     {.name = "CLUSTER", .subcommand = "DRAIN", .run = wish},
     {.name = "SAVE", .run = need_all, .applies = has_logs, .is_per_port = true},
@@ -401,12 +417,25 @@ bool gf_session_call_on_conn(struct gf_batch *batch, const struct gf_call *call,
     return true;
 }
 
+/* With the cluster's token, so that each node checks a change against all earlier ones. An EXEC
+ * with such a command has the token, too. */
+static enum gf_txn_verdict libraries_change(struct gf_batch *batch, const struct gf_call *call,
+                                            struct gf_conn *conn)
+{
+    (void)gf_coordinator_begin(batch, false);
+    if (gf_node_locks_want_token(batch) == GF_TXN_GO)
+        (void)gf_session_call_on_conn(batch, call, conn);
+    return gf_coordinator_end(batch, GF_TXN_GO);
+}
+
 enum gf_txn_verdict gf_session_call_run(struct gf_batch *batch, struct gf_job *job)
 {
     struct gf_call call = gf_spread_job_call(job);
 
     if (call.command->traits & GF_WATCHES)
         return gf_watches_add(batch, &call, job->conn);
+    if (call.command->flags & GF_WRITE)
+        return libraries_change(batch, &call, job->conn);
     (void)gf_session_call_on_conn(batch, &call, job->conn);
     return GF_TXN_GO;
 }

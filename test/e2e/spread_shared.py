@@ -12,7 +12,7 @@ import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
-from spread_nodes import Spread, blocked_count, share                         # noqa: E402
+from spread_nodes import COPIES_COUNT, Spread, blocked_count, share           # noqa: E402
 from support import resp                                                      # noqa: E402
 from support.fixture import eventually, run                                   # noqa: E402
 from support.resp import OK, bulk, number, plain                              # noqa: E402
@@ -81,28 +81,40 @@ class Sharing(SharedCase):
         cluster.wait_settled()
         self.check_all(b"9", {"one": 3})
 
-    def test_all_nodes_keep_the_same_of_two_libraries_in_conflict(self):
+    def test_of_two_changes_in_conflict_one_is_refused(self):
+        """They arrive while the map's leader stands still, so neither is shared before the other."""
         cluster = self.start()
         leader = cluster.map_leader()
-        nodes = cluster.others(leader)
-        clients = [self.enterContext(node.client(30)) for node in nodes]
+        clients = [self.enterContext(node.client(30)) for node in cluster.others(leader)]
 
-        def libraries():
-            return [[it[1] for it in plain(node.call("FUNCTION", "LIST"))] for node in cluster.live()]
+        def race(refusal, *requests):
+            leader.pause()
+            for client, words in zip(clients, requests):
+                client.send("FUNCTION", *words)
+            select.select([client.sock for client in clients], [], [], 0.1)
+            leader.resume()
+            replies = [client.read() for client in clients]
+            winner = int(replies[0].is_error())
+            self.assertFalse(replies[winner].is_error(), replies)
+            self.check_error(refusal, replies[1 - winner])
+            return winner
 
-        leader.pause()
-        for client, name in zip(clients, "ab"):
-            client.send("FUNCTION", "LOAD", library("same", 1).replace("name=same", f"name={name}"))
-        eventually(lambda: all(libraries()))
-        leader.resume()
-        for client in clients:
-            client.read()
-        cluster.wait_settled()
-        self.assertTrue(eventually(lambda: libraries() in ([[b"a"]] * 3, [[b"b"]] * 3)), libraries())
-        self.assertEqual(leader.call("FUNCTION", "DELETE", libraries()[0][0]), OK)
+        winner = race("Library 'same' already exists", *(("LOAD", library("same", n)) for n in (0, 1)))
+        self.check_all(b"5", {"same": winner})
+        race("Library not found", *[("DELETE", "same")] * 2)
+        winner = race("Function same already exists", *(
+            ("LOAD", library("same", n).replace("name=same", f"name=other{n}")) for n in (0, 1)))
         cluster.add()
         cluster.wait_settled()
-        self.assertTrue(eventually(lambda: libraries() == libraries()[:1] * 4), libraries())
+        self.assertEqual([node.call("FCALL", "same", 0) for node in cluster], [number(winner)] * 4)
+
+    def test_a_cluster_client_sends_a_library_to_each_master(self):
+        cluster = self.start("--cluster-enabled", "yes")
+        ports = {it[2][1] for it in plain(cluster[0].call("CLUSTER", "SLOTS"))}
+        for words, reply in ((("LOAD", library("one", 1)), bulk("one")), (("DELETE", "one"), OK)):
+            for port in ports:
+                with resp.Client(port) as client:
+                    self.assertEqual(client.call("FUNCTION", *words), reply)
 
     def test_scripts_and_a_pause_outlast_a_rolling_restart(self):
         cluster = self.start()
@@ -220,7 +232,7 @@ class OneNode(SharedCase):
         self.check_error("same modules", node.call("MODULE", "LOAD", "missing.so"))
         self.check_error("peers use this address", node.call("CONFIG", "SET", "port", node.port + 4))
         for name in ("SAVE", "BGSAVE"):
-            self.check_error("durability", node.call(name))
+            self.assertEqual(b"durability" in node.call(name).value, COPIES_COUNT == 1)
         monitor = self.enterContext(cluster[1].client())
         self.assertEqual(monitor.call("MONITOR"), OK)
         client = self.enterContext(node.client())
