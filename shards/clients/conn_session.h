@@ -37,14 +37,15 @@ struct gf_session {
     const struct gf_command *last_command; /* for CLIENT LIST; or NULL                    */
     uint64_t commands; /* requests so far                                         */
     uint64_t bytes_in, bytes_out;
-    bool on_unix_socket;   /* came in on `unixsocket`                                 */
-    bool on_core_port;     /* came in on the port of one core: it stays on that core  */
-    bool on_sentinel_port; /* to this client, the node is a Sentinel */
-    bool on_balancer_port; /* to this client, the node is the master */
-    bool from_peer;        /* another node of the cluster opened it (peers/dial.h)    */
-    bool is_circuit;       /* ... as a circuit of a relay, without a socket (relay/) */
-    bool read_only;        /* READONLY: a follower may answer its reads               */
-    uint32_t waited_ms;    /* of a circuit: its blocking command has waited so long elsewhere */
+    bool on_unix_socket;      /* came in on `unixsocket`                                 */
+    bool on_core_port;        /* came in on the port of one core: it stays on that core  */
+    bool on_sentinel_port;    /* to this client, the node is a Sentinel */
+    bool on_balancer_port;    /* to this client, the node is the master */
+    bool from_peer;           /* another node of the cluster opened it (peers/dial.h)    */
+    bool is_circuit;          /* ... as a circuit of a relay, without a socket (relay/) */
+    bool read_only;           /* READONLY: a follower may answer its reads               */
+    uint32_t waited_ms;       /* of a circuit: its blocking command has waited so long elsewhere */
+    uint64_t waited_since_us; /* ... and has stood in line there since this time; or 0 */
     struct gf_tunnel tunnel;
 };
 

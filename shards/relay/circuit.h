@@ -32,8 +32,9 @@ struct gf_circuit_terms {
     uint64_t client;  /* CLIENT ID */
     uint64_t version; /* of the map by which they were sent */
     uint32_t db;
-    uint32_t waited_ms; /* a blocking command has used so much of its timeout */
-    uint8_t flags;      /* enum gf_circuit_flag */
+    uint32_t waited_ms;       /* a blocking command has used so much of its timeout */
+    uint64_t waited_since_us; /* it has stood in line before, since this time of day; or 0 */
+    uint8_t flags;            /* enum gf_circuit_flag */
 };
 
 struct gf_circuit_hooks {

@@ -60,6 +60,7 @@ void gf_relay_put_terms(struct gf_chain *out, const struct gf_circuit_terms *ter
     number_put(at + 16, 4, terms->waited_ms);
     number_put(at + 20, 2, terms->db);
     number_put(at + 22, 1, terms->flags);
+    number_put(at + 23, 8, terms->waited_since_us);
     gf_chain_commit(out, GF_RELAY_TERMS_SIZE);
 }
 
@@ -135,6 +136,7 @@ static const char *terms_take(struct gf_relay *relay)
         .waited_ms = (uint32_t)number_at(at + 16, 4),
         .db = (uint32_t)number_at(at + 20, 2),
         .flags = (uint8_t)at[22],
+        .waited_since_us = number_at(at + 23, 8),
     };
 
     return gf_served_open(relay, number_of(relay), &terms, kind_of(relay) == GF_RELAY_CREATE);

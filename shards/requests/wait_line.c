@@ -134,11 +134,16 @@ static void line_make_ready(struct gf_worker *worker, struct gf_wait_line *line)
     waiting->due = true;
 }
 
+static bool line_is_busy(const struct gf_wait_line *line)
+{
+    return line->stalled || !gf_link_is_free(&line->ready_link);
+}
+
 bool gf_wait_line_is_busy(const struct gf_worker *worker, const struct gf_wait_place *place)
 {
     const struct gf_wait_line *line = line_find(worker, place);
 
-    return line && (line->stalled || !gf_link_is_free(&line->ready_link));
+    return line && line_is_busy(line);
 }
 
 static void line_count_if_needed(void *context, struct gf_key_node *node)
@@ -168,6 +173,19 @@ static void place_end_turn(struct gf_worker *worker, struct gf_wait_place *place
     line_make_ready(worker, line);
 }
 
+/* A waiter that returns goes in front of those that began later, unless turns are under way. */
+static void place_insert(struct gf_wait_place *place)
+{
+    struct gf_link *head = &place->line->places.head;
+    struct gf_link *behind = head;
+    bool may_pass = place->waiter->returns && !line_is_busy(place->line);
+
+    while (may_pass && behind->prev != head &&
+           place_of(behind->prev)->waiter->since_us > place->waiter->since_us)
+        behind = behind->prev;
+    gf_list_insert_before(behind, &place->link);
+}
+
 void gf_wait_line_join(struct gf_worker *worker, struct gf_wait_place *place, bool behind)
 {
     bool is_new = !place->line;
@@ -177,7 +195,7 @@ void gf_wait_line_join(struct gf_worker *worker, struct gf_wait_place *place, bo
 
         place->line = line ? line : line_create(worker, place);
         place->line->needs_key += gf_waiter_acquire(place->waiter)->needs_key;
-        gf_list_push_back(&place->line->places, &place->link);
+        place_insert(place);
         if (!place->line->next)
             place->line->next = &place->link;
     }

@@ -74,6 +74,9 @@ struct gf_waiter *gf_waiter_create(struct gf_request *request, const uint32_t *k
     };
     waiter->handle = conn->handle;
     waiter->since_ns = conn->worker->core->now_ns - conn->session.waited_ms * UINT64_C(1000000);
+    waiter->returns = conn->session.waited_since_us != 0;
+    waiter->since_us =
+        waiter->returns ? conn->session.waited_since_us : conn->worker->core->wall_us;
     waiter->type = type_that_serves(request->command);
     waiter->needs_key = strcmp(request->command->name, "XREADGROUP") == 0;
     waiter->request = request;

@@ -93,6 +93,8 @@ struct gf_waiter {
     struct gf_caller caller;
     int handle;        /* of the client's connection; -1: it has no socket */
     uint64_t since_ns; /* when the command arrived                                   */
+    uint64_t since_us; /* the same by the wall clock, which other nodes can compare  */
+    bool returns;      /* it has lost its place in a line, as when its key has moved */
     uint8_t type;      /* enum gf_type_id that can serve it; GF_TYPES_MAX: any       */
     bool pops;         /* GF_POPS, and its words are valid                           */
     bool on_one_key;   /* ... and it has no destination                              */

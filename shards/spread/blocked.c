@@ -45,7 +45,8 @@ struct gf_blocked {
     bool discard;
     enum state state;
     uint64_t since_ns;
-    uint64_t end_ns; /* of its timeout; 0: not known yet */
+    uint64_t since_us; /* the same by the wall clock */
+    uint64_t end_ns;   /* of its timeout; 0: not known yet */
     struct gf_timer timer;
     struct gf_circuit *circuit; /* while it is AWAY */
     struct gf_request *plug;    /* keeps pushes behind an attempt; or NULL */
@@ -204,6 +205,7 @@ static void away_send(struct gf_blocked *blocked, struct gf_relay *relay)
     blocked->terms.waited_ms = waited_ms < UINT32_MAX ? (uint32_t)waited_ms : UINT32_MAX;
     blocked->circuit = gf_circuit_open(relay, &blocked->terms, &away_hooks, blocked);
     gf_resp_put_request(gf_circuit_out(blocked->circuit), blocked->words, blocked->words_count);
+    blocked->terms.waited_since_us = blocked->since_us;
     wait_begin(blocked);
 }
 
@@ -389,7 +391,9 @@ static uint16_t node_of(struct gf_worker *worker, struct gf_bytes key)
 static void scout_send(struct gf_blocked *blocked, const struct gf_keys *keys, uint16_t node)
 {
     struct gf_worker *worker = blocked->conn->worker;
-    struct gf_circuit_terms terms = {.client = blocked->terms.client, .db = blocked->terms.db};
+    struct gf_circuit_terms terms = {.client = blocked->terms.client,
+                                     .db = blocked->terms.db,
+                                     .waited_since_us = blocked->terms.waited_since_us};
     struct gf_relay *relay = gf_relay_to(worker, node);
     struct scout *scout = blocked->scouts;
     struct gf_bytes *words;
@@ -429,6 +433,7 @@ static void scouts_send(struct gf_blocked *blocked)
                        node_of(blocked->conn->worker, blocked->words[keys.indexes[i]]));
     }
     gf_keys_deinit(&keys);
+    blocked->terms.waited_since_us = blocked->since_us;
 }
 
 /* ---- the next state -------------------------------------------------------------------------- */
@@ -488,6 +493,7 @@ static struct gf_blocked *blocked_create(struct gf_conn *conn, const struct gf_c
         .terms = gf_circuit_terms_of(conn),
         .discard = conn->reply.discard,
         .since_ns = conn->worker->core->now_ns,
+        .since_us = conn->worker->core->wall_us,
         .timer.fired = timer_fired,
     };
     words_replace(blocked, words, count);
@@ -523,6 +529,7 @@ bool gf_blocked_send_away(struct gf_waiter *waiter)
     }
     blocked = blocked_create(conn, waiter->command, words, waiter->words_count);
     blocked->since_ns = waiter->since_ns;
+    blocked->since_us = blocked->terms.waited_since_us = waiter->since_us;
     blocked->discard = request->discard;
     conn->upstream_state = GF_STATE_BLOCKED;
     blocked->terms.flags |= request->tracks ? GF_CIRCUIT_TRACKS : 0;

@@ -3,7 +3,8 @@
  *
  * With all keys on one node, it blocks there, on a circuit. It ends only there, too: a client that
  * hangs up finishes the circuit, so that no element is popped for nobody. When its partition moves,
- * it bounces, and goes to the next node with the time that is left.
+ * it bounces, and goes to the next node with the time that is left. There it lines up by the time
+ * at which it began.
  *
  * With keys on several nodes, it makes attempts that do not block, each a transaction. A *scout* on
  * each node keeps its place in the lines there, and calls for the next attempt at its turn. So all

@@ -17,6 +17,7 @@ from spread_nodes import Scattering, Spread, blocked_count, info, share       # 
 from support import resp                                                      # noqa: E402
 from support.fixture import ServerCase, eventually, run                       # noqa: E402
 from support.resp import NULL_ARRAY, OK, array, bulk, number                  # noqa: E402
+from support.server import PATIENCE                                           # noqa: E402
 
 
 def texts(reply):
@@ -145,6 +146,15 @@ class Changes(Waiting, unittest.TestCase):
         self.assertTrue(eventually(lambda: bool(share(node)) == bool(cancel), 30))
         self.server.wait_settled()
 
+    def is_at_rest(self):
+        """No waiter is on its way to a line: the nodes run no command but INFO."""
+        def calls():
+            return [{**info(node, "commandstats"), "cmdstat_info": 0} for node in self.server]
+
+        before = calls()
+        time.sleep(0.2 * PATIENCE)
+        return calls() == before
+
     def test_waits_go_on_across_a_move(self):
         """XREAD keeps its place in the stream, so an entry that comes during the move is read."""
         old = self.server[1]
@@ -170,6 +180,18 @@ class Changes(Waiting, unittest.TestCase):
             self.assertGreaterEqual(time.monotonic() - begin, 0.99)
         old.call("RPUSH", queue, *"abcd")
         self.assertCountEqual([texts(client.read())[1] for client in poppers], "abcd")
+
+    def test_waiters_keep_their_order_in_a_move(self):
+        old = self.server[1]
+        queue, other = self.server.key_on(old), self.server.key_on(self.server[2])
+        places = [(node, more) for more in ((other,), ()) for node in reversed(self.server.nodes)] * 2
+        clients = [self.wait(node, "BLPOP", queue, *more, 0) for node, more in places]
+        self.drain(old)
+        self.drain(old, "CANCEL")
+        self.assertTrue(eventually(self.is_at_rest))
+        for at, client in enumerate(clients):
+            old.call("RPUSH", queue, at)
+            self.assertEqual(texts(client.read()), [queue, str(at)])
 
     def test_a_lost_node_ends_only_the_waits_that_may_have_popped(self):
         home, lost = self.server[0], self.server[3]
