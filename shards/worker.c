@@ -205,6 +205,8 @@ static void fields_gone(const struct gf_keyspace_context *context,
     uint32_t db = database_of(worker, context, keyspace);
     struct gf_bytes key = gf_object_key(object);
 
+    if (db == worker->settings.databases)
+        return;
     worker->counters.fields_expired += count;
     gf_events_gone(&worker->events, db, key, GF_EVENT_HASH, "hexpired");
     if (ended)

@@ -4,6 +4,7 @@
 #include "core/alloc.h"
 #include "core/fiber.h"
 #include "core/pace.h"
+#include "modules/keyspace/catch_up.h"
 #include "modules/keyspace/pieces.h"
 #include "shards/memory/background.h"
 #include "shards/memory/eviction.h"
@@ -179,10 +180,25 @@ static bool command_run(struct gf_worker *worker, struct arrival *arrival, struc
     return has_run;
 }
 
+/* Nobody hears of it, because the keyspace is none of the partition's yet. */
+static bool fields_purge(struct gf_worker *worker, struct arrival *arrival,
+                         struct gf_loader *loader)
+{
+    uint64_t db = gf_load_up_to(loader, arrival->partition->databases_count - 1);
+    uint64_t until_ms = gf_load_up_to(loader, INT64_MAX);
+    struct gf_bytes key = gf_load_bytes(loader);
+    uint64_t hash = gf_keyspace_hash(worker->server->hash_seed, key);
+
+    while (gf_loader_ok(loader) && arrival->databases[db] &&
+           gf_keyspace_catch_up(arrival->databases[db], hash, key, until_ms) == GF_CATCH_UP_MORE)
+        gf_pace_step(loader->pace, LOOK_ELEMENTS);
+    return gf_loader_ok(loader);
+}
+
 static bool record_store(struct gf_worker *worker, struct arrival *arrival,
                          struct gf_loader *loader)
 {
-    uint64_t kind = gf_load_up_to(loader, GF_MOVE_SWAP);
+    uint64_t kind = gf_load_up_to(loader, GF_MOVE_PURGE);
     uint32_t db_max = arrival->partition->databases_count - 1;
     struct gf_keyspace *keyspace;
     uint64_t a, b;
@@ -191,6 +207,8 @@ static bool record_store(struct gf_worker *worker, struct arrival *arrival,
         return parcel_store(worker, arrival, loader);
     if (kind == GF_MOVE_COMMAND)
         return command_run(worker, arrival, loader);
+    if (kind == GF_MOVE_PURGE)
+        return fields_purge(worker, arrival, loader);
     a = gf_load_up_to(loader, db_max);
     if (kind == GF_MOVE_CLEAR) {
         database_clear(worker, arrival, (uint32_t)a);

@@ -5,6 +5,7 @@
 
 #include "core/alloc.h"
 #include "modules/keyspace/cursor.h"
+#include "modules/keyspace/freed.h"
 #include "modules/keyspace/pieces.h"
 #include "modules/row.h"
 #include "shards/nodes/move_records.h"
@@ -123,16 +124,35 @@ static bool queue_has_room(struct gf_move_notes *notes, size_t size)
     return false;
 }
 
-/* Returns whether the target will make this change of a key that it has. Expired fields are hidden
- * there as they were here. A new key is sent, because the target cannot tell it from one that it
- * has evicted. */
+/* The target drops these fields without a word. The holder of a locked key may still use an earlier
+ * time than the keyspace's latest. */
+static bool purge_queue(struct gf_worker *worker, struct gf_move_notes *notes,
+                        const struct gf_move_note *note, uint32_t db)
+{
+    struct gf_partition *partition =
+        worker->partitions[gf_router_partition(&worker->server->router, note->keyed.key)];
+    struct gf_saver saver = {.chain = &notes->queue};
+
+    if (gf_locks_has_holder(&worker->locks, note->keyed.hash) ||
+        !queue_has_room(notes, note->keyed.key.size))
+        return false;
+    gf_save_u64(&saver, GF_MOVE_PURGE);
+    gf_save_u64(&saver, db);
+    gf_save_u64(&saver, gf_keyspace_take_freed_ms(partition->databases[db]));
+    gf_save_bytes(&saver, note->keyed.key);
+    return true;
+}
+
+/* Returns whether the target will make this change of a key that it has. A new key is sent, because
+ * the target cannot tell it from one that it has evicted. */
 static bool change_queue(struct gf_move_sink *sink, struct gf_move_notes *notes,
                          struct gf_move_note *note, const struct gf_event *event)
 {
     struct gf_exec *x = event->x;
 
     if (!x)
-        return event->classes == (GF_EVENT_CHANGED | GF_EVENT_HASH);
+        return event->classes == (GF_EVENT_CHANGED | GF_EVENT_HASH) &&
+               purge_queue(sink->worker, notes, note, event->db);
     if (!x->command || !(event->classes & GF_EVENT_CHANGED))
         return false;
     if (!is_plain(x->command)) {

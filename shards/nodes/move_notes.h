@@ -4,7 +4,7 @@
  *   a large key that the target has      the command, in the queue (move_records.h)
  *   ... by a command that cannot be      a note, as for a small one: SUNIONSTORE, RENAME, an undo
  *       repeated with this key alone
- *   FLUSHDB, SWAPDB                      a record in the queue
+ *   its fields expire; FLUSHDB, SWAPDB   a record in the queue
  *
  * The queue leaves before any further key. Notes and the walk name a database by its *origin*, the
  * number that it had when the move began. So SWAPDB does not disturb them.

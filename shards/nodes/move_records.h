@@ -18,6 +18,7 @@ enum gf_move_record {
     GF_MOVE_COMMAND, /* it has changed a large key that the target has, and runs there, too */
     GF_MOVE_CLEAR,   /* db */
     GF_MOVE_SWAP,    /* db, db */
+    GF_MOVE_PURGE, /* db, time, key: the giver has announced the fields that had expired by then */
 };
 
 /* gf_move_command_save - appends a COMMAND record: these words, run as `x` was. They have one key.

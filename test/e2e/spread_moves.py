@@ -120,6 +120,32 @@ class Keys(unittest.TestCase):
             self.assertEqual([seconds // 1000 for seconds in idle], list(range(100)))
             self.assertTrue(eventually(lambda: sum(map(keys_count, cluster)) == 100, 30))
 
+    def test_fields_of_large_hashes_expire_once(self):
+        """The target stands still with some of the hashes, until the giver has freed fields."""
+        def expired(node):
+            return int(info(node, "stats")["expired_subkeys"])
+
+        with Spread(*OPTIONS, partitions=4) as cluster, self.connect(cluster) as client:
+            keys = [f"{{tag}}{n}" for n in range(8)]
+            fields = range(500)
+            for key in keys:
+                ask(client, [("HSET", key, field, "x" * 4000) for field in range(2 * len(fields))])
+            ask(client, [("HPEXPIRE", key, 4 * field + 1, "FIELDS", 1, field)
+                         for field in reversed(fields) for key in keys])
+            giver = owners(cluster)[slot_of("{tag}")]
+            giver.call("CLUSTER", "DRAIN")
+            while not (targets := [node for node in cluster.others(giver) if used_memory(node) > 10 * MB]):
+                time.sleep(0.001)
+            targets[0].pause()
+            before = expired(giver)
+            eventually(lambda: expired(giver) > before, 0.8)
+            targets[0].resume()
+            drain(cluster, giver)
+            self.assertTrue(eventually(
+                lambda: ask(client, [("HLEN", key) for key in keys]) == [len(fields)] * len(keys), 30))
+            ask(client, [("HSET", key, "last", 1) for key in keys])   # a write frees what is left
+            self.assertLessEqual(sum(map(expired, cluster)), len(keys) * len(fields))
+
     @staticmethod
     def connect(cluster):
         cluster.wait_settled()
