@@ -199,16 +199,32 @@ static void sink_take(struct gf_event_sink *base, const struct gf_event *event)
     }
 }
 
-static void sink_cleared(struct gf_event_sink *sink, struct gf_partition *partition, uint32_t db)
+static void clear_queue(struct gf_move_notes *notes, struct gf_partition *partition, uint32_t db)
+{
+    if (partition->databases[db])
+        gf_tap_detach(partition->databases[db]);
+    gf_save_u64(&(struct gf_saver){.chain = &notes->queue}, GF_MOVE_CLEAR);
+    gf_save_u64(&(struct gf_saver){.chain = &notes->queue}, db);
+}
+
+/* The walk misses what is deleted ahead of it, so the target must begin empty. */
+void gf_move_notes_rewind(struct gf_partition *partition)
 {
     struct gf_move_notes *notes = partition->move_notes;
 
-    (void)sink;
-    if (!notes || !partition->databases[db])
+    if (!notes)
         return;
-    gf_tap_detach(partition->databases[db]);
-    gf_save_u64(&(struct gf_saver){.chain = &notes->queue}, GF_MOVE_CLEAR);
-    gf_save_u64(&(struct gf_saver){.chain = &notes->queue}, db);
+    for (uint32_t db = 0; db < partition->databases_count; db++)
+        clear_queue(notes, partition, db);
+    notes->origin = 0;
+    notes->cursor = 0;
+}
+
+static void sink_cleared(struct gf_event_sink *sink, struct gf_partition *partition, uint32_t db)
+{
+    (void)sink;
+    if (partition->move_notes && partition->databases[db])
+        clear_queue(partition->move_notes, partition, db);
 }
 
 static void sink_swapped(struct gf_event_sink *sink, struct gf_partition *partition, uint32_t a,

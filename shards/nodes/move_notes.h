@@ -65,6 +65,9 @@ void gf_move_notes_destroy(struct gf_move_notes *notes);
 void gf_move_notes_add(struct gf_move_notes *notes, uint32_t origin, uint64_t hash,
                        struct gf_bytes key);
 
+/* gf_move_notes_rewind - if the partition is moving, all its keys are sent again. */
+void gf_move_notes_rewind(struct gf_partition *partition);
+
 /* gf_move_notes_free - of a note that is in neither list. */
 void gf_move_notes_free(struct gf_move_notes *notes, struct gf_move_note *note);
 

@@ -3,19 +3,28 @@
 
 #include "core/alloc.h"
 #include "modules/registry.h"
+#include "shards/memory/background.h"
+#include "shards/nodes/move_notes.h"
 #include "shards/placement/wire_format.h"
 #include "shards/server.h"
 #include "shards/spread/job.h"
 #include "shards/spread/where.h"
 #include "shards/worker.h"
 
-/* Of one key; or of a SWAPDB, which has two databases and no key. */
+enum kind {
+    KEY,
+    SWAP,  /* of two databases in all partitions */
+    FLUSH, /* of one database in one partition */
+};
+
 struct gf_undo_record {
     struct gf_key_node keyed; /* first */
     struct gf_undo_record *before;
-    bool is_swap;
-    uint32_t other_db;
-    bool is_listed; /* in gf_undo.keys */
+    enum kind kind;
+    uint32_t other_db;              /* SWAP */
+    struct gf_partition *partition; /* FLUSH */
+    struct gf_keyspace *keyspace;   /* ... and what it had; NULL once that is back; owned */
+    bool is_listed;                 /* in gf_undo.keys */
     bool is_changed;
     bool had_value;
     struct gf_buf parcel; /* empty: the value was too large */
@@ -93,24 +102,36 @@ static void sink_take(struct gf_event_sink *sink, const struct gf_event *event)
         gf_container(found, struct gf_undo_record, keyed)->is_changed = true;
 }
 
+static struct gf_undo_record *database_record_add(struct gf_undo *undo, enum kind kind, uint32_t db)
+{
+    records_unlist(undo);
+    record_add(undo, db, GF_BYTES(""))->kind = kind;
+    undo->last->is_changed = true;
+    return undo->last;
+}
+
 /* It is told for each partition. Only a hold with all keys can have swapped. */
 static void sink_swapped(struct gf_event_sink *sink, struct gf_partition *partition, uint32_t a,
                          uint32_t b)
 {
     struct gf_undo *undo = undo_of(sink);
 
-    if (partition->id != 0 || undo->batch->hold.all_since_ms == 0)
-        return;
-    records_unlist(undo);
-    record_add(undo, a, GF_BYTES(""))->other_db = b;
-    undo->last->is_swap = undo->last->is_changed = true;
+    if (partition->id == 0 && undo->batch->hold.all_since_ms != 0)
+        database_record_add(undo, SWAP, a)->other_db = b;
 }
 
+/* This sink is the last one, so the others have seen the keyspace. */
 static void sink_cleared(struct gf_event_sink *sink, struct gf_partition *partition, uint32_t db)
 {
-    (void)partition;
-    (void)db;
-    undo_of(sink)->has_flushed = true;
+    struct gf_undo *undo = undo_of(sink);
+    struct gf_undo_record *record;
+
+    if (!partition->databases[db] || undo->batch->hold.all_since_ms == 0)
+        return;
+    record = database_record_add(undo, FLUSH, db);
+    record->partition = partition;
+    record->keyspace = partition->databases[db];
+    partition->databases[db] = NULL;
 }
 
 static void sink_add(struct gf_undo *undo)
@@ -174,10 +195,10 @@ bool gf_undo_has_changes(const struct gf_undo *undo)
 bool gf_undo_is_complete(const struct gf_undo *undo)
 {
     for (const struct gf_undo_record *it = undo->last; it; it = it->before) {
-        if (it->is_changed && !it->is_swap && it->parcel.size == 0)
+        if (it->is_changed && it->kind == KEY && it->parcel.size == 0)
             return false;
     }
-    return !undo->has_flushed;
+    return true;
 }
 
 /* ---- taking back ----------------------------------------------------------------------------- */
@@ -214,6 +235,14 @@ static void swap_undo(struct gf_undo *undo, const struct gf_undo_record *record,
     command_run(undo, record->other_db, &GF_BYTES("FLUSHDB"), 1);
 }
 
+static void flush_undo(struct gf_undo_record *record)
+{
+    gf_partition_clear(record->partition, record->keyed.db);
+    record->partition->databases[record->keyed.db] = record->keyspace;
+    record->keyspace = NULL;
+    gf_move_notes_rewind(record->partition);
+}
+
 /* Returns whether a value is lost. A move under way must hear of the change. */
 static bool key_undo(struct gf_undo *undo, const struct gf_undo_record *record, bool restores)
 {
@@ -234,12 +263,14 @@ static uint64_t undo_all(struct gf_undo *undo, bool restores)
     struct gf_hold *hold = &undo->batch->hold;
     uint64_t lost_count = 0;
 
-    for (const struct gf_undo_record *it = undo->last; it; it = it->before) {
+    for (struct gf_undo_record *it = undo->last; it; it = it->before) {
         if (gf_slice_is_over(&hold->slice))
             gf_hold_yield(hold, 0);
-        if (it->is_swap)
+        if (it->kind == SWAP)
             swap_undo(undo, it, restores);
-        else if (it->is_changed)
+        else if (it->kind == FLUSH && restores)
+            flush_undo(it);
+        else if (it->kind == KEY && it->is_changed)
             lost_count += key_undo(undo, it, restores);
     }
     return lost_count;
@@ -267,6 +298,10 @@ void gf_undo_deinit(struct gf_undo *undo)
         struct gf_undo_record *record = undo->last;
 
         undo->last = record->before;
+        if (record->keyspace) {
+            gf_partition_retire(record->partition, record->keyspace);
+            gf_background_poke(undo->batch->hold.worker);
+        }
         gf_buf_deinit(&record->parcel);
         gf_free(GF_MEMORY_OTHER, record);
     }

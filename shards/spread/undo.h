@@ -3,6 +3,8 @@
  * Before the first write to a key, it keeps the key as a parcel. A value above GF_UNDO_SIZE_MAX
  * gets no such record, because each write would copy it. If that one is changed and must be undone,
  * it is deleted: a cache may lose a key, and must not keep half of a transaction.
+ *
+ * A flush copies nothing: its records keep the keyspaces themselves, until the transaction ends.
  */
 #pragma once
 
@@ -19,9 +21,8 @@ struct gf_hold;
 /* All functions run on the batch's fiber, while its hold has the keys. */
 struct gf_undo {
     struct gf_batch *batch;
-    struct gf_event_sink sink; /* tells which keys a command changes */
-    struct gf_key_table keys;  /* the records since the last SWAPDB */
-    bool has_flushed;
+    struct gf_event_sink sink;   /* tells which keys a command changes */
+    struct gf_key_table keys;    /* the records since the last SWAPDB or flush */
     struct gf_undo_record *last; /* of all, linked backwards; owned */
 };
 
@@ -33,13 +34,13 @@ void gf_undo_before_call(struct gf_undo *undo, const struct gf_call *call);
 void gf_undo_before_key(struct gf_undo *undo, uint32_t db, struct gf_bytes key);
 void gf_undo_after(struct gf_undo *undo);
 
-/* gf_undo_has_changes - a key has changed, or two databases. */
+/* gf_undo_has_changes - a key has changed, or a whole database. */
 bool gf_undo_has_changes(const struct gf_undo *undo);
 
 /* gf_undo_is_complete - all that has changed can be restored. */
 bool gf_undo_is_complete(const struct gf_undo *undo);
 
-/* gf_undo_restore - all is as before, but for what a flush has removed. gf_undo_delete - all that
+/* gf_undo_restore - all is as before. gf_undo_delete - all that
  * has changed is missing. Both return how many keys they have deleted that had a value before. */
 uint64_t gf_undo_restore(struct gf_undo *undo);
 uint64_t gf_undo_delete(struct gf_undo *undo);

@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from spread_churn import Churn
 from spread_nodes import COPIES_COUNT, Spread, info, share
 from support.fixture import affordable, binary, eventually, run
-from support.resp import NULL_ARRAY, OK, bulk, number, plain
+from support.resp import NULL_ARRAY, OK, Closed, bulk, number, plain
 
 MB = 1 << 20
 SECONDS_MAX = 60   # for one reply; a deadlock ends there
@@ -401,6 +401,40 @@ class Scripts(Case):
             sha = self.client.call("EVAL", "return redis.sha1hex(ARGV[1])", 0, text).value
             self.assertIn(plain(self.connect(1).pipeline(ask(sha))[-1]), (1, [1]))
         self.check_error(b"NOSCRIPT", self.client.call("EVALSHA", "0" * 40, 0))
+
+
+class Interrupted(unittest.TestCase):
+    """A script keeps reading a key of the last node, until that node is killed."""
+
+    ENDLESS = "redis.log(3, 'has written') while true do redis.call('get', ARGV[1]) end"
+    STRAYS = ("redis.call('incr', KEYS[1]) if not ARGV[1] then return 0 end "
+              "redis.call('incr', ARGV[2]) redis.call('incr', KEYS[1]) " + ENDLESS)
+
+    def start(self, *options):
+        self.cluster = self.enterContext(Spread(*options, "--busy-reply-threshold", 0, size=4,
+                                                cores=(2, 1, 1, 1), partitions=8, election_ms=500))
+        self.cluster.wait_settled()
+        self.client = self.enterContext(self.cluster[0].client(SECONDS_MAX))
+        return [self.cluster.key_on(node) for node in self.cluster]
+
+    def interrupt(self, *words):
+        """With copies, a node that must undo a trusted script closes its waiting clients."""
+        self.client.send("EVAL", *words)
+        self.cluster[0].wait_log("has written")
+        self.cluster[3].kill()
+        try:
+            self.assertIn(b"was lost", self.client.read().value)
+        except Closed:
+            self.assertIn("it cannot undo", self.cluster[0].log())
+        self.client = self.enterContext(self.cluster[1].client(SECONDS_MAX))
+
+    def test_a_flush_is_undone(self):
+        a, b, c, lost = self.start()
+        self.client.call("MSET", a, 1, b, 2, c, "x" * MB)
+        self.interrupt("redis.call('incr', KEYS[1]) redis.call('flushall') "
+                       "redis.call('mset', KEYS[1], 0, KEYS[2], 0) " + self.ENDLESS, 2, a, b, lost)
+        self.assertTrue(plain(self.client.call("MGET", a, b, c)) == [b"1", b"2", b"x" * MB])
+        self.assertNotIn("it cannot undo", "".join(node.log() for node in self.cluster))
 
 
 class Module(Case):

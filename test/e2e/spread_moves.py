@@ -417,6 +417,20 @@ class Deaths(unittest.TestCase):
         self.giver.resume()
         self.check_all_or_none(self.digest)
 
+    def test_third_node_during_a_flush(self):
+        """The flush is undone, after the target has been told of it."""
+        home, third = self.cluster.others(self.giver, self.target)
+        key = tag_on(self.cluster, third)
+        client = self.enterContext(home.client(60))
+        client.send("EVAL", "redis.call('flushall') redis.log(3, 'has flushed') "
+                    "while true do redis.call('get', ARGV[1]) end", 0, key)
+        self.giver.resume()
+        home.wait_log("has flushed")
+        third.kill()
+        self.assertIn(b"was lost", client.read().value)
+        drain(self.cluster, self.giver)
+        self.assertEqual(digest(self.target), self.digest)
+
     def test_giver(self):
         self.giver.kill()
         self.check_all_or_none([b"0" * 40])

@@ -176,12 +176,11 @@ static struct window window_of(struct search *search, const struct state *state)
 
 static bool complete(struct search *search, struct state *state);
 
-/* A flush that is begun again may lose a key again. */
 static bool place(struct search *search, struct state *next, uint32_t index)
 {
     bool is_found;
 
-    search->is_placed[index] = !next->guess || next->guess->verb != &sim_verb_lose;
+    search->is_placed[index] = true;
     is_found = complete(search, next);
     search->is_placed[index] = false;
     return is_found;

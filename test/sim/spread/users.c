@@ -154,13 +154,10 @@ static void operation_end(const struct sim_cache_call *call, struct sim_operatio
     }
 }
 
-/* Without logs a flush has no undo, so an attempt that fails loses keys. Their operations follow
- * its own. */
+/* A flush has an operation in each family. */
 static void flush_end(const struct sim_cache_call *call, const struct sim_reply *reply)
 {
     struct sim_cache_users *users = call->user->users;
-    bool may_be_cut =
-        !users->cluster->has_copies && (!users->is_calm || !reply || is_refusal(reply));
 
     for (struct sim_family *it = users->families; it < users->families + SIM_FAMILIES; it++) {
         struct sim_operation *flush = it->operations;
@@ -168,10 +165,6 @@ static void flush_end(const struct sim_cache_call *call, const struct sim_reply 
         while (flush->arguments.number != call->operation->arguments.number)
             flush++;
         operation_end(call, flush, reply);
-        for (uint32_t key = 0; key < SIM_FAMILY_KEYS && may_be_cut; key++) {
-            flush[1 + key].fate = SIM_FATE_UNKNOWN;
-            flush[1 + key].end_tick = flush->end_tick;
-        }
     }
 }
 
@@ -364,15 +357,8 @@ static void flush(struct sim_cache_user *user)
         sim_cache_call_verb(user, users->families, &sim_verb_flush, &arguments);
 
     users->has_ballast = false;
-    for (uint32_t i = 0; i < SIM_FAMILIES && call; i++) {
-        if (i > 0)
-            *operation_add(users, &users->families[i], &sim_verb_flush, &arguments) =
-                *call->operation;
-        for (uint32_t key = 0; key < SIM_FAMILY_KEYS; key++) {
-            arguments = arguments_of(key);
-            (void)operation_add(users, &users->families[i], &sim_verb_lose, &arguments);
-        }
-    }
+    for (uint32_t i = 1; i < SIM_FAMILIES && call; i++)
+        *operation_add(users, &users->families[i], &sim_verb_flush, &arguments) = *call->operation;
 }
 
 static void walk_ended(struct sim_cache_call *call, const struct sim_reply *reply)
