@@ -377,11 +377,12 @@ static void run_on_keys(struct gf_coordinator *c, const struct gf_call *call,
         gf_copies_run(c, call, keys);
 }
 
+/* Once a script has left its node, its calls there are steps too, so that they can be undone. */
 static bool is_all_own(struct gf_batch *batch, const struct gf_call *call,
                        const struct gf_hold_key *places, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
-        if (!gf_node_locks_is_own(batch, places[i]))
+        if (batch->coordinator || !gf_node_locks_is_own(batch, places[i]))
             return false;
     }
     return !(call->command->flags & (GF_ALL_KEYS | GF_CURSOR)) && !(count > 0 && finds_more(call));

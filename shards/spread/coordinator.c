@@ -9,6 +9,7 @@
 #include "shards/server.h"
 #include "shards/spread/locks.h"
 #include "shards/spread/logged.h"
+#include "shards/spread/state.h"
 #include "shards/spread/steps.h"
 #include "shards/spread/watches.h"
 #include "shards/worker.h"
@@ -23,6 +24,7 @@ struct gf_coordinator *gf_coordinator_begin(struct gf_batch *batch, bool has_own
 
     *c = (struct gf_coordinator){.batch = batch, .id = gf_worker_seed(batch->hold.worker) | 1};
     gf_round_init(&c->round, batch);
+    gf_undo_init(&c->own_undo, batch);
     if (has_own)
         c->own = gf_round_add(&c->round, GF_NO_NODE);
     batch->coordinator = c;
@@ -96,7 +98,7 @@ static void own_run(struct gf_coordinator *c, struct gf_bytes requests, struct g
 
         for (uint32_t i = 0; i < count; i++)
             words[i] = gf_resp_next_text(&rest);
-        if (!gf_step_run(c->batch, NULL, words, count, answers))
+        if (!gf_step_run(c->batch, &c->own_undo, words, count, answers))
             gf_chain_append(answers, GF_BYTES("@0\r\n"));
         gf_free(GF_MEMORY_OTHER, words);
     }
@@ -383,6 +385,18 @@ static enum gf_txn_verdict verdict_of(const struct gf_coordinator *c, bool is_ho
                : GF_TXN_RESTART;
 }
 
+/* The script's writes from before it left its node stay, as after an error at that call. Its later
+ * ones go with those on other nodes. A log takes all of a hold's changes, or none. */
+static void own_abort(struct gf_coordinator *c)
+{
+    struct gf_hold *hold = &c->batch->hold;
+
+    if (!hold->worker->durable.serving)
+        hold->worker->spread->dropped_count += gf_undo_restore(&c->own_undo) > 0;
+    else if (hold->txn.is_prepared || gf_undo_has_changes(&c->own_undo))
+        gf_logged_abort(hold, NULL);
+}
+
 enum gf_txn_verdict gf_coordinator_end(struct gf_batch *batch, enum gf_txn_verdict verdict)
 {
     struct gf_coordinator *c = batch->coordinator;
@@ -402,17 +416,20 @@ enum gf_txn_verdict gf_coordinator_end(struct gf_batch *batch, enum gf_txn_verdi
     if (verdict != GF_TXN_GO) {
         participants_abort(c, true);
         gf_request_drop_reply(request);
-        if (c->own && batch->hold.txn.is_prepared) /* else its writes stay, as after an error */
-            gf_logged_abort(&batch->hold, NULL);
+        if (c->own)
+            own_abort(c);
     }
     if (c->has_written && !c->own && (verdict != GF_TXN_GO || !is_known))
         gf_logged_drop_messages(&batch->hold, is_known);
+    if (!is_known && !has_logs)
+        batch->hold.worker->spread->dropped_count += gf_undo_delete(&c->own_undo) > 0;
     if (!is_known) {
         gf_incident_log(batch->hold.worker, GF_INCIDENT_CLOSED,
                         "client id=%llu is closed: its write over several nodes may have happened",
                         (unsigned long long)request->client);
         gf_chain_cut(&request->reply);
     }
+    gf_undo_deinit(&c->own_undo);
     gf_round_deinit(&c->round);
     gf_touched_deinit(&c->keys);
     gf_free(GF_MEMORY_OTHER, (void *)c->holders);

@@ -8,6 +8,7 @@
 
 #include "shards/spread/job.h"
 #include "shards/spread/round.h"
+#include "shards/spread/undo.h"
 
 struct gf_coordinator {
     struct gf_batch *batch;
@@ -15,6 +16,7 @@ struct gf_coordinator {
     uint64_t id;
     struct gf_touched keys;    /* that it has; `declared_by` is the index of the party */
     struct gf_party *own;      /* stands for the job's own hold; NULL if that takes no keys */
+    struct gf_undo own_undo;   /* of what that hold writes once the transaction has begun */
     struct gf_party **holders; /* with copies: by partition, the party that has used it; owned */
     bool has_all;
     bool has_token;

@@ -307,9 +307,10 @@ enum gf_admission_verdict gf_spread_route(struct gf_conn *conn, const struct gf_
 static bool may_roam(const struct gf_worker *worker, const struct gf_eval *script)
 {
     uint32_t habits = gf_eval_habits(script);
+    bool is_trusted = worker->settings.script_trust_tags && (habits & GF_HABIT_WRITES);
 
     return !gf_program_is_proven(script->program, worker->plugins->registry) &&
-           ((habits & GF_HABIT_ROAMS) || (!script->read_only && !(habits & GF_HABIT_WRITES)));
+           ((habits & GF_HABIT_ROAMS) || (!script->read_only && !is_trusted));
 }
 
 static void script_forward_text(const struct request *r, const struct gf_eval *script,

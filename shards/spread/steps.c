@@ -94,7 +94,7 @@ static bool call_step(const struct step *step)
         return answer_error(step, GF_MSG_CLUSTER_MODULE);
     if (!keys_are_held(step, &call))
         return answer_with(step, "@0\r\n");
-    writes = step->undo && (call.command->flags & GF_WRITE);
+    writes = call.command->flags & GF_WRITE;
     if (writes)
         gf_undo_before_call(step->undo, &call);
     if (gf_call_on_keys_here(step->batch, &call) != GF_TXN_GO)
@@ -162,8 +162,7 @@ static bool put_step(const struct step *step)
         !gf_parcel_load(&loader, (uint32_t)step->worker->settings.databases, &parcel) ||
         parcel.kind == GF_PARCEL_PIECE || !is_held(step, parcel.key))
         return false;
-    if (step->undo)
-        gf_undo_before_key(step->undo, parcel.db, parcel.key);
+    gf_undo_before_key(step->undo, parcel.db, parcel.key);
     place = gf_undo_place_of(hold, parcel.db, parcel.key);
     place.pace = gf_hold_pace_init(&pace, hold);
     if (!gf_parcel_find(&place) &&
@@ -175,8 +174,7 @@ static bool put_step(const struct step *step)
         gf_record_key(step->worker, &hold->txn.terms.joint.staged, place.db, place.key,
                       place.now_ms);
     events_emit(step, &parcel);
-    if (step->undo)
-        gf_undo_after(step->undo);
+    gf_undo_after(step->undo);
     step->worker->key_counts.changes++;
     return is_stored ? answer_with(step, "+OK\r\n") : answer_error(step, GF_MSG_OOM);
 }

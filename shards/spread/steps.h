@@ -47,7 +47,7 @@ enum gf_step_flag {
 /* gf_step_run - @call, @get, @put, @room or @busy, on keys that the batch's hold has. Appends the
  * answer.
  *
- * undo       gets what a write changes; NULL for the keys of a coordinator's own hold
+ * undo       gets what a write changes
  * Returns    false: it is none of these, or malformed
  */
 bool gf_step_run(struct gf_batch *batch, struct gf_undo *undo, const struct gf_bytes *words,

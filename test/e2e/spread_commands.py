@@ -436,6 +436,19 @@ class Interrupted(unittest.TestCase):
         self.assertTrue(plain(self.client.call("MGET", a, b, c)) == [b"1", b"2", b"x" * MB])
         self.assertNotIn("it cannot undo", "".join(node.log() for node in self.cluster))
 
+    def test_a_trusted_script_keeps_no_write_from_after_it_left_its_node(self):
+        own, other, _, lost = self.start()
+        self.assertEqual(self.client.call("EVAL", self.STRAYS, 1, own), number(0))
+        self.interrupt(self.STRAYS, 1, own, lost, other)
+        self.assertEqual(plain(self.client.call("MGET", own, other)),
+                         [b"2" if COPIES_COUNT == 1 else b"1", None])
+
+    def test_without_trust_a_script_keeps_no_write(self):
+        own, other, _, lost = self.start("--script-trust-tags", "no")
+        self.assertEqual(self.client.call("EVAL", self.STRAYS, 1, own), number(0))
+        self.interrupt(self.STRAYS, 1, own, lost, other)
+        self.assertEqual(plain(self.client.call("MGET", own, other)), [b"1", None])
+
 
 class Module(Case):
     @classmethod
