@@ -89,7 +89,8 @@ static void outlet_close(struct gf_outlet *outlet)
     circuit_ended(outlet, true);
 }
 
-/* NULL: this place of the map has no other node. */
+/* NULL: this place of the map has no other node. With copies, a node keeps its place while it is
+ * lost. It may return with its subscribers, so its outlet notes what it misses. */
 static struct gf_outlet *outlet_of(struct gf_worker *worker, uint16_t node)
 {
     const struct gf_directory *directory = worker->directory;
@@ -99,6 +100,10 @@ static struct gf_outlet *outlet_of(struct gf_worker *worker, uint16_t node)
     if (!worker->spread->outlets)
         worker->spread->outlets = gf_alloc_zero(GF_MEMORY_OTHER, GF_NODES_MAX * sizeof(*outlet));
     outlet = &worker->spread->outlets[node];
+    if (life == 0 && outlet->life != 0 && directory->map.nodes[node].id != 0) {
+        outlet_close(outlet);
+        return outlet;
+    }
     if (outlet->life != life) {
         outlet_close(outlet);
         *outlet = (struct gf_outlet){.worker = worker, .life = life};
@@ -110,9 +115,10 @@ static struct gf_outlet *outlet_of(struct gf_worker *worker, uint16_t node)
 /* The reply to the PING shows that a late node is back. */
 static void outlet_open(struct gf_outlet *outlet, uint16_t node)
 {
-    struct gf_relay *relay = gf_relay_to(outlet->worker, node);
+    bool is_lost = outlet->worker->directory->map.nodes[node].life == 0;
+    struct gf_relay *relay = is_lost ? NULL : gf_relay_to(outlet->worker, node);
 
-    if (outlet->circuit || gf_relay_is_resting(relay))
+    if (!relay || outlet->circuit || gf_relay_is_resting(relay))
         return;
     outlet->circuit = gf_circuit_open(relay, &(struct gf_circuit_terms){0}, &circuit_hooks, outlet);
     if (!outlet->has_lost)
@@ -274,8 +280,10 @@ static bool may_be_given_up(const struct gf_worker *worker)
 
 void gf_events_tick(struct gf_worker *worker)
 {
-    for (uint16_t node = 0; worker->spread->outlets && node < worker->directory->map.nodes_count;
-         node++) {
+    const struct gf_cluster_map *map = &worker->directory->map;
+    bool has_outlets = worker->spread->outlets || map->copies_count > 0;
+
+    for (uint16_t node = 0; has_outlets && node < map->nodes_count; node++) {
         struct gf_outlet *outlet = outlet_of(worker, node);
 
         if (outlet)

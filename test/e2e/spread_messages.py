@@ -12,7 +12,7 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 import pubsub                                                                 # noqa: E402
 import tracking                                                               # noqa: E402
-from spread_nodes import Scattering, Spread, share                            # noqa: E402
+from spread_nodes import COPIES_COUNT, Scattering, Spread, share              # noqa: E402
 from support import resp                                                      # noqa: E402
 from support.fixture import affordable, eventually, run                       # noqa: E402
 from support.resp import OK, bulk, number, plain                              # noqa: E402
@@ -204,6 +204,7 @@ class Changes(Listening, unittest.TestCase):
         self.assertEqual(node.call("CLUSTER", "DRAIN"), OK)
         self.assertTrue(eventually(lambda: share(node) == 0, 30))
 
+    @unittest.skipIf(COPIES_COUNT > 1, "copies free expired keys by themselves, and say nothing")
     def test_each_event_comes_once_while_keys_move(self):
         self.assertEqual(self.server[1].call("CONFIG", "SET", "notify-keyspace-events", "EAn"), OK)
         subscribers = [self.client_of(node, ("PSUBSCRIBE", "__keyevent@0__:*"))
