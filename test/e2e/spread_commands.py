@@ -450,6 +450,27 @@ class Interrupted(unittest.TestCase):
         self.assertEqual(plain(self.client.call("MGET", own, other)), [b"1", None])
 
 
+class Counting(unittest.TestCase):
+    def test_dbsize_counts_a_partition_once_that_arrives_while_it_waits(self):
+        """Only with copies does a partition arrive behind a waiting command, as nothing is sent."""
+        cluster = self.enterContext(Spread("--busy-reply-threshold", 0, copies_count=3, size=4,
+                                           partitions=16, election_ms=500))
+        cluster.wait_settled()
+        self.assertTrue(eventually(lambda: all(share(node) == 4 for node in cluster), 30))
+        giver, taker = cluster[3], cluster[1]
+        key, before = cluster.key_on(taker), share(taker)
+        script, counter = (self.enterContext(node.client(SECONDS_MAX)) for node in (taker, cluster[2]))
+        counter.call("MSET", *itertools.chain(*((name, 0) for name in range(1000))))
+        script.send("EVAL_RO", "redis.log(3, 'has the key') while true do end", 1, key)
+        taker.wait_log("has the key")
+        counter.send("DBSIZE")
+        self.assertTrue(eventually(lambda: "cmdstat_dbsize" in info(giver, "commandstats")))
+        self.assertEqual(giver.call("CLUSTER", "DRAIN"), OK)
+        self.assertTrue(eventually(lambda: share(taker) > before, 30))
+        self.assertEqual(taker.call("SCRIPT", "KILL"), OK)
+        self.assertEqual(counter.read(), number(1000))
+
+
 class Module(Case):
     @classmethod
     def setUpClass(cls):

@@ -193,7 +193,8 @@ class Passwords(SharedCase):
         eager.send("GET", key)
         watcher.send("MONITOR")
         node.resume()
-        self.assertEqual(old.call("GET", key), bulk("secret"))
+        if COPIES_COUNT == 1:   # otherwise it may have lost partitions, and closes waiting clients
+            self.assertEqual(old.call("GET", key), bulk("secret"))
         idle.send("GET", key)
         for stranger in eager, watcher, idle:
             with contextlib.suppress(OSError, resp.Closed):
