@@ -2,14 +2,19 @@ image: localhost/gofish:0.2.0
 imagePullSecrets: []
 
 # false = a database: each pod has all keys, on its volume.
-# true = a cache: each pod has a share of the keys, in memory, and there may be any number of pods.
+# true = each pod has a share of the keys, and there may be any number of pods.
 # It cannot change after the installation.
 spread: false
 
-# 3 or 5: the pods of a database, or the founders of a cache. It cannot change either.
+# With `spread`: 1 = a cache, in memory. 3 or 5 = so many pods have each key on their volumes.
+# It cannot change either.
+copies: 1
+
+# 3 or 5: the pods of a database, or the founders with `spread`. It cannot change either.
 size: 3
 
-# The pods of a cache; at least `size`. Empty = as many as there are, so `kubectl scale` lasts.
+# The pods with `spread`; at least `size` and `copies`.
+# Empty = as many as there are, so `kubectl scale` lasts.
 replicas: ""
 
 # What clients give with AUTH, and what the nodes prove to each other.
@@ -18,7 +23,7 @@ password: ""
 clusterSecret: ""
 # It works as well as `password`, while that is being changed: ../README.md has the steps.
 secondPassword: ""
-# For port 26379, which a cache lacks. Empty = none, which is what many Sentinel clients expect.
+# For port 26379, which `spread` lacks. Empty = none, which is what many Sentinel clients expect.
 sentinelPassword: ""
 sentinelSecondPassword: ""
 # Instead of all five: the name of your own Secret, with the keys `password` and `cluster-secret`,

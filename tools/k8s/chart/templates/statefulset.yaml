@@ -8,7 +8,13 @@
 {{- if not (kindIs "bool" $spread | or (kindIs "invalid" $spread)) }}
   {{- fail "spread must be true or false" }}
 {{- end }}
-{{- $replicas := $size }}
+{{- $copies := int (.Values.copies | default 1) }}
+{{- if not (has $copies (list 1 3 5)) | or (and (gt $copies 1) (not $spread)) }}
+  {{- fail "copies needs spread, and must be 1, 3 or 5" }}
+{{- end }}
+{{- $cache := and $spread (eq $copies 1) }}
+{{- $least := max $size $copies }}
+{{- $replicas := $least }}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
   {{- $args := (first .spec.template.spec.containers).args }}
   {{- if not (has (printf "--cluster-size=%d" $size) $args) }}
@@ -18,12 +24,15 @@
     {{- fail "spread cannot change: install another release" }}
   {{- end }}
   {{- if $spread }}
-    {{- $replicas = max $size .spec.replicas }}
+    {{- if not (has (printf "--cluster-copies=%d" $copies) $args) }}
+      {{- fail "copies cannot change: install another release" }}
+    {{- end }}
+    {{- $replicas = max $least .spec.replicas }}
   {{- end }}
 {{- end }}
 {{- with .Values.replicas }}
-  {{- if or (not $spread) (lt (int .) $size) }}
-    {{- fail "replicas needs spread, and must be at least size" }}
+  {{- if or (not $spread) (lt (int .) $least) }}
+    {{- fail "replicas needs spread, and must be at least size and copies" }}
   {{- end }}
   {{- $replicas = int . }}
 {{- end }}
@@ -47,9 +56,12 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      {{- if $spread }}
+      {{- if $cache }}
       # A pod gives its keys away before it ends, and a founder waits until the majority can spare
       # it. A pod that is killed earlier loses its keys.
+      {{- else if $spread }}
+      # A pod waits until its partitions can spare it. Pods that stop together first give their
+      # copies to the others.
       {{- else }}
       # An update also stops a pod while another one is down. That pod then goes on serving, until
       # the majority can spare it. Otherwise a stop takes seconds.
@@ -95,8 +107,12 @@ spec:
             {{- if $spread }}
             - --node-name=$(POD).{{ $name }}.$(NAMESPACE).svc
             - --cluster-leaders=spread
-            - --cluster-copies=1
+            - --cluster-copies={{ $copies }}
+            {{- if $cache }}
             - --durability=none
+            {{- else }}
+            - --cluster-zone=$(ZONE)
+            {{- end }}
             {{- else }}
             - --balancer-port=6380
             - --sentinel-port=26379
@@ -113,6 +129,11 @@ spec:
             - name: POD
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
+            {{- end }}
+            {{- if gt $copies 1 }}
+            - name: ZONE # empty, unless Kubernetes copies this label from the machine
+              valueFrom:
+                fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
             {{- end }}
             - name: GOFISH_REQUIREPASS
               valueFrom:
@@ -174,4 +195,4 @@ spec:
         storageClassName: {{ . }}
         {{- end }}
         resources:
-          requests: {storage: {{ .Values.storage.size | default (ternary "8Gi" "1Gi" (not $spread)) }}}
+          requests: {storage: {{ .Values.storage.size | default (ternary "8Gi" "1Gi" (not $cache)) }}}
