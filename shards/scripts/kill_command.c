@@ -192,13 +192,15 @@ bool gf_scripts_stop(struct gf_worker *worker)
     return endless;
 }
 
-/* One that has no keys here is in nobody's way, and its client may still be connected. */
+/* A deposed leader waits for all scripts. In a spread cluster, one that has no keys here is in
+ * nobody's way, and its client may still be connected. */
 void gf_scripts_abort(struct gf_worker *worker)
 {
     for (struct gf_eval_run *run = run_next(worker, NULL); run; run = run_next(worker, run)) {
         struct gf_hold *hold = &run->batch->hold;
 
-        hold->killed |= hold->touched.count > 0 || hold->all_since_ms != 0;
+        hold->killed |=
+            !worker->durable.serving || hold->touched.count > 0 || hold->all_since_ms != 0;
     }
 }
 

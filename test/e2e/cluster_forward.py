@@ -279,11 +279,12 @@ class LeaderChanges(Case):
         self.hand_over([self.follower, self.other], self.leader.end)
 
     def test_leader_hangs(self):
-        """A request that went to it is not sent again. When it wakes up, its script is aborted."""
+        """A request that went to it is not sent again. When it wakes up, its scripts are aborted."""
         idle = self.connect(self.follower, "SELECT 1", "SET k v")
         direct, looping = self.connect(self.leader), self.connect(self.leader, "CLIENT SETNAME loop")
         looping.send("EVAL", "redis.call('set', KEYS[1], 1) while true do end", 1, "half")
-        self.wait(lambda: listed(self.leader, "loop")["cmd"] == "eval")
+        self.connect(self.leader, "CLIENT SETNAME keyless").send("EVAL", "while true do end", 0)
+        self.wait(lambda: all(listed(self.leader, name)["cmd"] == "eval" for name in ("loop", "keyless")))
         self.leader.pause()
         try:
             self.client.send("INCR", "n")
