@@ -88,7 +88,8 @@ static struct gf_link *queue_find(struct gf_list *queue, const struct gf_job *be
     return link;
 }
 
-/* The next job of the queue, if there is time and its keys are free. */
+/* The next job of the queue, if there is time and its keys are free. A hold that is prepared for
+ * a script over nodes logs no more changes. */
 static struct gf_job *job_next(struct gf_batch *batch)
 {
     struct gf_hold *hold = &batch->hold;
@@ -96,7 +97,7 @@ static struct gf_job *job_next(struct gf_batch *batch)
     struct gf_link *link = queue_find(&scripts->queue, batch->job);
     struct gf_job *job = link != &scripts->queue.head ? job_of(link) : NULL;
 
-    if (!job || (batch->job->is_hot && !job->is_hot) || hold->is_long ||
+    if (!job || (batch->job->is_hot && !job->is_hot) || hold->is_long || hold->txn.is_prepared ||
         gf_slice_duration_ns(hold->worker, &hold->slice) >= BATCH_NS)
         return NULL;
     gf_list_remove(link);
