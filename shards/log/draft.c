@@ -99,6 +99,20 @@ bool gf_draft_fits_twice(const struct gf_worker *worker, const struct gf_value *
     return (limit == 0 || needed <= limit - limit / SPARED_PART) && gf_reserve_promise(size, 0);
 }
 
+void gf_draft_discard_all(struct gf_worker *worker, const struct gf_staged_entry *undone)
+{
+    struct gf_entry_reader reader = {0};
+    struct gf_limits limits = {0};
+    enum gf_entry_result what;
+
+    gf_entry_read(&reader, (struct gf_bytes){undone->entry.data, undone->entry.size}, &limits);
+    while ((what = gf_entry_next(&reader)) != GF_ENTRY_END && what != GF_ENTRY_DAMAGED) {
+        if ((what == GF_ENTRY_VALUE || what == GF_ENTRY_DRAFT) && reader.value.draft != 0)
+            gf_record_discard(worker, undone->partition, reader.value.draft);
+    }
+    gf_entry_reader_deinit(&reader);
+}
+
 /* The command holds its keys, and a rewrite may be waiting for them. So may the commands that would
  * make room on a full disk. Neither is waited for here. */
 bool gf_draft_must_wait(struct gf_worker *worker)

@@ -10,7 +10,8 @@
  *                '---------------- change nothing ------------------'     '- RENAME a b, atomic -'
  *
  * Whoever replays the log builds the value aside, and puts it under its key at STORE
- * (replay_pieces.h). If a crash or a new leader comes first, the next writer discards the draft.
+ * (replay_pieces.h). If a crash or a new leader comes first, the next writer discards the draft. So
+ * does a transaction over nodes that is undone.
  *
  * A reader that begins at a rewrite may have missed the first pieces. It does not need them: the
  * key was locked from the first piece to the STORE, so that rewrite reaches the key afterwards.
@@ -27,6 +28,7 @@
 
 struct gf_pace;
 struct gf_run;
+struct gf_staged_entry;
 struct gf_value;
 struct gf_worker;
 
@@ -62,6 +64,9 @@ bool gf_draft_fits_whole(const struct gf_worker *worker, const struct gf_value *
 /* gf_draft_fits_twice - a node like this one could hold `value` once more. It has to if the value
  * is renamed: the draft is complete before the old key goes. */
 bool gf_draft_fits_twice(const struct gf_worker *worker, const struct gf_value *value);
+
+/* gf_draft_discard_all - the entry will never count, so its drafts are discarded. */
+void gf_draft_discard_all(struct gf_worker *worker, const struct gf_staged_entry *undone);
 
 /* gf_draft_must_wait - this core's log has enough pieces for now. */
 bool gf_draft_must_wait(struct gf_worker *worker);

@@ -3,6 +3,7 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "shards/log/draft.h"
 #include "shards/log/joint_commit.h"
 #include "shards/log/record.h"
 #include "shards/log/replay_joint.h"
@@ -151,6 +152,8 @@ void gf_open_joints_decide(struct gf_worker *worker, const struct gf_joint *join
             partition_decide_spread(worker, entry->partition, joint);
         else
             partition_decide(worker, entry->partition, joint->number, floor);
+        if (joint->is_aborted)
+            gf_draft_discard_all(worker, entry);
     }
     gf_list_remove(&share->link);
     *share = (struct share){

@@ -5,6 +5,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
+#include "shards/log/draft.h"
 #include "shards/log/open_joints.h"
 #include "shards/server.h"
 #include "shards/txn/txn_parts.h"
@@ -253,7 +254,14 @@ bool gf_txn_has_changes(const struct gf_txn *txn)
 
 void gf_txn_discard(struct gf_txn *txn)
 {
-    gf_staged_entries_free(txn->terms.joint.staged);
-    txn->terms.joint.staged = NULL;
-    txn->terms.joint.is_aborted = txn->is_prepared;
+    struct gf_joint *joint = &txn->terms.joint;
+    struct gf_staged_entry *undone = joint->staged;
+
+    joint->staged = NULL;
+    joint->is_aborted = txn->is_prepared;
+    txn->worker->record.staged = &joint->staged;
+    for (const struct gf_staged_entry *entry = undone; entry; entry = entry->next)
+        gf_draft_discard_all(txn->worker, entry);
+    txn->worker->record.staged = NULL;
+    gf_staged_entries_free(undone);
 }

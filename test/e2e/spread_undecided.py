@@ -15,6 +15,10 @@ from support.fixture import eventually, run      # noqa: E402
 UNTIL_LOST = """redis.call('set', KEYS[1], 'new') redis.call('publish', 'news', 'undone')
                 while true do redis.call('get', KEYS[2]) end"""
 TELL = "redis.call('set', KEYS[1], 'new') return redis.call(ARGV[1], 'news', 'written')"
+STRAY = """redis.call('incr', KEYS[1]) redis.call('incr', KEYS[2])
+           if ARGV[1] then redis.call('incr', ARGV[1]) end return 1 --"""
+COPY_UNTIL_LOST = """for place = 3, #KEYS do redis.call('copy', KEYS[1], KEYS[place]) end
+                     while true do redis.call('get', KEYS[2]) end"""
 
 
 class Messages(unittest.TestCase):
@@ -49,6 +53,45 @@ class Messages(unittest.TestCase):
             writer.call("PUBLISH", "news", "next")
         for client in clients:
             self.assertEqual(resp.plain(client.read())[-1], b"next")
+
+
+class Logs(unittest.TestCase):
+    def setUp(self):
+        self.cluster = self.enterContext(Spread(*COPIES, partitions=16))
+        self.cluster.wait_settled()
+
+    def keys_on(self, node):
+        """Some are in different partitions."""
+        return [self.cluster.key_on(node, f"key{number}") for number in range(8)]
+
+    def test_the_scripts_behind_one_that_strays_are_logged(self):
+        first, second, _ = self.cluster
+        counter, *others = self.keys_on(first)
+        far = self.cluster.key_on(second)
+        with first.client(60) as client:
+            for number, other in enumerate(others):
+                words = ("EVAL", STRAY + str(number), 2, counter, other)
+                for requests in [words] * 3, [(*words, far), words, words]:
+                    self.assertEqual(client.pipeline(requests), [resp.number(1)] * 3)
+        first.kill()
+        self.assertEqual(int(second.call("GET", counter).value), 6 * len(others))
+
+    def test_followers_drop_a_large_value_whose_write_is_undone(self):
+        follower, leader, lost = self.cluster
+        source, *targets = self.keys_on(leader)
+        far = self.cluster.key_on(lost)
+        size = 4 << 20
+        leader.call("SET", source, os.urandom(size))
+
+        def data():
+            return int(info(follower, "memory")["used_memory_dataset"])
+
+        with follower.client(60) as writer:
+            writer.send("EVAL", COPY_UNTIL_LOST, 2 + len(targets), source, far, *targets)
+            self.assertTrue(eventually(lambda: "cmdstat_get" in info(lost, "commandstats") and data() > 2 * size))
+            lost.kill()
+            self.assertIn(b"was lost", writer.read().value)
+        self.assertTrue(eventually(lambda: data() < 2 * size), data())
 
 
 class LostMajority(unittest.TestCase):
