@@ -12,7 +12,8 @@
 #define RANK_TICKS 2u
 #define DOUBLINGS_MAX 3u
 #define WISH_TICKS (2 * GF_ELECTION_TICKS) /* for which the wanted leader stands alone */
-#define SUSPECT_TICKS 6u                   /* of silence, that a broken connection counts as */
+#define PLEAS_MAX 3u     /* then the wanted leader counts as cut off from the actual one */
+#define SUSPECT_TICKS 6u /* of silence, that a broken connection counts as */
 
 /* Terms that pass without a leader may mean that votes take longer than an election, because disks
  * are slow. So the patience grows with them. */
@@ -34,6 +35,8 @@ static void leader_note(struct gf_replica *replica, uint32_t seat)
 {
     if (replica->leader != seat && replica->set->options.changed)
         gf_replicas_defer(replica->set, replica->set->options.changed);
+    if (replica->leader != seat)
+        replica->pleas = 0;
     replica->leader = seat;
 }
 
@@ -149,10 +152,23 @@ static bool is_standing(const struct gf_replica *replica)
     return gf_consensus_campaigns(replica) && replica->patience > 1;
 }
 
+/* The wanted leader stands at each tick. If its log stays behind, it does not hear the actual one,
+ * which may never learn of the wish. Then the followers stand, by rank, and the winner hands over.
+ * Returns whether it is this one's turn. */
+static bool plea_hear(struct gf_replica *replica, uint64_t peer, const struct gf_rpc *message)
+{
+    if (peer != replica->wish.leader || replica->leads || !is_behind(message, &replica->history))
+        return false;
+    replica->pleas = message->index == replica->plea_index ? replica->pleas + 1 : 0;
+    replica->plea_index = message->index;
+    return replica->pleas > PLEAS_MAX + gf_wish_rank(replica);
+}
+
 void gf_election_canvassed(struct gf_replica *replica, uint64_t peer, const struct gf_rpc *message)
 {
     bool is_pre_vote = (message->kind & GF_VOTE_PRE) != 0;
-    bool is_loyal = replica->leader != GF_NO_SEAT &&
+    bool is_due = is_pre_vote && plea_hear(replica, peer, message);
+    bool is_loyal = replica->leader != GF_NO_SEAT && replica->pleas < PLEAS_MAX &&
                     replica->leader != gf_seating_find(replica, peer) &&
                     replica->wish.leader != peer;
 
@@ -166,7 +182,7 @@ void gf_election_canvassed(struct gf_replica *replica, uint64_t peer, const stru
     gf_consensus_canvassed(replica, peer, message);
     if (replica->history.vote == peer && !is_pre_vote)
         patience_renew(replica);
-    else if (is_pre_vote && replica->leader == GF_NO_SEAT && !is_standing(replica) &&
+    else if (is_pre_vote && (replica->leader == GF_NO_SEAT || is_due) && !is_standing(replica) &&
              is_behind(message, &replica->history))
         campaign(replica);
 }

@@ -75,6 +75,8 @@ struct gf_replica {
     uint64_t asked_base;  /* a member wants a later base than this one */
     uint64_t still_index; /* history.last_index, as carry.c has seen it ... */
     uint64_t still_tick;  /* ... since this tick */
+    uint64_t plea_index;  /* at which the wanted leader's log ends, behind this one ... */
+    uint32_t pleas;       /* ... in so many of its pre-votes, while another node has led */
 };
 
 /* What replication tells its journal. */

@@ -15,6 +15,8 @@ void gf_group_wish(struct gf_replicas *replicas, uint16_t group, const struct gf
 {
     struct gf_replica *replica = gf_replica_find(replicas, group);
 
+    if (replica->wish.leader != wish->leader)
+        replica->pleas = 0;
     replica->wish = *wish;
     if (!replicas->runs || replicas->is_stale)
         return;
