@@ -42,6 +42,7 @@ static void line_check(struct sim_member *member, const char *line)
     static const char *const alarms[] = {"cannot be applied", "it has sent",     "it claims",
                                          "its log differs",   "it acknowledges", "an old copy"};
 
+    member->cluster->undo_failures += strstr(line, "it cannot undo") != NULL;
     if (member->is_old_copy && strstr(line, "an old copy")) {
         member->is_old_copy = false;
         return;

@@ -61,6 +61,12 @@ static void isolate(struct sim_member *victim)
     separate(victim->cluster, bit_of(victim), UINT64_MAX);
 }
 
+void sim_faults_isolate(struct sim_member *victim, const struct sim_member *spared)
+{
+    sim_cluster_say(victim->cluster, "FAULT isolate, node %u", victim->seat);
+    separate(victim->cluster, bit_of(victim), spared ? ~bit_of(spared) : UINT64_MAX);
+}
+
 static void split(struct sim_member *victim)
 {
     uint64_t side = bit_of(victim) | seats_draw(victim->cluster);
@@ -336,9 +342,10 @@ static void forget(struct sim_member *victim)
 
 void sim_faults_rewrite(struct sim_member *member)
 {
-    uint16_t cores = member && sim_member_view(member) ? member->node.server.cores_count : 0;
-
-    for (uint16_t core = 0; core < cores; core++) {
+    if (!member || !member->runs || member->node.started < member->node.server.cores_count ||
+        atomic_load(&member->node.server.has_left))
+        return;
+    for (uint16_t core = 0; core < member->node.server.cores_count; core++) {
         struct gf_worker *worker = sim_member_enter(member, core);
 
         if (worker->record.on && !worker->compact.asked)

@@ -27,6 +27,9 @@ void sim_faults_lose(struct sim_member *victim);
 /* sim_faults_strike_copies - the faults of a cache, and those that need logs. */
 void sim_faults_strike_copies(struct sim_member *victim);
 
+/* sim_faults_isolate - the victim reaches no other node but `spared`, which may be NULL. */
+void sim_faults_isolate(struct sim_member *victim, const struct sim_member *spared);
+
 /* sim_faults_rewrite - as BGREWRITEAOF on this node. */
 void sim_faults_rewrite(struct sim_member *member);
 

@@ -9,6 +9,7 @@
 #include "sim/spread/pushes.h"
 
 #define LOOKS_PER_TIMEOUT 10
+#define PROBES_MAX 3
 #define AIM_STEPS_MAX 60 /* within the delicate state */
 #define DRIFT_FACTOR 8   /* clocks then differ by up to 4.8 %, and the leases allow 6.25 % */
 
@@ -156,6 +157,18 @@ int32_t sim_course_ask(struct sim_member *member, const char *format, ...)
     return sim_course.answer;
 }
 
+/* The first attempts may go to a node that is lost. */
+void sim_course_probe(struct sim_member *member, uint16_t partition)
+{
+    for (uint32_t left = PROBES_MAX; left > 0; left--) {
+        if (sim_course_ask(member, "INCR %s", sim_course_key(member, "probe", partition)) !=
+            SIM_NO_ANSWER)
+            return;
+    }
+    sim_health_print(member->cluster);
+    sim_fail(member->node.world, "partition %u has a majority, and takes no write", partition);
+}
+
 const char *sim_course_key(const struct sim_member *member, const char *prefix, uint16_t partition)
 {
     static char key[SIM_KEY_TEXT_MAX];
@@ -185,6 +198,52 @@ void sim_course_add(struct sim_cluster *cluster)
     sim_cluster_say(cluster, "JOIN node %u", member->seat);
     if (cluster->world->seed % 4 == 0)
         member->node.machine.drift_ppm *= DRIFT_FACTOR;
+}
+
+void sim_course_add_spares(struct sim_cluster *cluster, uint32_t spares_count)
+{
+    const struct gf_cluster_map *map = &sim_health_worker(cluster->members, 0)->directory->map;
+    uint32_t count = 0;
+
+    for (uint16_t node = 0; node < map->nodes_count; node++)
+        count += gf_map_node_takes(&map->nodes[node]);
+    for (; count < cluster->copies + spares_count && cluster->size < SIM_MACHINES_MAX; count++)
+        sim_course_add(cluster);
+    sim_course_await(cluster, sim_health_lack);
+}
+
+static bool has_majority(const struct sim_cluster *cluster, const struct gf_cluster_map *map,
+                         uint32_t partition)
+{
+    const struct gf_map_copies *copies = &map->partitions[partition].copies;
+    uint32_t count = 0;
+
+    for (const struct sim_member *it = cluster->members; it < cluster->members + cluster->size;
+         it++)
+        count += it->runs && gf_map_copies_have(copies, sim_health_node(map, it));
+    return 2 * count > copies->count;
+}
+
+uint64_t sim_course_crash_majority(uint16_t partition, const struct sim_member *spared)
+{
+    struct sim_cluster *cluster = spared->cluster;
+    const struct gf_cluster_map *map = &sim_health_worker(spared, 0)->directory->map;
+    uint32_t founders_left = cluster->founders / 2;
+    uint64_t alive = 0;
+
+    for (uint32_t seat = cluster->size; seat-- > 0 && has_majority(cluster, map, partition);) {
+        struct sim_member *member = &cluster->members[seat];
+
+        if (member == spared || (seat < cluster->founders && founders_left == 0) ||
+            !gf_map_copies_have(&map->partitions[partition].copies, sim_health_node(map, member)))
+            continue;
+        founders_left -= seat < cluster->founders;
+        sim_cluster_say(cluster, "FAULT crash_for_good, node %u", seat);
+        sim_member_crash(member, true, SIM_LASTING_NS);
+    }
+    for (uint32_t id = 0; id < cluster->partitions; id++)
+        alive |= (uint64_t)has_majority(cluster, map, id) << id;
+    return alive;
 }
 
 void sim_course_wipe(struct sim_member *member, uint64_t rest_ns)

@@ -8,6 +8,7 @@
 #define SIM_PATIENCE 40 /* for anything that must happen */
 #define SIM_AFTERMATH 3 /* until the last dead connection has been replaced */
 
+#define SIM_LASTING_NS (3600 * SIM_S) /* a rest that lasts until the faults are healed */
 #define SIM_NO_ANSWER (SIM_NIL + 1)
 
 struct sim_course {
@@ -39,6 +40,9 @@ void sim_course_quiet(struct sim_cluster *cluster);
 int32_t sim_course_ask(struct sim_member *member, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
+/* sim_course_probe - the partition must take a write through this node. */
+void sim_course_probe(struct sim_member *member, uint16_t partition);
+
 /* sim_course_key - a key of this partition; valid until the next call. */
 const char *sim_course_key(const struct sim_member *member, const char *prefix, uint16_t partition);
 
@@ -48,6 +52,13 @@ void sim_course_get_busy(struct sim_cluster *cluster);
 /* sim_course_draw - any node. sim_course_add - a new one starts. */
 struct sim_member *sim_course_draw(struct sim_cluster *cluster);
 void sim_course_add(struct sim_cluster *cluster);
+
+/* sim_course_add_spares - nodes join until so many could go. Then the cluster is healthy. */
+void sim_course_add_spares(struct sim_cluster *cluster, uint32_t spares_count);
+
+/* sim_course_crash_majority - copies of the partition crash for good until it has no majority. The
+ * founders keep theirs, and `spared` stays. Returns a bit for each partition that still has one. */
+uint64_t sim_course_crash_majority(uint16_t partition, const struct sim_member *spared);
 
 /* sim_course_wipe - the node crashes, and starts with an empty disk rest_ns later. */
 void sim_course_wipe(struct sim_member *member, uint64_t rest_ns);

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "shards/nodes/state.h"
 #include "shards/peers/identity.h"
 #include "shards/peers/peers.h"
 #include "shards/placement/planner.h"
@@ -73,6 +74,15 @@ struct sim_member *sim_health_owner(struct sim_cluster *cluster, uint16_t partit
             return &cluster->members[seat];
     }
     return NULL;
+}
+
+struct sim_member *sim_health_keeper(struct sim_cluster *cluster)
+{
+    struct sim_member *member = cluster->members;
+
+    while (!sim_health_worker(member, 0)->nodes->registrar)
+        SIM_CHECK(cluster->world, ++member < cluster->members + cluster->founders);
+    return member;
 }
 
 static bool has_lease(const struct sim_member *member, const struct gf_worker *worker)

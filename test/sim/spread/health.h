@@ -46,6 +46,9 @@ uint16_t sim_health_node(const struct gf_cluster_map *map, const struct sim_memb
 /* sim_health_owner - by the newest map that a running node has; or NULL. */
 struct sim_member *sim_health_owner(struct sim_cluster *cluster, uint16_t partition);
 
+/* sim_health_keeper - the leader of the map, in a healthy cluster. */
+struct sim_member *sim_health_keeper(struct sim_cluster *cluster);
+
 /* sim_health_is_ready - it has a lease, and is not to stop. */
 bool sim_health_is_ready(const struct sim_member *member);
 

@@ -1,14 +1,11 @@
 /* Nodes lose their copies, and get others. See trials.h. */
 #include "sim/spread/trials.h"
 
-#include <stdio.h>
-
 #include "sim/cluster/faults.h"
 #include "sim/spread/copies.h"
 #include "sim/spread/course.h"
 
 #define RETIRED_MAX 3
-#define LASTING_NS (3600 * SIM_S)
 
 static uint64_t leaving; /* a bit for each seat that is to hold nothing */
 
@@ -20,26 +17,6 @@ static const struct gf_cluster_map *map_of(const struct sim_member *member)
 static bool is_leaving(const struct sim_member *member)
 {
     return leaving >> member->seat & 1;
-}
-
-static uint32_t takers_count(const struct sim_cluster *cluster)
-{
-    const struct gf_cluster_map *map = map_of(cluster->members);
-    uint32_t count = 0;
-
-    for (uint16_t node = 0; node < map->nodes_count; node++)
-        count += gf_map_node_takes(&map->nodes[node]);
-    return count;
-}
-
-/* Nodes join until so many could go. */
-static void spares_add(struct sim_cluster *cluster, uint32_t spares_count)
-{
-    for (uint32_t count = takers_count(cluster);
-         count < cluster->copies + spares_count && cluster->size < SIM_MACHINES_MAX; count++)
-        sim_course_add(cluster);
-    sim_course_await(cluster, sim_health_lack);
-    leaving = 0;
 }
 
 /* By the map of a node that stays, as an operator would see it. */
@@ -70,14 +47,13 @@ static void drain(const struct sim_member *member)
 /* Nodes drop their logs, and get them back, mostly from the same leaders. Some restart between. */
 void sim_trial_regain(struct sim_cluster *cluster)
 {
-    spares_add(cluster, 2);
+    sim_course_add_spares(cluster, 2);
     for (uint32_t left = 2; left > 0; left--) {
         struct sim_member *pair[] = {sim_course_draw(cluster), sim_course_draw(cluster)};
 
         sim_course_get_busy(cluster);
-        leaving = 0;
-        drain(pair[0]);
-        drain(pair[1]);
+        sim_course_drain(pair[0], false);
+        sim_course_drain(pair[1], false);
         sim_cluster_run(cluster, sim_cluster_span(cluster, 6));
         for (size_t i = 0; i < GF_COUNT(pair); i++) {
             if (sim_one_in(cluster->world, 3)) {
@@ -97,7 +73,8 @@ void sim_trial_retire(struct sim_cluster *cluster)
 {
     uint32_t count = 1 + (uint32_t)sim_below(cluster->world, RETIRED_MAX);
 
-    spares_add(cluster, count);
+    sim_course_add_spares(cluster, count);
+    leaving = 0;
     for (; count > 0; count--) {
         sim_course_get_busy(cluster);
         drain(sim_course_draw(cluster));
@@ -115,7 +92,7 @@ void sim_trial_retire(struct sim_cluster *cluster)
     }
     for (uint32_t seat = cluster->founders; seat < cluster->size; seat++) {
         if (is_leaving(&cluster->members[seat]))
-            sim_course_wipe(&cluster->members[seat], LASTING_NS);
+            sim_course_wipe(&cluster->members[seat], SIM_LASTING_NS);
     }
     sim_course_get_busy(cluster);
     sim_cluster_run(cluster, sim_cluster_span(cluster, 4));
@@ -128,7 +105,7 @@ void sim_trial_replace(struct sim_cluster *cluster)
 {
     struct sim_member *first, *second;
 
-    spares_add(cluster, 1);
+    sim_course_add_spares(cluster, 1);
     first = sim_course_draw(cluster);
     do
         second = sim_course_draw(cluster);
@@ -140,7 +117,7 @@ void sim_trial_replace(struct sim_cluster *cluster)
     leaving = UINT64_C(1) << first->seat;
     sim_course_await(cluster, leaving_lack);
     sim_course_get_busy(cluster);
-    sim_course_wipe(second, LASTING_NS);
+    sim_course_wipe(second, SIM_LASTING_NS);
     sim_cluster_run(cluster, (GF_SILENCE_TIMEOUTS + 2 * SIM_AFTERMATH) * cluster->timeout_ns);
     for (struct sim_member *it = cluster->members;; it++) {
         if (it != first && it != second) {
@@ -150,64 +127,27 @@ void sim_trial_replace(struct sim_cluster *cluster)
     }
 }
 
-static uint32_t running_count(const struct sim_cluster *cluster, const struct gf_cluster_map *map,
-                              uint32_t partition)
-{
-    uint32_t count = 0;
-
-    for (uint32_t seat = 0; seat < cluster->size; seat++)
-        count += !is_leaving(&cluster->members[seat]) &&
-                 gf_map_copies_have(&map->partitions[partition].copies,
-                                    sim_health_node(map, &cluster->members[seat]));
-    return count;
-}
-
-/* Followers of the partition crash until it has no majority, if the founders can keep theirs. */
-static void followers_crash(struct sim_cluster *cluster, const struct gf_cluster_map *map,
-                            uint32_t partition)
-{
-    const struct gf_map_partition *it = &map->partitions[partition];
-    uint32_t founders_left = cluster->founders / 2;
-
-    for (uint32_t seat = cluster->size; seat-- > 0;) {
-        uint16_t node = sim_health_node(map, &cluster->members[seat]);
-
-        if (node == it->owner || !gf_map_copies_have(&it->copies, node) ||
-            2 * running_count(cluster, map, partition) < it->copies.count ||
-            (seat < cluster->founders && founders_left == 0))
-            continue;
-        founders_left -= seat < cluster->founders;
-        leaving |= UINT64_C(1) << seat;
-        sim_cluster_say(cluster, "FAULT crash, node %u", seat);
-        sim_member_crash(&cluster->members[seat], true, LASTING_NS);
-    }
-}
-
 /* One partition loses its majority. All that have theirs must take writes, also on the same core.
  * While more than a third of the nodes are down, no copy is replaced. */
 void sim_trial_lose_majority(struct sim_cluster *cluster)
 {
     uint16_t partition = (uint16_t)sim_below(cluster->world, cluster->partitions);
-    struct gf_cluster_map map = {0};
+    uint32_t copies_count, down_count = 0;
     struct sim_member *owner;
-    uint32_t copies_count;
+    uint64_t alive;
 
-    spares_add(cluster, 2);
+    sim_course_add_spares(cluster, 2);
     sim_course_quiet(cluster);
     owner = sim_health_owner(cluster, partition);
-    gf_cluster_map_copy(&map, map_of(owner));
     copies_count = sim_course.health.copies_count;
-    followers_crash(cluster, &map, partition);
+    alive = sim_course_crash_majority(partition, owner);
     sim_cluster_run(cluster, (GF_SILENCE_TIMEOUTS + 2 * SIM_AFTERMATH) * cluster->timeout_ns);
-    for (uint16_t id = 0; id < (uint16_t)cluster->partitions; id++) {
-        if (2 * running_count(cluster, &map, id) > map.partitions[id].copies.count &&
-            sim_course_ask(owner, "INCR %s", sim_course_key(owner, "probe", id)) == SIM_NO_ANSWER)
-            sim_fail(cluster->world, "partition %u has a majority, and takes no write", id);
-    }
-    if (3 * (uint32_t)__builtin_popcountll(leaving) > cluster->size &&
-        sim_course.health.copies_count != copies_count)
+    for (; alive != 0; alive &= alive - 1)
+        sim_course_probe(owner, (uint16_t)__builtin_ctzll(alive));
+    for (uint32_t seat = 0; seat < cluster->size; seat++)
+        down_count += !cluster->members[seat].runs;
+    if (3 * down_count > cluster->size && sim_course.health.copies_count != copies_count)
         sim_fail(cluster->world, "copies are replaced while many nodes are down");
-    gf_cluster_map_deinit(&map);
     sim_course.users.are_paused = false;
 }
 

@@ -12,5 +12,10 @@ void sim_trial_lose_founders(struct sim_cluster *cluster);
 
 /* Of leaders (successions.c). */
 void sim_trial_usurp(struct sim_cluster *cluster);
-void sim_trial_inherit(struct sim_cluster *cluster);
 void sim_trial_clocks(struct sim_cluster *cluster);
+
+/* Of joints (deals.c). */
+void sim_trial_inherit(struct sim_cluster *cluster);
+void sim_trial_maroon(struct sim_cluster *cluster);
+void sim_trial_suspend(struct sim_cluster *cluster);
+void sim_trial_overtake(struct sim_cluster *cluster);
