@@ -284,6 +284,7 @@ void gf_history_reset(struct gf_group_history *history, const struct gf_base *ba
     history->base.mark = history->state_mark;
     history->next_base = history->base;
     history->begun = history->base;
+    history->begun_size = 0;
     history->lacks_end = base->index > 1;
     history->bases_passed = 0;
     if (base->index == 1)

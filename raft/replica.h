@@ -73,6 +73,8 @@ struct gf_replica {
     bool is_changing;     /* it leads, and its members are not the wanted ones */
     uint64_t followed;    /* id of the last leader that it has answered in its term; or 0 */
     uint64_t asked_base;  /* a member wants a later base than this one */
+    uint64_t stale_base;  /* a new member waits for a later base than this one (wish.c); or 0 */
+    uint64_t stale_tick;  /* ... since this tick */
     uint64_t still_index; /* history.last_index, as carry.c has seen it ... */
     uint64_t still_tick;  /* ... since this tick */
     uint64_t plea_index;  /* at which the wanted leader's log ends, behind this one ... */

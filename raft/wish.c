@@ -7,8 +7,14 @@
 #include "raft/play.h"
 #include "raft/recovery.h"
 #include "raft/seating.h"
+#include "raft/segments.h"
+#include "raft/wal.h"
 
 #define MEMBERS_MAX (GF_GROUP_SEATS - 1) /* a node that is no member can seat them all */
+
+#define SCATTER_MAX 4u /* times its own entries, and a part of a segment: see is_scattered */
+#define ASKED_TICKS (10 * GF_ELECTION_TICKS) /* that a new member waits for a rewrite to begin */
+#define REWRITING_TICKS (600 * GF_ELECTION_TICKS) /* ... and to end */
 
 static uint32_t place_of(const struct gf_group_wish *wish, uint64_t id)
 {
@@ -116,6 +122,35 @@ static bool members_change(const struct gf_replica *replica, struct gf_members *
     return false;
 }
 
+/* To send the group's log, a scan would have to read far more of the other groups' entries. */
+static bool is_scattered(const struct gf_replica *replica)
+{
+    struct gf_wal *wal = replica->set->wal;
+    uint64_t segment_size = gf_wal_segments(wal)->new_size;
+    uint64_t size =
+        gf_wal_past(wal) - gf_wal_before(wal, replica->history.base.mark) + segment_size;
+
+    return size > gf_wal_left(wal) + segment_size / SCATTER_MAX +
+                      SCATTER_MAX * replica->history.begun_size;
+}
+
+/* A join would otherwise read the core's whole log once for each partition. */
+static bool awaits_rewrite(struct gf_replica *replica)
+{
+    const struct gf_group_history *history = &replica->history;
+    uint64_t tick = replica->set->tick;
+
+    if (!replica->serves || (replica->stale_base == 0 && !is_scattered(replica)))
+        return false;
+    if (replica->stale_base == 0) {
+        replica->stale_base = replica->asked_base = history->next_base.index;
+        replica->stale_tick = tick;
+    }
+    return history->base.index <= replica->stale_base &&
+           tick < replica->stale_tick +
+                      (history->begun.index > replica->stale_base ? REWRITING_TICKS : ASKED_TICKS);
+}
+
 void gf_wish_change_members(struct gf_replica *replica)
 {
     const struct gf_group_history *history = &replica->history;
@@ -123,11 +158,14 @@ void gf_wish_change_members(struct gf_replica *replica)
     char payload[GF_MEMBERS_SIZE_MAX];
 
     replica->is_changing = replica->wish.members_count > 0 && !gf_wish_is_met(replica);
+    if (!replica->is_changing)
+        replica->stale_base = 0;
     if (!replica->is_changing || !gf_replica_is_established(replica) ||
         history->members_index > history->commit_index)
         return;
     members = history->members;
-    if (!members_change(replica, &members))
+    if (!members_change(replica, &members) ||
+        (members.count > history->members.count && awaits_rewrite(replica)))
         return;
     gf_replica_append(replica, GF_ENTRY_MEMBERS, gf_members_format(&members, payload));
     gf_seating_follow(replica);

@@ -2,9 +2,10 @@
  *
  * A leader changes the members one at a time:
  *
- *     add a learner --> it catches up --> remove a dead voter --> promote --> remove a live one
+ * rewrite -> add a learner -> it catches up -> remove a dead voter -> promote -> remove a live one
  *
- * So a live copy goes only when its successor votes, and a dead one never raises the majority. A
+ * The rewrite puts all that the learner needs at the end of the core's log. A short log needs none.
+ * A live copy goes only when its successor votes, and a dead one never raises the majority. A
  * step depends only on the log and the wish, so a new wish may come at any time.
  */
 #pragma once

@@ -247,6 +247,7 @@ void gf_copies_look(struct gf_worker *worker, const struct gf_copies_order *orde
         gf_lanes_follow(worker);
         wishes_pass_on(worker);
     }
+    gf_compact_look(worker);
     hand_over_look(worker, &order->news);
     for (uint32_t i = 0; i < worker->owned_count; i++)
         lacks_quorum |= partition_look(worker, worker->owned[i], order, report);

@@ -34,6 +34,12 @@ def log_size(node):
     return int(info(node, "persistence")["aof_current_size"])
 
 
+def read_size(node):
+    """Bytes that it has read from a disk."""
+    with open(f"/proc/{node.pid}/io", encoding="ascii") as lines:
+        return int(dict(line.split(": ") for line in lines)["read_bytes"])
+
+
 class Case(unittest.TestCase):
     def start(self, *options, own=None, partitions=32, **settings):
         """`own` has further options for some nodes, by their numbers."""
@@ -146,7 +152,9 @@ class Logs(Case):
     def test_a_drained_node_gives_back_its_memory_and_its_disk(self):
         cluster = self.start(size=4, cores=(1, 1, 1, 2))
         self.fill(24 * MB)
+        before = sum(map(read_size, cluster))
         self.drain(cluster[3])
+        self.assertLess(sum(map(read_size, cluster)) - before, 300 * MB)   # not the whole log for each copy
         self.wait(lambda: data_size(cluster[3]) < MB and log_size(cluster[3]) <= 4 * MB)
         self.assertEqual(cluster[0].call("FLUSHALL"), resp.OK)
         self.wait(lambda: all(data_size(node) < MB and log_size(node) <= 6 * MB for node in cluster))
