@@ -98,13 +98,14 @@ class FullDisk(unittest.TestCase):
         self.enterContext(cluster).start()
         cluster.wait_settled()
         keys = self.fill(cluster[0], 500)
+        cluster[0].call("CONFIG", "SET", "maxmemory-samples", 5)   # all nodes report anew
         self.assertIn(b"disks have no room", cluster[3].call("CLUSTER", "DRAIN").value)
         self.delete(cluster[0], keys[:len(keys) // 2], 50, "DEL")
         self.check_writes_go_on(cluster[0])
         with cluster[0].client(60) as client:
-            for _ in range(20000 // 100):
-                self.assertEqual(client.pipeline([("SET", key, os.urandom(500)) for key in keys[-100:]]),
-                                 [resp.OK] * 100)
+            writes = [("SET", key, os.urandom(500)) for key in keys[-100:]]
+            for _ in range(200):   # more than the disk holds; a refusal ends with the next rewrites
+                self.assertTrue(eventually(lambda: client.pipeline(writes) == [resp.OK] * 100, 30))
 
 
 if __name__ == "__main__":

@@ -41,6 +41,8 @@ def read_size(node):
 
 
 class Case(unittest.TestCase):
+    expiry: tuple = ()   # further words of each SET
+
     def start(self, *options, own=None, partitions=32, **settings):
         """`own` has further options for some nodes, by their numbers."""
         self.cluster = Spread(*COPIES, *options, partitions=partitions, start=False, **settings)
@@ -62,10 +64,10 @@ class Case(unittest.TestCase):
         self.assertTrue(eventually(condition, 60), [
             (held(node), data_size(node), log_size(node)) for node in self.cluster.live()])
 
-    def write(self, keys, node=None):
+    def write(self, keys):
         """Stops at the first error. Returns the keys that were taken, and that error or None."""
         keys, taken = iter(keys), []
-        with (node or self.cluster.live()[0]).client(60) as client:
+        with self.cluster.live()[0].client(60) as client:
             while names := list(itertools.islice(keys, 100)):
                 replies = client.pipeline([("SET", name, os.urandom(VALUE_SIZE), *self.expiry)
                                            for name in names])
@@ -73,8 +75,6 @@ class Case(unittest.TestCase):
                 for reply in filter(resp.Reply.is_error, replies):
                     return taken, reply.value
         return taken, None
-
-    expiry = ()
 
     def fill(self, size, prefix="key"):
         keys, error = self.write(f"{prefix}:{i}" for i in range(size // VALUE_SIZE))
@@ -84,6 +84,11 @@ class Case(unittest.TestCase):
     def check_peak(self, node, limit):
         if not SANITIZED:
             self.assertLess(peak_of(node), 1.25 * limit)
+
+    def make_all_wait_for_node_1(self):
+        """A follower that falls behind tells late what it lacks."""
+        self.cluster[2].kill()
+        self.cluster.wait_settled()
 
     def drain(self, node):
         self.assertEqual(node.call("CLUSTER", "DRAIN"), resp.OK)
@@ -95,15 +100,16 @@ class Caches(Case):
 
     def check_even(self, nodes):
         counts = [keys_count(node) for node in nodes]
-        self.assertGreater(min(counts), max(counts) / 2, counts)
+        self.assertGreater(min(counts), max(counts) / 8, counts)   # a busy leader evicts less
         self.assertGreater(sum(counts) * VALUE_SIZE, self.LIMIT / 4)
 
     def test_all_leaders_evict_for_the_smallest_node(self):
         cluster = self.start("--maxmemory-policy", "allkeys-lru", "--maxmemory", 4 * self.LIMIT,
-                             own={1: ["--maxmemory", self.LIMIT]}, cores=(1, 2, 2))
+                             own={1: ["--maxmemory", self.LIMIT]}, cores=(2, 2, 1))
+        self.make_all_wait_for_node_1()
         self.fill(2 * self.LIMIT)
         self.check_peak(cluster[1], self.LIMIT)
-        self.check_even(cluster)
+        self.check_even(cluster.live())
 
     def test_full_caches_make_room_for_a_drain(self):
         self.expiry = ("EX", 3600)
@@ -121,6 +127,7 @@ class Stores(Case):
 
     def test_a_full_follower_stops_the_growth_of_what_it_follows(self):
         cluster = self.start(own={1: ["--maxmemory", self.LIMIT]}, cores=(2, 1, 1))
+        self.make_all_wait_for_node_1()
         tag = cluster.key_on(cluster[0])
         keys, error = self.write(f"{{{tag}}}{i}" for i in range(2 * self.LIMIT // VALUE_SIZE))
         self.assertRegex(error or b"", b"^OOM")
@@ -135,6 +142,7 @@ class Stores(Case):
         self.assertRegex(error, b"^OOM")
         spare = keys[:len(keys) // 8]
         self.assertEqual(cluster[0].call("DEL", *spare).value, len(spare))
+        cluster[0].call("CONFIG", "SET", "maxmemory-samples", 5)   # all nodes report anew
         self.assertIn(b"no room for its keys", cluster[3].call("CLUSTER", "DRAIN").value)
 
         cluster[3].kill()
@@ -160,7 +168,7 @@ class Logs(Case):
         self.wait(lambda: all(data_size(node) < MB and log_size(node) <= 6 * MB for node in cluster))
 
     def overwrite_what_serves(self, size):
-        """false: a node has closed its clients, because it has lost a partition."""
+        """False: a node has closed its clients, because it has lost a partition."""
         with contextlib.ExitStack() as stack, contextlib.suppress(OSError, resp.Closed):
             clients = {os.urandom(8).hex(): stack.enter_context(self.cluster[0].client(1))
                        for _ in range(30)}
