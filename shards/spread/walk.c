@@ -137,14 +137,15 @@ static void stop_take(struct scan *scan, struct gf_bytes reply)
     struct gf_bytes cursor = gf_resp_next_text(&rest);
     uint64_t number;
 
-    scan->has_answered = !gf_resp_is(reply, '*') || !gf_bytes_parse_u64(cursor, &number);
+    scan->has_answered =
+        !gf_resp_is(reply, '*') || !gf_resp_is(rest, '*') || !gf_bytes_parse_u64(cursor, &number);
     scan->goes_on = false;
     if (scan->has_answered) {
         gf_call_reply_with(scan->call, reply);
         return;
     }
     scan->words[1] = (struct gf_bytes){scan->cursor, gf_u64_format(scan->cursor, number)};
-    scan->keys_count += (uint64_t)gf_resp_number(rest);
+    scan->keys_count += gf_resp_count(rest);
     gf_chain_append(&scan->keys, gf_resp_body(rest));
     scan->goes_on = number != 0 && gf_scan_cursor_position(number) == 0 &&
                     scan->keys_count < count_of(scan->call);
