@@ -31,14 +31,15 @@ static bool number_of(struct gf_bytes word, uint64_t max, uint64_t *ret_number)
 }
 
 /* Reads are sent along with a @lock that may be refused. The partitions in a @lock are only its
- * sender's word. */
+ * sender's word. A hold may also have borrowed partitions whose logs take no entries. */
 static bool is_held(const struct step *step, struct gf_bytes key)
 {
     const struct gf_hold *hold = &step->batch->hold;
     struct gf_hold_key place = gf_hold_key_of(step->worker, key);
+    bool has_key = hold->all_since_ms != 0 || (gf_touched_find(&hold->touched, place.hash) &&
+                                               hold->uses[place.partition].is_listed);
 
-    return hold->all_since_ms != 0 ||
-           (gf_touched_find(&hold->touched, place.hash) && hold->uses[place.partition].is_listed);
+    return has_key && gf_record_is_served(step->worker, place.partition);
 }
 
 static bool answer_with(const struct step *step, const char *text)
