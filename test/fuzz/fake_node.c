@@ -5,6 +5,7 @@
 #include <endian.h>
 #include <stdio.h>
 
+#include "shards/peers/greeting.h"
 #include "shards/peers/identity.h"
 #include "shards/placement/wire_format.h"
 
@@ -72,12 +73,17 @@ static size_t hello_take(struct fake_end *end)
 
 static size_t handshake_take(const struct fake_node *fake, struct fake_end *end)
 {
+    const struct gf_proof_key *key = &fake->server->server.identity->key;
+    struct gf_greeting greeting;
     struct gf_frame frame;
     int size = gf_frame_parse(gf_buf_bytes(&end->in), &frame);
 
     GF_ASSERT(size >= 0);
     if (size == 0)
         return 0;
+    if (frame.kind == GF_FRAME_RELAY_CALL &&
+        gf_greeting_parse(&greeting, &frame, key, &end->nonces) == GF_OK && greeting.lane.id != 0)
+        return (size_t)size; /* the call of a lane gets no answer */
     if (frame.kind == GF_FRAME_CHALLENGE)
         memcpy(end->nonces.answerer, frame.body.data, GF_NONCE_SIZE);
     else

@@ -16,6 +16,13 @@
 #define FAKE_CIRCUITS 16 /* of a relay; those with higher numbers are passed over */
 #define FAKE_ANSWERERS 6
 
+/* The words of a beat, as relay_fuzz.c writes them. `node` is its life, cut life, id and name.
+ * `flags` are leaving, drained and loading. `rest` begins with the time. */
+#define FAKE_BEAT(node, flags, rest)                                                               \
+    "@beat #" node ",," FAKE_IP ",,7000,1,50,7000,0," flags ",0,0," rest
+#define FAKE_BEAT_END ",0,0,0,0,0,0,0,0,0,0,0,0" /* all that follows `is_gone` */
+#define FAKE_PLAIN "1,0,0,0,0,0" FAKE_BEAT_END
+
 struct fake_circuit {
     bool is_open;
     struct gf_resp_scanner scanner;

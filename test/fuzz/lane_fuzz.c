@@ -2,11 +2,13 @@
  *
  * Random bytes hardly ever make a message that fits. So the input is mostly read as steps of four
  * bytes, which describe messages near the replica's own term and index. No lie may end the process,
- * lower the commit index, or leave a log that does not open.
+ * lower the commit index, or leave a log that does not open. Each input is played twice, the second
+ * time in a spread cluster.
  */
 #include "fuzz/fuzz.h"
 #include "raft/journal/replica_fixture.h"
 #include "raft/journal/wal_memory.h"
+#include "raft/spread.h"
 
 #define STEP_SIZE 4u
 
@@ -17,21 +19,26 @@ enum step {
     STEP_RESTART,
     STEP_PROPOSE,
     STEP_BYTES,
+    STEP_WISH,
     STEPS_COUNT
 };
+
+_Static_assert(STEP_TICK == 023, "the seeds name steps by their numbers");
 
 #define SEED(text)                                                                                 \
     {                                                                                              \
         .data = (text), .size = sizeof(text) - 1                                                   \
     }
-#define SYNC "\17\0\0\0"
-#define FOLLOW "\1\1\0\0\1\0\0\3\1\0\0\4" SYNC "\1\0\0\172\2\0\0\0\20\0\0\0\1\5\0\0"
-#define LEAD SYNC "\16\14\0\0\14\1\0\5" SYNC "\14\0\0\4" SYNC "\7\0\0\0\22\0\0\0" SYNC "\7\0\0\0"
+#define SYNC "\24\0\0\0"
+#define FOLLOW "\1\1\0\0\1\0\0\3\1\0\0\4" SYNC "\1\0\0\172\2\0\0\0\25\0\0\0\1\5\0\0"
+#define LEAD SYNC "\23\37\0\0\14\1\0\5" SYNC "\14\0\0\4" SYNC "\7\0\0\0\27\0\0\0" SYNC "\7\0\0\0"
 
 const struct gf_bytes fuzz_seeds[] = {
-    SEED(FOLLOW "\4\14\0\70" SYNC "\21\0\0\0" FOLLOW "\5\0\0\0\13\1\0\2"),
-    SEED(LEAD "\10\10\1\0\16\3\0\0\11\0\0\0\12\0\0\0" FOLLOW LEAD),
-    SEED("\23\0\0\0\6\0\0\0\1\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0"),
+    SEED(FOLLOW "\4\14\0\70" SYNC "\26\0\0\0" FOLLOW "\5\0\0\0\13\1\0\2"),
+    SEED(LEAD "\10\10\1\0\23\3\0\0\11\0\0\0\12\0\0\0" FOLLOW LEAD),
+    SEED("\31\7\0\4" LEAD "\16\0\0\0\20\0\0\0\21\0\1\0\22\0\0\1\31\13\0\11\7\0\0\0" FOLLOW
+         "\31\6\0\22" SYNC FOLLOW "\17\0\0\0"),
+    SEED("\30\0\0\0\6\0\0\0\1\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0"),
     {0},
 };
 
@@ -67,7 +74,28 @@ static const char *message_send(struct replica_fixture *f, uint32_t seat, const 
     }
     if (message.type == GF_RPC_RESET || (payload.size > 0 && message.kind == GF_ENTRY_MEMBERS))
         payload = gf_members_format(&members, bytes);
+    if (message.type == GF_RPC_POLL || message.type == GF_RPC_POLLED || message.type == GF_RPC_NEED)
+        message.term = 0;
     return replica_tell(f, seat, message, payload);
+}
+
+/* As a map would say it. The fourth node has no lane. */
+static void wish_tell(struct replica_fixture *f, const uint8_t *step)
+{
+    const struct gf_group_history *history = f->history;
+    struct gf_group_wish wish = {.leader = PEER_ID(step[3] & 3),
+                                 .heir = step[3] & 8 ? PEER_ID(1) : 0};
+
+    for (uint32_t i = 0; i < 4; i++) {
+        if (step[1] >> i & 1)
+            wish.members[wish.members_count++] = PEER_ID(i);
+    }
+    if (step[3] & 16) {
+        wish.agreed_index = history->last_index;
+        wish.agreed_term = history->term;
+    }
+    gf_group_wish(f->set, 0, &wish);
+    replica_turn(f);
 }
 
 static const char *step_run(struct replica_fixture *f, uint32_t seat, const uint8_t *step,
@@ -94,9 +122,31 @@ static const char *step_run(struct replica_fixture *f, uint32_t seat, const uint
     case STEP_BYTES:
         return gf_lane_receive(f->peers[seat].lane,
                                (struct gf_bytes){(const char *)step + STEP_SIZE, rest_size});
+    case STEP_WISH:
+        if (f->is_spread)
+            wish_tell(f, step);
+        return NULL;
     default:
         return message_send(f, seat, step);
     }
+}
+
+/* A replica that the map has removed drops its log. */
+static void input_play(struct replica_fixture *f, const uint8_t *data, size_t size)
+{
+    for (; size >= STEP_SIZE; data += STEP_SIZE, size -= STEP_SIZE) {
+        uint64_t commit_index = f->history->commit_index;
+        uint32_t seat = 1 + (data[2] & 1u);
+
+        if (step_run(f, seat, data, size - STEP_SIZE))
+            replica_connect(f, PEER_ID(seat));
+        gf_history_check(f->history);
+        GF_ASSERT(f->history->commit_index >= commit_index ||
+                  (f->history->floor > 0 && f->history->last_index == 1));
+    }
+    replica_restart(f);
+    (void)replica_play(f);
+    replica_deinit(f);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -104,17 +154,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     static struct replica_fixture f;
 
     replica_init(&f);
-    for (; size >= STEP_SIZE; data += STEP_SIZE, size -= STEP_SIZE) {
-        uint64_t commit_index = f.history->commit_index;
-        uint32_t seat = 1 + (data[2] & 1u);
-
-        if (step_run(&f, seat, data, size - STEP_SIZE))
-            replica_connect(&f, PEER_ID(seat));
-        gf_history_check(f.history);
-        GF_ASSERT(f.history->commit_index >= commit_index);
-    }
-    replica_restart(&f);
-    (void)replica_play(&f);
-    replica_deinit(&f);
+    input_play(&f, data, size);
+    replica_init_spread(&f);
+    input_play(&f, data, size);
     return 0;
 }

@@ -2,6 +2,8 @@
  * directions: it sends only frames and RESP, needs little memory, stops, and leaves nothing.
  *
  * The input is lines. If it begins with "=", the server leads the map. Otherwise it has joined.
+ * After "==" the cluster has copies, and the server owns all partitions, as their only voter.
+ * After "===" another node is there first, and owns them.
  *
  *   0 .. 7 words      a request on that circuit; 4 to 7 go to core 1
  *   t n version db flags    terms for circuit n; the version is added to the map's
@@ -36,6 +38,7 @@
 #include "modules/keyspace/payload.h"
 #include "modules/keyspace/pieces.h"
 #include "modules/registry.h"
+#include "shards/log/datadir.h"
 #include "shards/peers/identity.h"
 #include "shards/placement/directory.h"
 #include "shards/placement/wire_format.h"
@@ -95,6 +98,7 @@ static const char *const odd_words[] = {
     "SUBSCRIBE",
     "RESET",
     "@lock",
+    "@prepare",
     "@commit",
 };
 
@@ -136,6 +140,8 @@ static struct run {
     struct sim_node node;
     struct fake_node fake;
     bool leads;
+    bool has_copies;
+    bool fake_waits; /* with its first beat, until the server has a lease */
     bool twists;
     struct gf_cluster_map map;  /* of the leader that is played here */
     struct fake_end *beats_end; /* where the server has last sent a beat; or NULL */
@@ -444,10 +450,12 @@ static void step(void)
     if (sim_node_is_stopping(&run.node) || run.node.started < run.node.server.cores_count)
         return;
     fake_node_poll(&run.fake);
-    if (run.leads && run.world.now_ns >= run.beat_ns) {
+    run.fake_waits &= run.node.server.workers[0].directory->lease_end_ns == 0;
+    if (run.leads && !run.fake_waits && run.world.now_ns >= run.beat_ns) {
         run.beat_ns = run.world.now_ns + TIMEOUT_NS / 2;
         request_send(BEATS_CIRCUIT,
-                     GF_BYTES("@beat #2,n:2," FAKE_IP ",,7000,1,7000,0,0,0,1,0,0,0,0,0"));
+                     run.has_copies ? GF_BYTES(FAKE_BEAT("2,0,9,10.0.0.3:1", "0,0,1", FAKE_PLAIN))
+                                    : GF_BYTES(FAKE_BEAT("2,0,0,n:2", "0,0,0", FAKE_PLAIN)));
     }
 }
 
@@ -550,6 +558,20 @@ static void file_write(const char *path, const char *text)
     GF_ASSERT(sim_disk_replace(&run.node.machine.disk, path, gf_bytes_of(text)) == GF_OK);
 }
 
+/* A member whose directory is new would take another id. */
+static void datadir_make(const struct gf_settings *settings, struct gf_driver *driver)
+{
+    struct gf_datadir datadir = {.node = 1,
+                                 .partitions = PARTITIONS,
+                                 .cores = (uint16_t)settings->cores,
+                                 .layout = 1,
+                                 .is_member = true,
+                                 .hash_seed = 9};
+    char why[512];
+
+    GF_ASSERT(gf_datadir_change(settings, &datadir, driver, why, sizeof(why)) == GF_OK);
+}
+
 /* A founder that is `alone` is the one voter of the map's group. */
 static void server_start(void)
 {
@@ -562,11 +584,12 @@ static void server_start(void)
 
     file_write("/secret", "known to the simulated nodes");
     snprintf(text, sizeof(text),
-             "gofish-cluster 1\nid %d\ncluster 7\nfounder 8\nfounder 0\nfounder 0\nfounder 0\n"
+             "gofish-cluster 1\nid %d\ncluster 7\nfounder 16\nfounder %d\nfounder %d\nfounder 0\n"
              "founder 0\nhash-seed 9\npartitions %d\ndatabases 3\nalone %d\nstale 0\n"
-             "peers %s,10.0.0.3:1,10.0.0.4:1\nspread 1\n",
-             run.leads ? 8 : 15, PARTITIONS, run.leads,
-             run.leads ? "10.0.0.1:6379" : FAKE_IP ":7000");
+             "peers %s,10.0.0.3:1,10.0.0.4:1\nspread 1\n%s",
+             run.leads ? 16 : 15, run.has_copies ? 9 : 0, run.has_copies ? 10 : 0, PARTITIONS,
+             run.leads, run.leads ? "10.0.0.1:6379" : FAKE_IP ":7000",
+             run.has_copies ? "copies 3\n" : "");
     file_write("/data/cluster", text);
     snprintf(text, sizeof(text),
              "dir /data\ncluster-secret-file /secret\nnode-name 10.0.0.1\nprotected-mode no\n"
@@ -578,6 +601,8 @@ static void server_start(void)
     source.driver = sim_driver_create(&run.node.machine, NULL);
     if (gf_settings_load(&settings, &source, &action, &path, text, sizeof(text)) != GF_OK)
         sim_fail(&run.world, "%s", text);
+    if (run.has_copies)
+        datadir_make(&settings, source.driver);
     sim_driver_drop(source.driver);
     SIM_CHECK(&run.world, sim_node_start(&run.node, &settings));
     gf_settings_deinit(&settings);
@@ -587,7 +612,9 @@ static bool serves(void)
 {
     const struct gf_directory *directory = run.node.server.workers[0].directory;
 
-    return sim_node_is_serving(&run.node) && directory->lease_end_ns != 0 && directory->is_settled;
+    return sim_node_is_serving(&run.node) && directory->lease_end_ns != 0 &&
+           directory->is_settled &&
+           gf_cluster_map_find_life(&directory->map, FAKE_LIFE) != GF_NO_NODE;
 }
 
 static void run_begin(struct gf_bytes input)
@@ -599,11 +626,14 @@ static void run_begin(struct gf_bytes input)
                                              .turn_max_ns = 5 * SIM_US,
                                              .piece_max = sim_one_in(&run.world, 8) ? 40 : 16384,
                                              .window_max = 262144};
+    run.world.kind.segment_size = 65536;
     run.twists = true;
     for (const struct gf_bytes *seed = fuzz_seeds; seed->size > 0; seed++)
         run.twists &= !gf_bytes_equal(*seed, input);
     run.network.has_liars = true;
     run.leads = gf_resp_is(input, '=');
+    run.has_copies = run.leads && input.size > 1 && input.data[1] == '=';
+    run.fake_waits = run.has_copies && (input.size == 2 || input.data[2] != '=');
     sim_node_init(&run.node, &run.world, 1);
     sim_network_join(&run.network, &run.node.machine);
     fake_node_init(&run.fake, &run.node, &run.network);

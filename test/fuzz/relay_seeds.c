@@ -4,8 +4,10 @@
  */
 #include "fuzz/fuzz.h"
 
+#include "fuzz/fake_node.h"
+
 #define VALUES "c RPUSH a x y\nc XADD b 1 f v\n"
-#define BEAT(life, name, rest) "@beat #" life "," name ",10.0.0.2,,7000,2,7000,0," rest "\n"
+#define BEAT(circuit, node, flags, rest) circuit " " FAKE_BEAT(node, flags, rest) "\n"
 
 const struct gf_bytes fuzz_seeds[] = {
     /* Steps. */
@@ -24,6 +26,13 @@ const struct gf_bytes fuzz_seeds[] = {
              "1 @heritage\n1 @scripts 0 e0e1f9fabfc9d4800c877a703b823ac0578ff8db\n"),
     GF_BYTES("1 @scout BLPOP a b\n5 @scout XREAD b\nc RPUSH a x\n0 @pass 1\nd BLPOP a 0\nf 1 5\n"
              "2 CLIENT TRACKING ON REDIRECT 103\n2 @invalidate a b\n2 @invalidate\n"),
+    /* Steps with copies. */
+    GF_BYTES(
+        "==\n0 @lock 2 7 $v 0 #\n0 @call 0 2 MSET a 1 b 2 c 3 d 4\n0 @prepare #0,1,2,3\n"
+        "w 1\n0 @commit 1\n1 @part 0 7\n5 @part 3 9\nw 1\n1 @count news PUBLISH\nc MGET a b c d\n"),
+    GF_BYTES("==\n" VALUES "4 @lock 1 9 $v 0 #=a,=b\n4 @put #1,0,a,0,5,&b #\n4 @prepare #0,1,2,3\n"
+             "w 1\n4 @abort 0\n0 @lock 1 5 $v 0 #=c,=d\n0 @call 0 2 DEL c d\n0 @prepare #0,1,2,3\n"
+             "1 @part 1 5\nw 9\n2 @lock 1 3 $v 0 #=a\n2 @get 0 a\n2 @commit 0\nc DBSIZE\n"),
     /* Commands. */
     GF_BYTES(
         "0 SET a 1\n0 MULTI\n0 INCR a\n0 GET b\n0 EXEC\n0 GET c\n0 GET a\nt 0 0 1 1\n0 GET a\n"),
@@ -47,17 +56,20 @@ const struct gf_bytes fuzz_seeds[] = {
              "0 @move 1 1 $v 1 0 #1,0,9,0,0,0,3,EXPIRE,c,'9,1,0,9,0,0,0,3,COPY,c,a\n"
              "0 @move 2 1 $v 1 1 #3,0,1,2,2\nm 0020\nw 1\nc KEYS *\nc RANDOMKEY\n"),
     /* What the leader of the map says, and what it is told. */
-    GF_BYTES("l shared #3,cx,*1~$4~PING~,4,f,*2~$8~FUNCTION~$5~FLUSH~\nl lease 1\nl no 1 why\n"
+    GF_BYTES("l shared #3,cx,*1~$4~PING~,4,f,*2~$8~FUNCTION~$5~FLUSH~\nl lease 1 0\nl no 1 why\n"
              "w 2\nl map "
-             "#1,99,2,1,2,n:1,10.0.0.2,,7000,1,1,1,0,0,4,1,0,1,0,0,1,0,1,0,0,0,0,0,0,0,1,0,9,0,0\n"
+             "#1,99,2,0,1,2,0,0,n:1,,10.0.0.2,,7000,1,50,1,1,0,0,0,0,0,"
+             "4,1,0,1,0,0,1,0,1,0,0,0,0,0,0,0,1,0,9,0,0\n"
              "c GET a\nc CLUSTER SHARDS\nm 0-20\nc GET c\n"),
-    GF_BYTES("=\n0 " BEAT(
-        "3", "n:3",
-        "0,0,1,0,0,0,0,0") "w 2\n"
-                           "0 " BEAT("3", "n:3", "1,0,1,9,9,$v,1,0") "0 " BEAT(
-                               "3", "n:3",
-                               "1,0,1,0,0,0,0,1") "4 " BEAT("4", "n:2",
-                                                            "0,0,1,0,0,0,0,0") "c CLUSTER NODES\n"),
+    /* clang-format off */
+    GF_BYTES("=\n" BEAT("0", "3,0,0,n:3", "0,0,0", FAKE_PLAIN) "w 2\n"
+             BEAT("0", "3,0,0,n:3", "1,0,0", "1,9,9,$v,1,0" FAKE_BEAT_END)
+             BEAT("0", "3,0,0,n:3", "1,0,0", "1,0,0,0,0,1" FAKE_BEAT_END)
+             BEAT("4", "4,0,0,n:2", "0,0,0", FAKE_PLAIN) "c CLUSTER NODES\n"),
+    GF_BYTES("==\n" BEAT("0", "3,0,10,10.0.0.4:1", "0,0,0", FAKE_PLAIN) "w 2\n"
+             BEAT("1", "4,0,11,n:4", "0,0,0", "1,$v,0,0,0,0,9,9,1,9,1,1,2,1,$v,5,$v,1,1,0,$v,3,2") "w 2\n"
+             BEAT("0", "3,0,10,10.0.0.4:1", "1,0,0", "1,0,0,0,0,1" FAKE_BEAT_END) "c CLUSTER NODES\n"),
+    /* clang-format on */
     GF_BYTES("=\n0 @wish 0 cx *3~$6~CONFIG~$3~GET~$1~x~ 0 0\n4 @wish 1 n:2 # 0 0\n"
              "0 @wish 2 n:2 # 1 2\nc CLUSTER DRAIN\nw 2\nc CLUSTER DRAIN CANCEL\n"),
     /* Replies. */
@@ -79,8 +91,11 @@ const struct gf_bytes fuzz_seeds[] = {
     GF_BYTES("r @scripts *1 $9 return(1)\nc EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 1 c\n"
              "c PUBSUB NUMPAT\nd CLIENT TRACKING ON REDIRECT 1\nd GET a\nc SET a 1\n"),
     /* These have failed. */
+    GF_BYTES("===\n0 @lock 2 7 $v 0 #\n0 @call 0 2 MSET a 1 c 3\n0 @prepare #0,1,2,3\nw 1\n"
+             "c MSET a 1 b 2\nr @prepare :9\nc FLUSHALL\nw 2\n"),
     GF_BYTES("0 @lock 1 7 $v 0 #!a\n0 @put #0,1,a #\nf 0 5\n4 @lock 1 8 $v 0 #!b\n"
              "4 @put #0,2,b #\n5 @lock 1 9 $v 0 #!a\n5 @get 2 a\n"),
+    GF_BYTES("r SCAN *2 $1 0 $-1\nc SCAN 0 COUNT 99\nw 1\nc PING\n"),
     GF_BYTES("r MGET *0\nc MGET a c\nr DEL +OK\nd DEL a c\nw 2\n"),
     GF_BYTES("c CLIENT TRACKING ON\np >2 $10 invalidate :4294967295\n"),
     GF_BYTES("r get :x\nc EVAL \"return(redis.call('get','c'))\" 1 a\nw 1\n"

@@ -58,6 +58,7 @@ static void journal_open(struct replica_fixture *f)
         .founders = {PEER_ID(0), PEER_ID(1), PEER_ID(2)},
         .election_timeout_ms = UINT32_MAX,
         .entry_size_max = 1u << 20,
+        .is_spread = f->is_spread,
         .changes_data = is_no_note,
         .playable = &f->playable,
     };
@@ -94,7 +95,7 @@ static void journal_close(struct replica_fixture *f)
     gf_journal_close(f->journal);
 }
 
-void replica_init(struct replica_fixture *f)
+static void fixture_init(struct replica_fixture *f, bool is_spread)
 {
     const struct gf_driver_options options = {.recv_buffer_size = 4096, .recv_buffer_count = 1};
 
@@ -106,6 +107,7 @@ void replica_init(struct replica_fixture *f)
                   .settled = owner_ignore},
         .course = {.first_seat = GF_NO_SEAT, .rest_seat = GF_NO_SEAT},
         .playable.done = op_ignore,
+        .is_spread = is_spread,
     };
     GF_ASSERT(gf_core_init(&f->core, 0, 1, f->cores) == GF_OK);
     GF_ASSERT(gf_driver_epoll_create(&options, &f->core.driver) == GF_OK);
@@ -113,6 +115,16 @@ void replica_init(struct replica_fixture *f)
     gf_core_read_clocks(&f->core);
     wal_memory_format(true);
     journal_open(f);
+}
+
+void replica_init(struct replica_fixture *f)
+{
+    fixture_init(f, false);
+}
+
+void replica_init_spread(struct replica_fixture *f)
+{
+    fixture_init(f, true);
 }
 
 void replica_deinit(struct replica_fixture *f)

@@ -23,11 +23,14 @@ struct replica_fixture {
     struct gf_course course;
     struct gf_op playable;
     struct replica_peer peers[3]; /* by seat */
+    bool is_spread;
     char text[4096];
 };
 
-/* replica_init - on an empty disk, connected to both peers. */
+/* replica_init - on an empty disk, connected to both peers.
+ * replica_init_spread - the same, with the rules of raft/spread.h. */
 void replica_init(struct replica_fixture *f);
+void replica_init_spread(struct replica_fixture *f);
 void replica_deinit(struct replica_fixture *f);
 void replica_restart(struct replica_fixture *f);
 
