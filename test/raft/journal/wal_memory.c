@@ -9,6 +9,7 @@
 #include "core/buf.h"
 #include "core/error.h"
 #include "raft/scan.h"
+#include "raft/segments.h"
 
 struct gf_wal {
     struct gf_wal_owner *owner;
@@ -272,6 +273,14 @@ void gf_wal_progress(const struct gf_wal *wal, uint64_t *ret_given, uint64_t *re
 void gf_wal_cancel(struct gf_wal *wal)
 {
     wal->canceled = true;
+}
+
+struct gf_segments *gf_wal_segments(struct gf_wal *wal)
+{
+    static struct gf_segments none;
+
+    (void)wal; /* it has no files */
+    return &none;
 }
 
 void gf_wal_roll(struct gf_wal *wal)
