@@ -264,11 +264,18 @@ static void accept_deliver(struct sim_driver *driver, struct port *port)
         port_reader_wake(port);
 }
 
+static size_t piece_draw(struct sim_world *world)
+{
+    const struct sim_climate *climate = &world->climate;
+
+    return climate->is_wide ? climate->piece_max : sim_size(world, climate->piece_max);
+}
+
 /* Hands over one piece in a block that is gone when done has returned. */
 static void recv_piece(struct sim_driver *driver, struct port *port)
 {
     struct gf_recv_op *op = gf_container(port->reader, struct gf_recv_op, op);
-    size_t size = sim_size(driver->world, driver->world->climate.piece_max);
+    size_t size = piece_draw(driver->world);
     char *block;
 
     if (size > port->socket->in.arrived)
@@ -385,7 +392,7 @@ static void port_writer_fire(struct sim_event *event)
     struct sim_driver *driver = port->driver;
     struct gf_op *op = port->writer;
     struct gf_send_op *send = gf_container(op, struct gf_send_op, op);
-    size_t size = sim_size(driver->world, driver->world->climate.piece_max);
+    size_t size = piece_draw(driver->world);
     int result;
 
     if (!op || (op->state & SIM_OP_READY))

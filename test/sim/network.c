@@ -330,7 +330,8 @@ struct sim_socket *sim_connect(struct sim_world *world, struct sim_machine *from
                                    .side = side,
                                    .handle = -1,
                                    .machine = side == 0 ? from : to};
-        end->in.window = 32 + sim_size(world, world->climate.window_max);
+        end->in.window = 32 + (world->climate.is_wide ? world->climate.window_max
+                                                      : sim_size(world, world->climate.window_max));
         snprintf(side ? end->peer.text : end->local.text, sizeof(end->local.text), "10.0.0.%u:%u",
                  from ? from->id : 200, client_port);
         snprintf(side ? end->local.text : end->peer.text, sizeof(end->local.text), "10.0.0.%u:%u",

@@ -77,6 +77,7 @@ struct sim_climate {
     uint32_t stall_one_in; /* turns after which a core is not run for a while */
     uint64_t stall_max_ns;
     uint32_t piece_max;    /* bytes of one receive or send                    */
+    bool is_wide;          /* servers always move so much, if there is that much */
     uint32_t window_max;   /* bytes a connection takes in one direction       */
     uint32_t reset_one_in; /* pieces after which a connection breaks; 0 = never */
 };

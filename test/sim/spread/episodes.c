@@ -521,6 +521,7 @@ static void copies_draw(struct sim_cluster *cluster)
 
     cluster->copies = sim_one_in(world, 5) ? 5 : 3;
     cluster->zones = sim_one_in(world, 2) ? 0 : 2 + (uint32_t)sim_below(world, 3);
+    world->climate.is_wide = sim_one_in(world, 2);
     cluster->is_async = !world->kind.crashes && sim_one_in(world, 2);
     if (cluster->partitions > 16 && sim_one_in(world, 2))
         cluster->partitions = 16;
@@ -545,6 +546,7 @@ static uint32_t settings_draw(struct sim_cluster *cluster, const char *only)
     if (only && episode_find(only)->play == sim_census_play) {
         cluster->copies = 3;
         cluster->zones = 0;
+        world->climate.is_wide = cluster->has_copies; /* each piece gets its own answer */
         cluster->partitions = SIM_PARTITIONS_MAX;
         cluster->timeout_ns = 500 * SIM_MS;
         cluster->cores_max = 1;
