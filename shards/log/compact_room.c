@@ -21,11 +21,12 @@
 #define OLD_LOCK_MS 1000u
 #define LOG_PER_DATA 2u
 #define LOG_SEGMENTS_MIN 4u
-#define SPARE_PART 16u  /* of a segment, and of the data: what a round may take besides the keys */
-#define NEXT_PART 8u    /* of a round: the next one may be so much larger */
-#define CERTAIN_PART 2u /* the sizes of keys do not say more of the data's than that */
-#define STEP_PART 16u   /* of a round and a segment: less growth of the log calls for no round */
-#define GAIN_PART 4u    /* of the data: a round that gains less is not worth it */
+#define GROUP_SIZE 8192u /* bytes that a round may take for each group, besides its keys */
+#define SPARE_PART 16u   /* of a segment, and of the data: what a round may take besides the keys */
+#define NEXT_PART 8u     /* of a round: the next one may be so much larger */
+#define CERTAIN_PART 2u  /* the sizes of keys do not say more of the data's than that */
+#define STEP_PART 16u    /* of a round and a segment: less growth of the log calls for no round */
+#define GAIN_PART 4u     /* of the data: a round that gains less is not worth it */
 /* Bytes that may be written until somebody looks again: one batch is on its way, one collects. */
 #define UNSEEN_SIZE (128u << 20)
 #define RATIO 1.2       /* bytes of the log for one of the data, before that is known */
@@ -689,5 +690,6 @@ uint64_t gf_compact_old_size(struct gf_worker *worker)
     if (is_tight &&
         gf_journal_past(worker->durable.journal) > written + written / GAIN_PART + segment_size)
         return size / GAIN_PART;
+    written += (uint64_t)worker->owned_count * GROUP_SIZE;
     return size > LOG_SEGMENTS_MIN * segment_size + LOG_PER_DATA * written ? size / GAIN_PART : 0;
 }

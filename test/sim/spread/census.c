@@ -5,6 +5,8 @@
 
 #include "sim/spread/course.h"
 
+#define IDLE_SENDS_MAX 600 /* per node and second */
+
 static int64_t memory_of(struct gf_server *server)
 {
     int64_t size = 0;
@@ -48,6 +50,8 @@ static void counts_print(struct sim_cluster *cluster)
            (double)sockets_max, (double)memory_sum / 1024 / cluster->size,
            (double)memory_max / 1024, map.size);
     gf_buf_deinit(&map);
+    if (sends_sum > IDLE_SENDS_MAX * seconds * cluster->size)
+        sim_fail(cluster->world, "an idle cluster does not come to rest");
 }
 
 /* DBSIZE makes a node call all others. */
