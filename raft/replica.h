@@ -70,15 +70,16 @@ struct gf_replica {
 
     /* In a spread cluster. */
     struct gf_group_wish wish;
-    bool is_changing;     /* it leads, and its members are not the wanted ones */
-    uint64_t followed;    /* id of the last leader that it has answered in its term; or 0 */
-    uint64_t asked_base;  /* a member wants a later base than this one */
-    uint64_t stale_base;  /* a new member waits for a later base than this one (wish.c); or 0 */
-    uint64_t stale_tick;  /* ... since this tick */
-    uint64_t still_index; /* history.last_index, as carry.c has seen it ... */
-    uint64_t still_tick;  /* ... since this tick */
-    uint64_t plea_index;  /* at which the wanted leader's log ends, behind this one ... */
-    uint32_t pleas;       /* ... in so many of its pre-votes, while another node has led */
+    bool is_changing;      /* it leads, and its members are not the wanted ones */
+    uint64_t followed;     /* id of the last leader that it has answered in its term; or 0 */
+    uint64_t asked_base;   /* a member wants a later base than this one */
+    uint64_t stale_base;   /* a new member waits for a later base than this one (wish.c); or 0 */
+    uint64_t stale_tick;   /* ... since this tick */
+    uint64_t still_index;  /* history.last_index, as carry.c has seen it ... */
+    uint64_t still_tick;   /* ... since this tick */
+    uint64_t change_index; /* the first entry that is later than wish.change */
+    uint64_t plea_index;   /* at which the wanted leader's log ends, behind this one ... */
+    uint32_t pleas;        /* ... in so many of its pre-votes, while another node has led */
 };
 
 /* What replication tells its journal. */

@@ -17,6 +17,8 @@ void gf_group_wish(struct gf_replicas *replicas, uint16_t group, const struct gf
 
     if (replica->wish.leader != wish->leader)
         replica->pleas = 0;
+    if (replica->wish.change != wish->change)
+        replica->change_index = wish->change != 0 ? replica->history.last_index + 1 : 0;
     replica->wish = *wish;
     if (!replicas->runs || replicas->is_stale)
         return;
@@ -56,8 +58,8 @@ struct gf_group_standing gf_group_standing(const struct gf_replicas *replicas, u
                      replica->played == history->last_index,
         .lacks_quorum = replica->lacks_quorum,
         .has_heir = leads && has_heir(replica),
-        .agrees =
-            leads && history->members_index <= history->commit_index && gf_wish_is_met(replica),
+        .agrees = leads && history->members_index <= history->commit_index &&
+                  history->commit_index >= replica->change_index && gf_wish_is_met(replica),
         .commit_index = history->commit_index,
         .commit_term = gf_history_term_of(history, history->commit_index),
         .term = history->term,

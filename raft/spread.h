@@ -18,6 +18,7 @@ struct gf_group_wish {
     uint64_t heir;   /* is to lead next, and tells the leader when it could; or 0 */
     uint64_t members[GF_SEATS_MAX];
     uint32_t members_count;
+    uint64_t change; /* numbers these members until the log is known to have them; then 0 */
     /* A committed entry up to which the log had exactly these members; 0: none is known. A node
      * that is not among them drops its log, unless that has a later entry. */
     uint64_t agreed_index;

@@ -160,6 +160,9 @@ void gf_wish_change_members(struct gf_replica *replica)
     replica->is_changing = replica->wish.members_count > 0 && !gf_wish_is_met(replica);
     if (!replica->is_changing)
         replica->stale_base = 0;
+    /* A replaced leader may have these members from long ago. It cannot commit another entry. */
+    if (!replica->is_changing && history->last_index < replica->change_index)
+        gf_replica_append(replica, GF_ENTRY_BARRIER, GF_BYTES(""));
     if (!replica->is_changing || !gf_replica_is_established(replica) ||
         history->members_index > history->commit_index)
         return;

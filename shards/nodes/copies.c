@@ -53,6 +53,7 @@ static void wishes_pass_on(struct gf_worker *worker)
             .leader = id_of(map, it->owner),
             .heir = id_of(map, it->target),
             .members_count = it->copies.count,
+            .change = it->copies.change,
             .agreed_index = it->copies.change == 0 ? it->copies.agreed_index : 0,
             .agreed_term = it->copies.agreed_term,
         };
