@@ -98,7 +98,8 @@ static uint32_t mates_count(const struct gf_cluster_map *map, const struct gf_ma
     return count;
 }
 
-/* What a move of the copy on `from` to some other node would improve; or NULL. */
+/* What a move of the copy on `from` to some other node would improve; or NULL. Copies that have
+ * to share a zone need not be balanced: the planner tries only the emptiest node of each zone. */
 static const char *copy_judge(const struct gf_cluster_map *map, const uint32_t *held,
                               const struct gf_map_partition *it, uint16_t from)
 {
@@ -113,7 +114,7 @@ static const char *copy_judge(const struct gf_cluster_map *map, const uint32_t *
             return "a drained node keeps a copy";
         if (new_mates < mates)
             return "copies share a zone without need";
-        if (new_mates == mates && held[to] + 2 <= held[from] && from != it->owner)
+        if (new_mates == 0 && held[to] + 2 <= held[from] && from != it->owner)
             return "the copies are not balanced";
     }
     return NULL;

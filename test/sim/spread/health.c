@@ -362,6 +362,11 @@ static void core_print(const struct sim_member *member, const struct gf_worker *
             printf(", %u changes its copies (lacking %#x, leaver %u)", id, copies->lacking,
                    copies->leaver);
     }
+    if (map->copies_count > 0 && directory->self != GF_NO_NODE) {
+        printf(", zone \"%s\", copies ", map->nodes[directory->self].zone);
+        for (uint32_t id = 0; id < map->partitions_count; id++)
+            putchar(".C"[gf_map_copies_have(&map->partitions[id].copies, directory->self)]);
+    }
     putchar('\n');
     if (worker->durable.open)
         sim_groups_print(worker->durable.replicas);
