@@ -171,7 +171,7 @@ static void view_renew(struct gf_map_group *group, const struct gf_standing *sta
     gf_peers_tell(worker, &status);
     gf_peers_look(worker, &group->view);
     group->view.voters = standing->voters;
-    if (status.flags & GF_NODE_STOPPING)
+    if ((status.flags & GF_NODE_STOPPING) || cannot_found(group))
         gf_map_group_yield(worker, UINT32_MAX);
     group->heir = standing->leads_any && worker->core->now_ns < group->yield_end_ns
                       ? gf_policy_heir(&group->view, standing->heirs & group->yield_seats)
