@@ -29,7 +29,7 @@ static const char *trouble_of(const struct cluster *cluster, const struct node *
         return "NO LEASE";
     if (node->is_loading)
         return "loading";
-    return node->is_full ? "FULL" : NULL;
+    return node->is_full && !node->is_drained ? "FULL" : NULL;
 }
 
 static const char *state_of(const struct cluster *cluster, const struct node *node)
