@@ -293,7 +293,7 @@ Test(planner, shares_out_what_a_full_node_refuses)
         found(7, 64);
         map.nodes[0].is_drained = true;
         (void)plan();
-        for (uint16_t node = 1; node <= full_count; node++) {
+        for (uint16_t node = 1; node <= (uint16_t)full_count; node++) {
             map.nodes[node].is_full = true;
             counts[node] = gf_cluster_map_owned(&map, node);
         }
