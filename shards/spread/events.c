@@ -100,7 +100,8 @@ static struct gf_outlet *outlet_of(struct gf_worker *worker, uint16_t node)
     if (!worker->spread->outlets)
         worker->spread->outlets = gf_alloc_zero(GF_MEMORY_OTHER, GF_NODES_MAX * sizeof(*outlet));
     outlet = &worker->spread->outlets[node];
-    if (life == 0 && outlet->life != 0 && directory->map.nodes[node].id != 0) {
+    if (directory->map.nodes[node].life == 0 && directory->map.nodes[node].id != 0 &&
+        outlet->life != 0) {
         outlet_close(outlet);
         return outlet;
     }
