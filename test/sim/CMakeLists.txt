@@ -75,7 +75,7 @@ gf_add_test(sim_spread_copies_cuts BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 3..5 --episode cut-off --copies)
 sim_test(sim_spread_copies_fixed 2..5 4..5 --copies ${twice})
 gf_add_test(sim_spread_copies BUILDS release LIMIT 900 LABELS sim soak
-            COMMAND sim_spread --seeds 101..200 --copies)
+            COMMAND sim_spread --seeds 101..200,5341,5782 --copies)
 gf_add_test(sim_spread_census BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seed 1 --copies --episode census)
 sim_test(sim_spread_copies_anew 2..4 3..3 --copies --episode lose-founders)
