@@ -18,7 +18,6 @@
 /* A log may be so many times as large as its core's data, and so many segments larger: one that was
  * just written anew must not be too large. That takes the data's size, and the segment where it
  * begins, the one where it ends, and the next one. */
-#define OLD_LOCK_MS 1000u
 #define LOG_PER_DATA 2u
 #define LOG_SEGMENTS_MIN 4u
 #define GROUP_SIZE 8192u /* bytes that a round may take for each group, besides its keys */
@@ -646,6 +645,8 @@ bool gf_compact_is_overdue(const struct gf_worker *worker)
            gf_journal_size(worker->durable.journal) > 2 * (limit - segment_size) ||
            (past > ample && gf_compact_share_size(worker) < ample);
 }
+
+#define OLD_LOCK_MS 1000u
 
 /* Its rewrite would stop at a locked key, and hold up those of the core's other partitions. */
 static bool has_old_lock(const struct gf_worker *worker, uint16_t id)

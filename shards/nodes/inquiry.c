@@ -8,8 +8,8 @@
 #include "shards/relay/resp.h"
 #include "shards/worker.h"
 
-#define REST_PART 100u /* of an election timeout, after a question without an answer */
-#define LONG_TIMEOUTS 6u
+#define REST_PART 100u   /* of an election timeout, after a question without an answer */
+#define LONG_TIMEOUTS 6u /* election timeouts; a failover takes fewer */
 
 struct gf_inquiry {
     struct gf_worker *worker;

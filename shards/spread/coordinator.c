@@ -304,8 +304,11 @@ static bool participants_prepare(struct gf_coordinator *c, const uint16_t *parti
         c->own ? gf_logged_prepare(&c->batch->hold, c->id, partitions, count) : 0;
     bool is_known = true;
 
-    if (c->batch->hold.worker->view.role == GF_ROLE_DEPOSED) /* its wait has ended without them */
-        return !gf_coordinator_fail(c, GF_TXN_LOST);
+    /* A deposed node ends the wait for its own parts, although they may not be committed. */
+    if (c->batch->hold.worker->view.role == GF_ROLE_DEPOSED) {
+        (void)gf_coordinator_fail(c, GF_TXN_LOST);
+        return true;
+    }
     for (uint32_t i = 0; i < c->round.count; i++)
         c->round.parties[i]->is_asked = false;
     for (uint32_t i = 0; i < count; i++) {
