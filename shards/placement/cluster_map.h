@@ -40,6 +40,7 @@ struct gf_map_node {
     bool is_leaving;      /* it stops once it has given its partitions away */
     bool is_drained;      /* CLUSTER DRAIN: it is to hold nothing */
     bool is_full;         /* it has no memory or disk for another partition or copy */
+    uint64_t room_size;   /* for an outsized partition; only the map's leader has this */
     /* With copies: */
     bool is_loading;  /* it has not caught up since its start, so it could not serve at once */
     bool is_tight;    /* further copies would fill it; only the map's leader has this */
@@ -63,11 +64,12 @@ struct gf_map_copies {
 /* A move is known by the version of the map that began it. With copies, it brings no keys: the
  * owner hands over to a node that has them. */
 struct gf_map_partition {
-    uint16_t owner;              /* or GF_NO_NODE */
-    uint16_t target;             /* of `move`; or GF_NO_NODE */
-    uint64_t since;              /* the version that began this ownership */
-    uint64_t came_by;            /* the move that brought its keys; 0: it began empty */
-    uint64_t move;               /* under way; or 0 */
+    uint16_t owner;   /* or GF_NO_NODE */
+    uint16_t target;  /* of `move`; or GF_NO_NODE */
+    uint64_t since;   /* the version that began this ownership */
+    uint64_t came_by; /* the move that brought its keys; 0: it began empty */
+    uint64_t move;    /* under way; or 0 */
+    uint64_t outsize; /* its bytes, if far above the mean; or 0. Only the map's leader has this */
     struct gf_map_copies copies; /* count 0: the owner has the only one */
 };
 
@@ -143,6 +145,18 @@ static inline bool gf_map_node_stays(const struct gf_map_node *node)
 static inline bool gf_map_node_takes(const struct gf_map_node *node)
 {
     return gf_map_node_stays(node) && !node->is_drained && !node->is_given_up;
+}
+
+/* gf_cluster_map_fits - the planner may send the partition to that node.
+ * gf_cluster_map_book - it has done so. */
+static inline bool gf_cluster_map_fits(const struct gf_cluster_map *map, uint32_t id, uint16_t node)
+{
+    return map->partitions[id].outsize <= map->nodes[node].room_size;
+}
+
+static inline void gf_cluster_map_book(struct gf_cluster_map *map, uint32_t id, uint16_t node)
+{
+    map->nodes[node].room_size -= map->partitions[id].outsize;
 }
 
 /* gf_life_first_client - the ids of a node's clients follow this number. They stay below 2^53.

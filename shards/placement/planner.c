@@ -19,7 +19,7 @@ struct load {
     const uint16_t *owners; /* core by partition; borrowed from `routers` */
     uint64_t name_hash;
     uint32_t incoming_count;
-    bool sends;
+    bool sends;       /* or has nothing that another node could take now */
     uint32_t refused; /* 1 + the partition that it sends to a full node; or 0 */
 };
 
@@ -83,7 +83,7 @@ static void move_call_off(struct planner *planner, struct gf_map_partition *it)
 }
 
 /* A move to a node that takes no partitions any more is called off. One to a full node does not
- * count, so that its giver can get another. */
+ * count, so that its giver can get another. An outsized partition is not even tried again. */
 static void partition_count(struct planner *planner, uint32_t id)
 {
     struct gf_map_partition *it = &planner->map->partitions[id];
@@ -94,7 +94,8 @@ static void partition_count(struct planner *planner, uint32_t id)
         planner->orphans[planner->orphans_count++] = (uint16_t)id;
     if (it->move == 0)
         return;
-    if (!takes(planner, &planner->map->nodes[it->target]))
+    if (!takes(planner, &planner->map->nodes[it->target]) ||
+        (planner->map->nodes[it->target].is_full && it->outsize != 0))
         move_call_off(planner, it);
     else if (planner->map->nodes[it->target].is_full)
         planner->loads[it->owner].refused = 1 + id;
@@ -102,10 +103,24 @@ static void partition_count(struct planner *planner, uint32_t id)
         move_count(planner, id);
 }
 
-/* The emptiest node that can be the target of a move, or the owner of an orphan; or GF_NO_NODE.
- * While no node takes partitions, any must do for an orphan. */
-static uint16_t taker_find(const struct planner *planner, bool is_move)
+/* `from` has partitions, and all are too large for `to`. */
+static bool has_only_misfits(const struct gf_cluster_map *map, uint16_t from, uint16_t to)
 {
+    bool has_misfit = false;
+
+    for (uint32_t id = 0; id < map->partitions_count; id++) {
+        if (map->partitions[id].owner == from && gf_cluster_map_fits(map, id, to))
+            return false;
+        has_misfit |= map->partitions[id].owner == from;
+    }
+    return has_misfit;
+}
+
+/* The emptiest node that can be the target of a move, or without `from` the owner of an orphan; or
+ * GF_NO_NODE. While no node takes partitions, any must do for an orphan. */
+static uint16_t taker_find(const struct planner *planner, uint16_t from)
+{
+    bool is_move = from != GF_NO_NODE;
     uint16_t best = GF_NO_NODE;
 
     for (uint16_t i = 0; i < planner->map->nodes_count; i++) {
@@ -113,7 +128,8 @@ static uint16_t taker_find(const struct planner *planner, bool is_move)
 
         if ((planner->takers_count > 0 ? takes(planner, node) : node->life != 0) &&
             (!is_move || (planner->loads[i].incoming_count < GF_MOVES_IN_MAX && !node->is_full)) &&
-            (best == GF_NO_NODE || planner->loads[i].count < planner->loads[best].count))
+            (best == GF_NO_NODE || planner->loads[i].count < planner->loads[best].count) &&
+            !(is_move && has_only_misfits(planner->map, from, i)))
             best = i;
     }
     return best;
@@ -158,7 +174,8 @@ static uint32_t partition_choose(const struct planner *planner, uint16_t from, u
     uint64_t best_cost = UINT64_MAX;
 
     for (uint32_t id = 0; id < map->partitions_count; id++) {
-        if (map->partitions[id].owner == from && cost_of(planner, id, from, to) < best_cost) {
+        if (map->partitions[id].owner == from && gf_cluster_map_fits(map, id, to) &&
+            cost_of(planner, id, from, to) < best_cost) {
             best = id;
             best_cost = cost_of(planner, id, from, to);
         }
@@ -169,7 +186,7 @@ static uint32_t partition_choose(const struct planner *planner, uint16_t from, u
 static bool orphan_place(struct planner *planner)
 {
     struct gf_cluster_map *map = planner->map;
-    uint16_t to = planner->orphans_count > 0 ? taker_find(planner, false) : GF_NO_NODE;
+    uint16_t to = planner->orphans_count > 0 ? taker_find(planner, GF_NO_NODE) : GF_NO_NODE;
     uint64_t best_cost = UINT64_MAX;
     uint32_t best = 0;
     uint32_t id;
@@ -244,27 +261,47 @@ static struct imbalance imbalance_of(const struct planner *planner)
     return it;
 }
 
-/* Each move lowers the larger of surplus and deficit, so none is spent in vain. */
+static void move_set(struct planner *planner, uint32_t id, uint16_t to)
+{
+    struct gf_cluster_map *map = planner->map;
+    uint32_t refused = planner->loads[map->partitions[id].owner].refused;
+
+    if (refused != 0)
+        move_call_off(planner, &map->partitions[refused - 1]);
+    map->partitions[id].target = to;
+    map->partitions[id].move = map->version;
+    gf_cluster_map_book(map, id, to);
+    move_count(planner, id);
+}
+
+/* Each move lowers the larger of surplus and deficit, so none is spent in vain. Only an outsized
+ * partition that has to go may put its target above the mean. */
 static bool move_begin(struct planner *planner)
 {
     struct gf_cluster_map *map = planner->map;
     struct imbalance it = imbalance_of(planner);
-    uint16_t from = giver_find(planner, (it.surplus >= it.deficit ? it.high : it.low) + 1);
-    uint16_t to = taker_find(planner, true);
-    uint32_t id;
+    uint32_t least = (it.surplus >= it.deficit ? it.high : it.low) + 1;
+    uint32_t limit = it.deficit >= it.surplus ? it.low : it.high;
 
-    if (from == GF_NO_NODE || to == GF_NO_NODE ||
-        planner->loads[to].count >= (it.deficit >= it.surplus ? it.low : it.high))
-        return false;
-    id = partition_choose(planner, from, to);
-    if (id == map->partitions_count)
-        return false;
-    if (planner->loads[from].refused != 0)
-        move_call_off(planner, &map->partitions[planner->loads[from].refused - 1]);
-    map->partitions[id].target = to;
-    map->partitions[id].move = map->version;
-    move_count(planner, id);
-    return true;
+    for (uint16_t from; (from = giver_find(planner, least)) != GF_NO_NODE;) {
+        uint16_t to = taker_find(planner, from);
+        uint32_t id = to != GF_NO_NODE ? partition_choose(planner, from, to) : 0;
+        bool must_go;
+
+        if (to == GF_NO_NODE || id == map->partitions_count) {
+            planner->loads[from].sends = true;
+            continue;
+        }
+        must_go = map->partitions[id].outsize != 0 && !takes(planner, &map->nodes[from]);
+        if (planner->loads[to].count < limit || must_go) {
+            move_set(planner, id, to);
+            return true;
+        }
+        if (map->partitions[id].outsize == 0)
+            break;
+        planner->loads[from].sends = true;
+    }
+    return false;
 }
 
 static bool run_without_copies(struct gf_cluster_map *map, struct gf_router *routers)

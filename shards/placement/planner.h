@@ -11,6 +11,8 @@
  * A node that has refused a partition is full, and no move to it begins. The others share what it
  * cannot take. A move to it is called off as soon as the giver has another; until then it is tried.
  *
+ * Partitions count as equally large. An outsized one only goes to a node that has the room for it.
+ *
  * With copies, planner_copies.h chooses their nodes, and planner_owners.h the owner among them. A
  * node then receives GF_MOVES_IN_MAX copies at a time.
  */

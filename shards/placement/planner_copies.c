@@ -193,6 +193,7 @@ static void wish_change(struct planner *planner, uint32_t id, uint32_t out, uint
         copies->nodes[copies->count++] = to;
         gf_load_add(&planner->loads.nodes[to], id, 1);
         planner->nodes[to].incoming_count++;
+        gf_cluster_map_book(planner->map, id, to);
     }
     copies->change = planner->map->version;
     planner->has_changed = true;
@@ -213,7 +214,8 @@ static void copy_place(struct planner *planner, uint32_t id, uint32_t out)
         uint32_t rank;
         uint64_t cost;
 
-        if (!planner->nodes[node].receives || gf_map_copies_have(copies, node))
+        if (!planner->nodes[node].receives || gf_map_copies_have(copies, node) ||
+            !gf_cluster_map_fits(planner->map, id, node))
             continue;
         rank = mates_count(planner, copies, out, planner->nodes[node].zone) << 16 |
                (node == copies->leaver ? 0 : load->count + 1);
@@ -345,9 +347,10 @@ static bool partitions_trim(struct planner *planner)
 }
 
 /* A node could take the copy at index `out` to a zone with fewer of the other copies. */
-static bool has_better_zone(const struct planner *planner, const struct gf_map_copies *copies,
-                            uint32_t out)
+static bool has_better_zone(const struct planner *planner, uint32_t id, uint32_t out)
 {
+    const struct gf_cluster_map *map = planner->map;
+    const struct gf_map_copies *copies = &map->partitions[id].copies;
     uint32_t mates = own_mates_count(planner, copies, out);
 
     for (uint32_t zone = 0; mates > 0 && zone < planner->zones_count; zone++) {
@@ -360,6 +363,9 @@ static bool has_better_zone(const struct planner *planner, const struct gf_map_c
 
             others_count -= node->zone == zone && node->receives;
         }
+        for (uint16_t i = 0; map->partitions[id].outsize != 0 && i < map->nodes_count; i++)
+            others_count -= planner->nodes[i].zone == zone && planner->nodes[i].receives &&
+                            !gf_map_copies_have(copies, i) && !gf_cluster_map_fits(map, id, i);
         if (others_count > 0)
             return true;
     }
@@ -378,7 +384,7 @@ static bool zones_spread(struct planner *planner)
         const struct gf_map_copies *copies = &planner->map->partitions[id].copies;
         uint32_t out = spare_find(planner, id);
 
-        if (out == NO_COPY || !has_better_zone(planner, copies, out))
+        if (out == NO_COPY || !has_better_zone(planner, id, out))
             continue;
         is_done = false;
         if (copies->change == 0)
@@ -413,6 +419,7 @@ static void offer_improve(const struct planner *planner, struct offer *offer, ui
         if (giver->count == offer->load && offer->seen_count == COPIES_SEEN)
             return;
         if (copies->change != 0 || gf_map_copies_have(copies, offer->to) ||
+            !gf_cluster_map_fits(planner->map, id, offer->to) ||
             mates_count(planner, copies, out, planner->nodes[offer->to].zone) >
                 own_mates_count(planner, copies, out))
             continue;

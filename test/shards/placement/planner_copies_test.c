@@ -685,3 +685,30 @@ Test(planner_copies, random_walk_keeps_the_rules_and_ends_even)
         }
     }
 }
+
+/* The new node has the only other zone, so every rule would give it every partition. */
+Test(planner_copies, outsized_partitions_go_only_where_they_fit)
+{
+    for (uint32_t has_zones = 0; has_zones <= 1; has_zones++) {
+        uint32_t taken_count = 0;
+        uint16_t small;
+
+        zones = has_zones ? "aaab" : "";
+        found(3, 3, 16);
+        small = join();
+        map.nodes[small].room_size = 500;
+        for (uint32_t id = 0; id < 8; id++)
+            map.partitions[id].outsize = 400;
+        for (uint32_t round = 0; round < 200; round++) {
+            (void)plan();
+            (void)steps_end();
+            for (uint32_t id = 0; id < 8; id++)
+                map.partitions[id].outsize = 400; /* a hand-over forgets it */
+        }
+        cr_expect_not(plan());
+        for (uint32_t id = 0; id < 8; id++)
+            taken_count += gf_map_copies_have(&map.partitions[id].copies, small);
+        cr_expect_eq(taken_count, 1);
+        cr_expect_eq(gf_cluster_map_held(&map, small), 9);
+    }
+}

@@ -322,3 +322,23 @@ Test(planner, keeps_a_refused_move_while_there_is_no_other)
     cr_expect_not(gf_planner_run(&map, routers));
     cr_expect_eq(settle_around_full(), 1);
 }
+
+/* The emptiest node has no room for it, and the only other is above the mean with it. */
+Test(planner, an_outsized_partition_goes_only_where_it_fits)
+{
+    for (uint32_t large = 0; large < 8; large++) {
+        uint16_t giver, roomy;
+
+        found(3, 8);
+        giver = map.partitions[large].owner;
+        roomy = (giver + 1) % 3;
+        map.nodes[giver].is_drained = true;
+        map.nodes[roomy].room_size = map.partitions[large].outsize = 400;
+        while (map.partitions[large].owner == giver && plan() > 0)
+            (void)moves_end();
+        cr_assert_eq(map.partitions[large].owner, roomy);
+        map.partitions[large].outsize = 400;
+        (void)settle();
+        cr_expect_eq(map.partitions[large].owner, roomy);
+    }
+}
