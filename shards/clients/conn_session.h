@@ -22,15 +22,17 @@ struct gf_session {
     bool no_evict;
     bool no_touch;
     bool hasty;     /* CLIENT DURABILITY: its answers do not wait for the disk  */
-    bool was_hasty; /* at any time since leader_since_ms was set */
+    bool was_hasty; /* at any time since `failover` was set */
     bool monitor;
     enum gf_reply_mode reply_mode;
     uint64_t password_digest; /* of the one that it has given; or 0 */
-    uint64_t leader_since_ms; /* of the view, when it connected or last sent WAIT */
-    uint64_t created_ms;      /* clock of the turn (not the wall's, which may be set)    */
-    uint64_t active_ms;       /* last request; the same                                  */
-    char *name;               /* CLIENT SETNAME, or NULL; owned                          */
-    char *library_name;       /* CLIENT SETINFO; or NULL; owned                          */
+    /* The latest when it connected or last sent WAIT: the view's leader_since_ms, or in a spread
+     * cluster the map's loss_version. */
+    uint64_t failover;
+    uint64_t created_ms; /* clock of the turn (not the wall's, which may be set)    */
+    uint64_t active_ms;  /* last request; the same                                  */
+    char *name;          /* CLIENT SETNAME, or NULL; owned                          */
+    char *library_name;  /* CLIENT SETINFO; or NULL; owned                          */
     char *library_version;
     char *peer; /* addresses of both ends, once asked for; owned           */
     char *local;

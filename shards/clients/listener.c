@@ -11,6 +11,7 @@
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
 #include "shards/clients/ports.h"
+#include "shards/placement/directory.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -69,7 +70,8 @@ static struct gf_session session_begin(struct gf_worker *worker)
         .id = worker->view.self * IDS_PER_SEAT +
               atomic_fetch_add_explicit(&worker->server->next_client, 1, memory_order_relaxed) + 1,
         .resp = 2,
-        .leader_since_ms = worker->view.leader_since_ms,
+        .failover =
+            worker->directory ? worker->directory->map.loss_version : worker->view.leader_since_ms,
         .created_ms = gf_conn_turn_ms(worker),
         .active_ms = gf_conn_turn_ms(worker),
     };

@@ -259,7 +259,7 @@ static bool may_have_lost(const struct wait *wait)
 {
     const struct gf_session *session = &wait->fanout.conn->session;
 
-    return wait->loss_version > session->leader_since_ms &&
+    return wait->loss_version > session->failover &&
            (wait->fanout.worker->settings.durability != GF_DURABILITY_SYNC || session->was_hasty);
 }
 
@@ -306,7 +306,7 @@ static void client_answer(struct gf_fanout_command *fanout, struct gf_reply *rep
     uint8_t count = least_count(wait);
 
     if (may_have_lost(wait)) {
-        session->leader_since_ms = wait->loss_version;
+        session->failover = wait->loss_version;
         session->was_hasty = session->hasty;
         gf_reply_error(reply, GF_MSG_LEADER_CHANGED);
         return;

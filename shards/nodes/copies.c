@@ -234,7 +234,6 @@ void gf_copies_look(struct gf_worker *worker, const struct gf_copies_order *orde
     bool had_lanes = worker->nodes->lanes != NULL;
     bool lacks_quorum = false;
 
-    worker->view.leader_since_ms = worker->directory->map.loss_version; /* for WAIT */
     report->is_open = worker->durable.open;
     report->is_behind = order->tenure == GF_TENURE_OPENING || worker->directory->self == GF_NO_NODE;
     report->is_pending = order->tenure != GF_TENURE_SERVING;

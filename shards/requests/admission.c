@@ -274,11 +274,11 @@ static enum gf_admission_verdict check_wait(struct gf_admission *a)
     struct gf_session *session = &a->conn->session;
     uint64_t since_ms = a->worker->view.leader_since_ms;
 
-    if (session->leader_since_ms == since_ms || a->worker->directory || /* see wait_nodes.h */
+    if (session->failover == since_ms || a->worker->directory || /* see wait_nodes.h */
         (a->worker->settings.durability == GF_DURABILITY_SYNC && !session->was_hasty) ||
         !runs_wait(a))
         return GF_ADMIT_GO;
-    session->leader_since_ms = since_ms;
+    session->failover = since_ms;
     session->was_hasty = session->hasty;
     gf_reply_error(a->reply, GF_MSG_LEADER_CHANGED);
     return GF_ADMIT_REFUSE;
