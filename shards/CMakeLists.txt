@@ -320,6 +320,7 @@ gf_library(shards
   map/detached.c
   map/events.c
   map/key_table.c
+  map/keys.c
   map/lifecycle.c
   map/lock.c
   map/lock_check.c

@@ -9,6 +9,7 @@
 #include "shards/log/record.h"
 #include "shards/log/replay_command.h"
 #include "shards/log/replay_pieces.h"
+#include "shards/map/keys.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -193,17 +194,15 @@ static bool command_keys_add(const struct gf_worker *worker, const struct gf_ent
     const struct gf_command *container;
     const struct gf_command *command = gf_registry_find_words(
         worker->plugins->registry, reader->words, reader->words_count, &container);
-    uint32_t *indexes, count;
+    struct gf_keys keys;
 
     if (!command || !gf_command_arity_ok(command, reader->words_count) ||
         (command->flags & (GF_ALL_KEYS | GF_HOME)))
         return false;
-    indexes = gf_alloc(GF_MEMORY_OTHER, reader->words_count * sizeof(*indexes));
-    count =
-        gf_command_keys(command, reader->words, reader->words_count, indexes, reader->words_count);
-    for (uint32_t i = 0; i < count; i++)
-        hash_add(worker, hashes, reader->words[indexes[i]]);
-    gf_free(GF_MEMORY_OTHER, indexes);
+    gf_keys_init(&keys, command, reader->words, reader->words_count);
+    for (uint32_t i = 0; i < keys.count; i++)
+        hash_add(worker, hashes, reader->words[keys.indexes[i]]);
+    gf_keys_deinit(&keys);
     return true;
 }
 

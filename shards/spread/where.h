@@ -5,24 +5,11 @@
 #include <stdint.h>
 
 #include "core/bytes.h"
+#include "shards/map/keys.h"
 #include "shards/placement/cluster_map.h"
 
 struct gf_command;
 struct gf_worker;
-
-#define GF_KEYS_INSIDE 32u
-
-/* The keys of one request, as indexes of its words. It must not be copied. */
-struct gf_keys {
-    uint32_t *indexes; /* inside, or owned */
-    uint32_t count;
-    uint32_t inside[GF_KEYS_INSIDE];
-};
-
-/* gf_keys_init - there are none in a request that the command will refuse for its form. */
-void gf_keys_init(struct gf_keys *keys, const struct gf_command *command,
-                  const struct gf_bytes *words, uint32_t count);
-void gf_keys_deinit(struct gf_keys *keys);
 
 /* Begins as GF_WHERE_NOWHERE, and takes in keys. */
 struct gf_where {
