@@ -9,15 +9,13 @@
 #include "shards/relay/resp.h"
 #include "shards/worker.h"
 
-/* The subjects are those of spread/wishes.c. None replaces another, so the list only grows. */
+/* No subject replaces another, so the list only grows. */
 static void command_add(struct gf_buf *list, const char *kind, struct gf_bytes name,
                         struct gf_chain *words)
 {
     struct gf_buf subject = {0}, request = {0}, alone = {0};
 
-    gf_buf_add_text(&subject, kind);
-    gf_buf_add(&subject, name);
-    gf_buf_add(&subject, GF_BYTES("\0"));
+    gf_shared_subject(&subject, kind, name);
     gf_buf_take_chain(&request, words);
     gf_shared_put(&alone, &(struct gf_shared_command){.version = 1,
                                                       .subject = gf_buf_bytes(&subject),

@@ -5,6 +5,13 @@
 
 #include "shards/placement/wire_format.h"
 
+void gf_shared_subject(struct gf_buf *subject, const char *kind, struct gf_bytes name)
+{
+    gf_buf_add_text(subject, kind);
+    gf_buf_add(subject, name);
+    gf_buf_add(subject, (struct gf_bytes){.data = "", .size = name.size > 0});
+}
+
 bool gf_shared_next(struct gf_bytes *rest, struct gf_shared_command *ret_command)
 {
     struct gf_loader loader = gf_loader_of(*rest);

@@ -23,6 +23,10 @@ struct gf_shared_command {
     struct gf_bytes request; /* in RESP */
 };
 
+/* gf_shared_subject - appends the subject for a name of that kind. It ends with a zero byte, so
+ * that it replaces no longer name. That of the empty name replaces all of the kind. */
+void gf_shared_subject(struct gf_buf *subject, const char *kind, struct gf_bytes name);
+
 /* gf_shared_put - `list` holds what this function has written, or has passed gf_shared_is_valid. */
 void gf_shared_put(struct gf_buf *list, const struct gf_shared_command *command);
 

@@ -68,7 +68,6 @@ static enum gf_wish_result wish_send(struct gf_batch *batch, struct gf_wish wish
     return result;
 }
 
-/* A subject ends with a zero byte, unless it is to replace all that begin with it. */
 static enum gf_wish_result share(struct gf_batch *batch, const char *kind, struct gf_bytes name,
                                  const struct gf_bytes *words, uint32_t count)
 {
@@ -76,9 +75,7 @@ static enum gf_wish_result share(struct gf_batch *batch, const char *kind, struc
     struct gf_chain chain = {0};
     enum gf_wish_result result;
 
-    gf_buf_add_text(&subject, kind);
-    gf_buf_add(&subject, name);
-    gf_buf_add(&subject, (struct gf_bytes){.data = "", .size = name.size > 0});
+    gf_shared_subject(&subject, kind, name);
     gf_resp_put_request(&chain, words, count);
     gf_buf_take_chain(&request, &chain);
     result = wish_send(batch, (struct gf_wish){.kind = GF_WISH_SHARE,
