@@ -82,7 +82,9 @@ gf_library(shards
   nodes/inquiry.c
   nodes/joining.c
   nodes/lanes.c
+  nodes/legacy.c
   nodes/map_group.c
+  nodes/map_recovery.c
   nodes/move_in.c
   nodes/move_keys.c
   nodes/move_notes.c
@@ -94,6 +96,7 @@ gf_library(shards
   nodes/reach.c
   nodes/registrar.c
   nodes/room.c
+  nodes/strays.c
   nodes/wave.c
 
   relay/circuit.c

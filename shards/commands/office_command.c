@@ -9,7 +9,7 @@
 #include "shards/cluster/conversion.h"
 #include "shards/cluster/office.h"
 #include "shards/commands/topology.h"
-#include "shards/nodes/map_group.h"
+#include "shards/nodes/map_recovery.h"
 #include "shards/peers/peers.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
@@ -464,13 +464,13 @@ static bool map_recovery_watch(struct gf_worker *worker, struct errand *errand)
 /* The founders must be missing for all of the delay. */
 static bool map_recover(struct gf_worker *worker, struct errand *errand)
 {
-    const char *why = gf_map_group_why_not_recover(worker);
+    const char *why = gf_map_recovery_why_not(worker);
 
     if (why)
         return errand_end(errand, why);
     if (deadline_in(worker, END_LIMIT - RECOVER_DELAY) < errand->deadline_ms)
         return false;
-    gf_map_group_recover(worker);
+    gf_map_recovery_begin(worker);
     errand->step = map_recovery_watch;
     errand->has_begun = true;
     errand->failure = "it has begun, but the node has no lease yet";

@@ -26,7 +26,7 @@ struct gf_beat {
     bool is_gone; /* it has given its lease back, and stops */
     struct gf_node_room memory;
     struct gf_missed missed;
-    bool has_strays; /* gf_map_group_has_strays */
+    bool has_strays; /* gf_strays_are_several */
     /* With copies: */
     bool asks_to_stop;        /* after SIGTERM, with sigterm-keeps-majority */
     uint64_t deposed_version; /* of its map when it was last deposed; or 0 */

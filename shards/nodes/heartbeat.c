@@ -12,6 +12,7 @@
 #include "shards/nodes/ownership.h"
 #include "shards/nodes/reach.h"
 #include "shards/nodes/state.h"
+#include "shards/nodes/strays.h"
 #include "shards/peers/identity.h"
 #include "shards/peers/peers.h"
 #include "shards/placement/directory.h"
@@ -231,7 +232,7 @@ static struct gf_beat beat_of(const struct gf_heartbeat *heartbeat)
         .is_gone = heartbeat->beat.is_gone,
         .memory = gf_node_room_measure(worker),
         .missed = gf_reach_missed(worker),
-        .has_strays = gf_map_group_has_strays(worker),
+        .has_strays = gf_strays_are_several(worker),
     };
 
     if (worker->nodes->copies)

@@ -8,8 +8,8 @@
 #include "raft/journal.h"
 #include "raft/recovery.h"
 #include "raft/replicas.h"
-#include "shards/cluster/conversion.h"
 #include "shards/cluster/policy.h"
+#include "shards/nodes/legacy.h"
 #include "shards/nodes/registrar.h"
 #include "shards/nodes/state.h"
 #include "shards/peers/identity.h"
@@ -23,18 +23,8 @@
 #define SEGMENT_SIZE (1u << 20)
 #define TAIL_SIZE (1u << 20)
 #define TICKS_PER_TIMEOUT 10u
-#define STRAYS_MAX 4u
-#define STRAY_TIMEOUTS 2u  /* for which a node keeps coming back, until it counts as a stray */
-#define RETURN_TIMEOUTS 4u /* within which a stray has tried the other founders, and is back */
 
-/* A node that has sent its beats here while another founder led. */
-struct stray {
-    uint64_t life;
-    uint64_t first_ns;
-    uint64_t last_ns;
-};
-
-static const uint16_t groups[] = {0};
+static const uint16_t groups[] = {GF_MAP_GROUP};
 
 struct gf_map_group {
     struct gf_worker *worker;
@@ -47,15 +37,11 @@ struct gf_map_group {
     bool resigns;        /* its last batch has not been abandoned yet */
     uint64_t tenure;     /* in which it serves */
     struct gf_buf state; /* the last entry that it has played or appended */
-    /* In a converted cluster, until this node has a map (cluster/conversion.h): */
-    bool is_converting;
-    bool lacks_shared;
-    struct gf_buf first_shared;
+    struct gf_legacy legacy;
     struct gf_view view;
     uint32_t heir;         /* seat; or GF_NO_SEAT */
     uint32_t yield_seats;  /* to which it hands over ... */
     uint64_t yield_end_ns; /* ... until then */
-    struct stray strays[STRAYS_MAX];
     struct gf_timer tick;
     struct gf_op look;
 };
@@ -76,16 +62,7 @@ static void state_take(struct gf_map_group *group, struct gf_bytes entry)
 /* The first map would lack the settings and libraries of the former cluster. */
 static bool cannot_found(const struct gf_map_group *group)
 {
-    return group->is_converting && group->lacks_shared && group->state.size == 0;
-}
-
-static void conversion_look(struct gf_map_group *group)
-{
-    if (!group->is_converting || group->worker->directory->map.version == 0)
-        return;
-    group->is_converting = false;
-    gf_buf_deinit(&group->first_shared);
-    gf_conversion_finish(group->worker);
+    return group->legacy.is_lacking && group->state.size == 0;
 }
 
 static void serve(struct gf_map_group *group, const struct gf_standing *standing)
@@ -95,7 +72,7 @@ static void serve(struct gf_map_group *group, const struct gf_standing *standing
     struct gf_bytes shared = gf_load_bytes(&loader);
 
     if (group->state.size == 0)
-        shared = gf_buf_bytes(&group->first_shared);
+        shared = gf_buf_bytes(&group->legacy.shared);
     group->tenure = standing->tenure;
     gf_journal_serve(group->journal);
     if ((group->state.size > 0 && !gf_loader_is_done(&loader)) ||
@@ -195,7 +172,7 @@ static void look(struct gf_map_group *group)
     resign_finish(group);
     if (group->resigns)
         return;
-    conversion_look(group);
+    gf_legacy_look(&group->legacy, worker);
     if (group->is_open) {
         play(group);
         standing = gf_replicas_standing(group->replicas);
@@ -307,8 +284,7 @@ void gf_map_group_open(struct gf_worker *worker)
     gf_timer_start(worker->core, &group->tick, 0);
     if (charter->cluster == 0)
         return;
-    group->is_converting = worker->server->identity->membership.is_converted;
-    group->lacks_shared = group->is_converting && !gf_conversion_read(worker, &group->first_shared);
+    gf_legacy_read(&group->legacy, worker);
     memcpy(replicas.founders, charter->founders, sizeof(replicas.founders));
     snprintf(dir, sizeof(dir), "%s/map-%" PRIu64, worker->settings.dir, charter->id);
     group->journal = gf_journal_open(worker->core, &options, &group->owner);
@@ -336,77 +312,22 @@ void gf_map_group_yield(struct gf_worker *worker, uint32_t seats)
     worker->nodes->group->yield_end_ns = worker->core->now_ns + gf_directory_timeouts_ns(worker, 1);
 }
 
-static bool is_recent(const struct gf_worker *worker, const struct stray *stray)
-{
-    return stray->life != 0 && worker->core->now_ns < stray->last_ns + gf_directory_timeouts_ns(
-                                                                           worker, RETURN_TIMEOUTS);
-}
-
-void gf_map_group_turn_away(struct gf_worker *worker, uint64_t life)
-{
-    struct stray *place = NULL;
-
-    if (gf_map_group_leader(worker) == GF_NO_SEAT)
-        return;
-    for (uint32_t i = 0; i < STRAYS_MAX; i++) {
-        struct stray *stray = &worker->nodes->group->strays[i];
-
-        if (!is_recent(worker, stray)) {
-            place = stray;
-        } else if (stray->life == life) {
-            stray->last_ns = worker->core->now_ns;
-            return;
-        }
-    }
-    if (place)
-        *place = (struct stray){life, worker->core->now_ns, worker->core->now_ns};
-}
-
-bool gf_map_group_has_strays(const struct gf_worker *worker)
-{
-    uint32_t count = 0;
-
-    for (uint32_t i = 0; worker->nodes->group && i < STRAYS_MAX; i++) {
-        const struct stray *stray = &worker->nodes->group->strays[i];
-
-        count +=
-            is_recent(worker, stray) &&
-            stray->last_ns > stray->first_ns + gf_directory_timeouts_ns(worker, STRAY_TIMEOUTS);
-    }
-    return count >= 2;
-}
-
 bool gf_map_group_needs_self(const struct gf_worker *worker)
 {
     return worker->nodes->group && gf_policy_needs_self(&worker->nodes->group->view);
 }
 
-const char *gf_map_group_why_not_recover(const struct gf_worker *worker)
+const struct gf_view *gf_map_group_view(const struct gf_worker *worker)
 {
-    const struct gf_map_group *group = worker->nodes->group;
-    uint32_t voters_count = 0;
-
-    if (!group || !group->is_open || (group->state.size == 0 && !worker->nodes->registrar))
-        return "this node does not have the map; ask a founder that has kept its directory";
-    for (uint32_t seat = 0; seat < group->view.seats_count; seat++) {
-        const struct gf_seat_view *node = &group->view.seats[seat];
-
-        if (node->connected && node->status.first_leader != GF_NO_SEAT)
-            return "the map has a leader";
-        voters_count += node->connected && (node->status.flags & GF_NODE_VOTES);
-    }
-    if (2 * voters_count > group->view.seats_count)
-        return "a majority of the founders is connected";
-    return NULL;
+    return &worker->nodes->group->view;
 }
 
-void gf_map_group_recover(struct gf_worker *worker)
+struct gf_replicas *gf_map_group_replicas(const struct gf_worker *worker)
 {
-    struct gf_replicas *replicas = worker->nodes->group->replicas;
+    const struct gf_map_group *group = worker->nodes->group;
+    bool has_map = group && group->is_open && (group->state.size > 0 || worker->nodes->registrar);
 
-    gf_log_line(GF_LOG_WARNING, "cluster: this node recovers the map, without the other founders");
-    gf_recovery_seize(replicas, groups[0],
-                      gf_recoveries_of(gf_replicas_standing(replicas).first_term) + 1);
+    return has_map ? group->replicas : NULL;
 }
 
 struct gf_op *gf_map_group_create(struct gf_worker *worker)
@@ -462,6 +383,6 @@ void gf_map_group_stop(struct gf_worker *worker)
         gf_journal_close(group->journal);
     gf_core_defer_cancel(worker->core, &group->look);
     gf_buf_deinit(&group->state);
-    gf_buf_deinit(&group->first_shared);
+    gf_buf_deinit(&group->legacy.shared);
     gf_free(GF_MEMORY_OTHER, group);
 }

@@ -12,7 +12,11 @@
 #include "core/buf.h"
 
 struct gf_op;
+struct gf_replicas;
+struct gf_view;
 struct gf_worker;
+
+#define GF_MAP_GROUP 0 /* its number in its own log */
 
 /* gf_map_group_create - returns the op that makes it look at its peers again.
  * gf_map_group_open - opens the log, unless the node is blank. */
@@ -30,22 +34,16 @@ uint32_t gf_map_group_leader(const struct gf_worker *worker);
 /* gf_map_group_hands_over - it leads, is to stop or is cut off, and has an heir. */
 bool gf_map_group_hands_over(const struct gf_worker *worker);
 
-/* gf_map_group_turn_away - that life of a node has sent its beat here, and not to the leader.
- * gf_map_group_has_strays - two nodes keep doing so: they reach this founder, and not the
- * leader. */
-void gf_map_group_turn_away(struct gf_worker *worker, uint64_t life);
-bool gf_map_group_has_strays(const struct gf_worker *worker);
-
 /* gf_map_group_yield - it leads, and is to hand over to one of these seats (bits) if it can. */
 void gf_map_group_yield(struct gf_worker *worker, uint32_t seats);
 
 /* gf_map_group_needs_self - its majority cannot spare this node now (policy.h). */
 bool gf_map_group_needs_self(const struct gf_worker *worker);
 
-/* gf_map_group_why_not_recover - NULL: this node has the map, and no majority of the founders is
- * there. gf_map_group_recover - then it goes on alone, and the others join it (raft/recovery.h). */
-const char *gf_map_group_why_not_recover(const struct gf_worker *worker);
-void gf_map_group_recover(struct gf_worker *worker);
+/* gf_map_group_replicas - NULL: this node does not have the map.
+ * gf_map_group_view - of the founders; on one of them. */
+struct gf_replicas *gf_map_group_replicas(const struct gf_worker *worker);
+const struct gf_view *gf_map_group_view(const struct gf_worker *worker);
 
 /* For the registrar. Both return a position for gf_registrar_settled.
  *

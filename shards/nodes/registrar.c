@@ -13,6 +13,7 @@
 #include "shards/nodes/map_group.h"
 #include "shards/nodes/reach.h"
 #include "shards/nodes/state.h"
+#include "shards/nodes/strays.h"
 #include "shards/peers/identity.h"
 #include "shards/peers/peers.h"
 #include "shards/placement/directory.h"
@@ -373,7 +374,7 @@ void gf_registrar_beat(struct gf_conn *conn, const struct gf_bytes *words, uint3
     if (count != 2 || !gf_beat_parse(&beat, words[1], worker->server->router.partitions_count)) {
         gf_served_refuse(conn);
     } else if (!registrar) {
-        gf_map_group_turn_away(worker, beat.node.life);
+        gf_strays_note(worker, beat.node.life);
         refuse(conn, gf_map_group_leader(worker), "");
     } else if (beat.is_gone) {
         uint16_t number = gf_cluster_map_find_life(&registrar->next, beat.node.life);

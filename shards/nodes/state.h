@@ -5,6 +5,7 @@
 #include <stdint.h>
 
 #include "core/list.h"
+#include "shards/nodes/strays.h"
 
 struct gf_worker;
 
@@ -21,6 +22,7 @@ struct gf_nodes {
     uint32_t busy_count;            /* fanouts and tasks that are under way from here */
     bool has_refused;               /* a move to this core, since the last round */
     bool has_left;
+    struct gf_stray strays[GF_STRAYS_MAX]; /* on core 0 of a founder */
 
     /* On core 0; owned. NULL on other cores, and where the node has no such part. */
     struct gf_joining *joining;
