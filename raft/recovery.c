@@ -17,6 +17,16 @@ void gf_recovery_allow(struct gf_replicas *replicas)
     replicas->may_recover = true;
 }
 
+struct gf_log_end gf_recovery_end(const struct gf_replicas *replicas, uint16_t group)
+{
+    const struct gf_group_history *history = &gf_replica_find(replicas, group)->history;
+
+    if (history->lacks_end || history->last_index <= 1)
+        return (struct gf_log_end){0, 1};
+    return (struct gf_log_end){gf_history_term_of(history, history->last_index),
+                               history->last_index};
+}
+
 /* The entry arrives as if from a leader, so it counts only once it is on the disk. A log that lacks
  * the end of its first rewrite could never be served. */
 void gf_recovery_seize(struct gf_replicas *replicas, uint16_t group, uint64_t recoveries)

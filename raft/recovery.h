@@ -23,6 +23,16 @@ static inline uint64_t gf_recoveries_of(uint64_t term)
 /* gf_recovery_allow - before the first lane opens. Sets with `is_spread` need no such call. */
 void gf_recovery_allow(struct gf_replicas *replicas);
 
+/* The last entry of a log. Of two logs, the one with the higher term is more up to date, and with
+ * equal terms the longer one (Raft, 5.4.1). */
+struct gf_log_end {
+    uint64_t term;
+    uint64_t index; /* at least 1 */
+};
+
+/* gf_recovery_end - of the log that this node would keep if it seized the group. */
+struct gf_log_end gf_recovery_end(const struct gf_replicas *replicas, uint16_t group);
+
 /* gf_recovery_seize - unless the group has had that many recoveries already. */
 void gf_recovery_seize(struct gf_replicas *replicas, uint16_t group, uint64_t recoveries);
 

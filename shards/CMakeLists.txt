@@ -78,6 +78,7 @@ gf_library(shards
   nodes/beat.c
   nodes/copies.c
   nodes/heartbeat.c
+  nodes/holdings.c
   nodes/inheritance.c
   nodes/inquiry.c
   nodes/joining.c

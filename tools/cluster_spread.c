@@ -389,10 +389,11 @@ static int losses_print(const struct cluster *cluster, const char *only)
         snprintf(number, sizeof(number), "%d", id);
         if (cluster->by_id[id].state != PARTITION_LOST || (only && strcmp(only, number) != 0))
             continue;
-        printf(
-            "Partition %d, slots %d-%d: %s%s.\n", id, id * slots_count, (id + 1) * slots_count - 1,
-            survivor ? "goes on with the copy of " : "no whole copy runs, so ALL KEYS may be LOST",
-            survivor ? survivor->name : "");
+        printf("Partition %d, slots %d-%d: %s%s%s.\n", id, id * slots_count,
+               (id + 1) * slots_count - 1,
+               survivor ? "goes on with the copy of "
+                        : "no whole copy runs, so ALL KEYS may be LOST",
+               survivor ? survivor->name : "", survivor ? ", or with a later one that runs" : "");
         count++;
     }
     return count;

@@ -25,6 +25,7 @@ struct gf_beat {
     uint16_t handed_partition;
     bool is_gone; /* it has given its lease back, and stops */
     struct gf_node_room memory;
+    struct gf_bytes holdings; /* holdings.h; borrowed */
     struct gf_missed missed;
     bool has_strays; /* gf_strays_are_several */
     /* With copies: */

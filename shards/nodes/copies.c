@@ -221,6 +221,9 @@ static bool partition_look(struct gf_worker *worker, uint16_t id,
     if (it->copies.change != 0 && standing.agrees && report->agreements_count < GF_AGREEMENTS_MAX)
         report->agreements[report->agreements_count++] = (struct gf_agreement){
             id, it->copies.change, standing.commit_index, standing.commit_term};
+    order->holdings[id].end = gf_majority_is_lost(&directory->map, id)
+                                  ? gf_recovery_end(worker->durable.replicas, id)
+                                  : (struct gf_log_end){0};
     report->is_behind |= is_behind(directory, id, standing.is_current);
     report->is_pending |=
         is_owner && (state != GF_SERVING_SERVED || it->move != 0 || it->copies.change != 0);

@@ -7,6 +7,7 @@
  */
 #pragma once
 
+#include "shards/nodes/holdings.h"
 #include "shards/nodes/move_out.h"
 #include "shards/nodes/wave.h"
 
@@ -35,7 +36,8 @@ struct gf_copies_order {
     bool gives_up;
     struct gf_pause_news news;
     struct gf_wave_news wave;
-    bool *may_begin; /* by partition; each core writes its own */
+    bool *may_begin;             /* by partition; each core writes its own */
+    struct gf_holding *holdings; /* the same */
 };
 
 /* Of one core, or the sum of all. */

@@ -16,6 +16,7 @@
 #include "shards/peers/identity.h"
 #include "shards/peers/peers.h"
 #include "shards/placement/directory.h"
+#include "shards/placement/wire_format.h"
 #include "shards/relay/circuit.h"
 #include "shards/relay/relay.h"
 #include "shards/relay/resp.h"
@@ -231,6 +232,7 @@ static struct gf_beat beat_of(const struct gf_heartbeat *heartbeat)
         .handed_partition = wish->partition,
         .is_gone = heartbeat->beat.is_gone,
         .memory = gf_node_room_measure(worker),
+        .holdings = gf_buf_bytes(&gf_ownership_report(worker)->holdings),
         .missed = gf_reach_missed(worker),
         .has_strays = gf_strays_are_several(worker),
     };

@@ -5,6 +5,7 @@
 #include "shards/log/fanout.h"
 #include "shards/memory/background.h"
 #include "shards/nodes/heartbeat.h"
+#include "shards/nodes/holdings.h"
 #include "shards/nodes/inheritance.h"
 #include "shards/nodes/move_in.h"
 #include "shards/nodes/reach.h"
@@ -75,7 +76,8 @@ struct gf_ownership {
     bool is_due; /* there is news for the next round */
     bool has_left;
     struct order order;
-    struct core_report *cores; /* each core writes its own during a round; owned */
+    struct core_report *cores;   /* each core writes its own during a round; owned */
+    struct gf_holding *holdings; /* the same, by partition; owned */
     struct gf_ownership_report report;
     struct gf_fanout fanout;
     struct gf_timer rest;
@@ -192,7 +194,8 @@ static void round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
                                            .gives_up = order->gives_up,
                                            .news = order->news,
                                            .wave = order->wave,
-                                           .may_begin = order->may_begin};
+                                           .may_begin = order->may_begin,
+                                           .holdings = ownership->holdings};
 
     *report = (struct core_report){.suspects = worker->directory->suspects};
     worker->directory->suspects = (struct gf_node_set){0};
@@ -489,6 +492,7 @@ static void round_done(struct gf_worker *worker, struct gf_fanout *fanout)
         copies_advance(ownership);
     report->wish = ownership->order.pause;
     report->lease_end_ns = ownership->order.lease_end_ns;
+    gf_holdings_format(ownership->holdings, ownership->map.partitions_count, &report->holdings);
     report->sent_size = 0;
     for (uint16_t core = 0; core < worker->core->count; core++) {
         report->sent_size += ownership->cores[core].sent_size;
@@ -614,6 +618,7 @@ void gf_ownership_start(struct gf_worker *worker)
             worker->nodes->copies ? gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(bool)) : NULL,
         .order.generation = worker->requests_generation,
         .cores = gf_alloc_zero(GF_MEMORY_OTHER, worker->core->count * sizeof(struct core_report)),
+        .holdings = gf_alloc_zero(GF_MEMORY_OTHER, count * sizeof(struct gf_holding)),
         .fanout = {.on_core = round_on_core, .done = round_done},
         .rest.fired = round_start,
     };
@@ -642,5 +647,7 @@ void gf_ownership_stop(struct gf_worker *worker)
     gf_free(GF_MEMORY_OTHER, ownership->order.held);
     gf_free(GF_MEMORY_OTHER, ownership->order.may_begin);
     gf_free(GF_MEMORY_OTHER, ownership->cores);
+    gf_free(GF_MEMORY_OTHER, ownership->holdings);
+    gf_buf_deinit(&ownership->report.holdings);
     gf_free(GF_MEMORY_OTHER, ownership);
 }

@@ -50,12 +50,13 @@ struct gf_ownership_report {
     struct gf_pause_wish wish; /* that is being granted */
     uint64_t lease_end_ns;     /* as all cores have it */
     uint64_t sent_size;        /* bytes of all moves from this node */
-    bool has_guests;    /* it is to stop, and still runs a script for another node's client */
-    bool is_full;       /* it has lately refused a move, and none has arrived since */
-    bool holds_keys;    /* of some partition */
-    bool has_given_up;  /* gf_ownership_give_up is done */
-    bool has_dismissed; /* so is gf_ownership_dismiss */
-    bool has_caught_up; /* with all its copies, at some time since the start */
+    bool has_guests;        /* it is to stop, and still runs a script for another node's client */
+    bool is_full;           /* it has lately refused a move, and none has arrived since */
+    bool holds_keys;        /* of some partition */
+    bool has_given_up;      /* gf_ownership_give_up is done */
+    bool has_dismissed;     /* so is gf_ownership_dismiss */
+    bool has_caught_up;     /* with all its copies, at some time since the start */
+    struct gf_buf holdings; /* holdings.h; owned */
     struct gf_copies_report copies;
 };
 

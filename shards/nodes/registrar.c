@@ -72,6 +72,7 @@ struct gf_registrar {
     uint64_t beat_ns[GF_NODES_MAX];  /* ... and its last of all */
     bool has_hung_up[GF_NODES_MAX];
     struct gf_node_room memory[GF_NODES_MAX];
+    struct gf_holdings holdings[GF_NODES_MAX];
     struct gf_cuts cuts;
     bool asks_to_stop[GF_NODES_MAX];
     uint64_t asked_ns[GF_NODES_MAX]; /* since when */
@@ -296,6 +297,8 @@ static void beat_take(struct gf_registrar *registrar, uint16_t number, struct gf
     registrar->beat_ns[number] = registrar->heard_ns[number];
     registrar->has_hung_up[number] = false;
     registrar->memory[number] = beat->memory;
+    gf_holdings_parse(&registrar->holdings[number], beat->holdings,
+                      registrar->next.partitions_count);
     beat->node.is_drained = registrar->next.nodes[number].is_drained;
     beat->node.id = registrar->next.nodes[number].id;
     beat->node.is_given_up = registrar->next.nodes[number].is_given_up;
@@ -575,9 +578,25 @@ static enum gf_wish_result drain_set(struct gf_registrar *registrar, const struc
     return GF_WISH_WAITS;
 }
 
-/* A node that has just gone may be restarting, and one that runs may not have found this leader. */
-static bool is_early_to_recover(const struct gf_registrar *registrar)
+static bool is_to_recover(const struct gf_cluster_map *map, const struct gf_wish *wish, uint32_t id)
 {
+    uint64_t only;
+
+    return gf_majority_is_lost(map, id) &&
+           (!gf_bytes_parse_u64(wish->subject, &only) || only == id);
+}
+
+/* A node that has just gone may be restarting, and one that runs may not have found this leader, or
+ * may still read its logs. */
+static bool is_early_to_recover(const struct gf_registrar *registrar, const struct gf_wish *wish)
+{
+    uint16_t latest;
+
+    for (uint32_t id = 0; id < registrar->next.partitions_count; id++) {
+        if (is_to_recover(&registrar->next, wish, id) &&
+            !gf_holdings_find_latest(registrar->holdings, &registrar->next, id, &latest))
+            return true;
+    }
     for (uint16_t i = 0; i < registrar->next.nodes_count; i++) {
         const struct gf_map_node *node = &registrar->next.nodes[i];
 
@@ -592,15 +611,15 @@ static enum gf_wish_result recover(struct gf_registrar *registrar, const struct 
     const struct gf_cluster_map *map = &registrar->next;
     uint16_t self = gf_cluster_map_find_life(map, map->leader_life);
     enum gf_wish_result result = GF_WISH_NOT_LOST;
-    uint64_t only;
 
     for (uint32_t id = 0; id < map->partitions_count && self != GF_NO_NODE; id++) {
         bool has_survivor = gf_majority_survivor(map, id) != GF_NO_NODE;
+        uint16_t latest;
 
-        if (!gf_majority_is_lost(map, id) ||
-            (gf_bytes_parse_u64(wish->subject, &only) && only != id))
+        if (!is_to_recover(map, wish, id) ||
+            !gf_holdings_find_latest(registrar->holdings, map, id, &latest))
             continue;
-        gf_majority_recover(change(registrar), id, self);
+        gf_majority_recover(change(registrar), id, latest != GF_NO_NODE ? latest : self);
         gf_log_line(GF_LOG_WARNING,
                     "cluster: partition %u is recovered on %s: %s, and writes over several "
                     "partitions may be torn",
@@ -649,7 +668,7 @@ enum gf_wish_result gf_registrar_wish(struct gf_worker *worker, struct gf_wish *
         return GF_WISH_WAITS;
     if (wish->term == registrar->term)
         return is_done(registrar, wish) ? GF_WISH_DONE : GF_WISH_WAITS;
-    if (wish->kind == GF_WISH_RECOVER && is_early_to_recover(registrar))
+    if (wish->kind == GF_WISH_RECOVER && is_early_to_recover(registrar, wish))
         return GF_WISH_WAITS;
     if (wish->kind == GF_WISH_RECOVER)
         result = recover(registrar, wish);
@@ -721,6 +740,8 @@ void gf_registrar_stop(struct gf_worker *worker)
         caller_destroy(caller_next(registrar, NULL));
     gf_cluster_map_deinit(&registrar->next);
     gf_cuts_deinit(&registrar->cuts);
+    for (uint32_t number = 0; number < GF_NODES_MAX; number++)
+        gf_holdings_deinit(&registrar->holdings[number]);
     gf_buf_deinit(&registrar->next_shared);
     gf_buf_deinit(&registrar->logged.map);
     gf_buf_deinit(&registrar->logged.shared);

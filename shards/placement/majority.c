@@ -115,14 +115,11 @@ uint16_t gf_majority_survivor(const struct gf_cluster_map *map, uint32_t partiti
     return voters.count > 0 ? voters.nodes[0] : GF_NO_NODE;
 }
 
-void gf_majority_recover(struct gf_cluster_map *map, uint32_t partition, uint16_t spare)
+void gf_majority_recover(struct gf_cluster_map *map, uint32_t partition, uint16_t node)
 {
     struct gf_map_partition *it = &map->partitions[partition];
-    uint16_t node = gf_majority_survivor(map, partition);
     uint16_t recoveries = it->copies.recoveries + 1;
 
-    if (node == GF_NO_NODE)
-        node = it->owner != GF_NO_NODE ? it->owner : spare;
     *it = (struct gf_map_partition){
         .owner = node,
         .target = GF_NO_NODE,

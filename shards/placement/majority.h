@@ -32,6 +32,6 @@ bool gf_majority_can_spare(const struct gf_cluster_map *map, const bool *asks, u
 /* gf_majority_survivor - a running voter of the partition; or GF_NO_NODE. */
 uint16_t gf_majority_survivor(const struct gf_cluster_map *map, uint32_t partition);
 
-/* gf_majority_recover - the survivor's log becomes the partition's only copy (raft/recovery.h).
- * Without a survivor, `spare` begins with whatever it has. The caller has raised the version. */
-void gf_majority_recover(struct gf_cluster_map *map, uint32_t partition, uint16_t spare);
+/* gf_majority_recover - whatever log that node has becomes the partition's only copy
+ * (raft/recovery.h). The caller has raised the version. */
+void gf_majority_recover(struct gf_cluster_map *map, uint32_t partition, uint16_t node);

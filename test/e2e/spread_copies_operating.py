@@ -183,6 +183,24 @@ class Recovery(CopiesCase):
         cluster[0].kill()
         self.assertEqual(plain(cluster[3].call("DBSIZE")), 0)
 
+    def test_of_two_surviving_copies_the_later_one_is_taken(self):
+        """A third node returns empty, which makes no majority."""
+        cluster = self.filled("--cluster-copies", 5, size=5)
+        self.wait(lambda: sum(map(held, cluster)) == 5 * 16 and cluster.is_settled())
+        stale, current, *lost = cluster
+        stale.end()
+        with current.client(60) as client:
+            client.pipeline([("SET", key, "new") for key in KEYS])
+            self.assertEqual(plain(client.call("WAITAOF", 1, 3, 0)), [1, 3])
+        for node in current, *lost:
+            node.kill()
+        lost[0].wipe()
+        for node in stale, lost[0], current:
+            node.start()
+        self.wait_status(NO_LEADER, "(?s)3 nodes hold.*16 of 16 partitions have NO MAJORITY", stale)
+        self.check_tool(0, "serve again", stale, "recover", "--yes")
+        self.assertEqual(plain(stale.call("MGET", *KEYS)), [b"new"] * len(KEYS))
+
     def test_the_majority_of_the_founders_is_lost(self):
         cluster = self.filled()
         survivor, emptied, stale = cluster
