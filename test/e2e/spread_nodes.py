@@ -78,12 +78,13 @@ class Spread(Cluster):
         nodes = self.live()
         for node in self.nodes:
             node._check_stderr()
+        if not all(map(Node.is_ready, nodes)):   # first: a node that becomes ready may get copies
+            return False
         infos = [info(node) for node in nodes]
         return (all(it.get("cluster_nodes") == str(len(nodes)) for it in infos)
                 and len({it["cluster_map_version"] for it in infos}) == 1
                 and all(it["partitions_moving"] == "0" for it in infos)
-                and sum(int(it["partitions_served"]) for it in infos) == self.partitions
-                and all(map(Node.is_ready, nodes)))
+                and sum(int(it["partitions_served"]) for it in infos) == self.partitions)
 
     def wait_settled(self, timeout=60):
         if not eventually(self.is_settled, timeout):
