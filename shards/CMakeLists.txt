@@ -99,6 +99,7 @@ gf_library(shards
   nodes/room.c
   nodes/strays.c
   nodes/wave.c
+  nodes/weighing.c
 
   relay/circuit.c
   relay/frames.c

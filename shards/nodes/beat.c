@@ -37,6 +37,7 @@ void gf_beat_put(const struct gf_beat *beat, struct gf_chain *out)
         gf_save_u64(&saver, beat->agreements[i].term);
     }
     gf_save_bytes(&saver, beat->holdings);
+    gf_save_u64(&saver, beat->memory.unweighed_size);
     gf_resp_put_header(out, '*', 2);
     gf_resp_put_word(out, GF_BYTES("@beat"));
     gf_resp_put_chain(out, &bytes);
@@ -75,6 +76,7 @@ bool gf_beat_parse(struct gf_beat *beat, struct gf_bytes bytes, uint32_t partiti
         beat->agreements[i].term = gf_load_up_to(&loader, INT64_MAX / 2);
     }
     beat->holdings = gf_load_bytes(&loader);
+    beat->memory.unweighed_size = gf_load_u64(&loader);
     return gf_loader_ok(&loader) && beat->node.life != 0 && beat->node.cut_life == 0 &&
            beat->node.cores <= partitions_count;
 }

@@ -11,6 +11,7 @@
 #include "shards/nodes/ownership.h"
 #include "shards/nodes/reach.h"
 #include "shards/nodes/state.h"
+#include "shards/nodes/weighing.h"
 #include "shards/peers/identity.h"
 #include "shards/peers/peers.h"
 #include "shards/placement/directory.h"
@@ -35,6 +36,7 @@ void gf_nodes_start(struct gf_worker *worker,
     gf_peers_start(worker, is_first && is_founder ? gf_map_group_create(worker) : NULL);
     gf_relays_start(worker);
     gf_move_out_start(worker);
+    gf_weighing_start(worker);
     if (gf_identity_has_copies(worker->server))
         gf_copies_start(worker);
     if (!is_first)
@@ -73,6 +75,7 @@ void gf_nodes_leave(struct gf_worker *worker)
     if (nodes->copies)
         gf_copies_leave(worker);
     gf_move_out_leave(worker);
+    gf_weighing_leave(worker);
     gf_relays_leave(worker);
     gf_peers_leave(worker);
     if (nodes->group)
@@ -106,6 +109,7 @@ void gf_nodes_stop(struct gf_worker *worker)
     if (nodes->copies)
         gf_copies_stop(worker);
     gf_move_out_stop(worker);
+    gf_weighing_stop(worker);
     gf_move_in_stop(worker);
     gf_directory_destroy(worker->directory);
     gf_free(GF_MEMORY_OTHER, nodes);

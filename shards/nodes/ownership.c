@@ -10,6 +10,7 @@
 #include "shards/nodes/move_in.h"
 #include "shards/nodes/reach.h"
 #include "shards/nodes/state.h"
+#include "shards/nodes/weighing.h"
 #include "shards/peers/identity.h"
 #include "shards/peers/peers.h"
 #include "shards/placement/directory.h"
@@ -31,6 +32,7 @@ enum phase { OPEN, DRAINING, QUIET, SWAPPING };
 struct core_report {
     struct gf_pause_wish wish;
     uint64_t sent_size;
+    uint64_t unweighed_size;
     bool is_drained;
     bool has_guests;
     bool has_dismissed;
@@ -213,6 +215,7 @@ static void round_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
         report->wish = gf_move_out_look(worker, &order->news);
     }
     report->sent_size = gf_move_out_sent(worker);
+    report->unweighed_size = gf_weighing_look(worker, ownership->holdings);
     report->has_refused = worker->nodes->has_refused;
     worker->nodes->has_refused = false;
     report->has_guests = atomic_load(&worker->server->stopping) != 0 && has_guests(worker);
@@ -493,9 +496,10 @@ static void round_done(struct gf_worker *worker, struct gf_fanout *fanout)
     report->wish = ownership->order.pause;
     report->lease_end_ns = ownership->order.lease_end_ns;
     gf_holdings_format(ownership->holdings, ownership->map.partitions_count, &report->holdings);
-    report->sent_size = 0;
+    report->sent_size = report->unweighed_size = 0;
     for (uint16_t core = 0; core < worker->core->count; core++) {
         report->sent_size += ownership->cores[core].sent_size;
+        report->unweighed_size += ownership->cores[core].unweighed_size;
         suspects_call(ownership, &ownership->cores[core].suspects);
         if (ownership->cores[core].has_refused)
             ownership->full_end_ns =

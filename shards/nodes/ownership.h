@@ -50,6 +50,7 @@ struct gf_ownership_report {
     struct gf_pause_wish wish; /* that is being granted */
     uint64_t lease_end_ns;     /* as all cores have it */
     uint64_t sent_size;        /* bytes of all moves from this node */
+    uint64_t unweighed_size;   /* weighing.h */
     bool has_guests;        /* it is to stop, and still runs a script for another node's client */
     bool is_full;           /* it has lately refused a move, and none has arrived since */
     bool holds_keys;        /* of some partition */

@@ -71,8 +71,7 @@ struct gf_registrar {
     uint64_t heard_ns[GF_NODES_MAX]; /* by node: its last beat that could get a lease */
     uint64_t beat_ns[GF_NODES_MAX];  /* ... and its last of all */
     bool has_hung_up[GF_NODES_MAX];
-    struct gf_node_room memory[GF_NODES_MAX];
-    struct gf_holdings holdings[GF_NODES_MAX];
+    struct gf_rooms rooms;
     struct gf_cuts cuts;
     bool asks_to_stop[GF_NODES_MAX];
     uint64_t asked_ns[GF_NODES_MAX]; /* since when */
@@ -143,7 +142,7 @@ static void changes_log(struct gf_registrar *registrar)
 
     if (!registrar->is_changed || registrar->logged_position != 0 || is_too_young(registrar))
         return;
-    (void)gf_rooms_judge(registrar->memory, &registrar->next);
+    (void)gf_rooms_judge(&registrar->rooms, &registrar->next);
     (void)gf_planner_run(&registrar->next, registrar->worker->directory->routers);
     GF_ASSERT(gf_cluster_map_is_valid(&registrar->next));
     registrar->is_changed = false;
@@ -296,9 +295,7 @@ static void beat_take(struct gf_registrar *registrar, uint16_t number, struct gf
     registrar->heard_ns[number] = gf_core_clock_ns(registrar->worker->core);
     registrar->beat_ns[number] = registrar->heard_ns[number];
     registrar->has_hung_up[number] = false;
-    registrar->memory[number] = beat->memory;
-    gf_holdings_parse(&registrar->holdings[number], beat->holdings,
-                      registrar->next.partitions_count);
+    gf_rooms_hear(&registrar->rooms, &registrar->next, number, &beat->memory, beat->holdings);
     beat->node.is_drained = registrar->next.nodes[number].is_drained;
     beat->node.id = registrar->next.nodes[number].id;
     beat->node.is_given_up = registrar->next.nodes[number].is_given_up;
@@ -539,7 +536,7 @@ void gf_registrar_tick(struct gf_worker *worker)
         departure_look(registrar, number);
     }
     cuts_look(registrar);
-    if (gf_rooms_judge(registrar->memory, &registrar->next))
+    if (gf_rooms_judge(&registrar->rooms, &registrar->next))
         (void)change(registrar);
     registrar->wave += gf_wave_has_passed(&registrar->next, registrar->waves, registrar->wave);
     changes_log(registrar);
@@ -563,7 +560,7 @@ static enum gf_wish_result drain_set(struct gf_registrar *registrar, const struc
     if (number == GF_NO_NODE)
         return GF_WISH_NO_NODE;
     if (wish->kind == GF_WISH_DRAIN && !map->nodes[number].is_drained) {
-        enum gf_room_verdict room = gf_rooms_judge_drain(registrar->memory, map, number);
+        enum gf_room_verdict room = gf_rooms_judge_drain(&registrar->rooms, map, number);
 
         if (takers_count < map->copies_count)
             return GF_WISH_FEW_NODES;
@@ -594,7 +591,7 @@ static bool is_early_to_recover(const struct gf_registrar *registrar, const stru
 
     for (uint32_t id = 0; id < registrar->next.partitions_count; id++) {
         if (is_to_recover(&registrar->next, wish, id) &&
-            !gf_holdings_find_latest(registrar->holdings, &registrar->next, id, &latest))
+            !gf_holdings_find_latest(registrar->rooms.holdings, &registrar->next, id, &latest))
             return true;
     }
     for (uint16_t i = 0; i < registrar->next.nodes_count; i++) {
@@ -617,7 +614,7 @@ static enum gf_wish_result recover(struct gf_registrar *registrar, const struct 
         uint16_t latest;
 
         if (!is_to_recover(map, wish, id) ||
-            !gf_holdings_find_latest(registrar->holdings, map, id, &latest))
+            !gf_holdings_find_latest(registrar->rooms.holdings, map, id, &latest))
             continue;
         gf_majority_recover(change(registrar), id, latest != GF_NO_NODE ? latest : self);
         gf_log_line(GF_LOG_WARNING,
@@ -740,8 +737,7 @@ void gf_registrar_stop(struct gf_worker *worker)
         caller_destroy(caller_next(registrar, NULL));
     gf_cluster_map_deinit(&registrar->next);
     gf_cuts_deinit(&registrar->cuts);
-    for (uint32_t number = 0; number < GF_NODES_MAX; number++)
-        gf_holdings_deinit(&registrar->holdings[number]);
+    gf_rooms_deinit(&registrar->rooms);
     gf_buf_deinit(&registrar->next_shared);
     gf_buf_deinit(&registrar->logged.map);
     gf_buf_deinit(&registrar->logged.shared);

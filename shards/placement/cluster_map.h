@@ -52,8 +52,10 @@ struct gf_map_node {
 struct gf_map_copies {
     uint16_t nodes[GF_COPIES_MAX];
     uint8_t count;
-    uint8_t lacking;     /* a bit for each of `nodes` that is not known to vote yet */
-    uint16_t leaver;     /* may still be a member, until the change ends; or GF_NO_NODE */
+    uint8_t lacking; /* a bit for each of `nodes` that is not known to vote yet */
+    uint16_t leaver; /* may still be a member, until the change ends; or GF_NO_NODE */
+    uint16_t
+        outgrown; /* 1 + a lacking node that could never hold it; only the map's leader has it */
     uint16_t recoveries; /* after the loss of its majority (majority.h) */
     uint64_t change;     /* the version that last changed the wish; 0: the log agrees with it */
     /* Without a change: up to this entry, the log had exactly these members. 0: not known. */

@@ -261,7 +261,7 @@ static bool must_go(const struct planner *planner, const struct gf_map_copies *c
                has_majority(planner, copies);
     if (node->life == 0)
         return is_lost || planner->may_repair || copies->leaver != GF_NO_NODE;
-    return is_lost || node->is_full;
+    return is_lost || node->is_full || copies->outgrown == copies->nodes[index] + 1;
 }
 
 /* The index of a copy that must go, if possible on a node that is down; or NO_COPY. */

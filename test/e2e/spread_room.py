@@ -156,6 +156,56 @@ class Stores(Case):
         self.assertEqual(cluster[0].call("DBSIZE").value, len(keys) - len(spare) + 10)
 
 
+class Outsized(Case):
+    """Most partitions have a key that is larger than the node which joins."""
+
+    LIMIT = 24 * MB
+    SIZE = 32 * MB
+
+    def check(self, *options, copies_count):
+        self.cluster = cluster = self.enterContext(
+            Spread(*options, partitions=4, election_ms=300, copies_count=copies_count))
+        cluster.wait_settled()
+        keys = self.fill(MB)
+        large = ("b", "c", "d")   # in three partitions
+        for key in large:
+            self.assertEqual(cluster[0].call("SETRANGE", key, self.SIZE, "x").value, self.SIZE + 1)
+        for node in cluster:   # each beats before this is answered
+            node.call("CONFIG", "SET", "maxmemory-samples", 5)
+        small = cluster.add(start=False)
+        small.start("--maxmemory", self.LIMIT)
+        cluster.map_leader().wait_log(f"does not fit on {small.name}")
+        cluster.wait_settled()
+        self.assertIsNone(self.write(keys)[1])
+        self.check_peak(small, self.LIMIT)
+        self.assertEqual(cluster.map_leader().log().count("does not fit"), 1)
+        return small, large
+
+    def test_with_copies(self):
+        small, large = self.check(copies_count=3)
+        self.assertEqual(held(small), 1)
+        self.assertIn(b"no room", self.cluster[0].call("CLUSTER", "DRAIN").value)
+        self.assertEqual(small.call("DEL", *large).value, len(large))
+        self.wait(lambda: held(small) > 1)
+
+    def test_a_node_returns_empty_and_smaller(self):
+        cluster = self.start(size=4, partitions=4, election_ms=300)
+        for key in "abcd":
+            self.assertEqual(cluster[0].call("SETRANGE", key, self.SIZE, "x").value, self.SIZE + 1)
+        cluster[3].end()
+        cluster[3].wipe()
+        cluster[3].start("--maxmemory", self.LIMIT)
+        self.wait(lambda: [held(node) for node in cluster] == [4, 4, 4, 0] and cluster.is_settled())
+        self.check_peak(cluster[3], self.LIMIT)
+
+    def test_in_a_cache(self):
+        for policy in "noeviction", "allkeys-lru":
+            small, large = self.check("--maxmemory-policy", policy, copies_count=1)
+            self.assertEqual(small.call("EXISTS", *large).value, len(large))
+            self.assertNotIn("cannot move", "".join(node.log() for node in self.cluster))
+            self.doCleanups()
+
+
 class Logs(Case):
     def test_a_drained_node_gives_back_its_memory_and_its_disk(self):
         cluster = self.start(size=4, cores=(1, 1, 1, 2))

@@ -20,7 +20,7 @@
  * `flags` are leaving, drained and loading. `rest` begins with the time. */
 #define FAKE_BEAT(node, flags, rest)                                                               \
     "@beat #" node ",," FAKE_IP ",,7000,1,50,7000,0," flags ",0,0," rest
-#define FAKE_BEAT_END ",0,0,0,0,0,0,0,0,0,0,0,0,0" /* all that follows `is_gone` */
+#define FAKE_BEAT_END ",0,0,0,0,0,0,0,0,0,0,0,0,0,0" /* all that follows `is_gone` */
 #define FAKE_PLAIN "1,0,0,0,0,0" FAKE_BEAT_END
 
 struct fake_circuit {
