@@ -262,18 +262,22 @@ class Values(Case):
         self.assertEqual(self.client.pipeline([("MULTI",), ("SET", self.c, 1), ("EXEC",)])[-1], NULL_ARRAY)
 
 
-@unittest.skipIf(COPIES_COUNT > 1, "all nodes would be full")
 class FullNode(Case):
-    """The second node is over maxmemory."""
+    """The second node is over maxmemory. With copies, all are."""
 
     def setUp(self):
-        super().setUp()
+        super().setUp()   # a follower may still be full from the last test
+        self.assertTrue(eventually(lambda: self.client.call("MSET", self.a, 1, self.b, 1, self.c, 1) == OK))
+        self.check(number(3), "DEL", self.a, self.b, self.c)
+
+    def fill(self):
         self.check(number(40 * MB + 1), "SETRANGE", f"{{{self.b}}}", 40 * MB, "x")
         self.configure("maxmemory", "32mb")
         self.assertTrue(eventually(lambda: self.client.call("SET", f"{{{self.b}}}x", 1).is_error()))
 
     def test_commands_are_refused_whole(self):
         self.check(number(1), "RPUSH", self.c, "x")
+        self.fill()
         for words in (("SET", self.b, 1), ("MSET", self.a, 1, self.b, 1), ("COPY", self.c, self.b),
                       ("LMOVE", self.c, self.b, "LEFT", "LEFT")):
             self.check_error(b"OOM", self.client.call(*words))
@@ -283,7 +287,9 @@ class FullNode(Case):
         self.check(number(0), "EXISTS", self.a, self.b)
         self.check(number(2), "DEL", self.c, f"{{{self.b}}}")
 
+    @unittest.skipIf(COPIES_COUNT > 1, "it speaks of a cache, where the other nodes have room")
     def test_it_passes_transactions_and_scripts_on(self):
+        self.fill()
         client = self.connect(1)
         for keys in ([self.a], [self.a, self.c]):
             writes = [("SET", key, 1) for key in keys]
@@ -300,16 +306,21 @@ class FullNode(Case):
             self.assertIn("OOM", repr(client.pipeline([("MULTI",), request, ("EXEC",)])[-1]))
 
     def test_its_queue_of_a_transaction_has_a_limit(self):
+        self.fill()
         replies = self.connect(1).pipeline([("MULTI",), *[("SET", self.a, "x" * MB)] * 40, ("EXEC",)])
         self.check_error(b"EXECABORT", replies[-1])
 
     def test_a_key_is_renamed_onto_it(self):
-        for size in (10, 4 * MB):
-            self.check(OK, "SET", self.c, "x" * size)
-            self.check(OK, "RENAME", self.c, self.b, client=self.connect(size > MB))
+        sources = {size: f"{{{self.c}}}{size}" for size in (10, 4 * MB)}
+        for size, key in sources.items():
+            self.check(OK, "SET", key, "x" * size)
+        self.fill()
+        for size, key in sources.items():
+            self.check(OK, "RENAME", key, self.b, client=self.connect(size > MB))
             self.check(number(size), "STRLEN", self.b)
 
     def test_it_gets_a_library(self):
+        self.fill()
         self.check(bulk("one"), "FUNCTION", "LOAD", "#!lua name=one\nredis.register_function{"
                    "function_name='one', callback=function() return 1 end, flags={'no-writes'}}")
         self.check(number(1), "FCALL", "one", 0, client=self.connect(1))
@@ -317,10 +328,12 @@ class FullNode(Case):
     def test_a_value_that_does_not_fit_stays_where_it_is(self):
         self.configure("maxmemory-clients", "2mb")
         self.check(number(10 * MB + 1), "SETRANGE", self.c, 10 * MB, "x")
+        self.fill()
         self.check_error(b"", self.client.call("RENAME", self.c, self.b))
         self.check(number(10 * MB + 1), "STRLEN", self.c)
 
     def test_scripts_are_refused_at_their_first_write(self):
+        self.fill()
         for head, body in itertools.product(("", "#!lua\n"), (
                 "return redis.call('set', KEYS[2], 1)",
                 "return redis.call('mset', KEYS[1], 1, KEYS[2], 1)",

@@ -193,8 +193,10 @@ class Passwords(SharedCase):
         eager.send("GET", key)
         watcher.send("MONITOR")
         node.resume()
-        if COPIES_COUNT == 1:   # otherwise it may have lost partitions, and closes waiting clients
+        try:
             self.assertEqual(old.call("GET", key), bulk("secret"))
+        except (OSError, resp.Closed):   # with copies, it may have lost partitions meanwhile
+            self.assertIn("this node closes its waiting clients", node.log())
         idle.send("GET", key)
         for stranger in eager, watcher, idle:
             with contextlib.suppress(OSError, resp.Closed):
