@@ -60,6 +60,7 @@ struct gf_group_standing gf_group_standing(const struct gf_replicas *replicas, u
         .has_heir = leads && has_heir(replica),
         .agrees = leads && history->members_index <= history->commit_index &&
                   history->commit_index >= replica->change_index && gf_wish_is_met(replica),
+        .is_contradicted = gf_wish_is_contradicted(replica),
         .commit_index = history->commit_index,
         .commit_term = gf_history_term_of(history, history->commit_index),
         .term = history->term,

@@ -37,6 +37,9 @@ struct gf_group_standing {
     bool agrees;           /* it leads, and has committed exactly the wanted members ... */
     uint64_t commit_index; /* ... by this entry */
     uint64_t commit_term;
+    /* The wish has no change, but this leader has other members, or this unwanted node has entries
+     * beyond the agreed one. Either the wish is old, or a leader has followed an old one. */
+    bool is_contradicted;
     uint64_t term;
     uint64_t last_index;
     uint64_t entries_count; /* in its log ... */

@@ -11,6 +11,7 @@
 #include "raft/wal.h"
 
 #define MEMBERS_MAX (GF_GROUP_SEATS - 1) /* a node that is no member can seat them all */
+#define COPIES_MIN 3u
 
 #define SCATTER_MAX 4u /* times its own entries, and a part of a segment: see is_scattered */
 #define ASKED_TICKS (10 * GF_ELECTION_TICKS) /* that a new member waits for a rewrite to begin */
@@ -102,6 +103,9 @@ static bool members_change(const struct gf_replica *replica, struct gf_members *
     uint64_t voter = unwanted_find(replica, true);
     bool may_remove = voter != 0 && can_spare(replica, voter);
 
+    /* After a dead voter has gone, the learner has the third copy. It waits for another. */
+    if (members->count <= COPIES_MIN && members->count <= wish->members_count)
+        learner = 0;
     if (learner != 0 || (may_remove && members->voters_count > wish->members_count)) {
         gf_members_remove(members, learner != 0 ? learner : voter);
         return true;
@@ -157,7 +161,7 @@ void gf_wish_change_members(struct gf_replica *replica)
     struct gf_members members;
     char payload[GF_MEMBERS_SIZE_MAX];
 
-    replica->is_changing = replica->wish.members_count > 0 && !gf_wish_is_met(replica);
+    replica->is_changing = replica->wish.change != 0 && !gf_wish_is_met(replica);
     if (!replica->is_changing)
         replica->stale_base = 0;
     /* A replaced leader may have these members from long ago. It cannot commit another entry. */
@@ -176,6 +180,19 @@ void gf_wish_change_members(struct gf_replica *replica)
 
 /* ---- on a follower --------------------------------------------------------------------------- */
 
+/* It has a log that the wish does not want, and the wish knows of the group's last recovery. */
+static bool is_spare(const struct gf_replica *replica)
+{
+    const struct gf_group_history *history = &replica->history;
+    const struct gf_group_wish *wish = &replica->wish;
+    uint64_t self = replica->set->options.id;
+
+    return !replica->serves && !is_wanted(replica, self) &&
+           gf_recoveries_of(wish->agreed_term) >= gf_recoveries_of(history->term) &&
+           (history->last_index > 1 ||
+            (history->floor == 0 && gf_members_has(&history->members, self)));
+}
+
 /* A later entry may have made it a member again. */
 static bool is_removed(const struct gf_replica *replica)
 {
@@ -183,15 +200,19 @@ static bool is_removed(const struct gf_replica *replica)
     const struct gf_group_wish *wish = &replica->wish;
     uint64_t last_term = gf_history_term_of(history, history->last_index);
 
-    if (wish->agreed_index == 0 || replica->serves || is_wanted(replica, replica->set->options.id))
-        return false;
-    if (gf_recoveries_of(wish->agreed_term) < gf_recoveries_of(history->term))
-        return false;
-    if (history->last_index == 1 &&
-        (history->floor > 0 || !gf_members_has(&history->members, replica->set->options.id)))
+    if (wish->agreed_index == 0 || !is_spare(replica))
         return false;
     return last_term < wish->agreed_term ||
            (last_term == wish->agreed_term && history->last_index <= wish->agreed_index);
+}
+
+bool gf_wish_is_contradicted(const struct gf_replica *replica)
+{
+    if (replica->wish.change != 0 || replica->wish.members_count == 0)
+        return false;
+    if (replica->leads)
+        return gf_replica_is_established(replica) && !gf_wish_is_met(replica);
+    return replica->history.last_index > 1 && is_spare(replica) && !is_removed(replica);
 }
 
 void gf_wish_drop_log(struct gf_replica *replica)

@@ -198,6 +198,20 @@ static bool is_behind(const struct gf_directory *directory, uint16_t id, bool is
     return copies->lacking >> place & 1 ? gf_majority_is_short(&directory->map, id) : !is_current;
 }
 
+static void agreement_report(struct gf_copies_report *report, uint16_t id,
+                             const struct gf_map_copies *copies,
+                             const struct gf_group_standing *standing)
+{
+    if (report->agreements_count == GF_AGREEMENTS_MAX)
+        return;
+    if (copies->change != 0 && standing->agrees)
+        report->agreements[report->agreements_count++] = (struct gf_agreement){
+            id, copies->change, standing->commit_index, standing->commit_term};
+    else if (standing->is_contradicted)
+        report->agreements[report->agreements_count++] =
+            (struct gf_agreement){id, 0, copies->agreed_index, copies->agreed_term};
+}
+
 /* Returns whether the partition is served, and lacks its majority. */
 static bool partition_look(struct gf_worker *worker, uint16_t id,
                            const struct gf_copies_order *order, struct gf_copies_report *report)
@@ -218,9 +232,7 @@ static bool partition_look(struct gf_worker *worker, uint16_t id,
         worker->core->now_ns >= worker->nodes->copies->rest_end_ns &&
         (standing.has_heir || state == GF_SERVING_FOLLOWED))
         hand_over_begin(worker, id);
-    if (it->copies.change != 0 && standing.agrees && report->agreements_count < GF_AGREEMENTS_MAX)
-        report->agreements[report->agreements_count++] = (struct gf_agreement){
-            id, it->copies.change, standing.commit_index, standing.commit_term};
+    agreement_report(report, id, &it->copies, &standing);
     order->holdings[id].end = gf_majority_is_lost(&directory->map, id)
                                   ? gf_recovery_end(worker->durable.replicas, id)
                                   : (struct gf_log_end){0};

@@ -22,7 +22,8 @@ enum gf_tenure {
     GF_TENURE_RESUMING,
 };
 
-/* A partition's log has committed the members of that change. */
+/* A partition's log has committed the members of that change, by that entry. Change 0 says the
+ * opposite: the log contradicts the agreement of that entry (raft/spread.h). */
 struct gf_agreement {
     uint16_t partition;
     uint64_t change;

@@ -288,6 +288,20 @@ static bool nodes_differ(const struct gf_map_node *a, const struct gf_map_node *
            a->is_loading != b->is_loading || a->is_full != b->is_full;
 }
 
+/* It counts only if the node has the partition's latest wish. */
+static void agreement_take(struct gf_registrar *registrar, uint16_t number,
+                           const struct gf_agreement *it)
+{
+    const struct gf_map_copies *copies = &registrar->next.partitions[it->partition].copies;
+
+    if (it->change != copies->change || copies->count == 0)
+        return;
+    if (it->change != 0)
+        gf_cluster_map_agree(change(registrar), it->partition, it->index, it->term);
+    else if (it->index == copies->agreed_index && it->term == copies->agreed_term)
+        gf_cluster_map_reopen(change(registrar), it->partition, number);
+}
+
 static void beat_take(struct gf_registrar *registrar, uint16_t number, struct gf_beat *beat)
 {
     const struct gf_map_partition *handed = &registrar->next.partitions[beat->handed_partition];
@@ -310,13 +324,8 @@ static void beat_take(struct gf_registrar *registrar, uint16_t number, struct gf
         map->loss_version = map->version;
     }
     registrar->waves[number] = beat->wave;
-    for (uint32_t i = 0; i < beat->agreements_count; i++) {
-        const struct gf_agreement *it = &beat->agreements[i];
-
-        if (it->change != 0 &&
-            it->change == registrar->next.partitions[it->partition].copies.change)
-            gf_cluster_map_agree(change(registrar), it->partition, it->index, it->term);
-    }
+    for (uint32_t i = 0; i < beat->agreements_count; i++)
+        agreement_take(registrar, number, &beat->agreements[i]);
     if (nodes_differ(&registrar->next.nodes[number], &beat->node))
         change(registrar)->nodes[number] = beat->node;
     if (beat->handed != 0 && handed->move == beat->handed && handed->owner == number)

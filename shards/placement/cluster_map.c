@@ -273,6 +273,15 @@ void gf_cluster_map_agree(struct gf_cluster_map *map, uint16_t partition, uint64
     copies->agreed_term = term;
 }
 
+void gf_cluster_map_reopen(struct gf_cluster_map *map, uint16_t partition, uint16_t node)
+{
+    struct gf_map_copies *copies = &map->partitions[partition].copies;
+
+    copies->change = map->version;
+    if (!gf_map_copies_have(copies, node))
+        copies->leaver = node;
+}
+
 /* ---- bytes ----------------------------------------------------------------------------------- */
 
 void gf_map_node_save(const struct gf_map_node *node, struct gf_saver *saver)

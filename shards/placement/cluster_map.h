@@ -197,6 +197,9 @@ void gf_cluster_map_found(struct gf_cluster_map *map, uint8_t copies_count,
 void gf_cluster_map_agree(struct gf_cluster_map *map, uint16_t partition, uint64_t index,
                           uint64_t term);
 
+/* gf_cluster_map_reopen - `node` has seen that the log no longer agrees. */
+void gf_cluster_map_reopen(struct gf_cluster_map *map, uint16_t partition, uint16_t node);
+
 /* ---- bytes ----------------------------------------------------------------------------------- */
 
 void gf_map_node_save(const struct gf_map_node *node, struct gf_saver *saver);

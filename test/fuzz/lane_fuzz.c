@@ -93,6 +93,8 @@ static void wish_tell(struct replica_fixture *f, const uint8_t *step)
     if (step[3] & 16) {
         wish.agreed_index = history->last_index;
         wish.agreed_term = history->term;
+    } else {
+        wish.change = step[1];
     }
     gf_group_wish(f->set, 0, &wish);
     replica_turn(f);
