@@ -77,6 +77,8 @@ static void keys_forget(struct gf_hold *hold)
             participant_resize(p, KEYS_FIRST);
     }
     gf_touched_clear(&hold->touched);
+    if (hold->all_since_ms != 0)
+        atomic_fetch_sub(&hold->worker->server->holds.all_wanted, 1);
     hold->all_since_ms = 0;
     hold->round_trips = 0;
     hold->wide = false;

@@ -198,9 +198,12 @@ enum gf_txn_verdict gf_hold_want_all(struct gf_hold *hold)
 
     if (hold->all_since_ms != 0)
         return GF_TXN_GO;
+    atomic_fetch_add(&hold->worker->server->holds.all_wanted, 1);
     verdict = grab_wanted(hold, GF_STEP_GRAB_ALL);
     if (verdict == GF_TXN_GO)
         hold->all_since_ms = gf_core_now_ms(hold->worker->core);
+    else
+        atomic_fetch_sub(&hold->worker->server->holds.all_wanted, 1);
     return verdict;
 }
 

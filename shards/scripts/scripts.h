@@ -25,6 +25,7 @@ struct gf_holds_shared {
     _Atomic uint32_t token_wanted;  /* holds that wait for it                  */
     _Atomic uint32_t token_overdue; /* ... and have done so for long */
     _Atomic uint32_t token_busy;    /* `busy` in the terms of its holder       */
+    _Atomic uint32_t all_wanted;    /* holds that have all keys, or wait for them */
     _Atomic uint32_t stuck;
     _Atomic uint32_t stuck_written; /* those of them that cannot begin again   */
     struct gf_hold_waiter *waiters; /* a list of those (hold_cycle.h); borrowed */

@@ -103,6 +103,14 @@ static enum gf_txn_verdict token_take(struct gf_node_participant *p)
     return hold->worker->directory->states[0] == GF_PARTITION_SERVED ? verdict : GF_TXN_RESTART;
 }
 
+/* A transaction that wants all keys asks all nodes at once. So it also waits for the keys that this
+ * one has elsewhere. */
+static bool must_give_way(const struct gf_hold *hold, const struct lock *lock)
+{
+    return (lock->flags & GF_STEP_HAS_KEYS) && hold->may_restart && !hold->acts_for_token &&
+           atomic_load(&hold->worker->server->holds.all_wanted) > 0;
+}
+
 static enum gf_txn_verdict lock_take(struct gf_node_participant *p, const struct lock *lock)
 {
     struct gf_hold *hold = &p->batch->hold;
@@ -118,7 +126,7 @@ static enum gf_txn_verdict lock_take(struct gf_node_participant *p, const struct
         return GF_TXN_GO;
     if (lock->mode == GF_LOCK_ALL)
         return gf_hold_want_all(hold);
-    if (lock->mode == GF_LOCK_TRY)
+    if (lock->mode == GF_LOCK_TRY || must_give_way(hold, lock))
         return gf_hold_try(hold, lock->keys, lock->count) ? GF_TXN_GO : GF_TXN_RESTART;
     if (hold->touched.count == 0 && hold->all_since_ms == 0)
         return gf_hold_lock(hold, lock->keys, lock->count);

@@ -42,6 +42,7 @@ enum gf_step_flag {
     GF_STEP_MAY_RESTART = 1u << 0, /* the transaction has had no effect so far */
     GF_STEP_NEEDS_ROOM = 1u << 1,  /* it is refused above maxmemory */
     GF_STEP_HAS_TOKEN = 1u << 2,   /* in a cycle, the others are to give up first */
+    GF_STEP_HAS_KEYS = 1u << 3,    /* on any node */
 };
 
 /* gf_step_run - @call, @get, @put, @room or @busy, on keys that the batch's hold has. Appends the

@@ -114,6 +114,9 @@ void sim_trial_replace(struct sim_cluster *cluster)
             cluster->size > cluster->founders));
     sim_course_get_busy(cluster);
     sim_faults_lose(first);
+    sim_cluster_run(cluster, (GF_SILENCE_TIMEOUTS + SIM_AFTERMATH) * cluster->timeout_ns);
+    if (sim_health_is_ready(first)) /* the other end of its cut was given up */
+        sim_faults_isolate(first, NULL);
     leaving = UINT64_C(1) << first->seat;
     sim_course_await(cluster, leaving_lack);
     sim_course_get_busy(cluster);
