@@ -319,6 +319,7 @@ gf_library(shards
   placement/planner.c
   placement/planner_copies.c
   placement/planner_loads.c
+  placement/planner_teams.c
   placement/planner_owners.c
   placement/shared.c
 

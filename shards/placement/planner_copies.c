@@ -6,6 +6,7 @@
 #include "core/alloc.h"
 #include "shards/placement/planner.h"
 #include "shards/placement/planner_loads.h"
+#include "shards/placement/planner_teams.h"
 
 /* These bound the time of a pass. */
 #define COPIES_SEEN 128u /* for one choice of a copy to move */
@@ -17,6 +18,7 @@
 struct node {
     uint16_t zone;           /* index in planner.zones */
     uint32_t incoming_count; /* its lacking copies */
+    bool awaits_team;        /* its next copies are of partitions that its team is still taking */
     bool is_leaver;          /* of some partition */
     bool is_lost;            /* its copies are to be replaced */
     bool receives;           /* it may get copies, now or after those that it lacks */
@@ -34,7 +36,10 @@ struct planner {
     struct node *nodes;    /* owned */
     struct zone *zones;    /* owned */
     uint32_t zones_count;
+    uint16_t *teams;      /* by node; owned */
     uint32_t share;       /* copies for each node that is not lost, rounded up */
+    uint32_t share_low;   /* ... and down */
+    uint32_t short_count; /* nodes that receive copies, and are below that */
     uint32_t waits_count; /* see WAITS_MAX */
     bool may_repair;      /* at most a third of the nodes are down */
     bool is_calm;         /* no node with copies restarts or is lost */
@@ -57,7 +62,8 @@ static bool is_running(const struct planner *planner, uint16_t node)
 
 static bool is_free(const struct planner *planner, uint16_t node)
 {
-    return planner->nodes[node].incoming_count < GF_MOVES_IN_MAX;
+    return planner->nodes[node].incoming_count < GF_MOVES_IN_MAX &&
+           !planner->nodes[node].awaits_team;
 }
 
 static void partition_count(struct planner *planner, uint32_t id)
@@ -116,7 +122,9 @@ static uint16_t zone_number(struct planner *planner, const char *name)
 static void nodes_judge(struct planner *planner)
 {
     const struct gf_cluster_map *map = planner->map;
+    uint32_t total = map->partitions_count * map->copies_count;
     uint32_t keepers_count = 0;
+    uint16_t zones[GF_NODES_MAX] = {0};
 
     planner->may_repair = may_repair(map);
     planner->is_calm = true;
@@ -124,7 +132,7 @@ static void nodes_judge(struct planner *planner)
         const struct gf_map_node *node = &map->nodes[i];
         struct node *it = &planner->nodes[i];
 
-        it->zone = zone_number(planner, node->zone);
+        it->zone = zones[i] = zone_number(planner, node->zone);
         it->is_lost =
             node->is_drained || (node->is_given_up && (node->life != 0 || planner->may_repair));
         it->receives = gf_map_node_takes(node) && node->id != 0 && !node->is_full &&
@@ -134,9 +142,11 @@ static void nodes_judge(struct planner *planner)
         if (planner->loads.nodes[i].count > 0 && (!gf_map_node_takes(node) || node->is_loading))
             planner->is_calm = false;
     }
-    if (keepers_count > 0)
-        planner->share =
-            (map->partitions_count * map->copies_count + keepers_count - 1) / keepers_count;
+    gf_teams_form(map, zones, planner->zones_count, planner->teams);
+    if (keepers_count > 0) {
+        planner->share = (total + keepers_count - 1) / keepers_count;
+        planner->share_low = total / keepers_count;
+    }
 }
 
 /* How many of the copies are in the zone, apart from the one at index `out`. */
@@ -199,9 +209,24 @@ static void wish_change(struct planner *planner, uint32_t id, uint32_t out, uint
     planner->has_changed = true;
 }
 
+enum { RANK_LEAVER, RANK_TEAM, RANK_OTHER };
+
+/* For a new copy; lower is better. The leaver may still have the log. */
+static uint16_t rank_of(const struct planner *planner, const struct gf_map_copies *copies,
+                        uint16_t node)
+{
+    uint32_t count = planner->loads.nodes[node].count;
+
+    if (node == copies->leaver)
+        return RANK_LEAVER;
+    if (count < planner->share && gf_team_count(planner->teams, copies, node) > 0)
+        return RANK_TEAM;
+    return (uint16_t)(RANK_OTHER + count);
+}
+
 /* Gives the partition a new copy, in place of the one at index `out`. The best zone comes first,
- * then the leaver, which may still have the log, then the emptiest node. If the best node is busy,
- * another does only if its copy will not have to move again. */
+ * then the rank. If the best node is busy, another does only if its copy will not have to move
+ * again, and if no team would be split. */
 static void copy_place(struct planner *planner, uint32_t id, uint32_t out)
 {
     const struct gf_map_copies *copies = &planner->map->partitions[id].copies;
@@ -218,7 +243,7 @@ static void copy_place(struct planner *planner, uint32_t id, uint32_t out)
             !gf_cluster_map_fits(planner->map, id, node))
             continue;
         rank = mates_count(planner, copies, out, planner->nodes[node].zone) << 16 |
-               (node == copies->leaver ? 0 : load->count + 1);
+               rank_of(planner, copies, node);
         best_rank = rank < best_rank ? rank : best_rank;
         if (!is_free(planner, node) || rank > free_rank)
             continue;
@@ -232,7 +257,8 @@ static void copy_place(struct planner *planner, uint32_t id, uint32_t out)
     if (best_rank == UINT32_MAX)
         return;
     if (free_rank == best_rank ||
-        (free_rank >> 16 == best_rank >> 16 && planner->loads.nodes[to].count < planner->share))
+        (free_rank >> 16 == best_rank >> 16 && (uint16_t)best_rank != RANK_TEAM &&
+         planner->loads.nodes[to].count < planner->share))
         wish_change(planner, id, out, to);
     else
         planner->waits_count++;
@@ -405,6 +431,42 @@ struct offer {
     uint32_t seen_count; /* of the copies on nodes with that load */
 };
 
+static bool may_replace(const struct planner *planner, uint32_t id, uint32_t out, uint16_t to)
+{
+    const struct gf_map_copies *copies = &planner->map->partitions[id].copies;
+
+    return !gf_map_copies_have(copies, to) && gf_cluster_map_fits(planner->map, id, to) &&
+           mates_count(planner, copies, out, planner->nodes[to].zone) <=
+               own_mates_count(planner, copies, out);
+}
+
+/* A single new node cannot make a team; it can only complete one. And a core that gets more than
+ * one copy beyond its share would cost further moves. */
+static bool suits_teams(const struct planner *planner, uint32_t id, uint16_t from, uint16_t to)
+{
+    const struct gf_map_copies *copies = &planner->map->partitions[id].copies;
+    const struct gf_load *giver = &planner->loads.nodes[from], *taker = &planner->loads.nodes[to];
+
+    if (planner->short_count < 2 && gf_team_count(planner->teams, copies, to) + 1 < copies->count)
+        return false;
+    return gf_load_of_core(taker, id) * taker->cores_count < planner->share + taker->cores_count &&
+           (gf_load_of_core(giver, id) + 1) * giver->cores_count > planner->share;
+}
+
+/* Lower is better. A partition with copies in the taker's team comes first, then one that no third
+ * team has begun to take. */
+static uint64_t cost_of(const struct planner *planner, uint32_t id, uint16_t from, uint16_t to)
+{
+    const struct gf_map_copies *copies = &planner->map->partitions[id].copies;
+    const struct gf_load *loads = planner->loads.nodes;
+    uint64_t flaws = 2 * (GF_COPIES_MAX + 1);
+
+    if (suits_teams(planner, id, from, to))
+        flaws = 2 * (GF_COPIES_MAX - gf_team_count(planner->teams, copies, to)) +
+                (gf_team_count(planner->teams, copies, from) < copies->count);
+    return flaws << 48 | gf_load_cost(&loads[to], &loads[from], id);
+}
+
 static void offer_improve(const struct planner *planner, struct offer *offer, uint16_t from)
 {
     const struct gf_loads *loads = &planner->loads;
@@ -418,15 +480,12 @@ static void offer_improve(const struct planner *planner, struct offer *offer, ui
 
         if (giver->count == offer->load && offer->seen_count == COPIES_SEEN)
             return;
-        if (copies->change != 0 || gf_map_copies_have(copies, offer->to) ||
-            !gf_cluster_map_fits(planner->map, id, offer->to) ||
-            mates_count(planner, copies, out, planner->nodes[offer->to].zone) >
-                own_mates_count(planner, copies, out))
+        if (copies->change != 0 || !may_replace(planner, id, out, offer->to))
             continue;
         if (giver->count > offer->load)
             *offer = (struct offer){.to = offer->to, .load = giver->count, .cost = UINT64_MAX};
         offer->seen_count++;
-        cost = gf_load_cost(&loads->nodes[offer->to], giver, id);
+        cost = cost_of(planner, id, from, offer->to);
         if (cost < offer->cost) {
             offer->from = from;
             offer->partition = id;
@@ -440,6 +499,51 @@ static void offer_accept(struct planner *planner, const struct offer *offer)
     const struct gf_map_copies *copies = &planner->map->partitions[offer->partition].copies;
 
     wish_change(planner, offer->partition, gf_map_copies_find(copies, offer->from), offer->to);
+}
+
+/* Looks at one partition that the taker's team has begun to take. Returns true: a node above its
+ * share has a copy of it for the taker, but not yet. */
+static bool offer_follow(const struct planner *planner, struct offer *offer, uint32_t id)
+{
+    const struct gf_map_partition *it = &planner->map->partitions[id];
+    bool is_busy = false;
+
+    for (uint32_t i = 0; i < it->copies.count; i++) {
+        uint16_t from = it->copies.nodes[i];
+
+        if (planner->teams[from] == planner->teams[offer->to] ||
+            planner->loads.nodes[from].count <= planner->share ||
+            !may_replace(planner, id, i, offer->to) || !suits_teams(planner, id, from, offer->to))
+            continue;
+        if (it->copies.change != 0 || is_pinned(it, i)) {
+            is_busy = true;
+        } else if (cost_of(planner, id, from, offer->to) < offer->cost) {
+            offer->from = from;
+            offer->partition = id;
+            offer->cost = cost_of(planner, id, from, offer->to);
+        }
+    }
+    return is_busy;
+}
+
+/* A node below its share takes what its team has begun to take. It waits if that will fill it, and
+ * if the end of some step will bring another pass. Returns false: it does neither. */
+static bool team_follow(struct planner *planner, uint16_t to)
+{
+    struct offer offer = {.to = to, .from = GF_NO_NODE, .cost = UINT64_MAX};
+    uint32_t count = planner->loads.nodes[to].count;
+
+    if (count >= planner->share_low)
+        return false;
+    for (uint32_t id = 0; id < planner->map->partitions_count; id++) {
+        if (gf_team_count(planner->teams, &planner->map->partitions[id].copies, to) > 0)
+            count += offer_follow(planner, &offer, id);
+    }
+    if (offer.from != GF_NO_NODE)
+        offer_accept(planner, &offer);
+    else if (planner->do_copies_change || planner->do_owners_move || planner->has_changed)
+        planner->nodes[to].awaits_team = count >= planner->share_low;
+    return offer.from != GF_NO_NODE || planner->nodes[to].awaits_team;
 }
 
 /* Gives the node a copy of the fullest node that has one for it. false: none has. */
@@ -472,6 +576,9 @@ static void nodes_even(struct planner *planner)
     bool is_emptier_busy = false;
 
     gf_loads_sort(&planner->loads);
+    for (uint32_t i = 0; i < planner->map->nodes_count; i++)
+        planner->short_count +=
+            planner->nodes[i].receives && planner->loads.nodes[i].count < planner->share_low;
     for (uint32_t i = 0; i < planner->map->nodes_count; i++) {
         uint16_t to = planner->loads.order[i];
         struct zone *zone = &planner->zones[planner->nodes[to].zone];
@@ -480,7 +587,7 @@ static void nodes_even(struct planner *planner)
             continue;
         while (!zone->is_even && is_free(planner, to) &&
                !(is_emptier_busy && planner->loads.nodes[to].count >= planner->share))
-            zone->is_even = !copy_take(planner, to);
+            zone->is_even = !team_follow(planner, to) && !copy_take(planner, to);
         is_emptier_busy |= !is_free(planner, to);
     }
 }
@@ -562,6 +669,7 @@ bool gf_planner_copies_run(struct gf_cluster_map *map, struct gf_router *routers
         .map = map,
         .nodes = gf_alloc_zero(GF_MEMORY_OTHER, (map->nodes_count + 1) * sizeof(struct node)),
         .zones = gf_alloc_zero(GF_MEMORY_OTHER, (map->nodes_count + 1) * sizeof(struct zone)),
+        .teams = gf_alloc(GF_MEMORY_OTHER, (map->nodes_count + 1) * sizeof(uint16_t)),
     };
 
     gf_loads_init(&planner.loads, map, routers);
@@ -578,5 +686,6 @@ bool gf_planner_copies_run(struct gf_cluster_map *map, struct gf_router *routers
     gf_loads_deinit(&planner.loads);
     gf_free(GF_MEMORY_OTHER, planner.nodes);
     gf_free(GF_MEMORY_OTHER, planner.zones);
+    gf_free(GF_MEMORY_OTHER, planner.teams);
     return planner.has_changed;
 }

@@ -12,6 +12,8 @@
  * squares of the nodes' loads, and step 5 that of the cores. No step undoes the gain of an earlier
  * one. So the changes end, however uneven the zones are.
  *
+ * Where it has a choice, it keeps a partition within a team (planner_teams.h).
+ *
  * A copy counts at its node as soon as it is wished for. The copy of an owner, or of a move's
  * target, is never taken out.
  */

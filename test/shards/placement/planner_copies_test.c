@@ -286,6 +286,26 @@ static uint32_t crowd_most(void)
     return most;
 }
 
+/* To how many nodes an owner sends entries, in the mean. */
+static double followers_mean(void)
+{
+    uint32_t owners_count = 0, sum = 0;
+
+    for (uint16_t node = 0; node < map.nodes_count; node++) {
+        uint64_t followers = 0;
+
+        for (uint32_t id = 0; id < map.partitions_count; id++) {
+            const struct gf_map_partition *it = &map.partitions[id];
+
+            for (uint32_t i = 0; i < it->copies.count && it->owner == node; i++)
+                followers |= (uint64_t)(it->copies.nodes[i] != node) << it->copies.nodes[i];
+        }
+        owners_count += followers != 0;
+        sum += (uint32_t)__builtin_popcountll(followers);
+    }
+    return (double)sum / owners_count;
+}
+
 static void even_check(void)
 {
     for (uint32_t id = 0; id < map.partitions_count; id++) {
@@ -422,7 +442,8 @@ Test(planner_copies, join_moves_little_more_than_the_share_of_the_new_node)
             uint16_t node = join();
             uint32_t count = settle();
 
-            cr_assert_leq(5 * count, 6 * gf_cluster_map_held(&map, node), "row %zu", i);
+            cr_assert_leq(5 * count, 6 * gf_cluster_map_held(&map, node), "row %zu, node %u", i,
+                          node);
             cr_assert_leq(core_excess(false), 1, "row %zu, node %u", i, node);
             cr_assert_leq(core_excess(true), 1, "row %zu, node %u", i, node);
             even_check();
@@ -436,6 +457,27 @@ Test(planner_copies, joins_at_once_move_few_copies_twice_and_leave_even_cores)
         found(count, 3, 1024);
         cr_expect_leq(5 * copied_count, 6 * (3 * 1024 * (count - 3) / count));
         cr_expect_leq(core_excess(true), 1);
+        even_check();
+    }
+}
+
+/* Each follower costs a message for each batch. */
+Test(planner_copies, nodes_that_come_and_go_together_have_few_followers)
+{
+    static const char *const layouts[] = {"", "abc", "abccab"};
+
+    for (size_t i = 0; i < GF_COUNT(layouts); i++) {
+        zones = layouts[i];
+        found(9, 3, 256);
+        cr_expect_leq(followers_mean(), 4.5, "9 nodes in %s", zones);
+        while (map.nodes_count < 18)
+            (void)join();
+        (void)settle();
+        cr_expect_leq(followers_mean(), 5.0, "18 nodes in %s", zones);
+        for (uint16_t node = 9; node < 18; node++)
+            map.nodes[node].is_drained = true;
+        (void)settle();
+        cr_expect_leq(followers_mean(), 5.5, "drained in %s", zones);
         even_check();
     }
 }
