@@ -216,3 +216,8 @@ struct gf_lane_owner *sim_groups_lane(const struct gf_replicas *replicas, uint16
 
     return lane ? lane->owner : NULL;
 }
+
+struct gf_group_wish *sim_groups_wish(struct gf_replicas *replicas, uint16_t group)
+{
+    return &gf_replica_find(replicas, group)->wish;
+}

@@ -49,3 +49,6 @@ uint64_t sim_groups_last_index(const struct gf_replicas *replicas, uint16_t grou
 /* sim_groups_lane - that carries the group to this seat; or NULL. */
 struct gf_lane_owner *sim_groups_lane(const struct gf_replicas *replicas, uint16_t group,
                                       uint32_t seat);
+
+/* sim_groups_wish - what this core's replica of a spread group follows. */
+struct gf_group_wish *sim_groups_wish(struct gf_replicas *replicas, uint16_t group);

@@ -319,6 +319,13 @@ static void cast_doubt(struct sim_cluster *cluster)
     }
 }
 
+/* FLUSHALL meets long queues of commands that have often begun again, and have become patient. */
+static void sweep(struct sim_cluster *cluster)
+{
+    sim_course.users.flush_one_in = 8;
+    cast_doubt(cluster);
+}
+
 /* A node is away until the others have taken its partitions. They serve all keys without it. If
  * it is cut off from only some, those may be given up instead. */
 static void lose_node(struct sim_cluster *cluster)
@@ -461,6 +468,7 @@ static const struct episode {
     {.name = "storm", .play = storm, .one_in = 1},
     {.name = "relays", .play = break_relays, .one_in = 3},
     {.name = "doubt", .play = cast_doubt, .focus = has_several_keys, .one_in = 3},
+    {.name = "sweeps", .play = sweep, .focus = has_several_keys, .one_in = 12},
     {.name = "lose-node", .play = lose_node, .one_in = 2},
     {.name = "lose-target", .play = lose_target, .one_in = 6},
     {.name = "lose-two", .play = lose_two, .one_in = 12},
@@ -470,6 +478,7 @@ static const struct episode {
     {.name = "lose-founders", .play = lose_founders, .one_in = 12},
     {.name = "regain", .play = sim_trial_regain, .one_in = 4, .needs_copies = true},
     {.name = "retire", .play = sim_trial_retire, .one_in = 4, .needs_copies = true},
+    {.name = "relapse", .play = sim_trial_relapse, .one_in = 12, .needs_copies = true},
     {.name = "replace", .play = sim_trial_replace, .one_in = 4, .needs_copies = true},
     {.name = "lose-majority", .play = sim_trial_lose_majority, .one_in = 6, .needs_copies = true},
     {.name = "usurp", .play = sim_trial_usurp, .one_in = 4, .needs_copies = true},

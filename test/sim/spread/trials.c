@@ -1,11 +1,13 @@
 /* Nodes lose their copies, and get others. See trials.h. */
 #include "sim/spread/trials.h"
 
+#include "raft/spread.h"
 #include "sim/cluster/faults.h"
 #include "sim/spread/copies.h"
 #include "sim/spread/course.h"
 
 #define RETIRED_MAX 3
+#define OLD_CHANGE 1 /* no map of that version changes a wish */
 
 static uint64_t leaving; /* a bit for each seat that is to hold nothing */
 
@@ -96,6 +98,31 @@ void sim_trial_retire(struct sim_cluster *cluster)
     }
     sim_course_get_busy(cluster);
     sim_cluster_run(cluster, sim_cluster_span(cluster, 4));
+}
+
+/* A leader follows an old wish until its next map, and takes in a node that the map does not want.
+ * A real one does so only in the moment between its election and that map. */
+void sim_trial_relapse(struct sim_cluster *cluster)
+{
+    uint16_t partition = (uint16_t)sim_below(cluster->world, cluster->partitions);
+    const struct sim_member *owner, *stranger;
+    struct gf_group_wish *wish, latest;
+
+    sim_course_add_spares(cluster, 1);
+    owner = sim_health_owner(cluster, partition);
+    do
+        stranger = sim_course_draw(cluster);
+    while (sim_health_node(map_of(owner), stranger) == GF_NO_NODE ||
+           gf_map_copies_have(&map_of(owner)->partitions[partition].copies,
+                              sim_health_node(map_of(owner), stranger)));
+    wish = sim_groups_wish(sim_health_worker_of(owner, partition)->durable.replicas, partition);
+    latest = *wish;
+    wish->members[wish->members[0] == sim_health_id(owner)] = sim_health_id(stranger);
+    wish->change = OLD_CHANGE;
+    sim_course_get_busy(cluster);
+    sim_cluster_run(cluster, sim_cluster_span(cluster, 4));
+    if (wish->change == OLD_CHANGE)
+        *wish = latest;
 }
 
 /* ---- losses ---------------------------------------------------------------------------------- */
