@@ -65,10 +65,9 @@ void gf_promise_extend(struct gf_worker *worker, uint16_t partition)
     clock_log(worker, partition, until_ms > now_ms ? until_ms : now_ms);
 }
 
-void gf_promise_withdraw(struct gf_worker *worker, uint16_t partition)
+void gf_promise_withdraw(struct gf_worker *worker, uint16_t partition, uint64_t last_ms)
 {
-    gf_core_read_clocks(worker->core);
-    clock_log(worker, partition, gf_core_now_ms(worker->core));
+    clock_log(worker, partition, last_ms);
 }
 
 bool gf_promise_is_reached(struct gf_worker *worker, uint16_t partition)

@@ -36,9 +36,9 @@ void gf_promise_end(struct gf_worker *worker);
 uint64_t gf_promise_logged_ms(const struct gf_worker *worker);
 
 /* In a spread cluster. gf_promise_extend - the core's promise holds in this partition, too.
- * gf_promise_withdraw - no more commands run on it. */
+ * gf_promise_withdraw - no more commands run on it, and none has seen a time after `last_ms`. */
 void gf_promise_extend(struct gf_worker *worker, uint16_t partition);
-void gf_promise_withdraw(struct gf_worker *worker, uint16_t partition);
+void gf_promise_withdraw(struct gf_worker *worker, uint16_t partition, uint64_t last_ms);
 
 /* gf_promise_is_reached - the clock shows what the partition's last leader has promised. A clock
  * that is further behind than a promise can lead is raised. */

@@ -7,6 +7,7 @@
 #include "shards/log/open_joints.h"
 #include "shards/log/replay_joint.h"
 #include "shards/log/replay_pieces.h"
+#include "shards/memory/expiry.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -46,8 +47,20 @@ bool gf_serving_may_begin(struct gf_worker *worker, uint16_t partition)
            gf_serving_is_applied(worker, partition) && gf_promise_is_reached(worker, partition);
 }
 
+/* A partition's last CLOCK divides the expiries between two leaders: the old one announces all up
+ * to that time, and the new one none of those. */
+static bool announces_expiry(const struct gf_worker *worker)
+{
+    return worker->settings.notify_keyspace_events[0] != '\0' &&
+           (worker->events.events.wanted & (GF_EVENT_EXPIRED | GF_EVENT_HASH | GF_EVENT_GENERIC));
+}
+
 void gf_serving_begin(struct gf_worker *worker, uint16_t partition)
 {
+    /* An undecided part may still see a key that has expired. */
+    if (announces_expiry(worker) && !gf_replay_first_aside(&worker->replay, partition))
+        (void)gf_expiry_finish(worker->replay.partitions[partition],
+                               worker->replay.logs[partition].promised_ms);
     gf_group_serve(worker->durable.replicas, partition);
     keys_exchange(worker, partition);
     (void)gf_ahead_take_freed_ms(worker->partitions[partition]);
@@ -59,17 +72,32 @@ void gf_serving_begin(struct gf_worker *worker, uint16_t partition)
     gf_replay_discard_drafts_of(worker, partition);
 }
 
+/* Returns the last time that the partition has seen. */
+static uint64_t expiry_end(struct gf_worker *worker, uint16_t partition)
+{
+    uint64_t last_ms;
+
+    gf_core_read_clocks(worker->core);
+    last_ms = gf_core_now_ms(worker->core);
+    if (announces_expiry(worker) && worker->view.role != GF_ROLE_DEPOSED) {
+        worker->counters.keys_expired += gf_expiry_finish(worker->partitions[partition], last_ms);
+        gf_record_expired(worker, partition, last_ms);
+    }
+    return last_ms;
+}
+
 void gf_serving_end(struct gf_worker *worker, uint16_t partition)
 {
     const struct gf_serving *serving = worker->durable.serving;
     struct gf_serving_partition *it = serving_of(worker, partition);
+    uint64_t last_ms = expiry_end(worker, partition);
     uint64_t freed_ms = gf_ahead_take_freed_ms(worker->partitions[partition]);
     bool is_covered = worker->view.role == GF_ROLE_DEPOSED &&
                       it->position <= serving->frozen_settled && freed_ms <= serving->promised_ms;
 
     GF_ASSERT(it->state == GF_SERVING_SERVED);
     gf_compact_leave_partition(worker, partition);
-    gf_promise_withdraw(worker, partition);
+    gf_promise_withdraw(worker, partition, last_ms);
     keys_exchange(worker, partition);
     *it = (struct gf_serving_partition){.state = GF_SERVING_ENDING,
                                         .position = gf_durable_written(worker),

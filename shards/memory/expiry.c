@@ -157,6 +157,21 @@ static uint64_t keyspace_sweep(struct gf_keyspace *keyspace, uint64_t until_ms, 
     return count - gf_keyspace_count(keyspace);
 }
 
+/* A purge that has more to do may have stopped anywhere, so its whole round is repeated. */
+uint64_t gf_expiry_finish(struct gf_partition *partition, uint64_t until_ms)
+{
+    uint64_t removed = 0;
+
+    for (uint32_t db = 0; db < partition->databases_count; db++) {
+        struct gf_keyspace *keyspace = partition->databases[db];
+
+        while (keyspace && gf_keyspace_purge_slice(keyspace, UINT32_MAX, until_ms))
+            continue;
+        removed += keyspace ? gf_keyspace_expire_slice(keyspace, UINT32_MAX, until_ms) : 0;
+    }
+    return removed;
+}
+
 uint64_t gf_expiry_replay(struct gf_partition *partition, uint64_t until_ms, uint64_t read_size,
                           struct gf_pace *pace)
 {

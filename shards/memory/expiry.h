@@ -31,6 +31,10 @@ bool gf_expiry_slice(struct gf_worker *worker, struct gf_partition *partition);
  * all its partitions, once a second. */
 void gf_expiry_announce(struct gf_worker *worker);
 
+/* gf_expiry_finish - removes all that has expired by until_ms, in one go. Nobody uses the
+ * partition. Returns how many keys that were. */
+uint64_t gf_expiry_finish(struct gf_partition *partition, uint64_t until_ms);
+
 /* gf_expiry_replay - the log says EXPIRED. Nobody is told of the keys that go.
  *
  * read_size  bytes of the partition's log since the last time. The search is in proportion to them

@@ -98,7 +98,7 @@ e2e_once(spread_commands 300 "release;asan" NEEDS tally)
 # With GF_COPIES=3, these programs run against a spread cluster with copies.
 e2e_test(copies_commands spread_commands 300 "release;asan" Scripts Interrupted)
 e2e_test(copies_blocking spread_blocking 300 release -k keep_their_order -k served)
-e2e_test(copies_messages spread_messages 300 release -k silent_node -k all_nodes)
+e2e_test(copies_messages spread_messages 300 release -k silent_node -k all_nodes -k comes_once)
 set_property(TEST copies_commands copies_blocking copies_messages APPEND PROPERTY ENVIRONMENT GF_COPIES=3)
 e2e_once(atomicity       300 "${everywhere}")
 e2e_once(partitions      180 "${everywhere}" --cores 2)

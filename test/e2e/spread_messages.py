@@ -12,7 +12,7 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 import pubsub                                                                 # noqa: E402
 import tracking                                                               # noqa: E402
-from spread_nodes import COPIES_COUNT, Scattering, Spread, share              # noqa: E402
+from spread_nodes import Scattering, Spread, share                            # noqa: E402
 from support import resp                                                      # noqa: E402
 from support.fixture import affordable, eventually, run                       # noqa: E402
 from support.resp import OK, bulk, number, plain                              # noqa: E402
@@ -204,7 +204,6 @@ class Changes(Listening, unittest.TestCase):
         self.assertEqual(node.call("CLUSTER", "DRAIN"), OK)
         self.assertTrue(eventually(lambda: share(node) == 0, 30))
 
-    @unittest.skipIf(COPIES_COUNT > 1, "copies free expired keys by themselves, and say nothing")
     def test_each_event_comes_once_while_keys_move(self):
         self.assertEqual(self.server[1].call("CONFIG", "SET", "notify-keyspace-events", "EAn"), OK)
         subscribers = [self.client_of(node, ("PSUBSCRIBE", "__keyevent@0__:*"))
@@ -235,6 +234,20 @@ class Changes(Listening, unittest.TestCase):
                 events.append((channel.split(":")[1], key))
             self.assertCountEqual(events, expected)
             self.assertEqual(plain(subscriber.call("PING"))[0], b"pong")
+
+    def test_each_expiry_comes_once_while_a_node_stops(self):
+        """Keys and fields expire all the time, and more of them than one search finds."""
+        home, count = self.server[0], 6000
+        self.assertEqual(home.call("CONFIG", "SET", "notify-keyspace-events", "Ehx"), OK)
+        subscriber = self.client_of(home, ("PSUBSCRIBE", "__keyevent@0__:*expired"))
+        writer = self.client_of(home)
+        writer.pipeline([("MSET", *(word for i in range(30000) for word in (f"lasting{i}", 0)))])
+        writer.pipeline([("SET", f"key{i}", 0, "PX", 1 + i // 3) if i % 2 else
+                         ("HSETEX", f"key{i}", "PX", 1 + i // 3, "FIELDS", 1, "field", 0) for i in range(count)])
+        self.server[3].end()
+        keys = [plain(subscriber.read())[3].decode() for _ in range(count)]
+        self.assertCountEqual(keys, [f"key{i}" for i in range(count)])
+        self.assertEqual(plain(subscriber.call("PING"))[0], b"pong")
 
     def test_no_cache_stays_stale(self):
         home, victim = self.server[0], self.server[3]
