@@ -95,6 +95,7 @@ struct gf_conn {
     bool uncorked;      /* `out` has waited long enough                         */
     bool ended;         /* the client has sent all it will; closes when `in` ran */
     bool broken;        /* its socket has failed: answers are dropped */
+    bool is_in_doubt;   /* a reply is cut because its write may have happened   */
     uint32_t pins;      /* fanouts that will come back to it       */
     struct gf_session session;
     struct gf_parser parser;

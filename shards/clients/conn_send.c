@@ -60,7 +60,11 @@ bool gf_conn_limit_output(struct gf_conn *conn)
     uint64_t now_ns = conn->worker->core->now_ns;
 
     if (gf_chain_is_cut(&conn->out) && conn->state <= GF_CONN_DRAINING) {
-        close_for_output(conn, "output over client-output-buffer-limit, or no memory for it");
+        if (conn->is_in_doubt)
+            gf_conn_cut_off(conn, GF_INCIDENT_CLOSED,
+                            "its write over several nodes may have happened");
+        else
+            close_for_output(conn, "output over client-output-buffer-limit, or no memory for it");
         return true;
     }
     if (limit->soft_size == 0 || size <= limit->soft_size)

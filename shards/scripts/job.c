@@ -63,6 +63,7 @@ static void job_done(struct gf_worker *worker, struct gf_errand *errand)
     struct gf_job *job = gf_container(errand, struct gf_job, errand);
     struct gf_conn *conn = job->conn;
 
+    conn->is_in_doubt |= job->is_in_doubt;
     if (job->is_hot)
         gf_hot_keys_leave(worker, &job->hot);
     if (job->transaction)

@@ -427,9 +427,7 @@ enum gf_txn_verdict gf_coordinator_end(struct gf_batch *batch, enum gf_txn_verdi
     if (!is_known && !has_logs)
         batch->hold.worker->spread->dropped_count += gf_undo_delete(&c->own_undo) > 0;
     if (!is_known) {
-        gf_incident_log(batch->hold.worker, GF_INCIDENT_CLOSED,
-                        "client id=%llu is closed: its write over several nodes may have happened",
-                        (unsigned long long)request->client);
+        batch->job->is_in_doubt = true;
         gf_chain_cut(&request->reply);
     }
     gf_undo_deinit(&c->own_undo);
