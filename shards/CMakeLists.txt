@@ -264,6 +264,7 @@ gf_library(shards
   log/replay_joint.c
   log/replay_pieces.c
   log/replay_steps.c
+  log/retrieval.c
   log/serving.c
   log/upkeep.c
   log/verdicts.c

@@ -26,8 +26,6 @@
 #include "core/log.h"
 #include "raft/replicas.h"
 #include "shards/log/fanout.h"
-#include "shards/log/replay_joint.h"
-#include "shards/log/replay_pieces.h"
 #include "shards/log/replay_steps.h"
 #include "shards/memory/background.h"
 #include "shards/memory/reclaim.h"
@@ -144,18 +142,6 @@ static void pace_pause(struct gf_pace *pace)
     gf_heap_unpin(worker->heap);
 }
 
-static void partition_forget(struct gf_worker *worker, const struct gf_play *play)
-{
-    struct gf_replay_log *log = &worker->replay.logs[play->group];
-
-    *log = (struct gf_replay_log){.state = GF_REPLAY_CUT};
-    gf_list_init(&log->held);
-    gf_replay_reset(worker, play->group,
-                    play->kind == GF_PLAY_CUT ? GF_REPLAY_CUT : GF_REPLAY_WHOLE);
-    gf_replay_joints_forget(worker, play->group);
-    gf_replay_drop_drafts(worker, play->group);
-}
-
 static void play_run(struct gf_applier *applier)
 {
     struct gf_worker *worker = applier->worker;
@@ -163,7 +149,7 @@ static void play_run(struct gf_applier *applier)
     uint32_t steps = 0;
 
     if (GF_UNLIKELY(play->kind != GF_PLAY_ENTRY)) {
-        partition_forget(worker, play);
+        gf_replay_forget(worker, play->group, play->kind == GF_PLAY_CUT);
         return;
     }
     gf_pace_step(&applier->pace, ENTRY_ELEMENTS + (uint32_t)(play->entry.size / GF_PACE_STEP_SIZE));

@@ -107,7 +107,8 @@ void gf_draft_discard_all(struct gf_worker *worker, const struct gf_staged_entry
 
     gf_entry_read(&reader, (struct gf_bytes){undone->entry.data, undone->entry.size}, &limits);
     while ((what = gf_entry_next(&reader)) != GF_ENTRY_END && what != GF_ENTRY_DAMAGED) {
-        if ((what == GF_ENTRY_VALUE || what == GF_ENTRY_DRAFT) && reader.value.draft != 0)
+        if ((what == GF_ENTRY_VALUE || what == GF_ENTRY_DRAFT) && reader.value.draft != 0 &&
+            reader.loader.at > undone->entry.data + undone->kept_size)
             gf_record_discard(worker, undone->partition, reader.value.draft);
     }
     gf_entry_reader_deinit(&reader);

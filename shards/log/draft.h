@@ -65,7 +65,8 @@ bool gf_draft_fits_whole(const struct gf_worker *worker, const struct gf_value *
  * is renamed: the draft is complete before the old key goes. */
 bool gf_draft_fits_twice(const struct gf_worker *worker, const struct gf_value *value);
 
-/* gf_draft_discard_all - the entry will never count, so its drafts are discarded. */
+/* gf_draft_discard_all - the entry will never count, so its drafts are discarded; but not
+ * those of the steps that it keeps. */
 void gf_draft_discard_all(struct gf_worker *worker, const struct gf_staged_entry *undone);
 
 /* gf_draft_must_wait - this core's log has enough pieces for now. */

@@ -9,6 +9,7 @@ struct bundle {
     struct gf_named named;
     const void *cause;
     struct gf_list items; /* gf_settle.link, oldest first */
+    struct gf_link *kept; /* the last item that gf_embargo_void leaves; or NULL */
 };
 
 static uint64_t cause_hash(const void *cause)
@@ -85,7 +86,26 @@ void gf_embargo_logged(struct gf_worker *worker, const void *cause)
         (void)bundle_release(worker, bundle, gf_durable_seen(worker));
 }
 
+void gf_embargo_keep(struct gf_worker *worker, const void *cause)
+{
+    struct bundle *bundle = bundle_find(&worker->embargo, cause);
+
+    if (bundle)
+        bundle->kept = bundle->items.head.prev;
+}
+
 bool gf_embargo_void(struct gf_worker *worker, const void *cause)
 {
-    return bundle_release(worker, bundle_find(&worker->embargo, cause), GF_EMBARGO_VOID);
+    struct bundle *bundle = bundle_find(&worker->embargo, cause);
+    struct gf_link *link;
+    bool has_items = false;
+
+    if (!bundle || !bundle->kept)
+        return bundle_release(worker, bundle, GF_EMBARGO_VOID);
+    while ((link = gf_list_next(&bundle->items, bundle->kept))) {
+        gf_list_remove(link);
+        item_release(worker, gf_container(link, struct gf_settle, link), GF_EMBARGO_VOID);
+        has_items = true;
+    }
+    return has_items;
 }

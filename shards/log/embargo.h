@@ -35,6 +35,9 @@ void gf_embargo_hold(struct gf_worker *worker, struct gf_settle *item);
 void gf_embargo_lift(struct gf_worker *worker, const void *cause);
 void gf_embargo_logged(struct gf_worker *worker, const void *cause);
 
+/* gf_embargo_keep - the items that `cause` has so far stay, also after gf_embargo_void. */
+void gf_embargo_keep(struct gf_worker *worker, const void *cause);
+
 /* gf_embargo_void - they were undone, or may never count. Its items are done at once, with this
  * position. Returns whether there were any. */
 #define GF_EMBARGO_VOID UINT64_MAX

@@ -179,6 +179,18 @@ void gf_staged_entries_include(struct gf_staged_entry **staged, uint16_t partiti
         (void)gf_entry_mark(page.entry, page.state);
 }
 
+void gf_staged_entries_salvage(struct gf_staged_entry **staged,
+                               const struct gf_staged_entry *undone)
+{
+    struct gf_page page;
+
+    if (undone->kept_size == 0)
+        return;
+    page = staged_page(staged, undone->partition);
+    gf_entry_append(page.entry, page.state,
+                    (struct gf_bytes){undone->entry.data, undone->kept_size});
+}
+
 bool gf_record_is_served(const struct gf_worker *worker, uint16_t partition)
 {
     const struct gf_server *server = worker->server;

@@ -48,6 +48,7 @@ struct gf_staged_entry {
     bool swapped; /* SWAPDB is in it */
     struct gf_entry_state state;
     struct gf_buf entry; /* owned */
+    size_t kept_size;    /* its first bytes, which an abort does not take back (gf_txn_keep) */
 };
 
 /* What a command that may change several keys has changed so far, while it runs or pauses. */
@@ -173,4 +174,7 @@ void gf_record_outcome(struct gf_worker *worker, uint16_t partition, enum gf_ent
 
 /* gf_staged_entries_include - the list gets an empty entry for this partition, if it has none. */
 void gf_staged_entries_include(struct gf_staged_entry **staged, uint16_t partition);
+/* gf_staged_entries_salvage - the list gets what an abort leaves of `undone`. */
+void gf_staged_entries_salvage(struct gf_staged_entry **staged,
+                               const struct gf_staged_entry *undone);
 void gf_staged_entries_free(struct gf_staged_entry *staged);

@@ -29,6 +29,17 @@ void gf_replay_reset(struct gf_worker *worker, uint16_t partition, enum gf_repla
     worker->replay.has_news = true;
 }
 
+void gf_replay_forget(struct gf_worker *worker, uint16_t partition, bool is_cut)
+{
+    struct gf_replay_log *log = &worker->replay.logs[partition];
+
+    *log = (struct gf_replay_log){.state = GF_REPLAY_CUT};
+    gf_list_init(&log->held);
+    gf_replay_reset(worker, partition, is_cut ? GF_REPLAY_CUT : GF_REPLAY_WHOLE);
+    gf_replay_joints_forget(worker, partition);
+    gf_replay_drop_drafts(worker, partition);
+}
+
 void gf_replay_note_epoch(struct gf_replay *replay, enum gf_entry_result what, uint64_t epoch)
 {
     if (what == GF_ENTRY_EPOCH && epoch > replay->seen)

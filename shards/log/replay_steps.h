@@ -15,6 +15,10 @@ enum gf_replay_result {
 /* gf_replay_reset - drops the keys of an incomplete rewrite. A whole partition stays as it is. */
 void gf_replay_reset(struct gf_worker *worker, uint16_t partition, enum gf_replay_state state);
 
+/* gf_replay_forget - in a cluster: empties the partition, whose log is played again. With `is_cut`,
+ * that log begins at a rewrite. */
+void gf_replay_forget(struct gf_worker *worker, uint16_t partition, bool is_cut);
+
 /* gf_replay_note_epoch - takes note of an EPOCH, SAFE or VOID step. */
 void gf_replay_note_epoch(struct gf_replay *replay, enum gf_entry_result what, uint64_t epoch);
 

@@ -126,8 +126,10 @@ struct gf_pace *gf_hold_pace_init(struct gf_hold_pace *pace, struct gf_hold *hol
 /* gf_hold_set_long - others should expect to wait for it. Until the commit. */
 void gf_hold_set_long(struct gf_hold *hold, bool is_long);
 
-/* gf_hold_prepare - gf_txn_prepare; it may use its keys again afterwards. */
+/* gf_hold_prepare - gf_txn_prepare; it may use its keys again afterwards.
+ * gf_hold_discard - the same for gf_txn_discard. */
 void gf_hold_prepare(struct gf_hold *hold);
+void gf_hold_discard(struct gf_hold *hold);
 
 /* gf_hold_commit - log the staged changes as one unit, and give everything back.
  *

@@ -186,6 +186,11 @@ void gf_hold_prepare(struct gf_hold *hold)
     gf_hold_resume(hold);
 }
 
+void gf_hold_discard(struct gf_hold *hold)
+{
+    (void)gf_hold_call(hold, gf_txn_discard);
+}
+
 uint64_t gf_hold_commit(struct gf_hold *hold)
 {
     atomic_store_explicit(&hold->txn.terms.busy, GF_TXN_GO, memory_order_relaxed);

@@ -27,6 +27,8 @@ struct gf_coordinator *gf_coordinator_begin(struct gf_batch *batch, bool has_own
     gf_undo_init(&c->own_undo, batch);
     if (has_own)
         c->own = gf_round_add(&c->round, GF_NO_NODE);
+    if (batch->hold.worker->durable.serving)
+        gf_txn_keep(&batch->hold.txn);
     batch->coordinator = c;
     return c;
 }
@@ -350,9 +352,11 @@ static bool commit_logged(struct gf_coordinator *c)
         party->has_begun = false;
     }
     (void)gf_round_await(&c->round, 0);
-    if (!is_known && c->own && (!hold->txn.is_prepared || !gf_logged_resolve(hold)))
-        gf_logged_abort(hold, NULL);
-    return is_known;
+    if (is_known || !c->own ||
+        (hold->txn.is_prepared ? gf_logged_resolve(hold) : !gf_txn_has_changes(&hold->txn)))
+        return is_known;
+    (void)gf_coordinator_fail(c, GF_TXN_LOST);
+    return hold->worker->view.role != GF_ROLE_DEPOSED;
 }
 
 /* A command has no effect but its writes, which are undone. A script may have published. */
@@ -388,8 +392,8 @@ static enum gf_txn_verdict verdict_of(const struct gf_coordinator *c, bool is_ho
                : GF_TXN_RESTART;
 }
 
-/* The script's writes from before it left its node stay, as after an error at that call. Its later
- * ones go with those on other nodes. A log takes all of a hold's changes, or none. */
+/* The script's writes from before it left its node stay, as after an error at that call. So do
+ * those of earlier jobs in its batch. Its later ones go with those on other nodes. */
 static void own_abort(struct gf_coordinator *c)
 {
     struct gf_hold *hold = &c->batch->hold;
@@ -397,7 +401,7 @@ static void own_abort(struct gf_coordinator *c)
     if (!hold->worker->durable.serving)
         hold->worker->spread->dropped_count += gf_undo_restore(&c->own_undo) > 0;
     else if (hold->txn.is_prepared || gf_undo_has_changes(&c->own_undo))
-        gf_logged_abort(hold, NULL);
+        gf_logged_abort(hold, &c->own_undo);
 }
 
 enum gf_txn_verdict gf_coordinator_end(struct gf_batch *batch, enum gf_txn_verdict verdict)

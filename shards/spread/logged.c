@@ -1,6 +1,8 @@
 /* Prepares, resolves and aborts a hold. See logged.h. */
 #include "shards/spread/logged.h"
 
+#include "core/alloc.h"
+#include "shards/log/retrieval.h"
 #include "shards/messages/publish.h"
 #include "shards/nodes/copies.h"
 #include "shards/nodes/inquiry.h"
@@ -96,13 +98,57 @@ void gf_logged_drop_messages(struct gf_hold *hold, bool is_aborted)
         gf_hold_await(hold, is_aborted ? messages_drop : messages_lose);
 }
 
+/* Returns false: there is no memory for a key. */
+static bool retrieved_store(struct gf_hold *hold, struct gf_retrieved *found)
+{
+    bool are_stored = true;
+
+    for (struct gf_retrieved *it = found, *next; it; it = next) {
+        struct gf_parcel_place place = gf_undo_place_of(hold, it->db, it->key);
+        struct gf_parcel parcel = {
+            .kind = GF_PARCEL_PIECE, .key = it->key, .expire_ms = it->expire_ms, .use = it->use};
+
+        next = it->next;
+        are_stored &= gf_parcel_store(&parcel, &place, &it->value);
+        gf_free(GF_MEMORY_OTHER, it);
+    }
+    return are_stored;
+}
+
+/* One partition after the other, so that only one is in memory twice. */
+static bool lost_retrieve(struct gf_hold *hold, struct gf_undo *undo)
+{
+    struct gf_buf keys = {0};
+    bool are_back = true;
+    uint16_t partition;
+
+    while (are_back && gf_undo_take_lost(undo, &partition, &keys)) {
+        struct gf_retrieval retrieval = {.partition = partition,
+                                         .now_ms = hold->slice.now_ms,
+                                         .keys = (const struct gf_bytes *)(const void *)keys.data,
+                                         .keys_count = keys.size / sizeof(struct gf_bytes),
+                                         .staged = gf_txn_kept(&hold->txn, partition)};
+
+        gf_incident_log(hold->worker, GF_INCIDENT_PEER,
+                        "cluster: a command over several nodes is undone; %zu of its keys wait "
+                        "while the log of partition %u is read",
+                        retrieval.keys_count, partition);
+        gf_retrieval_start(hold->worker, &retrieval);
+        while (!gf_retrieval_is_over(&retrieval))
+            gf_hold_yield(hold, LOOK_NS);
+        are_back = retrieved_store(hold, retrieval.found) && !retrieval.has_failed;
+    }
+    gf_buf_deinit(&keys);
+    return are_back;
+}
+
 /* In an abandoned log the hold's commit is lost, and so its partitions are built again. */
 void gf_logged_abort(struct gf_hold *hold, struct gf_undo *undo)
 {
     if (!gf_txn_has_changes(&hold->txn))
         return;
-    if (!is_deposed(hold) && undo && gf_undo_is_complete(undo) && gf_undo_restore(undo) == 0) {
-        gf_txn_discard(&hold->txn);
+    if (!is_deposed(hold) && (gf_undo_restore(undo) == 0 || lost_retrieve(hold, undo))) {
+        gf_hold_discard(hold);
         gf_logged_drop_messages(hold, true);
         return;
     }

@@ -22,8 +22,9 @@ uint32_t gf_logged_prepare(struct gf_hold *hold, uint64_t number, const uint16_t
  * A node that is deposed meanwhile gets false. If it takes long, its keys answer CLUSTERDOWN. */
 bool gf_logged_resolve(struct gf_hold *hold);
 
-/* gf_logged_abort - the hold's changes do not count. If `undo` is NULL, or cannot restore them all,
- * the node is deposed. */
+/* gf_logged_abort - the hold's changes do not count, but for those that it keeps (gf_txn_keep). A
+ * value without an undo record comes back from the log (log/retrieval.h), while its key stays
+ * locked. Only if the log cannot be read is the node deposed. */
 void gf_logged_abort(struct gf_hold *hold, struct gf_undo *undo);
 
 /* gf_logged_drop_messages - those that the hold has published or caused (log/embargo.h). If its

@@ -27,6 +27,7 @@ struct gf_undo_record {
     bool is_listed;                 /* in gf_undo.keys */
     bool is_changed;
     bool had_value;
+    bool is_lost;         /* an abort could not put that value back */
     struct gf_buf parcel; /* empty: the value was too large */
 };
 
@@ -192,15 +193,6 @@ bool gf_undo_has_changes(const struct gf_undo *undo)
     return false;
 }
 
-bool gf_undo_is_complete(const struct gf_undo *undo)
-{
-    for (const struct gf_undo_record *it = undo->last; it; it = it->before) {
-        if (it->is_changed && it->kind == KEY && it->parcel.size == 0)
-            return false;
-    }
-    return true;
-}
-
 /* ---- taking back ----------------------------------------------------------------------------- */
 
 static void command_run(struct gf_undo *undo, uint32_t db, const struct gf_bytes *words,
@@ -271,7 +263,8 @@ static uint64_t undo_all(struct gf_undo *undo, bool restores)
         else if (it->kind == FLUSH && restores)
             flush_undo(it);
         else if (it->kind == KEY && it->is_changed)
-            lost_count += key_undo(undo, it, restores);
+            it->is_lost = key_undo(undo, it, restores);
+        lost_count += it->is_lost;
     }
     return lost_count;
 }
@@ -284,6 +277,24 @@ uint64_t gf_undo_restore(struct gf_undo *undo)
 uint64_t gf_undo_delete(struct gf_undo *undo)
 {
     return undo_all(undo, false);
+}
+
+bool gf_undo_take_lost(struct gf_undo *undo, uint16_t *ret_partition, struct gf_buf *keys)
+{
+    const struct gf_router *router = &undo->batch->hold.worker->server->router;
+
+    keys->size = 0;
+    for (struct gf_undo_record *it = undo->last; it; it = it->before) {
+        if (!it->is_lost)
+            continue;
+        if (keys->size == 0)
+            *ret_partition = (uint16_t)gf_router_partition(router, it->keyed.key);
+        if (gf_router_partition(router, it->keyed.key) != *ret_partition)
+            continue;
+        gf_buf_add(keys, (struct gf_bytes){(const char *)&it->keyed.key, sizeof(it->keyed.key)});
+        it->is_lost = false;
+    }
+    return keys->size > 0;
 }
 
 void gf_undo_init(struct gf_undo *undo, struct gf_batch *batch)

@@ -2,7 +2,8 @@
  *
  * Before the first write to a key, it keeps the key as a parcel. A value above GF_UNDO_SIZE_MAX
  * gets no such record, because each write would copy it. If that one is changed and must be undone,
- * it is deleted: a cache may lose a key, and must not keep half of a transaction.
+ * it is deleted: a cache may lose a key, and must not keep half of a transaction. With copies, it
+ * then comes back from the log (logged.h).
  *
  * A flush copies nothing: its records keep the keyspaces themselves, until the transaction ends.
  */
@@ -37,13 +38,14 @@ void gf_undo_after(struct gf_undo *undo);
 /* gf_undo_has_changes - a key has changed, or a whole database. */
 bool gf_undo_has_changes(const struct gf_undo *undo);
 
-/* gf_undo_is_complete - all that has changed can be restored. */
-bool gf_undo_is_complete(const struct gf_undo *undo);
-
 /* gf_undo_restore - all is as before. gf_undo_delete - all that
  * has changed is missing. Both return how many keys they have deleted that had a value before. */
 uint64_t gf_undo_restore(struct gf_undo *undo);
 uint64_t gf_undo_delete(struct gf_undo *undo);
+
+/* gf_undo_take_lost - fills `keys` with those deleted keys of one partition, as struct gf_bytes,
+ * and forgets that they are lost. false: none is left. */
+bool gf_undo_take_lost(struct gf_undo *undo, uint16_t *ret_partition, struct gf_buf *keys);
 
 /* gf_undo_place_of - of a key that the hold has. */
 struct gf_parcel_place gf_undo_place_of(struct gf_hold *hold, uint32_t db, struct gf_bytes key);

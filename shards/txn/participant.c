@@ -204,6 +204,10 @@ static bool step_do(struct gf_worker *worker, struct gf_participant *p)
         return prepare(worker, p);
     case GF_STEP_COMMIT:
         return commit(worker, p);
+    case GF_STEP_RETRACT:
+        staged_confirm(worker, p);
+        p->is_prepared = false;
+        break;
     case GF_STEP_PAUSE:
         gf_participant_pause(worker, p);
         break;

@@ -30,6 +30,7 @@ enum gf_txn_step {
     GF_STEP_PAUSE,    /* lock the keys that it has, and give the partitions back        */
     GF_STEP_BACK_OFF, /* others who wait here give back what they hold elsewhere        */
     GF_STEP_PREPARE,  /* log the staged changes, and wait for the disk                  */
+    GF_STEP_RETRACT,  /* log that what it has prepared does not count; keep the keys    */
     GF_STEP_COMMIT,   /* log them unless it has prepared, and give back everything      */
     GF_STEP_ABORT,    /* give back everything; nothing has run                          */
 };

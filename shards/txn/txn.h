@@ -62,18 +62,25 @@ void gf_txn_back_off(struct gf_txn *txn);
  * transaction can be used again. */
 void gf_txn_commit(struct gf_txn *txn, gf_txn_done *done);
 
-/* For one node's share of a transaction over nodes. These two run nobody else, so a fiber may call.
+/* For one node's share of a transaction over nodes. These run nobody else, so a fiber may call
+ * them.
  *
  * gf_txn_name - its staged changes become parts of that joint. Returns how many parts it has; 0 if
  * it has changed a partition that the joint does not name. Otherwise gf_txn_prepare follows.
- * gf_txn_discard - its changes have been undone. The commit logs none, and aborts its parts. */
+ * gf_txn_keep - the changes so far, and their messages, count even if the joint is aborted.
+ * gf_txn_kept - those changes of one partition, as an entry; empty if there are none. */
 uint32_t gf_txn_name(struct gf_txn *txn, uint64_t number, const uint16_t *partitions,
                      uint32_t count);
-void gf_txn_discard(struct gf_txn *txn);
+void gf_txn_keep(struct gf_txn *txn);
+struct gf_bytes gf_txn_kept(struct gf_txn *txn, uint16_t partition);
 bool gf_txn_has_changes(const struct gf_txn *txn);
 
 /* gf_txn_prepare - logs the parts, and waits until they are committed. The keys stay locked. */
 void gf_txn_prepare(struct gf_txn *txn, gf_txn_done *done);
+
+/* gf_txn_discard - its changes have been undone, but for those that it keeps. Its parts are
+ * aborted, and the commit logs only the kept changes. The keys stay locked. */
+void gf_txn_discard(struct gf_txn *txn, gf_txn_done *done);
 
 /* gf_txn_abort - give everything back. Nothing has been changed. */
 void gf_txn_abort(struct gf_txn *txn, gf_txn_done *done);

@@ -252,16 +252,56 @@ bool gf_txn_has_changes(const struct gf_txn *txn)
     return txn->is_prepared || txn->terms.joint.staged;
 }
 
-void gf_txn_discard(struct gf_txn *txn)
+void gf_txn_keep(struct gf_txn *txn)
+{
+    for (struct gf_staged_entry *entry = txn->terms.joint.staged; entry; entry = entry->next)
+        entry->kept_size = entry->entry.size;
+    gf_embargo_keep(txn->worker, &txn->terms.joint.staged);
+}
+
+struct gf_bytes gf_txn_kept(struct gf_txn *txn, uint16_t partition)
+{
+    const struct gf_staged_entry *entry = txn->terms.joint.staged;
+
+    if (txn->is_prepared)
+        entry = gf_txn_participant(txn, txn->worker->server->router.owners[partition])->staged;
+    while (entry && entry->partition != partition)
+        entry = entry->next;
+    return entry ? (struct gf_bytes){entry->entry.data, entry->kept_size} : GF_BYTES("");
+}
+
+/* The participants have logged the end of their own drafts. */
+static void parts_retracted(struct gf_txn *txn)
 {
     struct gf_joint *joint = &txn->terms.joint;
-    struct gf_staged_entry *undone = joint->staged;
+    struct gf_staged_entry *staged = joint->staged;
 
     joint->staged = NULL;
-    joint->is_aborted = txn->is_prepared;
+    gf_joint_deinit(joint);
+    txn->is_prepared = false;
+    for (struct gf_participant *p = txn->participants; p < txn->participants + txn->count; p++) {
+        for (const struct gf_staged_entry *entry = p->staged; entry; entry = entry->next)
+            gf_staged_entries_salvage(&joint->staged, entry);
+        gf_staged_entries_free(p->staged);
+        p->staged = NULL;
+    }
     txn->worker->record.staged = &joint->staged;
-    for (const struct gf_staged_entry *entry = undone; entry; entry = entry->next)
+    for (const struct gf_staged_entry *entry = staged; entry; entry = entry->next) {
+        gf_staged_entries_salvage(&joint->staged, entry);
         gf_draft_discard_all(txn->worker, entry);
+    }
     txn->worker->record.staged = NULL;
-    gf_staged_entries_free(undone);
+    gf_staged_entries_free(staged);
+    txn->done(txn);
+}
+
+void gf_txn_discard(struct gf_txn *txn, gf_txn_done *done)
+{
+    txn->done = done;
+    txn->terms.joint.is_aborted = true;
+    for (struct gf_participant *p = txn->participants; p < txn->participants + txn->count; p++) {
+        if (p->is_prepared)
+            p->next = GF_STEP_RETRACT;
+    }
+    gf_txn_send(txn, parts_retracted);
 }

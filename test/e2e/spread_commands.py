@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from spread_churn import Churn
 from spread_nodes import COPIES_COUNT, Spread, info, share
 from support.fixture import affordable, binary, eventually, run
-from support.resp import NULL_ARRAY, OK, Closed, bulk, number, plain
+from support.resp import NULL_ARRAY, OK, bulk, number, plain
 
 MB = 1 << 20
 SECONDS_MAX = 60   # for one reply; a deadlock ends there
@@ -431,14 +431,10 @@ class Interrupted(unittest.TestCase):
         return [self.cluster.key_on(node) for node in self.cluster]
 
     def interrupt(self, *words):
-        """With copies, a node that must undo a trusted script closes its waiting clients."""
         self.client.send("EVAL", *words)
         self.cluster[0].wait_log("has written")
         self.cluster[3].kill()
-        try:
-            self.assertIn(b"was lost", self.client.read().value)
-        except Closed:
-            self.assertIn("it cannot undo", self.cluster[0].log())
+        self.assertIn(b"was lost", self.client.read().value)
         self.client = self.enterContext(self.cluster[1].client(SECONDS_MAX))
 
     def test_a_flush_is_undone(self):
@@ -453,8 +449,7 @@ class Interrupted(unittest.TestCase):
         own, other, _, lost = self.start()
         self.assertEqual(self.client.call("EVAL", self.STRAYS, 1, own), number(0))
         self.interrupt(self.STRAYS, 1, own, lost, other)
-        self.assertEqual(plain(self.client.call("MGET", own, other)),
-                         [b"2" if COPIES_COUNT == 1 else b"1", None])
+        self.assertEqual(plain(self.client.call("MGET", own, other)), [b"2", None])
 
     def test_without_trust_a_script_keeps_no_write(self):
         own, other, _, lost = self.start("--script-trust-tags", "no")

@@ -94,6 +94,85 @@ class Logs(unittest.TestCase):
         self.assertTrue(eventually(lambda: data() < 2 * size), data())
 
 
+class LargeValues(unittest.TestCase):
+    """A script changes values that get no undo records, and then loses the node of another key."""
+
+    UNTIL_LOST = "redis.log(3, 'has written') while true do redis.call('get', ARGV[1]) end"
+    ELEMENTS = 20000
+
+    def start(self, *options):
+        self.cluster = self.enterContext(Spread(*COPIES, "--busy-reply-threshold", 0, *options,
+                                                cores=(2, 1, 1), partitions=16, election_ms=500))
+        self.cluster.wait_settled()
+        self.node, self.other, self.lost = self.cluster
+        self.client = self.connect(self.node)
+        return self.cluster.key_on(self.lost)
+
+    def connect(self, node):
+        return self.enterContext(node.client(60))
+
+    def assert_on_leader_and_follower(self, check):
+        check(self.client)
+        self.assertNotIn("it cannot undo", self.node.log())
+        self.lost.start()
+        self.cluster.wait_settled()
+        self.node.end()
+        check(self.connect(self.other))
+
+    def test_they_come_back_from_the_log_and_nobody_else_is_closed(self):
+        far = self.start("--durability", "async")
+        text, items, fields, small, jobs = (self.cluster.key_on(self.node, name) for name in "abcde")
+        value, elements = os.urandom(1 << 20), [b"%d" % number for number in range(self.ELEMENTS)]
+        self.client.pipeline([("SET", text, value, "EX", 1000), ("RPUSH", items, *elements[:-1]),
+                              ("HSET", fields, *elements), ("SAVE",), ("RPUSH", items, elements[-1])])
+        blocked, reader, writer = self.connect(self.node), self.connect(self.node), self.connect(self.other)
+        blocked.send("BLPOP", jobs, 0)
+        writer.send("EVAL", "redis.call('set', KEYS[1], 1) redis.call('lpop', KEYS[2]) redis.call('del', KEYS[3]) "
+                    "redis.call('set', KEYS[4], 1) " + self.UNTIL_LOST, 5, text, items, fields, small, far, far)
+        self.other.wait_log("has written")
+        reader.send("LINDEX", items, 0)
+        self.client.call("SET", f"{{{items}}}:beside", "acknowledged")
+        self.lost.kill()
+        self.assertIn(b"was lost", writer.read().value)
+        self.assertEqual(reader.read().value, b"0")
+        self.client.call("RPUSH", jobs, "job")
+        self.assertEqual(resp.plain(blocked.read())[1], b"job")
+
+        def check(client):
+            self.assertTrue(resp.plain(client.call("MGET", text, small, f"{{{items}}}:beside"))
+                            == [value, None, b"acknowledged"])
+            self.assertGreater(client.call("TTL", text).value, 0)
+            self.assertTrue(resp.plain(client.call("LRANGE", items, 0, -1)) == elements)
+            self.assertEqual(client.call("HLEN", fields).value, self.ELEMENTS // 2)
+
+        self.assert_on_leader_and_follower(check)
+
+    def test_a_trusted_script_keeps_only_what_it_wrote_before_it_left(self):
+        far = self.start("--notify-keyspace-events", "El")
+        items, counter = (self.cluster.key_on(self.node, name) for name in "ab")
+        words = ("EVAL", "redis.call('rpush', KEYS[1], 'before') redis.call('incr', KEYS[2]) "
+                 "if not ARGV[1] then return 0 end redis.call('get', ARGV[1]) "
+                 "redis.call('lpop', KEYS[1]) redis.call('incr', KEYS[2]) " + self.UNTIL_LOST, 2, items, counter)
+        self.client.pipeline([("RPUSH", items, *range(self.ELEMENTS)), words])
+        subscriber = self.connect(self.node)
+        subscriber.call("PSUBSCRIBE", "*")
+        for request in words, words, (*words, far):
+            self.client.send(*request)
+        self.node.wait_log("has written")
+        self.lost.kill()
+        self.assertEqual([self.client.read() for _ in range(2)], [resp.number(0)] * 2)
+        self.assertIn(b"was lost", self.client.read().value)
+
+        def check(client):
+            replies = client.pipeline([("LLEN", items), ("LINDEX", items, 0), ("GET", counter)])
+            self.assertEqual([reply.value for reply in replies], [self.ELEMENTS + 4, b"0", b"4"])
+
+        self.client.call("LSET", items, 0, 0)
+        self.assertEqual([resp.plain(subscriber.read())[2].split(b":")[1] for _ in range(4)],
+                         [b"rpush"] * 3 + [b"lset"])
+        self.assert_on_leader_and_follower(check)
+
+
 class LostMajority(unittest.TestCase):
     """Two nodes of five hang, and with them a third of the partitions. One write has a part in all
     partitions of the other three nodes."""

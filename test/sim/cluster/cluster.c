@@ -36,13 +36,13 @@ uint64_t sim_cluster_span(const struct sim_cluster *cluster, uint32_t timeouts)
 
 /* ---- one node -------------------------------------------------------------------------------- */
 
-/* No fault makes a node fail on an entry, or accuse a peer. */
+/* No fault makes a node fail on an entry or an abort, or accuse a peer or a client. */
 static void line_check(struct sim_member *member, const char *line)
 {
-    static const char *const alarms[] = {"cannot be applied", "it has sent",     "it claims",
-                                         "its log differs",   "it acknowledges", "an old copy"};
+    static const char *const alarms[] = {
+        "cannot be applied", "it has sent", "it claims",      "its log differs",
+        "it acknowledges",   "an old copy", "it cannot undo", "client-output-buffer-limit"};
 
-    member->cluster->undo_failures += strstr(line, "it cannot undo") != NULL;
     if (member->is_old_copy && strstr(line, "an old copy")) {
         member->is_old_copy = false;
         return;

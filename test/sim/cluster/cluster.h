@@ -52,7 +52,6 @@ struct sim_cluster {
     bool is_async;
     bool has_names;
     /* What faults have done: */
-    uint32_t undo_failures; /* a node has rebuilt partitions to take back a command */
     bool may_fail_entries;  /* the memory of followers was tampered with */
     uint32_t wipes;         /* and forgotten nodes, since all last had a vote */
     uint64_t troubled_ns;   /* when the last stall, silence or slow operation ends */

@@ -12,8 +12,14 @@
 
 #define DEALS_MAX 256
 #define PARTS 3
-#define BIGS 3         /* users that also append to a big value */
-#define BIG_SIZE 70000 /* such a value gets no undo record */
+#define INQUIRY_TIMEOUTS 6 /* after which a leader serves beside an undecided part */
+#define BIGS 3             /* users that also append to a big value */
+#define BIG_SIZE 70000     /* such a value gets no undo record */
+/* Its text is new. The first run keeps to its key, so the node trusts the second. That one changes
+ * the big value both before and after it has left its node. */
+#define STRAY                                                                                      \
+    "EVAL return{%u,redis.call('APPEND',KEYS[1],1),#ARGV>(0)and{redis.call(unpack(ARGV)),"         \
+    "redis.call('APPEND',KEYS[1],2)}} 1 {%s}big%d"
 
 static struct deals {
     struct sim_member *coordinator;
@@ -48,7 +54,10 @@ static void deal_send(struct sim_cache_user *user)
     call->ended = deal_ended;
     snprintf(write, sizeof(write), "MSET {%s}a%u 1 {%s}b%u 1 {%s}c%u 1", deals.tags[0], number,
              deals.tags[1], number, deals.tags[2], number);
-    if (deals.has_big && user->client.id < SIM_FIRST_WORKER + BIGS)
+    if (deals.has_big && user->client.id == SIM_FIRST_WORKER)
+        sim_cache_call_send(call, STRAY ";" STRAY " %s", number, deals.tags[1], user->client.id,
+                            number, deals.tags[1], user->client.id, write);
+    else if (deals.has_big && user->client.id < SIM_FIRST_WORKER + BIGS)
         sim_cache_call_send(call, "MULTI;APPEND {%s}big%d 1;%s;EXEC", deals.tags[1],
                             user->client.id, write);
     else if (number % 2 == 0)
@@ -267,14 +276,11 @@ void sim_trial_overtake(struct sim_cluster *cluster)
 {
     for (uint32_t left = 3; left > 0; left--) {
         deals_begin(cluster, false);
-        cluster->undo_failures = 0;
         if (left == 2)
             miss(cluster);
         else
             overtake(cluster);
         sim_cluster_run(cluster, cluster->timeout_ns);
-        if (cluster->undo_failures > 0 && !deals.has_big)
-            sim_fail(cluster->world, "an abort deposes a node");
         deals_check(cluster);
     }
 }
