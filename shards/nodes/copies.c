@@ -78,6 +78,16 @@ static void hand_over_begin(struct gf_worker *worker, uint16_t id)
         .number = ++copies->wishes_count * GF_CORES_MAX + worker->core->id, .partition = id};
 }
 
+/* A partition that began to serve now might lock the keys of inherited parts. The hand-over would
+ * close it, and then wait for those locks. */
+bool gf_copies_may_begin(struct gf_worker *worker, uint16_t partition)
+{
+    const struct gf_pause_wish *wish = &worker->nodes->copies->wish;
+
+    return (wish->number == 0 || wish->partition != partition) &&
+           gf_inheritance_may_begin(worker, partition);
+}
+
 /* The map names the heir only when the partition's last entry is committed. */
 static void hand_over_look(struct gf_worker *worker, const struct gf_pause_news *news)
 {
@@ -223,7 +233,7 @@ static bool partition_look(struct gf_worker *worker, uint16_t id,
     bool is_owner = it->owner != GF_NO_NODE && it->owner == directory->self;
     bool has_locks = state == GF_SERVING_SERVED && gf_replay_first_aside(&worker->replay, id);
 
-    order->may_begin[id] = is_owner && gf_inheritance_may_begin(worker, id);
+    order->may_begin[id] = is_owner && gf_copies_may_begin(worker, id);
     if (is_owner)
         gf_inheritance_look(worker, id);
     if (has_locks && order->gives_up)

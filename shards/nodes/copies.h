@@ -65,6 +65,9 @@ void gf_copies_look(struct gf_worker *worker, const struct gf_copies_order *orde
                     struct gf_copies_report *report);
 void gf_copies_add(struct gf_copies_report *sum, const struct gf_copies_report *core);
 
+/* gf_copies_may_begin - the partition is ready to be served, and is not being handed over. */
+bool gf_copies_may_begin(struct gf_worker *worker, uint16_t partition);
+
 /* For INFO, of one core. All are 0 without copies. */
 struct gf_copies_figures {
     uint64_t held_count;    /* partitions whose logs are here, or are to be */

@@ -271,7 +271,7 @@ static void swap_run_logged(struct gf_worker *worker, struct gf_partition_task *
         for (uint32_t db = 0; db < partition->databases_count; db++)
             gf_events_cleared(&worker->events, partition, db);
     }
-    if (!swap->had_keys && gf_inheritance_may_begin(worker, swap->partition))
+    if (!swap->had_keys && gf_copies_may_begin(worker, swap->partition))
         gf_inheritance_begin(worker, swap->partition);
     else
         swap->since = 0;

@@ -226,6 +226,32 @@ void sim_trial_maroon(struct sim_cluster *cluster)
     deals_check(cluster);
 }
 
+static bool has_inherited(const struct gf_worker *worker)
+{
+    return worker && worker->durable.open && gf_serving_is_applied(worker, deals.partitions[1]) &&
+           gf_replay_first_aside(&worker->replay, deals.partitions[1]);
+}
+
+/* The owner of the second key is drained just as it begins to serve with the locks of undecided
+ * parts. It may hand the partition over, or keep it, but must not close it. */
+static void drain_at_inheritance(struct sim_cluster *cluster)
+{
+    uint64_t end_ns = cluster->world->now_ns + GF_SILENCE_TIMEOUTS * cluster->timeout_ns;
+    struct sim_member *owner = NULL;
+
+    while (!owner || !has_inherited(sim_health_worker_of(owner, deals.partitions[1]))) {
+        if (cluster->world->now_ns > end_ns)
+            return;
+        sim_cluster_step(cluster);
+        owner = sim_health_owner(cluster, deals.partitions[1]);
+    }
+    sim_cluster_run(cluster, INQUIRY_TIMEOUTS * cluster->timeout_ns +
+                                 sim_below(cluster->world, cluster->timeout_ns / 50));
+    sim_course_drain(owner, false);
+    sim_cluster_run(cluster, cluster->timeout_ns);
+    sim_course_drain(owner, true);
+}
+
 /* The first key's partition loses its majority, and the owner of the second restarts. That one must
  * serve again. It may refuse the keys of undecided parts, but must not guess. */
 void sim_trial_suspend(struct sim_cluster *cluster)
@@ -240,6 +266,7 @@ void sim_trial_suspend(struct sim_cluster *cluster)
     sim_cluster_run(cluster, cluster->timeout_ns);
     if (deals.coordinator->runs) /* it could begin a deal again, until its time is up */
         sim_member_crash(deals.coordinator, true, 0);
+    drain_at_inheritance(cluster);
     sim_cluster_run(cluster, (GF_SILENCE_TIMEOUTS + SIM_AFTERMATH) * cluster->timeout_ns);
     if (alive >> deals.partitions[1] & 1)
         sim_course_probe(deals.other, deals.partitions[1]);
