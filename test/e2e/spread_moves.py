@@ -7,12 +7,13 @@ import random
 import sys
 import time
 import unittest
+from collections import Counter
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from big_keys import forget_peak, peak_of                               # noqa: E402
 from spread_load import SLOTS, Load, ask, owners, slot_of               # noqa: E402
-from spread_nodes import Spread, info, keys_count, share                # noqa: E402
+from spread_nodes import COPIES_COUNT, Spread, info, keys_count, share  # noqa: E402
 from support import resp                                                # noqa: E402
 from support.fixture import affordable, eventually, run, start_server   # noqa: E402
 from support.server import SANITIZED                                    # noqa: E402
@@ -20,6 +21,11 @@ from support.server import SANITIZED                                    # noqa: 
 OPTIONS = ("--enable-debug-command", "yes", "--cluster-enabled", "yes")
 LATER_MS = int(time.time() + 86400) * 1000
 MB = 1 << 20
+NODES = max(3, COPIES_COUNT + 1)   # so that one can be drained
+
+
+def only_in_a_cache(why):
+    return unittest.skipIf(COPIES_COUNT > 1, f"with copies, {why}")
 
 
 def drain(cluster, node, *cancel):
@@ -95,8 +101,9 @@ class Keys(unittest.TestCase):
             before, places = everything(cluster[0], "FREQ"), owners(cluster)
 
             new = join(cluster, cores=2)
-            self.assertEqual([now for then, now in zip(places, owners(cluster)) if now is not then],
-                             [new] * (SLOTS // 4))
+            heirs = Counter(now for then, now in zip(places, owners(cluster)) if now is not then)
+            self.assertEqual(heirs.pop(new), SLOTS // 4)
+            self.assertTrue(not heirs or COPIES_COUNT > 1)   # a partition may lose its owner's copy
             self.assertEqual(everything(new, "FREQ"), before)
             drain(cluster, cluster[1])
             self.assertEqual(keys_count(cluster[1]), 0)
@@ -108,7 +115,7 @@ class Keys(unittest.TestCase):
             self.assertEqual(everything(cluster[2], "FREQ"), before)
 
     def test_idle_times_and_keys_that_expire_after_the_move(self):
-        with Spread(*OPTIONS, election_ms=500) as cluster, self.connect(cluster) as client:
+        with Spread(*OPTIONS, size=NODES, election_ms=500) as cluster, self.connect(cluster) as client:
             payload = ask(client, [("SET", "key", "value"), ("DUMP", "key")])[1]
             ask(client, [("DEL", "key"),
                          *(("RESTORE", n, 0, payload, "IDLETIME", n * 1000) for n in range(100)),
@@ -120,6 +127,7 @@ class Keys(unittest.TestCase):
             self.assertEqual([seconds // 1000 for seconds in idle], list(range(100)))
             self.assertTrue(eventually(lambda: sum(map(keys_count, cluster)) == 100, 30))
 
+    @only_in_a_cache("each copy frees, and counts, its own fields")
     def test_fields_of_large_hashes_expire_once(self):
         """The target stands still with some of the hashes, until the giver has freed fields."""
         def expired(node):
@@ -155,10 +163,10 @@ class Keys(unittest.TestCase):
 class Writers(unittest.TestCase):
     """A single server gets the same commands as the cluster."""
 
-    def begin(self, *options, **settings):
+    def begin(self, *options, size=NODES, **settings):
         self.single = self.enterContext(start_server("--enable-debug-command", "yes",
                                                      "--durability", "none", cores=1))
-        self.cluster = self.enterContext(Spread(*OPTIONS, *options, **settings))
+        self.cluster = self.enterContext(Spread(*OPTIONS, *options, size=size, **settings))
         self.cluster.wait_settled()
         self.clients = [self.enterContext(node.client(60))
                         for node in (self.cluster[0], self.single)]
@@ -172,6 +180,10 @@ class Writers(unittest.TestCase):
         return sum(int(info(node, "stats")["total_net_input_bytes"])
                    for node in self.cluster.others(giver))
 
+    def check_received(self, giver, limit):
+        if COPIES_COUNT == 1:   # copies come by the log, and a rewrite goes to all of them
+            self.assertLess(self.received(giver), limit)
+
     def test_flushes_and_swaps_do_not_make_a_move_begin_again(self):
         self.begin(partitions=4)
         giver = owners(self.cluster)[slot_of("{tag}")]
@@ -180,11 +192,11 @@ class Writers(unittest.TestCase):
         before = self.received(giver)
         with Load(lambda: self.both(requests), 0.001) as load:
             drain(self.cluster, giver)
-        self.assertLess(self.received(giver) - before - load.count * 3000, 22 * MB)
+        self.check_received(giver, before + load.count * 3000 + 22 * MB)
         self.assertEqual(digest(giver), digest(self.single))
 
     def test_storm_of_writes_deletes_flushes_and_swaps(self):
-        self.begin(cores=(1, 2, 1), partitions=8)
+        self.begin(size=3, cores=(1, 2, 1), partitions=8)
         chance = random.Random(1)
 
         def write():
@@ -251,9 +263,9 @@ class Writers(unittest.TestCase):
             drain(self.cluster, giver)
             load.wait_steps(10)
         # A key that was sent again would have been sent in the pause.
-        self.assertLess(self.received(giver) - before - load.count * 3000, size * 1.1)
+        self.check_received(giver, before + load.count * 3000 + size * 1.1)
         self.assertEqual(digest(giver), digest(self.single))
-        if SANITIZED:
+        if SANITIZED or COPIES_COUNT > 1:   # spread_room.py has the memory of copies
             return
         for node, then in zip(self.cluster, held):
             self.assertLess(peak_of(node) - then, (0 if node is giver else size * 1.2) + 12 * MB)
@@ -315,6 +327,7 @@ def present(client, keys):
     return sum(ask(client, [("EXISTS", key) for key in keys]))
 
 
+@only_in_a_cache("each node holds more than it serves: see spread_room.py")
 class Memory(unittest.TestCase):
     LIMIT = 32 * MB
 
