@@ -11,4 +11,8 @@ gf_add_test(chaos_spread BUILDS release LIMIT 300 WAITS
 gf_add_test(chaos_copies BUILDS release LIMIT 400 WAITS
             COMMAND ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/spread_transfers.py
                     --server $<TARGET_FILE:gofish>)
-set_tests_properties(chaos_short chaos chaos_spread chaos_copies PROPERTIES SKIP_RETURN_CODE 77)
+gf_add_test(chaos_witness BUILDS release LIMIT 180 WAITS
+            COMMAND ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/witness_cut.py
+                    --server $<TARGET_FILE:gofish>)
+set_tests_properties(chaos_short chaos chaos_spread chaos_copies chaos_witness
+                     PROPERTIES SKIP_RETURN_CODE 77)
