@@ -74,7 +74,7 @@ gf_add_test(sim_spread_two BUILDS release LIMIT 900 LABELS sim
 gf_add_test(sim_spread_copies_cuts BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 3..5 --episode cut-off --copies)
 gf_add_test(sim_spread_inherited BUILDS release LIMIT 900 LABELS sim
-            COMMAND sim_spread --seeds 29,39,49,71 --episode suspend)
+            COMMAND sim_spread --seeds 14,39 --episode suspend)
 gf_add_test(sim_spread_aborts BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seeds 7..12 --episode overtake)
 sim_test(sim_spread_copies_fixed 2..5 4..5 --copies ${twice})

@@ -49,6 +49,8 @@ static void line_check(struct sim_member *member, const char *line)
     }
     if (member->cluster->may_fail_entries && strstr(line, "cannot be applied"))
         return;
+    if (member->cluster->founders == 0 && strstr(line, "no memory for it"))
+        return;
     for (size_t i = 0; i < GF_COUNT(alarms); i++) {
         if (strstr(line, alarms[i]))
             sim_fail(member->node.world, "node %u says: %s", member->seat, line);

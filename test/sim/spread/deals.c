@@ -57,6 +57,9 @@ static void deal_send(struct sim_cache_user *user)
     if (deals.has_big && user->client.id == SIM_FIRST_WORKER)
         sim_cache_call_send(call, STRAY ";" STRAY " %s", number, deals.tags[1], user->client.id,
                             number, deals.tags[1], user->client.id, write);
+    else if (user->client.id == SIM_FIRST_WORKER + BIGS) /* the victim is its coordinator */
+        sim_cache_call_send(call, STRAY ";" STRAY " %s", number, deals.tags[0], user->client.id,
+                            number, deals.tags[0], user->client.id, write);
     else if (deals.has_big && user->client.id < SIM_FIRST_WORKER + BIGS)
         sim_cache_call_send(call, "MULTI;APPEND {%s}big%d 1;%s;EXEC", deals.tags[1],
                             user->client.id, write);
@@ -275,6 +278,12 @@ void sim_trial_suspend(struct sim_cluster *cluster)
 
         deals.is_seen[i] |= count == 1;
         deals.is_missed[i] = count == 0;
+    }
+    /* This key's node has not restarted, so a participant may still hold it, and must refuse. */
+    for (uint32_t i = 0; i < deals.count && (alive >> deals.partitions[2] & 1); i++) {
+        (void)sim_course_ask(deals.other, "EXISTS {%s}c%u", deals.tags[2], i);
+        if (sim_course.users.all[SIM_OPERATOR].client.requests_count > 0)
+            sim_fail(cluster->world, "a request hangs at the key of deal %u", i);
     }
     deals_check(cluster);
 }
