@@ -26,7 +26,10 @@ struct copies {
     struct gf_events events;
     struct gf_coordinator *c;
     const struct gf_call *call;
-    bool fetches; /* otherwise all keys are missing */
+    bool fetches;      /* otherwise all keys are missing */
+    bool has_values;   /* some key has not been missing */
+    uint64_t now_ms;   /* of the command */
+    struct gf_exec *x; /* while the command runs; or NULL */
     struct gf_keyspace_context context;
     struct gf_keyspace **databases; /* owned */
     struct gf_key_table table;
@@ -40,10 +43,8 @@ static struct gf_parcel_place place_of(struct copies *copies, uint32_t db, struc
 {
     if (!copies->databases[db])
         copies->databases[db] = gf_keyspace_create(&copies->context);
-    return (struct gf_parcel_place){.keyspace = copies->databases[db],
-                                    .db = db,
-                                    .key = key,
-                                    .now_ms = copies->c->batch->hold.slice.now_ms};
+    return (struct gf_parcel_place){
+        .keyspace = copies->databases[db], .db = db, .key = key, .now_ms = copies->now_ms};
 }
 
 static struct copy *copy_find(struct copies *copies, uint32_t db, struct gf_bytes key,
@@ -98,6 +99,17 @@ static void copy_ask(struct copies *copies, uint32_t db, struct gf_bytes key)
     gf_resp_put_word(out, key);
 }
 
+/* A key's owner decides whether it has expired. By the earliest of their clocks, no copy has. */
+static void clock_follow(struct copies *copies, uint64_t owner_ms)
+{
+    if (copies->has_values && owner_ms >= copies->now_ms)
+        return;
+    copies->has_values = true;
+    copies->now_ms = owner_ms;
+    if (copies->x)
+        copies->x->now_ms = owner_ms;
+}
+
 static void copy_take(struct copies *copies, uint32_t db, struct gf_bytes key)
 {
     struct gf_coordinator *c = copies->c;
@@ -115,6 +127,8 @@ static void copy_take(struct copies *copies, uint32_t db, struct gf_bytes key)
     if (!gf_parcel_load(&loader, copies->space.databases, &parcel) ||
         parcel.kind == GF_PARCEL_PIECE || !gf_parcel_store(&parcel, &place, NULL))
         (void)gf_coordinator_fail(c, GF_TXN_NO_MEMORY);
+    else if (parcel.kind == GF_PARCEL_WHOLE)
+        clock_follow(copies, gf_load_up_to(&loader, INT64_MAX));
 }
 
 /* In one round trip. The transaction has these keys. */
@@ -238,6 +252,7 @@ static void copies_init(struct copies *copies, struct gf_coordinator *c, const s
         .events = {.wanted = ALL_EVENTS, .emit = events_emit},
         .c = c,
         .call = call,
+        .now_ms = c->batch->hold.slice.now_ms,
         .context = {.types = gf_registry_types(worker->plugins->registry),
                     .hash_seed = worker->server->hash_seed,
                     .lfu = real->lfu,
@@ -294,7 +309,7 @@ static void command_run(struct copies *copies, struct gf_wait *wait, struct gf_c
     struct paced_exec paced = {
         .x = {.args = &args,
               .reply = &reply,
-              .now_ms = hold->slice.now_ms,
+              .now_ms = copies->now_ms,
               .seed = gf_worker_seed(worker),
               .db = call->db,
               .space = &copies->space,
@@ -308,6 +323,7 @@ static void command_run(struct copies *copies, struct gf_wait *wait, struct gf_c
         .hold = hold,
     };
 
+    copies->x = &paced.x;
     if (gf_command_keys(call->command, call->words, call->words_count, &first, 1) > 0)
         key = call->words[first];
     paced.x.keyspace = space_find(&copies->space, call->db, key);
@@ -316,6 +332,7 @@ static void command_run(struct copies *copies, struct gf_wait *wait, struct gf_c
     gf_reply_init(&reply, chain, call->resp);
     gf_slice_wind(worker, &paced.x.pace);
     call->command->run(&paced.x);
+    copies->x = NULL;
 }
 
 void gf_copies_rehearse(struct gf_coordinator *c, const struct gf_call *call, struct gf_wait *wait,

@@ -127,6 +127,7 @@ static bool get_step(const struct step *step)
     if (object && gf_parcel_memory(&place, object) > GF_COPY_SIZE_MAX)
         return answer_error(step, GF_MSG_COPY_TOO_LARGE);
     gf_parcel_save(&parcel, &place, object);
+    gf_save_u64(&(struct gf_saver){.chain = &parcel}, place.now_ms);
     gf_resp_put_chain(step->answer, &parcel);
     return true;
 }
