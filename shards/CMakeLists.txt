@@ -46,6 +46,7 @@ gf_library(shards
   commands/wait_copies.c
   commands/wait_nodes.c
 
+  spread/announcement.c
   spread/blocked.c
   spread/calls.c
   spread/coordinator.c

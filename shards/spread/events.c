@@ -107,7 +107,8 @@ static struct gf_outlet *outlet_of(struct gf_worker *worker, uint16_t node)
     }
     if (outlet->life != life) {
         outlet_close(outlet);
-        *outlet = (struct gf_outlet){.worker = worker, .life = life};
+        *outlet = (struct gf_outlet){
+            .worker = worker, .life = life, .has_lost = worker->spread->may_have_skipped};
         gf_list_init(&outlet->awaited);
     }
     return life != 0 ? outlet : NULL;
@@ -206,6 +207,7 @@ static void nodes_tell(struct gf_worker *worker, struct gf_publication *publicat
         event_send(worker, publication);
     else
         publication_send(worker, publication);
+    worker->spread->may_have_skipped |= worker->core->now_ns >= worker->directory->lease_end_ns;
 }
 
 /* The first outstanding request is never a push. */
@@ -290,7 +292,12 @@ void gf_events_tick(struct gf_worker *worker)
         if (outlet)
             outlet_tick(outlet, node);
     }
-    if (worker->core->id == 0 && may_be_given_up(worker))
+    worker->spread->may_have_skipped &= worker->core->now_ns >= worker->directory->lease_end_ns;
+    if (!may_be_given_up(worker))
+        return;
+    if (worker->spread->announcement == GF_ANNOUNCED)
+        worker->spread->announcement = GF_UNANNOUNCED;
+    if (worker->core->id == 0)
         subscribers_close(worker);
 }
 

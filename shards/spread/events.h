@@ -6,7 +6,8 @@
  *
  * Failure: a node that is silent for two election timeouts is late. It is sent what follows, but
  * nobody waits for it until it answers. If messages are lost on the way, that node disconnects its
- * subscribers when it hears of it. So does a node that the others may have given up.
+ * subscribers when it hears of it. So does a node that the others may have given up. A core that
+ * has sent messages without a lease tells of a loss to each node that it gets to know then.
  */
 #pragma once
 

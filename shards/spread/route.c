@@ -17,6 +17,7 @@
 #include "shards/requests/words.h"
 #include "shards/scripts/eval.h"
 #include "shards/server.h"
+#include "shards/spread/announcement.h"
 #include "shards/spread/blocked.h"
 #include "shards/spread/events.h"
 #include "shards/spread/forward.h"
@@ -279,7 +280,8 @@ enum gf_admission_verdict gf_spread_route(struct gf_conn *conn, const struct gf_
     else if (!conn->session.is_circuit && !conn->session.is_provisional)
         conn->attention &= ~(uint32_t)GF_ATTENTION_ROUTE;
     if ((command->flags & GF_HOME) &&
-        gf_script_search_admit(conn, command, words, r.count) != GF_ADMIT_GO)
+        (gf_announcement_admit(conn, command) != GF_ADMIT_GO ||
+         gf_script_search_admit(conn, command, words, r.count) != GF_ADMIT_GO))
         return GF_ADMIT_LATER;
     if (command->traits & GF_RUNS_SCRIPT)
         return route_script(&r);

@@ -9,6 +9,7 @@
 #include "shards/nodes/registrar.h"
 #include "shards/placement/directory.h"
 #include "shards/scripts/scripts.h"
+#include "shards/spread/announcement.h"
 #include "shards/spread/blocked.h"
 #include "shards/spread/calls.h"
 #include "shards/spread/doubt.h"
@@ -56,6 +57,7 @@ static const struct {
     {"@busy", gf_node_participant_step},
     {"@event", gf_events_receive},
     {"@count", gf_events_count},
+    {"@known", gf_announcement_answer},
     {"@move", gf_move_in_receive},
     {"@beat", gf_registrar_beat},
     {"@ask", gf_doubt_answer},
@@ -77,14 +79,6 @@ bool gf_spread_step(struct gf_conn *conn, const struct gf_bytes *words, uint32_t
         }
     }
     return false;
-}
-
-static void waiting_wake(struct gf_spread *spread)
-{
-    struct gf_link *link;
-
-    while ((link = gf_list_peek_front(&spread->waiting)))
-        gf_spread_wake(gf_container(link, struct gf_conn, gate_link));
 }
 
 static void listeners_renew(struct gf_worker *worker)
@@ -109,7 +103,7 @@ static void renewed(struct gf_worker *worker, bool has_new_map)
             spread->lives_sum += worker->directory->map.nodes[node].life;
         listeners_renew(worker);
     }
-    waiting_wake(spread);
+    gf_spread_wake_all(spread);
 }
 
 static void tick_fired(struct gf_timer *timer)
@@ -119,7 +113,7 @@ static void tick_fired(struct gf_timer *timer)
     uint64_t outcome_ns = gf_directory_timeouts_ns(worker, OUTCOME_TIMEOUTS);
 
     gf_timer_start(worker->core, timer, gf_directory_timeouts_ns(worker, 1) / TICKS_PER_TIMEOUT);
-    waiting_wake(spread);
+    gf_spread_wake_all(spread);
     listeners_renew(worker);
     gf_events_tick(worker);
     if (worker->core->now_ns > outcome_ns)

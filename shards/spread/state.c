@@ -95,6 +95,14 @@ void gf_spread_wake(struct gf_conn *conn)
     gf_conn_release(conn);
 }
 
+void gf_spread_wake_all(struct gf_spread *spread)
+{
+    struct gf_link *link;
+
+    while ((link = gf_list_peek_front(&spread->waiting)))
+        gf_spread_wake(gf_container(link, struct gf_conn, gate_link));
+}
+
 bool gf_spread_is_down(struct gf_worker *worker)
 {
     uint64_t lease_end_ns = worker->directory->lease_end_ns;

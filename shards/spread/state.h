@@ -13,6 +13,9 @@ struct gf_circuit;
 struct gf_conn;
 struct gf_worker;
 
+/* Whether the other nodes know this one (announcement.h). */
+enum gf_announcement { GF_UNANNOUNCED, GF_ANNOUNCING, GF_ANNOUNCED };
+
 struct gf_spread {
     struct gf_worker *worker;
     struct gf_list waiting;    /* gf_conn.gate_link: held until the next look */
@@ -22,6 +25,8 @@ struct gf_spread {
     struct gf_outlet *outlets; /* of events.c, by node; or NULL; owned */
     uint64_t lives_sum;        /* of the nodes in the map */
     uint64_t dropped_count;    /* rises when a participant has deleted what it had written */
+    enum gf_announcement announcement;
+    bool may_have_skipped; /* it has sent messages without a lease, so perhaps by an old map */
     struct gf_timer tick;
 };
 
@@ -72,6 +77,7 @@ enum gf_admission_verdict gf_spread_drain(struct gf_conn *conn);
 /* gf_spread_hold - it comes again after the next look. gf_spread_wake - now. */
 enum gf_admission_verdict gf_spread_hold(struct gf_conn *conn);
 void gf_spread_wake(struct gf_conn *conn);
+void gf_spread_wake_all(struct gf_spread *spread);
 
 /* gf_spread_is_down - this node has been without a lease for so long that requests wait no more, or
  * it stops. */

@@ -369,8 +369,8 @@ static const char *usual_reply(struct gf_bytes name)
     if (gf_bytes_is(name, "@lock") || gf_bytes_is(name, "@ask"))
         return ":0";
     if (gf_bytes_is(name, "@get"))
-        return sim_one_in(&run.world, 2) ? "#1,0,c,0,0,&a" : "#0,0,c";
-    if (gf_bytes_is(name, "@watched"))
+        return sim_one_in(&run.world, 2) ? "#1,0,c,0,0,&a,9" : "#0,0,c";
+    if (gf_bytes_is(name, "@watched") || gf_bytes_is(name, "@known"))
         return ":1";
     if (gf_bytes_is(name, "@heritage"))
         return "$0  ";
