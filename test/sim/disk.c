@@ -685,7 +685,7 @@ char *sim_disk_bytes(struct sim_disk *disk, const char *path, uint64_t *ret_size
     if (!file || file->is_dir)
         return NULL;
     *ret_size = file->size;
-    return file->data;
+    return file->data ? file->data : file->path; /* an empty file has no bytes of its own */
 }
 
 void sim_disk_copy(struct sim_disk *to, const struct sim_disk *from)

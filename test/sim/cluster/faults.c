@@ -186,9 +186,19 @@ static void change_peers(struct sim_member *victim)
     terminate(victim);
 }
 
+/* A node of a spread cluster has no view. */
+static bool takes_limit(const struct sim_member *member, uint64_t size)
+{
+    const struct gf_server *server = &member->node.server;
+
+    return sim_member_view(member) ||
+           (member->runs && member->node.started == server->cores_count &&
+            !atomic_load(&server->has_left) && server->workers[0].settings.maxmemory != size);
+}
+
 static void memory_limit(struct sim_member *member, uint64_t size)
 {
-    uint16_t cores = sim_member_view(member) ? member->node.server.cores_count : 0;
+    uint16_t cores = takes_limit(member, size) ? member->node.server.cores_count : 0;
 
     for (uint16_t core = 0; core < cores; core++) {
         struct gf_worker *worker = sim_member_enter(member, core);
@@ -485,6 +495,13 @@ void sim_faults_fill_memory(struct sim_member *victim)
     static const struct fault fault = FAULT(fill_memory);
 
     strike_one_of(victim, &fault, 1);
+}
+
+void sim_faults_limit_memory(struct sim_member *victim, uint64_t size)
+{
+    sim_cluster_say(victim->cluster, "FAULT limit_memory, node %u", victim->seat);
+    victim->cluster->may_refuse_writes = true;
+    memory_limit(victim, size);
 }
 
 void sim_faults_heal_network(struct sim_cluster *cluster)

@@ -33,8 +33,10 @@ void sim_faults_isolate(struct sim_member *victim, const struct sim_member *spar
 /* sim_faults_rewrite - as BGREWRITEAOF on this node. */
 void sim_faults_rewrite(struct sim_member *member);
 
-/* sim_faults_fill_memory - its maxmemory is tiny until it is healed. */
+/* sim_faults_fill_memory - its maxmemory is tiny until it is healed. sim_faults_limit_memory - it
+ * is so many bytes. */
 void sim_faults_fill_memory(struct sim_member *victim);
+void sim_faults_limit_memory(struct sim_member *victim, uint64_t size);
 
 void sim_faults_heal_network(struct sim_cluster *cluster);
 /* sim_faults_heal - everything but a wrong clock. Some effects last until cluster->troubled_ns. */

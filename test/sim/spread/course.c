@@ -134,27 +134,48 @@ static void ask_ended(struct sim_cache_call *call, const struct sim_reply *reply
     sim_course.answer = reply ? sim_number_of(reply) : SIM_NO_ANSWER;
 }
 
-int32_t sim_course_ask(struct sim_member *member, const char *format, ...)
+__attribute__((format(printf, 3, 0))) static int32_t ask(struct sim_member *member, bool may_fail,
+                                                         const char *format, va_list arguments)
 {
     struct sim_cluster *cluster = member->cluster;
     struct sim_cache_user *admin = &sim_course.users.all[SIM_OPERATOR];
     uint64_t limit_ns = cluster->world->now_ns + SIM_PATIENCE * cluster->timeout_ns;
     struct sim_cache_call *call;
     char text[128];
-    va_list arguments;
 
-    va_start(arguments, format);
     vsnprintf(text, sizeof(text), format, arguments);
-    va_end(arguments);
     if (!admin->client.socket || admin->member != member)
         sim_cache_user_connect(admin, member);
     call = sim_cache_call_create(admin);
     call->ended = ask_ended;
+    call->may_fail = may_fail;
     sim_course.answer = SIM_NO_ANSWER;
     sim_cache_call_send(call, "%s", text);
     while (admin->client.requests_count > 0 && cluster->world->now_ns < limit_ns)
         sim_cluster_step(cluster);
     return sim_course.answer;
+}
+
+int32_t sim_course_ask(struct sim_member *member, const char *format, ...)
+{
+    va_list arguments;
+    int32_t answer;
+
+    va_start(arguments, format);
+    answer = ask(member, false, format, arguments);
+    va_end(arguments);
+    return answer;
+}
+
+int32_t sim_course_try(struct sim_member *member, const char *format, ...)
+{
+    va_list arguments;
+    int32_t answer;
+
+    va_start(arguments, format);
+    answer = ask(member, true, format, arguments);
+    va_end(arguments);
+    return answer;
 }
 
 /* The first attempts may go to a node that is lost. */
@@ -244,6 +265,21 @@ uint64_t sim_course_crash_majority(uint16_t partition, const struct sim_member *
     for (uint32_t id = 0; id < cluster->partitions; id++)
         alive |= (uint64_t)has_majority(cluster, map, id) << id;
     return alive;
+}
+
+void sim_course_hang_up(const struct sim_member *victim, const struct sim_member *other)
+{
+    struct sim_network *network = &victim->cluster->network;
+
+    sim_cluster_say(victim->cluster, "FAULT hang_up, node %u", victim->seat);
+    for (int i = 0; i < SIM_HANDLES_MAX; i++) {
+        struct sim_socket *socket = other->node.machine.handles[i];
+
+        if (socket && socket->connection && sim_peer(socket)->machine == &victim->node.machine)
+            sim_break_here(socket);
+    }
+    network->routes[victim->seat][other->seat].is_cut = true;
+    network->routes[other->seat][victim->seat].is_cut = true;
 }
 
 void sim_course_wipe(struct sim_member *member, uint64_t rest_ns)

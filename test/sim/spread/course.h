@@ -40,6 +40,10 @@ void sim_course_quiet(struct sim_cluster *cluster);
 int32_t sim_course_ask(struct sim_member *member, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
+/* sim_course_try - the same, and the reply may be any error. */
+int32_t sim_course_try(struct sim_member *member, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
 /* sim_course_probe - the partition must take a write through this node. */
 void sim_course_probe(struct sim_member *member, uint16_t partition);
 
@@ -59,6 +63,9 @@ void sim_course_add_spares(struct sim_cluster *cluster, uint32_t spares_count);
 /* sim_course_crash_majority - copies of the partition crash for good until it has no majority. The
  * founders keep theirs, and `spared` stays. Returns a bit for each partition that still has one. */
 uint64_t sim_course_crash_majority(uint16_t partition, const struct sim_member *spared);
+
+/* sim_course_hang_up - the other node takes the victim for dead, and is cut off from it. */
+void sim_course_hang_up(const struct sim_member *victim, const struct sim_member *other);
 
 /* sim_course_wipe - the node crashes, and starts with an empty disk rest_ns later. */
 void sim_course_wipe(struct sim_member *member, uint64_t rest_ns);

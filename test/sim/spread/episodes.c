@@ -444,6 +444,27 @@ static bool strays(const struct sim_verb *verb)
     return verb->flags & SIM_VERB_STRAYS;
 }
 
+static uint32_t shape_crowd(struct sim_cluster *cluster)
+{
+    cluster->partitions = 64;
+    cluster->cores_max = 1;
+    return SIM_MACHINES_MAX;
+}
+
+/* Many pairs of nodes share no partition. */
+static uint32_t shape_sparse(struct sim_cluster *cluster)
+{
+    cluster->founders = cluster->copies = 3;
+    return cluster->partitions = 8;
+}
+
+/* As in a cluster with one leader. */
+static uint32_t shape_founders(struct sim_cluster *cluster)
+{
+    cluster->is_async = false;
+    return cluster->copies = cluster->founders;
+}
+
 static const struct episode {
     const char *name;
     void (*play)(struct sim_cluster *cluster);
@@ -451,6 +472,8 @@ static const struct episode {
     uint32_t one_in; /* how often it is played when it is drawn; 0: never */
     bool is_planned;
     bool needs_copies;
+    /* Or NULL. It overrides settings that were drawn, and returns how many nodes begin. */
+    uint32_t (*shape)(struct sim_cluster *cluster);
 } episodes[] = {
     {.name = "plan", .play = plan, .one_in = 1, .is_planned = true},
     {.name = "pipelines",
@@ -490,8 +513,27 @@ static const struct episode {
     {.name = "census", .play = sim_census_play, .is_planned = true},
 };
 
+/* Only --episode plays these. Most need a cluster of a certain shape. */
+static const struct episode extras[] = {
+    {.name = "crowd", .play = storm, .shape = shape_crowd},
+    {.name = "newcomer", .play = sim_trial_newcomer, .is_planned = true},
+    {.name = "skew", .play = sim_trial_skew},
+    {.name = "pin", .play = sim_trial_pin, .needs_copies = true, .shape = sim_trial_shape_bulky},
+    {.name = "fill", .play = sim_trial_fill, .needs_copies = true, .shape = sim_trial_shape_bulky},
+    {.name = "lag", .play = sim_trial_lag, .needs_copies = true, .shape = shape_sparse},
+    {.name = "convert",
+     .play = plan,
+     .is_planned = true,
+     .needs_copies = true,
+     .shape = shape_founders},
+};
+
 static const struct episode *episode_find(const char *name)
 {
+    for (size_t i = 0; i < GF_COUNT(extras); i++) {
+        if (strcmp(extras[i].name, name) == 0)
+            return &extras[i];
+    }
     for (size_t i = 0; i < GF_COUNT(episodes); i++) {
         if (strcmp(episodes[i].name, name) == 0)
             return &episodes[i];
@@ -561,11 +603,10 @@ static uint32_t settings_draw(struct sim_cluster *cluster, const char *only)
         cluster->cores_max = 1;
         return cluster->founders = 3;
     }
-    if (!only && world->seed % 500 == 0) {
-        cluster->partitions = 64;
-        cluster->cores_max = 1;
-        return SIM_MACHINES_MAX;
-    }
+    if (only && episode_find(only)->shape)
+        return episode_find(only)->shape(cluster);
+    if (!only && world->seed % 500 == 0)
+        return shape_crowd(cluster);
     return cluster->founders - 1 + (uint32_t)sim_size(world, SIM_NODES_MAX - 1 - cluster->founders);
 }
 
@@ -588,6 +629,8 @@ uint64_t sim_episodes_play(struct sim_cluster *cluster, const char *only)
         cluster->zones, (unsigned)(cluster->timeout_ns / SIM_MS));
     sim_cache_users_init(&sim_course.users, cluster);
     sim_course.health.users = &sim_course.users;
+    if (only && strcmp(only, "convert") == 0)
+        sim_trial_convert(cluster);
     sim_course_await(cluster, sim_health_lack);
     sim_course.users.is_calm = true;
     sim_course_rest(cluster);

@@ -16,19 +16,6 @@ static void separate(const struct sim_member *a, const struct sim_member *b)
 
 /* ---- a new owner beside the old one ---------------------------------------------------------- */
 
-/* The map's leader takes the victim for dead, while the victim's lease still runs. */
-static void hang_up(struct sim_member *victim, struct sim_member *leader)
-{
-    sim_cluster_say(victim->cluster, "FAULT hang_up, node %u", victim->seat);
-    for (int i = 0; i < SIM_HANDLES_MAX; i++) {
-        struct sim_socket *socket = leader->node.machine.handles[i];
-
-        if (socket && socket->connection && sim_peer(socket)->machine == &victim->node.machine)
-            sim_break_here(socket);
-    }
-    separate(victim, leader);
-}
-
 static void call_again(struct sim_cache_user *user, const struct sim_verb *verb,
                        const struct sim_arguments *arguments)
 {
@@ -50,7 +37,7 @@ static void usurp(struct sim_member *victim, uint16_t partition, uint32_t key)
     for (uint32_t seat = 0; seat < cluster->size; seat++)
         cluster->members[seat].node.machine.wall_offset_us += seat == victim->seat ? 0 : 2000000;
     sim_cache_user_connect(reader, victim);
-    hang_up(victim, sim_health_keeper(cluster));
+    sim_course_hang_up(victim, sim_health_keeper(cluster));
     for (uint64_t due_ns = 0; heir == victim && cluster->world->now_ns < limit_ns;) {
         if (cluster->world->now_ns >= due_ns) {
             call_again(reader, &sim_verb_get, &arguments);

@@ -20,3 +20,15 @@ void sim_trial_inherit(struct sim_cluster *cluster);
 void sim_trial_maroon(struct sim_cluster *cluster);
 void sim_trial_suspend(struct sim_cluster *cluster);
 void sim_trial_overtake(struct sim_cluster *cluster);
+
+/* Of memory and disks (limits.c). The first gives the cluster its shape, and returns its size. */
+uint32_t sim_trial_shape_bulky(struct sim_cluster *cluster);
+void sim_trial_pin(struct sim_cluster *cluster);
+void sim_trial_fill(struct sim_cluster *cluster);
+
+/* Of what a node has missed (outdated.c). `newcomer` and `skew` also suit a cache. `convert` comes
+ * before the first rest, when no node has started yet. */
+void sim_trial_lag(struct sim_cluster *cluster);
+void sim_trial_newcomer(struct sim_cluster *cluster);
+void sim_trial_skew(struct sim_cluster *cluster);
+void sim_trial_convert(struct sim_cluster *cluster);
