@@ -5,7 +5,6 @@
 #include <endian.h>
 #include <stdio.h>
 
-#include "shards/peers/greeting.h"
 #include "shards/peers/identity.h"
 #include "shards/placement/wire_format.h"
 
@@ -38,12 +37,20 @@ void fake_end_put(struct fake_end *end, enum gf_relay_frame kind, uint32_t numbe
 static void proof_put(const struct fake_node *fake, struct fake_end *end)
 {
     const struct gf_identity *identity = fake->server->server.identity;
-    const uint64_t greeting[] = {1, identity->membership.charter.cluster, FAKE_LIFE, 0, end->core};
+    const uint64_t greeting[] = {1,
+                                 identity->membership.charter.cluster,
+                                 end->life,
+                                 0,
+                                 end->core,
+                                 end->lane.id,
+                                 end->lane.cores,
+                                 end->lane.core};
+    size_t count = end->lane.cores != 0 ? GF_COUNT(greeting) : GF_COUNT(greeting) - 3;
     char text[GF_MEMBERSHIP_TEXT_MAX];
     struct gf_chain chain = {0};
     struct gf_buf body = {0};
 
-    for (size_t i = 0; i < (end->is_caller ? GF_COUNT(greeting) : 1); i++)
+    for (size_t i = 0; i < (end->is_caller ? count : 1); i++)
         gf_save_u64(&(struct gf_saver){.chain = &chain}, greeting[i]);
     gf_buf_take_chain(&body, &chain);
     if (!end->is_caller) /* behind the 1 that accepts the call */
@@ -169,6 +176,8 @@ static size_t end_take(struct fake_node *fake, struct fake_end *end)
         return hello_take(end);
     if (end->state == FAKE_PROOF)
         return handshake_take(fake, end);
+    if (end->lane.cores != 0)
+        return end->in.size;
     if (end->state == FAKE_FRAMES)
         return frame_take(fake, end);
     messages_take(fake, end, 0, gf_buf_bytes(&end->in));
@@ -211,6 +220,7 @@ void fake_node_poll(struct fake_node *fake)
     for (size_t i = 0; i < GF_COUNT(fake->callers); i++) {
         end_poll(fake, &fake->callers[i]);
         end_poll(fake, &fake->clients[i]);
+        end_poll(fake, &fake->lanes[i]);
     }
 }
 
@@ -223,19 +233,33 @@ static void end_connect(struct fake_node *fake, struct fake_end *end)
     end->is_caller = true;
 }
 
+static void end_call(struct fake_node *fake, struct fake_end *end,
+                     const struct gf_greeting *greeting)
+{
+    struct gf_chain chain = {0};
+
+    end_connect(fake, end);
+    end->state = FAKE_PROOF;
+    end->core = greeting->core;
+    end->life = greeting->from_life;
+    end->lane = greeting->lane;
+    gf_hello_put(&chain, end->nonces.caller);
+    gf_buf_take_chain(&end->out, &chain);
+}
+
 struct fake_end *fake_node_caller(struct fake_node *fake, uint16_t core)
 {
     struct fake_end *end = &fake->callers[core];
-    struct gf_chain chain = {0};
 
-    if (end->socket)
-        return end;
-    end_connect(fake, end);
-    end->state = FAKE_PROOF;
-    end->core = core;
-    gf_hello_put(&chain, end->nonces.caller);
-    gf_buf_take_chain(&end->out, &chain);
+    if (!end->socket)
+        end_call(fake, end, &(struct gf_greeting){.from_life = FAKE_LIFE, .core = core});
     return end;
+}
+
+void fake_node_lane(struct fake_node *fake, uint32_t index, const struct gf_greeting *greeting)
+{
+    fake_end_close(&fake->lanes[index]);
+    end_call(fake, &fake->lanes[index], greeting);
 }
 
 struct fake_end *fake_node_client(struct fake_node *fake, uint32_t index)
@@ -264,6 +288,7 @@ void fake_node_deinit(struct fake_node *fake)
     for (size_t i = 0; i < GF_COUNT(fake->callers); i++) {
         fake_end_close(&fake->callers[i]);
         fake_end_close(&fake->clients[i]);
+        fake_end_close(&fake->lanes[i]);
     }
     sim_close(fake->listener, false);
 }

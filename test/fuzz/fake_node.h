@@ -1,11 +1,12 @@
 /* The other nodes of a spread cluster, played by a fuzz target against one simulated server.
  *
- * They know the secret, and do the handshake of a relay properly in both directions. All else that
- * they say is the target's choice. They fail the run if the server sends what is no frame or RESP.
+ * They know the secret, and do the handshake properly: of a relay in both directions, and of a lane
+ * as its caller. All else that they say is the target's choice. They fail the run if the server
+ * sends on a relay what is no frame or RESP.
  */
 #pragma once
 
-#include "shards/peers/frame.h"
+#include "shards/peers/greeting.h"
 #include "shards/relay/resp.h"
 #include "shards/relay/state.h"
 #include "sim/node.h"
@@ -29,12 +30,14 @@ struct fake_circuit {
     struct gf_buf message; /* so far */
 };
 
-/* One end of a relay, or of a client's connection. Zeroed: it is not connected. */
+/* One end of a relay, a lane, or a client's connection. Zeroed: it is not connected. */
 struct fake_end {
     struct sim_socket *socket;
     enum { FAKE_HELLO, FAKE_PROOF, FAKE_FRAMES, FAKE_CLIENT } state;
     bool is_caller;
-    uint16_t core; /* that a caller wants */
+    uint16_t core;           /* that a caller wants */
+    uint64_t life;           /* of a caller */
+    struct gf_lane_end lane; /* zeroed for a relay */
     struct gf_nonces nonces;
     struct gf_buf in;
     struct gf_buf out;
@@ -49,6 +52,7 @@ struct fake_node {
     struct fake_end callers[2]; /* to core 0, and to core 1 */
     struct fake_end answerers[FAKE_ANSWERERS];
     struct fake_end clients[2];
+    struct fake_end lanes[2];
     bool traces; /* what the server says goes to stderr */
     /* A whole request of the server. */
     void (*asked)(struct fake_end *end, uint32_t number, struct gf_bytes request);
@@ -63,6 +67,9 @@ void fake_node_poll(struct fake_node *fake);
 /* These two connect the end if need be. */
 struct fake_end *fake_node_caller(struct fake_node *fake, uint16_t core);
 struct fake_end *fake_node_client(struct fake_node *fake, uint32_t index);
+
+/* fake_node_lane - ends that lane, and calls anew with this greeting. The cluster is filled in. */
+void fake_node_lane(struct fake_node *fake, uint32_t index, const struct gf_greeting *greeting);
 
 /* fake_end_put - a frame with the bytes of the chain, which is emptied. */
 void fake_end_put(struct fake_end *end, enum gf_relay_frame kind, uint32_t number,

@@ -3,14 +3,17 @@
  * Random bytes hardly ever make a message that fits. So the input is mostly read as steps of four
  * bytes, which describe messages near the replica's own term and index. No lie may end the process,
  * lower the commit index, or leave a log that does not open. Each input is played twice, the second
- * time in a spread cluster.
+ * time in a spread cluster. There, and in half of the first plays as in the map's group, terms may
+ * be those of other recoveries, and the replica may seize its group.
  */
 #include "fuzz/fuzz.h"
 #include "raft/journal/replica_fixture.h"
 #include "raft/journal/wal_memory.h"
+#include "raft/recovery.h"
 #include "raft/spread.h"
 
 #define STEP_SIZE 4u
+#define RECOVERY (UINT64_C(1) << GF_RECOVERY_SHIFT) /* what one adds to a term */
 
 enum step {
     STEP_TICK = GF_RPC_TYPES_END,
@@ -38,6 +41,8 @@ const struct gf_bytes fuzz_seeds[] = {
     SEED(LEAD "\10\10\1\0\23\3\0\0\11\0\0\0\12\0\0\0" FOLLOW LEAD),
     SEED("\31\7\0\4" LEAD "\16\0\0\0\20\0\0\0\21\0\1\0\22\0\0\1\31\13\0\11\7\0\0\0" FOLLOW
          "\31\6\0\22" SYNC FOLLOW "\17\0\0\0"),
+    SEED(FOLLOW "\2\0\100\0" SYNC "\4\14\0\70" FOLLOW "\13\1\200\0" LEAD "\13\1\101\0"),
+    SEED(FOLLOW "\31\1\0\40" SYNC LEAD "\2\0\200\0\26\0\0\0\31\6\0\121" SYNC FOLLOW),
     SEED("\30\0\0\0\6\0\0\0\1\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0"),
     {0},
 };
@@ -59,6 +64,10 @@ static const char *message_send(struct replica_fixture *f, uint32_t seat, const 
     uint64_t term;
 
     message.term = near(f->history->term, step[1], true);
+    if (step[2] & 64)
+        message.term += RECOVERY;
+    else if ((step[2] & 128) && message.term > RECOVERY)
+        message.term -= RECOVERY;
     message.index = near(f->history->last_index, step[1] >> 2, false);
     term = gf_history_term_of(f->history, message.index);
     message.index_term = near(term ? term : message.term, step[1] >> 4, true);
@@ -92,10 +101,12 @@ static void wish_tell(struct replica_fixture *f, const uint8_t *step)
     }
     if (step[3] & 16) {
         wish.agreed_index = history->last_index;
-        wish.agreed_term = history->term;
+        wish.agreed_term = history->term + (step[3] & 64 ? RECOVERY : 0);
     } else {
         wish.change = step[1];
     }
+    if (step[3] & 32)
+        wish.recoveries = gf_recoveries_of(history->term) + (step[2] < 128);
     gf_group_wish(f->set, 0, &wish);
     replica_turn(f);
 }
@@ -127,24 +138,33 @@ static const char *step_run(struct replica_fixture *f, uint32_t seat, const uint
     case STEP_WISH:
         if (f->is_spread)
             wish_tell(f, step);
+        else if (f->set->may_recover && !f->replica->leads && (step[3] & 32))
+            gf_recovery_seize(f->set, 0, gf_recoveries_of(f->history->term) + 1);
         return NULL;
     default:
         return message_send(f, seat, step);
     }
 }
 
-/* A replica that the map has removed drops its log. */
+/* A replica that the map has removed drops its log, and so does one that meets a recovery. */
 static void input_play(struct replica_fixture *f, const uint8_t *data, size_t size)
 {
+    bool may_recover = size / STEP_SIZE % 2 == 1;
+
     for (; size >= STEP_SIZE; data += STEP_SIZE, size -= STEP_SIZE) {
         uint64_t commit_index = f->history->commit_index;
+        uint64_t recoveries = gf_recoveries_of(f->history->term);
         uint32_t seat = 1 + (data[2] & 1u);
 
+        if (may_recover)
+            gf_recovery_allow(f->set);
         if (step_run(f, seat, data, size - STEP_SIZE))
             replica_connect(f, PEER_ID(seat));
         gf_history_check(f->history);
-        GF_ASSERT(f->history->commit_index >= commit_index ||
-                  (f->history->floor > 0 && f->history->last_index == 1));
+        GF_ASSERT(
+            f->history->commit_index >= commit_index ||
+            ((may_recover || f->is_spread) && gf_recoveries_of(f->history->term) > recoveries) ||
+            (f->history->floor > 0 && f->history->last_index == 1));
     }
     replica_restart(f);
     (void)replica_play(f);

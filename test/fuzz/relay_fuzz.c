@@ -15,6 +15,8 @@
  *   l words           a push of the map's leader
  *   m owners          the next map; for each partition a node, "-", or a move "I"n or "O"ut
  *   x n               the relays to the server break; or, for 1, those from it
+ *   n n core life id cores own_core    calls that core anew for lane n (0 or 1)
+ *   e n type kind group recoveries term index index_term commit payload    a message on lane n
  *   w n               so many tenths of an election timeout pass
  *
  * In a word, "~" is a line end. "$v" is the map's version, and "$long" a long word. A word that
@@ -38,6 +40,8 @@
 #include "modules/keyspace/payload.h"
 #include "modules/keyspace/pieces.h"
 #include "modules/registry.h"
+#include "raft/recovery.h"
+#include "raft/rpc.h"
 #include "shards/log/datadir.h"
 #include "shards/peers/identity.h"
 #include "shards/placement/directory.h"
@@ -442,6 +446,39 @@ static void map_change(struct gf_bytes owners)
         map_push();
 }
 
+/* ---- lanes ----------------------------------------------------------------------------------- */
+
+static void lane_call(uint32_t index, struct gf_bytes rest)
+{
+    struct gf_greeting greeting = {.core = (uint16_t)number_cut(&rest)};
+
+    greeting.from_life = number_cut(&rest);
+    greeting.lane.id = number_cut(&rest);
+    greeting.lane.cores = (uint16_t)number_cut(&rest);
+    greeting.lane.core = (uint16_t)number_cut(&rest);
+    fake_node_lane(&run.fake, index, &greeting);
+}
+
+static void lane_send(struct fake_end *end, struct gf_bytes rest)
+{
+    struct gf_rpc message = {.type = 1 + (number_cut(&rest) - 1) % (GF_RPC_TYPES_END - 1)};
+    char header[GF_RPC_HEADER_MAX];
+
+    message.kind = (uint8_t)number_cut(&rest);
+    message.group = (uint16_t)number_cut(&rest);
+    message.term = number_cut(&rest) << GF_RECOVERY_SHIFT;
+    message.entry_term = message.term += number_cut(&rest);
+    message.index = number_cut(&rest);
+    message.index_term = number_cut(&rest);
+    message.commit = number_cut(&rest);
+    message.size = rest.size;
+    if (!end->socket)
+        return;
+    gf_chain_append(&end->later, (struct gf_bytes){header, gf_rpc_format(&message, header)});
+    if (rest.size > 0)
+        gf_chain_append(&end->later, rest);
+}
+
 /* ---- lines ----------------------------------------------------------------------------------- */
 
 static void step(void)
@@ -478,7 +515,7 @@ static void line_run(struct gf_bytes line)
 {
     struct gf_bytes verb = cut(&line, ' ');
     char letter = verb.size == 1 ? verb.data[0] : '=';
-    uint32_t number = letter && strchr("tfxw", letter) ? number_cut(&line) % 32 : 0;
+    uint32_t number = letter && strchr("tfxwne", letter) ? number_cut(&line) % 32 : 0;
 
     if (letter >= '0' && letter <= '7') {
         request_send((uint32_t)(letter - '0'), line);
@@ -499,6 +536,10 @@ static void line_run(struct gf_bytes line)
         map_change(line);
     } else if (letter == 'x') {
         relays_break(number % 2);
+    } else if (letter == 'n') {
+        lane_call(number % 2, line);
+    } else if (letter == 'e') {
+        lane_send(&run.fake.lanes[number % 2], line);
     } else if (letter == 'w') {
         time_pass(number * TIMEOUT_NS / 10);
     }

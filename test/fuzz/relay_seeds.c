@@ -34,6 +34,13 @@ const struct gf_bytes fuzz_seeds[] = {
     GF_BYTES("==\n" VALUES "4 @lock 1 9 $v 0 #=a,=b\n4 @put #1,0,a,0,5,&b #\n4 @prepare #0,1,2,3\n"
              "w 1\n4 @abort 0\n0 @lock 1 5 $v 0 #=c,=d\n0 @call 0 2 DEL c d\n0 @prepare #0,1,2,3\n"
              "1 @part 1 5\nw 9\n2 @lock 1 3 $v 0 #=a\n2 @get 0 a\n2 @commit 0\nc DBSIZE\n"),
+    /* Lanes. */
+    GF_BYTES("==\nn 0 0 2 9 1 0\nn 1 1 2 9 1 0\nw 1\ne 0 14 0 0 0 0 1\ne 1 18 2 0 0 0 9\n"
+             "e 0 11 1 0 0 9 99 9\ne 1 7 0 1 0 2 1\nc MSET a 1 b 2\nn 1 0 3 9 2 1\nw 1\n"
+             "n 0 0 3 16 1 0\nw 1\nn 0 1 3 10 5 4\nw 1\nn 0 2 3 1 4 3\nw 1\ne 0 13\nw 31\n"),
+    GF_BYTES("==\nc SET a 1\nn 0 0 2 9 1 0\nn 1 1 3 10 1 0\nw 1\ne 0 2 0 0 0 9 1 1 1\n"
+             "e 1 2 0 1 1 9 1 1 1\ne 1 1 1 1 1 9 1 1 2 entry\ne 0 2 0 2 1 9 1 1 1\n"
+             "e 0 5 0 2 1 9\nw 9\nc MGET a b c d\nw 9\n"),
     /* Commands. */
     GF_BYTES(
         "0 SET a 1\n0 MULTI\n0 INCR a\n0 GET b\n0 EXEC\n0 GET c\n0 GET a\nt 0 0 1 1\n0 GET a\n"),
