@@ -82,10 +82,12 @@ gf_add_test(sim_spread_copies BUILDS release LIMIT 900 LABELS sim soak
             COMMAND sim_spread --seeds 101..200,5341,5782 --copies)
 gf_add_test(sim_spread_census BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seed 1 --copies --episode census)
-foreach(episode newcomer skew pin fill lag convert)
+foreach(episode newcomer skew pin fill lag wait convert)
   gf_add_test(sim_spread_${episode} BUILDS release LIMIT 900 LABELS sim
               COMMAND sim_spread --seeds 1..4 --copies --episode ${episode})
 endforeach()
+gf_add_test(sim_spread_crowd BUILDS release LIMIT 900 LABELS sim
+            COMMAND sim_spread --seed 1 --copies --episode crowd)
 sim_test(sim_spread_copies_anew 2..4 3..3 --copies --episode lose-founders)
 
 # The planted faults say something about the checker, not about a build; this one is quick to link.

@@ -458,6 +458,13 @@ static uint32_t shape_sparse(struct sim_cluster *cluster)
     return cluster->partitions = 8;
 }
 
+static uint32_t shape_async(struct sim_cluster *cluster)
+{
+    cluster->is_async = true;
+    cluster->copies = 3;
+    return cluster->founders + 2;
+}
+
 /* As in a cluster with one leader. */
 static uint32_t shape_founders(struct sim_cluster *cluster)
 {
@@ -520,6 +527,7 @@ static const struct episode extras[] = {
     {.name = "skew", .play = sim_trial_skew},
     {.name = "pin", .play = sim_trial_pin, .needs_copies = true, .shape = sim_trial_shape_bulky},
     {.name = "fill", .play = sim_trial_fill, .needs_copies = true, .shape = sim_trial_shape_bulky},
+    {.name = "wait", .play = sim_trial_wait, .needs_copies = true, .shape = shape_async},
     {.name = "lag", .play = sim_trial_lag, .needs_copies = true, .shape = shape_sparse},
     {.name = "convert",
      .play = plan,

@@ -140,3 +140,27 @@ void sim_trial_clocks(struct sim_cluster *cluster)
     }
     sim_course.users.are_paused = false;
 }
+
+/* ---- WAIT ------------------------------------------------------------------------------------ */
+
+/* With `async`, the owner's entries reach its followers late. It dies as soon as WAIT has counted a
+ * follower, and the write must outlive it. */
+void sim_trial_wait(struct sim_cluster *cluster)
+{
+    uint16_t partition = (uint16_t)sim_below(cluster->world, cluster->partitions);
+    struct sim_member *owner = sim_health_owner(cluster, partition);
+    struct sim_member *other = &cluster->members[(owner->seat + 1) % cluster->size];
+    struct sim_member *asked = sim_course_draw(cluster);
+
+    sim_course_quiet(cluster);
+    for (uint32_t seat = 0; seat < cluster->size; seat++)
+        cluster->network.routes[owner->seat][seat].delay_max_ns = cluster->timeout_ns / 8;
+    (void)sim_course_ask(asked, "SET %s 1", sim_course_key(other, "waited", partition));
+    if (sim_course_ask(asked, "WAIT 1 0") < 1)
+        sim_fail(cluster->world, "WAIT counts no follower");
+    sim_faults_isolate(owner, NULL);
+    sim_member_crash(owner, true, SIM_LASTING_NS);
+    sim_cluster_run(cluster, (GF_SILENCE_TIMEOUTS + SIM_AFTERMATH) * cluster->timeout_ns);
+    if (sim_course_ask(other, "EXISTS %s", sim_course_key(other, "waited", partition)) == 0)
+        sim_fail(cluster->world, "a write is lost after WAIT");
+}

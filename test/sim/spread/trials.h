@@ -14,6 +14,7 @@ void sim_trial_lose_founders(struct sim_cluster *cluster);
 /* Of leaders (successions.c). */
 void sim_trial_usurp(struct sim_cluster *cluster);
 void sim_trial_clocks(struct sim_cluster *cluster);
+void sim_trial_wait(struct sim_cluster *cluster);
 
 /* Of joints (deals.c). */
 void sim_trial_inherit(struct sim_cluster *cluster);
