@@ -8,6 +8,7 @@
 #include "shards/relay/resp.h"
 #include "shards/relay/served.h"
 #include "shards/requests/transaction.h"
+#include "shards/spread/events.h"
 #include "shards/spread/job.h"
 #include "shards/spread/round.h"
 #include "shards/spread/state.h"
@@ -28,8 +29,7 @@ static void question_on_core(struct gf_worker *worker, struct gf_fanout *fanout)
 {
     struct question *q = gf_container(fanout, struct question, fanout);
 
-    if (!worker->directory ||
-        gf_cluster_map_find_life(&worker->directory->map, q->life) == GF_NO_NODE)
+    if (!worker->spread || !gf_events_reach(worker, q->life))
         atomic_store(&q->is_unknown, true);
 }
 

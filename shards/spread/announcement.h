@@ -1,9 +1,10 @@
-/* Holds a new node's first subscriptions back until the other nodes know of it.
+/* Holds subscriptions back until the other nodes send their messages to this one.
  *
- * A node sends messages to the nodes of its own map, and the map reaches some nodes late. So a core
- * asks all others "@known" until each has this node in the maps of all its cores. It waits for two
- * election timeouts at most. A node that is still behind then has no lease, and events.h makes it
- * tell of a loss.
+ * The map reaches some nodes late, so they may not know a new node yet. A node that was without a
+ * lease may also have yet to hear of lost messages, which would close a new subscriber. So a core
+ * first asks all others "@known", until all their cores reach this node (gf_events_reach). It waits
+ * for two election timeouts at most. A node that is still behind then has no lease, and events.h
+ * makes it tell of a loss.
  */
 #pragma once
 

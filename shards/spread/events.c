@@ -292,13 +292,25 @@ void gf_events_tick(struct gf_worker *worker)
         if (outlet)
             outlet_tick(outlet, node);
     }
-    worker->spread->may_have_skipped &= worker->core->now_ns >= worker->directory->lease_end_ns;
-    if (!may_be_given_up(worker))
-        return;
-    if (worker->spread->announcement == GF_ANNOUNCED)
+    if (worker->core->now_ns < worker->directory->lease_end_ns)
+        worker->spread->may_have_skipped = false;
+    else if (worker->spread->announcement == GF_ANNOUNCED)
         worker->spread->announcement = GF_UNANNOUNCED;
-    if (worker->core->id == 0)
+    if (worker->core->id == 0 && may_be_given_up(worker))
         subscribers_close(worker);
+}
+
+bool gf_events_reach(const struct gf_worker *worker, uint64_t life)
+{
+    uint16_t node = gf_cluster_map_find_life(&worker->directory->map, life);
+    const struct gf_outlet *outlet;
+
+    if (node == GF_NO_NODE || !worker->spread->outlets)
+        return node != GF_NO_NODE;
+    outlet = &worker->spread->outlets[node];
+    if (outlet->life != life)
+        return !worker->spread->may_have_skipped;
+    return !outlet->has_lost && !is_late(outlet) && outlet->ignored_count == 0;
 }
 
 void gf_events_start(struct gf_worker *worker)

@@ -34,6 +34,9 @@ void gf_events_receive(struct gf_conn *conn, const struct gf_bytes *words, uint3
 /* gf_events_count - "@count channel PUBLISH|SPUBLISH": the receivers of a message that is held. */
 void gf_events_count(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);
 
+/* gf_events_reach - this core's next message goes to that node, which has heard of all losses. */
+bool gf_events_reach(const struct gf_worker *worker, uint64_t life);
+
 /* gf_events_tick - five times in an election timeout: tells of losses, finds late nodes, and
  * forgets those that have gone. gf_events_leave - forgets all. */
 void gf_events_tick(struct gf_worker *worker);
