@@ -26,15 +26,27 @@ bool gf_reclaim_is_pending(const struct gf_server *server)
     return anything_flushed(server);
 }
 
+/* The served or the followed form of a partition, if it has flushed keyspaces; or NULL. */
+static struct gf_partition *flushed_find(struct gf_worker *worker, uint16_t id)
+{
+    struct gf_partition *followed;
+
+    if (!gf_locks_let_tidy(&worker->locks, id))
+        return NULL;
+    if (worker->partitions[id]->garbage_count > 0)
+        return worker->partitions[id];
+    followed = worker->memory_hooks->followed(worker, id);
+    return followed && followed->garbage_count > 0 ? followed : NULL;
+}
+
 /* Stays with one partition until that has no flushed keyspace left. */
 static bool free_flushed(struct gf_worker *worker)
 {
     for (uint32_t i = 0; i < worker->owned_count; i++) {
         uint32_t index = (worker->maxmemory.flushed_index + i) % worker->owned_count;
-        struct gf_partition *partition = worker->partitions[worker->owned[index]];
+        struct gf_partition *partition = flushed_find(worker, worker->owned[index]);
 
-        if (!gf_locks_let_tidy(&worker->locks, worker->owned[index]) ||
-            partition->garbage_count == 0)
+        if (!partition)
             continue;
         worker->maxmemory.flushed_index = index;
         (void)gf_partition_work(partition, FLUSHED_BUDGET);
