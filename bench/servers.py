@@ -41,14 +41,14 @@ def extract(pattern: str, text: str) -> str:
     return match[1]
 
 
-def until(what: str, condition: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + WAIT_LIMIT_S
+def until(what: str, condition: Callable[[], bool], limit_s: int = WAIT_LIMIT_S) -> None:
+    deadline = time.monotonic() + limit_s
     while time.monotonic() < deadline:
         with contextlib.suppress(OSError, Failure):
             if condition():
                 return
         time.sleep(RETRY_S)
-    raise Failure(f"waited {WAIT_LIMIT_S} s for {what}")
+    raise Failure(f"waited {limit_s} s for {what}")
 
 
 def is_free(port: int) -> bool:
