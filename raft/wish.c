@@ -155,6 +155,16 @@ static bool awaits_rewrite(struct gf_replica *replica)
                       (history->begun.index > replica->stale_base ? REWRITING_TICKS : ASKED_TICKS);
 }
 
+/* A further entry would cost that node its votes, and the group an election timeout. */
+static bool awaits_successor(const struct gf_replica *replica)
+{
+    const struct gf_group_wish *wish = &replica->wish;
+    uint64_t id = wish->leader == replica->set->options.id ? wish->heir : wish->leader;
+
+    return !replica->serves && gf_members_votes(&replica->history.members, id) &&
+           is_alive(replica, id);
+}
+
 void gf_wish_change_members(struct gf_replica *replica)
 {
     const struct gf_group_history *history = &replica->history;
@@ -164,6 +174,8 @@ void gf_wish_change_members(struct gf_replica *replica)
     replica->is_changing = replica->wish.change != 0 && !gf_wish_is_met(replica);
     if (!replica->is_changing)
         replica->stale_base = 0;
+    if (awaits_successor(replica))
+        return;
     /* A replaced leader may have these members from long ago. It cannot commit another entry. */
     if (!replica->is_changing && history->last_index < replica->change_index)
         gf_replica_append(replica, GF_ENTRY_BARRIER, GF_BYTES(""));
