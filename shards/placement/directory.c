@@ -49,7 +49,7 @@ bool gf_directory_look(struct gf_worker *worker)
 
 void gf_directory_suspect(struct gf_directory *directory, uint64_t life)
 {
-    uint16_t node = gf_cluster_map_find_any_life(&directory->map, life);
+    uint16_t node = directory ? gf_cluster_map_find_any_life(&directory->map, life) : GF_NO_NODE;
 
     if (node != GF_NO_NODE)
         directory->suspects.words[node / 64] |= UINT64_C(1) << node % 64;

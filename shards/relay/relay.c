@@ -62,12 +62,6 @@ void gf_relay_destroy(struct gf_relay *relay)
     gf_free(GF_MEMORY_OTHER, relay);
 }
 
-static void relay_suspect(const struct gf_relay *relay)
-{
-    if (relay->life != 0 && !relay->is_loop)
-        gf_directory_suspect(relay->worker->directory, relay->life);
-}
-
 static void relay_fail(void *owner, const char *why)
 {
     struct gf_relay *relay = owner;
@@ -83,7 +77,7 @@ static void relay_fail(void *owner, const char *why)
                         relay->ip, relay->port, why);
     if (relay->failing_ns == 0)
         relay->failing_ns = worker->core->now_ns;
-    relay_suspect(relay);
+    gf_directory_suspect(worker->directory, relay->life);
     relay->rest_end_ns = worker->core->now_ns + gf_directory_timeouts_ns(worker, 1) / REST_PART;
     relay_disconnect(relay);
 }
@@ -291,7 +285,7 @@ static void relay_tick(struct gf_relay *relay)
         return;
     }
     if (relay->silent_ticks >= PING_TICKS && !relay->is_accepted)
-        relay_suspect(relay);
+        gf_directory_suspect(relay->worker->directory, relay->life);
     if (++relay->silent_ticks > GF_SILENCE_TIMEOUTS)
         relay_fail(relay, "it is silent");
     else if (!relay->is_accepted && ++relay->ticks % PING_TICKS == 0)
