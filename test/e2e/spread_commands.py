@@ -419,7 +419,8 @@ class Scripts(Case):
 class Interrupted(unittest.TestCase):
     """A script keeps reading a key of the last node, until that node is killed."""
 
-    ENDLESS = "redis.log(3, 'has written') while true do redis.call('get', ARGV[1]) end"
+    ENDLESS = ("redis.call('get', ARGV[1]) redis.log(3, 'has written') "   # else it might get the key's next owner
+               "while true do redis.call('get', ARGV[1]) end")
     STRAYS = ("redis.call('incr', KEYS[1]) if not ARGV[1] then return 0 end "
               "redis.call('incr', ARGV[2]) redis.call('incr', KEYS[1]) " + ENDLESS)
 

@@ -140,19 +140,22 @@ class SlotMap(Case):
     def test_the_target_of_a_move_sends_no_client_back(self):
         """Its map may be the older one. Here the move never ends, because the keys do not fit."""
         cluster = self.settled("--cluster-enabled", "yes")
-        fill(cluster[0], 250_000)
-        full = self.stranger("--join", cluster[0].name, "--cluster-enabled", "yes", "--maxmemory", "6mb")
+        fill(cluster[0], 50_000)
+        full = self.stranger("--join", cluster[0].name, "--cluster-enabled", "yes", "--maxmemory", "8mb",
+                             "--maxmemory-policy", "volatile-lru")
 
-        def moving():
-            status = full.call("CLUSTER", "STATUS") if answers(full) else None
-            return re.findall(rb"move:partition=(\d+)", repr(status).encode())
+        def refused():
+            """The partitions whose moves the new node has refused, and still knows of."""
+            numbers = re.findall(r"partition (\d+) cannot move", "".join(node.log() for node in cluster))
+            status = repr(full.call("CLUSTER", "STATUS")) if numbers else ""
+            return [int(number) for number in numbers if re.search(rf"move:partition={number}\b", status)]
 
-        self.wait(moving)
-        partition = int(moving()[0])
+        self.wait(refused)
+        partition = refused()[0]
         key = next(key for key in KEYS
                    if plain(full.call("CLUSTER", "KEYSLOT", key)) * 16 // SLOTS == partition)
         with Client(full.port + 1) as client:
-            self.assertEqual(client.call("STRLEN", key).value, 250_000)
+            self.assertEqual(client.call("STRLEN", key).value, 50_000)
 
     def test_nodes_are_announced_by_host_name(self):
         def hosts():
