@@ -57,13 +57,15 @@ void gf_carry_stop(struct gf_replicas *set)
     set->carry = NULL;
 }
 
-/* The old records stay until the new ones are durable, so the entries count as persisted. Their
- * size stands for the last rewrite's, or a log of such copies would count as too large for ever. */
+/* The old records stay until the new ones are durable, so the term and the entries count as
+ * persisted. Their size stands for the last rewrite's, or a log of such copies would count as too
+ * large for ever. */
 static void entries_append(const struct gf_carry *carry)
 {
     struct gf_group_history *history = &carry->replica->history;
     struct gf_base base = history->base;
     uint64_t commit_index = history->commit_index;
+    uint64_t state_batch = history->state_batch;
 
     gf_log_line(
         GF_LOG_NOTICE,
@@ -75,6 +77,7 @@ static void entries_append(const struct gf_carry *carry)
         carry->entries[i]->batch = 0;
     }
     history->copy_batch = gf_wal_collecting(history->wal);
+    history->state_batch = state_batch;
     history->persisted_index = history->last_index;
     gf_history_commit(history, commit_index);
     gf_history_note_commit(history);

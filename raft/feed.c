@@ -9,6 +9,7 @@
 
 #define CLOSE_TICKS 4u
 #define ABSENCE_TICKS (10 * GF_ELECTION_TICKS) /* a node that is away for less may have paused */
+#define RESPITE_TICKS (2 * GF_ELECTION_TICKS)  /* to catch up with what follows a rewrite */
 #define TURN_SIZE (256u << 10)                 /* bytes that a scan looks at in one turn */
 
 static bool is_fed(const struct gf_replica *replica, const struct gf_follower *follower)
@@ -236,11 +237,30 @@ void gf_feed_begin(struct gf_replica *replica)
     }
 }
 
+static bool is_sending_rewrite(const struct gf_replica *replica)
+{
+    for (uint32_t seat = 0; seat < GF_GROUP_SEATS; seat++) {
+        const struct gf_follower *follower = &replica->followers[seat];
+
+        if (is_fed(replica, follower) && follower->next <= replica->history.end_index &&
+            !gf_flow_crawls(&follower->lane->flow))
+            return true;
+    }
+    return false;
+}
+
+bool gf_feed_delays_rewrite(const struct gf_replica *replica)
+{
+    return replica->set->tick < replica->rewrite_tick || is_sending_rewrite(replica);
+}
+
 /* Also between entries: a follower answers a heartbeat without waiting for its disk. */
 void gf_feed_tick(struct gf_replica *replica)
 {
     if (replica->set->tick % GF_HEARTBEAT_TICKS != 0)
         return;
+    if (is_sending_rewrite(replica))
+        replica->rewrite_tick = replica->set->tick + RESPITE_TICKS;
     gf_feed_send(replica);
     for (uint32_t seat = 0; seat < GF_GROUP_SEATS; seat++)
         gf_feed_heartbeat(replica, seat);

@@ -39,5 +39,8 @@ bool gf_feed_is_behind(const struct gf_lane *lane);
  * allowances (flow.h), once the open entries are appended. */
 void gf_feed_count(const struct gf_replica *replica, size_t size);
 int64_t gf_feed_allowance(const struct gf_replicas *set, uint64_t open_size);
+/* gf_feed_delays_rewrite - a follower still receives the last rewrite, or has only just got it.
+ * Rewrites in a row would keep it from ever catching up, and so from voting or taking over. */
+bool gf_feed_delays_rewrite(const struct gf_replica *replica);
 /* gf_feed_is_close - this follower lacks only entries of the last moments. */
 bool gf_feed_is_close(const struct gf_replica *replica, uint32_t seat);

@@ -25,3 +25,8 @@ void gf_flow_take(struct gf_flow *flow, uint64_t size, uint64_t window)
     if (flow->allowance > (int64_t)(window / 2))
         flow->allowance = (int64_t)(window / 2);
 }
+
+bool gf_flow_crawls(const struct gf_flow *flow)
+{
+    return flow->ticks >= GF_ELECTION_TICKS && !flow->is_paced;
+}

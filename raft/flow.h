@@ -30,6 +30,9 @@ struct gf_flow {
 void gf_flow_tick(struct gf_flow *flow, bool is_behind, uint64_t window);
 void gf_flow_take(struct gf_flow *flow, uint64_t size, uint64_t window);
 
+/* gf_flow_crawls - the reader is behind, and too slow to be waited for. */
+bool gf_flow_crawls(const struct gf_flow *flow);
+
 static inline void gf_flow_add(struct gf_flow *flow, uint64_t size)
 {
     if (flow->is_paced)

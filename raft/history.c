@@ -283,6 +283,7 @@ void gf_history_reset(struct gf_group_history *history, const struct gf_base *ba
     history->base = *base;
     history->base.mark = history->state_mark;
     history->next_base = history->base;
+    history->end_index = 0;
     history->begun = history->base;
     history->begun_size = 0;
     history->lacks_end = base->index > 1;
@@ -365,6 +366,7 @@ void gf_history_commit(struct gf_group_history *history, uint64_t index)
         if (entry->kind & GF_KIND_ENDS) {
             history->rewrite_size = history->begun_size;
             history->next_base = history->begun;
+            history->end_index = history->commit_index + 1;
             history->bases_passed++;
             history->lacks_end = false;
         }

@@ -105,6 +105,7 @@ struct gf_group_history {
     struct gf_members committed_members;
     struct gf_base base;
     struct gf_base next_base; /* of the last complete rewrite */
+    uint64_t end_index;       /* of the entry that ends it; or 0 */
     struct gf_base begun;     /* of the last one that has begun */
     uint32_t bases_passed;    /* complete rewrites since the base's own */
     uint64_t begun_size;      /* bytes of the entries that were committed since `begun` */

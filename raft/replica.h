@@ -73,6 +73,7 @@ struct gf_replica {
     bool is_changing;      /* it leads, and its members are not the wanted ones */
     uint64_t followed;     /* id of the last leader that it has answered in its term; or 0 */
     uint64_t asked_base;   /* a member wants a later base than this one */
+    uint64_t rewrite_tick; /* no rewrite begins before it (gf_feed_delays_rewrite) */
     uint64_t stale_base;   /* a new member waits for a later base than this one (wish.c); or 0 */
     uint64_t stale_tick;   /* ... since this tick */
     uint64_t still_index;  /* history.last_index, as carry.c has seen it ... */

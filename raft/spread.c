@@ -132,5 +132,6 @@ bool gf_group_is_asked(const struct gf_replicas *replicas, uint16_t group)
 {
     const struct gf_replica *replica = gf_replica_find(replicas, group);
 
-    return replica->asked_base == replica->history.next_base.index;
+    return replica->asked_base == replica->history.next_base.index &&
+           !gf_feed_delays_rewrite(replica);
 }

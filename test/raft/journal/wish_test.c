@@ -1,8 +1,12 @@
-/* When the leader of a spread group changes its members. */
+/* When the leader of a spread group changes its members, and rewrites its log. */
 #include <criterion/criterion.h>
 
+#include "raft/carry.h"
+#include "raft/feed.h"
 #include "raft/journal/replica_fixture.h"
+#include "raft/lane_state.h"
 #include "raft/spread.h"
+#include "raft/wal.h"
 
 #define NEWCOMER PEER_ID(3)
 
@@ -74,4 +78,75 @@ Test(wish, leader_without_a_change_only_tells_that_the_members_differ)
     wish(PEER_ID(0), 0, 0);
     cr_expect_not(gf_members_has(&f.history->members, NEWCOMER));
     cr_expect(gf_group_standing(f.set, 0).is_contradicted);
+}
+
+static void ticks_pass(uint32_t count)
+{
+    for (; count > 0; count--) {
+        ack_all();
+        replica_tick(&f, 1);
+    }
+}
+
+static void credit_give(uint32_t seat)
+{
+    struct gf_rpc credit = {.type = GF_RPC_CREDIT, .index = f.peers[seat].lane->sent};
+
+    cr_assert_null(replica_tell(&f, seat, credit, GF_BYTES("")));
+}
+
+/* Seat 2 has got only the first of 8 entries, and seat 1 already asks for the next rewrite. */
+static void rewrite_outrun_follower(void)
+{
+    static const char window[20000];
+    struct gf_rpc ack = {
+        .type = GF_RPC_ACK, .term = f.history->term, .index = f.history->last_index};
+
+    cr_assert_null(replica_tell(&f, 2, ack, GF_BYTES("")));
+    for (int i = 0; i < 8; i++) {
+        uint8_t flags = i == 0 ? GF_KIND_BEGINS : i == 7 ? GF_KIND_ENDS : 0;
+
+        gf_replica_append(f.replica, GF_ENTRY_COMMAND | flags,
+                          (struct gf_bytes){.data = window, .size = sizeof(window)});
+        credit_give(1);
+        ack_all();
+    }
+    tell((struct gf_rpc){.type = GF_RPC_REWRITE, .term = ack.term, .index = ack.index});
+}
+
+/* It would never be close enough to take over, and a drain would not end. */
+Test(wish, next_rewrite_waits_until_a_slow_follower_has_caught_up)
+{
+    rewrite_outrun_follower();
+    while (gf_feed_is_behind(f.peers[2].lane)) {
+        ticks_pass(GF_ELECTION_TICKS / 2);
+        credit_give(2);
+        cr_assert_not(gf_group_is_asked(f.set, 0));
+    }
+    ticks_pass(2 * GF_ELECTION_TICKS);
+    cr_expect(gf_group_is_asked(f.set, 0));
+}
+
+/* The disks of the other members would fill. */
+Test(wish, next_rewrite_does_not_wait_for_a_follower_that_stands_still)
+{
+    rewrite_outrun_follower();
+    ticks_pass(3 * GF_ELECTION_TICKS);
+    cr_expect(gf_feed_is_behind(f.peers[2].lane));
+    cr_expect(gf_group_is_asked(f.set, 0));
+}
+
+/* Its term is on the disk already. A large copy would otherwise cost it the lead. */
+Test(wish, leader_sends_heartbeats_while_its_log_is_copied_forward)
+{
+    (void)replica_play(&f);
+    while (!f.set->carry) {
+        ticks_pass(1);
+        gf_carry_look(f.set, UINT64_MAX);
+    }
+    replica_turn(&f);
+    cr_assert_gt(f.history->copy_batch, gf_wal_durable(f.set->wal));
+    (void)replica_heard(&f, 1, GF_RPC_HEARTBEAT);
+    replica_tick(&f, GF_HEARTBEAT_TICKS);
+    cr_expect_eq(replica_heard(&f, 1, GF_RPC_HEARTBEAT).type, GF_RPC_HEARTBEAT);
 }
