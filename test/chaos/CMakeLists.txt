@@ -10,7 +10,13 @@ gf_add_test(chaos_spread BUILDS release LIMIT 300 WAITS
                     --server $<TARGET_FILE:gofish>)
 gf_add_test(chaos_copies BUILDS release LIMIT 400 WAITS
             COMMAND ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/spread_transfers.py
-                    --server $<TARGET_FILE:gofish>)
+                    --server $<TARGET_FILE:gofish> Resizing)
+if(NOT GF_VERIFY)
+  gf_add_test(chaos_large BUILDS full LIMIT 1800
+              COMMAND ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/spread_transfers.py
+                      --server $<TARGET_FILE:gofish> Large)
+  set_tests_properties(chaos_large PROPERTIES SKIP_RETURN_CODE 77 RUN_SERIAL TRUE)
+endif()
 gf_add_test(chaos_witness BUILDS release LIMIT 180 WAITS
             COMMAND ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/witness_cut.py
                     --server $<TARGET_FILE:gofish>)

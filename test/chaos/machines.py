@@ -60,7 +60,7 @@ def isolate():
 class Node(Server):
     """One machine and its server, which does not run before start()."""
 
-    def __init__(self, binary, seat, options, cores):
+    def __init__(self, binary, seat, options, cores, disk_size="256m"):
         super().__init__(binary, cores=cores, port=PORT, start=False)
         self.name = f"node-{seat}"
         self.options = options
@@ -72,7 +72,7 @@ class Node(Server):
         self.shift_clock(0)
         shell(f"""
             mkdir -p {self.disk}
-            mount -t tmpfs -o size=256m tmpfs {self.disk}
+            mount -t tmpfs -o size={disk_size} tmpfs {self.disk}
             ip netns add {self.name}
             ip link add name {self.name} type veth peer name eth0 netns {self.name}
             ip address add {self.subnet}.1/24 dev {self.name}

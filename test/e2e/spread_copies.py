@@ -36,15 +36,17 @@ class Teller(threading.Thread):
         self.faults, self.errors = [], collections.Counter()
         self.ends = False
 
-    def transfer(self, client):
+    def attempt(self, client):
+        """Returns the new counter, or an error."""
         a, b = self.random.sample(ACCOUNTS, 2)
-        self.most += 1
         if self.random.random() < 0.5:
-            reply = client.call("EVAL", SCRIPT, 3, a, b, self.counter)
-        else:
-            reply = client.pipeline([("MULTI",), ("DECR", a), ("INCR", b), ("INCR", self.counter),
-                                     ("EXEC",)])[-1]
-            reply = reply if reply.is_error() else reply.value[-1]
+            return client.call("EVAL", SCRIPT, 3, a, b, self.counter)
+        reply = client.pipeline([("MULTI",), ("DECR", a), ("INCR", b), ("INCR", self.counter), ("EXEC",)])[-1]
+        return reply if reply.is_error() else reply.value[-1]
+
+    def transfer(self, client):
+        self.most += 1
+        reply = self.attempt(client)
         if reply.is_error():
             self.most -= 1
             self.errors[reply.value] += 1
@@ -76,8 +78,8 @@ class Teller(threading.Thread):
 class Bank(unittest.TestCase):
     """Tellers work on self.cluster."""
 
-    def start_tellers(self):
-        self.tellers = [Teller(self.cluster, number) for number in range(4)]
+    def start_tellers(self, kinds=(Teller,) * 4):
+        self.tellers = [kind(self.cluster, number) for number, kind in enumerate(kinds)]
         self.addCleanup(self.stop_tellers)
         for teller in self.tellers:
             teller.start()
