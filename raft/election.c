@@ -164,6 +164,28 @@ static bool plea_hear(struct gf_replica *replica, uint64_t peer, const struct gf
     return replica->pleas > PLEAS_MAX + gf_wish_rank(replica);
 }
 
+/* The wanted leader may be winning this term. A rival that went on to the next would depose it
+ * once it serves. */
+static bool backs_wanted(const struct gf_replica *replica, uint64_t peer)
+{
+    uint64_t wanted = replica->wish.leader;
+
+    if (wanted == 0 || wanted == peer || replica->history.vote != wanted)
+        return false;
+    return gf_consensus_counts_votes(replica) || replica->set->tick < replica->backing_end;
+}
+
+/* A candidate with a worse log makes this node stand. In a spread cluster, the pre-vote of a third
+ * node does not if its term has begun meanwhile: that is probably the wanted leader's election. */
+static bool is_challenged(const struct gf_replica *replica, uint64_t peer,
+                          const struct gf_rpc *message)
+{
+    bool is_late = message->term <= replica->history.term && replica->wish.leader != 0 &&
+                   replica->wish.leader != peer;
+
+    return !is_late && !is_standing(replica) && is_behind(message, &replica->history);
+}
+
 void gf_election_canvassed(struct gf_replica *replica, uint64_t peer, const struct gf_rpc *message)
 {
     bool is_pre_vote = (message->kind & GF_VOTE_PRE) != 0;
@@ -174,17 +196,21 @@ void gf_election_canvassed(struct gf_replica *replica, uint64_t peer, const stru
 
     if ((is_loyal && !(message->kind & GF_VOTE_INVITED)) || is_below_floor(replica))
         return;
+    if (is_pre_vote && backs_wanted(replica, peer))
+        return;
     if (message->term > replica->history.term)
         leader_note(replica, GF_NO_SEAT);
     /* Also from a pre-vote. Otherwise the node with the best log could stay two terms behind, and
      * be refused for ever. */
     gf_consensus_learn_term(replica, message->term - is_pre_vote);
     gf_consensus_canvassed(replica, peer, message);
-    if (replica->history.vote == peer && !is_pre_vote)
+    if (replica->history.vote == peer && !is_pre_vote) {
         patience_renew(replica);
-    else if (is_pre_vote && (replica->leader == GF_NO_SEAT || is_due) && !is_standing(replica) &&
-             is_behind(message, &replica->history))
+        replica->backing_end = replica->set->tick + LOYAL_TICKS;
+    } else if (is_pre_vote && (replica->leader == GF_NO_SEAT || is_due) &&
+               is_challenged(replica, peer, message)) {
         campaign(replica);
+    }
 }
 
 void gf_election_hand_over(struct gf_replica *replica)

@@ -79,6 +79,7 @@ struct gf_replica {
     uint64_t still_index;  /* history.last_index, as carry.c has seen it ... */
     uint64_t still_tick;   /* ... since this tick */
     uint64_t change_index; /* the first entry that is later than wish.change */
+    uint64_t backing_end;  /* tick until which its last vote makes it refuse pre-votes */
     uint64_t plea_index;   /* at which the wanted leader's log ends, behind this one ... */
     uint32_t pleas;        /* ... in so many of its pre-votes, while another node has led */
 };

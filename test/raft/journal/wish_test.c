@@ -1,4 +1,4 @@
-/* When the leader of a spread group changes its members, and rewrites its log. */
+/* When the leader of a spread group changes its members, rewrites its log, and is succeeded. */
 #include <criterion/criterion.h>
 
 #include "raft/carry.h"
@@ -149,4 +149,42 @@ Test(wish, leader_sends_heartbeats_while_its_log_is_copied_forward)
     (void)replica_heard(&f, 1, GF_RPC_HEARTBEAT);
     replica_tick(&f, GF_HEARTBEAT_TICKS);
     cr_expect_eq(replica_heard(&f, 1, GF_RPC_HEARTBEAT).type, GF_RPC_HEARTBEAT);
+}
+
+static void third_node_canvass(uint64_t term, uint64_t index)
+{
+    struct gf_rpc canvass = {.type = GF_RPC_CANVASS,
+                             .kind = GF_VOTE_PRE,
+                             .term = term,
+                             .index = index,
+                             .index_term = gf_history_term_of(f.history, index)};
+
+    (void)replica_heard(&f, 2, GF_RPC_CANVASS);
+    cr_assert_null(replica_tell(&f, 2, canvass, GF_BYTES("")));
+    replica_sync(&f);
+}
+
+/* Its own campaign would be for the term after the successor's, and depose that one. */
+Test(wish, late_pre_vote_does_not_make_a_former_leader_stand)
+{
+    wish(PEER_ID(1), 0, 0);
+    tell((struct gf_rpc){.type = GF_RPC_REJECT, .term = f.history->term + 1});
+    third_node_canvass(f.history->term, 1);
+    cr_expect_eq(replica_heard(&f, 2, GF_RPC_CANVASS).type, GF_RPC_NONE);
+    third_node_canvass(f.history->term + 1, 1);
+    cr_expect_eq(replica_heard(&f, 2, GF_RPC_CANVASS).type, GF_RPC_CANVASS);
+}
+
+Test(wish, voter_of_the_wanted_leader_refuses_rivals_for_a_while)
+{
+    wish(PEER_ID(1), 0, 0);
+    tell((struct gf_rpc){.type = GF_RPC_CANVASS,
+                         .term = f.history->term + 1,
+                         .index = f.history->last_index,
+                         .index_term = f.history->term});
+    third_node_canvass(f.history->term + 1, f.history->last_index);
+    cr_expect_not(replica_heard(&f, 2, GF_RPC_VOTE).kind & GF_VOTE_GRANTED);
+    replica_tick(&f, GF_ELECTION_TICKS);
+    third_node_canvass(f.history->term + 1, f.history->last_index);
+    cr_expect(replica_heard(&f, 2, GF_RPC_VOTE).kind & GF_VOTE_GRANTED);
 }
