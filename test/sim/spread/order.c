@@ -23,6 +23,7 @@ struct search {
     const struct sim_operation *operations;
     uint32_t count;
     bool *is_placed;   /* owned */
+    uint32_t *masks;   /* of each operation's keys; owned */
     uint32_t *guesses; /* their indexes; owned */
     uint32_t guesses_count;
     uint32_t row_max;    /* of guesses */
@@ -81,13 +82,18 @@ static uint64_t digest_of(const struct sim_keys *keys)
     return digest;
 }
 
-static uint32_t keys_of(const struct sim_operation *operation)
+static uint32_t mask_make(const struct sim_operation *operation)
 {
     uint32_t mask = 0;
 
     for (uint32_t i = 0; i < operation->verb->keys_count; i++)
         mask |= 1u << operation->arguments.keys[i];
     return mask;
+}
+
+static uint32_t keys_of(const struct search *search, const struct sim_operation *operation)
+{
+    return search->masks[operation - search->operations];
 }
 
 static bool is_new(struct search *search, const struct state *state)
@@ -121,7 +127,7 @@ static bool overtakes(const struct search *search, uint32_t first, uint32_t inde
         const struct sim_operation *earlier = &search->operations[i];
 
         if (is_owed(search, i) && earlier->connection == it->connection &&
-            (keys_of(earlier) & keys_of(it)))
+            (keys_of(search, earlier) & keys_of(search, it)))
             return true;
     }
     return false;
@@ -140,21 +146,27 @@ static bool is_open(const struct search *search, const struct state *state, uint
     return !search->is_placed[index] && it->fate != SIM_FATE_VOID && it->end_tick >= state->tick;
 }
 
+static uint32_t keys_widen(const struct search *search, const struct state *state, uint32_t index,
+                           const struct sim_operation *due, uint32_t keys)
+{
+    bool is_tied =
+        (search->masks[index] & keys) || search->operations[index].end_tick < due->end_tick;
+
+    return is_tied && is_open(search, state, index) ? keys | search->masks[index] : keys;
+}
+
+/* Before `first`, only guesses can be open. */
 static uint32_t keys_reach(const struct search *search, const struct state *state, uint32_t end,
                            const struct sim_operation *due)
 {
-    uint32_t keys = keys_of(due);
+    uint32_t keys = keys_of(search, due);
 
     for (uint32_t before = 0; keys != before && keys + 1 != 1u << SIM_FAMILY_KEYS;) {
-        uint32_t first = search->guesses_count > 0 ? 0 : state->first;
-
         before = keys;
-        for (uint32_t i = first; i < end; i++) {
-            const struct sim_operation *it = &search->operations[i];
-
-            if (is_open(search, state, i) && ((keys_of(it) & keys) || it->end_tick < due->end_tick))
-                keys |= keys_of(it);
-        }
+        for (uint32_t i = 0; i < search->guesses_count && search->guesses[i] < state->first; i++)
+            keys = keys_widen(search, state, search->guesses[i], due, keys);
+        for (uint32_t i = state->first; i < end; i++)
+            keys = keys_widen(search, state, i, due, keys);
     }
     return keys;
 }
@@ -194,7 +206,8 @@ static bool fits(const struct search *search, const struct state *state, uint32_
     const struct sim_operation *guess = state->guess;
 
     if (!is_owed(search, index) || overtakes(search, state->first, index) ||
-        (guess && !(keys_of(guess) & keys_of(it)) && it->sent_tick <= guess->end_tick))
+        (guess && !(keys_of(search, guess) & keys_of(search, it)) &&
+         it->sent_tick <= guess->end_tick))
         return false;
     *ret_next = *state;
     ret_next->guess = NULL;
@@ -222,7 +235,7 @@ static bool guesses_try(struct search *search, const struct state *state, struct
         uint32_t index = search->guesses[i];
         const struct sim_operation *it = &search->operations[index];
 
-        if (!is_open(search, state, index) || !(keys_of(it) & window.keys) ||
+        if (!is_open(search, state, index) || !(keys_of(search, it) & window.keys) ||
             overtakes(search, state->first, index))
             continue;
         if (guess_try(search, state, index, it->verb) ||
@@ -274,7 +287,8 @@ static bool complete(struct search *search, struct state *state)
          i = next_to_end(search, state->first, window.end, search->operations[i].end_tick)) {
         struct state next;
 
-        if (!(keys_of(&search->operations[i]) & window.keys) || !fits(search, state, i, &next))
+        if (!(keys_of(search, &search->operations[i]) & window.keys) ||
+            !fits(search, state, i, &next))
             continue;
         if (place(search, &next, i))
             return true;
@@ -290,11 +304,13 @@ const struct sim_operation *sim_order_find(const struct sim_operation *operation
     struct search search = {.operations = operations,
                             .count = count,
                             .is_placed = gf_alloc_zero(GF_MEMORY_OTHER, count + 1),
+                            .masks = gf_alloc(GF_MEMORY_OTHER, (count + 1) * sizeof(uint32_t)),
                             .guesses = gf_alloc(GF_MEMORY_OTHER, (count + 1) * sizeof(uint32_t))};
     static const uint32_t rows[] = {1, 2, 3, 5, UINT32_MAX};
     bool is_found = false;
 
     for (uint32_t i = 0; i < count; i++) {
+        search.masks[i] = mask_make(&operations[i]);
         if (operations[i].fate == SIM_FATE_UNKNOWN)
             search.guesses[search.guesses_count++] = i;
     }
@@ -309,6 +325,7 @@ const struct sim_operation *sim_order_find(const struct sim_operation *operation
     }
     *ret_is_too_long = search.tried_count >= TRIED_MAX;
     gf_free(GF_MEMORY_OTHER, search.is_placed);
+    gf_free(GF_MEMORY_OTHER, search.masks);
     gf_free(GF_MEMORY_OTHER, search.guesses);
     gf_free(GF_MEMORY_OTHER, search.tried);
     return is_found ? NULL : search.furthest;
