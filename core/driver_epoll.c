@@ -7,7 +7,7 @@
  * Failure: an operation whose result is known before the wait (an error of a start call, a
  * cancelled one) goes to the `ready` list, whose dones are called at the end of `run`, in order.
  *
- * Files are read and written by a thread of their own: see driver_epoll_file.h.
+ * Files are read and written by a thread of their own: see driver_posix_thread.h.
  *
  * On close: the operations in flight are queued in `ready` as cancelled, and the close behind them.
  * The descriptor is closed when the close's turn comes: after all events of the batch, so no event
@@ -22,7 +22,6 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/driver.h"
-#include "core/driver_epoll_file.h"
 #include "core/driver_posix.h"
 
 #define EVENTS_MAX 256
@@ -48,8 +47,8 @@ struct epoll_driver {
     uint64_t resting_until_ns; /* valid while `resting` is not empty */
     bool has_pwait2;           /* the kernel knows timeouts finer than a millisecond */
     char *buffer;              /* owned; what a recv reads into, recv_buffer_size bytes */
-    struct gf_file_thread files;
-    struct gf_file_thread removals; /* on its own: they take longer than anything else */
+    struct gf_op_thread files;
+    struct gf_op_thread removals; /* on its own: they take longer than anything else */
 };
 
 static struct epoll_driver *epoll_of(struct gf_driver *driver)
@@ -366,13 +365,13 @@ static void epoll_close(struct gf_driver *driver, int handle, bool linger, struc
 static void epoll_file_read_at(struct gf_driver *driver, int handle, struct gf_file_op *op)
 {
     gf_posix_file_begin(&epoll_of(driver)->posix, handle, op, GF_POSIX_FILE_READ);
-    gf_file_thread_post(&epoll_of(driver)->files, &op->op);
+    gf_op_thread_post(&epoll_of(driver)->files, &op->op);
 }
 
 static void epoll_file_write_at(struct gf_driver *driver, int handle, struct gf_file_op *op)
 {
     gf_posix_file_begin(&epoll_of(driver)->posix, handle, op, GF_POSIX_FILE_WRITE);
-    gf_file_thread_post(&epoll_of(driver)->files, &op->op);
+    gf_op_thread_post(&epoll_of(driver)->files, &op->op);
 }
 
 static void epoll_file_remove_start(struct gf_driver *driver, struct gf_remove_op *op)
@@ -381,7 +380,7 @@ static void epoll_file_remove_start(struct gf_driver *driver, struct gf_remove_o
     int error = gf_posix_remove_begin(&epoll->posix, op);
 
     if (error == GF_OK)
-        gf_file_thread_post(&epoll->removals, &op->op);
+        gf_op_thread_post(&epoll->removals, &op->op);
     else
         gf_posix_ready(&epoll->posix, &op->op, error, false);
 }
@@ -476,10 +475,9 @@ static uint32_t epoll_run(struct gf_driver *driver, uint64_t timeout_ns)
     for (int i = 0; i < events_count; i++)
         count += epoll_event_serve(epoll, &events[i]);
     count += epoll_rested(epoll);
-    if (epoll->posix.file_ops > 0) {
-        gf_file_thread_collect(&epoll->files);
-        gf_file_thread_collect(&epoll->removals);
-    }
+    gf_op_thread_collect(&epoll->files);
+    gf_op_thread_collect(&epoll->removals);
+    gf_op_thread_collect(&epoll->posix.tasks);
     epoll_closes_run(epoll);
     return count + gf_posix_ready_run(&epoll->posix);
 }
@@ -496,8 +494,8 @@ static void epoll_destroy(struct gf_driver *driver)
 
     GF_ASSERT(gf_list_empty(&epoll->sends));
     GF_ASSERT(gf_list_empty(&epoll->resting));
-    gf_file_thread_deinit(&epoll->files);
-    gf_file_thread_deinit(&epoll->removals);
+    gf_op_thread_deinit(&epoll->files);
+    gf_op_thread_deinit(&epoll->removals);
     close(epoll->epoll_fd);
     gf_posix_deinit(&epoll->posix);
     gf_free(GF_MEMORY_BUFFERS, epoll->buffer);
@@ -537,6 +535,7 @@ static const struct gf_driver_ops epoll_ops = {
     .dir_list = gf_posix_dir_list,
     .dir_lock = gf_posix_dir_lock,
     .disk_free = gf_posix_disk_free,
+    .task_start = gf_posix_task_start,
     .run = epoll_run,
     .wake = epoll_wake,
     .now_ns = gf_posix_now_ns,
@@ -571,8 +570,8 @@ int gf_driver_epoll_create(const struct gf_driver_options *options, struct gf_dr
     epoll->buffer = gf_alloc(GF_MEMORY_BUFFERS, options->recv_buffer_size);
     gf_list_init(&epoll->sends);
     gf_list_init(&epoll->resting);
-    gf_file_thread_init(&epoll->files, &epoll->posix);
-    gf_file_thread_init(&epoll->removals, &epoll->posix);
+    gf_op_thread_init(&epoll->files, &epoll->posix);
+    gf_op_thread_init(&epoll->removals, &epoll->posix);
     *ret_driver = &epoll->posix.driver;
     return GF_OK;
 

@@ -75,6 +75,7 @@ int gf_posix_init(struct gf_posix_driver *posix, const struct gf_driver_options 
 {
     *posix = (struct gf_posix_driver){.options = *options, .ring_fd = -1};
     gf_list_init(&posix->ready);
+    gf_op_thread_init(&posix->tasks, posix);
     posix->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (posix->wake_fd < 0)
         return gf_posix_error(errno);
@@ -89,6 +90,7 @@ void gf_posix_deinit(struct gf_posix_driver *posix)
         return;
     GF_ASSERT(gf_list_empty(&posix->ready));
     GF_ASSERT(posix->file_ops == 0);
+    gf_op_thread_deinit(&posix->tasks);
     gf_posix_lookups_end(posix);
     close(posix->wake_fd);
     gf_free(GF_MEMORY_OTHER, posix->handles);

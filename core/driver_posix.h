@@ -11,6 +11,7 @@
 #include <sys/uio.h>
 
 #include "core/driver.h"
+#include "core/driver_posix_thread.h"
 #include "core/list.h"
 
 /* How long an accept rests after "too many open files": without a rest it would fail in a loop.
@@ -59,6 +60,7 @@ struct gf_posix_driver {
     struct gf_posix_lookup *lookups; /* of host names, under way; owned */
     int lock_fd;                     /* of the last dir_lock ... */
     int lock_pid;                    /* ... which this process made; 0: none */
+    struct gf_op_thread tasks;
 };
 
 /* gf_posix_init - Returns GF_OK, GF_EMFILE or GF_EIO. */
@@ -121,12 +123,13 @@ size_t gf_posix_send_size(const struct gf_send_op *op);
 /* gf_posix_close - close the descriptor; linger as in gf_driver_ops.close. */
 void gf_posix_close(int handle, bool linger);
 
-/* gf_op.state of a gf_file_op or gf_remove_op in flight. */
+/* gf_op.state of a gf_file_op, gf_remove_op or gf_task_op in flight. */
 enum gf_posix_file_state {
     GF_POSIX_FILE_READ = 1,
     GF_POSIX_FILE_WRITE,
     GF_POSIX_FILE_REMOVE,
     GF_POSIX_FILE_REMOVED, /* its folder is being synced */
+    GF_POSIX_TASK,
 };
 
 /* gf_posix_file_begin - the operation is in flight from now on. Its `read` counts the bytes that
@@ -182,6 +185,7 @@ int gf_posix_dir_list(struct gf_driver *driver, const char *path,
                       void (*each)(void *context, const char *name), void *context);
 int gf_posix_dir_lock(struct gf_driver *driver, const char *path);
 int gf_posix_disk_free(struct gf_driver *driver, const char *path, uint64_t *ret_size);
+void gf_posix_task_start(struct gf_driver *driver, struct gf_task_op *op);
 uint64_t gf_posix_now_ns(struct gf_driver *driver);
 uint64_t gf_posix_wall_us(struct gf_driver *driver);
 uint64_t gf_posix_cpu_ns(struct gf_driver *driver, bool system);

@@ -529,7 +529,8 @@ static void uring_wake_done(struct uring_driver *uring, uint32_t flags)
 {
     uint64_t wakes;
 
-    (void)!read(uring->posix.wake_fd, &wakes, sizeof(wakes)); /* ending the wait was all */
+    (void)!read(uring->posix.wake_fd, &wakes, sizeof(wakes)); /* their number is of no use */
+    gf_op_thread_collect(&uring->posix.tasks);
     if (!(flags & IORING_CQE_F_MORE))
         uring_wake_listen(uring);
 }
@@ -741,6 +742,7 @@ static const struct gf_driver_ops uring_ops = {
     .dir_list = gf_posix_dir_list,
     .dir_lock = gf_posix_dir_lock,
     .disk_free = gf_posix_disk_free,
+    .task_start = gf_posix_task_start,
     .run = uring_run,
     .wake = uring_wake,
     .now_ns = gf_posix_now_ns,

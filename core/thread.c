@@ -194,6 +194,22 @@ bool gf_machine_lets_pin(void)
 
 /* ---- Threads ---- */
 
+#define GIVE_WAY_NICE 5 /* a quarter of a CPU that a core keeps busy */
+
+/* A filter of system calls may end the process for these, unless it has let the core be pinned. */
+void gf_thread_give_way(void)
+{
+    cpu_set_t own, all;
+    bool is_pinned = sched_getaffinity(0, sizeof(own), &own) == 0 &&
+                     sched_getaffinity(getpid(), sizeof(all), &all) == 0 && !CPU_EQUAL(&own, &all);
+
+    (void)pthread_setname_np(pthread_self(), "tasks");
+    if (is_pinned)
+        (void)sched_setaffinity(0, sizeof(all), &all);
+    if (is_pinned || prctl(PR_GET_SECCOMP) != SECCOMP_MODE_FILTER)
+        (void)!nice(GIVE_WAY_NICE); /* on Linux, of this thread */
+}
+
 /* Where the threads of one gf_threads_start meet: each reports how its start went, all wait for the
  * decision, and the starter leaves last, because the gate is on its stack. */
 struct gate {

@@ -21,6 +21,10 @@ uint64_t gf_machine_memory_limit(void);
  * process for it. */
 bool gf_machine_lets_pin(void);
 
+/* gf_thread_give_way - for a thread that a core has started: it may use all CPUs of the process,
+ * and gets a smaller share of them than a core. */
+void gf_thread_give_way(void);
+
 /* One core's thread. */
 struct gf_thread {
     struct gf_core *core;

@@ -60,6 +60,7 @@ NOTED_ON_HANDLE(file_write_at, gf_file_op)
 NOTED(recv_stop, (struct gf_recv_op *op), (.op = op), call->op)
 NOTED(connect_stop, (struct gf_op *op), (.op = op), call->op)
 NOTED(file_remove_start, (struct gf_remove_op *op), (.op = op), call->op)
+NOTED(task_start, (struct gf_task_op *op), (.op = op), call->op)
 NOTED(recv_limit, (size_t size), (.number = size), call->number)
 NOTED(close, (int handle, bool linger, struct gf_op *op),
       (.handle = handle, .number = linger, .op = op), call->handle, call->number, call->op)
@@ -109,6 +110,7 @@ static void noting_init(struct gf_visits *visits, const struct gf_driver_ops *re
     ops->file_read_at = file_read_at_note;
     ops->file_write_at = file_write_at_note;
     ops->file_remove_start = file_remove_start_note;
+    ops->task_start = real->task_start ? task_start_note : NULL;
     ops->wake = wake_by_visitor;
     ops->run = NULL;
 }

@@ -1,11 +1,12 @@
-/* The thread that waits for the disk. */
-#include "core/driver_epoll_file.h"
+/* The thread that waits for the disk, or runs tasks. */
+#include "core/driver_posix_thread.h"
 
 #include <errno.h>
 #include <sys/uio.h>
 
 #include "core/assert.h"
 #include "core/driver_posix.h"
+#include "core/thread.h"
 
 static int file_op_run(struct gf_file_op *op)
 {
@@ -26,6 +27,12 @@ static int file_op_run(struct gf_file_op *op)
 
 static int op_run(struct gf_op *op)
 {
+    if (op->state == GF_POSIX_TASK) {
+        struct gf_task_op *task = gf_container(op, struct gf_task_op, op);
+
+        task->run(task);
+        return GF_OK;
+    }
     if (op->state == GF_POSIX_FILE_REMOVE)
         return gf_posix_remove_run(gf_container(op, struct gf_remove_op, op));
     return file_op_run(gf_container(op, struct gf_file_op, op));
@@ -33,8 +40,10 @@ static int op_run(struct gf_op *op)
 
 static void *thread_main(void *context)
 {
-    struct gf_file_thread *thread = context;
+    struct gf_op_thread *thread = context;
 
+    if (thread == &thread->posix->tasks)
+        gf_thread_give_way();
     pthread_mutex_lock(&thread->mutex);
     for (;;) {
         struct gf_link *link = gf_list_pop_front(&thread->waiting);
@@ -51,21 +60,23 @@ static void *thread_main(void *context)
         op->result = op_run(op);
         pthread_mutex_lock(&thread->mutex);
         gf_list_push_back(&thread->finished, link);
+        pthread_mutex_unlock(&thread->mutex); /* the core may take this CPU, and wants the lock */
         gf_posix_wake(&thread->posix->driver);
+        pthread_mutex_lock(&thread->mutex);
     }
     pthread_mutex_unlock(&thread->mutex);
     return NULL;
 }
 
-void gf_file_thread_init(struct gf_file_thread *thread, struct gf_posix_driver *posix)
+void gf_op_thread_init(struct gf_op_thread *thread, struct gf_posix_driver *posix)
 {
-    *thread = (struct gf_file_thread){
+    *thread = (struct gf_op_thread){
         .posix = posix, .mutex = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER};
     gf_list_init(&thread->waiting);
     gf_list_init(&thread->finished);
 }
 
-void gf_file_thread_deinit(struct gf_file_thread *thread)
+void gf_op_thread_deinit(struct gf_op_thread *thread)
 {
     if (thread->running) {
         pthread_mutex_lock(&thread->mutex);
@@ -80,27 +91,36 @@ void gf_file_thread_deinit(struct gf_file_thread *thread)
     pthread_mutex_destroy(&thread->mutex);
 }
 
-void gf_file_thread_post(struct gf_file_thread *thread, struct gf_op *op)
+static void op_end(struct gf_op_thread *thread, struct gf_op *op, int result)
+{
+    if (op->state != GF_POSIX_TASK)
+        gf_posix_file_end(thread->posix, op);
+    gf_posix_ready(thread->posix, op, result, false);
+}
+
+void gf_op_thread_post(struct gf_op_thread *thread, struct gf_op *op)
 {
     if (!thread->running) {
         if (pthread_create(&thread->handle, NULL, thread_main, thread) != 0) {
-            gf_posix_file_end(thread->posix, op);
-            gf_posix_ready(thread->posix, op, GF_ENOMEM, false);
+            op_end(thread, op, GF_ENOMEM);
             return;
         }
         thread->running = true;
     }
+    thread->pending_count++;
     pthread_mutex_lock(&thread->mutex);
     gf_list_push_back(&thread->waiting, &op->link);
     pthread_cond_signal(&thread->changed);
     pthread_mutex_unlock(&thread->mutex);
 }
 
-void gf_file_thread_collect(struct gf_file_thread *thread)
+void gf_op_thread_collect(struct gf_op_thread *thread)
 {
     struct gf_list list;
     struct gf_link *link;
 
+    if (thread->pending_count == 0)
+        return;
     gf_list_init(&list);
     pthread_mutex_lock(&thread->mutex);
     gf_list_splice_back(&list, &thread->finished);
@@ -108,7 +128,14 @@ void gf_file_thread_collect(struct gf_file_thread *thread)
     while ((link = gf_list_pop_front(&list))) {
         struct gf_op *op = gf_container(link, struct gf_op, link);
 
-        gf_posix_file_end(thread->posix, op);
-        gf_posix_ready(thread->posix, op, op->result, false);
+        thread->pending_count--;
+        op_end(thread, op, op->result);
     }
+}
+
+void gf_posix_task_start(struct gf_driver *driver, struct gf_task_op *op)
+{
+    GF_ASSERT(op->op.state == 0);
+    op->op.state = GF_POSIX_TASK;
+    gf_op_thread_post(&((struct gf_posix_driver *)driver)->tasks, &op->op);
 }

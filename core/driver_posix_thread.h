@@ -1,9 +1,9 @@
-/* Files in pieces, for the epoll driver: epoll cannot say when a disk is ready, so a thread waits
- * for it instead of the core.
+/* A thread that does a core's blocking operations: tasks, and the epoll driver's file I/O, because
+ * epoll cannot say when a disk is ready.
  *
  *     the core      post --> waiting                     finished --> collect, done
  *                               |                           ^
- *     the thread                +--> read, write, remove ---+--> wake the core
+ *     the thread                +-----> the operation ------+--> wake the core
  *
  * Happy path: the first operation starts the thread, which does them one after the other.
  *
@@ -21,10 +21,11 @@
 
 struct gf_posix_driver;
 
-struct gf_file_thread {
+struct gf_op_thread {
     struct gf_posix_driver *posix; /* whose it is; borrowed */
     pthread_t handle;
-    bool running; /* the core's: `handle` is a thread */
+    bool running;           /* the core's: `handle` is a thread */
+    uint32_t pending_count; /* the core's: posted, and not collected yet */
 
     pthread_mutex_t mutex;   /* for what follows */
     pthread_cond_t changed;  /* `waiting` or `stopping` has */
@@ -34,11 +35,11 @@ struct gf_file_thread {
 };
 
 /* All are called on the core. */
-void gf_file_thread_init(struct gf_file_thread *thread, struct gf_posix_driver *posix);
-void gf_file_thread_deinit(struct gf_file_thread *thread);
+void gf_op_thread_init(struct gf_op_thread *thread, struct gf_posix_driver *posix);
+void gf_op_thread_deinit(struct gf_op_thread *thread);
 
-/* gf_file_thread_post - a gf_file_op or gf_remove_op that has begun (core/driver_posix.h). */
-void gf_file_thread_post(struct gf_file_thread *thread, struct gf_op *op);
+/* gf_op_thread_post - an operation that has begun (core/driver_posix.h). */
+void gf_op_thread_post(struct gf_op_thread *thread, struct gf_op *op);
 
-/* gf_file_thread_collect - what is finished becomes ready (gf_posix_ready). */
-void gf_file_thread_collect(struct gf_file_thread *thread);
+/* gf_op_thread_collect - what is finished becomes ready (gf_posix_ready). */
+void gf_op_thread_collect(struct gf_op_thread *thread);

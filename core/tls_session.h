@@ -1,0 +1,47 @@
+/* The server's side of one TLS session, from bytes to bytes. It knows no socket.
+ *
+ * One thread uses it at a time. OpenSSL takes no more of `in` than the record that it works on. So
+ * when `in` is empty, no whole record is left inside.
+ */
+#pragma once
+
+#include "core/buf.h"
+#include "core/tls.h"
+
+#define GF_TLS_RECORD_SIZE 16384u /* plain bytes, at most */
+
+enum gf_tls_state {
+    GF_TLS_HANDSHAKE,
+    GF_TLS_OPEN,
+    GF_TLS_HALF_CLOSED, /* the client has sent close_notify, and may still read */
+    GF_TLS_ENDED,       /* by a failure, or by this side's close_notify */
+};
+
+/* Zeroed, it awaits the client's hello. It must not move. */
+struct gf_tls_session {
+    struct ssl_st *ssl;           /* owned */
+    struct bio_method_st *method; /* owned */
+    enum gf_tls_state state;
+    struct gf_bytes in;    /* from the client; borrowed; what has been used is taken off */
+    struct gf_buf out;     /* for the client; the owner takes it */
+    bool needs_room;       /* the handshake has more for `out`, without further input */
+    uint32_t chores_count; /* of OpenSSL after the handshake, such as new keys ... */
+    uint64_t chores_s;     /* ... in this second */
+    const char *failure;   /* constant; or NULL */
+};
+
+/* gf_tls_session_step - the handshake, as far as `in` and the free room of `out` go. It may take
+ * milliseconds. It books no memory, so it needs no core. */
+void gf_tls_session_step(struct gf_tls_session *session, struct gf_tls *tls);
+
+/* gf_tls_session_read - one record of an OPEN session. Returns its size; or 0, and then `in` is
+ * empty or the state has changed. */
+size_t gf_tls_session_read(struct gf_tls_session *session, char plain[GF_TLS_RECORD_SIZE]);
+
+/* gf_tls_session_write - appends records to `out`, or fails the session. */
+void gf_tls_session_write(struct gf_tls_session *session, struct gf_bytes plain);
+
+/* gf_tls_session_end - without a failure, close_notify goes to `out`. Fine in any state. */
+void gf_tls_session_end(struct gf_tls_session *session, const char *failure);
+
+void gf_tls_session_deinit(struct gf_tls_session *session);

@@ -1,0 +1,36 @@
+/* A socket with TLS, as a driver for that one handle. Its owner receives and sends plain bytes.
+ *
+ *     owner <-- recv, send, close --> stream <-- the same --> the driver of the current core
+ *                                       |
+ *                                       '-- steps of the handshake --> its thread for tasks
+ *
+ * Happy path: the handshake runs during the owner's first receive. Sends wait for it, and so does a
+ * recv_stop. Then each record is delivered when it is whole, and a send is encrypted in pieces.
+ * While the owner has no operation in flight, the stream has none either. So it may move to another
+ * core then, as a bare handle may.
+ *
+ * Failure: a client that breaks the protocol, or takes too long for its part of the handshake, ends
+ * the receive and all sends with GF_EIO. An end without close_notify counts as an ordinary one.
+ *
+ * On close: with `linger`, close_notify or the alert gets a second to leave. The socket does not
+ * wait for a step of the handshake, but the close ends only after that.
+ */
+#pragma once
+
+#include "core/buf.h"
+#include "core/tls.h"
+
+#define GF_TLS_FIRST_BYTE 0x16                   /* of a client's hello: the type of its record */
+#define GF_TLS_PATIENCE_NS UINT64_C(10000000000) /* for a handshake, without the server's part */
+
+/* gf_tls_stream_create - it has recv_start, recv_stop, send, close, hung_up and destroy.
+ * The owner begins with recv_start, and destroys it after the close.
+ *
+ * received   what has come from the socket already; it is taken
+ */
+struct gf_driver *gf_tls_stream_create(struct gf_tls *tls, int handle, struct gf_buf *received);
+
+bool gf_tls_stream_is_in_handshake(struct gf_driver *driver);
+
+/* gf_tls_stream_failure - after the close: what went wrong with TLS; or NULL. */
+const char *gf_tls_stream_failure(struct gf_driver *driver);
