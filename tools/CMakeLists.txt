@@ -1,7 +1,7 @@
 # Programs for users come first: they are all there is here in a build without tests.
-add_library(tools_client STATIC client.c progress.c)
+add_library(tools_client STATIC client.c client_tls.c progress.c)
 target_include_directories(tools_client PUBLIC ${CMAKE_SOURCE_DIR})
-target_link_libraries(tools_client PUBLIC gf_protocol)
+target_link_libraries(tools_client PUBLIC gf_protocol PRIVATE OpenSSL::SSL)
 add_executable(rdb_import rdb_import.c)
 add_executable(rdb_export rdb_export.c rdb_file.c old_dump.c)
 target_link_libraries(rdb_export PRIVATE gf_modules)

@@ -16,6 +16,7 @@
 #include "core/assert.h"
 #include "core/error.h"
 #include "protocol/reply.h"
+#include "tools/client_tls.h"
 #include "tools/progress.h"
 
 #define READ_SIZE 65536
@@ -34,22 +35,36 @@ void client_fail(int status, const char *format, ...)
     exit(status);
 }
 
-bool client_option(struct client_options *options, const char *name, const char *value)
+bool client_option(struct client_options *options, char **argv, int *place)
 {
-    const char **place = strcmp(name, "--host") == 0       ? &options->host
-                         : strcmp(name, "--port") == 0     ? &options->port
-                         : strcmp(name, "--user") == 0     ? &options->user
-                         : strcmp(name, "--password") == 0 ? &options->password
-                                                           : NULL;
+    const struct {
+        const char *name;
+        const char **value;
+        bool is_of_tls;
+    } rows[] = {
+        {.name = "--host", .value = &options->host},
+        {.name = "--port", .value = &options->port},
+        {.name = "--user", .value = &options->user},
+        {.name = "--password", .value = &options->password},
+        {.name = "--tls", .is_of_tls = true},
+        {.name = "--cacert", .value = &options->cacert, .is_of_tls = true},
+        {.name = "--sni", .value = &options->sni, .is_of_tls = true},
+        {.name = "--cert", .value = &options->cert, .is_of_tls = true},
+        {.name = "--key", .value = &options->key, .is_of_tls = true},
+    };
     uint64_t port;
 
-    if (place == NULL)
-        return false;
-    if (place == &options->port &&
-        (!gf_bytes_parse_u64(gf_bytes_of(value), &port) || port < 1 || port > UINT16_MAX))
-        client_fail(CLIENT_USAGE, "--port takes a number from 1 to %d", UINT16_MAX);
-    *place = value;
-    return true;
+    for (size_t i = 0; i < GF_COUNT(rows); i++) {
+        if (strcmp(argv[*place], rows[i].name) != 0 || (rows[i].value && !argv[*place + 1]))
+            continue;
+        options->uses_tls |= rows[i].is_of_tls;
+        if (rows[i].value)
+            *rows[i].value = argv[++*place];
+        if (!gf_bytes_parse_u64(gf_bytes_of(options->port), &port) || port < 1 || port > UINT16_MAX)
+            client_fail(CLIENT_USAGE, "--port takes a number from 1 to %d", UINT16_MAX);
+        return true;
+    }
+    return false;
 }
 
 /* ---- the socket ---------------------------------------------------------------------------- */
@@ -92,6 +107,10 @@ static void receive(struct client *client)
     }
     if (gf_buf_reserve(&client->in, READ_SIZE) != GF_OK)
         client_fail(client->failure, "no memory for an answer");
+    if (client->tls) {
+        client_tls_receive(client);
+        return;
+    }
     do {
         size = recv(client->fd, client->in.data + client->in.size,
                     client->in.capacity - client->in.size, 0);
@@ -114,6 +133,8 @@ static size_t send_some(struct client *client, const char *data, size_t size)
         receive(client);
     if (!(wait.revents & POLLOUT))
         return 0;
+    if (client->tls)
+        return client_tls_send(client, data, size);
     sent = send(client->fd, data, size, MSG_DONTWAIT | MSG_NOSIGNAL);
     if (sent < 0 && errno != EAGAIN && errno != EINTR)
         client_fail(client->failure, "the server has closed the connection: %s", strerror(errno));
@@ -168,6 +189,8 @@ struct client_element client_read(struct client *client)
 
     element.text.data = line.data + 1;
     element.text.size = line.size - 1;
+    if (element.type == '-' && gf_bytes_is(element.text, gf_message_text(GF_MSG_TLS_ONLY)))
+        client_fail(CLIENT_FAILED, "this port takes only clients with TLS; see --tls");
     if (element.type == '+' || element.type == '-')
         return element;
     if (element.type == '\0' || !strchr(":$*", element.type) ||
@@ -208,6 +231,13 @@ void client_skip(struct client *client, const struct client_element *element)
 
 /* ---- opening ------------------------------------------------------------------------------- */
 
+static void client_connect(struct client *client, const struct client_options *options)
+{
+    *client = (struct client){.fd = connect_any(options), .failure = CLIENT_FAILED};
+    if (options->uses_tls)
+        client_tls_open(client, options);
+}
+
 static void authenticate(struct client *client, const struct client_options *options)
 {
     struct gf_chain request = {0};
@@ -230,7 +260,7 @@ static void authenticate(struct client *client, const struct client_options *opt
 
 void client_open(struct client *client, const struct client_options *options)
 {
-    *client = (struct client){.fd = connect_any(options), .failure = CLIENT_FAILED};
+    client_connect(client, options);
     if (options->password)
         authenticate(client, options);
 }
@@ -247,8 +277,8 @@ void client_open_as_probe(struct client *client, const struct client_options *op
         struct gf_chain request = {0};
         struct gf_bytes answer;
 
-        *client = (struct client){.fd = connect_any(options), .failure = CLIENT_FAILED};
-        gf_chain_append(&request, GF_BYTES("HEALTH\r\n"));
+        client_connect(client, options);
+        gf_chain_append(&request, GF_BYTES("*1\r\n$6\r\nHEALTH\r\n"));
         client_send(client, &request);
         answer = client_read(client).text;
         if (!begins_with(answer, "ERR max number of clients") && !begins_with(answer, "DENIED"))
@@ -289,6 +319,7 @@ void client_wait(struct client *client, bool is_quiet)
 
 void client_close(struct client *client)
 {
+    client_tls_close(client);
     close(client->fd);
     gf_buf_deinit(&client->in);
 }

@@ -19,6 +19,8 @@ struct client_options {
     const char *port;
     const char *user;     /* or NULL */
     const char *password; /* or NULL */
+    bool uses_tls;
+    const char *cacert, *cert, *key, *sni; /* or NULL */
 };
 
 /* What redis-cli takes, too. */
@@ -28,11 +30,19 @@ struct client_options {
         .host = "127.0.0.1", .port = "6379", .password = getenv("REDISCLI_AUTH")                   \
     }
 
+#define CLIENT_TLS_USAGE                                                                           \
+    "  --tls              connect with TLS; the next four imply it\n"                              \
+    "  --cacert FILE      the CA of the server's certificate (the system's)\n"                     \
+    "  --sni NAME         the name that it must have (--host)\n"                                   \
+    "  --cert FILE        this client's certificate\n"                                             \
+    "  --key FILE         and its key\n"
+
 struct client {
     int fd;
-    struct gf_buf in; /* what has arrived; owned */
-    size_t in_used;   /* of it, understood */
-    int failure;      /* the program's status when the connection fails */
+    struct ssl_st *tls; /* owned; or NULL */
+    struct gf_buf in;   /* what has arrived; owned */
+    size_t in_used;     /* of it, understood */
+    int failure;        /* the program's status when the connection fails */
 };
 
 /* One element of an answer. Those of an array are read one by one behind it. */
@@ -42,11 +52,12 @@ struct client_element {
     struct gf_bytes text; /* '+', '-', '$'; valid until more is read or sent */
 };
 
-/* client_option - take an option that all such programs have: --host, --port, --user, --password.
+/* client_option - take an option that all such programs have, such as --host.
  *
+ * place      its index in argv, which ends with NULL; it moves on to the option's value
  * Returns    whether it is one. A port that cannot be one ends the program with CLIENT_USAGE.
  */
-bool client_option(struct client_options *options, const char *name, const char *value);
+bool client_option(struct client_options *options, char **argv, int *place);
 
 /* client_open - connect, and give the password if there is one. */
 void client_open(struct client *client, const struct client_options *options);

@@ -34,6 +34,7 @@ static const char usage[] =
     "      --cancel           let it take keys again\n"
     "  recover [PARTITION]    with copies: go on without a majority that is lost for good\n"
     "      --yes              do not ask for confirmation\n\n"
+    "For a port with TLS:\n" CLIENT_TLS_USAGE "\n"
     "Any node can be asked; the default is 127.0.0.1 6379. REDISCLI_AUTH can hold the password.\n"
     "It has 5 seconds, or --timeout, to give its first answer.\n"
     "Exit status: 0 done, 1 failed, 2 wrong arguments.\n"
@@ -351,9 +352,9 @@ static struct arguments arguments_parse(int argc, char **argv)
             printf(usage, program_invocation_short_name);
             exit(0);
         }
-        if (i + 1 < argc && client_option(&arguments.server, argv[i], argv[i + 1]))
-            i++;
-        else if (i + 1 < argc && strcmp(argv[i], "--timeout") == 0)
+        if (client_option(&arguments.server, argv, &i))
+            continue;
+        if (i + 1 < argc && strcmp(argv[i], "--timeout") == 0)
             arguments.timeout_s = seconds_parse("--timeout", argv[++i]);
         else if (i + 1 < argc && strcmp(argv[i], "--patience") == 0)
             arguments.patience_s = seconds_parse("--patience", argv[++i]);

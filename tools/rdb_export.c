@@ -403,7 +403,7 @@ static void arguments_read(struct export *export, int argc, char **argv)
 {
     for (int i = 1; i < argc; i++) {
         if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0) {
-            fputs(usage, stdout);
+            printf("%s\nFor a port with TLS:\n%s", usage, CLIENT_TLS_USAGE);
             exit(EXIT_SUCCESS);
         }
         if (strcmp(argv[i], "--skip-modules") == 0)
@@ -414,9 +414,7 @@ static void arguments_read(struct export *export, int argc, char **argv)
             export->path = argv[i];
         else if (i + 1 < argc && strcmp(argv[i], "--version") == 0)
             export->version = version_parse(argv[++i]);
-        else if (i + 1 < argc && client_option(&export->server, argv[i], argv[i + 1]))
-            i++;
-        else
+        else if (!client_option(&export->server, argv, &i))
             client_fail(CLIENT_USAGE, "what is '%s'? --help tells what there is", argv[i]);
     }
     if (export->path == NULL)

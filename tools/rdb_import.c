@@ -452,7 +452,7 @@ static void arguments_read(struct import *import, int argc, char **argv)
 {
     for (int i = 1; i < argc; i++) {
         if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0) {
-            fputs(usage, stdout);
+            printf("%s\nFor a port with TLS:\n%s", usage, CLIENT_TLS_USAGE);
             exit(EXIT_SUCCESS);
         }
         if (flag_read(import, argv[i]))
@@ -461,9 +461,7 @@ static void arguments_read(struct import *import, int argc, char **argv)
             import->path = argv[i];
         else if (i + 1 < argc && strcmp(argv[i], "--db-map") == 0)
             moves_read(import, argv[++i]);
-        else if (i + 1 < argc && client_option(&import->server, argv[i], argv[i + 1]))
-            i++;
-        else
+        else if (!client_option(&import->server, argv, &i))
             client_fail(CLIENT_USAGE, "what is '%s'? --help tells what there is", argv[i]);
     }
     if (import->path == NULL)
