@@ -286,6 +286,7 @@ gf_library(shards
   clients/conn_log.c
   clients/conn_send.c
   clients/conn_timeout.c
+  clients/encryption.c
   clients/envelope.c
   clients/file_budget.c
   clients/listener.c

@@ -138,7 +138,7 @@ static void started(void *context)
     gf_daemon_ready(&start->daemon, start->log->file_owned ? start->log->file : -1);
 }
 
-static int serve(const struct gf_settings *settings, struct start *start)
+static int serve(struct gf_settings *settings, struct start *start)
 {
     char executable[PATH_MAX];
     char system[3 * sizeof(((struct utsname *)NULL)->sysname)];
@@ -158,6 +158,7 @@ static int serve(const struct gf_settings *settings, struct start *start)
     }
     if (server.settings.durability == GF_DURABILITY_NONE && !server.identity)
         gf_log_line(GF_LOG_NOTICE, "durability is none: no data is read from or kept on disk");
+    server.next_settings = settings;
     server.config_path = start->config_path;
     server.executable = executable_path(executable, sizeof(executable));
     server.system = system_text(system, sizeof(system));
@@ -192,7 +193,7 @@ static bool page_size_fits(void)
     return size == GF_PAGE_SIZE;
 }
 
-static int run(const struct gf_settings *settings, const char *config_path,
+static int run(struct gf_settings *settings, const char *config_path,
                const struct gf_settings_source *source)
 {
     struct gf_driver *driver = source->driver;

@@ -37,7 +37,7 @@ static void host_find(const struct gf_settings *settings, struct gf_driver *driv
     uint32_t seat = GF_NO_SEAT;
 
     if (!settings->bind_is_given && settings->peers[0] &&
-        !gf_peer_list_parse(&list, gf_bytes_of(settings->peers), (uint16_t)settings->port) &&
+        !gf_peer_list_parse(&list, gf_bytes_of(settings->peers), gf_settings_main_port(settings)) &&
         gf_host_is_loopback(list.seats[0].host))
         seat = gf_peer_list_find_self(&list, settings, driver);
     host_of_bind(seat == GF_NO_SEAT ? settings->bind : list.seats[seat].host, ret_host);
@@ -58,15 +58,15 @@ static const char *health_ask(const char *address, uint16_t port, char ret_line[
 bool gf_probe_run(enum gf_probe probe, const struct gf_settings *settings, struct gf_driver *driver)
 {
     char host[GF_NODE_NAME_MAX];
-    const char *address = settings->port != 0 ? host : settings->unixsocket;
+    const char *address = gf_settings_main_port(settings) != 0 ? host : settings->unixsocket;
     char line[GF_ASK_LINE_MAX];
     const char *failure;
 
     host_find(settings, driver, host);
-    failure = health_ask(address, (uint16_t)settings->port, line);
+    failure = health_ask(address, gf_settings_main_port(settings), line);
     if (failure) {
         fprintf(stderr, "gofish: no answer from %s port %u: %s\n", address,
-                (unsigned)settings->port, failure);
+                gf_settings_main_port(settings), failure);
         return false;
     }
     if (strcmp(line, "+OK") == 0 || (probe == GF_PROBE_ALIVE && line[0] == '-'))

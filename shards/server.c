@@ -11,12 +11,15 @@
 #include "core/hash.h"
 #include "core/log.h"
 #include "core/thread.h"
+#include "core/tls.h"
 #include "shards/clients/cluster.h"
+#include "shards/clients/encryption.h"
 #include "shards/clients/listener.h"
 #include "shards/clients/ports.h"
 #include "shards/cluster/node.h"
 #include "shards/memory/footprint.h"
 #include "shards/commands/renaming.h"
+#include "shards/settings/scope.h"
 #include "shards/settings/word_list.h"
 #include "shards/modules.h"
 #include "shards/peers/identity.h"
@@ -59,15 +62,17 @@ static void server_make_ids(struct gf_server *server, struct gf_driver *driver)
 /* The first of the ports that the cores have of their own; above PORT_MAX when they do not fit. */
 static uint64_t server_core_ports(const struct gf_settings *settings)
 {
-    return settings->core_port_base ? settings->core_port_base
-                                    : settings->port + CORE_PORTS_ABOVE_PORT;
+    return settings->core_port_base
+               ? settings->core_port_base
+               : (uint64_t)gf_settings_main_port(settings) + CORE_PORTS_ABOVE_PORT;
 }
 
 /* Sockets of one process can share a port, so no probe finds this conflict. */
 static bool server_has_extra_port(const struct gf_settings *settings, uint64_t first,
                                   uint64_t count)
 {
-    return settings->sentinel_port - first < count || settings->balancer_port - first < count;
+    return settings->sentinel_port - first < count || settings->balancer_port - first < count ||
+           settings->tls_port - first < count;
 }
 
 /* The ports that nobody asked for are given up when something else has one of them: only
@@ -79,8 +84,8 @@ static uint16_t server_free_core_ports(const struct gf_server *server, struct gf
     uint64_t end = first + server->cores_count;
     char why[256];
 
-    if ((server->cores_count == 1 && !gf_identity_is_spread(server)) || settings->port == 0 ||
-        !settings->cluster_enabled)
+    if ((server->cores_count == 1 && !gf_identity_is_spread(server)) ||
+        gf_settings_main_port(settings) == 0 || !settings->cluster_enabled)
         return 0;
     if (settings->core_port_base != 0)
         return (uint16_t)first;
@@ -126,13 +131,16 @@ static int server_check_extra_ports(const struct gf_server *server, struct gf_dr
         why = "sentinel-port: a spread cluster has no master; give clients any node's port";
     else if (settings->core_port_base != 0 &&
              server_has_extra_port(settings, settings->core_port_base, server->cores_count))
-        why = "core-port-base: the ports of the cores include sentinel-port or balancer-port";
+        why = "core-port-base: the ports of the cores include tls-port, sentinel-port or "
+              "balancer-port";
     else if (server_wait_for_port(server, settings->sentinel_port, driver, ret_why, why_size) !=
              GF_OK)
         why = "sentinel-port: cannot listen on it; is another server running?";
     else if (server_wait_for_port(server, settings->balancer_port, driver, ret_why, why_size) !=
              GF_OK)
         why = "balancer-port: cannot listen on it; is another server running?";
+    else if (server_wait_for_port(server, settings->tls_port, driver, ret_why, why_size) != GF_OK)
+        why = "tls-port: cannot listen on it; is another server running?";
     else
         return GF_OK;
     snprintf(ret_why, why_size, "%s", why);
@@ -163,9 +171,14 @@ static int server_check(struct gf_server *server, struct gf_driver *driver, char
         return GF_EINVAL;
     if (gf_footprint_check(settings, cores, ret_why, why_size) != GF_OK)
         return GF_EINVAL;
+    if (gf_encryption_configure(server, settings, driver, ret_why, why_size) != GF_OK)
+        return GF_EINVAL;
+    if (settings->tls_port != 0 && server->identity)
+        gf_log_line(GF_LOG_WARNING, "TLS is for clients: traffic between nodes is not encrypted");
     if (gf_ports_resolve(settings->bind, driver, server->bind_numeric, ret_why, why_size) != GF_OK)
         return GF_EINVAL;
-    error = server_wait_for_port(server, settings->port, driver, ret_why, why_size);
+    error =
+        server_wait_for_port(server, gf_settings_main_port(settings), driver, ret_why, why_size);
     return error != GF_OK ? error : server_check_extra_ports(server, driver, ret_why, why_size);
 }
 
@@ -256,6 +269,14 @@ static bool loads_first(const struct gf_server *server)
 
 static int server_make_driver(struct gf_server *server, struct gf_driver **ret_driver);
 
+static void server_free_configuration(struct gf_server *server)
+{
+    gf_tls_destroy(server->tls);
+    gf_free(GF_MEMORY_OTHER, server->identity);
+    gf_free(GF_MEMORY_OTHER, server->access);
+    gf_settings_deinit(&server->settings);
+}
+
 int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
                    struct gf_driver *driver, char *ret_why, size_t why_size)
 {
@@ -263,7 +284,7 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
     uint16_t cores = (uint16_t)(settings->cores ? settings->cores : machine_cores);
     int error;
 
-    *server = (struct gf_server){0};
+    *server = (struct gf_server){.tls = gf_tls_create()};
     gf_settings_copy(&server->settings, settings);
     server->cores_count = cores;
     server->make_driver = server_make_driver;
@@ -284,9 +305,7 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
                                      ret_why, why_size);
     server->plugins_newest = server->plugins;
     if (error != GF_OK) {
-        gf_free(GF_MEMORY_OTHER, server->identity);
-        gf_free(GF_MEMORY_OTHER, server->access);
-        gf_settings_deinit(&server->settings);
+        server_free_configuration(server);
         return error;
     }
     cores = server->cores_count;
@@ -358,9 +377,7 @@ void gf_server_deinit(struct gf_server *server)
     if (!server->leaves_data || atomic_load(&server->restarts))
         gf_pages_destroy(server->pages);
     gf_plugin_set_destroy(server->plugins_newest);
-    gf_free(GF_MEMORY_OTHER, server->identity);
-    gf_free(GF_MEMORY_OTHER, server->access);
-    gf_settings_deinit(&server->settings);
+    server_free_configuration(server);
     *server = (struct gf_server){0};
 }
 
@@ -451,6 +468,9 @@ static void core_stopped(struct gf_core *core, void *context)
     struct gf_server *server = context;
 
     gf_shutdown_now(&server->workers[core->id]);
+    if (core->id == 0 && server->next_settings)
+        gf_settings_take_own(server->next_settings, &server->settings,
+                             &server->workers[0].settings);
     gf_worker_deinit(&server->workers[core->id]);
     (void)gf_log_use(NULL);
     gf_core_enter(NULL);

@@ -45,6 +45,8 @@ struct gf_server {
     /* Opens a shared object (gf_plugin_open); NULL: none can be loaded.                   */
     int (*open_module)(const char *path, const struct gf_module **ret_module, char *ret_why,
                        size_t why_size);
+    /* For a restart within the process: core 0 adds what CONFIG SET has changed; or NULL. */
+    struct gf_settings *next_settings;
     const struct gf_daemon *daemon; /* tells a supervisor; NULL: there is none; borrowed  */
     const struct gf_build *build;   /* NULL: not known; borrowed */
     struct gf_router router;
@@ -59,6 +61,7 @@ struct gf_server {
     struct gf_charter charter;    /* the same, for its place in a cluster */
     struct gf_identity *identity; /* the rest of that (peers/identity.h); or NULL; owned */
     struct gf_beacon *beacon;     /* in a cluster, while its threads run; or NULL; owned */
+    struct gf_tls *tls;           /* has a lock of its own; owned */
     char *access;                 /* the file of clients/access.h, at the start; or NULL; owned */
     size_t access_size;
     enum gf_move move;       /* to new logs, at this start */
@@ -84,7 +87,7 @@ struct gf_server {
     _Atomic uint64_t next_slow;            /* last slow log id given out                       */
     _Atomic uint64_t next_joint;           /* in a cluster: see log/open_joints.h              */
     _Atomic uint64_t next_setting;         /* last version of a setting given out              */
-    _Atomic bool ports_busy;               /* a CONFIG SET of port or bind is under way        */
+    _Atomic bool ports_busy;               /* a CONFIG SET of ports, bind or TLS is under way  */
     _Atomic uint32_t failovers_waiting;    /* FAILOVERs that wait for a fit follower           */
     _Atomic uint32_t failover_aborts;      /* successful FAILOVER ABORTs so far                */
     _Atomic uint64_t memory_peak;          /* bytes; the most that was accounted at any tick   */

@@ -4,6 +4,7 @@
 #include "core/assert.h"
 #include "core/log.h"
 #include "shards/catalog/catalog.h"
+#include "shards/clients/encryption.h"
 #include "shards/clients/slow_event.h"
 #include "shards/memory/background.h"
 #include "shards/memory/footprint.h"
@@ -65,6 +66,7 @@ static void (*const jobs[])(struct gf_worker *worker) = {
     gf_clock_watch_tick,
     gf_shutdown_poll,
     gf_conns_tick,
+    gf_encryption_tick,
     gf_background_tick,
 };
 /* clang-format on */

@@ -21,13 +21,13 @@ static const struct gf_option *row_at(size_t index)
 
 int gf_access_check(const struct gf_settings *settings, char *ret_why, size_t why_size)
 {
-    bool restricts =
-        settings->requirepass[0] || settings->renamed_commands[0] || settings->disabled_commands[0];
+    bool restricts = settings->requirepass[0] || settings->renamed_commands[0] ||
+                     settings->disabled_commands[0] || settings->tls_port != 0;
 
     if (!restricts || settings->cluster_secret_file[0])
         return GF_OK;
     snprintf(ret_why, why_size,
-             "with a password, or renamed or disabled commands, all nodes need the same "
+             "with a password, TLS, or renamed or disabled commands, all nodes need the same "
              "--cluster-secret-file");
     return GF_EINVAL;
 }

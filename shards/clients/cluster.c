@@ -30,6 +30,14 @@ void gf_cluster_choose_default(struct gf_settings *settings, const struct gf_dat
                 reason);
 }
 
+uint16_t gf_cluster_announced_port(const struct gf_settings *settings)
+{
+    bool is_tls = settings->port == 0 && settings->cluster_announce_tls_port != 0;
+
+    return (uint16_t)(is_tls ? settings->cluster_announce_tls_port
+                             : settings->cluster_announce_port);
+}
+
 static bool ports_fit(uint64_t first, uint16_t count)
 {
     return first + count - 1 <= UINT16_MAX;
@@ -44,7 +52,7 @@ int gf_cluster_check_ports(const struct gf_settings *settings, uint16_t cores, c
         return GF_OK;
     if (!ports_fit(settings->core_port_base, cores))
         option = "core-port-base";
-    else if (!ports_fit(settings->cluster_announce_port, cores))
+    else if (!ports_fit(gf_cluster_announced_port(settings), cores))
         option = "cluster-announce-port";
     else
         return GF_OK;
@@ -61,12 +69,12 @@ uint16_t gf_cluster_nodes_count(const struct gf_server *server)
 uint16_t gf_cluster_port(const struct gf_worker *worker, uint16_t node)
 {
     const struct gf_server *server = worker->server;
-    uint64_t announced = worker->settings.cluster_announce_port;
+    uint64_t announced = gf_cluster_announced_port(&worker->settings);
 
     if (announced != 0 && ports_fit(announced, gf_cluster_nodes_count(server)))
         return (uint16_t)(announced + node);
     if (server->core_ports_first == 0)
-        return (uint16_t)worker->settings.port;
+        return gf_settings_main_port(&worker->settings);
     return (uint16_t)(server->core_ports_first + node);
 }
 

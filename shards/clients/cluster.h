@@ -48,6 +48,9 @@ int gf_cluster_check_ports(const struct gf_settings *settings, uint16_t cores, c
 /* gf_cluster_nodes_count - nodes are numbered 0 .. count - 1. */
 uint16_t gf_cluster_nodes_count(const struct gf_server *server);
 
+/* gf_cluster_announced_port - the first one that the options announce; or 0. */
+uint16_t gf_cluster_announced_port(const struct gf_settings *settings);
+
 /* gf_cluster_port - the port of a node, as clients are told. */
 uint16_t gf_cluster_port(const struct gf_worker *worker, uint16_t node);
 

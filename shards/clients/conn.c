@@ -33,7 +33,8 @@ void gf_conn_start_receiving(struct gf_conn *conn)
 
 struct gf_conn *gf_conn_open(struct gf_worker *worker, int handle, const struct gf_session *session)
 {
-    return gf_conn_open_on(worker, worker->core->driver, handle, session);
+    return gf_conn_open_on(worker, session->tls ? session->tls : worker->core->driver, handle,
+                           session);
 }
 
 struct gf_conn *gf_conn_open_on(struct gf_worker *worker, struct gf_driver *driver, int handle,

@@ -81,7 +81,7 @@ struct gf_conn {
     bool tracks; /* the command that is being admitted: remember its keys */
     enum gf_conn_state state;
     uint32_t attention;       /* enum gf_attention                                    */
-    struct gf_driver *driver; /* its core's, or that of a circuit; borrowed */
+    struct gf_driver *driver; /* its core's, a circuit's, or session.tls; borrowed */
     int handle;
     bool receiving;     /* recv is in flight                                    */
     bool sending;       /* `leaving` is on its way: to the disk, to the client  */

@@ -7,6 +7,7 @@
 #include "core/core.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
+#include "shards/clients/encryption.h"
 #include "shards/worker.h"
 
 static void tell_leaving(struct gf_conn *conn)
@@ -25,6 +26,8 @@ static void conn_closed_done(struct gf_op *op, int result)
     GF_ASSERT(conn->state == GF_CONN_CLOSING);
     GF_ASSERT(!conn->receiving);
     GF_ASSERT(!conn->sending);
+    if (conn->session.tls)
+        gf_encryption_end(conn);
     gf_conn_forget(conn);
 }
 

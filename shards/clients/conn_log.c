@@ -20,7 +20,7 @@ void gf_conn_log(struct gf_conn *conn, enum gf_incident kind, const char *format
     vsnprintf(text, sizeof(text), format, args);
     va_end(args);
     gf_incident_log(conn->worker, kind, "client id=%" PRIu64 " addr=%s %s", conn->session.id,
-                    has_socket ? gf_conn_peer(conn) : "", text);
+                    has_socket || conn->session.peer ? gf_conn_peer(conn) : "", text);
 }
 
 void gf_conn_cut_off(struct gf_conn *conn, enum gf_incident kind, const char *reason)

@@ -46,9 +46,11 @@ struct gf_session {
     bool from_peer;           /* another node of the cluster opened it (peers/dial.h)    */
     bool is_circuit;          /* ... as a circuit of a relay, without a socket (relay/) */
     bool read_only;           /* READONLY: a follower may answer its reads               */
+    bool needs_tls;           /* came in on a port that takes no plain clients */
     uint32_t waited_ms;       /* of a circuit: its blocking command has waited so long elsewhere */
     uint64_t waited_since_us; /* ... and has stood in line there since this time; or 0 */
     struct gf_tunnel tunnel;
+    struct gf_driver *tls; /* its stream (encryption.h), until the close; or NULL; owned */
 };
 
 void gf_session_deinit(struct gf_session *session);

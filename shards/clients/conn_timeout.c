@@ -1,6 +1,7 @@
 /* Closes clients that stall, stay idle, or remain over their output limit for too long. */
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
+#include "shards/clients/encryption.h"
 #include "shards/clients/envelope.h"
 #include "shards/worker.h"
 
@@ -48,6 +49,8 @@ void gf_conns_tick(struct gf_worker *worker)
             continue;
         if (half_ns > 0 && is_stalled(conn, half_ns))
             gf_conn_cut_off(conn, GF_INCIDENT_CUT_OFF, "stalled for client-request-timeout");
+        else if (gf_encryption_is_overdue(conn))
+            gf_conn_cut_off(conn, GF_INCIDENT_TLS, "it does not begin its TLS handshake");
         else if (idle_ms > 0 && gf_conn_idle_ms(conn) > idle_ms && may_time_out(conn))
             gf_conn_cut_off(conn, GF_INCIDENT_CLOSED, "idle for longer than timeout");
         if (left > atomic_load_explicit(&worker->conns_count, memory_order_relaxed))

@@ -10,6 +10,7 @@
 #include "shards/clients/auth.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
+#include "shards/clients/encryption.h"
 #include "shards/clients/ports.h"
 #include "shards/placement/directory.h"
 #include "shards/server.h"
@@ -22,6 +23,7 @@ enum listener_kind {
     LISTENER_CORE_PORT = GF_PORT_CORE,
     LISTENER_SENTINEL_PORT = GF_PORT_SENTINEL,
     LISTENER_BALANCER_PORT = GF_PORT_BALANCER,
+    LISTENER_TLS_PORT = GF_PORT_TLS,
     LISTENER_UNIX,
 };
 
@@ -32,6 +34,7 @@ struct listener {
     struct gf_op closed;
     int handle;
     enum listener_kind kind;
+    bool needs_tls;
 };
 
 uint32_t gf_listener_clients_count(const struct gf_worker *worker)
@@ -95,6 +98,8 @@ static void listener_accept_done(struct gf_op *op, int result)
     struct listener *listener = gf_container(accept, struct listener, accept);
     struct gf_worker *worker = listener->worker;
     bool may_be_peer = listener->kind == LISTENER_MAIN_PORT && worker->listeners.screen;
+    bool may_use_tls =
+        listener->needs_tls || (worker->settings.tls_port != 0 && listener->kind != LISTENER_UNIX);
     struct gf_session session;
     struct gf_conn *conn;
 
@@ -111,16 +116,26 @@ static void listener_accept_done(struct gf_op *op, int result)
     session.is_provisional = gf_auth_is_provisional(worker, &session);
     session.on_core_port = listener->kind == LISTENER_CORE_PORT;
     session.on_unix_socket = listener->kind == LISTENER_UNIX;
+    session.needs_tls = listener->needs_tls;
     worker->counters.connections_received++;
     conn = gf_conn_open(worker, result, &session);
     if (is_over_maxclients(worker) || gf_auth_keeps_out(conn))
-        gf_lobby_add(conn, may_be_peer);
+        gf_lobby_add(conn, may_be_peer || may_use_tls);
     else
         gf_conn_log(conn, GF_INCIDENT_CONNECTION, "connected");
     if (may_be_peer)
         worker->listeners.screen(conn);
+    else if (may_use_tls)
+        conn->recv.op.done = gf_encryption_recv_done;
     if (session.on_unix_socket && conn->lobby_state == GF_LOBBY_NONE)
         worker->listeners.spread(conn);
+}
+
+/* A listener that is being replaced keeps its old rule. */
+static void listener_set_rule(struct listener *listener)
+{
+    listener->needs_tls = listener->kind == LISTENER_TLS_PORT ||
+                          (listener->kind != LISTENER_UNIX && listener->worker->settings.port == 0);
 }
 
 static void listener_add(struct gf_worker *worker, int handle, enum listener_kind kind)
@@ -129,6 +144,7 @@ static void listener_add(struct gf_worker *worker, int handle, enum listener_kin
     struct listener *listener = gf_alloc(GF_MEMORY_OTHER, sizeof(*listener));
 
     *listener = (struct listener){.worker = worker, .handle = handle, .kind = kind};
+    listener_set_rule(listener);
     listener->accept.op.done = listener_accept_done;
     gf_list_push_back(&worker->listeners.open, &listener->link);
     if (worker->listeners.accepting)
@@ -247,9 +263,17 @@ static void listener_close_if_tcp(struct listener *listener, struct gf_driver *d
         listener_close(listener, driver);
 }
 
+static void listener_follow_tls(struct listener *listener, struct gf_driver *driver)
+{
+    if (listener->kind == LISTENER_TLS_PORT)
+        listener_close(listener, driver);
+    else
+        listener_set_rule(listener);
+}
+
 void gf_listeners_replace(struct gf_worker *worker, const struct gf_ports *ports)
 {
-    listeners_each(worker, listener_close_if_tcp);
+    listeners_each(worker, ports->is_only_tls ? listener_follow_tls : listener_close_if_tcp);
     if (worker->listeners.stopping)
         gf_ports_close(ports, worker->core->driver);
     else
@@ -266,5 +290,6 @@ void gf_listeners_stop(struct gf_worker *worker)
 
 bool gf_listeners_stopped(const struct gf_worker *worker)
 {
-    return gf_list_empty(&worker->listeners.open) && worker->listeners.closing_count == 0;
+    return gf_list_empty(&worker->listeners.open) && worker->listeners.closing_count == 0 &&
+           gf_encryption_is_quiet(worker);
 }

@@ -20,6 +20,7 @@ struct gf_worker;
 struct gf_listeners {
     struct gf_list open;    /* owned */
     uint32_t closing_count; /* closes that have not completed */
+    uint64_t reloaded_ns;   /* when this core last had the files of TLS read; 0: never */
     bool accepting;
     bool stopping;
     void (*spread)(struct gf_conn *conn);
@@ -52,7 +53,8 @@ struct gf_conn *gf_listener_admit_peer(struct gf_worker *worker, int handle);
 /* gf_listeners_accept - clients may come in; fine to say again. */
 void gf_listeners_accept(struct gf_worker *worker);
 
-/* gf_listeners_replace - closes the TCP sockets and takes over `ports`. Connections stay open. */
+/* gf_listeners_replace - takes over `ports`, and closes the sockets that they stand for.
+ * Connections stay open. */
 void gf_listeners_replace(struct gf_worker *worker, const struct gf_ports *ports);
 
 /* gf_listeners_apply_settings - new connections get the current tcp-keepalive. */

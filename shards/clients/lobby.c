@@ -7,11 +7,13 @@
 #include "shards/clients/auth.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
+#include "shards/clients/encryption.h"
 #include "shards/figures/stats.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
-#define PATIENCE_NS 100000000u /* a client that waits for a greeting is refused this late */
+#define PATIENCE_NS 100000000u      /* a client that waits for a greeting is refused this late */
+#define TLS_PATIENCE_NS 2000000000u /* ... if it may need a handshake first */
 
 static struct gf_lobby *lobby_of(const struct gf_conn *conn)
 {
@@ -62,7 +64,7 @@ static void conn_refuse(struct gf_conn *conn)
     gf_reply_end(&conn->reply);
     conn->reply.failed = false;
     gf_stats_count_error(conn->worker, why);
-    gf_conn_close(conn, true);
+    gf_conn_close(conn, !gf_encryption_is_in_handshake(conn)); /* or it would keep its file */
 }
 
 /* The oldest makes room, so idle connections cannot keep a new probe out. */
@@ -128,7 +130,7 @@ static void timer_fired(struct gf_timer *timer)
 {
     struct gf_worker *worker = gf_container(timer, struct gf_worker, listeners.lobby.timer);
 
-    gf_lobby_expire(worker, PATIENCE_NS);
+    gf_lobby_expire(worker, worker->settings.tls_port != 0 ? TLS_PATIENCE_NS : PATIENCE_NS);
     timer_renew(worker);
 }
 
@@ -139,12 +141,12 @@ void gf_lobby_init(struct gf_lobby *lobby)
     lobby->timer.fired = timer_fired;
 }
 
-void gf_lobby_add(struct gf_conn *conn, bool may_be_peer)
+void gf_lobby_add(struct gf_conn *conn, bool speaks_first)
 {
     struct gf_worker *worker = conn->worker;
 
     GF_ASSERT(conn->lobby_state == GF_LOBBY_NONE);
-    if (worker->listeners.stopping || (!may_be_peer && gf_auth_keeps_out(conn))) {
+    if (worker->listeners.stopping || (!speaks_first && gf_auth_keeps_out(conn))) {
         conn_refuse(conn);
         return;
     }

@@ -44,8 +44,9 @@ struct gf_lobby {
 
 void gf_lobby_init(struct gf_lobby *lobby);
 
-/* gf_lobby_add - takes a new connection. In a cluster, the door calls gf_lobby_expire. */
-void gf_lobby_add(struct gf_conn *conn, bool may_be_peer);
+/* gf_lobby_add - takes a new connection. In a cluster, the door calls gf_lobby_expire.
+ * speaks_first: it may be a peer or use TLS, so not even protected-mode refuses it unheard. */
+void gf_lobby_add(struct gf_conn *conn, bool speaks_first);
 
 /* gf_lobby_remove - the connection is gone. An ordinary client is fine. */
 void gf_lobby_remove(struct gf_conn *conn);

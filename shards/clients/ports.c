@@ -115,7 +115,7 @@ static bool overlaps_old(const struct opening *opening, const char *host)
     struct bind_address old[GF_BIND_ADDRESSES_MAX];
     uint32_t count = 0;
 
-    if (opening->old && opening->old->port != 0) /* it has been parsed before */
+    if (opening->old && gf_settings_main_port(opening->old) != 0) /* it was parsed before */
         (void)bind_parse(bind_of(opening, opening->old), old, &count, opening->why,
                          opening->why_size);
     for (uint32_t i = 0; i < count; i++) {
@@ -128,30 +128,34 @@ static bool overlaps_old(const struct opening *opening, const char *host)
     return false;
 }
 
-/* Whether this is the server's first socket on that address and port. It must then make sure that
- * no other server is there. At the start, gf_ports_probe has done that for the shared ports. */
-static bool is_first(const struct opening *opening, const char *host, enum gf_port_kind kind)
-{
-    if (kind == GF_PORT_CORE)
-        return !overlaps_old(opening, host);
-    if (!opening->old || opening->core > 0)
-        return false;
-    return (kind == GF_PORT_MAIN && opening->settings->port != opening->old->port) ||
-           !overlaps_old(opening, host);
-}
-
 /* 0: the server has no port of this kind. */
 static uint16_t port_of(const struct opening *opening, enum gf_port_kind kind)
 {
     uint16_t cores_first = opening->worker->server->core_ports_first;
     const uint64_t ports[GF_PORT_KINDS] = {
-        [GF_PORT_MAIN] = opening->settings->port,
+        [GF_PORT_MAIN] = gf_settings_main_port(opening->settings),
         [GF_PORT_CORE] = cores_first != 0 ? cores_first + opening->core : 0,
         [GF_PORT_SENTINEL] = opening->settings->sentinel_port,
         [GF_PORT_BALANCER] = opening->settings->balancer_port,
+        [GF_PORT_TLS] = opening->settings->port != 0 ? opening->settings->tls_port : 0,
     };
 
     return (uint16_t)ports[kind];
+}
+
+/* Whether this is the server's first socket on that address and port. It must then make sure that
+ * no other server is there. At the start, gf_ports_probe has done that for the shared ports. */
+static bool is_first(const struct opening *opening, const char *host, enum gf_port_kind kind)
+{
+    uint16_t port = port_of(opening, kind);
+
+    if (kind == GF_PORT_CORE)
+        return !overlaps_old(opening, host);
+    if (!opening->old || opening->core > 0)
+        return false;
+    return ((kind == GF_PORT_MAIN || kind == GF_PORT_TLS) && port != opening->old->port &&
+            port != opening->old->tls_port) ||
+           !overlaps_old(opening, host);
 }
 
 static int open_port(struct opening *opening, const char *host, enum gf_port_kind kind)
@@ -177,21 +181,32 @@ static int open_port(struct opening *opening, const char *host, enum gf_port_kin
     return GF_OK;
 }
 
+bool gf_ports_keep_address(const struct gf_settings *settings, const struct gf_settings *old)
+{
+    return gf_settings_main_port(settings) == gf_settings_main_port(old) &&
+           strcmp(settings->bind, old->bind) == 0;
+}
+
+/* A socket that is replaced resets the clients in its queue, so a change of TLS leaves the
+ * others. */
 static int open_ports(struct opening *opening)
 {
     struct bind_address addresses[GF_BIND_ADDRESSES_MAX];
+    bool is_only_tls = opening->old && gf_ports_keep_address(opening->settings, opening->old);
+    enum gf_port_kind first = is_only_tls ? GF_PORT_TLS : GF_PORT_MAIN;
     uint32_t count;
     int error = bind_parse(bind_of(opening, opening->settings), addresses, &count, opening->why,
                            opening->why_size);
 
     opening->ports->count = 0;
-    if (error != GF_OK || opening->settings->port == 0)
+    opening->ports->is_only_tls = is_only_tls;
+    if (error != GF_OK || port_of(opening, first) == 0)
         return error;
     for (uint32_t i = 0; i < count; i++) {
-        error = open_port(opening, addresses[i].host, GF_PORT_MAIN);
+        error = open_port(opening, addresses[i].host, first);
         if (error == GF_EADDRINUSE)
             return error; /* an optional address may be missing, but not another server's */
-        for (enum gf_port_kind kind = GF_PORT_CORE; kind < GF_PORT_KINDS; kind++) {
+        for (enum gf_port_kind kind = first + 1; kind < GF_PORT_KINDS; kind++) {
             if (error == GF_OK && port_of(opening, kind) != 0)
                 error = open_port(opening, addresses[i].host, kind);
         }

@@ -18,10 +18,18 @@ struct gf_worker;
 #define GF_BIND_HOST_MAX 128 /* bytes of an address or a host name, with its NUL */
 #define GF_BIND_TEXT_MAX (GF_BIND_ADDRESSES_MAX * GF_BIND_HOST_MAX + 1)
 
-enum gf_port_kind { GF_PORT_MAIN, GF_PORT_CORE, GF_PORT_SENTINEL, GF_PORT_BALANCER, GF_PORT_KINDS };
+enum gf_port_kind {
+    GF_PORT_MAIN,
+    GF_PORT_CORE,
+    GF_PORT_SENTINEL,
+    GF_PORT_BALANCER,
+    GF_PORT_TLS, /* beside a plain `port`; without one, tls-port is the main port */
+    GF_PORT_KINDS
+};
 
 /* The listening sockets of one core: for each address, one of each kind that is in use. */
 struct gf_ports {
+    bool is_only_tls; /* it has at most those of GF_PORT_TLS; all others stay as they are */
     uint32_t count;
     struct gf_port {
         int handle;
@@ -37,7 +45,7 @@ struct gf_ports {
 int gf_ports_resolve(const char *bind, struct gf_driver *driver, char *ret_numeric, char *ret_why,
                      size_t why_size);
 
-/* gf_ports_open - this core's sockets at the start; none with port 0.
+/* gf_ports_open - this core's sockets at the start; none without a main port.
  *
  * ret_why    on failure: address, port and reason, for people
  * Returns    GF_OK, or the error of the first address that is not optional ("-" in front), or
@@ -46,6 +54,9 @@ int gf_ports_resolve(const char *bind, struct gf_driver *driver, char *ret_numer
  */
 int gf_ports_open(const struct gf_worker *worker, struct gf_ports *ports, char *ret_why,
                   size_t why_size);
+
+/* gf_ports_keep_address - both have the same `bind` and the same main port. */
+bool gf_ports_keep_address(const struct gf_settings *settings, const struct gf_settings *old);
 
 /* gf_ports_open_all - the sockets of all cores for other settings, while the server runs.
  *

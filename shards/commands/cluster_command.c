@@ -124,15 +124,20 @@ static void reply_ranges_of(struct gf_reply *reply, const struct gf_router *rout
     gf_reply_close(reply, open, count);
 }
 
-static void reply_shards_node(struct gf_reply *reply, const struct gf_topology_node *node)
+static void reply_shards_node(struct gf_reply *reply, const struct gf_topology_node *node,
+                              bool uses_tls)
 {
     const struct gf_cluster_host *host = node->host;
     const char *health = node->is_loading ? "loading" : "online";
 
-    gf_reply_map(reply, host->name[0] ? 8 : 7);
+    gf_reply_map(reply, (host->name[0] ? 8 : 7) + uses_tls);
     reply_field(reply, "id", node->id);
     gf_reply_bulk_text(reply, "port");
     gf_reply_int(reply, node->port);
+    if (uses_tls) {
+        gf_reply_bulk_text(reply, "tls-port");
+        gf_reply_int(reply, node->port);
+    }
     reply_field(reply, "ip", host->ip);
     reply_field(reply, "endpoint", host->endpoint ? host->endpoint : "");
     if (host->name[0])
@@ -167,7 +172,8 @@ static void cluster_shards(struct gf_exec *x)
         gf_reply_array(x->reply, 1 + replicas_count(&topology, master));
         for (uint32_t i = 0; i < topology.nodes_count; i++) {
             if (is_in_shard(&topology.nodes[i], master))
-                reply_shards_node(x->reply, &topology.nodes[i]);
+                reply_shards_node(x->reply, &topology.nodes[i],
+                                  gf_session_of(x)->conn->session.tls != NULL);
         }
     }
     gf_topology_deinit(&topology);

@@ -6,7 +6,8 @@
  * same values, those of some order in which the commands could have come.
  *
  * A new port or bind can fail, so the home core opens the sockets of all cores before anything
- * changes. Only one such change runs at a time. It is answered when the old sockets are closed.
+ * changes. It then loads the files of TLS, which can fail as well. Only one such change runs at a
+ * time. It is answered when the old sockets are closed.
  *
  * In a cluster the leader logs shared settings (config_log.h), and answers when they are committed.
  * For a password it also waits until the followers ask for it: the client's next command is AUTH.
@@ -23,6 +24,7 @@
 #include "modules/command/command.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
+#include "shards/clients/encryption.h"
 #include "shards/clients/ports.h"
 #include "shards/commands/config_apply.h"
 #include "shards/commands/config_log.h"
@@ -125,6 +127,7 @@ struct config_pair {
 
 /* What a CONFIG SET does to the listening sockets. */
 struct rebind {
+    bool loads_tls;         /* it names an option of TLS */
     bool holds_busy;        /* it has set gf_server.ports_busy */
     struct gf_ports *ports; /* by core; owned; NULL: the sockets stay */
 };
@@ -317,25 +320,45 @@ static bool has_peers(const struct gf_worker *worker)
 }
 
 /* Opens the sockets that `settings` ask for, if they differ from the current ones. */
-static int rebind_begin(struct rebind *rebind, struct gf_worker *worker,
-                        const struct gf_settings *settings, char *ret_why, size_t why_size)
+static int rebind_open(struct rebind *rebind, struct gf_worker *worker,
+                       const struct gf_settings *settings, char *ret_why, size_t why_size)
 {
-    rebind->holds_busy = !atomic_exchange(&worker->server->ports_busy, true);
-    if (!rebind->holds_busy) {
-        snprintf(ret_why, why_size, "another client is changing port or bind; try again");
-        return GF_EBUSY;
-    }
-    if (settings->port == worker->settings.port &&
-        strcmp(settings->bind, worker->settings.bind) == 0)
+    const struct gf_settings *old = &worker->settings;
+    bool keeps_address = gf_ports_keep_address(settings, old);
+
+    if (keeps_address && settings->port == old->port && settings->tls_port == old->tls_port)
         return GF_OK;
-    if (has_peers(worker))
+    if (has_peers(worker) && !keeps_address)
         snprintf(ret_why, why_size, "peers use this address; change it with a restart");
     else
         rebind->ports = gf_ports_open_all(worker, settings, ret_why, why_size);
-    if (rebind->ports)
+    return rebind->ports ? GF_OK : GF_EINVAL;
+}
+
+static int rebind_begin(struct rebind *rebind, struct gf_worker *worker,
+                        const struct gf_settings *settings, char *ret_why, size_t why_size)
+{
+    struct gf_driver *driver = worker->core->driver;
+
+    rebind->holds_busy = !atomic_exchange(&worker->server->ports_busy, true);
+    if (!rebind->holds_busy) {
+        snprintf(ret_why, why_size, "another client is changing port or bind, or TLS; try again");
+        return GF_EBUSY;
+    }
+    if (rebind_open(rebind, worker, settings, ret_why, why_size) == GF_OK &&
+        (!rebind->loads_tls ||
+         gf_encryption_configure(worker->server, settings, driver, ret_why, why_size) == GF_OK))
         return GF_OK;
+    for (uint16_t core = 0; rebind->ports && core < worker->core->count; core++)
+        gf_ports_close(&rebind->ports[core], driver);
     rebind_end(rebind, worker->server);
     return GF_EINVAL;
+}
+
+static bool is_about_listening(struct gf_bytes name)
+{
+    return gf_bytes_is(name, "port") || gf_bytes_is(name, "bind") ||
+           gf_settings_is_of_tls(option_of(name));
 }
 
 /* All values, tried on a copy of the settings. Answers what is wrong with the first bad one. */
@@ -349,16 +372,19 @@ static bool values_are_good(struct gf_exec *x, struct rebind *rebind)
     gf_settings_copy(&settings, &gf_session_of(x)->worker->settings);
     for (uint32_t i = 2; i < x->args->count && error == GF_OK; i += 2) {
         name = x->args->words[i];
+        rebind->loads_tls |= gf_settings_is_of_tls(option_of(name));
         error =
             gf_settings_set(&settings, option_of(name), x->args->words[i + 1], why, sizeof(why));
-        if (error == GF_OK)
+        /* Ports are checked together, so that port and tls-port can swap their numbers. */
+        if (error == GF_OK && (i + 2 == x->args->count || !is_about_listening(name) ||
+                               !is_about_listening(x->args->words[i + 2])))
             error = gf_settings_check(&settings, why, sizeof(why));
         if (error == GF_OK && has_peers(gf_session_of(x)->worker))
             error = gf_access_check(&settings, why, sizeof(why));
     }
     for (uint32_t i = 2; i < x->args->count && error == GF_OK && !rebind->holds_busy; i += 2) {
         name = x->args->words[i];
-        if (gf_bytes_is(name, "port") || gf_bytes_is(name, "bind"))
+        if (is_about_listening(name))
             error = rebind_begin(rebind, gf_session_of(x)->worker, &settings, why, sizeof(why));
     }
     gf_settings_deinit(&settings);

@@ -3,6 +3,7 @@
 
 #include "core/core.h"
 #include "core/daemon.h"
+#include "core/tls.h"
 #include "protocol/version.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/listener.h"
@@ -26,11 +27,12 @@ static void info_build(const struct gf_build *build, struct gf_buf *text)
     gf_info_line(text, "redis_build_id:%s", build->id);
 }
 
-static void info_tcp_listener(const struct gf_settings *settings, struct gf_buf *text)
+static void info_tcp_listener(const struct gf_settings *settings, const char *name, uint64_t port,
+                              struct gf_buf *text)
 {
     const char *at = settings->bind;
 
-    gf_buf_add_text(text, "listener0:name=tcp");
+    gf_buf_add_text(text, name);
     while (*(at += strspn(at, " ")) != '\0') {
         struct gf_bytes address = {.data = at, .size = strcspn(at, " ")};
 
@@ -38,7 +40,26 @@ static void info_tcp_listener(const struct gf_settings *settings, struct gf_buf 
         gf_buf_add(text, address);
         at += address.size;
     }
-    gf_info_line(text, ",port=%u", (unsigned)settings->port);
+    gf_info_line(text, ",port=%u", (unsigned)port);
+}
+
+static void info_certificate(const struct gf_report *report, const char *name,
+                             const struct gf_tls_certificate *it, struct gf_buf *text)
+{
+    int64_t left_s = it->end_s - (int64_t)(report->now_ms / 1000);
+
+    gf_info_line(text, "tls_%s_cert_serial:%s", name, it->serial[0] ? it->serial : "none");
+    gf_info_line(text, "tls_%s_cert_expires_in_seconds:%lld", name,
+                 left_s > 0 ? (long long)left_s : 0);
+}
+
+static void info_tls(const struct gf_report *report, struct gf_buf *text)
+{
+    struct gf_tls_certificates certificates = gf_tls_certificates(report->worker->server->tls);
+
+    info_tcp_listener(report->settings, "listener2:name=tls", report->settings->tls_port, text);
+    info_certificate(report, "server", &certificates.own, text);
+    info_certificate(report, "ca", &certificates.ca, text);
 }
 
 void gf_info_server(const struct gf_report *report, struct gf_buf *text)
@@ -61,7 +82,7 @@ void gf_info_server(const struct gf_report *report, struct gf_buf *text)
     gf_info_number(text, "process_id", server->process_id);
     gf_info_line(text, "process_supervised:%s", gf_daemon_supervisor(server->daemon));
     gf_info_line(text, "run_id:%s", server->run_id);
-    gf_info_number(text, "tcp_port", report->settings->port);
+    gf_info_number(text, "tcp_port", gf_settings_main_port(report->settings));
     gf_info_number(text, "server_time_usec", report->worker->core->wall_us);
     gf_info_number(text, "uptime_in_seconds", uptime_s);
     gf_info_number(text, "uptime_in_days", uptime_s / S_PER_DAY);
@@ -72,9 +93,11 @@ void gf_info_server(const struct gf_report *report, struct gf_buf *text)
     gf_info_line(text, "config_file:%s", server->config_path ? server->config_path : "");
     GF_INFO_ZEROS(text, "io_threads_active");
     if (report->settings->port != 0)
-        info_tcp_listener(report->settings, text);
+        info_tcp_listener(report->settings, "listener0:name=tcp", report->settings->port, text);
     if (report->settings->unixsocket[0] != '\0')
         gf_info_line(text, "listener1:name=unix,bind=%s", report->settings->unixsocket);
+    if (report->settings->tls_port != 0)
+        info_tls(report, text);
     gf_info_number(text, "cores", server->cores_count);
     gf_info_number(text, "partitions", server->router.partitions_count);
     gf_info_line(text, "io_driver:%s", server->driver_name ? server->driver_name : "");

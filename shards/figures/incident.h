@@ -20,6 +20,7 @@ struct gf_worker;
     X(REFUSED,         WARNING, 10,    60,      "refused connections")   \
     X(CUT_OFF,         WARNING, 20,    60,      "clients over a limit")  \
     X(AUTH_FAILED,     WARNING, 10,    60,      "failed authentication") \
+    X(TLS,             WARNING, 10,    60,      "failures of TLS")       \
     X(PEER,            WARNING, 20,    60,      "trouble with peers")    \
     X(MEMORY_FULL,     WARNING, 1,     60,      NULL)                    \
     X(EVICTION_BEHIND, WARNING, 1,     60,      NULL)                    \

@@ -15,10 +15,11 @@ bool gf_loading_is_on(const struct gf_worker *worker)
 
 void gf_server_say_ready(const struct gf_server *server)
 {
-    gf_log_line(
-        GF_LOG_NOTICE, "gofish " GOFISH_VERSION " ready on port %u: %u core%s, %u partitions, %s",
-        (unsigned)server->settings.port, server->cores_count, server->cores_count == 1 ? "" : "s",
-        server->router.partitions_count, server->driver_name ? server->driver_name : "");
+    gf_log_line(GF_LOG_NOTICE,
+                "gofish " GOFISH_VERSION " ready on port %u: %u core%s, %u partitions, %s",
+                gf_settings_main_port(&server->settings), server->cores_count,
+                server->cores_count == 1 ? "" : "s", server->router.partitions_count,
+                server->driver_name ? server->driver_name : "");
     gf_daemon_serving(server->daemon);
 }
 

@@ -217,7 +217,7 @@ static struct gf_beat beat_of(const struct gf_heartbeat *heartbeat)
     const struct gf_pause_wish *wish = &gf_ownership_report(worker)->wish;
     struct gf_beat beat = {
         .node = {.life = identity_of(heartbeat)->life,
-                 .port = (uint16_t)settings->port,
+                 .port = gf_settings_main_port(settings),
                  .cores = worker->core->count,
                  .timeout_ms = (uint16_t)settings->cluster_election_timeout,
                  .is_drained = identity_of(heartbeat)->is_drained,

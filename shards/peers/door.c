@@ -11,6 +11,7 @@
  */
 #include "shards/peers/door.h"
 
+#include "shards/clients/encryption.h"
 #include "shards/peers/host.h"
 #include "shards/peers/peers.h"
 #include "shards/peers/state.h"
@@ -44,7 +45,7 @@ static void guest_free(struct guest *guest)
 
 static void step_aside(struct gf_conn *conn)
 {
-    conn->recv.op.done = gf_lobby_recv_done;
+    conn->recv.op.done = gf_encryption_recv_done;
 }
 
 static void guest_dismiss(struct guest *guest)

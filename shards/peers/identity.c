@@ -40,7 +40,7 @@ __attribute__((format(printf, 2, 3))) static int refuse(struct why why, const ch
 static const char *list_of_options(const struct gf_settings *settings, struct gf_peer_list *list)
 {
     const char *wrong =
-        gf_peer_list_parse(list, gf_bytes_of(settings->peers), (uint16_t)settings->port);
+        gf_peer_list_parse(list, gf_bytes_of(settings->peers), gf_settings_main_port(settings));
 
     if (!settings->peers[0])
         return "the option is missing";
@@ -240,7 +240,8 @@ static int choose_names(const struct choice *choice)
     if (strlen(settings->cluster_zone) >= GF_ZONE_MAX ||
         strpbrk(settings->cluster_zone, " \t\r\n,"))
         return refuse(choice->why, "cluster-zone: one word of fewer than %u bytes", GF_ZONE_MAX);
-    if (settings->join[0] && !gf_peer_name_parse(&identity->join, settings->join, settings->port))
+    if (settings->join[0] &&
+        !gf_peer_name_parse(&identity->join, settings->join, gf_settings_main_port(settings)))
         return refuse(choice->why, "join: a node is written host:port, or [IPv6 address]:port");
     if (seat != GF_NO_SEAT) {
         identity->self = identity->membership.list.seats[seat];
@@ -249,7 +250,7 @@ static int choose_names(const struct choice *choice)
     if (driver->ops->host_name)
         driver->ops->host_name(driver, host, sizeof(host));
     if (!gf_peer_name_parse(&identity->self, settings->node_name[0] ? settings->node_name : host,
-                            settings->port))
+                            gf_settings_main_port(settings)))
         return refuse(choice->why,
                       "node-name: this node needs a name of the form host or host:port");
     return GF_OK;
@@ -308,7 +309,7 @@ static int choose_options(const struct choice *choice)
     char text[GF_PEER_LIST_TEXT_MAX];
     int error = choose_durability(choice);
 
-    if (error == GF_OK && settings->port == 0)
+    if (error == GF_OK && gf_settings_main_port(settings) == 0)
         return refuse(choice->why, "port: a node of a cluster needs a TCP port");
     if (error == GF_OK)
         error = choose_names(choice);

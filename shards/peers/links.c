@@ -488,7 +488,8 @@ void gf_links_pulse(struct gf_links *links)
     snprintf(own->announced, sizeof(own->announced), "%s",
              settings->cluster_announce_ip[0] ? settings->cluster_announce_ip
                                               : settings->cluster_announce_hostname);
-    own->announced_port = settings->cluster_announce_port ? gf_cluster_port(peers->worker, 0) : 0;
+    own->announced_port =
+        gf_cluster_announced_port(settings) ? gf_cluster_port(peers->worker, 0) : 0;
     pulse.announced_port = own->announced_port;
     memcpy(pulse.announced, own->announced, sizeof(pulse.announced));
     for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++)

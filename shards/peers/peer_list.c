@@ -152,7 +152,7 @@ static bool has_first_label(const struct self *self, const struct gf_peer_name *
 
 static bool has_port(const struct self *self, const struct gf_peer_name *peer)
 {
-    return peer->port == self->settings->port;
+    return peer->port == gf_settings_main_port(self->settings);
 }
 
 /* A machine can listen only on its own addresses. */

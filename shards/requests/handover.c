@@ -69,7 +69,7 @@ static bool balance_moves(struct gf_conn *conn)
 
 void gf_handover_consider(struct gf_conn *conn)
 {
-    struct gf_driver *driver = conn->worker->core->driver;
+    struct gf_driver *driver = conn->driver;
 
     if (conn->moving) {
         gf_handover_try(conn);

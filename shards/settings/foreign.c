@@ -52,7 +52,6 @@ static const struct foreign {
     {.name = "stream-idmp-duration"},
     {.name = "stream-idmp-maxsize"},
     {.name = "tls-auth-clients-user"},
-    {.name = "tls-auto-reload-interval"},
     {.name = "use-exit-on-panic"},
     {.name = "vset-force-single-threaded-execution"},
     {.name = "watchdog-period"},

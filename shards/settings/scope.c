@@ -1,6 +1,8 @@
 /* The list of live options that each node has for itself. All other live options are shared. */
 #include "shards/settings/scope.h"
 
+#include <string.h>
+
 #include "core/assert.h"
 #include "shards/settings/settings.h"
 
@@ -10,12 +12,18 @@ static const size_t own_offsets[] = {
     offsetof(struct gf_settings, loglevel),
     offsetof(struct gf_settings, cluster_announce_ip),
     offsetof(struct gf_settings, cluster_announce_port),
+    offsetof(struct gf_settings, cluster_announce_tls_port),
     offsetof(struct gf_settings, cluster_announce_hostname),
 };
 
+bool gf_settings_is_of_tls(const struct gf_option *row)
+{
+    return strncmp(row->name, "tls_", strlen("tls_")) == 0;
+}
+
 bool gf_settings_is_shared(const struct gf_option *row)
 {
-    if (!row || row->when != GF_OPTION_LIVE)
+    if (!row || row->when != GF_OPTION_LIVE || gf_settings_is_of_tls(row))
         return false;
     for (size_t i = 0; i < GF_COUNT(own_offsets); i++) {
         if (row->offset == own_offsets[i])
@@ -33,4 +41,23 @@ bool gf_config_set_is_shared(const struct gf_bytes *words, uint32_t count)
             return true;
     }
     return false;
+}
+
+void gf_settings_take_own(struct gf_settings *to, const struct gf_settings *before,
+                          const struct gf_settings *after)
+{
+    size_t count;
+    const struct gf_option *rows = gf_settings_rows(&count);
+
+    for (const struct gf_option *row = rows; row < rows + count; row++) {
+        char number[GF_SETTINGS_VALUE_SIZE];
+        char why[256];
+        int error = GF_OK;
+
+        if (row->when == GF_OPTION_LIVE && !gf_settings_is_shared(row) &&
+            gf_settings_differ(before, after, row))
+            error =
+                gf_settings_set(to, row, gf_settings_value(after, row, number), why, sizeof(why));
+        GF_ASSERT(error == GF_OK);
+    }
 }

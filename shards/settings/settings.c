@@ -50,6 +50,13 @@ static const struct gf_option_value gf_leaders_values[] = {
     {.name = NULL},
 };
 
+static const struct gf_option_value gf_tls_auth_values[] = {
+    {.name = "no", .value = GF_TLS_AUTH_NO},
+    {.name = "yes", .value = GF_TLS_AUTH_YES},
+    {.name = "optional", .value = GF_TLS_AUTH_OPTIONAL},
+    {.name = NULL},
+};
+
 static const struct gf_option_value gf_endpoint_values[] = {
     {.name = "ip", .value = GF_ENDPOINT_IP},
     {.name = "hostname", .value = GF_ENDPOINT_HOSTNAME},
@@ -251,7 +258,8 @@ static int check_durability(const struct gf_settings *settings, char *ret_why, s
 
 static bool is_apart(uint64_t port, const struct gf_settings *settings, uint64_t other)
 {
-    return port == 0 || (settings->port != 0 && port != settings->port && port != other);
+    return port == 0 ||
+           (gf_settings_main_port(settings) != 0 && port != settings->port && port != other);
 }
 
 int gf_settings_check(const struct gf_settings *settings, char *ret_why, size_t why_size)
@@ -262,8 +270,15 @@ int gf_settings_check(const struct gf_settings *settings, char *ret_why, size_t 
         snprintf(ret_why, why_size, "partitions: must be a power of two, for example 256");
         return GF_EINVAL;
     }
-    if (settings->port == 0 && settings->unixsocket[0] == '\0') {
-        snprintf(ret_why, why_size, "port: 0 turns TCP off, so it needs a unixsocket");
+    if (gf_settings_main_port(settings) == 0 && settings->unixsocket[0] == '\0') {
+        snprintf(ret_why, why_size,
+                 "port: 0 turns TCP off, so it needs a unixsocket or a tls-port");
+        return GF_EINVAL;
+    }
+    if (!is_apart(settings->tls_port, settings, settings->sentinel_port) ||
+        !is_apart(settings->tls_port, settings, settings->balancer_port)) {
+        snprintf(ret_why, why_size,
+                 "tls-port: another option has that port; for TLS alone, set port 0");
         return GF_EINVAL;
     }
     if (!is_apart(settings->sentinel_port, settings, settings->balancer_port) ||

@@ -12,6 +12,7 @@
 #include "core/log.h"
 #include "core/option.h"
 #include "core/options.def"
+#include "core/tls_context.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/options.def"
 #include "protocol/options.def"
@@ -55,6 +56,12 @@ struct gf_settings {
     /* No option sets this. The simulator's nodes play other releases (map/release.h); or NULL. */
     const struct gf_release *release;
 };
+
+/* gf_settings_main_port - where peers and probes find the node; 0: it has no TCP. */
+static inline uint16_t gf_settings_main_port(const struct gf_settings *settings)
+{
+    return (uint16_t)(settings->port != 0 ? settings->port : settings->tls_port);
+}
 
 /* gf_settings_rows - the table behind flags, file, CONFIG and the reference page. */
 const struct gf_option *gf_settings_rows(size_t *ret_count);

@@ -4,7 +4,8 @@
 The programs clients/failover.* get the ports of the nodes, and run until their input ends. Each of
 their clients writes new keys and reads them back. It prints a line for each attempt:
 `NAME ok KEY`, `NAME wrong KEY` or `NAME error TEXT`. Plain clients use the first port only.
-The variable MODES names the modes that take part.
+The variable MODES names the modes that take part. With TLS_CA they use TLS, and show TLS_CERT and TLS_KEY
+if those are set; the program for go-redis does not.
 """
 
 import collections
@@ -18,6 +19,7 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from e2e.cluster_nodes import Cluster                   # noqa: E402
 from e2e.spread_nodes import Spread, share              # noqa: E402
+from support.certificates import Certificate, Setup     # noqa: E402
 from support.fixture import eventually, run, shell      # noqa: E402
 from support.node import INSTALLED, SOURCES, install    # noqa: E402
 from support.resp import plain                          # noqa: E402
@@ -40,16 +42,17 @@ class Failovers(unittest.TestCase):
                                       "GOCACHE": os.path.join(GO_BUILD, "cache")})
         self.assertEqual(status, 0, errors)
 
-    def start_all(self, nodes, *modes):
-        self.lines = {kind: {f"{library}/{mode}": [] for library in LIBRARIES for mode in modes}
+    def start_all(self, nodes, *modes, **tls):
+        end = -1 if tls else None   # go-redis is the last
+        self.lines = {kind: {f"{library}/{mode}": [] for library in LIBRARIES[:end] for mode in modes}
                       for kind in ("ok", "wrong", "error")}
-        for program in PROGRAMS:
-            self.start(program + [str(node.port) for node in nodes], modes)
+        for program in PROGRAMS[:end]:
+            self.start(program + [str(node.port) for node in nodes], {"MODES": " ".join(modes), **tls})
         self.all_go_on("the start")
 
-    def start(self, command, modes):
+    def start(self, command, variables):
         process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                   text=True, env={**os.environ, "MODES": " ".join(modes)})
+                                   text=True, env={**os.environ, **variables})
 
         def read():
             with process:
@@ -103,6 +106,31 @@ class Failovers(unittest.TestCase):
             cluster.wait_ready()
         self.all_go_on("a rolling restart")
         self.check_writes(first)
+
+    def check_tls(self, tls, rule, **shown):
+        cluster = self.enterContext(Cluster("--cluster-enabled", "yes", "--tls-auto-reload-interval", 1,
+                                            "--tls-auth-clients", rule, cores=2, secret=True, start=False))
+        cluster.start_with_tls(tls)
+        cluster.wait_ready()
+        leader = cluster.wait_leader()
+        self.start_all((*cluster.others(leader), leader), "plain", "cluster", "sentinel", TLS_CA=tls.ca.path, **shown)
+
+        tls.swap(Certificate(tls.ca))
+        for node in cluster:
+            node.wait_log(f"with certificate {tls.server.serial}")
+        self.all_go_on("a new certificate")
+        self.assertEqual(self.seen("error"), {})
+
+        leader.kill()
+        self.all_go_on("a crash of the leader")
+        self.check_writes(cluster.wait_leader(leader))
+
+    def test_tls(self):
+        self.check_tls(Setup(), "no")
+
+    def test_tls_with_certificates_of_clients(self):
+        tls = Setup()
+        self.check_tls(tls, "yes", TLS_CERT=tls.client.path, TLS_KEY=tls.client.key)
 
     def test_cluster_clients_of_a_spread_cluster(self):
         cluster = self.enterContext(Spread("--cluster-enabled", "yes", cores=(1, 2, 1)))

@@ -34,6 +34,7 @@ class Node(Server):
         self.options = list(options)
         self.name = f"127.0.0.1:{port}"
         self.paused = False
+        self.tls_context = None
         self._log_start = 0
         super().__init__(program or binary(), cores=cores, port=port, password=password, start=False)
 
@@ -42,6 +43,12 @@ class Node(Server):
         self._log_start = len(self.stderr())
         self.paused = False
         self.restart(*self.options, *options, ready=False)
+
+    def client(self, timeout=10.0):
+        client = super().client(timeout)
+        if self.tls_context:
+            client.begin_tls(self.tls_context)
+        return client
 
     def runs(self):
         return self.process is not None and self.process.poll() is None
@@ -138,6 +145,13 @@ class Cluster:
         for node in self.nodes:
             if not node.runs():
                 node.start()
+
+    def start_with_tls(self, tls):
+        """Without plain ports. `tls` is a support.certificates.Setup."""
+        for node in self.nodes:
+            node.options += ["--port", 0, "--tls-port", node.port, *tls.options]
+            node.tls_context = tls.context(tls.client)
+        self.start()
 
     def others(self, *nodes):
         return [node for node in self.nodes if node not in nodes]

@@ -337,7 +337,6 @@ class Starting(unittest.TestCase):
                 ("user alice on >secret ~* +@all", "There is one user.*requirepass"),
                 ("loadmodule /usr/lib/redis/rejson.so", "load-module"),
                 ("server_cpulist 0-3", "taskset -c"),
-                ("tls-port 6380", "There is no TLS"),
                 ("replicaof 10.0.0.1 6379", "Replicas come from the option peers"),
                 ("timeout 5 # seconds", "followed by a comment"),
                 ('unixsocket "path', "quote")):

@@ -126,6 +126,9 @@ class Client:
     def __exit__(self, *unused):
         self.close()
 
+    def begin_tls(self, context, **settings):
+        self.sock = context.wrap_socket(self.sock, server_hostname="localhost", **settings)
+
     def close(self):
         self.sock.close()
 

@@ -1,4 +1,5 @@
 // ioredis and node-redis in three modes. cluster_clients.py describes what this program does.
+import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import Redis from "ioredis";
 import { createClient, createCluster, createSentinel } from "redis";
@@ -6,6 +7,11 @@ import { createClient, createCluster, createSentinel } from "redis";
 const nodes = process.argv.slice(2).map((port) => ({ host: "127.0.0.1", port: Number(port) }));
 const script = "return redis.call('GET', KEYS[1])";
 const modes = process.env.MODES.split(" ");
+const [ca, cert, key] = ["TLS_CA", "TLS_CERT", "TLS_KEY"].map(
+  (name) => process.env[name] && readFileSync(process.env[name]),
+);
+const tls = ca && { ca, cert, key };
+const secure = (address) => ({ socket: { ...address, ...tls, tls: Boolean(tls) } });
 const ignore = () => {}; // the clients reconnect by themselves
 
 async function work(name, client, evaluate) {
@@ -30,9 +36,10 @@ async function work(name, client, evaluate) {
 process.stdin.on("end", () => process.exit()).resume();
 
 for (const [mode, make] of Object.entries({
-  plain: () => new Redis(nodes[0]),
-  cluster: () => new Redis.Cluster(nodes),
-  sentinel: () => new Redis({ name: "mymaster", sentinels: [...nodes] }),
+  plain: () => new Redis({ ...nodes[0], tls }),
+  cluster: () => new Redis.Cluster(nodes, { redisOptions: { tls } }),
+  sentinel: () =>
+    new Redis({ name: "mymaster", sentinels: [...nodes], tls, sentinelTLS: tls, enableTLSForSentinelMode: Boolean(tls) }),
 })) {
   if (!modes.includes(mode)) continue;
   const client = make();
@@ -41,9 +48,15 @@ for (const [mode, make] of Object.entries({
 }
 
 for (const [mode, make] of Object.entries({
-  plain: () => createClient({ socket: nodes[0] }),
-  cluster: () => createCluster({ rootNodes: nodes.map((socket) => ({ socket })) }),
-  sentinel: () => createSentinel({ name: "mymaster", sentinelRootNodes: nodes }),
+  plain: () => createClient(secure(nodes[0])),
+  cluster: () => createCluster({ rootNodes: nodes.map(secure), defaults: secure() }),
+  sentinel: () =>
+    createSentinel({
+      name: "mymaster",
+      sentinelRootNodes: nodes,
+      nodeClientOptions: secure(),
+      sentinelClientOptions: secure(),
+    }),
 })) {
   if (!modes.includes(mode)) continue;
   const client = make();

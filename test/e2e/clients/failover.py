@@ -16,6 +16,8 @@ NODES = [("127.0.0.1", int(port)) for port in sys.argv[1:]]
 MODES = os.environ["MODES"].split()
 RETRY = {"retry": Retry(ExponentialBackoff(cap=1, base=0.05), 10),
          "retry_on_error": [redis.ConnectionError]}
+TLS = {"ssl": True, "ssl_ca_certs": os.environ["TLS_CA"], "ssl_certfile": os.environ.get("TLS_CERT"),
+       "ssl_keyfile": os.environ.get("TLS_KEY")} if "TLS_CA" in os.environ else {}
 SCRIPT = "return redis.call('GET', KEYS[1])"
 
 
@@ -26,7 +28,7 @@ def say(*words):
 def cluster_client():
     """See docs/cluster.md. A spread cluster, which has no Sentinel, needs the default."""
     return redis.RedisCluster(startup_nodes=[ClusterNode(*node) for node in NODES],
-                              dynamic_startup_nodes="sentinel" not in MODES)
+                              dynamic_startup_nodes="sentinel" not in MODES, **TLS)
 
 
 def work(name, client):
@@ -47,9 +49,9 @@ def work(name, client):
 
 logging.disable()   # RedisCluster logs a traceback for each retry
 for item in {
-    "redis-py/plain": redis.Redis(*NODES[0], **RETRY),
+    "redis-py/plain": redis.Redis(*NODES[0], **RETRY, **TLS),
     "redis-py/cluster": cluster_client(),
-    "redis-py/sentinel": redis.Sentinel(NODES).master_for("mymaster", **RETRY),
+    "redis-py/sentinel": redis.Sentinel(NODES, sentinel_kwargs=TLS).master_for("mymaster", **RETRY, **TLS),
 }.items():
     if item[0].split("/")[1] in MODES:
         threading.Thread(target=work, args=item, daemon=True).start()

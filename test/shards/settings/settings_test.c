@@ -72,7 +72,7 @@ Test(settings, what_this_build_cannot_do_is_refused)
     refuse("save", "900 1",
            "only '' works in this build. The log is written anew when it gets long, and by BGSAVE: "
            "there are no other snapshots.");
-    refuse("tls-port", "6380", "only '0' works in this build. There is no TLS.");
+    refuse("log-format", "json", "only 'legacy' works in this build. Log lines have one format.");
     refuse("syslog-enabled", "maybe", "argument must be 'yes' or 'no'");
     set("syslog-enabled", "NO");
     set("save", "");
