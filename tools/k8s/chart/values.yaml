@@ -30,6 +30,12 @@ sentinelSecondPassword: ""
 # and optionally `second-password`, `sentinel-password` and `sentinel-second-password`.
 existingSecret: ""
 
+# TLS for clients, on their usual ports. Traffic between the pods is not encrypted.
+tls:
+  secretName: "" # of a Secret with `tls.crt` and `tls.key`, as cert-manager makes it; empty = no TLS
+  verifyClients: false # true = clients need a certificate that the Secret's `ca.crt` has signed
+  allowPlain: false # true = clients without TLS still get in, while they change over
+
 # Any options of docs/options.md. Put "yes", "no" and numbers in quotes.
 options:
   cores: "1"

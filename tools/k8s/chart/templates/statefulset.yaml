@@ -1,6 +1,7 @@
 {{- $name := .Release.Name }}
 {{- $size := int .Values.size }}
 {{- $secret := .Values.existingSecret | default $name }}
+{{- $tls := .Values.tls | default dict }}
 {{- if not (has $size (list 3 5)) }}
   {{- fail "size must be 3 or 5" }}
 {{- end }}
@@ -118,6 +119,21 @@ spec:
             - --sentinel-port=26379
             {{- end }}
             - --sigterm-keeps-majority=yes
+            {{- if $tls.secretName }}
+            {{- if $tls.allowPlain }}
+            - --tls-port=6390
+            {{- else }}
+            - --port=0
+            - --tls-port=6379
+            {{- end }}
+            - --tls-cert-file=/tls/tls.crt
+            - --tls-key-file=/tls/tls.key
+            {{- if $tls.verifyClients }}
+            - --tls-ca-cert-file=/tls/ca.crt
+            {{- else }}
+            - --tls-auth-clients=no
+            {{- end }}
+            {{- end }}
             {{- range $option, $value := .Values.options }}
             - {{ printf "--%s=%v" $option $value | toYaml }}
             {{- end }}
@@ -181,7 +197,14 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: secret, mountPath: /etc/gofish, readOnly: true}
+            {{- if $tls.secretName }}
+            - {name: tls, mountPath: /tls, readOnly: true}
+            {{- end }}
       volumes:
+        {{- with $tls.secretName }}
+        - name: tls
+          secret: {secretName: {{ . }}}
+        {{- end }}
         - name: secret
           secret:
             secretName: {{ $secret }}
