@@ -12,7 +12,7 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 import pubsub                                                                 # noqa: E402
 import tracking                                                               # noqa: E402
-from spread_nodes import Scattering, Spread, share                            # noqa: E402
+from spread_nodes import COPIES_COUNT, Scattering, Spread, share              # noqa: E402
 from support import resp                                                      # noqa: E402
 from support.fixture import affordable, eventually, run                       # noqa: E402
 from support.resp import OK, bulk, number, plain                              # noqa: E402
@@ -273,6 +273,15 @@ class Changes(Listening, unittest.TestCase):
             values = {key: b"%d" % writer.call("INCR", key).value for key in self.KEYS}
             for at, cache in enumerate(caches):
                 self.assertTrue(eventually(lambda: not cache.stale(values)), (change, at))
+
+
+class Silence(Listening, unittest.TestCase):
+    def setUp(self):
+        # A publisher waits for two timeouts, and a node with copies is given up after three.
+        # The short pause must end in between, also on a busy machine.
+        self.server = self.enterContext(Spread(cores=(2, 1, 1, 2), size=4, partitions=16,
+                                               election_ms=2500 if COPIES_COUNT > 1 else 500))
+        self.server.wait_settled()
 
     def test_a_silent_node_holds_up_publishers_once(self):
         """Its subscribers get all messages after a short pause, and are closed after a long one."""
