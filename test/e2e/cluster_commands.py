@@ -47,9 +47,12 @@ class Case(unittest.TestCase):
         self.assertTrue(eventually(condition, 30))
 
     def settle(self):
-        """Every node sees the same leader, and all nodes in good health."""
+        """Every node sees the same leader, and all nodes in good health. None is behind: a
+        follower looks healthy until it hears of the leader's first commits."""
         def all_agree():
             self.leader = self.cluster.wait_leader()
+            if sum(",behind=0," in line for line in info(self.leader).values()) < 3:
+                return False
             return all(status == 0 and text.startswith(f"{self.leader.name} has led")
                        for status, text in map(tool, self.cluster))
 
