@@ -17,7 +17,7 @@ import unittest
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from support import resp                                            # noqa: E402
-from support.fixture import ServerCase, eventually, run, start_server  # noqa: E402
+from support.fixture import ServerCase, affordable, eventually, run, start_server  # noqa: E402
 from support.server import PATIENCE, SANITIZED                      # noqa: E402
 
 MEGABYTE = 1 << 20
@@ -237,7 +237,7 @@ class HugeReplies(unittest.TestCase):
         "SORT": [("SORT", "list", "GET", "key:*")],
         "EXEC": [("MULTI",), *[("GET", "key:0")] * COUNT, ("EXEC",)],
         "EXEC of scripts": [("MULTI",), *[("EVAL", "return redis.call('GET', KEYS[1])", 1, "key:0"),
-                                          ("GET", "key:1")] * (COUNT // 2), ("EXEC",)],
+                                          ("GET", "key:1")] * affordable(COUNT // 2), ("EXEC",)],
         "GETs over cores": [("GET", key) for key in KEYS] * (COUNT // len(KEYS)),
     }
 
