@@ -196,7 +196,8 @@ bool gf_machine_lets_pin(void)
 
 #define GIVE_WAY_NICE 5 /* a quarter of a CPU that a core keeps busy */
 
-/* A filter of system calls may end the process for these, unless it has let the core be pinned. */
+/* A seccomp filter may kill the process for these calls. One that has allowed pinning is taken
+ * to allow them too. */
 void gf_thread_give_way(void)
 {
     cpu_set_t own, all;

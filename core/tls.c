@@ -5,6 +5,7 @@
  */
 #include "core/tls.h"
 
+#include <limits.h>
 #include <openssl/ssl.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -19,7 +20,7 @@ struct load {
     struct gf_tls_options options; /* owns its texts */
     struct gf_driver *driver;
     const struct gf_driver_ops *ops; /* a visit replaces those of the driver */
-    uint64_t digest;                 /* of the files; beforehand of those that need no context */
+    uint64_t digest;                 /* of the files; until they are read, of those in use, or 0 */
     SSL_CTX *context;                /* owned; NULL: the files are the same, or see `why` */
     struct gf_tls_certificates certificates;
     char why[GF_TLS_WHY_MAX];
@@ -57,11 +58,21 @@ static void load_deinit(struct load *load)
         SSL_CTX_free(load->context);
 }
 
-static void name_digest(void *context, const char *name)
+/* OpenSSL looks only at names like 1a2b3c4d.0. */
+static void ca_digest(void *context, const char *name)
 {
-    uint64_t *digest = context;
+    struct load *load = context;
+    char path[PATH_MAX];
+    char *data;
+    size_t size;
 
-    *digest = gf_hash64(name, strlen(name), *digest);
+    if (strspn(name, "0123456789abcdef") != 8 || name[8] != '.')
+        return;
+    snprintf(path, sizeof(path), "%s/%s", load->options.texts[GF_TLS_CA_DIR], name);
+    if (load->ops->file_read(load->driver, path, &data, &size) != GF_OK)
+        return;
+    load->digest = gf_hash64(data, size, gf_hash64(name, strlen(name), load->digest));
+    gf_free(GF_MEMORY_OTHER, data);
 }
 
 static void load_run(struct load *load)
@@ -69,10 +80,11 @@ static void load_run(struct load *load)
     struct gf_tls_files files = {0};
     char *blocks[GF_TLS_FILES_COUNT] = {0};
     const char *dir = load->options.texts[GF_TLS_CA_DIR];
-    uint64_t digest = 0;
+    uint64_t known_digest = load->digest;
 
+    load->digest = 0;
     if (dir[0])
-        files.errors[GF_TLS_CA_DIR] = load->ops->dir_list(load->driver, dir, name_digest, &digest);
+        files.errors[GF_TLS_CA_DIR] = load->ops->dir_list(load->driver, dir, ca_digest, load);
     for (int i = 0; i < GF_TLS_FILES_COUNT; i++) {
         const char *path = load->options.texts[i];
         size_t size = 0;
@@ -80,12 +92,11 @@ static void load_run(struct load *load)
         if (path[0])
             files.errors[i] = load->ops->file_read(load->driver, path, &blocks[i], &size);
         files.contents[i] = (struct gf_bytes){.data = size > 0 ? blocks[i] : "", .size = size};
-        digest = gf_hash64(files.contents[i].data, size, digest) | 1;
+        load->digest = gf_hash64(files.contents[i].data, size, load->digest) | 1;
     }
-    if (digest != load->digest)
+    if (load->digest != known_digest)
         load->context =
             gf_tls_context_create(&load->options, &files, &load->certificates, load->why);
-    load->digest = digest;
     for (int i = 0; i < GF_TLS_FILES_COUNT; i++) {
         if (blocks[i])
             OPENSSL_cleanse(blocks[i], files.contents[i].size);

@@ -25,8 +25,9 @@ struct gf_worker;
 int gf_encryption_configure(struct gf_server *server, const struct gf_settings *settings,
                             struct gf_driver *driver, char *ret_why, size_t why_size);
 
-/* gf_encryption_tick - core 0 has the files reloaded. gf_encryption_is_quiet - not right now. */
+/* gf_encryption_tick - on core 0, starts a reload of the files when one is due. */
 void gf_encryption_tick(struct gf_worker *worker);
+/* gf_encryption_is_quiet - this core has no reload under way. */
 bool gf_encryption_is_quiet(const struct gf_worker *worker);
 
 /* gf_encryption_recv_done - gets the first bytes of a connection, and passes them on. */

@@ -361,26 +361,32 @@ static bool is_about_listening(struct gf_bytes name)
            gf_settings_is_of_tls(option_of(name));
 }
 
-/* All values, tried on a copy of the settings. Answers what is wrong with the first bad one. */
+/* All values, tried on a copy of the settings. Answers what is wrong with a bad one.
+ * A later value may end a conflict, as when port and tls-port swap their numbers. */
 static bool values_are_good(struct gf_exec *x, struct rebind *rebind)
 {
     struct gf_settings settings;
     struct gf_bytes name = x->args->words[2];
-    char why[512];
+    char why[512] = "";
     int error = GF_OK;
 
     gf_settings_copy(&settings, &gf_session_of(x)->worker->settings);
-    for (uint32_t i = 2; i < x->args->count && error == GF_OK; i += 2) {
-        name = x->args->words[i];
-        rebind->loads_tls |= gf_settings_is_of_tls(option_of(name));
-        error =
-            gf_settings_set(&settings, option_of(name), x->args->words[i + 1], why, sizeof(why));
-        /* Ports are checked together, so that port and tls-port can swap their numbers. */
-        if (error == GF_OK && (i + 2 == x->args->count || !is_about_listening(name) ||
-                               !is_about_listening(x->args->words[i + 2])))
-            error = gf_settings_check(&settings, why, sizeof(why));
+    for (uint32_t i = 2; i < x->args->count; i += 2) {
+        const struct gf_option *row = option_of(x->args->words[i]);
+        char conflict[sizeof(why)] = "";
+
+        rebind->loads_tls |= gf_settings_is_of_tls(row);
+        error = gf_settings_set(&settings, row, x->args->words[i + 1], why, sizeof(why));
+        if (error != GF_OK) {
+            name = x->args->words[i];
+            break;
+        }
+        error = gf_settings_check(&settings, conflict, sizeof(conflict));
         if (error == GF_OK && has_peers(gf_session_of(x)->worker))
-            error = gf_access_check(&settings, why, sizeof(why));
+            error = gf_access_check(&settings, conflict, sizeof(conflict));
+        if (strcmp(conflict, why) != 0) /* this value has caused it */
+            name = x->args->words[i];
+        memcpy(why, conflict, sizeof(why));
     }
     for (uint32_t i = 2; i < x->args->count && error == GF_OK && !rebind->holds_busy; i += 2) {
         name = x->args->words[i];

@@ -259,6 +259,15 @@ class Options(Case):
         self.assertTrue(self.admits(self.context))
         self.assertNotIn("my word", self.server.stderr())
 
+    def test_a_ca_that_is_overwritten_in_the_directory_admits_nobody(self):
+        folder, other = os.path.dirname(self.tls.ca.path), Certificate()
+        openssl("rehash", folder)
+        self.start("--tls-ca-cert-file", "", "--tls-ca-cert-dir", folder, "--tls-auto-reload-interval", 1)
+        self.assertTrue(self.admits(self.context))
+        shutil.copy(other.path, self.tls.ca.path)
+        self.logs("new files are in use")
+        self.assertFalse(self.admits(self.context))
+
     def test_versions_ciphers_and_groups(self):
         self.tls.swap(Certificate(self.tls.ca, key=("-newkey", "rsa:2048")))
         self.start("--tls-ciphersuites", "TLS_AES_128_GCM_SHA256")
@@ -301,11 +310,12 @@ class Options(Case):
         sockets = shell(listening)[1]
         self.configure("tls-port", self.port, *(word.removeprefix("--") for word in self.tls.options))
         client = self.connect()
-        self.assertIn(b"for TLS alone", self.admin.call("CONFIG", "SET", "tls-port", self.server.port).value)
+        self.assertRegex(self.admin.call("CONFIG", "SET", "tls-port", self.server.port, "timeout", 0).value,
+                         b"'tls-port'.*for TLS alone")
         self.configure("tls-port", self.server.port, "port", 0)
         self.assertIn(b"only clients with TLS", self.connect_plain(self.server.port).call("PING").value)
         self.assertEqual(self.connect(port=self.server.port).call("PING"), PONG)
-        self.configure("tls-port", 0, "port", self.server.port)
+        self.configure("tls-port", 0, "timeout", 0, "port", self.server.port)
         self.assertEqual(self.connect_plain(self.server.port).call("PING"), PONG)
         self.assertEqual(client.call("PING"), PONG)
         self.assertIn("ino:", sockets)
