@@ -302,10 +302,11 @@ class Figures(unittest.TestCase):
         self.check(rdb_changes_since_last_save=0, replayed_commands=52)
 
     def test_rewrites(self):
+        self.check(aof_delayed_fsync=0)     # later it depends on the speed of the disk
         self.client.call("CONFIG", "SET", "command-slice-elements", 1)
         self.client.pipeline([("SET", f"k{i}", i) for i in range(5000)])
         self.client.call("SAVE")
-        self.check(aof_buffer_length=0, aof_delayed_fsync=0, rdb_last_cow_size=0)
+        self.check(aof_buffer_length=0, rdb_last_cow_size=0)
         self.check(aof_rewrites=0, rdb_last_bgsave_time_sec=-1, rdb_current_bgsave_time_sec=-1,
                    aof_last_rewrite_time_sec=-1, aof_current_rewrite_time_sec=-1)
         for count in (1, 2):
