@@ -2,12 +2,8 @@
 #pragma once
 
 #include "core/buf.h"
+#include "core/text.h"
 #include "modules/keyspace/dump.h"
-
-static inline struct gf_bytes gf_buf_bytes(const struct gf_buf *buf)
-{
-    return (struct gf_bytes){.data = buf->data ? buf->data : "", .size = buf->size};
-}
 
 /* gf_buf_take_chain - appends the chain's bytes, and empties it. */
 static inline void gf_buf_take_chain(struct gf_buf *buf, struct gf_chain *chain)
