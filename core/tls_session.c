@@ -3,6 +3,7 @@
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 #include <string.h>
 
 #include "core/core.h"
@@ -155,4 +156,54 @@ void gf_tls_session_deinit(struct gf_tls_session *session)
     SSL_free(session->ssl);
     BIO_meth_free(session->method);
     gf_buf_deinit(&session->out);
+}
+
+/* ---- the client's certificate ---------------------------------------------------------------- */
+
+static void name_add(const ASN1_STRING *name, struct gf_buf *out)
+{
+    unsigned char *text = NULL;
+    int size = ASN1_STRING_to_UTF8(&text, name);
+
+    if (size > 0 && !memchr(text, '\0', (size_t)size)) {
+        gf_buf_add(out, (struct gf_bytes){.data = (const char *)text, .size = (size_t)size});
+        gf_buf_add(out, GF_BYTES("\0"));
+    }
+    OPENSSL_free(text);
+}
+
+static void common_name_add(const X509_NAME *subject, struct gf_buf *out)
+{
+    int index = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+
+    if (index >= 0 && X509_NAME_get_index_by_NID(subject, NID_commonName, index) < 0)
+        name_add(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index)), out);
+}
+
+static void uris_add(const X509 *certificate, struct gf_buf *out)
+{
+    GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+
+    for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
+        const GENERAL_NAME *name = sk_GENERAL_NAME_value(names, i);
+
+        if (name->type == GEN_URI)
+            name_add(name->d.uniformResourceIdentifier, out);
+    }
+    GENERAL_NAMES_free(names);
+}
+
+bool gf_tls_session_names(const struct gf_tls_session *session, bool wants_uris, struct gf_buf *out)
+{
+    const X509 *certificate = SSL_get0_peer_certificate(session->ssl);
+
+    GF_ASSERT(session->state == GF_TLS_OPEN);
+    if (!certificate || SSL_get_verify_result(session->ssl) != X509_V_OK)
+        return false;
+    if (wants_uris)
+        uris_add(certificate, out);
+    else
+        common_name_add(X509_get_subject_name(certificate), out);
+    ERR_clear_error();
+    return true;
 }

@@ -45,3 +45,9 @@ void gf_tls_session_write(struct gf_tls_session *session, struct gf_bytes plain)
 void gf_tls_session_end(struct gf_tls_session *session, const char *failure);
 
 void gf_tls_session_deinit(struct gf_tls_session *session);
+
+/* gf_tls_session_names - appends the common name or the URIs of the client's certificate, with a
+ * zero byte behind each. It leaves out a name with a zero byte, and several common names.
+ * Returns false: there is no verified certificate. */
+bool gf_tls_session_names(const struct gf_tls_session *session, bool wants_uris,
+                          struct gf_buf *out);

@@ -530,3 +530,9 @@ const char *gf_tls_stream_failure(struct gf_driver *driver)
 {
     return stream_of(driver)->session.failure;
 }
+
+bool gf_tls_stream_names(struct gf_driver *driver, bool wants_uris, struct gf_buf *out)
+{
+    return state_of(stream_of(driver)) == GF_TLS_OPEN &&
+           gf_tls_session_names(&stream_of(driver)->session, wants_uris, out);
+}

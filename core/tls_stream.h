@@ -34,3 +34,6 @@ bool gf_tls_stream_is_in_handshake(struct gf_driver *driver);
 
 /* gf_tls_stream_failure - after the close: what went wrong with TLS; or NULL. */
 const char *gf_tls_stream_failure(struct gf_driver *driver);
+
+/* gf_tls_stream_names - as gf_tls_session_names; false, too, unless the session is open. */
+bool gf_tls_stream_names(struct gf_driver *driver, bool wants_uris, struct gf_buf *out);

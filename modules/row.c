@@ -35,3 +35,46 @@ uint32_t gf_command_counted_keys(const struct gf_bytes *words, uint32_t count, u
         ret_indexes[i] = at + 1 + i;
     return (uint32_t)keys;
 }
+
+/* spec_begin - the word at which a specification begins in this request; 0 = nowhere. */
+static int64_t spec_begin(const struct gf_key_spec *spec, const struct gf_args *request)
+{
+    if (spec->begin_keyword == NULL)
+        return spec->begin_index;
+    for (int64_t i = spec->begin_from > 0 ? spec->begin_from : 1; i < request->count; i++) {
+        if (gf_bytes_is(request->words[i], spec->begin_keyword))
+            return i + 1;
+    }
+    return 0;
+}
+
+/* spec_covers - whether the key in word `index` is in the range of a specification. */
+static bool spec_covers(const struct gf_key_spec *spec, const struct gf_args *request,
+                        int64_t index)
+{
+    int64_t begin = spec_begin(spec, request);
+    int64_t count;
+
+    if (begin == 0 || index < begin)
+        return false;
+    if (spec->counted)
+        return gf_bytes_parse_i64(request->words[begin], &count) && index - begin <= count;
+    return index <= (spec->last < 0 ? request->count : begin) + spec->last;
+}
+
+/* A key that no specification can locate, as the destination of SORT, belongs to the last one. */
+uint32_t gf_command_key_flags(const struct gf_command *row, const struct gf_bytes *words,
+                              uint32_t count, uint32_t index)
+{
+    const struct gf_args *request = &(struct gf_args){.words = words, .count = count};
+
+    if (row->find_key_flags != NULL)
+        return row->find_key_flags(request->words, request->count);
+    if (row->key_specs_count == 0)
+        return row->key_flags;
+    for (uint32_t i = 0; i + 1 < row->key_specs_count; i++) {
+        if (spec_covers(&row->key_specs[i], request, index))
+            return row->key_specs[i].flags;
+    }
+    return row->key_specs[row->key_specs_count - 1].flags;
+}

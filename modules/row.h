@@ -14,6 +14,10 @@
 uint32_t gf_command_keys(const struct gf_command *row, const struct gf_bytes *words, uint32_t count,
                          uint32_t *ret_indexes, uint32_t max);
 
+/* gf_command_key_flags - what the request does with the key in word `index`: enum gf_key_flag. */
+uint32_t gf_command_key_flags(const struct gf_command *row, const struct gf_bytes *words,
+                              uint32_t count, uint32_t index);
+
 /* gf_command_counted_keys - for find_keys of commands in which words[at] says how many keys follow
  * it (SINTERCARD, ZUNION, LMPOP). Returns 0 when it is no number or there are not so many words. */
 uint32_t gf_command_counted_keys(const struct gf_bytes *words, uint32_t count, uint32_t at,

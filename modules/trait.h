@@ -37,4 +37,11 @@ enum gf_trait {
     GF_TELLS_USE = 1u << 19, /* it tells when, or how often, its key was used */
     GF_TOUCHES = 1u << 20,   /* it counts as an access in spite of CLIENT NO-TOUCH */
     GF_FLUSHES = 1u << 21,
+
+    /* Users. */
+    GF_NAMES_DATABASES = 1u << 22, /* any number behind its keys is one */
+    GF_ALL_DATABASES = 1u << 23,
+    GF_NAMES_PATTERNS = 1u << 24, /* with GF_SUBSCRIBES */
+    GF_CHANGES_USERS = 1u << 25,
+    GF_UNWATCHES = 1u << 26,
 };

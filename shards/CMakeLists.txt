@@ -6,7 +6,10 @@ gf_library(shards
   tick.c
   worker.c
 
+  commands/acl_change.c
   commands/acl_command.c
+  commands/acl_log.c
+  commands/acl_review.c
   commands/auth_command.c
   commands/client_command.c
   commands/client_kill.c
@@ -292,6 +295,7 @@ gf_library(shards
   clients/listener.c
   clients/lobby.c
   clients/pause.c
+  clients/permit.c
   clients/ports.c
   clients/session_record.c
   clients/slow_event.c
@@ -314,6 +318,13 @@ gf_library(shards
   figures/slowlog.c
   figures/stats.c
   figures/timing.c
+
+  users/denials.c
+  users/edit.c
+  users/rights.c
+  users/selector.c
+  users/table.c
+  users/user.c
 
   placement/cluster_map.c
   placement/cuts.c
@@ -346,13 +357,14 @@ gf_library(shards
   map/scan_space.c
   map/slot.c
 
-  settings/default_user.c
+  settings/user_line.c
   settings/directive.c
   settings/foreign.c
   settings/loader.c
   settings/notify_flags.c
   settings/old_line.c
   settings/output_limit.c
+  settings/password.c
   settings/scope.c
   settings/secret.c
   settings/settings.c

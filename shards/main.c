@@ -148,7 +148,7 @@ static int serve(struct gf_settings *settings, struct start *start)
 
     if (error == GF_OK) {
         server.open_module = gf_plugin_open;
-        error = gf_server_load(&server, why, sizeof(why));
+        error = gf_server_load(&server, start->driver, why, sizeof(why));
         if (error != GF_OK)
             gf_server_deinit(&server);
     }

@@ -26,6 +26,7 @@
 #include "shards/placement/cluster_map.h"
 #include "shards/shutdown.h"
 #include "shards/spread/spread.h"
+#include "shards/users/edit.h"
 
 #define PORT_TRIES 20u /* while it is in use: a second in all */
 #define PORT_REST_NS 50000000u
@@ -245,6 +246,8 @@ static int server_open_data(struct gf_server *server, struct gf_driver *driver, 
         error = server_take_seat(server, driver, ret_why, why_size);
     else if (error == GF_OK)
         gf_move_plan(server, GF_MOVE_SINGLE);
+    if (error == GF_OK && !server->identity)
+        error = gf_access_read(server, driver, ret_why, why_size);
     if (error == GF_OK && datadir->is_flat && server->move == GF_MOVE_NONE && !is_blank(server)) {
         datadir->is_flat = false; /* this run appends to the logs */
         error = gf_datadir_change(&server->settings, datadir, driver, ret_why, why_size);
@@ -341,7 +344,8 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
     return GF_OK;
 }
 
-int gf_server_load(struct gf_server *server, char *ret_why, size_t why_size)
+int gf_server_load(struct gf_server *server, struct gf_driver *driver, char *ret_why,
+                   size_t why_size)
 {
     struct gf_bytes rest = gf_bytes_of(server->settings.load_module);
     struct gf_bytes word;
@@ -361,6 +365,11 @@ int gf_server_load(struct gf_server *server, char *ret_why, size_t why_size)
         error = gf_renaming_apply(server->plugins_newest->registry, &server->settings, ret_why,
                                   why_size);
     server->plugins = server->plugins_newest;
+    if (error == GF_OK)
+        error =
+            gf_users_seed(&server->settings, server->plugins->registry, driver, ret_why, why_size);
+    if (error == GF_OK)
+        gf_access_warn(server);
     return error;
 }
 

@@ -85,6 +85,7 @@ struct gf_server {
     uint16_t core_ports_first;             /* port of core 0; 0 = cores have no ports          */
     _Atomic uint64_t next_client;          /* last client id given out                         */
     _Atomic uint64_t next_slow;            /* last slow log id given out                       */
+    _Atomic uint64_t next_denial;          /* id of the next entry of ACL LOG                  */
     _Atomic uint64_t next_joint;           /* in a cluster: see log/open_joints.h              */
     _Atomic uint64_t next_setting;         /* last version of a setting given out              */
     _Atomic bool ports_busy;               /* a CONFIG SET of ports, bind or TLS is under way  */
@@ -124,8 +125,10 @@ struct gf_server {
 int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
                    struct gf_driver *driver, char *ret_why, size_t why_size);
 /* gf_server_load - before the cores run: the modules that --load-module names, without the commands
- * of --disabled-commands. open_module is set. GF_OK, or GF_EINVAL and why; deinit all the same. */
-int gf_server_load(struct gf_server *server, char *ret_why, size_t why_size);
+ * of --disabled-commands; then the users, whose rules name commands. open_module is set.
+ * GF_OK, or GF_EINVAL and why; deinit all the same. */
+int gf_server_load(struct gf_server *server, struct gf_driver *driver, char *ret_why,
+                   size_t why_size);
 void gf_server_deinit(struct gf_server *server);
 
 /* gf_server_thread - what the thread of one core does; gf_server_run starts these, the simulator

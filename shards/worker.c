@@ -13,6 +13,7 @@
 #include "shards/catalog/script_record.h"
 #include "shards/clients/listener.h"
 #include "shards/cluster/node.h"
+#include "shards/commands/client_command.h"
 #include "shards/commands/config_apply.h"
 #include "shards/commands/config_log.h"
 #include "shards/commands/conversion_record.h"
@@ -59,7 +60,8 @@ static const struct gf_request_hooks request_hooks = {
 
 static uint64_t keyless_size(const struct gf_worker *keeper)
 {
-    return gf_libraries_size(keeper) + gf_script_record_size(keeper);
+    return gf_libraries_size(keeper) + gf_script_record_size(keeper) +
+           strlen(keeper->settings.user);
 }
 
 static void keyless_rewrite(struct gf_worker *keeper)
@@ -87,6 +89,12 @@ static void keyless_forget(struct gf_worker *keeper)
     gf_config_log_forget(keeper);
 }
 
+static void keyless_replayed(struct gf_worker *keeper)
+{
+    gf_libraries_share(keeper);
+    gf_config_log_share(keeper);
+}
+
 static void keyless_adopt(struct gf_worker *worker, const struct gf_worker *keeper)
 {
     gf_libraries_adopt(worker, keeper);
@@ -98,7 +106,7 @@ static const struct gf_library_hooks library_hooks = {
     .rewrite = keyless_rewrite,
     .replay = keyless_replay,
     .forget = keyless_forget,
-    .replayed = gf_libraries_share,
+    .replayed = keyless_replayed,
     .adopt = keyless_adopt,
     .adopted = gf_libraries_adopted,
 };
@@ -124,6 +132,7 @@ static const struct gf_conn_hooks conn_hooks = {
     .resumed = gf_receive_resume,
     .sent = gf_pipeline_sent,
     .queued_size = gf_transaction_queued_size,
+    .describe = gf_client_describe,
     .check = gf_pipeline_check,
     .leave = conn_leave,
     .leave_count = GF_COUNT(conn_leave),
@@ -271,6 +280,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_client_memory_init(worker);
     gf_list_init(&worker->epoch.waiting);
     worker->cork_timer.fired = gf_conn_uncork_fired;
+    gf_denials_init(&worker->denials);
     gf_slowlog_init(&worker->slowlog);
     gf_listeners_init(worker, gf_handover_spread);
     worker->request_hooks = &request_hooks;
@@ -348,6 +358,8 @@ void gf_worker_deinit(struct gf_worker *worker)
         gf_free(GF_MEMORY_OTHER, worker->commands[i].histogram);
     gf_free(GF_MEMORY_OTHER, worker->commands);
     gf_free(GF_MEMORY_OTHER, worker->settings_versions);
+    gf_denials_trim(&worker->denials, 0);
+    gf_users_deinit(&worker->users);
     gf_slowlog_clear(&worker->slowlog);
     gf_free(GF_MEMORY_OTHER, worker->owned);
     gf_locks_deinit(&worker->locks);

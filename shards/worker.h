@@ -65,6 +65,8 @@
 #include "shards/settings/settings.h"
 #include "shards/txn/participant.h"
 #include "shards/txn/stamps.h"
+#include "shards/users/denials.h"
+#include "shards/users/table.h"
 
 struct gf_server;
 
@@ -164,6 +166,8 @@ struct gf_worker {
     struct gf_borrowing borrowing;
     struct gf_stamps stamps; /* when keys have changed, for reads without locks */
     struct gf_hot_keys hot_keys;
+    struct gf_users users;
+    struct gf_denials denials;
 
     const struct gf_request_hooks *request_hooks;
     const struct gf_txn_hooks *txn_hooks;

@@ -34,6 +34,7 @@ ROOMS = {
         "log": "what is kept on disk, and how it is read back",
         "memory": "maxmemory, expiry, work in the background",
         "figures": "counters, timings, the slow log",
+        "users": "users, and what they may do",
         "placement": "which node of a spread cluster owns which partition",
         "map": "which key is on which core, and who holds it",
         "settings": "options",

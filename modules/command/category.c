@@ -80,7 +80,8 @@ static bool row_is_in(const struct gf_command *row, const struct category *categ
     if ((row->flags & category->flags) != 0)
         return true;
     /* A container only leads to its subcommands; the group says what those do. */
-    return row->run != NULL && category->group != NULL && strcmp(row->group, category->group) == 0;
+    return row->run != NULL && category->group != NULL && row->group != NULL &&
+           strcmp(row->group, category->group) == 0;
 }
 
 uint32_t gf_command_categories(const struct gf_command *row)

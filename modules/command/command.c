@@ -142,48 +142,6 @@ static enum gf_message_id keys_complaint(const struct gf_command *row,
     return GF_MSG_NONE;
 }
 
-/* spec_begin - the word at which a specification begins in this request; 0 = nowhere. */
-static int64_t spec_begin(const struct gf_key_spec *spec, const struct gf_args *request)
-{
-    if (spec->begin_keyword == NULL)
-        return spec->begin_index;
-    for (int64_t i = spec->begin_from > 0 ? spec->begin_from : 1; i < request->count; i++) {
-        if (gf_bytes_is(request->words[i], spec->begin_keyword))
-            return i + 1;
-    }
-    return 0;
-}
-
-/* spec_covers - whether the key in word `index` is in the range of a specification. */
-static bool spec_covers(const struct gf_key_spec *spec, const struct gf_args *request,
-                        int64_t index)
-{
-    int64_t begin = spec_begin(spec, request);
-    int64_t count;
-
-    if (begin == 0 || index < begin)
-        return false;
-    if (spec->counted)
-        return gf_bytes_parse_i64(request->words[begin], &count) && index - begin <= count;
-    return index <= (spec->last < 0 ? request->count : begin) + spec->last;
-}
-
-/* key_flags_of - what the request does with the key in word `index`. A key that no specification
- * can locate, as the destination of SORT, belongs to the last one. */
-static uint32_t key_flags_of(const struct gf_command *row, const struct gf_args *request,
-                             uint32_t index)
-{
-    if (row->find_key_flags != NULL)
-        return row->find_key_flags(request->words, request->count);
-    if (row->key_specs_count == 0)
-        return row->key_flags;
-    for (uint32_t i = 0; i + 1 < row->key_specs_count; i++) {
-        if (spec_covers(&row->key_specs[i], request, index))
-            return row->key_specs[i].flags;
-    }
-    return row->key_specs[row->key_specs_count - 1].flags;
-}
-
 /* What GETKEYS and GETKEYSANDFLAGS are asked about, and what they found. */
 struct keys_query {
     struct gf_args request; /* the command line in question */
@@ -201,8 +159,9 @@ static void reply_keys(struct gf_reply *reply, const struct keys_query *query)
             gf_reply_array(reply, 2);
         gf_reply_bulk(reply, query->request.words[query->indexes[i]]);
         if (query->with_flags)
-            gf_command_reply_key_flags(
-                reply, key_flags_of(query->row, &query->request, query->indexes[i]));
+            gf_command_reply_key_flags(reply, gf_command_key_flags(query->row, query->request.words,
+                                                                   query->request.count,
+                                                                   query->indexes[i]));
     }
 }
 

@@ -14,7 +14,7 @@ void gf_command_help_run(struct gf_exec *x);
     {                                                                                              \
         .name = "HELP", .run = gf_command_help_run, .flags = GF_LOADING_OK | GF_STALE_OK,          \
         .arity = 2, .since = (since_), .group = (group_), .complexity = "O(1)",                    \
-        .summary = "Prints this help.",                                                            \
+        .summary = "Prints this help.", .categories = "-@pubsub",                                  \
     }
 
 /* gf_command_syntax - a row's name and arguments in one line, as HELP shows them; `text` holds

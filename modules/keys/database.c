@@ -84,7 +84,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "FLUSHALL", .run = flushall, .arity = -1, .merge = GF_MERGE_OK,
-        .traits = GF_FLUSHES,
+        .traits = GF_FLUSHES | GF_ALL_DATABASES,
         .flags = GF_WRITE | GF_ALL_KEYS | GF_DANGEROUS,
         .since = "1.0.0", .group = "server", .categories = "@keyspace",
         .complexity = "O(1); what the keys held is freed later, in slices",
@@ -95,6 +95,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "SWAPDB", .run = swapdb, .arity = 3, .merge = GF_MERGE_OK,
+        .traits = GF_NAMES_DATABASES,
         .flags = GF_WRITE | GF_FAST | GF_ALL_KEYS | GF_DANGEROUS,
         .since = "4.0.0", .group = "server", .categories = "@keyspace",
         .complexity = "O(P), P = partitions",

@@ -163,7 +163,7 @@ static const struct gf_command subcommands[] = {
     },
     {
         .name = "DIGEST", .run = debug_digest, .arity = 2, .merge = GF_MERGE_XOR,
-        .flags = DEBUG_KEYS_FLAGS | GF_ALL_KEYS,
+        .flags = DEBUG_KEYS_FLAGS | GF_ALL_KEYS, .traits = GF_ALL_DATABASES,
         .since = "1.0.0", .group = "server", .complexity = "O(N), N = everything there is",
         .summary = "A hash of all keys of all databases and what they hold.",
     },
@@ -178,7 +178,7 @@ static const struct gf_command subcommands[] = {
 
 static const struct gf_command commands[] = {
     {
-        .name = "DEBUG", .arity = -2,
+        .name = "DEBUG", .arity = -2, .categories = "@admin|@dangerous",
         .since = "1.0.0", .group = "server", .complexity = "As the subcommand's.",
         .summary = "For tests: off unless enable-debug-command says so.",
         .subcommands = subcommands, .subcommands_count = GF_COUNT(subcommands),

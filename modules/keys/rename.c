@@ -13,6 +13,7 @@
 #include "modules/module.h"
 #include "modules/place.h"
 #include "modules/store.h"
+#include "modules/trait.h"
 
 /* False when there is no memory; nothing has changed then, and the value is still the caller's. */
 static bool place_give(struct gf_exec *x, const struct gf_place *to, struct gf_value *value,
@@ -249,6 +250,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "COPY", .run = copy, .flags = GF_WRITE | GF_GROWS | GF_SLICED, .arity = -3,
+        .traits = GF_NAMES_DATABASES,
         .key_first = 1, .key_last = 2, .key_step = 1,
         .key_specs = copy_keys, .key_specs_count = GF_COUNT(copy_keys),
         .since = "6.2.0", .group = "generic",
@@ -263,7 +265,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "MOVE", .run = move, .flags = GF_WRITE | GF_FAST | GF_TWO_DATABASES | GF_SLICED,
-        .arity = 3,
+        .traits = GF_NAMES_DATABASES, .arity = 3,
         .key_first = 1, .key_last = 1, .key_step = 1,
         .key_flags = GF_KEY_RW | GF_KEY_ACCESS | GF_KEY_UPDATE,
         .since = "1.0.0", .group = "generic", .complexity = "O(1)",

@@ -107,16 +107,17 @@ static int api_acl_check_cmd(lua_State *L)
     struct gf_lua_run *run = gf_lua_running(L);
     struct command command;
     const char *error = command_read(L, &command);
+    bool is_allowed = true;
     bool is_known;
 
     if (error)
         return gf_lua_error_raise(L, error);
     gf_lua_run_leave(run);
-    is_known = run->host->knows(run->host, command.words, command.count);
+    is_known = run->host->knows(run->host, command.words, command.count, &is_allowed);
     gf_lua_run_enter(run);
     if (!is_known)
         return gf_lua_error_raise(L, "ERR Invalid command passed to redis.acl_check_cmd()");
-    lua_pushboolean(L, true);
+    lua_pushboolean(L, is_allowed);
     return 1;
 }
 

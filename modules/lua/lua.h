@@ -41,8 +41,9 @@ struct gf_lua_host {
                             uint8_t resp);
     /* The reply has been converted. An error during the conversion skips this callback. */
     void (*release_reply)(struct gf_lua_host *host);
-    /* For redis.acl_check_cmd: a command of this name exists. */
-    bool (*knows)(struct gf_lua_host *host, const struct gf_bytes *words, uint32_t count);
+    /* For redis.acl_check_cmd: a command of this name exists; and the caller may run it. */
+    bool (*knows)(struct gf_lua_host *host, const struct gf_bytes *words, uint32_t count,
+                  bool *ret_is_allowed);
     /* redis.log; level 0 (debug) to 3 (warning). */
     void (*log)(struct gf_lua_host *host, int level, struct gf_bytes text);
     /* os.clock. */

@@ -164,7 +164,7 @@ static void share_done(struct gf_worker *keeper, struct gf_change *change)
 {
     gf_library_change_deinit((struct gf_library_change *)change);
     gf_free(GF_MEMORY_OTHER, change);
-    keeper->loading.shares = false;
+    keeper->loading.shares--;
 }
 
 void gf_libraries_share(struct gf_worker *keeper)
@@ -177,7 +177,7 @@ void gf_libraries_share(struct gf_worker *keeper)
     gf_library_change_init(change, keeper, GF_LIBRARY_APPEND, share_done);
     gf_library_set_add_all(&change->added, &keeper->catalog->libraries);
     change->change.decide = gf_change_spread; /* the keeper and its log have them already */
-    keeper->loading.shares = true;
+    keeper->loading.shares++;
     gf_change_start(keeper, &change->change);
 }
 

@@ -1,4 +1,4 @@
-/* Keeps the cluster's password and protected mode in force on a node that is behind. */
+/* Keeps users, passwords and protected mode in force on a node that is behind. */
 #include "shards/clients/access.h"
 
 #include <stdio.h>
@@ -7,12 +7,13 @@
 #include "core/alloc.h"
 #include "core/hash.h"
 #include "core/log.h"
+#include "core/text.h"
 #include "shards/clients/auth.h"
 #include "shards/clients/conn_log.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
-static const char *const names[] = {"requirepass", "protected-mode", "second-password"};
+static const char *const names[] = {"requirepass", "protected-mode", "second-password", "user"};
 
 static const struct gf_option *row_at(size_t index)
 {
@@ -22,24 +23,16 @@ static const struct gf_option *row_at(size_t index)
 int gf_access_check(const struct gf_settings *settings, char *ret_why, size_t why_size)
 {
     bool restricts = settings->requirepass[0] || settings->renamed_commands[0] ||
-                     settings->disabled_commands[0] || settings->tls_port != 0;
+                     settings->disabled_commands[0] || settings->tls_port != 0 ||
+                     settings->user[0] || settings->aclfile[0];
 
     if (!restricts || settings->cluster_secret_file[0])
         return GF_OK;
-    snprintf(ret_why, why_size,
-             "with a password, TLS, or renamed or disabled commands, all nodes need the same "
-             "--cluster-secret-file");
+    snprintf(
+        ret_why, why_size,
+        "with a password, users, TLS, or renamed or disabled commands, all nodes need the same "
+        "--cluster-secret-file");
     return GF_EINVAL;
-}
-
-void gf_access_note(struct gf_worker *worker, const struct gf_option *row, bool is_logged)
-{
-    uint32_t *logged = &worker->access.logged;
-
-    for (size_t i = 0; i < GF_COUNT(names); i++) {
-        if (row == row_at(i))
-            *logged = is_logged ? *logged | (1u << i) : *logged & ~(1u << i);
-    }
 }
 
 /* ---- the file ------------------------------------------------------------------------------ */
@@ -66,6 +59,27 @@ static struct gf_buf content_of(const struct gf_worker *worker)
     return content;
 }
 
+static void digest_renew(struct gf_worker *worker)
+{
+    struct gf_buf content = content_of(worker);
+
+    worker->access.digest =
+        content.size > 0 ? gf_hash64(content.data, content.size, worker->server->hash_seed) : 0;
+    gf_buf_deinit(&content);
+}
+
+void gf_access_note(struct gf_worker *worker, const struct gf_option *row, bool is_logged)
+{
+    uint32_t *logged = &worker->access.logged;
+
+    for (size_t i = 0; i < GF_COUNT(names); i++) {
+        if (row != row_at(i))
+            continue;
+        *logged = is_logged ? *logged | (1u << i) : *logged & ~(1u << i);
+        digest_renew(worker);
+    }
+}
+
 /* false: the content is damaged. */
 static bool content_apply(const struct gf_server *server, struct gf_settings *settings,
                           uint32_t *logged)
@@ -90,16 +104,49 @@ static bool content_apply(const struct gf_server *server, struct gf_settings *se
     return at == size;
 }
 
-/* Whoever puts a new password into the options must learn that it opens nothing. */
-static void warn_of_overruled(const struct gf_settings *own, const struct gf_settings *logged)
+/* A value in a form that does not depend on where it came from. */
+static uint64_t meaning_of(const struct gf_settings *settings, const struct gf_option *row)
 {
+    char number[GF_SETTINGS_VALUE_SIZE];
+    char hidden[GF_PASSWORD_HIDDEN_SIZE];
+    struct gf_users users = {0};
+    struct gf_buf text = {0};
+    uint64_t digest;
+
+    if (gf_settings_is_users(row) && gf_users_update(&users, settings))
+        gf_users_format(&users, "", "\n", &text);
+    else
+        gf_buf_add(&text, gf_password_hide(row, gf_settings_value(settings, row, number), hidden));
+    digest = gf_hash64(gf_buf_bytes(&text).data, text.size, 0);
+    gf_users_deinit(&users);
+    gf_buf_deinit(&text);
+    return digest;
+}
+
+/* Whoever puts a new password into the options must learn that it opens nothing. */
+void gf_access_warn(const struct gf_server *server)
+{
+    const struct gf_settings *own = &server->settings;
+    struct gf_settings stored;
+    uint32_t logged = 0;
+
+    gf_settings_copy(&stored, own);
+    (void)content_apply(server, &stored, &logged); /* it was checked */
     for (size_t i = 0; i < GF_COUNT(names); i++) {
-        if (gf_settings_differ(own, logged, row_at(i)))
+        if (!(logged & (1u << i)) || meaning_of(own, row_at(i)) == meaning_of(&stored, row_at(i)))
+            continue;
+        if (!gf_settings_is_users(row_at(i)))
             gf_log_line(GF_LOG_WARNING,
                         "cluster: %s of this node's options is ignored: CONFIG SET has given the "
                         "cluster another value, and only CONFIG SET can change that",
                         names[i]);
+        else if (own->user[0])
+            gf_log_line(GF_LOG_WARNING, "the users of the options are ignored, because the log has "
+                                        "others; change those with ACL SETUSER or ACL LOAD");
     }
+    if (own->acl_rescue)
+        gf_log_line(GF_LOG_WARNING, "acl-rescue: local clients may do everything, without AUTH");
+    gf_settings_deinit(&stored);
 }
 
 int gf_access_read(struct gf_server *server, struct gf_driver *driver, char *ret_why,
@@ -114,10 +161,8 @@ int gf_access_read(struct gf_server *server, struct gf_driver *driver, char *ret
     gf_settings_copy(&trial, &server->settings);
     if (error == GF_OK && !content_apply(server, &trial, &logged))
         error = GF_ECORRUPT;
-    if (error == GF_OK)
-        warn_of_overruled(&server->settings, &trial);
     if (error == GF_OK || error == GF_ENOENT)
-        error = gf_access_check(&trial, ret_why, why_size);
+        error = server->identity ? gf_access_check(&trial, ret_why, why_size) : GF_OK;
     else
         snprintf(ret_why, why_size, "dir: cannot read %s/access: %s", trial.dir,
                  gf_error_text(error));
@@ -130,18 +175,14 @@ void gf_access_init(struct gf_worker *worker)
     struct gf_access *access = &worker->access;
 
     (void)content_apply(worker->server, &worker->settings, &access->logged); /* it was checked */
+    digest_renew(worker);
     access->stored = gf_access_digest(worker);
     access->is_unconfirmed = gf_view_is_cluster(&worker->view);
 }
 
 uint64_t gf_access_digest(const struct gf_worker *worker)
 {
-    struct gf_buf content = content_of(worker);
-    uint64_t digest =
-        content.size > 0 ? gf_hash64(content.data, content.size, worker->server->hash_seed) : 0;
-
-    gf_buf_deinit(&content);
-    return digest;
+    return worker->access.digest;
 }
 
 bool gf_access_is_spreading(const struct gf_worker *worker)
@@ -178,8 +219,8 @@ void gf_access_store(struct gf_worker *worker)
         worker->access.stored = digest;
     else
         gf_log_line(GF_LOG_WARNING,
-                    "cluster: cannot write %s: %s; the next start begins with the old password",
-                    path, gf_error_text(error));
+                    "cannot write %s: %s; the next start begins with the old passwords", path,
+                    gf_error_text(error));
 }
 
 /* ---- passwords that differ between nodes --------------------------------------------------- */
@@ -191,8 +232,8 @@ static void digests_of(const struct gf_worker *worker, const struct gf_settings 
     const char *second =
         first[0] && settings->second_password[0] ? settings->second_password : first;
 
-    ret_digests[0] = gf_auth_digest(worker, gf_bytes_of(first));
-    ret_digests[1] = gf_auth_digest(worker, gf_bytes_of(second));
+    ret_digests[0] = gf_hash64(first, strlen(first), worker->server->hash_seed);
+    ret_digests[1] = gf_hash64(second, strlen(second), worker->server->hash_seed);
 }
 
 static bool includes(const uint64_t digests[2], uint64_t digest)
@@ -257,30 +298,18 @@ void gf_access_look(struct gf_worker *worker)
         gf_container(link, struct gf_conn, link)->session.is_provisional = false;
 }
 
-static bool admits_only_locals(const struct gf_settings *settings)
+void gf_access_review(struct gf_worker *worker)
 {
-    return settings->protected_mode && !settings->requirepass[0];
-}
-
-void gf_access_review(struct gf_worker *worker, const struct gf_settings *next)
-{
-    bool asks_again = strcmp(worker->settings.requirepass, next->requirepass) != 0 ||
-                      strcmp(worker->settings.second_password, next->second_password) != 0;
-    bool shuts_out = admits_only_locals(next) && !admits_only_locals(&worker->settings);
-    uint64_t digests[2];
-
-    if (!asks_again && !shuts_out)
-        return;
-    digests_of(worker, next, digests);
     for (struct gf_link *link = gf_list_peek_front(&worker->conns); link;
          link = gf_list_next(&worker->conns, link)) {
         struct gf_conn *conn = gf_container(link, struct gf_conn, link);
 
-        if (!conn->session.is_provisional || !gf_conn_is_open(conn))
+        if ((!conn->session.is_provisional && gf_view_is_cluster(&worker->view)) ||
+            !gf_conn_is_open(conn) || !gf_auth_is_stranger(conn))
             continue;
-        if (shuts_out && !gf_auth_is_local(conn))
+        if (gf_auth_keeps_out(conn))
             gf_conn_cut_off(conn, GF_INCIDENT_REFUSED, "protected-mode admits only local clients");
-        else if (asks_again && !includes(digests, conn->session.password_digest))
-            gf_auth_set(conn, false);
+        else
+            gf_auth_reset(conn);
     }
 }

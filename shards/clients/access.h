@@ -1,6 +1,7 @@
-/* The settings that decide who may use a cluster: requirepass, second-password and protected-mode.
+/* The settings that decide who may come in: user, requirepass, second-password and protected-mode.
  *
- * They can change through the log, and a node may be behind that log. Two things close the gap:
+ * They can change through the log; on a single node only `user` does. A node may be behind that
+ * log, or still be reading it. Two things close the gap:
  *
  * - The file `access` has the logged values that the node last knew. They hold from its start on.
  *   It consists of names and values, each with a zero byte at its end.
@@ -24,10 +25,11 @@ struct gf_settings;
 struct gf_view;
 struct gf_worker;
 
-/* Of one core; all zero on a single node. */
+/* Of one core. */
 struct gf_access {
     uint32_t logged;     /* a bit for each of the settings that the log has */
     bool is_unconfirmed; /* there is no leader, or it has other values */
+    uint64_t digest;     /* of the logged values */
     uint64_t stored;     /* the digest of the file, on the core that writes it */
 };
 
@@ -39,10 +41,13 @@ int gf_access_check(const struct gf_settings *settings, char *ret_why, size_t wh
 int gf_access_read(struct gf_server *server, struct gf_driver *driver, char *ret_why,
                    size_t why_size);
 
+/* gf_access_warn - logs which of the node's options the file overrules. */
+void gf_access_warn(const struct gf_server *server);
+
 /* gf_access_init - puts the values of the file into the core's settings. */
 void gf_access_init(struct gf_worker *worker);
 
-/* gf_access_note - whether the log has a value for `row`, which may be any option. */
+/* gf_access_note - whether the log has the core's value of `row`, which may be any option. */
 void gf_access_note(struct gf_worker *worker, const struct gf_option *row, bool is_logged);
 
 /* gf_access_store - writes the file if the values have changed, and blocks for that. */
@@ -64,5 +69,6 @@ bool gf_access_lacks_common_password(const struct gf_view *view);
 /* gf_access_look - the core's view has been renewed. */
 void gf_access_look(struct gf_worker *worker);
 
-/* gf_access_review - judges the provisional clients by the settings that come next. */
-void gf_access_review(struct gf_worker *worker, const struct gf_settings *next);
+/* gf_access_review - judges the provisional clients again, after a change from the log. On a
+ * single node, those are all that came in while it was loading. */
+void gf_access_review(struct gf_worker *worker);

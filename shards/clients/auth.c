@@ -4,64 +4,121 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "core/hash.h"
+#include "core/text.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
+#include "shards/clients/permit.h"
 #include "shards/placement/directory.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
-/* Looks at every byte of `given`, right or wrong. */
-static bool password_is(struct gf_bytes given, const char *wanted)
-{
-    size_t wanted_size = strlen(wanted);
-    unsigned difference = given.size != wanted_size;
+#define PASSWORD_SIZE_MAX (1u << 20) /* bytes that are hashed; no longer one can be right */
 
-    for (size_t i = 0; i < given.size; i++)
-        difference |= (unsigned char)given.data[i] ^ (unsigned char)wanted[i % (wanted_size + 1)];
-    return difference == 0;
+bool gf_auth_has_password(const struct gf_conn *conn)
+{
+    return conn->session.on_sentinel_port ? conn->worker->settings.sentinel_password[0] != '\0'
+                                          : !conn->worker->users.default_user->takes_any_password;
 }
 
-static const char *password_of(const struct gf_worker *worker, const struct gf_session *session)
+static bool is_open_to_all(const struct gf_worker *worker)
 {
-    return session->on_sentinel_port ? worker->settings.sentinel_password
-                                     : worker->settings.requirepass;
+    return worker->users.default_user->is_on && worker->users.default_user->takes_any_password;
 }
 
-bool gf_auth_needed(const struct gf_worker *worker, const struct gf_session *session)
+/* A client that gets in now may do so by an outdated password. */
+static bool is_behind(const struct gf_worker *worker)
 {
-    return password_of(worker, session)[0] != '\0';
-}
-
-bool gf_auth_is_provisional(const struct gf_worker *worker, const struct gf_session *session)
-{
-    if (session->on_sentinel_port)
-        return false;
     if (worker->directory)
         return gf_core_clock_ns(worker->core) >= worker->directory->lease_end_ns;
     return worker->access.is_unconfirmed;
 }
 
-uint64_t gf_auth_digest(const struct gf_worker *worker, struct gf_bytes password)
+/* A peer's connection stays authenticated, because the client's own node checks that. */
+static void session_become(struct gf_conn *conn, uint64_t user, bool authenticated)
 {
-    return gf_hash64(password.data, password.size, worker->server->hash_seed);
+    struct gf_session *session = &conn->session;
+    bool is_new = !session->authenticated || session->user != user;
+
+    if (is_new && user != GF_USER_UNCHECKED && !session->from_peer)
+        session->is_provisional = is_behind(conn->worker);
+    if (session->is_provisional && conn->worker->directory)
+        conn->attention |= GF_ATTENTION_ROUTE;
+    session->authenticated = conn->parser.authenticated = authenticated || session->from_peer;
+    session->password_digest = 0;
+    session->has_certificate = false;
+    conn->attention &= ~(uint32_t)GF_ATTENTION_AUTH;
+    if (!session->authenticated)
+        conn->attention |= GF_ATTENTION_AUTH;
+    gf_permit_bind(conn, user);
 }
 
-bool gf_auth_check(struct gf_conn *conn, struct gf_bytes user, struct gf_bytes password)
+void gf_auth_reset(struct gf_conn *conn)
 {
-    struct gf_worker *worker = conn->worker;
-    const char *wanted = password_of(worker, &conn->session);
-    const char *second = conn->session.on_sentinel_port ? worker->settings.sentinel_second_password
-                                                        : worker->settings.second_password;
-    bool right = !wanted[0] || password_is(password, wanted);
+    if (conn->session.on_sentinel_port)
+        session_become(conn, GF_USER_UNCHECKED, !gf_auth_has_password(conn));
+    else if (conn->worker->settings.acl_rescue && !conn->session.from_peer &&
+             gf_conn_is_open(conn) && gf_auth_is_local(conn))
+        session_become(conn, GF_USER_UNCHECKED, true);
+    else
+        session_become(conn, GF_USER_DEFAULT, is_open_to_all(conn->worker));
+}
 
-    right |= second[0] && password_is(password, second);
-    right = gf_bytes_equal(user, GF_BYTES("default")) && right;
-    worker->counters.passwords_wrong += !right;
-    if (right)
-        conn->session.password_digest = gf_auth_digest(worker, password);
-    else /* without the user name: it may be a password in the wrong place */
-        gf_conn_log(conn, GF_INCIDENT_AUTH_FAILED, "failed to authenticate");
-    return right;
+static uint64_t digest_of(const char *hash)
+{
+    return gf_hash64(hash, GF_PASSWORD_HASH_SIZE, 0);
+}
+
+static bool option_is(const char *value, const char *hash)
+{
+    return value[0] && gf_password_equal(gf_password_hash_of_option(gf_bytes_of(value)).text, hash);
+}
+
+static bool password_opens(const struct gf_conn *conn, const struct gf_user *user, const char *hash)
+{
+    const struct gf_settings *settings = &conn->worker->settings;
+
+    if (!conn->session.on_sentinel_port)
+        return user->is_on && (user->takes_any_password || gf_user_has_password(user, hash));
+    return user->id == GF_USER_DEFAULT &&
+           (!settings->sentinel_password[0] || option_is(settings->sentinel_password, hash) ||
+            option_is(settings->sentinel_second_password, hash));
+}
+
+static void failure_log(struct gf_conn *conn, enum gf_denial_reason reason, struct gf_bytes name)
+{
+    gf_permit_log(&(struct gf_permit_refusal){.denial.reason = reason, .user = name, .conn = conn});
+    /* Without the name: it may be a password in the wrong place. */
+    gf_conn_log(conn, GF_INCIDENT_AUTH_FAILED, "failed to authenticate");
+}
+
+bool gf_auth_log_in(struct gf_conn *conn, struct gf_bytes name, struct gf_bytes password)
+{
+    const struct gf_user *user = gf_users_find(&conn->worker->users, name);
+    struct gf_password_hash hash = gf_password_hash(gf_text_head(password, PASSWORD_SIZE_MAX));
+
+    if (!user || !password_opens(conn, user, hash.text)) {
+        failure_log(conn, GF_DENIED_AUTH, name);
+        return false;
+    }
+    session_become(conn, conn->session.on_sentinel_port ? GF_USER_UNCHECKED : user->id, true);
+    conn->session.password_digest = digest_of(hash.text);
+    return true;
+}
+
+void gf_auth_by_certificate(struct gf_conn *conn, struct gf_bytes names)
+{
+    if (conn->session.on_sentinel_port)
+        return;
+    for (struct gf_bytes rest = names; rest.size > 0;) {
+        const struct gf_user *user = gf_users_find(&conn->worker->users, gf_text_cut(&rest, '\0'));
+
+        if (user && user->is_on) {
+            session_become(conn, user->id, true);
+            conn->session.has_certificate = true;
+            return;
+        }
+    }
+    failure_log(conn, GF_DENIED_CERTIFICATE, gf_text_cut(&names, '\0'));
 }
 
 bool gf_auth_is_local(const struct gf_conn *conn)
@@ -86,26 +143,26 @@ bool gf_auth_is_local(const struct gf_conn *conn)
 /* With requirepass, an open sentinel-port is the operator's choice. */
 bool gf_auth_keeps_out(const struct gf_conn *conn)
 {
-    const struct gf_settings *settings = &conn->worker->settings;
-
-    return settings->protected_mode && !settings->requirepass[0] && conn->session.authenticated &&
-           !gf_auth_is_local(conn);
+    return conn->worker->settings.protected_mode && is_open_to_all(conn->worker) &&
+           conn->session.authenticated && !gf_auth_is_local(conn);
 }
 
-static bool has_shown(const struct gf_conn *conn, const char *password)
+static bool has_shown_password(const struct gf_session *session, const struct gf_user *user)
 {
-    return password[0] &&
-           conn->session.password_digest == gf_auth_digest(conn->worker, gf_bytes_of(password));
+    for (size_t at = 0; at < user->passwords.size; at += GF_PASSWORD_HASH_SIZE) {
+        if (digest_of(user->passwords.data + at) == session->password_digest)
+            return true;
+    }
+    return user->takes_any_password || session->has_certificate;
 }
 
 bool gf_auth_is_stranger(const struct gf_conn *conn)
 {
-    const struct gf_settings *settings = &conn->worker->settings;
+    const struct gf_session *session = &conn->session;
+    const struct gf_user *user = gf_users_find_id(&conn->worker->users, session->user);
 
-    if (!settings->requirepass[0])
-        return gf_auth_keeps_out(conn);
-    return conn->session.authenticated && !has_shown(conn, settings->requirepass) &&
-           !has_shown(conn, settings->second_password);
+    return session->authenticated && session->user != GF_USER_UNCHECKED &&
+           (!user || !user->is_on || !has_shown_password(session, user) || gf_auth_keeps_out(conn));
 }
 
 bool gf_auth_allows(const struct gf_conn *conn, uint64_t access)
@@ -121,29 +178,14 @@ bool gf_auth_allows(const struct gf_conn *conn, uint64_t access)
     return false;
 }
 
-void gf_auth_set(struct gf_conn *conn, bool authenticated)
-{
-    authenticated |= conn->session.from_peer; /* the client's own node checks that */
-    if (authenticated && !conn->session.authenticated)
-        conn->session.is_provisional = gf_auth_is_provisional(conn->worker, &conn->session);
-    if (conn->session.is_provisional && conn->worker->directory)
-        conn->attention |= GF_ATTENTION_ROUTE;
-    conn->session.authenticated = authenticated;
-    conn->parser.authenticated = authenticated;
-    if (authenticated)
-        conn->attention &= ~(uint32_t)GF_ATTENTION_AUTH;
-    else
-        conn->attention |= GF_ATTENTION_AUTH;
-}
-
 bool gf_auth_secret(const struct gf_bytes *words, uint32_t count, uint32_t index)
 {
     if (index == 0)
         return false;
     if (gf_bytes_is(words[0], "AUTH"))
         return true;
-    if (gf_bytes_is(words[0], "ACL")) /* refused, but a password all the same */
-        return count > 2 && index > 2 && gf_bytes_is(words[1], "SETUSER");
+    if (gf_bytes_is(words[0], "ACL"))
+        return index > 2 && gf_bytes_is(words[1], "SETUSER");
     if (!gf_bytes_is(words[0], "HELLO"))
         return false;
     /* HELLO version [AUTH user password] [SETNAME name]: also where the rest makes no sense. */

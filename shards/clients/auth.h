@@ -1,6 +1,7 @@
-/* Authentication, and access to restricted commands. There is one user, "default". Its password is
- * the option `requirepass` or `second-password`. The Sentinel's port has two options of its own.
- * Without a password, every client starts authenticated.
+/* Logging in, and access to restricted commands.
+ *
+ * A client begins as the user `default`, and is authenticated if that needs no password. The
+ * Sentinel's port has no users, but two passwords of its own.
  */
 #pragma once
 
@@ -10,27 +11,22 @@
 #include "core/bytes.h"
 
 struct gf_conn;
-struct gf_session;
-struct gf_worker;
 
-/* gf_auth_check - the name and password of the user; counts wrong ones. The time it takes says
- * nothing about how much of the password was right. */
-bool gf_auth_check(struct gf_conn *conn, struct gf_bytes user, struct gf_bytes password);
+/* gf_auth_reset - the state of a new client. */
+void gf_auth_reset(struct gf_conn *conn);
 
-/* gf_auth_digest - all members of a cluster get the same for one password. */
-uint64_t gf_auth_digest(const struct gf_worker *worker, struct gf_bytes password);
+/* gf_auth_log_in - false: the name or the password is wrong, and nothing has changed. The time that
+ * it takes says nothing about how much of the password was right. */
+bool gf_auth_log_in(struct gf_conn *conn, struct gf_bytes name, struct gf_bytes password);
 
-/* gf_auth_needed - the port of this session has a password. */
-bool gf_auth_needed(const struct gf_worker *worker, const struct gf_session *session);
+/* gf_auth_by_certificate - as the first of `names` that is a user and on. A zero byte ends each. */
+void gf_auth_by_certificate(struct gf_conn *conn, struct gf_bytes names);
 
-/* gf_auth_is_provisional - if the client gets in now, it may be by an outdated password. */
-bool gf_auth_is_provisional(const struct gf_worker *worker, const struct gf_session *session);
+/* gf_auth_has_password - AUTH without a name has something to check on this connection. */
+bool gf_auth_has_password(const struct gf_conn *conn);
 
 /* gf_auth_is_stranger - it is in, but would not get in the same way by the present settings. */
 bool gf_auth_is_stranger(const struct gf_conn *conn);
-
-/* gf_auth_set - from now on it is, or is not, authenticated. */
-void gf_auth_set(struct gf_conn *conn, bool authenticated);
 
 /* gf_auth_is_local - the client runs on this machine; the connection is open. */
 bool gf_auth_is_local(const struct gf_conn *conn);

@@ -5,6 +5,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "core/error.h"
+#include "shards/clients/permit.h"
 #include "shards/worker.h"
 
 /* The Sentinel's port may be open to anybody, so its requests stay small. */
@@ -68,6 +69,7 @@ struct gf_conn *gf_conn_open_on(struct gf_worker *worker, struct gf_driver *driv
         conn->attention |= GF_ATTENTION_ROUTE;
     if (session->no_touch)
         conn->attention |= GF_ATTENTION_NO_TOUCH;
+    gf_permit_bind(conn, session->user);
 
     gf_list_push_back(&worker->conns, &conn->link);
     count_conns(worker, !session->is_circuit);

@@ -98,6 +98,7 @@ struct gf_conn {
     bool is_in_doubt;   /* a reply is cut because its write may have happened   */
     uint32_t pins;      /* fanouts that will come back to it       */
     struct gf_session session;
+    struct gf_user *limits; /* its user, unless that may do everything; borrowed */
     struct gf_parser parser;
     struct gf_buf in;        /* bytes of an unfinished request, or of a stopped conn */
     uint64_t in_since_ns;    /* last progress of the unfinished request, or when the

@@ -3,6 +3,7 @@
 
 #include <stddef.h>
 
+struct gf_buf;
 struct gf_conn;
 struct gf_op;
 
@@ -14,6 +15,9 @@ struct gf_conn_hooks {
 
     /* Bytes of the commands that it has queued for EXEC. */
     size_t (*queued_size)(const struct gf_conn *conn);
+
+    /* Appends its line of CLIENT LIST. */
+    void (*describe)(struct gf_buf *out, struct gf_conn *conn);
 
     /* Part of gf_conn_check. */
     void (*check)(const struct gf_conn *conn);

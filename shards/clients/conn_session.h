@@ -25,7 +25,9 @@ struct gf_session {
     bool was_hasty; /* at any time since `failover` was set */
     bool monitor;
     enum gf_reply_mode reply_mode;
+    uint64_t user;            /* its id (users/user.h); set by gf_permit_bind */
     uint64_t password_digest; /* of the one that it has given; or 0 */
+    bool has_certificate;     /* ... that has logged it in */
     /* The latest when it connected or last sent WAIT: the view's leader_since_ms, or in a spread
      * cluster the map's loss_version. */
     uint64_t failover;

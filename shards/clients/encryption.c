@@ -3,7 +3,9 @@
 
 #include <stdio.h>
 
+#include "core/text.h"
 #include "core/tls_stream.h"
+#include "shards/clients/auth.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
 #include "shards/server.h"
@@ -68,6 +70,20 @@ static void recv_stop(struct gf_conn *conn)
     conn->driver->ops->recv_stop(conn->driver, &conn->recv);
 }
 
+/* The stream reports nothing before its handshake has ended. */
+static void stream_recv_done(struct gf_op *op, int result)
+{
+    struct gf_conn *conn = gf_container(op, struct gf_conn, recv.op);
+    int field = conn->worker->settings.tls_auth_clients_user;
+    struct gf_buf names = {0};
+
+    if (field != GF_CERTIFICATE_USER_OFF && gf_conn_is_open(conn) &&
+        gf_tls_stream_names(conn->session.tls, field == GF_CERTIFICATE_USER_URI, &names))
+        gf_auth_by_certificate(conn, gf_buf_bytes(&names));
+    gf_buf_deinit(&names);
+    pass_on(op, result);
+}
+
 /* Until the socket's own receive has stopped, the hello collects in `in`. The connection is held
  * meanwhile, so that nobody parses it. */
 static void hello_recv_done(struct gf_op *op, int result)
@@ -89,7 +105,7 @@ static void hello_recv_done(struct gf_op *op, int result)
     conn->session.tls = gf_tls_stream_create(conn->worker->server->tls, conn->handle, &conn->in);
     conn->driver = conn->session.tls;
     conn->receiving = conn->stopping_recv = false;
-    op->done = gf_lobby_recv_done;
+    op->done = stream_recv_done;
     gf_conn_start_receiving(conn);
 }
 

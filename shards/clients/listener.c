@@ -112,13 +112,12 @@ static void listener_accept_done(struct gf_op *op, int result)
     session = session_begin(worker);
     session.on_sentinel_port = listener->kind == LISTENER_SENTINEL_PORT;
     session.on_balancer_port = listener->kind == LISTENER_BALANCER_PORT;
-    session.authenticated = !gf_auth_needed(worker, &session);
-    session.is_provisional = gf_auth_is_provisional(worker, &session);
     session.on_core_port = listener->kind == LISTENER_CORE_PORT;
     session.on_unix_socket = listener->kind == LISTENER_UNIX;
     session.needs_tls = listener->needs_tls;
     worker->counters.connections_received++;
     conn = gf_conn_open(worker, result, &session);
+    gf_auth_reset(conn);
     if (is_over_maxclients(worker) || gf_auth_keeps_out(conn))
         gf_lobby_add(conn, may_be_peer || may_use_tls);
     else

@@ -5,8 +5,10 @@
 #include <string.h>
 
 #include "core/alloc.h"
+#include "core/text.h"
 #include "raft/seat.h"
 #include "shards/clients/conn.h"
+#include "shards/users/user.h"
 
 enum {
     NO_EVICT = 1,
@@ -16,7 +18,7 @@ enum {
     IS_LOCAL = 16,
     WAS_HASTY = 32,
     ON_BALANCER_PORT = 64, /* since version 2 */
-    FLAGS_ALL = 127,
+    HAS_USER = 128, /* the same; an older node refuses the record, and so runs nothing unchecked */
 };
 
 struct __attribute__((packed)) head {
@@ -35,6 +37,7 @@ static void write_text(const char *text, struct gf_buf *out)
 
 void gf_session_record_write(const struct gf_session *session, struct gf_buf *out)
 {
+    uint64_t user = session->user;
     struct head head = {
         .id = htole64(session->id),
         .db = htole32(session->db),
@@ -43,13 +46,17 @@ void gf_session_record_write(const struct gf_session *session, struct gf_buf *ou
         .flags = (uint8_t)(session->no_evict * NO_EVICT | session->no_touch * NO_TOUCH |
                            session->hasty * HASTY | session->read_only * READ_ONLY |
                            session->tunnel.is_local * IS_LOCAL | session->was_hasty * WAS_HASTY |
-                           session->on_balancer_port * ON_BALANCER_PORT),
+                           session->on_balancer_port * ON_BALANCER_PORT |
+                           (user != GF_USER_DEFAULT) * HAS_USER),
         .origin = session->tunnel.origin,
         .hops = session->tunnel.hops,
         .via = session->tunnel.via,
     };
 
     gf_buf_add(out, (struct gf_bytes){.data = (const char *)&head, .size = sizeof(head)});
+    user = htole64(user);
+    if (head.flags & HAS_USER)
+        gf_buf_add(out, (struct gf_bytes){.data = (const char *)&user, .size = sizeof(user)});
     write_text(session->peer, out);
     write_text(session->name, out);
     write_text(session->library_name, out);
@@ -80,12 +87,22 @@ static bool read_texts(struct gf_bytes rest, struct gf_session *session)
            read_text(&rest, GF_SESSION_TEXT_MAX, &session->library_version) && rest.size == 0;
 }
 
+static bool read_user(struct gf_bytes *rest, uint64_t *ret_user)
+{
+    if (rest->size < sizeof(*ret_user))
+        return false;
+    memcpy(ret_user, rest->data, sizeof(*ret_user));
+    *ret_user = le64toh(*ret_user);
+    *rest = gf_text_skip(*rest, sizeof(*ret_user));
+    return true;
+}
+
 static bool head_is_valid(const struct head *head, uint32_t databases)
 {
     return (int64_t)le64toh(head->id) > 0 && le32toh(head->db) < databases &&
            (head->resp == 2 || head->resp == 3) && head->reply_mode <= GF_REPLY_SKIP_NEXT &&
-           head->flags <= FLAGS_ALL && head->origin < GF_SEATS_MAX && head->via < GF_SEATS_MAX &&
-           head->hops > 0 && head->hops <= GF_TUNNEL_HOPS_MAX;
+           head->origin < GF_SEATS_MAX && head->via < GF_SEATS_MAX && head->hops > 0 &&
+           head->hops <= GF_TUNNEL_HOPS_MAX;
 }
 
 bool gf_session_record_read(struct gf_bytes record, uint32_t databases,
@@ -100,6 +117,7 @@ bool gf_session_record_read(struct gf_bytes record, uint32_t databases,
         return false;
     *ret_session = (struct gf_session){
         .id = le64toh(head.id),
+        .user = GF_USER_DEFAULT,
         .db = le32toh(head.db),
         .resp = head.resp,
         .reply_mode = (enum gf_reply_mode)head.reply_mode,
@@ -114,9 +132,9 @@ bool gf_session_record_read(struct gf_bytes record, uint32_t databases,
         .tunnel.hops = head.hops,
         .tunnel.via = head.via,
     };
-    record.data += sizeof(head);
-    record.size -= sizeof(head);
-    if (read_texts(record, ret_session))
+    record = gf_text_skip(record, sizeof(head));
+    if ((!(head.flags & HAS_USER) || read_user(&record, &ret_session->user)) &&
+        read_texts(record, ret_session))
         return true;
     gf_session_deinit(ret_session);
     return false;

@@ -1,7 +1,8 @@
 /* A client's session as bytes, for the other end of a tunnel (tunnel.h).
  *
- *     id (8) | db (4) | resp | reply mode | flags | origin | hops | via | four texts
+ *     id (8) | db (4) | resp | reply mode | flags | origin | hops | via | user (8) | four texts
  *
+ * The user is left out if it is `default`.
  * Numbers are little-endian. The texts end with a zero byte: the client's address, its name, and
  * the name and version of its library.
  */

@@ -1,120 +1,115 @@
-/* ACL, for a server with one user who may do everything.
- *
- * Queries describe that user. Adding a user or restricting this one is refused, because a rule that
- * is accepted but not enforced would be a security hole. The password is the option requirepass. It
- * is never shown, not even as a hash.
- */
+/* ACL: its rows, and the subcommands that only look. */
+#include "shards/commands/acl_command.h"
+
 #include "core/assert.h"
 #include "core/core.h"
+#include "core/text.h"
 #include "modules/command/category.h"
 #include "modules/command/command.h"
 #include "modules/registry.h"
-#include "shards/clients/auth.h"
+#include "modules/trait.h"
+#include "shards/clients/permit.h"
 #include "shards/requests/session.h"
 #include "shards/worker.h"
 
-#define USER "default"
 #define GENPASS_BITS 256 /* when nothing else is asked for */
 #define GENPASS_BITS_MAX 4096
 
+static const struct gf_users *users_of(struct gf_exec *x)
+{
+    return &gf_session_of(x)->worker->users;
+}
+
 static void acl_whoami(struct gf_exec *x)
 {
-    gf_reply_bulk_text(x->reply, USER);
+    gf_reply_bulk_text(x->reply, gf_permit_user_name(gf_session_of(x)->conn));
 }
 
 static void acl_users(struct gf_exec *x)
 {
-    gf_reply_array(x->reply, 1);
-    gf_reply_bulk_text(x->reply, USER);
-}
-
-static bool is_the_user(struct gf_bytes name)
-{
-    return gf_bytes_equal(name, GF_BYTES(USER));
+    gf_reply_array(x->reply, users_of(x)->count);
+    for (uint32_t i = 0; i < users_of(x)->count; i++)
+        gf_reply_bulk_text(x->reply, users_of(x)->by_name[i]->name);
 }
 
 static void acl_list(struct gf_exec *x)
 {
-    bool password = gf_auth_needed(gf_session_of(x)->worker, &gf_session_of(x)->conn->session);
+    struct gf_buf text = {0};
 
-    gf_reply_array(x->reply, 1);
-    gf_reply_bulk_text(x->reply, password ? "user " USER " on ~* &* +@all"
-                                          : "user " USER " on nopass ~* &* +@all");
+    gf_reply_array(x->reply, users_of(x)->count);
+    for (uint32_t i = 0; i < users_of(x)->count; i++) {
+        text.size = 0;
+        gf_user_format(users_of(x)->by_name[i], &text);
+        gf_reply_bulk_joined(x->reply, GF_BYTES("user "), gf_buf_bytes(&text));
+    }
+    gf_buf_deinit(&text);
+}
+
+/* Clients that read the fields by their places know no databases. */
+static uint32_t fields_count(const struct gf_selector *selector)
+{
+    return GF_RULES_KINDS - selector->rules[GF_RULES_DATABASES].has_all;
+}
+
+static void reply_selector(struct gf_reply *reply, const struct gf_selector *selector)
+{
+    static const struct {
+        const char *name;
+        enum gf_rule_kind kind;
+    } fields[] = {
+        {.name = "commands", .kind = GF_RULES_COMMANDS},
+        {.name = "keys", .kind = GF_RULES_KEYS},
+        {.name = "channels", .kind = GF_RULES_CHANNELS},
+        {.name = "databases", .kind = GF_RULES_DATABASES},
+    };
+
+    for (uint32_t i = 0; i < fields_count(selector); i++) {
+        struct gf_buf text = {0};
+
+        gf_selector_format_kind(selector, fields[i].kind, &text);
+        gf_reply_bulk_text(reply, fields[i].name);
+        gf_reply_bulk(reply, gf_text_skip(gf_buf_bytes(&text), text.size > 0));
+        gf_buf_deinit(&text);
+    }
 }
 
 static void acl_getuser(struct gf_exec *x)
 {
-    bool password = gf_auth_needed(gf_session_of(x)->worker, &gf_session_of(x)->conn->session);
+    const struct gf_user *user = gf_users_find(users_of(x), x->args->words[2]);
     struct gf_reply *reply = x->reply;
 
-    if (!is_the_user(x->args->words[2])) {
+    if (!user) {
         gf_reply_null(reply);
         return;
     }
-    gf_reply_map(reply, 6);
+    gf_reply_map(reply, 3 + fields_count(&user->selectors[0]));
     gf_reply_bulk_text(reply, "flags");
-    gf_reply_set(reply, password ? 1 : 2);
-    gf_reply_bulk_text(reply, "on");
-    if (!password)
+    gf_reply_set(reply, 1u + user->takes_any_password + (user->sanitizing != NULL));
+    gf_reply_bulk_text(reply, user->is_on ? "on" : "off");
+    if (user->takes_any_password)
         gf_reply_bulk_text(reply, "nopass");
+    if (user->sanitizing)
+        gf_reply_bulk_text(reply, user->sanitizing);
     gf_reply_bulk_text(reply, "passwords");
-    gf_reply_array(reply, 0);
-    gf_reply_bulk_text(reply, "commands");
-    gf_reply_bulk_text(reply, "+@all");
-    gf_reply_bulk_text(reply, "keys");
-    gf_reply_bulk_text(reply, "~*");
-    gf_reply_bulk_text(reply, "channels");
-    gf_reply_bulk_text(reply, "&*");
+    gf_reply_array(reply, user->passwords.size / GF_PASSWORD_HASH_SIZE);
+    for (size_t at = 0; at < user->passwords.size; at += GF_PASSWORD_HASH_SIZE)
+        gf_reply_bulk(reply, (struct gf_bytes){user->passwords.data + at, GF_PASSWORD_HASH_SIZE});
+    reply_selector(reply, &user->selectors[0]);
     gf_reply_bulk_text(reply, "selectors");
-    gf_reply_array(reply, 0);
-}
-
-static void acl_setuser(struct gf_exec *x)
-{
-    gf_reply_error(x->reply, GF_MSG_ACL_ONE_USER);
-}
-
-/* How many of them were removed: none. */
-static void acl_deluser(struct gf_exec *x)
-{
-    for (uint32_t i = 2; i < x->args->count; i++) {
-        if (is_the_user(x->args->words[i])) {
-            gf_reply_error(x->reply, GF_MSG_ACL_DEFAULT_STAYS);
-            return;
-        }
+    gf_reply_array(reply, user->selectors_count - 1);
+    for (uint32_t i = 1; i < user->selectors_count; i++) {
+        gf_reply_map(reply, fields_count(&user->selectors[i]));
+        reply_selector(reply, &user->selectors[i]);
     }
-    gf_reply_int(x->reply, 0);
 }
 
-static void acl_file(struct gf_exec *x)
-{
-    gf_reply_error(x->reply, GF_MSG_ACL_NO_FILE);
-}
-
-/* What is beyond the words of ACL LOG and GENPASS. */
+/* What is beyond the words of ACL CAT and GENPASS. */
 static bool too_many_words(struct gf_exec *x, uint32_t count_max)
 {
     if (x->args->count <= count_max)
         return false;
     gf_reply_error_format(x->reply, GF_MSG_SUBCOMMAND_WORDS, x->args->words[1], GF_BYTES("ACL"));
     return true;
-}
-
-/* Everybody may do everything, so nobody is ever refused by a rule. */
-static void acl_log(struct gf_exec *x)
-{
-    int64_t count;
-
-    if (too_many_words(x, 3))
-        return;
-    if (x->args->count == 2)
-        gf_reply_array(x->reply, 0);
-    else if (gf_bytes_is(x->args->words[2], "RESET"))
-        gf_reply_ok(x->reply);
-    else if (!gf_bytes_parse_i64(x->args->words[2], &count))
-        gf_reply_error(x->reply, GF_MSG_NOT_INTEGER);
-    else
-        gf_reply_array(x->reply, 0);
 }
 
 /* A digit for every four bits, begun ones included. */
@@ -143,16 +138,37 @@ static void acl_genpass(struct gf_exec *x)
     gf_reply_bulk(x->reply, (struct gf_bytes){.data = digits, .size = size});
 }
 
-/* user command word ...: the only one that may be refused is a command that is none. */
+static void reply_verdict(struct gf_exec *x, struct gf_user *user, const struct gf_command *row)
+{
+    struct gf_permit_refusal refusal = {
+        .request = gf_permit_request_of(gf_session_of(x)->conn, row, x->args->words + 3,
+                                        x->args->count - 3),
+        .user = gf_bytes_of(user->name),
+    };
+    struct gf_buf text = {0};
+
+    gf_rights_prepare(user, x->registry);
+    refusal.denial = gf_rights_check(user, &refusal.request);
+    if (refusal.denial.reason == GF_DENIED_NOTHING) {
+        gf_reply_ok(x->reply);
+        return;
+    }
+    gf_permit_explain(&refusal, &text);
+    gf_reply_bulk(x->reply, gf_buf_bytes(&text));
+    gf_buf_deinit(&text);
+}
+
+/* user command word ... */
 static void acl_dryrun(struct gf_exec *x)
 {
+    struct gf_user *user = gf_users_find(users_of(x), x->args->words[2]);
     const struct gf_bytes *words = &x->args->words[3];
     uint32_t count = x->args->count - 3;
     const struct gf_command *container = NULL;
     const struct gf_command *row;
     char name[64];
 
-    if (!is_the_user(x->args->words[2])) {
+    if (!user) {
         gf_reply_error_format(x->reply, GF_MSG_ACL_USER, x->args->words[2], GF_BYTES(""));
         return;
     }
@@ -165,7 +181,7 @@ static void acl_dryrun(struct gf_exec *x)
         gf_reply_error_format(x->reply, GF_MSG_WRONG_ARITY,
                               (struct gf_bytes){.data = name, .size = size}, GF_BYTES(""));
     } else {
-        gf_reply_ok(x->reply);
+        reply_verdict(x, user, row);
     }
 }
 
@@ -209,7 +225,7 @@ static void acl_cat(struct gf_exec *x)
 }
 
 #define ACL_FLAGS (GF_NOSCRIPT | GF_LOADING_OK | GF_STALE_OK)
-#define ACL_ADMIN (ACL_FLAGS | GF_ADMIN)
+#define ACL_ADMIN (ACL_FLAGS | GF_ADMIN | GF_HOME)
 
 static const struct gf_history getuser_history[] = {
     {.since = "6.2.0", .what = "Says the patterns of channels."},
@@ -230,9 +246,10 @@ static const struct gf_command subcommands[] = {
         GF_ARGS({.name = "category", .type = GF_ARG_STRING, .flags = GF_ARG_OPTIONAL}),
     },
     {
-        .name = "DELUSER", .run = acl_deluser, .flags = ACL_ADMIN, .arity = -3,
+        .name = "DELUSER", .run = gf_acl_deluser, .flags = ACL_ADMIN, .traits = GF_CHANGES_USERS,
+        .arity = -3,
         .since = "6.0.0", .group = "server", .complexity = "O(N) in the number of names",
-        .summary = "Removes users; there are none that could be removed.",
+        .summary = "Removes users, and closes their connections.",
         GF_ARGS({.name = "username", .type = GF_ARG_STRING, .flags = GF_ARG_MULTIPLE}),
     },
     {
@@ -251,39 +268,41 @@ static const struct gf_command subcommands[] = {
         GF_ARGS({.name = "bits", .type = GF_ARG_INTEGER, .flags = GF_ARG_OPTIONAL}),
     },
     {
-        .name = "GETUSER", .run = acl_getuser, .flags = ACL_ADMIN | GF_HOME, .arity = 3,
+        .name = "GETUSER", .run = acl_getuser, .flags = ACL_ADMIN, .arity = 3,
         .since = "6.0.0", .group = "server", .complexity = "O(1)",
-        .summary = "What a user may do. Passwords are not shown.",
+        .summary = "What a user may do, and the hashes of its passwords.",
         .history = getuser_history, .history_count = GF_COUNT(getuser_history),
         GF_ARGS({.name = "username", .type = GF_ARG_STRING}),
     },
     {
-        .name = "LIST", .run = acl_list, .flags = ACL_ADMIN | GF_HOME, .arity = 2,
+        .name = "LIST", .run = acl_list, .flags = ACL_ADMIN, .arity = 2,
         .since = "6.0.0", .group = "server", .complexity = "O(1)",
-        .summary = "The users with their rules: default, who may do everything.",
+        .summary = "The users with their rules.",
     },
     {
-        .name = "LOAD", .run = acl_file, .flags = ACL_ADMIN, .arity = 2,
+        .name = "LOAD", .run = gf_acl_load, .flags = ACL_ADMIN, .traits = GF_CHANGES_USERS,
+        .arity = 2,
         .since = "6.0.0", .group = "server", .complexity = "O(1)",
-        .summary = "An error: there is no file of users.",
+        .summary = "Replaces all users by those of the aclfile.",
     },
     {
-        .name = "LOG", .run = acl_log, .flags = ACL_ADMIN, .arity = -2,
+        .name = "LOG", .run = gf_acl_log, .flags = ACL_ADMIN, .arity = -2,
         .since = "6.0.0", .group = "server", .complexity = "O(1)",
-        .summary = "What users were refused by their rules: nothing.",
+        .summary = "The latest requests and logins that this node has denied.",
         GF_ARGS({.name = "operation", .type = GF_ARG_ONEOF, .flags = GF_ARG_OPTIONAL,
                  GF_ARGS({.name = "count", .type = GF_ARG_INTEGER},
                          {.name = "reset", .type = GF_ARG_TOKEN, .token = "RESET"})}),
     },
     {
-        .name = "SAVE", .run = acl_file, .flags = ACL_ADMIN, .arity = 2,
+        .name = "SAVE", .run = gf_acl_save, .flags = ACL_ADMIN, .arity = 2,
         .since = "6.0.0", .group = "server", .complexity = "O(1)",
-        .summary = "An error: there is no file of users.",
+        .summary = "Writes all users to the aclfile.",
     },
     {
-        .name = "SETUSER", .run = acl_setuser, .flags = ACL_ADMIN, .arity = -3,
+        .name = "SETUSER", .run = gf_acl_setuser, .flags = ACL_ADMIN, .traits = GF_CHANGES_USERS,
+        .arity = -3,
         .since = "6.0.0", .group = "server", .complexity = "O(1)",
-        .summary = "An error: this server has one user; requirepass is the password.",
+        .summary = "Makes a user, or changes its rules.",
         .history = setuser_history, .history_count = GF_COUNT(setuser_history),
         GF_ARGS({.name = "username", .type = GF_ARG_STRING},
                 {.name = "rule", .type = GF_ARG_STRING,
@@ -292,12 +311,12 @@ static const struct gf_command subcommands[] = {
     {
         .name = "USERS", .run = acl_users, .flags = ACL_ADMIN, .arity = 2,
         .since = "6.0.0", .group = "server", .complexity = "O(1)",
-        .summary = "The names of the users: default, the only one.",
+        .summary = "The names of the users.",
     },
     {
-        .name = "WHOAMI", .run = acl_whoami, .flags = ACL_FLAGS, .arity = 2,
+        .name = "WHOAMI", .run = acl_whoami, .flags = ACL_FLAGS | GF_HOME, .arity = 2,
         .since = "6.0.0", .group = "server", .complexity = "O(1)",
-        .summary = "The user of this connection: default, the only one.",
+        .summary = "The user of this connection.",
     },
     GF_HELP_ROW("6.0.0", "server"),
 };

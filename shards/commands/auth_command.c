@@ -21,18 +21,17 @@ static void auth(struct gf_exec *x)
         gf_reply_error(x->reply, GF_MSG_SYNTAX);
         return;
     }
-    if (x->args->count == 2 && !gf_auth_needed(session->worker, &session->conn->session)) {
+    if (x->args->count == 2 && !gf_auth_has_password(session->conn)) {
         gf_reply_error(x->reply, GF_MSG_NO_PASSWORD);
         return;
     }
     if (x->args->count == 3)
         user = gf_args_next(x->args);
     password = gf_args_next(x->args);
-    if (!gf_auth_check(session->conn, user, password)) {
+    if (!gf_auth_log_in(session->conn, user, password)) {
         gf_reply_error(x->reply, GF_MSG_WRONGPASS);
         return;
     }
-    gf_auth_set(session->conn, true);
     gf_reply_ok(x->reply);
 }
 
@@ -61,11 +60,10 @@ static bool hello_auth(struct gf_exec *x)
     struct gf_bytes user = gf_args_next(x->args);
     struct gf_bytes password = gf_args_next(x->args);
 
-    if (!gf_auth_check(session->conn, user, password)) {
+    if (!gf_auth_log_in(session->conn, user, password)) {
         gf_reply_error(x->reply, GF_MSG_WRONGPASS);
         return false;
     }
-    gf_auth_set(session->conn, true);
     return true;
 }
 

@@ -30,7 +30,11 @@ enum gf_client_type {
         .subcommands_count = GF_COUNT(rows),                                                       \
     }
 
+struct gf_buf;
 struct gf_conn;
+
+/* gf_client_describe - appends its line of CLIENT LIST. */
+void gf_client_describe(struct gf_buf *out, struct gf_conn *conn);
 
 /* gf_client_type_parse - "normal", "replica", ...; false when it is none of them. */
 bool gf_client_type_parse(struct gf_bytes word, enum gf_client_type *ret_type);

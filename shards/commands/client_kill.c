@@ -11,7 +11,8 @@
 
 /* Whom. All filters must fit. */
 struct kill_filter {
-    uint64_t id; /* 0 = any */
+    uint64_t id;   /* 0 = any */
+    uint64_t user; /* 0 = any */
     enum gf_client_type type;
     char *peer;      /* NULL = any; owned */
     char *local;     /* NULL = any; owned */
@@ -39,6 +40,10 @@ static bool kill_wants(const struct kill_fanout *kill, struct gf_conn *conn)
     if (conn->session.is_circuit || (conn == kill->fanout.conn && filter->spare_self))
         return false;
     if (filter->id != 0 && filter->id != conn->session.id)
+        return false;
+    if (filter->user != 0 &&
+        filter->user !=
+            (conn->session.user != GF_USER_UNCHECKED ? conn->session.user : GF_USER_DEFAULT))
         return false;
     if (!gf_client_is(conn, filter->type) || gf_conn_age_ms(conn) < filter->age_ms)
         return false;
@@ -133,8 +138,8 @@ static bool address_set(char **address, struct gf_bytes value)
 }
 
 /* One option with its value. GF_MSG_NONE, or what is wrong with it. */
-static enum gf_message_id filter_parse(struct kill_filter *filter, struct gf_bytes option,
-                                       struct gf_bytes value)
+static enum gf_message_id filter_parse(struct kill_filter *filter, const struct gf_users *users,
+                                       struct gf_bytes option, struct gf_bytes value)
 {
     int64_t number;
 
@@ -146,8 +151,9 @@ static enum gf_message_id filter_parse(struct kill_filter *filter, struct gf_byt
         if (!gf_client_type_parse(value, &filter->type))
             return GF_MSG_CLIENT_TYPE;
     } else if (gf_bytes_is(option, "USER")) {
-        if (!gf_bytes_equal(value, GF_BYTES("default")))
+        if (!gf_users_find(users, value))
             return GF_MSG_CLIENT_USER;
+        filter->user = gf_users_find(users, value)->id;
     } else if (gf_bytes_is(option, "ADDR") || gf_bytes_is(option, "LADDR")) {
         if (!address_set(gf_bytes_is(option, "ADDR") ? &filter->peer : &filter->local, value))
             return GF_MSG_OOM;
@@ -175,7 +181,9 @@ static bool kill_parse(struct gf_exec *x, struct kill_filter *filter)
     for (uint32_t i = 2; i < x->args->count && error == GF_MSG_NONE; i += 2) {
         bool last = i + 1 == x->args->count;
 
-        error = last ? GF_MSG_SYNTAX : filter_parse(filter, words[i], words[i + 1]);
+        error =
+            last ? GF_MSG_SYNTAX
+                 : filter_parse(filter, &gf_session_of(x)->worker->users, words[i], words[i + 1]);
         if (error == GF_MSG_CLIENT_TYPE || error == GF_MSG_CLIENT_USER)
             gf_reply_error_format(x->reply, error, words[i + 1], GF_BYTES(""));
         else if (error != GF_MSG_NONE)

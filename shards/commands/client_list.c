@@ -13,6 +13,7 @@
 #include "modules/registry.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/envelope.h"
+#include "shards/clients/permit.h"
 #include "shards/commands/client_command.h"
 #include "shards/messages/pubsub.h"
 #include "shards/requests/fanout_command.h"
@@ -127,7 +128,7 @@ static void add_state(struct gf_buf *out, const struct gf_conn *conn)
     add_text(out, part, NULL);
 }
 
-static void add_line(struct gf_buf *out, struct gf_conn *conn)
+void gf_client_describe(struct gf_buf *out, struct gf_conn *conn)
 {
     const struct gf_session *session = &conn->session;
     const struct gf_registry *registry = conn->worker->plugins->registry;
@@ -142,9 +143,10 @@ static void add_line(struct gf_buf *out, struct gf_conn *conn)
              gf_conn_peer(conn), gf_conn_local(conn), conn->handle);
     add_text(out, part, session->name);
     add_state(out, conn);
-    snprintf(part, sizeof(part), " user=default redir=%lld resp=%u lib-name=",
+    snprintf(part, sizeof(part), " redir=%lld resp=%u lib-name=",
              conn->tracking ? (long long)conn->tracking->redirect : -1, session->resp);
-    add_text(out, command, part);
+    add_text(out, command, " user=");
+    add_text(out, gf_permit_user_name(conn), part);
     add_text(out, "", session->library_name);
     add_text(out, " lib-ver=", session->library_version);
     add_text(out, "\n", NULL);
@@ -156,7 +158,7 @@ static void client_info(struct gf_exec *x)
     struct gf_buf text = {0};
 
     conn->session.active_ms = gf_conn_turn_ms(conn->worker);
-    add_line(&text, conn);
+    gf_client_describe(&text, conn);
     gf_reply_verbatim(x->reply, "txt", (struct gf_bytes){.data = text.data, .size = text.size});
     gf_buf_deinit(&text);
 }
@@ -214,7 +216,7 @@ static void list_on_core(struct gf_worker *worker, struct gf_fanout_command *fan
         if (!list_wants(list, conn))
             continue;
         GF_ASSERT(slot->rows_count < conns_count);
-        add_line(&slot->text, conn);
+        gf_client_describe(&slot->text, conn);
         slot->rows[slot->rows_count++] =
             (struct list_row){.id = conn->session.id, .line.size = slot->text.size - start};
     }

@@ -2,9 +2,10 @@
 #include "shards/commands/config_apply.h"
 
 #include "shards/catalog/catalog.h"
-#include "shards/clients/auth.h"
 #include "shards/clients/listener.h"
 #include "shards/clients/slow_event.h"
+#include "shards/commands/acl_command.h"
+#include "shards/commands/config_log.h"
 #include "shards/memory/footprint.h"
 #include "shards/messages/notify.h"
 #include "shards/requests/request.h"
@@ -23,15 +24,20 @@ static void worker_set_access(const struct gf_worker *worker, struct gf_keyspace
     context->lfu_decay_min = (uint32_t)worker->settings.lfu_decay_time;
 }
 
-static void authenticate_all(struct gf_worker *worker)
+void gf_worker_set_option(struct gf_worker *worker, const struct gf_option *row,
+                          struct gf_bytes value, uint64_t version)
 {
-    for (struct gf_link *link = gf_list_peek_front(&worker->conns); link;
-         link = gf_list_next(&worker->conns, link)) {
-        struct gf_conn *conn = gf_container(link, struct gf_conn, link);
+    size_t count;
+    uint64_t *latest = &worker->settings_versions[row - gf_settings_rows(&count)];
+    char why[512];
+    int error;
 
-        if (!conn->session.on_sentinel_port)
-            gf_auth_set(conn, true);
-    }
+    if (*latest > version)
+        return;
+    *latest = version;
+    error = gf_settings_set(&worker->settings, row, value, why, sizeof(why));
+    GF_ASSERT(error == GF_OK);
+    gf_config_log_add(worker, row);
 }
 
 void gf_worker_apply_settings(struct gf_worker *worker)
@@ -67,9 +73,7 @@ void gf_worker_apply_settings(struct gf_worker *worker)
         worker->attention |= GF_ATTENTION_TIMING;
     for (uint32_t i = 0; i < worker->owned_count; i++)
         worker_set_access(worker, &worker->partitions[worker->owned[i]]->context);
-    /* Without a password everybody may come in, also who came while there was one. */
-    if (settings->requirepass[0] == '\0')
-        authenticate_all(worker);
+    gf_acl_apply_settings(worker);
     gf_listeners_apply_settings(worker);
     gf_catalog_apply_settings(worker);
     gf_notify_apply(worker);

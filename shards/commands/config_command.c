@@ -27,7 +27,6 @@
 #include "shards/clients/encryption.h"
 #include "shards/clients/ports.h"
 #include "shards/commands/config_apply.h"
-#include "shards/commands/config_log.h"
 #include "shards/commands/role_command.h"
 #include "shards/log/upkeep.h"
 #include "shards/requests/fanout_command.h"
@@ -90,7 +89,9 @@ static uint64_t reply_setting(struct gf_exec *x, const char *name, const struct 
     if (!asked_name(x->args, gf_bytes_of(name), &asked))
         return 0;
     gf_reply_bulk(x->reply, asked);
-    if (row->offset == offsetof(struct gf_settings, maxclients))
+    if (gf_settings_is_users(row))
+        gf_reply_bulk_text(x->reply, ""); /* it takes the right to ACL LIST to see them */
+    else if (row->offset == offsetof(struct gf_settings, maxclients))
         gf_reply_bulk_int(x->reply, (int64_t)gf_listener_clients_max(gf_session_of(x)->worker));
     else
         gf_reply_bulk(x->reply,
@@ -144,22 +145,8 @@ struct config_set_fanout {
 
 static void config_set_apply(struct gf_worker *worker, const struct config_set_fanout *set)
 {
-    size_t rows_count;
-    const struct gf_option *rows = gf_settings_rows(&rows_count);
-    char why[512];
-
-    for (uint32_t i = 0; i < set->pairs_count; i++) {
-        const struct gf_option *row = set->pairs[i].row;
-        uint64_t *version = &worker->settings_versions[row - rows];
-
-        if (*version > set->version)
-            continue;
-        *version = set->version;
-        int error = gf_settings_set(&worker->settings, row, set->pairs[i].value, why, sizeof(why));
-
-        GF_ASSERT(error == GF_OK); /* the home core tried it */
-        gf_config_log_add(worker, row);
-    }
+    for (uint32_t i = 0; i < set->pairs_count; i++)
+        gf_worker_set_option(worker, set->pairs[i].row, set->pairs[i].value, set->version);
     if (set->rebind.ports)
         gf_listeners_replace(worker, &set->rebind.ports[worker->core->id]);
     gf_worker_apply_settings(worker);
@@ -276,6 +263,9 @@ static bool name_is_repeated(const struct gf_args *args, uint32_t index)
 /* All names: known, changeable, each once. Answers the first that is not. */
 static bool names_are_good(struct gf_exec *x)
 {
+    const struct gf_session *session = &gf_session_of(x)->conn->session;
+    bool is_adopted = session->is_circuit && session->user == GF_USER_UNCHECKED;
+
     for (uint32_t i = 2; i < x->args->count; i += 2) {
         struct gf_bytes name = x->args->words[i];
         const struct gf_option *row = option_of(name);
@@ -284,7 +274,7 @@ static bool names_are_good(struct gf_exec *x)
             gf_reply_error_format(x->reply, GF_MSG_CONFIG_UNKNOWN, name, GF_BYTES(""));
             return false;
         }
-        if (!gf_option_is_settable(row)) {
+        if (!gf_option_is_settable(row) && !(gf_settings_is_users(row) && is_adopted)) {
             refuse_name(x, name, "can't set immutable config");
             return false;
         }
@@ -408,6 +398,18 @@ static struct gf_bytes bytes_copy(struct gf_bytes bytes)
     return (struct gf_bytes){.data = copy, .size = bytes.size};
 }
 
+/* A cluster logs its passwords, so it keeps only their hashes. Version 1 cannot read those. */
+static struct config_pair pair_make(const struct gf_worker *worker, const struct gf_bytes *words)
+{
+    const struct gf_option *row = option_of(words[0]);
+    bool hides = has_peers(worker) && gf_view_has_version(&worker->view, 2);
+    char hidden[GF_PASSWORD_HIDDEN_SIZE];
+
+    return (struct config_pair){
+        .row = row,
+        .value = bytes_copy(hides ? gf_password_hide(row, words[1], hidden) : words[1])};
+}
+
 static void log_pair(struct gf_conn *conn, const struct config_pair *pair)
 {
     struct gf_bytes value = gf_settings_is_secret(pair->row) ? GF_BYTES("(redacted)") : pair->value;
@@ -468,10 +470,7 @@ static void config_set(struct gf_exec *x)
     set->pairs_count = count;
     set->pairs = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*set->pairs));
     for (uint32_t i = 0; i < count; i++) {
-        set->pairs[i] = (struct config_pair){
-            .row = option_of(x->args->words[2 + 2 * i]),
-            .value = bytes_copy(x->args->words[3 + 2 * i]),
-        };
+        set->pairs[i] = pair_make(fanout->worker, &x->args->words[2 + 2 * i]);
         if (fanout->conn->session.is_circuit)
             log_adopted(fanout->worker, &set->pairs[i]);
         else
@@ -498,7 +497,7 @@ static void config_resetstat(struct gf_exec *x)
     gf_fanout_command_start(gf_fanout_command_create(x, &resetstat_kind));
 }
 
-static int rewrite_file(struct gf_worker *worker)
+static int rewrite_file(struct gf_worker *worker, const struct gf_settings *settings)
 {
     struct gf_driver *driver = worker->core->driver;
     const char *path = worker->server->config_path;
@@ -511,8 +510,8 @@ static int rewrite_file(struct gf_worker *worker)
     /* Removed meanwhile: then it is written anew. */
     if (error != GF_OK && error != GF_ENOENT)
         return error;
-    text = gf_settings_rewrite(&worker->settings, driver,
-                               (struct gf_bytes){.data = old, .size = old_size}, &content.size);
+    text = gf_settings_rewrite(settings, driver, (struct gf_bytes){.data = old, .size = old_size},
+                               &content.size);
     content.data = text;
     error = driver->ops->file_replace(driver, path, content);
     gf_free(GF_MEMORY_OTHER, text);
@@ -523,13 +522,20 @@ static int rewrite_file(struct gf_worker *worker)
 static void config_rewrite(struct gf_exec *x)
 {
     struct gf_worker *worker = gf_session_of(x)->worker;
+    struct gf_settings settings = worker->settings; /* its texts are borrowed */
+    struct gf_buf users = {0};
     int error;
 
     if (!worker->server->config_path) {
         gf_reply_error(x->reply, GF_MSG_CONFIG_NO_FILE);
         return;
     }
-    error = rewrite_file(worker);
+    if (settings.user[0] && !settings.aclfile[0])
+        gf_users_format(&worker->users, "", "\t", &users);
+    gf_buf_add(&users, GF_BYTES("\0"));
+    settings.user = users.data;
+    error = rewrite_file(worker, &settings);
+    gf_buf_deinit(&users);
     if (error != GF_OK) {
         gf_log_line(GF_LOG_WARNING, "CONFIG REWRITE: %s: %s", worker->server->config_path,
                     gf_error_text(error));

@@ -7,6 +7,7 @@
 #include "core/assert.h"
 #include "core/error.h"
 #include "core/log.h"
+#include "shards/catalog/change.h"
 #include "shards/commands/config_apply.h"
 #include "shards/server.h"
 #include "shards/settings/scope.h"
@@ -61,9 +62,16 @@ static void record_write(struct gf_worker *keeper, const struct gf_option *row)
     gf_entry_add_word(entry, gf_settings_value(&keeper->config_log->settings, row, number));
 }
 
+static bool is_logged(const struct gf_worker *worker, const struct gf_option *row)
+{
+    if (gf_view_is_cluster(&worker->view))
+        return gf_settings_is_shared(row);
+    return gf_settings_is_users(row) && !worker->server->identity;
+}
+
 void gf_config_log_add(struct gf_worker *worker, const struct gf_option *row)
 {
-    if (!gf_view_is_cluster(&worker->view) || !worker->record.on || !gf_settings_is_shared(row))
+    if (!worker->record.on || !is_logged(worker, row))
         return;
     gf_access_note(worker, row, true);
     if (worker->server->router.owners[GF_LIBRARIES_PARTITION] != worker->core->id)
@@ -133,19 +141,49 @@ void gf_config_log_adopt(struct gf_worker *worker, const struct gf_worker *keepe
     bool has_changed = false;
     char name[64];
 
-    gf_access_review(worker, wanted);
     for (const struct gf_option *row = rows; row < rows + count; row++) {
-        gf_access_note(worker, row, gf_config_log_find(keeper, row) != NULL);
-        if (!gf_settings_is_shared(row) || !gf_settings_differ(&worker->settings, wanted, row))
+        bool differs = gf_settings_differ(&worker->settings, wanted, row);
+
+        if (!is_logged(worker, row))
             continue;
-        setting_copy(&worker->settings, wanted, row);
-        has_changed = true;
-        if (worker == keeper)
+        if (differs)
+            setting_copy(&worker->settings, wanted, row);
+        gf_access_note(worker, row, gf_config_log_find(keeper, row) != NULL);
+        has_changed |= differs;
+        if (differs && worker == keeper && gf_view_is_cluster(&worker->view))
             gf_log_line(GF_LOG_NOTICE, "cluster: %s is changed to the cluster's value",
                         gf_option_public_name(row, name));
     }
     if (worker == keeper)
         gf_access_store(worker);
-    if (has_changed)
-        gf_worker_apply_settings(worker);
+    if (!has_changed)
+        return;
+    gf_worker_apply_settings(worker);
+    gf_access_review(worker);
+}
+
+static void share_apply(struct gf_worker *worker, const struct gf_change *change)
+{
+    gf_config_log_adopt(worker, change->round.home);
+}
+
+static void share_done(struct gf_worker *keeper, struct gf_change *change)
+{
+    keeper->loading.shares--;
+    gf_free(GF_MEMORY_OTHER, change);
+}
+
+/* The file `access` may be lost, or have a change that a crash has kept from the log. */
+void gf_config_log_share(struct gf_worker *keeper)
+{
+    struct gf_change *change;
+
+    if (keeper->server->identity || (!keeper->config_log && keeper->access.logged == 0))
+        return;
+    gf_config_log_adopt(keeper, keeper);
+    change = gf_alloc(GF_MEMORY_OTHER, sizeof(*change));
+    *change =
+        (struct gf_change){.decide = gf_change_spread, .apply = share_apply, .done = share_done};
+    keeper->loading.shares++;
+    gf_change_start(keeper, change);
 }

@@ -1,4 +1,4 @@
-/* The shared settings of a cluster (settings/scope.h) in its log.
+/* The shared settings of a cluster (settings/scope.h) in its log. A single node logs only users.
  *
  * Each record is "CONFIG SET name value", in the partition that has the libraries (log/hooks.h).
  * An option with a record has that value on every node. Any other option has the value that the
@@ -26,4 +26,5 @@ const struct gf_settings *gf_config_log_find(const struct gf_worker *keeper,
 void gf_config_log_rewrite(struct gf_worker *keeper);
 bool gf_config_log_replay(struct gf_worker *keeper, const struct gf_bytes *words, uint32_t count);
 void gf_config_log_forget(struct gf_worker *keeper);
+void gf_config_log_share(struct gf_worker *keeper);
 void gf_config_log_adopt(struct gf_worker *worker, const struct gf_worker *keeper);

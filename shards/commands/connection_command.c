@@ -68,7 +68,7 @@ static void reset(struct gf_exec *x)
     }
     gf_client_set_text(&conn->session.name, GF_BYTES(""));
     gf_conn_set_resp(conn, 2);
-    gf_auth_set(conn, !gf_auth_needed(session->worker, &conn->session));
+    gf_auth_reset(conn);
     gf_reply_status(x->reply, GF_BYTES("RESET"));
 }
 
@@ -99,7 +99,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "SELECT", .run = select_db, .arity = 2,
-        .traits = GF_SELECTS,
+        .traits = GF_SELECTS | GF_NAMES_DATABASES,
         .flags = GF_HOME | GF_LOADING_OK | GF_STALE_OK | GF_FAST,
         .since = "1.0.0", .group = "connection", .complexity = "O(1)",
         .summary = "Chooses the database of the commands that follow.",

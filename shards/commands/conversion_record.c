@@ -44,12 +44,15 @@ static void settings_add(struct gf_buf *list, const struct gf_worker *keeper)
     for (size_t i = 0; i < rows_count; i++) {
         const struct gf_settings *logged = gf_config_log_find(keeper, &rows[i]);
         char number[GF_SETTINGS_VALUE_SIZE];
+        char hidden[GF_PASSWORD_HIDDEN_SIZE];
         char name[64];
 
         if (!logged)
             continue;
         gf_resp_put_word(&words, gf_bytes_of(gf_option_public_name(&rows[i], name)));
-        gf_resp_put_word(&words, gf_settings_value(logged, &rows[i], number));
+        gf_resp_put_word(
+            &words,
+            gf_password_hide(&rows[i], gf_settings_value(logged, &rows[i], number), hidden));
     }
     command_add(list, GF_SHARED_SETTINGS, GF_BYTES("-"), &words);
 }

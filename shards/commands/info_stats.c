@@ -83,8 +83,7 @@ void gf_info_stats(const struct gf_report *report, struct gf_buf *text)
     GF_INFO_ZEROS(text, "total_net_repl_input_bytes", "total_net_repl_output_bytes", "sync_full",
                   "sync_partial_ok", "sync_partial_err", "latest_fork_usec", "total_forks",
                   "migrate_cached_sockets", "slave_expires_tracked_keys",
-                  "unexpected_error_replies", "acl_access_denied_cmd", "acl_access_denied_key",
-                  "acl_access_denied_channel", "active_defrag_misses", "active_defrag_key_misses",
+                  "unexpected_error_replies", "active_defrag_misses", "active_defrag_key_misses",
                   "io_threaded_reads_processed", "io_threaded_writes_processed",
                   "reply_buffer_shrinks", "reply_buffer_expands");
 }

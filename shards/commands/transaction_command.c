@@ -88,6 +88,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "UNWATCH", .run = unwatch, .flags = TRANSACTION_FLAGS, .arity = 1,
+        .traits = GF_UNWATCHES,
         .since = "2.2.0", .group = "transactions", .complexity = "O(1)",
         .categories = "@transaction",
         .summary = "The next transaction depends on no keys.",

@@ -208,7 +208,8 @@ static enum gf_place of_read(const struct request *r)
 
 static enum gf_place of_command(const struct request *r)
 {
-    if (r->command->flags & (GF_WRITE | GF_MAY_REPLICATE))
+    if ((r->command->flags & (GF_WRITE | GF_MAY_REPLICATE)) ||
+        (r->command->traits & GF_CHANGES_USERS))
         return GF_PLACE_LEADER;
     if (r->command->flags & GF_READ)
         return of_read(r);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "shards/clients/conn_log.h"
+#include "shards/clients/permit.h"
 #include "shards/clients/session_record.h"
 #include "shards/forward/state.h"
 #include "shards/messages/pubsub.h"
@@ -38,6 +39,8 @@ static void take_choices(struct gf_conn *conn, struct gf_session *other)
 {
     struct gf_session *own = &conn->session;
 
+    if (!own->on_sentinel_port)
+        gf_permit_bind(conn, other->user);
     own->db = other->db;
     own->no_evict = other->no_evict;
     own->no_touch = other->no_touch;

@@ -23,7 +23,7 @@ struct gf_library_hooks {
     bool (*replay)(struct gf_worker *worker, const struct gf_bytes *words, uint32_t count);
     /* The replay of the partition starts over. */
     void (*forget)(struct gf_worker *worker);
-    /* The replay has ended. Sets gf_loading.shares until all cores have the libraries. */
+    /* The replay has ended. gf_loading.shares counts what not all cores have yet. */
     void (*replayed)(struct gf_worker *worker);
     /* On a follower, on each core: takes over what the keeper has replayed. The keeper changes
      * none of it until all cores have it, and then calls `adopted`. */

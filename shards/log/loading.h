@@ -45,7 +45,7 @@ struct gf_loading {
     bool told;                 /* the journal has said that it was opened, or could not be    */
     bool left;                 /* the server stops: it will not be open any more              */
     bool moves;                /* what was read is on its way to a new log                    */
-    bool shares;               /* function libraries are on their way to the other cores      */
+    uint8_t shares;            /* libraries and users that are on their way to other cores    */
     struct gf_op next;         /* another log                                                 */
     struct gf_timer meet;      /* while cores wait for each other                             */
     uint64_t commands;         /* of the log, that have run again                             */

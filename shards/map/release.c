@@ -7,7 +7,9 @@
 static bool sets_new_option(const struct gf_bytes *words, uint32_t count)
 {
     for (uint32_t i = 2; i < count; i += 2) {
-        if (gf_bytes_is(words[i], "second-password") || gf_bytes_is(words[i], "maxmemory-clients"))
+        if (gf_bytes_is(words[i], "second-password") ||
+            gf_bytes_is(words[i], "maxmemory-clients") || gf_bytes_is(words[i], "acllog-max-len") ||
+            gf_bytes_is(words[i], "acl-pubsub-default"))
             return true;
     }
     return false;
@@ -16,6 +18,9 @@ static bool sets_new_option(const struct gf_bytes *words, uint32_t count)
 /* A row can go once `oldest` has reached it. */
 static const struct gf_novelty novelties[] = {
     {.name = "config|set", .version = 2, .applies = sets_new_option},
+    {.name = "acl|setuser", .version = 2},
+    {.name = "acl|deluser", .version = 2},
+    {.name = "acl|load", .version = 2},
     {0},
 };
 

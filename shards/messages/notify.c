@@ -6,6 +6,7 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "core/text.h"
 #include "shards/messages/pubsub.h"
 #include "shards/server.h"
 #include "shards/worker.h"
@@ -65,4 +66,17 @@ void gf_notify_apply(struct gf_worker *worker)
     gf_events_want(&worker->events, &notify->sink,
                    (notify->flags & both) != 0 ? notify->flags & ~both : 0);
     worker->audience.wants_events = notify->sink.wanted != 0;
+}
+
+bool gf_notify_is_hidden(const struct gf_user *user, struct gf_bytes channel,
+                         struct gf_bytes message)
+{
+    bool names_key = gf_text_take(&channel, "__keyspace@");
+    struct gf_bytes db;
+
+    if (!names_key && !gf_text_take(&channel, "__keyevent@"))
+        return false;
+    db = gf_text_cut(&channel, '_');
+    return gf_text_take(&channel, "_:") &&
+           !gf_rights_allow_news(user, db, names_key ? channel : message);
 }

@@ -17,6 +17,7 @@
 #include "shards/map/events.h"
 #include "shards/settings/notify_flags.h"
 
+struct gf_user;
 struct gf_worker;
 
 struct gf_notify {
@@ -31,3 +32,7 @@ void gf_notify_deinit(struct gf_worker *worker);
 
 /* gf_notify_apply - the setting may have changed. */
 void gf_notify_apply(struct gf_worker *worker);
+
+/* gf_notify_is_hidden - the message is a notification about a key that is not this user's. */
+bool gf_notify_is_hidden(const struct gf_user *user, struct gf_bytes channel,
+                         struct gf_bytes message);

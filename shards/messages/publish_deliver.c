@@ -4,6 +4,7 @@
 #include "protocol/reply.h"
 #include "shards/clients/conn.h"
 #include "shards/clients/conn_log.h"
+#include "shards/messages/notify.h"
 #include "shards/messages/publish.h"
 #include "shards/messages/pubsub.h"
 #include "shards/messages/push.h"
@@ -188,6 +189,10 @@ static bool deliver_some(struct gf_worker *worker, struct gf_publish_leg *leg, u
         if (subscription->since >= leg->sequence)
             continue;
         if (foreign_key && gf_conn_sees_one_core(subscription->conn))
+            continue;
+        if (subscription->conn->limits &&
+            gf_notify_is_hidden(subscription->conn->limits, publication->channel,
+                                publication->message))
             continue;
         leg->receivers++;
         if (publication->only_counts)

@@ -170,7 +170,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "PSUBSCRIBE", .run = psubscribe, .flags = SUBSCRIBE_FLAGS, .arity = -2,
-        .traits = GF_SUBSCRIBES | GF_SUBSCRIBER_OK,
+        .traits = GF_NAMES_PATTERNS | GF_SUBSCRIBES | GF_SUBSCRIBER_OK,
         .since = "2.0.0", .group = "pubsub", .complexity = "O(N) in the patterns given",
         .summary = "Listens to all channels whose names match patterns.",
         GF_ARGS({.name = "pattern", .type = GF_ARG_BLOCK, .flags = GF_ARG_MULTIPLE,

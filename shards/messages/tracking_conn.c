@@ -130,9 +130,14 @@ void gf_tracking_tell(struct gf_conn *conn, const struct gf_bytes *keys, uint32_
     tell_client(conn->worker, conn->tracking, (struct keys){.items = keys, .count = count});
 }
 
-/* With NOLOOP a client is not told of its own changes. */
+/* With NOLOOP a client is not told of its own changes. A broadcast must not tell it the names of
+ * keys that are not its user's. */
 static bool wants_change(const struct gf_tracking *tracking, const struct gf_publication *change)
 {
+    const struct gf_user *limits = tracking->conn->limits;
+
+    if (tracking->bcast && limits && !gf_rights_allow_news(limits, GF_BYTES(""), change->channel))
+        return false;
     return !tracking->noloop || change->writer != tracking->conn->session.id;
 }
 

@@ -36,6 +36,7 @@ struct gf_circuit_terms gf_circuit_terms_of(const struct gf_conn *conn)
 {
     return (struct gf_circuit_terms){
         .client = conn->session.id,
+        .user = conn->session.user,
         .version = conn->worker->directory->map.version,
         .db = conn->session.db,
         .flags = (conn->session.resp == 3 ? GF_CIRCUIT_RESP3 : 0) |

@@ -30,6 +30,7 @@ enum gf_circuit_flag {
 /* For whom the requests run. */
 struct gf_circuit_terms {
     uint64_t client;  /* CLIENT ID */
+    uint64_t user;    /* its id (users/user.h) */
     uint64_t version; /* of the map by which they were sent */
     uint32_t db;
     uint32_t waited_ms;       /* a blocking command has used so much of its timeout */

@@ -61,6 +61,7 @@ void gf_relay_put_terms(struct gf_chain *out, const struct gf_circuit_terms *ter
     number_put(at + 20, 2, terms->db);
     number_put(at + 22, 1, terms->flags);
     number_put(at + 23, 8, terms->waited_since_us);
+    number_put(at + 31, 8, terms->user);
     gf_chain_commit(out, GF_RELAY_TERMS_SIZE);
 }
 
@@ -137,6 +138,7 @@ static const char *terms_take(struct gf_relay *relay)
         .db = (uint32_t)number_at(at + 20, 2),
         .flags = (uint8_t)at[22],
         .waited_since_us = number_at(at + 23, 8),
+        .user = number_at(at + 31, 8),
     };
 
     return gf_served_open(relay, number_of(relay), &terms, kind_of(relay) == GF_RELAY_CREATE);

@@ -8,6 +8,7 @@
 
 #include "core/alloc.h"
 #include "shards/clients/conn_log.h"
+#include "shards/clients/permit.h"
 #include "shards/relay/state.h"
 #include "shards/worker.h"
 
@@ -178,6 +179,7 @@ static void terms_take(struct gf_served *served, const struct gf_circuit_terms *
     served->terms = *terms;
     served->bounced = 0;
     conn->session.id = terms->client;
+    gf_permit_bind(conn, terms->user);
     conn->session.db = terms->db;
     conn->session.waited_ms = terms->waited_ms;
     conn->session.waited_since_us = terms->waited_since_us;

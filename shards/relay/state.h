@@ -6,7 +6,7 @@
  *   4       4     bytes that follow
  *
  * The terms of CREATE and REUSE are the client (8 bytes), the version (8), waited_ms (4), the
- * database (2), the flags (1) and waited_since_us (8).
+ * database (2), the flags (1), waited_since_us (8) and the user (8).
  */
 #pragma once
 
@@ -15,7 +15,7 @@
 #include "shards/relay/relay.h"
 
 #define GF_RELAY_HEADER_SIZE 8u
-#define GF_RELAY_TERMS_SIZE 31u
+#define GF_RELAY_TERMS_SIZE 39u
 #define GF_RELAY_PIECE_MAX 65536u        /* bytes that one circuit sends before the next */
 #define GF_RELAY_CIRCUITS_MAX (1u << 20) /* on one relay */
 

@@ -12,6 +12,7 @@
 #include "shards/clients/auth.h"
 #include "shards/clients/conn_log.h"
 #include "shards/clients/pause.h"
+#include "shards/clients/permit.h"
 #include "shards/map/release.h"
 #include "shards/memory/headroom.h"
 #include "shards/requests/execute.h"
@@ -186,6 +187,74 @@ static bool was_queued_elsewhere(const struct gf_admission *a)
            gf_transaction_takes(a->conn, a->command);
 }
 
+/* A node sends these on its own for a client that it has checked: a refused MULTI would let the
+ * commands run singly, and a relay may turn EVALSHA into EVAL. A script's calls are checked. */
+static bool is_peers_doing(const struct gf_admission *a)
+{
+    if (!a->conn->session.from_peer)
+        return false;
+    return was_queued_elsewhere(a) ||
+           (a->command->traits & (GF_BEGINS_TRANSACTION | GF_UNWATCHES)) ||
+           (a->conn->session.is_circuit && (a->command->flags & GF_HOME));
+}
+
+/* The rules may have changed since the commands were queued. */
+static bool queue_is_refused(struct gf_conn *conn, struct gf_permit_refusal *ret_refusal)
+{
+    uint32_t db = conn->session.db;
+
+    for (uint32_t i = 0; i < conn->transaction->commands_count; i++) {
+        const struct gf_queued *queued = &conn->transaction->commands[i];
+        struct gf_rights_request request =
+            gf_permit_request(conn->worker, queued->command, queued->words, queued->words_count);
+
+        request.db = db;
+        if (gf_permit_refuses(conn, request, ret_refusal))
+            return true;
+        db = gf_rights_db_after(&request);
+    }
+    return false;
+}
+
+static enum gf_admission_verdict check_user(struct gf_admission *a)
+{
+    struct gf_conn *conn = a->conn;
+    struct gf_transaction *transaction = conn->transaction;
+    struct gf_rights_request request =
+        gf_permit_request_of(conn, a->command, a->words, a->words_count);
+    struct gf_permit_refusal refusal;
+
+    if (transaction)
+        request.db = transaction->queue_db;
+    if ((!is_peers_doing(a) && gf_permit_refuses(conn, request, &refusal)) ||
+        (transaction && gf_transaction_is_exec(a->command) && queue_is_refused(conn, &refusal))) {
+        gf_permit_reply(&refusal, a->reply);
+        return GF_ADMIT_REFUSE;
+    }
+    if (transaction)
+        transaction->queue_db = gf_rights_db_after(&request);
+    return GF_ADMIT_GO;
+}
+
+static enum gf_admission_verdict check_scripts_user(struct gf_admission *a)
+{
+    struct gf_permit_refusal *refusal = a->script.refusal;
+
+    if (!a->script.limits)
+        return GF_ADMIT_GO;
+    *refusal = (struct gf_permit_refusal){
+        .request = gf_permit_request(a->worker, a->command, a->words, a->words_count),
+        .user = gf_bytes_of(a->script.limits->name),
+        .is_of_script = true,
+    };
+    refusal->request.db = a->script.db;
+    refusal->denial = gf_rights_check(a->script.limits, &refusal->request);
+    if (refusal->denial.reason == GF_DENIED_NOTHING)
+        return GF_ADMIT_GO;
+    gf_permit_reply(refusal, a->reply);
+    return GF_ADMIT_REFUSE;
+}
+
 /* The log must have room for what a write changes. */
 static enum gf_admission_verdict check_disk(struct gf_admission *a)
 {
@@ -358,6 +427,8 @@ const struct gf_check gf_checks[] = {
     {check_arity,                    CLIENT | QUEUE | EXEC | SENTINEL | SCRIPT, 0,                         GF_ODD_ARITY},
     {check_authenticated,            CLIENT | QUEUE | EXEC | SENTINEL,          GF_ATTENTION_AUTH,         0},
     {gf_script_mode_check_allowed,                                      SCRIPT, 0,                         GF_ODD_SCRIPT},
+    {check_user,                     CLIENT | QUEUE | EXEC,                     GF_ATTENTION_USER,         0},
+    {check_scripts_user,                                                SCRIPT, 0,                         GF_ODD_SCRIPT},
     {check_cluster,                  CLIENT | QUEUE                   | SCRIPT, 0,                         GF_ODD_HOME | GF_ODD_CONTAINER},
     {check_loading,                  CLIENT | QUEUE | EXEC,                     GF_ATTENTION_LOADING,      0},
     {check_subscribed,               CLIENT | QUEUE | EXEC | SENTINEL,          GF_ATTENTION_SUBSCRIBED |
@@ -464,4 +535,29 @@ bool gf_admit_call(struct gf_admission *a)
 
     GF_ASSERT(verdict == GF_ADMIT_GO || verdict == GF_ADMIT_REFUSE);
     return verdict == GF_ADMIT_GO;
+}
+
+static __attribute__((noinline)) bool
+user_allows(const struct gf_conn *conn, const struct gf_ahead *ahead, const struct gf_bytes *words)
+{
+    struct gf_rights_request request =
+        gf_permit_request_of(conn, ahead->command, words, ahead->parsed.words_count);
+
+    return gf_admit_may_skip(0, ahead->command, ahead->parsed.words_count) &&
+           gf_rights_check(conn->limits, &request).reason == GF_DENIED_NOTHING;
+}
+
+bool gf_admit_user(const struct gf_conn *conn, const struct gf_ahead *ahead,
+                   const struct gf_bytes *words)
+{
+    const struct gf_command *command = ahead->command;
+
+    if ((conn->worker->attention | conn->attention) != GF_ATTENTION_USER)
+        return false;
+    if (ahead->located && gf_command_arity_ok(command, ahead->parsed.words_count) &&
+        gf_rights_allow_quickly(conn->limits,
+                                gf_registry_row_id(conn->worker->plugins->registry, command),
+                                words[command->key_first]))
+        return true;
+    return user_allows(conn, ahead, words);
 }

@@ -14,6 +14,7 @@
 
 #include "modules/row.h"
 
+struct gf_ahead;
 struct gf_conn;
 struct gf_worker;
 
@@ -36,6 +37,9 @@ enum gf_oddity {
 
 /* The script that calls a command. */
 struct gf_admission_script {
+    struct gf_user *limits;            /* as gf_conn.limits */
+    struct gf_permit_refusal *refusal; /* gets what they deny, for the caller to log */
+    uint32_t db;
     bool read_only;
     bool has_begun;    /* it has written, or its transaction was admitted as a whole */
     bool lacks_memory; /* it began over maxmemory, and has not declared whether it may */
@@ -76,6 +80,11 @@ enum gf_admission_verdict gf_admit(struct gf_admission *a);
 
 /* gf_admit_call - a script's call, which never waits. false: `reply` has the error. */
 bool gf_admit_call(struct gf_admission *a);
+
+/* gf_admit_user - the request calls for no check but that of its user, and passes it. Most clients
+ * in production have such limits, so they stay on the hot path. */
+bool gf_admit_user(const struct gf_conn *conn, const struct gf_ahead *ahead,
+                   const struct gf_bytes *words);
 
 /* gf_admit_may_skip - a client's request calls for no check.
  *

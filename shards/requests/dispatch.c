@@ -119,7 +119,8 @@ static inline bool run_one(struct gf_conn *conn, const struct gf_ahead *ahead,
     const struct gf_command *command = ahead->command;
 
     if (GF_UNLIKELY(!gf_admit_may_skip(worker->attention | conn->attention, command,
-                                       ahead->parsed.words_count)))
+                                       ahead->parsed.words_count)) &&
+        !gf_admit_user(conn, ahead, words))
         return run_checked(conn, ahead, words);
     conn->session.last_command = command;
     if (GF_LIKELY(ahead->here && gf_locks_free(&worker->locks, ahead->partition))) {

@@ -125,8 +125,9 @@ static bool start_on_one_core(struct gf_conn *conn, const struct gf_ahead *ahead
  * those may belong to other nodes. */
 static bool is_gathered(const struct gf_conn *conn, const struct gf_ahead *ahead)
 {
-    return gf_admit_may_skip(conn->worker->attention | conn->attention, ahead->command,
-                             ahead->parsed.words_count) &&
+    return (gf_admit_may_skip(conn->worker->attention | conn->attention, ahead->command,
+                              ahead->parsed.words_count) ||
+            gf_admit_user(conn, ahead, &conn->worker->words.items[ahead->parsed.words_first])) &&
            gf_command_is_sum(ahead->command) && !conn->worker->directory;
 }
 

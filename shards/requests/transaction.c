@@ -15,6 +15,7 @@ void gf_transaction_begin(struct gf_conn *conn)
 {
     GF_ASSERT(!conn->transaction);
     conn->transaction = gf_alloc_zero(GF_MEMORY_BUFFERS, sizeof(*conn->transaction));
+    conn->transaction->queue_db = conn->session.db;
     gf_list_init(&conn->transaction->watches);
     conn->attention |= GF_ATTENTION_MULTI;
 }

@@ -64,6 +64,8 @@ void gf_waiter_released(struct gf_waiter *waiter)
     }
     if (waiter->end == GF_WAIT_UNBLOCKED)
         gf_reply_error(&reply, GF_MSG_UNBLOCKED);
+    else if (waiter->end == GF_WAIT_DENIED)
+        gf_reply_error(&reply, GF_MSG_WAIT_DENIED);
     else
         gf_reply_null_array(&reply);
     gf_reply_end(&reply);
@@ -103,7 +105,7 @@ static bool waiter_end(struct gf_waiter *waiter, enum gf_wait_end end)
 
 bool gf_waiters_unblock(struct gf_conn *conn, enum gf_wait_end end)
 {
-    GF_ASSERT(conn->blocked);
+    GF_ASSERT(conn->blocked || end == GF_WAIT_DENIED);
     return !conn->waiter->is_scout && waiter_end(conn->waiter, end);
 }
 

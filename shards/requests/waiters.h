@@ -37,6 +37,7 @@ enum gf_wait_end {
     GF_WAIT_AWAY,      /* a partition of its keys leaves this node */
     GF_WAIT_OVER,      /* the timeout, or CLIENT UNBLOCK TIMEOUT */
     GF_WAIT_UNBLOCKED, /* CLIENT UNBLOCK ERROR                   */
+    GF_WAIT_DENIED,    /* its user has lost the right to it      */
     GF_WAIT_GONE,      /* the client has disconnected            */
 };
 
@@ -69,7 +70,8 @@ void gf_waiters_deinit(struct gf_worker *worker);
  */
 void gf_waiters_start(struct gf_request *request, const uint32_t *key_words, uint32_t count);
 
-/* gf_waiters_unblock - end the wait of a blocked connection. false: it is being served already. */
+/* gf_waiters_unblock - end the wait of a connection that has one. false: it is being served
+ * already. */
 bool gf_waiters_unblock(struct gf_conn *conn, enum gf_wait_end end);
 
 /* gf_waiters_send_away - ends the waits for keys that this node does not serve. Returns how many of

@@ -292,6 +292,7 @@ struct gf_conn *gf_call_conn(struct gf_batch *batch, const struct gf_call *call)
         gf_list_init(&conn->watches);
     }
     conn->session.id = batch->job->request->client;
+    conn->session.user = batch->job->user;
     conn->session.db = call->db;
     conn->session.resp = call->resp;
     gf_reply_init(&conn->reply, &conn->out, call->resp);

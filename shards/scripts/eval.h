@@ -42,6 +42,8 @@ struct gf_eval_run {
     enum gf_txn_verdict verdict; /* why it was aborted; or GO                      */
     uint32_t number;             /* among the runs of its core                     */
     uint32_t db;
+    struct gf_user *limits; /* as they were when it began; a reference, or NULL */
+    uint32_t denials_count;
     uint32_t pauses;
     uint16_t partition; /* of its first key                               */
     uint64_t since_ns;

@@ -4,6 +4,7 @@
 #include "core/log.h"
 #include "modules/registry.h"
 #include "protocol/reply_budget.h"
+#include "shards/clients/permit.h"
 #include "shards/requests/admission.h"
 #include "shards/requests/execute.h"
 #include "shards/requests/request.h"
@@ -107,10 +108,25 @@ static const struct gf_command *command_find(const struct gf_worker *worker,
     return command;
 }
 
+/* With a whole line of CLIENT LIST, because clients parse that. */
+static void refusal_log(struct gf_eval_run *run, const struct gf_call *call,
+                        struct gf_permit_refusal *refusal)
+{
+    struct gf_job *job = run->batch->job;
+
+    if (++run->denials_count <= job->denials_logged)
+        return;
+    job->denials_logged++;
+    refusal->conn = gf_call_conn(run->batch, call);
+    refusal->conn->session.last_command = run->script->command;
+    gf_permit_log(refusal);
+}
+
 /* false: the call's reply has the error. */
-static bool call_admit(const struct gf_eval_run *run, const struct gf_call *call)
+static bool call_admit(struct gf_eval_run *run, const struct gf_call *call)
 {
     const struct gf_eval *script = run->script;
+    struct gf_permit_refusal refusal;
     struct gf_reply reply;
     struct gf_admission a = {
         .worker = run->batch->hold.worker,
@@ -118,14 +134,20 @@ static bool call_admit(const struct gf_eval_run *run, const struct gf_call *call
         .words = call->words,
         .words_count = call->words_count,
         .reply = &reply,
+        .script.limits = run->limits,
+        .script.refusal = &refusal,
+        .script.db = call->db,
         .script.read_only = script->read_only,
         .script.has_begun = run->wrote || script->admitted,
         .script.lacks_memory = !run->had_memory && (script->program->flags & GF_SCRIPT_LEGACY),
     };
 
     gf_reply_init(&reply, call->reply, call->resp);
+    refusal.denial.reason = GF_DENIED_NOTHING;
     if (gf_admit_call(&a))
         return true;
+    if (refusal.denial.reason != GF_DENIED_NOTHING)
+        refusal_log(run, call, &refusal);
     gf_stats_count_error(a.worker, reply.failure);
     if (call->command)
         gf_worker_stats_of(a.worker, call->command)->rejected++;
@@ -208,9 +230,21 @@ static struct gf_bytes host_call(struct gf_lua_host *host, const struct gf_bytes
 
 /* ---- the other callbacks ------------------------------------------------------------------- */
 
-static bool host_knows(struct gf_lua_host *host, const struct gf_bytes *words, uint32_t count)
+static bool host_knows(struct gf_lua_host *host, const struct gf_bytes *words, uint32_t count,
+                       bool *ret_is_allowed)
 {
-    return command_find(run_of(host)->batch->hold.worker, words, count) != NULL;
+    const struct gf_eval_run *run = run_of(host);
+    const struct gf_worker *worker = run->batch->hold.worker;
+    struct gf_rights_request request =
+        gf_permit_request(worker, command_find(worker, words, count), words, count);
+
+    if (!request.command)
+        return false;
+    request.db = run->db;
+    *ret_is_allowed =
+        !run->limits || (gf_command_arity_ok(request.command, count) &&
+                         gf_rights_check(run->limits, &request).reason == GF_DENIED_NOTHING);
+    return true;
 }
 
 static void host_log(struct gf_lua_host *host, int level, struct gf_bytes text)
@@ -301,12 +335,15 @@ enum gf_txn_verdict gf_eval_run(struct gf_batch *batch, const struct gf_eval *sc
         .script = script,
         .number = ++worker->scripts->runs,
         .db = request->db,
+        .limits = gf_permit_limits_of(worker, batch->job->user),
         .had_memory = script->read_only || batch->job->is_over_nodes ||
                       gf_worker_has_room(worker, gf_words_size(script->words, script->words_count)),
         .since_ns = worker->core->now_ns,
         .call_reply = &call_reply,
     };
 
+    if (run.limits)
+        run.limits->refs++;
     run_declare_keys(&run);
     gf_slice_wind(worker, &run.host.pace);
     gf_reply_init_budgeted(&reply, &request->reply, request->resp, GF_BUDGET_CLIENT);
@@ -315,12 +352,14 @@ enum gf_txn_verdict gf_eval_run(struct gf_batch *batch, const struct gf_eval *sc
     gf_program_run(worker, script->program, script->words + GF_EVAL_KEY_FIRST, script->keys_count,
                    script->words_count - GF_EVAL_KEY_FIRST, &run.host, &reply);
     batch->run = NULL;
+    gf_user_release(run.limits);
     hold->killed = false;
     gf_call_reply_clear(&call_reply);
     if (hold->may_restart && run.verdict != GF_TXN_GO && run.verdict != GF_TXN_KILLED) {
         gf_request_drop_reply(request);
         return run.verdict;
     }
+    batch->job->denials_logged = 0; /* an EXEC may have another script */
     run_learn(&run, reply.failed);
     *ret_duration_ns = gf_slice_duration_ns(worker, &hold->slice) - before_ns;
     if (run.host.error_of_call)

@@ -84,8 +84,10 @@ struct gf_job *gf_job_create(struct gf_request *request, uint32_t keys_max)
     struct gf_job *job = gf_alloc(GF_MEMORY_OTHER, sizeof(*job) + keys_max * sizeof(job->keys[0]));
     struct gf_conn *conn = request->conn;
 
-    *job = (struct gf_job){
-        .errand = {.run = job_arrive, .done = job_done}, .request = request, .conn = conn};
+    *job = (struct gf_job){.errand = {.run = job_arrive, .done = job_done},
+                           .request = request,
+                           .conn = conn,
+                           .user = conn->session.user};
     request->errand = &job->errand;
     conn->jobs_count++;
     conn->jobs_core = request->owner;

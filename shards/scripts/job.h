@@ -19,6 +19,7 @@ struct gf_job {
     struct gf_errand errand;
     struct gf_request *request;
     struct gf_conn *conn; /* pinned */
+    uint64_t user;        /* of the connection */
     /* On the fiber, with the declared keys. Writes the reply, unless it returns RESTART or BUSY. */
     enum gf_txn_verdict (*run)(struct gf_batch *batch, struct gf_job *job);
     struct gf_eval script;              /* what it runs ...                                */
@@ -41,6 +42,7 @@ struct gf_job {
     struct gf_job *behind; /* the next job of its connection, if that has arrived           */
     bool arriving;         /* its errand has not returned yet                               */
     bool finished;
+    uint32_t denials_logged; /* by attempts of its script that began again */
 
     uint32_t keys_count;
     struct gf_hold_key keys[]; /* declared */

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "core/error.h"
-#include "shards/settings/default_user.h"
+#include "shards/settings/user_line.h"
 #include "shards/settings/foreign.h"
 #include "shards/settings/secret.h"
 #include "shards/settings/settings.h"
@@ -113,7 +113,7 @@ static void set_option(struct gf_loader *loader, const struct gf_option *row, st
     else if (row->offset == offsetof(struct gf_settings, appendfsync))
         loader->asks_for_sync = loader->settings->appendfsync == GF_APPEND_ALWAYS;
     else if (row->offset == offsetof(struct gf_settings, requirepass) && value.size > 0)
-        gf_default_user_note(loader, value);
+        gf_user_line_note(loader, value);
 }
 
 /* ---- lists that add up --------------------------------------------------------------------- */
@@ -162,7 +162,7 @@ bool gf_settings_takes_words(struct gf_bytes name)
 {
     static const char *const lists[] = {
         "bind",           "client-output-buffer-limit", "oom-score-adj-values", "rdma-bind",
-        "rename-command", "shutdown-on-sigint",         "shutdown-on-sigterm",
+        "rename-command", "shutdown-on-sigint",         "shutdown-on-sigterm",  "user",
     };
     const struct gf_option *row = gf_settings_find(name);
 
@@ -269,10 +269,13 @@ static void take_save(struct gf_loader *loader, struct gf_values values)
 
 static void take_user(struct gf_loader *loader, struct gf_values values)
 {
+    const char *mistake = form_mistake(GF_BYTES("user"), values);
     struct gf_bytes password;
 
-    if (!gf_default_user_read(loader, values, &password))
-        take_option(loader, GF_BYTES("user"), values);
+    if (mistake)
+        gf_loader_complain(loader, "user %s", mistake);
+    else if (!gf_user_line_is_password(loader, values, &password))
+        gf_user_line_add(loader, values);
     else if (password.size > 0)
         set_option(loader, gf_settings_find(GF_BYTES("requirepass")), password);
 }

@@ -51,7 +51,6 @@ static const struct foreign {
     {.name = "slowlog-entry-max-string-len"},
     {.name = "stream-idmp-duration"},
     {.name = "stream-idmp-maxsize"},
-    {.name = "tls-auth-clients-user"},
     {.name = "use-exit-on-panic"},
     {.name = "vset-force-single-threaded-execution"},
     {.name = "watchdog-period"},

@@ -24,7 +24,7 @@ bool gf_settings_is_of_tls(const struct gf_option *row)
 bool gf_settings_is_shared(const struct gf_option *row)
 {
     if (!row || row->when != GF_OPTION_LIVE || gf_settings_is_of_tls(row))
-        return false;
+        return gf_settings_is_users(row); /* ACL changes it */
     for (size_t i = 0; i < GF_COUNT(own_offsets); i++) {
         if (row->offset == own_offsets[i])
             return false;

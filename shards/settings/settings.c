@@ -57,6 +57,13 @@ static const struct gf_option_value gf_tls_auth_values[] = {
     {.name = NULL},
 };
 
+static const struct gf_option_value gf_certificate_user_values[] = {
+    {.name = "off", .value = GF_CERTIFICATE_USER_OFF},
+    {.name = "CN", .value = GF_CERTIFICATE_USER_CN},
+    {.name = "URI", .value = GF_CERTIFICATE_USER_URI},
+    {.name = NULL},
+};
+
 static const struct gf_option_value gf_endpoint_values[] = {
     {.name = "ip", .value = GF_ENDPOINT_IP},
     {.name = "hostname", .value = GF_ENDPOINT_HOSTNAME},

@@ -39,6 +39,11 @@ enum gf_io_driver { GF_IO_AUTO, GF_DRIVERS(GF_DRIVER_ID) };
 #undef GF_DRIVER_ID
 enum gf_leaders { GF_LEADERS_ONE, GF_LEADERS_SPREAD };
 enum gf_endpoint { GF_ENDPOINT_IP, GF_ENDPOINT_HOSTNAME, GF_ENDPOINT_UNKNOWN };
+enum gf_certificate_user {
+    GF_CERTIFICATE_USER_OFF,
+    GF_CERTIFICATE_USER_CN,
+    GF_CERTIFICATE_USER_URI
+};
 enum gf_debug_access { GF_DEBUG_NO, GF_DEBUG_YES, GF_DEBUG_LOCAL };
 
 struct gf_settings {
@@ -61,6 +66,12 @@ struct gf_settings {
 static inline uint16_t gf_settings_main_port(const struct gf_settings *settings)
 {
     return (uint16_t)(settings->port != 0 ? settings->port : settings->tls_port);
+}
+
+/* gf_settings_is_users - the option that holds all users (users/table.h). */
+static inline bool gf_settings_is_users(const struct gf_option *row)
+{
+    return row && row->offset == offsetof(struct gf_settings, user);
 }
 
 /* gf_settings_rows - the table behind flags, file, CONFIG and the reference page. */

@@ -15,7 +15,7 @@
 #include "core/error.h"
 #include "protocol/inline.h"
 #include "protocol/parser.h"
-#include "shards/settings/default_user.h"
+#include "shards/settings/user_line.h"
 #include "shards/settings/directive.h"
 #include "shards/settings/foreign.h"
 #include "shards/settings/old_line.h"
@@ -463,7 +463,7 @@ static void load(struct gf_loader *loader, const struct gf_settings_source *sour
     if (config_path)
         take_file(loader, config_path);
     take_overrides(loader, source);
-    gf_default_user_check(loader);
+    gf_user_line_check(loader);
     gf_foreign_check(loader);
     if (gf_settings_check(settings, why, sizeof(why)) != GF_OK)
         gf_loader_complain(loader, "%s", why);

@@ -6,6 +6,7 @@
 
 #include "core/alloc.h"
 #include "core/buf.h"
+#include "core/text.h"
 #include "shards/settings/word_list.h"
 
 #define HELP_WIDTH 78 /* of a line of names */
@@ -175,9 +176,39 @@ static void append_items(struct gf_buf *buf, const struct gf_settings *settings,
     gf_buf_deinit(&items);
 }
 
+static bool has_user(const struct gf_settings *settings, struct gf_bytes entry)
+{
+    struct gf_bytes name = gf_word_list_next(&entry);
+
+    for (struct gf_bytes rest = gf_bytes_of(settings->user); rest.size > 0;) {
+        entry = gf_text_cut(&rest, '\t');
+        if (gf_bytes_equal(gf_word_list_next(&entry), name))
+            return true;
+    }
+    return false;
+}
+
+/* A user of an included file is left to that file: a second line would stop the next start. */
+static void append_users(struct gf_buf *buf, const struct gf_settings *settings,
+                         const struct gf_settings *said)
+{
+    for (struct gf_bytes rest = gf_bytes_of(settings->user); rest.size > 0;) {
+        struct gf_bytes entry = gf_text_cut(&rest, '\t');
+
+        if (has_user(said, entry))
+            continue;
+        gf_buf_add_text(buf, "user");
+        while (entry.size > 0) {
+            gf_buf_add_text(buf, " ");
+            append_value(buf, gf_text_cut(&entry, ' '), false);
+        }
+        gf_buf_add_text(buf, "\n");
+    }
+}
+
 /* The option that a line sets, or NULL for a line that always stays: a comment, what is not known,
  * a line that adds to others, and one that says when Redis is to save. */
-static const struct gf_option *line_option(struct gf_bytes line)
+static const struct gf_option *line_option(struct gf_bytes line, bool has_users)
 {
     const struct gf_option *row;
     size_t size = 0;
@@ -189,8 +220,9 @@ static const struct gf_option *line_option(struct gf_bytes line)
     while (size < line.size && !memchr(" \t", line.data[size], 2))
         size++;
     line.size = size;
-    /* A `user` line holds the password, and must not outlast it. */
-    row = gf_settings_find(gf_bytes_is(line, "user") ? GF_BYTES("requirepass") : line);
+    /* Without users, a `user` line holds the password, and must not outlast it. */
+    row =
+        gf_settings_find(gf_bytes_is(line, "user") && !has_users ? GF_BYTES("requirepass") : line);
     return !row || gf_bytes_is(line, "save") || gf_word_list_item_words(row) > 0 ? NULL : row;
 }
 
@@ -205,7 +237,9 @@ static void append_missing(struct gf_buf *buf, const struct gf_settings *setting
     gf_settings_init(&said);
     (void)gf_settings_read(&said, driver, (struct gf_bytes){.data = buf->data, .size = buf->size});
     for (size_t i = 0; i < count; i++) {
-        if (gf_word_list_item_words(&rows[i]) > 0)
+        if (gf_settings_is_users(&rows[i]))
+            append_users(buf, settings, &said);
+        else if (gf_word_list_item_words(&rows[i]) > 0)
             append_items(buf, settings, &said, &rows[i]);
         else if (gf_settings_differ(settings, &said, &rows[i]) &&
                  !gf_settings_follows_durability(&rows[i]))
@@ -230,10 +264,12 @@ char *gf_settings_rewrite(const struct gf_settings *settings, struct gf_driver *
     while (rest.size > 0) {
         struct gf_bytes line = gf_settings_line_next(&rest);
         size_t size = (size_t)(rest.data - line.data); /* with its end */
-        const struct gf_option *row = line_option(line);
+        const struct gf_option *row = line_option(line, settings->user[0] || said.user[0]);
         bool is_true = !row || (!gf_settings_differ(settings, &said, row) &&
                                 !gf_settings_follows_durability(row));
 
+        if (gf_settings_is_users(row))
+            continue; /* append_users writes them anew */
         if (is_true) {
             gf_buf_add(&buf, (struct gf_bytes){.data = line.data, .size = size});
             gf_buf_add_text(&buf, size > line.size ? "" : "\n");

@@ -11,6 +11,7 @@
 #include "modules/registry.h"
 #include "shards/clients/conn_log.h"
 #include "shards/clients/envelope.h"
+#include "shards/clients/permit.h"
 #include "shards/placement/directory.h"
 #include "shards/relay/relay.h"
 #include "shards/relay/resp.h"
@@ -459,6 +460,8 @@ static void go_on(struct gf_blocked *blocked)
         finish(blocked);
     else if (blocked->end == GF_WAIT_UNBLOCKED)
         fail(blocked, GF_MSG_UNBLOCKED);
+    else if (blocked->end == GF_WAIT_DENIED)
+        fail(blocked, GF_MSG_WAIT_DENIED);
     else if (where.is_down || gf_spread_is_down(worker) || (relay && gf_relay_is_overdue(relay)))
         fail(blocked, GF_MSG_CLUSTER_DOWN);
     else if (!relay || where.must_wait || gf_relay_is_resting(relay) ||
@@ -593,6 +596,21 @@ bool gf_blocked_end(struct gf_conn *conn, enum gf_wait_end end)
     if (blocked->state != ATTEMPTING)
         rest(blocked, 0);
     return true;
+}
+
+/* The node on which it blocks ends it, too. */
+void gf_blocked_review(struct gf_conn *conn)
+{
+    struct gf_blocked *blocked = conn->remote ? conn->remote->blocked : NULL;
+    struct gf_permit_refusal refusal;
+
+    if (blocked &&
+        gf_permit_refuses(
+            conn,
+            gf_permit_request_of(conn, blocked->command, blocked->words, blocked->words_count),
+            &refusal) &&
+        !gf_blocked_end(conn, GF_WAIT_DENIED))
+        blocked->end = GF_WAIT_DENIED; /* in case it bounces */
 }
 
 void gf_blocked_leave(struct gf_remote *remote)

@@ -45,5 +45,8 @@ bool gf_blocked_is_counted(const struct gf_conn *conn);
 /* gf_blocked_end - CLIENT UNBLOCK. false: it does not wait on this node. */
 bool gf_blocked_end(struct gf_conn *conn, enum gf_wait_end end);
 
+/* gf_blocked_review - ends the wait if the connection's user has lost the right to it. */
+void gf_blocked_review(struct gf_conn *conn);
+
 /* gf_blocked_leave - its connection drains or closes. */
 void gf_blocked_leave(struct gf_remote *remote);

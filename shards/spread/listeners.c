@@ -122,7 +122,8 @@ static bool listener_renew(struct gf_conn *conn, uint16_t node, bool is_late)
 {
     struct gf_worker *worker = conn->worker;
     uint64_t life = worker->directory->map.nodes[node].life;
-    struct gf_circuit_terms terms = {.client = conn->session.id, .flags = GF_CIRCUIT_RESP3};
+    struct gf_circuit_terms terms = {
+        .client = conn->session.id, .user = conn->session.user, .flags = GF_CIRCUIT_RESP3};
     struct listener *listener = NULL;
 
     while ((listener = listener_next(conn->remote, listener)) && listener->life != life)

@@ -17,8 +17,8 @@
 #include "shards/worker.h"
 
 #define ANSWER_TIMEOUTS 2u
-#define LISTENERS_NS 100000u  /* between two looks at them */
-#define LIBRARIES_NS 1000000u /* ... and at the libraries of a node that is behind */
+#define LISTENERS_NS 100000u /* between two looks at them */
+#define ADOPTION_NS 1000000u /* ... and at a node that is behind the shared commands */
 
 struct span {
     struct gf_batch *batch;
@@ -251,7 +251,7 @@ static void need_all(struct span *span)
 }
 
 /* A node that the last change has not waited for has no lease until it has run that change. */
-static enum gf_message_id libraries_await(struct span *span)
+static enum gf_message_id adoption_await(struct span *span)
 {
     struct gf_hold *hold = &span->batch->hold;
     uint64_t since_ns = hold->worker->core->now_ns;
@@ -259,7 +259,7 @@ static enum gf_message_id libraries_await(struct span *span)
     while (!gf_directory_look(hold->worker) || atomic_load(&hold->worker->server->is_adopting)) {
         if (gf_spread_is_down(hold->worker) || gf_directory_is_overdue(hold->worker, since_ns))
             return GF_MSG_CLUSTER_DOWN;
-        gf_hold_yield(hold, LIBRARIES_NS);
+        gf_hold_yield(hold, ADOPTION_NS);
     }
     return GF_MSG_NONE;
 }
@@ -321,10 +321,13 @@ static const struct row {
     {.name = "SCRIPT", .subcommand = "FLUSH", .run = tell_all},
     {.name = "SCRIPT", .subcommand = "KILL", .run = take_any},
     {.name = "FUNCTION", .subcommand = "KILL", .run = take_any},
-    {.name = "FUNCTION", .subcommand = "LOAD", .run = wish, .check = libraries_await},
-    {.name = "FUNCTION", .subcommand = "DELETE", .run = wish, .check = libraries_await},
-    {.name = "FUNCTION", .subcommand = "FLUSH", .run = wish, .check = libraries_await},
-    {.name = "FUNCTION", .subcommand = "RESTORE", .run = wish, .check = libraries_await},
+    {.name = "FUNCTION", .subcommand = "LOAD", .run = wish, .check = adoption_await},
+    {.name = "FUNCTION", .subcommand = "DELETE", .run = wish, .check = adoption_await},
+    {.name = "FUNCTION", .subcommand = "FLUSH", .run = wish, .check = adoption_await},
+    {.name = "FUNCTION", .subcommand = "RESTORE", .run = wish, .check = adoption_await},
+    {.name = "ACL", .subcommand = "SETUSER", .run = wish, .check = adoption_await},
+    {.name = "ACL", .subcommand = "DELUSER", .run = wish, .check = adoption_await},
+    {.name = "ACL", .subcommand = "LOAD", .run = wish, .check = adoption_await},
     {.name = "CONFIG", .subcommand = "SET", .run = wish, .applies = sets_shared},
     {.name = "CLUSTER", .subcommand = "DRAIN", .run = wish},
     {.name = "SAVE", .run = need_all, .applies = has_logs, .is_per_port = true},
@@ -372,7 +375,8 @@ bool gf_session_call_is_early(const struct gf_conn *conn, const struct gf_comman
         gf_bytes_is(words[0], "MONITOR") || gf_session_call_spans(conn, command, words, count))
         return true;
     return atomic_load(&conn->worker->server->is_adopting) &&
-           (gf_bytes_is(words[0], "CONFIG") || gf_bytes_is(words[0], "FUNCTION"));
+           (gf_bytes_is(words[0], "CONFIG") || gf_bytes_is(words[0], "FUNCTION") ||
+            gf_bytes_is(words[0], "ACL"));
 }
 
 /* The reply is needed even if the client wants none. */
@@ -419,8 +423,8 @@ bool gf_session_call_on_conn(struct gf_batch *batch, const struct gf_call *call,
 
 /* With the cluster's token, so that each node checks a change against all earlier ones. An EXEC
  * with such a command has the token, too. */
-static enum gf_txn_verdict libraries_change(struct gf_batch *batch, const struct gf_call *call,
-                                            struct gf_conn *conn)
+static enum gf_txn_verdict shared_change(struct gf_batch *batch, const struct gf_call *call,
+                                         struct gf_conn *conn)
 {
     (void)gf_coordinator_begin(batch, false);
     if (gf_node_locks_want_token(batch) == GF_TXN_GO)
@@ -434,8 +438,8 @@ enum gf_txn_verdict gf_session_call_run(struct gf_batch *batch, struct gf_job *j
 
     if (call.command->traits & GF_WATCHES)
         return gf_watches_add(batch, &call, job->conn);
-    if (call.command->flags & GF_WRITE)
-        return libraries_change(batch, &call, job->conn);
+    if ((call.command->flags & GF_WRITE) || (call.command->traits & GF_CHANGES_USERS))
+        return shared_change(batch, &call, job->conn);
     (void)gf_session_call_on_conn(batch, &call, job->conn);
     return GF_TXN_GO;
 }

@@ -89,6 +89,8 @@ static enum gf_wish_result share(struct gf_batch *batch, const char *kind, struc
 /* Options that are set together may be valid only together. So their names are one subject. */
 static enum gf_wish_result settings_share(struct gf_batch *batch, const struct gf_call *call)
 {
+    char(*hidden)[GF_PASSWORD_HIDDEN_SIZE] =
+        gf_alloc(GF_MEMORY_OTHER, call->words_count * sizeof(*hidden));
     struct gf_bytes *words = gf_words_copy(call->words, call->words_count);
     struct gf_buf names = {0};
     uint32_t count = 2;
@@ -102,12 +104,33 @@ static enum gf_wish_result settings_share(struct gf_batch *batch, const struct g
         gf_buf_add_text(&names, row->name);
         gf_buf_add_text(&names, " ");
         words[count++] = call->words[i];
-        words[count++] = call->words[i + 1];
+        words[count++] = gf_password_hide(row, call->words[i + 1], hidden[i]);
     }
     result = share(batch, GF_SHARED_SETTINGS, gf_buf_bytes(&names), words, count);
     gf_buf_deinit(&names);
+    gf_free(GF_MEMORY_OTHER, hidden);
     gf_free(GF_MEMORY_BUFFERS, words);
     return result;
+}
+
+/* A change of `default` may have emptied the options of its passwords (users/edit.h). */
+static enum gf_wish_result users_share(struct gf_batch *batch, const struct gf_call *call)
+{
+    const struct gf_settings *settings = &batch->hold.worker->settings;
+    struct gf_bytes words[] = {
+        GF_BYTES("CONFIG"),
+        GF_BYTES("SET"),
+        GF_BYTES("user"),
+        gf_bytes_of(settings->user),
+        GF_BYTES("second-password"),
+        GF_BYTES(""),
+        GF_BYTES("requirepass"),
+        GF_BYTES(""),
+    };
+    bool clears = !settings->requirepass[0] &&
+                  (call->words_count == 2 || gf_bytes_equal(call->words[2], GF_BYTES("default")));
+
+    return settings_share(batch, &(struct gf_call){.words = words, .words_count = clears ? 8 : 4});
 }
 
 /* This node runs them again, too, so they must not fail for what is there. */
@@ -177,6 +200,8 @@ void gf_wishes_send(struct gf_batch *batch, const struct gf_call *call, struct g
         result = gf_bytes_is(call->words[1], "DRAIN") ? drain(batch, call) : recover(batch, call);
     else if (gf_bytes_is(call->words[0], "CONFIG"))
         result = settings_share(batch, call);
+    else if (gf_bytes_is(call->words[0], "ACL"))
+        result = users_share(batch, call);
     else
         result = libraries_share(batch, call, reply);
     if (result == GF_WISH_DONE) {

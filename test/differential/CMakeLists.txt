@@ -73,6 +73,7 @@ foreach(cores 1 2)
               ${cores}51..${cores}53 --reference valkey-server)
 endforeach()
 
+seeded_test(rules 180 rules.py 2 150 1)
 seeded_test(differential_follower 180 differential.py 2 12 281 --first 0 --scripts --through follower)
 seeded_test(differential_spread 180 differential.py 2 30 301 --sessions --scripts --through spread)
 seeded_test(differential_moving 180 differential.py 2 20 311 --first 0 --sessions --scripts

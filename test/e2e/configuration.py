@@ -112,12 +112,12 @@ class Files(FolderCase):
     def test_all_mistakes_are_reported_at_once(self):
         other = self.write("\nbogus 1\n", "other.conf")
         path = self.write(f"tls-port 65536\ntimeout 1\nreplicaof 127.0.0.1 1\ninclude {other}\n"
-                          "aclfile users.acl\nsave 60 1 # often\nbind 127.0.0.1 # only here\n"
+                          "loadmodule json.so\nsave 60 1 # often\nbind 127.0.0.1 # only here\n"
                           "masterauth sesame # mine\nunixsocketperm 680\n")
         errors = self.mistakes("--config", path, "--timeout", "long")
         self.assertEqual(re.findall(r"^gofish: .*/(\w+).conf line (\d): (\S+)", errors, re.M), [
             ("redis", "1", "tls-port"), ("redis", "3", "replicaof"), ("other", "2", "unknown"),
-            ("redis", "5", "aclfile"), ("redis", "6", "save"), ("redis", "7", "bind"),
+            ("redis", "5", "loadmodule"), ("redis", "6", "save"), ("redis", "7", "bind"),
             ("redis", "8", "masterauth"), ("redis", "9", "unixsocketperm")])
         self.assertIn("\ngofish: timeout 'long'", errors)
         self.assertNotIn("sesame", errors)

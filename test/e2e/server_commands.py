@@ -2,6 +2,7 @@
 """Commands whose replies are about the server itself, so that no reference can tell them: clients,
 monitor, slow log, statistics, settings, memory limit. Expected replies are written out."""
 
+import hashlib
 import os
 import re
 import sys
@@ -199,7 +200,7 @@ class Clients(ServerCase):
 
 
 class Acl(ServerCase):
-    """One user, who may do everything; what cannot be is refused, not ignored."""
+    """With only the default user. users.py has the rest."""
 
     def test_the_user(self):
         self.check(array(bulk("user default on nopass ~* &* +@all")), "ACL", "LIST")
@@ -210,18 +211,15 @@ class Acl(ServerCase):
         told = self.connect(protocol=3).call("ACL", "GETUSER", "default")
         self.assertEqual((told.kind, told.value[1].kind), ("%", "~"))
 
-    def test_a_password_is_not_shown(self):
+    def test_a_password_is_shown_as_its_hash(self):
+        digest = hashlib.sha256(b"sesame").hexdigest()
         self.check(OK, "CONFIG", "SET", "requirepass", "sesame")
-        self.check(array(bulk("user default on ~* &* +@all")), "ACL", "LIST")
+        self.check(array(bulk(f"user default on #{digest} ~* &* +@all")), "ACL", "LIST")
         self.assertEqual(plain(self.client.call("ACL", "GETUSER", "default"))[:4],
-                         [b"flags", [b"on"], b"passwords", []])
+                         [b"flags", [b"on"], b"passwords", [digest.encode()]])
         self.check(OK, "CONFIG", "SET", "requirepass", "")
 
     def test_what_cannot_be(self):
-        one_user = error("ERR this server has one user, 'default', who may do everything; set its "
-                         "password with CONFIG SET requirepass")
-        self.check(one_user, "ACL", "SETUSER", "alice", "on", ">secret", "~*", "+@all")
-        self.check(one_user, "ACL", "SETUSER", "default", "off")
         self.check(number(0), "ACL", "DELUSER", "alice", "bob")
         self.check(error("ERR The 'default' user cannot be removed"), "ACL", "DELUSER", "alice",
                    "default")
@@ -321,7 +319,7 @@ class Statistics(ServerCase):
 
     def test_secrets_are_not_in_the_slowlog(self):
         self.check(OK, "CONFIG", "SET", "slowlog-log-slower-than", "0")
-        self.check_error("ERR", "ACL", "SETUSER", "alice", ">sesame")
+        self.check_error("ERR", "ACL", "SETUSER", "alice", ">sesame", "bogus")
         self.check_error("ERR", "AUTH", "sesame")
         self.check(OK, "CONFIG", "SET", "requirepass", "sesame", "timeout", "0")
         self.check(OK, "CONFIG", "SET", "requirepass", "", "slowlog-log-slower-than", "10000")

@@ -20,6 +20,7 @@ endfunction()
 
 gf_fuzz(parser_fuzz.c gf_protocol 20000)
 gf_fuzz(settings_fuzz.c gf_shards 20000)
+gf_fuzz(rules_fuzz.c gf_shards 20000)
 gf_fuzz(peer_fuzz.c gf_shards 20000)
 gf_fuzz(tls_fuzz.c "gf_core;OpenSSL::SSL" 300)
 gf_fuzz(tunnel_fuzz.c gf_shards 20000)

@@ -178,7 +178,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     if (error != GF_OK)
         return 0;
-    assert_rewritten(&settings, old);
+    if (!settings.user[0]) /* users are checked and worded anew first: see rules_fuzz.c */
+        assert_rewritten(&settings, old);
     gf_settings_deinit(&settings);
     return 0;
 }

@@ -26,15 +26,16 @@ def client_hello(context):
 class Certificate:
     """Without an issuer it signs itself, and is a CA. Its files last as long as it does."""
 
-    def __init__(self, issuer=None, days=2, is_ca=False, key=NEW_KEY):
+    def __init__(self, issuer=None, days=2, is_ca=False, key=NEW_KEY, subject=None,
+                 names="IP:127.0.0.1,DNS:localhost"):
         self._folder = tempfile.TemporaryDirectory(prefix="gofish-test-")
         self.path, self.key, request = (os.path.join(self._folder.name, name)
                                         for name in ("tls.crt", "tls.key", "request"))
         self.serial = f"{next(_serials):X}"
         extensions = (("basicConstraints=critical,CA:TRUE", "keyUsage=keyCertSign") if is_ca or not issuer
-                      else ("subjectAltName=IP:127.0.0.1,DNS:localhost",))
-        openssl("req", *key, "-noenc", "-keyout", self.key, "-subj", f"/CN=test {self.serial}", "-out", request,
-                *(word for extension in extensions for word in ("-addext", extension)))
+                      else (f"subjectAltName={names}",))
+        openssl("req", *key, "-noenc", "-keyout", self.key, "-subj", subject or f"/CN=test {self.serial}",
+                "-out", request, *(word for extension in extensions for word in ("-addext", extension)))
         openssl("x509", "-req", "-in", request, "-copy_extensions", "copy", "-days", days, "-out", self.path,
                 "-set_serial", f"0x{self.serial}",
                 *(("-CA", issuer.path, "-CAkey", issuer.key) if issuer else ("-key", self.key)))

@@ -56,8 +56,10 @@ static void fake_release_reply(struct gf_lua_host *host)
     gf_buf_deinit(&fake_of(host)->answer);
 }
 
-static bool fake_knows(struct gf_lua_host *host, const struct gf_bytes *words, uint32_t count)
+static bool fake_knows(struct gf_lua_host *host, const struct gf_bytes *words, uint32_t count,
+                       bool *ret_is_allowed)
 {
+    *ret_is_allowed = true;
     (void)host;
     return count > 0 && gf_bytes_is(words[0], "raw");
 }

@@ -235,6 +235,7 @@ Test(listener, without_a_password_lets_in_only_this_machine)
     expect_answer(port, "+PONG\r\n");
     worker->settings.protected_mode = true;
     worker->settings.requirepass = "sesame";
+    cr_assert(gf_users_update(&worker->users, &worker->settings));
     expect_answer(port, "-NOAUTH ");
     worker->settings.requirepass = none;
     driver->ops = real;

@@ -245,12 +245,10 @@ Test(settings_load, the_default_user_may_have_the_password)
                    .variable = "GOFISH_REQUIREPASS=sesame"}, GIVES("requirepass", "sesame")},
         {FILE_OF("user default allkeys allcommands on >sesame"), GIVES("requirepass", "sesame")},
         {FILE_OF("requirepass a\nuser default on nopass ~* +@all"), GIVES("requirepass", "a")},
-        {FILE_OF("user default on " HASH " ~* &* +@all"), .said = "requirepass does not give"},
-        {FILE_OF("requirepass a\nuser default on " HASH " ~* +@all"), .said = "does not give"},
-        {FILE_OF("user default on >sesame >other ~* &* +@all"), .said = "There is one user"},
-        {FILE_OF("user default on nopass ~* resetchannels +@all"), .said = "There is one user"},
-        {FILE_OF("user default off nopass ~* &* +@all"), .said = "There is one user"},
-        {FILE_OF("user default on ~* &* +@all"), .said = "There is one user"},
+        {FILE_OF("user default on " HASH " ~* +@all"), GIVES("user", "default on " HASH " ~* &* +@all\t")},
+        {FILE_OF("user default on >sesame ~* -@all"), GIVES("user", "default on " HASH " ~* -@all\t")},
+        {FILE_OF("user default off\nuser a on"), GIVES("user", "default off\ta on\t")},
+        {FILE_OF("user a \"on\\tb\""), .said = "has a tab"},
     };
 
     expect_all(rows, GF_COUNT(rows));

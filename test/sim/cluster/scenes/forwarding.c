@@ -83,13 +83,20 @@ static void password_check(struct sim_member *member)
         sim_cluster_fail(member->cluster, "a client without the password is served");
     if (!is_served(member, false, "AUTH word;DEL nothing"))
         sim_cluster_fail(member->cluster, "a client with the password is refused");
+    if (!is_served(member, false, "AUTH app key;DEL nothing"))
+        sim_cluster_fail(member->cluster, "a user is refused its own key");
+    if (is_served(member, false, "AUTH app key;DEL other"))
+        sim_cluster_fail(member->cluster, "a user is served another's key");
 }
 
-/* A password is set through a follower. It must hold on all nodes, also after a failover. */
+/* A user and a password are set through a follower. They must hold on all nodes, also after a
+ * failover. */
 void sim_scene_password(struct sim_member *leader)
 {
     struct sim_cluster *cluster = leader->cluster;
 
+    if (!is_served(sim_stage_follower(leader, 1), false, "ACL SETUSER app on >key ~nothing +del"))
+        sim_cluster_fail(cluster, "a follower does not pass ACL SETUSER on");
     if (!is_served(sim_stage_follower(leader, 1), false, "CONFIG SET requirepass word"))
         sim_cluster_fail(cluster, "a follower does not pass CONFIG SET on");
     sim_cluster_run(cluster, cluster->timeout_ns);

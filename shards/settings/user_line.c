@@ -1,10 +1,13 @@
-/* Reads the rules of Redis's ACL as far as default_user.h needs them. */
-#include "shards/settings/default_user.h"
+/* Reads the rules of Redis's ACL as far as user_line.h needs them. */
+#include "shards/settings/user_line.h"
 
-#include <sha2.h>
 #include <strings.h>
 
-#define HASH_SIZE (2 * (size_t)SHA256_DIGEST_LENGTH)
+#include "core/text.h"
+#include "shards/settings/password.h"
+#include "shards/settings/settings.h"
+
+#define HASH_SIZE GF_PASSWORD_HASH_SIZE
 
 enum right { ON = 1, KEYS = 2, CHANNELS = 4, COMMANDS = 8, ALL_RIGHTS = 15 };
 
@@ -43,8 +46,8 @@ static bool is_credential(struct gf_bytes word)
            (word.size == 1 + HASH_SIZE && word.data[0] == '#');
 }
 
-bool gf_default_user_read(struct gf_loader *loader, struct gf_values values,
-                          struct gf_bytes *ret_password)
+bool gf_user_line_is_password(struct gf_loader *loader, struct gf_values values,
+                              struct gf_bytes *ret_password)
 {
     unsigned rights = CHANNELS; /* Redis 6.0 has no word for them */
     struct gf_bytes credential = {0};
@@ -71,12 +74,46 @@ bool gf_default_user_read(struct gf_loader *loader, struct gf_values values,
     return true;
 }
 
-void gf_default_user_note(struct gf_loader *loader, struct gf_bytes password)
+static void entry_add(struct gf_loader *loader, struct gf_buf *entry)
 {
-    char hash[SHA256_DIGEST_STRING_LENGTH];
+    struct gf_buf all = {0};
+    char why[256];
 
-    gf_buf_add_text(&loader->passwords,
-                    SHA256Data((const uint8_t *)password.data, password.size, hash));
+    gf_buf_add_text(&all, loader->settings->user);
+    gf_buf_add(&all, gf_buf_bytes(entry));
+    gf_buf_add_text(&all, "\t");
+    if (gf_text_has_any(gf_buf_bytes(entry), GF_BYTES("\t")) ||
+        gf_settings_set(loader->settings, gf_settings_find(GF_BYTES("user")), gf_buf_bytes(&all),
+                        why, sizeof(why)) != GF_OK)
+        gf_loader_complain(loader, "user has a tab, a line break or a zero byte in a rule");
+    gf_buf_deinit(&all);
+    gf_buf_deinit(entry);
+}
+
+void gf_user_line_add(struct gf_loader *loader, struct gf_values values)
+{
+    struct gf_buf entry = {0};
+
+    gf_buf_add(&entry, values.words[0]);
+    for (uint32_t i = 1; i < values.count; i++) {
+        struct gf_bytes word = values.words[i];
+
+        gf_buf_add_text(&entry, " ");
+        if (gf_text_take(&word, ">"))
+            gf_text_format(&entry, "#%s", gf_password_hash(word).text);
+        else if (gf_text_take(&word, "<"))
+            gf_text_format(&entry, "!%s", gf_password_hash(word).text);
+        else
+            gf_buf_add(&entry, word);
+    }
+    if (entry.size > 0)
+        entry_add(loader, &entry);
+    gf_buf_deinit(&entry);
+}
+
+void gf_user_line_note(struct gf_loader *loader, struct gf_bytes password)
+{
+    gf_buf_add_text(&loader->passwords, gf_password_hash_of_option(password).text);
 }
 
 static bool was_given(const struct gf_loader *loader, const char *hash)
@@ -88,11 +125,15 @@ static bool was_given(const struct gf_loader *loader, const char *hash)
     return false;
 }
 
-void gf_default_user_check(struct gf_loader *loader)
+void gf_user_line_check(struct gf_loader *loader)
 {
     for (size_t at = 0; at < loader->user_hash.size; at += HASH_SIZE) {
-        if (!was_given(loader, loader->user_hash.data + at))
-            gf_loader_complain(loader, "the line `user default` has the hash of a password that "
-                                       "requirepass does not give; put that password there");
+        const char *hash = loader->user_hash.data + at;
+        struct gf_buf entry = {0};
+
+        if (was_given(loader, hash))
+            continue;
+        gf_text_format(&entry, "default on #%.*s ~* &* +@all", (int)HASH_SIZE, hash);
+        entry_add(loader, &entry);
     }
 }

@@ -1,0 +1,198 @@
+/* The commands that change users.
+ *
+ * Each one reads the setting `user` and replaces it, so one core decides them all in turn
+ * (catalog/change.h). The answer comes when the log has the change, and the followers use it. A
+ * spread cluster then shares the new value (spread/wishes.h).
+ */
+#include "core/alloc.h"
+#include "core/text.h"
+#include "shards/catalog/change.h"
+#include "shards/clients/conn_log.h"
+#include "shards/commands/acl_command.h"
+#include "shards/commands/config_apply.h"
+#include "shards/log/upkeep.h"
+#include "shards/requests/fanout_command.h"
+#include "shards/requests/session.h"
+#include "shards/requests/words.h"
+#include "shards/server.h"
+#include "shards/users/edit.h"
+
+#define REST_NS 1000000u /* between two looks at the followers */
+
+enum action { SET, REMOVE, LOAD };
+
+struct users_change {
+    struct gf_fanout_command fanout; /* first */
+    struct gf_change change;
+    enum action action;
+    struct gf_bytes *words; /* of the request; owned */
+    uint32_t words_count;
+    struct gf_users_edit edit;
+    uint64_t version; /* of the settings; 0: nothing changes */
+    uint64_t patient_until_ns;
+};
+
+static void change_apply(struct gf_worker *worker, const struct gf_change *base)
+{
+    static const char *const names[] = {"user", "second-password", "requirepass"};
+    const struct users_change *it = gf_container((uintptr_t)base, struct users_change, change);
+
+    if (it->version == 0)
+        return;
+    for (size_t i = 0; i < (it->edit.clears_options ? GF_COUNT(names) : 1); i++)
+        gf_worker_set_option(worker, gf_settings_find(gf_bytes_of(names[i])),
+                             i == 0 ? gf_buf_bytes(&it->edit.setting) : GF_BYTES(""), it->version);
+    gf_worker_apply_settings(worker);
+}
+
+static void edit_run(struct gf_worker *keeper, struct users_change *it)
+{
+    struct gf_driver *driver = keeper->core->driver;
+    struct gf_users_edit *edit = &it->edit;
+
+    edit->settings = &keeper->settings;
+    edit->users = &keeper->users;
+    edit->registry = keeper->plugins->registry;
+    driver->ops->random(driver, &edit->salt, sizeof(edit->salt));
+    if (gf_view_is_cluster(&keeper->view) && gf_worker_follows(keeper))
+        gf_buf_add_text(&edit->why, "only the leader can change the cluster's users");
+    else if (it->action == REMOVE)
+        gf_users_edit_remove(edit, it->words + 2, it->words_count - 2);
+    else if (keeper->server->identity && !keeper->settings.cluster_secret_file[0])
+        gf_buf_add_text(&edit->why, "with users, all nodes need the same --cluster-secret-file");
+    else if (it->action == SET)
+        gf_users_edit_set(edit, it->words + 2, it->words_count - 2);
+    else
+        gf_users_edit_load(edit, driver);
+}
+
+static void change_decide(struct gf_worker *keeper, struct gf_change *base)
+{
+    struct users_change *it = gf_container(base, struct users_change, change);
+
+    edit_run(keeper, it);
+    if (it->edit.why.size == 0 && (it->action != REMOVE || it->edit.removed_count > 0))
+        it->version = atomic_fetch_add(&keeper->server->next_setting, 1) + 1;
+    base->awaits_commit = it->edit.why.size == 0 && !keeper->directory;
+    change_apply(keeper, base);
+    gf_change_spread(keeper, base);
+}
+
+/* The client's next step may be AUTH on another node. A transaction holds keys, and cannot wait. */
+static void followers_await(struct gf_timer *timer)
+{
+    struct users_change *it = gf_container(timer, struct users_change, fanout.rest);
+    struct gf_worker *worker = it->fanout.worker;
+
+    if (!it->fanout.queued && gf_conn_is_open(it->fanout.conn) &&
+        worker->core->now_ns < it->patient_until_ns && gf_access_is_spreading(worker))
+        gf_timer_start(worker->core, timer, REST_NS);
+    else
+        gf_fanout_command_finish(&it->fanout);
+}
+
+static void change_done(struct gf_worker *home, struct gf_change *base)
+{
+    struct users_change *it = gf_container(base, struct users_change, change);
+
+    it->patient_until_ns = home->core->now_ns + home->settings.cluster_election_timeout * 1000000u;
+    it->fanout.rest.fired = followers_await;
+    followers_await(&it->fanout.rest);
+}
+
+static void change_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
+{
+    const struct users_change *it = gf_container(fanout, struct users_change, fanout);
+
+    if (it->edit.why.size > 0)
+        gf_reply_error_format(reply, GF_MSG_ACL_FAILED, gf_buf_bytes(&it->edit.why), GF_BYTES(""));
+    else if (it->action == REMOVE)
+        gf_reply_int(reply, it->edit.removed_count);
+    else
+        gf_reply_ok(reply);
+}
+
+static void change_deinit(struct gf_fanout_command *fanout)
+{
+    struct users_change *it = gf_container(fanout, struct users_change, fanout);
+
+    gf_users_edit_deinit(&it->edit);
+    gf_free(GF_MEMORY_BUFFERS, it->words);
+}
+
+static const struct gf_fanout_command_kind change_kind = {
+    .size = sizeof(struct users_change),
+    .answer = change_answer,
+    .deinit = change_deinit,
+};
+
+static void change_start(struct gf_exec *x, enum action action)
+{
+    struct gf_conn *conn = gf_session_of(x)->conn;
+    struct users_change *it;
+
+    if (gf_loading_is_on(conn->worker)) { /* the log would not get it */
+        gf_reply_error(x->reply, GF_MSG_LOADING);
+        return;
+    }
+    if (x->args->count > 4 * GF_RULES_MAX ||
+        gf_words_size(x->args->words, x->args->count) > GF_USERS_SIZE_MAX) {
+        gf_reply_error_explain(x->reply, GF_MSG_ACL_FAILED,
+                               "a change of users has at most 16384 words, and 1 MB", "");
+        return;
+    }
+    gf_conn_log(conn, GF_INCIDENT_CONFIG_SET, "ran ACL %s", x->command->name);
+    it = gf_container(gf_fanout_command_create(x, &change_kind), struct users_change, fanout);
+    it->action = action;
+    it->words = gf_words_copy(x->args->words, x->args->count);
+    it->words_count = x->args->count;
+    it->change =
+        (struct gf_change){.decide = change_decide, .apply = change_apply, .done = change_done};
+    gf_fanout_command_hold(&it->fanout);
+    gf_change_start(conn->worker, &it->change);
+}
+
+void gf_acl_setuser(struct gf_exec *x)
+{
+    change_start(x, SET);
+}
+
+void gf_acl_deluser(struct gf_exec *x)
+{
+    for (uint32_t i = 2; i < x->args->count; i++) {
+        if (gf_bytes_equal(x->args->words[i], GF_BYTES("default"))) {
+            gf_reply_error(x->reply, GF_MSG_ACL_DEFAULT_STAYS);
+            return;
+        }
+    }
+    change_start(x, REMOVE);
+}
+
+void gf_acl_load(struct gf_exec *x)
+{
+    if (gf_session_of(x)->worker->settings.aclfile[0])
+        change_start(x, LOAD);
+    else
+        gf_reply_error(x->reply, GF_MSG_ACL_NO_FILE);
+}
+
+void gf_acl_save(struct gf_exec *x)
+{
+    const struct gf_worker *worker = gf_session_of(x)->worker;
+    struct gf_driver *driver = worker->core->driver;
+    struct gf_buf text = {0};
+    int error;
+
+    if (!worker->settings.aclfile[0]) {
+        gf_reply_error(x->reply, GF_MSG_ACL_NO_FILE);
+        return;
+    }
+    gf_users_format(&worker->users, "user ", "\n", &text);
+    error = driver->ops->file_replace(driver, worker->settings.aclfile, gf_buf_bytes(&text));
+    gf_buf_deinit(&text);
+    if (error == GF_OK)
+        gf_reply_ok(x->reply);
+    else
+        gf_reply_error_explain(x->reply, GF_MSG_ACL_NOT_SAVED, worker->settings.aclfile,
+                               gf_error_text(error));
+}

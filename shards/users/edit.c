@@ -1,0 +1,237 @@
+/* ACL SETUSER, DELUSER and LOAD, and the users of the start. See edit.h. */
+#include "shards/users/edit.h"
+
+#include <stdio.h>
+
+#include "core/alloc.h"
+#include "core/text.h"
+#include "shards/settings/settings.h"
+#include "shards/settings/word_list.h"
+
+#define TOO_LARGE "the rules of all users together would exceed 1 MB"
+
+static struct gf_rule_context context_of(const struct gf_users_edit *edit)
+{
+    return (struct gf_rule_context){
+        .registry = edit->registry,
+        .grants_channels =
+            gf_bytes_is(gf_bytes_of(edit->settings->acl_pubsub_default), "allchannels"),
+    };
+}
+
+/* A user that exists keeps its id, and with that its connections. */
+static struct gf_user *user_create(const struct gf_users_edit *edit, struct gf_bytes name)
+{
+    const struct gf_user *old = gf_users_find(edit->users, name);
+    struct gf_user *user = gf_user_create(name, context_of(edit));
+
+    if (user->id != GF_USER_DEFAULT)
+        user->id = old ? old->id : (user->id ^ edit->salt) | (GF_USER_DEFAULT + 1);
+    return user;
+}
+
+static void user_add(struct gf_users_edit *edit, const struct gf_user *user)
+{
+    gf_users_entry_format(user, &edit->setting);
+    if (edit->setting.size > GF_USERS_SIZE_MAX)
+        gf_buf_add_text(&edit->why, TOO_LARGE);
+}
+
+static void others_add(struct gf_users_edit *edit, const struct gf_bytes *names, uint32_t count)
+{
+    for (struct gf_bytes rest = gf_bytes_of(edit->settings->user); rest.size > 0;) {
+        struct gf_bytes entry = gf_text_cut(&rest, '\t');
+        struct gf_bytes rules = entry;
+        struct gf_bytes name = gf_text_cut(&rules, ' ');
+        uint32_t i = 0;
+
+        while (i < count && !gf_bytes_equal(name, names[i]))
+            i++;
+        edit->removed_count += i < count;
+        if (i < count)
+            continue;
+        gf_buf_add(&edit->setting, entry);
+        gf_buf_add_text(&edit->setting, "\t");
+    }
+}
+
+static bool overrules_options(const struct gf_users_edit *edit, const struct gf_user *user)
+{
+    struct gf_user *before = gf_users_make_default(edit->settings);
+    bool is_same = gf_bytes_equal(gf_buf_bytes(&before->passwords), gf_buf_bytes(&user->passwords));
+
+    gf_user_release(before);
+    return edit->settings->requirepass[0] && !is_same;
+}
+
+/* The options' passwords stay out of the entry, or they would outlast the options. */
+static void passwords_restore(struct gf_user *user, struct gf_bytes entry)
+{
+    struct gf_user *stored = gf_users_entry_parse(entry);
+
+    user->takes_any_password = stored->takes_any_password;
+    user->passwords.size = 0;
+    gf_buf_add(&user->passwords, gf_buf_bytes(&stored->passwords));
+    gf_user_release(stored);
+}
+
+void gf_users_edit_set(struct gf_users_edit *edit, const struct gf_bytes *words, uint32_t count)
+{
+    struct gf_bytes entry = gf_users_entry_find(edit->settings->user, words[0]);
+    bool is_default = gf_bytes_equal(words[0], GF_BYTES("default"));
+    struct gf_user *user;
+
+    if (!gf_user_name_is_valid(words[0])) {
+        gf_buf_add_text(&edit->why, gf_text_has_any(words[0], GF_RULE_SPACES)
+                                        ? "Usernames can't contain spaces or null characters"
+                                        : "a username has 1 to 1024 bytes");
+        return;
+    }
+    if (is_default)
+        user = gf_users_make_default(edit->settings);
+    else
+        user = entry.size > 0 ? gf_users_entry_parse(entry) : user_create(edit, words[0]);
+    if (gf_user_apply(user, words + 1, count - 1, context_of(edit), &edit->why)) {
+        edit->clears_options = is_default && overrules_options(edit, user);
+        if (is_default && edit->settings->requirepass[0] && !edit->clears_options)
+            passwords_restore(user, entry);
+        others_add(edit, words, 1);
+        user_add(edit, user);
+    }
+    gf_user_release(user);
+}
+
+void gf_users_edit_remove(struct gf_users_edit *edit, const struct gf_bytes *names, uint32_t count)
+{
+    others_add(edit, names, count);
+}
+
+void gf_users_edit_deinit(struct gf_users_edit *edit)
+{
+    gf_buf_deinit(&edit->setting);
+    gf_buf_deinit(&edit->why);
+}
+
+/* ---- files ----------------------------------------------------------------------------------- */
+
+/* A wrong word of a file may be a piece of a password, so only the name of a command is shown. */
+static void why_censor(struct gf_buf *why)
+{
+    struct gf_bytes text = gf_buf_bytes(why);
+    const char *colon = memrchr(text.data, ':', text.size);
+
+    if (gf_text_take(&text, "Error in ACL SETUSER modifier "))
+        gf_buf_consume(why,
+                       (size_t)((strchr("+-", text.data[1]) ? text.data : colon + 2) - why->data));
+}
+
+static void line_add(struct gf_users_edit *edit, struct gf_bytes line)
+{
+    struct gf_bytes name = gf_word_list_next(&line);
+    struct gf_user *user = user_create(edit, name);
+
+    if (!gf_user_name_is_valid(name))
+        gf_buf_add_text(&edit->why, "a user needs a name");
+    else if (!gf_user_apply_text(user, line, context_of(edit), &edit->why))
+        why_censor(&edit->why);
+    else
+        user_add(edit, user);
+    if (user->id == GF_USER_DEFAULT && user->passwords.size > 0)
+        edit->clears_options = overrules_options(edit, user);
+    gf_user_release(user);
+}
+
+static void why_locate(struct gf_buf *why, const char *source, uint32_t line)
+{
+    struct gf_buf located = {0};
+
+    gf_text_format(&located, "%s:%u: ", source, line);
+    gf_buf_add(&located, gf_buf_bytes(why));
+    gf_buf_deinit(why);
+    *why = located;
+}
+
+/* An entry begins with the name, a space, and an id that follows from the name. */
+static void duplicate_check(struct gf_users_edit *edit, size_t start)
+{
+    struct gf_bytes rest = gf_text_skip(gf_buf_bytes(&edit->setting), start);
+    struct gf_bytes name = gf_text_cut(&rest, ' ');
+    size_t size = name.size + 1 + gf_text_cut(&rest, ' ').size;
+
+    if (edit->why.size == 0 && memmem(edit->setting.data, start, name.data, size))
+        gf_text_format(&edit->why, "Duplicate user '%.*s' found", (int)name.size, name.data);
+}
+
+static void lines_add(struct gf_users_edit *edit, const char *source, struct gf_bytes text)
+{
+    for (uint32_t number = 1; text.size > 0 && edit->why.size == 0; number++) {
+        struct gf_bytes line = gf_settings_line_next(&text);
+        struct gf_bytes first = gf_word_list_next(&line);
+        size_t start = edit->setting.size;
+
+        if (first.size == 0 || first.data[0] == '#')
+            continue;
+        if (gf_bytes_is(first, "user"))
+            line_add(edit, line);
+        else
+            gf_buf_add_text(&edit->why, "a line should start with the word `user`");
+        duplicate_check(edit, start);
+        if (edit->why.size > 0)
+            why_locate(&edit->why, source, number);
+    }
+}
+
+void gf_users_edit_load(struct gf_users_edit *edit, struct gf_driver *driver)
+{
+    const char *path = edit->settings->aclfile;
+    char *data;
+    size_t size;
+    int error = driver->ops->file_read(driver, path, &data, &size);
+
+    if (error != GF_OK) {
+        gf_text_format(&edit->why, "aclfile: cannot read %s: %s", path, gf_error_text(error));
+        return;
+    }
+    for (size_t i = 0; i < size; i++)
+        data[i] = data[i] == '\t' ? ' ' : data[i];
+    lines_add(edit, path, gf_settings_skip_bom((struct gf_bytes){.data = data, .size = size}));
+    gf_free(GF_MEMORY_OTHER, data);
+}
+
+static void option_add(struct gf_users_edit *edit)
+{
+    struct gf_buf lines = {0};
+
+    for (struct gf_bytes rest = gf_bytes_of(edit->settings->user); rest.size > 0;) {
+        gf_buf_add_text(&lines, "user ");
+        gf_buf_add(&lines, gf_text_cut(&rest, '\t'));
+        gf_buf_add_text(&lines, "\n");
+    }
+    lines_add(edit, "the `user` lines", gf_buf_bytes(&lines));
+    gf_buf_deinit(&lines);
+}
+
+int gf_users_seed(struct gf_settings *settings, const struct gf_registry *registry,
+                  struct gf_driver *driver, char *ret_why, size_t why_size)
+{
+    struct gf_users_edit edit = {
+        .settings = settings, .users = &(struct gf_users){0}, .registry = registry};
+    int error;
+
+    if (settings->aclfile[0] && settings->user[0])
+        gf_buf_add_text(&edit.why, "aclfile and `user` lines exclude each other; use one of them");
+    else if (settings->aclfile[0])
+        gf_users_edit_load(&edit, driver);
+    else
+        option_add(&edit);
+    snprintf(ret_why, why_size, "%.*s", (int)edit.why.size, gf_buf_bytes(&edit.why).data);
+    error = edit.why.size > 0 ? GF_EINVAL
+                              : gf_settings_set(settings, gf_settings_find(GF_BYTES("user")),
+                                                gf_buf_bytes(&edit.setting), ret_why, why_size);
+    if (error == GF_OK && edit.clears_options) {
+        gf_log_line(GF_LOG_WARNING, "requirepass is ignored: `user default` has its own passwords");
+        settings->requirepass[0] = settings->second_password[0] = '\0';
+    }
+    gf_users_edit_deinit(&edit);
+    return error;
+}
