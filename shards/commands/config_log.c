@@ -131,8 +131,8 @@ void gf_config_log_forget(struct gf_worker *keeper)
     keeper->config_log = NULL;
 }
 
-/* This also takes back a CONFIG SET that a deposed leader could not commit. */
-void gf_config_log_adopt(struct gf_worker *worker, const struct gf_worker *keeper)
+static void rows_adopt(struct gf_worker *worker, const struct gf_worker *keeper,
+                       bool (*is_wanted)(const struct gf_option *row))
 {
     const struct gf_settings *wanted =
         keeper->config_log ? &keeper->config_log->settings : &worker->server->settings;
@@ -144,7 +144,7 @@ void gf_config_log_adopt(struct gf_worker *worker, const struct gf_worker *keepe
     for (const struct gf_option *row = rows; row < rows + count; row++) {
         bool differs = gf_settings_differ(&worker->settings, wanted, row);
 
-        if (!is_logged(worker, row))
+        if (!is_wanted(row))
             continue;
         if (differs)
             setting_copy(&worker->settings, wanted, row);
@@ -162,9 +162,15 @@ void gf_config_log_adopt(struct gf_worker *worker, const struct gf_worker *keepe
     gf_access_review(worker);
 }
 
+/* This also takes back a CONFIG SET that a deposed leader could not commit. */
+void gf_config_log_adopt(struct gf_worker *worker, const struct gf_worker *keeper)
+{
+    rows_adopt(worker, keeper, gf_settings_is_shared);
+}
+
 static void share_apply(struct gf_worker *worker, const struct gf_change *change)
 {
-    gf_config_log_adopt(worker, change->round.home);
+    rows_adopt(worker, change->round.home, gf_settings_is_users);
 }
 
 static void share_done(struct gf_worker *keeper, struct gf_change *change)
@@ -180,7 +186,7 @@ void gf_config_log_share(struct gf_worker *keeper)
 
     if (keeper->server->identity || (!keeper->config_log && keeper->access.logged == 0))
         return;
-    gf_config_log_adopt(keeper, keeper);
+    rows_adopt(keeper, keeper, gf_settings_is_users);
     change = gf_alloc(GF_MEMORY_OTHER, sizeof(*change));
     *change =
         (struct gf_change){.decide = gf_change_spread, .apply = share_apply, .done = share_done};

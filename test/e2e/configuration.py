@@ -87,7 +87,8 @@ class Files(FolderCase):
         with start_server("--config", path) as server, server.client() as client:
             self.assertEqual(setting(client, "timeout"), "700")
         path = self.write("user default on nopass ~* &* +@all -flushall\n")
-        self.assertIn("There is one user", self.mistakes("--config", path))
+        with start_server("--config", path) as server, server.client() as client:
+            self.assertIn(b"NOPERM", client.call("FLUSHALL").value)
 
     def test_a_file_with_a_password_that_redis_has_rewritten(self):
         for program in ("redis-server", "valkey-server"):

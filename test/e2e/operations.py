@@ -334,7 +334,6 @@ class Starting(unittest.TestCase):
     def test_what_would_be_a_broken_promise_is_refused_with_the_way_out(self):
         self.needs_gofish()
         for line, expected in (
-                ("user alice on >secret ~* +@all", "There is one user.*requirepass"),
                 ("loadmodule /usr/lib/redis/rejson.so", "load-module"),
                 ("server_cpulist 0-3", "taskset -c"),
                 ("replicaof 10.0.0.1 6379", "Replicas come from the option peers"),

@@ -390,6 +390,15 @@ class Stored(Case):
             self.assertNotStored(node, b"sesame", b"barley", b"swordfish", b"halibut", b"mackerel")
             node.resume()
 
+    def test_a_single_node_takes_its_users_into_a_cluster(self):
+        cluster = self.enterContext(Cluster(secret=True, start=False))
+        cluster[0].restart("--durability", "sync")
+        self.assertEqual(cluster[0].call("ACL", "SETUSER", "app", "on", ">sesame"), OK)
+        cluster[0].end()
+        cluster.start()
+        cluster.wait_ready()
+        self.assertTrue(eventually(lambda: all(admits(node, "app", "sesame") for node in cluster), 30))
+
     def test_a_cluster_needs_its_secret(self):
         cluster = self.enterContext(Cluster())
         cluster.wait_ready()

@@ -210,6 +210,7 @@ Test(apply, settings_reach_all_cores_and_a_rebuild_shows_only_its_result)
 
 Test(apply, client_that_came_before_the_password_was_read_must_give_it)
 {
+    client.conn->session.user = GF_USER_DEFAULT;
     client.conn->session.is_provisional = true; /* as the listener marks it without a leader */
     follower.is_loading = true;
     play(GF_PLAY_EMPTY);

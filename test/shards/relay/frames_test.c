@@ -9,8 +9,9 @@
     "\1\0\0\0\0\0\0\0"                                                                             \
     "\0\0\0\0" db "\0"                                                                             \
     "\0"                                                                                           \
-    "\0\0\0\0\0\0\0\0"
-#define CREATE_5 "\1\5\0\0\37\0\0\0" TERMS("\0")
+    "\0\0\0\0\0\0\0\0"                                                                             \
+    "\1\0\0\0\0\0\0\0"
+#define CREATE_5 "\1\5\0\0\47\0\0\0" TERMS("\0")
 
 TestSuite(frames, .init = relay_start, .fini = relay_end, .timeout = 120);
 
@@ -47,7 +48,7 @@ Test(frames, for_a_circuit_that_has_closed_are_passed_over)
 {
     int fd = relay_accepted();
 
-    relay_write(fd, GF_BYTES("\2\5\0\0\37\0\0\0" TERMS("\0")));
+    relay_write(fd, GF_BYTES("\2\5\0\0\47\0\0\0" TERMS("\0")));
     relay_write_frame(fd, GF_RELAY_REQUESTS, 5, GF_BYTES("PING\n"));
     relay_write_frame(fd, GF_RELAY_FINISH, 5, GF_BYTES(""));
     relay_write_frame(fd, GF_RELAY_CLOSE, 5, GF_BYTES(""));
@@ -71,9 +72,9 @@ Test(frames, that_cannot_be_end_the_relay)
         GF_BYTES("\0\0\0\0\0\0\0\0"),               /* no kind */
         GF_BYTES("\7\5\0\0\1\0\0\0x"),              /* of the other direction */
         GF_BYTES("\6\0\0\0\1\0\0\0x"),              /* a signal with bytes */
-        GF_BYTES("\1\0\0\20\37\0\0\0" TERMS("\0")), /* too high a number */
+        GF_BYTES("\1\0\0\20\47\0\0\0" TERMS("\0")), /* too high a number */
         GF_BYTES("\1\6\0\0\36\0\0\0" TERMS("\0")),  /* terms of another size */
-        GF_BYTES("\1\6\0\0\37\0\0\0" TERMS("\20")), /* no such database */
+        GF_BYTES("\1\6\0\0\47\0\0\0" TERMS("\20")), /* no such database */
         GF_BYTES(CREATE_5),                         /* it exists */
     };
 

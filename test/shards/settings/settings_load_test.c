@@ -170,7 +170,7 @@ Test(settings_load, no_message_shows_a_secret)
     static const struct outcome rows[] = {
         {.start = {.variable = "GOFISH_REQUIREPASS=sesame\n"}, .said = "line break"},
         {FILE_OF("masterauth \"sesame\\n\""), .said = "line break"},
-        {FILE_OF("user alice on >sesame ~* +@all"), .said = "There is one user"},
+        {FILE_OF("user alice on >sesame \"~\\n\""), .said = "line break"},
         {FILE_OF("loadmodule x.so password sesame"), .said = "load-module"},
         {FILE_OF("rename-command CONFIG \"sesame\\r\""), .said = "line break"},
         {FILE_OF("requirepass=sesame"), .said = "'requirepass...'"},
