@@ -50,6 +50,9 @@ function(gf_unit_suites program source)
   get_filename_component(folder ${path} DIRECTORY)
   file(READ ${source} text)
   set(builds quick asan)
+  if(path MATCHES "planner_copies") # minutes under asan, where the simulator runs it, too
+    set(builds quick)
+  endif()
   # A test with real files has threads too: the epoll driver does file I/O on them, unless the test
   # takes that over.
   if(folder STREQUAL core OR (text MATCHES "pthread_create|/thread\\.h|/folder\\.h|mk[ds]temp"
