@@ -225,6 +225,12 @@ void gf_access_store(struct gf_worker *worker)
 
 /* ---- passwords that differ between nodes --------------------------------------------------- */
 
+/* All members of a cluster get the same for one value. */
+static uint64_t digest_of(const struct gf_worker *worker, const char *password)
+{
+    return gf_hash64(password, strlen(password), worker->server->hash_seed);
+}
+
 static void digests_of(const struct gf_worker *worker, const struct gf_settings *settings,
                        uint64_t ret_digests[2])
 {
@@ -232,8 +238,8 @@ static void digests_of(const struct gf_worker *worker, const struct gf_settings 
     const char *second =
         first[0] && settings->second_password[0] ? settings->second_password : first;
 
-    ret_digests[0] = gf_hash64(first, strlen(first), worker->server->hash_seed);
-    ret_digests[1] = gf_hash64(second, strlen(second), worker->server->hash_seed);
+    ret_digests[0] = digest_of(worker, first);
+    ret_digests[1] = digest_of(worker, second);
 }
 
 static bool includes(const uint64_t digests[2], uint64_t digest)
