@@ -125,13 +125,26 @@ static void why_censor(struct gf_buf *why)
                        (size_t)((strchr("+-", text.data[1]) ? text.data : colon + 2) - why->data));
 }
 
-static void line_add(struct gf_users_edit *edit, struct gf_bytes line)
+/* Adds the id to those of the earlier lines. false: it is there already. */
+static bool id_add(struct gf_buf *ids, uint64_t id)
+{
+    for (size_t at = 0; at < ids->size; at += sizeof(id)) {
+        if (memcmp(ids->data + at, &id, sizeof(id)) == 0)
+            return false;
+    }
+    gf_buf_add(ids, (struct gf_bytes){.data = (const char *)&id, .size = sizeof(id)});
+    return true;
+}
+
+static void line_add(struct gf_users_edit *edit, struct gf_bytes line, struct gf_buf *ids)
 {
     struct gf_bytes name = gf_word_list_next(&line);
     struct gf_user *user = user_create(edit, name);
 
     if (!gf_user_name_is_valid(name))
         gf_buf_add_text(&edit->why, "a user needs a name");
+    else if (!id_add(ids, user->id))
+        gf_text_format(&edit->why, "Duplicate user '%s' found", user->name);
     else if (!gf_user_apply_text(user, line, context_of(edit), &edit->why))
         why_censor(&edit->why);
     else
@@ -151,34 +164,24 @@ static void why_locate(struct gf_buf *why, const char *source, uint32_t line)
     *why = located;
 }
 
-/* An entry begins with the name, a space, and an id that follows from the name. */
-static void duplicate_check(struct gf_users_edit *edit, size_t start)
-{
-    struct gf_bytes rest = gf_text_skip(gf_buf_bytes(&edit->setting), start);
-    struct gf_bytes name = gf_text_cut(&rest, ' ');
-    size_t size = name.size + 1 + gf_text_cut(&rest, ' ').size;
-
-    if (edit->why.size == 0 && memmem(edit->setting.data, start, name.data, size))
-        gf_text_format(&edit->why, "Duplicate user '%.*s' found", (int)name.size, name.data);
-}
-
 static void lines_add(struct gf_users_edit *edit, const char *source, struct gf_bytes text)
 {
+    struct gf_buf ids = {0};
+
     for (uint32_t number = 1; text.size > 0 && edit->why.size == 0; number++) {
         struct gf_bytes line = gf_settings_line_next(&text);
         struct gf_bytes first = gf_word_list_next(&line);
-        size_t start = edit->setting.size;
 
         if (first.size == 0 || first.data[0] == '#')
             continue;
         if (gf_bytes_is(first, "user"))
-            line_add(edit, line);
+            line_add(edit, line, &ids);
         else
             gf_buf_add_text(&edit->why, "a line should start with the word `user`");
-        duplicate_check(edit, start);
         if (edit->why.size > 0)
             why_locate(&edit->why, source, number);
     }
+    gf_buf_deinit(&ids);
 }
 
 void gf_users_edit_load(struct gf_users_edit *edit, struct gf_driver *driver)

@@ -86,7 +86,9 @@ class Comparison:
             words = command_docs.request(name, self.commands[name], chance, NAMES[:4])   # see users.py
         if "STORE" in words and "STOREDIST" in words:       # only the last is written, and Valkey checks both
             words = words[:-2]
-        if name.endswith("keysinslot") and "db" in user:    # Valkey lets these look into any database
+        if name.endswith(("keysinslot", "help")) and "db" in user:      # Valkey goes by their categories
+            return
+        if name == "hgetex":        # Valkey lets a reader set an expiry with it
             return
         if name == "pfmerge":       # without a source, Valkey does not check the destination
             words.append("a")

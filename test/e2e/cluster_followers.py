@@ -257,7 +257,8 @@ class Followers(unittest.TestCase):
         for node in self.cluster:
             node.start()
             node.password = "secret"   # only now, so that it is not on the command line
-        self.until(lambda: values("requirepass") == [b"secret"] * 3)
+        hidden = b"sha256:" + hashlib.sha256(b"secret").hexdigest().encode()
+        self.until(lambda: values("requirepass") == [hidden] * 3)
         self.until(lambda: values("timeout") == [b"2000"] * 3)   # only the log has that
         for node in self.cluster:
             with node.client() as client:
