@@ -6,6 +6,19 @@ gf_library(shards
   tick.c
   worker.c
 
+  http/batch.c
+  http/bridge.c
+  http/client.c
+  http/events.c
+  http/guard.c
+  http/request.c
+  http/response.c
+  http/rest.c
+  http/result.c
+  http/routes.c
+  http/socket.c
+  http/status.c
+
   commands/acl_change.c
   commands/acl_command.c
   commands/acl_log.c
@@ -377,6 +390,11 @@ find_path(LZ4_INCLUDE lz4.h REQUIRED)
 find_library(LZ4_LIBRARY lz4 REQUIRED)
 target_include_directories(gf_shards SYSTEM PRIVATE ${LZ4_INCLUDE})
 target_link_libraries(gf_shards PRIVATE ${LZ4_LIBRARY} ${MD_LIBRARY})
+
+find_path(HTTP_PARSER_INCLUDE http_parser.h REQUIRED)
+find_library(HTTP_PARSER_LIBRARY http_parser REQUIRED)
+target_include_directories(gf_shards SYSTEM PRIVATE ${HTTP_PARSER_INCLUDE})
+target_link_libraries(gf_shards PRIVATE ${HTTP_PARSER_LIBRARY})
 
 set(build_source ${CMAKE_CURRENT_BINARY_DIR}/build.c)
 string(TOUPPER "${CMAKE_BUILD_TYPE}" build_type)

@@ -73,7 +73,7 @@ static bool server_has_extra_port(const struct gf_settings *settings, uint64_t f
                                   uint64_t count)
 {
     return settings->sentinel_port - first < count || settings->balancer_port - first < count ||
-           settings->tls_port - first < count;
+           settings->tls_port - first < count || settings->http_port - first < count;
 }
 
 /* The ports that nobody asked for are given up when something else has one of them: only
@@ -132,8 +132,8 @@ static int server_check_extra_ports(const struct gf_server *server, struct gf_dr
         why = "sentinel-port: a spread cluster has no master; give clients any node's port";
     else if (settings->core_port_base != 0 &&
              server_has_extra_port(settings, settings->core_port_base, server->cores_count))
-        why = "core-port-base: the ports of the cores include tls-port, sentinel-port or "
-              "balancer-port";
+        why = "core-port-base: the ports of the cores include tls-port, sentinel-port, "
+              "balancer-port or http-port";
     else if (server_wait_for_port(server, settings->sentinel_port, driver, ret_why, why_size) !=
              GF_OK)
         why = "sentinel-port: cannot listen on it; is another server running?";
@@ -142,6 +142,8 @@ static int server_check_extra_ports(const struct gf_server *server, struct gf_dr
         why = "balancer-port: cannot listen on it; is another server running?";
     else if (server_wait_for_port(server, settings->tls_port, driver, ret_why, why_size) != GF_OK)
         why = "tls-port: cannot listen on it; is another server running?";
+    else if (server_wait_for_port(server, settings->http_port, driver, ret_why, why_size) != GF_OK)
+        why = "http-port: cannot listen on it; is another server running?";
     else
         return GF_OK;
     snprintf(ret_why, why_size, "%s", why);

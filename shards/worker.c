@@ -19,6 +19,7 @@
 #include "shards/commands/conversion_record.h"
 #include "shards/forward/gate.h"
 #include "shards/forward/tunnel_request.h"
+#include "shards/http/client.h"
 #include "shards/inbox.h"
 #include "shards/log/upkeep.h"
 #include "shards/memory/background.h"
@@ -127,11 +128,16 @@ static void (*const conn_leave[])(struct gf_conn *conn) = {
 };
 /* clang-format on */
 
+static size_t conn_queued_size(const struct gf_conn *conn)
+{
+    return gf_transaction_queued_size(conn) + gf_http_client_held_size(conn);
+}
+
 static const struct gf_conn_hooks conn_hooks = {
     .received = gf_receive_done,
     .resumed = gf_receive_resume,
     .sent = gf_pipeline_sent,
-    .queued_size = gf_transaction_queued_size,
+    .queued_size = conn_queued_size,
     .describe = gf_client_describe,
     .check = gf_pipeline_check,
     .leave = conn_leave,
@@ -283,6 +289,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_denials_init(&worker->denials);
     gf_slowlog_init(&worker->slowlog);
     gf_listeners_init(worker, gf_handover_spread);
+    worker->listeners.open_http = gf_http_client_open;
     worker->request_hooks = &request_hooks;
     worker->txn_hooks = &gf_multi_txn_hooks;
     worker->library_hooks = &library_hooks;

@@ -18,6 +18,7 @@ from typing import NamedTuple, Protocol
 ROOMS = {
     "shards": {
         "": "puts the server together",
+        "http": "the HTTP port: health, metrics, REST and the console",
         "commands": "commands about the server, its connections and its figures",
         "spread": "a request's way in a spread cluster; transactions over nodes",
         "nodes": "the map's leader, leases, and moves of partitions between nodes",

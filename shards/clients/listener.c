@@ -23,6 +23,7 @@ enum listener_kind {
     LISTENER_CORE_PORT = GF_PORT_CORE,
     LISTENER_SENTINEL_PORT = GF_PORT_SENTINEL,
     LISTENER_BALANCER_PORT = GF_PORT_BALANCER,
+    LISTENER_HTTP_PORT = GF_PORT_HTTP,
     LISTENER_TLS_PORT = GF_PORT_TLS,
     LISTENER_UNIX,
 };
@@ -115,16 +116,18 @@ static void listener_accept_done(struct gf_op *op, int result)
     session.on_core_port = listener->kind == LISTENER_CORE_PORT;
     session.on_unix_socket = listener->kind == LISTENER_UNIX;
     session.needs_tls = listener->needs_tls;
+    session.on_http_port = listener->kind == LISTENER_HTTP_PORT;
     worker->counters.connections_received++;
-    conn = gf_conn_open(worker, result, &session);
+    conn = session.on_http_port ? worker->listeners.open_http(worker, result, &session)
+                                : gf_conn_open(worker, result, &session);
     gf_auth_reset(conn);
     if (is_over_maxclients(worker) || gf_auth_keeps_out(conn))
-        gf_lobby_add(conn, may_be_peer || may_use_tls);
+        gf_lobby_add(conn, may_be_peer || may_use_tls || session.on_http_port);
     else
         gf_conn_log(conn, GF_INCIDENT_CONNECTION, "connected");
     if (may_be_peer)
         worker->listeners.screen(conn);
-    else if (may_use_tls)
+    else if (may_use_tls && !session.on_http_port)
         conn->recv.op.done = gf_encryption_recv_done;
     if (session.on_unix_socket && conn->lobby_state == GF_LOBBY_NONE)
         worker->listeners.spread(conn);

@@ -15,6 +15,7 @@
 
 struct gf_conn;
 struct gf_ports;
+struct gf_session;
 struct gf_worker;
 
 struct gf_listeners {
@@ -26,6 +27,9 @@ struct gf_listeners {
     void (*spread)(struct gf_conn *conn);
     /* In a cluster, any new connection to the main port may come from a peer. Or NULL. */
     void (*screen)(struct gf_conn *conn);
+    /* gf_conn_open for a client of http-port. */
+    struct gf_conn *(*open_http)(struct gf_worker *worker, int handle,
+                                 const struct gf_session *session);
     struct gf_lobby lobby;
 };
 

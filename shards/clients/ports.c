@@ -137,6 +137,7 @@ static uint16_t port_of(const struct opening *opening, enum gf_port_kind kind)
         [GF_PORT_CORE] = cores_first != 0 ? cores_first + opening->core : 0,
         [GF_PORT_SENTINEL] = opening->settings->sentinel_port,
         [GF_PORT_BALANCER] = opening->settings->balancer_port,
+        [GF_PORT_HTTP] = opening->settings->http_port,
         [GF_PORT_TLS] = opening->settings->port != 0 ? opening->settings->tls_port : 0,
     };
 

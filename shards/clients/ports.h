@@ -23,6 +23,7 @@ enum gf_port_kind {
     GF_PORT_CORE,
     GF_PORT_SENTINEL,
     GF_PORT_BALANCER,
+    GF_PORT_HTTP,
     GF_PORT_TLS, /* beside a plain `port`; without one, tls-port is the main port */
     GF_PORT_KINDS
 };

@@ -295,6 +295,13 @@ int gf_settings_check(const struct gf_settings *settings, char *ret_why, size_t 
                  "differ");
         return GF_EINVAL;
     }
+    if (!is_apart(settings->http_port, settings, settings->tls_port) ||
+        !is_apart(settings->http_port, settings, settings->sentinel_port) ||
+        !is_apart(settings->http_port, settings, settings->balancer_port)) {
+        snprintf(ret_why, why_size,
+                 "http-port: it needs port or tls-port, and a number of its own");
+        return GF_EINVAL;
+    }
     if (!gf_notify_parse(settings->notify_keyspace_events, &notify_flags)) {
         snprintf(ret_why, why_size, "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
         return GF_EINVAL;

@@ -1,0 +1,32 @@
+/* Commands in RESP, put together word by word. Zeroed: empty.
+ *
+ * No call fails. When memory runs out, `has_failed` is set, and the batch must not run.
+ */
+#pragma once
+
+#include "core/buf.h"
+
+struct gf_http_batch {
+    struct gf_buf bytes;
+    uint32_t count;       /* of whole commands ... */
+    size_t whole_size;    /* ... and their bytes */
+    uint32_t words_count; /* of the unfinished one */
+    bool has_failed;
+};
+
+void gf_http_batch_add_word(struct gf_http_batch *batch, struct gf_bytes word);
+
+/* gf_http_batch_reserve_word - adds a word that the caller fills in. Returns its place, or NULL. */
+char *gf_http_batch_reserve_word(struct gf_http_batch *batch, size_t size);
+
+/* gf_http_batch_add_words - the words of `line`, which has one space between them. */
+void gf_http_batch_add_words(struct gf_http_batch *batch, const char *line);
+
+/* gf_http_batch_word - of the unfinished command; empty if it has fewer. */
+struct gf_bytes gf_http_batch_word(const struct gf_http_batch *batch, uint32_t index);
+
+/* gf_http_batch_end_command - it has at least one word. */
+void gf_http_batch_end_command(struct gf_http_batch *batch);
+
+/* gf_http_batch_add_command - a whole one, such as "INFO everything". */
+void gf_http_batch_add_command(struct gf_http_batch *batch, const char *line);

@@ -1,0 +1,54 @@
+/* See events.h. */
+#include "shards/http/events.h"
+
+#include "core/text.h"
+#include "shards/http/rest.h"
+#include "shards/http/result.h"
+#include "shards/relay/resp.h"
+
+void gf_http_events_ask(struct gf_http_call *call)
+{
+    gf_http_rest_add_path(call);
+    gf_http_batch_end_command(&call->batch);
+}
+
+/* A line break continues the event. Upstash's client takes each line with "data: " for an event,
+ * so further lines have no space there: a message must not pose as another. A line's own first
+ * space needs one more, because readers of the standard drop the first. */
+static void text_write(struct gf_http_response *response, struct gf_bytes text)
+{
+    while (text.size > 0) {
+        size_t size = 0;
+
+        while (size < text.size && text.data[size] != '\r' && text.data[size] != '\n')
+            size++;
+        gf_http_response_add(response, gf_text_head(text, size));
+        text = gf_text_skip(text, size);
+        if (gf_text_take(&text, "\r\n") || gf_text_take(&text, "\r") || gf_text_take(&text, "\n"))
+            gf_http_response_add(response, GF_BYTES("\ndata:"));
+        if (text.size > 0 && text.data[0] == ' ')
+            gf_http_response_add(response, GF_BYTES(" "));
+    }
+}
+
+static void event_write(struct gf_http_response *response, struct gf_bytes reply)
+{
+    struct gf_bytes rest = gf_resp_is(reply, '*') ? gf_resp_body(reply) : reply;
+    struct gf_bytes part;
+
+    for (const char *lead = "data: "; (part = gf_resp_next(&rest)).size > 0; lead = ",") {
+        gf_http_response_add(response, gf_bytes_of(lead));
+        text_write(response, gf_http_result_text(part));
+    }
+    gf_http_response_add(response, GF_BYTES("\n\n"));
+}
+
+void gf_http_events_answer(struct gf_http_call *call, struct gf_bytes replies)
+{
+    struct gf_bytes reply;
+
+    if (!call->response.is_stream && gf_http_result_fails(call, replies))
+        return;
+    while ((reply = gf_resp_next(&replies)).size > 0)
+        event_write(&call->response, reply);
+}
