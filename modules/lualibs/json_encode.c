@@ -4,9 +4,9 @@
 #include "modules/lualibs/builder.h"
 #include "modules/lualibs/convert.h"
 #include "modules/lualibs/json.h"
+#include "protocol/json/escape.h"
 
-#define ESCAPE_SIZE_MAX 6 /* \u001f */
-#define PIECE_SIZE 128    /* bytes of a string for which the worst case is reserved at once */
+#define PIECE_SIZE 128 /* bytes of a string for which the worst case is reserved at once */
 
 struct encoder {
     lua_State *L;
@@ -15,10 +15,8 @@ struct encoder {
     struct gf_builder json;
 };
 
-/* The letter after the backslash, for each byte that needs an escape. */
-static const char escapes[256] = {
-    [0 ... 7] = 'u', ['\b'] = 'b',      ['\t'] = 't', ['\n'] = 'n', ['\v'] = 'u',  ['\f'] = 'f',
-    ['\r'] = 'r',    [14 ... 31] = 'u', ['"'] = '"',  ['/'] = '/',  ['\\'] = '\\', [127] = 'u',
+static const bool needs_escape[256] = {
+    [0 ... 31] = true, ['"'] = true, ['/'] = true, ['\\'] = true, [127] = true,
 };
 
 static void encode_value(struct encoder *encoder);
@@ -26,20 +24,6 @@ static void encode_value(struct encoder *encoder);
 static void refuse(struct encoder *encoder, int index, const char *reason)
 {
     luaL_error(encoder->L, "Cannot serialise %s: %s", luaL_typename(encoder->L, index), reason);
-}
-
-static char *put_escape(char *to, uint8_t byte)
-{
-    static const char digits[] = "0123456789abcdef";
-
-    *to++ = '\\';
-    *to++ = escapes[byte];
-    if (escapes[byte] == 'u') {
-        to = mempcpy(to, "00", 2);
-        *to++ = digits[byte >> 4];
-        *to++ = digits[byte & 15];
-    }
-    return to;
 }
 
 static void encode_string(struct encoder *encoder, int index)
@@ -51,11 +35,11 @@ static void encode_string(struct encoder *encoder, int index)
     gf_builder_add_byte(json, '"');
     for (size_t done = 0; done < text.size; done += PIECE_SIZE) {
         size_t size = text.size - done < PIECE_SIZE ? text.size - done : PIECE_SIZE;
-        char *to = gf_builder_reserve(json, size * ESCAPE_SIZE_MAX);
+        char *to = gf_builder_reserve(json, size * GF_JSON_ESCAPE_SIZE_MAX);
 
         for (size_t i = done; i < done + size; i++) {
-            if (__builtin_expect(escapes[(uint8_t)text.data[i]], 0))
-                to = put_escape(to, text.data[i]);
+            if (__builtin_expect(needs_escape[(uint8_t)text.data[i]], 0))
+                to = gf_json_escape(to, text.data[i]);
             else
                 *to++ = text.data[i];
         }

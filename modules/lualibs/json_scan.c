@@ -5,12 +5,10 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "protocol/json/escape.h"
+
 #define EXACT_DIGITS_MAX 15  /* an integer of so many digits is exact as a double */
 #define NUMBER_SIZE_MAX 4096 /* longer numbers are refused, because strtod cannot pause */
-#define UNIT_SIZE 6          /* \u20ac */
-#define HIGH_SURROGATE 0xd800
-#define LOW_SURROGATE 0xdc00
-#define SURROGATE_BITS 0x3ff
 
 static enum gf_json_token invalid(struct gf_json_scanner *scanner, const char *mistake)
 {
@@ -24,65 +22,19 @@ static bool is_digit(char byte)
     return byte >= '0' && byte <= '9';
 }
 
-/* The UTF-16 code unit of a \uXXXX, or -1. */
-static int unit_parse(const char *at)
-{
-    int unit = 0;
-
-    if (at[0] != '\\' || at[1] != 'u')
-        return -1;
-    for (int i = 2; i < UNIT_SIZE; i++) {
-        if (!isxdigit((uint8_t)at[i]))
-            return -1;
-        unit = unit * 16 + (is_digit(at[i]) ? at[i] - '0' : (at[i] | 0x20) - 'a' + 10);
-    }
-    return unit;
-}
-
-static void add_utf8(struct gf_builder *string, int code)
-{
-    static const uint8_t leads[] = {0x00, 0xc0, 0xe0, 0xf0};
-    int following = (code >= 0x80) + (code >= 0x800) + (code >= 0x10000);
-
-    gf_builder_add_byte(string, leads[following] | code >> 6 * following);
-    while (following-- > 0)
-        gf_builder_add_byte(string, 0x80 | (code >> 6 * following & 0x3f));
-}
-
-static bool scan_unicode_escape(struct gf_json_scanner *scanner)
-{
-    int code = unit_parse(scanner->at);
-
-    if (code < 0 || (code & ~SURROGATE_BITS) == LOW_SURROGATE)
-        return false;
-    if ((code & ~SURROGATE_BITS) == HIGH_SURROGATE) {
-        int low = unit_parse(scanner->at + UNIT_SIZE);
-
-        if ((low & ~SURROGATE_BITS) != LOW_SURROGATE)
-            return false;
-        code = 0x10000 + ((code & SURROGATE_BITS) << 10 | (low & SURROGATE_BITS));
-        scanner->at += UNIT_SIZE;
-    }
-    scanner->at += UNIT_SIZE;
-    add_utf8(&scanner->string, code);
-    return true;
-}
-
 /* Returns the mistake, or NULL. */
 static const char *scan_escape(struct gf_json_scanner *scanner)
 {
-    static const char meanings[256] = {
-        ['"'] = '"',  ['\\'] = '\\', ['/'] = '/',  ['b'] = '\b',
-        ['f'] = '\f', ['n'] = '\n',  ['r'] = '\r', ['t'] = '\t',
-    };
-    uint8_t letter = scanner->at[1];
+    bool is_unicode = scanner->at[1] == 'u';
+    struct gf_bytes text = {scanner->at, is_unicode ? strnlen(scanner->at, GF_JSON_PAIR_SIZE) : 2};
+    struct gf_json_character character;
+    size_t size = gf_json_unescape(text, &character);
 
-    if (letter == 'u')
-        return scan_unicode_escape(scanner) ? NULL : "invalid unicode escape code";
-    if (!meanings[letter])
-        return "invalid escape code";
-    gf_builder_add_byte(&scanner->string, meanings[letter]);
-    scanner->at += 2;
+    if (size == 0)
+        return is_unicode ? "invalid unicode escape code" : "invalid escape code";
+    for (size_t i = 0; i < character.size; i++)
+        gf_builder_add_byte(&scanner->string, (uint8_t)character.bytes[i]);
+    scanner->at += size;
     return NULL;
 }
 

@@ -2,22 +2,7 @@
 #pragma once
 
 #include "modules/lualibs/builder.h"
-
-enum gf_json_token {
-    GF_JSON_INVALID,
-    GF_JSON_END,
-    GF_JSON_COLON,
-    GF_JSON_COMMA,
-    GF_JSON_OBJECT_BEGIN,
-    GF_JSON_OBJECT_END,
-    GF_JSON_ARRAY_BEGIN,
-    GF_JSON_ARRAY_END,
-    /* For the tokens from here on, the scanner pushes a value on the Lua stack. */
-    GF_JSON_STRING,
-    GF_JSON_NUMBER,
-    GF_JSON_BOOLEAN,
-    GF_JSON_NULL,
-};
+#include "protocol/json/token.h"
 
 struct gf_json_scanner {
     lua_State *L;
@@ -28,5 +13,6 @@ struct gf_json_scanner {
     struct gf_builder string; /* for strings with escapes; its meter counts all work */
 };
 
-/* gf_json_scan - read the next token. After GF_JSON_END and GF_JSON_INVALID there is none. */
+/* gf_json_scan - read the next token, and push it on the Lua stack if it is a whole value.
+ * After GF_JSON_END and GF_JSON_INVALID there is none. */
 enum gf_json_token gf_json_scan(struct gf_json_scanner *scanner);
