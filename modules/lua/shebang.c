@@ -99,7 +99,8 @@ static bool flags_parse(struct gf_bytes list, uint32_t *flags, struct gf_buf *er
         struct gf_bytes name = front_take(&list, comma ? (size_t)(comma - list.data) : list.size);
         uint32_t flag = gf_lua_flag_find(name, false);
 
-        if (flag == 0)
+        /* Upstash's flag to lock only the script's keys. That needs no flag here. */
+        if (flag == 0 && !spells(name, "allow-key-locking", false))
             return gf_lua_error_add(error, "ERR Unexpected flag in script shebang: ", name);
         *flags |= flag;
     }
