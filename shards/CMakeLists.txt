@@ -9,6 +9,8 @@ gf_library(shards
   http/batch.c
   http/bridge.c
   http/client.c
+  http/cluster_action.c
+  http/cluster_state.c
   http/events.c
   http/guard.c
   http/request.c

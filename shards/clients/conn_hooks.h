@@ -13,7 +13,7 @@ struct gf_conn_hooks {
     void (*resumed)(struct gf_op *op, int result);
     void (*sent)(struct gf_op *op, int result);
 
-    /* Bytes of the commands that it has queued for EXEC. */
+    /* Bytes of the commands that it has queued for EXEC, and of its HTTP buffers. */
     size_t (*queued_size)(const struct gf_conn *conn);
 
     /* Appends its line of CLIENT LIST. */

@@ -24,7 +24,8 @@ static size_t header_format(char *to, char type, size_t number)
     return size;
 }
 
-char *gf_http_batch_reserve_word(struct gf_http_batch *batch, size_t size)
+/* Adds a word that the caller fills in. Returns its place, or NULL. */
+static char *word_reserve(struct gf_http_batch *batch, size_t size)
 {
     struct gf_buf *bytes = &batch->bytes;
     char *word;
@@ -41,10 +42,18 @@ char *gf_http_batch_reserve_word(struct gf_http_batch *batch, size_t size)
 
 void gf_http_batch_add_word(struct gf_http_batch *batch, struct gf_bytes word)
 {
-    char *to = gf_http_batch_reserve_word(batch, word.size);
+    char *to = word_reserve(batch, word.size);
 
     if (to && word.size > 0)
         memcpy(to, word.data, word.size);
+}
+
+void gf_http_batch_add_json(struct gf_http_batch *batch, const struct gf_json_reader *reader)
+{
+    char *to = word_reserve(batch, reader->size);
+
+    if (to)
+        gf_json_read_copy(reader, to);
 }
 
 void gf_http_batch_add_words(struct gf_http_batch *batch, const char *line)

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "core/buf.h"
+#include "protocol/json/reader.h"
 
 struct gf_http_batch {
     struct gf_buf bytes;
@@ -16,8 +17,8 @@ struct gf_http_batch {
 
 void gf_http_batch_add_word(struct gf_http_batch *batch, struct gf_bytes word);
 
-/* gf_http_batch_reserve_word - adds a word that the caller fills in. Returns its place, or NULL. */
-char *gf_http_batch_reserve_word(struct gf_http_batch *batch, size_t size);
+/* gf_http_batch_add_json - the reader's last value, as a word. */
+void gf_http_batch_add_json(struct gf_http_batch *batch, const struct gf_json_reader *reader);
 
 /* gf_http_batch_add_words - the words of `line`, which has one space between them. */
 void gf_http_batch_add_words(struct gf_http_batch *batch, const char *line);

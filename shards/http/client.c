@@ -31,6 +31,7 @@ struct client {
     enum state state;
     bool needs_tls;
     bool needs_reset; /* an earlier request may have left something in the session */
+    bool is_trusted;  /* the server's own commands are running */
     bool is_overdue;
     struct gf_timer timer; /* limits HEAD, BODY and LAST */
     struct gf_op wake;
@@ -181,8 +182,6 @@ static void login_step(struct client *client)
     struct gf_http_call *call = &client->call;
     struct gf_buf head = {0};
 
-    if (client->bridge.owed_count > 0)
-        return;
     if (client->bridge.has_overflowed)
         gf_http_response_refuse(&call->response, 503);
     if (client->bridge.has_overflowed ||
@@ -191,6 +190,8 @@ static void login_step(struct client *client)
         client_respond(client);
         return;
     }
+    if (client->bridge.owed_count > 0)
+        return;
     gf_http_bridge_consume(&client->bridge);
     client->needs_reset = call->route->is_transaction;
     client_enter(client, BODY, call->worker->settings.client_request_timeout);
@@ -200,14 +201,20 @@ static void login_step(struct client *client)
     }
 }
 
-/* For the server's own commands. No command of a client follows without RESET and AUTH. */
+/* For the server's own commands. No command of a client follows without AUTH. */
 static void session_trust(struct client *client)
 {
     gf_permit_bind(client->bridge.conn, GF_USER_UNCHECKED);
     client->bridge.conn->attention &= ~(uint32_t)GF_ATTENTION_AUTH;
     client->bridge.conn->session.authenticated = true;
     client->bridge.conn->session.is_provisional = false;
-    client->needs_reset = true;
+    client->is_trusted = true;
+}
+
+static void session_distrust(struct client *client)
+{
+    gf_auth_reset(client->bridge.conn);
+    client->is_trusted = false;
 }
 
 static void body_step(struct client *client)
@@ -221,11 +228,11 @@ static void body_step(struct client *client)
         gf_http_batch_add_command(&call->batch, route->command);
     if (route->ask)
         route->ask(call);
-    if (route->audience != GF_HTTP_FOR_USERS && call->batch.count > 0)
-        session_trust(client);
     gf_buf_deinit(&call->request.body);
     client->needs_reset |= call->changes_session;
     client_submit(client, RUN);
+    if (route->audience != GF_HTTP_FOR_USERS && client->bridge.owed_count > 0)
+        session_trust(client);
 }
 
 /* Returns false: the replies do not fit. */
@@ -248,6 +255,8 @@ static void run_step(struct client *client)
 
     if (client->bridge.owed_count > 0)
         return;
+    if (client->is_trusted)
+        session_distrust(client);
     if (route->type)
         response->type = route->type;
     if (!route_answer(client))
@@ -265,16 +274,22 @@ static void stream_step(struct client *client)
 
     gf_http_socket_consume(&client->socket, client->socket.in.size);
     if (!route_answer(client))
-        gf_conn_cut_off(client->bridge.conn, GF_INCIDENT_CUT_OFF,
-                        "events over http-max-body-size, or no memory for them");
+        gf_conn_cut_off(client->bridge.conn, GF_INCIDENT_CUT_OFF, "no memory for its events");
     else if (events->size > 0)
         gf_http_socket_send(&client->socket, &(struct gf_buf){0}, events);
 }
 
+/* The rest of a body is parsed only to find its end. */
 static void last_step(struct client *client)
 {
-    gf_http_socket_consume(&client->socket, gf_http_socket_input(&client->socket).size);
-    if (client->call.request.is_whole || client->socket.has_ended || client->is_overdue)
+    struct gf_http_request *request = &client->call.request;
+    struct gf_bytes input = gf_http_socket_input(&client->socket);
+
+    if (request->has_head)
+        gf_http_request_parse(request, input, client->call.worker->settings.http_max_body_size);
+    gf_buf_deinit(&request->body);
+    gf_http_socket_consume(&client->socket, input.size);
+    if (request->is_whole || client->socket.has_ended || client->is_overdue)
         gf_conn_close(client->bridge.conn, false);
 }
 
@@ -285,10 +300,11 @@ static bool may_step(const struct client *client)
     return !client->socket.is_sending && !client->socket.is_broken && !client->bridge.close;
 }
 
-/* The server's own commands have replies of a modest size, which a low limit must not refuse. */
+/* The server's own commands have replies of a modest size, which a low limit must not refuse.
+ * Events have client-output-buffer-limit. */
 static size_t replies_size_max(const struct gf_http_call *call)
 {
-    return call->route && call->route->audience == GF_HTTP_FOR_USERS
+    return call->route && call->route->audience == GF_HTTP_FOR_USERS && !call->route->is_stream
                ? call->worker->settings.http_max_body_size
                : SIZE_MAX;
 }

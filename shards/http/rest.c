@@ -67,12 +67,8 @@ static bool command_read(struct gf_http_call *call, struct gf_json_reader *reade
 {
     enum gf_json_token token;
 
-    while ((token = gf_json_read(reader)) >= GF_JSON_STRING && token != GF_JSON_NULL) {
-        char *word = gf_http_batch_reserve_word(&call->batch, reader->size);
-
-        if (word)
-            gf_json_read_copy(reader, word);
-    }
+    while ((token = gf_json_read(reader)) >= GF_JSON_STRING && token != GF_JSON_NULL)
+        gf_http_batch_add_json(&call->batch, reader);
     if (token != GF_JSON_ARRAY_END || call->batch.words_count == 0)
         return false;
     command_end(call);

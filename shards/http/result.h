@@ -1,4 +1,4 @@
-/* Replies as Upstash's clients expect them: {"result": ...} or {"error": "..."} for each command. */
+/* Replies in Upstash's shape: {"result": ...} or {"error": "..."} for each command. */
 #pragma once
 
 #include "shards/http/routes.h"

@@ -2,6 +2,8 @@
 #include "shards/http/routes.h"
 
 #include "core/text.h"
+#include "shards/http/cluster_action.h"
+#include "shards/http/cluster_state.h"
 #include "shards/http/events.h"
 #include "shards/http/guard.h"
 #include "shards/http/rest.h"
@@ -24,6 +26,11 @@ static const struct gf_http_route routes[] = {
     {.path = "/subscribe/*", STREAM},
     {.path = "/psubscribe/*", STREAM},
     {.path = "/monitor", STREAM},
+
+    {.path = "/api/cluster", .methods = READ,
+     .ask = gf_http_cluster_state_ask, .answer = gf_http_cluster_state_answer},
+    {.path = "/api/cluster/*", .methods = WRITE,
+     .ask = gf_http_cluster_action_ask, .answer = gf_http_result_answer_one},
 
     {.path = "/", .methods = WRITE,
      .ask = gf_http_rest_ask_one, .answer = gf_http_result_answer_one},
