@@ -107,6 +107,8 @@ e2e_once(users           300 release --cores 2)
 e2e_part(users           300 asan OneNode Certificates Stored.test_aclfile)
 e2e_part(users           300 tsan OneNode)
 e2e_once(server_log      180 "${everywhere}" --cores 2)
+e2e_once(http_port       300 "release;asan" --cores 2)
+e2e_once(rest            400 release --cores 2)
 e2e_once(dump_restore    180 "release;asan" --cores 2)
 e2e_once(catalog         180 "${everywhere}" --cores 2)
 e2e_once(script_apps     300 "release;asan" --cores 2)
@@ -124,7 +126,7 @@ e2e_once(stored_data     180 release)
 
 set_tests_properties(atomicity PROPERTIES PROCESSORS 4) # slow when its cores wait for a CPU
 set_tests_properties(node_clients_1 node_clients_2 node_apps_1 node_apps_2 script_apps
-                     cluster_clients
+                     cluster_clients rest
                      PROPERTIES RESOURCE_LOCK node_clients) # one of them fetches the clients
 
 # Other builds free every key at the end, and sanitizers allow no preloaded clock.

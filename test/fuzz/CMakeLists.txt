@@ -18,6 +18,7 @@ function(gf_fuzz file library rounds)
   endif()
 endfunction()
 
+gf_fuzz(json_fuzz.c gf_protocol 20000)
 gf_fuzz(parser_fuzz.c gf_protocol 20000)
 gf_fuzz(settings_fuzz.c gf_shards 20000)
 gf_fuzz(rules_fuzz.c gf_shards 20000)
@@ -58,6 +59,9 @@ if(TARGET sim_world) # not with ThreadSanitizer
     set(rounds 300) # tens of times slower
   endif()
   gf_fuzz(node_fuzz.c sim_world ${rounds})
+  target_sources(node_fuzz PRIVATE lone_client.c)
+  gf_fuzz(http_fuzz.c sim_world ${rounds})
+  target_sources(http_fuzz PRIVATE lone_client.c)
   math(EXPR rounds "${rounds} / 5")
   gf_fuzz(relay_fuzz.c sim_world ${rounds})
   target_sources(relay_fuzz PRIVATE fake_node.c relay_seeds.c)

@@ -199,18 +199,48 @@ static void addresses_elsewhere(struct gf_driver *driver, int handle, struct gf_
     strcpy(ret_peer->text, "10.0.0.2:50000");
 }
 
-/* Dials, says PING, and compares the beginning of what comes back. */
-static void expect_answer(uint16_t port, const char *expected)
+/* Dials, sends the request, and compares the beginning of what comes back. */
+static void expect_response(uint16_t port, const char *request, const char *expected)
 {
     char answer[64] = "";
     int fd = dial(port);
 
-    cr_assert_eq(send(fd, "PING\r\n", 6, 0), 6);
-    node_turn_all(&node, 10);
+    cr_assert_eq(send(fd, request, strlen(request), 0), (ssize_t)strlen(request));
+    node_turn_all(&node, 20);
     cr_assert_gt(recv(fd, answer, sizeof(answer) - 1, 0), 0);
     cr_expect_eq(strncmp(answer, expected, strlen(expected)), 0, "%s", answer);
     close(fd);
     node_turn_all(&node, 10);
+}
+
+static void expect_answer(uint16_t port, const char *expected)
+{
+    expect_response(port, "PING\r\n", expected);
+}
+
+Test(listener, protected_mode_covers_the_http_port)
+{
+    const char *ping = "GET /ping HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer x\r\n\r\n";
+    struct gf_worker *worker = node_worker(&node, 0);
+    struct gf_driver *driver = worker->core->driver;
+    const struct gf_driver_ops *real = driver->ops;
+    struct gf_driver_ops elsewhere = *real;
+    uint16_t port, http_port;
+    int first = occupy(&port);
+    char why[256];
+
+    elsewhere.addresses = addresses_elsewhere;
+    close(occupy(&http_port));
+    close(first);
+    node.server.core_ports_first = 0;
+    worker->settings.http_port = http_port;
+    cr_assert_eq(start("127.0.0.1", port, why), GF_OK, "%s", why);
+    gf_listeners_accept(worker);
+    expect_response(http_port, ping, "HTTP/1.1 200 ");
+    driver->ops = &elsewhere;
+    expect_response(http_port, ping, "HTTP/1.1 403 ");
+    expect_response(http_port, "GET /healthz HTTP/1.1\r\n\r\n", "HTTP/1.1 403 ");
+    driver->ops = real;
 }
 
 Test(listener, without_a_password_lets_in_only_this_machine)
