@@ -123,10 +123,6 @@ static bool client_read(struct client *client)
     gf_http_socket_consume(&client->socket, size);
     if (!gf_maxmemory_may_reply(call->worker, request->body.size))
         request->refusal = 503;
-    if (gf_http_result_fails(call, gf_http_bridge_replies(&client->bridge))) {
-        client_respond(client); /* the lobby has refused it */
-        return false;
-    }
     if (request->refusal == 0 && (client->state == HEAD ? request->has_head : request->is_whole))
         return true;
     if (request->refusal != 0 || client->is_overdue) {
@@ -309,6 +305,13 @@ static size_t replies_size_max(const struct gf_http_call *call)
                : SIZE_MAX;
 }
 
+/* The lobby sends one error, however many replies are owed. That becomes the response. */
+static bool lobby_refuses(struct client *client)
+{
+    return client->bridge.conn->lobby_state == GF_LOBBY_REFUSED &&
+           gf_http_result_fails(&client->call, gf_http_bridge_replies(&client->bridge));
+}
+
 static void client_advance(struct client *client)
 {
     static void (*const steps[])(struct client * client) = {
@@ -320,7 +323,10 @@ static void client_advance(struct client *client)
         enum state state = client->state;
 
         gf_http_bridge_collect(&client->bridge, replies_size_max(&client->call));
-        steps[state](client);
+        if (state != LAST && lobby_refuses(client))
+            client_respond(client);
+        else
+            steps[state](client);
         if (client->state == state)
             break;
     }

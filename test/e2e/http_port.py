@@ -181,6 +181,21 @@ class Guards(Case):
         self.check_refused(401, "WRONGPASS", "/set/k", bytes(1 << 20))
         self.assertEqual(self.rest.ask("/dbsize", Authorization="Bearer default:a:b"), result(0))
 
+    def test_a_user_who_may_do_nothing(self):
+        self.start()
+        self.assertEqual(self.admin.call("ACL", "SETUSER", "default", "reset", "on", ">secret"), OK)
+        for request in (["/set/k/v"], ["/", ["INFO"]], ["/pipeline", [["GET", "k"]]], ["/multi-exec", []], ["/monitor"],
+                        ["/subscribe/a"], ["/psubscribe/*"], ["/api/cluster"], ["/api/cluster/failover", {}]):
+            self.assertEqual(self.rest.ask("/readyz"), result("OK"))
+            self.assertIn("'error': \"NOPERM", str(self.rest.ask(*request)))
+
+    def test_without_multi_no_part_of_a_transaction_runs(self):
+        self.start()
+        for lacking in ("-multi", "-exec"):
+            self.assertEqual(self.admin.call("ACL", "SETUSER", "app", "reset", "on", ">pw", "~*", "+@all", lacking), OK)
+            self.check_refused(400, "NOPERM", "/multi-exec", [["SET", "k", 1]], Authorization="Bearer app:pw")
+            self.assertEqual(self.rest.ask("/dbsize"), result(0))
+
     def test_probes_need_nothing(self):
         self.start("--http-commands", "no", "--requirepass", "secret")
         for path in ("/healthz", "/readyz"):

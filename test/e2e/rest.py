@@ -29,7 +29,7 @@ def ask(node, *arguments, **settings):
 class Everywhere(unittest.TestCase):
     def form(self, kind, **settings):
         """The first node is probed while it is alone."""
-        cluster = self.enterContext(kind(password="secret", secret=True, start=False, election_ms=2000, **settings))
+        cluster = self.enterContext(kind(password="secret", secret=True, start=False, **settings))
         for node in cluster.nodes:
             node.http_port = free_port()
             node.options += ["--http-port", node.http_port]
@@ -46,17 +46,31 @@ class Everywhere(unittest.TestCase):
         cluster.start()
         return cluster
 
+    def check_clients(self, port):
+        """Upstash's; then two users who take turns on one connection."""
+        run_program(self, "upstash.mjs", PORT=port)
+        app = {"Authorization": "Bearer app:pw"}
+        scripts = [["EVAL", "return redis.call('DEL', 'other')", 1, f"app:{i}"] for i in range(8)]
+        with Rest(port) as client:
+            user = ["ACL", "SETUSER", "app", "on", ">pw", "~app:*", "+@all"]
+            self.assertTrue(eventually(lambda: client.ask("/", user) == DONE, 30))
+            self.assertTrue(eventually(lambda: client.ask("/set/app:k/v", **app) == DONE, 30))
+            for _ in range(2):
+                self.assertEqual(client.ask("/pipeline", scripts), (200, [{"result": 0}] * 8))
+                self.assertIn("NOPERM", client.ask("/get/b", **app)[1]["error"])
+                self.assertEqual([list(reply) for reply in client.ask("/pipeline", scripts, **app)[1]], [["error"]] * 8)
+
     def test_one_node(self):
         port = free_port()
         with start_server("--http-port", port, password="secret"), Rest(port) as client:
-            run_program(self, "upstash.mjs", PORT=port)
+            self.check_clients(port)
             self.assertEqual(client.ask("/api/cluster"), (200, {"health": "OK", "kind": "single"}))
 
     def test_one_leader(self):
         cluster = self.form(Cluster)
         cluster.wait_ready()
         follower, other = cluster.others(cluster.wait_leader())
-        run_program(self, "upstash.mjs", PORT=follower.http_port)
+        self.check_clients(follower.http_port)
         target = {"timeout_ms": 20000, "port": follower.port, "host": "127.0.0.1"}
         self.assertEqual(ask(other, "/api/cluster/failover", target), DONE)
         self.assertTrue(eventually(follower.leads, 30))
@@ -69,7 +83,7 @@ class Everywhere(unittest.TestCase):
     def test_spread(self):
         cluster = self.form(Spread, partitions=8)
         cluster.wait_settled()
-        run_program(self, "upstash.mjs", PORT=cluster[1].http_port)
+        self.check_clients(cluster[1].http_port)
         state = ask(cluster[0], "/api/cluster")[1]
         self.assertEqual((state["kind"], state["map"]["partitions"], state["lost"]), ("spread", 8, []))
 
