@@ -254,6 +254,10 @@ static void info_spread(const struct gf_report *report, struct gf_buf *text)
     gf_info_number(text, "partitions_moving", moving);
     gf_info_number(text, "partitions_short_of_copies", short_count);
     gf_info_number(text, "partitions_without_majority", lost);
+    gf_info_number(text, "move_keys", report->sum.move_keys);
+    gf_info_number(text, "move_keys_sent", report->sum.move_keys_sent);
+    gf_info_number(text, "copy_entries", report->sum.copy_entries);
+    gf_info_number(text, "copy_entries_goal", report->sum.copy_entries_goal);
 }
 
 /* Cluster clients find their cores by CLUSTER SLOTS, however many there are; some of them ask here

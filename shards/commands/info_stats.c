@@ -201,7 +201,7 @@ void gf_info_cores(const struct gf_report *report, struct gf_buf *text)
             "core%u:turns=%llu,turn_p999_usec=%llu,turn_max_usec=%llu,busy=%.2f,connections=%llu,"
             "ops_per_sec=%llu,local=%llu,"
             "remote=%llu,multi=%llu,partitions=%llu,keys=%llu,data_bytes=%lld,"
-            "buffers_bytes=%lld,other_bytes=%lld,port=%u,driver=%s",
+            "buffers_bytes=%lld,other_bytes=%lld,port=%u,driver=%s,busy_usec=%llu",
             id, (unsigned long long)core->turns,
             (unsigned long long)(core->turn_p999_ns / GF_NS_PER_US),
             (unsigned long long)(core->turn_longest_ns / GF_NS_PER_US), core->busy_share,
@@ -213,6 +213,7 @@ void gf_info_cores(const struct gf_report *report, struct gf_buf *text)
             (unsigned long long)gf_report_keys(report, core),
             (long long)core->memory[GF_MEMORY_DATA], (long long)core->memory[GF_MEMORY_BUFFERS],
             (long long)other, server->core_ports_first ? server->core_ports_first + id : 0,
-            server->driver_name ? server->driver_name : "");
+            server->driver_name ? server->driver_name : "",
+            (unsigned long long)core->eventloop_duration_sum);
     }
 }
