@@ -11,6 +11,7 @@ gf_library(shards
   http/client.c
   http/cluster_action.c
   http/cluster_state.c
+  http/console.c
   http/events.c
   http/guard.c
   http/request.c
@@ -63,6 +64,9 @@ gf_library(shards
   commands/transaction_command.c
   commands/wait_copies.c
   commands/wait_nodes.c
+
+  console/metric_table.c
+  console/metrics.c
 
   spread/announcement.c
   spread/blocked.c
@@ -397,6 +401,13 @@ find_path(HTTP_PARSER_INCLUDE http_parser.h REQUIRED)
 find_library(HTTP_PARSER_LIBRARY http_parser REQUIRED)
 target_include_directories(gf_shards SYSTEM PRIVATE ${HTTP_PARSER_INCLUDE})
 target_link_libraries(gf_shards PRIVATE ${HTTP_PARSER_LIBRARY})
+
+file(GLOB page_files CONFIGURE_DEPENDS console/page/*.html console/page/*.css console/page/*.js
+     console/page/*.svg)
+add_custom_command(OUTPUT page.c DEPENDS console/embed.cmake ${page_files} VERBATIM
+                   COMMAND ${CMAKE_COMMAND} "-DFILES=${page_files}" -DOUTPUT=page.c
+                           -P ${CMAKE_CURRENT_SOURCE_DIR}/console/embed.cmake)
+target_sources(gf_shards PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/page.c)
 
 set(build_source ${CMAKE_CURRENT_BINARY_DIR}/build.c)
 string(TOUPPER "${CMAKE_BUILD_TYPE}" build_type)

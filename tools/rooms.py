@@ -19,6 +19,7 @@ ROOMS = {
     "shards": {
         "": "puts the server together",
         "http": "the HTTP port: health, metrics, REST and the console",
+        "console": "the metrics for Prometheus, and the console's page",
         "commands": "commands about the server, its connections and its figures",
         "spread": "a request's way in a spread cluster; transactions over nodes",
         "nodes": "the map's leader, leases, and moves of partitions between nodes",

@@ -4,6 +4,7 @@
 #include "core/text.h"
 #include "shards/http/cluster_action.h"
 #include "shards/http/cluster_state.h"
+#include "shards/http/console.h"
 #include "shards/http/events.h"
 #include "shards/http/guard.h"
 #include "shards/http/rest.h"
@@ -18,6 +19,14 @@
 
 /* clang-format off */
 static const struct gf_http_route routes[] = {
+    {.path = "/", .methods = READ, .audience = GF_HTTP_FOR_BROWSERS,
+     .answer = gf_http_console_answer_file},
+    {.path = "/console/*", .methods = READ, .audience = GF_HTTP_FOR_BROWSERS,
+     .answer = gf_http_console_answer_file},
+    {.path = "/metrics", .methods = READ, .audience = GF_HTTP_FOR_SCRAPERS,
+     .type = "text/plain; version=0.0.4; charset=utf-8",
+     .ask = gf_http_console_ask_metrics, .answer = gf_http_console_answer_metrics},
+
     {.path = "/healthz", .methods = READ, .audience = GF_HTTP_FOR_PROBES,
      .answer = gf_http_status_answer_alive},
     {.path = "/readyz", .methods = READ, .audience = GF_HTTP_FOR_PROBES,

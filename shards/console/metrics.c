@@ -1,0 +1,152 @@
+/* See metrics.h. */
+#include "shards/console/metrics.h"
+
+#include "core/text.h"
+#include "shards/console/metric_table.h"
+
+struct line {
+    struct gf_bytes name, value;
+};
+
+struct writer {
+    const struct line *lines;
+    size_t lines_count;
+    struct gf_buf *out;
+
+    const struct gf_metric *metric;
+    bool has_heading;
+    const struct line *line;
+    struct gf_bytes line_star, field_star; /* what the stars of the patterns have matched */
+};
+
+static bool matches(struct gf_bytes pattern, struct gf_bytes text, struct gf_bytes *ret_star)
+{
+    struct gf_bytes prefix = gf_text_head(pattern, pattern.size - 1);
+
+    if (pattern.data[prefix.size] != '*')
+        return gf_bytes_equal(pattern, text);
+    if (!gf_bytes_equal(prefix, gf_text_head(text, prefix.size)))
+        return false;
+    *ret_star = gf_text_skip(text, prefix.size);
+    return true;
+}
+
+static struct gf_bytes label_find(const struct writer *writer, struct gf_bytes source)
+{
+    if (gf_bytes_is(source, "$line"))
+        return writer->line->name;
+    if (gf_bytes_is(source, "$1"))
+        return writer->line_star;
+    if (gf_bytes_is(source, "$2"))
+        return writer->field_star;
+    for (struct gf_bytes rest = writer->line->value; rest.size > 0;) {
+        struct gf_bytes value = gf_text_cut(&rest, ',');
+
+        if (gf_bytes_equal(gf_text_cut(&value, '='), source))
+            return value;
+    }
+    for (size_t i = 0; i < writer->lines_count; i++) {
+        if (gf_bytes_equal(writer->lines[i].name, source))
+            return writer->lines[i].value;
+    }
+    return GF_BYTES("");
+}
+
+static void escaped_write(struct gf_bytes text, struct gf_buf *out)
+{
+    for (; text.size > 0; text = gf_text_skip(text, 1)) {
+        unsigned char byte = (unsigned char)text.data[0];
+
+        if (byte < ' ' || byte > '~')
+            gf_text_format(out, "\\\\x%02x", byte);
+        else if (byte == '"' || byte == '\\')
+            gf_text_format(out, "\\%c", byte);
+        else
+            gf_buf_add(out, gf_text_head(text, 1));
+    }
+}
+
+static void labels_write(const struct writer *writer)
+{
+    gf_buf_add_text(writer->out, "{");
+    for (struct gf_bytes rest = gf_bytes_of(writer->metric->labels); rest.size > 0;) {
+        struct gf_bytes source = gf_text_cut(&rest, ',');
+        struct gf_bytes label = gf_text_cut(&source, '=');
+
+        gf_buf_add(writer->out, label);
+        gf_buf_add_text(writer->out, "=\"");
+        escaped_write(label_find(writer, source.size > 0 ? source : label), writer->out);
+        gf_buf_add_text(writer->out, rest.size > 0 ? "\"," : "\"}");
+    }
+}
+
+static void sample_write(struct writer *writer, struct gf_bytes value)
+{
+    const struct gf_metric *metric = writer->metric;
+    struct gf_bytes star;
+    double number;
+
+    if (metric->is)
+        value = gf_bytes_of(matches(gf_bytes_of(metric->is), value, &star) ? "1" : "0");
+    if (!gf_bytes_parse_double(value, &number))
+        return;
+    if (metric->type && !writer->has_heading)
+        gf_text_format(writer->out, "# HELP %s %s\n# TYPE %s %s\n", metric->name,
+                       metric->help ? metric->help : "As in redis_exporter.", metric->name,
+                       metric->type);
+    writer->has_heading = true;
+    gf_buf_add_text(writer->out, metric->name);
+    if (metric->labels)
+        labels_write(writer);
+    if (metric->divisor > 0)
+        gf_text_format(writer->out, " %.15g\n", number / metric->divisor);
+    else
+        gf_text_format(writer->out, " %.*s\n", (int)value.size, value.data);
+}
+
+static void fields_write(struct writer *writer)
+{
+    struct gf_bytes pattern = gf_bytes_of(writer->metric->field);
+
+    for (struct gf_bytes rest = writer->line->value; rest.size > 0;) {
+        struct gf_bytes value = gf_text_cut(&rest, ',');
+
+        if (matches(pattern, gf_text_cut(&value, '='), &writer->field_star))
+            sample_write(writer, value);
+    }
+}
+
+static void metric_write(struct writer *writer, const struct gf_metric *metric)
+{
+    struct gf_bytes pattern = gf_bytes_of(metric->line);
+
+    writer->metric = metric;
+    writer->has_heading = false;
+    for (size_t i = 0; i < writer->lines_count; i++) {
+        writer->line = &writer->lines[i];
+        if (!matches(pattern, writer->line->name, &writer->line_star))
+            continue;
+        if (metric->field)
+            fields_write(writer);
+        else
+            sample_write(writer, writer->line->value);
+    }
+}
+
+void gf_metrics_format(struct gf_bytes text, struct gf_buf *out)
+{
+    struct writer writer = {.out = out};
+    struct gf_buf lines = {0};
+
+    for (; text.size > 0; writer.lines_count++) {
+        struct gf_bytes rest = gf_text_cut(&text, '\n');
+        struct line line = {.name = gf_text_cut(&rest, ':')};
+
+        line.value = gf_text_cut(&rest, '\r');
+        gf_buf_add(&lines, (struct gf_bytes){.data = (const char *)&line, .size = sizeof(line)});
+    }
+    writer.lines = (const void *)lines.data;
+    for (size_t i = 0; i < gf_metric_table_count; i++)
+        metric_write(&writer, &gf_metric_table[i]);
+    gf_buf_deinit(&lines);
+}

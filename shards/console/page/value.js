@@ -1,0 +1,92 @@
+// One key and its value, a page at a time.
+import { call, pipeline, valueOf } from './api.js';
+import { readable } from './bytes.js';
+import { badge, code, element, note, pager, panel, table } from './dom.js';
+import { plural, seconds, size } from './format.js';
+
+const PAGE_ITEMS = 100;
+const PAGE_BYTES = 16384;
+
+const cell = bytes => code(readable(bytes));
+const inPairs = list => list.flatMap((item, i) => i % 2 ? [] : [[item, list[i + 1]]]);
+
+// read(ask, at, length) returns the page that begins at `at`, and where the next one does. The
+// first begins at 0. ask(command, ...words) runs a command on the key.
+export const TYPES = {
+  string: {
+    length: 'STRLEN',
+    unit: ['byte'],
+    async read(ask, at, length) {
+      const bytes = await ask('GETRANGE', at, at + PAGE_BYTES + 2);
+      const end = PAGE_BYTES + /^[\x80-\xbf]*/.exec(bytes.slice(PAGE_BYTES))[0].length; // of a character
+      return [element('pre', readable(bytes.slice(0, end), end)), at + end < length && at + end];
+    },
+  },
+  hash: {
+    length: 'HLEN',
+    unit: ['field'],
+    async read(ask, at) {
+      const [cursor, items] = await ask('HSCAN', at, 'COUNT', PAGE_ITEMS);
+      return [table(['Field', 'Value'], inPairs(items.map(cell))), cursor !== '0' && cursor];
+    },
+  },
+  list: {
+    length: 'LLEN',
+    unit: ['element'],
+    async read(ask, at, length) {
+      const end = at + PAGE_ITEMS;
+      const items = await ask('LRANGE', at, end - 1);
+      return [table(['Index', 'Element'], items.map((it, i) => [at + i, cell(it)])), end < length && end];
+    },
+  },
+  set: {
+    length: 'SCARD',
+    unit: ['member'],
+    async read(ask, at) {
+      const [cursor, items] = await ask('SSCAN', at, 'COUNT', PAGE_ITEMS);
+      return [table(['Member'], items.map(it => [cell(it)])), cursor !== '0' && cursor];
+    },
+  },
+  zset: {
+    length: 'ZCARD',
+    unit: ['member'],
+    async read(ask, at, length) {
+      const end = at + PAGE_ITEMS;
+      const items = await ask('ZRANGE', at, end - 1, 'WITHSCORES');
+      return [table(['Member', '>Score'], inPairs(items.map(cell))), end < length && end];
+    },
+  },
+  stream: {
+    length: 'XLEN',
+    unit: ['entry', 'entries'],
+    async read(ask, at) {
+      const entries = await ask('XREVRANGE', at || '+', '-', 'COUNT', PAGE_ITEMS + 1);
+      const rows = entries.slice(0, PAGE_ITEMS).map(([id, fields]) => [id,
+        element('div', ...inPairs(fields).map(pair => element('div', cell(pair.join(': ')))))]);
+      return [table(['ID, newest first', 'Fields'], rows), entries[PAGE_ITEMS]?.[0]];
+    },
+  },
+};
+
+export function typeBadge(type) {
+  if (type instanceof Error) return badge('not readable', 'plain');
+  return badge(type, type in TYPES ? type : 'plain');
+}
+
+async function content(db, key, type, at) {
+  const ask = (command, ...words) => call([command, key, ...words], db);
+  const length = await ask(type.length);
+  const [page, next] = await type.read(ask, at, length);
+  return [page, pager(plural(length, ...type.unit), next && (() => showValue(db, key, next)))];
+}
+
+export const showValue = panel('key', async (db, key, at = 0) => {
+  const [type, ttl, memory] = await pipeline([['TYPE', key], ['TTL', key], ['MEMORY', 'USAGE', key]], db);
+  if (valueOf(type) === 'none') return [element('p.empty', 'This key does not exist.')];
+  return [
+    element('div.toolbar', element('h2.wide', cell(key)), typeBadge(type)),
+    note(`${size(memory)} in memory · ${ttl === -1 ? 'no expiry' : `expires in ${seconds(ttl)}`}`),
+    ...type in TYPES ? await content(db, key, TYPES[type], at)
+      : [element('p.empty', 'This type belongs to a module. Read it with the command line.')],
+  ];
+});

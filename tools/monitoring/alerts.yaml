@@ -1,0 +1,81 @@
+# Alert rules for Prometheus: see docs/monitoring.md. The name of the job must contain "gofish".
+groups:
+  - name: gofish
+    rules:
+      - alert: GofishDown
+        expr: up{job=~".*gofish.*"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "Prometheus cannot reach {{ $labels.instance }}."}
+
+      - alert: GofishNotReady
+        expr: gofish_ready == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} is not ready. Its /readyz says why."}
+
+      - alert: GofishNoLeader
+        expr: gofish_raft_leaderless == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} knows no leader."}
+
+      - alert: GofishFrequentElections
+        expr: changes(gofish_raft_term[15m]) > 5
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has seen more than five elections in 15 minutes."}
+
+      - alert: GofishPeerMissing
+        expr: gofish_raft_peer_connected * gofish_raft_peer_votes == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "A peer of {{ $labels.instance }} is down, or has no vote."}
+
+      - alert: GofishPeerInTrouble
+        expr: count without (flags) (gofish_raft_peer_info{flags!="none"})
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} sees a node in trouble. Ask gofish-cluster."}
+
+      - alert: GofishPartitionsWithoutMajority
+        expr: gofish_partitions_without_majority > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} knows of partitions that cannot serve."}
+
+      - alert: GofishPartitionsShortOfCopies
+        expr: gofish_partitions_short_of_copies > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} knows of partitions with too few copies."}
+
+      - alert: GofishDiskFull
+        expr: gofish_log_disk_full == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} has no room for its log."}
+
+      - alert: GofishMemoryNearlyFull
+        expr: redis_memory_used_bytes / (redis_memory_max_bytes > 0) > 0.9 and gofish_memory_noeviction == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} is close to maxmemory, where writes fail."}
+
+      - alert: GofishCoreSaturated
+        expr: rate(gofish_core_busy_seconds_total[5m]) > 0.9
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "A core of {{ $labels.instance }} is over 90 % busy. Look for a hot key."}
+
+      - alert: GofishRejectsConnections
+        expr: increase(redis_rejected_connections_total[5m]) > 0 and gofish_ready
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} turns clients away. See maxclients."}
+
+      - alert: GofishCertificateExpires
+        expr: gofish_certificate_expires_in_seconds < 7 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "The certificate of {{ $labels.instance }} expires within a week."}

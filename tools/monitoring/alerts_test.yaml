@@ -1,0 +1,161 @@
+# promtool test rules alerts_test.yaml
+# Each alert fires for the instance "ill", and for no other.
+rule_files: [alerts.yaml]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{instance="ill",job="gofish"}', values: '0x20'}
+      - {series: 'up{instance="well",job="gofish"}', values: '1x20'}
+      - {series: 'up{instance="foreign",job="web"}', values: '0x20'}
+    alert_rule_test:
+      - alertname: GofishDown
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: ill, job: gofish, severity: critical}
+            exp_annotations: {summary: "Prometheus cannot reach ill."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'gofish_ready{instance="ill"}', values: '0x20'}
+      - {series: 'gofish_ready{instance="well"}', values: '1x20'}
+    alert_rule_test:
+      - alertname: GofishNotReady
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: ill, severity: warning}
+            exp_annotations: {summary: "ill is not ready. Its /readyz says why."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'gofish_raft_leaderless{instance="ill"}', values: '1x20'}
+      - {series: 'gofish_raft_leaderless{instance="well"}', values: '0x20'}
+    alert_rule_test:
+      - alertname: GofishNoLeader
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: ill, severity: critical}
+            exp_annotations: {summary: "ill knows no leader."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'gofish_raft_term{instance="ill"}', values: '1+1x20'}
+      - {series: 'gofish_raft_term{instance="well"}', values: '1 2 3 4x17'}
+    alert_rule_test:
+      - alertname: GofishFrequentElections
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: ill, severity: warning}
+            exp_annotations: {summary: "ill has seen more than five elections in 15 minutes."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'gofish_raft_peer_connected{instance="ill"}', values: '0x20'}
+      - {series: 'gofish_raft_peer_connected{instance="well"}', values: '1x20'}
+      - {series: 'gofish_raft_peer_votes{instance="ill"}', values: '1x20'}
+      - {series: 'gofish_raft_peer_votes{instance="well"}', values: '1x20'}
+    alert_rule_test:
+      - alertname: GofishPeerMissing
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: ill, severity: warning}
+            exp_annotations: {summary: "A peer of ill is down, or has no vote."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'gofish_raft_peer_info{instance="ill",flags="stale"}', values: '1x20'}
+      - {series: 'gofish_raft_peer_info{instance="well",flags="none"}', values: '1x20'}
+    alert_rule_test:
+      - alertname: GofishPeerInTrouble
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: ill, severity: warning}
+            exp_annotations: {summary: "ill sees a node in trouble. Ask gofish-cluster."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'gofish_partitions_without_majority{instance="ill"}', values: '2x20'}
+      - {series: 'gofish_partitions_without_majority{instance="well"}', values: '0x20'}
+    alert_rule_test:
+      - alertname: GofishPartitionsWithoutMajority
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: ill, severity: critical}
+            exp_annotations: {summary: "ill knows of partitions that cannot serve."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'gofish_partitions_short_of_copies{instance="ill"}', values: '2x20'}
+      - {series: 'gofish_partitions_short_of_copies{instance="well"}', values: '0x10 2x9'}
+    alert_rule_test:
+      - alertname: GofishPartitionsShortOfCopies
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: ill, severity: warning}
+            exp_annotations: {summary: "ill knows of partitions with too few copies."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'gofish_log_disk_full{instance="ill"}', values: '1x20'}
+      - {series: 'gofish_log_disk_full{instance="well"}', values: '0x20'}
+    alert_rule_test:
+      - alertname: GofishDiskFull
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: ill, severity: critical}
+            exp_annotations: {summary: "ill has no room for its log."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'redis_memory_used_bytes{instance="ill"}', values: '95x20'}
+      - {series: 'redis_memory_used_bytes{instance="well"}', values: '80x20'}
+      - {series: 'redis_memory_used_bytes{instance="unlimited"}', values: '95x20'}
+      - {series: 'redis_memory_used_bytes{instance="cache"}', values: '95x20'}
+      - {series: 'redis_memory_max_bytes{instance="ill"}', values: '100x20'}
+      - {series: 'redis_memory_max_bytes{instance="well"}', values: '100x20'}
+      - {series: 'redis_memory_max_bytes{instance="unlimited"}', values: '0x20'}
+      - {series: 'redis_memory_max_bytes{instance="cache"}', values: '100x20'}
+      - {series: 'gofish_memory_noeviction{instance="ill"}', values: '1x20'}
+      - {series: 'gofish_memory_noeviction{instance="well"}', values: '1x20'}
+      - {series: 'gofish_memory_noeviction{instance="unlimited"}', values: '1x20'}
+      - {series: 'gofish_memory_noeviction{instance="cache"}', values: '0x20'}
+    alert_rule_test:
+      - alertname: GofishMemoryNearlyFull
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: ill, severity: warning}
+            exp_annotations: {summary: "ill is close to maxmemory, where writes fail."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'gofish_core_busy_seconds_total{instance="ill"}', values: '0+58x20'}
+      - {series: 'gofish_core_busy_seconds_total{instance="well"}', values: '0+40x20'}
+    alert_rule_test:
+      - alertname: GofishCoreSaturated
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: ill, severity: warning}
+            exp_annotations: {summary: "A core of ill is over 90 % busy. Look for a hot key."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'redis_rejected_connections_total{instance="ill"}', values: '0+1x20'}
+      - {series: 'redis_rejected_connections_total{instance="well"}', values: '7x20'}
+      - {series: 'gofish_ready{instance="ill"}', values: '1x20'}
+      - {series: 'gofish_ready{instance="well"}', values: '1x20'}
+    alert_rule_test:
+      - alertname: GofishRejectsConnections
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: ill, severity: warning}
+            exp_annotations: {summary: "ill turns clients away. See maxclients."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'gofish_certificate_expires_in_seconds{instance="ill"}', values: '600000x20'}
+      - {series: 'gofish_certificate_expires_in_seconds{instance="well"}', values: '700000x20'}
+    alert_rule_test:
+      - alertname: GofishCertificateExpires
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: ill, severity: warning}
+            exp_annotations: {summary: "The certificate of ill expires within a week."}
