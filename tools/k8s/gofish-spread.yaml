@@ -27,12 +27,14 @@ apiVersion: v1
 kind: Service
 metadata:
   name: gofish
+  labels: {gofish/pods: gofish} # for a ServiceMonitor
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector: {app: gofish}
   ports:
     - {name: redis, port: 6379}
+    - {name: http, port: 8080, targetPort: http}
 ---
 # Applications connect here. Every ready node serves reads and writes, and calls itself master.
 apiVersion: v1
@@ -43,6 +45,7 @@ spec:
   selector: {app: gofish}
   ports:
     - {name: redis, port: 6379, targetPort: redis} # by name, so that it also fits older pods
+    - {name: http, port: 8080, targetPort: http}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -94,6 +97,8 @@ spec:
             - --peers=gofish-{0..2}.gofish.$(NAMESPACE).svc:6379
             - --cluster-secret-file=/etc/gofish/cluster-secret
             - --dir=/data
+            - --http-port=8080
+            - --http-hosts=gofish-client gofish-client.$(NAMESPACE) gofish-client.$(NAMESPACE).svc gofish-client.$(NAMESPACE).svc.cluster.local
             - --node-name=$(POD).gofish.$(NAMESPACE).svc
             - --cluster-leaders=spread
             - --cluster-copies=1
@@ -118,6 +123,7 @@ spec:
               value: $(GOFISH_REQUIREPASS)
           ports:
             - {name: redis, containerPort: 6379}
+            - {name: http, containerPort: 8080}
           resources:
             limits:
               memory: 1Gi

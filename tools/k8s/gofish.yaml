@@ -27,6 +27,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: gofish
+  labels: {gofish/pods: gofish} # for a ServiceMonitor
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -34,6 +35,7 @@ spec:
   ports:
     - {name: redis, port: 6379}
     - {name: sentinel, port: 26379}
+    - {name: http, port: 8080, targetPort: http}
 ---
 # Applications connect here. Every ready node serves reads and writes, and calls itself master.
 apiVersion: v1
@@ -45,6 +47,7 @@ spec:
   ports:
     - {name: redis, port: 6379, targetPort: redis} # by name, so that it also fits older pods
     - {name: sentinel, port: 26379, targetPort: sentinel}
+    - {name: http, port: 8080, targetPort: http}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -96,6 +99,8 @@ spec:
             - --peers=gofish-{0..2}.gofish.$(NAMESPACE).svc:6379
             - --cluster-secret-file=/etc/gofish/cluster-secret
             - --dir=/data
+            - --http-port=8080
+            - --http-hosts=gofish-client gofish-client.$(NAMESPACE) gofish-client.$(NAMESPACE).svc gofish-client.$(NAMESPACE).svc.cluster.local
             - --balancer-port=6380
             - --sentinel-port=26379
             - --sigterm-keeps-majority=yes
@@ -123,6 +128,7 @@ spec:
             - {name: node, containerPort: 6379}
             - {name: redis, containerPort: 6380}
             - {name: sentinel, containerPort: 26379}
+            - {name: http, containerPort: 8080}
           resources:
             limits:
               memory: 1Gi

@@ -36,6 +36,16 @@ tls:
   verifyClients: false # true = clients need a certificate that the Secret's `ca.crt` has signed
   allowPlain: false # true = clients without TLS still get in, while they change over
 
+# Metrics, the console and REST. The metrics need no password.
+http:
+  port: 8080 # 0 = off
+
+# For the Prometheus Operator.
+serviceMonitor:
+  enabled: false
+  labels: {} # those by which your Prometheus selects monitors
+  endpoint: {} # further fields of its endpoint, such as `interval` or `tlsConfig`
+
 # Any options of docs/options.md. Put "yes", "no" and numbers in quotes.
 options:
   cores: "1"

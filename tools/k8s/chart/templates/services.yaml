@@ -3,6 +3,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ .Release.Name }}
+  labels: {gofish/pods: {{ .Release.Name }}} # for a ServiceMonitor
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -11,6 +12,9 @@ spec:
     - {name: redis, port: 6379}
     {{- if not .Values.spread }}
     - {name: sentinel, port: 26379}
+    {{- end }}
+    {{- with (.Values.http).port }}
+    - {name: http, port: {{ . }}, targetPort: http}
     {{- end }}
 ---
 # Applications connect here. Every ready node serves reads and writes, and calls itself master.
@@ -24,4 +28,7 @@ spec:
     - {name: redis, port: 6379, targetPort: redis} # by name, so that it also fits older pods
     {{- if not .Values.spread }}
     - {name: sentinel, port: 26379, targetPort: sentinel}
+    {{- end }}
+    {{- with (.Values.http).port }}
+    - {name: http, port: {{ . }}, targetPort: http}
     {{- end }}

@@ -105,6 +105,11 @@ spec:
             - --peers={{ $name }}-{0..{{ sub $size 1 }}}.{{ $name }}.$(NAMESPACE).svc:6379
             - --cluster-secret-file=/etc/gofish/cluster-secret
             - --dir=/data
+            {{- with (.Values.http).port }}
+            - --http-port={{ . }}
+            {{- $client := printf "%s-client.$(NAMESPACE)" $name }}
+            - --http-hosts={{ $name }}-client {{ $client }} {{ $client }}.svc {{ $client }}.svc.cluster.local
+            {{- end }}
             {{- if $spread }}
             - --node-name=$(POD).{{ $name }}.$(NAMESPACE).svc
             - --cluster-leaders=spread
@@ -174,6 +179,9 @@ spec:
             - {name: node, containerPort: 6379}
             - {name: redis, containerPort: 6380}
             - {name: sentinel, containerPort: 26379}
+            {{- end }}
+            {{- with (.Values.http).port }}
+            - {name: http, containerPort: {{ . }}}
             {{- end }}
           resources: {{- toYaml .Values.resources | nindent 12 }}
           readinessProbe:
