@@ -124,6 +124,12 @@ e2e_once(memory_cap      180 release --cores 2) # a sanitizer needs its address 
 e2e_once(client_memory   120 "${everywhere}" --cores 2)
 e2e_once(stored_data     180 release)
 
+add_executable(metrics_of metrics_of.c)
+target_link_libraries(metrics_of PRIVATE gf_shards)
+set_target_properties(metrics_of PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
+e2e_once(monitoring 400 "release;asan" --cores 2 NEEDS metrics_of)
+e2e_once(console    400 full --cores 2)
+
 set_tests_properties(atomicity PROPERTIES PROCESSORS 4) # slow when its cores wait for a CPU
 set_tests_properties(node_clients_1 node_clients_2 node_apps_1 node_apps_2 script_apps
                      cluster_clients rest

@@ -54,13 +54,13 @@ def shell(arguments, timeout=30, stdin=b"", environment=None):
             done.stderr.decode(errors="replace"))
 
 
-def eventually(condition, timeout=5.0):
+def eventually(condition, timeout=5.0, pause=0.02):
     """True as soon as the condition holds, False when it does not within the time."""
     deadline = time.monotonic() + timeout * PATIENCE
     while time.monotonic() < deadline:
         if condition():
             return True
-        time.sleep(0.02)
+        time.sleep(pause)
     return condition()
 
 

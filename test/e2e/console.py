@@ -1,0 +1,265 @@
+#!/usr/bin/python3
+"""The console in headless Chromium, which `tools/setup --develop` installs.
+
+With GF_SCREENSHOTS=FOLDER, it leaves pictures there: light, dark and narrow.
+"""
+
+import os
+import shutil
+import sys
+import unittest
+from pathlib import Path
+
+from cluster_nodes import Cluster
+from monitoring import add_http_ports
+from spread_nodes import Spread
+from support import resp
+from support.fixture import eventually, run, start_server
+from support.server import free_port
+
+try:
+    from selenium import webdriver
+except ImportError:
+    sys.exit("this test needs Chromium and Selenium: tools/setup --develop")
+
+MARKUP = "<img src=x onerror=alert(1)>"
+LOOKS = {"narrow": (375, "light"), "dark": (1240, "dark"), "light": (1240, "light")}
+FLAGS = ("--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-sync",
+         "--disable-background-networking", "--disable-component-update", "--no-proxy-server",
+         "--hide-scrollbars", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1")
+
+
+class BrowserCase(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        options = webdriver.ChromeOptions()
+        for flag in (*FLAGS, *["--no-sandbox"] * (os.geteuid() == 0)):
+            options.add_argument(flag)
+        service = webdriver.chrome.service.Service(shutil.which("chromedriver"))
+        cls.browser = cls.enterClassContext(webdriver.Chrome(options=options, service=service))
+
+    def tearDown(self):
+        """No script has failed, the security policy had nothing to stop, and no value became markup."""
+        self.assertEqual([it for it in self.browser.get_log("browser") if it["source"] != "network"], [])
+        self.assertEqual(self.browser.find_elements("css selector", "main img"), [])
+        self.browser.get("about:blank")
+
+    def open(self, port, view="overview"):
+        self.browser.get(f"http://127.0.0.1:{port}/#{view}")
+
+    def text(self, selector):
+        """What is visible of it."""
+        return " ".join(self.browser.execute_script(
+            "const it = document.querySelector(arguments[0]); return it?.offsetParent ? it.innerText : ''",
+            selector).split())
+
+    def sees(self, selector, *texts):
+        if not eventually(lambda: all(text in self.text(selector) for text in texts), 30, pause=0.1):
+            self.fail(f"{selector} lacks {texts}: {self.text('main')[:2000]}")
+
+    def click(self, selector, text):
+        self.sees(selector, text)
+        self.browser.find_element("css selector", selector).find_element(
+            "xpath", f".//*[self::button or self::a][contains(., '{text}')]").click()
+
+    def enter(self, selector, text):
+        field = self.browser.find_element("css selector", selector)
+        self.assertTrue(eventually(field.is_displayed, 30))
+        field.clear()
+        field.send_keys(text)
+
+    def answers(self, line, reply):
+        self.enter("#line", line + "\n")
+        self.sees(".reply:last-child", reply)
+
+    def check_looks(self, name):
+        """It fits the screen's width, and follows the system's colours."""
+        for look, (width, scheme) in LOOKS.items():
+            self.browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {
+                "width": width, "height": 940, "deviceScaleFactor": 1, "mobile": False})
+            self.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {
+                "features": [{"name": "prefers-color-scheme", "value": scheme}]})
+            if "GF_SCREENSHOTS" in os.environ:
+                self.browser.save_screenshot(str(Path(os.environ["GF_SCREENSHOTS"], f"{name}-{look}.png")))
+            self.assertEqual(self.browser.execute_script(
+                "return [document.documentElement.scrollWidth,"
+                " parseInt(getComputedStyle(document.body).backgroundColor.slice(4)) < 128]"),
+                [width, scheme == "dark"])
+
+
+class OneNode(BrowserCase):
+    def setUp(self):
+        self.port = free_port()
+        self.server = self.enterContext(start_server("--http-port", self.port, "--durability", "none"))
+        self.call = self.enterContext(self.server.client()).call
+
+    def test_the_overview_follows_the_server(self):
+        self.call("SET", "a", "1")
+        self.open(self.port)
+        self.sees("#health", "Healthy", "A single node.")
+        self.assertTrue(eventually(lambda: self.call("MGET", "a", "a", "a", "{a}b")
+                                   and "Hit ratio 75%" in self.text("#charts"), 30))
+        self.server.end()
+        self.sees("#health", "No figures", "does not answer")
+        self.server.restart("--http-port", self.port, "--durability", "none")
+        self.sees("#health", "Healthy")
+
+    def test_the_page_is_small_and_its_own(self):
+        self.open(self.port)
+        self.sees("#health", "Healthy")
+        loaded = self.browser.execute_script(
+            "return performance.getEntries().filter(it => it.transferSize >= 0 && it.initiatorType != 'fetch')"
+            ".map(it => [new URL(it.name).host, it.decodedBodySize])")
+        self.assertEqual({host for host, _ in loaded}, {f"127.0.0.1:{self.port}"})
+        self.assertLess(sum(size for _, size in loaded), 150_000)
+
+    def test_signing_in_and_out(self):
+        self.call("CONFIG", "SET", "requirepass", "pä:ss word")
+        self.open(self.port)
+        self.enter("#password", "wrong\n")
+        self.sees("#failure", "wrong")
+        self.check_looks("sign-in")
+        self.enter("#password", "pä:ss word\n")
+        self.sees("#health", "Healthy")
+        self.assertEqual(self.browser.execute_script(
+            "return [document.cookie, localStorage.length, sessionStorage.length, location.search]"), ["", 0, 0, ""])
+        self.click("header", "Sign out")
+        self.sees("#sign-in", "Password")
+
+    def test_a_user_with_few_rights(self):
+        self.call("MSET", "app:a", "mine", "other", "theirs")
+        self.call("ACL", "SETUSER", "reader", "on", ">secret", "~app:*", "+@read")
+        self.open(self.port)
+        self.click("header", "Sign out")
+        self.sees("#sign-in", "User")
+        self.enter("#user", "reader")
+        self.enter("#password", "secret\n")
+        self.sees("#health", "NOPERM")
+        self.click("nav", "Keys")
+        self.click("#key-list", "app:a")
+        self.sees("#key", "mine")
+        self.click("#key-list", "other")
+        self.sees("#failure", "NOPERM")
+        self.call("ACL", "DELUSER", "reader")
+        self.sees("#sign-in", "User")
+
+    def test_every_type_is_shown_as_text(self):
+        writes = {"string": ["SETEX", 7200], "list": ["RPUSH"], "set": ["SADD"], "zset": ["ZADD", "1.5"],
+                  "stream": ["XADD", "*", "field"], "hash": ["HSET", "field"]}
+        for kind, (command, *words) in writes.items():
+            self.call(command, f"my {kind}{MARKUP}", *words, f"魚 {MARKUP}")
+        self.call("SET", b"raw/\xff\0", b"\xfe\x01")
+        self.open(self.port, "keys")
+        self.click("#key-list", r"raw/\xff\x00")
+        self.sees("#key pre", r"\xfe\x01")
+        for kind in writes:
+            self.click("#key-list", f"my {kind}")
+            self.sees("#key", f"my {kind}{MARKUP}", f"魚 {MARKUP}",
+                      "expires in 2 h" if kind == "string" else "no expiry")
+        self.check_looks("keys")
+
+    def test_long_values_and_lists_come_in_pages(self):
+        self.call("SELECT", 3)
+        self.call("MSET", *(word for i in range(1000) for word in (f"key:{i}", i)))
+        self.call("SET", "long:text", "魚" * 6000 + "item100")
+        for i in range(101):
+            self.call("RPUSH", "long:list", f"item{i}")
+            self.call("ZADD", "long:zset", i, f"item{i}")
+            self.call("XADD", "long:stream", "*", "field", f"item{100 - i}")
+        self.open(self.port, "keys")
+        self.enter("#keys-db", "3\n")
+        self.sees("#key-list", "more to search")
+        self.enter("#pattern", "long:*\n")
+        self.assertTrue(eventually(lambda: self.text("#key-list .pages") == "4 keys", 30))
+        for key in ("long:text", "long:list", "long:zset", "long:stream"):
+            self.click("#key-list", key)
+            self.sees("#key", key)
+            self.assertNotRegex(self.text("#key"), r"item100|\\x")
+            self.click("#key", "Next")
+            self.sees("#key", "item100")
+            self.assertNotRegex(self.text("#key"), r"item99|Next|\\x")
+
+    def test_hot_and_big_keys(self):
+        self.call("MSET", "small", "x", f"big {MARKUP}", "x" * 100_000)
+        self.open(self.port, "top")
+        self.click("#find-big", "Scan")
+        self.sees("#big tbody tr", f"big {MARKUP}", "KiB")
+        self.click("#find-hot", "Sample")
+        self.assertTrue(eventually(lambda: self.call("SET", 'a "hot" 魚', b"\xff") and self.call("TTL", 'a "hot" 魚')
+                                   and self.call("GET", "small") and "In a sample" in self.text("#hot"), 30))
+        self.sees("#hot tbody tr", 'a "hot" 魚')
+        self.check_looks("top")
+        self.assertTrue(eventually(lambda: b"monitor_clients:0" in self.call("INFO", "clients").value, 30))
+
+    def test_clients_and_the_slow_log(self):
+        self.call("CLIENT", "SETNAME", "<img/src=x>")
+        self.call("CONFIG", "SET", "slowlog-log-slower-than", 0)
+        self.call("SET", "slow", MARKUP)
+        self.open(self.port, "slow")
+        self.sees("#slow-list", f"SET slow {MARKUP}")
+        self.check_looks("slow")
+        self.click("nav", "Clients")
+        self.enter("#clients-filter", "img\n")
+        self.sees("#client-list", "<img/src=x>", "1 of 1 client")
+        self.check_looks("clients")
+
+    def test_the_command_line(self):
+        self.open(self.port, "shell")
+        self.answers(r'''RPUSH list "a b\xff" 'it\'s' "" .. OK à''', "(integer) 6")
+        self.assertEqual(resp.plain(self.call("LRANGE", "list", 0, -1)),
+                         [b"a b\xff", b"it's", b"", b"..", b"OK", "à".encode()])
+        self.answers("LRANGE list 0 -1", r'''1) a b\xff 2) it's 3) "" 4) .. 5) OK 6) à''')
+        self.answers("INCRBY n 9007199254740993", "(integer) 9007199254740993")
+        self.answers(webdriver.Keys.UP, "(integer) 18014398509481986")
+        self.answers("GET list", "(error) WRONGTYPE")
+        self.answers('GET "open', "A quote is not closed")
+        self.answers(f'ECHO "{MARKUP}"', MARKUP)
+        self.check_looks("shell")
+        self.answers("SELECT 1", "OK")
+        self.answers("GET n", "(nil)")
+        self.enter("#line", "FLUSHALL\n")
+        self.browser.switch_to.alert.dismiss()
+        self.sees(".reply:last-child", "(not run)")
+        self.enter("#shell-db", "99")
+        self.answers("DEL n", "out of range")
+        self.assertEqual(self.call("DBSIZE"), resp.number(2))
+
+
+class Clusters(BrowserCase):
+    def test_one_leader(self):
+        with Cluster(start=False) as cluster:
+            add_http_ports(cluster)
+            cluster.start()
+            cluster.wait_ready()
+            self.open(cluster[0].http_port)
+            self.sees("#health", "Healthy", f"{cluster.wait_leader().name} has led")
+            cluster[1].kill()
+            self.sees("#health", "Needs attention", f"{cluster[1].name} has been down")
+            cluster[2].kill()
+            self.sees("#health", "Unhealthy", "no leader")
+            self.browser.refresh()
+            self.sees("#health", "Unhealthy", "no leader")
+            self.check_looks("no-leader")
+
+    def test_spread(self):
+        with Spread("--cluster-enabled", "yes", copies_count=3, partitions=16, start=False) as cluster:
+            add_http_ports(cluster)
+            cluster.start()
+            cluster.wait_settled()
+            self.open(cluster[0].http_port)
+            self.sees("#health", "Healthy", "16 partitions on 3 nodes, with 3 copies each")
+            self.click("nav", "Command")
+            for i in range(6):
+                self.answers(f"INCRBY key{i} {i}", f"(integer) {i}")
+            self.click("nav", "Keys")
+            self.sees("#key-list", *(f"key{i} string" for i in range(6)))
+            self.click("nav", "Overview")
+            cluster[1].kill()
+            self.sees("#health", "Needs attention", f"{cluster[1].name} is down", "short of copies")
+            self.check_looks("spread")
+            cluster[2].kill()
+            self.sees("#health", "Unhealthy")
+
+
+if __name__ == "__main__":
+    run()
