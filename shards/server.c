@@ -296,8 +296,7 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
     settings = &server->settings; /* the directory may overrule what was given */
     error = gf_identity_choose(server, driver, ret_why, why_size);
     if (error == GF_OK && server->identity)
-        error = gf_identity_is_spread(server) ? gf_access_check(settings, ret_why, why_size)
-                                              : gf_access_read(server, driver, ret_why, why_size);
+        error = gf_access_read(server, driver, ret_why, why_size);
     cores = server->cores_count;
     gf_datadir_choose_durability(&server->settings, driver);
     gf_datadir_choose_partitions(&server->settings, cores, driver);
@@ -371,7 +370,7 @@ int gf_server_load(struct gf_server *server, struct gf_driver *driver, char *ret
         error =
             gf_users_seed(&server->settings, server->plugins->registry, driver, ret_why, why_size);
     if (error == GF_OK)
-        gf_access_warn(server);
+        error = gf_access_compare(server, ret_why, why_size);
     return error;
 }
 

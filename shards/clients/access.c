@@ -123,12 +123,25 @@ static uint64_t meaning_of(const struct gf_settings *settings, const struct gf_o
     return digest;
 }
 
+static bool opens_default(const struct gf_settings *own, const struct gf_settings *stored)
+{
+    struct gf_user *wanted =
+        gf_users_entry_parse(gf_users_entry_find(own->user, GF_BYTES("default")));
+    struct gf_user *actual = gf_users_make_default(stored);
+    bool opens = gf_user_is_open(actual) && !gf_user_is_open(wanted);
+
+    gf_user_release(wanted);
+    gf_user_release(actual);
+    return opens;
+}
+
 /* Whoever puts a new password into the options must learn that it opens nothing. */
-void gf_access_warn(const struct gf_server *server)
+int gf_access_compare(const struct gf_server *server, char *ret_why, size_t why_size)
 {
     const struct gf_settings *own = &server->settings;
     struct gf_settings stored;
     uint32_t logged = 0;
+    bool is_unsafe;
 
     gf_settings_copy(&stored, own);
     (void)content_apply(server, &stored, &logged); /* it was checked */
@@ -146,7 +159,14 @@ void gf_access_warn(const struct gf_server *server)
     }
     if (own->acl_rescue)
         gf_log_line(GF_LOG_WARNING, "acl-rescue: local clients may do everything, without AUTH");
+    is_unsafe = !own->acl_rescue && opens_default(own, &stored);
     gf_settings_deinit(&stored);
+    if (!is_unsafe)
+        return GF_OK;
+    snprintf(ret_why, why_size,
+             "the configuration protects the user `default`, but the log's users would leave it "
+             "open: start once with --acl-rescue yes, and run ACL LOAD or ACL SETUSER");
+    return GF_EINVAL;
 }
 
 int gf_access_read(struct gf_server *server, struct gf_driver *driver, char *ret_why,

@@ -41,8 +41,9 @@ int gf_access_check(const struct gf_settings *settings, char *ret_why, size_t wh
 int gf_access_read(struct gf_server *server, struct gf_driver *driver, char *ret_why,
                    size_t why_size);
 
-/* gf_access_warn - logs which of the node's options the file overrules. */
-void gf_access_warn(const struct gf_server *server);
+/* gf_access_compare - logs which of the node's options the file overrules. Returns GF_OK; or
+ * GF_EINVAL and ret_why, if its users would open a server that those of the options close. */
+int gf_access_compare(const struct gf_server *server, char *ret_why, size_t why_size);
 
 /* gf_access_init - puts the values of the file into the core's settings. */
 void gf_access_init(struct gf_worker *worker);

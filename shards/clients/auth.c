@@ -20,11 +20,6 @@ bool gf_auth_has_password(const struct gf_conn *conn)
                                           : !conn->worker->users.default_user->takes_any_password;
 }
 
-static bool is_open_to_all(const struct gf_worker *worker)
-{
-    return worker->users.default_user->is_on && worker->users.default_user->takes_any_password;
-}
-
 /* A client that gets in now may do so by an outdated password. */
 static bool is_behind(const struct gf_worker *worker)
 {
@@ -60,7 +55,7 @@ void gf_auth_reset(struct gf_conn *conn)
              gf_conn_is_open(conn) && gf_auth_is_local(conn))
         session_become(conn, GF_USER_UNCHECKED, true);
     else
-        session_become(conn, GF_USER_DEFAULT, is_open_to_all(conn->worker));
+        session_become(conn, GF_USER_DEFAULT, gf_user_is_open(conn->worker->users.default_user));
 }
 
 static uint64_t digest_of(const char *hash)
@@ -143,8 +138,9 @@ bool gf_auth_is_local(const struct gf_conn *conn)
 /* With requirepass, an open sentinel-port is the operator's choice. */
 bool gf_auth_keeps_out(const struct gf_conn *conn)
 {
-    return conn->worker->settings.protected_mode && is_open_to_all(conn->worker) &&
-           conn->session.authenticated && !gf_auth_is_local(conn);
+    return conn->worker->settings.protected_mode &&
+           gf_user_is_open(conn->worker->users.default_user) && conn->session.authenticated &&
+           !gf_auth_is_local(conn);
 }
 
 static bool has_shown_password(const struct gf_session *session, const struct gf_user *user)

@@ -9,7 +9,20 @@
 #include "shards/commands/role_command.h"
 #include "shards/requests/session.h"
 #include "shards/server.h"
+#include "shards/spread/listeners.h"
 #include "shards/worker.h"
+
+/* In a spread cluster, other nodes choose the broadcasts of a tracking client by its user. */
+static bool log_in(struct gf_conn *conn, struct gf_bytes name, struct gf_bytes password)
+{
+    uint64_t before = conn->session.user;
+
+    if (!gf_auth_log_in(conn, name, password))
+        return false;
+    if (conn->session.user != before && conn->tracking && conn->worker->directory)
+        gf_listeners_change(conn);
+    return true;
+}
 
 static void auth(struct gf_exec *x)
 {
@@ -28,7 +41,7 @@ static void auth(struct gf_exec *x)
     if (x->args->count == 3)
         user = gf_args_next(x->args);
     password = gf_args_next(x->args);
-    if (!gf_auth_log_in(session->conn, user, password)) {
+    if (!log_in(session->conn, user, password)) {
         gf_reply_error(x->reply, GF_MSG_WRONGPASS);
         return;
     }
@@ -60,7 +73,7 @@ static bool hello_auth(struct gf_exec *x)
     struct gf_bytes user = gf_args_next(x->args);
     struct gf_bytes password = gf_args_next(x->args);
 
-    if (!gf_auth_log_in(session->conn, user, password)) {
+    if (!log_in(session->conn, user, password)) {
         gf_reply_error(x->reply, GF_MSG_WRONGPASS);
         return false;
     }

@@ -139,14 +139,20 @@ struct config_set_fanout {
     struct config_pair *pairs;       /* owned */
     uint32_t pairs_count;
     struct rebind rebind;
+    bool is_adopted;           /* it is a shared command of a spread cluster */
     bool applied;              /* by all cores */
     uint64_t patient_until_ns; /* with followers that lack the password */
 };
 
 static void config_set_apply(struct gf_worker *worker, const struct config_set_fanout *set)
 {
-    for (uint32_t i = 0; i < set->pairs_count; i++)
+    for (uint32_t i = 0; i < set->pairs_count; i++) {
         gf_worker_set_option(worker, set->pairs[i].row, set->pairs[i].value, set->version);
+        if (set->is_adopted)
+            gf_access_note(worker, set->pairs[i].row, true);
+    }
+    if (set->is_adopted && worker->core->id == 0)
+        gf_access_store(worker);
     if (set->rebind.ports)
         gf_listeners_replace(worker, &set->rebind.ports[worker->core->id]);
     gf_worker_apply_settings(worker);
@@ -466,12 +472,13 @@ static void config_set(struct gf_exec *x)
 
     set->version = atomic_fetch_add(&server->next_setting, 1) + 1;
     set->rebind = rebind;
+    set->is_adopted = fanout->conn->session.is_circuit;
     set->patient_until_ns = patient_until_ns(gf_session_of(x));
     set->pairs_count = count;
     set->pairs = gf_alloc(GF_MEMORY_OTHER, count * sizeof(*set->pairs));
     for (uint32_t i = 0; i < count; i++) {
         set->pairs[i] = pair_make(fanout->worker, &x->args->words[2 + 2 * i]);
-        if (fanout->conn->session.is_circuit)
+        if (set->is_adopted)
             log_adopted(fanout->worker, &set->pairs[i]);
         else
             log_pair(fanout->conn, &set->pairs[i]);

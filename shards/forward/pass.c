@@ -83,8 +83,8 @@ void gf_pass_on(const struct gf_admission *a)
 {
     struct gf_conn *conn = a->conn;
     uint32_t flags = conn->transaction ? conn->transaction->flags : a->command->flags;
-    bool may_change_session =
-        (flags & GF_HOME) && (conn->transaction || (a->command->traits & GF_SETS_PROTOCOL));
+    bool may_change_session = (flags & GF_HOME) && (conn->transaction || (flags & GF_NO_AUTH) ||
+                                                    (a->command->traits & GF_SETS_PROTOCOL));
 
     if (!conn->upstream->has_session)
         send_session(conn);

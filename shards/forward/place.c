@@ -81,7 +81,7 @@ static enum gf_place of_subscribe(const struct request *r)
 }
 
 /* A client that gets pushes from the leader uses PING to learn that it has had them all. HELLO
- * changes their format. */
+ * changes their format, and AUTH which of them it may get. */
 static enum gf_place with_pushes(const struct request *r)
 {
     return leader_if(r->conn->upstream_state != 0 && r->conn->session.authenticated);
@@ -138,7 +138,7 @@ static const struct row {
     {.name = "PING", .choose = with_pushes},
     {.name = "HELLO", .choose = with_pushes},
     {.name = "ECHO"},
-    {.name = "AUTH"},
+    {.name = "AUTH", .choose = with_pushes},
     {.name = "SELECT"},
     {.name = "RESET"},
     {.name = "QUIT"},

@@ -53,7 +53,7 @@ bool gf_user_line_is_password(struct gf_loader *loader, struct gf_values values,
     struct gf_bytes credential = {0};
     struct gf_bytes rest;
 
-    if (values.count == 0 || !gf_bytes_is(values.words[0], "default"))
+    if (values.count == 0 || !gf_bytes_equal(values.words[0], GF_BYTES("default")))
         return false;
     for (uint32_t i = 1; i < values.count; i++) {
         const struct rule *rule = rule_find(values.words[i]);

@@ -127,8 +127,8 @@ static enum gf_wish_result users_share(struct gf_batch *batch, const struct gf_c
         GF_BYTES("requirepass"),
         GF_BYTES(""),
     };
-    bool clears = !settings->requirepass[0] &&
-                  (call->words_count == 2 || gf_bytes_equal(call->words[2], GF_BYTES("default")));
+    bool clears = !settings->requirepass[0] && call->words_count > 2 &&
+                  gf_bytes_equal(call->words[2], GF_BYTES("default"));
 
     return settings_share(batch, &(struct gf_call){.words = words, .words_count = clears ? 8 : 4});
 }

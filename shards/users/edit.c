@@ -55,7 +55,7 @@ static void others_add(struct gf_users_edit *edit, const struct gf_bytes *names,
     }
 }
 
-static bool overrules_options(const struct gf_users_edit *edit, const struct gf_user *user)
+static bool differs_from_options(const struct gf_users_edit *edit, const struct gf_user *user)
 {
     struct gf_user *before = gf_users_make_default(edit->settings);
     bool is_same = gf_bytes_equal(gf_buf_bytes(&before->passwords), gf_buf_bytes(&user->passwords));
@@ -92,7 +92,7 @@ void gf_users_edit_set(struct gf_users_edit *edit, const struct gf_bytes *words,
     else
         user = entry.size > 0 ? gf_users_entry_parse(entry) : user_create(edit, words[0]);
     if (gf_user_apply(user, words + 1, count - 1, context_of(edit), &edit->why)) {
-        edit->clears_options = is_default && overrules_options(edit, user);
+        edit->clears_options = is_default && differs_from_options(edit, user);
         if (is_default && edit->settings->requirepass[0] && !edit->clears_options)
             passwords_restore(user, entry);
         others_add(edit, words, 1);
@@ -149,8 +149,9 @@ static void line_add(struct gf_users_edit *edit, struct gf_bytes line, struct gf
         why_censor(&edit->why);
     else
         user_add(edit, user);
-    if (user->id == GF_USER_DEFAULT && user->passwords.size > 0)
-        edit->clears_options = overrules_options(edit, user);
+    if (user->id == GF_USER_DEFAULT && user->passwords.size > 0 && differs_from_options(edit, user))
+        gf_log_line(GF_LOG_WARNING,
+                    "the passwords of `user default` are ignored while requirepass is set");
     gf_user_release(user);
 }
 
@@ -231,10 +232,6 @@ int gf_users_seed(struct gf_settings *settings, const struct gf_registry *regist
     error = edit.why.size > 0 ? GF_EINVAL
                               : gf_settings_set(settings, gf_settings_find(GF_BYTES("user")),
                                                 gf_buf_bytes(&edit.setting), ret_why, why_size);
-    if (error == GF_OK && edit.clears_options) {
-        gf_log_line(GF_LOG_WARNING, "requirepass is ignored: `user default` has its own passwords");
-        settings->requirepass[0] = settings->second_password[0] = '\0';
-    }
     gf_users_edit_deinit(&edit);
     return error;
 }

@@ -50,4 +50,10 @@ bool gf_user_apply_text(struct gf_user *user, struct gf_bytes text, struct gf_ru
 /* gf_user_format - appends its name, and rules that make it. */
 void gf_user_format(const struct gf_user *user, struct gf_buf *out);
 
+/* gf_user_is_open - anybody can log in as this user. */
+static inline bool gf_user_is_open(const struct gf_user *user)
+{
+    return user->is_on && user->takes_any_password;
+}
+
 bool gf_user_has_password(const struct gf_user *user, const char *hash);

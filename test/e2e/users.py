@@ -103,6 +103,7 @@ class Paths:
         self.assertEqual(self.admin.call("DBSIZE"), number(len(KEYS)))
         self.assertError(client.call("SET", "app:1"), "wrong number")
         self.assertError(client.call("GET"), "wrong number")
+        self.assertError(client.call("DEBUG", "DIGEST"), "^NOPERM")
         self.change("-set")
         self.assertError(client.call("SET", "app:1", 2), "^NOPERM")
 
@@ -168,10 +169,14 @@ class Paths:
         self.assertEqual(plain(stays.read())[2], b"news")
 
     def test_names_of_other_keys_are_not_told(self):
-        tracker, listener = self.log_in("~app:* &* +@all", protocol=3), self.log_in()
+        tracker, listener = self.connect(), self.log_in("~app:* &* +@all")
         self.assertEqual(self.admin.call("CONFIG", "SET", "notify-keyspace-events", "KEA"), OK)
         self.addCleanup(self.admin.call, "CONFIG", "SET", "notify-keyspace-events", "")
+        tracker.call("HELLO", 3)
         self.assertEqual(tracker.call("CLIENT", "TRACKING", "ON", "BCAST"), OK)
+        self.assertEqual(tracker.call("AUTH", "app", "sesame"), OK)
+        for _ in range(2 * isinstance(self, OverNodes)):    # the other nodes begin anew
+            self.assertEqual(plain(tracker.read()), [b"invalidate", None])
         listener.call("PSUBSCRIBE", "__key*")
         for key in (b"app:{%d}" % i for i in range(6)):
             self.admin.pipeline([("SET", b"not " + key, 1), ("SET", key, 1)])
@@ -347,6 +352,16 @@ class Stored(Case):
         self.assertEqual(self.admin.pipeline([("AUTH", "next"), ("ACL", "LIST")]), [OK, before])
         self.assertTrue(admits(self.server, "app", "open sesame"))
 
+    def test_a_saved_password_never_opens_the_server(self):
+        self.file.touch()
+        self.start("--aclfile", self.file, "--durability", "sync", "--requirepass", "old")
+        self.assertEqual(self.admin.pipeline([("AUTH", "old"), ("ACL", "SETUSER", "app"), ("ACL", "SAVE")]), [OK] * 3)
+        self.restart("--requirepass", "new")
+        self.assertEqual([admits(self.server, "default", word) for word in ("old", "new")], [False, True])
+        self.server.kill()
+        self.assertIn("would leave it open", shell([*self.server.arguments, "--requirepass", ""])[2])
+        self.server.restart(*self.options)
+
     def test_the_passwords_of_default(self):
         self.start("--requirepass", "sha256:" + sha256("a"))
         self.admin.call("AUTH", "a")
@@ -386,9 +401,11 @@ class Stored(Case):
         all_admit("app", "barley")
         all_admit("mackerel")
         for node in cluster:
-            node.pause()
+            node.kill()
             self.assertNotStored(node, b"sesame", b"barley", b"swordfish", b"halibut", b"mackerel")
-            node.resume()
+        leader.start()      # alone, it has only its file
+        leader.wait_ready()
+        self.assertTrue(admits(leader, "mackerel"))
 
     def test_a_single_node_takes_its_users_into_a_cluster(self):
         cluster = self.enterContext(Cluster(secret=True, start=False))

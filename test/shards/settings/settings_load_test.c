@@ -247,6 +247,7 @@ Test(settings_load, the_default_user_may_have_the_password)
         {FILE_OF("requirepass a\nuser default on nopass ~* +@all"), GIVES("requirepass", "a")},
         {FILE_OF("user default on " HASH " ~* +@all"), GIVES("user", "default on " HASH " ~* &* +@all\t")},
         {FILE_OF("user default on >sesame ~* -@all"), GIVES("user", "default on " HASH " ~* -@all\t")},
+        {FILE_OF("user Default on >sesame ~* +@all"), GIVES("requirepass", "")},
         {FILE_OF("user default off\nuser a on"), GIVES("user", "default off\ta on\t")},
         {FILE_OF("user a \"on\\tb\""), .said = "has a tab"},
     };
