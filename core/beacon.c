@@ -10,6 +10,7 @@
 
 #include "core/core.h"
 #include "core/thread.h"
+#include "core/tls_socket.h"
 
 #define SECOND_NS UINT64_C(1000000000)
 #define NAP_MAX_NS 25000000u /* so long may the end of the thread take */
@@ -33,6 +34,7 @@ struct watch {
 struct line {
     _Atomic int handle;          /* owned; or -1 */
     _Atomic uint32_t busy_looks; /* that are left */
+    struct ssl_st *ssl;          /* owned; or NULL */
 };
 
 struct gf_beacon {
@@ -95,30 +97,44 @@ static bool cores_look(struct gf_beacon *beacon)
     return works && !hangs;
 }
 
-static void line_replace(struct line *line, int handle)
+static void line_close(struct line *line)
 {
-    int old = atomic_exchange(&line->handle, handle);
+    int handle = atomic_exchange(&line->handle, -1);
 
     atomic_store(&line->busy_looks, 0);
-    if (old >= 0)
-        close(old);
+    gf_tls_socket_destroy(line->ssl);
+    line->ssl = NULL;
+    if (handle >= 0)
+        close(handle);
+}
+
+/* Like gf_tls_socket_drain. */
+static int plain_drain(int handle)
+{
+    char bytes[HUNG_LOOKS];
+    ssize_t size = recv(handle, bytes, sizeof(bytes), MSG_DONTWAIT);
+
+    if (size > 0)
+        return (int)size;
+    return size < 0 && errno == EAGAIN ? 0 : GF_EIO;
 }
 
 static void line_serve(struct line *line, bool is_busy)
 {
     int handle = atomic_load(&line->handle);
-    char bytes[HUNG_LOOKS];
-    ssize_t size;
+    int count;
 
     if (handle < 0)
         return;
-    if (is_busy) /* recv reports a broken socket, too */
+    if (is_busy && line->ssl)
+        gf_tls_socket_signal(line->ssl);
+    else if (is_busy) /* recv reports a broken socket, too */
         (void)send(handle, "B", 1, MSG_DONTWAIT | MSG_NOSIGNAL);
-    size = recv(handle, bytes, sizeof(bytes), MSG_DONTWAIT);
-    if (size == 0 || (size < 0 && errno != EAGAIN))
-        line_replace(line, -1);
+    count = line->ssl ? gf_tls_socket_drain(line->ssl, HUNG_LOOKS) : plain_drain(handle);
+    if (count < 0)
+        line_close(line);
     else
-        busy_note(&line->busy_looks, size > 0);
+        busy_note(&line->busy_looks, count > 0);
 }
 
 /* Not until a deadline: under libfaketime, which people use to try wrong clocks, that would always
@@ -191,16 +207,20 @@ void gf_beacon_destroy(struct gf_beacon *beacon)
         pthread_join(beacon->thread, NULL);
     }
     for (uint32_t i = 0; i < beacon->lines_count; i++)
-        line_replace(&beacon->lines[i], -1);
+        line_close(&beacon->lines[i]);
     pthread_mutex_destroy(&beacon->mutex);
     gf_free(GF_MEMORY_OTHER, beacon);
 }
 
-void gf_beacon_connect(struct gf_beacon *beacon, uint32_t line, int handle)
+void gf_beacon_connect(struct gf_beacon *beacon, uint32_t line, int handle, struct ssl_st *ssl)
 {
     GF_ASSERT(line < beacon->lines_count);
     pthread_mutex_lock(&beacon->mutex);
-    line_replace(&beacon->lines[line], handle);
+    line_close(&beacon->lines[line]);
+    beacon->lines[line].ssl = ssl;
+    atomic_store(&beacon->lines[line].handle, handle);
+    if (ssl && !gf_tls_socket_attach(ssl, handle))
+        line_close(&beacon->lines[line]);
     pthread_mutex_unlock(&beacon->mutex);
 }
 

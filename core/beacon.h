@@ -15,6 +15,7 @@
 
 struct gf_beacon;
 struct gf_thread;
+struct ssl_st;
 
 /* On the main thread: create before the cores' threads start, start after that, and destroy when
  * they have ended. gf_beacon_start returns false if the system refuses another thread.
@@ -26,8 +27,8 @@ bool gf_beacon_start(struct gf_beacon *beacon, const struct gf_thread *threads, 
 void gf_beacon_destroy(struct gf_beacon *beacon);
 
 /* gf_beacon_connect - closes the line's socket, and takes `handle` in its place; -1: none. The
- * beacon closes a socket that breaks. */
-void gf_beacon_connect(struct gf_beacon *beacon, uint32_t line, int handle);
+ * beacon closes a socket that breaks. It also takes `ssl`, the socket's TLS session, or NULL. */
+void gf_beacon_connect(struct gf_beacon *beacon, uint32_t line, int handle, struct ssl_st *ssl);
 bool gf_beacon_is_connected(const struct gf_beacon *beacon, uint32_t line);
 
 /* Whether this process, or the one at the end of a line, was busy a moment ago. On any thread. */

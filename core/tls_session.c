@@ -10,6 +10,7 @@
 
 /* Far more than one send's records. A client can ask for alerts and new keys, and never read. */
 #define OUT_SIZE_MAX (256u << 10)
+#define PSK_OUT_SIZE_MAX (2u << 20)
 #define CHORES_MAX 256u /* a second: about 50 new keys, which take a millisecond in all */
 
 static int bio_read(BIO *bio, char *data, size_t size, size_t *ret_size)
@@ -39,7 +40,7 @@ static int bio_write(BIO *bio, const char *data, size_t size, size_t *ret_size)
         BIO_set_retry_write(bio);
         return 0;
     }
-    if (session->out.size > OUT_SIZE_MAX)
+    if (session->out.size > (session->psk.context ? PSK_OUT_SIZE_MAX : OUT_SIZE_MAX))
         gf_tls_session_end(session, "the client does not read");
     else if (gf_buf_append(&session->out, (struct gf_bytes){data, *ret_size}) != GF_OK)
         gf_tls_session_end(session, gf_error_text(GF_ENOMEM));
@@ -75,7 +76,7 @@ static bool session_begin(struct gf_tls_session *session, struct gf_tls *tls)
 {
     BIO *bio;
 
-    session->ssl = gf_tls_make_ssl(tls);
+    session->ssl = session->psk.context ? gf_tls_psk_make_ssl(&session->psk) : gf_tls_make_ssl(tls);
     session->method = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "gofish");
     if (!session->ssl || !session->method)
         return false;
@@ -99,17 +100,27 @@ static void session_fail(struct gf_tls_session *session)
                        verdict != X509_V_OK ? X509_verify_cert_error_string(verdict) : reason);
 }
 
+/* A server may pass over the shared key, and show some certificate. */
+static void session_open(struct gf_tls_session *session)
+{
+    session->state = GF_TLS_OPEN;
+    if (!session->psk.context)
+        SSL_set_info_callback(session->ssl, chore_count);
+    else if (!SSL_session_reused(session->ssl))
+        gf_tls_session_end(session, "the other end does not know the key");
+}
+
 void gf_tls_session_step(struct gf_tls_session *session, struct gf_tls *tls)
 {
     int error = SSL_ERROR_SSL;
 
     GF_ASSERT(session->state == GF_TLS_HANDSHAKE);
     if (session->ssl || session_begin(session, tls))
-        error = SSL_get_error(session->ssl, SSL_accept(session->ssl));
+        error = SSL_get_error(session->ssl, session->psk.is_client ? SSL_connect(session->ssl)
+                                                                   : SSL_accept(session->ssl));
     session->needs_room = error == SSL_ERROR_WANT_WRITE;
     if (error == SSL_ERROR_NONE) {
-        session->state = GF_TLS_OPEN;
-        SSL_set_info_callback(session->ssl, chore_count);
+        session_open(session);
     } else if (error != SSL_ERROR_WANT_READ && error != SSL_ERROR_WANT_WRITE) {
         session_fail(session);
     }
@@ -136,9 +147,21 @@ void gf_tls_session_write(struct gf_tls_session *session, struct gf_bytes plain)
     size_t size;
 
     GF_ASSERT(session->state != GF_TLS_HANDSHAKE);
+    if (session->psk.context && ++session->records_count % GF_TLS_KEY_RECORDS == 0 &&
+        SSL_key_update(session->ssl, SSL_KEY_UPDATE_NOT_REQUESTED) != 1)
+        session_fail(session);
     if (session->state != GF_TLS_ENDED &&
         SSL_write_ex(session->ssl, plain.data, plain.size, &size) != 1)
         session_fail(session);
+}
+
+SSL *gf_tls_session_release(struct gf_tls_session *session)
+{
+    SSL *ssl = session->ssl;
+
+    SSL_set_bio(ssl, NULL, NULL);
+    session->ssl = NULL;
+    return ssl;
 }
 
 void gf_tls_session_end(struct gf_tls_session *session, const char *failure)

@@ -1,4 +1,5 @@
-/* The server's side of one TLS session, from bytes to bytes. It knows no socket.
+/* One TLS session, from bytes to bytes. It knows no socket. This is the server's side, unless `psk`
+ * says otherwise; "the client" is the other end.
  *
  * One thread uses it at a time. OpenSSL takes no more of `in` than the record that it works on. So
  * when `in` is empty, no whole record is left inside.
@@ -7,8 +8,10 @@
 
 #include "core/buf.h"
 #include "core/tls.h"
+#include "core/tls_psk.h"
 
-#define GF_TLS_RECORD_SIZE 16384u /* plain bytes, at most */
+#define GF_TLS_RECORD_SIZE 16384u     /* plain bytes, at most */
+#define GF_TLS_KEY_RECORDS (1u << 22) /* then a new key; RFC 8446, section 5.5, allows 2^24.5 */
 
 enum gf_tls_state {
     GF_TLS_HANDSHAKE,
@@ -21,6 +24,8 @@ enum gf_tls_state {
 struct gf_tls_session {
     struct ssl_st *ssl;           /* owned */
     struct bio_method_st *method; /* owned */
+    struct gf_tls_psk psk;        /* zeroed: it uses certificates */
+    uint32_t records_count;       /* written, with `psk` */
     enum gf_tls_state state;
     struct gf_bytes in;    /* from the client; borrowed; what has been used is taken off */
     struct gf_buf out;     /* for the client; the owner takes it */
@@ -40,6 +45,9 @@ size_t gf_tls_session_read(struct gf_tls_session *session, char plain[GF_TLS_REC
 
 /* gf_tls_session_write - appends records to `out`, or fails the session. */
 void gf_tls_session_write(struct gf_tls_session *session, struct gf_bytes plain);
+
+/* gf_tls_session_release - OpenSSL's part becomes the caller's. Only the deinit may follow. */
+struct ssl_st *gf_tls_session_release(struct gf_tls_session *session);
 
 /* gf_tls_session_end - without a failure, close_notify goes to `out`. Fine in any state. */
 void gf_tls_session_end(struct gf_tls_session *session, const char *failure);

@@ -7,7 +7,8 @@
 #include "core/core.h"
 #include "core/tls_session.h"
 
-#define PIECE_SIZE (64u << 10)     /* plain bytes that are encrypted in one go */
+#define PIECE_SIZE (64u << 10) /* plain bytes that are encrypted in one go */
+#define WIDE_PIECE_SIZE (512u << 10)
 #define RECORD_OVERHEAD 64u        /* bytes, about */
 #define EARLY_SIZE_MAX (64u << 10) /* then the socket rests until the handshake has gone on */
 #define FLIGHT_SIZE 4096u          /* bytes that one step may send; more take another step */
@@ -19,7 +20,7 @@
 
 struct stream {
     struct gf_driver driver;
-    struct gf_tls *tls; /* borrowed */
+    struct gf_tls *tls; /* borrowed; NULL with a shared key */
     int handle;
     int32_t booked_size;
     struct gf_tls_session session; /* the task's, while is_stepping */
@@ -30,6 +31,7 @@ struct stream {
     struct gf_op *closer;
     bool reader_stops;
     bool lingers;
+    bool is_wide;
     size_t piece_size; /* plain bytes of the writer in `leaving` */
 
     /* The socket. */
@@ -139,6 +141,17 @@ static void step_done(struct gf_op *op, int result)
     stream_advance(stream);
 }
 
+static void step_start(struct stream *stream, struct gf_core *core)
+{
+    stream->is_stepping = true;
+    if (stream->session.psk.context) {
+        step_run(&stream->step);
+        gf_core_defer(core, GF_PHASE_WORK, &stream->step.op);
+    } else {
+        core->driver->ops->task_start(core->driver, &stream->step);
+    }
+}
+
 static void handshake_advance(struct stream *stream, struct gf_core *core)
 {
     struct gf_tls_session *session = &stream->session;
@@ -147,7 +160,8 @@ static void handshake_advance(struct stream *stream, struct gf_core *core)
         return;
     gf_timer_stop(core, &stream->timer);
     if (stream->early.size == 0 && !session->needs_room) {
-        gf_tls_session_end(session, "the client has left during the handshake");
+        gf_tls_session_end(session,
+                           stream->tls ? "the client has left during the handshake" : NULL);
     } else if (gf_buf_try_reserve(&session->out, FLIGHT_SIZE) != GF_OK) {
         gf_tls_session_end(session, gf_error_text(GF_ENOMEM));
     } else {
@@ -155,8 +169,7 @@ static void handshake_advance(struct stream *stream, struct gf_core *core)
         stream->step_in = stream->early;
         stream->early = (struct gf_buf){0};
         session->in = (struct gf_bytes){stream->step_in.data, stream->step_in.size};
-        stream->is_stepping = true;
-        core->driver->ops->task_start(core->driver, &stream->step);
+        step_start(stream, core);
     }
 }
 
@@ -260,15 +273,28 @@ static struct gf_bytes record_take(struct gf_send_op *writer, char joined[GF_TLS
     return (struct gf_bytes){.data = joined, .size = size};
 }
 
+/* About how many bytes the records of the next piece have. */
+static size_t piece_room(const struct gf_send_op *writer, size_t size_max)
+{
+    size_t size = 0;
+
+    for (uint32_t i = 0; i < writer->parts_count; i++)
+        size += writer->parts[i].size;
+    size = size < size_max ? size : size_max;
+    return size + (size / GF_TLS_RECORD_SIZE + 1) * RECORD_OVERHEAD;
+}
+
 static void piece_encrypt(struct stream *stream)
 {
+    size_t size_max = stream->is_wide ? WIDE_PIECE_SIZE : PIECE_SIZE;
+    size_t room = piece_room(stream->writer, size_max);
     char joined[GF_TLS_RECORD_SIZE];
 
-    while (stream->writer->parts_count > 0 && stream->piece_size < PIECE_SIZE) {
+    while (stream->writer->parts_count > 0 && stream->piece_size < size_max) {
         struct gf_bytes record = record_take(stream->writer, joined);
 
         if (stream->piece_size == 0 && stream->writer->parts_count > 0) /* or it grows in steps */
-            (void)gf_buf_try_reserve(&stream->session.out, PIECE_SIZE + 4 * RECORD_OVERHEAD);
+            (void)gf_buf_try_reserve(&stream->session.out, room);
         gf_tls_session_write(&stream->session, record);
         stream->piece_size += record.size;
     }
@@ -289,6 +315,7 @@ static void output_advance(struct stream *stream, struct gf_driver *driver)
     stream->part = (struct gf_bytes){.data = stream->leaving.data, .size = stream->leaving.size};
     stream->send.parts = &stream->part;
     stream->send.parts_count = 1;
+    stream->send.sent = 0;
     driver->ops->send(driver, stream->handle, &stream->send);
 }
 
@@ -503,7 +530,7 @@ struct gf_driver *gf_tls_stream_create(struct gf_tls *tls, int handle, struct gf
 {
     struct stream *stream = gf_alloc(GF_MEMORY_OTHER, sizeof(*stream));
 
-    GF_ASSERT(received->size > 0);
+    GF_ASSERT(received->size > 0 || !tls);
     *stream = (struct stream){
         .driver.ops = &stream_ops,
         .tls = tls,
@@ -519,6 +546,38 @@ struct gf_driver *gf_tls_stream_create(struct gf_tls *tls, int handle, struct gf
     };
     *received = (struct gf_buf){0};
     return &stream->driver;
+}
+
+struct gf_driver *gf_tls_stream_create_psk(const struct gf_tls_psk *psk, int handle,
+                                           struct gf_buf *received)
+{
+    struct stream *stream = stream_of(gf_tls_stream_create(NULL, handle, received));
+
+    stream->session.psk = *psk;
+    stream->session.needs_room = psk->is_client; /* for its hello */
+    return &stream->driver;
+}
+
+void gf_tls_stream_set_wide(struct gf_driver *driver, bool is_wide)
+{
+    GF_ASSERT(stream_of(driver)->session.psk.context);
+    stream_of(driver)->is_wide = is_wide;
+}
+
+size_t gf_tls_stream_piece_sent(struct gf_driver *driver)
+{
+    return stream_of(driver)->piece_size > 0 ? stream_of(driver)->send.sent : 0;
+}
+
+struct ssl_st *gf_tls_stream_dissolve(struct gf_driver *driver)
+{
+    struct stream *stream = stream_of(driver);
+    struct ssl_st *ssl = gf_tls_session_release(&stream->session);
+
+    GF_ASSERT(!stream->reader && !stream->writer && !gf_op_is_deferred(&stream->later));
+    stream->is_closed = true;
+    stream_destroy(driver);
+    return ssl;
 }
 
 bool gf_tls_stream_is_in_handshake(struct gf_driver *driver)

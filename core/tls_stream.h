@@ -19,6 +19,7 @@
 
 #include "core/buf.h"
 #include "core/tls.h"
+#include "core/tls_psk.h"
 
 #define GF_TLS_FIRST_BYTE 0x16                   /* of a client's hello: the type of its record */
 #define GF_TLS_PATIENCE_NS UINT64_C(10000000000) /* for a handshake, without the server's part */
@@ -29,6 +30,22 @@
  * received   what has come from the socket already; it is taken
  */
 struct gf_driver *gf_tls_stream_create(struct gf_tls *tls, int handle, struct gf_buf *received);
+
+/* gf_tls_stream_create_psk - either end of a session with a shared key; `received` may be empty.
+ * Its steps are short, and run on the core. There they wait behind no client's handshake, and for
+ * no thread of low priority. So the owner should know already that the other end is no stranger. */
+struct gf_driver *gf_tls_stream_create_psk(const struct gf_tls_psk *psk, int handle,
+                                           struct gf_buf *received);
+
+/* gf_tls_stream_set_wide - a stream with a shared key then sends 512 KiB in a turn, and not 64. */
+void gf_tls_stream_set_wide(struct gf_driver *driver, bool is_wide);
+
+/* gf_tls_stream_piece_sent - bytes that have left, and that gf_send_op.sent does not count yet. */
+size_t gf_tls_stream_piece_sent(struct gf_driver *driver);
+
+/* gf_tls_stream_dissolve - destroys an open stream that has nothing in flight. The handle and the
+ * result are the caller's, for tls_socket.h. */
+struct ssl_st *gf_tls_stream_dissolve(struct gf_driver *driver);
 
 bool gf_tls_stream_is_in_handshake(struct gf_driver *driver);
 

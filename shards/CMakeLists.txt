@@ -153,10 +153,12 @@ gf_library(shards
   peers/links.c
   peers/membership.c
   peers/module_list.c
+  peers/opening.c
   peers/peer_list.c
   peers/peers.c
   peers/proof.c
   peers/recall.c
+  peers/socket.c
   peers/version.c
   peers/welcome.c
   peers/wire.c

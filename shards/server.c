@@ -176,8 +176,9 @@ static int server_check(struct gf_server *server, struct gf_driver *driver, char
         return GF_EINVAL;
     if (gf_encryption_configure(server, settings, driver, ret_why, why_size) != GF_OK)
         return GF_EINVAL;
-    if (settings->tls_port != 0 && server->identity)
-        gf_log_line(GF_LOG_WARNING, "TLS is for clients: traffic between nodes is not encrypted");
+    if (server->identity && server->identity->has_secret && !server->identity->tls)
+        gf_log_line(GF_LOG_WARNING,
+                    "cluster-encryption no: traffic between nodes is not encrypted");
     if (gf_ports_resolve(settings->bind, driver, server->bind_numeric, ret_why, why_size) != GF_OK)
         return GF_EINVAL;
     error =
@@ -277,7 +278,7 @@ static int server_make_driver(struct gf_server *server, struct gf_driver **ret_d
 static void server_free_configuration(struct gf_server *server)
 {
     gf_tls_destroy(server->tls);
-    gf_free(GF_MEMORY_OTHER, server->identity);
+    gf_identity_destroy(server->identity);
     gf_free(GF_MEMORY_OTHER, server->access);
     gf_settings_deinit(&server->settings);
 }

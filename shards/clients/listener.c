@@ -81,7 +81,7 @@ static struct gf_session session_begin(struct gf_worker *worker)
     };
 }
 
-struct gf_conn *gf_listener_admit_peer(struct gf_worker *worker, int handle)
+struct gf_conn *gf_listener_admit_peer(struct gf_worker *worker, int handle, struct gf_driver *tls)
 {
     struct gf_session session = session_begin(worker);
     uint64_t files = worker->server->files.connections_max;
@@ -90,6 +90,7 @@ struct gf_conn *gf_listener_admit_peer(struct gf_worker *worker, int handle)
         return NULL;
     session.authenticated = true;
     session.from_peer = true;
+    session.tls = tls;
     return gf_conn_open(worker, handle, &session);
 }
 

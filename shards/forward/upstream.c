@@ -14,7 +14,7 @@
 
 static struct gf_driver *driver_of(const struct gf_upstream *upstream)
 {
-    return upstream->worker->core->driver;
+    return gf_socket_driver(upstream->socket, upstream->worker->core);
 }
 
 /* ---- the placeholder ----------------------------------------------------------------------- */
@@ -61,7 +61,7 @@ static void receive_if_wanted(struct gf_upstream *upstream)
     if (upstream->receiving || upstream->stalled)
         return;
     upstream->receiving = true;
-    driver->ops->recv_start(driver, upstream->handle, &upstream->recv);
+    driver->ops->recv_start(driver, upstream->socket.handle, &upstream->recv);
 }
 
 static void stall_end(struct gf_upstream *upstream)
@@ -76,7 +76,7 @@ static bool stall_is_pointless(const struct gf_upstream *upstream)
 {
     struct gf_driver *driver = driver_of(upstream);
 
-    return upstream->conn->broken || driver->ops->hung_up(driver, upstream->handle);
+    return upstream->conn->broken || driver->ops->hung_up(driver, upstream->socket.handle);
 }
 
 /* Completes the client's sends while its upstream is stalled. */
@@ -108,6 +108,7 @@ static void close_done(struct gf_op *op, int result)
 
     (void)result; /* the handle is gone either way */
     upstream->worker->gate->closing_count--;
+    gf_socket_deinit(upstream->socket, upstream->worker);
     gf_chain_clear(&upstream->out);
     gf_chain_clear(&upstream->leaving);
     gf_chain_clear(&upstream->arriving);
@@ -125,8 +126,8 @@ static void close_start(struct gf_upstream *upstream)
     gf_list_remove(&upstream->link);
     gf_dial_cancel(&upstream->dial);
     gf_core_defer_cancel(upstream->worker->core, &upstream->flush);
-    if (upstream->handle >= 0)
-        driver->ops->close(driver, upstream->handle, false, &upstream->closed);
+    if (upstream->socket.handle >= 0)
+        driver->ops->close(driver, upstream->socket.handle, false, &upstream->closed);
     else
         close_done(&upstream->closed, GF_OK);
 }
@@ -166,7 +167,7 @@ static bool is_outdated(const struct gf_upstream *upstream)
 
     if (view->leader == upstream->seat)
         return false;
-    if (upstream->handle < 0 || !view->seats[upstream->seat].connected)
+    if (upstream->socket.handle < 0 || !view->seats[upstream->seat].connected)
         return true;
     return view->leader != GF_NO_SEAT &&
            (!upstream->placeholder || gf_gate_is_overdue(upstream->worker, upstream->alive_ns));
@@ -177,9 +178,10 @@ static bool is_alive(const struct gf_upstream *upstream)
     const struct gf_worker *worker = upstream->worker;
     uint32_t leader = worker->view.leader;
 
-    if (upstream->handle >= 0)
+    if (upstream->socket.handle >= 0)
         return leader == upstream->seat || leader == GF_NO_SEAT || upstream->stalled;
-    return gf_peers_is_busy(worker, upstream->seat) || gf_peers_is_busy(worker, worker->view.self);
+    return gf_dial_is_moving_up(&upstream->dial) || gf_peers_is_busy(worker, upstream->seat) ||
+           gf_peers_is_busy(worker, worker->view.self);
 }
 
 void gf_upstream_look(struct gf_upstream *upstream)
@@ -212,7 +214,7 @@ static void send_next(struct gf_upstream *upstream)
     upstream->send.parts = upstream->parts;
     upstream->send.parts_count = count;
     upstream->send.sent = 0;
-    driver->ops->send(driver, upstream->handle, &upstream->send);
+    driver->ops->send(driver, upstream->socket.handle, &upstream->send);
 }
 
 /* After a failure nothing more is sent. The receive ends too, behind the replies that did
@@ -238,14 +240,14 @@ static void flush_done(struct gf_op *op, int result)
 
 bool gf_upstream_is_ready(const struct gf_upstream *upstream)
 {
-    return upstream->handle >= 0 && gf_chain_size(&upstream->out) < WINDOW_SIZE;
+    return upstream->socket.handle >= 0 && gf_chain_size(&upstream->out) < WINDOW_SIZE;
 }
 
 void gf_upstream_send(struct gf_upstream *upstream, const struct gf_bytes *words, uint32_t count)
 {
     struct gf_reply request; /* it has the same format */
 
-    GF_ASSERT(upstream->handle >= 0);
+    GF_ASSERT(upstream->socket.handle >= 0);
     if (!upstream->placeholder)
         placeholder_begin(upstream);
     gf_reply_init(&request, &upstream->out, 2);
@@ -340,13 +342,13 @@ static void recv_done(struct gf_op *op, int result)
 /* ---- the start ----------------------------------------------------------------------------- */
 
 /* After a failure, the waiting request dials again at the next look. */
-static void dial_done(struct gf_dial *dial, int handle)
+static void dial_done(struct gf_dial *dial, struct gf_socket socket)
 {
     struct gf_upstream *upstream = gf_container(dial, struct gf_upstream, dial);
 
-    if (handle < 0)
+    if (socket.handle < 0)
         return;
-    upstream->handle = handle;
+    upstream->socket = socket;
     upstream->alive_ns = upstream->worker->core->now_ns;
     receive_if_wanted(upstream);
     gf_gate_wake(upstream->conn);
@@ -354,7 +356,7 @@ static void dial_done(struct gf_dial *dial, int handle)
 
 void gf_upstream_dial(struct gf_upstream *upstream)
 {
-    GF_ASSERT(upstream->handle < 0);
+    GF_ASSERT(upstream->socket.handle < 0);
     if (!upstream->dial.call)
         gf_dial_start(upstream->worker, &upstream->dial, upstream->seat);
 }
@@ -368,7 +370,7 @@ void gf_upstream_open(struct gf_conn *conn, uint32_t seat)
         .worker = conn->worker,
         .conn = conn,
         .seat = seat,
-        .handle = -1,
+        .socket.handle = -1,
         .alive_ns = conn->worker->core->now_ns,
         .dial.done = dial_done,
         .closed.done = close_done,

@@ -27,8 +27,8 @@ struct gf_upstream {
     struct gf_conn *conn; /* NULL: it is closing */
     uint32_t seat;
     struct gf_dial dial;
-    int handle;        /* negative: not connected yet */
-    uint64_t alive_ns; /* when it was opened; once connected, when it last looked healthy */
+    struct gf_socket socket; /* a negative handle: not connected yet */
+    uint64_t alive_ns;       /* when it was opened; once connected, when it last looked healthy */
     struct gf_op closed;
 
     /* To the leader. */

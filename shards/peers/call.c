@@ -2,9 +2,9 @@
  *
  *     await a free place;                      // QUEUED
  *     await connect();                         // CONNECTING
- *     send(hello); await CHALLENGE;            // GREETING
+ *     await the opening;                       // GREETING
  *     send(CALL);  await ANSWER;               // PROVING
- *     if (client or line) await release of the handle;
+ *     if (client or line) await release of the socket;
  *
  * One timer limits all of it. A call that ends while it connects is freed when the connect is over.
  */
@@ -12,6 +12,7 @@
 
 #include "shards/peers/card.h"
 #include "shards/peers/host.h"
+#include "shards/peers/opening.h"
 #include "shards/peers/peers.h"
 #include "shards/peers/recall.h"
 
@@ -30,7 +31,7 @@ struct gf_call {
     const char *why; /* it fails when the timer fires; NULL: it is under way */
     struct gf_op connect;
     struct gf_wire *wire;
-    struct gf_nonces nonces;
+    struct gf_opening opening;
 };
 
 static void call_free(struct gf_call *call)
@@ -56,6 +57,12 @@ const char *gf_call_obstacle(const struct gf_peers *peers, const char *ip)
     return NULL;
 }
 
+bool gf_call_is_moving_up(const struct gf_call *call)
+{
+    return call->state == CALL_QUEUED &&
+           call->peers->core->now_ns < call->peers->calls[call->intent.seat].moves_until_ns;
+}
+
 static void calls_advance(struct gf_peers *peers, uint32_t seat)
 {
     struct gf_driver *driver = peers->core->driver;
@@ -71,6 +78,8 @@ static void calls_advance(struct gf_peers *peers, uint32_t seat)
             call_fail_soon(call, why);
             continue;
         }
+        if (gf_call_is_moving_up(call))
+            gf_timer_start(peers->core, &call->timer, peers->patience_ns);
         call->state = CALL_CONNECTING;
         gf_list_push_back(&calls->active, &call->link);
         calls->active_count++;
@@ -119,9 +128,14 @@ static void call_broken(void *owner, const char *why)
     call_end(owner, (struct gf_call_result){.why = why});
 }
 
-static void call_released(void *owner, int handle)
+static void call_released(void *owner, struct gf_socket socket)
 {
-    call_end(owner, (struct gf_call_result){.handle = handle});
+    struct gf_call *call = owner;
+    struct gf_peers *peers = call->peers;
+
+    if (socket.tls)
+        peers->calls[call->intent.seat].moves_until_ns = peers->core->now_ns + peers->patience_ns;
+    call_end(call, (struct gf_call_result){.socket = socket});
 }
 
 static void call_expired(struct gf_timer *timer)
@@ -131,24 +145,24 @@ static void call_expired(struct gf_timer *timer)
 
     if (call->why)
         call_broken(call, call->why);
-    else if (gf_peers_is_busy(peers->worker, call->intent.seat) ||
+    else if (gf_call_is_moving_up(call) || gf_peers_is_busy(peers->worker, call->intent.seat) ||
              gf_peers_is_busy(peers->worker, peers->charter->seat))
         gf_timer_start(peers->core, timer, peers->patience_ns);
     else
         call_broken(call, "it does not answer");
 }
 
-static const char *call_take_challenge(struct gf_call *call, struct gf_bytes nonce)
+static const char *call_take_opening(struct gf_call *call, const struct gf_frame *frame)
 {
+    const char *fault = gf_opening_take(&call->opening, call->wire, frame);
     struct gf_card card;
 
-    if (nonce.size != GF_NONCE_SIZE)
-        return "its challenge is malformed";
-    memcpy(call->nonces.answerer, nonce.data, nonce.size);
-    gf_card_init(&card, call->peers, call->wire->handle);
+    if (fault || call->opening.state != GF_OPENING_DONE)
+        return fault;
+    gf_card_init(&card, call->peers, call->wire->socket.handle);
     card.intent = call->intent;
     gf_card_put(gf_wire_out(call->wire), GF_FRAME_CALL, &card, &call->peers->identity->key,
-                &call->nonces);
+                &call->opening.nonces);
     call->state = CALL_PROVING;
     return NULL;
 }
@@ -158,7 +172,7 @@ static const char *call_take_answer(struct gf_call *call, const struct gf_frame 
     char text[GF_PEER_WHY_MAX];
     enum gf_refusal refusal;
     struct gf_card card;
-    int error = gf_card_parse(&card, frame, &call->peers->identity->key, &call->nonces);
+    int error = gf_card_parse(&card, frame, &call->peers->identity->key, &call->opening.nonces);
 
     if (error != GF_OK)
         return error == GF_EACCES ? "it does not know the secret" : "its answer is malformed";
@@ -179,15 +193,16 @@ static const char *call_take_answer(struct gf_call *call, const struct gf_frame 
 static const char *call_take_frame(void *owner, const struct gf_frame *frame)
 {
     struct gf_call *call = owner;
+    const char *why = gf_opening_refusal(call->peers->identity, frame);
 
-    if (frame->kind == GF_FRAME_CHALLENGE && call->state == CALL_GREETING)
-        return call_take_challenge(call, frame->body);
-    if (frame->kind == GF_FRAME_ANSWER && call->state == CALL_PROVING)
-        return call_take_answer(call, frame);
-    if (frame->kind != GF_FRAME_DENIED)
-        return "it speaks out of turn";
-    call_end(call, (struct gf_call_result){.why = "the secrets differ", .lasts = true});
-    return NULL;
+    if (why || frame->kind == GF_FRAME_DENIED) {
+        call_end(call,
+                 (struct gf_call_result){.why = why ? why : "the secrets differ", .lasts = true});
+        return NULL;
+    }
+    if (call->state == CALL_GREETING)
+        return call_take_opening(call, frame);
+    return frame->kind == GF_FRAME_ANSWER ? call_take_answer(call, frame) : "it speaks out of turn";
 }
 
 static const struct gf_wire_hooks call_hooks = {
@@ -199,9 +214,9 @@ static const struct gf_wire_hooks call_hooks = {
 static void call_connect_done(struct gf_op *op, int result)
 {
     struct gf_call *call = gf_container(op, struct gf_call, connect);
-    struct gf_driver *driver = call->peers->core->driver;
 
-    call->wire = result >= 0 ? gf_wire_open(call->peers, result) : NULL;
+    call->wire =
+        result >= 0 ? gf_wire_open(call->peers, (struct gf_socket){.handle = result}) : NULL;
     if (call->state == CALL_ENDED) {
         gf_wire_close(call->wire);
         call_free(call);
@@ -213,8 +228,7 @@ static void call_connect_done(struct gf_op *op, int result)
         return;
     }
     gf_wire_own(call->wire, &call_hooks, call);
-    driver->ops->random(driver, call->nonces.caller, GF_NONCE_SIZE);
-    gf_hello_put(gf_wire_out(call->wire), call->nonces.caller);
+    gf_opening_greet(&call->opening, call->wire);
 }
 
 struct gf_call *gf_call_start(struct gf_peers *peers, const struct gf_intent *intent,

@@ -5,13 +5,13 @@
 
 struct gf_call;
 
-/* All of it is borrowed for the callback, except that the owner takes the wire or the handle. */
+/* All of it is borrowed for the callback, except that the owner takes the wire or the socket. */
 struct gf_call_result {
     const char *why;            /* it has failed; or NULL */
     bool lasts;                 /* ... and will fail again until an operator acts */
     const struct gf_card *card; /* of a link, a lane or a refusal */
     struct gf_wire *wire;       /* of a link or a lane */
-    int handle;                 /* of a client connection or a line */
+    struct gf_socket socket;    /* of a client connection or a line */
 };
 
 /* gf_call_start - `done` runs once, never inside this call. The call is gone then. */
@@ -24,6 +24,10 @@ void gf_call_cancel(struct gf_call *call);
 
 /* gf_call_awaits_answer - the peer may have accepted it already. */
 bool gf_call_awaits_answer(const struct gf_call *call);
+
+/* gf_call_is_moving_up - it waits behind encrypted calls to its seat, and those get through. No
+ * timeout should run out then: after a failover, thousands of handshakes take seconds. */
+bool gf_call_is_moving_up(const struct gf_call *call);
 
 /* gf_calls_leave - all calls fail in the next turn. */
 void gf_calls_leave(struct gf_peers *peers);

@@ -1,4 +1,4 @@
-/* A call whose result is a plain handle. See dial.h. */
+/* A call whose result is a socket. See dial.h. */
 #include "shards/peers/dial.h"
 
 #include "shards/peers/call.h"
@@ -9,7 +9,7 @@ static void dial_done(void *owner, const struct gf_call_result *result)
     struct gf_dial *dial = owner;
 
     dial->call = NULL;
-    dial->done(dial, result->why ? GF_EIO : result->handle);
+    dial->done(dial, result->why ? (struct gf_socket){.handle = GF_EIO} : result->socket);
 }
 
 void gf_dial_start(struct gf_worker *worker, struct gf_dial *dial, uint32_t seat)
@@ -18,6 +18,11 @@ void gf_dial_start(struct gf_worker *worker, struct gf_dial *dial, uint32_t seat
 
     GF_ASSERT(dial->call == NULL);
     dial->call = gf_call_start(worker->peers, &intent, dial_done, dial);
+}
+
+bool gf_dial_is_moving_up(const struct gf_dial *dial)
+{
+    return dial->call && gf_call_is_moving_up(dial->call);
 }
 
 void gf_dial_cancel(struct gf_dial *dial)

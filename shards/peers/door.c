@@ -96,31 +96,51 @@ static struct guest *guest_add(struct gf_conn *conn)
 
 /* ---- the challenge ------------------------------------------------------------------------- */
 
-static void guest_deny(struct guest *guest, const char *why)
+static void guest_deny(struct guest *guest, const char *why, const char *body)
 {
     gf_incident_log(guest->peers->worker, GF_INCIDENT_AUTH_FAILED,
                     "cluster: a node at %s is refused: %s", guest->visit.ip, why);
-    gf_frame_put(gf_wire_out(guest->wire), GF_FRAME_DENIED, GF_BYTES(""));
+    gf_frame_put(gf_wire_out(guest->wire), GF_FRAME_DENIED, gf_bytes_of(body));
     gf_wire_finish(guest->wire);
     guest_free(guest);
+}
+
+static bool visit_parse(struct gf_visit *visit, const struct gf_frame *frame)
+{
+    const struct gf_nonces *nonces = &visit->opening.nonces;
+
+    visit->is_relay = frame->kind == GF_FRAME_RELAY_CALL;
+    if (visit->is_relay)
+        return gf_greeting_parse(&visit->greeting, frame, visit->key, nonces) == GF_OK;
+    return frame->kind == GF_FRAME_CALL &&
+           gf_card_parse(&visit->card, frame, visit->key, nonces) == GF_OK;
+}
+
+/* An older release is refused by gf_card_judge, with a reason that it understands. */
+static bool guest_lacks_tls(const struct guest *guest)
+{
+    const struct gf_visit *visit = &guest->visit;
+    bool is_too_old = !visit->is_relay && visit->card.newest < GF_OPENING_TLS_VERSION;
+
+    return !guest->wire->socket.tls && gf_opening_needs_tls(guest->peers->identity) && !is_too_old;
 }
 
 static const char *guest_take_frame(void *owner, const struct gf_frame *frame)
 {
     struct guest *guest = owner;
     struct gf_visit *visit = &guest->visit;
-    int error = GF_EINVAL;
 
-    if (frame->kind == GF_FRAME_CALL)
-        error = gf_card_parse(&visit->card, frame, &guest->peers->identity->key, &visit->nonces);
-    visit->is_relay = frame->kind == GF_FRAME_RELAY_CALL;
-    if (visit->is_relay)
-        error = gf_greeting_parse(&visit->greeting, frame, &guest->peers->identity->key,
-                                  &visit->nonces);
-    if (error == GF_OK)
-        gf_wire_release(guest->wire);
+    visit->key = gf_opening_find_key(&visit->opening, guest->peers->identity, frame);
+    if (!visit->key)
+        guest_deny(guest, "the secrets differ", "");
+    else if (visit->opening.state == GF_OPENING_CHALLENGED && frame->kind == GF_FRAME_TLS_REQUEST)
+        gf_opening_accept(&visit->opening, guest->wire, visit->key);
+    else if (visit->opening.state != GF_OPENING_DONE || !visit_parse(visit, frame))
+        guest_deny(guest, "its call is malformed", "");
+    else if (guest_lacks_tls(guest))
+        guest_deny(guest, "it does not encrypt", GF_OPENING_PLAIN_DENIAL);
     else
-        guest_deny(guest, error == GF_EACCES ? "the secrets differ" : "its call is malformed");
+        gf_wire_release(guest->wire);
     return NULL;
 }
 
@@ -130,11 +150,11 @@ static void guest_broken(void *owner, const char *why)
     guest_free(owner);
 }
 
-static void guest_released(void *owner, int handle)
+static void guest_released(void *owner, struct gf_socket socket)
 {
     struct guest *guest = owner;
 
-    guest->visit.handle = handle;
+    guest->visit.socket = socket;
     gf_welcome(guest->peers, &guest->visit);
     guest_free(guest);
 }
@@ -148,7 +168,6 @@ static const struct gf_wire_hooks guest_hooks = {
 static void guest_challenge(struct guest *guest)
 {
     struct gf_driver *driver = guest->peers->core->driver;
-    struct gf_nonces *nonces = &guest->visit.nonces;
     struct gf_conn *conn = guest->conn;
     struct gf_address local, remote;
 
@@ -156,18 +175,16 @@ static void guest_challenge(struct guest *guest)
     gf_host_of(&remote, guest->visit.ip);
     guest->state = GUEST_PROVING;
     guest->conn = NULL;
-    guest->wire = gf_wire_open(guest->peers, conn->handle);
+    guest->wire = gf_wire_open(guest->peers, (struct gf_socket){.handle = conn->handle});
     gf_wire_own(guest->wire, &guest_hooks, guest);
     conn->receiving = false;
     gf_conn_forget(conn);
     if (!guest->visit.ip[0]) { /* the connection was reset */
         guest_dismiss(guest);
     } else if (!guest->peers->identity->has_secret && !gf_host_is_loopback(guest->visit.ip)) {
-        guest_deny(guest, "without a cluster-secret-file, peers must be on loopback addresses");
+        guest_deny(guest, "without a cluster-secret-file, peers must be on loopback addresses", "");
     } else {
-        driver->ops->random(driver, nonces->answerer, GF_NONCE_SIZE);
-        gf_frame_put(gf_wire_out(guest->wire), GF_FRAME_CHALLENGE,
-                     (struct gf_bytes){.data = nonces->answerer, .size = GF_NONCE_SIZE});
+        gf_opening_challenge(&guest->visit.opening, guest->wire);
     }
 }
 
@@ -178,7 +195,7 @@ static void guest_take_hello(struct guest *guest)
     struct gf_driver *driver = guest->peers->core->driver;
     struct gf_conn *conn = guest->conn;
 
-    memcpy(guest->visit.nonces.caller, conn->in.data + GF_HELLO_NONCE_AT, GF_NONCE_SIZE);
+    memcpy(guest->visit.opening.nonces.caller, conn->in.data + GF_HELLO_NONCE_AT, GF_NONCE_SIZE);
     guest->state = GUEST_STOPPING;
     conn->stopping_recv = true;
     driver->ops->recv_stop(driver, &conn->recv);

@@ -101,7 +101,7 @@ void gf_hello_put(struct gf_chain *out, const char nonce[GF_NONCE_SIZE])
 int gf_frame_parse(struct gf_bytes bytes, struct gf_frame *ret_frame)
 {
     struct reader reader = {.rest = bytes};
-    enum gf_frame_kind kind = (enum gf_frame_kind)take_number(&reader, 1, GF_FRAME_RELAY_ANSWER);
+    enum gf_frame_kind kind = (enum gf_frame_kind)take_number(&reader, 1, GF_FRAME_TLS_BEGIN);
     size_t size = take_number(&reader, 2, BODY_MAX);
 
     if (bytes.size < HEADER_SIZE)

@@ -7,6 +7,8 @@
  *                                     <----    ANSWER  proof, card      or DENIED
  *     then PULSEs, the bytes of a lane or a line, or a client's requests
  *
+ * Nodes that encrypt begin TLS before the CALL (opening.h).
+ *
  * A frame is its kind (1 byte), the size of its body (2), and the body. Numbers are little-endian.
  * A proof covers the kind, both nonces and the card, so it is of no use on another connection or in
  * the other direction. The answerer proves nothing to a caller that does not know the secret.
@@ -36,6 +38,9 @@ enum gf_frame_kind {
     GF_FRAME_PULSE,
     GF_FRAME_RELAY_CALL, /* greeting.h */
     GF_FRAME_RELAY_ANSWER,
+    GF_FRAME_TLS_CHALLENGE, /* opening.h */
+    GF_FRAME_TLS_REQUEST,
+    GF_FRAME_TLS_BEGIN,
 };
 
 struct gf_frame {

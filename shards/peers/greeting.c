@@ -5,6 +5,7 @@
 
 #include "shards/peers/call.h"
 #include "shards/peers/state.h"
+#include "shards/peers/welcome.h"
 #include "shards/peers/wire.h"
 #include "shards/placement/wire_format.h"
 #include "shards/server.h"
@@ -19,10 +20,9 @@ struct gf_relay_call {
     struct gf_timer timer;
     const char *why; /* it fails when the timer fires */
     bool is_connecting;
-    bool has_called;
     struct gf_op connect;
     struct gf_wire *wire;
-    struct gf_nonces nonces;
+    struct gf_opening opening;
 };
 
 int gf_greeting_parse(struct gf_greeting *greeting, const struct gf_frame *frame,
@@ -62,11 +62,11 @@ static void founding_put_off(struct gf_peers *peers, uint64_t cluster)
                     cluster);
 }
 
-void gf_greeting_answer(struct gf_peers *peers, int handle, const struct gf_greeting *greeting,
-                        const struct gf_nonces *nonces)
+void gf_greeting_answer(struct gf_peers *peers, const struct gf_visit *visit)
 {
+    const struct gf_greeting *greeting = &visit->greeting;
     struct gf_membership membership = gf_peers_membership(peers);
-    struct gf_wire *wire = gf_wire_open(peers, handle);
+    struct gf_wire *wire = gf_wire_open(peers, visit->socket);
     bool is_lane = greeting->lane.id != 0;
     bool accepts = (is_lane ? peers->accept_lane != NULL : peers->accept_relay != NULL) &&
                    greeting->cluster != 0 && greeting->cluster == membership.charter.cluster &&
@@ -77,7 +77,7 @@ void gf_greeting_answer(struct gf_peers *peers, int handle, const struct gf_gree
 
     gf_frame_put_proved(gf_wire_out(wire),
                         (struct gf_frame){GF_FRAME_RELAY_ANSWER, {.data = body, .size = size}},
-                        &peers->identity->key, nonces);
+                        visit->key, &visit->opening.nonces);
     if (greeting->cluster != 0 && membership.charter.cluster == 0 && membership.copies != 0 &&
         membership.charter.seat == 0)
         founding_put_off(peers, greeting->cluster);
@@ -135,14 +135,13 @@ static void call_expired(struct gf_timer *timer)
     call_broken(call, call->why);
 }
 
-static void call_greet(struct gf_relay_call *call, struct gf_bytes nonce)
+static void call_greet(struct gf_relay_call *call)
 {
     const struct gf_peers *peers = call->peers;
     struct gf_chain chain = {0};
     struct gf_saver saver = {.chain = &chain};
     struct gf_buf body = {0};
 
-    memcpy(call->nonces.answerer, nonce.data, nonce.size);
     gf_save_u64(&saver, RELAY_VERSION);
     gf_save_u64(&saver, peers->charter->cluster);
     gf_save_u64(&saver, peers->identity->life);
@@ -156,9 +155,8 @@ static void call_greet(struct gf_relay_call *call, struct gf_bytes nonce)
     gf_buf_take_chain(&body, &chain);
     gf_frame_put_proved(gf_wire_out(call->wire),
                         (struct gf_frame){GF_FRAME_RELAY_CALL, gf_buf_bytes(&body)},
-                        &peers->identity->key, &call->nonces);
+                        &peers->identity->key, &call->opening.nonces);
     gf_buf_deinit(&body);
-    call->has_called = true;
 }
 
 static const char *refusal_explain(const struct gf_relay_call *call,
@@ -176,7 +174,7 @@ static const char *call_take_answer(struct gf_relay_call *call, const struct gf_
     struct gf_membership membership;
     struct gf_bytes body;
 
-    if (gf_frame_verify(frame, &call->peers->identity->key, &call->nonces, &body) != GF_OK)
+    if (gf_frame_verify(frame, &call->peers->identity->key, &call->opening.nonces, &body) != GF_OK)
         return "it does not know the secret";
     if (body.size == 0 ||
         !gf_membership_parse(&membership, (struct gf_bytes){body.data + 1, body.size - 1}))
@@ -191,15 +189,16 @@ static const char *call_take_answer(struct gf_relay_call *call, const struct gf_
 static const char *call_take_frame(void *owner, const struct gf_frame *frame)
 {
     struct gf_relay_call *call = owner;
+    const char *fault = gf_opening_refusal(call->peers->identity, frame);
 
-    if (frame->kind == GF_FRAME_DENIED)
-        return "the secrets differ, or its release cannot spread";
-    if (frame->kind == GF_FRAME_RELAY_ANSWER && call->has_called)
+    if (fault || frame->kind == GF_FRAME_DENIED)
+        return fault ? fault : "the secrets differ, or its release cannot spread";
+    if (frame->kind == GF_FRAME_RELAY_ANSWER && call->opening.state == GF_OPENING_DONE)
         return call_take_answer(call, frame);
-    if (frame->kind != GF_FRAME_CHALLENGE || call->has_called || frame->body.size != GF_NONCE_SIZE)
-        return "it speaks out of turn";
-    call_greet(call, frame->body);
-    return NULL;
+    fault = gf_opening_take(&call->opening, call->wire, frame);
+    if (!fault && call->opening.state == GF_OPENING_DONE)
+        call_greet(call);
+    return fault;
 }
 
 static const struct gf_wire_hooks call_hooks = {.frame = call_take_frame, .broken = call_broken};
@@ -207,10 +206,10 @@ static const struct gf_wire_hooks call_hooks = {.frame = call_take_frame, .broke
 static void call_connect_done(struct gf_op *op, int result)
 {
     struct gf_relay_call *call = gf_container(op, struct gf_relay_call, connect);
-    struct gf_driver *driver = call->peers->core->driver;
 
     call->is_connecting = false;
-    call->wire = result >= 0 ? gf_wire_open(call->peers, result) : NULL;
+    call->wire =
+        result >= 0 ? gf_wire_open(call->peers, (struct gf_socket){.handle = result}) : NULL;
     if (!call->options.done) {
         gf_relay_call_cancel(call);
     } else if (result == GF_EMFILE) {
@@ -220,8 +219,7 @@ static void call_connect_done(struct gf_op *op, int result)
                                                      .is_refused = true});
     } else {
         gf_wire_own(call->wire, &call_hooks, call);
-        driver->ops->random(driver, call->nonces.caller, GF_NONCE_SIZE);
-        gf_hello_put(gf_wire_out(call->wire), call->nonces.caller);
+        gf_opening_greet(&call->opening, call->wire);
     }
 }
 

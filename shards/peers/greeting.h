@@ -10,6 +10,7 @@
 
 struct gf_peers;
 struct gf_relay_call;
+struct gf_visit;
 struct gf_wire;
 
 /* One end of a lane (nodes/lanes.h), which has the same handshake. */
@@ -57,6 +58,5 @@ void gf_relay_call_cancel(struct gf_relay_call *call);
 int gf_greeting_parse(struct gf_greeting *greeting, const struct gf_frame *frame,
                       const struct gf_proof_key *key, const struct gf_nonces *nonces);
 
-/* gf_greeting_answer - takes the handle. An accepted wire goes to gf_peers.accept_relay. */
-void gf_greeting_answer(struct gf_peers *peers, int handle, const struct gf_greeting *greeting,
-                        const struct gf_nonces *nonces);
+/* gf_greeting_answer - takes the socket. An accepted wire goes to gf_peers.accept_relay. */
+void gf_greeting_answer(struct gf_peers *peers, const struct gf_visit *visit);

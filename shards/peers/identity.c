@@ -6,6 +6,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "core/tls_context.h"
+#include "core/tls_psk.h"
 #include "shards/map/release.h"
 #include "shards/peers/host.h"
 #include "shards/placement/cluster_map.h"
@@ -183,23 +185,54 @@ static int check_loopback(const struct choice *choice)
 }
 
 /* White space at the end of the file is not part of the secret. */
-static int read_secret(const struct choice *choice)
+static int read_secret(const struct choice *choice, const char *option, const char *path,
+                       struct gf_proof_key *ret_key)
 {
-    const char *path = choice->settings->cluster_secret_file;
     char *secret;
     size_t size;
     int error = choice->driver->ops->file_read(choice->driver, path, &secret, &size);
 
     if (error != GF_OK)
-        return refuse(choice->why, "cluster-secret-file: cannot read %s: %s", path,
-                      gf_error_text(error));
+        return refuse(choice->why, "%s: cannot read %s: %s", option, path, gf_error_text(error));
     while (size > 0 && isspace((unsigned char)secret[size - 1]))
         size--;
     if (size > 0)
-        gf_proof_key_init(&choice->identity->key, (struct gf_bytes){.data = secret, .size = size});
-    choice->identity->has_secret = true;
+        gf_proof_key_init(ret_key, (struct gf_bytes){.data = secret, .size = size});
     gf_free(GF_MEMORY_OTHER, secret);
-    return size > 0 ? GF_OK : refuse(choice->why, "cluster-secret-file: %s is empty", path);
+    return size > 0 ? GF_OK : refuse(choice->why, "%s: %s is empty", option, path);
+}
+
+static int choose_secrets(const struct choice *choice)
+{
+    const char *first = choice->settings->cluster_secret_file;
+    const char *second = choice->settings->cluster_second_secret_file;
+    struct gf_identity *identity = choice->identity;
+    int error;
+
+    identity->has_secret = first[0] != '\0';
+    identity->has_second_secret = second[0] != '\0';
+    if (!first[0] && second[0])
+        return refuse(choice->why, "cluster-second-secret-file: it needs cluster-secret-file");
+    if (!first[0])
+        return check_loopback(choice);
+    error = read_secret(choice, "cluster-secret-file", first, &identity->key);
+    if (error != GF_OK || !second[0])
+        return error;
+    return read_secret(choice, "cluster-second-secret-file", second, &identity->second_key);
+}
+
+static int choose_encryption(const struct choice *choice)
+{
+    struct gf_identity *identity = choice->identity;
+
+    if (!identity->has_secret || choice->settings->cluster_encryption == GF_ENCRYPTION_NO)
+        return GF_OK;
+    identity->is_tls_optional = choice->settings->cluster_encryption == GF_ENCRYPTION_OPTIONAL;
+    identity->tls = gf_tls_psk_context_create();
+    if (!identity->tls)
+        return refuse(choice->why, "cluster-encryption: it needs TLS 1.3 with X25519: %s",
+                      gf_tls_take_error());
+    return GF_OK;
 }
 
 static void set_text(char **option, const char *text)
@@ -314,7 +347,7 @@ static int choose_options(const struct choice *choice)
     if (error == GF_OK)
         error = choose_names(choice);
     if (error == GF_OK)
-        error = settings->cluster_secret_file[0] ? read_secret(choice) : check_loopback(choice);
+        error = choose_secrets(choice);
     if (error != GF_OK)
         return error;
     drop_sentinel_port(choice);
@@ -405,6 +438,8 @@ int gf_identity_choose(struct gf_server *server, struct gf_driver *driver, char 
         return GF_OK;
     if (error == GF_OK)
         error = choose_options(&choice);
+    if (error == GF_OK)
+        error = choose_encryption(&choice);
     if (error != GF_OK)
         return error;
     if (identity.membership.charter.cluster != 0)
@@ -412,6 +447,13 @@ int gf_identity_choose(struct gf_server *server, struct gf_driver *driver, char 
     server->identity = gf_alloc(GF_MEMORY_OTHER, sizeof(identity));
     *server->identity = identity;
     return GF_OK;
+}
+
+void gf_identity_destroy(struct gf_identity *identity)
+{
+    if (identity)
+        gf_tls_psk_context_destroy(identity->tls);
+    gf_free(GF_MEMORY_OTHER, identity);
 }
 
 /* ---- the open directory -------------------------------------------------------------------- */

@@ -18,6 +18,8 @@ struct gf_identity {
     struct gf_membership membership; /* as at the start */
     _Atomic uint8_t version;         /* what its version has become; core 0 raises it */
     struct gf_proof_key key;
+    struct gf_proof_key second_key;
+    struct ssl_ctx_st *tls; /* owned (core/tls_psk.h); NULL: this node does not encrypt */
     struct gf_peer_name self;
     struct gf_peer_name join; /* port 0: the option is not given */
     uint64_t life;            /* in a spread cluster: random for each start of a server */
@@ -27,6 +29,8 @@ struct gf_identity {
     uint64_t spread_founders[GF_SEATS_MAX];
     _Atomic bool is_prepared;
     bool has_secret;
+    bool has_second_secret;
+    bool is_tls_optional;
     bool is_stored; /* the disk has exactly this membership */
 };
 
@@ -34,6 +38,8 @@ struct gf_identity {
  * single node, and makes server->settings and cores_count agree with it. */
 int gf_identity_choose(struct gf_server *server, struct gf_driver *driver, char *ret_why,
                        size_t why_size);
+
+void gf_identity_destroy(struct gf_identity *identity);
 
 /* gf_identity_must_grow - the open directory has a single node's data, and is to be a cluster's. */
 bool gf_identity_must_grow(const struct gf_server *server);

@@ -3,15 +3,17 @@
 
 #include "core/beacon.h"
 #include "core/log.h"
+#include "core/tls_stream.h"
 #include "shards/peers/call.h"
 
-static void line_released(void *owner, int handle)
+static void line_released(void *owner, struct gf_socket socket)
 {
     struct gf_peer *peer = owner;
     const struct gf_peers *peers = peer->links->peers;
 
     peer->line_wire = NULL;
-    gf_beacon_connect(peers->beacon, peer->seat, handle);
+    gf_beacon_connect(peers->beacon, peer->seat, socket.handle,
+                      socket.tls ? gf_tls_stream_dissolve(socket.tls) : NULL);
     gf_log_line(GF_LOG_INFO, "cluster: the beacon is connected to %s",
                 gf_peers_name(peers, peer->seat)->text);
 }
@@ -30,7 +32,7 @@ static void line_call_done(void *owner, const struct gf_call_result *result)
 
     peer->line_call = NULL;
     if (!result->why)
-        line_released(peer, result->handle);
+        line_released(peer, result->socket);
 }
 
 void gf_line_tick(struct gf_peer *peer)
@@ -51,7 +53,7 @@ void gf_line_close(struct gf_peer *peer)
     peer->line_call = NULL;
     peer->line_wire = NULL;
     if (peer->links->peers->beacon)
-        gf_beacon_connect(peer->links->peers->beacon, peer->seat, -1);
+        gf_beacon_connect(peer->links->peers->beacon, peer->seat, -1, NULL);
 }
 
 enum gf_refusal gf_line_judge(const struct gf_links *links, const struct gf_card *card)

@@ -195,7 +195,7 @@ static void peer_learn_ip(struct gf_peer *peer, const struct gf_card *card)
     struct gf_address local, remote;
     char ip[GF_ADDRESS_TEXT_MAX];
 
-    driver->ops->addresses(driver, peer->wire->handle, &local, &remote);
+    driver->ops->addresses(driver, peer->wire->socket.handle, &local, &remote);
     gf_host_of(&remote, ip);
     peer->has_sure_ip = ip[0] && !gf_host_is_numeric(peer->view.host) &&
                         (peer->is_called || strcmp(ip, card->ip) == 0);
@@ -208,7 +208,7 @@ static void own_ip_learn(struct gf_links *links, const struct gf_wire *wire)
 {
     struct gf_card own;
 
-    gf_card_init(&own, links->peers, wire->handle);
+    gf_card_init(&own, links->peers, wire->socket.handle);
     if (own.ip[0] && (!gf_host_is_loopback(own.ip) || !links->reached_ip[0] ||
                       gf_host_is_loopback(links->reached_ip)))
         memcpy(links->reached_ip, own.ip, sizeof(links->reached_ip));

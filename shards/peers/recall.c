@@ -48,7 +48,7 @@ static void recall_done(void *owner, const struct gf_call_result *result)
 
     peer->recall.call = NULL;
     if (!result->why) /* the peer has taken a line that no link has */
-        gf_wire_close(gf_wire_open(peer->links->peers, result->handle));
+        gf_wire_close(gf_wire_open(peer->links->peers, result->socket));
     if (is_stopping || (result->card && result->card->membership.charter.id == peer->view.id))
         recall_succeed(peer);
     else

@@ -22,15 +22,15 @@ static void put_answer(const struct gf_peers *peers, const struct gf_visit *visi
 {
     struct gf_card card;
 
-    gf_card_init(&card, peers, visit->handle);
+    gf_card_init(&card, peers, visit->socket.handle);
     card.refusal = refusal;
-    gf_card_put(out, GF_FRAME_ANSWER, &card, &peers->identity->key, &visit->nonces);
+    gf_card_put(out, GF_FRAME_ANSWER, &card, visit->key, &visit->opening.nonces);
 }
 
 static void refuse(struct gf_peers *peers, const struct gf_visit *visit, enum gf_refusal refusal)
 {
     const struct gf_membership *other = &visit->card.membership;
-    struct gf_wire *wire = gf_wire_open(peers, visit->handle);
+    struct gf_wire *wire = gf_wire_open(peers, visit->socket);
     char text[GF_PEER_WHY_MAX];
 
     if (gf_refusal_lasts(refusal))
@@ -45,7 +45,8 @@ static void refuse(struct gf_peers *peers, const struct gf_visit *visit, enum gf
 
 static void welcome_client(struct gf_peers *peers, const struct gf_visit *visit)
 {
-    struct gf_conn *conn = gf_listener_admit_peer(peers->worker, visit->handle);
+    struct gf_conn *conn =
+        gf_listener_admit_peer(peers->worker, visit->socket.handle, visit->socket.tls);
 
     if (!conn) {
         refuse(peers, visit, GF_REFUSAL_NOT_NOW);
@@ -76,7 +77,7 @@ static void welcome_here(struct gf_peers *peers, const struct gf_visit *visit)
         refuse(peers, visit, refusal);
         return;
     }
-    wire = gf_wire_open(peers, visit->handle);
+    wire = gf_wire_open(peers, visit->socket);
     put_answer(peers, visit, GF_REFUSAL_NONE, gf_wire_out(wire));
     if (card->intent.purpose == GF_PURPOSE_LINK)
         gf_links_accept(peers->links, card, wire);
@@ -94,8 +95,7 @@ static void transfer_arrive(struct gf_worker *worker, struct gf_fanout *fanout)
         return;
     transfer->is_taken = true;
     if (transfer->visit.is_relay)
-        gf_greeting_answer(worker->peers, transfer->visit.handle, &transfer->visit.greeting,
-                           &transfer->visit.nonces);
+        gf_greeting_answer(worker->peers, &transfer->visit);
     else
         welcome_here(worker->peers, &transfer->visit);
 }
@@ -105,7 +105,7 @@ static void transfer_done(struct gf_worker *worker, struct gf_fanout *fanout)
     struct transfer *transfer = gf_container(fanout, struct transfer, fanout);
 
     if (!transfer->is_taken)
-        gf_wire_close(gf_wire_open(worker->peers, transfer->visit.handle));
+        gf_wire_close(gf_wire_open(worker->peers, transfer->visit.socket));
     worker->peers->busy_count--;
     gf_free(GF_MEMORY_OTHER, transfer);
 }

@@ -1,7 +1,26 @@
 /* A socket to a peer. See wire.h. */
 #include "shards/peers/wire.h"
 
+#include "core/tls_stream.h"
 #include "shards/peers/state.h"
+
+#define EARLY_SIZE_MAX 4096u /* of TLS, before this end has answered: a hello */
+
+static struct gf_driver *driver_of(const struct gf_wire *wire)
+{
+    return gf_socket_driver(wire->socket, wire->peers->core);
+}
+
+static void wire_begin(struct gf_wire *wire)
+{
+    struct gf_driver *driver = driver_of(wire);
+
+    if (wire->socket.tls)
+        gf_tls_stream_set_wide(wire->socket.tls, true);
+    wire->state = GF_WIRE_OPEN;
+    wire->receiving = true;
+    driver->ops->recv_start(driver, wire->socket.handle, &wire->recv);
+}
 
 static void wire_free(struct gf_wire *wire)
 {
@@ -15,8 +34,11 @@ static void wire_free(struct gf_wire *wire)
 
 static void wire_close_done(struct gf_op *op, int result)
 {
+    struct gf_wire *wire = gf_container(op, struct gf_wire, closed);
+
     (void)result; /* the handle is gone either way */
-    wire_free(gf_container(op, struct gf_wire, closed));
+    gf_socket_deinit(wire->socket, wire->peers->worker);
+    wire_free(wire);
 }
 
 void gf_wire_close(struct gf_wire *wire)
@@ -25,8 +47,9 @@ void gf_wire_close(struct gf_wire *wire)
 
     if (!wire || wire->state == GF_WIRE_CLOSING)
         return;
-    driver = wire->peers->core->driver;
-    driver->ops->close(driver, wire->handle, wire->state == GF_WIRE_FINISHING, &wire->closed);
+    driver = driver_of(wire);
+    driver->ops->close(driver, wire->socket.handle, wire->state == GF_WIRE_FINISHING,
+                       &wire->closed);
     wire->state = GF_WIRE_CLOSING;
     wire->hooks = NULL;
 }
@@ -40,15 +63,22 @@ static void wire_break(struct gf_wire *wire, const char *why)
         hooks->broken(wire->owner, why);
 }
 
-/* Completes a finish or a release, if nothing is in flight any more. */
+/* Completes a switch, a finish or a release, if nothing is in flight any more. */
 static void wire_settle(struct gf_wire *wire)
 {
+    if (wire->state == GF_WIRE_SWITCHING && !wire->receiving && gf_chain_empty(&wire->leaving)) {
+        wire->socket.tls = gf_tls_stream_create_psk(&wire->psk, wire->socket.handle, &wire->in);
+        wire_begin(wire);
+        wire->output.wake(&wire->output);
+    }
     if (!gf_chain_empty(&wire->leaving) || !gf_chain_empty(&wire->output.out))
         return;
     if (wire->state == GF_WIRE_FINISHING) {
         gf_wire_close(wire);
     } else if (wire->state == GF_WIRE_RELEASING && !wire->receiving) {
-        wire->hooks->released(wire->owner, wire->handle);
+        if (wire->socket.tls)
+            gf_tls_stream_set_wide(wire->socket.tls, false);
+        wire->hooks->released(wire->owner, wire->socket);
         wire_free(wire);
     }
 }
@@ -63,7 +93,7 @@ void gf_wire_finish(struct gf_wire *wire)
 
 void gf_wire_release(struct gf_wire *wire)
 {
-    struct gf_driver *driver = wire->peers->core->driver;
+    struct gf_driver *driver = driver_of(wire);
 
     GF_ASSERT(wire->state == GF_WIRE_OPEN);
     wire->state = GF_WIRE_RELEASING;
@@ -88,7 +118,7 @@ struct gf_chain *gf_wire_out(struct gf_wire *wire)
 
 static void wire_send(struct gf_wire *wire)
 {
-    struct gf_driver *driver = wire->peers->core->driver;
+    struct gf_driver *driver = driver_of(wire);
     uint32_t count = 0;
 
     for (struct gf_chunk *chunk = wire->leaving.first;
@@ -98,7 +128,7 @@ static void wire_send(struct gf_wire *wire)
     wire->send.parts_count = count;
     wire->send.sent = 0;
     wire->stuck_ns = 0;
-    driver->ops->send(driver, wire->handle, &wire->send);
+    driver->ops->send(driver, wire->socket.handle, &wire->send);
 }
 
 static void wire_send_done(struct gf_op *op, int result)
@@ -114,7 +144,7 @@ static void wire_send_done(struct gf_op *op, int result)
         wire->hooks->sent(wire->owner);
     if (!gf_chain_empty(&wire->leaving))
         wire_send(wire);
-    else if (!gf_chain_empty(&wire->output.out))
+    else if (!gf_chain_empty(&wire->output.out) && wire->state != GF_WIRE_SWITCHING)
         wire_wake(&wire->output);
     else
         wire_settle(wire);
@@ -125,13 +155,28 @@ static void wire_flush(struct gf_op *op, int result)
     struct gf_wire *wire = gf_container(op, struct gf_wire, flush);
 
     (void)result; /* always GF_OK */
-    if (wire->state == GF_WIRE_CLOSING || !gf_chain_empty(&wire->leaving) ||
-        gf_chain_empty(&wire->output.out))
+    if (wire->state == GF_WIRE_CLOSING || wire->state == GF_WIRE_SWITCHING ||
+        !gf_chain_empty(&wire->leaving) || gf_chain_empty(&wire->output.out))
         return;
     wire->leaving = wire->output.out;
     wire->output.out = (struct gf_chain){0};
     gf_chain_seal(&wire->leaving);
     wire_send(wire);
+}
+
+void gf_wire_encrypt(struct gf_wire *wire, const struct gf_tls_psk *psk)
+{
+    struct gf_driver *driver = driver_of(wire);
+    bool is_sending = !gf_chain_empty(&wire->leaving);
+
+    GF_ASSERT(wire->state == GF_WIRE_OPEN && !wire->socket.tls);
+    wire->state = GF_WIRE_SWITCHING;
+    wire->psk = *psk;
+    gf_chain_splice(&wire->leaving, &wire->output.out);
+    gf_chain_seal(&wire->leaving);
+    if (!is_sending && !gf_chain_empty(&wire->leaving))
+        wire_send(wire);
+    driver->ops->recv_stop(driver, &wire->recv);
 }
 
 /* ---- receiving ----------------------------------------------------------------------------- */
@@ -145,7 +190,9 @@ static const char *wire_deliver(struct gf_wire *wire, struct gf_bytes *rest)
         struct gf_frame frame;
         int size = (int)rest->size;
 
-        if (wire->state == GF_WIRE_RELEASING)
+        if (wire->state == GF_WIRE_SWITCHING && rest->size <= EARLY_SIZE_MAX)
+            return NULL;
+        if (wire->state != GF_WIRE_OPEN)
             return "it speaks out of turn";
         if (wire->hooks->bytes) {
             fault = wire->hooks->bytes(wire->owner, *rest);
@@ -188,21 +235,20 @@ static void wire_recv_done(struct gf_op *op, int result)
         return;
     }
     wire->receiving = false;
-    if (wire->state == GF_WIRE_RELEASING && result == GF_ECANCELED)
+    if ((wire->state == GF_WIRE_RELEASING || wire->state == GF_WIRE_SWITCHING) &&
+        result == GF_ECANCELED)
         wire_settle(wire);
     else
         wire_break(wire, GF_WIRE_HUNG_UP);
 }
 
-struct gf_wire *gf_wire_open(struct gf_peers *peers, int handle)
+struct gf_wire *gf_wire_open(struct gf_peers *peers, struct gf_socket socket)
 {
-    struct gf_driver *driver = peers->core->driver;
     struct gf_wire *wire = gf_alloc(GF_MEMORY_OTHER, sizeof(*wire));
 
     *wire = (struct gf_wire){
         .peers = peers,
-        .handle = handle,
-        .receiving = true,
+        .socket = socket,
         .output.wake = wire_wake,
         .recv.op.done = wire_recv_done,
         .send.op.done = wire_send_done,
@@ -210,15 +256,17 @@ struct gf_wire *gf_wire_open(struct gf_peers *peers, int handle)
         .closed.done = wire_close_done,
     };
     peers->busy_count++;
-    driver->ops->recv_start(driver, handle, &wire->recv);
+    wire_begin(wire);
     return wire;
 }
 
 void gf_wire_tick(struct gf_wire *wire, uint64_t limit_ns, bool is_excused)
 {
-    bool is_stuck = !gf_chain_empty(&wire->leaving) && wire->send.sent == wire->stuck_at;
+    size_t sent =
+        wire->send.sent + (wire->socket.tls ? gf_tls_stream_piece_sent(wire->socket.tls) : 0);
+    bool is_stuck = !gf_chain_empty(&wire->leaving) && sent == wire->stuck_at;
 
-    wire->stuck_at = wire->send.sent;
+    wire->stuck_at = sent;
     wire->stuck_ns = is_stuck && !is_excused ? wire->stuck_ns + wire->peers->tick_ns : 0;
     wire->silent_ns = is_excused ? 0 : wire->silent_ns + wire->peers->tick_ns;
     if (wire->silent_ns > limit_ns)

@@ -5,8 +5,10 @@
  */
 #pragma once
 
+#include "core/tls_psk.h"
 #include "raft/lane.h"
 #include "shards/peers/frame.h"
+#include "shards/peers/socket.h"
 
 struct gf_peers;
 
@@ -18,24 +20,31 @@ struct gf_wire_hooks {
     const char *(*bytes)(void *owner, struct gf_bytes bytes);
     void (*sent)(void *owner); /* all that was in flight; may be NULL */
     void (*broken)(void *owner, const char *why);
-    void (*released)(void *owner, int handle);
+    void (*released)(void *owner, struct gf_socket socket);
 };
 
-enum gf_wire_state { GF_WIRE_OPEN, GF_WIRE_RELEASING, GF_WIRE_FINISHING, GF_WIRE_CLOSING };
+enum gf_wire_state {
+    GF_WIRE_OPEN,
+    GF_WIRE_SWITCHING, /* to TLS, once the plain send and receive have ended */
+    GF_WIRE_RELEASING,
+    GF_WIRE_FINISHING,
+    GF_WIRE_CLOSING,
+};
 
 struct gf_wire {
     struct gf_peers *peers;
     const struct gf_wire_hooks *hooks; /* NULL: it has no owner */
     void *owner;
-    int handle;
+    struct gf_socket socket;
     enum gf_wire_state state;
     bool receiving;
-    struct gf_buf in; /* an incomplete frame */
+    struct gf_buf in;      /* an incomplete frame; or the first bytes of TLS */
+    struct gf_tls_psk psk; /* while it is SWITCHING */
     struct gf_lane_owner output;
     struct gf_chain leaving; /* not empty while a send is in flight */
     uint64_t silent_ns;
     uint64_t stuck_ns;
-    size_t stuck_at; /* send.sent at the last tick */
+    size_t stuck_at; /* how far the send was at the last tick */
     struct gf_recv_op recv;
     struct gf_send_op send;
     struct gf_bytes parts[GF_SEND_PARTS_MAX];
@@ -43,8 +52,8 @@ struct gf_wire {
     struct gf_op closed;
 };
 
-/* gf_wire_open - takes the handle. The caller gives the wire an owner, or closes it. */
-struct gf_wire *gf_wire_open(struct gf_peers *peers, int handle);
+/* gf_wire_open - takes the socket. The caller gives the wire an owner, or closes it. */
+struct gf_wire *gf_wire_open(struct gf_peers *peers, struct gf_socket socket);
 
 static inline void gf_wire_own(struct gf_wire *wire, const struct gf_wire_hooks *hooks, void *owner)
 {
@@ -59,6 +68,10 @@ struct gf_chain *gf_wire_out(struct gf_wire *wire);
  * It counts ticks, so a stall of this core is not held against the peer. An excuse restarts the
  * count. */
 void gf_wire_tick(struct gf_wire *wire, uint64_t limit_ns, bool is_excused);
+
+/* gf_wire_encrypt - from within `frame`. What follows that frame, and what is appended to the
+ * output from now on, is in TLS. */
+void gf_wire_encrypt(struct gf_wire *wire, const struct gf_tls_psk *psk);
 
 /* gf_wire_release - on a new wire, or from within `frame`: `released` or `broken` follows. No more
  * may arrive. */

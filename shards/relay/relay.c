@@ -111,7 +111,7 @@ static void call_done(void *owner, const struct gf_relay_call_result *result)
     relay->wire = result->wire;
     if (relay->wire) {
         gf_wire_own(relay->wire, &wire_hooks, relay);
-        driver->ops->addresses(driver, relay->wire->handle, &local, &remote);
+        driver->ops->addresses(driver, relay->wire->socket.handle, &local, &remote);
         gf_host_of(&local, own_ip);
         relay->failing_ns = 0;
         relay->silent_ticks = 0;

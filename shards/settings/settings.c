@@ -44,6 +44,13 @@ static const struct gf_option_value gf_io_driver_values[] = {
 };
 /* clang-format on */
 
+static const struct gf_option_value gf_encryption_values[] = {
+    {.name = "no", .value = GF_ENCRYPTION_NO},
+    {.name = "yes", .value = GF_ENCRYPTION_YES},
+    {.name = "optional", .value = GF_ENCRYPTION_OPTIONAL},
+    {0},
+};
+
 static const struct gf_option_value gf_leaders_values[] = {
     {.name = "one", .value = GF_LEADERS_ONE},
     {.name = "spread", .value = GF_LEADERS_SPREAD},

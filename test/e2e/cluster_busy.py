@@ -15,9 +15,12 @@ LONG_S = 3.5 * ELECTION_MS / 1000 * PATIENCE   # beyond the timeouts of links, l
 
 class Busy(unittest.TestCase):
     def setUp(self):
+        self.start(secret=False)
+
+    def start(self, secret):
         self.cluster = self.enterContext(Cluster(
             "--enable-debug-command", "yes", "--loglevel", "verbose", cores=2,
-            election_ms=ELECTION_MS))
+            election_ms=ELECTION_MS, secret=secret))
         for node in self.cluster:
             node.wait_log("the beacon is connected", 2)
             node.wait_log("this node has all the data")
@@ -45,6 +48,11 @@ class Busy(unittest.TestCase):
         self.assertEqual(self.upsets(), before)
 
     def test_a_leader_in_a_long_turn_stays(self):
+        self.check_write_waits([self.leader], self.followers[0])
+
+    def test_so_it_does_where_nodes_encrypt(self):
+        self.doCleanups()
+        self.start(secret=True)
         self.check_write_waits([self.leader], self.followers[0])
 
     def test_a_leader_stays_while_all_followers_are_in_long_turns(self):

@@ -149,7 +149,8 @@ class RollingUpdate(Case):
         self.assertTrue(eventually(condition, PATIENCE_S))
 
     def setUp(self):
-        self.cluster = self.enterContext(Convertible(*OPTIONS, cores=(2, 1, 2), program=OLD))
+        self.cluster = self.enterContext(Convertible(*OPTIONS, cores=(2, 1, 2), program=OLD,
+                                                     secret=True))
         self.cluster.wait_ready()
         leader = self.cluster.wait_leader()
         self.assertEqual(leader.call("FUNCTION", "LOAD", LIBRARY), resp.bulk("steps"))

@@ -635,7 +635,7 @@ static void server_start(void)
     snprintf(text, sizeof(text),
              "dir /data\ncluster-secret-file /secret\nnode-name 10.0.0.1\nprotected-mode no\n"
              "pin-cores no\ncluster-election-timeout 50\nproto-max-bulk-len 1mb\ncores %d\n"
-             "cluster-enabled yes\nenable-debug-command yes\n"
+             "cluster-enabled yes\nenable-debug-command yes\ncluster-encryption no\n"
              "notify-keyspace-events Eg\n",
              run.twists && sim_one_in(&run.world, 4) ? 1 : 2);
     file_write("/gofish.conf", text);

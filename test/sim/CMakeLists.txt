@@ -54,6 +54,8 @@ sim_test(sim_cluster_leaders 201..220 201..202 --episode topple)
 sim_test(sim_cluster_votes   1..40    1..2     --episode slow-votes)
 sim_test(sim_cluster_update  1..6     1..1     --episode update)
 sim_test(sim_cluster_witness 1..20    1..2     --episode witness)
+gf_add_test(sim_cluster_tls BUILDS release LIMIT 900 LABELS sim
+            COMMAND sim_cluster --seeds 1..4 --tls --twice)
 gf_add_test(sim_cluster_go_between BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_cluster --seeds 1..15 --witness --episode full-leader)
 
@@ -80,6 +82,8 @@ gf_add_test(sim_spread_aborts BUILDS release LIMIT 900 LABELS sim
 sim_test(sim_spread_copies_fixed 2..5 4..5 --copies ${twice})
 gf_add_test(sim_spread_copies BUILDS release LIMIT 900 LABELS sim soak
             COMMAND sim_spread --seeds 101..200,5341,5782 --copies)
+gf_add_test(sim_spread_tls BUILDS release LIMIT 900 LABELS sim
+            COMMAND sim_spread --seed 2 --copies --tls --twice)
 gf_add_test(sim_spread_census BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seed 1 --copies --episode census)
 foreach(episode newcomer skew pin fill lag wait convert)

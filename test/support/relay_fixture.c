@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "shards/peers/welcome.h"
 #include "shards/peers/wire.h"
 #include "shards/placement/wire_format.h"
 
@@ -189,6 +190,14 @@ void relay_call_accept(struct relay_call *call)
         GF_OK);
 }
 
+void relay_call_welcome(const struct relay_call *call)
+{
+    gf_greeting_answer(&relays.peers, &(struct gf_visit){.socket.handle = call->fd,
+                                                         .opening.nonces = call->nonces,
+                                                         .key = &relays.identity.key,
+                                                         .greeting = call->greeting});
+}
+
 void relay_call_answer(const struct relay_call *call, const struct gf_proof_key *key)
 {
     struct gf_membership membership = gf_peers_membership(&relays.peers);
@@ -206,7 +215,7 @@ int relay_call_give_back(void)
     struct relay_call call;
 
     relay_call_accept(&call);
-    gf_greeting_answer(&relays.peers, call.fd, &call.greeting, &call.nonces);
+    relay_call_welcome(&call);
     return call.fd;
 }
 
@@ -215,6 +224,7 @@ int relay_accepted(void)
     int fds[2];
 
     cr_assert_eq(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
-    relays.peers.accept_relay(relays.worker, gf_wire_open(&relays.peers, fds[0]), 99);
+    relays.peers.accept_relay(
+        relays.worker, gf_wire_open(&relays.peers, (struct gf_socket){.handle = fds[0]}), 99);
     return fds[1];
 }

@@ -64,6 +64,8 @@ struct relay_call {
 void relay_call_accept(struct relay_call *call);
 /* relay_call_answer - accepts it by hand, with a proof of this key. */
 void relay_call_answer(const struct relay_call *call, const struct gf_proof_key *key);
+/* relay_call_welcome - the node itself answers. */
+void relay_call_welcome(const struct relay_call *call);
 /* relay_call_give_back - the next call ends at the node itself. Returns that end's socket. */
 int relay_call_give_back(void);
 

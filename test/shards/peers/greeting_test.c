@@ -27,7 +27,7 @@ static void expect_failure(const char *why, uint64_t heard_cluster)
 
 static void answer(void)
 {
-    gf_greeting_answer(&relays.peers, call.fd, &call.greeting, &call.nonces);
+    relay_call_welcome(&call);
 }
 
 Test(greeting, names_the_cluster_and_both_lives)

@@ -41,7 +41,8 @@ static void line_check(struct sim_member *member, const char *line)
 {
     static const char *const alarms[] = {
         "cannot be applied", "it has sent", "it claims",      "its log differs",
-        "it acknowledges",   "an old copy", "it cannot undo", "client-output-buffer-limit"};
+        "it acknowledges",   "an old copy", "it cannot undo", "client-output-buffer-limit",
+        "bad record mac"};
 
     if (member->is_old_copy && strstr(line, "an old copy")) {
         member->is_old_copy = false;
@@ -111,6 +112,8 @@ static void settings_load(const struct sim_member *member, struct gf_settings *s
         sim_fail(machine.world, "%s", why);
     sim_driver_drop(source.driver);
     sim_machine_deinit(&machine);
+    if (!member->cluster->is_encrypted)
+        settings->cluster_encryption = GF_ENCRYPTION_NO;
     if (member->cluster->slice_elements > 0)
         settings->command_slice_elements = member->cluster->slice_elements;
     if (machine.world->kind.pieces) {

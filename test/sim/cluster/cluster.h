@@ -38,6 +38,7 @@ struct sim_cluster {
     /* Drawn from the seed: */
     uint32_t size;      /* the nodes that were added, and those that are about to be */
     uint32_t founders;  /* of a spread cache, in the first seats; 0: it has one leader */
+    bool is_encrypted;  /* nodes use TLS with each other */
     uint32_t witnesses; /* a bit for each seat that may be one; a minority */
     uint32_t partitions;
     uint32_t cores_max;

@@ -21,6 +21,7 @@ struct options {
     bool twice;
     bool witness; /* in every seed */
     bool copies;  /* likewise */
+    bool tls;     /* likewise */
     bool keep_going;
 };
 
@@ -42,6 +43,7 @@ static uint64_t run_once(const struct options *options, uint64_t seed)
     if (options->witness)
         sim_cluster_draw_witnesses(&cluster);
     cluster.has_copies = options->copies;
+    cluster.is_encrypted = options->tls;
     answers_count = sim_episodes_play(&cluster, options->episode);
     sim_cluster_deinit(&cluster);
     sim_world_deinit(&world);
@@ -64,9 +66,10 @@ static void failure_print(const struct options *options, uint64_t seed, FILE *er
         return;
     while (fgets(line, sizeof(line), errors))
         printf("%s", line);
-    printf("sim: repeat with: %s --seed %" PRIu64 "%s%s%s%s --log\n", options->program, seed,
+    printf("sim: repeat with: %s --seed %" PRIu64 "%s%s%s%s%s --log\n", options->program, seed,
            options->episode ? " --episode " : "", options->episode ? options->episode : "",
-           options->witness ? " --witness" : "", options->copies ? " --copies" : "");
+           options->witness ? " --witness" : "", options->copies ? " --copies" : "",
+           options->tls ? " --tls" : "");
 }
 
 /* In a process of its own, because what crashed nodes have allocated would change the next run.
@@ -124,6 +127,8 @@ static bool options_parse(struct options *options, char **words)
             options->witness = true;
         else if (strcmp(*words, "--copies") == 0)
             options->copies = true;
+        else if (strcmp(*words, "--tls") == 0)
+            options->tls = true;
         else if (strcmp(*words, "--keep-going") == 0)
             options->keep_going = true;
         else if (words[1] && strcmp(*words, "--episode") == 0 && sim_episode_exists(words[1]))
@@ -145,7 +150,7 @@ int main(int argc, char **argv)
 
     if (argc < 1 || !options_parse(&options, argv + 1)) {
         fprintf(stderr, "options: --seed N | --seeds A..B,C [--keep-going] [--twice] "
-                        "[--log] [--trace] [--episode NAME] [--witness] [--copies]\n");
+                        "[--log] [--trace] [--episode NAME] [--witness] [--copies] [--tls]\n");
         return 2;
     }
     setvbuf(stdout, NULL, _IOLBF, 0);

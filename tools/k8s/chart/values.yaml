@@ -29,8 +29,11 @@ sentinelSecondPassword: ""
 # Instead of all five: the name of your own Secret, with the keys `password` and `cluster-secret`,
 # and optionally `second-password`, `sentinel-password` and `sentinel-second-password`.
 existingSecret: ""
+# It is accepted as well as `clusterSecret`, while that is being changed. With an existingSecret, any
+# value here makes the pods read its key `cluster-second-secret`.
+secondClusterSecret: ""
 
-# TLS for clients, on their usual ports. Traffic between the pods is not encrypted.
+# TLS for clients, on their usual ports. Traffic between the pods is encrypted without it.
 tls:
   secretName: "" # of a Secret with `tls.crt` and `tls.key`, as cert-manager makes it; empty = no TLS
   verifyClients: false # true = clients need a certificate that the Secret's `ca.crt` has signed

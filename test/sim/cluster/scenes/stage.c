@@ -100,7 +100,7 @@ struct sim_socket *sim_stage_lane(const struct sim_member *member, uint16_t part
 
     if (!lane)
         return NULL;
-    return member->node.machine.handles[gf_container(lane, struct gf_wire, output)->handle];
+    return member->node.machine.handles[gf_container(lane, struct gf_wire, output)->socket.handle];
 }
 
 void sim_stage_silence(struct sim_member *member, uint16_t partition, enum sim_direction direction)

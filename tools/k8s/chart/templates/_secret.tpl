@@ -12,6 +12,9 @@ same for every template that asks. */}}
         "sentinel-password" (.Values.sentinelPassword | default "" | toString)
         "sentinel-second-password" (.Values.sentinelSecondPassword | default "" | toString)
         "cluster-secret" (coalesce .Values.clusterSecret (get $old "cluster-secret") (randAlphaNum 32) | toString) }}
+  {{- with .Values.secondClusterSecret }}
+    {{- $_ := set $new "cluster-second-secret" (toString .) }}
+  {{- end }}
   {{- $before := compact (list $old.password (get $old "second-password")) }}
   {{- if and $before (not (has $new.password $before)) (not (has (get $new "second-password") $before)) }}
     {{- fail "the password cannot change in one step: set secondPassword to the new one first" }}

@@ -104,6 +104,9 @@ spec:
             - --cluster-size={{ $size }}
             - --peers={{ $name }}-{0..{{ sub $size 1 }}}.{{ $name }}.$(NAMESPACE).svc:6379
             - --cluster-secret-file=/etc/gofish/cluster-secret
+            {{- if .Values.secondClusterSecret }}
+            - --cluster-second-secret-file=/etc/gofish/cluster-second-secret
+            {{- end }}
             - --dir=/data
             {{- with (.Values.http).port }}
             - --http-port={{ . }}
@@ -216,7 +219,8 @@ spec:
         - name: secret
           secret:
             secretName: {{ $secret }}
-            items: [{key: cluster-secret, path: cluster-secret}]
+            items: [{key: cluster-secret, path: cluster-secret}
+              {{- if .Values.secondClusterSecret }}, {key: cluster-second-secret, path: cluster-second-secret}{{ end }}]
   volumeClaimTemplates:
     - metadata:
         name: data
