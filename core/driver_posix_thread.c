@@ -3,10 +3,22 @@
 
 #include <errno.h>
 #include <sys/uio.h>
+#include <unistd.h>
 
 #include "core/assert.h"
 #include "core/driver_posix.h"
 #include "core/thread.h"
+
+/* qemu-user lacks pwritev2, which glibc reports as ENOTSUP. */
+static ssize_t file_write(const struct gf_file_op *op, const struct iovec *bytes, off_t offset)
+{
+    ssize_t size = pwritev2(op->op.handle, bytes, 1, offset, op->sync ? RWF_DSYNC : 0);
+
+    if (size >= 0 || (errno != ENOSYS && errno != ENOTSUP))
+        return size;
+    size = pwritev(op->op.handle, bytes, 1, offset);
+    return size > 0 && op->sync && fdatasync(op->op.handle) < 0 ? -1 : size;
+}
 
 static int file_op_run(struct gf_file_op *op)
 {
@@ -20,7 +32,7 @@ static int file_op_run(struct gf_file_op *op)
         if (op->op.state == GF_POSIX_FILE_READ)
             size = preadv(op->op.handle, &left, 1, offset);
         else
-            size = pwritev2(op->op.handle, &left, 1, offset, op->sync ? RWF_DSYNC : 0);
+            size = file_write(op, &left, offset);
     } while (!gf_posix_file_advance(op, size < 0 ? -errno : size, &result));
     return result;
 }

@@ -45,6 +45,28 @@ long sysconf(int name)
     return name == _SC_PAGESIZE ? atol(getenv("PAGE_SIZE")) : __sysconf(name);
 }
 """
+# Has no pwritev2, as under qemu-user. fdatasync fails while the file $FAULT_FILE is not empty.
+NO_PWRITEV2 = """
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+ssize_t pwritev2(void)
+{
+    errno = ENOTSUP;
+    return -1;
+}
+
+int fdatasync(int handle)
+{
+    struct stat file;
+
+    stat(getenv("FAULT_FILE"), &file);
+    return syscall(SYS_fdatasync, file.st_size > 0 ? -1 : handle);
+}
+"""
 DURABLE = ("--durability", "async")
 VOLATILE = ("--durability", "none")
 
@@ -151,6 +173,25 @@ class PageSize(unittest.TestCase):
             self.assertEqual(server.wait_exit(), 1)
             self.assertIn(f"pages of {kib} KiB", server.stderr())
             self.assertEqual(os.listdir(server.directory), ["stderr"])
+
+
+class SystemCalls(unittest.TestCase):
+    def test_the_log_is_written_and_synced_without_pwritev2(self):
+        library = compile_library(self, NO_PWRITEV2)
+        fault = self.enterContext(tempfile.NamedTemporaryFile())
+        self.enterContext(mock.patch.dict(os.environ, LD_PRELOAD=library, FAULT_FILE=fault.name))
+        options = ("--durability", "sync", "--io-driver", "epoll")
+        server = start_server(*options, cores=1)
+        self.addCleanup(server.discard)
+        with server.client() as client:
+            self.assertEqual(client.call("SET", "key", "kept"), resp.OK)
+        server.end()
+        server.restart(*options)
+        with server.client() as client:
+            self.assertEqual(client.call("GET", "key"), resp.bulk("kept"))
+            fault.truncate(1)
+            with contextlib.suppress(resp.Closed):   # as a client is whose write is in doubt
+                self.assertNotEqual(client.call("SET", "key", "not synced"), resp.OK)
 
 
 class Exit(unittest.TestCase):
