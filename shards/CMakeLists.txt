@@ -381,6 +381,7 @@ gf_library(shards
   settings/user_line.c
   settings/directive.c
   settings/foreign.c
+  settings/help.c
   settings/loader.c
   settings/notify_flags.c
   settings/old_line.c

@@ -19,6 +19,7 @@
 #include "shards/peers/identity.h"
 #include "shards/probe.h"
 #include "shards/server.h"
+#include "shards/settings/help.h"
 
 #define MISTAKES_SIZE 32768 /* some 200 wrong options */
 #define PIDFILE_MODE 0644   /* monitors of other users read it */
@@ -36,12 +37,13 @@ enum exit_status {
     EXIT_STATUS_OPTIONS, /* options are wrong */
 };
 
-static int print_help(void)
+static int print_help(void (*format)(struct gf_buf *buf))
 {
-    char *text = gf_settings_help();
+    struct gf_buf text = {0};
 
-    fputs(text, stdout);
-    gf_free(GF_MEMORY_OTHER, text);
+    format(&text);
+    printf("%.*s", (int)text.size, text.data);
+    gf_buf_deinit(&text);
     return EXIT_STATUS_OK;
 }
 
@@ -257,7 +259,10 @@ int main(int argc, char **argv)
     }
     switch (action) {
     case GF_SETTINGS_HELP:
-        status = print_help();
+        status = print_help(gf_help_format);
+        break;
+    case GF_SETTINGS_HELP_ALL:
+        status = print_help(gf_help_format_all);
         break;
     case GF_SETTINGS_VERSION:
         printf("gofish " GOFISH_VERSION "\n");

@@ -55,8 +55,8 @@ static void refuse_name(struct gf_loader *loader, struct gf_bytes name, struct g
     if (loader->line > 0 && values.count == 0 && !gf_settings_find(shown))
         gf_loader_complain(loader, "unknown option without a value; a line is `name value`");
     else
-        gf_loader_complain(loader, "unknown option '%.*s%s'; --help lists them", (int)shown.size,
-                           shown.data, shown.size < name.size ? "..." : "");
+        gf_loader_complain(loader, "unknown option '%.*s%s'; --help=all lists them",
+                           (int)shown.size, shown.data, shown.size < name.size ? "..." : "");
 }
 
 static void refuse_value(struct gf_loader *loader, const struct gf_option *row,

@@ -104,9 +104,10 @@ void gf_settings_deinit(struct gf_settings *settings);
 void gf_settings_copy(struct gf_settings *to, const struct gf_settings *from);
 
 enum gf_settings_action {
-    GF_SETTINGS_RUN,     /* start the server             */
-    GF_SETTINGS_HELP,    /* --help: print it, exit 0     */
-    GF_SETTINGS_VERSION, /* --version: print it, exit 0  */
+    GF_SETTINGS_RUN,      /* start the server             */
+    GF_SETTINGS_HELP,     /* --help: print it, exit 0     */
+    GF_SETTINGS_HELP_ALL, /* --help=all: likewise         */
+    GF_SETTINGS_VERSION,  /* --version: print it, exit 0  */
 };
 
 struct gf_settings_source {
@@ -177,9 +178,6 @@ bool gf_settings_follows_durability(const struct gf_option *row);
 /* gf_settings_differ - whether `other` shows another value of an option. */
 bool gf_settings_differ(const struct gf_settings *settings, const struct gf_settings *other,
                         const struct gf_option *row);
-
-/* gf_settings_help - the text of --help. gf_alloc'd (OTHER), terminated. */
-char *gf_settings_help(void);
 
 /* gf_settings_rewrite - the content of the config file with the current values: lines that say
  * another are replaced where they stand, all others kept, what a start would not give appended.

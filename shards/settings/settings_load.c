@@ -291,7 +291,7 @@ static void take_environment(struct gf_loader *loader, char **environment)
         if (gf_settings_find(name))
             take(loader, name, (struct gf_values){.words = &value, .count = 1});
         else
-            gf_loader_warn(loader, "it is ignored: there is no such option; --help lists them");
+            gf_loader_warn(loader, "it is ignored: there is no such option; --help=all lists them");
     }
     loader->source = NULL;
 }
@@ -426,6 +426,8 @@ static enum gf_settings_action action_find(const struct gf_settings_source *sour
 
         if (strcmp(flag, "--help") == 0 || strcmp(flag, "-h") == 0)
             action = GF_SETTINGS_HELP;
+        else if (strcmp(flag, "--help=all") == 0)
+            action = GF_SETTINGS_HELP_ALL;
         else if (strcmp(flag, "--version") == 0 || strcmp(flag, "-v") == 0)
             action = GF_SETTINGS_VERSION;
         else if (gf_settings_is_secret(gf_settings_find(name)) && name.data[name.size] == '\0')

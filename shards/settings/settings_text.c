@@ -1,4 +1,4 @@
-/* Options as text: --help, and the config file that CONFIG REWRITE writes. */
+/* The config file that CONFIG REWRITE writes. */
 #include "shards/settings/settings.h"
 
 #include <stdio.h>
@@ -8,111 +8,6 @@
 #include "core/buf.h"
 #include "core/text.h"
 #include "shards/settings/word_list.h"
-
-#define HELP_WIDTH 78 /* of a line of names */
-
-/* "none|async|sync", "yes|no", "N", "SIZE", "TEXT". */
-static void append_values(struct gf_buf *buf, const struct gf_option *row)
-{
-    switch (row->type) {
-    case GF_OPTION_BOOL:
-        gf_buf_add_text(buf, "yes|no");
-        return;
-    case GF_OPTION_ENUM:
-        for (const struct gf_option_value *value = row->values; value->name; value++) {
-            gf_buf_add_text(buf, value == row->values ? "" : "|");
-            gf_buf_add_text(buf, value->name);
-        }
-        return;
-    case GF_OPTION_UINT:
-    case GF_OPTION_INT:
-        gf_buf_add_text(buf, "N");
-        return;
-    case GF_OPTION_SIZE:
-        gf_buf_add_text(buf, "SIZE");
-        return;
-    case GF_OPTION_TEXT:
-        gf_buf_add_text(buf, "TEXT");
-        return;
-    }
-}
-
-static void append_option(struct gf_buf *buf, const struct gf_option *row,
-                          const struct gf_settings *defaults)
-{
-    char name[64];
-    char value[1024];
-    size_t size = gf_option_format(row, defaults, value, sizeof(value));
-
-    gf_buf_add_text(buf, "  --");
-    gf_buf_add_text(buf, gf_option_public_name(row, name));
-    gf_buf_add_text(buf, " ");
-    append_values(buf, row);
-    gf_buf_add_text(buf, "\n      ");
-    gf_buf_add_text(buf, row->doc);
-    gf_buf_add_text(buf, " [");
-    gf_buf_add(buf, (struct gf_bytes){.data = value, .size = size});
-    gf_buf_add_text(buf, "]\n");
-}
-
-/* Names alone, as many in a line as fit. */
-static void append_names_without_effect(struct gf_buf *buf, const struct gf_option *rows,
-                                        size_t count)
-{
-    size_t width = 0;
-
-    for (size_t i = 0; i < count; i++) {
-        char name[64];
-        size_t size = strlen(gf_option_public_name(&rows[i], name)) + 1;
-
-        if (gf_option_has_effect(&rows[i]))
-            continue;
-        if (width > 0 && width + size > HELP_WIDTH) {
-            gf_buf_add_text(buf, "\n");
-            width = 0;
-        }
-        gf_buf_add_text(buf, width == 0 ? "  " : " ");
-        gf_buf_add_text(buf, name);
-        width += size;
-    }
-    gf_buf_add_text(buf, "\n");
-}
-
-char *gf_settings_help(void)
-{
-    struct gf_settings defaults;
-    struct gf_buf buf = {0};
-    size_t count;
-    const struct gf_option *rows = gf_settings_rows(&count);
-
-    gf_settings_init(&defaults);
-    gf_buf_add_text(
-        &buf, "gofish " GOFISH_VERSION ", a data structure server that speaks the Redis protocol"
-              "\n\nusage: gofish [FILE] [--option value] ...\n"
-              "       gofish alive|ready [FILE] [--option value] ...\n\n"
-              "  alive, ready\n"
-              "      Exit with 0 if the local server with these options answers; or is ready.\n"
-              "  --config FILE, or FILE in front\n"
-              "      Read options from FILE, one `name value` a line, as in redis.conf.\n"
-              "  --help\n  --version\n");
-    for (size_t i = 0; i < count; i++) {
-        if (gf_option_has_effect(&rows[i]))
-            append_option(&buf, &rows[i], &defaults);
-    }
-    gf_buf_add_text(&buf, "\nKnown from Redis, and without effect here:\n");
-    append_names_without_effect(&buf, rows, count);
-    gf_buf_add_text(&buf, "\nEvery option can also be set by a variable: GOFISH_MAXMEMORY=1gb.\n");
-    gf_settings_deinit(&defaults);
-    gf_buf_add(&buf, (struct gf_bytes){.data = "", .size = 1});
-
-    char *text = gf_alloc(GF_MEMORY_OTHER, buf.size);
-
-    memcpy(text, buf.data, buf.size);
-    gf_buf_deinit(&buf);
-    return text;
-}
-
-/* ---- the config file ----------------------------------------------------------------------- */
 
 /* Whether a value is read back as it is when it stands in the file without quotes: it is one word
  * or, of an option that is a list, words with one space between them. */

@@ -490,7 +490,7 @@ class Starting(unittest.TestCase):
 
     def test_help_names_every_flag(self):
         self.needs_gofish()
-        exit_status, output, _ = shell([binary(), "--help"])
+        exit_status, output, _ = shell([binary(), "--help=all"])
         self.assertEqual(exit_status, 0)
         for flag in ("port", "bind", "dir", "cores", "core-port-base", "durability", "io-driver",
                      "maxmemory", "maxmemory-policy", "requirepass", "config", "help", "version"):

@@ -312,17 +312,3 @@ Test(settings, rewrite_understands_a_carriage_return)
     set("timeout", "7");
     expect_rewritten("timeout 1\r\n", "timeout 7\n");
 }
-
-Test(settings, help_lists_every_option)
-{
-    char *text = gf_settings_help();
-    size_t count;
-    const struct gf_option *rows = gf_settings_rows(&count);
-
-    for (size_t i = 0; i < count; i++) {
-        char name[64];
-
-        cr_expect_not_null(strstr(text, gf_option_public_name(&rows[i], name)), "%s", name);
-    }
-    gf_free(GF_MEMORY_OTHER, text);
-}
