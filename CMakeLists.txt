@@ -102,6 +102,14 @@ foreach(header IN LISTS GF_MODULE_HEADERS)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${header})
 endforeach()
 install(DIRECTORY ${CMAKE_BINARY_DIR}/include/gofish DESTINATION include COMPONENT headers)
-install(TARGETS gofish rdb_import rdb_export inspect RUNTIME DESTINATION bin COMPONENT program)
-# Graphviz has a program named `cluster`.
-install(PROGRAMS $<TARGET_FILE:cluster> DESTINATION bin RENAME gofish-cluster COMPONENT program)
+install(TARGETS gofish RUNTIME DESTINATION bin COMPONENT program)
+foreach(tool cluster inspect rdb_import rdb_export)
+  install(PROGRAMS $<TARGET_FILE:${tool}> DESTINATION bin RENAME gofish-$<TARGET_FILE_NAME:${tool}>
+          COMPONENT program)
+endforeach()
+# Earlier releases installed these without the prefix.
+file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/links)
+foreach(name inspect rdb-import rdb-export)
+  file(CREATE_LINK gofish-${name} ${CMAKE_BINARY_DIR}/links/${name} SYMBOLIC)
+  install(FILES ${CMAKE_BINARY_DIR}/links/${name} DESTINATION bin COMPONENT program)
+endforeach()

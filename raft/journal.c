@@ -399,7 +399,7 @@ static void journal_unreadable(struct gf_replicas_owner *owner, int error)
 
     snprintf(journal->reason, sizeof(journal->reason),
              "the log in %s cannot be read back (%s): check the disk, and the directory with "
-             "tools/inspect",
+             "gofish-inspect",
              journal->dir, gf_error_text(error));
     journal_failed(&journal->wal_owner, error, journal->reason);
 }

@@ -1,5 +1,5 @@
 # Programs for users come first: they are all there is here in a build without tests.
-add_library(tools_client STATIC client.c client_tls.c progress.c)
+add_library(tools_client STATIC about.c client.c client_tls.c progress.c)
 target_include_directories(tools_client PUBLIC ${CMAKE_SOURCE_DIR})
 target_link_libraries(tools_client PUBLIC gf_protocol PRIVATE OpenSSL::SSL)
 add_executable(rdb_import rdb_import.c)
@@ -11,7 +11,8 @@ foreach(direction import export)
 endforeach()
 add_executable(cluster cluster.c cluster_ask.c cluster_map.c cluster_spread.c)
 target_link_libraries(cluster PRIVATE tools_client)
-add_executable(inspect inspect.c log_check.c log_line.c log_records.c log_table.c look.c print.c)
+add_executable(inspect inspect.c about.c log_check.c log_line.c log_records.c log_table.c look.c
+                       print.c)
 target_include_directories(inspect PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(inspect PRIVATE gf_shards ${CMAKE_DL_LIBS})
 if(NOT GF_TESTS)
@@ -43,8 +44,10 @@ tool_test(build_and_install release test/tools/build_test.py ${CMAKE_BINARY_DIR}
           NEEDS gofish rdb_import rdb_export inspect cluster)
 tool_test(runner debug test/tools/runner_test.py)
 tool_test(setup quick test/tools/setup_test.py)
-if(NOT GF_VERIFY) # the linters need no build, and so run in one
+if(NOT GF_VERIFY) # these need no build, and so run in one
   gf_add_test(linters BUILDS release LIMIT 1800 COMMAND nice ${CMAKE_SOURCE_DIR}/tools/lint)
+  gf_add_test(packages BUILDS full LIMIT 7200
+              COMMAND ${GF_PYTHON} ${CMAKE_SOURCE_DIR}/test/tools/package_test.py)
 endif()
 if(NOT GF_SYSTEM_ALLOC)
   get_property(programs GLOBAL PROPERTY GF_UNIT_PROGRAMS)

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "tools/about.h"
 #include "tools/cluster_ask.h"
 #include "tools/cluster_spread.h"
 
@@ -18,7 +19,7 @@
 #define PATIENCE_S 60
 
 static const char usage[] =
-    "usage: %s [--host HOST] [--port PORT] [--password TEXT] [--timeout SECONDS] [ACTION]\n\n"
+    "[options] [ACTION]\n\n"
     "  status                 the nodes, and how they are (the default)\n\n"
     "For a cluster with one leader:\n"
     "  hand-over [HOST:PORT]  make a follower the leader\n"
@@ -34,9 +35,13 @@ static const char usage[] =
     "      --cancel           let it take keys again\n"
     "  recover [PARTITION]    with copies: go on without a majority that is lost for good\n"
     "      --yes              do not ask for confirmation\n\n"
+    "Any node can be asked:\n"
+    "  --host NAME        of the node (127.0.0.1)\n"
+    "  --port NUMBER      its port (6379)\n"
+    "  --user NAME        for AUTH (default)\n"
+    "  --password TEXT    for AUTH; the variable REDISCLI_AUTH does the same, unseen by others\n"
+    "  --timeout SECONDS  for its first answer (5)\n\n"
     "For a port with TLS:\n" CLIENT_TLS_USAGE "\n"
-    "Any node can be asked; the default is 127.0.0.1 6379. REDISCLI_AUTH can hold the password.\n"
-    "It has 5 seconds, or --timeout, to give its first answer.\n"
     "Exit status: 0 done, 1 failed, 2 wrong arguments.\n"
     "Of status also: 3 a node needs attention, 4 there is no leader, 5 partitions are moving.\n"
     "Of drain also: 3 it makes no progress, 4 there is no leader.\n";
@@ -348,10 +353,7 @@ static struct arguments arguments_parse(int argc, char **argv)
     bool fits;
 
     for (int i = 1; i < argc; i++) {
-        if (strcmp(argv[i], "--help") == 0) {
-            printf(usage, program_invocation_short_name);
-            exit(0);
-        }
+        about_answer(argv, i, usage);
         if (client_option(&arguments.server, argv, &i))
             continue;
         if (i + 1 < argc && strcmp(argv[i], "--timeout") == 0)

@@ -4,6 +4,7 @@
  * A server may use it meanwhile. What that one is writing can look damaged; at another look it does
  * not, or not at the same place.
  */
+#include <errno.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -18,6 +19,7 @@
 #include "shards/map/router.h"
 #include "shards/modules.h"
 #include "shards/peers/membership.h"
+#include "tools/about.h"
 #include "tools/log_check.h"
 #include "tools/log_records.h"
 #include "tools/log_table.h"
@@ -30,7 +32,7 @@
 #define DIR_SIZE_MAX (GF_DATADIR_PATH_MAX - 100) /* room for the name of a segment */
 
 static const char usage[] =
-    "usage: inspect [DIRECTORY] [options]\n"
+    "[DIRECTORY] [options]\n"
     "Shows what a data directory of gofish (./gofish-data) holds, and whether it is good. Nothing\n"
     "in it is changed. A server may use it meanwhile.\n\n"
     "  --core NUMBER       only the log of this core\n"
@@ -60,7 +62,7 @@ __attribute__((format(printf, 1, 2))) _Noreturn static void usage_fail(const cha
 {
     va_list arguments;
 
-    fputs("inspect: ", stderr);
+    fprintf(stderr, "%s: ", program_invocation_short_name);
     va_start(arguments, format);
     vfprintf(stderr, format, arguments);
     va_end(arguments);
@@ -105,10 +107,7 @@ static bool option_read(struct inspect *inspect, const char *name, const char *v
 static void arguments_read(struct inspect *inspect, int argc, char **argv)
 {
     for (int i = 1; i < argc; i++) {
-        if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0) {
-            fputs(usage, stdout);
-            exit(EXIT_SUCCESS);
-        }
+        about_answer(argv, i, usage);
         if (strcmp(argv[i], "--records") == 0)
             inspect->prints_records = true;
         else if (strcmp(argv[i], "--json") == 0)
@@ -172,7 +171,8 @@ static bool datadir_read(struct inspect *inspect)
     if (error == GF_OK && datadir->cores <= GF_CORES_MAX)
         return true;
     if (error == GF_EACCES) {
-        fprintf(stderr, "inspect: %s cannot be read: %s\n", inspect->dir, gf_error_text(error));
+        fprintf(stderr, "%s: %s cannot be read: %s\n", program_invocation_short_name, inspect->dir,
+                gf_error_text(error));
         exit(STATUS_DAMAGED);
     }
     error_note(inspect, error);

@@ -19,6 +19,7 @@
 #include "protocol/rdb/requests.h"
 #include "protocol/rdb/stream_reader.h"
 #include "protocol/rdb/writer.h"
+#include "tools/about.h"
 #include "tools/client.h"
 #include "tools/old_dump.h"
 #include "tools/progress.h"
@@ -31,18 +32,19 @@
 #define PAGE_SIZE_WANTED (1u << 20)
 
 static const char usage[] =
-    "usage: rdb-export FILE [options]\n"
+    "FILE [options]\n"
     "Writes all databases of a running go-fish to a file that Redis loads. FILE can be a pipe\n"
-    "or a device, too: rdb-export /dev/stdout | ssh ...\n\n"
+    "or a device, too: gofish-rdb-export /dev/stdout | ssh ...\n\n"
     "  --host NAME        of the server (127.0.0.1)\n"
-    "  --port NUMBER      (6379)\n"
-    "  --user NAME        and\n"
+    "  --port NUMBER      its port (6379)\n"
+    "  --user NAME        for AUTH (default)\n"
     "  --password TEXT    for AUTH; the variable REDISCLI_AUTH does the same, unseen by others\n"
     "  --version NUMBER   of the RDB format: 10 for Redis 7.0 and later and all Valkeys "
     "(default),\n"
     "                     11, 12 for Redis 7.4 and later, 80 for Valkey 9 and later\n"
     "  --skip-modules     leave out values of modules, which Redis does not know\n"
     "  --quiet            say nothing but errors\n\n"
+    "For a port with TLS:\n" CLIENT_TLS_USAGE "\n"
     "Each key is as it was at one moment, but not all keys at the same one. Fields of hashes\n"
     "keep their expiry with --version 12 or 80 only.\n"
     "status: 0 the file is complete, 1 there is none, 2 wrong arguments\n";
@@ -402,10 +404,7 @@ static uint32_t version_parse(const char *text)
 static void arguments_read(struct export *export, int argc, char **argv)
 {
     for (int i = 1; i < argc; i++) {
-        if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0) {
-            printf("%s\nFor a port with TLS:\n%s", usage, CLIENT_TLS_USAGE);
-            exit(EXIT_SUCCESS);
-        }
+        about_answer(argv, i, usage);
         if (strcmp(argv[i], "--skip-modules") == 0)
             export->skip_modules = true;
         else if (strcmp(argv[i], "--quiet") == 0)

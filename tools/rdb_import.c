@@ -20,6 +20,7 @@
 #include "core/list.h"
 #include "protocol/rdb/value_requests.h"
 #include "protocol/rdb/values.h"
+#include "tools/about.h"
 #include "tools/client.h"
 #include "tools/progress.h"
 
@@ -30,11 +31,11 @@
 #define DATABASES_MAX 1024
 
 static const char usage[] =
-    "usage: rdb-import FILE [options]\n"
+    "FILE [options]\n"
     "Loads a dump of Redis or Valkey into a server that runs.\n\n"
     "  --host NAME        of the server (127.0.0.1)\n"
-    "  --port NUMBER      (6379)\n"
-    "  --user NAME        and\n"
+    "  --port NUMBER      its port (6379)\n"
+    "  --user NAME        for AUTH (default)\n"
     "  --password TEXT    for AUTH; the variable REDISCLI_AUTH does the same, unseen by others\n"
     "  --db-map 0:3,1:4   what was in database 0 goes to 3, from 1 to 4; others keep theirs\n"
     "  --replace          into databases that have keys; the keys and function libraries\n"
@@ -42,6 +43,7 @@ static const char usage[] =
     "  --skip-modules     leave out what modules have stored\n"
     "  --check            only look whether the file is good; no server is needed\n"
     "  --quiet            say nothing but errors\n\n"
+    "For a port with TLS:\n" CLIENT_TLS_USAGE "\n"
     "status: 0 all is loaded, 1 nothing was changed, 2 wrong arguments,\n"
     "        3 the server refused something or went away: a part is loaded\n";
 
@@ -451,10 +453,7 @@ static void moves_read(struct import *import, const char *at)
 static void arguments_read(struct import *import, int argc, char **argv)
 {
     for (int i = 1; i < argc; i++) {
-        if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0) {
-            printf("%s\nFor a port with TLS:\n%s", usage, CLIENT_TLS_USAGE);
-            exit(EXIT_SUCCESS);
-        }
+        about_answer(argv, i, usage);
         if (flag_read(import, argv[i]))
             continue;
         if (argv[i][0] != '-' && import->path == NULL)

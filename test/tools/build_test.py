@@ -14,6 +14,8 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
+OLD_NAMES = ("inspect", "rdb-import", "rdb-export")
+PROGRAMS = ("gofish", "gofish-cluster", *(f"gofish-{name}" for name in OLD_NAMES))
 
 # A project that is quick to build, with the targets that the scripts ask for.
 SMALL_PROJECT = """
@@ -34,10 +36,43 @@ class Build(unittest.TestCase):
     def setUp(self):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
 
-    def test_all_programs_are_installed(self):
+    def install(self):
         run("cmake", "--install", sys.argv[1], "--component", "program", "--prefix", self.folder)
-        for name in ("gofish", "rdb-import", "rdb-export", "inspect", "gofish-cluster"):
-            self.assertIn(name, run(self.folder / "bin" / name, "--help").stdout)
+
+    def test_all_programs_are_installed(self):
+        self.install()
+        version = run(self.folder / "bin/gofish", "--version").stdout.split()[1]
+        for name in (*PROGRAMS, *OLD_NAMES):
+            self.assertIn(f"usage: {name} ", run(self.folder / "bin" / name, "--help").stdout)
+            self.assertEqual(run(self.folder / "bin" / name, "--version").stdout,
+                             f"{name} {version}\n")
+
+    def test_links_replace_the_programs_of_an_earlier_release(self):
+        (self.folder / "bin").mkdir()
+        for name in OLD_NAMES:
+            (self.folder / "bin" / name).write_text("old")
+        self.install()
+        for name in OLD_NAMES:
+            self.assertEqual(os.readlink(self.folder / "bin" / name), f"gofish-{name}")
+
+    def complete(self, name, previous, word):
+        return run("bash", "-c", 'source "$0"; "_${1//-/_}" "$@"; echo "${COMPREPLY[@]}"',
+                   self.folder / "share/bash-completion/completions" / name,
+                   name, word, previous).stdout.split()
+
+    def test_man_pages_and_completion_have_every_option(self):
+        self.install()
+        run(ROOT / "tools/deb/manuals", self.folder)
+        for name in PROGRAMS:
+            text = run(self.folder / "bin" / name, "--help=all" if name == "gofish" else "--help")
+            flags = set(re.findall(r"--[a-z][a-z0-9-]*", text.stdout)) - {"--option"}
+            page = (self.folder / f"share/man/man1/{name}.1").read_text().replace(r"\-", "-")
+            terms = " ".join(re.findall(r"^\.TP\n(.*)", page, re.M))
+            self.assertEqual(flags - set(re.findall(r"--[a-z0-9-]+", terms)), set(), name)
+            self.assertEqual(flags - set(self.complete(name, name, "--")), set(), name)
+        self.assertEqual(self.complete("gofish", "--durability", ""), ["none", "async", "sync"])
+        self.assertEqual(self.complete("gofish", "--dir", ""), [])
+        self.assertEqual(self.complete("gofish-cluster", "gofish-cluster", "dr"), ["drain"])
 
     def test_a_plain_build_is_optimised(self):
         run("cmake", "-S", ROOT, "-B", self.folder, "-G", "Ninja", "-DGF_TESTS=OFF")
