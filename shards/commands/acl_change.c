@@ -105,7 +105,7 @@ static void change_answer(struct gf_fanout_command *fanout, struct gf_reply *rep
     const struct users_change *it = gf_container(fanout, struct users_change, fanout);
 
     if (it->edit.why.size > 0)
-        gf_reply_error_format(reply, GF_MSG_ACL_FAILED, gf_buf_bytes(&it->edit.why), GF_BYTES(""));
+        gf_reply_error_format(reply, GF_MSG_PROTOCOL, gf_buf_bytes(&it->edit.why), GF_BYTES(""));
     else if (it->action == REMOVE)
         gf_reply_int(reply, it->edit.removed_count);
     else
@@ -137,7 +137,7 @@ static void change_start(struct gf_exec *x, enum action action)
     }
     if (x->args->count > 4 * GF_RULES_MAX ||
         gf_words_size(x->args->words, x->args->count) > GF_USERS_SIZE_MAX) {
-        gf_reply_error_explain(x->reply, GF_MSG_ACL_FAILED,
+        gf_reply_error_explain(x->reply, GF_MSG_PROTOCOL,
                                "a change of users has at most 16384 words, and 1 MB", "");
         return;
     }
