@@ -187,9 +187,7 @@ bool gf_conversion_read(const struct gf_worker *worker, struct gf_buf *ret_share
     return is_valid;
 }
 
-/* Both files may hold a password. */
 void gf_conversion_finish(const struct gf_worker *worker)
 {
     file_remove(worker, "shared");
-    file_remove(worker, "access");
 }

@@ -42,6 +42,6 @@ bool gf_conversion_is_prepared(const struct gf_worker *worker);
 void gf_conversion_look(struct gf_worker *worker, const struct gf_view *view, uint64_t age_ns);
 
 /* In the spread cluster; both block. gf_conversion_read - false: this node has no valid file.
- * gf_conversion_finish - a map is committed, so the files of the former cluster go. */
+ * gf_conversion_finish - a map is committed, so that file goes. */
 bool gf_conversion_read(const struct gf_worker *worker, struct gf_buf *ret_shared);
 void gf_conversion_finish(const struct gf_worker *worker);

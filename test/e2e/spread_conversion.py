@@ -101,7 +101,9 @@ class Orderly(Conversion):
                 self.assertEqual(node.call("STRLEN", "large").value, (12 << 20) + 1)
                 with node.client() as client:
                     self.check_error(client.call("GET", "key"), "NOAUTH")
-                self.wait(lambda: not {"shared", "access"} & set(os.listdir(node.directory)))
+                self.wait(lambda: "shared" not in os.listdir(node.directory))
+                with open(os.path.join(node.directory, "access"), "rb") as access:
+                    self.assertRegex(access.read(), rb"^requirepass\0sha256:\w+\0second-password\0sha256:\w+\0$")
             for node in cluster:
                 node.kill()
             cluster.start()
