@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "core/error.h"
+#include "core/text.h"
 #include "shards/settings/user_line.h"
 #include "shards/settings/foreign.h"
 #include "shards/settings/secret.h"
@@ -12,12 +13,6 @@
 #include "shards/settings/word_list.h"
 
 #define VALUE_SHOWN_MAX 64 /* bytes of a wrong value in its error message */
-
-/* Never without data: a value may be empty. */
-static struct gf_bytes buf_bytes(const struct gf_buf *buf)
-{
-    return (struct gf_bytes){.data = buf->size > 0 ? buf->data : "", .size = buf->size};
-}
 
 /* The start of a text, as far as it can be the name of an option. */
 static struct gf_bytes name_of(struct gf_bytes text)
@@ -144,14 +139,14 @@ static void add_items(struct gf_loader *loader, const struct gf_option *row, str
             memchr(",\t", items->data[i], 2))
             items->data[i] = ' ';
     }
-    if (gf_word_list_item_words(row) == 2 && !is_pairs(buf_bytes(items))) {
+    if (gf_word_list_item_words(row) == 2 && !is_pairs(gf_buf_bytes(items))) {
         gf_loader_complain(loader, "renamed-commands takes pairs of a command and its new name; "
                                    "disabled-commands is for those without one");
         return;
     }
     gf_buf_add(&list, known);
-    gf_word_list_add_missing(&list, row, buf_bytes(items), known);
-    set_option(loader, row, buf_bytes(&list));
+    gf_word_list_add_missing(&list, row, gf_buf_bytes(items), known);
+    set_option(loader, row, gf_buf_bytes(&list));
     gf_buf_deinit(&list);
 }
 
@@ -210,7 +205,7 @@ static void take_value(struct gf_loader *loader, const struct gf_option *row, st
     if (gf_word_list_item_words(row) > 0)
         add_items(loader, row, text);
     else if (text->size > 0 || !is_guard(row) || may_empty_guard(loader, row))
-        set_option(loader, row, buf_bytes(text));
+        set_option(loader, row, gf_buf_bytes(text));
 }
 
 static void take_option(struct gf_loader *loader, struct gf_bytes name, struct gf_values values)
@@ -223,7 +218,7 @@ static void take_option(struct gf_loader *loader, struct gf_bytes name, struct g
         gf_loader_complain(loader, "%.*s %s", (int)name.size, name.data, mistake);
     else if (!row && !gf_foreign_is_option(name))
         refuse_name(loader, name, values);
-    else if (!gf_foreign_take(loader, name, buf_bytes(&text)))
+    else if (!gf_foreign_take(loader, name, gf_buf_bytes(&text)))
         take_value(loader, row, &text);
     gf_buf_deinit(&text);
 }

@@ -113,7 +113,18 @@ static enum gf_wish_result settings_share(struct gf_batch *batch, const struct g
     return result;
 }
 
-/* A change of `default` may have emptied the options of its passwords (users/edit.h). */
+/* A change of `default` may have emptied the options of its passwords (users/edit.h). Other
+ * nodes may have a requirepass that this one lacks, so only an express `nopass` opens them. */
+static bool clears_passwords(const struct gf_worker *worker, const struct gf_call *call)
+{
+    bool may_clear = !worker->users.default_user->takes_any_password;
+
+    for (uint32_t i = 3; i < call->words_count; i++)
+        may_clear |= gf_bytes_is(call->words[i], "nopass");
+    return may_clear && !worker->settings.requirepass[0] && call->words_count > 2 &&
+           gf_bytes_equal(call->words[2], GF_BYTES("default"));
+}
+
 static enum gf_wish_result users_share(struct gf_batch *batch, const struct gf_call *call)
 {
     const struct gf_settings *settings = &batch->hold.worker->settings;
@@ -127,8 +138,7 @@ static enum gf_wish_result users_share(struct gf_batch *batch, const struct gf_c
         GF_BYTES("requirepass"),
         GF_BYTES(""),
     };
-    bool clears = !settings->requirepass[0] && call->words_count > 2 &&
-                  gf_bytes_equal(call->words[2], GF_BYTES("default"));
+    bool clears = clears_passwords(batch->hold.worker, call);
 
     return settings_share(batch, &(struct gf_call){.words = words, .words_count = clears ? 8 : 4});
 }

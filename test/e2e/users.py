@@ -416,6 +416,17 @@ class Stored(Case):
         cluster.wait_ready()
         self.assertTrue(eventually(lambda: all(admits(node, "app", "sesame") for node in cluster), 30))
 
+    def test_a_rule_for_default_leaves_the_password_of_another_node(self):
+        cluster = self.enterContext(Spread(secret=True, start=False))
+        cluster[1].password = "sesame"
+        cluster.start()
+        cluster.wait_settled()
+        self.assertTrue(eventually(lambda: cluster[0].call("ACL", "SETUSER", "default", "-keys") == OK, 30))
+        self.assertTrue(eventually(lambda: "-keys" in repr(cluster[1].call("ACL", "LIST")), 30))
+        self.assertFalse(admits(cluster[1], "default", "wrong"))
+        self.assertTrue(eventually(lambda: cluster[0].call("ACL", "SETUSER", "default", "nopass") == OK, 30))
+        self.assertTrue(eventually(lambda: admits(cluster[1], "default", "wrong"), 30))
+
     def test_a_cluster_needs_its_secret(self):
         cluster = self.enterContext(Cluster())
         cluster.wait_ready()
