@@ -10,6 +10,7 @@
 #include "core/text.h"
 #include "shards/clients/auth.h"
 #include "shards/clients/conn_log.h"
+#include "shards/map/lifecycle.h"
 #include "shards/server.h"
 #include "shards/worker.h"
 
@@ -338,4 +339,11 @@ void gf_access_review(struct gf_worker *worker)
         else
             gf_auth_reset(conn);
     }
+}
+
+bool gf_access_may_review(const struct gf_conn *conn)
+{
+    if (gf_view_is_cluster(&conn->worker->view))
+        return conn->session.is_provisional;
+    return gf_loading_is_on(conn->worker);
 }

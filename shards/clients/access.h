@@ -18,6 +18,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct gf_conn;
 struct gf_driver;
 struct gf_option;
 struct gf_server;
@@ -73,3 +74,6 @@ void gf_access_look(struct gf_worker *worker);
 /* gf_access_review - judges the provisional clients again, after a change from the log. On a
  * single node, those are all that came in while it was loading. */
 void gf_access_review(struct gf_worker *worker);
+
+/* gf_access_may_review - gf_access_review may still have to find the connection on its core. */
+bool gf_access_may_review(const struct gf_conn *conn);

@@ -58,6 +58,18 @@ void gf_auth_reset(struct gf_conn *conn)
         session_become(conn, GF_USER_DEFAULT, gf_user_is_open(conn->worker->users.default_user));
 }
 
+/* An idle circuit still has the user of its last client, so it stays. */
+void gf_auth_review(struct gf_conn *conn)
+{
+    if (!conn->session.authenticated)
+        gf_auth_reset(conn);
+    if (conn->limits != conn->worker->users.nobody || conn->session.is_circuit ||
+        !gf_conn_is_open(conn))
+        return;
+    gf_conn_log(conn, GF_INCIDENT_CLOSED, "closed: its user is gone");
+    gf_conn_close(conn, true);
+}
+
 static uint64_t digest_of(const char *hash)
 {
     return gf_hash64(hash, GF_PASSWORD_HASH_SIZE, 0);

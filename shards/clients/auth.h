@@ -15,6 +15,10 @@ struct gf_conn;
 /* gf_auth_reset - the state of a new client. */
 void gf_auth_reset(struct gf_conn *conn);
 
+/* gf_auth_review - after a change of users: closes the connection if its user is gone, and lets it
+ * in if the password is gone. */
+void gf_auth_review(struct gf_conn *conn);
+
 /* gf_auth_log_in - false: the name or the password is wrong, and nothing has changed. The time that
  * it takes says nothing about how much of the password was right. */
 bool gf_auth_log_in(struct gf_conn *conn, struct gf_bytes name, struct gf_bytes password);

@@ -90,8 +90,8 @@ int gf_conn_reserve_in(struct gf_conn *conn, size_t size)
     return gf_buf_try_reserve(&conn->in, size);
 }
 
-void gf_conn_adopt(struct gf_worker *worker, int handle, const struct gf_session *session,
-                   struct gf_buf *in, uint32_t round)
+struct gf_conn *gf_conn_adopt(struct gf_worker *worker, int handle,
+                              const struct gf_session *session, struct gf_buf *in, uint32_t round)
 {
     struct gf_conn *conn = gf_conn_open(worker, handle, session);
 
@@ -100,6 +100,7 @@ void gf_conn_adopt(struct gf_worker *worker, int handle, const struct gf_session
     conn->in_since_ns = worker->core->now_ns;
     if (conn->in.size > 0)
         gf_core_defer(worker->core, GF_PHASE_WORK, &conn->resume);
+    return conn;
 }
 
 void gf_conn_hold(struct gf_conn *conn)

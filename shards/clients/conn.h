@@ -155,8 +155,8 @@ struct gf_conn *gf_conn_open_on(struct gf_worker *worker, struct gf_driver *driv
                                 const struct gf_session *session);
 
 /* gf_conn_adopt - the same for a client handed over with bytes it had sent; takes `in`. */
-void gf_conn_adopt(struct gf_worker *worker, int handle, const struct gf_session *session,
-                   struct gf_buf *in, uint32_t round);
+struct gf_conn *gf_conn_adopt(struct gf_worker *worker, int handle,
+                              const struct gf_session *session, struct gf_buf *in, uint32_t round);
 
 /* gf_conn_close - stop receiving, drop what is queued, close: by a reset if answers are lost.
  * after_reply: send `out` first. Safe to call more than once and from inside its own command. */

@@ -49,18 +49,18 @@ static bool has_lost_wait(struct gf_conn *conn)
                &refusal);
 }
 
-/* An idle circuit still has the user of its last client, so it stays. */
 static void conn_review(struct gf_conn *conn)
 {
-    if (has_lost_wait(conn))
-        (void)gf_waiters_unblock(conn, GF_WAIT_DENIED); /* or it was served before the change */
-    gf_blocked_review(conn);
-    if (conn->session.is_circuit || !gf_conn_is_open(conn))
+    if (conn->limits) {
+        if (has_lost_wait(conn))
+            (void)gf_waiters_unblock(conn, GF_WAIT_DENIED); /* or it was served before the change */
+        gf_blocked_review(conn);
+    }
+    gf_auth_review(conn);
+    if (!conn->limits || conn->session.is_circuit || !gf_conn_is_open(conn))
         return;
-    if (conn->limits == conn->worker->users.nobody || has_lost_channel(conn) ||
-        has_lost_monitor(conn)) {
-        gf_conn_log(conn, GF_INCIDENT_CLOSED,
-                    "closed: its user is gone, or may not listen any more");
+    if (has_lost_channel(conn) || has_lost_monitor(conn)) {
+        gf_conn_log(conn, GF_INCIDENT_CLOSED, "closed: its user may not listen any more");
         gf_conn_close(conn, true);
     }
 }
@@ -77,11 +77,7 @@ void gf_acl_apply_settings(struct gf_worker *worker)
         struct gf_conn *conn = gf_container(link, struct gf_conn, link);
 
         gf_permit_bind(conn, conn->session.user);
-        if (!conn->session.authenticated)
-            gf_auth_reset(conn); /* the password may be gone */
     }
-    for (struct gf_link *link = gf_list_peek_front(conns); link; link = gf_list_next(conns, link)) {
-        if (gf_container(link, struct gf_conn, link)->limits)
-            conn_review(gf_container(link, struct gf_conn, link));
-    }
+    for (struct gf_link *link = gf_list_peek_front(conns); link; link = gf_list_next(conns, link))
+        conn_review(gf_container(link, struct gf_conn, link));
 }

@@ -4,6 +4,7 @@
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
+#include "shards/clients/auth.h"
 #include "shards/clients/conn_log.h"
 #include "shards/map/lifecycle.h"
 #include "shards/worker.h"
@@ -23,9 +24,10 @@ static bool conn_is_quiet(const struct gf_conn *conn)
            !conn->sending && !gf_conn_has_output(conn) && conn->pins == 0;
 }
 
-static bool may_move(const struct gf_worker *worker)
+static bool may_move(const struct gf_conn *conn)
 {
-    return worker->handovers_stopped == 0 && !(worker->attention & GF_ATTENTION_MONITOR);
+    return conn->worker->handovers_stopped == 0 &&
+           !(conn->worker->attention & GF_ATTENTION_MONITOR) && !gf_access_may_review(conn);
 }
 
 /* It goes on as if it had never been asked to move; its next command may begin anew. */
@@ -83,7 +85,7 @@ void gf_handover_consider(struct gf_conn *conn)
     if (conn->lobby_state != GF_LOBBY_NONE)
         return; /* on another core it would count as a client */
     if (conn_must_stay(conn) || !conn_is_quiet(conn) || !conn->receiving || conn->stopping_recv ||
-        !may_move(conn->worker))
+        !may_move(conn))
         return;
     conn->moving = true;
     conn->stopping_recv = true;
@@ -110,7 +112,7 @@ void gf_handover_try(struct gf_conn *conn)
     GF_ASSERT(conn->away_core != worker->core->id);
     if (conn->receiving || !gf_conn_is_open(conn))
         return;
-    if (conn_must_stay(conn) || !may_move(worker)) { /* others redirect to it since: tracking.h */
+    if (conn_must_stay(conn) || !may_move(conn)) { /* others redirect to it since: tracking.h */
         handover_give_up(conn);
         return;
     }
@@ -124,6 +126,7 @@ void gf_handover_try(struct gf_conn *conn)
     handover->handle = conn->handle;
     handover->session = conn->session;
     handover->in = conn->in;
+    handover->users_digest = worker->users.digest;
     conn->session = (struct gf_session){0};
     conn->in = (struct gf_buf){0};
     worker->counters.handovers++;
@@ -136,8 +139,10 @@ void gf_handover_arrive(struct gf_worker *worker, struct gf_handover *handover)
 {
     gf_shutdown_more(worker);
     gf_balance_follow(worker);
-    gf_conn_adopt(worker, handover->handle, &handover->session, &handover->in,
-                  handover->session.commands > 0 ? worker->balance.round : 0);
+    handover->is_adopted = handover->users_digest == worker->users.digest;
+    if (handover->is_adopted)
+        (void)gf_conn_adopt(worker, handover->handle, &handover->session, &handover->in,
+                            handover->session.commands > 0 ? worker->balance.round : 0);
     gf_mesh_return(worker->core, &handover->outgoing.message);
 }
 
@@ -145,5 +150,10 @@ void gf_handover_home(struct gf_worker *worker, struct gf_handover *handover)
 {
     GF_ASSERT(worker->handovers_live > 0);
     worker->handovers_live--;
+    if (!handover->is_adopted) {
+        gf_shutdown_more(worker);
+        gf_auth_review(
+            gf_conn_adopt(worker, handover->handle, &handover->session, &handover->in, 0));
+    }
     gf_free(GF_MEMORY_OTHER, handover);
 }

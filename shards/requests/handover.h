@@ -10,6 +10,9 @@
  *
  * No connection moves while a command must see all of them (fanout_command.h). None moves while a
  * client monitors, because lines from the old core could arrive after those from the new one.
+ *
+ * A change of users misses a connection that is between two cores. So a core with other users sends
+ * it back, and the old core reviews it.
  */
 #pragma once
 
@@ -25,6 +28,8 @@ struct gf_handover {
     int handle;
     struct gf_session session;
     struct gf_buf in;
+    uint64_t users_digest; /* of the old core */
+    bool is_adopted;       /* set by the new core */
 };
 
 /* gf_handover_note - a request of the connection goes to the core `owner`. */

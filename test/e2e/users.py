@@ -249,6 +249,17 @@ class OneNode(Paths, Case):
         self.assertEqual(client.call("ACL", "DELUSER", "app"), number(1))
         self.assertTrue(client.is_closed(30))
 
+    def test_a_client_between_two_cores_loses_its_user(self):
+        for turn in range(40):
+            clients = [self.log_in("~* +@all"), *(self.log_in() for _ in range(7))]
+            for client in clients:      # so many requests for one key move it to that key's core
+                client.send_raw(b"GET %d\r\n" % turn * 70)
+            clients[0].read()
+            self.assertEqual(self.admin.call("ACL", "DELUSER", "app"), number(1))
+            for client in clients:
+                client.read_until_closed()
+                client.close()
+
     def test_a_wrong_rule_changes_nothing(self):
         self.change("reset")
         before = self.admin.call("ACL", "LIST")
