@@ -191,11 +191,20 @@ int gf_access_read(struct gf_server *server, struct gf_driver *driver, char *ret
     return error;
 }
 
+void gf_access_drop_replaced(struct gf_worker *worker)
+{
+    if (!worker->server->identity && gf_users_drop_replaced_option(&worker->settings) &&
+        worker->core->id == 0)
+        gf_log_line(GF_LOG_WARNING,
+                    "requirepass is ignored: ACL SETUSER has replaced that password");
+}
+
 void gf_access_init(struct gf_worker *worker)
 {
     struct gf_access *access = &worker->access;
 
     (void)content_apply(worker->server, &worker->settings, &access->logged); /* it was checked */
+    gf_access_drop_replaced(worker);
     digest_renew(worker);
     access->stored = gf_access_digest(worker);
     access->is_unconfirmed = gf_view_is_cluster(&worker->view);

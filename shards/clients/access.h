@@ -49,6 +49,10 @@ int gf_access_compare(const struct gf_server *server, char *ret_why, size_t why_
 /* gf_access_init - puts the values of the file into the core's settings. */
 void gf_access_init(struct gf_worker *worker);
 
+/* gf_access_drop_replaced - a starting core has got the logged users. A single node does not log
+ * requirepass, so its options may still have one that they have replaced. */
+void gf_access_drop_replaced(struct gf_worker *worker);
+
 /* gf_access_note - whether the log has the core's value of `row`, which may be any option. */
 void gf_access_note(struct gf_worker *worker, const struct gf_option *row, bool is_logged);
 

@@ -1,8 +1,10 @@
 /* The commands that change users.
  *
  * Each one reads the setting `user` and replaces it, so one core decides them all in turn
- * (catalog/change.h). The answer comes when the log has the change, and the followers use it. A
- * spread cluster then shares the new value (spread/wishes.h).
+ * (catalog/change.h). The answer comes when the log has the change, and the followers use it.
+ *
+ * In a spread cluster they change nothing themselves, and only propose the new value
+ * (gf_wishes_send_users). So no node has users that the cluster has not committed.
  */
 #include "core/alloc.h"
 #include "core/text.h"
@@ -32,16 +34,30 @@ struct users_change {
     uint64_t patient_until_ns;
 };
 
+static const char *const option_names[] = {"user", "second-password", "requirepass"};
+
+/* How many of them change. */
+static uint32_t options_count(const struct users_change *it)
+{
+    if (it->edit.why.size > 0 || (it->action == REMOVE && it->edit.removed_count == 0))
+        return 0;
+    return it->edit.clears_options ? GF_COUNT(option_names) : 1;
+}
+
+static struct gf_bytes option_value(const struct users_change *it, uint32_t index)
+{
+    return index == 0 ? gf_buf_bytes(&it->edit.setting) : GF_BYTES("");
+}
+
 static void change_apply(struct gf_worker *worker, const struct gf_change *base)
 {
-    static const char *const names[] = {"user", "second-password", "requirepass"};
     const struct users_change *it = gf_container((uintptr_t)base, struct users_change, change);
 
     if (it->version == 0)
         return;
-    for (size_t i = 0; i < (it->edit.clears_options ? GF_COUNT(names) : 1); i++)
-        gf_worker_set_option(worker, gf_settings_find(gf_bytes_of(names[i])),
-                             i == 0 ? gf_buf_bytes(&it->edit.setting) : GF_BYTES(""), it->version);
+    for (uint32_t i = 0; i < options_count(it); i++)
+        gf_worker_set_option(worker, gf_settings_find(gf_bytes_of(option_names[i])),
+                             option_value(it, i), it->version);
     gf_worker_apply_settings(worker);
 }
 
@@ -53,6 +69,7 @@ static void edit_run(struct gf_worker *keeper, struct users_change *it)
     edit->settings = &keeper->settings;
     edit->users = &keeper->users;
     edit->registry = keeper->plugins->registry;
+    edit->is_spread = keeper->directory != NULL;
     driver->ops->random(driver, &edit->salt, sizeof(edit->salt));
     if (gf_view_is_cluster(&keeper->view) && gf_worker_follows(keeper))
         gf_buf_add_text(&edit->why, "only the leader can change the cluster's users");
@@ -71,7 +88,7 @@ static void change_decide(struct gf_worker *keeper, struct gf_change *base)
     struct users_change *it = gf_container(base, struct users_change, change);
 
     edit_run(keeper, it);
-    if (it->edit.why.size == 0 && (it->action != REMOVE || it->edit.removed_count > 0))
+    if (options_count(it) > 0 && !keeper->directory)
         it->version = atomic_fetch_add(&keeper->server->next_setting, 1) + 1;
     base->awaits_commit = it->edit.why.size == 0 && !keeper->directory;
     change_apply(keeper, base);
@@ -100,10 +117,22 @@ static void change_done(struct gf_worker *home, struct gf_change *base)
     followers_await(&it->fanout.rest);
 }
 
+/* The client's reply follows, as the last element. */
+static void proposal_begin(const struct users_change *it, struct gf_reply *reply)
+{
+    gf_reply_array(reply, 2 * options_count(it) + 1);
+    for (uint32_t i = 0; i < options_count(it); i++) {
+        gf_reply_bulk_text(reply, option_names[i]);
+        gf_reply_bulk(reply, option_value(it, i));
+    }
+}
+
 static void change_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
     const struct users_change *it = gf_container(fanout, struct users_change, fanout);
 
+    if (fanout->worker->directory && options_count(it) > 0)
+        proposal_begin(it, reply);
     if (it->edit.why.size > 0)
         gf_reply_error_format(reply, GF_MSG_PROTOCOL, gf_buf_bytes(&it->edit.why), GF_BYTES(""));
     else if (it->action == REMOVE)

@@ -158,6 +158,7 @@ static void rows_adopt(struct gf_worker *worker, const struct gf_worker *keeper,
         gf_access_store(worker);
     if (!has_changed)
         return;
+    gf_access_drop_replaced(worker);
     gf_worker_apply_settings(worker);
     gf_access_review(worker);
 }

@@ -232,6 +232,11 @@ static void wish(struct span *span)
     gf_wishes_send(span->batch, span->call, span->own);
 }
 
+static void wish_users(struct span *span)
+{
+    gf_wishes_send_users(span->batch, span->call, span->own);
+}
+
 /* The answer is an error unless all nodes agree. */
 static void need_all(struct span *span)
 {
@@ -325,9 +330,9 @@ static const struct row {
     {.name = "FUNCTION", .subcommand = "DELETE", .run = wish, .check = adoption_await},
     {.name = "FUNCTION", .subcommand = "FLUSH", .run = wish, .check = adoption_await},
     {.name = "FUNCTION", .subcommand = "RESTORE", .run = wish, .check = adoption_await},
-    {.name = "ACL", .subcommand = "SETUSER", .run = wish, .check = adoption_await},
-    {.name = "ACL", .subcommand = "DELUSER", .run = wish, .check = adoption_await},
-    {.name = "ACL", .subcommand = "LOAD", .run = wish, .check = adoption_await},
+    {.name = "ACL", .subcommand = "SETUSER", .run = wish_users, .check = adoption_await},
+    {.name = "ACL", .subcommand = "DELUSER", .run = wish_users, .check = adoption_await},
+    {.name = "ACL", .subcommand = "LOAD", .run = wish_users, .check = adoption_await},
     {.name = "CONFIG", .subcommand = "SET", .run = wish, .applies = sets_shared},
     {.name = "CLUSTER", .subcommand = "DRAIN", .run = wish},
     {.name = "SAVE", .run = need_all, .applies = has_logs, .is_per_port = true},

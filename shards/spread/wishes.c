@@ -113,36 +113,6 @@ static enum gf_wish_result settings_share(struct gf_batch *batch, const struct g
     return result;
 }
 
-/* A change of `default` may have emptied the options of its passwords (users/edit.h). Other
- * nodes may have a requirepass that this one lacks, so only an express `nopass` opens them. */
-static bool clears_passwords(const struct gf_worker *worker, const struct gf_call *call)
-{
-    bool may_clear = !worker->users.default_user->takes_any_password;
-
-    for (uint32_t i = 3; i < call->words_count; i++)
-        may_clear |= gf_bytes_is(call->words[i], "nopass");
-    return may_clear && !worker->settings.requirepass[0] && call->words_count > 2 &&
-           gf_bytes_equal(call->words[2], GF_BYTES("default"));
-}
-
-static enum gf_wish_result users_share(struct gf_batch *batch, const struct gf_call *call)
-{
-    const struct gf_settings *settings = &batch->hold.worker->settings;
-    struct gf_bytes words[] = {
-        GF_BYTES("CONFIG"),
-        GF_BYTES("SET"),
-        GF_BYTES("user"),
-        gf_bytes_of(settings->user),
-        GF_BYTES("second-password"),
-        GF_BYTES(""),
-        GF_BYTES("requirepass"),
-        GF_BYTES(""),
-    };
-    bool clears = clears_passwords(batch->hold.worker, call);
-
-    return settings_share(batch, &(struct gf_call){.words = words, .words_count = clears ? 8 : 4});
-}
-
 /* This node runs them again, too, so they must not fail for what is there. */
 static enum gf_wish_result libraries_share(struct gf_batch *batch, const struct gf_call *call,
                                            struct gf_bytes reply)
@@ -210,8 +180,6 @@ void gf_wishes_send(struct gf_batch *batch, const struct gf_call *call, struct g
         result = gf_bytes_is(call->words[1], "DRAIN") ? drain(batch, call) : recover(batch, call);
     else if (gf_bytes_is(call->words[0], "CONFIG"))
         result = settings_share(batch, call);
-    else if (gf_bytes_is(call->words[0], "ACL"))
-        result = users_share(batch, call);
     else
         result = libraries_share(batch, call, reply);
     if (result == GF_WISH_DONE) {
@@ -226,6 +194,28 @@ void gf_wishes_send(struct gf_batch *batch, const struct gf_call *call, struct g
         gf_reply_error(&to, GF_MSG_CLUSTER_DOWN);
     else
         gf_reply_error(&to, refusals[result].error);
+}
+
+void gf_wishes_send_users(struct gf_batch *batch, const struct gf_call *call, struct gf_bytes reply)
+{
+    struct gf_bytes words[8] = {GF_BYTES("CONFIG"), GF_BYTES("SET")};
+    struct gf_call set = {.words = words, .words_count = 2};
+    enum gf_wish_result result = GF_WISH_DONE;
+    struct gf_reply to;
+
+    if (gf_resp_is(reply, '*')) {
+        for (reply = gf_resp_body(reply); gf_resp_is(reply, '$'); set.words_count++) {
+            GF_ASSERT(set.words_count < GF_COUNT(words));
+            words[set.words_count] = gf_resp_body(gf_resp_next(&reply));
+        }
+        result = settings_share(batch, &set);
+    }
+    if (result == GF_WISH_DONE) {
+        gf_call_reply_with(call, reply);
+        return;
+    }
+    gf_reply_init(&to, call->reply, call->resp);
+    gf_reply_error(&to, result == GF_WISH_TOO_LARGE ? GF_MSG_USERS_NO_ROOM : GF_MSG_USERS_IN_DOUBT);
 }
 
 /* ---- answering ------------------------------------------------------------------------------- */

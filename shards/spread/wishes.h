@@ -6,10 +6,16 @@
 
 #include "shards/spread/job.h"
 
-/* gf_wishes_send - for a CONFIG SET, a change of libraries or users, or a CLUSTER DRAIN or RECOVER
+/* gf_wishes_send - for a CONFIG SET, a change of libraries, or a CLUSTER DRAIN or RECOVER
  * that has succeeded on this node with this reply. When the connected nodes have it, that becomes
  * the reply of the call; or else an error does. */
 void gf_wishes_send(struct gf_batch *batch, const struct gf_call *call, struct gf_bytes reply);
+
+/* gf_wishes_send_users - the same for a change of users, which this node has not made yet. If there
+ * is anything to change, `reply` is an array: names and values of options, then the client's reply.
+ */
+void gf_wishes_send_users(struct gf_batch *batch, const struct gf_call *call,
+                          struct gf_bytes reply);
 
 /* gf_wishes_receive - on any core of any node. */
 void gf_wishes_receive(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);

@@ -64,6 +64,19 @@ static bool differs_from_options(const struct gf_users_edit *edit, const struct 
     return edit->settings->requirepass[0] && !is_same;
 }
 
+/* Only an express `nopass` opens other nodes. */
+static bool replaces_options(const struct gf_users_edit *edit, const struct gf_user *user,
+                             const struct gf_bytes *words, uint32_t count)
+{
+    bool has_own = !user->takes_any_password;
+
+    if (edit->settings->requirepass[0])
+        return differs_from_options(edit, user);
+    for (uint32_t i = 1; i < count; i++)
+        has_own |= gf_bytes_is(words[i], "nopass");
+    return edit->is_spread && has_own;
+}
+
 /* The options' passwords stay out of the entry, or they would outlast the options. */
 static void passwords_restore(struct gf_user *user, struct gf_bytes entry)
 {
@@ -92,9 +105,13 @@ void gf_users_edit_set(struct gf_users_edit *edit, const struct gf_bytes *words,
     else
         user = entry.size > 0 ? gf_users_entry_parse(entry) : user_create(edit, words[0]);
     if (gf_user_apply(user, words + 1, count - 1, context_of(edit), &edit->why)) {
-        edit->clears_options = is_default && differs_from_options(edit, user);
-        if (is_default && edit->settings->requirepass[0] && !edit->clears_options)
-            passwords_restore(user, entry);
+        edit->clears_options = is_default && replaces_options(edit, user, words, count);
+        if (is_default && edit->settings->requirepass[0]) {
+            user->replaced_option =
+                edit->clears_options ? gf_users_option_digest(edit->settings) : 0;
+            if (!edit->clears_options)
+                passwords_restore(user, entry);
+        }
         others_add(edit, words, 1);
         user_add(edit, user);
     }

@@ -11,6 +11,8 @@ struct gf_users_edit {
     const struct gf_users *users; /* those of the settings; none at the start */
     const struct gf_registry *registry;
     uint64_t salt; /* for the ids of new users; 0 at the start, so that all nodes agree */
+    bool
+        is_spread; /* other nodes take the result, and may have a requirepass that this one lacks */
 
     /* The result. */
     struct gf_buf setting;

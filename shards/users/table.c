@@ -45,8 +45,8 @@ struct gf_user *gf_users_entry_parse(struct gf_bytes entry)
     uint64_t id;
 
     if (gf_text_take(&entry, "@") && gf_bytes_parse_u64(gf_text_cut(&entry, ' '), &id) &&
-        id > GF_USER_DEFAULT && user->id != GF_USER_DEFAULT)
-        user->id = id;
+        id > GF_USER_DEFAULT)
+        *(user->id == GF_USER_DEFAULT ? &user->replaced_option : &user->id) = id;
     user_apply_or_reset(user, entry);
     return user;
 }
@@ -56,7 +56,8 @@ void gf_users_entry_format(const struct gf_user *user, struct gf_buf *out)
     struct gf_buf text = {0};
 
     gf_user_format(user, &text);
-    gf_text_format(out, "%s @%" PRIu64, user->name, user->id);
+    gf_text_format(out, "%s @%" PRIu64, user->name,
+                   user->id == GF_USER_DEFAULT ? user->replaced_option : user->id);
     gf_buf_add(out, gf_text_skip(gf_buf_bytes(&text), strlen(user->name)));
     gf_buf_add_text(out, "\t");
     gf_buf_deinit(&text);
@@ -75,6 +76,28 @@ struct gf_user *gf_users_make_default(const struct gf_settings *settings)
     user_apply_or_reset(user, gf_buf_bytes(&rules));
     gf_buf_deinit(&rules);
     return user;
+}
+
+uint64_t gf_users_option_digest(const struct gf_settings *settings)
+{
+    return gf_hash64(gf_password_hash_of_option(gf_bytes_of(settings->requirepass)).text,
+                     GF_PASSWORD_HASH_SIZE, 0);
+}
+
+bool gf_users_drop_replaced_option(struct gf_settings *settings)
+{
+    static const char *const names[] = {"second-password", "requirepass"};
+    struct gf_user *user =
+        gf_users_entry_parse(gf_users_entry_find(settings->user, GF_BYTES("default")));
+    bool is_replaced =
+        !user->takes_any_password && user->replaced_option == gf_users_option_digest(settings);
+    char why[512];
+
+    gf_user_release(user);
+    for (size_t i = 0; i < GF_COUNT(names) && is_replaced; i++)
+        (void)gf_settings_set(settings, gf_settings_find(gf_bytes_of(names[i])), GF_BYTES(""), why,
+                              sizeof(why)); /* it cannot fail */
+    return is_replaced;
 }
 
 /* ---- the table ------------------------------------------------------------------------------- */

@@ -383,6 +383,35 @@ class Stored(Case):
             self.assertEqual(self.admin.call(*request.split(" ")), OK)
             self.assertEqual("".join(word for word in "abc" if admits(self.server, "default", word)), working, request)
 
+    def test_a_replaced_requirepass_does_not_return(self):
+        def working():
+            return [word for word in "abc" if admits(self.server, word)]
+
+        self.start("--requirepass", "a", "--durability", "sync")
+        self.admin.call("AUTH", "a")
+        self.assertTrue(eventually(lambda: self.admin.call("ACL", "SETUSER", "default", "resetpass", ">b") == OK, 30))
+        self.change("-keys", name="default")
+        self.restart()
+        self.assertEqual(working(), ["b"])
+        os.remove(next(Path(self.server.directory).rglob("access")))
+        self.restart()
+        self.assertTrue(eventually(lambda: working() == ["b"], 30))
+        self.restart("--requirepass", "c")
+        self.assertEqual(working(), ["c"])
+
+    def test_a_spread_node_keeps_no_change_that_the_cluster_lacks(self):
+        cluster = self.enterContext(Spread(secret=True, election_ms=ELECTION_MS))
+        cluster.wait_settled()
+        self.admin = self.connect(cluster[0])
+        self.assertEqual(self.admin.call("ACL", "DELUSER", "nobody"), number(0))
+        self.assertEqual([*Path(cluster[0].directory).rglob("access")], [])
+        replies = self.admin.pipeline([("MULTI",), ("ACL", "SETUSER", "a"), ("ACL", "DELUSER", "a"), ("EXEC",)])
+        self.assertEqual(plain(replies[-1]), [b"OK", 1])
+        library = "#!lua name=large\nredis.register_function('f', function() end) --" + "x" * (31 << 19)
+        self.assertEqual(self.admin.call("FUNCTION", "LOAD", library), bulk("large"))
+        self.assertError(self.admin.call("ACL", "SETUSER", "app", "~" + "x" * 600000), "exceed 16 MB")
+        self.assertEqual(plain(self.admin.call("ACL", "USERS")), [b"default"])
+
     def test_a_cluster_keeps_its_users(self):
         cluster = self.enterContext(Convertible(secret=True, password="first"))
         cluster.wait_ready()
