@@ -7,7 +7,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#ifndef __clang_analyzer__ /* clang-tidy would check all of it again for each file */
 #define XXH_INLINE_ALL
+#endif
 #include <xxhash.h>
 
 /* gf_hash64 - XXH3 of `size` bytes under `seed`; the same on every machine. */

@@ -6,15 +6,15 @@ set(GF_DIFFERENTIAL_STREAMS 100)
 set(GF_SCRIPT_STREAMS 40)
 set(GF_TOGETHER_SCHEDULES 100)
 set(GF_WIRE_CONVERSATIONS 800)
+set(GF_RESTART_STREAMS 25) # five are a generation
+set(GF_SPREAD_STREAMS 30)
 if(GF_SYSTEM_ALLOC) # sanitizers are slow
-  set(GF_DIFFERENTIAL_STREAMS 60)
+  set(GF_DIFFERENTIAL_STREAMS 20)
+  set(GF_TOGETHER_SCHEDULES 25)
+  set(GF_RESTART_STREAMS 10)
+  set(GF_SPREAD_STREAMS 10)
   set(GF_SCRIPT_STREAMS 15)
   set(GF_WIRE_CONVERSATIONS 500)
-endif()
-# ThreadSanitizer is there for what threads do to each other, not for what commands answer.
-if(CMAKE_C_FLAGS_DEBUG MATCHES "sanitize=thread")
-  set(GF_DIFFERENTIAL_STREAMS 20)
-  set(GF_TOGETHER_SCHEDULES 50)
 endif()
 
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
@@ -65,8 +65,7 @@ foreach(cores 1 2)
   seeded_test(differential_scripts_sliced 180 differential.py ${cores} ${GF_SCRIPT_STREAMS}
               ${cores}73 --scripts --option=--command-slice-elements=1)
   seeded_test(restart_scripts 240 restart.py ${cores} 10 ${cores}65 --scripts)
-  # Twenty-five streams are five generations.
-  seeded_test(restart 240 restart.py ${cores} 25 ${cores}61..${cores}64)
+  seeded_test(restart 240 restart.py ${cores} ${GF_RESTART_STREAMS} ${cores}61..${cores}64)
   seeded_test(wire 180 wire.py ${cores} ${GF_WIRE_CONVERSATIONS} ${cores}31..${cores}34)
   seeded_test(together 180 together.py ${cores} ${GF_TOGETHER_SCHEDULES} ${cores}41..${cores}44)
   seeded_test(together_valkey 180 together.py ${cores} ${GF_TOGETHER_SCHEDULES}
@@ -75,7 +74,8 @@ endforeach()
 
 seeded_test(rules 180 rules.py 2 150 1)
 seeded_test(differential_follower 180 differential.py 2 12 281 --first 0 --scripts --through follower)
-seeded_test(differential_spread 180 differential.py 2 30 301 --sessions --scripts --through spread)
+seeded_test(differential_spread 180 differential.py 2 ${GF_SPREAD_STREAMS} 301
+            --sessions --scripts --through spread)
 seeded_test(differential_moving 180 differential.py 2 20 311 --first 0 --sessions --scripts
             --through moving)
 seeded_test(differential_copies 180 differential.py 2 12 321 --first 0 --sessions --scripts

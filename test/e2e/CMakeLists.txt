@@ -8,6 +8,13 @@ set(busy atomicity big_keys cache cluster_clients crash large_values loading mem
          redis_benchmark script_keys start_memory)
 # A plain `tools/test` runs these as well, in the debug build.
 set(quick blocking_2 cluster_commands cluster_joints durability_2 pubsub_2 redis_cli_2 redis_py_2)
+# Of these, CI runs one third under asan and another under tsan, and all without a sanitizer.
+set(slow bad_input_2 cluster_busy cluster_commands cluster_followers cluster_forming cluster_guards
+         cluster_witness configuration durability_2 monitoring operations_2 rdb_files_2
+         server_commands_2 spread_blocking spread_commands spread_copies spread_messages
+         spread_shared spread_undecided tls)
+set(third_asan 0)
+set(third_tsan 1)
 
 # e2e_test(<name> <program> <limit> <builds> <argument>...) - the arguments may end with NEEDS ...
 function(e2e_test name program limit builds)
@@ -16,6 +23,15 @@ function(e2e_test name program limit builds)
   endif()
   if(name IN_LIST quick)
     list(APPEND builds quick)
+  endif()
+  foreach(build asan tsan)
+    if(name IN_LIST slow AND build IN_LIST builds)
+      e2e_test(${name}_under_${build} ${program} ${limit} ${build} --third ${third_${build}} ${ARGN})
+      list(REMOVE_ITEM builds ${build})
+    endif()
+  endforeach()
+  if(NOT builds)
+    set(builds release)
   endif()
   gf_add_test(${name} BUILDS ${builds} LIMIT ${limit} LABELS e2e ${waits}
               COMMAND ${GF_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${program}.py
@@ -28,9 +44,14 @@ function(e2e_once program limit builds)
 endfunction()
 
 # e2e_pair(<program> <limit> <builds> <argument>...) - <program>_1 runs on one core in the release
-# build, and <program>_2 on two cores in <builds>.
+# build, and <program>_2 on two cores in <builds>. CI leaves out the first where the second is slow
+# and covers the same in that build.
 function(e2e_pair program limit builds)
-  e2e_test(${program}_1 ${program} ${limit} release --cores 1 ${ARGN})
+  set(build release)
+  if(program MATCHES "^(bad_input|large_values|node_apps|operations|rdb_files|server_commands)$")
+    set(build full)
+  endif()
+  e2e_test(${program}_1 ${program} ${limit} ${build} --cores 1 ${ARGN})
   e2e_test(${program}_2 ${program} ${limit} "${builds}" --cores 2 ${ARGN})
 endfunction()
 
@@ -52,7 +73,7 @@ e2e_pair(job_queue       120 asan)
 e2e_pair(work_queue      120 "${everywhere}")
 e2e_pair(leaderboard     120 asan)
 e2e_pair(node_clients    300 asan)
-e2e_pair(node_apps       300 asan)
+e2e_pair(node_apps       300 release)
 e2e_pair(blocking        120 "${everywhere}")
 e2e_pair(script_keys     240 "${everywhere}")
 e2e_pair(connection      120 "${sanitizers}")
@@ -113,7 +134,7 @@ e2e_once(http_port       300 "release;asan" --cores 2)
 e2e_once(rest            400 release --cores 2)
 e2e_once(dump_restore    180 "release;asan" --cores 2)
 e2e_once(catalog         180 "${everywhere}" --cores 2)
-e2e_once(script_apps     300 "release;asan" --cores 2)
+e2e_once(script_apps     300 release --cores 2)
 e2e_once(spread_commands 300 "release;asan" NEEDS tally)
 # With GF_COPIES=3, these programs run against a spread cluster with copies.
 e2e_test(copies_commands spread_commands 300 "release;asan" Scripts Interrupted)

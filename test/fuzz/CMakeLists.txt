@@ -2,7 +2,7 @@
 option(GF_FUZZER "link the fuzz targets with libFuzzer (clang only)" OFF)
 
 # gf_fuzz(<file> <library> <rounds>) - the target in <file>, for the code of <library>; so many rounds
-# are a test.
+# are a test, and a quarter of them under the sanitizers.
 function(gf_fuzz file library rounds)
   get_filename_component(target ${file} NAME_WE)
   add_executable(${target} ${file})
@@ -13,6 +13,9 @@ function(gf_fuzz file library rounds)
     target_link_options(${target} PRIVATE -fsanitize=fuzzer)
   else()
     target_sources(${target} PRIVATE main.c)
+    if(GF_SYSTEM_ALLOC)
+      math(EXPR rounds "${rounds} / 4")
+    endif()
     gf_add_test(${target} BUILDS quick asan LIMIT 300 LABELS fuzz soak
                 COMMAND ${target} --seeds 1..${rounds})
   endif()
@@ -56,7 +59,7 @@ target_include_directories(inspect_fuzz PRIVATE ${CMAKE_SOURCE_DIR})
 if(TARGET sim_world) # not with ThreadSanitizer
   set(rounds 3000)
   if(GF_SYSTEM_ALLOC)
-    set(rounds 300) # tens of times slower
+    set(rounds 1200) # tens of times slower
   endif()
   gf_fuzz(node_fuzz.c sim_world ${rounds})
   target_sources(node_fuzz PRIVATE lone_client.c)

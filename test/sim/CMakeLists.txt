@@ -54,9 +54,9 @@ sim_test(sim_cluster_leaders 201..220 201..202 --episode topple)
 sim_test(sim_cluster_votes   1..40    1..2     --episode slow-votes)
 sim_test(sim_cluster_update  1..6     1..1     --episode update)
 sim_test(sim_cluster_witness 1..20    1..2     --episode witness)
-gf_add_test(sim_cluster_tls BUILDS release LIMIT 900 LABELS sim
+gf_add_test(sim_cluster_tls BUILDS debug LIMIT 900 LABELS sim
             COMMAND sim_cluster --seeds 1..4 --tls --twice)
-gf_add_test(sim_cluster_go_between BUILDS release LIMIT 900 LABELS sim
+gf_add_test(sim_cluster_go_between BUILDS debug LIMIT 900 LABELS sim
             COMMAND sim_cluster --seeds 1..15 --witness --episode full-leader)
 
 add_subdirectory(spread)

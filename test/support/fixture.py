@@ -11,11 +11,24 @@ import subprocess
 import sys
 import time
 import unittest
+import zlib
 
 from support import resp
 from support.server import PATIENCE, SANITIZED, Server, binary_from, flavour_of, free_port
 
 _chosen = {"binary": None, "cores": 1}
+
+
+class Third(unittest.TestLoader):
+    """Loads a third of the tests. A hash of the name decides, so a new test changes nothing for the others."""
+
+    def __init__(self, index):
+        super().__init__()
+        self.index = index
+
+    def getTestCaseNames(self, case):
+        return [name for name in super().getTestCaseNames(case)
+                if zlib.crc32((case.__name__ + name).encode()) % 3 == self.index]
 
 
 def run():
@@ -26,7 +39,13 @@ def run():
         at = rest.index("--cores")
         _chosen["cores"] = int(rest[at + 1])
         del rest[at:at + 2]
-    unittest.main(argv=[sys.argv[0], *rest], verbosity=2)
+    loader = unittest.TestLoader()
+    if "--third" in rest:
+        at = rest.index("--third")
+        loader = Third(int(rest[at + 1]))
+        del rest[at:at + 2]
+    result = unittest.main(argv=[sys.argv[0], *rest], verbosity=2, testLoader=loader, exit=False).result
+    sys.exit(not result.wasSuccessful() or not (result.testsRun or result.skipped))
 
 
 def start_server(*options, **settings):
