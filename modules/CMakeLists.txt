@@ -27,7 +27,7 @@ gf_library(modules
   lualibs/json.c
   lualibs/json_decode.c
   lualibs/json_encode.c
-  lualibs/json_scan.c
+  lualibs/json_number.c
   lualibs/lualibs.c
   lualibs/meter.c
   lualibs/msgpack.c

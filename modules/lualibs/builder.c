@@ -39,21 +39,25 @@ const char *gf_builder_add_until(struct gf_builder *builder, const char *from, c
     return found;
 }
 
-void gf_builder_add_number(struct gf_builder *builder, double number, int digits)
+size_t gf_builder_format_number(struct gf_builder *builder, char *to, double number, int digits)
 {
-    char *to = gf_builder_reserve(builder, GF_DOUBLE_TEXT_MAX);
     int64_t integer = gf_lualibs_to_i64(number);
 
     if ((double)integer == number && (integer != 0 || !signbit(number))) {
         size_t size = gf_i64_format(to, integer);
 
-        if (size <= (size_t)digits) {
-            builder->at += size;
-            return;
-        }
+        if (size <= (size_t)digits)
+            return size;
     }
-    builder->at += snprintf(to, GF_DOUBLE_TEXT_MAX, "%.*g", digits, number);
     gf_meter_add(&builder->meter, 4 * GF_METER_VALUE);
+    return (size_t)snprintf(to, GF_DOUBLE_TEXT_MAX, "%.*g", digits, number);
+}
+
+void gf_builder_add_number(struct gf_builder *builder, double number, int digits)
+{
+    char *to = gf_builder_reserve(builder, GF_DOUBLE_TEXT_MAX);
+
+    builder->at += gf_builder_format_number(builder, to, number, digits);
 }
 
 bool gf_builder_add_top(struct gf_builder *builder)

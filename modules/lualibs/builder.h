@@ -65,6 +65,8 @@ const char *gf_builder_add_until(struct gf_builder *builder, const char *from, c
 
 /* gf_builder_add_number - as "%.*g" prints it, with at most 14 `digits`. */
 void gf_builder_add_number(struct gf_builder *builder, double number, int digits);
+/* gf_builder_format_number - the same into GF_DOUBLE_TEXT_MAX bytes at `to`. Returns the size. */
+size_t gf_builder_format_number(struct gf_builder *builder, char *to, double number, int digits);
 
 /* gf_builder_add_top - add the string or number on top of the stack, and pop it. Returns false,
  * and does nothing, for other types. */

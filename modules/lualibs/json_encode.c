@@ -1,22 +1,20 @@
 /* cjson.encode: a Lua value as JSON. */
 #include <math.h>
 
+#include "core/list.h"
 #include "modules/lualibs/builder.h"
 #include "modules/lualibs/convert.h"
 #include "modules/lualibs/json.h"
-#include "protocol/json/escape.h"
-
-#define PIECE_SIZE 128 /* bytes of a string for which the worst case is reserved at once */
+#include "protocol/json/writer.h"
 
 struct encoder {
     lua_State *L;
     const int *settings;
     int depth;
-    struct gf_builder json;
-};
-
-static const bool needs_escape[256] = {
-    [0 ... 31] = true, ['"'] = true, ['/'] = true, ['\\'] = true, [127] = true,
+    struct gf_json_writer json;
+    struct gf_buf out; /* the builder's memory, as the writer sees it */
+    char number[GF_DOUBLE_TEXT_MAX];
+    struct gf_builder builder;
 };
 
 static void encode_value(struct encoder *encoder);
@@ -26,42 +24,44 @@ static void refuse(struct encoder *encoder, int index, const char *reason)
     luaL_error(encoder->L, "Cannot serialise %s: %s", luaL_typename(encoder->L, index), reason);
 }
 
-static void encode_string(struct encoder *encoder, int index)
+static void make_room(struct gf_json_writer *json, size_t size)
 {
-    struct gf_bytes text = gf_lualibs_check_bytes(encoder->L, index);
-    struct gf_builder *json = &encoder->json;
+    struct encoder *encoder = gf_container(json, struct encoder, json);
+    struct gf_builder *builder = &encoder->builder;
 
-    gf_builder_reserve(json, text.size);
-    gf_builder_add_byte(json, '"');
-    for (size_t done = 0; done < text.size; done += PIECE_SIZE) {
-        size_t size = text.size - done < PIECE_SIZE ? text.size - done : PIECE_SIZE;
-        char *to = gf_builder_reserve(json, size * GF_JSON_ESCAPE_SIZE_MAX);
-
-        for (size_t i = done; i < done + size; i++) {
-            if (__builtin_expect(needs_escape[(uint8_t)text.data[i]], 0))
-                to = gf_json_escape(to, text.data[i]);
-            else
-                *to++ = text.data[i];
-        }
-        json->at = to;
-        gf_meter_add(&json->meter, size);
-    }
-    gf_builder_add_byte(json, '"');
+    builder->at = builder->start + encoder->out.size;
+    gf_builder_reserve(builder, size);
+    encoder->out.data = builder->start;
+    encoder->out.capacity = builder->end - builder->start;
 }
 
-static void encode_number(struct encoder *encoder, int index)
+/* Room for a long string is made in one step, which leaves less garbage. */
+static inline struct gf_bytes string_text(struct encoder *encoder, int index)
+{
+    struct gf_bytes text = gf_lualibs_check_bytes(encoder->L, index);
+
+    if (text.size > encoder->out.capacity - encoder->out.size)
+        make_room(&encoder->json, text.size);
+    gf_meter_add(&encoder->builder.meter, text.size);
+    return text;
+}
+
+/* Valid until the next call. */
+static inline struct gf_bytes number_text(struct encoder *encoder, int index)
 {
     double number = lua_tonumber(encoder->L, index);
     int mode = isfinite(number) ? GF_JSON_ON : encoder->settings[GF_JSON_ENCODE_INVALID];
+    size_t size;
 
     if (mode == GF_JSON_OFF)
         refuse(encoder, index, "must not be NaN or Inf");
-    else if (mode == GF_JSON_AS_NULL)
-        gf_builder_add(&encoder->json, GF_BYTES("null"));
-    else if (isnan(number))
-        gf_builder_add(&encoder->json, GF_BYTES("nan")); /* never "-nan" */
-    else
-        gf_builder_add_number(&encoder->json, number, encoder->settings[GF_JSON_PRECISION]);
+    if (mode == GF_JSON_AS_NULL)
+        return GF_BYTES("null");
+    if (isnan(number))
+        return GF_BYTES("nan"); /* never "-nan" */
+    size = gf_builder_format_number(&encoder->builder, encoder->number, number,
+                                    encoder->settings[GF_JSON_PRECISION]);
+    return (struct gf_bytes){.data = encoder->number, .size = size};
 }
 
 /* The highest index of the table on top of the stack, or 0 if the table becomes an object. */
@@ -81,7 +81,7 @@ static int array_length(struct encoder *encoder)
         }
         length = index > length ? index : length;
         count++;
-        gf_meter_add(&encoder->json.meter, GF_METER_VALUE);
+        gf_meter_add(&encoder->builder.meter, GF_METER_VALUE);
     }
     if (ratio == 0 || length <= count * ratio || length <= encoder->settings[GF_JSON_SPARSE_SAFE])
         return length;
@@ -92,41 +92,35 @@ static int array_length(struct encoder *encoder)
 
 static void encode_array(struct encoder *encoder, int length)
 {
+    gf_json_write_begin(&encoder->json, '[');
     for (int i = 0; i < length; i++) {
-        gf_builder_add_byte(&encoder->json, i == 0 ? '[' : ',');
         lua_rawgeti(encoder->L, -1, i + 1);
         encode_value(encoder);
     }
-    gf_builder_add_byte(&encoder->json, ']');
+    gf_json_write_end(&encoder->json, ']');
 }
 
 static void encode_key(struct encoder *encoder, int index)
 {
     int type = lua_type(encoder->L, index);
 
-    if (type == LUA_TSTRING) {
-        encode_string(encoder, index);
-    } else if (type == LUA_TNUMBER) {
-        gf_builder_add_byte(&encoder->json, '"');
-        encode_number(encoder, index);
-        gf_builder_add_byte(&encoder->json, '"');
-    } else {
+    if (type == LUA_TSTRING)
+        gf_json_write_name(&encoder->json, string_text(encoder, index));
+    else if (type == LUA_TNUMBER)
+        gf_json_write_name(&encoder->json, number_text(encoder, index));
+    else
         refuse(encoder, index, "table key must be a number or string");
-    }
 }
 
 static void encode_object(struct encoder *encoder)
 {
-    gf_builder_add_byte(&encoder->json, '{');
+    gf_json_write_begin(&encoder->json, '{');
     lua_pushnil(encoder->L);
-    for (bool is_first = true; lua_next(encoder->L, -2); is_first = false) {
-        if (!is_first)
-            gf_builder_add_byte(&encoder->json, ',');
+    while (lua_next(encoder->L, -2)) {
         encode_key(encoder, -2);
-        gf_builder_add_byte(&encoder->json, ':');
         encode_value(encoder);
     }
-    gf_builder_add_byte(&encoder->json, '}');
+    gf_json_write_end(&encoder->json, '}');
 }
 
 static void encode_table(struct encoder *encoder)
@@ -149,22 +143,23 @@ static void encode_table(struct encoder *encoder)
 static void encode_value(struct encoder *encoder)
 {
     lua_State *L = encoder->L;
+    struct gf_json_writer *json = &encoder->json;
     int type = lua_type(L, -1);
 
     if (type == LUA_TSTRING)
-        encode_string(encoder, -1);
+        gf_json_write_string(json, string_text(encoder, -1));
     else if (type == LUA_TNUMBER)
-        encode_number(encoder, -1);
+        gf_json_write_literal(json, number_text(encoder, -1));
     else if (type == LUA_TTABLE)
         encode_table(encoder);
     else if (type == LUA_TBOOLEAN)
-        gf_builder_add(&encoder->json, lua_toboolean(L, -1) ? GF_BYTES("true") : GF_BYTES("false"));
+        gf_json_write_literal(json, lua_toboolean(L, -1) ? GF_BYTES("true") : GF_BYTES("false"));
     else if (type == LUA_TNIL || (type == LUA_TLIGHTUSERDATA && !lua_touserdata(L, -1)))
-        gf_builder_add(&encoder->json, GF_BYTES("null"));
+        gf_json_write_literal(json, GF_BYTES("null"));
     else
         refuse(encoder, -1, "type not supported");
     lua_pop(L, 1);
-    gf_meter_add(&encoder->json.meter, GF_METER_VALUE);
+    gf_meter_add(&encoder->builder.meter, GF_METER_VALUE);
 }
 
 void gf_json_encode(lua_State *L, const int *settings)
@@ -174,8 +169,16 @@ void gf_json_encode(lua_State *L, const int *settings)
     encoder.L = L;
     encoder.settings = settings;
     encoder.depth = 0;
-    gf_builder_init(&encoder.json, L);
+    gf_builder_init(&encoder.builder, L);
+    encoder.out =
+        (struct gf_buf){.data = encoder.builder.start, .capacity = GF_BUILDER_INLINE_SIZE};
+    encoder.json = (struct gf_json_writer){
+        .out = &encoder.out,
+        .make_room = make_room,
+        .pace = gf_lualibs_context_of(L)->pace,
+        .charset = GF_JSON_RAW,
+    };
     lua_pushvalue(L, 1);
     encode_value(&encoder);
-    gf_builder_push(&encoder.json);
+    gf_meter_push(&encoder.builder.meter, encoder.out.data, encoder.out.size);
 }

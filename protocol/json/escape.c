@@ -1,9 +1,8 @@
 /* See escape.h, RFC 8259 section 7, and RFC 3629 section 4. */
 #include "protocol/json/escape.h"
 
-#include <ctype.h>
-
-#define UNIT_SIZE 6 /* \u20ac */
+#define UNIT_SIZE 6  /* \u20ac */
+#define PAIR_SIZE 12 /* \ud83d\udc1f */
 #define HIGH_SURROGATE 0xd800
 #define LOW_SURROGATE 0xdc00
 #define SURROGATE_BITS 0x3ff
@@ -16,26 +15,28 @@ static int unit_parse(const char *at, size_t size)
     if (size < UNIT_SIZE || at[0] != '\\' || at[1] != 'u')
         return -1;
     for (int i = 2; i < UNIT_SIZE; i++) {
-        if (!isxdigit((uint8_t)at[i]))
+        unsigned digit = (unsigned)at[i] - '0';
+        unsigned letter = ((unsigned)at[i] | 0x20) - 'a';
+
+        if (digit > 9 && letter > 5)
             return -1;
-        unit = unit * 16 + (at[i] <= '9' ? at[i] - '0' : (at[i] | 0x20) - 'a' + 10);
+        unit = unit * 16 + (int)(digit <= 9 ? digit : letter + 10);
     }
     return unit;
 }
 
-static struct gf_json_character character_of(int code)
+static char *utf8_put(char *to, int code)
 {
     static const uint8_t leads[] = {0x00, 0xc0, 0xe0, 0xf0};
     int following = (code >= 0x80) + (code >= 0x800) + (code >= 0x10000);
-    struct gf_json_character character = {.size = 1};
 
-    character.bytes[0] = (char)(leads[following] | code >> 6 * following);
+    *to++ = (char)(leads[following] | code >> 6 * following);
     while (following-- > 0)
-        character.bytes[character.size++] = (char)(0x80 | (code >> 6 * following & 0x3f));
-    return character;
+        *to++ = (char)(0x80 | (code >> 6 * following & 0x3f));
+    return to;
 }
 
-static size_t units_parse(struct gf_bytes text, struct gf_json_character *ret_character)
+static size_t units_parse(struct gf_bytes text, char **to)
 {
     int code = unit_parse(text.data, text.size);
     int low;
@@ -43,18 +44,17 @@ static size_t units_parse(struct gf_bytes text, struct gf_json_character *ret_ch
     if (code < 0 || (code & ~SURROGATE_BITS) == LOW_SURROGATE)
         return 0;
     if ((code & ~SURROGATE_BITS) != HIGH_SURROGATE) {
-        *ret_character = character_of(code);
+        *to = utf8_put(*to, code);
         return UNIT_SIZE;
     }
     low = unit_parse(text.data + UNIT_SIZE, text.size - UNIT_SIZE);
     if ((low & ~SURROGATE_BITS) != LOW_SURROGATE)
         return 0;
-    *ret_character =
-        character_of(0x10000 + ((code & SURROGATE_BITS) << 10 | (low & SURROGATE_BITS)));
-    return GF_JSON_PAIR_SIZE;
+    *to = utf8_put(*to, 0x10000 + ((code & SURROGATE_BITS) << 10 | (low & SURROGATE_BITS)));
+    return PAIR_SIZE;
 }
 
-size_t gf_json_unescape(struct gf_bytes text, struct gf_json_character *ret_character)
+size_t gf_json_unescape(struct gf_bytes text, char **to)
 {
     static const uint8_t meanings[256] = {
         ['"'] = '"',  ['\\'] = '\\', ['/'] = '/',  ['b'] = '\b',
@@ -63,25 +63,30 @@ size_t gf_json_unescape(struct gf_bytes text, struct gf_json_character *ret_char
     uint8_t meaning = text.size >= 2 ? meanings[(uint8_t)text.data[1]] : 0;
 
     if (!meaning)
-        return units_parse(text, ret_character);
-    *ret_character = character_of(meaning);
+        return units_parse(text, to);
+    *(*to)++ = (char)meaning;
     return 2;
 }
 
 char *gf_json_escape(char *to, uint8_t byte)
 {
-    static const char digits[] = "0123456789abcdef";
     static const char letters[256] = {
         ['"'] = '"',  ['\\'] = '\\', ['/'] = '/',  ['\b'] = 'b',
         ['\f'] = 'f', ['\n'] = 'n',  ['\r'] = 'r', ['\t'] = 't',
     };
 
+    if (!letters[byte])
+        return gf_json_escape_code(to, byte);
     *to++ = '\\';
-    if (letters[byte]) {
-        *to++ = letters[byte];
-        return to;
-    }
-    to = mempcpy(to, "u00", 3);
+    *to++ = letters[byte];
+    return to;
+}
+
+char *gf_json_escape_code(char *to, uint8_t byte)
+{
+    static const char digits[] = "0123456789abcdef";
+
+    to = mempcpy(to, "\\u00", 4);
     *to++ = digits[byte >> 4];
     *to++ = digits[byte & 15];
     return to;

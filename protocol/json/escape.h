@@ -4,19 +4,17 @@
 #include "core/bytes.h"
 
 #define GF_JSON_ESCAPE_SIZE_MAX 6 /* \u001f */
-#define GF_JSON_PAIR_SIZE 12      /* \ud83d\udc1f, the longest escape that is read */
+#define GF_JSON_UTF8_SIZE_MAX 4
+#define GF_JSON_STEP_SIZE 16 /* bytes that take about as long as one element of a pace */
 
-struct gf_json_character {
-    char bytes[4]; /* UTF-8 */
-    uint8_t size;
-};
-
-/* gf_json_unescape - reads the escape at the start of `text`.
- * Returns its size; or 0 if it is malformed, or half of a surrogate pair. */
-size_t gf_json_unescape(struct gf_bytes text, struct gf_json_character *ret_character);
+/* gf_json_unescape - writes the escape at the start of `text` as UTF-8, and advances `*to`.
+ * Returns the escape's size; or 0 if it is malformed, or half of a surrogate pair. */
+size_t gf_json_unescape(struct gf_bytes text, char **to);
 
 /* gf_json_escape - writes the shortest escape of an ASCII character, and returns its end. */
 char *gf_json_escape(char *to, uint8_t byte);
+/* gf_json_escape_code - the same in the form \u00e9, for any byte. */
+char *gf_json_escape_code(char *to, uint8_t byte);
 
 /* gf_json_utf8_size - of the first character of `text`, which is not empty; 0: it is no UTF-8. */
 size_t gf_json_utf8_size(struct gf_bytes text);

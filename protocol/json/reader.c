@@ -1,176 +1,123 @@
-/* See reader.h. */
+/* The order in which tokens may come. See reader.h. */
 #include "protocol/json/reader.h"
 
 #include "core/text.h"
 #include "protocol/json/escape.h"
+#include "protocol/json/scan.h"
 
-enum state { AT_START, AFTER_BEGIN, AFTER_NAME, AFTER_VALUE, FAILED };
-
-static bool take_one_of(struct gf_bytes *rest, const char *set)
+static enum gf_json_token refuse(struct gf_json_reader *reader, enum gf_json_token found,
+                                 enum gf_json_expected expected)
 {
-    for (; *set && rest->size > 0; set++) {
-        if (*set == rest->data[0]) {
-            *rest = gf_text_skip(*rest, 1);
-            return true;
-        }
+    if (found != GF_JSON_INVALID) {
+        reader->rest.size += (size_t)(reader->rest.data - reader->start);
+        reader->rest.data = reader->start;
     }
-    return false;
+    reader->found = found;
+    reader->expected = expected;
+    reader->has_failed = true;
+    return GF_JSON_INVALID;
 }
 
-static bool take_all_of(struct gf_bytes *rest, const char *set)
+static bool *levels_of(struct gf_json_reader *reader)
 {
-    bool has_any = false;
-
-    while (take_one_of(rest, set))
-        has_any = true;
-    return has_any;
-}
-
-/* The space in front of the mark goes in any case. */
-static bool take_mark(struct gf_bytes *rest, const char *mark)
-{
-    take_all_of(rest, " \t\r\n");
-    return take_one_of(rest, mark);
-}
-
-static bool take_word(struct gf_bytes *rest, struct gf_bytes word)
-{
-    if (!gf_bytes_equal(gf_text_head(*rest, word.size), word))
-        return false;
-    *rest = gf_text_skip(*rest, word.size);
-    return true;
-}
-
-static bool take_number(struct gf_bytes *rest)
-{
-    static const char digits[] = "0123456789";
-
-    take_one_of(rest, "-");
-    if (!take_one_of(rest, "0") && !take_all_of(rest, digits))
-        return false;
-    if (take_one_of(rest, ".") && !take_all_of(rest, digits))
-        return false;
-    if (!take_one_of(rest, "eE"))
-        return true;
-    take_one_of(rest, "+-");
-    return take_all_of(rest, digits);
-}
-
-/* The opening quote is taken. */
-static enum gf_json_token string_read(struct gf_json_reader *reader)
-{
-    struct gf_bytes rest = reader->rest;
-    size_t saved_size = 0;
-
-    for (size_t size = 1; size > 0 && rest.size > 0 && rest.data[0] != '"';) {
-        uint8_t byte = (uint8_t)rest.data[0];
-
-        if (byte == '\\') {
-            struct gf_json_character character = {0};
-
-            size = gf_json_unescape(rest, &character);
-            saved_size += size - character.size;
-        } else {
-            size = byte < 0x80 ? byte >= ' ' : gf_json_utf8_size(rest);
-        }
-        rest = gf_text_skip(rest, size);
-    }
-    reader->text = gf_text_head(reader->rest, reader->rest.size - rest.size);
-    reader->size = reader->text.size - saved_size;
-    reader->rest = rest;
-    return take_one_of(&reader->rest, "\"") ? GF_JSON_STRING : GF_JSON_INVALID;
-}
-
-static enum gf_json_token literal_read(struct gf_json_reader *reader)
-{
-    struct gf_bytes *rest = &reader->rest;
-    enum gf_json_token token = GF_JSON_INVALID;
-
-    reader->text = *rest;
-    if (take_word(rest, GF_BYTES("true")) || take_word(rest, GF_BYTES("false")))
-        token = GF_JSON_BOOLEAN;
-    else if (take_word(rest, GF_BYTES("null")))
-        token = GF_JSON_NULL;
-    else if (take_number(rest))
-        token = GF_JSON_NUMBER;
-    reader->text.size -= rest->size;
-    reader->size = reader->text.size;
-    return token;
+    return reader->dialect ? reader->dialect->levels : reader->levels;
 }
 
 static enum gf_json_token level_begin(struct gf_json_reader *reader, enum gf_json_token token)
 {
-    if (reader->depth == GF_JSON_NESTING_MAX)
-        return GF_JSON_INVALID;
-    reader->is_object[reader->depth++] = token == GF_JSON_OBJECT_BEGIN;
-    reader->state = AFTER_BEGIN;
+    if (reader->depth == (reader->dialect ? reader->dialect->depth_max : GF_JSON_NESTING_MAX))
+        return refuse(reader, token, GF_JSON_EXPECT_VALUE);
+    levels_of(reader)[reader->depth++] = reader->is_in_object;
+    reader->is_in_object = token == GF_JSON_OBJECT_BEGIN;
+    reader->expected = GF_JSON_EXPECT_FIRST;
+    return token;
+}
+
+/* Reads the end of the array, the object or the text. */
+static enum gf_json_token end_read(struct gf_json_reader *reader)
+{
+    enum gf_json_token end = reader->is_in_object ? GF_JSON_OBJECT_END : GF_JSON_ARRAY_END;
+    enum gf_json_token token = gf_json_scan(reader);
+
+    if (token != (reader->depth > 0 ? end : GF_JSON_END))
+        return refuse(reader, token, GF_JSON_EXPECT_NEXT);
+    if (reader->depth > 0)
+        reader->is_in_object = levels_of(reader)[--reader->depth];
+    reader->expected = GF_JSON_EXPECT_NEXT;
     return token;
 }
 
 static enum gf_json_token value_read(struct gf_json_reader *reader)
 {
-    reader->state = AFTER_VALUE;
-    if (take_mark(&reader->rest, "\""))
-        return string_read(reader);
-    if (take_one_of(&reader->rest, "["))
-        return level_begin(reader, GF_JSON_ARRAY_BEGIN);
-    if (take_one_of(&reader->rest, "{"))
-        return level_begin(reader, GF_JSON_OBJECT_BEGIN);
-    return literal_read(reader);
+    enum gf_json_token token = gf_json_scan(reader);
+
+    reader->expected = GF_JSON_EXPECT_NEXT;
+    if (token >= GF_JSON_STRING)
+        return token;
+    if (token == GF_JSON_OBJECT_BEGIN || token == GF_JSON_ARRAY_BEGIN)
+        return level_begin(reader, token);
+    return refuse(reader, token, GF_JSON_EXPECT_VALUE);
 }
 
-/* The next element of an array, the next name of an object, or the end of either. */
-static enum gf_json_token member_read(struct gf_json_reader *reader)
+static enum gf_json_token name_read(struct gf_json_reader *reader)
 {
-    bool is_object = reader->is_object[reader->depth - 1];
+    enum gf_json_token token = gf_json_scan(reader);
 
-    if (take_mark(&reader->rest, is_object ? "}" : "]")) {
-        reader->depth--;
-        reader->state = AFTER_VALUE;
-        return is_object ? GF_JSON_OBJECT_END : GF_JSON_ARRAY_END;
-    }
-    if (reader->state == AFTER_VALUE && !take_one_of(&reader->rest, ","))
-        return GF_JSON_INVALID;
-    if (!is_object)
-        return value_read(reader);
-    reader->state = AFTER_NAME;
-    return take_mark(&reader->rest, "\"") ? string_read(reader) : GF_JSON_INVALID;
+    reader->expected = GF_JSON_EXPECT_COLON;
+    return token == GF_JSON_STRING ? token : refuse(reader, token, GF_JSON_EXPECT_NAME);
 }
 
-static enum gf_json_token token_read(struct gf_json_reader *reader)
+static inline bool take_mark(struct gf_json_reader *reader, char mark)
 {
-    if (reader->state == AT_START)
-        return value_read(reader);
-    if (reader->state == AFTER_NAME)
-        return take_mark(&reader->rest, ":") ? value_read(reader) : GF_JSON_INVALID;
-    if (reader->depth > 0)
-        return member_read(reader);
-    take_mark(&reader->rest, "");
-    return reader->rest.size == 0 ? GF_JSON_END : GF_JSON_INVALID;
+    if (gf_json_peek(reader) != mark)
+        return false;
+    reader->rest = gf_text_skip(reader->rest, 1);
+    return true;
 }
 
 enum gf_json_token gf_json_read(struct gf_json_reader *reader)
 {
-    enum gf_json_token token = reader->state == FAILED ? GF_JSON_INVALID : token_read(reader);
+    if (reader->has_failed)
+        return GF_JSON_INVALID;
+    if (reader->expected == GF_JSON_EXPECT_NEXT) {
+        if (reader->depth == 0 || !take_mark(reader, ','))
+            return end_read(reader);
+    } else if (reader->expected == GF_JSON_EXPECT_COLON) {
+        if (take_mark(reader, ':'))
+            return value_read(reader);
+        return refuse(reader, gf_json_scan(reader), GF_JSON_EXPECT_COLON);
+    } else if (reader->expected == GF_JSON_EXPECT_FIRST) {
+        if (gf_json_peek(reader) == (reader->is_in_object ? '}' : ']'))
+            return end_read(reader);
+    }
+    return reader->is_in_object ? name_read(reader) : value_read(reader);
+}
 
-    if (token == GF_JSON_INVALID)
-        reader->state = FAILED;
-    return token;
+/* Copies the characters that begin in the first piece of `rest`, and returns the copy's end. */
+static char *piece_copy(struct gf_bytes *rest, char *to)
+{
+    struct gf_bytes text = *rest;
+    size_t limit = gf_text_head(text, GF_JSON_PIECE_SIZE).size;
+    size_t at = 0;
+
+    while (at < limit) {
+        const char *escape = memchr(text.data + at, '\\', limit - at);
+        size_t plain_size = (escape ? (size_t)(escape - text.data) : limit) - at;
+
+        to = mempcpy(to, text.data + at, plain_size);
+        at += plain_size;
+        while (at < limit && text.data[at] == '\\')
+            at += gf_json_unescape(gf_text_skip(text, at), &to);
+    }
+    *rest = gf_text_skip(text, at);
+    return to;
 }
 
 void gf_json_read_copy(const struct gf_json_reader *reader, char *to)
 {
     struct gf_bytes rest = reader->text;
-    const char *escape;
 
-    while ((escape = memchr(rest.data, '\\', rest.size))) {
-        struct gf_json_character character = {0};
-        size_t plain_size = (size_t)(escape - rest.data);
-
-        to = mempcpy(to, rest.data, plain_size);
-        rest = gf_text_skip(rest, plain_size);
-        rest = gf_text_skip(rest, gf_json_unescape(rest, &character));
-        to = mempcpy(to, character.bytes, character.size);
-    }
-    memcpy(to, rest.data, rest.size);
+    GF_ASSERT(!reader->has_failed);
+    for (to = piece_copy(&rest, to); rest.size > 0; to = piece_copy(&rest, to))
+        gf_pace_step(reader->pace, GF_JSON_PIECE_STEPS);
 }

@@ -9,11 +9,10 @@
 static inline void json_copy_string(const struct gf_json_reader *reader,
                                     struct gf_json_writer *json)
 {
-    const struct gf_buf *out = json->out;
     char *text = gf_alloc(GF_MEMORY_OTHER, reader->size + 1);
 
     gf_json_read_copy(reader, text + 1); /* so that a byte too many is outside the block */
-    if (out->size > 0 && reader->is_object[reader->depth - 1] && out->data[out->size - 1] != ':')
+    if (reader->expected == GF_JSON_EXPECT_COLON)
         gf_json_write_name(json, (struct gf_bytes){text + 1, reader->size});
     else
         gf_json_write_string(json, (struct gf_bytes){text + 1, reader->size});

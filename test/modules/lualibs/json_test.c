@@ -57,6 +57,22 @@ Test(lualibs_json, a_mistake_is_reported_with_its_place)
     expect("cjson.decode('1\\0')", "JSON parser does not support UTF-16 or UTF-32");
 }
 
+Test(lualibs_json, strings_hold_any_byte_but_zero_which_ends_the_text)
+{
+    expect("return hex(cjson.decode('\"\\1\\n\\255\"')), hex(cjson.encode('\\255'))",
+           "010aff 22ff22");
+    expect("return cjson.decode('[1]\\0]')", "{1=1}");
+    expect("cjson.decode('\"a\\0\"')",
+           "Expected value but found unexpected end of string at character 3");
+}
+
+Test(lualibs_json, arrays_and_objects_nest_deeper_than_in_rest)
+{
+    expect("local text = ('[{\"a\":'):rep(500) .. 1 .. ('},2]'):rep(500) "
+           "return cjson.encode(cjson.decode(text)) == text",
+           "true");
+}
+
 Test(lualibs_json, deep_nesting_is_an_error)
 {
     expect("local t = {} t[1] = t cjson.encode(t)", "Cannot serialise, excessive nesting (1001)");
