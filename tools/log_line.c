@@ -7,6 +7,7 @@
 #include "core/assert.h"
 #include "modules/keyspace/payload.h"
 #include "modules/keyspace/uses.h"
+#include "protocol/json/writer.h"
 #include "raft/group.h"
 #include "shards/settings/secret.h"
 #include "shards/settings/settings.h"
@@ -229,93 +230,150 @@ static const char *line_type(const struct log_line *line)
     return records[line->record->type];
 }
 
-static void seen_print_json(const struct gf_entry_seen *seen)
+static void string_write(struct gf_json_writer *json, const char *name, struct gf_bytes text)
 {
-    printf(",\"time_ms\":%" PRIu64 ",\"db\":%" PRIu32, seen->now_ms, seen->db);
+    gf_json_write_name(json, gf_bytes_of(name));
+    gf_json_write_string(json, text);
 }
 
-static void command_print_json(const struct gf_entry_reader *entry)
+static void number_write(struct gf_json_writer *json, const char *name, uint64_t number)
 {
-    seen_print_json(&entry->seen);
-    for (uint32_t i = 0; i < entry->words_count; i++) {
-        printf(i > 0 ? "," : ",\"words\":[");
-        print_json(word_shown(entry, i));
-    }
-    putchar(']');
+    char text[GF_I64_TEXT_MAX];
+
+    gf_json_write_name(json, gf_bytes_of(name));
+    gf_json_write_literal(json, gf_bytes_of_u64(text, number));
 }
 
-static void bytes_print_json(const struct gf_entry_value *value, const struct gf_type *const *types)
+static void flag_write(struct gf_json_writer *json, const char *name, bool flag)
+{
+    gf_json_write_name(json, gf_bytes_of(name));
+    gf_json_write_literal(json, gf_bytes_of(flag ? "true" : "false"));
+}
+
+static void id_write(struct gf_json_writer *json, const char *name, uint64_t id)
+{
+    char text[2 * sizeof(id) + 1];
+
+    snprintf(text, sizeof(text), "%016" PRIx64, id);
+    string_write(json, name, gf_bytes_of(text));
+}
+
+static void seen_write(struct gf_json_writer *json, const struct gf_entry_seen *seen)
+{
+    number_write(json, "time_ms", seen->now_ms);
+    number_write(json, "db", seen->db);
+}
+
+static void command_write(struct gf_json_writer *json, const struct gf_entry_reader *entry)
+{
+    seen_write(json, &entry->seen);
+    gf_json_write_name(json, GF_BYTES("words"));
+    gf_json_write_begin(json, '[');
+    for (uint32_t i = 0; i < entry->words_count; i++)
+        gf_json_write_string(json, word_shown(entry, i));
+    gf_json_write_end(json, ']');
+}
+
+static void bytes_write(struct gf_json_writer *json, const struct gf_entry_value *value,
+                        const struct gf_type *const *types)
 {
     if (value->draft != 0)
-        printf(",\"draft\":\"%016" PRIx64 "\"", value->draft);
+        id_write(json, "draft", value->draft);
     if (value->draft != 0 && value->bytes.size == 0)
         return;
-    printf(",\"holds\":");
-    print_json(gf_payload_type_name(types, value->bytes));
-    printf(",\"size\":%zu", value->bytes.size);
-    if (value->is_piece)
-        printf(",\"first_piece\":%s,\"last_piece\":%s", value->is_first ? "true" : "false",
-               value->is_last ? "true" : "false");
+    string_write(json, "holds", gf_payload_type_name(types, value->bytes));
+    number_write(json, "size", value->bytes.size);
+    if (value->is_piece) {
+        flag_write(json, "first_piece", value->is_first);
+        flag_write(json, "last_piece", value->is_last);
+    }
 }
 
-static void value_print_json(const struct gf_entry_reader *entry,
-                             const struct gf_type *const *types)
+static void value_write(struct gf_json_writer *json, const struct gf_entry_reader *entry,
+                        const struct gf_type *const *types)
 {
-    seen_print_json(&entry->seen);
-    printf(",\"key\":");
-    print_json(entry->value.key);
-    bytes_print_json(&entry->value, types);
-    printf(",\"expire_ms\":%" PRIu64, entry->value.expire_ms);
+    seen_write(json, &entry->seen);
+    string_write(json, "key", entry->value.key);
+    bytes_write(json, &entry->value, types);
+    number_write(json, "expire_ms", entry->value.expire_ms);
 }
 
-static void joint_print_json(const struct gf_entry_joint *joint)
+static void joint_write(struct gf_json_writer *json, const struct gf_entry_joint *joint)
 {
-    printf(",\"joint\":\"%016" PRIx64 "\",\"partitions\":[", joint->number);
+    char text[GF_I64_TEXT_MAX];
+
+    id_write(json, "joint", joint->number);
+    gf_json_write_name(json, GF_BYTES("partitions"));
+    gf_json_write_begin(json, '[');
     for (uint32_t i = 0; i < joint->partitions_count; i++)
-        printf("%s%u", i > 0 ? "," : "", joint->partitions[i]);
-    putchar(']');
+        gf_json_write_literal(json, gf_bytes_of_u64(text, joint->partitions[i]));
+    gf_json_write_end(json, ']');
 }
 
-static void entry_print_json(const struct log_line *line, const struct gf_type *const *types)
+static void walk_write(struct gf_json_writer *json, const struct gf_entry_reader *entry)
+{
+    number_write(json, "db", entry->walk.db);
+    number_write(json, "cursor", entry->walk.cursor);
+}
+
+static void entry_write(struct gf_json_writer *json, const struct log_line *line,
+                        const struct gf_type *const *types)
 {
     const struct gf_entry_reader *entry = line->entry;
 
     if (line->joint != 0)
-        printf(",\"joint\":\"%016" PRIx64 "\"", line->joint);
+        id_write(json, "joint", line->joint);
     if (line->what == GF_ENTRY_RAN)
-        command_print_json(entry);
+        command_write(json, entry);
     else if (line->what == GF_ENTRY_VALUE)
-        value_print_json(entry, types);
+        value_write(json, entry, types);
     else if (line->what == GF_ENTRY_DRAFT)
-        bytes_print_json(&entry->value, types);
+        bytes_write(json, &entry->value, types);
     else if (line->what == GF_ENTRY_EXPIRED)
-        printf(",\"until_ms\":%" PRIu64, entry->seen.now_ms);
+        number_write(json, "until_ms", entry->seen.now_ms);
     else if (line->what == GF_ENTRY_CLOCK)
-        printf(",\"until_ms\":%" PRIu64, entry->epoch);
+        number_write(json, "until_ms", entry->epoch);
     else if (line->what == GF_ENTRY_JOINT)
-        joint_print_json(&entry->joint);
+        joint_write(json, &entry->joint);
     else if (line->what == GF_ENTRY_DONE || line->what == GF_ENTRY_ABORT ||
              line->what == GF_ENTRY_FORGET)
-        printf(",\"joint\":\"%016" PRIx64 "\"", entry->joint.number);
+        id_write(json, "joint", entry->joint.number);
     else if (line->what == GF_ENTRY_EPOCH || line->what == GF_ENTRY_SAFE ||
              line->what == GF_ENTRY_VOID)
-        printf(",\"epoch\":%" PRIu64, entry->epoch);
+        number_write(json, "epoch", entry->epoch);
     else if (line->what == GF_ENTRY_WALKED)
-        printf(",\"db\":%" PRIu32 ",\"cursor\":%" PRIu64, entry->walk.db, entry->walk.cursor);
+        walk_write(json, entry);
+}
+
+/* Makes room by printing what the writer holds. */
+static void json_flush(struct gf_json_writer *json, size_t size)
+{
+    GF_ASSERT(size <= json->out->capacity);
+    fwrite(json->out->data, 1, json->out->size, stdout);
+    json->out->size = 0;
 }
 
 void log_line_print_json(const struct log_line *line, const struct gf_type *const *types)
 {
     const struct gf_record *record = line->record;
+    char room[4096];
+    struct gf_buf out = {.data = room, .capacity = sizeof(room)};
+    struct gf_json_writer json = {.out = &out, .make_room = json_flush, .charset = GF_JSON_LATIN1};
 
-    printf("{\"core\":%" PRIu32 ",\"segment\":%" PRIu64 ",\"frame\":%" PRIu64 ",\"partition\":%u",
-           line->core, line->segment, line->frame, record->group);
+    gf_json_write_begin(&json, '{');
+    number_write(&json, "core", line->core);
+    number_write(&json, "segment", line->segment);
+    number_write(&json, "frame", line->frame);
+    number_write(&json, "partition", record->group);
     if (record->type == GF_RECORD_HARDSTATE)
-        printf(",\"vote\":\"%016" PRIx64 "\"", record->index);
+        id_write(&json, "vote", record->index);
     else
-        printf(",\"index\":%" PRIu64, record->index);
-    printf(",\"term\":%" PRIu64 ",\"type\":\"%s\"", record->term, line_type(line));
+        number_write(&json, "index", record->index);
+    number_write(&json, "term", record->term);
+    string_write(&json, "type", gf_bytes_of(line_type(line)));
     if (line->entry)
-        entry_print_json(line, types);
-    puts("}");
+        entry_write(&json, line, types);
+    gf_json_write_end(&json, '}');
+    json_flush(&json, 0);
+    putchar('\n');
 }

@@ -37,22 +37,6 @@ void print_word(struct gf_bytes word)
         printf("... (%zu bytes)", word.size);
 }
 
-void print_json(struct gf_bytes word)
-{
-    putchar('"');
-    for (size_t i = 0; i < word.size; i++) {
-        char byte = word.data[i];
-
-        if (byte == '"' || byte == '\\')
-            printf("\\%c", byte);
-        else if (byte >= ' ' && byte < 127)
-            putchar(byte);
-        else
-            printf("\\u%04x", (uint8_t)byte);
-    }
-    putchar('"');
-}
-
 void print_time(uint64_t time_ms)
 {
     time_t seconds = (time_t)(time_ms / 1000);

@@ -8,8 +8,5 @@
 /* print_word - in quotes, as redis-cli writes it; of a long one the beginning, and its size. */
 void print_word(struct gf_bytes word);
 
-/* print_json - a string of JSON, all of it: each byte is the character of that number. */
-void print_json(struct gf_bytes word);
-
 /* print_time - Unix time as 2026-01-31 23:59:59.999, in UTC. */
 void print_time(uint64_t time_ms);
