@@ -39,6 +39,7 @@ class Packages(unittest.TestCase):
         tree, disk, log = (self.folder / name for name in ("tree", "disk", "log"))
         run(ROOT / "tools/deb/tree", release, tree,
             "--include=systemd-sysv,dbus,procps,redis-tools,linux-image-cloud-amd64",
+            "--include=curl,openssl,logrotate",
             f"--customize-hook=upload {self.package(release, 'amd64')} /gofish.deb",
             INSIDE + 'apt-get -qy satisfy "$(dpkg-deb -f "$1/gofish.deb" Depends)"',
             f"--customize-hook=copy-in {SCRIPTS}/life_cycle /", env={**os.environ, "INITRD": "No"})
