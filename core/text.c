@@ -32,6 +32,17 @@ bool gf_text_has_any(struct gf_bytes text, struct gf_bytes set)
     return false;
 }
 
+int gf_text_hex_value(char digit)
+{
+    if (digit >= '0' && digit <= '9')
+        return digit - '0';
+    if (digit >= 'a' && digit <= 'f')
+        return digit - 'a' + 10;
+    if (digit >= 'A' && digit <= 'F')
+        return digit - 'A' + 10;
+    return -1;
+}
+
 void gf_text_format(struct gf_buf *buf, const char *format, ...)
 {
     va_list arguments;

@@ -29,6 +29,9 @@ struct gf_bytes gf_text_cut(struct gf_bytes *rest, char separator);
 /* gf_text_has_any - one of the bytes of `set` is in the text. */
 bool gf_text_has_any(struct gf_bytes text, struct gf_bytes set);
 
+/* gf_text_hex_value - of a digit in either case: 0 .. 15; or -1. */
+int gf_text_hex_value(char digit);
+
 /* gf_text_format - appends, like gf_buf_add. */
 void gf_text_format(struct gf_buf *buf, const char *format, ...)
     __attribute__((format(printf, 2, 3)));

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "core/assert.h"
+#include "core/text.h"
 #include "protocol/parser.h"
 
 struct splitter {
@@ -21,18 +22,6 @@ static bool is_space(char c)
 static bool ends_word(char c)
 {
     return c == ' ' || c == '\t' || c == '\r' || c == '\n';
-}
-
-/* hex_value - 0 .. 15, or -1. */
-static int hex_value(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    if (c >= 'A' && c <= 'F')
-        return c - 'A' + 10;
-    return -1;
 }
 
 static char escape_value(char c)
@@ -58,8 +47,8 @@ static void split_escape(struct splitter *s)
 {
     const char *p = s->from + 1;
 
-    if (s->end - p >= 3 && p[0] == 'x' && hex_value(p[1]) >= 0 && hex_value(p[2]) >= 0) {
-        *s->to++ = (char)(hex_value(p[1]) * 16 + hex_value(p[2]));
+    if (s->end - p >= 3 && p[0] == 'x' && gf_text_hex_value(p[1]) >= 0 && gf_text_hex_value(p[2]) >= 0) {
+        *s->to++ = (char)(gf_text_hex_value(p[1]) * 16 + gf_text_hex_value(p[2]));
         s->from += 4;
         return;
     }

@@ -120,11 +120,6 @@ void gf_http_rest_ask_transaction(struct gf_http_call *call)
 
 /* ---- the URL --------------------------------------------------------------------------------- */
 
-static int hex_value(char digit)
-{
-    return digit <= '9' ? digit - '0' : (digit | 0x20) - 'a' + 10;
-}
-
 /* `plus` is what a + stands for. As in browsers, a % without two hex digits stands for itself. */
 static void word_decode(struct gf_http_call *call, struct gf_bytes text, char plus)
 {
@@ -133,7 +128,7 @@ static void word_decode(struct gf_http_call *call, struct gf_bytes text, char pl
 
     for (const char *at = text.data, *end = at + text.size; at < end; at++) {
         if (*at == '%' && end - at > 2 && isxdigit((uint8_t)at[1]) && isxdigit((uint8_t)at[2])) {
-            word[size++] = (char)(hex_value(at[1]) << 4 | hex_value(at[2]));
+            word[size++] = (char)(gf_text_hex_value(at[1]) * 16 + gf_text_hex_value(at[2]));
             at += 2;
         } else {
             word[size++] = (char)(*at == '+' ? plus : *at);
