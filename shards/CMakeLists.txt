@@ -14,6 +14,7 @@ gf_library(shards
   http/console.c
   http/events.c
   http/guard.c
+  http/login.c
   http/request.c
   http/response.c
   http/rest.c

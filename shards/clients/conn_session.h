@@ -46,6 +46,7 @@ struct gf_session {
     bool on_sentinel_port;    /* to this client, the node is a Sentinel */
     bool on_balancer_port;    /* to this client, the node is the master */
     bool on_http_port;        /* its driver translates HTTP (http/); it stays on its core */
+    bool runs_own_commands;   /* ... and sends fixed ones now, which no renaming affects */
     bool from_peer;           /* another node of the cluster opened it (peers/dial.h)    */
     bool is_circuit;          /* ... as a circuit of a relay, without a socket (relay/) */
     bool read_only;           /* READONLY: a follower may answer its reads               */

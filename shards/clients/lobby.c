@@ -92,6 +92,15 @@ static bool begins_with_health(struct gf_bytes bytes)
     return false;
 }
 
+void gf_lobby_decide(struct gf_conn *conn, bool is_probe)
+{
+    GF_ASSERT(conn->lobby_state == GF_LOBBY_WAITING);
+    if (is_probe && !gf_auth_keeps_out(conn))
+        conn_enqueue(conn, GF_LOBBY_PROBE);
+    else
+        conn_refuse(conn);
+}
+
 void gf_lobby_recv_done(struct gf_op *op, int result)
 {
     struct gf_conn *conn = gf_container(op, struct gf_conn, recv.op);
@@ -99,10 +108,7 @@ void gf_lobby_recv_done(struct gf_op *op, int result)
     if (conn->lobby_state == GF_LOBBY_WAITING) {
         struct gf_bytes bytes = {.data = conn->recv.data, .size = result > 0 ? (size_t)result : 0};
 
-        if (conn->in.size == 0 && begins_with_health(bytes) && !gf_auth_keeps_out(conn))
-            conn_enqueue(conn, GF_LOBBY_PROBE);
-        else
-            conn_refuse(conn);
+        gf_lobby_decide(conn, conn->in.size == 0 && begins_with_health(bytes));
     }
     op->done = conn->worker->conn_hooks->received;
     op->done(op, result);

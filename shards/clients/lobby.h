@@ -8,6 +8,7 @@
  *        v or too many newer connections             |
  *     REFUSED <--------------------------------------'
  *
+ * On http-port, every request that needs no token counts as a probe.
  * A peer's hello never arrives here: peers/door.c takes the connection away.
  */
 #pragma once
@@ -53,6 +54,9 @@ void gf_lobby_remove(struct gf_conn *conn);
 
 /* gf_lobby_expire - refuses the connections that have been silent for this long. */
 void gf_lobby_expire(struct gf_worker *worker, uint64_t patience_ns);
+
+/* gf_lobby_decide - a waiting connection has made its first request. */
+void gf_lobby_decide(struct gf_conn *conn, bool is_probe);
 
 /* gf_lobby_recv_done - gets the first bytes of a connection, and passes them on. */
 void gf_lobby_recv_done(struct gf_op *op, int result);

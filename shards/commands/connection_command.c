@@ -1,4 +1,6 @@
 /* The basic commands of a connection: PING, ECHO, SELECT, RESET, QUIT. */
+#include "shards/commands/connection_command.h"
+
 #include "core/assert.h"
 #include "modules/trait.h"
 #include "shards/clients/auth.h"
@@ -44,12 +46,8 @@ static void select_db(struct gf_exec *x)
     gf_reply_ok(x->reply);
 }
 
-/* Everything but what the client is (its library) and its id. */
-static void reset(struct gf_exec *x)
+void gf_connection_reset(struct gf_conn *conn)
 {
-    struct gf_session_exec *session = gf_session_of(x);
-    struct gf_conn *conn = session->conn;
-
     gf_monitor_remove(conn);
     gf_pubsub_leave(conn);
     gf_tracking_off(conn);
@@ -69,6 +67,11 @@ static void reset(struct gf_exec *x)
     gf_client_set_text(&conn->session.name, GF_BYTES(""));
     gf_conn_set_resp(conn, 2);
     gf_auth_reset(conn);
+}
+
+static void reset(struct gf_exec *x)
+{
+    gf_connection_reset(gf_session_of(x)->conn);
     gf_reply_status(x->reply, GF_BYTES("RESET"));
 }
 

@@ -3,21 +3,22 @@
 
 #include "core/alloc.h"
 #include "core/text.h"
-#include "shards/clients/auth.h"
 #include "shards/clients/conn_log.h"
-#include "shards/clients/permit.h"
 #include "shards/http/bridge.h"
 #include "shards/http/guard.h"
+#include "shards/http/login.h"
 #include "shards/http/result.h"
 #include "shards/http/socket.h"
 #include "shards/worker.h"
 
 #define HEAD_PATIENCE_S 10u
 #define LAST_PATIENCE_S 5u
+#define LOGIN_RETRY_NS 1000000u
 
 enum state {
     HEAD,   /* waits for the head of a request */
-    LOGIN,  /* waits for the replies that prepare the session */
+    LOGIN,  /* waits until the connection is done with the last request */
+    BEGIN,  /* waits for the reply to MULTI, if the route has one */
     BODY,   /* waits for the rest of the request */
     RUN,    /* waits for the replies to the route's commands */
     STREAM, /* passes events on, until either side closes */
@@ -28,12 +29,11 @@ struct client {
     struct gf_http_socket socket;
     struct gf_http_bridge bridge;
     struct gf_http_call call;
+    struct gf_http_login login;
     enum state state;
     bool needs_tls;
-    bool needs_reset; /* an earlier request may have left something in the session */
-    bool is_trusted;  /* the server's own commands are running */
     bool is_overdue;
-    struct gf_timer timer; /* limits HEAD, BODY and LAST */
+    struct gf_timer timer; /* limits HEAD, BODY and LAST; repeats LOGIN */
     struct gf_op wake;
 };
 
@@ -143,20 +143,6 @@ static void head_expect(struct client *client)
     client_enter(client, HEAD, timeout_s < HEAD_PATIENCE_S ? timeout_s : HEAD_PATIENCE_S);
 }
 
-/* A proxy may send the requests of several users over one connection, so each logs in anew.
- * The commands must wait for these replies: after a refused MULTI, they would run singly. */
-static void login_ask(struct client *client)
-{
-    struct gf_http_call *call = &client->call;
-
-    if (client->needs_reset)
-        gf_http_batch_add_command(&call->batch, "RESET");
-    if (call->route->audience == GF_HTTP_FOR_USERS)
-        gf_http_guard_add_login(call);
-    if (call->route->is_transaction)
-        gf_http_batch_add_command(&call->batch, "MULTI");
-}
-
 static void head_step(struct client *client)
 {
     struct gf_http_call *call = &client->call;
@@ -166,14 +152,37 @@ static void head_step(struct client *client)
     if (!client_read(client))
         return;
     gf_http_route_choose(call);
-    if (call->route) {
+    if (call->route)
         gf_http_guard_check(call, client->bridge.conn, client->needs_tls && !client->socket.tls);
-        login_ask(client);
-    }
     client_submit(client, LOGIN);
 }
 
 static void login_step(struct client *client)
+{
+    struct gf_http_call *call = &client->call;
+    struct gf_conn *conn = client->bridge.conn;
+    bool needs_user = call->route->audience == GF_HTTP_FOR_USERS;
+
+    if (conn->lobby_state == GF_LOBBY_WAITING)
+        gf_lobby_decide(conn, !needs_user);
+    if (!gf_conn_is_open(conn))
+        return;
+    if (!gf_http_login_renew(&client->login, conn)) {
+        gf_timer_start(client->bridge.core, &client->timer, LOGIN_RETRY_NS);
+        return;
+    }
+    if (needs_user && !gf_http_login_as_user(&client->login, conn, client->socket.tls,
+                                             gf_http_guard_token(&call->request))) {
+        gf_http_response_fail(&call->response, 401, gf_bytes_of(gf_message_text(GF_MSG_WRONGPASS)));
+        call->response.closes = true;
+    }
+    if (call->route->is_transaction)
+        gf_http_batch_add_command(&call->batch, "MULTI");
+    client_submit(client, BEGIN);
+}
+
+/* After a refused MULTI, the commands would run singly. */
+static void begin_step(struct client *client)
 {
     struct gf_http_call *call = &client->call;
     struct gf_buf head = {0};
@@ -189,28 +198,11 @@ static void login_step(struct client *client)
     if (client->bridge.owed_count > 0)
         return;
     gf_http_bridge_consume(&client->bridge);
-    client->needs_reset = call->route->is_transaction;
     client_enter(client, BODY, call->worker->settings.client_request_timeout);
     if (gf_bytes_is(call->request.fields[GF_HTTP_EXPECT], "100-continue")) {
         gf_buf_add_text(&head, "HTTP/1.1 100 Continue\r\n\r\n");
         gf_http_socket_send(&client->socket, &head, &call->response.body);
     }
-}
-
-/* For the server's own commands. No command of a client follows without AUTH. */
-static void session_trust(struct client *client)
-{
-    gf_permit_bind(client->bridge.conn, GF_USER_UNCHECKED);
-    client->bridge.conn->attention &= ~(uint32_t)GF_ATTENTION_AUTH;
-    client->bridge.conn->session.authenticated = true;
-    client->bridge.conn->session.is_provisional = false;
-    client->is_trusted = true;
-}
-
-static void session_distrust(struct client *client)
-{
-    gf_auth_reset(client->bridge.conn);
-    client->is_trusted = false;
 }
 
 static void body_step(struct client *client)
@@ -225,10 +217,10 @@ static void body_step(struct client *client)
     if (route->ask)
         route->ask(call);
     gf_buf_deinit(&call->request.body);
-    client->needs_reset |= call->changes_session;
+    client->login.needs_reset = route->is_transaction || call->changes_session;
     client_submit(client, RUN);
     if (route->audience != GF_HTTP_FOR_USERS && client->bridge.owed_count > 0)
-        session_trust(client);
+        gf_http_login_as_server(client->bridge.conn);
 }
 
 /* Returns false: the replies do not fit. */
@@ -251,8 +243,7 @@ static void run_step(struct client *client)
 
     if (client->bridge.owed_count > 0)
         return;
-    if (client->is_trusted)
-        session_distrust(client);
+    gf_http_login_end_as_server(client->bridge.conn);
     if (route->type)
         response->type = route->type;
     if (!route_answer(client))
@@ -315,7 +306,7 @@ static bool lobby_refuses(struct client *client)
 static void client_advance(struct client *client)
 {
     static void (*const steps[])(struct client * client) = {
-        [HEAD] = head_step, [LOGIN] = login_step,   [BODY] = body_step,
+        [HEAD] = head_step, [LOGIN] = login_step,   [BEGIN] = begin_step, [BODY] = body_step,
         [RUN] = run_step,   [STREAM] = stream_step, [LAST] = last_step,
     };
 

@@ -1,13 +1,11 @@
 /* One client of http-port: its requests, one after the other.
  *
- *     HEAD --> LOGIN --> BODY --> RUN --+--> HEAD
- *                                       +--> STREAM
- *                                       '--> LAST
+ *     HEAD --> LOGIN --> BEGIN --> BODY --> RUN --> HEAD, STREAM or LAST
  *
- * Happy path: the head is read and judged, and AUTH runs. Only then is the body read. The route's
+ * Happy path: the head is judged, and its user logs in. Only then is the body read. The route's
  * commands run, and their replies become the response. Nothing goes on while that is being sent.
  *
- * Failure: each of the first four states may respond with an error. If the request is not whole
+ * Failure: each of the states up to RUN may respond with an error. If the request is not whole
  * then, its rest is dropped for a while: a close with unread input could destroy the response.
  *
  * On close: every close is that of the connection (clients/conn.h), and the client ends with it.

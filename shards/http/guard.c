@@ -59,12 +59,18 @@ static const char *why_forbidden(struct gf_http_call *call, bool lacks_tls)
     return settings->http_commands ? NULL : "DENIED http-commands is off";
 }
 
-/* Empty: there is none. */
-static struct gf_bytes token_of(const struct gf_http_request *request)
+struct gf_bytes gf_http_guard_token(const struct gf_http_request *request)
 {
     struct gf_bytes token = request->fields[GF_HTTP_AUTHORIZATION];
 
     return gf_text_take(&token, "Bearer ") ? token : GF_BYTES("");
+}
+
+static bool announces_body(const struct gf_http_request *request)
+{
+    struct gf_bytes size = request->fields[GF_HTTP_CONTENT_LENGTH];
+
+    return request->fields[GF_HTTP_TRANSFER_ENCODING].data || (size.data && !gf_bytes_is(size, "0"));
 }
 
 void gf_http_guard_check(struct gf_http_call *call, const struct gf_conn *conn, bool lacks_tls)
@@ -75,21 +81,12 @@ void gf_http_guard_check(struct gf_http_call *call, const struct gf_conn *conn, 
         why = gf_message_text(GF_MSG_PROTECTED);
     if (why)
         gf_http_response_fail(&call->response, 403, gf_bytes_of(why));
-    else if (call->route->audience == GF_HTTP_FOR_USERS && token_of(&call->request).size == 0)
+    else if (call->route->audience == GF_HTTP_FOR_USERS && gf_http_guard_token(&call->request).size == 0)
         gf_http_response_fail(&call->response, 401,
                               GF_BYTES("NOAUTH send the header 'Authorization: Bearer PASSWORD'; "
                                        "where there is no password, any word will do"));
-}
-
-void gf_http_guard_add_login(struct gf_http_call *call)
-{
-    struct gf_bytes token = token_of(&call->request);
-    bool has_user = gf_text_has_any(token, GF_BYTES(":"));
-
-    gf_http_batch_add_word(&call->batch, GF_BYTES("AUTH"));
-    gf_http_batch_add_word(&call->batch, has_user ? gf_text_cut(&token, ':') : GF_BYTES("default"));
-    gf_http_batch_add_word(&call->batch, token);
-    gf_http_batch_end_command(&call->batch);
+    else if (call->route->audience != GF_HTTP_FOR_USERS && announces_body(&call->request))
+        gf_http_response_fail(&call->response, 413, GF_BYTES("ERR this path takes no body"));
 }
 
 void gf_http_guard_answer_preflight(struct gf_http_call *call, struct gf_bytes replies)

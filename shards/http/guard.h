@@ -9,7 +9,7 @@ struct gf_conn;
  * lacks_tls: it is plain, and the server takes no plain clients. */
 void gf_http_guard_check(struct gf_http_call *call, const struct gf_conn *conn, bool lacks_tls);
 
-/* gf_http_guard_add_login - adds the AUTH that the request's token stands for. */
-void gf_http_guard_add_login(struct gf_http_call *call);
+/* gf_http_guard_token - empty if there is none. */
+struct gf_bytes gf_http_guard_token(const struct gf_http_request *request);
 
 void gf_http_guard_answer_preflight(struct gf_http_call *call, struct gf_bytes replies);

@@ -23,7 +23,7 @@ struct gf_http_call {
     struct gf_http_request request;
     const struct gf_http_route *route;
     struct gf_http_batch batch;
-    bool changes_session; /* the batch may: RESET must follow it */
+    bool changes_session; /* the batch may: a reset must follow it */
     struct gf_http_response response;
 };
 

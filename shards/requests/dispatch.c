@@ -90,7 +90,7 @@ run_checked(struct gf_conn *conn, const struct gf_ahead *ahead, const struct gf_
     struct gf_ahead renamed;
 
     if (GF_LIKELY(ahead->command && !(ahead->command->flags & GF_DISABLED)) ||
-        conn->session.from_peer)
+        conn->session.from_peer || conn->session.runs_own_commands)
         return gf_session_run(conn, ahead, words);
     renamed = (struct gf_ahead){
         .command = gf_registry_find_public(worker->plugins->registry, words[0]),

@@ -14,7 +14,7 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from memory_cap import limit, mapped_size                                  # noqa: E402
 from spread_nodes import info                                              # noqa: E402
-from support.certificates import Setup                                     # noqa: E402
+from support.certificates import Certificate, Setup                        # noqa: E402
 from support.fixture import binary, eventually, run, shell, start_server   # noqa: E402
 from support.resp import OK                                                # noqa: E402
 from support.rest import Rest                                              # noqa: E402
@@ -108,6 +108,12 @@ class Commands(Case):
             self.assertEqual(self.rest.ask("/dbsize"), result(0))
             self.assertEqual(self.rest.ask(path, []), results())
 
+    def test_logging_in_is_no_command(self):
+        monitor = self.connect().ask("/monitor")[1]
+        self.assertEqual([self.rest.status(path) for path in ("/select/1", "/get/k")], [200, 200])
+        self.assertEqual(re.findall(rb'] "(\w+)"', b"".join(monitor.readline() for _ in range(5))), [b"select", b"get"])
+        self.assertFalse({"cmdstat_auth", "cmdstat_reset"} & set(info(self.admin, "commandstats")))
+
     def test_requests_may_follow_each_other_without_waiting(self):
         peer = self.send_raw((b"GET /incr/n" + HEADERS + b"A: " + b"b" * 1000 + b"\r\n\r\n") * 100 + SET
                              + b"Expect: 100-continue\r\nConnection: close\r\nContent-Length: 1\r\n\r\nv")
@@ -180,6 +186,9 @@ class Guards(Case):
         self.configure("requirepass", "a:b")
         self.check_refused(401, "WRONGPASS", "/set/k", bytes(1 << 20))
         self.assertEqual(self.rest.ask("/dbsize", Authorization="Bearer default:a:b"), result(0))
+        self.check_refused(401, "WRONGPASS", "/ping", Authorization="Bearer :")
+        self.wait_figure("acl_access_denied_auth", 3)
+        self.assertEqual(self.rest.status("/healthz", b"body", method="GET"), 413)
 
     def test_a_user_who_may_do_nothing(self):
         self.start()
@@ -202,6 +211,17 @@ class Guards(Case):
             self.assertEqual(self.rest.ask(path, Authorization=None, Host="any.test"), result("OK"))
         for path in ("/ping", "/monitor", "/api/cluster"):
             self.check_refused(403, "http-commands", path)
+
+    def test_renaming_binds_the_clients_and_not_the_server(self):
+        self.start("--cluster-enabled", "yes", "--disabled-commands", "AUTH RESET SLOWLOG HEALTH",
+                   "--renamed-commands", "INFO FACTS CLUSTER FLOCK")
+        self.assertEqual(self.rest.ask("/client/setname/a"), result("OK"))
+        self.assertEqual(self.rest.ask("/client/getname"), result(None))
+        self.assertEqual(self.rest.ask("/readyz"), result("OK"))
+        self.assertRegex(self.rest.ask("/metrics")[1],
+                         rb"(?s)\nredis_slowlog_length \d.*\nredis_cluster_state 1.*\ngofish_ready 1")
+        for path in ("/info", "/health", "/api/cluster"):
+            self.check_refused(400, "unknown command", path)
 
     def test_the_port_is_its_own(self):
         self.start()
@@ -254,7 +274,7 @@ class Limits(Case):
         self.assertEqual(self.rest.status("/subscribe/a"), 200)
         self.assertTrue(eventually(lambda: self.admin.call("PUBLISH", "a", bytes(1 << 19)).value == 0, 60))
 
-    def test_maxclients_lets_only_probes_in(self):
+    def test_maxclients_lets_only_probes_and_scrapers_in(self):
         self.start()
         self.configure("maxclients", 1)
 
@@ -262,7 +282,8 @@ class Limits(Case):
             with contextlib.suppress(ConnectionError), self.send_raw(request + HEADERS + b"\r\n") as peer:
                 return peer.recv(12)
 
-        for request, status in ((b"POST /multi-exec", 503), (b"GET /healthz", 200), (b"GET /readyz", 200)):
+        for request, status in ((b"POST /multi-exec", 503), (b"GET /health", 503), (b"GET /healthz", 200),
+                                (b"GET /readyz", 200), (b"GET /metrics", 200)):
             self.assertTrue(eventually(lambda: status_line(request) == b"HTTP/1.1 %d" % status, 30), request)
 
     def test_bodies_count_for_maxmemory_clients(self):
@@ -293,6 +314,21 @@ class Tls(Case):
             for client in (self.rest, self.connect(context=tls.context(tls.client))):
                 self.assertEqual(client.ask("/set/k", value), result("OK"))
                 self.assertTrue(client.ask("/getdel/k", Upstash_Encoding="base64") == result(encoded))
+
+    def test_a_certificate_chooses_the_user(self):
+        tls = Setup()
+        self.start("--tls-port", free_port(), *tls.options, "--tls-auth-clients-user", "CN")
+        self.configure("requirepass", "secret")
+        self.assertEqual(self.admin.call("ACL", "SETUSER", "app", "on", "+acl|whoami", "+ping"), OK)
+        self.rest = self.connect(token="any", context=tls.context(Certificate(tls.ca, subject="/CN=app")))
+        for token, user in (("any", "app"), ("default:secret", "default"), (":", "app")):
+            self.assertEqual(self.rest.ask("/acl/whoami", Authorization=f"Bearer {token}"), result(user))
+        self.check_refused(400, "NOPERM", "/get/k")
+        self.check_refused(401, "NOAUTH", "/ping", Authorization=None)
+        self.assertEqual(self.rest.ask("/ping"), result("PONG"))
+        self.assertEqual(self.admin.call("ACL", "SETUSER", "app", "off"), OK)
+        self.check_refused(401, "WRONGPASS", "/ping")
+        self.assertEqual(self.connect(context=tls.context(tls.client)).ask("/acl/whoami"), result("default"))
 
     def test_without_a_plain_port_only_probes_may_be_plain(self):
         tls, self.port = Setup(), free_port()

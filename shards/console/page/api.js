@@ -67,9 +67,9 @@ export function valueOf(reply) {
 
 export const call = async (words, db) => valueOf((await pipeline([words], db))[0]);
 
-// A user without a password gets in with any.
+// A user without a password gets in with any. With neither, the browser's certificate may choose the user.
 export function signIn(user, password) {
-  token = fromText(`${user || 'default'}:${password}`);
+  token = fromText(`${user || (password && 'default')}:${password}`);
   return pipeline([['HEALTH']]);
 }
 
