@@ -20,6 +20,7 @@ enum state {
     LOGIN,  /* waits until the connection is done with the last request */
     BEGIN,  /* waits for the reply to MULTI, if the route has one */
     BODY,   /* waits for the rest of the request */
+    ASK, /* the route makes its commands, a slice in each turn */
     RUN,    /* waits for the replies to the route's commands */
     STREAM, /* passes events on, until either side closes */
     LAST,   /* has responded for the last time */
@@ -78,6 +79,7 @@ static void client_respond(struct client *client)
     struct gf_conn *conn = client->bridge.conn;
     struct gf_buf head;
 
+    call->is_unfinished = false;
     response->closes |= !call->request.is_whole || !call->request.keeps_alive ||
                         !gf_conn_is_open(conn) || conn->lobby_state != GF_LOBBY_NONE;
     head = gf_http_response_head(response);
@@ -207,15 +209,21 @@ static void begin_step(struct client *client)
 
 static void body_step(struct client *client)
 {
+    if (client_read(client))
+        client_enter(client, ASK, 0);
+}
+
+static void ask_step(struct client *client)
+{
     struct gf_http_call *call = &client->call;
     const struct gf_http_route *route = call->route;
 
-    if (!client_read(client))
-        return;
     if (route->command)
         gf_http_batch_add_command(&call->batch, route->command);
     if (route->ask)
         route->ask(call);
+    if (call->is_unfinished)
+        return;
     gf_buf_deinit(&call->request.body);
     client->login.needs_reset = route->is_transaction || call->changes_session;
     client_submit(client, RUN);
@@ -231,7 +239,8 @@ static bool route_answer(struct client *client)
     if (client->bridge.has_overflowed)
         return false;
     call->route->answer(call, gf_http_bridge_replies(&client->bridge));
-    gf_http_bridge_consume(&client->bridge);
+    if (!call->is_unfinished)
+        gf_http_bridge_consume(&client->bridge);
     return !call->response.json.has_failed &&
            gf_maxmemory_may_reply(call->worker, call->response.body.size);
 }
@@ -250,6 +259,8 @@ static void run_step(struct client *client)
         gf_http_response_fail(response, 500,
                               GF_BYTES("ERR the commands have run, but their replies are too deep, "
                                        "or too large for http-max-body-size or the free memory"));
+    else if (client->call.is_unfinished)
+        return;
     response->closes |= route->is_stream;
     response->is_stream = route->is_stream && !gf_http_response_has_failed(response);
     client_respond(client);
@@ -307,7 +318,7 @@ static void client_advance(struct client *client)
 {
     static void (*const steps[])(struct client * client) = {
         [HEAD] = head_step, [LOGIN] = login_step,   [BEGIN] = begin_step, [BODY] = body_step,
-        [RUN] = run_step,   [STREAM] = stream_step, [LAST] = last_step,
+        [ASK] = ask_step, [RUN] = run_step,   [STREAM] = stream_step, [LAST] = last_step,
     };
 
     while (may_step(client)) {
@@ -321,7 +332,9 @@ static void client_advance(struct client *client)
         if (client->state == state)
             break;
     }
-    if (may_step(client))
+    if (may_step(client) && client->call.is_unfinished)
+        client_wake(client);
+    else if (may_step(client))
         gf_http_bridge_confirm(&client->bridge);
     gf_http_bridge_deliver(&client->bridge, client->socket.has_ended &&
                                                 (client->state == RUN || client->state == STREAM));
@@ -378,6 +391,6 @@ size_t gf_http_client_held_size(const struct gf_conn *conn)
     if (!conn->session.on_http_port)
         return 0;
     client = gf_container(conn->driver, struct client, bridge.driver);
-    return client->socket.in.size + client->call.request.body.size + client->bridge.commands.size +
+    return client->socket.in.size + client->call.request.body.size + client->call.batch.bytes.size + client->call.response.body.size + client->bridge.commands.size +
            client->bridge.replies.size + client->socket.leaving[1].size;
 }

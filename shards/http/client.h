@@ -1,6 +1,6 @@
 /* One client of http-port: its requests, one after the other.
  *
- *     HEAD --> LOGIN --> BEGIN --> BODY --> RUN --> HEAD, STREAM or LAST
+ *     HEAD --> LOGIN --> BEGIN --> BODY --> ASK --> RUN --> HEAD, STREAM or LAST
  *
  * Happy path: the head is judged, and its user logs in. Only then is the body read. The route's
  * commands run, and their replies become the response. Nothing goes on while that is being sent.

@@ -62,44 +62,51 @@ static void command_end(struct gf_http_call *call)
 
 /* ---- JSON ------------------------------------------------------------------------------------ */
 
-/* Its opening bracket is read. Returns whether it has the shape of a command. */
-static bool command_read(struct gf_http_call *call, struct gf_json_reader *reader)
+/* Returns whether the token fits a body whose words are inside `depth` arrays. */
+static bool token_take(struct gf_http_call *call, enum gf_json_token token, uint32_t depth)
 {
-    enum gf_json_token token;
-
-    while ((token = gf_json_read(reader)) >= GF_JSON_STRING && token != GF_JSON_NULL)
-        gf_http_batch_add_json(&call->batch, reader);
-    if (token != GF_JSON_ARRAY_END || call->batch.words_count == 0)
+    if (token == GF_JSON_ARRAY_BEGIN)
+        return call->reader.depth <= depth;
+    if (token == GF_JSON_ARRAY_END) {
+        if (call->batch.words_count == 0)
+            return call->reader.depth + 1u < depth;
+        command_end(call);
+        return true;
+    }
+    if (token < GF_JSON_STRING || token == GF_JSON_NULL || call->reader.depth != depth)
         return false;
-    command_end(call);
+    gf_http_batch_add_json(&call->batch, &call->reader);
     return true;
 }
 
-static bool commands_read(struct gf_http_call *call, struct gf_json_reader *reader)
+static void shape_refuse(struct gf_http_call *call, bool has_several)
 {
-    enum gf_json_token token;
-
-    while ((token = gf_json_read(reader)) == GF_JSON_ARRAY_BEGIN) {
-        if (!command_read(call, reader))
-            return false;
-    }
-    return token == GF_JSON_ARRAY_END;
-}
-
-static void body_read(struct gf_http_call *call, bool has_several)
-{
-    struct gf_json_reader reader = {.rest = gf_buf_bytes(&call->request.body)};
     char why[160];
 
-    gf_http_result_check_format(call);
-    if (gf_json_read(&reader) == GF_JSON_ARRAY_BEGIN &&
-        (has_several ? commands_read(call, &reader) : command_read(call, &reader)) &&
-        gf_json_read(&reader) == GF_JSON_END)
-        return;
     snprintf(why, sizeof(why),
              "ERR expected a JSON array of %sstrings, numbers or booleans; see byte %zu",
-             has_several ? "arrays of " : "", call->request.body.size - reader.rest.size);
+             has_several ? "arrays of " : "", call->request.body.size - call->reader.rest.size);
     refuse(call, why);
+}
+
+/* Reads the next slice. */
+static void body_read(struct gf_http_call *call, bool has_several)
+{
+    struct gf_json_reader *reader = &call->reader;
+    size_t size_before;
+
+    if (!call->is_unfinished) {
+        gf_http_result_check_format(call);
+        reader->rest = gf_buf_bytes(&call->request.body);
+    }
+    size_before = reader->rest.size;
+    do {
+        enum gf_json_token token = gf_json_read(reader);
+
+        if (token != GF_JSON_END && !token_take(call, token, has_several ? 2 : 1))
+            shape_refuse(call, has_several);
+        call->is_unfinished = token != GF_JSON_END && !gf_http_response_has_failed(&call->response);
+    } while (call->is_unfinished && size_before - reader->rest.size < GF_HTTP_SLICE_SIZE);
 }
 
 void gf_http_rest_ask_one(struct gf_http_call *call)
@@ -115,7 +122,8 @@ void gf_http_rest_ask_pipeline(struct gf_http_call *call)
 void gf_http_rest_ask_transaction(struct gf_http_call *call)
 {
     body_read(call, true);
-    gf_http_batch_add_command(&call->batch, "EXEC");
+    if (!call->is_unfinished)
+        gf_http_batch_add_command(&call->batch, "EXEC");
 }
 
 /* ---- the URL --------------------------------------------------------------------------------- */

@@ -110,14 +110,22 @@ static void result_write(struct gf_http_call *call, struct gf_bytes reply)
     gf_json_write_end(json, '}');
 }
 
+/* Writes the next slice. */
 static void results_write(struct gf_http_call *call, struct gf_bytes replies)
 {
+    struct gf_bytes rest = gf_text_skip(replies, call->answered_size);
+    size_t size_goal = call->answered_size + GF_HTTP_SLICE_SIZE;
     struct gf_bytes reply;
 
-    gf_json_write_begin(&call->response.json, '[');
-    while ((reply = gf_resp_next(&replies)).size > 0)
+    if (!call->is_unfinished)
+        gf_json_write_begin(&call->response.json, '[');
+    while (call->answered_size < size_goal && (reply = gf_resp_next(&rest)).size > 0) {
         result_write(call, reply);
-    gf_json_write_end(&call->response.json, ']');
+        call->answered_size += reply.size;
+    }
+    call->is_unfinished = call->answered_size >= size_goal;
+    if (!call->is_unfinished)
+        gf_json_write_end(&call->response.json, ']');
 }
 
 static void resp_write(struct gf_http_call *call, struct gf_bytes replies)
@@ -146,12 +154,18 @@ void gf_http_result_answer_pipeline(struct gf_http_call *call, struct gf_bytes r
 /* The error of a command that was not queued says more than EXECABORT. */
 void gf_http_result_answer_transaction(struct gf_http_call *call, struct gf_bytes replies)
 {
-    if (gf_http_result_fails(call, replies))
+    struct gf_bytes rest = replies;
+
+    if (call->is_unfinished) {
+        results_write(call, replies);
         return;
-    while (gf_resp_is(replies, '+'))
-        gf_resp_next(&replies);
-    if (gf_resp_is_null(replies))
+    }
+    while (gf_resp_is(rest, '+'))
+        gf_resp_next(&rest);
+    if (gf_resp_is_null(rest)) {
         gf_http_response_fail(&call->response, 503, GF_BYTES("EXECABORT nothing has run"));
-    else
-        results_write(call, gf_resp_body(replies));
+    } else if (gf_resp_is(rest, '*') || !gf_http_result_fails(call, rest)) {
+        call->answered_size = replies.size - gf_resp_body(rest).size;
+        results_write(call, replies);
+    }
 }

@@ -9,6 +9,8 @@
 
 struct gf_worker;
 
+#define GF_HTTP_SLICE_SIZE (32u << 10) /* bytes converted in a turn; a word or reply is not cut */
+
 /* Only the commands of GF_HTTP_FOR_USERS are checked by ACL, so all others must be fixed. */
 enum gf_http_audience {
     GF_HTTP_FOR_USERS,    /* needs http-commands, and a token */
@@ -25,6 +27,10 @@ struct gf_http_call {
     struct gf_http_batch batch;
     bool changes_session; /* the batch may: a reset must follow it */
     struct gf_http_response response;
+
+    bool is_unfinished; /* set by `ask` or `answer`, which is called again in the next turn */
+    struct gf_json_reader reader; /* how far `ask` has come */
+    size_t answered_size; /* how far `answer` has come */
 };
 
 struct gf_http_route {

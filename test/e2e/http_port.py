@@ -108,6 +108,17 @@ class Commands(Case):
             self.assertEqual(self.rest.ask("/dbsize"), result(0))
             self.assertEqual(self.rest.ask(path, []), results())
 
+    def test_a_request_of_many_slices(self):
+        counts = range(1, 10001)
+        for path in ("/pipeline", "/multi-exec"):
+            commands = [["INCR", path]] * len(counts)
+            self.check_refused(400, "JSON", path, commands + [[]])
+            self.assertTrue(self.rest.ask(path, commands) == results(*counts))
+        self.assertEqual(self.rest.ask("/", ["SADD", "s", *counts]), result(len(counts)))
+        self.rest.send("/pipeline", [["PING"]] * len(counts))
+        self.rest.connection.sock.shutdown(socket.SHUT_WR)
+        self.assertTrue(self.rest.receive() == results(*["PONG"] * len(counts)))
+
     def test_logging_in_is_no_command(self):
         monitor = self.connect().ask("/monitor")[1]
         self.assertEqual([self.rest.status(path) for path in ("/select/1", "/get/k")], [200, 200])
