@@ -193,6 +193,14 @@ static inline uint64_t gf_replica_known_commit(const struct gf_replica *replica)
     return replica->heard_commit > own ? replica->heard_commit : own;
 }
 
+/* gf_replica_lag_ms - how long the oldest committed entry has waited to arrive and be played. */
+static inline uint64_t gf_replica_lag_ms(const struct gf_replica *replica)
+{
+    if (replica->played >= gf_replica_known_commit(replica))
+        return 0;
+    return replica->lag_ticks * replica->set->options.election_timeout_ms / GF_ELECTION_TICKS;
+}
+
 /* ---- replicas.c, for the journal ------------------------------------------------------------- */
 
 struct gf_replicas *gf_replicas_create(struct gf_core *core, struct gf_wal *wal,

@@ -50,6 +50,7 @@ struct gf_group_standing gf_group_standing(const struct gf_replicas *replicas, u
     const struct gf_group_history *history = &replica->history;
     bool leads = gf_replica_is_established(replica);
     uint64_t known = gf_replica_known_commit(replica);
+    bool is_behind = !replica->serves && replica->played < known;
 
     return (struct gf_group_standing){
         .is_held = history->last_index > 1,
@@ -65,6 +66,8 @@ struct gf_group_standing gf_group_standing(const struct gf_replicas *replicas, u
         .commit_term = gf_history_term_of(history, history->commit_index),
         .term = history->term,
         .last_index = history->last_index,
+        .backlog = is_behind ? known - replica->played : 0,
+        .lag_ms = is_behind ? gf_replica_lag_ms(replica) : 0,
         .entries_count = history->last_index - history->base.index,
         .entries_goal =
             (known > history->last_index ? known : history->last_index) - history->base.index,

@@ -48,13 +48,6 @@ static uint32_t heirs_of(const struct gf_replica *replica)
     return seats;
 }
 
-static uint64_t lag_ms_of(const struct gf_replica *replica)
-{
-    if (replica->played >= gf_replica_known_commit(replica))
-        return 0;
-    return replica->lag_ticks * replica->set->options.election_timeout_ms / GF_ELECTION_TICKS;
-}
-
 static void standing_add(struct gf_standing *standing, const struct gf_replica *replica)
 {
     const struct gf_group_history *history = &replica->history;
@@ -70,8 +63,8 @@ static void standing_add(struct gf_standing *standing, const struct gf_replica *
     standing->is_current &=
         replica->leader != GF_NO_SEAT && (history->last_index >= replica->leader_commit ||
                                           replica->set->tick < replica->current_end);
-    if (lag_ms_of(replica) > standing->lag_ms)
-        standing->lag_ms = lag_ms_of(replica);
+    if (gf_replica_lag_ms(replica) > standing->lag_ms)
+        standing->lag_ms = gf_replica_lag_ms(replica);
     standing->offset += replica->played;
     standing->unplayed += history->commit_index - replica->played;
     standing->backlog += gf_replica_known_commit(replica) - replica->played;

@@ -258,6 +258,10 @@ static void info_spread(const struct gf_report *report, struct gf_buf *text)
     gf_info_number(text, "move_keys_sent", report->sum.move_keys_sent);
     gf_info_number(text, "copy_entries", report->sum.copy_entries);
     gf_info_number(text, "copy_entries_goal", report->sum.copy_entries_goal);
+    gf_info_number(text, "copies_terms", report->sum.copies_terms);
+    gf_info_number(text, "copies_behind", report->sum.copies_behind);
+    gf_info_number(text, "copies_lag_ms", report->sum.copies_lag_ms);
+    gf_info_number(text, "cluster_map_term", report->sum.map_term);
 }
 
 /* Cluster clients find their cores by CLUSTER SLOTS, however many there are; some of them ask here

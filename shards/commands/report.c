@@ -14,6 +14,7 @@
 #include "shards/clients/conn.h"
 #include "shards/messages/pubsub.h"
 #include "shards/nodes/copies.h"
+#include "shards/nodes/map_group.h"
 #include "shards/nodes/move_out.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/plan.h"

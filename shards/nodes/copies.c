@@ -319,6 +319,10 @@ struct gf_copies_figures gf_copies_figures(const struct gf_worker *worker)
         if (is_wanted && (copies->lacking >> gf_map_copies_find(copies, directory->self) & 1)) {
             figures.entries_count += standing.entries_count;
             figures.entries_goal += standing.entries_goal;
+        } else if (is_wanted) {
+            figures.terms_sum += standing.term;
+            figures.backlog += standing.backlog;
+            figures.lag_ms = standing.lag_ms > figures.lag_ms ? standing.lag_ms : figures.lag_ms;
         }
     }
     return figures;

@@ -301,6 +301,13 @@ uint32_t gf_map_group_leader(const struct gf_worker *worker)
     return group ? group->view.seats[group->view.self].status.first_leader : GF_NO_SEAT;
 }
 
+uint64_t gf_map_group_term(const struct gf_worker *worker)
+{
+    const struct gf_map_group *group = worker->nodes ? worker->nodes->group : NULL;
+
+    return group ? group->view.seats[group->view.self].status.term : 0;
+}
+
 bool gf_map_group_hands_over(const struct gf_worker *worker)
 {
     return worker->nodes->group && worker->nodes->group->heir != GF_NO_SEAT;

@@ -31,6 +31,9 @@ void gf_map_group_stop(struct gf_worker *worker);
 /* gf_map_group_leader - the seat that leads, as far as this node knows; or GF_NO_SEAT. */
 uint32_t gf_map_group_leader(const struct gf_worker *worker);
 
+/* gf_map_group_term - on any core of any server; 0 where the map is not kept. */
+uint64_t gf_map_group_term(const struct gf_worker *worker);
+
 /* gf_map_group_hands_over - it leads, is to stop or is cut off, and has an heir. */
 bool gf_map_group_hands_over(const struct gf_worker *worker);
 

@@ -248,6 +248,7 @@ class Clusters(BrowserCase):
             cluster.wait_settled()
             self.open(cluster[0].http_port)
             self.sees("#health", "Healthy", "16 partitions on 3 nodes, with 3 copies each")
+            self.sees("#nodes", "0 ms")
             self.click("nav", "Command")
             for i in range(6):
                 self.answers(f"INCRBY key{i} {i}", f"(integer) {i}")

@@ -256,8 +256,11 @@ class Prometheus(unittest.TestCase):
             self.holds("sum(gofish_partitions_served) == 16 and sum(gofish_partitions_held) == 48")
             self.holds("count(gofish_certificate_expires_in_seconds > 86400 <= 2 * 86400) == 3")
             self.check_panels(lambda title: re.search("spread|Certificate", title))
-            self.check_names(get(cluster[0].http_port, tls=tls.context(tls.client)),
-                             "gofish_c", "gofish_m", "gofish_partitions", "gofish_tls")
+            self.holds("count(gofish_raft_term > 0) == 3 and count(gofish_copies_terms >= 16) == 3")
+            text = get(cluster[0].http_port, tls=tls.context(tls.client))
+            self.check_names(text, "gofish_c", "gofish_m", "gofish_partitions", "gofish_tls")
+            self.assertTrue(eventually(lambda: not cluster[0].call("SET", "a", 1).is_error(), LIMIT_S))
+            self.holds("sum(gofish_core_keys) > 0 and sum(gofish_copies_behind_entries + gofish_copies_lag_seconds) == 0")
             cluster[2].kill()
             self.holds('ALERTS{alertname="GofishPartitionsShortOfCopies"}')
 

@@ -86,9 +86,10 @@ function spread(info, status) {
     summary: [`${plural(info.partitions, 'partition')} on ${plural(nodes.length || info.cluster_nodes, 'node')}`
       + `${map.copies > 1 ? `, with ${map.copies} copies each` : ''}.`,
     ...partitions(status.rows(/move|copy/).length, 'moving')].join(' '),
-    nodes: table(['Node', 'State', 'Share', '>Keys', '>Memory', '>Entries to copy'], nodes.map(node => [
+    nodes: table(['Node', 'State', 'Share', '>Keys', '>Memory', '>Entries to copy', '>Lag'], nodes.map(node => [
       node.name, badge(node.state, node.tone), meter(node.partitions / map.partitions), count(node.keys),
-      size(node.used_memory), count(Math.max(node.copy_entries_goal - node.copy_entries, 0))])),
+      size(node.used_memory), count(Math.max(node.copy_entries_goal - node.copy_entries, 0)),
+      'lag_ms' in node ? `${count(node.lag_ms)} ms` : '–'])),
     faults: partitions(info.partitions_without_majority, 'without a majority'),
     warnings: [
       ...nodes.filter(node => ['bad', 'warn'].includes(node.tone)).map(node => `${node.name} is ${node.state}.`),
