@@ -39,9 +39,12 @@ def statuses(peer):
 
 
 class Case(unittest.TestCase):
+    driver = "auto"
+
     def start(self, *options):
         self.port = free_port()
-        self.server = self.enterContext(start_server("--http-port", self.port, "--durability", "none", *options))
+        self.server = self.enterContext(start_server("--http-port", self.port, "--durability", "none",
+                                                     "--io-driver", self.driver, *options))
         self.admin = self.enterContext(self.server.client(30))
         self.rest = self.connect()
 
@@ -314,6 +317,14 @@ class Limits(Case):
         limit(self.server, resource.RLIMIT_AS, before)
         self.wait_figure("connected_clients", 1)
         self.assertEqual(self.connect().ask("/dbsize"), result(0))
+
+
+class CommandsWithEpoll(Commands):
+    driver = "epoll"
+
+
+class LimitsWithEpoll(Limits):
+    driver = "epoll"
 
 
 class Tls(Case):

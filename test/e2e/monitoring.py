@@ -210,7 +210,8 @@ class Prometheus(unittest.TestCase):
 
     def holds(self, query):
         def result():
-            return json.loads(get(self.port, f"/api/v1/query?query={quote(query)}"))["data"]["result"]
+            text = get(self.port, f"/api/v1/query?query={quote(query)}")
+            return text and json.loads(text)["data"]["result"]
 
         self.assertTrue(eventually(result, LIMIT_S, pause=0.5), query)
 

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Upstash's clients and the operator's API, on one node and in both kinds of cluster."""
 
+import contextlib
 import os
 import sys
 import unittest
@@ -8,7 +9,8 @@ import unittest
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from cluster_nodes import Cluster                           # noqa: E402
-from spread_nodes import Spread                             # noqa: E402
+from spread_nodes import Convertible, Spread                # noqa: E402
+from support.certificates import Setup                      # noqa: E402
 from support.fixture import eventually, run, start_server   # noqa: E402
 from support.node import install, run_program               # noqa: E402
 from support.rest import Rest                               # noqa: E402
@@ -22,26 +24,34 @@ def setUpModule():
 
 
 def ask(node, *arguments, **settings):
-    with Rest(node.http_port) as client:
+    with Rest(node.http_port, context=node.tls_context) as client:
         return client.ask(*arguments, **settings)
 
 
 class Everywhere(unittest.TestCase):
-    def form(self, kind, **settings):
-        """The first node is probed while it is alone."""
-        cluster = self.enterContext(kind(password="secret", secret=True, start=False, **settings))
+    def plan(self, kind, *options, **settings):
+        cluster = self.enterContext(kind(*options, password="secret", secret=True, start=False, **settings))
         for node in cluster.nodes:
             node.http_port = free_port()
             node.options += ["--http-port", node.http_port]
+        return cluster
 
-        def is_alive():
-            try:
-                return ask(cluster[0], "/healthz") == DONE
-            except ConnectionError:
-                return False
+    def insist(self, node, *request, until=None):
+        """An election may refuse a request, or cut it off after it has had its effect."""
+        answers = []
 
+        def is_done():
+            with contextlib.suppress(OSError):
+                answers.append(ask(node, *request))
+            return until() if until else DONE in answers
+
+        self.assertTrue(eventually(is_done, 60, pause=0.2), answers[-1:])
+
+    def form(self, kind, **settings):
+        """The first node is probed while it is alone."""
+        cluster = self.plan(kind, **settings)
         cluster[0].start()
-        self.assertTrue(eventually(is_alive, 30))
+        self.insist(cluster[0], "/healthz")
         self.assertRegex(str(ask(cluster[0], "/readyz", Authorization=None)), "503.*NOTREADY")
         cluster.start()
         return cluster
@@ -57,6 +67,8 @@ class Everywhere(unittest.TestCase):
             self.assertTrue(eventually(lambda: client.ask("/set/app:k/v", **app) == DONE, 30))
             for _ in range(2):
                 self.assertEqual(client.ask("/pipeline", scripts), (200, [{"result": 0}] * 8))
+                self.assertEqual(client.status("/multi-exec", [["SELECT", 1], ["SET", "app:k", "w"]]), 200)
+                self.assertEqual(client.ask("/get/app:k", **app), (200, {"result": "v"}))
                 self.assertIn("NOPERM", client.ask("/get/b", **app)[1]["error"])
                 self.assertEqual([list(reply) for reply in client.ask("/pipeline", scripts, **app)[1]], [["error"]] * 8)
 
@@ -69,16 +81,34 @@ class Everywhere(unittest.TestCase):
     def test_one_leader(self):
         cluster = self.form(Cluster)
         cluster.wait_ready()
-        follower, other = cluster.others(cluster.wait_leader())
+        leader = cluster.wait_leader()
+        follower, other = cluster.others(leader)
         self.check_clients(follower.http_port)
         target = {"timeout_ms": 20000, "port": follower.port, "host": "127.0.0.1"}
-        self.assertEqual(ask(other, "/api/cluster/failover", target), DONE)
-        self.assertTrue(eventually(follower.leads, 30))
+        self.insist(other, "/api/cluster/failover", target, until=follower.leads)
         state = ask(follower, "/api/cluster")[1]
         self.assertEqual((state["kind"], state["nodes"][state["leader_node"]]["port"]), ("one-leader", follower.port))
         self.assertEqual(ask(other, "/get/b"), (200, {"result": "7"}))
         other.kill()
-        self.assertTrue(eventually(lambda: ask(follower, "/api/cluster/forget", {"node": other.name}) == DONE, 30))
+        self.insist(follower, "/api/cluster/forget", {"node": other.name})
+        leader.kill()
+        self.insist(follower, "/api/cluster/recover", {"accept_data_loss": True, "force": True})
+        self.insist(follower, "/set/b/8?XX")
+
+    def test_a_cluster_with_https_and_epoll_spreads(self):
+        tls = Setup()
+        cluster = self.plan(Convertible, "--io-driver", "epoll", "--partitions", 8)
+        cluster.start_with_tls(tls)
+        cluster.wait_ready()
+        for node in cluster:
+            self.insist(node, f"/set/{node.port}/v")
+        self.insist(cluster[0], "/api/cluster/spread", {}, until=lambda: "restarts as a founder" in cluster[0].log())
+        cluster.wait_settled()
+        self.assertEqual(ask(cluster[1], "/api/cluster")[1]["kind"], "spread")
+        self.assertEqual(ask(cluster[1], "/", ["MGET", *(node.port for node in cluster)]), (200, {"result": ["v"] * 3}))
+        for more, why in (({"map": True}, "has a leader"), ({"partition": 8}, "range")):
+            request = ("/api/cluster/recover", {"accept_data_loss": True, **more})
+            self.assertIn(why, ask(cluster[0], *request)[1]["error"])
 
     def test_spread(self):
         cluster = self.form(Spread, partitions=8)
@@ -92,7 +122,7 @@ class Everywhere(unittest.TestCase):
                         if node["name"] == cluster[2].name)
 
         for cancel in (False, True):
-            self.assertEqual(ask(cluster[0], "/api/cluster/drain", {"node": cluster[2].name, "cancel": cancel}), DONE)
+            self.insist(cluster[0], "/api/cluster/drain", {"node": cluster[2].name, "cancel": cancel})
             self.assertTrue(eventually(lambda: (share() > 0) == cancel, 60))
         cluster.wait_settled()
 
