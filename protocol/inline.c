@@ -47,7 +47,8 @@ static void split_escape(struct splitter *s)
 {
     const char *p = s->from + 1;
 
-    if (s->end - p >= 3 && p[0] == 'x' && gf_text_hex_value(p[1]) >= 0 && gf_text_hex_value(p[2]) >= 0) {
+    if (s->end - p >= 3 && p[0] == 'x' && gf_text_hex_value(p[1]) >= 0 &&
+        gf_text_hex_value(p[2]) >= 0) {
         *s->to++ = (char)(gf_text_hex_value(p[1]) * 16 + gf_text_hex_value(p[2]));
         s->from += 4;
         return;

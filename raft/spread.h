@@ -44,8 +44,8 @@ struct gf_group_standing {
     uint64_t last_index;
     uint64_t entries_count; /* in its log ... */
     uint64_t entries_goal;  /* ... and with those that its leader has committed */
-    uint64_t backlog; /* as in struct gf_standing; 0 while it serves */
-    uint64_t lag_ms; /* the same */
+    uint64_t backlog;       /* as in struct gf_standing; 0 while it serves */
+    uint64_t lag_ms;        /* the same */
 };
 
 struct gf_group_standing gf_group_standing(const struct gf_replicas *replicas, uint16_t group);

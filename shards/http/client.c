@@ -20,7 +20,7 @@ enum state {
     LOGIN,  /* waits until the connection is done with the last request */
     BEGIN,  /* waits for the reply to MULTI, if the route has one */
     BODY,   /* waits for the rest of the request */
-    ASK, /* the route makes its commands, a slice in each turn */
+    ASK,    /* the route makes its commands, a slice in each turn */
     RUN,    /* waits for the replies to the route's commands */
     STREAM, /* passes events on, until either side closes */
     LAST,   /* has responded for the last time */
@@ -317,8 +317,8 @@ static bool lobby_refuses(struct client *client)
 static void client_advance(struct client *client)
 {
     static void (*const steps[])(struct client * client) = {
-        [HEAD] = head_step, [LOGIN] = login_step,   [BEGIN] = begin_step, [BODY] = body_step,
-        [ASK] = ask_step, [RUN] = run_step,   [STREAM] = stream_step, [LAST] = last_step,
+        [HEAD] = head_step, [LOGIN] = login_step, [BEGIN] = begin_step,   [BODY] = body_step,
+        [ASK] = ask_step,   [RUN] = run_step,     [STREAM] = stream_step, [LAST] = last_step,
     };
 
     while (may_step(client)) {
@@ -391,6 +391,7 @@ size_t gf_http_client_held_size(const struct gf_conn *conn)
     if (!conn->session.on_http_port)
         return 0;
     client = gf_container(conn->driver, struct client, bridge.driver);
-    return client->socket.in.size + client->call.request.body.size + client->call.batch.bytes.size + client->call.response.body.size + client->bridge.commands.size +
+    return client->socket.in.size + client->call.request.body.size + client->call.batch.bytes.size +
+           client->call.response.body.size + client->bridge.commands.size +
            client->bridge.replies.size + client->socket.leaving[1].size;
 }

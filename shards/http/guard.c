@@ -70,7 +70,8 @@ static bool announces_body(const struct gf_http_request *request)
 {
     struct gf_bytes size = request->fields[GF_HTTP_CONTENT_LENGTH];
 
-    return request->fields[GF_HTTP_TRANSFER_ENCODING].data || (size.data && !gf_bytes_is(size, "0"));
+    return request->fields[GF_HTTP_TRANSFER_ENCODING].data ||
+           (size.data && !gf_bytes_is(size, "0"));
 }
 
 void gf_http_guard_check(struct gf_http_call *call, const struct gf_conn *conn, bool lacks_tls)
@@ -81,7 +82,8 @@ void gf_http_guard_check(struct gf_http_call *call, const struct gf_conn *conn, 
         why = gf_message_text(GF_MSG_PROTECTED);
     if (why)
         gf_http_response_fail(&call->response, 403, gf_bytes_of(why));
-    else if (call->route->audience == GF_HTTP_FOR_USERS && gf_http_guard_token(&call->request).size == 0)
+    else if (call->route->audience == GF_HTTP_FOR_USERS &&
+             gf_http_guard_token(&call->request).size == 0)
         gf_http_response_fail(&call->response, 401,
                               GF_BYTES("NOAUTH send the header 'Authorization: Bearer PASSWORD'; "
                                        "where there is no password, any word will do"));

@@ -30,7 +30,7 @@ struct gf_http_call {
 
     bool is_unfinished; /* set by `ask` or `answer`, which is called again in the next turn */
     struct gf_json_reader reader; /* how far `ask` has come */
-    size_t answered_size; /* how far `answer` has come */
+    size_t answered_size;         /* how far `answer` has come */
 };
 
 struct gf_http_route {

@@ -73,9 +73,9 @@ struct gf_copies_figures {
     uint64_t held_count;    /* partitions whose logs are here, or are to be */
     uint64_t entries_count; /* of the copies that are arriving ... */
     uint64_t entries_goal;  /* ... and how many their leaders have */
-    uint64_t terms_sum; /* of the copies that have arrived ... */
-    uint64_t backlog; /* ... the committed entries that they have not applied ... */
-    uint64_t lag_ms; /* ... and how long the oldest of those has waited */
+    uint64_t terms_sum;     /* of the copies that have arrived ... */
+    uint64_t backlog;       /* ... the committed entries that they have not applied ... */
+    uint64_t lag_ms;        /* ... and how long the oldest of those has waited */
 };
 
 struct gf_copies_figures gf_copies_figures(const struct gf_worker *worker);
