@@ -29,6 +29,7 @@ struct stream {
     struct gf_recv_op *reader;
     struct gf_send_op *writer;
     struct gf_op *closer;
+    struct gf_op *progress;
     bool reader_stops;
     bool lingers;
     bool is_wide;
@@ -179,6 +180,7 @@ static void records_deliver(struct stream *stream, struct gf_bytes bytes)
 {
     struct gf_tls_session *session = &stream->session;
     char plain[GF_TLS_RECORD_SIZE];
+    bool has_record = false;
 
     session->in = bytes;
     while (session->in.size > 0 && session->state == GF_TLS_OPEN && !stream->closer) {
@@ -188,8 +190,11 @@ static void records_deliver(struct stream *stream, struct gf_bytes bytes)
         if (size > 0)
             stream->reader->op.done(&stream->reader->op, (int)size);
         stream->reader->data = NULL;
+        has_record |= size > 0;
     }
     session->in.size = 0;
+    if (!has_record && stream->progress && session->state == GF_TLS_OPEN && !stream->closer)
+        stream->progress->done(stream->progress, GF_OK);
 }
 
 /* A client that leaves before it has got any answer cannot finish its handshake. */
@@ -562,6 +567,11 @@ void gf_tls_stream_set_wide(struct gf_driver *driver, bool is_wide)
 {
     GF_ASSERT(stream_of(driver)->session.psk.context);
     stream_of(driver)->is_wide = is_wide;
+}
+
+void gf_tls_stream_watch(struct gf_driver *driver, struct gf_op *progress)
+{
+    stream_of(driver)->progress = progress;
 }
 
 size_t gf_tls_stream_piece_sent(struct gf_driver *driver)

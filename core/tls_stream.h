@@ -40,6 +40,10 @@ struct gf_driver *gf_tls_stream_create_psk(const struct gf_tls_psk *psk, int han
 /* gf_tls_stream_set_wide - a stream with a shared key then sends 512 KiB in a turn, and not 64. */
 void gf_tls_stream_set_wide(struct gf_driver *driver, bool is_wide);
 
+/* gf_tls_stream_watch - `progress` is done whenever bytes arrive that complete no record. They are
+ * not authenticated yet. It is borrowed until the close, or until a call with NULL. */
+void gf_tls_stream_watch(struct gf_driver *driver, struct gf_op *progress);
+
 /* gf_tls_stream_piece_sent - bytes that have left, and that gf_send_op.sent does not count yet. */
 size_t gf_tls_stream_piece_sent(struct gf_driver *driver);
 

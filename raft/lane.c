@@ -260,6 +260,7 @@ const char *gf_lane_receive(struct gf_lane *lane, struct gf_bytes bytes)
 {
     const char *wrong = NULL;
 
+    lane->has_data |= bytes.size == 0;
     while (bytes.size > 0 && !wrong)
         wrong = lane->payload ? payload_receive(lane, &bytes) : header_receive(lane, &bytes);
     if (!wrong && lane->received - lane->credited > gf_lane_window(lane->set) / 4)

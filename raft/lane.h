@@ -33,7 +33,8 @@ void gf_lane_close(struct gf_lane *lane);
  * one for each call. */
 void gf_lane_refill(struct gf_lane *lane);
 
-/* gf_lane_receive - the next bytes from the peer, in pieces of any size.
+/* gf_lane_receive - the next bytes from the peer, in pieces of any size. An empty piece stands for
+ * bytes that cannot be decrypted yet; elections count it like a part of an entry.
  *
  * Returns    NULL, or what the peer has done wrong; the owner then closes the lane.
  */

@@ -3,6 +3,7 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "core/tls_stream.h"
 #include "shards/clients/conn_log.h"
 #include "shards/forward/state.h"
 #include "shards/worker.h"
@@ -339,6 +340,14 @@ static void recv_done(struct gf_op *op, int result)
     gf_upstream_look(upstream);
 }
 
+static void progress_done(struct gf_op *op, int result)
+{
+    struct gf_upstream *upstream = gf_container(op, struct gf_upstream, progress);
+
+    (void)result; /* always GF_OK */
+    upstream->alive_ns = upstream->worker->core->now_ns;
+}
+
 /* ---- the start ----------------------------------------------------------------------------- */
 
 /* After a failure, the waiting request dials again at the next look. */
@@ -348,6 +357,8 @@ static void dial_done(struct gf_dial *dial, struct gf_socket socket)
 
     if (socket.handle < 0)
         return;
+    if (socket.tls)
+        gf_tls_stream_watch(socket.tls, &upstream->progress);
     upstream->socket = socket;
     upstream->alive_ns = upstream->worker->core->now_ns;
     receive_if_wanted(upstream);
@@ -377,6 +388,7 @@ void gf_upstream_open(struct gf_conn *conn, uint32_t seat)
         .send.op.done = send_done,
         .flush.done = flush_done,
         .recv.op.done = recv_done,
+        .progress.done = progress_done,
     };
     gf_list_push_back(&conn->worker->gate->upstreams, &upstream->link);
     conn->upstream = upstream;

@@ -42,6 +42,7 @@ struct gf_upstream {
 
     /* From the leader. */
     struct gf_recv_op recv;
+    struct gf_op progress; /* a part of a TLS record has arrived */
     bool receiving;
     bool stopping; /* the receive was asked to stop */
     bool stalled;  /* the client has too much output */

@@ -15,8 +15,10 @@ static void wire_begin(struct gf_wire *wire)
 {
     struct gf_driver *driver = driver_of(wire);
 
-    if (wire->socket.tls)
+    if (wire->socket.tls) {
         gf_tls_stream_set_wide(wire->socket.tls, true);
+        gf_tls_stream_watch(wire->socket.tls, &wire->progress);
+    }
     wire->state = GF_WIRE_OPEN;
     wire->receiving = true;
     driver->ops->recv_start(driver, wire->socket.handle, &wire->recv);
@@ -76,8 +78,10 @@ static void wire_settle(struct gf_wire *wire)
     if (wire->state == GF_WIRE_FINISHING) {
         gf_wire_close(wire);
     } else if (wire->state == GF_WIRE_RELEASING && !wire->receiving) {
-        if (wire->socket.tls)
+        if (wire->socket.tls) {
             gf_tls_stream_set_wide(wire->socket.tls, false);
+            gf_tls_stream_watch(wire->socket.tls, NULL);
+        }
         wire->hooks->released(wire->owner, wire->socket);
         wire_free(wire);
     }
@@ -242,6 +246,19 @@ static void wire_recv_done(struct gf_op *op, int result)
         wire_break(wire, GF_WIRE_HUNG_UP);
 }
 
+static void wire_progress_done(struct gf_op *op, int result)
+{
+    struct gf_wire *wire = gf_container(op, struct gf_wire, progress);
+    const char *fault = NULL;
+
+    (void)result; /* always GF_OK */
+    wire->silent_ns = 0;
+    if (wire->hooks && wire->hooks->bytes)
+        fault = wire->hooks->bytes(wire->owner, GF_BYTES(""));
+    if (fault)
+        wire_break(wire, fault);
+}
+
 struct gf_wire *gf_wire_open(struct gf_peers *peers, struct gf_socket socket)
 {
     struct gf_wire *wire = gf_alloc(GF_MEMORY_OTHER, sizeof(*wire));
@@ -251,6 +268,7 @@ struct gf_wire *gf_wire_open(struct gf_peers *peers, struct gf_socket socket)
         .socket = socket,
         .output.wake = wire_wake,
         .recv.op.done = wire_recv_done,
+        .progress.done = wire_progress_done,
         .send.op.done = wire_send_done,
         .flush.done = wire_flush,
         .closed.done = wire_close_done,

@@ -15,7 +15,8 @@ struct gf_peers;
 #define GF_WIRE_HUNG_UP "the connection was closed" /* one `why` of `broken` */
 
 struct gf_wire_hooks {
-    /* An owner has one of these two. They return NULL, or a fault that breaks the wire. */
+    /* An owner has one of these two. They return NULL, or a fault that breaks the wire.
+     * Empty `bytes` are a sign of life: a part of a TLS record has arrived. */
     const char *(*frame)(void *owner, const struct gf_frame *frame);
     const char *(*bytes)(void *owner, struct gf_bytes bytes);
     void (*sent)(void *owner); /* all that was in flight; may be NULL */
@@ -46,6 +47,7 @@ struct gf_wire {
     uint64_t stuck_ns;
     size_t stuck_at; /* how far the send was at the last tick */
     struct gf_recv_op recv;
+    struct gf_op progress;
     struct gf_send_op send;
     struct gf_bytes parts[GF_SEND_PARTS_MAX];
     struct gf_op flush;

@@ -56,6 +56,8 @@ sim_test(sim_cluster_update  1..6     1..1     --episode update)
 sim_test(sim_cluster_witness 1..20    1..2     --episode witness)
 gf_add_test(sim_cluster_tls BUILDS debug LIMIT 900 LABELS sim
             COMMAND sim_cluster --seeds 1..4 --tls --twice)
+gf_add_test(sim_cluster_tls_narrow BUILDS debug LIMIT 900 LABELS sim
+            COMMAND sim_cluster --seeds 1..4 --tls --episode large-entry)
 gf_add_test(sim_cluster_go_between BUILDS debug LIMIT 900 LABELS sim
             COMMAND sim_cluster --seeds 1..15 --witness --episode full-leader)
 

@@ -126,12 +126,9 @@ static void bandwidth_set(struct sim_member *leader, uint32_t count, size_t wind
     }
 }
 
-/* With TLS a node hears only whole records, so one of those must pass well within a timeout. */
 static void lanes_narrow(struct sim_member *leader, uint32_t count)
 {
-    size_t window = leader->cluster->is_encrypted ? 4096 : NARROW_WINDOW;
-
-    bandwidth_set(leader, count, window, leader->cluster->timeout_ns / 10);
+    bandwidth_set(leader, count, NARROW_WINDOW, leader->cluster->timeout_ns / 10);
 }
 
 static void lanes_widen(struct sim_member *leader)
