@@ -50,9 +50,10 @@ struct stream {
     struct gf_op close;
 
     /* The handshake. */
+    struct gf_ration *ration; /* borrowed; NULL: the steps run on the thread for tasks */
     bool is_stepping;
     bool has_stepped;
-    _Atomic bool is_abandoned; /* a step that still waits for its thread is not worth running */
+    _Atomic bool is_abandoned; /* a step that still waits is not worth running */
     struct gf_buf step_in;
     struct gf_task_op step;
     uint64_t waited_ns; /* for the client, until ... */
@@ -145,12 +146,10 @@ static void step_done(struct gf_op *op, int result)
 static void step_start(struct stream *stream, struct gf_core *core)
 {
     stream->is_stepping = true;
-    if (stream->session.psk.context) {
-        step_run(&stream->step);
-        gf_core_defer(core, GF_PHASE_WORK, &stream->step.op);
-    } else {
+    if (stream->ration)
+        gf_ration_push(stream->ration, &stream->step);
+    else
         core->driver->ops->task_start(core->driver, &stream->step);
-    }
 }
 
 static void handshake_advance(struct stream *stream, struct gf_core *core)
@@ -553,11 +552,12 @@ struct gf_driver *gf_tls_stream_create(struct gf_tls *tls, int handle, struct gf
     return &stream->driver;
 }
 
-struct gf_driver *gf_tls_stream_create_psk(const struct gf_tls_psk *psk, int handle,
-                                           struct gf_buf *received)
+struct gf_driver *gf_tls_stream_create_psk(const struct gf_tls_psk *psk, struct gf_ration *ration,
+                                           int handle, struct gf_buf *received)
 {
     struct stream *stream = stream_of(gf_tls_stream_create(NULL, handle, received));
 
+    stream->ration = ration;
     stream->session.psk = *psk;
     stream->session.needs_room = psk->is_client; /* for its hello */
     return &stream->driver;

@@ -18,6 +18,7 @@
 #pragma once
 
 #include "core/buf.h"
+#include "core/ration.h"
 #include "core/tls.h"
 #include "core/tls_psk.h"
 
@@ -32,10 +33,11 @@
 struct gf_driver *gf_tls_stream_create(struct gf_tls *tls, int handle, struct gf_buf *received);
 
 /* gf_tls_stream_create_psk - either end of a session with a shared key; `received` may be empty.
- * Its steps are short, and run on the core. There they wait behind no client's handshake, and for
- * no thread of low priority. So the owner should know already that the other end is no stranger. */
-struct gf_driver *gf_tls_stream_create_psk(const struct gf_tls_psk *psk, int handle,
-                                           struct gf_buf *received);
+ * Its steps are short, and run in this core's `ration`. There they wait behind no client's
+ * handshake, and for no thread of low priority. So the owner should know already that the other end
+ * is no stranger. */
+struct gf_driver *gf_tls_stream_create_psk(const struct gf_tls_psk *psk, struct gf_ration *ration,
+                                           int handle, struct gf_buf *received);
 
 /* gf_tls_stream_set_wide - a stream with a shared key then sends 512 KiB in a turn, and not 64. */
 void gf_tls_stream_set_wide(struct gf_driver *driver, bool is_wide);

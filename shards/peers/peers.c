@@ -53,6 +53,7 @@ void gf_peers_start(struct gf_worker *worker, struct gf_op *changed)
         .founding_ns = gf_core_clock_ns(worker->core) + election_ns,
     };
     worker->peers = peers;
+    gf_ration_init(&peers->handshakes);
     for (uint32_t seat = 0; seat < GF_SEATS_MAX; seat++) {
         const char *host = gf_peers_name(peers, seat)->host;
 

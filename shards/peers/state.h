@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 
 #include "core/core.h"
+#include "core/ration.h"
 #include "shards/peers/identity.h"
 
 struct gf_greeting;
@@ -49,6 +50,7 @@ struct gf_peers {
     } calls[GF_SEATS_MAX];
     struct gf_list guests; /* of door.c, oldest first */
     uint32_t guests_count;
+    struct gf_ration handshakes; /* steps of TLS; one at most for each call and each guest */
     struct gf_list carriers[GF_SEATS_MAX];
     struct gf_links *links;   /* on core 0 of a node that has a seat; owned */
     _Atomic uint32_t doubted; /* on core 0: a bit for each seat that some core has failed to dial */

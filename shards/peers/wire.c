@@ -69,7 +69,8 @@ static void wire_break(struct gf_wire *wire, const char *why)
 static void wire_settle(struct gf_wire *wire)
 {
     if (wire->state == GF_WIRE_SWITCHING && !wire->receiving && gf_chain_empty(&wire->leaving)) {
-        wire->socket.tls = gf_tls_stream_create_psk(&wire->psk, wire->socket.handle, &wire->in);
+        wire->socket.tls = gf_tls_stream_create_psk(&wire->psk, &wire->peers->handshakes,
+                                                    wire->socket.handle, &wire->in);
         wire_begin(wire);
         wire->output.wake(&wire->output);
     }
