@@ -652,6 +652,19 @@ static enum gf_wish_result share(struct gf_registrar *registrar, const struct gf
     return GF_WISH_WAITS;
 }
 
+/* A node may serve by an earlier lease, such as a former leader's, before it calls here. */
+static bool serves_unconnected(const struct gf_registrar *registrar, uint16_t number)
+{
+    uint64_t life = registrar->next.nodes[number].life;
+    const struct caller *caller = NULL;
+
+    while ((caller = caller_next(registrar, caller))) {
+        if (caller->life == life && gf_conn_is_open(caller->conn))
+            return false;
+    }
+    return life != 0 && !is_unheard(registrar, number, GF_LEASE_TIMEOUTS);
+}
+
 static bool is_done(const struct gf_registrar *registrar, const struct gf_wish *wish)
 {
     const struct caller *caller = NULL;
@@ -660,6 +673,10 @@ static bool is_done(const struct gf_registrar *registrar, const struct gf_wish *
         return false;
     while (wish->kind == GF_WISH_SHARE && (caller = caller_next(registrar, caller))) {
         if (caller->shared_run < wish->version && gf_conn_is_open(caller->conn))
+            return is_past(registrar, registrar->committed_ns, SHARING_TIMEOUTS);
+    }
+    for (uint16_t i = 0; wish->kind == GF_WISH_SHARE && i < registrar->next.nodes_count; i++) {
+        if (serves_unconnected(registrar, i))
             return is_past(registrar, registrar->committed_ns, SHARING_TIMEOUTS);
     }
     return true;

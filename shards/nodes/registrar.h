@@ -51,7 +51,7 @@ struct gf_wish {
 
 enum gf_wish_result {
     GF_WISH_WAITS, /* also when this node does not lead */
-    GF_WISH_DONE,  /* it is committed, and the connected nodes have it */
+    GF_WISH_DONE,  /* it is committed, and the nodes that serve have it */
     GF_WISH_TOO_LARGE,
     GF_WISH_NO_NODE,
     GF_WISH_NO_ROOM,   /* its keys would not fit into the other nodes, and these do not evict */
