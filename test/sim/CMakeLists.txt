@@ -9,9 +9,10 @@ add_library(sim_world OBJECT world.c clock.c kind.c network.c disk.c driver_sim.
             driver_sim_file.c driver_sim_host.c fill.c node.c reply.c client.c
             history.c snapshots.c watch.c listen.c roster.c model.c model_apply.c model_volatile.c model_evict.c
             model_scan.c workload.c workload_shared.c workload_deals.c
-            workload_ledgers.c workload_recover.c kept.c outage.c rewrite.c script.c twins.c)
+            workload_ledgers.c workload_recover.c kept.c outage.c rewrite.c script.c twins.c
+            driver_sim_task.c tls.c rights.c)
 target_include_directories(sim_world PUBLIC ${CMAKE_SOURCE_DIR}/test)
-target_link_libraries(sim_world PUBLIC gf_shards)
+target_link_libraries(sim_world PUBLIC gf_shards OpenSSL::SSL)
 
 add_library(sim_main OBJECT main.c)
 target_link_libraries(sim_main PUBLIC sim_world)
@@ -45,6 +46,10 @@ sim_test(sim_pieces        101..110 101..102 --kind pieces)
 sim_test(sim_scripts       109..113,115,116 109..110 --kind scripts)
 sim_test(sim_scripts_crash 113..120 104..105 --kind scripts --kind crashes --kind slices)
 sim_test(sim_scripts_late  121..128 106..107 --kind scripts --kind crashes --kind late)
+sim_test(sim_tls           5..10    5..5     --kind tls --kind operates ${twice})
+sim_test(sim_users         22..31   27..27   --kind users)
+gf_add_test(sim_tls_users_crashes BUILDS release LIMIT 900 LABELS sim soak
+            COMMAND sim --seeds 1..8 --kind tls --kind users --kind crashes)
 
 add_subdirectory(cluster)
 set(sim_program sim_cluster)
@@ -86,6 +91,10 @@ gf_add_test(sim_spread_copies BUILDS release LIMIT 900 LABELS sim soak
             COMMAND sim_spread --seeds 101..200,5341,5782 --copies)
 gf_add_test(sim_spread_tls BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seed 2 --copies --tls --twice)
+gf_add_test(sim_spread_users BUILDS release LIMIT 900 LABELS sim
+            COMMAND sim_spread --seeds 5..6 --episode users)
+gf_add_test(sim_spread_copies_users BUILDS release LIMIT 900 LABELS sim
+            COMMAND sim_spread --seeds 1,5 --copies --episode users)
 gf_add_test(sim_spread_census BUILDS release LIMIT 900 LABELS sim
             COMMAND sim_spread --seed 1 --copies --episode census)
 foreach(episode newcomer skew pin fill lag wait convert)

@@ -9,6 +9,7 @@
 #include "core/assert.h"
 #include "core/error.h"
 #include "sim/fill.h"
+#include "sim/tls.h"
 #include "sim/watch.h"
 
 /* ---- Commands ---- */
@@ -83,7 +84,15 @@ static void client_finish_if_written(struct sim_client *client)
         return;
     sim_note(client->world, "client finishes", client->id, client->requests_count);
     client->finished = true;
+    if (client->tls)
+        sim_tls_end(client->tls);
     sim_end(client->socket);
+}
+
+static int client_write(struct sim_client *client, size_t size)
+{
+    return client->tls ? sim_tls_write(client->tls, client->out.data, size)
+                       : sim_write(client->socket, client->out.data, size);
 }
 
 static void client_write_fire(struct sim_event *event)
@@ -101,7 +110,7 @@ static void client_write_fire(struct sim_event *event)
     if (size > client->out.size || sim_one_in(client->world, 4))
         size = client->out.size;
     /* Noted as sent before the network has it: the answer cannot come earlier. */
-    result = sim_write(client->socket, client->out.data, size);
+    result = client_write(client, size);
     if (result == GF_EIO) {
         sim_client_close(client, false);
         return;
@@ -258,7 +267,8 @@ static void client_read_fire(struct sim_event *event)
     if (!client->socket || sim_is_scheduled(&client->lazy_event))
         return;
     GF_ASSERT(gf_buf_reserve(&client->in, size) == GF_OK);
-    result = sim_read(client->socket, client->in.data + client->in.size, size);
+    result = client->tls ? sim_tls_read(client->tls, client->in.data + client->in.size, size)
+                         : sim_read(client->socket, client->in.data + client->in.size, size);
     if (result < 0 || (result == 0 && sim_at_end(client->socket))) {
         sim_note(client->world, "client loses", client->id, result);
         if (result == 0 && client->finished && client->requests_count > 0 && client->must_answer &&
@@ -317,6 +327,8 @@ void sim_client_connect(struct sim_client *client, struct sim_machine *machine, 
     client->socket->user = client;
     client->socket->readable = client_readable;
     client->socket->writable = client_writable;
+    if (client->world->kind.tls && (port == SIM_TLS_PORT || !sim_one_in(client->world, 3)))
+        client->tls = sim_tls_create(client->socket);
     client->deaf = false;
     client->resp = 2;
     client->finishing = false;
@@ -338,6 +350,8 @@ void sim_client_close(struct sim_client *client, bool linger)
     sim_note(client->world, "client closes", client->id, linger);
     sim_close(client->socket, linger);
     client->socket = NULL;
+    sim_tls_destroy(client->tls);
+    client->tls = NULL;
     sim_cancel(client->world, &client->write_event);
     sim_cancel(client->world, &client->read_event);
     sim_cancel(client->world, &client->lazy_event);
@@ -355,8 +369,7 @@ void sim_client_slam(struct sim_client *client)
 
     if (!client->socket)
         return;
-    result =
-        client->out.size > 0 ? sim_write(client->socket, client->out.data, client->out.size) : 0;
+    result = client->out.size > 0 ? client_write(client, client->out.size) : 0;
     if (result > 0) {
         client->written += (uint64_t)result;
         requests_sent(client);

@@ -53,6 +53,7 @@ struct sim_client {
     int id;
     uint64_t *ticks;           /* the workload's count; borrowed                         */
     struct sim_socket *socket; /* NULL = not connected                                   */
+    struct sim_tls *tls;       /* of this connection; owned; NULL = plain                */
     struct gf_buf out;         /* not yet written                                        */
     uint64_t queued;           /* bytes ever put into `out`                              */
     uint64_t written;          /* bytes ever taken by the network                        */

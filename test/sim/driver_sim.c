@@ -536,7 +536,8 @@ static void op_deliver(struct sim_driver *driver, struct gf_op *op)
     struct port *port;
 
     op->state &= ~(uint32_t)SIM_OP_READY;
-    if ((op->state & SIM_OP_KIND) == SIM_OP_FILE || op->state == SIM_OP_DEAD_END) {
+    if ((op->state & SIM_OP_KIND) == SIM_OP_FILE || op->state == SIM_OP_TASK ||
+        op->state == SIM_OP_DEAD_END) {
         sim_op_done(driver, op, op->result);
         return;
     }
@@ -692,6 +693,7 @@ void sim_driver_drop(struct gf_driver *base)
     if (!base)
         return;
     sim_cancel(sim_driver_of(base)->world, &sim_driver_of(base)->wake_event);
+    sim_cancel(sim_driver_of(base)->world, &sim_driver_of(base)->tasks_event);
     gf_free(GF_MEMORY_OTHER, base);
 }
 
@@ -743,6 +745,7 @@ static const struct gf_driver_ops sim_driver_ops = {
     .dir_list = sim_dir_list,
     .dir_lock = sim_dir_lock,
     .disk_free = sim_disk_free,
+    .task_start = sim_driver_task_start,
     .run = sim_driver_run,
     .wake = sim_driver_wake,
     .now_ns = sim_host_now_ns,
@@ -768,5 +771,6 @@ struct gf_driver *sim_driver_create(struct sim_machine *machine, struct sim_task
     driver->wake_event.fire = wake_fire;
     gf_list_init(&driver->ready);
     gf_list_init(&driver->late);
+    gf_list_init(&driver->tasks);
     return &driver->driver;
 }

@@ -16,6 +16,7 @@ enum sim_op_state {
     SIM_OP_CLOSE,
     SIM_OP_FILE,
     SIM_OP_DEAD_END, /* a connect that fails */
+    SIM_OP_TASK,
     SIM_OP_KIND = 15,
     SIM_OP_READY = 16,    /* on `ready` */
     SIM_OP_LATE = 32,     /* on `late` */
@@ -27,11 +28,13 @@ struct sim_driver {
     struct sim_world *world;
     struct sim_machine *machine;
     struct sim_task *task;
-    struct gf_core *core;        /* that entered first; everything else must be on it too */
-    struct gf_list ready;        /* gf_op.link: owed dones                                */
-    struct gf_list late;         /* gf_op.link: owed dones that may wait                  */
-    struct sim_event wake_event; /* a wake on its way                                     */
-    uint32_t in_flight;          /* operations started and not yet done                   */
+    struct gf_core *core;         /* that entered first; everything else must be on it too */
+    struct gf_list ready;         /* gf_op.link: owed dones                                */
+    struct gf_list late;          /* gf_op.link: owed dones that may wait                  */
+    struct sim_event wake_event;  /* a wake on its way                                     */
+    struct gf_list tasks;         /* gf_op.link: that have not run yet */
+    struct sim_event tasks_event; /* the first of them runs */
+    uint32_t in_flight;           /* operations started and not yet done                   */
     bool running;
 };
 
@@ -67,6 +70,9 @@ int sim_dir_list(struct gf_driver *base, const char *path,
                  void (*each)(void *context, const char *name), void *context);
 int sim_dir_lock(struct gf_driver *base, const char *path);
 int sim_disk_free(struct gf_driver *base, const char *path, uint64_t *ret_size);
+
+/* The thread for tasks (driver_sim_task.c). */
+void sim_driver_task_start(struct gf_driver *base, struct gf_task_op *op);
 
 /* The machine's clocks, random bytes and host names (driver_sim_host.c). */
 uint64_t sim_host_now_ns(struct gf_driver *base);

@@ -14,14 +14,24 @@ bool sim_kind_add(struct sim_kind *kind, const char *name)
     struct {
         const char *name;
         bool *field;
-    } parts[] = {{"sets-clock", &kind->sets_clock}, {"evicts", &kind->evicts},
-                 {"monitors", &kind->monitors},     {"speaks3", &kind->speaks3},
-                 {"operates", &kind->operates},     {"stops", &kind->stops},
-                 {"listens", &kind->listens},       {"slices", &kind->slices},
-                 {"scripts", &kind->scripts},       {"waits", &kind->waits},
-                 {"keeps", &kind->keeps},           {"late", &kind->late},
-                 {"crashes", &kind->crashes},       {"fills", &kind->fills},
-                 {"rewrites", &kind->rewrites},     {"pieces", &kind->pieces}};
+    } parts[] = {{"sets-clock", &kind->sets_clock},
+                 {"evicts", &kind->evicts},
+                 {"monitors", &kind->monitors},
+                 {"speaks3", &kind->speaks3},
+                 {"operates", &kind->operates},
+                 {"stops", &kind->stops},
+                 {"listens", &kind->listens},
+                 {"slices", &kind->slices},
+                 {"scripts", &kind->scripts},
+                 {"waits", &kind->waits},
+                 {"keeps", &kind->keeps},
+                 {"late", &kind->late},
+                 {"crashes", &kind->crashes},
+                 {"fills", &kind->fills},
+                 {"rewrites", &kind->rewrites},
+                 {"pieces", &kind->pieces},
+                 {"tls", &kind->tls},
+                 {"users", &kind->users}};
 
     for (size_t i = 0; i < GF_COUNT(parts); i++) {
         if (strcmp(parts[i].name, name) != 0)
@@ -45,9 +55,9 @@ void sim_kind_draw(struct sim_world *world, struct gf_settings *settings)
     settings->partitions *= times[sim_below(world, GF_COUNT(times))];
     settings->pin_cores = false;
     settings->gather_load = world->seed % 2 == 1; /* it hides much of what cores do at once */
-    settings->cluster_enabled = true;          /* some clients use the ports of cores */
-    settings->protected_mode = false;          /* its clients are on machines of their own */
-    settings->durability = GF_DURABILITY_NONE; /* until it is settled */
+    settings->cluster_enabled = true;             /* some clients use the ports of cores */
+    settings->protected_mode = false;             /* its clients are on machines of their own */
+    settings->durability = GF_DURABILITY_NONE;    /* until it is settled */
     kind->sets_clock = sim_one_in(world, 3);
     if (kind->sets_clock && sim_one_in(world, 2))
         settings->timeout = 100 * 86400; /* virtual days that no run takes */
@@ -80,11 +90,35 @@ static void rewrites_settle(struct sim_world *world, struct gf_settings *setting
         world->kind.segment_size = GF_FILE_BLOCK * 4 * SEGMENT_BLOCKS_MAX;
 }
 
+/* Byte by byte, handshakes would take all steps of a run. */
+static void tls_settle(struct sim_climate *climate)
+{
+    if (climate->piece_max < 100)
+        climate->piece_max = 100;
+    if (climate->window_max < 256)
+        climate->window_max = 256;
+}
+
+/* Connections can move, and nothing that was acknowledged may be lost. */
+static void users_settle(struct sim_kind *kind, struct gf_settings *settings)
+{
+    kind->monitors = kind->late = false;
+    kind->rewrites = kind->pieces = false; /* they expect that nobody writes between two starts */
+    if (settings->cores == 1) {
+        settings->cores = 2;
+        settings->partitions *= 2;
+    }
+}
+
 void sim_kind_settle(struct sim_world *world, struct gf_settings *settings)
 {
     static const uint64_t elements[] = {1, 2, 5, 30};
     struct sim_kind *kind = &world->kind;
 
+    if (kind->tls)
+        tls_settle(&world->climate);
+    if (kind->users)
+        users_settle(kind, settings);
     kind->rewrites = kind->rewrites || kind->pieces;
     kind->crashes = kind->crashes || kind->rewrites;
     kind->slices = kind->slices || kind->rewrites; /* a few keys a turn: much happens in between */
@@ -97,7 +131,8 @@ void sim_kind_settle(struct sim_world *world, struct gf_settings *settings)
         kind->stops = kind->stops && !kind->crashes;     /* one way to end is enough */
         kind->monitors = kind->monitors && !kind->fills; /* they do not see what is refused */
     }
-    if (kind->rewrites || kind->scripts) { /* steps go to commands, not to single bytes */
+    if (kind->rewrites || kind->scripts ||
+        kind->users) { /* steps go to commands, not to single bytes */
         world->climate.piece_max = 1500;
         world->climate.window_max = 16384;
     }
@@ -129,7 +164,8 @@ void sim_kind_format(const struct sim_world *world, char *text, size_t size)
 {
     const struct sim_kind *kind = &world->kind;
 
-    snprintf(text, size, "%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s", kind->sets_clock ? " sets-clock" : "",
+    snprintf(text, size, "%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s",
+             kind->sets_clock ? " sets-clock" : "",
              kind->evicts_all ? " evicts-all"
              : kind->evicts   ? " evicts"
                               : "",
@@ -139,5 +175,5 @@ void sim_kind_format(const struct sim_world *world, char *text, size_t size)
              kind->waits ? " waits" : "", kind->keeps ? " keeps" : "", kind->late ? " late" : "",
              kind->crashes ? " crashes" : "", kind->fills ? " fills" : "",
              kind->rewrites ? " rewrites" : "", kind->scripts ? " scripts" : "",
-             kind->pieces ? " pieces" : "");
+             kind->pieces ? " pieces" : "", kind->tls ? " tls" : "", kind->users ? " users" : "");
 }

@@ -7,7 +7,7 @@
  *   sim --kind KIND ...                   every run does that, too, and the same again: sets-clock,
  *                                         evicts, monitors, speaks3, operates, stops, listens,
  *                                         slices, waits, keeps, late, crashes, fills, rewrites,
- *                                         scripts, pieces
+ *                                         scripts, pieces, tls, users
  *
  * A run that fails says why and how to repeat it, and ends the process by SIGABRT.
  */
@@ -32,6 +32,8 @@
 #include "sim/node.h"
 #include "sim/outage.h"
 #include "sim/rewrite.h"
+#include "sim/rights.h"
+#include "sim/tls.h"
 #include "sim/workload.h"
 #include "sim/world.h"
 #include "support/seeds.h"
@@ -230,14 +232,64 @@ static void run_to_stop(struct sim_world *world, struct sim_node *node,
         sim_world_step(world);
 }
 
+static bool are_tried(void *context)
+{
+    return sim_rights_are_tried(context);
+}
+
+static bool are_deleted(void *context)
+{
+    return !sim_rights_lack(context);
+}
+
+static void rights_end(struct sim_node *node, struct sim_rights *rights)
+{
+    steps_until(node, "trying the rights of users", are_tried, rights);
+    rights->is_ending = true;
+    steps_until(node, "disconnecting each client of a deleted user", are_deleted, rights);
+    sim_rights_stop(rights);
+}
+
+/* The clients play, and faults strike. Returns the number of crashes. */
+static uint32_t run_steps(struct sim_workload *workload, struct gf_settings *settings,
+                          uint64_t count)
+{
+    static struct sim_outages outages;
+    static struct sim_fill fill;
+    struct sim_world *world = workload->world;
+    struct sim_node *node = workload->node;
+    struct sim_rights rights = {.world = world,
+                                .machine = &node->machine,
+                                .port = (uint16_t)settings->port,
+                                .pause_max_ns = SIM_MS + 4 * world->climate.delay_max_ns};
+
+    sim_outages_init(&outages, workload, settings);
+    fill = (struct sim_fill){0};
+    if (world->kind.fills)
+        sim_fill_start(&fill, node);
+    if (world->kind.users)
+        sim_rights_start(&rights);
+    for (uint64_t steps = 0; steps < count || !sim_outages_end(&outages) || !sim_fill_end(&fill);
+         steps++) {
+        sim_world_step(world);
+        sim_outages_follow(&outages);
+        if (world->kind.rewrites && !outages.down)
+            sim_rewrites_follow(node);
+        if (!outages.down && sim_one_in(world, BACK_OFF_ONE_IN))
+            sim_node_back_off(node);
+        sim_fill_follow(&fill);
+    }
+    if (world->kind.users)
+        rights_end(node, &rights);
+    return outages.count;
+}
+
 static void run_once(const struct options *options, uint64_t seed, struct run *ret_run)
 {
     static struct sim_world world;
     static struct sim_clock clock;
     static struct sim_node node;
     static struct sim_workload workload;
-    static struct sim_outages outages;
-    static struct sim_fill fill;
     struct gf_settings settings;
     uint64_t digest = 0;
 
@@ -256,26 +308,14 @@ static void run_once(const struct options *options, uint64_t seed, struct run *r
     if (world.kind.sets_clock)
         sim_clock_start(&clock);
     sim_node_init(&node, &world, 1);
+    if (world.kind.tls)
+        sim_tls_install(&node.machine, &settings);
     GF_ASSERT(sim_node_start(&node, &settings));
     steps_until(&node, "starting", is_serving, &node);
 
     *ret_run = (struct run){0};
     sim_workload_init(&workload, &node);
-    sim_outages_init(&outages, &workload, &settings);
-    fill = (struct sim_fill){0};
-    if (world.kind.fills)
-        sim_fill_start(&fill, &node);
-    for (uint64_t steps = 0;
-         steps < options->steps || !sim_outages_end(&outages) || !sim_fill_end(&fill); steps++) {
-        sim_world_step(&world);
-        sim_outages_follow(&outages);
-        if (world.kind.rewrites && !outages.down)
-            sim_rewrites_follow(&node);
-        if (!outages.down && sim_one_in(&world, BACK_OFF_ONE_IN))
-            sim_node_back_off(&node);
-        sim_fill_follow(&fill);
-    }
-    ret_run->crashes = outages.count;
+    ret_run->crashes = run_steps(&workload, &settings, options->steps);
     ret_run->handovers = sim_node_handovers(&node);
     if (world.kind.stops)
         run_to_stop(&world, &node, &workload);
@@ -290,6 +330,7 @@ static void run_once(const struct options *options, uint64_t seed, struct run *r
     if (world.kind.keeps && !world.kind.stops)
         run_again(&node, &settings, digest);
     sim_node_deinit(&node);
+    sim_tls_uninstall();
     gf_settings_deinit(&settings);
     ret_run->evicts = world.kind.evicts;
     ret_run->hash = world.hash;

@@ -149,3 +149,25 @@ void sim_roster_unblock(struct sim_client *client, struct sim_client *other)
     sim_client_send(client, &command, &question->request);
     sim_command_deinit(&command);
 }
+
+static void address_answered(struct sim_request *request, const struct sim_reply *reply)
+{
+    SIM_CHECK(request->client->world,
+              !reply || (reply->kind == SIM_REPLY_INTEGER && reply->integer <= 1));
+    gf_free(GF_MEMORY_OTHER, request);
+}
+
+void sim_roster_kill_address(struct sim_client *client, struct sim_client *other)
+{
+    struct sim_request *request = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*request));
+    struct sim_command command = {0};
+
+    other->accused++;
+    request->answered = address_answered;
+    sim_command_print(&command, "CLIENT");
+    sim_command_print(&command, "KILL");
+    sim_command_print(&command, "ADDR");
+    sim_command_print(&command, "%s", other->socket->local.text);
+    sim_client_send(client, &command, request);
+    sim_command_deinit(&command);
+}

@@ -20,3 +20,6 @@ void sim_roster_ask_id(struct sim_client *client);
 void sim_roster_list(struct sim_client *client, struct sim_client *other);
 void sim_roster_unblock(struct sim_client *client, struct sim_client *other);
 void sim_roster_kill(struct sim_client *client, struct sim_client *other);
+
+/* sim_roster_kill_address - KILL of one that has no id yet, and may be in its handshake. */
+void sim_roster_kill_address(struct sim_client *client, struct sim_client *other);

@@ -15,6 +15,7 @@
 #include "sim/kind.h"
 #include "sim/rewrite.h"
 #include "sim/roster.h"
+#include "sim/tls.h"
 #include "sim/twins.h"
 
 #define SAVES_ONE_IN 300     /* commands, where there is a log */
@@ -158,6 +159,8 @@ static void player_connect(struct sim_player *player)
     sim_watch_end(&player->watch, false);
     sim_listener_end(&player->listener, false);
     player->publisher = NULL;
+    if (world->kind.tls && sim_one_in(world, 2))
+        port = SIM_TLS_PORT;
     /* On a core's port DBSIZE and KEYS are about a part of the keys: nobody checks that here. */
     if (server->core_ports_first != 0 && !solid && player->manner != SIM_OPERATOR &&
         sim_one_in(world, 8)) {
@@ -224,6 +227,11 @@ static bool player_ask_for_another(struct sim_player *player)
         &workload->players[sim_below(workload->world, workload->players_count)];
     bool waits;
 
+    if (other->client.tls && other->client.server_id == 0 && other != player &&
+        other->manner == SIM_HAMMER && sim_one_in(workload->world, 2)) {
+        sim_roster_kill_address(&player->client, &other->client);
+        return true;
+    }
     if (other == player || other->client.server_id == 0 || !sim_client_is_whole(&other->client))
         return false;
     waits = workload->world->kind.waits && sim_client_waits(&other->client);
@@ -479,7 +487,8 @@ void sim_workload_init(struct sim_workload *workload, struct sim_node *node)
     sim_shared_init(&workload->shared, world, &workload->ticks);
     sim_tracks_init(&workload->tracks, world);
     sim_publishers_init(&workload->publishers, world);
-    workload->players_count = 3 + (uint32_t)sim_below(world, SIM_PLAYERS_MAX - 2);
+    workload->players_count =
+        3 + (uint32_t)sim_below(world, world->kind.users ? 2 : SIM_PLAYERS_MAX - 2);
     for (uint32_t i = 0; i < workload->players_count; i++)
         player_init(&workload->players[i], workload, (int)i);
     world->quiet = workload_quiet;

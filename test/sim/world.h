@@ -101,6 +101,8 @@ struct sim_kind {
     bool fills;            /* its disk becomes full, and has room again                   */
     bool rewrites;         /* its logs are written anew all the time, and it stops meanwhile */
     bool pieces;           /* ... and large values go in small pieces */
+    bool tls;              /* most clients use TLS */
+    bool users;            /* users are changed and deleted: rights.h */
     uint32_t segment_size; /* of its log */
 };
 

@@ -5,6 +5,7 @@
 #include "shards/nodes/state.h"
 #include "shards/spread/state.h"
 #include "sim/cluster/faults.h"
+#include "sim/rights.h"
 #include "sim/spread/census.h"
 #include "sim/spread/copies.h"
 #include "sim/spread/course.h"
@@ -417,6 +418,55 @@ static void lose_founders(struct sim_cluster *cluster)
         sim_course_wipe(&cluster->members[seat], SIM_PATIENCE * cluster->timeout_ns);
 }
 
+/* ---- users ----------------------------------------------------------------------------------- */
+
+static struct sim_rights rights;
+
+static const char *rights_lack(struct sim_cluster *cluster)
+{
+    (void)cluster;
+    rights.is_ending = sim_rights_are_tried(&rights);
+    return rights.is_ending ? sim_rights_lack(&rights) : "the clients of users are not served";
+}
+
+static bool lacks_lease(struct sim_machine *machine)
+{
+    const struct sim_member *member = gf_container(machine, struct sim_member, node.machine);
+    uint64_t now_ns = machine->uptime_ns + sim_machine_drifted_ns(machine);
+
+    for (uint16_t core = 0; core < member->node.server.cores_count; core++) {
+        const struct gf_worker *worker = sim_health_worker(member, core);
+
+        if (!worker || now_ns >= worker->directory->lease_end_ns)
+            return true;
+    }
+    return false;
+}
+
+static void change_users(struct sim_cluster *cluster)
+{
+    rights = (struct sim_rights){.world = cluster->world,
+                                 .machine = &cluster->members[0].node.machine,
+                                 .port = SIM_CLUSTER_PORT,
+                                 .pause_max_ns = cluster->timeout_ns / 5,
+                                 .is_behind = lacks_lease};
+    sim_rights_start(&rights);
+    sim_cluster_run(cluster, 3 * cluster->timeout_ns);
+    sim_cluster_say(cluster, "RESTARTS");
+    for (int left = 2; left > 0; left--) {
+        struct sim_member *member = sim_course_draw(cluster);
+
+        if (cluster->has_copies && sim_one_in(cluster->world, 2))
+            sim_member_crash(member, true, sim_cluster_span(cluster, 2));
+        else
+            restart(member);
+        sim_cluster_run(cluster, 2 * cluster->timeout_ns);
+        sim_course_await(cluster, sim_health_lack);
+    }
+    sim_course_await(cluster, rights_lack);
+    sim_rights_stop(&rights);
+}
+
 /* ---- a run ----------------------------------------------------------------------------------- */
 
 static bool has_one_key(const struct sim_verb *verb)
@@ -524,6 +574,7 @@ static const struct episode {
 static const struct episode extras[] = {
     {.name = "crowd", .play = storm, .shape = shape_crowd},
     {.name = "newcomer", .play = sim_trial_newcomer, .is_planned = true},
+    {.name = "users", .play = change_users},
     {.name = "skew", .play = sim_trial_skew},
     {.name = "pin", .play = sim_trial_pin, .needs_copies = true, .shape = sim_trial_shape_bulky},
     {.name = "fill", .play = sim_trial_fill, .needs_copies = true, .shape = sim_trial_shape_bulky},
