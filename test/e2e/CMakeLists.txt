@@ -155,7 +155,7 @@ e2e_once(console    400 full --cores 2)
 
 set_tests_properties(atomicity PROPERTIES PROCESSORS 4) # slow when its cores wait for a CPU
 set_tests_properties(node_clients_1 node_clients_2 node_apps_1 node_apps_2 script_apps
-                     cluster_clients rest
+                     cluster_clients rest tls tls_under_asan
                      PROPERTIES RESOURCE_LOCK node_clients) # one of them fetches the clients
 
 # Other builds free every key at the end, and sanitizers allow no preloaded clock.

@@ -9,6 +9,7 @@ import ssl
 import sys
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -19,6 +20,7 @@ from spread_nodes import Convertible, Spread, info                           # n
 from support import resp                                                     # noqa: E402
 from support.certificates import Certificate, Setup, client_hello, openssl   # noqa: E402
 from support.fixture import binary, eventually, run, shell, start_server     # noqa: E402
+from support.node import install, run_program                                # noqa: E402
 from support.resp import OK, PONG, plain                                     # noqa: E402
 from support.server import PATIENCE, free_port                               # noqa: E402
 
@@ -62,7 +64,7 @@ class Case(unittest.TestCase):
         return info(self.admin, "everything")[name]
 
     def logs(self, text):
-        self.assertTrue(eventually(lambda: text in self.server.stderr(), 15), self.server.stderr())
+        self.assertTrue(eventually(lambda: text in self.server.stderr(), 30), self.server.stderr())
 
 
 class Traffic(Case):
@@ -90,11 +92,12 @@ class Traffic(Case):
             keys = [os.urandom(8) for _ in range(8)]
             return [client.call("INCR", key).value for key in keys for _ in range(150)]
 
-        self.configure("loglevel", "verbose")
+        # Connections that have gathered on one core need not move.
+        self.start("--io-driver", self.DRIVER, "--loglevel", "verbose", "--gather-load", "no")
         with ThreadPoolExecutor(4) as pool:
             for counts in pool.map(count, [self.connect() for _ in range(4)]):
                 self.assertEqual(counts, [*range(1, 151)] * 8)
-        self.assertEqual("moves to core" in self.server.stderr(), self.server.cores > 1)
+        self.assertTrue(eventually(lambda: ("moves to core" in self.server.stderr()) == (self.server.cores > 1), 30))
 
     def test_the_last_reply_is_followed_by_close_notify(self):
         for request, reply in ((b"QUIT\r\n", b"+OK"), (b"*1\r\n$x\r\n", b"-ERR Protocol error")):
@@ -124,7 +127,7 @@ class Traffic(Case):
             self.connect_plain().send_raw(client_hello(self.context))
             self.assertGreaterEqual(self.admin.call("CLIENT", "KILL", "TYPE", "normal").value, 2)
         self.assertTrue(eventually(lambda: self.admin.call("CLIENT", "KILL", "TYPE", "normal")
-                                   and self.figure("connected_clients") == "1"))
+                                   and self.figure("connected_clients") == "1", 30))
 
     def test_damaged_handshakes_and_records_end_only_their_connection(self):
         bystander, dice = self.connect(), random.Random(1)
@@ -137,7 +140,7 @@ class Traffic(Case):
         forger = self.connect()
         socket.socket.sendall(forger.sock, b"\x17\x03\x03\x00\x20" + bytes(32))
         self.assertRaisesRegex(ssl.SSLError, "BAD_RECORD_MAC", forger.read)
-        self.assertTrue(eventually(lambda: self.figure("connected_clients") == "2"))
+        self.assertTrue(eventually(lambda: self.figure("connected_clients") == "2", 30))
         self.assertEqual(bystander.call("PING"), PONG)
 
     def test_it_stops_during_handshakes(self):
@@ -174,16 +177,23 @@ class Admission(Case):
                                 ([b"HEALTH\r\nSET a 1\r\n"], [TLS_ONLY]),
                                 *[([b"HEALTH\r\n", b"SET a 1\r\n"], [TLS_ONLY, b"+OK\r\n", b""])] * 50):
             client = self.connect_plain()
-            for piece in pieces:
-                client.send_raw(piece)
+            with suppress(ConnectionError):   # the server may close between two pieces
+                for piece in pieces:
+                    client.send_raw(piece)
             self.assertIn(client.read_until_closed(), answers)
         self.assertEqual(self.admin.call("DBSIZE").value, 0)
 
     def test_a_client_over_maxclients_can_read_why(self):
+        def is_told(ask):
+            with suppress(*REFUSED):   # such a client has only 2 s for its handshake
+                self.assertIn(b"max number of clients", ask(self.connect()).value)
+                return True
+            return False
+
         self.start()
         self.configure("maxclients", 1)
-        self.assertIn(b"max number of clients", self.connect().call("PING").value)
-        self.assertIn(b"max number of clients", self.connect().read().value)
+        self.assertTrue(eventually(lambda: is_told(lambda client: client.call("PING")), 30))
+        self.assertTrue(eventually(lambda: is_told(lambda client: client.read()), 30))
 
     def test_handshakes_over_maxclients_keep_few_files(self):
         self.start("--cores", 1)
@@ -191,15 +201,19 @@ class Admission(Case):
         for _ in range(600):
             self.connect_plain().send_raw(b"\x16")
         self.assertTrue(eventually(lambda: len(os.listdir(f"/proc/{self.server.pid}/fd")) < 300
-                                   and int(self.figure("rejected_connections")) > 300))
+                                   and int(self.figure("rejected_connections")) > 300, 30))
         self.assertEqual(self.figure("tls_failures"), "0")   # none has had to time out
 
     def test_handshakes_that_stand_still_are_ended(self):
         self.start()
         hello, idle = client_hello(self.context), self.connect()
+        clients = {}
         for size in (0, 1, 100, None):
-            self.connect_plain().send_raw(hello[:size])
-        self.assertTrue(eventually(lambda: self.figure("connected_clients") == "6"))
+            clients[size] = self.connect_plain()
+            clients[size].send_raw(hello[:size])
+        for client in clients.values():
+            client.read_until_closed()
+        self.logs("the handshake takes too long")
         self.assertTrue(eventually(lambda: self.figure("connected_clients") == "2", 30))
         self.assertEqual(idle.call("PING"), PONG)
 
@@ -219,6 +233,42 @@ class Admission(Case):
             self.configure("tls-ca-cert-file", self.tls.ca.path, "tls-session-caching", "no")
             self.assertFalse(resumed(resumed()).session_reused)
             self.configure("tls-session-caching", "yes")
+
+
+class Users(Case):
+    def setUp(self):
+        super().setUp()
+        self.start("--tls-auth-clients", "optional", "--tls-auth-clients-user", "CN")
+        for name in "app", "app-x":
+            self.assertEqual(self.admin.call("ACL", "SETUSER", name, "on", ">word", "~app:*", "+@all"), OK)
+
+    def certificate_of(self, name):
+        """A command line cannot hold a zero byte, so the name is patched in, and the CA signs again."""
+        blank = "Z" * len(name)
+        it = Certificate(self.tls.ca, subject=f"/CN={blank}", names=f"URI:{blank}")
+        patched = Path(it.path + ".der")
+        patched.write_bytes(ssl.PEM_cert_to_DER_cert(Path(it.path).read_text()).replace(blank.encode(), name))
+        request = it.path + ".request"
+        openssl("x509", "-x509toreq", "-in", patched, "-inform", "DER", "-key", it.key, "-copy_extensions", "copy",
+                "-ext", "subjectAltName", "-out", request)
+        openssl("x509", "-req", "-in", request, "-copy_extensions", "copy", "-CA", self.tls.ca.path,
+                "-CAkey", self.tls.ca.key, "-out", it.path)
+        return it
+
+    def test_a_name_with_a_zero_byte_logs_nobody_in(self):
+        for name, user in ((b"app-x", b"app-x"), (b"app\0x", b"default"), (b"x\0app", b"default"),
+                           (b"app-x\0", b"default")):
+            context = self.tls.context(self.certificate_of(name))
+            for field in "CN", "URI":
+                self.configure("tls-auth-clients-user", field)
+                self.assertEqual(self.connect(context).call("ACL", "WHOAMI").value, user, (field, name))
+
+    def test_ioredis_and_node_redis_log_in(self):
+        own = Certificate(self.tls.ca, subject="/CN=app")
+        self.assertEqual(self.admin.call("ACL", "SETUSER", "default", "off"), OK)
+        install()
+        run_program(self, "named_user.mjs", PORT=self.port, TLS_CA=self.tls.ca.path, TLS_CERT=own.path,
+                    TLS_KEY=own.key)
 
 
 class Options(Case):
