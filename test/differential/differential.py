@@ -27,7 +27,7 @@ from faults import FAULTS                             # noqa: E402
 from players import Difference, Player                # noqa: E402
 from shrink import shrink                             # noqa: E402
 from support import resp, seeds                       # noqa: E402
-from support.server import Server, ServerFailed, binary_from   # noqa: E402
+from support.server import Server, ServerFailed, binary_from, release_of   # noqa: E402
 
 
 def options():
@@ -39,7 +39,7 @@ def options():
     subject.add_options(parser)
     seeds.add_options(parser, "stream")
     parser.add_argument("--steps", type=int, default=streams.STEPS, help="steps of a stream")
-    parser.add_argument("--families", default=",".join(streams.FAMILIES))
+    parser.add_argument("--families", help="NAME,NAME; by default all that the reference has")
     parser.add_argument("--without", default="", help="commands to leave out: NAME,NAME")
     parser.add_argument("--scripts", action="store_true", help="with scripts and functions")
     parser.add_argument("--sessions", action="store_true", help="with MULTI, WATCH and CLIENT REPLY")
@@ -53,6 +53,7 @@ def options():
     settings.binary = binary
     seeds.settle(settings)
     subject.require_reference(settings)
+    settings.families = settings.families or ",".join(streams.families_of(*release_of(settings.reference)))
     return settings
 
 

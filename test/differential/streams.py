@@ -45,6 +45,10 @@ FAMILIES = {
     "hll": (HLL, 8),
 }
 
+# Families that Redis 7.0 lacks: grammar, how often, and the first versions that have all of it.
+NEWER = {
+}
+
 # What chance does differs between servers. A request of these is a step of its own, so that
 # compare.py can ask about it, and make the data the same again, before anything follows.
 ALONE = {b"SPOP", b"SRANDMEMBER"}
@@ -66,6 +70,12 @@ SHORT_LIVED = [
 SILENT, SKIP, LOUD = ((b"CLIENT", b"REPLY", mode) for mode in (b"OFF", b"SKIP", b"ON"))
 
 
+def families_of(flavour, version):
+    """The names of those that this reference has."""
+    return [*FAMILIES, *(name for name, (_, _, since) in NEWER.items()
+                         if flavour in since and since[flavour] <= version)]
+
+
 class Step(NamedTuple):
     connection: int
     requests: tuple      # of tuples of bytes
@@ -83,7 +93,7 @@ class Choice(NamedTuple):
     def draw(self, g):
         """The name of a command and its family."""
         while True:
-            families, weights = zip(*(FAMILIES[name] for name in self.families))
+            families, weights = zip(*((FAMILIES.get(name) or NEWER[name])[:2] for name in self.families))
             family = g.rng.choices(families, weights)[0]
             name = g.pick(list(family))
             if name not in self.without:

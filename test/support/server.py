@@ -132,6 +132,12 @@ def flavour_of(binary):
     return "gofish"
 
 
+def release_of(binary):
+    """Of Redis or Valkey, such as ("redis", (7, 0))."""
+    version = re.search(r" v=(\d+)\.(\d+)", subprocess.check_output([binary, "--version"], text=True))
+    return flavour_of(binary), (int(version[1]), int(version[2]))
+
+
 def _line_of(path):
     with open(path, encoding="utf-8", errors="replace") as file:
         return file.readline().strip()
