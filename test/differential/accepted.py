@@ -141,7 +141,7 @@ def _small_sets(pair):
 def _mistake_before_key(pair):
     """The reference does not look at the words of a range when there is no key, or no string."""
     return pair.name in (b"bitcount", b"bitpos") and pair.right.is_error() \
-        and (pair.left.value in (0, -1) or pair.left.value.startswith(b"WRONGTYPE"))
+        and (pair.left.value in (0, -1) or pair.left.is_error() and pair.left.value.startswith(b"WRONGTYPE"))
 
 
 def _small_lists(pair):

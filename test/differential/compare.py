@@ -277,7 +277,9 @@ def _hello(pair):
     if right.value[:len(left.value)][::2] != keys:
         return False
     told = dict(zip(right.value[::2], right.value[1::2]))
-    same = [key for key in keys if key.value in (b"proto", b"mode", b"modules")]
+    same = [key for key in keys if key.value in (b"proto", b"mode")]
+    if told[left.value[0]._replace(value=b"modules")].value != ():   # newer references list their own
+        return False
     if told[left.value[0]._replace(value=b"role")].value != pair.role:
         return False
     return all(told[key] == value for key, value in zip(left.value[::2], left.value[1::2])
