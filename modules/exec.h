@@ -92,6 +92,7 @@ struct gf_exec {
     bool may_postpone;         /* ... and then it can be run again, so that it can pause */
     bool postponed;            /* set: it has to be */
     bool changed;              /* set by gf_exec_changed */
+    bool in_script;            /* may change its answer, but never its effect */
 };
 
 /* Options that commands obey, the same on every replica. */

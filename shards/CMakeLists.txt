@@ -335,6 +335,7 @@ gf_library(shards
   memory/shortage.c
 
   figures/clock_watch.c
+  figures/error_codes.c
   figures/incident.c
   figures/latency.c
   figures/slowlog.c

@@ -363,6 +363,7 @@ void gf_worker_deinit(struct gf_worker *worker)
     gf_config_log_forget(worker);
     for (uint32_t i = 0; i < gf_registry_rows_max(worker->plugins->registry); i++)
         gf_free(GF_MEMORY_OTHER, worker->commands[i].histogram);
+    gf_free(GF_MEMORY_OTHER, worker->stats.script_errors);
     gf_free(GF_MEMORY_OTHER, worker->commands);
     gf_free(GF_MEMORY_OTHER, worker->settings_versions);
     gf_denials_trim(&worker->denials, 0);

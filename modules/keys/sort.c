@@ -199,10 +199,10 @@ static bool find(struct gf_exec *x, struct gf_object **ret_object)
     return false;
 }
 
-/* A set has no order to keep: what is stored without one is stored in that of its texts. */
-static void settle_order(struct sort *sort, const struct gf_object *object)
+/* A set has no order to keep. So it is stored, and given to a script, in that of its texts. */
+static void settle_order(const struct gf_exec *x, struct sort *sort, const struct gf_object *object)
 {
-    if (sort->order.unsorted && sort->stores && object != NULL &&
+    if (sort->order.unsorted && (sort->stores || x->in_script) && object != NULL &&
         gf_object_type(object) == GF_TYPE_SET) {
         sort->order.unsorted = false;
         sort->order.alpha = true;
@@ -236,7 +236,7 @@ static void run(struct gf_exec *x, struct sort *sort, bool may_store)
     (void)gf_args_next(x->args);
     if (!read_all(x, sort, may_store) || !find(x, &object))
         return;
-    settle_order(sort, object);
+    settle_order(x, sort, object);
     result = load_and_sort(x, sort, object);
     if (result == GF_SORT_NO_MEMORY)
         gf_reply_error(x->reply, GF_MSG_OOM);

@@ -1,4 +1,5 @@
 /* Errors of scripts. */
+#include "core/text.h"
 #include "modules/lua/errors.h"
 
 #define QUOTE_SIZE_MAX (64u << 10)
@@ -80,15 +81,11 @@ void gf_lua_error_describe(struct gf_lua_run *run, struct gf_buf *error)
     }
 }
 
-enum gf_message_id gf_lua_error_kind(struct gf_bytes text)
+void gf_lua_error_note_text(struct gf_lua_run *run, struct gf_bytes text)
 {
-    for (enum gf_message_id id = GF_MSG_NONE + 1; id < GF_MESSAGES_COUNT; id++) {
-        const char *message = gf_message_text(id);
+    struct gf_lua_host *host = run->host;
 
-        for (size_t i = 0; i < text.size && message[i] != '\0' && message[i] == text.data[i]; i++) {
-            if (message[i] == ' ')
-                return id;
-        }
-    }
-    return GF_MSG_SYNTAX;
+    text = gf_text_head(text, sizeof(host->error_head) - 1);
+    *(char *)mempcpy(host->error_head, text.data, text.size) = '\0';
+    host->has_error = true;
 }

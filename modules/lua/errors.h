@@ -19,9 +19,8 @@ bool gf_lua_error_add(struct gf_buf *error, const char *text, struct gf_bytes qu
 /* gf_lua_error_describe - append why gf_lua_run_protect has failed: "CODE text". */
 void gf_lua_error_describe(struct gf_lua_run *run, struct gf_buf *error);
 
-/* gf_lua_error_kind - a message with the same code as `text`, under which INFO errorstats counts
- * it. Codes that the server itself never uses count as ERR. */
-enum gf_message_id gf_lua_error_kind(struct gf_bytes text);
+/* gf_lua_error_note_text - tells the host that the run ends with this error. */
+void gf_lua_error_note_text(struct gf_lua_run *run, struct gf_bytes text);
 
 static inline bool gf_lua_is_line_break(char c)
 {

@@ -2,6 +2,7 @@
 #include "modules/lua/lua.h"
 
 #include "core/alloc.h"
+#include "core/text.h"
 #include "modules/lua/code.h"
 #include "modules/lua/errors.h"
 #include "modules/lua/internals.h"
@@ -183,7 +184,8 @@ static void call_fail(struct gf_lua_run *run, const struct call *call, int statu
         gf_lua_error_add(&error, "ERR Error running script ", call->code->name);
         gf_lua_error_add(&error, ", ", gf_lua_to_bytes(run->thread, -1));
     }
-    gf_lua_draft_fail(call->draft, (struct gf_bytes){.data = error.data, .size = error.size});
+    gf_lua_error_note_text(run, gf_buf_bytes(&error));
+    gf_lua_draft_fail(call->draft, gf_buf_bytes(&error));
     gf_buf_deinit(&error);
 }
 

@@ -50,8 +50,10 @@ struct gf_lua_host {
     uint64_t (*clock_ns)(struct gf_lua_host *host);
     /* Set by `call` or `pause`: the run ends with this error ("ERR …"), whatever pcall says. */
     const char *abort;
-    uint64_t seed;      /* of math.random */
-    bool error_of_call; /* out: the run ended with an error that `call` had returned */
+    uint64_t seed;       /* of math.random */
+    bool has_error;      /* out: the whole reply is an error */
+    bool error_of_call;  /* ... that `call` had returned */
+    char error_head[33]; /* ... and that begins so; enough for its code */
 };
 
 struct gf_lua *gf_lua_create(void);

@@ -108,7 +108,8 @@ static void error_write(struct gf_lua_draft *draft)
     while (text.size > 0 && gf_lua_is_line_break(text.data[text.size - 1]))
         text.size--;
     if (draft->depth == 1) {
-        draft->failure = gf_lua_error_kind(text);
+        draft->is_error = true;
+        gf_lua_error_note_text(gf_lua_running(thread_of(draft)), text);
         gf_lua_error_note_origin(gf_lua_running(thread_of(draft)), -2);
     }
     line_write(draft, GF_BYTES("-"), text);
@@ -278,7 +279,7 @@ void gf_lua_draft_init(struct gf_lua_draft *draft, struct gf_lua *lua, uint8_t r
     draft->charged_size = 0;
     draft->depth = 0;
     draft->resp = resp;
-    draft->failure = GF_MSG_NONE;
+    draft->is_error = false;
     gf_chain_init_inside(&draft->chain, (struct gf_chunk *)draft->inside, GF_LUA_DRAFT_INSIDE_SIZE);
 }
 
@@ -292,7 +293,7 @@ void gf_lua_draft_fail(struct gf_lua_draft *draft, struct gf_bytes text)
 {
     draft_deinit(draft);
     gf_lua_draft_init(draft, draft->lua, draft->resp);
-    draft->failure = gf_lua_error_kind(text);
+    draft->is_error = true;
     gf_chain_append(&draft->chain, GF_BYTES("-"));
     gf_chain_append(&draft->chain, text);
     gf_chain_append(&draft->chain, GF_BYTES("\r\n"));
@@ -309,9 +310,9 @@ void gf_lua_draft_send(struct gf_lua_draft *draft, struct gf_reply *reply)
         gf_chain_consume(&draft->chain, first->used);
         gf_reply_splice(reply, &draft->chain, 0);
     }
-    if (draft->failure != GF_MSG_NONE) {
+    if (draft->is_error) {
         reply->failed = true;
-        reply->failure = draft->failure;
+        reply->failure = GF_MSG_PROTOCOL;
     }
     draft_deinit(draft);
 }

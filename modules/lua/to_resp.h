@@ -16,7 +16,7 @@ struct gf_lua_draft {
     size_t charged_size;
     uint32_t depth;
     uint8_t resp;
-    enum gf_message_id failure; /* GF_MSG_NONE unless the whole reply is an error */
+    bool is_error; /* the whole reply is one */
     _Alignas(struct gf_chunk) char inside[sizeof(struct gf_chunk) + GF_LUA_DRAFT_INSIDE_SIZE];
 };
 

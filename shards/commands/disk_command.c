@@ -208,7 +208,7 @@ static void wait_disks(struct gf_exec *x)
 
     if (!gf_args_finish(x->args, x->reply))
         return;
-    if (is_in_cluster(x))
+    if (is_in_cluster(x) && gf_session_of(x)->conn->driver) /* not in a script, as above */
         wait_in_cluster(x, (struct gf_copies_wanted){.followers = followers,
                                                      .own_disk = local > 0,
                                                      .is_waitaof = true,
@@ -266,7 +266,7 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "WAITAOF", .run = wait_disks, .arity = 4, .flags = GF_HOME | GF_NOSCRIPT,
-        .traits = GF_CONFIRMS_WRITES,
+        .traits = GF_CONFIRMS_WRITES | GF_SCRIPT_OK,
         .since = "7.2.0", .group = "generic", .complexity = "O(1)",
         .categories = "@blocking|@connection|-@keyspace",
         .summary = "Waits until this disk, and those of followers, have the connection's writes.",

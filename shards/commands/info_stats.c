@@ -109,31 +109,19 @@ void gf_info_commandstats(const struct gf_report *report, struct gf_buf *text)
     }
 }
 
-/* The first word of a message: its code. */
-static struct gf_bytes message_code(enum gf_message_id id)
-{
-    const char *message = gf_message_text(id);
-
-    return (struct gf_bytes){.data = message, .size = strcspn(message, " ")};
-}
-
-/* Errors by code: messages with the same code are added up where the first of them stands. */
+/* The server's own codes come first, so that those of scripts cannot crowd them out. */
 void gf_info_errorstats(const struct gf_report *report, struct gf_buf *text)
 {
-    for (uint32_t id = GF_MSG_NONE + 1; id < GF_MESSAGES_COUNT; id++) {
-        struct gf_bytes code = message_code((enum gf_message_id)id);
-        uint64_t count = 0;
-        bool first = true;
+    struct gf_error_codes all = {0};
 
-        for (uint32_t other = GF_MSG_NONE + 1; other < GF_MESSAGES_COUNT && first; other++) {
-            if (!gf_bytes_equal(code, message_code((enum gf_message_id)other)))
-                continue;
-            first = other >= id;
-            count += report->sum.errors[other];
-        }
-        if (first && count > 0)
-            gf_info_line(text, "errorstat_%.*s:count=%llu", (int)code.size, code.data,
-                         (unsigned long long)count);
+    for (enum gf_message_id id = GF_MSG_NONE + 1; id < GF_MESSAGES_COUNT; id++)
+        gf_error_codes_add(&all, gf_bytes_of(gf_message_text(id)), report->sum.errors[id]);
+    for (uint32_t core = 0; core < report->cores_count; core++)
+        gf_error_codes_merge(&all, &report->cores[core]->script_errors);
+    for (uint32_t i = 0; i < all.count; i++) {
+        if (all.codes[i].count > 0)
+            gf_info_line(text, "errorstat_%s:count=%llu", all.codes[i].name,
+                         (unsigned long long)all.codes[i].count);
     }
 }
 

@@ -188,6 +188,8 @@ static void report_on_core(struct gf_worker *worker, struct gf_fanout_command *f
         core->memory[kind] =
             atomic_load_explicit(&worker->core->memory.bytes[kind], memory_order_relaxed);
     memcpy(core->errors, worker->errors, sizeof(core->errors));
+    if (worker->stats.script_errors)
+        core->script_errors = *worker->stats.script_errors;
     core->databases =
         gf_alloc_zero(GF_MEMORY_OTHER, worker->settings.databases * sizeof(*core->databases));
     core->commands =

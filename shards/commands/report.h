@@ -38,6 +38,7 @@ struct gf_report_core {
     uint64_t *channel_hashes[GF_SUBSCRIPTION_KINDS]; /* of them; owned. Not of a sum */
     int64_t memory[GF_MEMORY_KINDS_COUNT];           /* of one core it can be negative */
     uint64_t errors[GF_MESSAGES_COUNT];
+    struct gf_error_codes script_errors;    /* not of a sum */
     uint8_t counted[GF_PARTITIONS_MAX / 8]; /* a bit for each partition that is in `databases` */
     uint32_t uncounted;
     struct gf_report_db *databases;    /* by number; owned by the report */

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "core/alloc.h"
 #include "core/assert.h"
 #include "core/core.h"
 #include "core/histogram.h"
@@ -45,6 +46,16 @@ void gf_stats_count_error(struct gf_worker *worker, enum gf_message_id failure)
     GF_ASSERT(failure < GF_MESSAGES_COUNT);
     worker->counters.error_replies++;
     worker->errors[failure]++;
+}
+
+void gf_stats_count_script_error(struct gf_worker *worker, struct gf_bytes text)
+{
+    struct gf_stats *stats = &worker->stats;
+
+    if (!stats->script_errors)
+        stats->script_errors = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*stats->script_errors));
+    worker->counters.error_replies++;
+    gf_error_codes_add(stats->script_errors, text, 1);
 }
 
 static void mean_add(double *mean, double share)
@@ -146,6 +157,8 @@ void gf_stats_reset(struct gf_worker *worker)
     worker->counters = (struct gf_counters){0};
     reset_gauges(worker);
     memset(worker->errors, 0, sizeof(worker->errors));
+    if (worker->stats.script_errors)
+        worker->stats.script_errors->count = 0;
     totals_read(worker, worker->rates.last);
     memset(worker->rates.per_second, 0, sizeof(worker->rates.per_second));
     for (uint32_t row = 0; row < rows; row++) {

@@ -4,6 +4,7 @@
 #include <stdint.h>
 
 #include "protocol/messages.h"
+#include "shards/figures/error_codes.h"
 #include "shards/figures/metrics.def"
 #include "shards/map/events.h"
 
@@ -58,6 +59,7 @@ struct gf_stats {
     double expiry_checked;   /* keys with an expiry that were searched since the last tick */
     uint64_t expiry_removed; /* those of them that had expired */
     double stale_share;      /* the running mean of removed / checked, 0 .. 1 */
+    struct gf_error_codes *script_errors; /* made at the first one; owned */
 };
 
 /* One command row's figures on one core. */
@@ -90,3 +92,6 @@ void gf_stats_saved(struct gf_worker *worker);
 
 /* gf_stats_reset - CONFIG RESETSTAT, on this core. */
 void gf_stats_reset(struct gf_worker *worker);
+
+/* gf_stats_count_script_error - a script has ended with an error that begins with `text`. */
+void gf_stats_count_script_error(struct gf_worker *worker, struct gf_bytes text);

@@ -91,6 +91,7 @@ static void run_alone(struct gf_worker *worker, struct gf_run *run, struct gf_ex
     if (GF_UNLIKELY(run->slice != NULL)) {
         uint64_t before_ns = gf_slice_duration_ns(worker, run->slice); /* others of an EXEC */
 
+        x->in_script = run->in_script;
         gf_slice_begin_run(worker, run, x);
         run->command->run(x);
         run->duration_ns = gf_slice_duration_ns(worker, run->slice) - before_ns;

@@ -13,6 +13,7 @@ struct gf_call {
     uint32_t words_count;
     uint32_t db;
     uint8_t resp;
+    bool in_script;
     enum gf_budget budget; /* of `reply` */
     struct gf_chain *reply;
     uint64_t duration_ns; /* out */

@@ -210,6 +210,7 @@ static struct gf_bytes host_call(struct gf_lua_host *host, const struct gf_bytes
     struct gf_eval_run *run = run_of(host);
     struct gf_worker *worker = run->batch->hold.worker;
     struct gf_call call = {
+        .in_script = true,
         .command = command_find(worker, words, count),
         .words = words,
         .words_count = count,
@@ -362,7 +363,9 @@ enum gf_txn_verdict gf_eval_run(struct gf_batch *batch, const struct gf_eval *sc
     batch->job->denials_logged = 0; /* an EXEC may have another script */
     run_learn(&run, reply.failed);
     *ret_duration_ns = gf_slice_duration_ns(worker, &hold->slice) - before_ns;
-    if (run.host.error_of_call)
+    if (run.host.has_error && !run.host.error_of_call)
+        gf_stats_count_script_error(worker, gf_bytes_of(run.host.error_head));
+    if (run.host.has_error)
         reply.failure = GF_MSG_NONE; /* errorstats has it already */
     gf_eval_book(worker, script, &reply, *ret_duration_ns);
     program_await(hold, script->program);

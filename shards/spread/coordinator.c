@@ -73,7 +73,7 @@ struct gf_chain *gf_coordinator_send_head(struct gf_coordinator *c, struct gf_pa
         return NULL;
     out = gf_party_request(party);
     gf_resp_put_header(out, '*', 3 + words_count);
-    gf_resp_put_word(out, GF_BYTES("@call"));
+    gf_resp_put_word(out, call->in_script ? GF_BYTES("@script-call") : GF_BYTES("@call"));
     gf_resp_put_number(out, call->db);
     gf_resp_put_number(out, call->resp);
     c->has_written |= (call->command->flags & GF_WRITE) != 0;

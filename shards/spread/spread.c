@@ -45,6 +45,7 @@ static const struct {
     void (*run)(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);
 } steps[] = {
     {"@call", gf_node_participant_step},
+    {"@script-call", gf_node_participant_step},
     {"@lock", gf_node_participant_step},
     {"@commit", gf_node_participant_step},
     {"@prepare", gf_node_participant_step},

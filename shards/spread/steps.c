@@ -76,6 +76,7 @@ static bool call_step(const struct step *step)
 {
     struct gf_call call = {.words = step->words + CALL_HEAD,
                            .words_count = step->count - CALL_HEAD,
+                           .in_script = gf_bytes_is(step->words[0], "@script-call"),
                            .budget = GF_BUDGET_CLIENT,
                            .reply = step->answer};
     const struct gf_command *container;
@@ -208,7 +209,7 @@ bool gf_step_run(struct gf_batch *batch, struct gf_undo *undo, const struct gf_b
 {
     struct step step = {batch, batch->hold.worker, undo, words, count, answer};
 
-    if (gf_bytes_is(words[0], "@call"))
+    if (gf_bytes_is(words[0], "@call") || gf_bytes_is(words[0], "@script-call"))
         return call_step(&step);
     if (gf_bytes_is(words[0], "@get"))
         return get_step(&step);

@@ -2,6 +2,7 @@
  *
  *   @lock mode id version flags keys   ":0" with the locks, another enum gf_txn_verdict without
  *   @call db resp words...             the command's reply
+ *   @script-call db resp words...      the same for a redis.call
  *   @get db key                        its parcel (nodes/parcel.h) and the time; or an error
  *   @put parcel events                 "+OK"; events: class and name of each, to be emitted
  *   @room                              "+OK", or the error of a node above maxmemory

@@ -379,11 +379,31 @@ class Calls(Case):
                             ("return redis.pcall('incr', 'l')", [b"WRONGTYPE"]),
                             ("redis.pcall('incr', 'l') error('x')", [b"ERR", b"WRONGTYPE"]),
                             ("redis.pcall('nope')", [b"ERR"]), ("redis.call('nope')", [b"ERR"]),
+                            ("return {err = 'MINE x'}", [b"MINE"]), ("error({err = 'A:\\255 x'})", [b"A__"]),
+                            ("return {err = 'word'}", [b"ERR"]), ("return {err = ''}", [b"ERR"]),
                             ("redis.call()", [b"ERR"]), ("redis.pcall()", [])):
             self.client.call("CONFIG", "RESETSTAT")
             self.client.call("EVAL", text, 0)
             self.assertEqual(sorted(self.client.call("INFO", "errorstats").value.split()[2:]),
                              [b"errorstat_%s:count=1" % code for code in codes], text)
+
+    def test_invented_error_codes_are_bounded(self):
+        self.client.call("CONFIG", "RESETSTAT")
+        self.client.pipeline([("EVAL", "return {err = KEYS[1] .. ' x'}", 1, i) for i in range(500)])
+        self.client.call("EVALSHA", "0" * 40, 0)
+        lines = self.client.call("INFO", "errorstats").value.split()[2:]
+        self.assertIn(len(lines), range(100, 161))
+        self.assertIn(b"errorstat_NOSCRIPT:count=1", lines)
+        self.assertEqual(sum(int(line.split(b"=")[1]) for line in lines), 501)
+
+    def test_waitaof_confirms_nothing_and_does_not_block(self):
+        self.assertEqual(plain(self.client.call("EVAL", "return redis.call('waitaof', 0, 1, 0)", 0)), [0, 0])
+
+    def test_an_unsorted_set_comes_in_the_order_of_its_texts(self):
+        self.client.call("SADD", "set", 1, 2, 10)
+        self.assertEqual(plain(self.client.call("EVAL", "return redis.call('sort', 'set', 'by', 'nosort')", 0)),
+                         [b"1", b"10", b"2"])
+        self.assertEqual(plain(self.client.call("SORT", "set", "BY", "nosort")), [b"1", b"2", b"10"])
 
     def test_the_log_cannot_be_flooded(self):
         self.client.call("EVAL", "for i = 1, 1500 do redis.log(2, 'flood') end "

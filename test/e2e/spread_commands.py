@@ -347,6 +347,11 @@ class FullNode(Case):
 class Scripts(Case):
     options = ("--busy-reply-threshold", 50, "--rename-command", "LMOVE", "SHIFT")
 
+    def test_an_unsorted_set_of_another_node_comes_in_the_order_of_its_texts(self):
+        self.client.call("SADD", self.b, 1, 2, 10)
+        self.assertEqual(plain(self.client.call("EVAL", "return redis.call('sort', ARGV[1], 'by', 'nosort')",
+                                                1, self.a, self.b)), [b"1", b"10", b"2"])
+
     def kill(self, kind, *words):
         """The request holds self.b and self.c without end."""
         other = self.connect(2)

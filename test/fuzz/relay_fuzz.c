@@ -393,7 +393,8 @@ static void asked(struct fake_end *end, uint32_t number, struct gf_bytes request
         beat_answer(gf_resp_next_text(&rest));
         return;
     }
-    for (int left = gf_bytes_is(name, "@call") ? 3 : 0; left > 0; left--)
+    for (int left = gf_bytes_is(name, "@call") || gf_bytes_is(name, "@script-call") ? 3 : 0;
+         left > 0; left--)
         name = gf_resp_next_text(&rest);
     for (uint32_t i = run.rules_count; i > 0; i--) {
         struct gf_bytes rule = gf_buf_bytes(&run.rules[i - 1]);
