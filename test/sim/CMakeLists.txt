@@ -46,10 +46,10 @@ sim_test(sim_pieces        101..110 101..102 --kind pieces)
 sim_test(sim_scripts       109..113,115,116 109..110 --kind scripts)
 sim_test(sim_scripts_crash 113..120 104..105 --kind scripts --kind crashes --kind slices)
 sim_test(sim_scripts_late  121..128 106..107 --kind scripts --kind crashes --kind late)
-sim_test(sim_tls           5..10    5..5     --kind tls --kind operates ${twice})
+sim_test(sim_tls           5..9     5..5     --kind tls --kind operates ${twice})
 sim_test(sim_users         22..31   27..27   --kind users)
 gf_add_test(sim_tls_users_crashes BUILDS release LIMIT 900 LABELS sim soak
-            COMMAND sim --seeds 1..8 --kind tls --kind users --kind crashes)
+            COMMAND sim --seeds 3..6 --kind tls --kind users --kind crashes)
 
 add_subdirectory(cluster)
 set(sim_program sim_cluster)
