@@ -133,8 +133,7 @@ static void call_released(void *owner, struct gf_socket socket)
     struct gf_call *call = owner;
     struct gf_peers *peers = call->peers;
 
-    if (socket.tls)
-        peers->calls[call->intent.seat].moves_until_ns = peers->core->now_ns + peers->patience_ns;
+    peers->calls[call->intent.seat].moves_until_ns = peers->core->now_ns + peers->patience_ns;
     call_end(call, (struct gf_call_result){.socket = socket});
 }
 

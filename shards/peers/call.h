@@ -25,8 +25,8 @@ void gf_call_cancel(struct gf_call *call);
 /* gf_call_awaits_answer - the peer may have accepted it already. */
 bool gf_call_awaits_answer(const struct gf_call *call);
 
-/* gf_call_is_moving_up - it waits behind encrypted calls to its seat, and those get through. No
- * timeout should run out then: after a failover, thousands of handshakes take seconds. */
+/* gf_call_is_moving_up - it waits behind other calls to its seat, and those get through. No
+ * timeout should run out then: after a failover, thousands of calls take seconds. */
 bool gf_call_is_moving_up(const struct gf_call *call);
 
 /* gf_calls_leave - all calls fail in the next turn. */
