@@ -107,6 +107,7 @@ struct gf_server {
     _Atomic int64_t saving_took_s;         /* the last time; -1: there was none                */
     _Atomic uint64_t disk_delays;          /* how often writes have begun to wait for the disk */
     _Atomic bool is_adopting;              /* shared commands run (nodes/adoption.h)           */
+    _Atomic uint64_t adopted_version;      /* of the last one that has run */
     _Atomic bool has_hasty;                /* a client has asked not to wait for the disk      */
     _Atomic bool is_leaving;               /* after SIGTERM, with sigterm-keeps-majority */
     _Atomic bool is_needed;                /* for the majority; core 0 writes it */

@@ -155,6 +155,7 @@ static void commands_send(struct gf_adoption *adoption)
     rest = gf_buf_bytes(&adoption->heritage);
     while ((request = gf_resp_next(&rest)).size > 0)
         request_send(adoption, request);
+    atomic_store(&adoption->worker->server->adopted_version, adoption->version);
     atomic_store(&adoption->worker->server->is_adopting, adoption->circuit != NULL);
     if (!adoption->circuit)
         adoption->version = adoption->sent_version;

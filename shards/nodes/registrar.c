@@ -641,6 +641,9 @@ static enum gf_wish_result share(struct gf_registrar *registrar, const struct gf
     struct gf_shared_command command = {change(registrar)->version, wish->subject, wish->request};
     struct gf_buf list = {0};
 
+    if (gf_shared_undoes_users(gf_buf_bytes(&registrar->next_shared), &command,
+                               wish->known_version))
+        return GF_WISH_OVERTAKEN;
     gf_buf_add(&list, gf_buf_bytes(&registrar->next_shared));
     gf_shared_put(&list, &command);
     if (list.size > GF_SHARED_SIZE_MAX) {

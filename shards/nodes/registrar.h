@@ -45,7 +45,8 @@ struct gf_wish {
     enum { GF_WISH_SHARE, GF_WISH_DRAIN, GF_WISH_UNDRAIN, GF_WISH_RECOVER } kind;
     struct gf_bytes subject; /* or the name of the node; or a partition's number, empty for all */
     struct gf_bytes request;
-    uint64_t term; /* the ticket; 0 at first */
+    uint64_t known_version; /* for gf_shared_undoes_users */
+    uint64_t term;          /* the ticket; 0 at first */
     uint64_t version;
 };
 
@@ -58,6 +59,7 @@ enum gf_wish_result {
     GF_WISH_NO_DISK,   /* its copies would not fit on their disks */
     GF_WISH_FEW_NODES, /* the others could not keep all copies */
     GF_WISH_NOT_LOST,  /* there is nothing to recover */
+    GF_WISH_OVERTAKEN, /* it would undo a later change of users */
     GF_WISH_LAST_NODE, /* no other node could take its partitions */
 };
 

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "core/text.h"
 #include "shards/placement/wire_format.h"
 
 void gf_shared_subject(struct gf_buf *subject, const char *kind, struct gf_bytes name)
@@ -66,4 +67,23 @@ uint64_t gf_shared_version(struct gf_bytes list)
     while (gf_shared_next(&list, &command))
         version = command.version;
     return version;
+}
+
+static bool sets_users(struct gf_bytes subject)
+{
+    return gf_text_take(&subject, GF_SHARED_USERS);
+}
+
+/* A node that asks again, after a change of the leader, may find its own command. */
+bool gf_shared_undoes_users(struct gf_bytes list, const struct gf_shared_command *command,
+                            uint64_t known_version)
+{
+    struct gf_shared_command old;
+
+    while (sets_users(command->subject) && gf_shared_next(&list, &old)) {
+        if (old.version > known_version && sets_users(old.subject) &&
+            !gf_bytes_equal(old.request, command->request))
+            return true;
+    }
+    return false;
 }

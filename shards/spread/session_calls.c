@@ -26,6 +26,7 @@ struct span {
     struct gf_conn *conn;
     struct gf_bytes own;            /* this node's reply */
     struct gf_round_of_nodes round; /* has the others' */
+    uint64_t adopted_version;       /* before it ran here */
 };
 
 static void nodes_ask(struct span *span, bool with_self)
@@ -234,7 +235,7 @@ static void wish(struct span *span)
 
 static void wish_users(struct span *span)
 {
-    gf_wishes_send_users(span->batch, span->call, span->own);
+    gf_wishes_send_users(span->batch, span->call, span->own, span->adopted_version);
 }
 
 /* The answer is an error unless all nodes agree. */
@@ -266,6 +267,7 @@ static enum gf_message_id adoption_await(struct span *span)
             return GF_MSG_CLUSTER_DOWN;
         gf_hold_yield(hold, ADOPTION_NS);
     }
+    span->adopted_version = atomic_load(&hold->worker->server->adopted_version);
     return GF_MSG_NONE;
 }
 

@@ -38,13 +38,14 @@ static enum gf_wish_result wish_ask(struct gf_batch *batch, struct gf_wish *wish
     gf_round_init(&round, batch);
     party = gf_round_add(&round, gf_cluster_map_find_life(map, map->leader_life));
     out = gf_party_request(party);
-    gf_resp_put_header(out, '*', 6);
+    gf_resp_put_header(out, '*', 7);
     gf_resp_put_word(out, GF_BYTES("@wish"));
     gf_resp_put_number(out, wish->kind);
     gf_resp_put_word(out, wish->subject);
     gf_resp_put_word(out, wish->request);
     gf_resp_put_number(out, wish->term);
     gf_resp_put_number(out, wish->version);
+    gf_resp_put_number(out, wish->known_version);
     (void)gf_round_await(&round, gf_directory_timeouts_ns(worker, 2));
     rest = gf_resp_body(gf_party_reply(party));
     result = gf_resp_number(gf_resp_next(&rest));
@@ -69,7 +70,8 @@ static enum gf_wish_result wish_send(struct gf_batch *batch, struct gf_wish wish
 }
 
 static enum gf_wish_result share(struct gf_batch *batch, const char *kind, struct gf_bytes name,
-                                 const struct gf_bytes *words, uint32_t count)
+                                 const struct gf_bytes *words, uint32_t count,
+                                 uint64_t known_version)
 {
     struct gf_buf subject = {0}, request = {0};
     struct gf_chain chain = {0};
@@ -80,14 +82,16 @@ static enum gf_wish_result share(struct gf_batch *batch, const char *kind, struc
     gf_buf_take_chain(&request, &chain);
     result = wish_send(batch, (struct gf_wish){.kind = GF_WISH_SHARE,
                                                .subject = gf_buf_bytes(&subject),
-                                               .request = gf_buf_bytes(&request)});
+                                               .request = gf_buf_bytes(&request),
+                                               .known_version = known_version});
     gf_buf_deinit(&subject);
     gf_buf_deinit(&request);
     return result;
 }
 
 /* Options that are set together may be valid only together. So their names are one subject. */
-static enum gf_wish_result settings_share(struct gf_batch *batch, const struct gf_call *call)
+static enum gf_wish_result settings_share(struct gf_batch *batch, const struct gf_call *call,
+                                          uint64_t known_version)
 {
     char(*hidden)[GF_PASSWORD_HIDDEN_SIZE] =
         gf_alloc(GF_MEMORY_OTHER, call->words_count * sizeof(*hidden));
@@ -106,11 +110,17 @@ static enum gf_wish_result settings_share(struct gf_batch *batch, const struct g
         words[count++] = call->words[i];
         words[count++] = gf_password_hide(row, call->words[i + 1], hidden[i]);
     }
-    result = share(batch, GF_SHARED_SETTINGS, gf_buf_bytes(&names), words, count);
+    result = share(batch, GF_SHARED_SETTINGS, gf_buf_bytes(&names), words, count, known_version);
     gf_buf_deinit(&names);
     gf_free(GF_MEMORY_OTHER, hidden);
     gf_free(GF_MEMORY_BUFFERS, words);
     return result;
+}
+
+static enum gf_wish_result library_share(struct gf_batch *batch, struct gf_bytes name,
+                                         const struct gf_bytes *words, uint32_t count)
+{
+    return share(batch, GF_SHARED_LIBRARIES, name, words, count, 0);
 }
 
 /* This node runs them again, too, so they must not fail for what is there. */
@@ -122,15 +132,15 @@ static enum gf_wish_result libraries_share(struct gf_batch *batch, const struct 
     char digest[sizeof("-ffffffffffffffff")];
 
     if (gf_bytes_is(words[1], "LOAD"))
-        return share(batch, GF_SHARED_LIBRARIES, gf_resp_body(reply),
-                     (struct gf_bytes[]){words[0], words[1], GF_BYTES("REPLACE"), last}, 4);
+        return library_share(batch, gf_resp_body(reply),
+                             (struct gf_bytes[]){words[0], words[1], GF_BYTES("REPLACE"), last}, 4);
     if (gf_bytes_is(words[1], "DELETE"))
-        return share(batch, GF_SHARED_LIBRARIES, words[2], words, call->words_count);
+        return library_share(batch, words[2], words, call->words_count);
     if (gf_bytes_is(words[1], "FLUSH") || (call->words_count == 4 && gf_bytes_is(last, "FLUSH")))
-        return share(batch, GF_SHARED_LIBRARIES, GF_BYTES(""), words, call->words_count);
+        return library_share(batch, GF_BYTES(""), words, call->words_count);
     snprintf(digest, sizeof(digest), "-%" PRIx64, gf_hash64(words[2].data, words[2].size, 0));
-    return share(batch, GF_SHARED_LIBRARIES, gf_bytes_of(digest),
-                 (struct gf_bytes[]){words[0], words[1], words[2], GF_BYTES("REPLACE")}, 4);
+    return library_share(batch, gf_bytes_of(digest),
+                         (struct gf_bytes[]){words[0], words[1], words[2], GF_BYTES("REPLACE")}, 4);
 }
 
 /* CLUSTER DRAIN [name] [CANCEL] */
@@ -170,6 +180,7 @@ void gf_wishes_send(struct gf_batch *batch, const struct gf_call *call, struct g
         [GF_WISH_FEW_NODES] =
             {.why = "fewer nodes than cluster-copies would be left; add a node first"},
         [GF_WISH_NOT_LOST] = {.why = "the majority is there, so there is nothing to recover"},
+        [GF_WISH_OVERTAKEN] = {.error = GF_MSG_USERS_IN_DOUBT},
         [GF_WISH_LAST_NODE] = {.error = GF_MSG_DRAIN_LAST_NODE},
     };
     bool is_shared = !gf_bytes_is(call->words[0], "CLUSTER");
@@ -179,7 +190,7 @@ void gf_wishes_send(struct gf_batch *batch, const struct gf_call *call, struct g
     if (!is_shared)
         result = gf_bytes_is(call->words[1], "DRAIN") ? drain(batch, call) : recover(batch, call);
     else if (gf_bytes_is(call->words[0], "CONFIG"))
-        result = settings_share(batch, call);
+        result = settings_share(batch, call, 0);
     else
         result = libraries_share(batch, call, reply);
     if (result == GF_WISH_DONE) {
@@ -196,7 +207,8 @@ void gf_wishes_send(struct gf_batch *batch, const struct gf_call *call, struct g
         gf_reply_error(&to, refusals[result].error);
 }
 
-void gf_wishes_send_users(struct gf_batch *batch, const struct gf_call *call, struct gf_bytes reply)
+void gf_wishes_send_users(struct gf_batch *batch, const struct gf_call *call, struct gf_bytes reply,
+                          uint64_t known_version)
 {
     struct gf_bytes words[8] = {GF_BYTES("CONFIG"), GF_BYTES("SET")};
     struct gf_call set = {.words = words, .words_count = 2};
@@ -208,7 +220,7 @@ void gf_wishes_send_users(struct gf_batch *batch, const struct gf_call *call, st
             GF_ASSERT(set.words_count < GF_COUNT(words));
             words[set.words_count] = gf_resp_body(gf_resp_next(&reply));
         }
-        result = settings_share(batch, &set);
+        result = settings_share(batch, &set, known_version);
     }
     if (result == GF_WISH_DONE) {
         gf_call_reply_with(call, reply);
@@ -255,8 +267,9 @@ void gf_wishes_receive(struct gf_conn *conn, const struct gf_bytes *words, uint3
     struct arrival *arrival;
     uint64_t kind;
 
-    if (count != 6 || !gf_bytes_parse_u64(words[1], &kind) || kind > GF_WISH_RECOVER ||
-        !gf_bytes_parse_u64(words[4], &wish.term) || !gf_bytes_parse_u64(words[5], &wish.version)) {
+    if (count != 7 || !gf_bytes_parse_u64(words[1], &kind) || kind > GF_WISH_RECOVER ||
+        !gf_bytes_parse_u64(words[4], &wish.term) || !gf_bytes_parse_u64(words[5], &wish.version) ||
+        !gf_bytes_parse_u64(words[6], &wish.known_version)) {
         gf_served_refuse(conn);
         return;
     }

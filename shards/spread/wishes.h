@@ -1,6 +1,6 @@
 /* Brings what an operator asks of the whole cluster to the map's leader (nodes/registrar.h).
  *
- *   "@wish kind subject request term version"   ---->   [result, term, version]
+ *   "@wish kind subject request term version known"   ---->   [result, term, version]
  */
 #pragma once
 
@@ -14,8 +14,8 @@ void gf_wishes_send(struct gf_batch *batch, const struct gf_call *call, struct g
 /* gf_wishes_send_users - the same for a change of users, which this node has not made yet. If there
  * is anything to change, `reply` is an array: names and values of options, then the client's reply.
  */
-void gf_wishes_send_users(struct gf_batch *batch, const struct gf_call *call,
-                          struct gf_bytes reply);
+void gf_wishes_send_users(struct gf_batch *batch, const struct gf_call *call, struct gf_bytes reply,
+                          uint64_t known_version);
 
 /* gf_wishes_receive - on any core of any node. */
 void gf_wishes_receive(struct gf_conn *conn, const struct gf_bytes *words, uint32_t count);

@@ -78,8 +78,8 @@ const struct gf_bytes fuzz_seeds[] = {
              BEAT("1", "4,0,11,n:4", "0,0,0", "1,$v,0,0,0,0,9,9,1,9,1,1,2,1,$v,5,$v,1,1,0,$v,3,2") "w 2\n"
              BEAT("0", "3,0,10,10.0.0.4:1", "1,0,0", "1,0,0,0,0,1" FAKE_BEAT_END) "c CLUSTER NODES\n"),
     /* clang-format on */
-    GF_BYTES("=\n0 @wish 0 cx *3~$6~CONFIG~$3~GET~$1~x~ 0 0\n4 @wish 1 n:2 # 0 0\n"
-             "0 @wish 2 n:2 # 1 2\nc CLUSTER DRAIN\nw 2\nc CLUSTER DRAIN CANCEL\n"),
+    GF_BYTES("=\n0 @wish 0 cx *3~$6~CONFIG~$3~GET~$1~x~ 0 0 0\n4 @wish 1 n:2 # 0 0 0\n"
+             "0 @wish 2 n:2 # 1 2 0\nc CLUSTER DRAIN\nw 2\nc CLUSTER DRAIN CANCEL\n"),
     /* Replies. */
     GF_BYTES("r MGET *1 $1 v\nc MGET a c d\nr DEL :1\nc DEL a c d\nr MSET +OK\nc MSET a 1 c 2\n"),
     GF_BYTES("r KEYS *1 $1 c\nc KEYS *\nr DBSIZE :2\nc DBSIZE\nc RANDOMKEY\nc DEBUG DIGEST\n"

@@ -55,3 +55,18 @@ Test(shared, list_that_ends_within_a_command_is_invalid)
         cr_expect_eq(gf_shared_is_valid((struct gf_bytes){list.data, size}),
                      size == 0 || size == list.size);
 }
+
+/* A node that was paused must not bring back a user that another node has deleted meanwhile. */
+Test(shared, users_that_were_made_of_older_ones_are_noticed)
+{
+    struct gf_shared_command late = {9, GF_BYTES(GF_SHARED_USERS), GF_BYTES("other")};
+    struct gf_shared_command again = {9, late.subject, GF_BYTES("*1\r\n$4\r\nPING\r\n")};
+    struct gf_shared_command option = {9, GF_BYTES("cx."), late.request};
+
+    put(3, GF_SHARED_USERS "requirepass ");
+    put(4, "cx.");
+    cr_expect(gf_shared_undoes_users(gf_buf_bytes(&list), &late, 2));
+    cr_expect_not(gf_shared_undoes_users(gf_buf_bytes(&list), &late, 3));
+    cr_expect_not(gf_shared_undoes_users(gf_buf_bytes(&list), &again, 2));
+    cr_expect_not(gf_shared_undoes_users(gf_buf_bytes(&list), &option, 0));
+}
