@@ -72,6 +72,17 @@ foreach(cores 1 2)
               ${cores}51..${cores}53 --reference valkey-server)
 endforeach()
 
+set(newest $ENV{GF_NEWEST}) # see test/README.md
+seeded_test(differential_valkey 180 differential.py 1 100 401 --reference valkey-server)
+foreach(reference IN LISTS newest)
+  get_filename_component(name ${reference} NAME)
+  seeded_test(differential_newest_${name} 180 differential.py 2 ${GF_DIFFERENTIAL_STREAMS} 411
+              --reference ${reference})
+endforeach()
+gf_add_test(command_list BUILDS release LIMIT 60 LABELS differential
+            COMMAND ${GF_PYTHON} ${here}/command_list.py --server $<TARGET_FILE:gofish>
+                    redis-server valkey-server ${newest})
+
 seeded_test(rules 180 rules.py 2 150 1)
 seeded_test(differential_follower 180 differential.py 2 12 281 --first 0 --scripts --through follower)
 seeded_test(differential_spread 180 differential.py 2 ${GF_SPREAD_STREAMS} 301

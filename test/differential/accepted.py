@@ -7,6 +7,7 @@ import re
 import sys
 from typing import Callable, NamedTuple
 
+import newer
 from compare import xinfo_but_idle_consumers
 
 
@@ -339,6 +340,10 @@ ACCEPTED = [
              "are newer than 7.0; CLIENT DURABILITY is this server's own, and COMMAND LIST knows "
              "DEBUG's subcommands, SENTINEL, HEALTH, and CLUSTER RECOVER, SPREAD, DRAIN, STATUS",
              _new_in_7_2),
+    Accepted("negative-cursor", "a cursor may be negative, as in 7.0", newer.negative_cursor),
+    Accepted("embedded-strings", "embstr ends at 44 bytes, as in 7.0", newer.embedded_strings),
+    Accepted("valkeys-texts", "errors have the texts of Redis", newer.valkeys_texts),
+    Accepted("valkey-is-stricter", "what Redis takes is taken", newer.valkey_is_stricter, ends=True),
     Accepted("rank-with-score", "ZRANK and ZREVRANK have WITHSCORE, as since 7.2",
              _rank_with_score),
     Accepted("quote-limit", "every error quotes at most 128 bytes of a client's word; the "

@@ -58,6 +58,7 @@ class Pair:
         self.sorts = False   # there was a SORT in this stream: small sorted sets may be large there
         self.adds_many = False   # there was a SADD of more than 512 members
         self.role = b"master"   # of the server under test, in HELLO
+        self.release = ("redis", (7, 0))   # of the reference
         self.pipeline = ()   # the requests of the step, when the reference hung up in it
         # function(words) -> both replies, same connections; None in a pipeline
         self.ask = ask and (lambda words: self._asked(*ask(words)))

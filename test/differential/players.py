@@ -12,6 +12,7 @@ from nested import QUEUED, parts
 from streams import LOUD, SILENT, SKIP, line
 from subject import before_step, client_of
 from support import resp
+from support.server import release_of
 
 AUDITED_DATABASES = 16
 ENDS = (b"EXEC", b"DISCARD")   # of a transaction
@@ -63,6 +64,7 @@ class Player:
         self.servers = [reference, subject]
         self.databases = AUDITED_DATABASES
         self.role = b"master"
+        self.release = release_of(reference.binary)
         self.password = password
         self.plant = plant or (lambda words: words)   # what the subject is told: faults.py
         self.initial = [self._settings(server) for server in self.servers]
@@ -187,6 +189,7 @@ class Player:
         lag = max(self.longest_step, time.monotonic() - started)
         replies = Pair(words, left, right, ask, self.expiring, lag)
         replies.role = self.role
+        replies.release = self.release
         replies.sorts = self.sorts
         replies.adds_many = self.adds_many
         if {left.kind, right.kind} & {"nothing", "not RESP"}:
@@ -264,6 +267,7 @@ class Player:
         left, right = (client.pipeline(questions) for client in clients)
         for words, *replies in zip(questions, left, right):
             pair = Pair(words, *replies, lag=self.longest_step)
+            pair.release = self.release
             pair.sorts = self.sorts
             pair.adds_many = self.adds_many
             if not same(pair) and reason(pair) is None:

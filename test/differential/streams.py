@@ -71,9 +71,10 @@ SILENT, SKIP, LOUD = ((b"CLIENT", b"REPLY", mode) for mode in (b"OFF", b"SKIP", 
 
 
 def families_of(flavour, version):
-    """The names of those that this reference has."""
-    return [*FAMILIES, *(name for name, (_, _, since) in NEWER.items()
-                         if flavour in since and since[flavour] <= version)]
+    """The names of those that this reference has. What a server says of itself is compared only with 7.0."""
+    old = [name for name in FAMILIES if name != "server" or version == (7, 0)]
+    return [*old, *(name for name, (_, _, since) in NEWER.items()
+                    if flavour in since and since[flavour] <= version)]
 
 
 class Step(NamedTuple):

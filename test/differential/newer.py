@@ -1,0 +1,37 @@
+"""Recognises where references after Redis 7.0 differ from it, and go-fish does not follow. accepted.py has the rows."""
+
+import re
+
+NO_FLOAT = re.compile(rb"ERR .*not a (valid )?(float|double)|ERR need numeric")
+OLD_FLOAT = re.compile(rb"\(?( .*|[+-]?0[xX].*|.*\0.*|.*[eE][+-]?\d{3,}|)", re.DOTALL)   # strtod takes it
+
+
+def _valkey_9_refuses(pair):
+    return pair.release >= ("valkey", (9, 0)) and pair.left.is_error()
+
+
+def negative_cursor(pair):
+    at = 1 if pair.name == b"scan" else 2
+    return pair.release > ("redis", (7, 0)) and pair.left.value == b"ERR invalid cursor" \
+        and pair.words[at].startswith(b"-")
+
+
+def embedded_strings(pair):
+    return pair.release[1] > (8, 0) and (pair.name, pair.sub) == (b"object", b"encoding") \
+        and {pair.left.value, pair.right.value} == {b"raw", b"embstr"}
+
+
+def valkeys_texts(pair):
+    if not _valkey_9_refuses(pair) or not pair.right.is_error():
+        return False
+    text = pair.left.value.replace(b"BYRADIUS, BYBOX and BYPOLYGON", b"BYRADIUS and BYBOX")
+    return pair.right.value == re.sub(rb"member .* does not exist", b"could not decode requested zset member", text)
+
+
+def valkey_is_stricter(pair):
+    if not _valkey_9_refuses(pair):
+        return False
+    if pair.name == b"getex":
+        return pair.right.value is None or pair.right.value.startswith(b"WRONGTYPE")
+    return pair.left.value.startswith(b"ERR unknown type name") \
+        or bool(NO_FLOAT.match(pair.left.value)) and any(map(OLD_FLOAT.fullmatch, pair.words[2:]))
