@@ -1,6 +1,6 @@
 gf_library(core
-  alloc.c assert.c buf.c bytes.c chunks.c double.c error.c extent.c fiber.c histogram.c log.c
-  option.c pace.c pages.c reserve.c share.c slab.c
+  alloc.c assert.c buf.c bytes.c chunks.c double.c error.c extent.c fiber.c hash_paced.c
+  histogram.c log.c option.c pace.c pages.c reserve.c share.c slab.c
 )
 target_sources(gf_core PRIVATE
   core.c daemon.c driver_ask.c
