@@ -132,11 +132,15 @@ gf_library(modules
   strings/bitmaps_range.c
   strings/bits.c
   strings/hll.c
+  strings/hll_selftest.c
   strings/hyperloglog.c
   strings/strings.c
+  strings/strings_compare.c
+  strings/strings_increx.c
   strings/strings_lcs.c
   strings/strings_many.c
   strings/strings_number.c
+  strings/strings_options.c
   strings/strings_pieces.c
   strings/strings_range.c
   strings/strings_type.c

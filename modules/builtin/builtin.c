@@ -10,6 +10,7 @@
 /* clang-format off */
 #define MODULES(X)                                                                          \
     X(strings) X(string_many) X(string_range) X(string_number) X(string_lcs)                \
+        X(string_compare) X(string_increx)                                                  \
     X(bitmaps) X(bitmap_range) X(bitmap_op) X(bitmap_field)                                 \
     X(lists) X(list_ends) X(list_range) X(list_middle) X(list_move) X(list_wait)            \
     X(sets) X(set_member) X(set_random) X(set_combine)                                      \
@@ -18,7 +19,7 @@
     X(streams) X(streams_write) X(streams_range) X(streams_read) X(streams_pending)         \
         X(streams_claim) X(streams_group) X(streams_info)                                   \
     X(geo) X(geo_query)                                                                     \
-    X(hyperloglog)                                                                          \
+    X(hyperloglog) X(hll_selftest)                                                          \
     X(generic) X(rename) X(expire) X(scan) X(sort) X(dump) X(object) X(memory) X(database)  \
     X(command) X(debug_keys)
 /* clang-format on */

@@ -1,14 +1,13 @@
 /* Strings: GET, SET and their relatives.
  *
- * GET and the plain SET come first and are over before any option is looked at. The options of SET
- * and GETEX are one table: each row says which others it excludes.
+ * GET and the plain SET come first and are over before any option is looked at.
  */
 #include "modules/strings/strings.h"
 
 #include "core/alloc.h"
-#include "modules/arguments/expire.h"
 #include "modules/keyspace/sharing.h"
 #include "modules/store.h"
+#include "modules/strings/strings_compare.h"
 #include "protocol/reply_budget.h"
 
 bool gf_string_answer_shared(struct gf_reply *reply, const struct gf_keyspace *keyspace,
@@ -70,101 +69,10 @@ static void get(struct gf_exec *x)
         gf_string_reply(x->reply, object);
 }
 
-enum option {
-    OPTION_EX = 1u << 0,
-    OPTION_PX = 1u << 1,
-    OPTION_EXAT = 1u << 2,
-    OPTION_PXAT = 1u << 3,
-    OPTION_KEEPTTL = 1u << 4,
-    OPTION_PERSIST = 1u << 5,
-    OPTION_NX = 1u << 6,
-    OPTION_XX = 1u << 7,
-    OPTION_GET = 1u << 8,
-};
-
-#define OPTIONS_EXPIRE (OPTION_EX | OPTION_PX | OPTION_EXAT | OPTION_PXAT)
-#define OPTIONS_TTL (OPTIONS_EXPIRE | OPTION_KEEPTTL | OPTION_PERSIST)
-#define OPTIONS_SET (OPTIONS_EXPIRE | OPTION_KEEPTTL | OPTION_NX | OPTION_XX | OPTION_GET)
-#define OPTIONS_GETEX (OPTIONS_EXPIRE | OPTION_PERSIST)
-
-static const struct option_row {
-    const char *word;
-    uint32_t option;
-    uint32_t excludes; /* repeating the option itself is allowed; the last one counts */
-} option_rows[] = {
-    {.word = "EX", .option = OPTION_EX, .excludes = OPTIONS_TTL & ~OPTION_EX},
-    {.word = "PX", .option = OPTION_PX, .excludes = OPTIONS_TTL & ~OPTION_PX},
-    {.word = "NX", .option = OPTION_NX, .excludes = OPTION_XX},
-    {.word = "XX", .option = OPTION_XX, .excludes = OPTION_NX},
-    {.word = "GET", .option = OPTION_GET},
-    {.word = "KEEPTTL", .option = OPTION_KEEPTTL, .excludes = OPTIONS_TTL & ~OPTION_KEEPTTL},
-    {.word = "EXAT", .option = OPTION_EXAT, .excludes = OPTIONS_TTL & ~OPTION_EXAT},
-    {.word = "PXAT", .option = OPTION_PXAT, .excludes = OPTIONS_TTL & ~OPTION_PXAT},
-    {.word = "PERSIST", .option = OPTION_PERSIST, .excludes = OPTIONS_TTL & ~OPTION_PERSIST},
-};
-
-/* The options of one command line. */
-struct options {
-    uint32_t given;         /* enum option */
-    struct gf_bytes amount; /* what follows EX, PX, EXAT or PXAT; not yet a number */
-};
-
-static const struct option_row *option_find(struct gf_bytes word)
-{
-    for (size_t i = 0; i < GF_COUNT(option_rows); i++) {
-        if (gf_bytes_is(word, option_rows[i].word))
-            return &option_rows[i];
-    }
-    return NULL;
-}
-
-/* options_read - all words that are left; false when there was an error, which is answered. */
-static bool options_read(struct gf_exec *x, uint32_t allowed, struct options *ret_options)
-{
-    struct options options = {0};
-
-    while (gf_args_left(x->args) > 0) {
-        const struct option_row *row = option_find(gf_args_next(x->args));
-
-        if (row == NULL || (row->option & allowed) == 0 || (row->excludes & options.given) != 0) {
-            gf_args_fail(x->args, GF_MSG_SYNTAX);
-            break;
-        }
-        options.given |= row->option;
-        if ((row->option & OPTIONS_EXPIRE) != 0)
-            options.amount = gf_args_next(x->args);
-    }
-    *ret_options = options;
-    return gf_args_ok(x->args, x->reply);
-}
-
-/* options_expire - the moment that EX, PX, EXAT or PXAT mean.
- *
- * ret_expire_ms  untouched when none of them was given
- * Returns        false when the time is no number or out of range: the error is answered then
- */
-static bool options_expire(struct gf_exec *x, const struct options *options,
-                           uint64_t *ret_expire_ms)
-{
-    bool in_seconds = (options->given & (OPTION_EX | OPTION_EXAT)) != 0;
-    bool from_now = (options->given & (OPTION_EX | OPTION_PX)) != 0;
-    int64_t amount;
-    int64_t when_ms;
-
-    if ((options->given & OPTIONS_EXPIRE) == 0)
-        return true;
-    if (!gf_bytes_parse_i64(options->amount, &amount)) {
-        gf_reply_error(x->reply, GF_MSG_NOT_INTEGER);
-        return false;
-    }
-    if (amount <= 0 ||
-        !gf_expire_when(amount, in_seconds ? 1000 : 1, from_now ? x->now_ms : 0, &when_ms)) {
-        gf_expire_reply_invalid(x);
-        return false;
-    }
-    *ret_expire_ms = (uint64_t)when_ms;
-    return true;
-}
+#define OPTIONS_SET                                                                                \
+    (GF_STRING_EXPIRES | GF_STRING_KEEPTTL | GF_STRING_EXISTENCE | GF_STRING_COMPARES |            \
+     GF_STRING_GET)
+#define OPTIONS_GETEX (GF_STRING_EXPIRES | GF_STRING_PERSIST)
 
 /* What a command stores, and until when. */
 struct store {
@@ -232,23 +140,26 @@ static void store_and_answer_old(struct gf_exec *x, const struct store *store,
         gf_free(GF_MEMORY_OTHER, copy);
 }
 
-static bool condition_holds(const struct options *options, const struct gf_object *object)
+/* See gf_string_compare. */
+static bool conditions_check(struct gf_exec *x, const struct gf_string_options *options,
+                             const struct gf_object *object, bool *ret_holds)
 {
-    if ((options->given & OPTION_NX) != 0)
-        return object == NULL;
-    if ((options->given & OPTION_XX) != 0)
-        return object != NULL;
-    return true;
+    *ret_holds = gf_string_options_allow(options, object != NULL);
+    if (!*ret_holds || (options->given & GF_STRING_COMPARES) == 0)
+        return true;
+    return gf_string_compare(x, options, object, ret_holds);
 }
 
 static void set_with_get(struct gf_exec *x, const struct store *store,
-                         const struct options *options)
+                         const struct gf_string_options *options)
 {
     struct gf_object *object;
+    bool holds;
 
-    if (!gf_string_find_old(x, store->key, &object))
+    if (!gf_string_find_old(x, store->key, &object) ||
+        !conditions_check(x, options, object, &holds))
         return;
-    if (condition_holds(options, object))
+    if (holds)
         store_and_answer_old(x, store, object);
     else
         gf_string_reply(x->reply, object);
@@ -257,25 +168,27 @@ static void set_with_get(struct gf_exec *x, const struct store *store,
 static void set_with_options(struct gf_exec *x)
 {
     struct store store = {.key = gf_args_next(x->args)};
-    struct options options;
+    struct gf_string_options options;
+    bool holds = true;
 
     store.value = gf_args_next(x->args);
-    if (!options_read(x, OPTIONS_SET, &options) || !options_expire(x, &options, &store.expire_ms))
+    if (!gf_string_options_read(x, OPTIONS_SET, &options) ||
+        !gf_string_options_expire(x, &options, &store.expire_ms))
         return;
-    if ((options.given & OPTION_KEEPTTL) != 0)
+    if ((options.given & GF_STRING_KEEPTTL) != 0)
         store.expire_ms = GF_KEEP_EXPIRE;
-    if ((options.given & OPTION_GET) != 0) {
+    if ((options.given & GF_STRING_GET) != 0) {
         set_with_get(x, &store, &options);
         return;
     }
-    if ((options.given & (OPTION_NX | OPTION_XX)) != 0 &&
-        !condition_holds(&options,
-                         gf_keyspace_find(x->keyspace, x->key_hash, store.key, x->now_ms))) {
-        gf_reply_null(x->reply);
+    if ((options.given & (GF_STRING_EXISTENCE | GF_STRING_COMPARES)) != 0 &&
+        !conditions_check(x, &options,
+                          gf_keyspace_find(x->keyspace, x->key_hash, store.key, x->now_ms), &holds))
         return;
-    }
 
-    if (store_do(x, &store))
+    if (!holds)
+        gf_reply_null(x->reply);
+    else if (store_do(x, &store))
         gf_reply_ok(x->reply);
 }
 
@@ -295,14 +208,18 @@ static void set(struct gf_exec *x)
     gf_reply_ok(x->reply);
 }
 
-/* SET reads its key only with the option GET. */
+/* SET reads its key to compare it, and shows it only with the option GET. */
 static uint32_t set_key_flags(const struct gf_bytes *words, uint32_t count)
 {
+    uint32_t use = GF_KEY_OW;
+
     for (uint32_t i = 3; i < count; i++) {
         if (gf_bytes_is(words[i], "GET"))
             return GF_KEY_RW | GF_KEY_ACCESS | GF_KEY_UPDATE;
+        if ((gf_string_option_of(words[i]) & GF_STRING_COMPARES) != 0)
+            use = GF_KEY_RW;
     }
-    return GF_KEY_OW | GF_KEY_UPDATE;
+    return use | GF_KEY_UPDATE;
 }
 
 static void getset(struct gf_exec *x)
@@ -332,14 +249,15 @@ static void setnx(struct gf_exec *x)
     gf_reply_int(x->reply, 1);
 }
 
-static void set_expiring(struct gf_exec *x, enum option unit)
+static void set_expiring(struct gf_exec *x, enum gf_string_option unit)
 {
     struct store store = {.key = gf_args_next(x->args)};
-    struct options options = {.given = unit};
+    struct gf_string_options options = {.given = unit};
 
     options.amount = gf_args_next(x->args);
     store.value = gf_args_next(x->args);
-    if (gf_string_is_long(x, store.value.size) || !options_expire(x, &options, &store.expire_ms))
+    if (gf_string_is_long(x, store.value.size) ||
+        !gf_string_options_expire(x, &options, &store.expire_ms))
         return;
     if (store_do(x, &store))
         gf_reply_ok(x->reply);
@@ -347,12 +265,12 @@ static void set_expiring(struct gf_exec *x, enum option unit)
 
 static void setex(struct gf_exec *x)
 {
-    set_expiring(x, OPTION_EX);
+    set_expiring(x, GF_STRING_EX);
 }
 
 static void psetex(struct gf_exec *x)
 {
-    set_expiring(x, OPTION_PX);
+    set_expiring(x, GF_STRING_PX);
 }
 
 /* The value that a command answers before it changes the key; false when that is put off, see
@@ -371,7 +289,7 @@ static bool answer_old(struct gf_exec *x, struct gf_object *object)
 
 /* What GETEX does to the key after the answer. */
 static void getex_expire(struct gf_exec *x, struct gf_bytes key, struct gf_object *object,
-                         const struct options *options, uint64_t expire_ms)
+                         const struct gf_string_options *options, uint64_t expire_ms)
 {
     const char *event = "expire";
 
@@ -380,7 +298,7 @@ static void getex_expire(struct gf_exec *x, struct gf_bytes key, struct gf_objec
         event = "del";
     } else if (expire_ms != 0) {
         gf_keyspace_set_expire(x->keyspace, x->key_hash, object, expire_ms);
-    } else if ((options->given & OPTION_PERSIST) != 0 && gf_object_expire_ms(object) != 0) {
+    } else if ((options->given & GF_STRING_PERSIST) != 0 && gf_object_expire_ms(object) != 0) {
         gf_keyspace_set_expire(x->keyspace, x->key_hash, object, 0);
         event = "persist";
     } else {
@@ -393,16 +311,16 @@ static void getex(struct gf_exec *x)
 {
     struct gf_bytes key = gf_args_next(x->args);
     struct gf_object *object;
-    struct options options;
+    struct gf_string_options options;
     uint64_t expire_ms = 0;
 
-    if (!options_read(x, OPTIONS_GETEX, &options) || !gf_string_find_old(x, key, &object))
+    if (!gf_string_options_read(x, OPTIONS_GETEX, &options) || !gf_string_find_old(x, key, &object))
         return;
     if (object == NULL) {
         gf_reply_null(x->reply); /* before the time is looked at, as Redis does */
         return;
     }
-    if (!options_expire(x, &options, &expire_ms))
+    if (!gf_string_options_expire(x, &options, &expire_ms))
         return;
 
     if (answer_old(x, object)) /* first: the object may move or go */
@@ -438,17 +356,8 @@ static const struct gf_history set_history[] = {
     {.since = "6.0.0", .what = "KEEPTTL."},
     {.since = "6.2.0", .what = "GET, EXAT and PXAT."},
     {.since = "7.0.0", .what = "NX and GET may be combined."},
+    {.since = "8.4.0", .what = "IFEQ, IFNE, IFDEQ and IFDNE."},
 };
-
-/* The ways to say when a key expires; SET and GETEX share them. */
-#define SECONDS(...)                                                                              \
-    {.name = "seconds", .type = GF_ARG_INTEGER, .token = "EX", __VA_ARGS__}
-#define MILLISECONDS(...)                                                                         \
-    {.name = "milliseconds", .type = GF_ARG_INTEGER, .token = "PX", __VA_ARGS__}
-#define UNIX_SECONDS(...)                                                                         \
-    {.name = "unix-time-seconds", .type = GF_ARG_UNIX_TIME, .token = "EXAT", __VA_ARGS__}
-#define UNIX_MILLISECONDS(...)                                                                    \
-    {.name = "unix-time-milliseconds", .type = GF_ARG_UNIX_TIME, .token = "PXAT", __VA_ARGS__}
 
 static const struct gf_command commands[] = {
     {
@@ -470,13 +379,11 @@ static const struct gf_command commands[] = {
                 {.name = "value", .type = GF_ARG_STRING},
                 {.name = "condition", .type = GF_ARG_ONEOF, .flags = GF_ARG_OPTIONAL,
                  .since = "2.6.12",
-                 GF_ARGS({.name = "nx", .type = GF_ARG_TOKEN, .token = "NX"},
-                         {.name = "xx", .type = GF_ARG_TOKEN, .token = "XX"})},
+                 GF_ARGS(GF_STRING_ARGS_EXISTENCE, GF_STRING_ARGS_COMPARE("8.4.0"))},
                 {.name = "get", .type = GF_ARG_TOKEN, .flags = GF_ARG_OPTIONAL, .token = "GET",
                  .since = "6.2.0"},
                 {.name = "expiration", .type = GF_ARG_ONEOF, .flags = GF_ARG_OPTIONAL,
-                 GF_ARGS(SECONDS(.since = "2.6.12"), MILLISECONDS(.since = "2.6.12"),
-                         UNIX_SECONDS(.since = "6.2.0"), UNIX_MILLISECONDS(.since = "6.2.0"),
+                 GF_ARGS(GF_STRING_ARGS_IN("2.6.12"), GF_STRING_ARGS_AT("6.2.0"),
                          {.name = "keepttl", .type = GF_ARG_TOKEN, .token = "KEEPTTL",
                           .since = "6.0.0"})}),
     },
@@ -488,7 +395,7 @@ static const struct gf_command commands[] = {
         .summary = "The value of a key, whose expiry is set or removed at the same time.",
         GF_ARGS({.name = "key", .type = GF_ARG_KEY},
                 {.name = "expiration", .type = GF_ARG_ONEOF, .flags = GF_ARG_OPTIONAL,
-                 GF_ARGS(SECONDS(), MILLISECONDS(), UNIX_SECONDS(), UNIX_MILLISECONDS(),
+                 GF_ARGS(GF_STRING_ARGS_IN(NULL), GF_STRING_ARGS_AT(NULL),
                          {.name = "persist", .type = GF_ARG_TOKEN, .token = "PERSIST"})}),
     },
     {

@@ -82,6 +82,17 @@ Test(exec, strings_tell_their_changes)
                 {"MSETNX y 1 z 2", "!set:0:y !set:0:z "});
 }
 
+Test(exec, conditional_writes_tell_only_what_they_change)
+{
+    EXPECT_TOLD(CHANGES, {"MSETEX 2 a 1 b 1", "!set:0:a !set:0:b "}, {"MSETEX 1 a 1 NX", ""},
+                {"MSETEX 1 a 1 EX 9", "!expire:0:a set:0:a "}, {"SET a 2 IFEQ 2", ""},
+                {"DELEX a IFEQ 2", ""}, {"DELEX a IFEQ 1", "!del:0:a "},
+                {"DELIFEQ b 1", "!del:0:b "}, {"INCREX a EX 9", "!incrby:0:a expire:0:a "},
+                {"INCREX a UBOUND 1", ""},
+                {"INCREX a BYFLOAT 1 PERSIST", "!incrbyfloat:0:a persist:0:a "},
+                {"INCREX a PXAT 1", "!del:0:a "}, {"INCREX a PXAT 1", ""});
+}
+
 Test(exec, numbers_tell_their_changes)
 {
     EXPECT_TOLD(CHANGES, {"INCR a", "!incrby:0:a "}, {"DECR a", "!incrby:0:a "},

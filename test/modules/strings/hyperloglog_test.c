@@ -101,3 +101,8 @@ Test(hyperloglog, both_forms_hold_the_same)
     gf_buf_deinit(&sparse);
     gf_buf_deinit(&dense);
 }
+
+Test(hyperloglog, the_self_test_passes)
+{
+    EXEC_STEPS({"PFSELFTEST", "+OK"});
+}

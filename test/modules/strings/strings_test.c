@@ -1,4 +1,4 @@
-/* The commands on strings. Every answer was also asked of Redis 7.0. */
+/* The commands on strings. Every answer was also asked of Redis 7.0, if it has the command. */
 #include "support/exec_steps.h"
 
 #define NO_INTEGER "-ERR value is not an integer or out of range"
@@ -275,4 +275,16 @@ Test(strings, incr_after_incrbyfloat)
 {
     EXEC_STEPS({"INCRBYFLOAT a 3", "$1\r\n3"}, {"INCR a", ":4"}, {"INCRBYFLOAT a 0.5", "$3\r\n4.5"},
                {"INCR a", NO_INTEGER});
+}
+
+Test(strings, msetex_stores_all_or_nothing)
+{
+    EXEC_STEPS({"MSETEX 2 a 1 b 2 NX EX 9", ":1"}, {"MSETEX 2 c 3 b 3 NX", ":0"},
+               {"MSETEX 2 a 3 c 3 XX", ":0"}, {"MGET a b c", "*3\r\n$1\r\n1\r\n$1\r\n2\r\n$-1"},
+               {"MSETEX 2 b 4 c 4 KEEPTTL", ":1"}, {"TTL b", ":9"}, {"TTL c", ":-1"},
+               {"MSETEX 1 b 5 XX", ":1"}, {"TTL b", ":-1"}, {"MSETEX 2 a 1 d 1 PXAT 1", ":1"},
+               {"DBSIZE", ":2"}, {"MSETEX 0 a 1", "-ERR invalid numkeys value"},
+               {"MSETEX 2 a 1 b", "-ERR wrong number of key-value pairs"},
+               {"MSETEX 1 a 1 GET", "-ERR syntax error"},
+               {"COMMAND GETKEYS MSETEX 2 a 1 b 2 EX 9", "*2\r\n$1\r\na\r\n$1\r\nb"});
 }
