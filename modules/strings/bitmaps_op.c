@@ -7,23 +7,34 @@
 #define BLOCK_SIZE 16384 /* bytes of every source at a time: what is written stays in the cache */
 #define BLOCK_STEPS 32u  /* of gf_exec_pause, for each source */
 
+enum kind {
+    OP_AND,
+    OP_OR,
+    OP_XOR,
+    OP_NOT,
+    OP_DIFF,  /* in the first source, and in no other */
+    OP_DIFF1, /* not in the first, but in another */
+    OP_ANDOR, /* in the first, and in another */
+    OP_ONE,   /* in exactly one */
+};
+
+static const char *const names[] = {"AND", "OR", "XOR", "NOT", "DIFF", "DIFF1", "ANDOR", "ONE"};
+
 struct op {
-    enum gf_bits_op op;
+    enum kind kind;
     struct gf_place to;
     uint32_t sources_count;
     size_t size; /* of the longest source */
 };
 
-static enum gf_bits_op op_read(struct gf_args *args)
+static enum kind kind_read(struct gf_args *args)
 {
-    static const char *const names[] = {"AND", "OR", "XOR", "NOT"};
-
     for (uint32_t i = 0; i < GF_COUNT(names); i++) {
         if (gf_args_skip_if(args, names[i]))
-            return (enum gf_bits_op)i;
+            return (enum kind)i;
     }
     gf_args_fail(args, GF_MSG_SYNTAX);
-    return GF_BITS_AND;
+    return OP_AND;
 }
 
 /* One source's bytes; empty where there is no key. False for another type, which is answered. */
@@ -39,36 +50,115 @@ static bool source_read(struct gf_exec *x, struct gf_bytes key, char *text,
     return true;
 }
 
-/* to[begin …], `size` bytes of it, with one source more. */
-static void block_combine(const struct op *op, char *to, struct gf_bytes source, size_t begin,
-                          size_t size)
-{
-    size_t part = source.size > begin ? source.size - begin : 0;
+/* A block of the result. */
+struct block {
+    char *data;
+    size_t begin;
+    size_t size;
+};
 
-    if (part > size)
-        part = size;
-    gf_bits_combine(op->op, to + begin, source.data + begin, part);
-    if (op->op == GF_BITS_AND)
-        memset(to + begin + part, 0, size - part);
+/* The bytes of a source that lie in the block. */
+static struct gf_bytes block_part(const struct block *block, struct gf_bytes source)
+{
+    size_t left;
+
+    if (source.size <= block->begin)
+        return GF_BYTES("");
+    left = source.size - block->begin;
+    return (struct gf_bytes){.data = source.data + block->begin,
+                             .size = left < block->size ? left : block->size};
 }
 
-/* The first source is copied (NOT: its opposite is), the others are combined with that. */
+static void block_combine(const struct block *block, enum gf_bits_op how, struct gf_bytes source)
+{
+    struct gf_bytes part = block_part(block, source);
+
+    gf_bits_combine(how, block->data, part.data, part.size);
+    if (how == GF_BITS_AND)
+        memset(block->data + part.size, 0, block->size - part.size);
+}
+
+/* The first source is copied, and the others are combined with that. */
+static void block_fold(const struct block *block, enum gf_bits_op how,
+                       const struct gf_bytes *sources, uint32_t count)
+{
+    struct gf_bytes part = block_part(block, sources[0]);
+
+    memcpy(block->data, part.data, part.size);
+    memset(block->data + part.size, 0, block->size - part.size);
+    for (uint32_t i = 1; i < count; i++)
+        block_combine(block, how, sources[i]);
+}
+
+static void block_invert(const struct block *block)
+{
+    gf_bits_combine(GF_BITS_NOT, block->data, block->data, block->size);
+}
+
+/* The bits that any source has, without those that several have. */
+static void block_one(const struct block *block, const struct gf_bytes *sources, uint32_t count)
+{
+    char *several = gf_alloc(GF_MEMORY_OTHER, 2 * block->size);
+    char *again = several + block->size;
+
+    memset(several, 0, block->size);
+    memset(block->data, 0, block->size);
+    for (uint32_t i = 0; i < count; i++) {
+        struct gf_bytes part = block_part(block, sources[i]);
+
+        memcpy(again, part.data, part.size);
+        gf_bits_combine(GF_BITS_AND, again, block->data, part.size);
+        gf_bits_combine(GF_BITS_OR, several, again, part.size);
+        gf_bits_combine(GF_BITS_OR, block->data, part.data, part.size);
+    }
+    gf_bits_combine(GF_BITS_XOR, block->data, several, block->size);
+    gf_free(GF_MEMORY_OTHER, several);
+}
+
+static void block_compute(const struct block *block, enum kind kind, const struct gf_bytes *sources,
+                          uint32_t count)
+{
+    switch (kind) {
+    case OP_AND:
+        block_fold(block, GF_BITS_AND, sources, count);
+        break;
+    case OP_OR:
+        block_fold(block, GF_BITS_OR, sources, count);
+        break;
+    case OP_XOR:
+        block_fold(block, GF_BITS_XOR, sources, count);
+        break;
+    case OP_NOT:
+        block_fold(block, GF_BITS_OR, sources, 1);
+        block_invert(block);
+        break;
+    case OP_DIFF:
+        block_fold(block, GF_BITS_OR, sources + 1, count - 1);
+        block_invert(block);
+        block_combine(block, GF_BITS_AND, sources[0]);
+        break;
+    case OP_DIFF1:
+        block_fold(block, GF_BITS_OR, sources, count);
+        block_combine(block, GF_BITS_XOR, sources[0]);
+        break;
+    case OP_ANDOR:
+        block_fold(block, GF_BITS_OR, sources + 1, count - 1);
+        block_combine(block, GF_BITS_AND, sources[0]);
+        break;
+    case OP_ONE:
+        block_one(block, sources, count);
+        break;
+    }
+}
+
 static void sources_combine(struct gf_exec *x, const struct op *op, const struct gf_bytes *sources,
                             char *to)
 {
     for (size_t begin = 0; begin < op->size; begin += BLOCK_SIZE) {
         size_t size = op->size - begin < BLOCK_SIZE ? op->size - begin : BLOCK_SIZE;
-        size_t part = sources[0].size > begin ? sources[0].size - begin : 0;
+        struct block block = {.data = to + begin, .begin = begin, .size = size};
 
-        if (part > size)
-            part = size;
-        if (part > 0)
-            memcpy(to + begin, sources[0].data + begin, part);
-        memset(to + begin + part, 0, size - part);
-        if (op->op == GF_BITS_NOT)
-            gf_bits_combine(GF_BITS_NOT, to + begin, to + begin, size);
-        for (uint32_t i = 1; i < op->sources_count; i++)
-            block_combine(op, to, sources[i], begin, size);
+        block_compute(&block, op->kind, sources, op->sources_count);
         gf_exec_pause(x, BLOCK_STEPS * op->sources_count);
     }
 }
@@ -135,7 +225,7 @@ static void op_run(struct gf_exec *x, struct op *op, struct gf_bytes *sources)
 
 static void bitop(struct gf_exec *x)
 {
-    struct op op = {.op = op_read(x->args)};
+    struct op op = {.kind = kind_read(x->args)};
     struct gf_bytes *sources;
     char(*texts)[GF_I64_TEXT_MAX];
 
@@ -143,8 +233,13 @@ static void bitop(struct gf_exec *x)
         return;
     op.to = gf_place_next(x);
     op.sources_count = gf_args_left(x->args);
-    if (op.op == GF_BITS_NOT && op.sources_count != 1) {
+    if (op.kind == OP_NOT && op.sources_count != 1) {
         gf_reply_error(x->reply, GF_MSG_BITOP_NOT);
+        return;
+    }
+    if ((op.kind == OP_DIFF || op.kind == OP_DIFF1 || op.kind == OP_ANDOR) &&
+        op.sources_count < 2) {
+        gf_reply_error_explain(x->reply, GF_MSG_BITOP_SOURCES, names[op.kind], "");
         return;
     }
     sources = gf_alloc_try(GF_MEMORY_OTHER, op.sources_count * sizeof(*sources));
@@ -176,7 +271,11 @@ static const struct gf_command commands[] = {
                  GF_ARGS({.name = "and", .type = GF_ARG_TOKEN, .token = "AND"},
                          {.name = "or", .type = GF_ARG_TOKEN, .token = "OR"},
                          {.name = "xor", .type = GF_ARG_TOKEN, .token = "XOR"},
-                         {.name = "not", .type = GF_ARG_TOKEN, .token = "NOT"})},
+                         {.name = "not", .type = GF_ARG_TOKEN, .token = "NOT"},
+                         {.name = "diff", .type = GF_ARG_TOKEN, .token = "DIFF"},
+                         {.name = "diff1", .type = GF_ARG_TOKEN, .token = "DIFF1"},
+                         {.name = "andor", .type = GF_ARG_TOKEN, .token = "ANDOR"},
+                         {.name = "one", .type = GF_ARG_TOKEN, .token = "ONE"})},
                 {.name = "destkey", .type = GF_ARG_KEY},
                 {.name = "key", .type = GF_ARG_KEY, .flags = GF_ARG_MULTIPLE}),
     },

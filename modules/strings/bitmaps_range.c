@@ -85,9 +85,10 @@ static void bitcount(struct gf_exec *x)
     char text[GF_I64_TEXT_MAX];
     struct gf_object *object;
 
-    if (gf_args_left(x->args) == 1)
-        gf_args_fail(x->args, GF_MSG_SYNTAX); /* a start without an end */
-    if (gf_args_left(x->args) == 2 || gf_args_left(x->args) == 3) {
+    if (gf_args_left(x->args) == 1) {
+        range.start_given = true;
+        range.start = gf_args_next_i64(x->args);
+    } else if (gf_args_left(x->args) == 2 || gf_args_left(x->args) == 3) {
         range.start_given = range.end_given = true;
         range.start = gf_args_next_i64(x->args);
         range.end = gf_args_next_i64(x->args);
@@ -192,7 +193,8 @@ static const struct gf_command commands[] = {
         GF_ARGS({.name = "key", .type = GF_ARG_KEY},
                 {.name = "range", .type = GF_ARG_BLOCK, .flags = GF_ARG_OPTIONAL,
                  GF_ARGS({.name = "start", .type = GF_ARG_INTEGER},
-                         {.name = "end", .type = GF_ARG_INTEGER}, UNIT)}),
+                         {.name = "end-unit-block", .type = GF_ARG_BLOCK, .flags = GF_ARG_OPTIONAL,
+                          GF_ARGS({.name = "end", .type = GF_ARG_INTEGER}, UNIT)})}),
     },
     {
         .name = "BITPOS", .run = bitpos, .flags = GF_READ | GF_SLICED, .arity = -3,

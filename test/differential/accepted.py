@@ -151,6 +151,10 @@ def _small_lists(pair):
         and pair.left.value == b"quicklist"
 
 
+def _bitcount_from(pair):
+    return pair.name == b"bitcount" and len(pair.words) == 3 and pair.left.value == b"ERR syntax error"
+
+
 def _lowest_rank(pair):
     """The reference goes on, to an answer or to a mistake behind it."""
     ranks = [rank for word, rank in zip(pair.words[3:], pair.words[4:]) if word.upper() == b"RANK"]
@@ -378,6 +382,7 @@ ACCEPTED = [
              _small_sets),
     Accepted("bit-range-before-key", "BITCOUNT and BITPOS tell a mistake in their words even when "
              "there is no such key, as they do since 7.2", _mistake_before_key),
+    Accepted("bitcount-from", "BITCOUNT takes a start without an end, as in Valkey 8", _bitcount_from),
     Accepted("small-lists", "a small list is a listpack, as it is since 7.2", _small_lists),
     Accepted("lowest-rank", "LPOS refuses a RANK of -2^63, as it does since 7.2", _lowest_rank),
     Accepted("equally-far", "GEORADIUS and GEOSEARCH with COUNT leave places that are equally far in "

@@ -37,7 +37,8 @@ Test(bitmaps, bitcount_counts_ranges)
                {"BITCOUNT s 1 1", ":6"}, {"BITCOUNT s 5 30 BIT", ":17"}, {"BITCOUNT s -2 -1", ":7"},
                {"BITCOUNT s -1 -2", ":0"}, {"BITCOUNT s 3 1", ":0"},
                {"BITCOUNT s 0 100 byte", ":26"}, {"BITCOUNT missing 0 1", ":0"},
-               {"BITCOUNT s 0", "-ERR syntax error"}, {"BITCOUNT s 0 1 BITS", "-ERR syntax error"},
+               {"BITCOUNT s 0 BIT", "-ERR value is not an integer or out of range"},
+               {"BITCOUNT s 0 1 BITS", "-ERR syntax error"},
                {"BITCOUNT s a 1", "-ERR value is not an integer or out of range"},
                {"BITCOUNT missing a 1", "-ERR value is not an integer or out of range"});
 }
@@ -98,4 +99,27 @@ Test(bitmaps, bitfield_mistakes)
                 "-ERR bit offset is not an integer or out of range"},
                {"BITFIELD_RO f SET u8 0 1", "-ERR BITFIELD_RO only supports the GET subcommand"},
                {"EXISTS f", ":0"});
+}
+
+Test(bitmaps, count_from_a_start)
+{
+    EXEC_STEPS({"SET s foobar", "+OK"}, {"BITCOUNT s 0", ":26"}, {"BITCOUNT s 1", ":22"},
+               {"BITCOUNT s -1", ":4"}, {"BITCOUNT s 6", ":0"}, {"BITCOUNT none 1", ":0"});
+}
+
+/* The first bytes hold every combination of three bits. Only `a` reaches into a second block. */
+Test(bitmaps, diff_andor_and_one)
+{
+    EXEC_STEPS(
+        {"BITFIELD a SET u8 0 240 SET u8 #20000 7", "*2\r\n:0\r\n:0"},
+        {"BITFIELD b SET u8 0 204", "*1\r\n:0"}, {"BITFIELD c SET u8 0 170", "*1\r\n:0"},
+        {"BITOP DIFF d a b c none", ":20001"},
+        {"BITFIELD d GET u8 0 GET u8 #20000", "*2\r\n:16\r\n:7"},
+        {"BITOP DIFF1 d a b c none", ":20001"},
+        {"BITFIELD d GET u8 0 GET u8 #20000", "*2\r\n:14\r\n:0"},
+        {"BITOP ANDOR d a b c none", ":20001"},
+        {"BITFIELD d GET u8 0 GET u8 #20000", "*2\r\n:224\r\n:0"},
+        {"BITOP ONE d a b c none", ":20001"},
+        {"BITFIELD d GET u8 0 GET u8 #20000", "*2\r\n:22\r\n:7"}, {"BITOP ONE d b", ":1"},
+        {"BITOP andor d a", "-ERR BITOP ANDOR must be called with at least two source keys."});
 }
