@@ -14,6 +14,8 @@ enum option {
     OPTION_KEEPTTL = 1u << 5,
     OPTION_FNX = 1u << 6,
     OPTION_FXX = 1u << 7,
+    OPTION_NX = 1u << 8,
+    OPTION_XX = 1u << 9,
 };
 
 #define OPTIONS_WHEN (OPTION_EX | OPTION_PX | OPTION_EXAT | OPTION_PXAT)
@@ -26,8 +28,8 @@ struct options {
 /* The option that the next word is, and takes it; 0 when it is none of them. */
 static uint32_t option_read(struct gf_args *args, uint32_t allowed)
 {
-    static const char *const words[] = {"EX",      "PX",      "EXAT", "PXAT",
-                                        "PERSIST", "KEEPTTL", "FNX",  "FXX"};
+    static const char *const words[] = {"EX",      "PX",  "EXAT", "PXAT", "PERSIST",
+                                        "KEEPTTL", "FNX", "FXX",  "NX",   "XX"};
 
     for (uint32_t i = 0; i < GF_COUNT(words); i++)
         if ((allowed & 1u << i) != 0 && gf_args_skip_if(args, words[i]))
@@ -141,6 +143,7 @@ static void hgetdel(struct gf_exec *x)
 
 #define SETEX_EXPIRES (OPTIONS_WHEN | OPTION_KEEPTTL)
 #define SETEX_CONDITIONS (OPTION_FNX | OPTION_FXX)
+#define SETEX_KEY_CONDITIONS (OPTION_NX | OPTION_XX)
 
 static void setex_wrong_arity(struct gf_exec *x)
 {
@@ -170,13 +173,19 @@ static bool setex_read_pairs(struct gf_exec *x)
 /* One option; false when an error was answered. */
 static bool setex_read_option(struct gf_exec *x, struct options *options)
 {
-    uint32_t option = option_read(x->args, SETEX_EXPIRES | SETEX_CONDITIONS);
+    uint32_t option = option_read(x->args, SETEX_EXPIRES | SETEX_CONDITIONS | SETEX_KEY_CONDITIONS);
     uint32_t excludes = (option & SETEX_EXPIRES) != 0 ? SETEX_EXPIRES : SETEX_CONDITIONS;
 
     if (option == 0) {
         gf_reply_error_format(x->reply, GF_MSG_UNKNOWN_ARGUMENT, gf_args_next(x->args),
                               GF_BYTES(""));
         return false;
+    }
+    if ((option & SETEX_KEY_CONDITIONS) != 0) {
+        options->given |= option;
+        if ((options->given & SETEX_KEY_CONDITIONS) == SETEX_KEY_CONDITIONS)
+            gf_args_fail(x->args, GF_MSG_SYNTAX);
+        return gf_args_ok(x->args, x->reply);
     }
     if ((options->given & excludes) != 0) {
         gf_reply_error(x->reply, excludes == SETEX_EXPIRES ? GF_MSG_HSETEX_EXPIRES
@@ -205,11 +214,13 @@ static bool setex_read(struct gf_exec *x, struct options *options)
     return false;
 }
 
-/* FNX: none of the fields is there; FXX: all are. */
+/* NX, XX: the key is missing, or exists. FNX: none of the fields is there; FXX: all are. */
 static bool setex_condition_holds(const struct gf_hash *hash, const struct options *options)
 {
     struct gf_args args = *hash->x->args;
 
+    if ((options->given & (hash->object != NULL ? OPTION_NX : OPTION_XX)) != 0)
+        return false;
     if ((options->given & SETEX_CONDITIONS) == 0)
         return true;
     while (gf_args_left(&args) > 0) {
@@ -305,6 +316,9 @@ static const struct gf_command commands[] = {
         .since = "8.0.0", .group = "hash", .complexity = "O(N) in the number of fields set",
         .summary = "Sets fields of a hash that expire together.",
         GF_ARGS(KEY,
+                {.name = "key-condition", .type = GF_ARG_ONEOF, .flags = GF_ARG_OPTIONAL,
+                 GF_ARGS({.name = "nx", .type = GF_ARG_TOKEN, .token = "NX"},
+                         {.name = "xx", .type = GF_ARG_TOKEN, .token = "XX"})},
                 {.name = "condition", .type = GF_ARG_ONEOF, .flags = GF_ARG_OPTIONAL,
                  GF_ARGS({.name = "fnx", .type = GF_ARG_TOKEN, .token = "FNX"},
                          {.name = "fxx", .type = GF_ARG_TOKEN, .token = "FXX"})},

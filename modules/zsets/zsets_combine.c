@@ -99,7 +99,8 @@ static void weights_read(struct gf_args *args, struct combination *c)
 
 static void aggregate_read(struct gf_args *args, struct combination *c)
 {
-    if (gf_args_skip_if(args, "SUM"))
+    c->operation.ignores_scores = gf_args_skip_if(args, "COUNT");
+    if (c->operation.ignores_scores || gf_args_skip_if(args, "SUM"))
         c->operation.aggregate = GF_ZSET_SUM;
     else if (gf_args_skip_if(args, "MIN"))
         c->operation.aggregate = GF_ZSET_MIN;
@@ -282,12 +283,17 @@ static const struct gf_key_spec zintercard_keys[] = {
     {.flags = GF_KEY_RO | GF_KEY_ACCESS, .begin_index = 1, .counted = true, .step = 1},
 };
 
+static const struct gf_history count_history[] = {
+    {.since = "8.8.0", .what = "AGGREGATE COUNT."},
+};
+
 static const struct gf_command commands[] = {
     {
         .name = "ZUNION", .run = zunion,
         .flags = GF_READ | GF_MOVABLE | GF_SLICED, .arity = -3,
         .find_keys = read_keys_find,
         .key_specs = zunion_keys, .key_specs_count = GF_COUNT(zunion_keys),
+        .history = count_history, .history_count = GF_COUNT(count_history),
         .since = "6.2.0", .group = "sorted-set",
         .complexity = "O(N + M log M), N = members of all sets, M = of the union",
         .summary = "The members of any of several sets, with their scores added up.",
@@ -299,7 +305,9 @@ static const struct gf_command commands[] = {
                  .flags = GF_ARG_OPTIONAL,
                  GF_ARGS({.name = "sum", .type = GF_ARG_TOKEN, .token = "SUM"},
                          {.name = "min", .type = GF_ARG_TOKEN, .token = "MIN"},
-                         {.name = "max", .type = GF_ARG_TOKEN, .token = "MAX"})},
+                         {.name = "max", .type = GF_ARG_TOKEN, .token = "MAX"},
+                         {.name = "count", .type = GF_ARG_TOKEN, .token = "COUNT",
+                          .since = "8.8.0"})},
                 {.name = "withscores", .type = GF_ARG_TOKEN, .token = "WITHSCORES",
                  .flags = GF_ARG_OPTIONAL}),
     },
@@ -308,6 +316,7 @@ static const struct gf_command commands[] = {
         .flags = GF_READ | GF_MOVABLE | GF_SLICED, .arity = -3,
         .find_keys = read_keys_find,
         .key_specs = zinter_keys, .key_specs_count = GF_COUNT(zinter_keys),
+        .history = count_history, .history_count = GF_COUNT(count_history),
         .since = "6.2.0", .group = "sorted-set",
         .complexity = "O(N K + M log M), N = members of the smallest of K sets, M = of all",
         .summary = "The members that all of several sets have, with their scores added up.",
@@ -319,7 +328,9 @@ static const struct gf_command commands[] = {
                  .flags = GF_ARG_OPTIONAL,
                  GF_ARGS({.name = "sum", .type = GF_ARG_TOKEN, .token = "SUM"},
                          {.name = "min", .type = GF_ARG_TOKEN, .token = "MIN"},
-                         {.name = "max", .type = GF_ARG_TOKEN, .token = "MAX"})},
+                         {.name = "max", .type = GF_ARG_TOKEN, .token = "MAX"},
+                         {.name = "count", .type = GF_ARG_TOKEN, .token = "COUNT",
+                          .since = "8.8.0"})},
                 {.name = "withscores", .type = GF_ARG_TOKEN, .token = "WITHSCORES",
                  .flags = GF_ARG_OPTIONAL}),
     },
@@ -342,6 +353,7 @@ static const struct gf_command commands[] = {
         .key_first = 1, .key_last = 1, .key_step = 1,
         .find_keys = store_keys_find,
         .key_specs = zunionstore_keys, .key_specs_count = GF_COUNT(zunionstore_keys),
+        .history = count_history, .history_count = GF_COUNT(count_history),
         .since = "2.0.0", .group = "sorted-set",
         .complexity = "O(N + M log M), N = members of all sets, M = of the union",
         .summary = "Stores what ZUNION answers.",
@@ -354,7 +366,9 @@ static const struct gf_command commands[] = {
                  .flags = GF_ARG_OPTIONAL,
                  GF_ARGS({.name = "sum", .type = GF_ARG_TOKEN, .token = "SUM"},
                          {.name = "min", .type = GF_ARG_TOKEN, .token = "MIN"},
-                         {.name = "max", .type = GF_ARG_TOKEN, .token = "MAX"})}),
+                         {.name = "max", .type = GF_ARG_TOKEN, .token = "MAX"},
+                         {.name = "count", .type = GF_ARG_TOKEN, .token = "COUNT",
+                          .since = "8.8.0"})}),
     },
     {
         .name = "ZINTERSTORE", .run = zinterstore,
@@ -362,6 +376,7 @@ static const struct gf_command commands[] = {
         .key_first = 1, .key_last = 1, .key_step = 1,
         .find_keys = store_keys_find,
         .key_specs = zinterstore_keys, .key_specs_count = GF_COUNT(zinterstore_keys),
+        .history = count_history, .history_count = GF_COUNT(count_history),
         .since = "2.0.0", .group = "sorted-set",
         .complexity = "O(N K + M log M), N = members of the smallest of K sets, M = of all",
         .summary = "Stores what ZINTER answers.",
@@ -374,7 +389,9 @@ static const struct gf_command commands[] = {
                  .flags = GF_ARG_OPTIONAL,
                  GF_ARGS({.name = "sum", .type = GF_ARG_TOKEN, .token = "SUM"},
                          {.name = "min", .type = GF_ARG_TOKEN, .token = "MIN"},
-                         {.name = "max", .type = GF_ARG_TOKEN, .token = "MAX"})}),
+                         {.name = "max", .type = GF_ARG_TOKEN, .token = "MAX"},
+                         {.name = "count", .type = GF_ARG_TOKEN, .token = "COUNT",
+                          .since = "8.8.0"})}),
     },
     {
         .name = "ZDIFFSTORE", .run = zdiffstore,

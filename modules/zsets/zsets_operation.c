@@ -50,6 +50,12 @@ static double number_or_zero(double value)
     return value != value ? 0 : value;
 }
 
+static double weighted(const struct gf_zset_operation *operation,
+                       const struct gf_zset_source *source, double score)
+{
+    return operation->ignores_scores ? source->weight : source->weight * score;
+}
+
 static double aggregate(enum gf_zset_aggregate how, double a, double b)
 {
     switch (how) {
@@ -79,7 +85,7 @@ static bool union_add(const struct gf_zset_operation *operation,
 
     walk_init(&walk, source);
     while (walk_next(&walk, &pair)) {
-        double score = number_or_zero(source->weight * pair.score);
+        double score = number_or_zero(weighted(operation, source, pair.score));
         struct gf_dict_entry entry;
 
         if (gf_dict_find(result, pair.member, &entry))
@@ -104,13 +110,14 @@ static bool run_union(const struct gf_zset_operation *operation, struct gf_dict 
 static bool inter_score(const struct gf_zset_operation *operation, struct gf_bytes member,
                         double *score)
 {
-    *score = number_or_zero(operation->sources[0].weight * *score);
+    *score = number_or_zero(weighted(operation, &operation->sources[0], *score));
     for (uint32_t i = 1; i < operation->sources_count; i++) {
         double other;
 
         if (!source_score(&operation->sources[i], member, &other))
             return false;
-        *score = aggregate(operation->aggregate, *score, operation->sources[i].weight * other);
+        *score = aggregate(operation->aggregate, *score,
+                           weighted(operation, &operation->sources[i], other));
     }
     return true;
 }

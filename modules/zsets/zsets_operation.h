@@ -27,6 +27,7 @@ struct gf_zset_source {
 struct gf_zset_operation {
     enum gf_zset_operation_kind kind;
     enum gf_zset_aggregate aggregate;
+    bool ignores_scores;            /* AGGREGATE COUNT: every score is 1 */
     struct gf_zset_source *sources; /* borrowed; in this order */
     uint32_t sources_count;         /* at least 1 */
     struct gf_pace *pace;           /* borrowed */

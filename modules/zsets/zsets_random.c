@@ -132,6 +132,7 @@ struct scan {
     struct gf_bytes pattern;
     bool all;   /* no pattern */
     bool small; /* the form of what is scanned */
+    bool without_scores;
     uint64_t count;
     struct gf_exec *x;
     struct gf_reply *reply; /* NULL: the first time */
@@ -152,11 +153,13 @@ static void scan_pair(struct scan *scan, struct gf_bytes member, double score)
     if (!scan_wants(scan, member))
         return;
     gf_reply_bulk(scan->reply, member);
+    scan->found++;
+    if (scan->without_scores)
+        return;
     if (scan->small && is_integer)
         gf_reply_bulk_int(scan->reply, (int64_t)score);
     else
         gf_reply_double_text(scan->reply, score);
-    scan->found++;
 }
 
 static void scan_visit(void *context, const struct gf_dict_entry *entry)
@@ -197,15 +200,19 @@ static void scan_reply(struct gf_exec *x, struct scan *scan, const struct gf_zse
         (void)gf_dict_scan(&zset->tree->scores, cursor, scan->count, scan_visit, scan);
     else if (zset->count > 0)
         scan_small(scan, zset);
-    gf_reply_close(x->reply, open, scan->found * 2);
+    gf_reply_close(x->reply, open, scan->found * (scan->without_scores ? 1 : 2));
 }
 
 static void scan_options_read(struct gf_args *args, struct scan *scan)
 {
-    while (gf_args_left(args) > 1 && args->error == GF_MSG_NONE) {
-        if (gf_args_skip_if(args, "COUNT")) {
+    while (gf_args_left(args) > 0 && args->error == GF_MSG_NONE) {
+        bool has_value = gf_args_left(args) > 1;
+
+        if (gf_args_skip_if(args, "NOSCORES")) {
+            scan->without_scores = true;
+        } else if (has_value && gf_args_skip_if(args, "COUNT")) {
             scan->count = (uint64_t)gf_args_next_range(args, 1, INT64_MAX, GF_MSG_SYNTAX);
-        } else if (gf_args_skip_if(args, "MATCH")) {
+        } else if (has_value && gf_args_skip_if(args, "MATCH")) {
             scan->pattern = gf_args_next(args);
             scan->all = gf_bytes_equal(scan->pattern, GF_BYTES("*"));
         } else {
@@ -270,6 +277,8 @@ static const struct gf_command commands[] = {
                 {.name = "pattern", .type = GF_ARG_PATTERN, .token = "MATCH",
                  .flags = GF_ARG_OPTIONAL},
                 {.name = "count", .type = GF_ARG_INTEGER, .token = "COUNT",
+                 .flags = GF_ARG_OPTIONAL},
+                {.name = "noscores", .type = GF_ARG_TOKEN, .token = "NOSCORES",
                  .flags = GF_ARG_OPTIONAL}),
     },
 };

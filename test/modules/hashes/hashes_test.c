@@ -8,6 +8,7 @@
 
 #include "support/exec_fixture.h"
 #include "support/exec_reload.h"
+#include "support/exec_steps.h"
 
 static struct exec_fixture fixture;
 
@@ -448,7 +449,7 @@ Test(hashes, mistakes_about_expiry_are_told)
          "-ERR Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified\r\n"},
         {"HSETEX h FNX FXX FIELDS 1 a b",
          "-ERR Only one of FXX or FNX arguments can be specified\r\n"},
-        {"HSETEX h NX FIELDS 1 a b", "-ERR unknown argument: NX\r\n"},
+        {"HSETEX h GT FIELDS 1 a b", "-ERR unknown argument: GT\r\n"},
         {"HSETEX h FIELDS 0 a b", "-ERR invalid number of fields\r\n"},
         {"HSETEX h FIELDS 2 a b", "-ERR wrong number of arguments for 'hsetex' command\r\n"},
         {"HSETEX h FNX KEEPTTL KEEPTTL EX",
@@ -529,4 +530,12 @@ Test(hashes, big_ones_with_fields_that_expire)
         exec_run(&fixture, "HSET h x 1");
     cr_assert(gf_dict_count(gf_hash_dict(exec_find(&fixture, "h"))) == 1002);
     gf_dict_check(gf_hash_dict(exec_find(&fixture, "h")));
+}
+
+Test(hashes, hsetex_asks_whether_the_key_exists)
+{
+    EXEC_STEPS({"HSETEX h XX FIELDS 1 a 1", ":0"}, {"HSETEX h NX FXX FIELDS 1 a 1", ":0"},
+               {"HSETEX h NX FIELDS 1 a 1", ":1"}, {"HSETEX h NX FIELDS 1 b 1", ":0"},
+               {"HSETEX h FNX XX FIELDS 1 b 1", ":1"},
+               {"HSETEX h NX XX FIELDS 1 c 1", "-ERR syntax error"}, {"HLEN h", ":2"});
 }

@@ -248,3 +248,21 @@ Test(zsets, a_full_small_one_takes_other_scores)
     cr_assert_not_null(zset.tree);
     gf_zset_deinit(&zset);
 }
+
+Test(zsets, scan_without_scores)
+{
+    EXEC_STEPS({"ZADD z 1 a 2 b", ":2"},
+               {"ZSCAN z 0 NOSCORES", "*2\r\n$1\r\n0\r\n*2\r\n$1\r\na\r\n$1\r\nb"},
+               {"ZSCAN z 0 NOSCORES MATCH b", "*2\r\n$1\r\n0\r\n*1\r\n$1\r\nb"},
+               {"ZSCAN z 0 NOSCORES COUNT", "-ERR syntax error"});
+}
+
+Test(zsets, aggregate_count_adds_the_weights)
+{
+    EXEC_STEPS(
+        {"ZADD y 7 a 0 b", ":2"}, {"ZADD z inf b", ":1"},
+        {"ZUNION 2 y z AGGREGATE COUNT WITHSCORES",
+         "*4\r\n$1\r\na\r\n$1\r\n1\r\n$1\r\nb\r\n$1\r\n2"},
+        {"ZINTERSTORE d 2 y z WEIGHTS 2 3 AGGREGATE COUNT", ":1"}, {"ZSCORE d b", "$1\r\n5"},
+        {"ZINTER 2 y z AGGREGATE COUNT AGGREGATE MIN WITHSCORES", "*2\r\n$1\r\nb\r\n$1\r\n0"});
+}
