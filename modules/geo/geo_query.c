@@ -3,8 +3,11 @@
  * One command with different words. The key is looked at first, then the words are read one after
  * the other; each mistake is answered where it is found, in Redis's order.
  */
+#include "core/alloc.h"
 #include "core/assert.h"
 #include "modules/geo/geo_search.h"
+
+#define VERTICES_MAX 100000 /* a place is tested against all edges without a pause */
 
 enum from { FROM_WORDS, FROM_POSITION, FROM_MEMBER };
 
@@ -21,6 +24,7 @@ struct query {
     bool store_distances;
     bool with_distances, with_scores, with_points;
     struct gf_geo_search search;
+    struct gf_geo_polygon polygon; /* the query owns the vertices */
     struct gf_place target;
     struct gf_bytes target_key; /* as an option names it */
     struct gf_zset zset;
@@ -79,6 +83,33 @@ static bool box_read(struct gf_exec *x, struct gf_geo_search *search)
     return true;
 }
 
+/* A number, and so many vertices. Also false when the command is put off (gf_exec_is_long). */
+static bool polygon_read(struct gf_exec *x, struct query *q)
+{
+    struct gf_geo_point vertex;
+    int64_t count;
+
+    if (!gf_bytes_parse_i64(gf_args_next(x->args), &count) || count > VERTICES_MAX)
+        return fail(x, GF_MSG_GEO_VERTICES);
+    if (count < 3 || count > gf_args_left(x->args) / 2)
+        return fail(x, GF_MSG_GEO_FEW_VERTICES);
+    if (gf_exec_is_long(x, 4 * (uint64_t)count))
+        return false;
+    gf_free(GF_MEMORY_OTHER, q->polygon.vertices); /* the last polygon counts */
+    q->polygon = (struct gf_geo_polygon){
+        .vertices = gf_alloc_try(GF_MEMORY_OTHER, (size_t)count * sizeof(vertex))};
+    if (q->polygon.vertices == NULL)
+        return fail(x, GF_MSG_OOM);
+    while (q->polygon.count < count) {
+        if (!gf_geo_read_point(x, &vertex))
+            return false;
+        gf_geo_polygon_add(&q->polygon, vertex);
+        gf_exec_pause(x, 4);
+    }
+    q->search.area = gf_geo_polygon_area(&q->polygon);
+    return true;
+}
+
 /* The position of the next member; without a key there is none to look for. */
 static bool member_read(struct gf_exec *x, struct query *q)
 {
@@ -134,6 +165,11 @@ static bool area_option_read(struct gf_exec *x, struct query *q, bool *ret_known
     uint32_t left = gf_args_left(args) - 1; /* behind the name */
 
     *ret_known = true;
+    if (left > 1 && !q->has_from && !q->has_lonlat && !q->has_radius && !q->has_box &&
+        gf_args_skip_if(args, "BYPOLYGON"))
+        return polygon_read(x, q);
+    if (q->polygon.count > 0)
+        return fail(x, GF_MSG_SYNTAX);
     if (left > 0 && !q->has_lonlat && gf_args_skip_if(args, "FROMMEMBER")) {
         q->has_from = true;
         return member_read(x, q);
@@ -187,14 +223,15 @@ static bool option_read(struct gf_exec *x, struct query *q)
 static bool query_check(struct gf_exec *x, const struct query *q)
 {
     struct gf_bytes name = x->args->words[0];
+    bool needs_area = q->from == FROM_WORDS && q->polygon.count == 0;
 
     if (q->has_target && (q->with_distances || q->with_scores || q->with_points))
         return fail_for(x, GF_MSG_GEO_STORE,
                         q->stores ? GF_BYTES("GEOSEARCHSTORE")
                                   : GF_BYTES("STORE option in GEORADIUS"));
-    if (q->from == FROM_WORDS && !q->has_from && !q->has_lonlat)
+    if (needs_area && !q->has_from && !q->has_lonlat)
         return fail_for(x, GF_MSG_GEO_FROM, name);
-    if (q->from == FROM_WORDS && !q->has_radius && !q->has_box)
+    if (needs_area && !q->has_radius && !q->has_box)
         return fail_for(x, GF_MSG_GEO_BY, name);
     if (q->search.any && q->search.count == 0)
         return fail(x, GF_MSG_GEO_ANY);
@@ -294,12 +331,10 @@ static void answer_found(struct gf_exec *x, const struct query *q, const struct 
     }
 }
 
-static void query_run(struct gf_exec *x, struct query *q)
+static void query_search(struct gf_exec *x, struct query *q)
 {
     struct gf_rows found = {.size = sizeof(struct gf_geo_found)};
 
-    if (!query_read(x, q))
-        return;
     if (q->zset.count > 0) {
         if (gf_exec_is_long(x, gf_geo_search_begin(&q->search, &q->zset)))
             return;
@@ -313,6 +348,13 @@ static void query_run(struct gf_exec *x, struct query *q)
     else
         answer_found(x, q, &found);
     gf_rows_deinit(&found, &x->pace);
+}
+
+static void query_run(struct gf_exec *x, struct query *q)
+{
+    if (query_read(x, q))
+        query_search(x, q);
+    gf_free(GF_MEMORY_OTHER, q->polygon.vertices);
 }
 
 static void geosearch(struct gf_exec *x)
@@ -404,7 +446,7 @@ static const struct gf_key_spec georadiusbymember_keys[] = {RADIUS_KEYS(5)};
              {.name = "ft", .type = GF_ARG_TOKEN, .token = "FT"},                                 \
              {.name = "mi", .type = GF_ARG_TOKEN, .token = "MI"})}
 #define FROM                                                                                      \
-    {.name = "from", .type = GF_ARG_ONEOF,                                                        \
+    {.name = "from", .type = GF_ARG_ONEOF, .flags = GF_ARG_OPTIONAL,                              \
      GF_ARGS({.name = "member", .type = GF_ARG_STRING, .token = "FROMMEMBER"},                    \
              {.name = "longitude_latitude", .type = GF_ARG_BLOCK, .token = "FROMLONLAT",          \
               GF_ARGS(POSITION)})}
@@ -414,7 +456,11 @@ static const struct gf_key_spec georadiusbymember_keys[] = {RADIUS_KEYS(5)};
               GF_ARGS({.name = "radius", .type = GF_ARG_DOUBLE, .token = "BYRADIUS"}, UNIT)},     \
              {.name = "box", .type = GF_ARG_BLOCK,                                                \
               GF_ARGS({.name = "width", .type = GF_ARG_DOUBLE, .token = "BYBOX"},                 \
-                      {.name = "height", .type = GF_ARG_DOUBLE}, UNIT)})}
+                      {.name = "height", .type = GF_ARG_DOUBLE}, UNIT)},                          \
+             {.name = "polygon", .type = GF_ARG_BLOCK,                                            \
+              GF_ARGS({.name = "num-vertices", .type = GF_ARG_INTEGER, .token = "BYPOLYGON"},     \
+                      {.name = "vertices", .type = GF_ARG_BLOCK, .flags = GF_ARG_MULTIPLE,        \
+                       GF_ARGS(POSITION)})})}
 #define ORDER                                                                                     \
     {.name = "order", .type = GF_ARG_ONEOF, .flags = GF_ARG_OPTIONAL,                             \
      GF_ARGS({.name = "asc", .type = GF_ARG_TOKEN, .token = "ASC"},                               \
@@ -441,7 +487,7 @@ static const struct gf_command commands[] = {
         .key_first = 1, .key_last = 1, .key_step = 1, .key_flags = GF_KEY_RO | GF_KEY_ACCESS,
         UNITS_HISTORY,
         .since = "6.2.0", .group = "geo", .complexity = SEARCH_COST,
-        .summary = "The places inside a circle or a box.",
+        .summary = "The places inside a circle, box or polygon.",
         GF_ARGS(KEY, FROM, BY, ORDER, COUNT(), WITH),
     },
     {
@@ -453,7 +499,7 @@ static const struct gf_command commands[] = {
         .key_specs = geosearchstore_keys, .key_specs_count = GF_COUNT(geosearchstore_keys),
         UNITS_HISTORY,
         .since = "6.2.0", .group = "geo", .complexity = SEARCH_COST,
-        .summary = "Stores the places inside a circle or a box as a sorted set.",
+        .summary = "Stores the places inside a circle, box or polygon as a sorted set.",
         GF_ARGS({.name = "destination", .type = GF_ARG_KEY}, {.name = "source", .type = GF_ARG_KEY},
                 FROM, BY, ORDER, COUNT(), OPTION("storedist", "STOREDIST")),
     },

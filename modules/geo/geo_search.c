@@ -8,6 +8,7 @@
 #include "core/assert.h"
 
 #define DISTANCE_TEXT_MAX 340
+#define EDGES_PER_STEP 16
 
 bool gf_geo_read_point(struct gf_exec *x, struct gf_geo_point *ret_point)
 {
@@ -69,6 +70,12 @@ static bool has_enough(const struct gf_geo_search *search, const struct gf_rows 
     return search->any && found->count >= search->count;
 }
 
+/* Steps of gf_exec_pause that it takes to test one place. */
+static uint32_t place_cost(const struct gf_geo_search *search)
+{
+    return 1 + (search->area.polygon != NULL ? search->area.polygon->count / EDGES_PER_STEP : 0);
+}
+
 static bool same_cell(struct gf_geo_cell a, struct gf_geo_cell b)
 {
     return a.column == b.column && a.row == b.row && a.steps == b.steps;
@@ -103,7 +110,7 @@ uint64_t gf_geo_search_begin(struct gf_geo_search *search, const struct gf_zset 
         count += cell_begin(cells[i], zset, &search->stretches[search->stretches_count++]);
         last = i;
     }
-    return count;
+    return count * place_cost(search);
 }
 
 /* The places in the area out of one stretch; false when there is no memory. */
@@ -116,7 +123,7 @@ static bool stretch_search(struct gf_exec *x, const struct gf_geo_search *search
         struct gf_geo_found *place;
         double distance;
 
-        gf_exec_pause(x, 1);
+        gf_exec_pause(x, place_cost(search));
         if (!gf_geo_area_has(&search->area, gf_geo_point_of(pair.score), &distance))
             continue;
         place = gf_rows_add(found);

@@ -46,8 +46,8 @@ struct gf_geo_found {
     double distance; /* metres */
 };
 
-/* gf_geo_search_begin - finds out where to look. Returns how many members there are to look at; of
- * a small sorted set, which are few anyway, it may be more than that. */
+/* gf_geo_search_begin - finds out where to look. Returns about how much work that is, for
+ * gf_exec_is_long. */
 uint64_t gf_geo_search_begin(struct gf_geo_search *search, const struct gf_zset *zset);
 
 /* gf_geo_search_run - the places, in order, no more than were asked for. May pause.

@@ -145,16 +145,76 @@ double gf_geo_distance(struct gf_geo_point a, struct gf_geo_point b)
     return 2.0 * EARTH_RADIUS * asin(sqrt(h));
 }
 
+void gf_geo_polygon_add(struct gf_geo_polygon *polygon, struct gf_geo_point vertex)
+{
+    struct gf_geo_box *box = &polygon->box;
+
+    if (polygon->count == 0) {
+        box->west = box->east = vertex.lon;
+        box->south = box->north = vertex.lat;
+    }
+    box->west = fmin(box->west, vertex.lon);
+    box->east = fmax(box->east, vertex.lon);
+    box->south = fmin(box->south, vertex.lat);
+    box->north = fmax(box->north, vertex.lat);
+    polygon->x += cos(radians(vertex.lat)) * cos(radians(vertex.lon));
+    polygon->y += cos(radians(vertex.lat)) * sin(radians(vertex.lon));
+    polygon->z += sin(radians(vertex.lat));
+    polygon->vertices[polygon->count++] = vertex;
+}
+
+static struct gf_geo_point box_corner(const struct gf_geo_box *box, uint32_t index)
+{
+    return (struct gf_geo_point){.lon = index & 1 ? box->east : box->west,
+                                 .lat = index & 2 ? box->north : box->south};
+}
+
+struct gf_geo_area gf_geo_polygon_area(const struct gf_geo_polygon *polygon)
+{
+    double x = polygon->x / polygon->count;
+    double y = polygon->y / polygon->count;
+    double z = polygon->z / polygon->count;
+    struct gf_geo_area area = {
+        .center = {.lon = degrees(atan2(y, x)), .lat = degrees(atan2(z, sqrt(x * x + y * y)))},
+        .polygon = polygon,
+    };
+
+    for (uint32_t i = 0; i < 4; i++)
+        area.radius = fmax(area.radius, gf_geo_distance(area.center, box_corner(&polygon->box, i)));
+    return area;
+}
+
+/* A point is inside if an odd number of edges passes east of it. */
+static bool polygon_has(const struct gf_geo_polygon *polygon, struct gf_geo_point point)
+{
+    struct gf_geo_point from = polygon->vertices[polygon->count - 1];
+    uint32_t crossings = 0;
+
+    for (uint32_t i = 0; i < polygon->count; i++) {
+        struct gf_geo_point to = polygon->vertices[i];
+
+        if ((from.lat > point.lat) != (to.lat > point.lat)) {
+            double share = (point.lat - from.lat) / (to.lat - from.lat);
+
+            crossings += from.lon + share * (to.lon - from.lon) > point.lon;
+        }
+        from = to;
+    }
+    return crossings % 2 == 1;
+}
+
 bool gf_geo_area_has(const struct gf_geo_area *area, struct gf_geo_point point,
                      double *ret_distance)
 {
     struct gf_geo_point side = {.lon = area->center.lon, .lat = point.lat};
 
+    if (area->polygon != NULL && !polygon_has(area->polygon, point))
+        return false;
     if (area->is_box && (distance_lat(point.lat, area->center.lat) > area->height / 2 ||
                          gf_geo_distance(point, side) > area->width / 2))
         return false;
     *ret_distance = gf_geo_distance(area->center, point);
-    return area->is_box || *ret_distance <= area->radius;
+    return area->is_box || area->polygon != NULL || *ret_distance <= area->radius;
 }
 
 /* The edges of the smallest box around an area; its north and south are as wide as what is nearer
@@ -230,17 +290,38 @@ static bool cells_cover(const struct gf_geo_cell cells[GF_GEO_CELLS], const stru
            gf_geo_cell_box(cells[4]).west <= box->west;
 }
 
+static bool cell_reaches(struct gf_geo_cell cell, const struct gf_geo_box *box)
+{
+    struct gf_geo_cell low = gf_geo_cell_of(box_corner(box, 0), cell.steps);
+    struct gf_geo_cell high = gf_geo_cell_of(box_corner(box, 3), cell.steps);
+
+    return low.column + 1 >= cell.column && high.column <= cell.column + 1 &&
+           low.row + 1 >= cell.row && high.row <= cell.row + 1;
+}
+
+/* The center of a wide polygon can be far outside of it, or even outside of the grid. */
+static struct gf_geo_point center_on_grid(const struct gf_geo_area *area)
+{
+    const double margin = 1e-9;
+
+    return (struct gf_geo_point){.lon = clip(area->center.lon, GF_GEO_LON_MAX - margin),
+                                 .lat = clip(area->center.lat, GF_GEO_LAT_MAX - margin)};
+}
+
 void gf_geo_area_cells(const struct gf_geo_area *area, struct gf_geo_cell cells[GF_GEO_CELLS])
 {
-    struct gf_geo_box box = area_box(area);
+    struct gf_geo_box box = area->polygon != NULL ? area->polygon->box : area_box(area);
+    struct gf_geo_point center = area->polygon != NULL ? center_on_grid(area) : area->center;
     uint32_t steps = area_steps(area);
     struct gf_geo_box middle;
 
-    cells_around(gf_geo_cell_of(area->center, steps), cells);
+    cells_around(gf_geo_cell_of(center, steps), cells);
     if (steps > 1 && !cells_cover(cells, &box)) {
         steps--;
-        cells_around(gf_geo_cell_of(area->center, steps), cells);
+        cells_around(gf_geo_cell_of(center, steps), cells);
     }
+    while (area->polygon != NULL && steps > 1 && !cell_reaches(cells[0], &box))
+        cells_around(gf_geo_cell_of(center, --steps), cells);
     if (steps < 2)
         return;
     middle = gf_geo_cell_box(cells[0]);

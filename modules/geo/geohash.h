@@ -62,6 +62,17 @@ void gf_geo_text(struct gf_geo_point point, char *text);
 /* gf_geo_distance - metres. */
 double gf_geo_distance(struct gf_geo_point a, struct gf_geo_point b);
 
+/* Its edges are straight in longitude and latitude, and never cross the 180th meridian. */
+struct gf_geo_polygon {
+    struct gf_geo_point *vertices; /* borrowed */
+    uint32_t count;
+    struct gf_geo_box box;
+    double x, y, z; /* the sum of the vertices as unit vectors */
+};
+
+/* gf_geo_polygon_add - one more vertex; there must be room. It begins with zeroes. */
+void gf_geo_polygon_add(struct gf_geo_polygon *polygon, struct gf_geo_point vertex);
+
 /* An area around a position. */
 struct gf_geo_area {
     struct gf_geo_point center;
@@ -69,7 +80,11 @@ struct gf_geo_area {
     double radius; /* of a circle; metres, as are … */
     double width;  /* … the sides of a box */
     double height;
+    const struct gf_geo_polygon *polygon; /* or NULL; borrowed */
 };
+
+/* gf_geo_polygon_area - its center is the mean of the vertices on the sphere. */
+struct gf_geo_area gf_geo_polygon_area(const struct gf_geo_polygon *polygon);
 
 /* gf_geo_area_has - is a point inside? ret_distance: from the center, metres. */
 bool gf_geo_area_has(const struct gf_geo_area *area, struct gf_geo_point point,

@@ -61,3 +61,26 @@ Test(geo, refuses_bad_searches)
          "options"},
         {"GEORADIUS_RO g 1 1 1 m STORE t", "-ERR syntax error"});
 }
+
+Test(geo, search_in_a_polygon)
+{
+    EXEC_STEPS({"GEOADD g 1 1 a 2 2 b 3 1 c 7 4 d", ":4"},
+               {"GEOSEARCH g BYPOLYGON 3 0 0 8 0 0 5 ASC", "*3\r\n$1\r\nb\r\n$1\r\nc\r\n$1\r\na"},
+               {"GEOSEARCH g BYPOLYGON 3 0 0 8 0 0 5 COUNT 1 WITHDIST",
+                "*1\r\n*2\r\n$1\r\nb\r\n$10\r\n82858.5793"},
+               {"GEOSEARCHSTORE d g BYPOLYGON 5 0 0 4 0 4 3 2 1 0 3", ":2"}, {"ZSCORE d b", "$-1"},
+               {"GEOSEARCH g BYPOLYGON 3 0 0 8 0 0 5 BYPOLYGON 3 1 1 1 1 1 1", "*0"},
+               {"GEOSEARCH g FROMMEMBER a BYPOLYGON 3 0 0 8 0 0 5", "-ERR syntax error"},
+               {"GEOSEARCH g BYPOLYGON 3 0 0 8 0 0 5 BYRADIUS 1 m", "-ERR syntax error"},
+               {"GEOSEARCH g BYPOLYGON 4 0 0 8 0 0 5",
+                "-ERR GEOSEARCH BYPOLYGON must have at least 3 vertices"},
+               {"GEOSEARCH g BYPOLYGON 100001 0 0 8 0", "-ERR invalid number of vertices"},
+               {"GEOSEARCH g BYPOLYGON 3 0 0 8 0 0 x", "-ERR value is not a valid float"});
+}
+
+Test(geo, a_polygon_may_be_far_from_its_center)
+{
+    EXEC_STEPS({"GEOADD g 0 0 a -170 1 b 170 -1 c 10 84.5 d", ":4"},
+               {"GEOSEARCHSTORE d g BYPOLYGON 4 -179 -2 179 -2 179 2 -179 2", ":3"},
+               {"GEOSEARCH g BYPOLYGON 4 -90 84 90 84 90 85 -90 85", "*1\r\n$1\r\nd"});
+}
