@@ -2,7 +2,52 @@
 #include "shards/map/release.h"
 
 #include "modules/registry.h"
+#include "modules/row.h"
+#include "modules/strings/strings_options.h"
 #include "shards/worker.h"
+
+static bool compares_value(const struct gf_bytes *words, uint32_t count)
+{
+    for (uint32_t i = 3; i < count; i++) {
+        if (gf_string_option_of(words[i]) & GF_STRING_COMPARES)
+            return true;
+    }
+    return false;
+}
+
+static bool is_new_bitop(const struct gf_bytes *words, uint32_t count)
+{
+    (void)count;
+    return gf_bytes_is(words[1], "DIFF") || gf_bytes_is(words[1], "DIFF1") ||
+           gf_bytes_is(words[1], "ANDOR") || gf_bytes_is(words[1], "ONE");
+}
+
+static bool aggregates_count(const struct gf_bytes *words, uint32_t count)
+{
+    for (uint32_t i = 3 + gf_command_counted_keys(words, count, 2, NULL, 0); i < count; i++) {
+        if (gf_bytes_is(words[i], "COUNT"))
+            return true;
+    }
+    return false;
+}
+
+static bool has_key_condition(const struct gf_bytes *words, uint32_t count)
+{
+    for (uint32_t i = 2; i < count && !gf_bytes_is(words[i], "FIELDS"); i++) {
+        if (gf_bytes_is(words[i], "NX") || gf_bytes_is(words[i], "XX"))
+            return true;
+    }
+    return false;
+}
+
+static bool searches_polygon(const struct gf_bytes *words, uint32_t count)
+{
+    for (uint32_t i = 3; i < count && !gf_bytes_is(words[i], "FROMMEMBER"); i++) {
+        if (gf_bytes_is(words[i], "BYPOLYGON"))
+            return true;
+    }
+    return false;
+}
 
 static bool sets_new_option(const struct gf_bytes *words, uint32_t count)
 {
@@ -17,6 +62,16 @@ static bool sets_new_option(const struct gf_bytes *words, uint32_t count)
 
 /* A row can go once `oldest` has reached it. */
 static const struct gf_novelty novelties[] = {
+    {.name = "set", .version = 2, .applies = compares_value},
+    {.name = "delex", .version = 2},
+    {.name = "delifeq", .version = 2},
+    {.name = "msetex", .version = 2},
+    {.name = "increx", .version = 2},
+    {.name = "bitop", .version = 2, .applies = is_new_bitop},
+    {.name = "zunionstore", .version = 2, .applies = aggregates_count},
+    {.name = "zinterstore", .version = 2, .applies = aggregates_count},
+    {.name = "hsetex", .version = 2, .applies = has_key_condition},
+    {.name = "geosearchstore", .version = 2, .applies = searches_polygon},
     {.name = "config|set", .version = 2, .applies = sets_new_option},
     {.name = "acl|setuser", .version = 2},
     {.name = "acl|deluser", .version = 2},

@@ -1,0 +1,46 @@
+/* Which writes to strings, hashes and sorted sets wait until all nodes know them. */
+#include "shards/map/release.h"
+
+#include <criterion/criterion.h>
+
+#include "shards/settings/settings.h"
+#include "shards/settings/word_list.h"
+
+static uint8_t version_of(const char *line)
+{
+    static const struct gf_settings settings;
+    struct gf_bytes rest = gf_bytes_of(line);
+    struct gf_bytes words[16];
+    uint32_t count = 0;
+
+    while ((words[count] = gf_word_list_next(&rest)).size > 0)
+        count++;
+    for (const struct gf_novelty *row = gf_release_of(&settings)->novelties; row->name; row++) {
+        if (gf_bytes_is(words[0], row->name) && (!row->applies || row->applies(words, count)))
+            return row->version;
+    }
+    return 1;
+}
+
+Test(release_data, new_writes_wait)
+{
+    cr_expect_eq(version_of("SET a 1 EX 9 ifdne x"), 2);
+    cr_expect_eq(version_of("DELEX a"), 2);
+    cr_expect_eq(version_of("DELIFEQ a 1"), 2);
+    cr_expect_eq(version_of("MSETEX 1 a 1"), 2);
+    cr_expect_eq(version_of("INCREX a"), 2);
+    cr_expect_eq(version_of("BITOP one d a"), 2);
+    cr_expect_eq(version_of("ZUNIONSTORE d 1 a AGGREGATE COUNT"), 2);
+    cr_expect_eq(version_of("ZINTERSTORE d 1 a AGGREGATE COUNT"), 2);
+    cr_expect_eq(version_of("HSETEX h EX 9 NX FIELDS 1 a 1"), 2);
+    cr_expect_eq(version_of("GEOSEARCHSTORE d g ASC BYPOLYGON 3 0 0 8 0 0 5"), 2);
+}
+
+Test(release_data, a_key_or_value_is_no_option)
+{
+    cr_expect_eq(version_of("SET IFEQ IFEQ NX"), 1);
+    cr_expect_eq(version_of("BITOP OR ONE DIFF"), 1);
+    cr_expect_eq(version_of("ZUNIONSTORE d 2 AGGREGATE COUNT"), 1);
+    cr_expect_eq(version_of("HSETEX NX FIELDS 1 NX XX"), 1);
+    cr_expect_eq(version_of("GEOSEARCHSTORE d g FROMMEMBER BYPOLYGON BYRADIUS 1 m"), 1);
+}
