@@ -17,6 +17,7 @@ from commands_geo import GEO
 from commands_hashes import HASHES
 from commands_lists import LISTS, WAITING
 from commands_hll import HLL
+from commands_newer_data import OF_REDIS, OF_VALKEY, UNBROKEN
 from commands_server import FRAGILE, SERVER
 from commands_sets import SETS
 from commands_sort import SORT
@@ -47,6 +48,8 @@ FAMILIES = {
 
 # Families that Redis 7.0 lacks: grammar, how often, and the first versions that have all of it.
 NEWER = {
+    "redis_data": (OF_REDIS, 20, {"redis": (8, 8)}),
+    "valkey_data": (OF_VALKEY, 12, {"valkey": (9, 1)}),
 }
 
 # What chance does differs between servers. A request of these is a step of its own, so that
@@ -107,7 +110,7 @@ def _request(g, choice):
         name = b"SET"
         family = STRINGS
     words = [g.spelled(name), *family[name](g)]
-    if name not in FRAGILE | WAITING | WAITING_ZSETS and g.chance(0.05):
+    if name not in FRAGILE | UNBROKEN | WAITING | WAITING_ZSETS and g.chance(0.05):
         words = g.broken(words)
     return tuple(words)
 
