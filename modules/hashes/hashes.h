@@ -124,8 +124,16 @@ void gf_hash_purge_fields(struct gf_purge *purge);
 bool gf_hash_read_when(struct gf_exec *x, struct gf_bytes word, int64_t unit_ms, uint64_t base_ms,
                        uint64_t *ret_when_ms);
 /* gf_hash_read_fields - FIELDS, how many, and that many words behind it: the cursor is at the first
- * then. number_error: when that is no number, or too small. */
-bool gf_hash_read_fields(struct gf_exec *x, enum gf_message_id number_error);
+ * then. */
+bool gf_hash_read_fields(struct gf_exec *x);
+/* gf_hash_take_fields - what follows FIELDS where options may come behind the fields: a number, and
+ * `step` words for each field.
+ *
+ * number_error  when that is no number, or too small
+ * fields        zero at first; becomes a cursor over those words
+ */
+bool gf_hash_take_fields(struct gf_exec *x, uint32_t step, enum gf_message_id number_error,
+                         struct gf_args *fields);
 
 /* gf_hash_digest - gf_type.digest of the fields that have not expired at now_ms. */
 uint64_t gf_hash_digest(const struct gf_object *object, uint64_t seed, uint64_t now_ms);

@@ -19,10 +19,36 @@ enum option {
 };
 
 #define OPTIONS_WHEN (OPTION_EX | OPTION_PX | OPTION_EXAT | OPTION_PXAT)
+#define OPTIONS_TTL (OPTIONS_WHEN | OPTION_PERSIST | OPTION_KEEPTTL)
+#define OPTIONS_IF_FIELDS (OPTION_FNX | OPTION_FXX)
+#define OPTIONS_IF_KEY (OPTION_NX | OPTION_XX)
+
+/* How the words of the two commands differ. */
+struct syntax {
+    const char *name;
+    uint32_t allowed; /* enum option */
+    uint32_t step;    /* words of a field */
+    enum gf_message_id two_expiries;
+};
+
+static const struct syntax getex_syntax = {
+    .name = "hgetex",
+    .allowed = OPTIONS_WHEN | OPTION_PERSIST,
+    .step = 1,
+    .two_expiries = GF_MSG_HGETEX_EXPIRES,
+};
+
+static const struct syntax setex_syntax = {
+    .name = "hsetex",
+    .allowed = OPTIONS_WHEN | OPTION_KEEPTTL | OPTIONS_IF_FIELDS | OPTIONS_IF_KEY,
+    .step = 2,
+    .two_expiries = GF_MSG_HSETEX_EXPIRES,
+};
 
 struct options {
     uint32_t given; /* enum option */
     uint64_t when_ms;
+    struct gf_args fields;
 };
 
 /* The option that the next word is, and takes it; 0 when it is none of them. */
@@ -47,13 +73,60 @@ static bool option_when_read(struct gf_exec *x, struct options *options)
                              from_now ? x->now_ms : 0, &options->when_ms);
 }
 
+static bool option_add(struct gf_exec *x, const struct syntax *syntax, struct options *options)
+{
+    uint32_t option = option_read(x->args, syntax->allowed);
+
+    if (option == 0) {
+        gf_reply_error_format(x->reply, GF_MSG_UNKNOWN_ARGUMENT, gf_args_next(x->args),
+                              GF_BYTES(""));
+        return false;
+    }
+    if ((option & OPTIONS_TTL) != 0 && (options->given & OPTIONS_TTL) != 0)
+        gf_args_fail(x->args, syntax->two_expiries);
+    if ((option & OPTIONS_IF_FIELDS) != 0 && (options->given & OPTIONS_IF_FIELDS) != 0)
+        gf_args_fail(x->args, GF_MSG_HSETEX_CONDITIONS);
+    options->given |= option;
+    if ((options->given & OPTIONS_IF_KEY) == OPTIONS_IF_KEY)
+        gf_args_fail(x->args, GF_MSG_SYNTAX);
+    if ((option & OPTIONS_WHEN) != 0 && gf_args_left(x->args) == 0)
+        gf_args_fail(x->args, GF_MSG_FIELD_EXPIRE_MISSING);
+    if (!gf_args_ok(x->args, x->reply))
+        return false;
+    return (option & OPTIONS_WHEN) == 0 || option_when_read(x, options);
+}
+
+static bool fields_add(struct gf_exec *x, const struct syntax *syntax, struct options *options)
+{
+    if (options->fields.count == 0 && gf_args_left(x->args) == 0) {
+        gf_reply_error_explain(x->reply, GF_MSG_WRONG_ARITY, syntax->name, "");
+        return false;
+    }
+    return gf_hash_take_fields(x, syntax->step, GF_MSG_FIELDS_NUMBER_INVALID, &options->fields);
+}
+
+/* The fields and the options, in any order; false when an error was answered. */
+static bool options_read(struct gf_exec *x, const struct syntax *syntax, struct options *options)
+{
+    while (gf_args_left(x->args) > 0) {
+        bool good = gf_args_skip_if(x->args, "FIELDS") ? fields_add(x, syntax, options)
+                                                       : option_add(x, syntax, options);
+
+        if (!good)
+            return false;
+    }
+    if (options->fields.count == 0)
+        gf_args_fail(x->args, GF_MSG_FIELDS_NONE);
+    return gf_args_ok(x->args, x->reply);
+}
+
 /* HGETEX. */
 
 /* Nothing to do but to answer, or every field that is named gets another expiry. Where that may
  * fail, it is done before anything is answered. */
 static bool fields_retime(struct gf_hash *hash, const struct options *options, bool *ret_changed)
 {
-    struct gf_args args = *hash->x->args;
+    struct gf_args args = options->fields;
 
     *ret_changed = false;
     while (gf_args_left(&args) > 0) {
@@ -76,14 +149,14 @@ static bool fields_retime(struct gf_hash *hash, const struct options *options, b
 
 /* The values of all fields that are named; each is removed, too, when `remove`. Returns whether any
  * was. */
-static bool fields_answer(struct gf_hash *hash, bool remove)
+static bool fields_answer(struct gf_hash *hash, struct gf_args *fields, bool remove)
 {
     struct gf_exec *x = hash->x;
     bool removed = false;
 
-    gf_reply_array(x->reply, gf_args_left(x->args));
-    while (gf_args_left(x->args) > 0) {
-        struct gf_bytes field = gf_args_next(x->args);
+    gf_reply_array(x->reply, gf_args_left(fields));
+    while (gf_args_left(fields) > 0) {
+        struct gf_bytes field = gf_args_next(fields);
         struct gf_dict_entry entry;
 
         if (!gf_hash_get(hash, field, &entry)) {
@@ -97,22 +170,13 @@ static bool fields_answer(struct gf_hash *hash, bool remove)
     return removed;
 }
 
-/* HGETEX's words; false when an error was answered. */
-static bool getex_read(struct gf_exec *x, struct options *options)
-{
-    options->given = option_read(x->args, OPTIONS_WHEN | OPTION_PERSIST);
-    if ((options->given & OPTIONS_WHEN) != 0 && !option_when_read(x, options))
-        return false;
-    return gf_hash_read_fields(x, GF_MSG_FIELDS_NUMBER);
-}
-
 static void hgetex(struct gf_exec *x)
 {
     struct options options = {0};
     struct gf_hash hash;
     bool changed = false;
 
-    if (!gf_hash_find(x, gf_args_next(x->args), &hash) || !getex_read(x, &options))
+    if (!gf_hash_find(x, gf_args_next(x->args), &hash) || !options_read(x, &getex_syntax, &options))
         return;
     bool over = (options.given & OPTIONS_WHEN) != 0 && options.when_ms <= x->now_ms;
 
@@ -120,7 +184,7 @@ static void hgetex(struct gf_exec *x)
         gf_hash_purge(&hash);
     if (options.given != 0 && !over && !fields_retime(&hash, &options, &changed))
         return;
-    if (fields_answer(&hash, over))
+    if (fields_answer(&hash, &options.fields, over))
         gf_hash_changed(&hash, "hdel");
     else if (changed)
         gf_hash_changed(&hash, (options.given & OPTION_PERSIST) != 0 ? "hpersist" : "hexpire");
@@ -130,98 +194,24 @@ static void hgetdel(struct gf_exec *x)
 {
     struct gf_hash hash;
 
-    if (!gf_hash_find(x, gf_args_next(x->args), &hash) ||
-        !gf_hash_read_fields(x, GF_MSG_FIELDS_NUMBER))
+    if (!gf_hash_find(x, gf_args_next(x->args), &hash) || !gf_hash_read_fields(x))
         return;
     if (hash.object)
         gf_hash_purge(&hash);
-    if (fields_answer(&hash, true))
+    if (fields_answer(&hash, x->args, true))
         gf_hash_changed(&hash, "hdel");
 }
 
 /* HSETEX. */
 
-#define SETEX_EXPIRES (OPTIONS_WHEN | OPTION_KEEPTTL)
-#define SETEX_CONDITIONS (OPTION_FNX | OPTION_FXX)
-#define SETEX_KEY_CONDITIONS (OPTION_NX | OPTION_XX)
-
-static void setex_wrong_arity(struct gf_exec *x)
-{
-    gf_reply_error_explain(x->reply, GF_MSG_WRONG_ARITY, "hsetex", "");
-}
-
-/* How many pairs, behind FIELDS; the cursor is at the first then. */
-static bool setex_read_pairs(struct gf_exec *x)
-{
-    int64_t count;
-
-    if (gf_args_left(x->args) < 3) {
-        setex_wrong_arity(x);
-        return false;
-    }
-    if (!gf_bytes_parse_i64(gf_args_next(x->args), &count) || count < 1 || count > INT32_MAX) {
-        gf_reply_error(x->reply, GF_MSG_FIELDS_NUMBER_INVALID);
-        return false;
-    }
-    if (gf_args_left(x->args) != 2 * count) {
-        setex_wrong_arity(x);
-        return false;
-    }
-    return true;
-}
-
-/* One option; false when an error was answered. */
-static bool setex_read_option(struct gf_exec *x, struct options *options)
-{
-    uint32_t option = option_read(x->args, SETEX_EXPIRES | SETEX_CONDITIONS | SETEX_KEY_CONDITIONS);
-    uint32_t excludes = (option & SETEX_EXPIRES) != 0 ? SETEX_EXPIRES : SETEX_CONDITIONS;
-
-    if (option == 0) {
-        gf_reply_error_format(x->reply, GF_MSG_UNKNOWN_ARGUMENT, gf_args_next(x->args),
-                              GF_BYTES(""));
-        return false;
-    }
-    if ((option & SETEX_KEY_CONDITIONS) != 0) {
-        options->given |= option;
-        if ((options->given & SETEX_KEY_CONDITIONS) == SETEX_KEY_CONDITIONS)
-            gf_args_fail(x->args, GF_MSG_SYNTAX);
-        return gf_args_ok(x->args, x->reply);
-    }
-    if ((options->given & excludes) != 0) {
-        gf_reply_error(x->reply, excludes == SETEX_EXPIRES ? GF_MSG_HSETEX_EXPIRES
-                                                           : GF_MSG_HSETEX_CONDITIONS);
-        return false;
-    }
-    options->given |= option;
-    if ((option & OPTIONS_WHEN) == 0)
-        return true;
-    if (gf_args_left(x->args) == 0) {
-        gf_reply_error(x->reply, GF_MSG_FIELD_EXPIRE_MISSING);
-        return false;
-    }
-    return option_when_read(x, options);
-}
-
-static bool setex_read(struct gf_exec *x, struct options *options)
-{
-    while (gf_args_left(x->args) > 0) {
-        if (gf_args_skip_if(x->args, "FIELDS"))
-            return setex_read_pairs(x);
-        if (!setex_read_option(x, options))
-            return false;
-    }
-    setex_wrong_arity(x); /* Redis has no answer to a command without FIELDS */
-    return false;
-}
-
 /* NX, XX: the key is missing, or exists. FNX: none of the fields is there; FXX: all are. */
 static bool setex_condition_holds(const struct gf_hash *hash, const struct options *options)
 {
-    struct gf_args args = *hash->x->args;
+    struct gf_args args = options->fields;
 
     if ((options->given & (hash->object != NULL ? OPTION_NX : OPTION_XX)) != 0)
         return false;
-    if ((options->given & SETEX_CONDITIONS) == 0)
+    if ((options->given & OPTIONS_IF_FIELDS) == 0)
         return true;
     while (gf_args_left(&args) > 0) {
         struct gf_dict_entry entry;
@@ -235,9 +225,9 @@ static bool setex_condition_holds(const struct gf_hash *hash, const struct optio
 }
 
 /* One pair; false when there is no memory. A field whose time has come already is gone at once. */
-static bool setex_pair(struct gf_hash *hash, const struct options *options, bool *removed)
+static bool setex_pair(struct gf_hash *hash, struct options *options, bool *removed)
 {
-    struct gf_args *args = hash->x->args;
+    struct gf_args *args = &options->fields;
     struct gf_bytes field = gf_args_next(args);
     struct gf_dict_draft draft = {.value = gf_args_next(args), .expire_ms = options->when_ms};
     struct gf_dict_entry entry;
@@ -260,13 +250,13 @@ static void hsetex(struct gf_exec *x)
     bool removed = false;
     bool good = true;
 
-    if (!setex_read(x, &options) || !gf_hash_find_to_change(x, key, &hash))
+    if (!options_read(x, &setex_syntax, &options) || !gf_hash_find_to_change(x, key, &hash))
         return;
     if (!setex_condition_holds(&hash, &options)) {
         gf_reply_int(x->reply, 0);
         return;
     }
-    while (good && gf_args_left(x->args) > 0)
+    while (good && gf_args_left(&options.fields) > 0)
         good = setex_pair(&hash, &options, &removed);
     gf_hash_changed(&hash, "hset");
     if ((options.given & OPTIONS_WHEN) != 0)

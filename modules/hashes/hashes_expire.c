@@ -41,7 +41,7 @@ bool gf_hash_read_when(struct gf_exec *x, struct gf_bytes word, int64_t unit_ms,
     return true;
 }
 
-bool gf_hash_read_fields(struct gf_exec *x, enum gf_message_id number_error)
+bool gf_hash_read_fields(struct gf_exec *x)
 {
     struct gf_args *args = x->args;
     int64_t count;
@@ -51,7 +51,7 @@ bool gf_hash_read_fields(struct gf_exec *x, enum gf_message_id number_error)
         return false;
     }
     if (gf_args_left(args) == 0 || !gf_bytes_parse_i64(gf_args_next(args), &count) || count < 1) {
-        gf_reply_error(x->reply, number_error);
+        gf_reply_error(x->reply, GF_MSG_FIELDS_NUMBER);
         return false;
     }
     if (count != gf_args_left(args)) {
@@ -61,11 +61,30 @@ bool gf_hash_read_fields(struct gf_exec *x, enum gf_message_id number_error)
     return true;
 }
 
-/* Answers one number for each word that is left. */
-static void outcome_for_all(struct gf_exec *x, enum outcome outcome)
+bool gf_hash_take_fields(struct gf_exec *x, uint32_t step, enum gf_message_id number_error,
+                         struct gf_args *fields)
 {
-    gf_reply_array(x->reply, gf_args_left(x->args));
-    for (uint32_t left = gf_args_left(x->args); left > 0; left--)
+    struct gf_args *args = x->args;
+    int64_t count;
+
+    if (fields->count > 0)
+        gf_args_fail(args, GF_MSG_FIELDS_TWICE);
+    count = step * gf_args_next_within(args, 1, INT32_MAX, number_error);
+    if (count > gf_args_left(args))
+        gf_args_fail(args, GF_MSG_FIELDS_TOO_FEW);
+    if (!gf_args_ok(args, x->reply))
+        return false;
+    *fields = *args;
+    args->index += (uint32_t)count;
+    fields->count = args->index;
+    return true;
+}
+
+/* Answers one number for each word that is left. */
+static void outcome_for_all(struct gf_exec *x, const struct gf_args *fields, enum outcome outcome)
+{
+    gf_reply_array(x->reply, gf_args_left(fields));
+    for (uint32_t left = gf_args_left(fields); left > 0; left--)
         gf_reply_int(x->reply, outcome);
 }
 
@@ -87,6 +106,37 @@ static enum condition condition_read(struct gf_args *args)
         if (gf_args_skip_if(args, words[i]))
             return (enum condition)(CONDITION_NX + i);
     return CONDITION_NONE;
+}
+
+/* The fields and a condition, in any order; false when an error was answered. */
+static bool expire_read(struct gf_exec *x, struct gf_args *fields, enum condition *condition)
+{
+    struct gf_args *args = x->args;
+    bool conflicts = false;
+
+    while (gf_args_left(args) > 0) {
+        enum condition next = condition_read(args);
+
+        if (next != CONDITION_NONE) {
+            conflicts |= *condition != CONDITION_NONE && *condition != next;
+            *condition = next;
+            continue;
+        }
+        if (!gf_args_skip_if(args, "FIELDS")) {
+            gf_reply_error_format(x->reply, GF_MSG_UNKNOWN_ARGUMENT, gf_args_next(args),
+                                  GF_BYTES(""));
+            return false;
+        }
+        if (fields->count == 0 && gf_args_left(args) < 2)
+            gf_args_fail(args, GF_MSG_FIELDS_EMPTY);
+        if (!gf_hash_take_fields(x, 1, GF_MSG_FIELDS_NUMBER_PARAMETER, fields))
+            return false;
+    }
+    if (fields->count == 0)
+        gf_args_fail(args, GF_MSG_FIELDS_NONE);
+    if (conflicts)
+        gf_args_fail(args, GF_MSG_HEXPIRE_CONDITIONS);
+    return gf_args_ok(args, x->reply);
 }
 
 /* Does a field that expires at `current_ms` (0 = never) get the new time? */
@@ -142,10 +192,11 @@ static void expire_changed(struct gf_hash *hash, bool set, bool removed)
 
 /* Every field that is named gets the time. The answer comes last, because there may be no memory;
  * what was done before that stays. */
-static void fields_expire(struct gf_hash *hash, enum condition condition, uint64_t when_ms)
+static void fields_expire(struct gf_hash *hash, struct gf_args *fields, enum condition condition,
+                          uint64_t when_ms)
 {
     struct gf_exec *x = hash->x;
-    uint32_t count = gf_args_left(x->args);
+    uint32_t count = gf_args_left(fields);
     int8_t few[OUTCOMES_INLINE];
     int8_t *outcomes = count <= OUTCOMES_INLINE ? few : gf_alloc_try(GF_MEMORY_OTHER, count);
     bool good = outcomes != NULL;
@@ -155,7 +206,7 @@ static void fields_expire(struct gf_hash *hash, enum condition condition, uint64
     for (uint32_t i = 0; good && i < count; i++) {
         enum outcome outcome;
 
-        good = field_expire(hash, gf_args_next(x->args), condition, when_ms, &outcome);
+        good = field_expire(hash, gf_args_next(fields), condition, when_ms, &outcome);
         outcomes[i] = (int8_t)outcome;
         set |= outcome == OUTCOME_DONE;
         removed |= outcome == OUTCOME_REMOVED;
@@ -175,22 +226,22 @@ static void fields_expire(struct gf_hash *hash, enum condition condition, uint64
 static void expire_in(struct gf_exec *x, int64_t unit_ms, uint64_t base_ms)
 {
     struct gf_bytes key = gf_args_next(x->args);
-    enum condition condition;
+    enum condition condition = CONDITION_NONE;
+    struct gf_args fields = {0};
     struct gf_hash hash;
     uint64_t when_ms;
 
     if (!gf_hash_find(x, key, &hash) ||
         !gf_hash_read_when(x, gf_args_next(x->args), unit_ms, base_ms, &when_ms))
         return;
-    condition = condition_read(x->args);
-    if (!gf_hash_read_fields(x, GF_MSG_FIELDS_NUMBER_PARAMETER))
+    if (!expire_read(x, &fields, &condition))
         return;
     if (!hash.object) {
-        outcome_for_all(x, OUTCOME_NO_FIELD);
+        outcome_for_all(x, &fields, OUTCOME_NO_FIELD);
         return;
     }
     gf_hash_purge(&hash);
-    fields_expire(&hash, condition, when_ms);
+    fields_expire(&hash, &fields, condition, when_ms);
 }
 
 static void hexpire(struct gf_exec *x)
@@ -218,8 +269,7 @@ static void expiry_answer(struct gf_exec *x, uint64_t unit_ms, uint64_t base_ms)
 {
     struct gf_hash hash;
 
-    if (!gf_hash_find(x, gf_args_next(x->args), &hash) ||
-        !gf_hash_read_fields(x, GF_MSG_FIELDS_NUMBER))
+    if (!gf_hash_find(x, gf_args_next(x->args), &hash) || !gf_hash_read_fields(x))
         return;
     gf_reply_array(x->reply, gf_args_left(x->args));
     while (gf_args_left(x->args) > 0) {
@@ -274,11 +324,10 @@ static void hpersist(struct gf_exec *x)
     struct gf_hash hash;
     bool changed = false;
 
-    if (!gf_hash_find(x, gf_args_next(x->args), &hash) ||
-        !gf_hash_read_fields(x, GF_MSG_FIELDS_NUMBER))
+    if (!gf_hash_find(x, gf_args_next(x->args), &hash) || !gf_hash_read_fields(x))
         return;
     if (!hash.object) {
-        outcome_for_all(x, OUTCOME_NO_FIELD);
+        outcome_for_all(x, x->args, OUTCOME_NO_FIELD);
         return;
     }
     gf_hash_purge(&hash);

@@ -31,13 +31,38 @@ static bool aggregates_count(const struct gf_bytes *words, uint32_t count)
     return false;
 }
 
-static bool has_key_condition(const struct gf_bytes *words, uint32_t count)
+/* Whether words follow the fields, of which each has `step` words. */
+static bool goes_on_behind_fields(const struct gf_bytes *words, uint32_t count, uint32_t step)
+{
+    for (uint32_t i = 2; i < count; i++) {
+        if (gf_bytes_is(words[i], "FIELDS")) {
+            uint32_t fields = gf_command_counted_keys(words, count, i + 1, NULL, 0);
+
+            return fields > 0 && i + 2 + fields * step < count;
+        }
+    }
+    return false;
+}
+
+static bool is_new_hgetex(const struct gf_bytes *words, uint32_t count)
+{
+    return goes_on_behind_fields(words, count, 1);
+}
+
+/* The condition comes last, or is repeated. */
+static bool is_new_hexpire(const struct gf_bytes *words, uint32_t count)
+{
+    return goes_on_behind_fields(words, count, 1) ||
+           !(gf_bytes_is(words[3], "FIELDS") || gf_bytes_is(words[4], "FIELDS"));
+}
+
+static bool is_new_hsetex(const struct gf_bytes *words, uint32_t count)
 {
     for (uint32_t i = 2; i < count && !gf_bytes_is(words[i], "FIELDS"); i++) {
         if (gf_bytes_is(words[i], "NX") || gf_bytes_is(words[i], "XX"))
             return true;
     }
-    return false;
+    return goes_on_behind_fields(words, count, 2);
 }
 
 static bool searches_polygon(const struct gf_bytes *words, uint32_t count)
@@ -70,7 +95,12 @@ static const struct gf_novelty novelties[] = {
     {.name = "bitop", .version = 2, .applies = is_new_bitop},
     {.name = "zunionstore", .version = 2, .applies = aggregates_count},
     {.name = "zinterstore", .version = 2, .applies = aggregates_count},
-    {.name = "hsetex", .version = 2, .applies = has_key_condition},
+    {.name = "hexpire", .version = 2, .applies = is_new_hexpire},
+    {.name = "hpexpire", .version = 2, .applies = is_new_hexpire},
+    {.name = "hexpireat", .version = 2, .applies = is_new_hexpire},
+    {.name = "hpexpireat", .version = 2, .applies = is_new_hexpire},
+    {.name = "hgetex", .version = 2, .applies = is_new_hgetex},
+    {.name = "hsetex", .version = 2, .applies = is_new_hsetex},
     {.name = "geosearchstore", .version = 2, .applies = searches_polygon},
     {.name = "config|set", .version = 2, .applies = sets_new_option},
     {.name = "acl|setuser", .version = 2},

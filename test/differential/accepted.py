@@ -151,6 +151,12 @@ def _small_lists(pair):
         and pair.left.value == b"quicklist"
 
 
+def _small_expiring_hashes(pair):
+    return (pair.name, pair.sub) == (b"object", b"encoding") and b"fields" in pair.words[-1] \
+        and pair.left.value in (b"hashtable", b"listpackex") \
+        and pair.right.value in (b"listpack", b"listpackex")
+
+
 def _bitcount_from(pair):
     return pair.name == b"bitcount" and len(pair.words) == 3 and pair.left.value == b"ERR syntax error"
 
@@ -383,6 +389,8 @@ ACCEPTED = [
     Accepted("bit-range-before-key", "BITCOUNT and BITPOS tell a mistake in their words even when "
              "there is no such key, as they do since 7.2", _mistake_before_key),
     Accepted("bitcount-from", "BITCOUNT takes a start without an end, as in Valkey 8", _bitcount_from),
+    Accepted("small-expiring-hashes", "a small hash becomes a listpackex when a field gets an "
+             "expiry; in Redis the attempt is enough, and Valkey makes a table", _small_expiring_hashes),
     Accepted("small-lists", "a small list is a listpack, as it is since 7.2", _small_lists),
     Accepted("lowest-rank", "LPOS refuses a RANK of -2^63, as it does since 7.2", _lowest_rank),
     Accepted("equally-far", "GEORADIUS and GEOSEARCH with COUNT leave places that are equally far in "

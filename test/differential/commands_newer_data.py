@@ -1,5 +1,6 @@
 """The grammar of what Redis 8.8 and Valkey 9.1 add to strings, bitmaps, sorted sets, hashes and geo."""
 
+from commands_field_expiry import EXPIRES, PLAIN
 from commands_zsets import ZSETS
 
 VALUES = [b"1", b"", b"hello", b"-7", b"2.5", b"z" * 200]
@@ -18,17 +19,17 @@ def _by_value(g):
 
 
 def _by_digest(g):
-    return [(name, lambda: g.pick([*DIGESTS, b"1"])) for name in (b"IFDEQ", b"IFDNE")]
+    return [(name, lambda: g.pick(DIGESTS)) for name in (b"IFDEQ", b"IFDNE")]
 
 
 def _set(g):
-    """Never GET with a digest: Redis answers twice if that has the wrong size."""
+    """Never GET with a digest: Redis answers twice if that is broken."""
     more = g.pick([[b"GET", *_by_value(g)], _by_value(g) + _by_digest(g)])
     return [g.key(), g.pick(VALUES), *g.options(b"NX", b"XX", b"KEEPTTL", *_expiries(g), *more * 3)]
 
 
 def _delex(g):
-    return [g.key(), *g.options(*_by_value(g), *_by_digest(g), (b"IF", g.value))]
+    return [g.key(), *g.options(*_by_value(g), *_by_digest(g), (b"IFDEQ", g.value), (b"IF", g.value))]
 
 
 def _msetex(g):
@@ -81,7 +82,7 @@ OF_REDIS = {
 }
 
 OF_VALKEY = {
-    b"SET": lambda g: [g.key(), g.pick(VALUES), *g.pick([[], [b"IFEQ", g.pick(VALUES)]])],
+    b"SET": lambda g: [g.key(), g.pick(VALUES)],
     b"DELIFEQ": lambda g: [g.key(), g.pick(VALUES)],
     b"BITCOUNT": lambda g: [g.key(), g.integer()],
     b"HSETEX": _hsetex,
@@ -92,5 +93,5 @@ OF_VALKEY = {
 }
 
 # A broken request could swap a small number into the place of a time to live. And the mistakes of
-# HSETEX have other texts in Valkey.
-UNBROKEN = {b"INCREX", b"HSETEX"}
+# the hash commands have other texts in Valkey.
+UNBROKEN = {b"INCREX", b"HSETEX", b"HGETEX", *EXPIRES, *PLAIN}

@@ -94,6 +94,16 @@ def _near_in_time(per_second):
                                       (SECONDS_SLACK + 2 * pair.lag) * per_second)
 
 
+def _fields_near_in_time(per_second):
+    def rule(pair):
+        slack = (SECONDS_SLACK + 2 * pair.lag) * per_second
+        if not pair.left.kind == pair.right.kind == "*":
+            return pair.left == pair.right
+        return len(pair.left.value) == len(pair.right.value) and \
+            all(_near_numbers(*times, slack) for times in zip(pair.left.value, pair.right.value))
+    return rule
+
+
 def _latency_reset(pair):
     """How many kinds of events there were: on a busy machine any command may have been slow."""
     return pair.left == pair.right or len(pair.words) == 2 and _same_kind(pair)
@@ -466,6 +476,10 @@ RULES = {
     b"pttl": _near_in_time(1000),
     b"expiretime": _near_in_time(1),
     b"pexpiretime": _near_in_time(1000),
+    b"httl": _fields_near_in_time(1),
+    b"hpttl": _fields_near_in_time(1000),
+    b"hexpiretime": _fields_near_in_time(1),
+    b"hpexpiretime": _fields_near_in_time(1000),
     b"keys": _same_members,
     b"scan": _scan_at(1),
     b"hscan": _scan_at(2),

@@ -12,6 +12,7 @@ import commands_scripts
 import sandbox
 from commands_bitmaps import BITMAPS
 from commands_dump import DUMP
+from commands_field_expiry import FIELDS_OF_REDIS, FIELDS_OF_VALKEY
 from commands_generic import GENERIC
 from commands_geo import GEO
 from commands_hashes import HASHES
@@ -49,6 +50,8 @@ FAMILIES = {
 # Families that Redis 7.0 lacks: grammar, how often, and the first versions that have all of it.
 NEWER = {
     "redis_data": (OF_REDIS, 20, {"redis": (8, 8)}),
+    "redis_fields": (FIELDS_OF_REDIS, 12, {"redis": (8, 8)}),
+    "valkey_fields": (FIELDS_OF_VALKEY, 12, {"valkey": (9, 1)}),
     "valkey_data": (OF_VALKEY, 12, {"valkey": (9, 1)}),
 }
 

@@ -1,4 +1,4 @@
-/* Hashes, as clients see them: what Redis 7.2 answers, and 7.4 and 8.0 about fields that expire. */
+/* Hashes, as clients see them: what Redis 7.2 answers, and 8.8 about fields that expire. */
 #include "modules/hashes/hashes.h"
 
 #include <criterion/criterion.h>
@@ -434,24 +434,21 @@ Test(hashes, mistakes_about_expiry_are_told)
         {"HEXPIRE h 70368744178 FIELDS 1 a", "-ERR invalid expire time in 'hexpire' command\r\n"},
         {"HPEXPIREAT h 70368744177664 FIELDS 1 a",
          "-ERR invalid expire time in 'hpexpireat' command\r\n"},
-        {"HEXPIRE h 1 NO FIELDS 1 a",
-         "-ERR Mandatory argument FIELDS is missing or not at the right position\r\n"},
+        {"HEXPIRE h 1 NO FIELDS 1 a", "-ERR unknown argument: NO\r\n"},
         {"HEXPIRE h 1 FIELDS 0 a", "-ERR Parameter `numFields` should be greater than 0\r\n"},
-        {"HEXPIRE h 1 FIELDS 2 a",
-         "-ERR The `numfields` parameter must match the number of arguments\r\n"},
+        {"HEXPIRE h 1 FIELDS 2 a", "-ERR wrong number of arguments\r\n"},
         {"HTTL h FIELDS x a", "-ERR Number of fields must be a positive integer\r\n"},
         {"HPERSIST h FIELDS 2 a",
          "-ERR The `numfields` parameter must match the number of arguments\r\n"},
         {"HGETEX h EX 0x FIELDS 1 a", "-ERR value is not an integer or out of range\r\n"},
-        {"HGETEX h KEEPTTL FIELDS 1 a",
-         "-ERR Mandatory argument FIELDS is missing or not at the right position\r\n"},
+        {"HGETEX h KEEPTTL FIELDS 1 a", "-ERR unknown argument: KEEPTTL\r\n"},
         {"HSETEX h EX 1 PX 1 FIELDS 1 a b",
          "-ERR Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified\r\n"},
         {"HSETEX h FNX FXX FIELDS 1 a b",
          "-ERR Only one of FXX or FNX arguments can be specified\r\n"},
         {"HSETEX h GT FIELDS 1 a b", "-ERR unknown argument: GT\r\n"},
         {"HSETEX h FIELDS 0 a b", "-ERR invalid number of fields\r\n"},
-        {"HSETEX h FIELDS 2 a b", "-ERR wrong number of arguments for 'hsetex' command\r\n"},
+        {"HSETEX h FIELDS 2 a b", "-ERR wrong number of arguments\r\n"},
         {"HSETEX h FNX KEEPTTL KEEPTTL EX",
          "-ERR Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified\r\n"},
         {"HSETEX h FNX fnx KEEPTTL EX",
@@ -538,4 +535,16 @@ Test(hashes, hsetex_asks_whether_the_key_exists)
                {"HSETEX h NX FIELDS 1 a 1", ":1"}, {"HSETEX h NX FIELDS 1 b 1", ":0"},
                {"HSETEX h FNX XX FIELDS 1 b 1", ":1"},
                {"HSETEX h NX XX FIELDS 1 c 1", "-ERR syntax error"}, {"HLEN h", ":2"});
+}
+
+Test(hashes, options_may_follow_the_fields)
+{
+    EXEC_STEPS({"HSETEX h FIELDS 2 a 1 b 2 EX 9 FNX", ":1"},
+               {"HGETEX h FIELDS 1 a PERSIST", "*1\r\n$1\r\n1"},
+               {"HEXPIRE h 5 FIELDS 2 a b NX", "*2\r\n:1\r\n:0"},
+               {"HTTL h FIELDS 2 a b", "*2\r\n:5\r\n:9"},
+               {"HEXPIRE none 5 FIELDS 1 a NX", "*1\r\n:-2"},
+               {"HEXPIRE h 5 XX FIELDS 1 a NX", "-ERR Multiple condition flags specified"},
+               {"HSETEX h NX FNX EX 9", "-ERR missing FIELDS argument"},
+               {"HGETEX h FIELDS 1 a FIELDS 1 b", "-ERR FIELDS keyword specified multiple times"});
 }

@@ -44,3 +44,13 @@ Test(release_data, a_key_or_value_is_no_option)
     cr_expect_eq(version_of("HSETEX NX FIELDS 1 NX XX"), 1);
     cr_expect_eq(version_of("GEOSEARCHSTORE d g FROMMEMBER BYPOLYGON BYRADIUS 1 m"), 1);
 }
+
+Test(release_data, options_behind_fields_wait)
+{
+    cr_expect_eq(version_of("HEXPIRE h 9 FIELDS 1 a NX"), 2);
+    cr_expect_eq(version_of("HPEXPIREAT h 9 NX NX FIELDS 1 a"), 2);
+    cr_expect_eq(version_of("HGETEX h FIELDS 1 a PERSIST"), 2);
+    cr_expect_eq(version_of("HSETEX h FIELDS 1 a 1 FNX"), 2);
+    cr_expect_eq(version_of("HEXPIRE h 9 GT FIELDS 2 a NX"), 1);
+    cr_expect_eq(version_of("HGETEX FIELDS EX 9 FIELDS 2 a PERSIST"), 1);
+}
