@@ -102,7 +102,7 @@ Test(command, list_filters_by_category)
 
     exec_fixture_init(&fixture);
     answer = exec_run(&fixture, "COMMAND LIST FILTERBY ACLCAT STRING");
-    cr_expect_eq(strncmp(answer, "*22\r\n", 5), 0, "%s", answer);
+    cr_expect_eq(strncmp(answer, "*27\r\n", 5), 0, "%s", answer);
     cr_expect_not_null(strstr(answer, "\r\nlcs\r\n"));
     cr_expect_null(strstr(answer, "\r\ndel\r\n"));
     exec_fixture_deinit(&fixture);
