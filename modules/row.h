@@ -6,6 +6,7 @@
 
 #include "core/bytes.h"
 #include "modules/module.h"
+#include "modules/trait.h"
 
 /* gf_command_keys - word indexes of the keys of a request.
  *
@@ -53,7 +54,7 @@ static inline bool gf_command_may_postpone(const struct gf_command *command)
 /* gf_command_sees_names - the command reads which keys exist, but not their values. */
 static inline bool gf_command_sees_names(const struct gf_command *command)
 {
-    return (command->flags & GF_CURSOR) != 0 ||
+    return (command->flags & GF_CURSOR) != 0 || (command->traits & GF_ROUTED_ONLY) != 0 ||
            ((command->flags & (GF_ALL_KEYS | GF_READ)) == (GF_ALL_KEYS | GF_READ) &&
             command->merge != GF_MERGE_XOR);
 }

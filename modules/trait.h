@@ -37,6 +37,7 @@ enum gf_trait {
     GF_TELLS_USE = 1u << 19, /* it tells when, or how often, its key was used */
     GF_TOUCHES = 1u << 20,   /* it counts as an access in spite of CLIENT NO-TOUCH */
     GF_FLUSHES = 1u << 21,
+    GF_ROUTED_ONLY = 1u << 30, /* its "key" only chooses a partition: the cursor of CLUSTERSCAN */
 
     /* Users. */
     GF_NAMES_DATABASES = 1u << 22, /* any number behind its keys is one */

@@ -33,6 +33,7 @@ gf_library(shards
   commands/client_list.c
   commands/client_pause.c
   commands/cluster_command.c
+  commands/cluster_scan.c
   commands/cluster_slot.c
   commands/config_apply.c
   commands/config_command.c
@@ -59,6 +60,7 @@ gf_library(shards
   commands/sentinel_command.c
   commands/server_command.c
   commands/slowlog_command.c
+  commands/slot_args.c
   commands/spread_status.c
   commands/topology.c
   commands/tracking_command.c

@@ -9,6 +9,7 @@ extern const struct gf_module gf_client_list_module;
 extern const struct gf_module gf_client_module;
 extern const struct gf_module gf_client_pause_module;
 extern const struct gf_module gf_cluster_module;
+extern const struct gf_module gf_cluster_scan_module;
 extern const struct gf_module gf_cluster_slot_module;
 extern const struct gf_module gf_acl_module;
 extern const struct gf_module gf_config_module;
@@ -53,6 +54,7 @@ const struct gf_module *const gf_server_modules[] = {
     &gf_pubsub_module,
     &gf_pubsub_info_module,
     &gf_cluster_module,
+    &gf_cluster_scan_module,
     &gf_cluster_slot_module,
     &gf_acl_module,
     &gf_config_module,

@@ -6,6 +6,7 @@
  */
 #include "shards/map/slot.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "core/assert.h"
@@ -237,4 +238,27 @@ struct gf_bytes gf_slot_tag(struct gf_bytes key)
     if (!close || close == open)
         return key;
     return (struct gf_bytes){.data = open, .size = (size_t)(close - open)};
+}
+
+static bool is_letter(uint32_t byte)
+{
+    return (byte | 0x20) >= 'a' && (byte | 0x20) <= 'z';
+}
+
+/* The last two bytes of a text can give it any checksum. This runs the CRC backwards over them, and
+ * tries numbers in front of them until both are letters. */
+void gf_slot_make_tag(uint16_t slot, char ret_tag[GF_SLOT_TAG_SIZE])
+{
+    uint32_t wanted = slot;
+    uint32_t number = 0;
+    uint32_t pair;
+    int size;
+
+    for (int bit = 0; bit < 16; bit++)
+        wanted = (wanted & 1 ? wanted ^ 0x11021 : wanted) >> 1;
+    do {
+        size = snprintf(ret_tag, GF_SLOT_TAG_SIZE, "%u", number++);
+        pair = wanted ^ gf_crc16(ret_tag, (size_t)size);
+    } while (!is_letter(pair >> 8) || !is_letter(pair & 0xff));
+    memcpy(ret_tag + size, (char[]){(char)(pair >> 8), (char)pair, '\0'}, 3);
 }

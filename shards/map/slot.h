@@ -22,3 +22,8 @@ static inline uint16_t gf_slot_of(struct gf_bytes key)
 
     return gf_crc16(tag.data, tag.size) & (GF_SLOTS - 1);
 }
+
+#define GF_SLOT_TAG_SIZE 16
+
+/* gf_slot_make_tag - a C string of digits and letters that hashes to this slot. */
+void gf_slot_make_tag(uint16_t slot, char ret_tag[GF_SLOT_TAG_SIZE]);

@@ -147,6 +147,11 @@ bool gf_plan_keys(struct gf_plan *plan, const struct gf_bytes *words, uint32_t c
         plan_cursor(plan, words[1]);
         return true;
     }
+    if (command->traits & GF_ROUTED_ONLY) {
+        plan_add(plan, gf_router_partition(&server->router, words[command->key_first]));
+        plan->first_partition = plan->partitions[0];
+        return true;
+    }
     if (GF_UNLIKELY(command->finds_more != NULL) && command->finds_more(words, count)) {
         plan_more(plan, words);
         return true;

@@ -115,7 +115,7 @@ void gf_readers_add(struct gf_worker *worker, const struct gf_run *run)
     uint32_t *indexes = few;
     uint32_t count;
 
-    if (!(run->command->flags & GF_READ))
+    if (!(run->command->flags & GF_READ) || (run->command->traits & GF_ROUTED_ONLY))
         return;
     count = gf_command_keys(run->command, run->words, run->words_count, indexes, KEYS_INLINE);
     if (count > KEYS_INLINE) {

@@ -150,7 +150,7 @@ static struct gf_denial keys_check(const struct gf_rules *rules, const struct gf
     struct gf_denial denial = ALLOWED;
     struct gf_keys keys;
 
-    if (rules->has_all)
+    if (rules->has_all || (command->traits & GF_ROUTED_ONLY))
         return ALLOWED;
     gf_keys_init(&keys, command, r->words, r->words_count);
     if (keys.count == 0 && command->key_first > 0 && (uint32_t)command->key_first < r->words_count)

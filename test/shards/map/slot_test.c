@@ -94,3 +94,15 @@ Test(slot, of_a_key_with_zero_bytes)
     cr_assert_eq(tag.size, 3);
     cr_assert_eq(memcmp(tag.data, "b\0c", 3), 0);
 }
+
+/* A cursor of CLUSTERSCAN can lead to any slot. */
+Test(slot, every_slot_has_a_tag)
+{
+    char tag[GF_SLOT_TAG_SIZE];
+
+    for (uint16_t slot = 0; slot < GF_SLOTS; slot++) {
+        gf_slot_make_tag(slot, tag);
+        if (gf_slot_of(gf_bytes_of(tag)) != slot || strpbrk(tag, "{}- "))
+            cr_assert_fail("slot %u has the tag %s", slot, tag);
+    }
+}

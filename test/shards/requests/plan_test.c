@@ -70,6 +70,13 @@ static void expect_keys(struct gf_plan *plan, uint32_t words_count)
     bool cores[CORES] = {false};
     uint32_t cores_count = 0;
 
+    if (plan->command->traits & GF_ROUTED_ONLY) { /* it needs the whole partition */
+        cr_assert_eq(plan->keys_count, 0);
+        cr_assert_eq(plan->partitions_count, 1);
+        cr_assert_eq(plan->first_partition, partition_of(indexes[0]));
+        cr_assert_eq(plan->core, core_of(indexes[0]));
+        return;
+    }
     cr_assert_eq(plan->keys_count, count, "%s", plan->command->name);
     cr_assert_eq(plan->partitions_count, count);
     for (uint32_t i = 0; i < count; i++) {
