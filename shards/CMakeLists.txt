@@ -44,6 +44,8 @@ gf_library(shards
   commands/disk_command.c
   commands/function_command.c
   commands/function_list.c
+  commands/hotkeys_command.c
+  commands/hotkeys_get.c
   commands/info_command.c
   commands/info_memory.c
   commands/info_node.c
@@ -339,10 +341,13 @@ gf_library(shards
   figures/clock_watch.c
   figures/error_codes.c
   figures/incident.c
+  figures/key_survey.c
   figures/latency.c
   figures/slowlog.c
   figures/stats.c
   figures/timing.c
+  figures/top_keys.c
+  figures/usage.c
 
   users/denials.c
   users/edit.c

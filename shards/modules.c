@@ -20,6 +20,7 @@ extern const struct gf_module gf_eval_module;
 extern const struct gf_module gf_script_kill_module;
 extern const struct gf_module gf_function_list_module;
 extern const struct gf_module gf_function_module;
+extern const struct gf_module gf_hotkeys_module;
 extern const struct gf_module gf_info_module;
 extern const struct gf_module gf_latency_module;
 extern const struct gf_module gf_monitor_module;
@@ -60,6 +61,7 @@ const struct gf_module *const gf_server_modules[] = {
     &gf_config_module,
     &gf_debug_module,
     &gf_disk_module,
+    &gf_hotkeys_module,
     &gf_info_module,
     &gf_latency_module,
     &gf_node_memory_module,

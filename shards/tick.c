@@ -6,6 +6,7 @@
 #include "shards/catalog/catalog.h"
 #include "shards/clients/encryption.h"
 #include "shards/clients/slow_event.h"
+#include "shards/figures/usage.h"
 #include "shards/memory/background.h"
 #include "shards/memory/footprint.h"
 #include "shards/memory/reclaim.h"
@@ -58,6 +59,7 @@ static void (*const jobs[])(struct gf_worker *worker) = {
     gf_tracking_settle,
     gf_catalog_tick,
     gf_stats_sample,
+    gf_usage_tick,
     gf_balance_tick,
     gf_slow_event_turns,
     tell_log_time,

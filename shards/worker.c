@@ -17,6 +17,7 @@
 #include "shards/commands/config_apply.h"
 #include "shards/commands/config_log.h"
 #include "shards/commands/conversion_record.h"
+#include "shards/figures/usage.h"
 #include "shards/forward/gate.h"
 #include "shards/forward/tunnel_request.h"
 #include "shards/http/client.h"
@@ -307,6 +308,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_notify_init(worker);
     gf_tracking_init(worker);
     gf_watch_init(worker);
+    gf_usage_init(worker);
     gf_slicing_init(worker);
     gf_balance_init(worker);
     gf_scripts_init(worker);
@@ -360,6 +362,7 @@ void gf_worker_deinit(struct gf_worker *worker)
         worker_free_data(worker);
     gf_requests_deinit(worker);
     gf_catalog_destroy(worker->catalog);
+    gf_usage_deinit(worker);
     gf_config_log_forget(worker);
     for (uint32_t i = 0; i < gf_registry_rows_max(worker->plugins->registry); i++)
         gf_free(GF_MEMORY_OTHER, worker->commands[i].histogram);

@@ -97,5 +97,5 @@ uint64_t gf_timing_end(struct gf_worker *worker, const struct gf_timing_span *sp
 bool gf_timing_alone(const struct gf_worker *worker, const struct gf_command *command)
 {
     return (command->flags & (GF_FAST | GF_GROWS)) == 0 ||
-           (worker->attention & GF_ATTENTION_TIMING) != 0;
+           (worker->attention & (GF_ATTENTION_TIMING | GF_ATTENTION_USAGE)) != 0;
 }

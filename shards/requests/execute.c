@@ -13,6 +13,7 @@
 #include "shards/clients/slow_event.h"
 #include "shards/figures/stats.h"
 #include "shards/figures/timing.h"
+#include "shards/figures/usage.h"
 #include "shards/memory/background.h"
 #include "shards/placement/directory.h"
 #include "shards/requests/answer.h"
@@ -105,11 +106,22 @@ static void run_alone(struct gf_worker *worker, struct gf_run *run, struct gf_ex
                            : gf_timing_end(worker, &span, run->command);
 }
 
+/* Timed on its own, and charged to its keys. */
+static __attribute__((noinline)) void run_counted(struct gf_worker *worker, struct gf_run *run,
+                                                  struct gf_exec *x)
+{
+    size_t mark = gf_usage_mark(run);
+
+    run_alone(worker, run, x);
+    if (!x->postponed)
+        gf_usage_add(worker, run, mark);
+}
+
 static inline void run_timed(struct gf_worker *worker, struct gf_run *run, struct gf_exec *x)
 {
     if (GF_UNLIKELY(run->slice != NULL || run->part || run->wait != NULL ||
                     gf_timing_alone(worker, run->command))) {
-        run_alone(worker, run, x);
+        (worker->attention & GF_ATTENTION_USAGE ? run_counted : run_alone)(worker, run, x);
         return;
     }
     run->command->run(x);

@@ -1,0 +1,214 @@
+/* HOTKEYS START, STOP and RESET: each gives all cores a new plan (figures/key_survey.h). */
+#include "core/assert.h"
+#include "modules/command/command.h"
+#include "shards/commands/hotkeys_get.h"
+#include "shards/commands/slot_args.h"
+#include "shards/figures/usage.h"
+#include "shards/requests/fanout_command.h"
+#include "shards/requests/session.h"
+#include "shards/worker.h"
+
+#define COUNT_DEFAULT 10
+
+struct plan_fanout {
+    struct gf_fanout_command fanout; /* first */
+    struct gf_survey_plan plan;
+};
+
+static const struct gf_survey_plan *plan_of(struct gf_exec *x)
+{
+    return &gf_session_of(x)->worker->usage->survey.plan;
+}
+
+/* Higher than any that this core has seen, and unlike those of other cores. */
+static uint64_t next_version(struct gf_exec *x)
+{
+    return (plan_of(x)->version / GF_CORES_MAX + 1) * GF_CORES_MAX +
+           gf_session_of(x)->worker->core->id;
+}
+
+static void plan_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
+{
+    gf_usage_adopt(worker, &gf_container(fanout, struct plan_fanout, fanout)->plan);
+}
+
+static const struct gf_fanout_command_kind plan_kind = {
+    .size = sizeof(struct plan_fanout),
+    .on_core = plan_on_core,
+};
+
+static void plan_announce(struct gf_exec *x, struct gf_survey_plan *plan)
+{
+    struct gf_fanout_command *fanout = gf_fanout_command_create(x, &plan_kind);
+
+    plan->version = next_version(x);
+    gf_usage_adopt(fanout->worker, plan);
+    gf_container(fanout, struct plan_fanout, fanout)->plan = *plan;
+    gf_fanout_command_start(fanout);
+}
+
+/* Like Redis, it skips unknown metrics. */
+static bool metrics_read(struct gf_exec *x, struct gf_survey_plan *plan)
+{
+    static const char *const names[GF_SURVEY_METRICS] = {"CPU", "NET"};
+    uint32_t count = 0;
+
+    if (gf_args_left(x->args) < 2 || !gf_args_skip_if(x->args, "METRICS"))
+        return gf_slot_args_refuse(x, "METRICS parameter is required");
+    if (!gf_slot_args_count(x, GF_SURVEY_METRICS, "METRICS count must be > 0 and <= 2", &count))
+        return false;
+    if (gf_args_left(x->args) < count)
+        return gf_slot_args_refuse(x,
+                                   "METRICS count does not match number of metric types provided");
+    for (uint32_t i = 0; i < count; i++) {
+        struct gf_bytes name = gf_args_next(x->args);
+        int metric = gf_bytes_is(name, "CPU") ? GF_SURVEY_NS : GF_SURVEY_BYTES;
+
+        if (!gf_bytes_is(name, names[metric]))
+            continue;
+        if (plan->wants[metric])
+            return gf_slot_args_refuse(x, "METRICS %s defined more than once!", names[metric]);
+        plan->wants[metric] = true;
+    }
+    return plan->wants[GF_SURVEY_NS] || plan->wants[GF_SURVEY_BYTES] ||
+           gf_slot_args_refuse(x, "METRICS no valid metrics passed. Supported: CPU|NET");
+}
+
+static bool slots_read(struct gf_exec *x, struct gf_survey_plan *plan)
+{
+    if (!gf_session_of(x)->worker->settings.cluster_enabled)
+        return gf_slot_args_refuse(x, "SLOTS parameter cannot be used in non-cluster mode");
+    if (plan->slots_count > 0)
+        return gf_slot_args_refuse(x, "SLOTS parameter already specified");
+    if (!gf_slot_args_count(x, GF_SLOTS, "SLOTS count must be between 1 and 16384",
+                            &plan->slots_count))
+        return false;
+    if (gf_args_left(x->args) < plan->slots_count)
+        return gf_slot_args_refuse(x, "not enough slot numbers provided");
+    for (uint32_t i = 0; i < plan->slots_count; i++) {
+        int slot = 0;
+
+        if (!gf_slot_args_slot(x, &slot))
+            return false;
+        if (gf_survey_plan_has_slot(plan, (uint32_t)slot))
+            return gf_slot_args_refuse(x, "duplicate slot number");
+        plan->slots[slot / 8] |= (uint8_t)(1u << slot % 8);
+    }
+    return true;
+}
+
+static bool option_read(struct gf_exec *x, struct gf_survey_plan *plan)
+{
+    struct gf_bytes name = gf_args_left(x->args) > 1 ? gf_args_next(x->args) : GF_BYTES("");
+
+    if (gf_bytes_is(name, "COUNT"))
+        return gf_slot_args_count(x, GF_HOTKEYS_MAX, "COUNT must be between 1 and 64",
+                                  &plan->keys_count);
+    if (gf_bytes_is(name, "DURATION"))
+        return gf_slot_args_count(x, 1000000, "DURATION must be between 1 and 1000000",
+                                  &plan->duration_s);
+    if (gf_bytes_is(name, "SAMPLE"))
+        return gf_slot_args_count(x, INT32_MAX, "SAMPLE ratio must be positive", &plan->sample);
+    if (gf_bytes_is(name, "SLOTS"))
+        return slots_read(x, plan);
+    gf_reply_error(x->reply, GF_MSG_SYNTAX);
+    return false;
+}
+
+static void hotkeys_start(struct gf_exec *x)
+{
+    struct gf_survey_plan plan = {
+        .id = next_version(x),
+        .is_active = true,
+        .keys_count = COUNT_DEFAULT,
+        .sample = 1,
+        .started_ms = x->now_ms,
+        .start = gf_survey_clocks_now(gf_session_of(x)->worker),
+    };
+    bool is_good;
+
+    x->args->index = 2;
+    is_good = plan_of(x)->is_active
+                  ? gf_slot_args_refuse(x, "hotkey tracking session already in progress")
+                  : metrics_read(x, &plan);
+    while (is_good && gf_args_left(x->args) > 0)
+        is_good = option_read(x, &plan);
+    if (is_good)
+        plan_announce(x, &plan);
+}
+
+static void hotkeys_stop(struct gf_exec *x)
+{
+    struct gf_survey_plan plan = *plan_of(x);
+
+    if (!plan.is_active) {
+        gf_reply_null(x->reply);
+        return;
+    }
+    gf_survey_plan_stop(&plan, gf_session_of(x)->worker);
+    plan_announce(x, &plan);
+}
+
+static void hotkeys_reset(struct gf_exec *x)
+{
+    if (plan_of(x)->is_active)
+        (void)gf_slot_args_refuse(x, "hotkey tracking session in progress, stop tracking first");
+    else
+        plan_announce(x, &(struct gf_survey_plan){0});
+}
+
+/* clang-format off */
+#define HOTKEYS_FLAGS (GF_HOME | GF_ADMIN | GF_NOSCRIPT)
+#define OPTION(name_, type_, token_) \
+    {.name = (name_), .type = (type_), .token = (token_), .flags = GF_ARG_OPTIONAL}
+
+static const struct gf_command subcommands[] = {
+    {
+        .name = "START", .run = hotkeys_start, .flags = HOTKEYS_FLAGS, .arity = -2,
+        .since = "8.6.0", .group = "server", .complexity = "O(1)",
+        .summary = "Begins to count what each key costs.", .tips = "request_policy:special",
+        GF_ARGS({.name = "metrics", .type = GF_ARG_BLOCK, .token = "METRICS",
+                 GF_ARGS({.name = "count", .type = GF_ARG_INTEGER},
+                         OPTION("cpu", GF_ARG_TOKEN, "CPU"), OPTION("net", GF_ARG_TOKEN, "NET"))},
+                OPTION("k", GF_ARG_INTEGER, "COUNT"),
+                OPTION("seconds", GF_ARG_INTEGER, "DURATION"),
+                OPTION("ratio", GF_ARG_INTEGER, "SAMPLE"),
+                {.name = "slots", .type = GF_ARG_BLOCK, .token = "SLOTS", .flags = GF_ARG_OPTIONAL,
+                 GF_ARGS({.name = "count", .type = GF_ARG_INTEGER},
+                         {.name = "slot", .type = GF_ARG_INTEGER, .flags = GF_ARG_MULTIPLE})}),
+    },
+    {
+        .name = "STOP", .run = hotkeys_stop, .flags = HOTKEYS_FLAGS, .arity = 2,
+        .since = "8.6.0", .group = "server", .complexity = "O(1)",
+        .summary = "Ends the counting, and keeps its figures.", .tips = "request_policy:special",
+    },
+    {
+        .name = "GET", .run = gf_hotkeys_get, .flags = HOTKEYS_FLAGS, .arity = 2,
+        .since = "8.6.0", .group = "server", .complexity = "O(N) in the number of cores",
+        .summary = "The keys that have cost the most since HOTKEYS START.",
+        .tips = "nondeterministic_output|request_policy:special|response_policy:special",
+    },
+    {
+        .name = "RESET", .run = hotkeys_reset, .flags = HOTKEYS_FLAGS, .arity = 2,
+        .since = "8.6.0", .group = "server", .complexity = "O(1)",
+        .summary = "Forgets the figures, and frees their memory.", .tips = "request_policy:special",
+    },
+    GF_HELP_ROW("8.6.1", "server"),
+};
+
+static const struct gf_command commands[] = {
+    {
+        .name = "HOTKEYS", .arity = -2,
+        .since = "8.6.0", .group = "server", .complexity = "As the subcommand's.",
+        .summary = "Finds the keys that cost the most time or traffic.",
+        .subcommands = subcommands, .subcommands_count = GF_COUNT(subcommands),
+    },
+};
+/* clang-format on */
+
+const struct gf_module gf_hotkeys_module = {
+    .abi = GF_MODULE_ABI,
+    .name = "hotkeys",
+    .commands = commands,
+    .commands_count = GF_COUNT(commands),
+};

@@ -1,0 +1,31 @@
+/* What keys cost, in time and in bytes.
+ *
+ * The core that runs a command divides its costs evenly among its keys. GF_ATTENTION_USAGE is set
+ * while anything is counted. Every command is then timed on its own, and only that path calls here.
+ */
+#pragma once
+
+#include <stddef.h>
+
+#include "shards/figures/key_survey.h"
+
+struct gf_run;
+
+struct gf_usage {
+    struct gf_survey survey;
+};
+
+void gf_usage_init(struct gf_worker *worker);
+void gf_usage_deinit(struct gf_worker *worker);
+
+/* gf_usage_adopt - gf_survey_adopt, for this core. */
+void gf_usage_adopt(struct gf_worker *worker, const struct gf_survey_plan *plan);
+
+/* gf_usage_tick - stops a survey whose DURATION is over. */
+void gf_usage_tick(struct gf_worker *worker);
+
+/* gf_usage_mark - before a run: where its reply will begin. */
+size_t gf_usage_mark(const struct gf_run *run);
+
+/* gf_usage_add - after that run, which was timed on its own. */
+void gf_usage_add(struct gf_worker *worker, const struct gf_run *run, size_t mark);
