@@ -50,6 +50,7 @@ gf_library(shards
   commands/info_memory.c
   commands/info_node.c
   commands/info_stats.c
+  commands/key_walk.c
   commands/latency_command.c
   commands/memory_command.c
   commands/module_command.c
@@ -63,6 +64,7 @@ gf_library(shards
   commands/server_command.c
   commands/slowlog_command.c
   commands/slot_args.c
+  commands/slot_stats.c
   commands/spread_status.c
   commands/topology.c
   commands/tracking_command.c
@@ -387,6 +389,7 @@ gf_library(shards
   map/scan_space.c
   map/slot.c
 
+  settings/slot_metrics.c
   settings/user_line.c
   settings/directive.c
   settings/foreign.c

@@ -11,6 +11,7 @@ extern const struct gf_module gf_client_pause_module;
 extern const struct gf_module gf_cluster_module;
 extern const struct gf_module gf_cluster_scan_module;
 extern const struct gf_module gf_cluster_slot_module;
+extern const struct gf_module gf_slot_stats_module;
 extern const struct gf_module gf_acl_module;
 extern const struct gf_module gf_config_module;
 extern const struct gf_module gf_connection_module;
@@ -57,6 +58,7 @@ const struct gf_module *const gf_server_modules[] = {
     &gf_cluster_module,
     &gf_cluster_scan_module,
     &gf_cluster_slot_module,
+    &gf_slot_stats_module,
     &gf_acl_module,
     &gf_config_module,
     &gf_debug_module,

@@ -1,37 +1,26 @@
-/* CLUSTER COUNTKEYSINSLOT and GETKEYSINSLOT.
- *
- * The owner walks the slot's partition, a bounded number of keys in each round. As with SCAN, keys
- * that are added or deleted meanwhile may or may not be seen.
- */
+/* CLUSTER COUNTKEYSINSLOT and GETKEYSINSLOT: the owner walks the slot's partition. */
 #include "core/alloc.h"
 #include "core/assert.h"
 #include "core/buf.h"
 #include "core/core.h"
 #include "modules/keyspace/keyspace.h"
 #include "modules/trait.h"
+#include "shards/commands/key_walk.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/map/partition.h"
 #include "shards/map/slot.h"
 #include "shards/requests/session.h"
-#include "shards/scripts/scripts.h"
 #include "shards/server.h"
 #include "shards/worker.h"
-
-#define MISSES_MAX 200u
-#define SLICE_KEYS 1024 /* of one round: their slots take about 50 microseconds */
 
 struct slot_fanout {
     struct gf_fanout_command fanout; /* first */
     uint16_t slot;
-    uint32_t partition;
-    uint32_t db;
-    struct gf_script_caller caller;
     bool with_keys;  /* GETKEYSINSLOT */
     uint64_t wanted; /* so many are enough */
     /* The owner's while it is asked, home's in between. */
-    uint64_t cursor;
+    struct gf_key_walk place;
     uint64_t found;
-    uint32_t misses;
     bool finished;
     bool no_memory;
     struct gf_buf keys; /* found: each its size and its bytes; owned */
@@ -60,24 +49,11 @@ static void slot_visit(void *context, struct gf_object *object)
 static void slot_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
     struct slot_fanout *walk = gf_container(fanout, struct slot_fanout, fanout);
-    uint64_t now_ms =
-        walk->caller.has_all_keys ? walk->caller.now_us / 1000 : gf_core_now_ms(worker->core);
-    struct gf_keyspace *keyspace;
 
-    if (worker->server->router.owners[walk->partition] != worker->core->id)
+    if (worker->server->router.owners[walk->place.partition] != worker->core->id)
         return;
-    if (!walk->caller.has_all_keys && gf_locks_is_away(&worker->locks, walk->partition) &&
-        !(fanout->queued && worker->partitions[walk->partition]->owner == worker->core->id)) {
-        /* A later round finds it back, unless the transaction that asks has borrowed it. */
-        walk->finished = fanout->queued && ++walk->misses == MISSES_MAX;
-        return;
-    }
-    keyspace = worker->partitions[walk->partition]->databases[walk->db];
-    if (keyspace)
-        walk->cursor =
-            gf_keyspace_scan(keyspace, walk->cursor, SLICE_KEYS, now_ms, slot_visit, walk);
-    walk->finished =
-        !keyspace || walk->cursor == 0 || walk->found == walk->wanted || walk->no_memory;
+    walk->finished = gf_key_walk_step(worker, &walk->place, slot_visit, walk) ||
+                     walk->found == walk->wanted || walk->no_memory;
 }
 
 static bool slot_again(struct gf_fanout_command *fanout)
@@ -90,7 +66,7 @@ static void slot_answer(struct gf_fanout_command *fanout, struct gf_reply *reply
     const struct slot_fanout *walk = gf_container(fanout, struct slot_fanout, fanout);
     const char *next = walk->keys.data;
 
-    if (walk->no_memory || walk->misses == MISSES_MAX) {
+    if (walk->no_memory || walk->place.gave_up) {
         gf_reply_error(reply, walk->no_memory ? GF_MSG_OOM : GF_MSG_SLOT_IN_USE);
         return;
     }
@@ -127,10 +103,8 @@ static struct slot_fanout *slot_fanout_create(struct gf_exec *x, uint16_t slot)
         gf_container(gf_fanout_command_create(x, &slot_kind), struct slot_fanout, fanout);
 
     walk->slot = slot;
-    walk->partition = slot >> gf_session_of(x)->worker->server->router.slot_shift;
+    walk->place = gf_key_walk_of(x, slot >> gf_session_of(x)->worker->server->router.slot_shift);
     walk->fanout.reads_keys = true;
-    walk->caller = gf_scripts_caller(gf_session_of(x)->conn);
-    walk->db = x->db;
     walk->wanted = UINT64_MAX;
     return walk;
 }

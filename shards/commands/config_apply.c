@@ -6,6 +6,7 @@
 #include "shards/clients/slow_event.h"
 #include "shards/commands/acl_command.h"
 #include "shards/commands/config_log.h"
+#include "shards/figures/usage.h"
 #include "shards/memory/footprint.h"
 #include "shards/messages/notify.h"
 #include "shards/requests/request.h"
@@ -76,6 +77,7 @@ void gf_worker_apply_settings(struct gf_worker *worker)
     gf_acl_apply_settings(worker);
     gf_listeners_apply_settings(worker);
     gf_catalog_apply_settings(worker);
+    gf_usage_apply_settings(worker);
     gf_notify_apply(worker);
     gf_slow_event_settings(worker);
     gf_requests_trim(worker, gf_footprint_requests_size(worker));

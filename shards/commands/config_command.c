@@ -28,6 +28,7 @@
 #include "shards/clients/ports.h"
 #include "shards/commands/config_apply.h"
 #include "shards/commands/role_command.h"
+#include "shards/figures/usage.h"
 #include "shards/log/upkeep.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
@@ -492,6 +493,7 @@ static void resetstat_on_core(struct gf_worker *worker, struct gf_fanout_command
 {
     (void)fanout;
     gf_stats_reset(worker);
+    gf_usage_reset_slots(worker);
 }
 
 static const struct gf_fanout_command_kind resetstat_kind = {

@@ -4,6 +4,7 @@
 #include "core/alloc.h"
 #include "modules/trait.h"
 #include "shards/map/keys.h"
+#include "shards/settings/slot_metrics.h"
 #include "shards/worker.h"
 
 void gf_usage_init(struct gf_worker *worker)
@@ -14,14 +15,38 @@ void gf_usage_init(struct gf_worker *worker)
 void gf_usage_deinit(struct gf_worker *worker)
 {
     gf_survey_deinit(&worker->usage->survey);
+    gf_free(GF_MEMORY_OTHER, worker->usage->slots);
     gf_free(GF_MEMORY_OTHER, worker->usage);
 }
 
 static void attention_update(struct gf_worker *worker)
 {
     worker->attention &= ~(uint32_t)GF_ATTENTION_USAGE;
-    if (worker->usage->survey.plan.is_active)
+    if (worker->usage->survey.plan.is_active || worker->usage->slots)
         worker->attention |= GF_ATTENTION_USAGE;
+}
+
+void gf_usage_reset_slots(struct gf_worker *worker)
+{
+    struct gf_usage *usage = worker->usage;
+
+    gf_free(GF_MEMORY_OTHER, usage->slots);
+    usage->slots = NULL;
+    if (usage->slot_metrics != 0)
+        usage->slots = gf_alloc_zero(GF_MEMORY_OTHER, GF_SLOTS * sizeof(*usage->slots));
+    attention_update(worker);
+}
+
+void gf_usage_apply_settings(struct gf_worker *worker)
+{
+    uint32_t metrics = 0;
+
+    if (worker->settings.cluster_enabled) /* gf_settings_check has looked at the text */
+        (void)gf_slot_metrics_parse(worker->settings.cluster_slot_stats_enabled, &metrics);
+    if (metrics == worker->usage->slot_metrics)
+        return;
+    worker->usage->slot_metrics = metrics;
+    gf_usage_reset_slots(worker);
 }
 
 void gf_usage_adopt(struct gf_worker *worker, const struct gf_survey_plan *plan)
@@ -79,6 +104,13 @@ void gf_usage_add(struct gf_worker *worker, const struct gf_run *run, size_t mar
         struct gf_bytes key = run->words[keys.indexes[i]];
         uint64_t duration_ns = run->duration_ns / keys.count;
 
+        if (worker->usage->slots) {
+            struct gf_slot_usage *slot = &worker->usage->slots[gf_slot_of(key)];
+
+            slot->duration_ns += duration_ns;
+            slot->bytes_in += (in + i) / keys.count; /* these shares add up to the whole */
+            slot->bytes_out += (out + i) / keys.count;
+        }
         if (survey->plan.is_active)
             gf_survey_add(survey, key, is_sampled,
                           (uint64_t[]){duration_ns, (in + out) / keys.count});

@@ -168,6 +168,7 @@ static const struct row {
     {.name = "CLUSTER", .subcommand = "SPREAD", .place = GF_PLACE_LEADER},
     {.name = "CLUSTER", .subcommand = "COUNTKEYSINSLOT", .place = GF_PLACE_OWN_DATA},
     {.name = "CLUSTER", .subcommand = "GETKEYSINSLOT", .place = GF_PLACE_OWN_DATA},
+    {.name = "CLUSTER", .subcommand = "SLOT-STATS", .place = GF_PLACE_OWN_DATA},
     {.name = "CLUSTER"},
     {.name = "CONFIG", .subcommand = "SET", .choose = of_config_set},
     {.name = "CONFIG", .subcommand = "GET", .choose = of_config_get},

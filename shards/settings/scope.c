@@ -14,6 +14,7 @@ static const size_t own_offsets[] = {
     offsetof(struct gf_settings, cluster_announce_port),
     offsetof(struct gf_settings, cluster_announce_tls_port),
     offsetof(struct gf_settings, cluster_announce_hostname),
+    offsetof(struct gf_settings, cluster_slot_stats_enabled),
 };
 
 bool gf_settings_is_of_tls(const struct gf_option *row)

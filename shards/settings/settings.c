@@ -11,6 +11,7 @@
 #include "core/error.h"
 #include "shards/settings/notify_flags.h"
 #include "shards/settings/output_limit.h"
+#include "shards/settings/slot_metrics.h"
 
 static const struct gf_option_value gf_durability_values[] = {
     {.name = "none", .value = GF_DURABILITY_NONE},
@@ -279,6 +280,7 @@ static bool is_apart(uint64_t port, const struct gf_settings *settings, uint64_t
 int gf_settings_check(const struct gf_settings *settings, char *ret_why, size_t why_size)
 {
     uint32_t notify_flags;
+    uint32_t slot_metrics;
 
     if ((settings->partitions & (settings->partitions - 1)) != 0) {
         snprintf(ret_why, why_size, "partitions: must be a power of two, for example 256");
@@ -307,6 +309,11 @@ int gf_settings_check(const struct gf_settings *settings, char *ret_why, size_t 
         !is_apart(settings->http_port, settings, settings->balancer_port)) {
         snprintf(ret_why, why_size,
                  "http-port: it needs port or tls-port, and a number of its own");
+        return GF_EINVAL;
+    }
+    if (!gf_slot_metrics_parse(settings->cluster_slot_stats_enabled, &slot_metrics)) {
+        snprintf(ret_why, why_size,
+                 "argument(s) must be one of the following: no, yes, cpu, net, mem");
         return GF_EINVAL;
     }
     if (!gf_notify_parse(settings->notify_keyspace_events, &notify_flags)) {
