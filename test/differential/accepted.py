@@ -21,6 +21,8 @@ class Accepted(NamedTuple):
 def _new_in_7_2(pair):
     new = {b"client|setinfo", b"client|no-touch", b"client|maint_notifications", b"client|capa",
            b"waitaof", b"client|durability", b"cluster|myshardid", b"cluster|recover", b"health",
+           b"clusterscan", b"cluster|slot-stats", b"hotkeys", b"hotkeys|start", b"hotkeys|stop",
+           b"hotkeys|get", b"hotkeys|reset", b"hotkeys|help",
            b"cluster|drain", b"cluster|status", b"cluster|spread"}
     new |= {b"hexpire", b"hpexpire", b"hexpireat", b"hpexpireat", b"httl", b"hpttl", b"hexpiretime",
             b"hpexpiretime", b"hpersist", b"hgetdel", b"hgetex", b"hsetex"}
