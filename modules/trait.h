@@ -24,7 +24,6 @@ enum gf_trait {
     /* Scripts. */
     GF_RUNS_SCRIPT = 1u << 11,
     GF_SCRIPT_OK = 1u << 12,        /* scripts may call it, although COMMAND INFO says noscript */
-    GF_BLOCKS_BY_OPTION = 1u << 13, /* scripts may call it, but not with the option BLOCK */
     GF_COUNTS_KEYS = 1u << 14,      /* with GF_HOME: it always counts or lists keys */
 
     /* The node and its cluster. */

@@ -10,7 +10,6 @@
 #include "core/alloc.h"
 #include "modules/streams/stream_pieces.h"
 #include "modules/streams/streams.h"
-#include "modules/trait.h"
 
 #define ID_TEXT_SIZE (2 * GF_I64_TEXT_MAX + 1)
 
@@ -508,7 +507,6 @@ static const struct gf_key_spec xreadgroup_keys[] = {
 static const struct gf_command commands[] = {
     {
         .name = "XREAD", .run = xread, .arity = -4,
-        .traits = GF_BLOCKS_BY_OPTION,
         .flags = GF_READ | GF_BLOCKING | GF_MOVABLE | GF_SLICED | GF_POSTPONES,
         .find_keys = keys_find, .key_flags = GF_KEY_RO | GF_KEY_ACCESS,
         .key_specs = xread_keys, .key_specs_count = GF_COUNT(xread_keys),
@@ -518,7 +516,6 @@ static const struct gf_command commands[] = {
     },
     {
         .name = "XREADGROUP", .run = xreadgroup, .arity = -7,
-        .traits = GF_BLOCKS_BY_OPTION,
         .flags = GF_WRITE | GF_LOOKS_UP | GF_BLOCKING | GF_MOVABLE | GF_SLICED | GF_POSTPONES,
         .find_keys = keys_find, .key_flags = GF_KEY_RO | GF_KEY_ACCESS,
         .key_specs = xreadgroup_keys, .key_specs_count = GF_COUNT(xreadgroup_keys),

@@ -13,30 +13,11 @@ static bool is_forbidden(const struct gf_command *command)
            !(command->traits & GF_SCRIPT_OK);
 }
 
-/* XREAD and XREADGROUP are the exception: their option BLOCK is refused. */
-static bool has_block_option(const struct gf_admission *a)
-{
-    if (!(a->command->traits & GF_BLOCKS_BY_OPTION))
-        return false;
-    for (uint32_t i = 1; i + 1 < a->words_count; i++) {
-        if (gf_bytes_is(a->words[i], "GROUP"))
-            i += 2;
-        else if (gf_bytes_is(a->words[i], "COUNT"))
-            i++;
-        else if (!gf_bytes_is(a->words[i], "NOACK"))
-            return gf_bytes_is(a->words[i], "BLOCK");
-    }
-    return false;
-}
-
 enum gf_admission_verdict gf_script_mode_check_allowed(struct gf_admission *a)
 {
-    if (is_forbidden(a->command))
-        gf_reply_error(a->reply, GF_MSG_SCRIPT_FORBIDDEN);
-    else if (has_block_option(a))
-        gf_reply_error_format(a->reply, GF_MSG_SCRIPT_BLOCK, a->words[0], GF_BYTES(""));
-    else
+    if (!is_forbidden(a->command))
         return GF_ADMIT_GO;
+    gf_reply_error(a->reply, GF_MSG_SCRIPT_FORBIDDEN);
     return GF_ADMIT_REFUSE;
 }
 

@@ -3,7 +3,7 @@
 
 #include "shards/requests/admission.h"
 
-/* The command is not for scripts, or not with the option BLOCK. */
+/* The command is not for scripts. */
 enum gf_admission_verdict gf_script_mode_check_allowed(struct gf_admission *a);
 
 /* A write of a script that only reads; a first write for which memory or the disk has no room. */

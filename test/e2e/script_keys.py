@@ -365,12 +365,12 @@ class Slots(Case):
 
 
 class Calls(Case):
-    def test_the_option_block_is_refused(self):
+    def test_the_option_block_does_not_block(self):
         script = ("EVAL", "return redis.pcall(unpack(ARGV))", 0)
         self.client.call("XGROUP", "CREATE", "block", "block", 0, "MKSTREAM")
         for words, last in (("xread",), 0), (("XREADGROUP", "GROUP", "block", "block"), ">"):
-            self.check_error(f"ERR {words[0]} command is not allowed with BLOCK option",
-                             *script, *words, "COUNT", 1, "BLOCK", 0, "STREAMS", "block", last)
+            self.assertIsNone(plain(self.client.call(*script, *words, "COUNT", 1, "BLOCK", 0,
+                                                     "STREAMS", "block", last)))
             self.assertIsNone(plain(self.client.call(*script, *words, "STREAMS", "block", last)))
 
     def test_each_error_is_counted_once(self):
