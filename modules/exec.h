@@ -38,6 +38,7 @@ struct gf_wait {
     bool over;           /* in: the time is over, answer what there is to say then           */
     bool waits;          /* out: it waits, and has answered nothing                          */
     bool again;          /* in: it has waited before                                         */
+    uint32_t retry_ms;   /* out: run it again after this time, even without a change; or 0   */
     uint64_t timeout_ms; /* out: since it was first run; 0 = for ever                        */
     /* out: words for the runs to come, when they are others than now (XREAD's $ becomes an id);
      * NULL = the same. One block of gf_alloc(GF_MEMORY_OTHER), texts that the command made in it;

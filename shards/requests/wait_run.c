@@ -244,7 +244,8 @@ static void all_wait(struct gf_worker *worker, struct gf_request *request,
     }
     if (!waiter->has_waited && !waiter->pops)
         waiter->timeout_ms = wait->timeout_ms;
-    if (!waiter->has_waited)
+    atomic_store(&waiter->retry_ms, wait->retry_ms);
+    if (!waiter->has_waited || wait->retry_ms > 0)
         request->wait_step = GF_WAIT_BLOCKED;
     waiter->has_waited = true;
     (void)ticket_give_back(request);

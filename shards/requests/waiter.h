@@ -108,9 +108,11 @@ struct gf_waiter {
     uint64_t timeout_ms; /* 0: for ever                                             */
     bool has_waited;     /* a run on all keys has found nothing                     */
     bool hung_up;
+    _Atomic uint32_t retry_ms; /* gf_wait.retry_ms of the last run; its home reads it */
 
     /* Of its home. */
     struct gf_timer timer;
+    struct gf_timer retry_timer;
     enum gf_wait_end end;
     bool blocked;
     bool finished;

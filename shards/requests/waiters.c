@@ -18,6 +18,7 @@
 
 #define NS_PER_MS 1000000u
 #define HURRY_EVERY_NS (5 * NS_PER_MS) /* while a pop is overdue and has not seen all its keys */
+#define PAUSED_RETRY_NS (50 * NS_PER_MS)
 
 /* ---- the end ------------------------------------------------------------------------------- */
 
@@ -37,6 +38,7 @@ void gf_waiter_answered(struct gf_waiter *waiter)
     waiter->finished = true;
     waiter->home->stats.timed_waits -= waiter->blocked && waiter->timeout_ms > 0;
     gf_timer_stop(waiter->home->core, &waiter->timer);
+    gf_timer_stop(waiter->home->core, &waiter->retry_timer);
     if (conn)
         conn_unblock(conn);
     if (conn && waiter->hung_up)
@@ -181,6 +183,29 @@ static void timer_start(struct gf_waiter *waiter)
         gf_timer_start(core, &waiter->timer, timeout_ns > passed_ns ? timeout_ns - passed_ns : 0);
 }
 
+static void retry_fired(struct gf_timer *timer)
+{
+    struct gf_waiter *waiter = gf_container(timer, struct gf_waiter, retry_timer);
+    struct gf_worker *worker = waiter->home;
+
+    if (worker->attention & GF_ATTENTION_PAUSE) { /* the data must not change */
+        gf_timer_start(worker->core, timer, PAUSED_RETRY_NS);
+        return;
+    }
+    atomic_fetch_or(&waiter->ticket, GF_TICKET_LATE);
+    gf_waiter_want_all(worker, waiter, 0);
+    gf_waiters_after(worker);
+}
+
+static void retry_start(struct gf_waiter *waiter)
+{
+    uint64_t retry_ms = atomic_load(&waiter->retry_ms);
+
+    waiter->retry_timer.fired = retry_fired;
+    if (retry_ms > 0)
+        gf_timer_start(waiter->home->core, &waiter->retry_timer, retry_ms * NS_PER_MS);
+}
+
 void gf_waiters_let_pass(struct gf_conn *conn)
 {
     struct gf_request *first;
@@ -199,6 +224,8 @@ void gf_waiter_blocked(struct gf_waiter *waiter)
 {
     struct gf_conn *conn = waiter->finished ? NULL : waiter->request->conn;
 
+    if (conn)
+        retry_start(waiter);
     if (!conn || waiter->blocked || (atomic_load(&waiter->ticket) & GF_TICKET_CLOSED))
         return;
     GF_ASSERT(conn->waiter == waiter);

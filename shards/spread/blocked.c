@@ -48,6 +48,7 @@ struct gf_blocked {
     uint64_t since_ns;
     uint64_t since_us; /* the same by the wall clock */
     uint64_t end_ns;   /* of its timeout; 0: not known yet */
+    uint64_t retry_ns; /* the longest sleep; 0: any */
     struct gf_timer timer;
     struct gf_circuit *circuit; /* while it is AWAY */
     struct gf_request *plug;    /* keeps pushes behind an attempt; or NULL */
@@ -223,6 +224,7 @@ static void wait_note(struct gf_blocked *blocked, const struct gf_wait *wait)
     bool has_end = wait->timeout_ms > 0 && wait->timeout_ms < GF_TIMER_MAX_MS;
 
     blocked->end_ns = has_end ? blocked->since_ns + wait->timeout_ms * NS_PER_MS : UINT64_MAX;
+    blocked->retry_ns = (uint64_t)wait->retry_ms * NS_PER_MS;
     if (wait->words)
         words_replace(blocked, wait->words, wait->words_count);
 }
@@ -309,10 +311,22 @@ static void turns_pass(struct gf_blocked *blocked)
     }
 }
 
+static void sleep_timer_start(struct gf_blocked *blocked)
+{
+    struct gf_core *core = blocked->conn->worker->core;
+    uint64_t left_ns = blocked->end_ns - core->now_ns;
+
+    if (blocked->is_woken)
+        gf_timer_start(core, &blocked->timer, 0);
+    else if (blocked->retry_ns > 0 && blocked->retry_ns < left_ns)
+        gf_timer_start(core, &blocked->timer, blocked->retry_ns);
+    else if (blocked->end_ns != UINT64_MAX)
+        gf_timer_start(core, &blocked->timer, left_ns);
+}
+
 static void attempt_ended(void *owner)
 {
     struct gf_blocked *blocked = owner;
-    struct gf_core *core = blocked->conn->worker->core;
 
     if (gf_chain_empty(&blocked->reply) && is_forsaken(blocked))
         gf_conn_close(blocked->conn, true);
@@ -330,9 +344,7 @@ static void attempt_ended(void *owner)
         blocked->state = SLEEPING;
         if (!blocked->is_woken)
             turns_pass(blocked);
-        if (blocked->is_woken || blocked->end_ns != UINT64_MAX)
-            gf_timer_start(core, &blocked->timer,
-                           blocked->is_woken ? 0 : blocked->end_ns - core->now_ns);
+        sleep_timer_start(blocked);
         wait_begin(blocked);
     }
 }
@@ -475,12 +487,22 @@ static void go_on(struct gf_blocked *blocked)
         scouts_send(blocked);
 }
 
+static void retry(struct gf_blocked *blocked)
+{
+    if (blocked->conn->worker->attention & GF_ATTENTION_PAUSE) /* the data must not change */
+        sleep_timer_start(blocked);
+    else
+        attempt_start(blocked);
+}
+
 static void timer_fired(struct gf_timer *timer)
 {
     struct gf_blocked *blocked = gf_container(timer, struct gf_blocked, timer);
 
     if (blocked->state == SLEEPING && blocked->is_woken)
         attempt_start(blocked);
+    else if (blocked->state == SLEEPING && !is_over(blocked))
+        retry(blocked);
     else
         go_on(blocked);
 }
