@@ -66,18 +66,25 @@ gf_library(modules
   streams/stream.c
   streams/stream_block.c
   streams/stream_group.c
+  streams/stream_idle.c
+  streams/stream_idmp.c
   streams/stream_pieces.c
   streams/stream_rdb.c
+  streams/stream_refs.c
   streams/stream_save.c
   streams/stream_value.c
   streams/streams.c
   streams/streams_args.c
   streams/streams_claim.c
+  streams/streams_delete.c
   streams/streams_groups.c
+  streams/streams_idmp.c
   streams/streams_info.c
+  streams/streams_nack.c
   streams/streams_pending.c
   streams/streams_range.c
   streams/streams_read.c
+  streams/streams_version.c
   streams/streams_write.c
 
   zsets/order.c

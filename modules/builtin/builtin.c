@@ -18,6 +18,7 @@
     X(zsets) X(zset_range) X(zset_rank) X(zset_pop) X(zset_combine) X(zset_random)          \
     X(streams) X(streams_write) X(streams_range) X(streams_read) X(streams_pending)         \
         X(streams_claim) X(streams_group) X(streams_info)                                   \
+        X(streams_delete) X(streams_nack) X(streams_idmp)                                   \
     X(geo) X(geo_query)                                                                     \
     X(hyperloglog) X(hll_selftest)                                                          \
     X(generic) X(rename) X(expire) X(scan) X(sort) X(dump) X(object) X(memory) X(database)  \

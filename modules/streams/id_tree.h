@@ -84,6 +84,10 @@ void gf_id_tree_init(struct gf_id_tree *tree, uint32_t record_size);
 /* gf_id_tree_clear - frees all nodes; the tree is empty then. */
 void gf_id_tree_clear(struct gf_id_tree *tree);
 
+/* gf_id_tree_clear_slice - the same, but each record takes one from *budget. False when that is
+ * used up first. */
+bool gf_id_tree_clear_slice(struct gf_id_tree *tree, uint64_t *budget);
+
 /* gf_id_tree_find - the record with this id, or NULL. */
 void *gf_id_tree_find(const struct gf_id_tree *tree, struct gf_id id);
 

@@ -138,3 +138,19 @@ bool gf_id_tree_remove(struct gf_id_tree *tree, struct gf_id id)
         path_merge(tree, &path);
     return true;
 }
+
+bool gf_id_tree_clear_slice(struct gf_id_tree *tree, uint64_t *budget)
+{
+    if (*budget >= tree->count) {
+        *budget -= tree->count;
+        gf_id_tree_clear(tree);
+        return true;
+    }
+    for (; *budget > 0; (*budget)--) {
+        struct gf_id id;
+
+        memcpy(&id, gf_id_tree_last(tree), sizeof(id));
+        (void)gf_id_tree_remove(tree, id);
+    }
+    return false;
+}

@@ -7,7 +7,9 @@
 #include "core/assert.h"
 #include "modules/exec.h"
 #include "modules/streams/stream_group.h"
+#include "modules/streams/stream_idmp.h"
 #include "modules/streams/stream_pieces.h"
+#include "modules/streams/stream_refs.h"
 
 #define TRIM_BLOCK_STEPS 8u  /* of gf_pace_step: a block goes */
 #define TRIM_STEP_ENTRIES 4u /* entries that make one, where it is not known how large blocks are */
@@ -25,6 +27,8 @@ bool gf_stream_free_slice(struct gf_stream *stream, uint64_t budget)
 {
     struct gf_stream_slot *slot;
 
+    if (!gf_stream_idmp_free_slice(stream, &budget))
+        return false;
     while (stream->groups_count > 0) {
         struct gf_stream_group *group = stream->groups[stream->groups_count - 1];
 
@@ -147,6 +151,15 @@ bool gf_stream_remove(struct gf_stream *stream, struct gf_id id)
     return true;
 }
 
+bool gf_stream_delete(struct gf_stream *stream, struct gf_id id)
+{
+    if (!gf_stream_remove(stream, id))
+        return false;
+    if (gf_id_compare(id, stream->max_deleted) > 0)
+        stream->max_deleted = id;
+    return true;
+}
+
 /* trim_keeps - an entry stays when the stream is this long and it has this id. */
 static bool trim_keeps(const struct gf_stream_trim *trim, uint64_t length, struct gf_id id)
 {
@@ -155,13 +168,74 @@ static bool trim_keeps(const struct gf_stream_trim *trim, uint64_t length, struc
     return gf_id_compare(id, trim->minid) >= 0;
 }
 
-/* trim_takes_block - all of the first block goes. */
+/* trim_takes_block - all of the block may go. */
 static bool trim_takes_block(const struct gf_stream *stream, const struct gf_stream_trim *trim,
                              const struct gf_stream_block *block)
 {
     if (trim->kind == GF_STREAM_TRIM_MAXLEN)
         return stream->length - block->live >= trim->maxlen;
     return gf_id_compare(block->last, trim->minid) < 0;
+}
+
+static bool trim_asks_groups(const struct gf_stream_trim *trim)
+{
+    return trim->refs == GF_STREAM_DELREF || trim->refs == GF_STREAM_ACKED;
+}
+
+/* Trims one block entry by entry, which may free it. Returns false if no later entry can go. */
+static bool trim_entries(struct gf_stream *stream, const struct gf_stream_trim *trim,
+                         const struct gf_stream_slot *slot, struct gf_pace *pace)
+{
+    struct gf_id last = slot->block->last;
+    struct gf_stream_entry entry;
+    struct gf_stream_walk walk;
+
+    gf_stream_walk_start(&walk, stream, slot->first, last);
+    while (gf_stream_walk_next(&walk, &entry)) {
+        if (trim_keeps(trim, stream->length, entry.id))
+            return false;
+        if (gf_stream_refs_settle(stream, entry.id, trim->refs)) {
+            (void)gf_stream_remove(stream, entry.id);
+            gf_stream_walk_start(&walk, stream, entry.id, last);
+        } else if (gf_stream_is_unread(stream, entry.id)) {
+            return false;
+        }
+        gf_pace_step(pace, 1 + stream->groups_count);
+    }
+    return true;
+}
+
+/* As in Redis, it ends with the first block that may not go as a whole. */
+static uint64_t trim_with_groups(struct gf_stream *stream, const struct gf_stream_trim *trim,
+                                 struct gf_pace *pace)
+{
+    const struct gf_stream_slot *slot = gf_id_tree_first(&stream->blocks);
+    uint64_t length = stream->length;
+
+    while (slot &&
+           (trim->limit == 0 || length - stream->length + slot->block->live <= trim->limit)) {
+        bool is_whole = trim_takes_block(stream, trim, slot->block);
+        struct gf_id id = slot->block->last;
+
+        if (!trim_entries(stream, trim, slot, pace) || !is_whole || !gf_id_next(&id))
+            break;
+        slot = gf_id_cursor_at(&stream->blocks, gf_id_tree_seek(&stream->blocks, id));
+    }
+    return length - stream->length;
+}
+
+/* Each group is asked about each entry that goes, and with ACKED about those that are pending. */
+static uint64_t trim_with_groups_steps(const struct gf_stream *stream,
+                                       const struct gf_stream_trim *trim, uint64_t max)
+{
+    uint64_t count = stream->length > trim->maxlen ? stream->length - trim->maxlen : 0;
+
+    if (trim->kind == GF_STREAM_TRIM_MINID)
+        return gf_stream_count(stream, GF_ID_MIN, trim->minid, max) * (1 + stream->groups_count);
+    for (uint32_t i = 0; count > 0 && trim->refs == GF_STREAM_ACKED && i < stream->groups_count;
+         i++)
+        count += stream->groups[i]->pending.count;
+    return count * (1 + stream->groups_count);
 }
 
 uint64_t gf_stream_trim(struct gf_stream *stream, const struct gf_stream_trim *trim,
@@ -171,6 +245,8 @@ uint64_t gf_stream_trim(struct gf_stream *stream, const struct gf_stream_trim *t
     struct gf_stream_slot *slot;
 
     GF_ASSERT(trim->kind != GF_STREAM_TRIM_NONE);
+    if (trim_asks_groups(trim))
+        return trim_with_groups(stream, trim, pace);
     while ((slot = gf_id_tree_first(&stream->blocks)) != NULL) {
         uint64_t live = slot->block->live;
 
@@ -208,6 +284,8 @@ uint64_t gf_stream_trim_steps(const struct gf_stream *stream, const struct gf_st
     const struct gf_stream_slot *slot;
     uint64_t steps = 0;
 
+    if (trim_asks_groups(trim))
+        return trim_with_groups_steps(stream, trim, max);
     if (trim->kind == GF_STREAM_TRIM_MAXLEN)
         return stream->length > trim->maxlen
                    ? TRIM_BLOCK_STEPS + (stream->length - trim->maxlen) / TRIM_STEP_ENTRIES
@@ -364,7 +442,7 @@ void gf_stream_walk_end(struct gf_stream_walk *walk)
 
 uint64_t gf_stream_weight(const struct gf_stream *stream)
 {
-    uint64_t weight = stream->blocks.count;
+    uint64_t weight = stream->blocks.count + gf_stream_idmp_of(stream)->by_age.count;
 
     for (uint32_t i = 0; i < stream->groups_count; i++)
         weight += gf_stream_group_weight(stream->groups[i]);
@@ -395,7 +473,7 @@ size_t gf_stream_memory(const struct gf_stream *stream, uint64_t samples, struct
     uint64_t size = gf_alloc_size(stream) + gf_id_tree_memory(&stream->blocks) +
                     blocks_memory(stream, samples, pace);
 
-    size += gf_alloc_size(stream->groups);
+    size += gf_alloc_size(stream->groups) + gf_stream_idmp_memory(stream);
     for (uint32_t i = 0; i < stream->groups_count; i++)
         size += gf_stream_group_memory(stream->groups[i]);
     return size;

@@ -17,6 +17,7 @@
 struct gf_limits;
 struct gf_pace;
 struct gf_stream_group;
+struct gf_stream_idmp;
 struct gf_tap;
 
 /* Where a block is: the tree's record. */
@@ -37,6 +38,7 @@ struct gf_stream {
     struct gf_id last_id;            /* of the last entry added, or as XSETID says */
     struct gf_id max_deleted;        /* the highest id that was removed by XDEL */
     struct gf_stream_group **groups; /* owned; by name */
+    struct gf_stream_idmp *idmp;     /* owned; NULL until it is needed (stream_idmp.h) */
     struct gf_tap *tap;              /* is told of changes (stream_pieces.h); or NULL */
     uint32_t groups_count;
 };
@@ -57,6 +59,9 @@ bool gf_stream_append(struct gf_stream *stream, struct gf_id id,
 /* gf_stream_remove - the entry with this id is gone; false when there is none. */
 bool gf_stream_remove(struct gf_stream *stream, struct gf_id id);
 
+/* gf_stream_delete - the same, and max_deleted remembers it. */
+bool gf_stream_delete(struct gf_stream *stream, struct gf_id id);
+
 /* gf_stream_slot_drop - the block is freed and forgotten; the caller corrects `length`. */
 void gf_stream_slot_drop(struct gf_stream *stream, struct gf_stream_slot *slot);
 
@@ -66,9 +71,18 @@ enum gf_stream_trim_kind {
     GF_STREAM_TRIM_MINID,
 };
 
+/* What a deletion does about the groups that still need an entry. */
+enum gf_stream_refs {
+    GF_STREAM_REFS_DEFAULT, /* not given: as KEEPREF */
+    GF_STREAM_KEEPREF,      /* the entry goes, and its id stays pending */
+    GF_STREAM_DELREF,       /* the entry goes, and is pending no longer */
+    GF_STREAM_ACKED,        /* the entry stays until all groups have read and acknowledged it */
+};
+
 /* What is to go from the front. */
 struct gf_stream_trim {
     enum gf_stream_trim_kind kind;
+    enum gf_stream_refs refs;
     bool approximate;   /* whole blocks only */
     uint64_t limit;     /* entries that go at most; 0 = no limit */
     uint64_t maxlen;    /* entries to keep */

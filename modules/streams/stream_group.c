@@ -7,6 +7,7 @@
 #include "core/assert.h"
 #include "modules/exec.h"
 #include "modules/streams/stream.h"
+#include "modules/streams/stream_idle.h"
 #include "modules/streams/stream_pieces.h"
 
 /* Both kinds of lists are arrays of pointers, ordered by name. */
@@ -92,6 +93,9 @@ struct gf_stream_group *gf_stream_group_add(struct gf_stream *stream, struct gf_
                                       .tap = stream->tap,
                                       .name_size = (uint32_t)name.size};
     gf_id_tree_init(&group->pending, sizeof(struct gf_stream_pending));
+    group->nobody = gf_alloc_zero(GF_MEMORY_DATA, sizeof(*group->nobody));
+    gf_id_tree_init(&group->nobody->pending, sizeof(struct gf_id));
+    gf_stream_idle_init(group);
     memcpy(group->name, name.data, name.size);
     stream->groups = (struct gf_stream_group **)list_insert((void **)stream->groups,
                                                             stream->groups_count, index, group);
@@ -105,36 +109,22 @@ static void consumer_free(struct gf_stream_consumer *consumer)
     gf_free(GF_MEMORY_DATA, consumer);
 }
 
-/* tree_free_slice - false when the budget is used up before the tree is empty. */
-static bool tree_free_slice(struct gf_id_tree *tree, uint64_t *budget)
-{
-    if (*budget >= tree->count) {
-        *budget -= tree->count;
-        gf_id_tree_clear(tree);
-        return true;
-    }
-    for (; *budget > 0; (*budget)--) {
-        struct gf_id id;
-
-        memcpy(&id, gf_id_tree_last(tree), sizeof(id));
-        (void)gf_id_tree_remove(tree, id);
-    }
-    return false;
-}
-
 bool gf_stream_group_free_slice(struct gf_stream_group *group, uint64_t *budget)
 {
-    if (!tree_free_slice(&group->pending, budget))
+    if (!gf_id_tree_clear_slice(&group->pending, budget) ||
+        !gf_id_tree_clear_slice(&group->nobody->pending, budget) ||
+        !gf_stream_idle_free_slice(group, budget))
         return false;
     while (group->consumers_count > 0) {
         struct gf_stream_consumer *consumer = group->consumers[group->consumers_count - 1];
 
-        if (*budget == 0 || !tree_free_slice(&consumer->pending, budget))
+        if (*budget == 0 || !gf_id_tree_clear_slice(&consumer->pending, budget))
             return false;
         *budget -= *budget > 0;
         consumer_free(consumer);
         group->consumers_count--;
     }
+    consumer_free(group->nobody);
     gf_free(GF_MEMORY_DATA, group->consumers);
     gf_free(GF_MEMORY_DATA, group);
     return true;
@@ -199,6 +189,7 @@ void gf_stream_consumer_remove(struct gf_stream_group *group, struct gf_stream_c
     while ((last = gf_id_tree_last(&consumer->pending)) != NULL) {
         struct gf_id id = *last;
 
+        gf_stream_idle_remove(group, gf_stream_pending_find(group, id));
         (void)gf_id_tree_remove(&group->pending, id);
         (void)gf_id_tree_remove(&consumer->pending, id);
         gf_pace_step(pace, 2);
@@ -210,26 +201,32 @@ void gf_stream_consumer_remove(struct gf_stream_group *group, struct gf_stream_c
 
 /* What is pending. */
 
-struct gf_stream_pending *gf_stream_pending_add(struct gf_stream_group *group, struct gf_id id,
-                                                struct gf_stream_consumer *consumer)
+void gf_stream_pending_put(struct gf_stream_group *group, struct gf_stream_pending record)
 {
-    struct gf_stream_pending *pending = gf_id_tree_add(&group->pending, id);
+    struct gf_stream_pending *pending = gf_stream_pending_find(group, record.id);
 
-    pending->consumer = consumer;
-    (void)gf_id_tree_add(&consumer->pending, id);
-    return pending;
+    if (pending)
+        gf_stream_idle_remove(group, pending);
+    else
+        pending = gf_id_tree_add(&group->pending, record.id);
+    if (pending->consumer != record.consumer) {
+        if (pending->consumer)
+            (void)gf_id_tree_remove(&pending->consumer->pending, record.id);
+        (void)gf_id_tree_add(&record.consumer->pending, record.id);
+    }
+    *pending = record;
+    if (gf_stream_pending_is_released(group, pending) && record.release_rank > group->releases)
+        group->releases = record.release_rank;
+    gf_stream_idle_add(group, pending);
+    gf_stream_tell_delivered(group, pending);
 }
 
-void gf_stream_pending_give(struct gf_stream_pending *pending, struct gf_stream_consumer *consumer)
+void gf_stream_pending_release(struct gf_stream_group *group, struct gf_id id, uint64_t deliveries)
 {
-    bool removed;
-
-    if (pending->consumer == consumer)
-        return;
-    removed = gf_id_tree_remove(&pending->consumer->pending, pending->id);
-    GF_ASSERT(removed);
-    (void)gf_id_tree_add(&consumer->pending, pending->id);
-    pending->consumer = consumer;
+    gf_stream_pending_put(group, (struct gf_stream_pending){.id = id,
+                                                            .release_rank = group->releases + 1,
+                                                            .deliveries = deliveries,
+                                                            .consumer = group->nobody});
 }
 
 bool gf_stream_pending_remove(struct gf_stream_group *group, struct gf_id id)
@@ -241,6 +238,7 @@ bool gf_stream_pending_remove(struct gf_stream_group *group, struct gf_id id)
         return false;
     removed = gf_id_tree_remove(&pending->consumer->pending, id);
     GF_ASSERT(removed);
+    gf_stream_idle_remove(group, pending);
     gf_stream_tell_acknowledged(group, id);
     return gf_id_tree_remove(&group->pending, id);
 }
@@ -257,6 +255,8 @@ size_t gf_stream_group_memory(const struct gf_stream_group *group)
     size_t size =
         gf_alloc_size(group) + gf_id_tree_memory(&group->pending) + gf_alloc_size(group->consumers);
 
+    size += gf_alloc_size(group->nobody) + gf_id_tree_memory(&group->nobody->pending) +
+            gf_stream_idle_memory(group);
     for (uint32_t i = 0; i < group->consumers_count; i++)
         size +=
             gf_alloc_size(group->consumers[i]) + gf_id_tree_memory(&group->consumers[i]->pending);
@@ -280,8 +280,9 @@ static void consumer_check(const struct gf_stream_group *group, struct gf_stream
 
 void gf_stream_group_check(const struct gf_stream_group *group)
 {
-    uint64_t pending = 0;
+    uint64_t pending = group->nobody->pending.count;
 
+    consumer_check(group, group->nobody);
     gf_id_tree_check(&group->pending);
     for (uint32_t i = 0; i < group->consumers_count; i++) {
         struct gf_stream_consumer *consumer = group->consumers[i];

@@ -3,7 +3,8 @@
  *   group -> pending, by id: { id, when, how often, consumer }
  *         -> consumers, by name: { seen, active, ids that are pending for it }
  *
- * An entry is in the group's tree and, by its id alone, in that of its consumer.
+ * An entry is in the group's tree and, by its id alone, in that of its consumer. One that XNACK has
+ * released belongs to `nobody`, a consumer with an empty name that is in no list.
  */
 #pragma once
 
@@ -30,7 +31,10 @@ struct gf_stream_consumer {
 /* The tree's record of a pending entry. */
 struct gf_stream_pending {
     struct gf_id id;
-    uint64_t delivery_ms;
+    union {
+        uint64_t delivery_ms;
+        uint64_t release_rank; /* if it is released: lower ones were released earlier */
+    };
     uint64_t deliveries;
     struct gf_stream_consumer *consumer; /* borrowed from the group */
 };
@@ -42,9 +46,13 @@ struct gf_stream_group {
     int64_t entries_read;                  /* as far as known, or GF_STREAM_READ_UNKNOWN */
     struct gf_id_tree pending;             /* of struct gf_stream_pending */
     struct gf_stream_consumer **consumers; /* owned; by name */
+    struct gf_stream_consumer *nobody;     /* owned */
+    uint64_t releases;                     /* no release_rank is higher */
+    struct gf_id_tree idle;                /* see stream_idle.h */
     struct gf_tap *tap;                    /* its stream's */
     struct gf_id unsaved_id;               /* ... which has saved what is pending below this id */
     bool is_saved;                         /* ... or all of it */
+    bool idle_has_all;                     /* false: `idle` has only what is released */
     uint32_t consumers_count;
     uint32_t name_size;
     char name[];
@@ -92,12 +100,30 @@ static inline struct gf_stream_pending *gf_stream_pending_find(const struct gf_s
     return gf_id_tree_find(&group->pending, id);
 }
 
-/* gf_stream_pending_add - an entry that was not pending is, for `consumer`. Times are 0. */
-struct gf_stream_pending *gf_stream_pending_add(struct gf_stream_group *group, struct gf_id id,
-                                                struct gf_stream_consumer *consumer);
+static inline bool gf_stream_pending_is_released(const struct gf_stream_group *group,
+                                                 const struct gf_stream_pending *pending)
+{
+    return pending->consumer == group->nobody;
+}
 
-/* gf_stream_pending_give - a pending entry is `consumer`'s from now on. */
-void gf_stream_pending_give(struct gf_stream_pending *pending, struct gf_stream_consumer *consumer);
+/* gf_stream_pending_time - when it was delivered; 0 if it is released. */
+static inline uint64_t gf_stream_pending_time(const struct gf_stream_group *group,
+                                              const struct gf_stream_pending *pending)
+{
+    return gf_stream_pending_is_released(group, pending) ? 0 : pending->delivery_ms;
+}
+
+/* gf_stream_pending_next_count - its deliveries after one more. The mark of XNACK FATAL stays. */
+static inline uint64_t gf_stream_pending_next_count(const struct gf_stream_pending *pending)
+{
+    return pending->deliveries + (pending->deliveries != INT64_MAX);
+}
+
+/* gf_stream_pending_put - add a record, or replace the one with its id, which moves no record. */
+void gf_stream_pending_put(struct gf_stream_group *group, struct gf_stream_pending record);
+
+/* gf_stream_pending_release - the entry is pending for nobody, behind all that were so before. */
+void gf_stream_pending_release(struct gf_stream_group *group, struct gf_id id, uint64_t deliveries);
 
 /* gf_stream_pending_remove - the entry is not pending any more; false when it was not. */
 bool gf_stream_pending_remove(struct gf_stream_group *group, struct gf_id id);

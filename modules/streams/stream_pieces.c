@@ -15,6 +15,9 @@ enum operation {
     OP_ACKNOWLEDGE,   /* group, id */
     OP_DROP_CONSUMER, /* group, consumer */
     OP_DROP_GROUP,    /* group */
+    OP_RELEASED,      /* group, id, rank, how often */
+    OP_RECEIPT,       /* receipt */
+    OP_DROP_RECEIPT,  /* age */
 };
 
 /* The draft has the blocks that begin below this id. */
@@ -65,11 +68,20 @@ static void group_operation_save(struct gf_saver *saver, enum operation operatio
 static void pending_save(struct gf_saver *saver, const struct gf_stream_group *group,
                          const struct gf_stream_pending *pending)
 {
-    group_operation_save(saver, OP_PENDING, group);
+    bool is_released = gf_stream_pending_is_released(group, pending);
+
+    group_operation_save(saver, is_released ? OP_RELEASED : OP_PENDING, group);
     gf_stream_save_id(saver, pending->id);
-    gf_save_bytes(saver, gf_stream_consumer_name(pending->consumer));
+    if (!is_released)
+        gf_save_bytes(saver, gf_stream_consumer_name(pending->consumer));
     gf_save_u64(saver, pending->delivery_ms);
     gf_save_u64(saver, pending->deliveries);
+}
+
+static void receipt_save(struct gf_saver *saver, const struct gf_stream_receipt *receipt)
+{
+    gf_save_u64(saver, OP_RECEIPT);
+    gf_stream_save_receipt(receipt, saver);
 }
 
 /* ---- patches --------------------------------------------------------------------------------- */
@@ -180,6 +192,32 @@ void gf_stream_tell_group_going(const struct gf_stream_group *group)
         group_operation_save(saver, OP_DROP_GROUP, group);
 }
 
+/* NULL: the draft is not affected. */
+static struct gf_saver *receipt_patch(const struct gf_stream *stream, struct gf_id age, size_t size)
+{
+    if (!stream->tap || gf_id_compare(age, stream->idmp->unsaved_age) >= 0)
+        return NULL;
+    return gf_tap_patch(stream->tap, sizeof(age) + size);
+}
+
+void gf_stream_tell_receipt(const struct gf_stream *stream, const struct gf_stream_receipt *receipt)
+{
+    struct gf_saver *saver = receipt_patch(stream, gf_stream_receipt_age(receipt),
+                                           receipt->producer.size + receipt->iid.size);
+
+    if (saver)
+        receipt_save(saver, receipt);
+}
+
+void gf_stream_tell_receipt_going(const struct gf_stream *stream,
+                                  const struct gf_stream_receipt *receipt)
+{
+    struct gf_saver *saver = receipt_patch(stream, gf_stream_receipt_age(receipt), 0);
+
+    if (saver)
+        id_operation_save(saver, OP_DROP_RECEIPT, gf_stream_receipt_age(receipt));
+}
+
 /* ---- saving ---------------------------------------------------------------------------------- */
 
 static void stream_attach(void *value, struct gf_tap *tap)
@@ -187,6 +225,8 @@ static void stream_attach(void *value, struct gf_tap *tap)
     struct gf_stream *stream = value;
 
     stream->tap = tap;
+    if (stream->idmp)
+        stream->idmp->unsaved_age = GF_ID_MIN;
     for (uint32_t i = 0; i < stream->groups_count; i++) {
         stream->groups[i]->tap = tap;
         stream->groups[i]->unsaved_id = GF_ID_MIN;
@@ -248,6 +288,21 @@ static bool group_save(struct gf_stream_group *group, struct gf_saver *saver, si
     return true;
 }
 
+/* Returns whether the draft has all receipts. No piece follows then. */
+static bool receipts_save(struct gf_stream_idmp *idmp, struct gf_saver *saver, size_t end)
+{
+    struct gf_id_cursor cursor = gf_id_tree_seek(&idmp->by_age, idmp->unsaved_age);
+    const struct gf_stream_receipt *receipt;
+
+    while ((receipt = gf_stream_receipt_next(&idmp->by_age, &cursor)) != NULL) {
+        idmp->unsaved_age = gf_stream_receipt_age(receipt);
+        if (gf_chain_size(saver->chain) >= end)
+            return false;
+        receipt_save(saver, receipt);
+    }
+    return true;
+}
+
 static void ends_save(const struct gf_stream *stream, struct gf_saver *saver)
 {
     const struct gf_stream_slot *first = gf_id_tree_first(&stream->blocks);
@@ -273,6 +328,8 @@ static bool stream_save_piece(const struct gf_value *value, struct gf_tap *tap,
     (void)tap; /* the stream's */
     for (uint32_t i = 0; is_last && i < stream->groups_count; i++)
         is_last = stream->groups[i]->is_saved || group_save(stream->groups[i], saver, end);
+    if (is_last && stream->idmp)
+        is_last = receipts_save(stream->idmp, saver, end);
     id_operation_save(saver, OP_DROP_BELOW, first ? first->first : GF_ID_MAX);
     if (is_last)
         ends_save(stream, saver);
@@ -283,6 +340,8 @@ static bool stream_save_piece(const struct gf_value *value, struct gf_tap *tap,
     gf_save_u64(saver, stream->groups_count);
     for (uint32_t i = 0; i < stream->groups_count; i++)
         gf_stream_save_group_head(stream->groups[i], saver);
+    if (stream->idmp)
+        gf_stream_save_idmp_head(stream, saver);
     return true;
 }
 
@@ -343,20 +402,16 @@ static struct gf_stream_consumer *consumer_load(struct gf_stream_group *group,
     return consumer ? consumer : gf_stream_consumer_add(group, name, 0);
 }
 
-static bool pending_load(struct gf_stream_group *group, struct gf_loader *loader)
+static bool pending_load(struct gf_stream_group *group, bool is_released, struct gf_loader *loader)
 {
-    struct gf_id id = gf_stream_load_id(loader);
-    struct gf_stream_consumer *consumer = consumer_load(group, loader);
-    struct gf_stream_pending *pending = gf_stream_pending_find(group, id);
+    struct gf_stream_pending pending = {.id = gf_stream_load_id(loader)};
 
-    if (!consumer)
+    pending.consumer = is_released ? group->nobody : consumer_load(group, loader);
+    if (!pending.consumer)
         return false;
-    if (pending)
-        gf_stream_pending_give(pending, consumer);
-    else
-        pending = gf_stream_pending_add(group, id, consumer);
-    pending->delivery_ms = gf_load_u64(loader);
-    pending->deliveries = gf_load_u64(loader);
+    pending.delivery_ms = gf_load_u64(loader);
+    pending.deliveries = gf_load_u64(loader);
+    gf_stream_pending_put(group, pending);
     return true;
 }
 
@@ -370,7 +425,8 @@ static bool group_operation_load(struct gf_stream *stream, uint64_t operation,
         return false;
     switch (operation) {
     case OP_PENDING:
-        return pending_load(group, loader);
+    case OP_RELEASED:
+        return pending_load(group, operation == OP_RELEASED, loader);
     case OP_ACKNOWLEDGE:
         (void)gf_stream_pending_remove(group, gf_stream_load_id(loader));
         return true;
@@ -399,6 +455,11 @@ static bool operation_load(struct gf_value *draft, uint64_t operation, struct gf
     case OP_DROP_BELOW:
     case OP_DROP_FROM:
         blocks_drop(stream, operation == OP_DROP_BELOW, loader);
+        return true;
+    case OP_RECEIPT:
+        return gf_stream_load_receipt(stream, loader);
+    case OP_DROP_RECEIPT:
+        gf_stream_receipt_remove(stream, gf_stream_load_id(loader));
         return true;
     case OP_REMOVE:
         (void)gf_stream_remove(stream, gf_stream_load_id(loader));
@@ -448,7 +509,8 @@ static bool stream_finish(struct gf_loader *loader, struct gf_value *draft)
         if (!group_head_load(stream, loader))
             return false;
     }
-    return gf_stream_head_fits(stream);
+    return gf_stream_head_fits(stream) &&
+           (gf_loader_left(loader) == 0 || gf_stream_load_idmp_head(stream, loader));
 }
 
 const struct gf_piece_type gf_stream_pieces = {

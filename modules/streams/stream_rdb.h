@@ -6,6 +6,13 @@
  * before it is written, and those times follow behind the value, where Redis and Valkey read no
  * further: GF_RDB_AUX, then 8 bytes per consumer. They are left out when all equal the times at
  * which the consumers were last seen, which is what every reader assumes without them.
+ *
+ * A stream with released entries or IDMP always has those times, and an annex behind them. In the
+ * value itself, released entries belong to a consumer with an empty name.
+ *
+ *   for each group   whether that consumer is only a stand-in; count of released entries, their ids
+ *   producers        as in GF_RDB_STREAM_4
+ *   GF_STREAM_ANNEX_END
  */
 #pragma once
 
@@ -13,6 +20,8 @@
 
 #include "modules/streams/stream.h"
 #include "protocol/rdb/reader.h"
+
+#define GF_STREAM_ANNEX_END "gofish:2"
 
 /* gf_stream_rdb_write - append the RDB type and the value. pace may be NULL.
  *

@@ -5,6 +5,10 @@
  *   count of groups, each   name  last_id  entries_read
  *                           count of consumers, each   name  seen  active
  *                           count of pending, each     id  when  how often  consumer's number
+ *   only if IDMP was used:  duration  maxsize  added  duplicates
+ *                           count of receipts, each    producer  iid  entry  serial
+ *
+ * A released entry has its rank for `when`, and the number behind the last consumer's.
  *
  * Blocks are saved with what tells where they end: a replica that loads them trims as its leader.
  */
@@ -18,12 +22,14 @@
 #include "modules/exec.h"
 #include "modules/keyspace/piece_type.h"
 #include "modules/streams/stream_group.h"
+#include "modules/streams/stream_idmp.h"
 
 #define WEIGHT_MAX (UINT32_MAX / 4)
 #define BLOCK_SIZE_MIN 13u /* bytes of a saved block, at least */
 #define GROUP_SIZE_MIN 6u
 #define CONSUMER_SIZE_MIN 3u
 #define PENDING_SIZE_MIN 5u
+#define RECEIPT_SIZE_MIN 7u
 
 /* Saving. */
 
@@ -70,6 +76,8 @@ static uint32_t consumer_index(const struct gf_stream_group *group,
     uint32_t high = group->consumers_count;
     struct gf_bytes name = gf_stream_consumer_name(consumer);
 
+    if (consumer == group->nobody)
+        return group->consumers_count;
     while (high - low > 1) {
         uint32_t middle = (low + high) / 2;
 
@@ -80,6 +88,11 @@ static uint32_t consumer_index(const struct gf_stream_group *group,
     }
     GF_ASSERT(group->consumers[low] == consumer);
     return low;
+}
+
+static struct gf_stream_consumer *consumer_at(const struct gf_stream_group *group, uint64_t index)
+{
+    return index < group->consumers_count ? group->consumers[index] : group->nobody;
 }
 
 void gf_stream_save_group_head(const struct gf_stream_group *group, struct gf_saver *saver)
@@ -118,6 +131,33 @@ void gf_stream_save_head(const struct gf_stream *stream, struct gf_saver *saver)
     gf_stream_save_id(saver, stream->max_deleted);
 }
 
+void gf_stream_save_idmp_head(const struct gf_stream *stream, struct gf_saver *saver)
+{
+    gf_save_u64(saver, stream->idmp->head.duration_s);
+    gf_save_u64(saver, stream->idmp->head.maxsize);
+    gf_save_u64(saver, stream->idmp->head.added);
+    gf_save_u64(saver, stream->idmp->head.duplicates);
+}
+
+void gf_stream_save_receipt(const struct gf_stream_receipt *receipt, struct gf_saver *saver)
+{
+    gf_save_bytes(saver, receipt->producer);
+    gf_save_bytes(saver, receipt->iid);
+    gf_stream_save_id(saver, receipt->entry);
+    gf_save_u64(saver, receipt->serial);
+}
+
+static void save_idmp(const struct gf_stream *stream, struct gf_saver *saver)
+{
+    const struct gf_id_tree *receipts = &stream->idmp->by_age;
+    struct gf_id_cursor cursor = {.leaf = receipts->first};
+
+    gf_stream_save_idmp_head(stream, saver);
+    gf_save_u64(saver, receipts->count);
+    while (cursor.leaf)
+        gf_stream_save_receipt(gf_stream_receipt_next(receipts, &cursor), saver);
+}
+
 void gf_stream_save(const struct gf_stream *stream, struct gf_saver *saver)
 {
     struct gf_id_cursor cursor = {.leaf = stream->blocks.first};
@@ -132,6 +172,8 @@ void gf_stream_save(const struct gf_stream *stream, struct gf_saver *saver)
     gf_save_u64(saver, stream->groups_count);
     for (uint32_t i = 0; i < stream->groups_count; i++)
         save_group(stream->groups[i], saver);
+    if (stream->idmp)
+        save_idmp(stream, saver);
 }
 
 /* Loading. */
@@ -288,14 +330,15 @@ static bool load_pending(struct gf_stream_group *group, struct gf_loader *loader
         uint64_t deliveries = gf_load_u64(loader);
         uint64_t consumer = gf_load_u64(loader);
         const struct gf_id *last = gf_id_tree_last(&group->pending);
-        struct gf_stream_pending *pending;
 
-        if (!gf_loader_ok(loader) || consumer >= group->consumers_count ||
+        if (!gf_loader_ok(loader) || consumer > group->consumers_count ||
             (last && gf_id_compare(*last, id) >= 0))
             return false;
-        pending = gf_stream_pending_add(group, id, group->consumers[consumer]);
-        pending->delivery_ms = delivery_ms;
-        pending->deliveries = deliveries;
+        gf_stream_pending_put(group,
+                              (struct gf_stream_pending){.id = id,
+                                                         .delivery_ms = delivery_ms,
+                                                         .deliveries = deliveries,
+                                                         .consumer = consumer_at(group, consumer)});
     }
     return gf_loader_ok(loader);
 }
@@ -321,12 +364,46 @@ static bool load_groups(struct gf_stream *stream, struct gf_loader *loader)
     return gf_loader_ok(loader);
 }
 
+bool gf_stream_load_idmp_head(struct gf_stream *stream, struct gf_loader *loader)
+{
+    struct gf_stream_idmp_head head;
+
+    head.duration_s = gf_load_u64(loader);
+    head.maxsize = gf_load_u64(loader);
+    head.added = gf_load_u64(loader);
+    head.duplicates = gf_load_u64(loader);
+    return gf_stream_idmp_set_head(stream, head);
+}
+
+bool gf_stream_load_receipt(struct gf_stream *stream, struct gf_loader *loader)
+{
+    struct gf_stream_receipt receipt;
+
+    receipt.producer = gf_load_bytes(loader);
+    receipt.iid = gf_load_bytes(loader);
+    receipt.entry = gf_stream_load_id(loader);
+    receipt.serial = gf_load_u64(loader);
+    return gf_loader_ok(loader) && gf_stream_receipt_restore(stream, &receipt);
+}
+
+static bool load_idmp(struct gf_stream *stream, struct gf_loader *loader)
+{
+    if (!gf_stream_load_idmp_head(stream, loader))
+        return false;
+    for (uint64_t left = gf_load_count(loader, RECEIPT_SIZE_MIN); left > 0; left--) {
+        if (!gf_stream_load_receipt(stream, loader))
+            return false;
+    }
+    return gf_loader_ok(loader);
+}
+
 struct gf_stream *gf_stream_load(struct gf_loader *loader)
 {
     struct gf_stream *stream = gf_stream_create();
 
     gf_stream_load_head(stream, loader);
-    if (load_blocks(stream, loader) && load_groups(stream, loader))
+    if (load_blocks(stream, loader) && load_groups(stream, loader) &&
+        (gf_loader_left(loader) == 0 || load_idmp(stream, loader)))
         return stream;
     gf_stream_destroy(stream);
     return NULL;
@@ -355,12 +432,10 @@ static bool copy_group(struct gf_stream *copy, const struct gf_stream_group *gro
         consumer->active_ms = from->active_ms;
     }
     while ((pending = gf_id_cursor_at(&group->pending, cursor)) != NULL) {
-        uint32_t index = consumer_index(group, pending->consumer);
-        struct gf_stream_pending *added =
-            gf_stream_pending_add(to, pending->id, to->consumers[index]);
+        struct gf_stream_pending record = *pending;
 
-        added->delivery_ms = pending->delivery_ms;
-        added->deliveries = pending->deliveries;
+        record.consumer = consumer_at(to, consumer_index(group, pending->consumer));
+        gf_stream_pending_put(to, record);
         gf_id_cursor_next(&cursor);
         gf_pace_step(pace, 1);
     }
@@ -387,10 +462,24 @@ static bool copy_blocks(struct gf_stream *copy, const struct gf_stream *stream,
     return true;
 }
 
+static bool copy_idmp(struct gf_stream *copy, const struct gf_stream_idmp *idmp,
+                      struct gf_pace *pace)
+{
+    struct gf_id_cursor cursor = {.leaf = idmp->by_age.first};
+
+    while (cursor.leaf) {
+        if (!gf_stream_receipt_restore(copy, gf_stream_receipt_next(&idmp->by_age, &cursor)))
+            return false;
+        gf_pace_step(pace, 4);
+    }
+    return gf_stream_idmp_set_head(copy, idmp->head);
+}
+
 struct gf_stream *gf_stream_copy(const struct gf_stream *stream, struct gf_pace *pace)
 {
     struct gf_stream *copy = gf_stream_create();
-    bool copied = copy_blocks(copy, stream, pace);
+    bool copied =
+        copy_blocks(copy, stream, pace) && copy_idmp(copy, gf_stream_idmp_of(stream), pace);
 
     copy->length = stream->length;
     copy->entries_added = stream->entries_added;
@@ -441,13 +530,24 @@ static uint64_t digest_group(uint64_t digest, const struct gf_stream_group *grou
         digest = gf_hash64(&consumer->active_ms, sizeof(consumer->active_ms), digest);
     }
     while ((pending = gf_id_cursor_at(&group->pending, cursor)) != NULL) {
-        uint64_t facts[] = {pending->id.ms, pending->id.seq, pending->delivery_ms,
+        uint64_t facts[] = {pending->id.ms, pending->id.seq, gf_stream_pending_time(group, pending),
                             pending->deliveries, consumer_index(group, pending->consumer)};
 
         digest = gf_hash64(facts, sizeof(facts), digest);
         gf_id_cursor_next(&cursor);
     }
     return digest;
+}
+
+static uint64_t digest_idmp(const struct gf_stream_idmp *idmp)
+{
+    uint64_t sum = gf_hash64(&idmp->head, sizeof(idmp->head), 0);
+    struct gf_id_cursor cursor = {.leaf = idmp->by_hash.first};
+    const struct gf_stream_receipt_slot *slot;
+
+    for (; (slot = gf_id_cursor_at(&idmp->by_hash, cursor)) != NULL; gf_id_cursor_next(&cursor))
+        sum += gf_hash64(&slot->receipt->entry, sizeof(struct gf_id), slot->key.ms);
+    return sum;
 }
 
 uint64_t gf_stream_digest(const struct gf_stream *stream, uint64_t seed)
@@ -463,5 +563,6 @@ uint64_t gf_stream_digest(const struct gf_stream *stream, uint64_t seed)
         digest = digest_entry(digest, &entry);
     for (uint32_t i = 0; i < stream->groups_count; i++)
         digest = digest_group(digest, stream->groups[i]);
-    return digest;
+    /* Without IDMP, the digest is the one that earlier releases compute. */
+    return digest + digest_idmp(gf_stream_idmp_of(stream)) - digest_idmp(&gf_stream_idmp_unused);
 }

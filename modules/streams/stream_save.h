@@ -8,6 +8,7 @@
 
 struct gf_long_string;
 struct gf_pace;
+struct gf_stream_receipt;
 
 void gf_stream_save(const struct gf_stream *stream, struct gf_saver *saver);
 
@@ -28,6 +29,8 @@ void gf_stream_save_block(const struct gf_stream_slot *slot, struct gf_saver *sa
 void gf_stream_save_long_block(const struct gf_stream_slot *slot, struct gf_saver *saver);
 void gf_stream_save_head(const struct gf_stream *stream, struct gf_saver *saver);
 void gf_stream_save_group_head(const struct gf_stream_group *group, struct gf_saver *saver);
+void gf_stream_save_idmp_head(const struct gf_stream *stream, struct gf_saver *saver);
+void gf_stream_save_receipt(const struct gf_stream_receipt *receipt, struct gf_saver *saver);
 
 struct gf_id gf_stream_load_id(struct gf_loader *loader);
 /* gf_stream_load_block - the caller's; NULL unless it is sound and begins above `last`.
@@ -40,5 +43,7 @@ struct gf_stream_block *gf_stream_load_block(struct gf_loader *loader, struct gf
 bool gf_stream_load_last_block(struct gf_stream *stream, struct gf_loader *loader,
                                struct gf_long_string *data);
 void gf_stream_load_head(struct gf_stream *stream, struct gf_loader *loader);
+bool gf_stream_load_idmp_head(struct gf_stream *stream, struct gf_loader *loader);
+bool gf_stream_load_receipt(struct gf_stream *stream, struct gf_loader *loader);
 /* gf_stream_head_fits - the head that was loaded can be that of these blocks. */
 bool gf_stream_head_fits(const struct gf_stream *stream);

@@ -4,10 +4,13 @@
  *   streams.c           the type
  *   streams_args.c      ids, intervals, trimming options
  *   streams_write.c     XADD XTRIM XDEL XSETID
+ *   streams_delete.c    XDELEX XACKDEL
+ *   streams_idmp.c      XCFGSET XIDMPRECORD
  *   streams_range.c     XLEN XRANGE XREVRANGE
  *   streams_read.c      XREAD XREADGROUP
  *   streams_pending.c   XACK XPENDING
  *   streams_claim.c     XCLAIM XAUTOCLAIM
+ *   streams_nack.c      XNACK
  *   streams_groups.c    XGROUP
  *   streams_info.c      XINFO
  *
@@ -31,6 +34,19 @@
     {                                                                                              \
         .name = "count", .type = GF_ARG_INTEGER, .token = "COUNT", .flags = GF_ARG_OPTIONAL        \
     }
+
+/* clang-format off */
+#define GF_STREAMS_REFS                                                                            \
+    {.name = "condition", .type = GF_ARG_ONEOF, .flags = GF_ARG_OPTIONAL,                          \
+     GF_ARGS({.name = "keepref", .type = GF_ARG_TOKEN, .token = "KEEPREF"},                        \
+             {.name = "delref", .type = GF_ARG_TOKEN, .token = "DELREF"},                          \
+             {.name = "acked", .type = GF_ARG_TOKEN, .token = "ACKED"})}
+
+#define GF_STREAMS_IDS                                                                             \
+    {.name = "ids", .type = GF_ARG_BLOCK, .token = "IDS",                                          \
+     GF_ARGS({.name = "numids", .type = GF_ARG_INTEGER},                                           \
+             {.name = "id", .type = GF_ARG_STRING, .flags = GF_ARG_MULTIPLE})}
+/* clang-format on */
 
 /* gf_streams_of - the stream of an object, or NULL for NULL. False when it holds another type: the
  * error is answered. */
@@ -91,9 +107,16 @@ bool gf_streams_parse_id(struct gf_bytes text, uint64_t seq, struct gf_id *ret_i
 
 /* gf_streams_next_id - the next word as an id; a missing seq is 0. */
 struct gf_id gf_streams_next_id(struct gf_args *args);
-/* gf_streams_check_ids - all words that are left are ids; false when the error is answered. They
- * are still left then. May pause. */
-bool gf_streams_check_ids(struct gf_exec *x);
+/* gf_streams_check_ids - all words that are left of `ids` are ids; false when the error is
+ * answered. May pause. */
+bool gf_streams_check_ids(struct gf_exec *x, struct gf_args ids);
+
+/* gf_streams_next_ids - what follows IDS: a count, and so many words, which are returned. */
+struct gf_args gf_streams_next_ids(struct gf_args *args, enum gf_message_id bad_count,
+                                   enum gf_message_id too_few);
+
+/* gf_streams_next_refs - reads KEEPREF, DELREF or ACKED, unless one of them was read before. */
+bool gf_streams_next_refs(struct gf_args *args, enum gf_stream_refs *refs);
 
 /* gf_streams_next_start, gf_streams_next_end - the next word as the lowest or highest id of an
  * interval: an id, "-", "+", or "(" and an id that is not included. */
@@ -114,7 +137,7 @@ struct gf_streams_trim_options {
     bool limited; /* LIMIT was given */
 };
 
-/* gf_streams_next_trim - reads one of MAXLEN, MINID and LIMIT if the next word is one; false: it is
+/* gf_streams_next_trim - reads an option of trimming if the next word is one; false: it is
  * not, or the words are broken. */
 bool gf_streams_next_trim(struct gf_args *args, struct gf_streams_trim_options *options);
 
@@ -127,6 +150,9 @@ void gf_streams_finish_trim(struct gf_args *args, const struct gf_limits *limits
 void gf_streams_reply_id(struct gf_reply *reply, struct gf_id id);
 /* gf_streams_reply_entry - id, and fields and values. */
 void gf_streams_reply_entry(struct gf_reply *reply, struct gf_stream_entry *entry);
+/* gf_streams_reply_fields - only the fields and values. */
+void gf_streams_reply_fields(struct gf_reply *reply, struct gf_stream_entry *entry);
+
 /* Counters of groups: how many entries were read, as far as that is known. */
 
 /* gf_streams_read_count - the number of the entry with this id among all ever added; unknown when

@@ -84,16 +84,27 @@ struct gf_id gf_streams_next_id(struct gf_args *args)
     return parse_or_fail(args, gf_args_next(args), 0);
 }
 
-bool gf_streams_check_ids(struct gf_exec *x)
+bool gf_streams_check_ids(struct gf_exec *x, struct gf_args ids)
 {
-    uint32_t first = x->args->index;
-
-    while (gf_args_left(x->args) > 0) {
-        (void)gf_streams_next_id(x->args);
+    while (gf_args_left(&ids) > 0) {
+        (void)gf_streams_next_id(&ids);
         gf_exec_pause(x, 1);
     }
-    x->args->index = first;
-    return gf_args_ok(x->args, x->reply);
+    return gf_args_ok(&ids, x->reply);
+}
+
+struct gf_args gf_streams_next_ids(struct gf_args *args, enum gf_message_id bad_count,
+                                   enum gf_message_id too_few)
+{
+    int64_t count = gf_args_next_within(args, 1, INT64_MAX, bad_count);
+    struct gf_args ids = {.words = args->words + args->index};
+
+    if (count > gf_args_left(args))
+        gf_args_fail(args, too_few);
+    if (args->error == GF_MSG_NONE)
+        ids.count = (uint32_t)count;
+    args->index += ids.count;
+    return ids;
 }
 
 static bool word_is(struct gf_bytes word, char c)
@@ -140,6 +151,19 @@ struct gf_id gf_streams_next_end(struct gf_args *args)
 
 /* Trimming. */
 
+bool gf_streams_next_refs(struct gf_args *args, enum gf_stream_refs *refs)
+{
+    if (*refs != GF_STREAM_REFS_DEFAULT)
+        return false;
+    if (gf_args_skip_if(args, "KEEPREF"))
+        *refs = GF_STREAM_KEEPREF;
+    else if (gf_args_skip_if(args, "DELREF"))
+        *refs = GF_STREAM_DELREF;
+    else if (gf_args_skip_if(args, "ACKED"))
+        *refs = GF_STREAM_ACKED;
+    return *refs != GF_STREAM_REFS_DEFAULT;
+}
+
 /* next_strategy - what stands behind MAXLEN or MINID. */
 static bool next_strategy(struct gf_args *args, enum gf_stream_trim_kind kind,
                           struct gf_stream_trim *trim)
@@ -165,6 +189,8 @@ static bool next_strategy(struct gf_args *args, enum gf_stream_trim_kind kind,
 
 bool gf_streams_next_trim(struct gf_args *args, struct gf_streams_trim_options *options)
 {
+    if (gf_streams_next_refs(args, &options->trim.refs))
+        return true;
     if (args->error != GF_MSG_NONE || gf_args_left(args) < 2)
         return false;
     if (gf_args_skip_if(args, "MAXLEN"))
@@ -220,10 +246,15 @@ static void reply_value(struct gf_reply *reply, const struct gf_stream_value *va
 
 void gf_streams_reply_entry(struct gf_reply *reply, struct gf_stream_entry *entry)
 {
-    struct gf_stream_value pair[2];
-
     gf_reply_array(reply, 2);
     gf_streams_reply_id(reply, entry->id);
+    gf_streams_reply_fields(reply, entry);
+}
+
+void gf_streams_reply_fields(struct gf_reply *reply, struct gf_stream_entry *entry)
+{
+    struct gf_stream_value pair[2];
+
     gf_reply_array(reply, 2 * (uint64_t)entry->count);
     for (uint32_t i = 0; i < entry->count; i++) {
         gf_stream_entry_pair(entry, pair);

@@ -3,7 +3,6 @@
  * An entry that is pending but no longer in the stream is not handed on; it stops being pending.
  */
 #include "core/alloc.h"
-#include "modules/streams/stream_pieces.h"
 #include "modules/streams/streams.h"
 #include "protocol/reply_budget.h"
 
@@ -57,23 +56,23 @@ static bool is_idle(const struct gf_exec *x, const struct claim *claim,
 {
     uint64_t least_ms = claim->options->idle_min_ms;
 
-    return least_ms == 0 ||
+    return least_ms == 0 || gf_stream_pending_is_released(claim->group, pending) ||
            (x->now_ms >= pending->delivery_ms && x->now_ms - pending->delivery_ms >= least_ms);
 }
 
 /* take - the pending entry is the consumer's, and is answered. */
-static void take(struct gf_exec *x, struct claim *claim, struct gf_stream_pending *pending,
+static void take(struct gf_exec *x, struct claim *claim, struct gf_stream_pending pending,
                  struct gf_stream_entry *entry)
 {
     const struct claim_options *options = claim->options;
 
-    gf_stream_pending_give(pending, claim->consumer);
-    pending->delivery_ms = options->delivery_ms;
+    pending.consumer = claim->consumer;
+    pending.delivery_ms = options->delivery_ms;
     if (options->deliveries >= 0)
-        pending->deliveries = (uint64_t)options->deliveries;
+        pending.deliveries = (uint64_t)options->deliveries;
     else if (!options->just_id)
-        pending->deliveries++;
-    gf_stream_tell_delivered(claim->group, pending);
+        pending.deliveries = gf_stream_pending_next_count(&pending);
+    gf_stream_pending_put(claim->group, pending);
     claim->consumer->active_ms = (int64_t)x->now_ms;
     claim->given++;
     if (options->just_id)
@@ -93,13 +92,10 @@ static void claim_id(struct gf_exec *x, struct claim *claim, struct gf_id id)
         (void)gf_stream_pending_remove(claim->group, id);
         return;
     }
-    if (!pending && claim->options->force) {
-        pending = gf_stream_pending_add(claim->group, id, claim->consumer);
-        pending->deliveries = 1;
-        take(x, claim, pending, &entry);
-    } else if (pending && is_idle(x, claim, pending)) {
-        take(x, claim, pending, &entry);
-    }
+    if (!pending && claim->options->force)
+        take(x, claim, (struct gf_stream_pending){.id = id, .deliveries = 1}, &entry);
+    else if (pending && is_idle(x, claim, pending))
+        take(x, claim, *pending, &entry);
 }
 
 /* next_number - an option's number; `error` when it is none. */
@@ -245,7 +241,7 @@ static void sweep_run(struct gf_exec *x, struct claim *claim, struct sweep *swee
             cursor = gf_id_tree_seek(tree, id);
         } else {
             if (is_idle(x, claim, pending)) {
-                take(x, claim, pending, &entry);
+                take(x, claim, *pending, &entry);
                 sweep->left--;
             }
             gf_id_cursor_next(&cursor);

@@ -1,5 +1,6 @@
 /* XINFO: a stream, its groups, the consumers of one. */
 #include "modules/command/command.h"
+#include "modules/streams/stream_idmp.h"
 #include "modules/streams/streams.h"
 
 #define FULL_COUNT 10   /* of entries and of what is pending, unless COUNT says so */
@@ -78,6 +79,19 @@ static void reply_head(struct gf_reply *reply, const struct gf_stream *stream)
     reply_name_id(reply, "recorded-first-entry-id", gf_stream_first_id(stream));
 }
 
+static void reply_idmp(struct gf_exec *x, const struct gf_stream *stream)
+{
+    const struct gf_stream_idmp_head *head = &gf_stream_idmp_of(stream)->head;
+    struct gf_stream_idmp_counts counts = gf_stream_idmp_count(stream, x->now_ms, &x->pace);
+
+    reply_number(x->reply, "idmp-duration", head->duration_s);
+    reply_number(x->reply, "idmp-maxsize", head->maxsize);
+    reply_number(x->reply, "pids-tracked", counts.producers);
+    reply_number(x->reply, "iids-tracked", counts.receipts);
+    reply_number(x->reply, "iids-added", head->added);
+    reply_number(x->reply, "iids-duplicates", head->duplicates);
+}
+
 /* reply_edge - the first or the last entry, or null. */
 static void reply_edge(struct gf_reply *reply, const struct gf_stream *stream, struct gf_id id)
 {
@@ -89,10 +103,13 @@ static void reply_edge(struct gf_reply *reply, const struct gf_stream *stream, s
         gf_reply_null(reply);
 }
 
-static void reply_stream(struct gf_reply *reply, const struct gf_stream *stream)
+static void reply_stream(struct gf_exec *x, const struct gf_stream *stream)
 {
-    gf_reply_map(reply, 10);
+    struct gf_reply *reply = x->reply;
+
+    gf_reply_map(reply, 16);
     reply_head(reply, stream);
+    reply_idmp(x, stream);
     reply_number(reply, "groups", stream->groups_count);
     gf_reply_bulk_text(reply, "first-entry");
     reply_edge(reply, stream, gf_stream_first_id(stream));
@@ -113,6 +130,8 @@ static void reply_pending(struct gf_exec *x, const struct gf_stream_group *group
     uint64_t given = 0;
 
     reply_number(reply, "pel-count", tree->count);
+    if (!consumer)
+        reply_number(reply, "nacked-count", group->nobody->pending.count);
     gf_reply_bulk_text(reply, "pending");
     array = gf_reply_array_open(reply);
     while ((id = gf_id_cursor_at(tree, cursor)) != NULL && (count == 0 || given < count)) {
@@ -122,7 +141,7 @@ static void reply_pending(struct gf_exec *x, const struct gf_stream_group *group
         gf_streams_reply_id(reply, *id);
         if (!consumer)
             gf_reply_bulk(reply, gf_stream_consumer_name(pending->consumer));
-        gf_reply_int(reply, (int64_t)pending->delivery_ms);
+        gf_reply_int(reply, (int64_t)gf_stream_pending_time(group, pending));
         gf_reply_int(reply, (int64_t)pending->deliveries);
         given++;
         gf_id_cursor_next(&cursor);
@@ -136,7 +155,7 @@ static void reply_full_group(struct gf_exec *x, const struct gf_stream *stream,
 {
     struct gf_reply *reply = x->reply;
 
-    gf_reply_map(reply, 7);
+    gf_reply_map(reply, 8);
     reply_name_bytes(reply, "name", gf_stream_group_name(group));
     reply_name_id(reply, "last-delivered-id", group->last_id);
     reply_known(reply, "entries-read", group->entries_read);
@@ -178,8 +197,9 @@ static void reply_full(struct gf_exec *x, const struct gf_stream *stream, uint64
     struct gf_stream_walk walk;
     uint64_t given = 0;
 
-    gf_reply_map(reply, 9);
+    gf_reply_map(reply, 15);
     reply_head(reply, stream);
+    reply_idmp(x, stream);
     gf_reply_bulk_text(reply, "entries");
     array = gf_reply_array_open(reply);
     gf_stream_walk_start(&walk, stream, GF_ID_MIN, GF_ID_MAX);
@@ -204,10 +224,10 @@ static void info_stream_run(struct gf_exec *x)
     uint32_t left = gf_args_left(x->args);
     int64_t count = FULL_COUNT;
 
-    if (!stream)
+    if (!stream || gf_exec_is_long(x, gf_stream_idmp_of(stream)->by_age.count))
         return;
     if (left == 0) {
-        reply_stream(x->reply, stream);
+        reply_stream(x, stream);
         return;
     }
     if ((left != 1 && left != 3) || !gf_bytes_is(words[3], "FULL") ||
@@ -284,6 +304,8 @@ static const struct gf_history stream_history[] = {
     {.since = "6.0.0", .what = "FULL."},
     {.since = "7.0.0",
      .what = "max-deleted-entry-id, entries-added, recorded-first-entry-id, entries-read, lag."},
+    {.since = "8.6.0", .what = "The settings and counters of idempotent XADD."},
+    {.since = "8.8.0", .what = "nacked-count."},
 };
 
 static const struct gf_history groups_history[] = {

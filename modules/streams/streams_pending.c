@@ -12,7 +12,7 @@ static void xack(struct gf_exec *x)
     if (!gf_streams_find(x, &place, &stream))
         return;
     group = stream ? gf_stream_group_find(stream, name) : NULL;
-    if (group && (gf_exec_is_long(x, gf_args_left(x->args)) || !gf_streams_check_ids(x)))
+    if (group && (gf_exec_is_long(x, gf_args_left(x->args)) || !gf_streams_check_ids(x, *x->args)))
         return;
     while (group && gf_args_left(x->args) > 0) {
         acknowledged += gf_stream_pending_remove(group, gf_streams_next_id(x->args));
@@ -125,6 +125,8 @@ static void reply_list(struct gf_exec *x, const struct gf_stream_group *group,
         const struct gf_stream_pending *pending = gf_stream_pending_find(group, *id);
         uint64_t idle_ms = x->now_ms > pending->delivery_ms ? x->now_ms - pending->delivery_ms : 0;
 
+        if (gf_stream_pending_is_released(group, pending))
+            idle_ms = UINT64_MAX; /* answered as -1 */
         gf_id_cursor_next(&cursor);
         gf_exec_pause(x, 2);
         if (idle_ms < options->idle_min_ms)

@@ -8,7 +8,7 @@
  * XREADGROUP is made when there is an answer.
  */
 #include "core/alloc.h"
-#include "modules/streams/stream_pieces.h"
+#include "modules/streams/stream_idle.h"
 #include "modules/streams/streams.h"
 
 #define ID_TEXT_SIZE (2 * GF_I64_TEXT_MAX + 1)
@@ -28,6 +28,9 @@ struct reading {
     bool group_given;
     bool blocks;
     bool no_ack;
+    bool claims;
+    uint64_t idle_min_ms; /* of CLAIM */
+    uint64_t now_ms;
     uint64_t timeout_ms;
     uint64_t count; /* entries of each stream; 0 = all */
     struct gf_bytes group;
@@ -47,7 +50,8 @@ static uint32_t keys_find(const struct gf_bytes *words, uint32_t count, uint32_t
     for (uint32_t i = 1; i < count && first == 0; i++) {
         if (gf_bytes_is(words[i], "STREAMS"))
             first = i + 1;
-        else if (gf_bytes_is(words[i], "BLOCK") || gf_bytes_is(words[i], "COUNT"))
+        else if (gf_bytes_is(words[i], "BLOCK") || gf_bytes_is(words[i], "COUNT") ||
+                 gf_bytes_is(words[i], "CLAIM"))
             i++;
         else if (gf_bytes_is(words[i], "GROUP"))
             i += 2;
@@ -77,6 +81,20 @@ static void read_timeout(struct gf_exec *x, struct reading *r)
         gf_args_fail(x->args, GF_MSG_TIMEOUT_RANGE);
     r->blocks = true;
     r->timeout_ms = (uint64_t)timeout_ms;
+}
+
+static void read_claim(struct gf_args *args, struct reading *r)
+{
+    int64_t idle_ms = 0;
+
+    if (!r->grouped)
+        gf_args_fail(args, GF_MSG_STREAM_CLAIM_OPTION);
+    else if (!gf_bytes_parse_i64(gf_args_next(args), &idle_ms))
+        gf_args_fail(args, GF_MSG_STREAM_CLAIM_INTEGER);
+    else if (idle_ms < 0)
+        gf_args_fail(args, GF_MSG_STREAM_CLAIM_NEGATIVE);
+    r->claims = true;
+    r->idle_min_ms = (uint64_t)idle_ms;
 }
 
 /* read_streams - the keys are counted; their ids stand behind them. */
@@ -122,6 +140,8 @@ static bool read_options(struct gf_exec *x, struct reading *r)
 
         if (more && gf_args_skip_if(args, "BLOCK"))
             read_timeout(x, r);
+        else if (more && gf_args_skip_if(args, "CLAIM"))
+            read_claim(args, r);
         else if (more && gf_args_skip_if(args, "COUNT"))
             r->count = gf_streams_next_count(args);
         else if (more && gf_args_skip_if(args, "STREAMS")) {
@@ -208,12 +228,24 @@ static bool read_sources(struct gf_exec *x, struct reading *r)
         if (!gf_streams_find(x, &source->place, &source->stream) || !find_group(x, r, source) ||
             !read_id(x, r, ids[i], source))
             return false;
+        if (r->claims && source->news && source->group->pending.count <= x->at_once)
+            gf_stream_idle_complete(source->group, NULL);
     }
     return true;
 }
 
+/* When CLAIM finds a pending entry that has been idle for long enough; UINT64_MAX: never. */
+static uint64_t claim_due_ms(const struct reading *r, const struct source *source)
+{
+    uint64_t oldest_ms = r->claims && source->news
+                             ? gf_stream_idle_oldest(source->stream, source->group)
+                             : UINT64_MAX;
+
+    return oldest_ms > INT64_MAX ? UINT64_MAX : oldest_ms + r->idle_min_ms;
+}
+
 /* source_serves - there is something to answer: an entry, or the history of a consumer. */
-static bool source_serves(const struct source *source)
+static bool source_serves(const struct reading *r, const struct source *source)
 {
     if (!source->stream)
         return false;
@@ -222,7 +254,8 @@ static bool source_serves(const struct source *source)
     if (source->stream->length == 0)
         return false;
     return gf_id_compare(gf_stream_edge_id(source->stream),
-                         source->news ? source->group->last_id : source->after) > 0;
+                         source->news ? source->group->last_id : source->after) > 0 ||
+           claim_due_ms(r, source) <= r->now_ms;
 }
 
 /* Answering. */
@@ -232,7 +265,6 @@ static void deliver(struct gf_exec *x, const struct reading *r, const struct sou
                     struct gf_stream_consumer *consumer, struct gf_id id)
 {
     struct gf_stream_group *group = source->group;
-    struct gf_stream_pending *pending;
 
     if (gf_id_compare(id, group->last_id) > 0) {
         if (group->entries_read != GF_STREAM_READ_UNKNOWN &&
@@ -244,15 +276,70 @@ static void deliver(struct gf_exec *x, const struct reading *r, const struct sou
     }
     if (r->no_ack)
         return;
-    pending = gf_stream_pending_find(group, id);
-    if (pending)
-        gf_stream_pending_give(pending, consumer);
-    else
-        pending = gf_stream_pending_add(group, id, consumer);
-    pending->delivery_ms = x->now_ms;
-    pending->deliveries = 1;
-    gf_stream_tell_delivered(group, pending);
+    gf_stream_pending_put(
+        group, (struct gf_stream_pending){
+                   .id = id, .delivery_ms = x->now_ms, .deliveries = 1, .consumer = consumer});
     consumer->active_ms = (int64_t)x->now_ms;
+}
+
+static void deliver_again(const struct gf_exec *x, struct gf_stream_group *group,
+                          struct gf_stream_consumer *consumer, struct gf_stream_pending pending)
+{
+    pending.consumer = consumer;
+    pending.delivery_ms = x->now_ms;
+    pending.deliveries = gf_stream_pending_next_count(&pending);
+    gf_stream_pending_put(group, pending);
+}
+
+/* With CLAIM, each entry says how long it was idle, and how often it was delivered before. */
+static void reply_with_past(struct gf_reply *reply, struct gf_stream_entry *entry, uint64_t idle_ms,
+                            uint64_t deliveries)
+{
+    gf_reply_array(reply, 4);
+    gf_streams_reply_id(reply, entry->id);
+    gf_streams_reply_fields(reply, entry);
+    gf_reply_int(reply, (int64_t)idle_ms);
+    gf_reply_int(reply, (int64_t)deliveries);
+}
+
+static void claim(struct gf_exec *x, const struct source *source,
+                  struct gf_stream_consumer *consumer, struct gf_id id)
+{
+    const struct gf_stream_pending *pending = gf_stream_pending_find(source->group, id);
+    struct gf_stream_entry entry;
+    bool found = gf_stream_find(source->stream, id, &entry);
+
+    GF_ASSERT(found);
+    reply_with_past(x->reply, &entry, x->now_ms - gf_stream_pending_time(source->group, pending),
+                    pending->deliveries);
+    deliver_again(x, source->group, consumer, *pending);
+    consumer->active_ms = (int64_t)x->now_ms;
+    gf_exec_pause(x, GF_STREAMS_ENTRY_STEPS);
+}
+
+static bool may_claim(const struct reading *r, const struct source *source)
+{
+    return r->claims && source->news && r->idle_min_ms <= r->now_ms;
+}
+
+/* Returns how many. They are chosen first, because each claim reorders the index. */
+static uint64_t reply_claimed(struct gf_exec *x, const struct reading *r,
+                              const struct source *source, struct gf_stream_consumer *consumer)
+{
+    struct gf_stream_idle_query query = {.until_ms = r->now_ms - r->idle_min_ms,
+                                         .count_max = r->count > 0 ? r->count : UINT64_MAX,
+                                         .pace = &x->pace};
+
+    gf_stream_idle_complete(source->group, &x->pace);
+    query.count_max = gf_stream_idle_find(source->stream, source->group, &query);
+    if (query.count_max == 0)
+        return 0;
+    query.ids = gf_alloc(GF_MEMORY_OTHER, query.count_max * sizeof(*query.ids));
+    (void)gf_stream_idle_find(source->stream, source->group, &query);
+    for (uint64_t i = 0; i < query.count_max; i++)
+        claim(x, source, consumer, query.ids[i]);
+    gf_free(GF_MEMORY_OTHER, query.ids);
+    return query.count_max;
 }
 
 static void reply_new(struct gf_exec *x, const struct reading *r, const struct source *source,
@@ -262,14 +349,17 @@ static void reply_new(struct gf_exec *x, const struct reading *r, const struct s
     struct gf_id from = source->news ? source->group->last_id : source->after;
     struct gf_stream_entry entry;
     struct gf_stream_walk walk;
-    uint64_t given = 0;
+    uint64_t given = may_claim(r, source) ? reply_claimed(x, r, source, consumer) : 0;
+    bool has_next = gf_id_next(&from);
 
-    (void)gf_id_next(&from);
     gf_stream_walk_start(&walk, source->stream, from, GF_ID_MAX);
-    while ((r->count == 0 || given < r->count) && gf_stream_walk_next(&walk, &entry)) {
+    while (has_next && (r->count == 0 || given < r->count) && gf_stream_walk_next(&walk, &entry)) {
         struct gf_id id = entry.id;
 
-        gf_streams_reply_entry(x->reply, &entry);
+        if (r->claims)
+            reply_with_past(x->reply, &entry, 0, 0);
+        else
+            gf_streams_reply_entry(x->reply, &entry);
         if (source->group)
             deliver(x, r, source, consumer, id);
         given++;
@@ -298,9 +388,7 @@ static void reply_history(struct gf_exec *x, const struct reading *r, const stru
             struct gf_stream_pending *pending = gf_stream_pending_find(source->group, *id);
 
             GF_ASSERT(pending != NULL);
-            pending->delivery_ms = x->now_ms;
-            pending->deliveries++;
-            gf_stream_tell_delivered(source->group, pending);
+            deliver_again(x, source->group, consumer, *pending);
             gf_streams_reply_entry(x->reply, &entry);
         } else {
             gf_reply_array(x->reply, 2);
@@ -318,16 +406,22 @@ static void reply_history(struct gf_exec *x, const struct reading *r, const stru
 static void did_read(struct gf_exec *x, const struct reading *r, const struct source *source)
 {
     struct gf_bytes id = x->args->words[r->first + r->sources_count + (source - r->sources)];
-    char text[GF_I64_TEXT_MAX];
+    char texts[2][GF_I64_TEXT_MAX];
+    struct gf_bytes words[12] = {GF_BYTES("XREADGROUP"), GF_BYTES("GROUP"), r->group, r->consumer};
+    uint32_t count = 4;
 
+    words[count++] = GF_BYTES("COUNT");
+    words[count++] = gf_bytes_of_u64(texts[0], r->count);
+    if (r->claims) {
+        words[count++] = GF_BYTES("CLAIM");
+        words[count++] = gf_bytes_of_u64(texts[1], r->idle_min_ms);
+    }
     if (r->no_ack)
-        GF_EXEC_DID(x, GF_BYTES("XREADGROUP"), GF_BYTES("GROUP"), r->group, r->consumer,
-                    GF_BYTES("COUNT"), gf_bytes_of_u64(text, r->count), GF_BYTES("NOACK"),
-                    GF_BYTES("STREAMS"), source->place.key, id);
-    else
-        GF_EXEC_DID(x, GF_BYTES("XREADGROUP"), GF_BYTES("GROUP"), r->group, r->consumer,
-                    GF_BYTES("COUNT"), gf_bytes_of_u64(text, r->count), GF_BYTES("STREAMS"),
-                    source->place.key, id);
+        words[count++] = GF_BYTES("NOACK");
+    words[count++] = GF_BYTES("STREAMS");
+    words[count++] = source->place.key;
+    words[count++] = id;
+    x->events->did(x->events, x, words, count);
 }
 
 /* reply_source - the key and its entries: a pair of the map that is being answered. */
@@ -344,7 +438,8 @@ static void reply_source(struct gf_exec *x, const struct reading *r, struct sour
     else
         reply_new(x, r, source, consumer);
     if (source->group) {
-        did_read(x, r, source);
+        if (x->events->did)
+            did_read(x, r, source);
         gf_streams_changed(x, &source->place, NULL);
     }
 }
@@ -396,12 +491,27 @@ static bool any_resolved(const struct reading *r)
     return false;
 }
 
+/* For gf_wait.retry_ms. */
+static uint32_t claim_retry_ms(const struct reading *r)
+{
+    uint64_t retry_ms = UINT32_MAX;
+
+    for (uint32_t i = 0; i < r->sources_count; i++) {
+        uint64_t left_ms = claim_due_ms(r, &r->sources[i]) - r->now_ms;
+
+        retry_ms = left_ms < retry_ms ? left_ms : retry_ms;
+    }
+    return (uint32_t)retry_ms;
+}
+
 static void reply_nothing(struct gf_exec *x, const struct reading *r)
 {
     if (!(x->wait && x->wait->again) && !make_consumers(x, r))
         return;
     if (!r->blocks || !gf_exec_wait(x, r->timeout_ms))
         gf_reply_null_array(x->reply);
+    else if (r->claims)
+        x->wait->retry_ms = claim_retry_ms(r);
     else if (any_resolved(r))
         words_resolve(x, r);
 }
@@ -411,7 +521,7 @@ static uint64_t source_steps(const struct reading *r, const struct source *sourc
 {
     const struct gf_stream_consumer *consumer;
 
-    if (!source_serves(source))
+    if (!source_serves(r, source))
         return 0;
     if (!source->group || source->news)
         return gf_stream_count(
@@ -420,17 +530,33 @@ static uint64_t source_steps(const struct reading *r, const struct source *sourc
     return consumer ? consumer->pending.count : 0;
 }
 
+/* The same for what CLAIM takes, or has to index first. */
+static uint64_t claim_steps(const struct reading *r, const struct source *source, uint64_t max)
+{
+    struct gf_stream_idle_query query = {.until_ms = r->now_ms - r->idle_min_ms,
+                                         .count_max = max + 1};
+
+    if (!may_claim(r, source))
+        return 0;
+    if (!source->group->idle_has_all)
+        return source->group->pending.count;
+    if (r->count > 0 && r->count <= max)
+        return r->count;
+    return gf_stream_idle_find(source->stream, source->group, &query);
+}
+
 /* reading_is_long - see gf_exec_is_long. */
 static bool reading_is_long(struct gf_exec *x, const struct reading *r)
 {
     uint64_t steps = 0;
 
-    if (r->count > 0 && r->count <= x->at_once / r->sources_count)
+    if (!r->claims && r->count > 0 && r->count <= x->at_once / r->sources_count)
         return false;
     for (uint32_t i = 0; i < r->sources_count && steps <= x->at_once; i++) {
         uint64_t more = source_steps(r, &r->sources[i], x->at_once);
 
         steps += r->count > 0 && r->count < more ? r->count : more;
+        steps += claim_steps(r, &r->sources[i], x->at_once);
     }
     return gf_exec_is_long(x, steps);
 }
@@ -438,7 +564,7 @@ static bool reading_is_long(struct gf_exec *x, const struct reading *r)
 static bool any_serves(const struct reading *r)
 {
     for (uint32_t i = 0; i < r->sources_count; i++) {
-        if (source_serves(&r->sources[i]))
+        if (source_serves(r, &r->sources[i]))
             return true;
     }
     return false;
@@ -458,7 +584,7 @@ static void reply_sources(struct gf_exec *x, const struct reading *r)
     open = x->reply->resp == 2 ? gf_reply_array_open(x->reply) : gf_reply_map_open(x->reply);
     for (uint32_t i = 0; i < r->sources_count; i++) {
         /* A key that is there twice may have nothing left the second time. */
-        if (!source_serves(&r->sources[i]))
+        if (!source_serves(r, &r->sources[i]))
             continue;
         reply_source(x, r, &r->sources[i]);
         served++;
@@ -482,7 +608,7 @@ static void xread(struct gf_exec *x)
 
 static void xreadgroup(struct gf_exec *x)
 {
-    read_run(x, (struct reading){.grouped = true});
+    read_run(x, (struct reading){.grouped = true, .now_ms = x->now_ms});
 }
 
 /* clang-format off */
@@ -525,6 +651,8 @@ static const struct gf_command commands[] = {
                  GF_ARGS({.name = "group", .type = GF_ARG_STRING},
                          {.name = "consumer", .type = GF_ARG_STRING})},
                 GF_STREAMS_COUNT, BLOCK_OPTION,
+                {.name = "min-idle-time", .type = GF_ARG_INTEGER, .token = "CLAIM",
+                 .flags = GF_ARG_OPTIONAL},
                 {.name = "noack", .type = GF_ARG_TOKEN, .token = "NOACK",
                  .flags = GF_ARG_OPTIONAL},
                 STREAMS_OPTION),

@@ -1,5 +1,6 @@
 /* Adding and deleting entries: XADD, XTRIM, XDEL, XSETID. */
 #include "core/alloc.h"
+#include "modules/streams/stream_idmp.h"
 #include "modules/streams/streams.h"
 
 #define ENTRY_TEXT_MAX (1u << 30) /* bytes of all fields and values; Redis's limit */
@@ -11,7 +12,31 @@ struct add_options {
     bool id_given;
     bool seq_given; /* with id_given; false: "ms-*" */
     struct gf_id id;
+    struct gf_stream_words words;
+    bool idempotent;
+    struct gf_stream_receipt receipt; /* its producer and iid */
+    char iid_text[GF_STREAM_IID_SIZE];
 };
+
+/* read_idmp - IDMP or IDMPAUTO, if that is next. The iid of IDMPAUTO stays empty for now. */
+static bool read_idmp(struct gf_args *args, struct add_options *options)
+{
+    bool has_iid = gf_args_left(args) >= 3 && gf_args_skip_if(args, "IDMP");
+
+    if (!has_iid && !(gf_args_left(args) >= 2 && gf_args_skip_if(args, "IDMPAUTO")))
+        return false;
+    if (options->idempotent)
+        gf_args_fail(args, GF_MSG_STREAM_IDMP_TWICE);
+    options->idempotent = true;
+    options->receipt.producer = gf_args_next(args);
+    options->receipt.iid = has_iid ? gf_args_next(args) : GF_BYTES("");
+    args->error_name = has_iid ? "IDMP" : "IDMPAUTO";
+    if (options->receipt.producer.size == 0)
+        gf_args_fail(args, GF_MSG_STREAM_IDMP_NO_PRODUCER);
+    if (has_iid && options->receipt.iid.size == 0)
+        gf_args_fail(args, GF_MSG_STREAM_IDMP_NO_IID);
+    return true;
+}
 
 /* read_add_id - "*", "ms-*" or an id. */
 static void read_add_id(struct gf_args *args, struct add_options *options)
@@ -30,6 +55,8 @@ static void read_add_id(struct gf_args *args, struct add_options *options)
     }
     if (!gf_streams_parse_id(word, 0, &options->id))
         gf_args_fail(args, GF_MSG_STREAM_ID);
+    if (options->idempotent)
+        gf_args_fail(args, GF_MSG_STREAM_IDMP_ID_GIVEN);
 }
 
 /* read_add - everything up to the fields; false when the error is answered. */
@@ -38,7 +65,7 @@ static bool read_add(struct gf_exec *x, struct add_options *options)
     struct gf_args *args = x->args;
 
     while (args->error == GF_MSG_NONE) {
-        if (gf_streams_next_trim(args, &options->trimming))
+        if (gf_streams_next_trim(args, &options->trimming) || read_idmp(args, options))
             continue;
         if (args->error != GF_MSG_NONE || gf_args_left(args) == 0)
             break;
@@ -59,6 +86,10 @@ static bool read_add(struct gf_exec *x, struct add_options *options)
         gf_reply_error(x->reply, GF_MSG_STREAM_ID_ZERO);
         return false;
     }
+    options->words =
+        (struct gf_stream_words){.words = args->words + args->index, .count = gf_args_left(args)};
+    if (options->idempotent && options->receipt.iid.size == 0)
+        options->receipt.iid = gf_stream_iid_make(options->iid_text, &options->words);
     return true;
 }
 
@@ -114,6 +145,42 @@ static bool trim_is_long(struct gf_exec *x, const struct gf_stream *stream,
            gf_exec_is_long(x, gf_stream_trim_steps(stream, trim, x->at_once));
 }
 
+/* reply_if_repeated - a message that was added before gets the id that it got then. */
+static bool reply_if_repeated(struct gf_exec *x, const struct gf_place *place,
+                              struct gf_stream *stream, const struct add_options *options)
+{
+    const struct gf_stream_receipt *receipt =
+        gf_stream_receipt_find(stream, &options->receipt, x->now_ms);
+
+    if (!receipt)
+        return false;
+    stream->idmp->head.duplicates++;
+    gf_streams_changed(x, place, NULL);
+    gf_streams_reply_id(x->reply, receipt->entry);
+    return true;
+}
+
+/* append - the entry and its receipt, or neither: false when there is no memory. */
+static bool append(const struct gf_exec *x, struct gf_stream *stream,
+                   const struct add_options *options, struct gf_id id)
+{
+    struct gf_stream_receipt *receipt =
+        options->idempotent ? gf_stream_receipt_copy(&options->receipt) : NULL;
+
+    if ((options->idempotent && !receipt) ||
+        !gf_stream_append(stream, id, &options->words, x->limits)) {
+        gf_free(GF_MEMORY_DATA, receipt);
+        return false;
+    }
+    if (stream->idmp)
+        gf_stream_idmp_purge(stream, x->now_ms);
+    if (receipt) {
+        receipt->entry = id;
+        gf_stream_receipt_issue(stream, receipt);
+    }
+    return true;
+}
+
 static void xadd(struct gf_exec *x)
 {
     struct add_options options = {.only_existing = false};
@@ -127,18 +194,18 @@ static void xadd(struct gf_exec *x)
         gf_reply_null(x->reply);
         return;
     }
+    if (stream && options.idempotent && reply_if_repeated(x, &place, stream, &options))
+        return;
     if (!add_prepare(x, stream, &options, &id) || trim_is_long(x, stream, &options.trimming.trim))
         return;
 
-    struct gf_stream_words words = {.words = x->args->words + x->args->index,
-                                    .count = gf_args_left(x->args)};
     bool created = stream == NULL;
 
     if (created)
         stream = gf_streams_add(x, &place);
     if (!stream)
         return;
-    if (!gf_stream_append(stream, id, &words, x->limits)) {
+    if (!append(x, stream, &options, id)) {
         if (created)
             gf_keyspace_remove(place.keyspace, place.hash, gf_place_peek(x, &place));
         gf_reply_error(x->reply, GF_MSG_OOM);
@@ -183,17 +250,11 @@ static void xdel(struct gf_exec *x)
 
     if (!gf_streams_find(x, &place, &stream))
         return;
-    if (stream && (gf_exec_is_long(x, gf_args_left(x->args)) || !gf_streams_check_ids(x)))
+    if (stream && (gf_exec_is_long(x, gf_args_left(x->args)) || !gf_streams_check_ids(x, *x->args)))
         return;
     while (stream && gf_args_left(x->args) > 0) {
-        struct gf_id id = gf_streams_next_id(x->args);
-
         gf_exec_pause(x, 2);
-        if (!gf_stream_remove(stream, id))
-            continue;
-        removed++;
-        if (gf_id_compare(id, stream->max_deleted) > 0)
-            stream->max_deleted = id;
+        removed += gf_stream_delete(stream, gf_streams_next_id(x->args));
     }
     if (removed > 0)
         gf_streams_changed(x, &place, "xdel");
@@ -267,10 +328,12 @@ static void xsetid(struct gf_exec *x)
 static const struct gf_history xadd_history[] = {
     {.since = "6.2.0", .what = "NOMKSTREAM, MINID and LIMIT."},
     {.since = "7.0.0", .what = "Ids of the form ms-*."},
+    {.since = "8.2.0", .what = "KEEPREF, DELREF and ACKED."},
 };
 
 static const struct gf_history xtrim_history[] = {
     {.since = "6.2.0", .what = "MINID and LIMIT."},
+    {.since = "8.2.0", .what = "KEEPREF, DELREF and ACKED."},
 };
 
 static const struct gf_history xsetid_history[] = {
@@ -280,7 +343,7 @@ static const struct gf_history xsetid_history[] = {
 /* clang-format off */
 
 /* The options that XADD and XTRIM share. */
-#define TRIM(flags_)                                                                              \
+#define TRIM(flags_, ...)                                                                         \
     {.name = "trim", .type = GF_ARG_BLOCK, .flags = (flags_),                                     \
      GF_ARGS({.name = "strategy", .type = GF_ARG_ONEOF,                                           \
               GF_ARGS({.name = "maxlen", .type = GF_ARG_TOKEN, .token = "MAXLEN"},                \
@@ -291,7 +354,7 @@ static const struct gf_history xsetid_history[] = {
                       {.name = "approximately", .type = GF_ARG_TOKEN, .token = "~"})},            \
              {.name = "threshold", .type = GF_ARG_STRING},                                        \
              {.name = "count", .type = GF_ARG_INTEGER, .token = "LIMIT", .since = "6.2.0",        \
-              .flags = GF_ARG_OPTIONAL})}
+              .flags = GF_ARG_OPTIONAL}, __VA_ARGS__)}
 
 static const struct gf_command commands[] = {
     {
@@ -306,7 +369,13 @@ static const struct gf_command commands[] = {
         GF_ARGS({.name = "key", .type = GF_ARG_KEY},
                 {.name = "nomkstream", .type = GF_ARG_TOKEN, .token = "NOMKSTREAM",
                  .since = "6.2.0", .flags = GF_ARG_OPTIONAL},
-                TRIM(GF_ARG_OPTIONAL),
+                GF_STREAMS_REFS,
+                {.name = "idmp", .type = GF_ARG_ONEOF, .since = "8.6.0", .flags = GF_ARG_OPTIONAL,
+                 GF_ARGS({.name = "pid", .type = GF_ARG_STRING, .token = "IDMPAUTO"},
+                         {.name = "idmp", .type = GF_ARG_BLOCK, .token = "IDMP",
+                          GF_ARGS({.name = "pid", .type = GF_ARG_STRING},
+                                  {.name = "iid", .type = GF_ARG_STRING})})},
+                TRIM(GF_ARG_OPTIONAL, ),
                 {.name = "id_or_auto", .type = GF_ARG_ONEOF,
                  GF_ARGS({.name = "auto_id", .type = GF_ARG_TOKEN, .token = "*"},
                          {.name = "id", .type = GF_ARG_STRING})},
@@ -322,7 +391,7 @@ static const struct gf_command commands[] = {
         .since = "5.0.0", .group = "stream",
         .complexity = "O(N) in the entries that go, whole blocks at a time",
         .summary = "Removes entries from the front of a stream.",
-        GF_ARGS({.name = "key", .type = GF_ARG_KEY}, TRIM(0)),
+        GF_ARGS({.name = "key", .type = GF_ARG_KEY}, TRIM(0, GF_STREAMS_REFS)),
     },
     {
         .name = "XDEL", .run = xdel,

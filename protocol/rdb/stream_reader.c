@@ -217,13 +217,28 @@ static void consumer_read(struct stream *stream, const struct pending_list *list
     }
 }
 
+static void released_give(struct stream *stream, const struct pending_list *list,
+                          struct gf_rdb_id id)
+{
+    struct pending_item *item =
+        bsearch(&id, list->items, list->count, sizeof(*item), pending_order);
+
+    if (item && !item->has_consumer && stream->visitor->released) {
+        item->has_consumer = true;
+        stream->visitor->released(stream->context, &item->pending);
+    }
+    gf_pace_step(stream->cursor->pace, 1);
+}
+
 /* The pending entries that no consumer has. Their list says only in which order XNACK came. */
 static void released_read(struct stream *stream, const struct pending_list *list)
 {
     struct gf_rdb_cursor *cursor = stream->cursor;
+    uint64_t left =
+        stream->reader->type >= GF_RDB_STREAM_5 ? gf_rdb_read_count(cursor, ID_SIZE) : 0;
 
-    if (stream->reader->type >= GF_RDB_STREAM_5)
-        (void)gf_rdb_read_raw(cursor, gf_rdb_read_count(cursor, ID_SIZE) * ID_SIZE);
+    for (; left > 0 && gf_rdb_ok(cursor); left--)
+        released_give(stream, list, id_read_high(cursor));
     for (uint64_t i = 0; i < list->count && gf_rdb_ok(cursor); i++) {
         if (!list->items[i].has_consumer)
             pending_give(stream, GF_BYTES(""), &list->items[i]);
@@ -281,19 +296,29 @@ static void state_read(struct stream *stream)
         stream->visitor->state(stream->context, state);
 }
 
-static void producers_skip(struct gf_rdb_cursor *cursor)
+void gf_rdb_producers_read(struct gf_rdb_reader *reader,
+                           const struct gf_rdb_stream_visitor *visitor, void *context)
 {
-    (void)gf_rdb_read_length(cursor); /* how long ids are remembered */
-    (void)gf_rdb_read_length(cursor); /* and how many */
+    struct gf_rdb_cursor *cursor = &reader->cursor;
+    struct gf_rdb_idmp idmp;
+
+    idmp.duration_s = gf_rdb_read_length(cursor);
+    idmp.maxsize = gf_rdb_read_length(cursor);
     for (uint64_t left = gf_rdb_read_count(cursor, 2); left > 0 && gf_rdb_ok(cursor); left--) {
-        gf_rdb_skip_string(cursor); /* the producer */
+        struct gf_bytes producer = gf_rdb_read_string(cursor, &reader->block_room);
+
         for (uint64_t ids = gf_rdb_read_count(cursor, 3); ids > 0 && gf_rdb_ok(cursor); ids--) {
-            gf_rdb_skip_string(cursor); /* its own id for an entry */
-            (void)id_read(cursor);
+            struct gf_bytes iid = gf_rdb_read_string(cursor, &reader->text_room);
+            struct gf_rdb_id entry = id_read(cursor);
+
+            if (visitor->iid && gf_rdb_ok(cursor))
+                visitor->iid(context, producer, iid, entry);
         }
     }
-    (void)gf_rdb_read_length(cursor); /* ids ever added */
-    (void)gf_rdb_read_length(cursor); /* duplicates ever found */
+    idmp.added = gf_rdb_read_length(cursor);
+    idmp.duplicates = gf_rdb_read_length(cursor);
+    if (visitor->idmp && gf_rdb_ok(cursor))
+        visitor->idmp(context, &idmp);
 }
 
 void gf_rdb_stream_read(struct gf_rdb_reader *reader, const struct gf_rdb_stream_visitor *visitor,
@@ -309,5 +334,5 @@ void gf_rdb_stream_read(struct gf_rdb_reader *reader, const struct gf_rdb_stream
     for (uint64_t left = gf_rdb_read_count(cursor, 1); left > 0 && gf_rdb_ok(cursor); left--)
         group_read(&stream);
     if (reader->type >= GF_RDB_STREAM_4)
-        producers_skip(cursor);
+        gf_rdb_producers_read(reader, visitor, context);
 }

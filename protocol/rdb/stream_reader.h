@@ -6,7 +6,8 @@
  *     pending        count; each its id, when it was delivered, how often
  *     consumers      count; each its name, when it was seen, [3] when it was active; ids pending
  *     [5] released   count; the pending ids that no consumer has
- *   [4] producers  what XADD remembers to recognise duplicates; it is passed over
+ *   [4] producers  duration, maxsize; count; each its name and its iids with their entries;
+ *                  iids ever added, duplicates
  */
 #pragma once
 
@@ -41,6 +42,14 @@ struct gf_rdb_pending {
     uint64_t deliveries;
 };
 
+/* The settings and counters of idempotent XADD. */
+struct gf_rdb_idmp {
+    uint64_t duration_s;
+    uint64_t maxsize;
+    uint64_t added;
+    uint64_t duplicates;
+};
+
 /* Called in the order of the format. Each may be NULL, and may end the reading with gf_rdb_fail. */
 struct gf_rdb_stream_visitor {
     void (*node)(void *context); /* the next entry begins a node */
@@ -51,8 +60,17 @@ struct gf_rdb_stream_visitor {
     void (*consumer)(void *context, const struct gf_rdb_consumer *consumer);
     /* Once per group and id. An entry without a consumer comes last, with an empty name. */
     void (*pending)(void *context, struct gf_bytes consumer, const struct gf_rdb_pending *pending);
+    /* If set, it gets the entries that XNACK has released, in that order, instead of `pending`. */
+    void (*released)(void *context, const struct gf_rdb_pending *pending);
+    void (*iid)(void *context, struct gf_bytes producer, struct gf_bytes iid,
+                struct gf_rdb_id entry);
+    void (*idmp)(void *context, const struct gf_rdb_idmp *idmp);
 };
 
 /* gf_rdb_stream_read - read the value in front of the reader, which is a stream. */
 void gf_rdb_stream_read(struct gf_rdb_reader *reader, const struct gf_rdb_stream_visitor *visitor,
                         void *context);
+
+/* gf_rdb_producers_read - read only the part "producers", which is in front of the reader. */
+void gf_rdb_producers_read(struct gf_rdb_reader *reader,
+                           const struct gf_rdb_stream_visitor *visitor, void *context);

@@ -4,6 +4,7 @@
 #include "modules/registry.h"
 #include "modules/row.h"
 #include "modules/strings/strings_options.h"
+#include "modules/streams/streams_version.h"
 #include "shards/worker.h"
 
 static bool compares_value(const struct gf_bytes *words, uint32_t count)
@@ -103,6 +104,16 @@ static const struct gf_novelty novelties[] = {
     {.name = "hsetex", .version = 2, .applies = is_new_hsetex},
     {.name = "geosearchstore", .version = 2, .applies = searches_polygon},
     {.name = "config|set", .version = 2, .applies = sets_new_option},
+    {.name = "xadd", .version = 2, .applies = gf_streams_write_is_new},
+    {.name = "xtrim", .version = 2, .applies = gf_streams_write_is_new},
+    {.name = "xreadgroup", .version = 2, .applies = gf_streams_read_is_new},
+    {.name = "restore", .version = 2, .applies = gf_streams_restore_is_new},
+    {.name = "restore-asking", .version = 2, .applies = gf_streams_restore_is_new},
+    {.name = "xdelex", .version = 2},
+    {.name = "xackdel", .version = 2},
+    {.name = "xnack", .version = 2},
+    {.name = "xcfgset", .version = 2},
+    {.name = "xidmprecord", .version = 2},
     {.name = "acl|setuser", .version = 2},
     {.name = "acl|deluser", .version = 2},
     {.name = "acl|load", .version = 2},

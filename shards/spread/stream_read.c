@@ -11,6 +11,7 @@
 #include "shards/worker.h"
 
 #define ID_SIZE_MAX 48
+#define CLAIM_RETRY_MS 100 /* no node tells when a pending entry has been idle for long enough */
 
 struct read {
     struct gf_coordinator *c;
@@ -20,6 +21,7 @@ struct read {
     struct gf_bytes *words; /* the options, and room for one key and one id; owned */
     struct gf_bytes group;  /* of XREADGROUP */
     bool has_group;
+    bool claims;
 };
 
 static struct gf_bytes key_of(const struct read *read, uint32_t i)
@@ -51,6 +53,9 @@ static int64_t options_read(struct read *read)
             i += 2;
         } else if (gf_bytes_is(words[i], "BLOCK")) {
             (void)gf_bytes_parse_i64(words[++i], &timeout_ms);
+        } else if (gf_bytes_is(words[i], "CLAIM")) {
+            read->claims = true;
+            i++;
         } else if (gf_bytes_is(words[i], "COUNT")) {
             i++;
         }
@@ -115,6 +120,7 @@ static void wait_begin(const struct read *read, uint64_t timeout_ms)
     }
     *read->c->wait = (struct gf_wait){
         .waits = true, .timeout_ms = timeout_ms, .words = words, .words_count = count};
+    read->c->wait->retry_ms = read->claims ? CLAIM_RETRY_MS : 0;
 }
 
 static void streams_read(const struct read *read, int64_t timeout_ms)

@@ -8,7 +8,7 @@ import sys
 from typing import Callable, NamedTuple
 
 import newer
-from compare import xinfo_but_idle_consumers
+from compare import xinfo_but, xinfo_but_idle_consumers
 
 
 class Accepted(NamedTuple):
@@ -26,6 +26,7 @@ def _new_in_7_2(pair):
            b"cluster|drain", b"cluster|status", b"cluster|spread"}
     new |= {b"hexpire", b"hpexpire", b"hexpireat", b"hpexpireat", b"httl", b"hpttl", b"hexpiretime",
             b"hpexpiretime", b"hpersist", b"hgetdel", b"hgetex", b"hsetex"}
+    new |= {b"xdelex", b"xackdel", b"xnack", b"xcfgset", b"xidmprecord"}
     if (pair.name, pair.sub) == (b"command", b"list") and pair.left.kind == pair.right.kind == "*":
         more = {item.value for item in set(pair.right.value) - set(pair.left.value)}
         return {name for name in more if not name.startswith((b"debug|", b"sentinel"))} <= new
@@ -249,6 +250,24 @@ def _consumer_of_nothing(pair):
     return pair.name == b"xinfo" and xinfo_but_idle_consumers(pair)
 
 
+def _is_read_counter(pair, name):
+    return pair.release[1] > (7, 0) and name in (b"entries-read", b"lag")
+
+
+def _read_counters(pair):
+    return xinfo_but(pair, lambda name, left, right: _is_read_counter(pair, name))
+
+
+def _most_deliveries(pair):
+    return xinfo_but(pair, lambda name, left, right: _is_read_counter(pair, name) or (
+        left.kind == ":" and left.value < -2 ** 62 and right.value == 2 ** 63 - 1))
+
+
+def _empty_node(pair):
+    return xinfo_but(pair, lambda name, left, right: _is_read_counter(pair, name) or (
+        pair.release[1] > (7, 0) and name == b"radix-tree-keys" and left.value == right.value + 1))
+
+
 def _without_count(reply):
     """A HyperLogLog without the count that may be in it."""
     if reply.kind == "$" and reply.value and reply.value[:4] == b"HYLL":
@@ -408,6 +427,11 @@ ACCEPTED = [
              _xsetid_deleted, ends=True),
     Accepted("consumer-of-nothing", "XCLAIM and XAUTOCLAIM make the consumer also when there is "
              "nothing to claim, as since 7.2", _consumer_of_nothing),
+    Accepted("read-counters", "entries-read and lag of a group are counted as in 7.0",
+             _read_counters),
+    Accepted("most-deliveries", "a count of deliveries stops at 2^63 - 1, as since 8.8",
+             _most_deliveries),
+    Accepted("empty-node", "a block that trimming has emptied is freed", _empty_node, ends=True),
     Accepted("pfcount-reads", "PFCOUNT only reads: it leaves no count in the value, nor another "
              "encoding", _pfcount_reads),
     Accepted("loglevel-info", "loglevel info is another name of verbose", _loglevel_info),

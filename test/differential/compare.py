@@ -385,6 +385,8 @@ def _help(pair):
 
 TIMES = {b"idle", b"inactive", b"seen-time", b"active-time"}   # of XINFO, in milliseconds
 NEWER = {b"inactive", b"active-time"}                          # than 7.0
+NEWER |= {b"idmp-duration", b"idmp-maxsize", b"pids-tracked", b"iids-tracked", b"iids-added",
+          b"iids-duplicates", b"nacked-count"}
 ODD = {b"radix-tree-nodes"}                                    # about the reference's inside
 
 
@@ -404,8 +406,9 @@ def _idle_consumer(reply):
 class _Xinfo:
     """The same but for times, which are near, and fields that the reference does not have."""
 
-    def __init__(self, pair, spare=False):
+    def __init__(self, pair, spare=False, excuse=None):
         self.pair = pair
+        self.excuse = excuse   # function(name, left, right): these two values of a field may differ
         self.spare = spare   # the right one may have more consumers for whom nothing is pending
 
     def near(self, left, right):
@@ -413,7 +416,7 @@ class _Xinfo:
 
     def same(self, left, right):
         if left.kind != right.kind or left.kind not in "*%" or left.value is None:
-            return left == right
+            return left == right or bool(self.excuse and self.excuse(None, left, right))
         fields = _fields(left)
         if fields is not None:
             return self._same_fields(fields, _fields(right) or {})
@@ -424,6 +427,8 @@ class _Xinfo:
             and all(self._same_field(name, left[name], right[name]) for name in left)
 
     def _same_field(self, name, left, right):
+        if self.excuse and self.excuse(name, left, right):
+            return True
         if name in TIMES:
             return self.near(left, right)
         if name == b"consumers" and self.spare:
@@ -436,9 +441,9 @@ class _Xinfo:
                                       or _fields(item)[b"name"] in names])
 
     def same_items(self, left, right):
-        """A list; [id, consumer, time, count] and [id, time, count] have a time in them."""
+        """A list; [id, consumer or fields, time, count] and [id, time, count] have a time in them."""
         kinds = "".join(item.kind for item in left)
-        time_at = {"$$::": 2, "$::": 1}.get(kinds)
+        time_at = {"$$::": 2, "$*::": 2, "$::": 1}.get(kinds)
         return len(left) == len(right) and all(
             (self.near if index == time_at else self.same)(*items)
             for index, items in enumerate(zip(left, right)))
@@ -446,6 +451,16 @@ class _Xinfo:
 
 def _xinfo(pair):
     return _Xinfo(pair).same(pair.left, pair.right)
+
+
+def _xreadgroup(pair):
+    """With CLAIM, entries have their idle times."""
+    return pair.left == pair.right or b"CLAIM" in map(bytes.upper, pair.words) and _xinfo(pair)
+
+
+def xinfo_but(pair, excuse):
+    return pair.name in (b"xinfo", b"xpending") and \
+        _Xinfo(pair, spare=pair.release[1] == (7, 0), excuse=excuse).same(pair.left, pair.right)
 
 
 def xinfo_but_idle_consumers(pair):
@@ -516,6 +531,7 @@ RULES = {
     b"client|list": _same_kind,
     b"client|help": _help,
     b"xpending": _xinfo,
+    b"xreadgroup": _xreadgroup,
     b"xinfo": _xinfo,
     b"xinfo|help": _help,
     b"xgroup|help": _help,

@@ -47,6 +47,22 @@ class Blocking(ServerCase):
                 self.assertEqual(client.read(), array(bulk(key), bulk(value)))
             self.assertEqual(self.client.call("EXISTS", key), number(0))
 
+    def test_a_reader_claims_what_becomes_idle_or_is_released(self):
+        client, key, day_ms = self.connect(), KEYS[0], 86400000
+        for each in KEYS:
+            self.assertEqual(self.client.call("XGROUP", "CREATE", each, "g", 9, "MKSTREAM"), OK)
+        self.client.call("XADD", key, 1, "f", "v")
+        for keys in [key], KEYS:
+            for cause in (("XCLAIM", key, "g", "slow", 0, 1, "FORCE", "IDLE", day_ms - 50),
+                          ("XNACK", key, "g", "FAIL", "IDS", 1, 1)):
+                self.assertTrue(eventually(lambda: self.blocked() == 0))
+                self.wait(client, "XREADGROUP", "GROUP", "g", "c", "BLOCK", 0, "CLAIM", day_ms,
+                          "STREAMS", *keys, *">" * len(keys), blocked=1)
+                self.client.call(*cause)
+                (_, (entry,)), = resp.plain(client.read())
+                self.assertEqual(entry[:2], [b"1-0", [b"f", b"v"]])
+                self.assertGreaterEqual(entry[2], day_ms)
+
     def test_the_first_key_with_something_in_it(self):
         client = self.connect()
         self.client.call("RPUSH", KEYS[5], "five")

@@ -94,6 +94,25 @@ class Copies(ServerCase):
             "000000010000000000000000406440640000000e004e104d1044e22bae"))
         pending = resp.plain(self.client.call("XPENDING", "x", "g", "-", "+", 9))
         self.assertEqual([entry[:2] for entry in pending], [[b"1-0", b""], [b"2-0", b"ann"]])
+        self.assertEqual(pending[0][2], -1)
+
+    def test_released_entries_and_idempotent_ids_are_copied(self):
+        ids = [self.client.call("XADD", "x", "IDMP", "p", "early", "*", "f", "v").value]
+        self.check(resp.OK, "XCFGSET", "x", "IDMP-DURATION", 86400)
+        ids += [self.client.call("XADD", "x", "IDMP", "p", n, "*", "f", "v").value for n in (1, 2)]
+        for name in "ann", "":
+            self.check(resp.OK, "XGROUP", "CREATE", "x", name, 0)
+            self.client.call("XREADGROUP", "GROUP", name, name, "STREAMS", "x", ">")
+            self.check(resp.number(2), "XNACK", "x", name, "FAIL", "IDS", 2, ids[2], ids[0])
+        self.check(resp.OK, "RESTORE", "restored", 0, self.client.call("DUMP", "x").value)
+        self.check(resp.number(1), "COPY", "x", "copied")
+        for key in "restored", "copied":
+            self.check(self.client.call("XINFO", "STREAM", "x", "FULL"),
+                       "XINFO", "STREAM", key, "FULL")
+            self.check(resp.bulk(ids[1]), "XADD", key, "IDMP", "p", 1, "*", "f", "v")
+            (_, entries), = resp.plain(self.client.call(
+                "XREADGROUP", "GROUP", "ann", "bob", "CLAIM", 10 ** 9, "STREAMS", key, ">"))
+            self.assertEqual([entry[0] for entry in entries], [ids[2], ids[0]])
 
     def test_a_hash_whose_fields_have_all_expired(self):
         self.client.call("SET", "key", "old")

@@ -105,6 +105,7 @@ static const char *const lines[] = {
     "XGROUP CREATE x%u g 0 MKSTREAM",
     "XGROUP DELCONSUMER x%u g c%u",
     "XREADGROUP GROUP g c COUNT 2 STREAMS x%u x%u > >",
+    "XREADGROUP GROUP g c3 COUNT 2 CLAIM 0 NOACK STREAMS x%u x%u > >",
     "XREADGROUP GROUP g c1 STREAMS x%u >",
     "XREADGROUP GROUP g c2 COUNT 1 NOACK STREAMS x%u x%u > >",
     "XREADGROUP GROUP g c STREAMS x%u x%u 0 >",

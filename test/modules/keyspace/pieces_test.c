@@ -276,6 +276,24 @@ Test(pieces, stream_and_its_groups_are_what_they_were_at_the_last_piece)
     });
 }
 
+Test(pieces, released_entries_and_receipts_of_a_stream)
+{
+    script_run(&(struct script){
+        .fills = COMMANDS("XADD k 1-* f #", "XADD k 1-* f @", "XGROUP CREATE k g? 0",
+                          "XADD k 1-* f #", "XNACK k g? FAIL FORCE IDS 2 1-?? 1-#"),
+        .changes = COMMANDS("XNACK k g? SILENT FORCE IDS 2 1-?? 1-#",
+                            "XREADGROUP GROUP g? c? COUNT 3 CLAIM 0 STREAMS k >",
+                            "XACKDEL k g? DELREF IDS 2 1-?? 1-#", "XTRIM k MINID 1-?? ACKED",
+                            "XTRIM k MINID 1-?? DELREF", "XGROUP DELCONSUMER k g? c?",
+                            "XIDMPRECORD k p? # 1-??"),
+    });
+    script_run(&(struct script){
+        .fills = COMMANDS("XADD k IDMP p?? @ MAXLEN 2 * f v", "XCFGSET k IDMP-MAXSIZE 3"),
+        .changes = COMMANDS("XADD k IDMP p? # * f v", "XADD k IDMPAUTO p? * f ?",
+                            "XADD k IDMP p # * f v", "XADD k IDMP p?? # * f v"),
+    });
+}
+
 Test(pieces, long_fields_and_values_of_a_hash)
 {
     script_run(&(struct script){
