@@ -23,6 +23,7 @@ from commands_server import FRAGILE, SERVER
 from commands_sets import SETS
 from commands_sort import SORT
 from commands_strings import STRINGS
+from commands_stream_queues import STREAM_QUEUES
 from commands_streams import STREAMS
 from commands_zsets import WAITING_ZSETS, ZSETS
 from grammar import KEY_POOLS, Grammar
@@ -53,6 +54,7 @@ NEWER = {
     "redis_fields": (FIELDS_OF_REDIS, 12, {"redis": (8, 8)}),
     "valkey_fields": (FIELDS_OF_VALKEY, 12, {"valkey": (9, 1)}),
     "valkey_data": (OF_VALKEY, 12, {"valkey": (9, 1)}),
+    "stream-queues": (STREAM_QUEUES, 20, {"redis": (8, 8)}),
 }
 
 # What chance does differs between servers. A request of these is a step of its own, so that
