@@ -29,6 +29,7 @@ gf_library(shards
   commands/acl_review.c
   commands/auth_command.c
   commands/client_command.c
+  commands/client_filter.c
   commands/client_kill.c
   commands/client_list.c
   commands/client_pause.c

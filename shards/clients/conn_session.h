@@ -24,6 +24,7 @@ struct gf_session {
     bool hasty;     /* CLIENT DURABILITY: its answers do not wait for the disk  */
     bool was_hasty; /* at any time since `failover` was set */
     bool monitor;
+    bool takes_redirects; /* CLIENT CAPA redirect */
     enum gf_reply_mode reply_mode;
     uint64_t user;            /* its id (users/user.h); set by gf_permit_bind */
     uint64_t password_digest; /* of the one that it has given; or 0 */

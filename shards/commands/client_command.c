@@ -17,7 +17,7 @@ bool gf_client_type_parse(struct gf_bytes word, enum gf_client_type *ret_type)
         enum gf_client_type type;
     } types[] = {
         {"normal", GF_CLIENT_NORMAL}, {"replica", GF_CLIENT_REPLICA}, {"slave", GF_CLIENT_REPLICA},
-        {"pubsub", GF_CLIENT_PUBSUB}, {"master", GF_CLIENT_MASTER},
+        {"pubsub", GF_CLIENT_PUBSUB}, {"master", GF_CLIENT_MASTER},   {"primary", GF_CLIENT_MASTER},
     };
 
     for (size_t i = 0; i < GF_COUNT(types); i++) {
@@ -35,7 +35,47 @@ bool gf_client_is(const struct gf_conn *conn, enum gf_client_type type)
     enum gf_client_type own =
         gf_client_state(conn) & GF_STATE_SUBSCRIBED ? GF_CLIENT_PUBSUB : GF_CLIENT_NORMAL;
 
-    return type == GF_CLIENT_ANY || type == own;
+    return type == own;
+}
+
+void gf_client_format_flags(const struct gf_conn *conn, char text[GF_CLIENT_FLAGS_SIZE])
+{
+    uint8_t state = gf_client_state(conn);
+    char *p = text;
+
+    if (state & GF_STATE_MONITORS)
+        *p++ = 'O';
+    if (state & GF_STATE_SUBSCRIBED)
+        *p++ = 'P';
+    if (state & GF_STATE_TRACKS)
+        *p++ = 't';
+    if (conn->tracking) {
+        if (conn->tracking->broken)
+            *p++ = 'R';
+        if (conn->tracking->bcast)
+            *p++ = 'B';
+    }
+    if (conn->state == GF_CONN_DRAINING)
+        *p++ = 'c';
+    if (conn->paused)
+        *p++ = 'b';
+    if (conn->session.no_evict)
+        *p++ = 'e';
+    if (conn->session.no_touch)
+        *p++ = 'T';
+    if (conn->blocked || conn->in_waitaof || (state & GF_STATE_BLOCKED))
+        *p++ = 'b';
+    if (conn->transaction)
+        *p++ = 'x';
+    if (conn->session.on_unix_socket)
+        *p++ = 'U';
+    if (conn->session.read_only && gf_view_is_cluster(&conn->worker->view))
+        *p++ = 'r';
+    if (conn->session.from_peer)
+        *p++ = 'F';
+    if (p == text)
+        *p++ = 'N';
+    *p = '\0';
 }
 
 bool gf_client_text_ok(struct gf_bytes text)
@@ -201,9 +241,12 @@ static void client_durability(struct gf_exec *x)
     gf_reply_ok(x->reply);
 }
 
-/* Clients offer what they can do; there is nothing yet that this server would make use of. */
+/* Clients offer what they can do; only the filter CAPA asks for it. */
 static void client_capa(struct gf_exec *x)
 {
+    for (uint32_t i = 2; i < x->args->count; i++)
+        gf_session_of(x)->conn->session.takes_redirects |=
+            gf_bytes_is(x->args->words[i], "REDIRECT");
     gf_reply_ok(x->reply);
 }
 

@@ -13,8 +13,9 @@
 #include "core/bytes.h"
 #include "modules/trait.h"
 
+#define GF_CLIENT_FLAGS_SIZE 16
+
 enum gf_client_type {
-    GF_CLIENT_ANY,
     GF_CLIENT_NORMAL,
     GF_CLIENT_REPLICA,
     GF_CLIENT_PUBSUB,
@@ -35,6 +36,9 @@ struct gf_conn;
 
 /* gf_client_describe - appends its line of CLIENT LIST. */
 void gf_client_describe(struct gf_buf *out, struct gf_conn *conn);
+
+/* gf_client_format_flags - the letters behind flags= in that line. */
+void gf_client_format_flags(const struct gf_conn *conn, char text[GF_CLIENT_FLAGS_SIZE]);
 
 /* gf_client_type_parse - "normal", "replica", ...; false when it is none of them. */
 bool gf_client_type_parse(struct gf_bytes word, enum gf_client_type *ret_type);

@@ -12,9 +12,9 @@
 #include "core/core.h"
 #include "modules/registry.h"
 #include "shards/clients/conn.h"
-#include "shards/clients/envelope.h"
 #include "shards/clients/permit.h"
 #include "shards/commands/client_command.h"
+#include "shards/commands/client_filter.h"
 #include "shards/messages/pubsub.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
@@ -29,46 +29,6 @@ static void add_text(struct gf_buf *out, const char *name, const char *text)
     gf_buf_add_text(out, name);
     if (text)
         gf_buf_add_text(out, text);
-}
-
-static void format_flags(const struct gf_conn *conn, char *text)
-{
-    uint8_t state = gf_client_state(conn);
-    char *p = text;
-
-    if (state & GF_STATE_MONITORS)
-        *p++ = 'O';
-    if (state & GF_STATE_SUBSCRIBED)
-        *p++ = 'P';
-    if (state & GF_STATE_TRACKS)
-        *p++ = 't';
-    if (conn->tracking) {
-        if (conn->tracking->broken)
-            *p++ = 'R';
-        if (conn->tracking->bcast)
-            *p++ = 'B';
-    }
-    if (conn->state == GF_CONN_DRAINING)
-        *p++ = 'c';
-    if (conn->paused)
-        *p++ = 'b';
-    if (conn->session.no_evict)
-        *p++ = 'e';
-    if (conn->session.no_touch)
-        *p++ = 'T';
-    if (conn->blocked || conn->in_waitaof || (state & GF_STATE_BLOCKED))
-        *p++ = 'b';
-    if (conn->transaction)
-        *p++ = 'x';
-    if (conn->session.on_unix_socket)
-        *p++ = 'U';
-    if (conn->session.read_only && gf_view_is_cluster(&conn->worker->view))
-        *p++ = 'r';
-    if (conn->session.from_peer)
-        *p++ = 'F';
-    if (p == text)
-        *p++ = 'N';
-    *p = '\0';
 }
 
 /* Answers on their way: how many blocks, and how much memory they take. */
@@ -107,11 +67,11 @@ static void add_state(struct gf_buf *out, const struct gf_conn *conn)
 {
     const struct gf_session *session = &conn->session;
     char part[LINE_PART_MAX];
-    char flags[16];
+    char flags[GF_CLIENT_FLAGS_SIZE];
     size_t blocks;
     size_t output = output_memory(conn, &blocks);
 
-    format_flags(conn, flags);
+    gf_client_format_flags(conn, flags);
     snprintf(part, sizeof(part),
              " age=%llu idle=%llu flags=%s db=%u sub=%u psub=%u ssub=%u multi=%d qbuf=%zu "
              "qbuf-free=%zu argv-mem=0 multi-mem=%zu rbs=0 rbp=0 obl=0 oll=%zu omem=%zu "
@@ -178,28 +138,8 @@ struct list_slot {
 
 struct list_fanout {
     struct gf_fanout_command fanout; /* first */
-    enum gf_client_type type;
-    uint64_t *ids; /* owned; only these, when ids_count > 0; ascending */
-    uint32_t ids_count;
+    struct gf_client_filter *filter; /* owned */
 };
-
-static int id_compare(const void *a, const void *b)
-{
-    uint64_t left = *(const uint64_t *)a;
-    uint64_t right = *(const uint64_t *)b;
-
-    return left < right ? -1 : left > right;
-}
-
-static bool list_wants(const struct list_fanout *list, const struct gf_conn *conn)
-{
-    if (conn->state != GF_CONN_OPEN && conn->state != GF_CONN_DRAINING)
-        return false;
-    if (conn->session.is_circuit || !gf_client_is(conn, list->type))
-        return false;
-    return list->ids_count == 0 || bsearch(&conn->session.id, list->ids, list->ids_count,
-                                           sizeof(*list->ids), id_compare) != NULL;
-}
 
 static void list_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
@@ -213,7 +153,7 @@ static void list_on_core(struct gf_worker *worker, struct gf_fanout_command *fan
         struct gf_conn *conn = gf_container(link, struct gf_conn, link);
         size_t start = slot->text.size;
 
-        if (!list_wants(list, conn))
+        if (!gf_client_filter_matches(list->filter, conn))
             continue;
         GF_ASSERT(slot->rows_count < conns_count);
         gf_client_describe(&slot->text, conn);
@@ -224,7 +164,10 @@ static void list_on_core(struct gf_worker *worker, struct gf_fanout_command *fan
 
 static int row_compare(const void *a, const void *b)
 {
-    return id_compare(&((const struct list_row *)a)->id, &((const struct list_row *)b)->id);
+    uint64_t left = ((const struct list_row *)a)->id;
+    uint64_t right = ((const struct list_row *)b)->id;
+
+    return left < right ? -1 : left > right;
 }
 
 static void list_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
@@ -267,7 +210,7 @@ static void list_deinit(struct gf_fanout_command *fanout)
         gf_buf_deinit(&slot->text);
         gf_free(GF_MEMORY_OTHER, slot->rows);
     }
-    gf_free(GF_MEMORY_OTHER, list->ids);
+    gf_client_filter_destroy(list->filter);
 }
 
 static const struct gf_fanout_command_kind list_kind = {
@@ -279,51 +222,15 @@ static const struct gf_fanout_command_kind list_kind = {
     .deinit = list_deinit,
 };
 
-/* The words behind ID; false and an error answered when one is no id. */
-static bool list_parse_ids(struct gf_exec *x, uint64_t *ret_ids)
-{
-    for (uint32_t i = 3; i < x->args->count; i++) {
-        int64_t id;
-
-        if (!gf_bytes_parse_i64(x->args->words[i], &id)) {
-            gf_reply_error(x->reply, GF_MSG_CLIENT_ID);
-            return false;
-        }
-        ret_ids[i - 3] = id > 0 ? (uint64_t)id : 0; /* nobody has id 0 */
-    }
-    qsort(ret_ids, x->args->count - 3, sizeof(*ret_ids), id_compare);
-    return true;
-}
-
 static void client_list(struct gf_exec *x)
 {
-    const struct gf_bytes *words = x->args->words;
-    uint32_t count = x->args->count;
-    bool by_type = count == 4 && gf_bytes_is(words[2], "TYPE");
-    bool by_id = count > 3 && gf_bytes_is(words[2], "ID");
-    enum gf_client_type type = GF_CLIENT_ANY;
-    uint64_t *ids = NULL;
+    struct gf_client_filter *filter = gf_client_filter_create(x, GF_FILTER_LIST);
     struct list_fanout *list;
 
-    if (count > 2 && !by_type && !by_id) {
-        gf_reply_error(x->reply, GF_MSG_SYNTAX);
+    if (!filter)
         return;
-    }
-    if (by_type && !gf_client_type_parse(words[3], &type)) {
-        gf_reply_error_format(x->reply, GF_MSG_CLIENT_TYPE, words[3], GF_BYTES(""));
-        return;
-    }
-    if (by_id) {
-        ids = gf_alloc(GF_MEMORY_OTHER, (count - 3) * sizeof(*ids));
-        if (!list_parse_ids(x, ids)) {
-            gf_free(GF_MEMORY_OTHER, ids);
-            return;
-        }
-    }
     list = gf_container(gf_fanout_command_create(x, &list_kind), struct list_fanout, fanout);
-    list->type = type;
-    list->ids = ids;
-    list->ids_count = by_id ? count - 3 : 0;
+    list->filter = filter;
     gf_fanout_command_start(&list->fanout);
 }
 
@@ -361,7 +268,13 @@ static const struct gf_command client_list_subcommands[] = {
                 {.name = "id", .type = GF_ARG_BLOCK, .token = "ID", .flags = GF_ARG_OPTIONAL,
                  .since = "6.2.0",
                  GF_ARGS({.name = "client-id", .type = GF_ARG_INTEGER,
-                          .flags = GF_ARG_MULTIPLE})}),
+                          .flags = GF_ARG_MULTIPLE})},
+                GF_FILTER_ARG("user", "USER", GF_ARG_STRING, "8.1.0"),
+                GF_FILTER_ARG("addr", "ADDR", GF_ARG_STRING, "8.1.0"),
+                GF_FILTER_ARG("laddr", "LADDR", GF_ARG_STRING, "8.1.0"),
+                GF_FILTER_ARG("skipme", "SKIPME", GF_ARG_STRING, "8.1.0"),
+                GF_FILTER_ARG("maxage", "MAXAGE", GF_ARG_INTEGER, "8.1.0"),
+                GF_FILTER_ARGS),
     },
 };
 

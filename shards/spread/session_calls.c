@@ -298,9 +298,14 @@ static bool kills_elsewhere(const struct gf_conn *conn, const struct gf_bytes *w
 {
     uint64_t id;
 
-    for (uint32_t i = 2; i + 1 < count; i += 2) {
-        if (gf_bytes_is(words[i], "ID") && gf_bytes_parse_u64(words[i + 1], &id))
-            return gf_listeners_node_of(conn->worker, id) != GF_NO_NODE;
+    for (uint32_t i = 2; i + 1 < count;) {
+        bool names_ids = gf_bytes_is(words[i++], "ID");
+
+        do { /* a filter has one value, or several numbers */
+            if (names_ids && gf_bytes_parse_u64(words[i], &id) &&
+                gf_listeners_node_of(conn->worker, id) != GF_NO_NODE)
+                return true;
+        } while (++i < count && gf_bytes_parse_u64(words[i], &id));
     }
     return false;
 }
