@@ -90,6 +90,7 @@ set(GF_MODULE_HEADERS
   protocol/args.h protocol/messages.def protocol/messages.h protocol/reply.h
   modules/exec.h modules/lookups.h modules/module.h modules/place.h modules/arguments/expire.h
   modules/keyspace/dump.h modules/keyspace/event_class.h modules/keyspace/keyspace.h
+  modules/keyspace/eviction_policy.h
   modules/keyspace/object.h modules/keyspace/piece_type.h modules/keyspace/table.h
   modules/keyspace/type.h
 )

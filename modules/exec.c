@@ -15,9 +15,20 @@ static void emit_made(struct gf_exec *x, uint32_t db, struct gf_bytes key)
         x->events->emit(x->events, x, GF_EVENT_NEW, "new", db, key);
 }
 
+static void change_stamp(struct gf_exec *x, uint32_t db, struct gf_bytes key)
+{
+    struct gf_place place = gf_place_of(x, db, key);
+    struct gf_object *object = gf_keyspace_peek(place.keyspace, place.hash, key, x->now_ms);
+
+    if (object && gf_keyspace_context_of(place.keyspace)->lrm)
+        gf_object_set_idle_ms(object, 0, x->now_ms);
+}
+
 void gf_exec_emit(struct gf_exec *x, uint32_t classes, const char *name, uint32_t db,
                   struct gf_bytes key)
 {
+    if ((x->events->wanted & GF_EVENT_STAMP) != 0 && (classes & GF_EVENT_CHANGED) != 0)
+        change_stamp(x, db, key);
     if ((classes & GF_EVENT_CHANGED) != 0 &&
         (x->events->wanted & (GF_EVENT_NEW | GF_EVENT_EXPIRED)) != 0)
         emit_made(x, db, key);

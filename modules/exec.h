@@ -140,7 +140,7 @@ void gf_exec_emit(struct gf_exec *x, uint32_t classes, const char *name, uint32_
 static inline void gf_exec_changed(struct gf_exec *x, uint32_t db, struct gf_bytes key,
                                    uint32_t class, const char *name)
 {
-    const uint32_t implied = GF_EVENT_CHANGED | GF_EVENT_NEW | GF_EVENT_EXPIRED;
+    const uint32_t implied = GF_EVENT_CHANGED | GF_EVENT_NEW | GF_EVENT_EXPIRED | GF_EVENT_STAMP;
 
     x->changed = true;
     if (__builtin_expect((x->events->wanted & (class | implied)) != 0, 0))

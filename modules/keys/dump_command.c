@@ -173,8 +173,8 @@ static void restore_put(struct gf_exec *x, const struct restore *restore, struct
         gf_reply_error(x->reply, GF_MSG_OOM);
         return;
     }
-    restore_access(x, restore, object);
     gf_exec_changed(x, x->db, place->key, GF_EVENT_GENERIC, "restore");
+    restore_access(x, restore, object); /* last: under LRM, the change has set the time */
     gf_reply_ok(x->reply);
 }
 

@@ -4,6 +4,8 @@
  * after 198 days, as Redis's does at seconds in 24 bits; the finer tick tells keys apart that are
  * used within a second of each other).
  *
+ * LRM: the same field, but only a change of the key sets it.
+ *
  * LFU: a counter that grows ever more slowly and loses one a minute, as Redis has it, and the time
  * of the last use in ticks of 1024 ms. The finer time decides between keys with the same counter,
  * which are most of those that may go: without it a new key, whose counter is low, would have to
@@ -120,7 +122,7 @@ void gf_object_access_count(struct gf_keyspace *keyspace, struct gf_object *obje
 {
     uint32_t age;
 
-    if (keyspace->context->untouched)
+    if (keyspace->context->untouched || keyspace->context->lrm)
         return;
     if (keyspace->context->lfu) {
         age = lfu_age(object, now_ms);
@@ -207,7 +209,7 @@ void gf_object_set_frequency(struct gf_object *object, uint8_t frequency, uint64
 static bool policy_is_volatile(enum gf_eviction_policy policy)
 {
     return policy == GF_VOLATILE_LRU || policy == GF_VOLATILE_LFU || policy == GF_VOLATILE_RANDOM ||
-           policy == GF_VOLATILE_TTL;
+           policy == GF_VOLATILE_TTL || policy == GF_VOLATILE_LRM;
 }
 
 /* The least counter first, then the longest unused. */
@@ -226,7 +228,9 @@ static uint64_t object_score(const struct gf_keyspace *keyspace, enum gf_evictio
 {
     switch (policy) {
     case GF_ALLKEYS_LRU:
+    case GF_ALLKEYS_LRM:
     case GF_VOLATILE_LRU:
+    case GF_VOLATILE_LRM:
         return UINT64_MAX - ((now_ms >> GF_ACCESS_TICK_SHIFT) -
                              (gf_object_idle_ms(object, now_ms) >> GF_ACCESS_TICK_SHIFT));
     case GF_ALLKEYS_LFU:

@@ -23,10 +23,12 @@ uint64_t gf_evictor_count(const struct gf_evictor *evictor, const struct gf_keys
 {
     switch (evictor->policy) {
     case GF_ALLKEYS_LRU:
+    case GF_ALLKEYS_LRM:
     case GF_ALLKEYS_LFU:
     case GF_ALLKEYS_RANDOM:
         return gf_keyspace_count(keyspace);
     case GF_VOLATILE_LRU:
+    case GF_VOLATILE_LRM:
     case GF_VOLATILE_LFU:
     case GF_VOLATILE_RANDOM:
     case GF_VOLATILE_TTL:

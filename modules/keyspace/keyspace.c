@@ -254,7 +254,9 @@ static struct gf_object *draft_put(struct gf_keyspace *keyspace, uint64_t hash,
         draft->expire_ms = gf_object_expire_ms(old);
     draft->key = gf_object_key(old);
     object = object_change(keyspace, &place, draft);
-    if (object)
+    if (object && GF_UNLIKELY(gf_access_is_slow(keyspace->context)) && keyspace->context->lrm)
+        gf_object_access_init(keyspace->context, object, now_ms);
+    else if (object)
         gf_object_access_touch(keyspace, object, now_ms);
     return object;
 }

@@ -19,6 +19,7 @@
 #include <stdint.h>
 
 #include "core/bytes.h"
+#include "modules/keyspace/eviction_policy.h"
 #include "modules/keyspace/object.h"
 #include "modules/keyspace/table.h"
 
@@ -26,24 +27,14 @@ struct gf_heap;
 struct gf_keyspace;
 struct gf_type;
 
-enum gf_eviction_policy {
-    GF_NOEVICTION,
-    GF_ALLKEYS_LRU,
-    GF_ALLKEYS_LFU,
-    GF_ALLKEYS_RANDOM,
-    GF_VOLATILE_LRU,
-    GF_VOLATILE_LFU,
-    GF_VOLATILE_RANDOM,
-    GF_VOLATILE_TTL,
-};
-
 /* What all keyspaces of a partition, or of a core, share; outlives them. */
 struct gf_keyspace_context {
     const struct gf_type *const *types; /* GF_TYPES_MAX entries by id, NULL = none (registry's) */
     uint64_t hash_seed;      /* of the whole node (later: cluster); fixed when data is created */
     bool lfu;                /* access counts instead of access times (maxmemory-policy *-lfu) */
     bool untouched;          /* accesses leave no trace; while a CLIENT NO-TOUCH command runs */
-    uint16_t notes_uses;     /* not 0: the server may ask for the keys that were used */
+    bool lrm;                /* only changes count as accesses (maxmemory-policy *-lrm) */
+    bool notes_uses;         /* the server may ask for the keys that were used */
     uint32_t lfu_log_factor; /* lfu-log-factor */
     uint32_t lfu_decay_min;  /* lfu-decay-time, minutes */
     /* Called before an object goes by itself; GF_EVENT_EXPIRED or GF_EVENT_EVICTED. Must not touch

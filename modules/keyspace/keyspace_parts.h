@@ -77,14 +77,14 @@ void gf_object_access_count(struct gf_keyspace *keyspace, struct gf_object *obje
 #define GF_ACCESS_TICK_SHIFT 6 /* one tick of the access clock is 64 ms */
 #define GF_ACCESS_MASK ((1u << GF_OBJECT_ACCESS_BITS) - 1)
 
-/* gf_access_is_slow - `lfu`, `untouched` or `notes_uses` is set; in one test. */
+/* gf_access_is_slow - `lfu`, `untouched`, `lrm` or `notes_uses` is set; in one test. */
 static inline bool gf_access_is_slow(const struct gf_keyspace_context *context)
 {
     uint32_t all;
 
     _Static_assert(offsetof(struct gf_keyspace_context, notes_uses) ==
-                       offsetof(struct gf_keyspace_context, lfu) + 2,
-                   "the three are neighbours");
+                       offsetof(struct gf_keyspace_context, lfu) + 3,
+                   "the four are neighbours");
     __builtin_memcpy(&all, (const char *)context + offsetof(struct gf_keyspace_context, lfu),
                      sizeof(all));
     return all != 0;

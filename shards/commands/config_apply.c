@@ -21,6 +21,7 @@ static void worker_set_access(const struct gf_worker *worker, struct gf_keyspace
     int policy = worker->settings.maxmemory_policy;
 
     context->lfu = policy == GF_ALLKEYS_LFU || policy == GF_VOLATILE_LFU;
+    context->lrm = gf_eviction_is_lrm((enum gf_eviction_policy)policy);
     context->lfu_log_factor = (uint32_t)worker->settings.lfu_log_factor;
     context->lfu_decay_min = (uint32_t)worker->settings.lfu_decay_time;
 }
@@ -74,6 +75,8 @@ void gf_worker_apply_settings(struct gf_worker *worker)
         worker->attention |= GF_ATTENTION_TIMING;
     for (uint32_t i = 0; i < worker->owned_count; i++)
         worker_set_access(worker, &worker->partitions[worker->owned[i]]->context);
+    gf_events_stamp(&worker->events,
+                    gf_eviction_is_lrm((enum gf_eviction_policy)settings->maxmemory_policy));
     gf_acl_apply_settings(worker);
     gf_listeners_apply_settings(worker);
     gf_catalog_apply_settings(worker);

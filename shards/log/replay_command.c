@@ -42,7 +42,7 @@ static bool is_purge(const struct gf_bytes *words, uint32_t count)
 static bool command_run(struct gf_worker *worker, const struct gf_entry_reader *reader,
                         const struct gf_command *command, struct gf_partition_space *space)
 {
-    struct gf_events nobody = {0};
+    struct gf_events nobody = {.wanted = worker->events.stamps & GF_EVENT_STAMP};
     struct gf_chain nowhere = {0};
     struct gf_reply reply;
     struct gf_args args;

@@ -117,6 +117,7 @@ bool gf_serving_look(struct gf_worker *worker)
 
         context->lfu = settings->maxmemory_policy == GF_ALLKEYS_LFU ||
                        settings->maxmemory_policy == GF_VOLATILE_LFU;
+        context->lrm = gf_eviction_is_lrm((enum gf_eviction_policy)settings->maxmemory_policy);
         context->lfu_log_factor = (uint32_t)settings->lfu_log_factor;
         context->lfu_decay_min = (uint32_t)settings->lfu_decay_time;
         if (it->state == GF_SERVING_ENDING && it->position <= worker->durable.settled &&

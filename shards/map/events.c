@@ -11,7 +11,7 @@ static struct gf_event_sink *sink_of(struct gf_link *link)
 /* What somebody wants to hear of now. */
 static uint32_t wanted_now(const struct gf_event_bus *bus)
 {
-    uint32_t wanted = bus->store.may_store ? GF_EVENTS_STORE : 0;
+    uint32_t wanted = bus->stamps | (bus->store.may_store ? GF_EVENTS_STORE : 0);
 
     for (struct gf_link *link = gf_list_peek_front(&bus->sinks); link;
          link = gf_list_next(&bus->sinks, link)) {
@@ -54,6 +54,13 @@ void gf_events_init(struct gf_event_bus *bus)
 
 void gf_events_answer_stores(struct gf_event_bus *bus)
 {
+    bus->events.wanted = wanted_now(bus);
+}
+
+/* A module for older headers tells of a change only if GF_EVENT_CHANGED is wanted. */
+void gf_events_stamp(struct gf_event_bus *bus, bool is_on)
+{
+    bus->stamps = is_on ? GF_EVENT_STAMP | GF_EVENT_CHANGED : 0;
     bus->events.wanted = wanted_now(bus);
 }
 

@@ -50,7 +50,7 @@ struct gf_event_sink {
  *
  * Invariants (gf_events_check walks them):
  *   events.wanted == all `wanted` of the sinks, and `wanted_lent` too while lent > 0;
- *   and GF_EVENTS_STORE once somebody answers for that
+ *   and `stamps`, and GF_EVENTS_STORE once somebody answers for that
  */
 struct gf_event_bus {
     union {
@@ -60,12 +60,16 @@ struct gf_event_bus {
     struct gf_list sinks; /* gf_event_sink.link, in the order of gf_events_add; borrowed  */
     uint32_t lent;        /* commands that run over partitions of other cores now         */
     uint64_t client;      /* of the command that runs now; 0: of nobody                   */
+    uint32_t stamps;      /* the classes that gf_events_stamp adds to events.wanted       */
 };
 
 void gf_events_init(struct gf_event_bus *bus);
 
 /* gf_events_answer_stores - `store.may_store` has been set. */
 void gf_events_answer_stores(struct gf_event_bus *bus);
+
+/* gf_events_stamp - whether a change sets its key's access time, as the LRM policies need. */
+void gf_events_stamp(struct gf_event_bus *bus, bool is_on);
 
 /* gf_events_add, gf_events_remove - `take` and the other callbacks are set before. */
 void gf_events_add(struct gf_event_bus *bus, struct gf_event_sink *sink);

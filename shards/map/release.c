@@ -86,6 +86,27 @@ static bool sets_new_option(const struct gf_bytes *words, uint32_t count)
     return false;
 }
 
+static bool sets_lrm(const struct gf_bytes *words, uint32_t count)
+{
+    for (uint32_t i = 2; i + 1 < count; i += 2) {
+        if (gf_bytes_is(words[i], "maxmemory-policy") &&
+            (gf_bytes_is(words[i + 1], "allkeys-lrm") || gf_bytes_is(words[i + 1], "volatile-lrm")))
+            return true;
+    }
+    return false;
+}
+
+static bool sets_commandlog(const struct gf_bytes *words, uint32_t count)
+{
+    for (uint32_t i = 2; i < count; i += 2) {
+        const struct gf_option *row = gf_settings_find(words[i]);
+
+        if (row && strncmp(row->name, "commandlog_", strlen("commandlog_")) == 0)
+            return true;
+    }
+    return false;
+}
+
 /* A row can go once `oldest` has reached it. */
 static const struct gf_novelty novelties[] = {
     {.name = "set", .version = 2, .applies = compares_value},
@@ -114,6 +135,8 @@ static const struct gf_novelty novelties[] = {
     {.name = "xnack", .version = 2},
     {.name = "xcfgset", .version = 2},
     {.name = "xidmprecord", .version = 2},
+    {.name = "config|set", .version = 2, .applies = sets_lrm},
+    {.name = "config|set", .version = 2, .applies = sets_commandlog},
     {.name = "acl|setuser", .version = 2},
     {.name = "acl|deluser", .version = 2},
     {.name = "acl|load", .version = 2},

@@ -18,7 +18,8 @@ bool gf_eviction_takes_all(const struct gf_worker *worker)
 {
     enum gf_eviction_policy policy = worker->maxmemory.evictor.policy;
 
-    return policy == GF_ALLKEYS_LRU || policy == GF_ALLKEYS_LFU || policy == GF_ALLKEYS_RANDOM;
+    return policy == GF_ALLKEYS_LRU || policy == GF_ALLKEYS_LFU || policy == GF_ALLKEYS_RANDOM ||
+           policy == GF_ALLKEYS_LRM;
 }
 
 void gf_eviction_include(struct gf_worker *worker, uint16_t partition,

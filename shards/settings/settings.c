@@ -85,9 +85,11 @@ static const struct gf_option_value gf_policy_values[] = {
     {.name = "volatile-lfu", .value = GF_VOLATILE_LFU},
     {.name = "volatile-random", .value = GF_VOLATILE_RANDOM},
     {.name = "volatile-ttl", .value = GF_VOLATILE_TTL},
+    {.name = "volatile-lrm", .value = GF_VOLATILE_LRM},
     {.name = "allkeys-lru", .value = GF_ALLKEYS_LRU},
     {.name = "allkeys-lfu", .value = GF_ALLKEYS_LFU},
     {.name = "allkeys-random", .value = GF_ALLKEYS_RANDOM},
+    {.name = "allkeys-lrm", .value = GF_ALLKEYS_LRM},
     {.name = "noeviction", .value = GF_NOEVICTION},
     {.name = NULL},
 };

@@ -130,6 +130,11 @@ def _reset_closes(pair):
                                               for words in pair.pipeline)
 
 
+def _lrm_policies(pair):
+    return _set_error(pair, b"noeviction") \
+        and pair.left.value == re.sub(rb"\w+-lrm, ", b"", pair.right.value)
+
+
 def _loglevel_info(pair):
     return (pair.name, pair.sub) == (b"config", b"set") and b"info" in pair.words[3::2]
 
@@ -434,6 +439,7 @@ ACCEPTED = [
     Accepted("empty-node", "a block that trimming has emptied is freed", _empty_node, ends=True),
     Accepted("pfcount-reads", "PFCOUNT only reads: it leaves no count in the value, nor another "
              "encoding", _pfcount_reads),
+    Accepted("lrm-policies", "the list of policies has those of Redis 8.8", _lrm_policies),
     Accepted("loglevel-info", "loglevel info is another name of verbose", _loglevel_info),
 ]
 

@@ -580,7 +580,8 @@ class MemoryLimit(ServerCase):
 
     def test_every_policy_makes_room(self):
         for policy in ("allkeys-lru", "allkeys-lfu", "allkeys-random", "volatile-lru",
-                       "volatile-lfu", "volatile-random", "volatile-ttl"):
+                       "volatile-lfu", "volatile-random", "volatile-ttl", "allkeys-lrm",
+                       "volatile-lrm"):
             with self.subTest(policy=policy):
                 self.client.call("FLUSHALL")
                 self.check(OK, "CONFIG", "SET", "maxmemory-policy", policy)
