@@ -15,6 +15,7 @@
 #include "core/thread.h"
 #include "modules/keyspace/heap.h"
 #include "modules/registry.h"
+#include "shards/figures/slowlog.h"
 #include "shards/clients/file_budget.h"
 #include "shards/clients/ports.h"
 #include "shards/log/charter.h"
@@ -82,9 +83,9 @@ struct gf_server {
     struct gf_file_budget files;
     /* Makes a core's driver on that core; set by gf_server_init, the simulator sets its own.  */
     int (*make_driver)(struct gf_server *server, struct gf_driver **ret_driver);
-    uint16_t core_ports_first;             /* port of core 0; 0 = cores have no ports          */
-    _Atomic uint64_t next_client;          /* last client id given out                         */
-    _Atomic uint64_t next_slow;            /* last slow log id given out                       */
+    uint16_t core_ports_first;    /* port of core 0; 0 = cores have no ports          */
+    _Atomic uint64_t next_client; /* last client id given out                         */
+    _Atomic uint64_t next_slow[GF_SLOWLOG_KINDS]; /* id of each log's next entry */
     _Atomic uint64_t next_denial;          /* id of the next entry of ACL LOG                  */
     _Atomic uint64_t next_joint;           /* in a cluster: see log/open_joints.h              */
     _Atomic uint64_t next_setting;         /* last version of a setting given out              */

@@ -288,7 +288,8 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_list_init(&worker->epoch.waiting);
     worker->cork_timer.fired = gf_conn_uncork_fired;
     gf_denials_init(&worker->denials);
-    gf_slowlog_init(&worker->slowlog);
+    for (uint32_t kind = 0; kind < GF_SLOWLOG_KINDS; kind++)
+        gf_slowlog_init(&worker->slowlogs[kind]);
     gf_listeners_init(worker, gf_handover_spread);
     worker->listeners.open_http = gf_http_client_open;
     worker->request_hooks = &request_hooks;
@@ -371,7 +372,8 @@ void gf_worker_deinit(struct gf_worker *worker)
     gf_free(GF_MEMORY_OTHER, worker->settings_versions);
     gf_denials_trim(&worker->denials, 0);
     gf_users_deinit(&worker->users);
-    gf_slowlog_clear(&worker->slowlog);
+    for (uint32_t kind = 0; kind < GF_SLOWLOG_KINDS; kind++)
+        gf_slowlog_clear(&worker->slowlogs[kind]);
     gf_free(GF_MEMORY_OTHER, worker->owned);
     gf_locks_deinit(&worker->locks);
     gf_words_deinit(&worker->words);

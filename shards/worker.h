@@ -121,7 +121,7 @@ struct gf_worker {
     struct gf_rates rates;
     uint64_t errors[GF_MESSAGES_COUNT]; /* errors answered, by message                     */
     uint64_t notable_ns;                /* a command this slow is looked at by slow_event.h     */
-    struct gf_slowlog slowlog;
+    struct gf_slowlog slowlogs[GF_SLOWLOG_KINDS];
     struct gf_latency latency;
     uint64_t *settings_versions;       /* by option row: what set it last (config.h); owned */
     struct gf_command_stats *commands; /* by row id; owned                                 */

@@ -1,4 +1,4 @@
-/* Adds slow commands to the slow log and the latency monitor, without passwords. */
+/* Adds slow and large commands to their logs and the latency monitor, without passwords. */
 #include "shards/clients/slow_event.h"
 
 #include <stdio.h>
@@ -6,6 +6,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "modules/module.h"
+#include "modules/trait.h"
 #include "shards/clients/auth.h"
 #include "shards/clients/conn.h"
 #include "shards/server.h"
@@ -76,16 +77,39 @@ struct gf_slowlog_entry *gf_slow_event_draft(const struct gf_conn *conn,
     return gf_slowlog_entry_create(&event);
 }
 
-static void slowlog_keep(struct gf_conn *conn, struct gf_slowlog_entry *entry, uint64_t duration_ns)
+uint64_t gf_slow_event_max_len(const struct gf_settings *settings, enum gf_slowlog_kind kind)
+{
+    if (kind == GF_SLOWLOG_SLOW)
+        return settings->slowlog_max_len;
+    return kind == GF_SLOWLOG_LARGE_REQUEST ? settings->commandlog_large_request_max_len
+                                            : settings->commandlog_large_reply_max_len;
+}
+
+void gf_slow_event_keep(struct gf_conn *conn, enum gf_slowlog_kind kind,
+                        struct gf_slowlog_entry *draft, uint64_t amount)
 {
     struct gf_worker *worker = conn->worker;
 
-    entry->id = atomic_fetch_add_explicit(&worker->server->next_slow, 1, memory_order_relaxed);
-    entry->time_s = worker->core->wall_us / US_PER_S;
-    entry->duration_us = duration_ns / NS_PER_US;
+    if (amount > INT64_MAX) { /* the output has shrunk: its client was closed */
+        gf_free(GF_MEMORY_OTHER, draft);
+        return;
+    }
+    draft->id =
+        atomic_fetch_add_explicit(&worker->server->next_slow[kind], 1, memory_order_relaxed);
+    draft->time_s = worker->core->wall_us / US_PER_S;
+    draft->amount = amount;
     if (gf_conn_is_open(conn) || conn->state == GF_CONN_DRAINING)
-        snprintf(entry->peer.text, sizeof(entry->peer.text), "%s", gf_conn_peer(conn));
-    gf_slowlog_add(&worker->slowlog, entry, worker->settings.slowlog_max_len);
+        snprintf(draft->peer.text, sizeof(draft->peer.text), "%s", gf_conn_peer(conn));
+    gf_slowlog_add(&worker->slowlogs[kind], draft, gf_slow_event_max_len(&worker->settings, kind));
+}
+
+void gf_slow_event_reply(struct gf_conn *conn, const struct gf_command *command,
+                         const struct gf_bytes *words, uint32_t words_count, size_t size)
+{
+    if (command->traits & GF_RUNS_TRANSACTION)
+        words_count = 1; /* one for another node carries its commands as a second word */
+    gf_slow_event_keep(conn, GF_SLOWLOG_LARGE_REPLY,
+                       gf_slow_event_draft(conn, command, words, words_count), size);
 }
 
 void gf_slow_event_drafted(struct gf_conn *conn, const struct gf_command *command,
@@ -98,7 +122,7 @@ void gf_slow_event_drafted(struct gf_conn *conn, const struct gf_command *comman
     if (settings->slowlog_log_slower_than >= 0 &&
         duration_ns >= to_ns((uint64_t)settings->slowlog_log_slower_than, NS_PER_US) &&
         settings->slowlog_max_len > 0 && !(command->flags & GF_NO_SLOWLOG))
-        slowlog_keep(conn, draft, duration_ns);
+        gf_slow_event_keep(conn, GF_SLOWLOG_SLOW, draft, duration_ns / NS_PER_US);
     else
         gf_free(GF_MEMORY_OTHER, draft);
     if (settings->latency_monitor_threshold > 0 &&

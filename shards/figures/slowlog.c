@@ -58,7 +58,7 @@ struct gf_slowlog_entry *gf_slowlog_entry_create(const struct gf_slowlog_event *
     entry = gf_alloc_zero(GF_MEMORY_OTHER, size);
     entry->id = event->id;
     entry->time_s = event->time_s;
-    entry->duration_us = event->duration_us;
+    entry->amount = event->amount;
     entry->size = (uint32_t)size;
     entry->name_size = (uint32_t)event->name.size;
     entry->args_count = args_count;

@@ -1,4 +1,4 @@
-/* The commands of one core's clients that took long: the newest slowlog-max-len of them.
+/* The commands of one core's clients that were slow or large: the newest of each kind.
  *
  * An entry is one block, so that another core can be given a copy with one memcpy:
  *
@@ -20,12 +20,16 @@
 #define GF_SLOWLOG_ARGS_MAX 32  /* words kept; the last one then says how many more there were */
 #define GF_SLOWLOG_ARG_SIZE 128 /* bytes kept of a word; how many more there were is said behind */
 
+enum gf_slowlog_kind { GF_SLOWLOG_SLOW, GF_SLOWLOG_LARGE_REQUEST, GF_SLOWLOG_LARGE_REPLY };
+
+#define GF_SLOWLOG_KINDS 3
+
 struct gf_slowlog_entry {
     struct gf_link link;
-    uint64_t id;     /* unique on the node, rising */
+    uint64_t id;     /* unique for its kind on the node, rising */
     uint64_t time_s; /* Unix time */
-    uint64_t duration_us;
-    uint32_t size; /* of the block */
+    uint64_t amount; /* microseconds, or bytes */
+    uint32_t size;   /* of the block */
     uint32_t name_size;
     uint32_t args_count;
     struct gf_address peer;
@@ -41,7 +45,7 @@ struct gf_slowlog {
 struct gf_slowlog_event {
     uint64_t id;
     uint64_t time_s;
-    uint64_t duration_us;
+    uint64_t amount;
     struct gf_bytes name;
     struct gf_address peer;
     const struct gf_bytes *words;

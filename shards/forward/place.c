@@ -183,6 +183,7 @@ static const struct row {
     {.name = "SHUTDOWN"},
     {.name = "DEBUG"},
     {.name = "SLOWLOG"},
+    {.name = "COMMANDLOG"},
     {.name = "LATENCY"},
     {.name = "MEMORY"},
     {.name = "MODULE"},

@@ -194,6 +194,27 @@ static inline void report_if_slow(struct gf_conn *conn, uint32_t ran, uint64_t d
                           ahead->parsed.words_count, duration_ns);
 }
 
+/* The batch as a whole is large, so one of its requests may be. */
+static __attribute__((noinline)) void report_large(struct gf_conn *conn, uint32_t ran)
+{
+    struct gf_worker *worker = conn->worker;
+
+    for (uint32_t i = 0; i < ran && conn->session.authenticated; i++) {
+        const struct gf_parsed *parsed = &worker->ahead[i].parsed;
+        const struct gf_bytes *words = &worker->words.items[parsed->words_first];
+        const struct gf_command *command, *container;
+
+        if (!gf_slow_event_is_large(parsed->size, worker->settings.commandlog_request_larger_than))
+            continue;
+        command = gf_registry_find_words(worker->plugins->registry, words, parsed->words_count,
+                                         &container);
+        if (command)
+            gf_slow_event_keep(conn, GF_SLOWLOG_LARGE_REQUEST,
+                               gf_slow_event_draft(conn, command, words, parsed->words_count),
+                               parsed->size);
+    }
+}
+
 size_t gf_dispatch(struct gf_conn *conn, const char *data, size_t size)
 {
     struct gf_worker *worker = conn->worker;
@@ -215,6 +236,9 @@ size_t gf_dispatch(struct gf_conn *conn, const char *data, size_t size)
         gf_prefetch_ahead(worker, conn->session.db, count);
         ran = run_ahead(conn, count);
         report_if_slow(conn, ran, gf_timing_batch(worker));
+        if (GF_UNLIKELY(gf_slow_event_is_large(parsed_size,
+                                               worker->settings.commandlog_request_larger_than)))
+            report_large(conn, ran);
         conn->session.commands += ran;
         if (ran < count) {
             /* What was parsed and did not run is parsed again later. */

@@ -319,12 +319,18 @@ void gf_execute_here(struct gf_conn *conn, const struct gf_ahead *ahead,
     };
     struct gf_request *request = NULL;
     struct gf_reply parked;
+    size_t size;
 
     if (GF_UNLIKELY(conn->requests_count > 0)) {
         request = gf_answer_park(conn, &parked);
         run.reply = &parked;
     }
+    size = gf_chain_size(run.reply->chain);
     run_command(worker, &run);
+    size = gf_chain_size(run.reply->chain) - size;
+    if (GF_UNLIKELY(gf_slow_event_is_large(size, worker->settings.commandlog_reply_larger_than)) &&
+        !run.postponed)
+        gf_slow_event_reply(conn, run.command, words, run.words_count, size);
     if (GF_UNLIKELY(request != NULL)) {
         if (run.postponed)
             gf_request_release(worker, request);

@@ -101,7 +101,9 @@ static void fanout_reply(struct gf_fanout_command *fanout)
     struct gf_reply *reply = &conn->reply;
     bool discard = reply->discard;
 
-    /* Whether this answer is wanted was decided when the command came. */
+    /* Whether this answer is wanted was decided when the command came. */ size_t size =
+        gf_chain_size(reply->chain);
+
     reply->discard = fanout->discard;
     if (fanout->kind->answer)
         fanout->kind->answer(fanout, reply);
@@ -109,6 +111,10 @@ static void fanout_reply(struct gf_fanout_command *fanout)
         gf_reply_ok(reply);
     gf_session_end_reply(conn, fanout->command);
     reply->discard = discard;
+    size = gf_chain_size(reply->chain) - size;
+    if (gf_slow_event_is_large(size, conn->worker->settings.commandlog_reply_larger_than) &&
+        !fanout->queued)
+        gf_slow_event_keep(conn, GF_SLOWLOG_LARGE_REPLY, gf_slowlog_copy(fanout->draft), size);
     gf_conn_flush_later(conn);
 }
 

@@ -335,6 +335,17 @@ static struct gf_conn *request_holds(const struct gf_request *request)
     return holds && conn->held ? conn : NULL;
 }
 
+/* A request that only keeps a reply's place has no words. */
+static inline void report_if_large(const struct gf_worker *worker, const struct gf_request *request)
+{
+    size_t size = gf_chain_size(&request->reply);
+
+    if (GF_UNLIKELY(gf_slow_event_is_large(size, worker->settings.commandlog_reply_larger_than)) &&
+        request->command && request->words_count > 0)
+        gf_slow_event_reply(request->conn, request->command, request->words, request->words_count,
+                            size);
+}
+
 void gf_request_home(struct gf_worker *worker, struct gf_request *request)
 {
     struct gf_errand *errand = request->errand;
@@ -353,6 +364,7 @@ void gf_request_home(struct gf_worker *worker, struct gf_request *request)
         gf_slow_event_add(request->conn, request->command, request->words, request->words_count,
                           request->duration_ns);
     if (request->conn) {
+        report_if_large(worker, request);
         gf_conn_complete(request->conn, request);
     } else {
         if (request->waiter)

@@ -87,6 +87,7 @@ static void run_with_session(struct gf_conn *conn, const struct gf_admission *a,
         .worker = worker,
         .queued = a->queued,
     };
+    size_t size = gf_chain_size(conn->reply.chain);
     uint64_t duration_ns;
 
     gf_args_init(&args, a->words, a->words_count);
@@ -96,6 +97,10 @@ static void run_with_session(struct gf_conn *conn, const struct gf_admission *a,
     duration_ns = gf_timing_measure(worker, &x.span);
     if (!x.books_itself)
         book(a, duration_ns);
+    size = gf_chain_size(conn->reply.chain) - size;
+    if (gf_slow_event_is_large(size, worker->settings.commandlog_reply_larger_than) &&
+        !x.books_itself && !conn->held && !a->queued)
+        gf_slow_event_reply(conn, a->command, a->words, a->words_count, size);
     show_monitors(a);
     /* A command that asks other cores answers later, and ends its reply itself. */
     if (!conn->held)

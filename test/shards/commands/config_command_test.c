@@ -3,7 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "modules/registry.h"
 #include "shards/clients/conn.h"
+#include "shards/map/release.h"
 #include "support/node_fixture.h"
 
 static struct node node;

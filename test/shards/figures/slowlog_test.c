@@ -27,7 +27,7 @@ static void add(uint64_t id, const struct gf_bytes *words, uint32_t count)
     struct gf_slowlog_event event = {
         .id = id,
         .time_s = 1700000000 + id,
-        .duration_us = 10 * id,
+        .amount = 10 * id,
         .name = GF_BYTES("rod"),
         .peer = {.text = "127.0.0.1:5"},
         .words = words,
@@ -64,7 +64,7 @@ Test(slowlog, entry_holds_what_was_said)
     offset = entry->name_size;
     cr_expect_eq(entry->id, 1);
     cr_expect_eq(entry->time_s, 1700000001);
-    cr_expect_eq(entry->duration_us, 10);
+    cr_expect_eq(entry->amount, 10);
     cr_expect_str_eq(entry->peer.text, "127.0.0.1:5");
     cr_expect(gf_bytes_equal(gf_slowlog_name(entry), GF_BYTES("rod")));
     cr_expect_eq(entry->args_count, 3);
