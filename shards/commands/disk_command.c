@@ -82,9 +82,37 @@ static const struct gf_fanout_command_kind rewrite_in_background = {
     .on_core = compact_on_core,
     .answer = rewrite_started};
 
+static void cancel_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
+{
+    *(bool *)gf_fanout_command_slot(fanout, worker->core->id) = gf_compact_cancel(worker);
+}
+
+static void cancel_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
+{
+    bool was_saving = false;
+
+    for (uint32_t core = 0; core < fanout->cores_count; core++)
+        was_saving |= *(const bool *)gf_fanout_command_slot(fanout, core);
+    if (was_saving)
+        gf_reply_status(reply, (struct gf_bytes)GF_BYTES("Background saving cancelled"));
+    else
+        gf_reply_error(reply, GF_MSG_NOT_SAVING);
+}
+
+static const struct gf_fanout_command_kind cancel_kind = {
+    .size = sizeof(struct gf_fanout_command),
+    .slot_size = sizeof(bool),
+    .on_core = cancel_on_core,
+    .answer = cancel_answer,
+};
+
 /* One that runs already is enough, for SCHEDULE as well. */
 static void background_save(struct gf_exec *x)
 {
+    if (x->args->count == 2 && gf_args_skip_if(x->args, "CANCEL")) {
+        gf_fanout_command_start(gf_fanout_command_create(x, &cancel_kind));
+        return;
+    }
     gf_args_skip_if(x->args, "SCHEDULE");
     if (gf_args_finish(x->args, x->reply) && has_log(x))
         gf_fanout_command_start(gf_fanout_command_create(x, &save_in_background));
@@ -223,6 +251,7 @@ static void wait_disks(struct gf_exec *x)
 
 static const struct gf_history background_save_history[] = {
     {.since = "3.2.2", .what = "SCHEDULE."},
+    {.since = "8.1.0", .what = "CANCEL."},
 };
 
 /* clang-format off */
@@ -246,8 +275,11 @@ static const struct gf_command commands[] = {
         .since = "1.0.0", .group = "server", .complexity = "O(1); O(N) in the background",
         .summary = "Writes the log anew, without what is out of date.",
         .history = background_save_history, .history_count = GF_COUNT(background_save_history),
-        GF_ARGS({.name = "schedule", .type = GF_ARG_TOKEN, .token = "SCHEDULE",
-                 .flags = GF_ARG_OPTIONAL, .since = "3.2.2"}),
+        GF_ARGS({.name = "operation", .type = GF_ARG_ONEOF, .flags = GF_ARG_OPTIONAL,
+                 GF_ARGS({.name = "schedule", .type = GF_ARG_TOKEN, .token = "SCHEDULE",
+                          .since = "3.2.2"},
+                         {.name = "cancel", .type = GF_ARG_TOKEN, .token = "CANCEL",
+                          .since = "8.1.0"})}),
     },
     {
         .name = "BGREWRITEAOF", .run = background_rewrite, .arity = 1, .flags = SAVE_FLAGS,

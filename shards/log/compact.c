@@ -478,6 +478,19 @@ void gf_compact_now(struct gf_worker *worker)
         compact_defer(worker);
 }
 
+bool gf_compact_cancel(struct gf_worker *worker)
+{
+    struct gf_compact *compact = &worker->compact;
+
+    if (!compact->asked || worker->loading.moves)
+        return false;
+    compact->asked = false;
+    if (!compact->rolls) /* else the round only waits for its new file */
+        compact->wanted = 0;
+    atomic_fetch_sub(&worker->server->saving, 1);
+    return true;
+}
+
 void gf_compact_start(struct gf_worker *worker)
 {
     struct gf_compact *compact = &worker->compact;

@@ -126,6 +126,10 @@ void gf_compact_tick(struct gf_worker *worker);
 /* gf_compact_now - write every partition anew, however small the log is (BGSAVE, BGREWRITEAOF). */
 void gf_compact_now(struct gf_worker *worker);
 
+/* gf_compact_cancel - withdraw that request; false: there is none. A round that has begun goes on,
+ * because only its end frees the disk space that it has taken. */
+bool gf_compact_cancel(struct gf_worker *worker);
+
 /* gf_compact_swapped - two databases of a partition have changed places: it begins again. */
 void gf_compact_swapped(struct gf_worker *worker, uint16_t partition);
 

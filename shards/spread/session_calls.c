@@ -286,6 +286,11 @@ static bool has_logs(const struct gf_conn *conn, const struct gf_bytes *words, u
     return conn->worker->durable.serving != NULL;
 }
 
+static bool cancels_save(const struct gf_conn *conn, const struct gf_bytes *words, uint32_t count)
+{
+    return has_logs(conn, words, count) && gf_bytes_is(words[count - 1], "CANCEL");
+}
+
 static bool recovers_partitions(const struct gf_conn *conn, const struct gf_bytes *words,
                                 uint32_t count)
 {
@@ -343,6 +348,7 @@ static const struct row {
     {.name = "CONFIG", .subcommand = "SET", .run = wish, .applies = sets_shared},
     {.name = "CLUSTER", .subcommand = "DRAIN", .run = wish},
     {.name = "SAVE", .run = need_all, .applies = has_logs, .is_per_port = true},
+    {.name = "BGSAVE", .run = take_any, .applies = cancels_save, .is_per_port = true},
     {.name = "BGSAVE", .run = tell_all, .applies = has_logs, .is_per_port = true},
     {.name = "BGREWRITEAOF", .run = tell_all, .applies = has_logs, .is_per_port = true},
     {.name = "CLUSTER", .subcommand = "RECOVER", .run = wish, .applies = recovers_partitions},
@@ -358,7 +364,7 @@ static const struct row *row_find(const struct gf_conn *conn, const struct gf_co
             continue;
         if ((row->is_per_port && gf_conn_sees_one_core(conn)) ||
             (row->applies && !row->applies(conn, words, count)))
-            return NULL;
+            continue;
         return row;
     }
     return NULL;
