@@ -112,6 +112,7 @@ struct gf_server {
     _Atomic bool has_hasty;                /* a client has asked not to wait for the disk      */
     _Atomic bool is_leaving;               /* after SIGTERM, with sigterm-keeps-majority */
     _Atomic bool is_needed;                /* for the majority; core 0 writes it */
+    _Atomic bool is_needed_by_map;         /* ... for that of a spread cluster's founders */
     _Atomic uint32_t stopping;             /* SHUTDOWN or a signal: 1 = in progress            */
     _Atomic bool restarts;                 /* ... and then the server is started again         */
     _Atomic bool has_left;                 /* ... its cluster, on all cores                    */

@@ -7,6 +7,7 @@
 #include "modules/command/command.h"
 #include "shards/clients/conn.h"
 #include "shards/map/lifecycle.h"
+#include "shards/placement/directory.h"
 #include "shards/requests/session.h"
 #include "shards/scripts/scripts.h"
 #include "shards/server.h"
@@ -62,6 +63,8 @@ enum shutdown_word {
     SHUTDOWN_NOW = 1u << 2,
     SHUTDOWN_FORCE = 1u << 3,
     SHUTDOWN_ABORT = 1u << 4,
+    SHUTDOWN_SAFE = 1u << 5,
+    SHUTDOWN_FAILOVER = 1u << 6,
 };
 
 static uint32_t shutdown_words(struct gf_args *args)
@@ -79,6 +82,10 @@ static uint32_t shutdown_words(struct gf_args *args)
             words |= SHUTDOWN_FORCE;
         else if (gf_args_skip_if(args, "ABORT"))
             words |= SHUTDOWN_ABORT;
+        else if (gf_args_skip_if(args, "SAFE"))
+            words |= SHUTDOWN_SAFE;
+        else if (gf_args_skip_if(args, "FAILOVER"))
+            words |= SHUTDOWN_FAILOVER;
         else
             break;
     }
@@ -89,22 +96,50 @@ static uint32_t shutdown_words(struct gf_args *args)
     return words;
 }
 
+/* Why the cluster cannot do without this node; or NULL. */
+static const char *shutdown_risk(const struct gf_worker *worker)
+{
+    const struct gf_directory *directory = worker->directory;
+
+    if (!directory)
+        return atomic_load(&worker->server->is_needed) ? "the majority needs this node" : NULL;
+    if (directory->self != GF_NO_NODE && gf_cluster_map_held(&directory->map, directory->self) > 0)
+        return "this node has partitions; drain it first";
+    return atomic_load(&worker->server->is_needed_by_map) ? "the map needs this founder" : NULL;
+}
+
+/* FAILOVER asks for nothing more: a node that stops always hands over what it leads. */
+static enum gf_message_id shutdown_check(const struct gf_worker *worker, uint32_t words)
+{
+    const char *risk = words & SHUTDOWN_SAFE ? shutdown_risk(worker) : NULL;
+
+    if (words & SHUTDOWN_ABORT)
+        return atomic_load(&worker->server->stopping) ? GF_MSG_SHUTDOWN_GOES_ON
+                                                      : GF_MSG_NO_SHUTDOWN;
+    if ((words & SHUTDOWN_FAILOVER) && !gf_view_is_cluster(&worker->view) && !worker->directory)
+        return GF_MSG_SHUTDOWN_NO_CLUSTER;
+    if (words & SHUTDOWN_FORCE)
+        return GF_MSG_NONE;
+    if ((words & SHUTDOWN_SAVE) && !worker->durable.journal)
+        return GF_MSG_NOTHING_ON_DISK;
+    if (!risk)
+        return GF_MSG_NONE;
+    gf_log_line(GF_LOG_WARNING, "SHUTDOWN SAFE is refused: %s", risk);
+    return GF_MSG_SHUTDOWN_REFUSED;
+}
+
 static void shutdown_server(struct gf_exec *x)
 {
     struct gf_session_exec *session = gf_session_of(x);
     struct gf_server *server = session->worker->server;
     uint32_t words = shutdown_words(x->args);
+    enum gf_message_id error;
 
     if (!gf_args_finish(x->args, x->reply))
         return;
-    if ((words & SHUTDOWN_ABORT) != 0) {
-        gf_reply_error(x->reply, atomic_load(&server->stopping) ? GF_MSG_SHUTDOWN_GOES_ON
-                                                                : GF_MSG_NO_SHUTDOWN);
-        return;
-    }
-    if ((words & (SHUTDOWN_SAVE | SHUTDOWN_FORCE)) == SHUTDOWN_SAVE &&
-        !session->worker->durable.journal) {
-        gf_reply_error(x->reply, GF_MSG_NOTHING_ON_DISK);
+    error = shutdown_check(session->worker, words);
+    if (error != GF_MSG_NONE) {
+        gf_reply_error(x->reply, error);
         return;
     }
     gf_log_line(GF_LOG_NOTICE, "a client asked for SHUTDOWN");
@@ -117,6 +152,7 @@ static void shutdown_server(struct gf_exec *x)
 
 static const struct gf_history shutdown_history[] = {
     {.since = "7.0.0", .what = "NOW, FORCE and ABORT."},
+    {.since = "9.0.0", .what = "SAFE and FAILOVER."},
 };
 
 /* clang-format off */
@@ -148,6 +184,10 @@ static const struct gf_command commands[] = {
                 {.name = "now", .type = GF_ARG_TOKEN, .token = "NOW", .since = "7.0.0",
                  .flags = GF_ARG_OPTIONAL},
                 {.name = "force", .type = GF_ARG_TOKEN, .token = "FORCE", .since = "7.0.0",
+                 .flags = GF_ARG_OPTIONAL},
+                {.name = "safe", .type = GF_ARG_TOKEN, .token = "SAFE", .since = "9.0.0",
+                 .flags = GF_ARG_OPTIONAL},
+                {.name = "failover", .type = GF_ARG_TOKEN, .token = "FAILOVER", .since = "9.0.0",
                  .flags = GF_ARG_OPTIONAL},
                 {.name = "abort", .type = GF_ARG_TOKEN, .token = "ABORT", .since = "7.0.0",
                  .flags = GF_ARG_OPTIONAL}),

@@ -435,6 +435,7 @@ static void tick_fired(struct gf_timer *timer)
     lease_say(heartbeat);
     gf_reach_tick(worker);
     atomic_store(&worker->server->is_needed, is_needed(heartbeat));
+    atomic_store(&worker->server->is_needed_by_map, gf_map_group_needs_self(worker));
     if (++heartbeat->unanswered_ticks > ANSWER_TICKS && heartbeat->next_seat == GF_NO_SEAT)
         heartbeat->next_seat = heartbeat->seat + 1;
     if (leader != GF_NO_SEAT && (leader != heartbeat->seat || heartbeat->next_seat != GF_NO_SEAT))
