@@ -224,7 +224,7 @@ static bool load(struct gf_server *server, const char *path, char *ret_why, size
     return gf_plugin_set_add(&server->plugins_newest, module, path, ret_why, why_size) == GF_OK;
 }
 
-static void module_load(struct gf_exec *x)
+static void module_load_with(struct gf_exec *x, bool has_arguments)
 {
     struct gf_server *server = gf_session_of(x)->worker->server;
     char path[PATH_SIZE_MAX + 1];
@@ -236,7 +236,7 @@ static void module_load(struct gf_exec *x)
 
     if (!change_begin(x, GF_MSG_MODULE_LOAD))
         return;
-    if (gf_args_left(x->args) > 0) {
+    if (has_arguments) {
         snprintf(why, sizeof(why), "modules take no arguments here");
     } else if (word.size > PATH_SIZE_MAX || memchr(word.data, '\0', word.size) != NULL) {
         snprintf(why, sizeof(why), "this is no path");
@@ -251,6 +251,18 @@ static void module_load(struct gf_exec *x)
     }
     atomic_store(&server->plugins_busy, 0);
     gf_reply_error_explain(x->reply, GF_MSG_MODULE_LOAD, why, "");
+}
+
+/* Modules have neither settings nor arguments, so only an empty ARGS can follow the path. */
+static void module_load_extended(struct gf_exec *x)
+{
+    module_load_with(x, x->args->count > 4 ||
+                            (x->args->count == 4 && !gf_bytes_is(x->args->words[3], "ARGS")));
+}
+
+static void module_load(struct gf_exec *x)
+{
+    module_load_with(x, x->args->count > 3);
 }
 
 static void module_unload(struct gf_exec *x)
@@ -304,6 +316,18 @@ static const struct gf_command subcommands[] = {
         .summary = "Loads a module, where enable-module-command allows it.",
         GF_ARGS({.name = "path", .type = GF_ARG_STRING},
                 {.name = "arg", .type = GF_ARG_STRING,
+                 .flags = GF_ARG_OPTIONAL | GF_ARG_MULTIPLE}),
+    },
+    {
+        .name = "LOADEX", .run = module_load_extended, .arity = -3, .flags = MODULE_CHANGE,
+        .since = "7.0.0", .group = "server", .complexity = "O(1)",
+        .summary = "Loads a module as LOAD does. Settings and arguments are refused.",
+        GF_ARGS({.name = "path", .type = GF_ARG_STRING},
+                {.name = "configs", .type = GF_ARG_BLOCK, .token = "CONFIG",
+                 .flags = GF_ARG_OPTIONAL | GF_ARG_MULTIPLE | GF_ARG_MULTIPLE_TOKEN,
+                 GF_ARGS({.name = "name", .type = GF_ARG_STRING},
+                         {.name = "value", .type = GF_ARG_STRING})},
+                {.name = "args", .type = GF_ARG_STRING, .token = "ARGS",
                  .flags = GF_ARG_OPTIONAL | GF_ARG_MULTIPLE}),
     },
     {

@@ -102,7 +102,7 @@ class Loaded(ServerCase):
         return plain(self.client.call("COMMAND", "LIST", "FILTERBY", *filter))
 
     def test_changes_are_not_allowed_by_default(self):
-        for words in (("LOAD", TALLY), ("UNLOAD", "tally")):
+        for words in (("LOAD", TALLY), ("LOADEX", TALLY), ("UNLOAD", "tally")):
             self.assertIn("MODULE command not allowed", self.client.call("MODULE", *words).value.decode())
 
 
@@ -142,6 +142,13 @@ class WhileRunning(ServerCase):
         self.assertEqual(self.message("MODULE", "UNLOAD", "tally"),
                          "ERR Error unloading module: no such module with that name")
         self.assertIn("no arguments", self.message("MODULE", "LOAD", TALLY, "arg"))
+
+    def test_loadex(self):
+        for more in (("CONFIG", "a", "b"), ("ARGS", "a"), ("a",)):
+            self.assertIn("no arguments", self.message("MODULE", "LOADEX", TALLY, *more))
+        for more in ((), ("ARGS",)):
+            self.check(OK, "MODULE", "LOADEX", TALLY, *more)
+            self.check(OK, "MODULE", "UNLOAD", "tally")
 
     def test_other_versions_are_refused(self):
         old = os.path.join(FOLDER, "old.so")
