@@ -11,6 +11,7 @@ from typing import NamedTuple
 import commands_scripts
 import sandbox
 from commands_bitmaps import BITMAPS
+from commands_clients import CLIENTS
 from commands_dump import DUMP
 from commands_field_expiry import FIELDS_OF_REDIS, FIELDS_OF_VALKEY
 from commands_generic import GENERIC
@@ -55,6 +56,7 @@ NEWER = {
     "valkey_fields": (FIELDS_OF_VALKEY, 12, {"valkey": (9, 1)}),
     "valkey_data": (OF_VALKEY, 12, {"valkey": (9, 1)}),
     "stream-queues": (STREAM_QUEUES, 20, {"redis": (8, 8)}),
+    "clients": (CLIENTS, 4, {"valkey": (9, 1)}),
 }
 
 # What chance does differs between servers. A request of these is a step of its own, so that
