@@ -1,6 +1,7 @@
 /* Errors of scripts. */
-#include "core/text.h"
 #include "modules/lua/errors.h"
+
+#include "core/text.h"
 
 #define QUOTE_SIZE_MAX (64u << 10)
 

@@ -12,12 +12,10 @@
 
 /* Commands of Redis and Valkey that a config file may name, and that this server may lack. */
 static const char *const foreign_commands[] = {
-    "ARCOUNT",    "ARDEL",       "ARDELRANGE", "ARGET",    "ARGETRANGE",  "ARGREP",      "ARINFO",
-    "ARINSERT",   "ARLASTITEMS", "ARLEN",      "ARMGET",   "ARMSET",      "ARNEXT",      "AROP",
-    "ARRING",     "ARSCAN",      "ARSEEK",     "ARSET",    "CLUSTERSCAN", "COMMANDLOG",  "DELEX",
-    "DELIFEQ",    "DIGEST",      "HOST:",      "HOTKEYS",  "INCREX",      "MIGRATE",     "MSETEX",
-    "PFSELFTEST", "POST",        "PSYNC",      "REPLCONF", "SENTINEL",    "SFLUSH",      "STRALGO",
-    "SYNC",       "TRIMSLOTS",   "XACKDEL",    "XCFGSET",  "XDELEX",      "XIDMPRECORD", "XNACK",
+    "ARCOUNT",  "ARDEL",       "ARDELRANGE", "ARGET",  "ARGETRANGE", "ARGREP",  "ARINFO",
+    "ARINSERT", "ARLASTITEMS", "ARLEN",      "ARMGET", "ARMSET",     "ARNEXT",  "AROP",
+    "ARRING",   "ARSCAN",      "ARSEEK",     "ARSET",  "HOST:",      "MIGRATE", "POST",
+    "PSYNC",    "REPLCONF",    "SENTINEL",   "SFLUSH", "STRALGO",    "SYNC",    "TRIMSLOTS",
 };
 
 static bool is_foreign(struct gf_bytes name)

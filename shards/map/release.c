@@ -3,8 +3,8 @@
 
 #include "modules/registry.h"
 #include "modules/row.h"
-#include "modules/strings/strings_options.h"
 #include "modules/streams/streams_version.h"
+#include "modules/strings/strings_options.h"
 #include "shards/worker.h"
 
 static bool compares_value(const struct gf_bytes *words, uint32_t count)
@@ -75,33 +75,21 @@ static bool searches_polygon(const struct gf_bytes *words, uint32_t count)
     return false;
 }
 
+static bool is_new_setting(struct gf_bytes name, struct gf_bytes value)
+{
+    const struct gf_option *row = gf_settings_find(name);
+
+    if (gf_bytes_is(name, "maxmemory-policy"))
+        return gf_bytes_is(value, "allkeys-lrm") || gf_bytes_is(value, "volatile-lrm");
+    return gf_bytes_is(name, "second-password") || gf_bytes_is(name, "maxmemory-clients") ||
+           gf_bytes_is(name, "acllog-max-len") || gf_bytes_is(name, "acl-pubsub-default") ||
+           (row && strncmp(row->name, "commandlog_", strlen("commandlog_")) == 0);
+}
+
 static bool sets_new_option(const struct gf_bytes *words, uint32_t count)
 {
-    for (uint32_t i = 2; i < count; i += 2) {
-        if (gf_bytes_is(words[i], "second-password") ||
-            gf_bytes_is(words[i], "maxmemory-clients") || gf_bytes_is(words[i], "acllog-max-len") ||
-            gf_bytes_is(words[i], "acl-pubsub-default"))
-            return true;
-    }
-    return false;
-}
-
-static bool sets_lrm(const struct gf_bytes *words, uint32_t count)
-{
     for (uint32_t i = 2; i + 1 < count; i += 2) {
-        if (gf_bytes_is(words[i], "maxmemory-policy") &&
-            (gf_bytes_is(words[i + 1], "allkeys-lrm") || gf_bytes_is(words[i + 1], "volatile-lrm")))
-            return true;
-    }
-    return false;
-}
-
-static bool sets_commandlog(const struct gf_bytes *words, uint32_t count)
-{
-    for (uint32_t i = 2; i < count; i += 2) {
-        const struct gf_option *row = gf_settings_find(words[i]);
-
-        if (row && strncmp(row->name, "commandlog_", strlen("commandlog_")) == 0)
+        if (is_new_setting(words[i], words[i + 1]))
             return true;
     }
     return false;
@@ -135,8 +123,6 @@ static const struct gf_novelty novelties[] = {
     {.name = "xnack", .version = 2},
     {.name = "xcfgset", .version = 2},
     {.name = "xidmprecord", .version = 2},
-    {.name = "config|set", .version = 2, .applies = sets_lrm},
-    {.name = "config|set", .version = 2, .applies = sets_commandlog},
     {.name = "acl|setuser", .version = 2},
     {.name = "acl|deluser", .version = 2},
     {.name = "acl|load", .version = 2},

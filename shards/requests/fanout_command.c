@@ -100,10 +100,9 @@ static void fanout_reply(struct gf_fanout_command *fanout)
     struct gf_conn *conn = fanout->conn;
     struct gf_reply *reply = &conn->reply;
     bool discard = reply->discard;
+    size_t size = gf_chain_size(reply->chain);
 
-    /* Whether this answer is wanted was decided when the command came. */ size_t size =
-        gf_chain_size(reply->chain);
-
+    /* Whether this answer is wanted was decided when the command came. */
     reply->discard = fanout->discard;
     if (fanout->kind->answer)
         fanout->kind->answer(fanout, reply);

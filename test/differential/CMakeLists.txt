@@ -92,6 +92,7 @@ seeded_test(differential_moving 180 differential.py 2 20 311 --first 0 --session
 seeded_test(differential_copies 180 differential.py 2 12 321 --first 0 --sessions --scripts
             --through spread)
 set_property(TEST differential_copies_2 APPEND PROPERTY ENVIRONMENT GF_COPIES=3)
+seeded_test(restart_newer 240 restart.py 2 10 341 --newer)
 seeded_test(restart_copies 240 restart.py 2 10 331 --scripts --copies)
 seeded_test(together_follower 180 together.py 2 30 291 --first 0 --through follower)
 

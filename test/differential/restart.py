@@ -71,6 +71,7 @@ def options():
     parser.add_argument("--cores", type=int, default=1)
     seeds.add_options(parser, "stream")
     parser.add_argument("--steps", type=int, default=streams.STEPS, help="steps of a stream")
+    parser.add_argument("--newer", action="store_true", help="with commands that Redis 7.0 lacks")
     parser.add_argument("--scripts", action="store_true", help="with scripts and functions")
     parser.add_argument("--copies", action="store_true", help="a spread cluster with three copies")
     parser.add_argument("--option", action="append", default=[], help="passed on to the server")
@@ -212,6 +213,8 @@ class Run:
         self.settings = settings
         self.choice = streams.Choice(FAMILIES, frozenset() if flavour_of(settings.binary) == "gofish"
                                      else UNWRITTEN_IN_REDIS, settings.scripts, compared=False)
+        if settings.newer:
+            self.choice = self.choice._replace(families=("redis_data", "valkey_data", "strings", "zsets", "geo"))
         self.streams_count = self.restarts_count = self.keys_count = 0
 
     def options(self, number):
