@@ -385,8 +385,8 @@ def _help(pair):
 
 TIMES = {b"idle", b"inactive", b"seen-time", b"active-time"}   # of XINFO, in milliseconds
 NEWER = {b"inactive", b"active-time"}                          # than 7.0
-NEWER |= {b"idmp-duration", b"idmp-maxsize", b"pids-tracked", b"iids-tracked", b"iids-added",
-          b"iids-duplicates", b"nacked-count"}
+UNUSED = {b"idmp-duration": 100, b"idmp-maxsize": 100, b"pids-tracked": 0, b"iids-tracked": 0,
+          b"iids-added": 0, b"iids-duplicates": 0, b"nacked-count": 0}   # go-fish may leave these out
 ODD = {b"radix-tree-nodes"}                                    # about the reference's inside
 
 
@@ -423,6 +423,7 @@ class _Xinfo:
         return self.same_items(left.value, right.value)
 
     def _same_fields(self, left, right):
+        left = {name: item for name, item in left.items() if name in right or item != (":", UNUSED.get(name))}
         return [name for name in right if name in left or name not in NEWER] == list(left) \
             and all(self._same_field(name, left[name], right[name]) for name in left)
 

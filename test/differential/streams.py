@@ -55,7 +55,7 @@ NEWER = {
     "redis_fields": (FIELDS_OF_REDIS, 12, {"redis": (8, 8)}),
     "valkey_fields": (FIELDS_OF_VALKEY, 12, {"valkey": (9, 1)}),
     "valkey_data": (OF_VALKEY, 12, {"valkey": (9, 1)}),
-    "stream-queues": (STREAM_QUEUES, 20, {"redis": (8, 8)}),
+    "stream_queues": (STREAM_QUEUES, 20, {"redis": (8, 8)}),
     "clients": (CLIENTS, 4, {"valkey": (9, 1)}),
 }
 

@@ -9,8 +9,6 @@ from support.fixture import eventually
 OPTIONS = ("--durability", "async", "--durability-segment-size", "256kb")
 DATABASES = (0, 1, 2)
 FAR_MS = 7258118400000      # the year 2200
-NEW_IN_XINFO = (b"idmp-duration", b"idmp-maxsize", b"pids-tracked", b"iids-tracked", b"iids-added",
-                b"iids-duplicates", b"nacked-count")
 LIBRARY = "#!lua name=kept\nredis.register_function('answer', function() return 42 end)"
 
 
@@ -101,17 +99,7 @@ def _text(value):
     return value.decode("latin-1") if isinstance(value, bytes) else value
 
 
-def _as_released(value):
-    """XINFO without the fields that earlier releases lack."""
-    if not isinstance(value, list):
-        return value
-    new = {at + step for at, item in enumerate(value) if item in NEW_IN_XINFO for step in (0, 1)}
-    return [_as_released(item) for at, item in enumerate(value) if at not in new]
-
-
 def _value(client, key, kind):
-    if kind == "stream":
-        return _as_released(_call(client, "XINFO", "STREAM", key, "FULL", "COUNT", 0))
     if kind == "set":
         return sorted(_call(client, "SMEMBERS", key))
     if kind == "hash":
@@ -119,7 +107,8 @@ def _value(client, key, kind):
         return [fields, _call(client, "HMGET", key, *fields),
                 _call(client, "HPEXPIRETIME", key, "FIELDS", len(fields), *fields)]
     return _call(client, *{"string": ("GET", key), "list": ("LRANGE", key, 0, -1),
-                           "zset": ("ZRANGE", key, 0, -1, "WITHSCORES")}[kind])
+                           "zset": ("ZRANGE", key, 0, -1, "WITHSCORES"),
+                           "stream": ("XINFO", "STREAM", key, "FULL", "COUNT", 0)}[kind])
 
 
 def _describe(client, key):
