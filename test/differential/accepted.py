@@ -378,7 +378,9 @@ ACCEPTED = [
              "are newer than 7.0; CLIENT DURABILITY is this server's own, and COMMAND LIST knows "
              "DEBUG's subcommands, SENTINEL, HEALTH, and CLUSTER RECOVER, SPREAD, DRAIN, STATUS",
              _new_in_7_2),
-    Accepted("negative-cursor", "a cursor may be negative, as in 7.0", newer.negative_cursor),
+    Accepted("odd-cursor", "cursors are read as in 7.0", newer.odd_cursor),
+    Accepted("lowest-count", "LREM takes -2^63, as in 7.0", newer.lowest_count, ends=True),
+    Accepted("long-coordinates", "they have 17 decimals, as in 7.0", newer.long_coordinates),
     Accepted("embedded-strings", "embstr ends at 44 bytes, as in 7.0", newer.embedded_strings),
     Accepted("valkeys-texts", "errors have the texts of Redis", newer.valkeys_texts),
     Accepted("valkey-is-stricter", "what Redis takes is taken", newer.valkey_is_stricter, ends=True),

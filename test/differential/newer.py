@@ -10,10 +10,31 @@ def _valkey_9_refuses(pair):
     return pair.release >= ("valkey", (9, 0)) and pair.left.is_error()
 
 
-def negative_cursor(pair):
+def odd_cursor(pair):
     at = 1 if pair.name == b"scan" else 2
-    return pair.release > ("redis", (7, 0)) and pair.left.value == b"ERR invalid cursor" \
-        and pair.words[at].startswith(b"-")
+    return pair.release > ("redis", (7, 0)) and b"ERR invalid cursor" in (pair.left.value, pair.right.value) \
+        and pair.words[at][:1] in (b"-", b" ", b"")
+
+
+def lowest_count(pair):
+    return pair.release[1] > (8, 0) and pair.name == b"lrem" and pair.left.is_error() \
+        and pair.words[2:3] == (b"%d" % -2 ** 63,)
+
+
+def _same_places(left, right):
+    if left == right or left.kind != right.kind or None in (left.value, right.value):
+        return left == right
+    if left.kind == "*":
+        return len(left.value) == len(right.value) and all(map(_same_places, left.value, right.value))
+    try:
+        return (b"%.17f" % float(left.value)).rstrip(b"0") == right.value
+    except ValueError:
+        return False
+
+
+def long_coordinates(pair):
+    return pair.release[0] == "redis" and pair.release[1] >= (8, 0) and pair.name.startswith(b"geo") \
+        and _same_places(pair.left, pair.right)
 
 
 def embedded_strings(pair):
@@ -24,6 +45,8 @@ def embedded_strings(pair):
 def valkeys_texts(pair):
     if not _valkey_9_refuses(pair) or not pair.right.is_error():
         return False
+    if pair.name == b"bitcount":   # of two mistakes, it tells the later one
+        return pair.left.value == b"ERR syntax error" and b"not an integer" in pair.right.value
     text = pair.left.value.replace(b"BYRADIUS, BYBOX and BYPOLYGON", b"BYRADIUS and BYBOX")
     return pair.right.value == re.sub(rb"member .* does not exist", b"could not decode requested zset member", text)
 
