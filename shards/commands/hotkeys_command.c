@@ -12,10 +12,10 @@
 
 struct plan_fanout {
     struct gf_fanout_command fanout; /* first */
-    struct gf_survey_plan plan;
+    struct gf_key_survey_plan plan;
 };
 
-static const struct gf_survey_plan *plan_of(struct gf_exec *x)
+static const struct gf_key_survey_plan *plan_of(struct gf_exec *x)
 {
     return &gf_session_of(x)->worker->usage->survey.plan;
 }
@@ -37,7 +37,7 @@ static const struct gf_fanout_command_kind plan_kind = {
     .on_core = plan_on_core,
 };
 
-static void plan_announce(struct gf_exec *x, struct gf_survey_plan *plan)
+static void plan_announce(struct gf_exec *x, struct gf_key_survey_plan *plan)
 {
     struct gf_fanout_command *fanout = gf_fanout_command_create(x, &plan_kind);
 
@@ -48,21 +48,21 @@ static void plan_announce(struct gf_exec *x, struct gf_survey_plan *plan)
 }
 
 /* Like Redis, it skips unknown metrics. */
-static bool metrics_read(struct gf_exec *x, struct gf_survey_plan *plan)
+static bool metrics_read(struct gf_exec *x, struct gf_key_survey_plan *plan)
 {
-    static const char *const names[GF_SURVEY_METRICS] = {"CPU", "NET"};
+    static const char *const names[GF_KEY_SURVEY_METRICS] = {"CPU", "NET"};
     uint32_t count = 0;
 
     if (gf_args_left(x->args) < 2 || !gf_args_skip_if(x->args, "METRICS"))
         return gf_slot_args_refuse(x, "METRICS parameter is required");
-    if (!gf_slot_args_count(x, GF_SURVEY_METRICS, "METRICS count must be > 0 and <= 2", &count))
+    if (!gf_slot_args_count(x, GF_KEY_SURVEY_METRICS, "METRICS count must be > 0 and <= 2", &count))
         return false;
     if (gf_args_left(x->args) < count)
         return gf_slot_args_refuse(x,
                                    "METRICS count does not match number of metric types provided");
     for (uint32_t i = 0; i < count; i++) {
         struct gf_bytes name = gf_args_next(x->args);
-        int metric = gf_bytes_is(name, "CPU") ? GF_SURVEY_NS : GF_SURVEY_BYTES;
+        int metric = gf_bytes_is(name, "CPU") ? GF_KEY_SURVEY_NS : GF_KEY_SURVEY_BYTES;
 
         if (!gf_bytes_is(name, names[metric]))
             continue;
@@ -70,11 +70,11 @@ static bool metrics_read(struct gf_exec *x, struct gf_survey_plan *plan)
             return gf_slot_args_refuse(x, "METRICS %s defined more than once!", names[metric]);
         plan->wants[metric] = true;
     }
-    return plan->wants[GF_SURVEY_NS] || plan->wants[GF_SURVEY_BYTES] ||
+    return plan->wants[GF_KEY_SURVEY_NS] || plan->wants[GF_KEY_SURVEY_BYTES] ||
            gf_slot_args_refuse(x, "METRICS no valid metrics passed. Supported: CPU|NET");
 }
 
-static bool slots_read(struct gf_exec *x, struct gf_survey_plan *plan)
+static bool slots_read(struct gf_exec *x, struct gf_key_survey_plan *plan)
 {
     if (!gf_session_of(x)->worker->settings.cluster_enabled)
         return gf_slot_args_refuse(x, "SLOTS parameter cannot be used in non-cluster mode");
@@ -90,14 +90,14 @@ static bool slots_read(struct gf_exec *x, struct gf_survey_plan *plan)
 
         if (!gf_slot_args_slot(x, &slot))
             return false;
-        if (gf_survey_plan_has_slot(plan, (uint32_t)slot))
+        if (gf_key_survey_plan_has_slot(plan, (uint32_t)slot))
             return gf_slot_args_refuse(x, "duplicate slot number");
         plan->slots[slot / 8] |= (uint8_t)(1u << slot % 8);
     }
     return true;
 }
 
-static bool option_read(struct gf_exec *x, struct gf_survey_plan *plan)
+static bool option_read(struct gf_exec *x, struct gf_key_survey_plan *plan)
 {
     struct gf_bytes name = gf_args_left(x->args) > 1 ? gf_args_next(x->args) : GF_BYTES("");
 
@@ -117,13 +117,13 @@ static bool option_read(struct gf_exec *x, struct gf_survey_plan *plan)
 
 static void hotkeys_start(struct gf_exec *x)
 {
-    struct gf_survey_plan plan = {
+    struct gf_key_survey_plan plan = {
         .id = next_version(x),
         .is_active = true,
         .keys_count = COUNT_DEFAULT,
         .sample = 1,
         .started_ms = x->now_ms,
-        .start = gf_survey_clocks_now(gf_session_of(x)->worker),
+        .start = gf_key_survey_clocks_now(gf_session_of(x)->worker),
     };
     bool is_good;
 
@@ -139,13 +139,13 @@ static void hotkeys_start(struct gf_exec *x)
 
 static void hotkeys_stop(struct gf_exec *x)
 {
-    struct gf_survey_plan plan = *plan_of(x);
+    struct gf_key_survey_plan plan = *plan_of(x);
 
     if (!plan.is_active) {
         gf_reply_null(x->reply);
         return;
     }
-    gf_survey_plan_stop(&plan, gf_session_of(x)->worker);
+    gf_key_survey_plan_stop(&plan, gf_session_of(x)->worker);
     plan_announce(x, &plan);
 }
 
@@ -154,7 +154,7 @@ static void hotkeys_reset(struct gf_exec *x)
     if (plan_of(x)->is_active)
         (void)gf_slot_args_refuse(x, "hotkey tracking session in progress, stop tracking first");
     else
-        plan_announce(x, &(struct gf_survey_plan){0});
+        plan_announce(x, &(struct gf_key_survey_plan){0});
 }
 
 /* clang-format off */

@@ -12,21 +12,21 @@
 
 struct get_fanout {
     struct gf_fanout_command fanout; /* first */
-    struct gf_survey_plan plan;      /* of the home core */
+    struct gf_key_survey_plan plan;  /* of the home core */
     struct gf_top_key merged[GF_HOTKEYS_MAX];
 };
 
 struct get_slot {
-    uint64_t totals[GF_SURVEY_METRICS][GF_SURVEY_SCOPES];
-    uint32_t counts[GF_SURVEY_METRICS];
-    struct gf_top_key keys[GF_SURVEY_METRICS][GF_HOTKEYS_MAX];
+    uint64_t totals[GF_KEY_SURVEY_METRICS][GF_KEY_SURVEY_SCOPES];
+    uint32_t counts[GF_KEY_SURVEY_METRICS];
+    struct gf_top_key keys[GF_KEY_SURVEY_METRICS][GF_HOTKEYS_MAX];
 };
 
 static const struct {
     uint64_t unit;
     const char *list;
-    const char *totals[GF_SURVEY_SCOPES];
-} metrics[GF_SURVEY_METRICS] = {
+    const char *totals[GF_KEY_SURVEY_SCOPES];
+} metrics[GF_KEY_SURVEY_METRICS] = {
     {
         .unit = 1000,
         .list = "by-cpu-time-us",
@@ -44,12 +44,12 @@ static const struct {
 static void get_on_core(struct gf_worker *worker, struct gf_fanout_command *fanout)
 {
     struct get_slot *slot = gf_fanout_command_slot(fanout, worker->core->id);
-    const struct gf_survey *survey = &worker->usage->survey;
+    const struct gf_key_survey *survey = &worker->usage->survey;
 
     if (survey->plan.id != gf_container(fanout, struct get_fanout, fanout)->plan.id)
         return;
     memcpy(slot->totals, survey->totals, sizeof(slot->totals));
-    for (int metric = 0; metric < GF_SURVEY_METRICS; metric++) {
+    for (int metric = 0; metric < GF_KEY_SURVEY_METRICS; metric++) {
         if (survey->tops[metric])
             slot->counts[metric] =
                 gf_top_keys_list(survey->tops[metric], slot->keys[metric], GF_HOTKEYS_MAX);
@@ -71,7 +71,7 @@ static void reply_field(struct gf_reply *reply, const char *name, uint64_t value
     gf_reply_int(reply, (int64_t)value);
 }
 
-static void reply_slots(struct gf_reply *reply, const struct gf_survey_plan *plan)
+static void reply_slots(struct gf_reply *reply, const struct gf_key_survey_plan *plan)
 {
     struct gf_reply_open open = gf_reply_array_open(reply);
     uint64_t count = 0;
@@ -79,9 +79,9 @@ static void reply_slots(struct gf_reply *reply, const struct gf_survey_plan *pla
     for (uint32_t slot = 0; slot < GF_SLOTS; slot++) {
         uint32_t first = slot;
 
-        if (!gf_survey_plan_has_slot(plan, slot))
+        if (!gf_key_survey_plan_has_slot(plan, slot))
             continue;
-        while (slot + 1 < GF_SLOTS && gf_survey_plan_has_slot(plan, slot + 1))
+        while (slot + 1 < GF_SLOTS && gf_key_survey_plan_has_slot(plan, slot + 1))
             slot++;
         gf_reply_array(reply, slot > first ? 2 : 1);
         gf_reply_int(reply, first);
@@ -116,14 +116,14 @@ static void reply_keys(struct gf_reply *reply, struct get_fanout *get, int metri
     }
 }
 
-static void reply_times(struct gf_reply *reply, const struct gf_survey_plan *plan)
+static void reply_times(struct gf_reply *reply, const struct gf_key_survey_plan *plan)
 {
-    const struct gf_survey_clocks *start = &plan->start;
-    const struct gf_survey_clocks *stop = &plan->stop;
+    const struct gf_key_survey_clocks *start = &plan->start;
+    const struct gf_key_survey_clocks *stop = &plan->stop;
 
     reply_field(reply, "collection-start-time-unix-ms", plan->started_ms);
     reply_field(reply, "collection-duration-ms", (stop->now_ns - start->now_ns) / 1000000);
-    if (!plan->wants[GF_SURVEY_NS])
+    if (!plan->wants[GF_KEY_SURVEY_NS])
         return;
     reply_field(reply, "total-cpu-time-user-ms", (stop->user_ns - start->user_ns) / 1000000);
     reply_field(reply, "total-cpu-time-sys-ms", (stop->system_ns - start->system_ns) / 1000000);
@@ -132,10 +132,10 @@ static void reply_times(struct gf_reply *reply, const struct gf_survey_plan *pla
 static void get_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
 {
     struct get_fanout *get = gf_container(fanout, struct get_fanout, fanout);
-    const struct gf_survey_plan *plan = &get->plan;
+    const struct gf_key_survey_plan *plan = &get->plan;
     int more_scopes = plan->slots_count == 0 ? 0 : 1 + (plan->sample > 1);
-    int fields = FIELDS_ALWAYS + GF_SURVEY_METRICS * more_scopes + 3 * plan->wants[GF_SURVEY_NS] +
-                 2 * plan->wants[GF_SURVEY_BYTES];
+    int fields = FIELDS_ALWAYS + GF_KEY_SURVEY_METRICS * more_scopes +
+                 3 * plan->wants[GF_KEY_SURVEY_NS] + 2 * plan->wants[GF_KEY_SURVEY_BYTES];
 
     gf_reply_array(reply, 1);
     gf_reply_map(reply, (uint64_t)fields);
@@ -143,14 +143,15 @@ static void get_answer(struct gf_fanout_command *fanout, struct gf_reply *reply)
     reply_field(reply, "sample-ratio", plan->sample);
     gf_reply_bulk_text(reply, "selected-slots");
     reply_slots(reply, plan);
-    for (int metric = 0; metric < GF_SURVEY_METRICS; metric++) {
-        for (int scope = GF_SURVEY_ALL - more_scopes; scope < GF_SURVEY_SCOPES; scope++)
+    for (int metric = 0; metric < GF_KEY_SURVEY_METRICS; metric++) {
+        for (int scope = GF_KEY_SURVEY_ALL - more_scopes; scope < GF_KEY_SURVEY_SCOPES; scope++)
             reply_field(reply, metrics[metric].totals[scope], total_of(fanout, metric, scope));
     }
     reply_times(reply, plan);
-    if (plan->wants[GF_SURVEY_BYTES])
-        reply_field(reply, "total-net-bytes", total_of(fanout, GF_SURVEY_BYTES, GF_SURVEY_SAMPLED));
-    for (int metric = 0; metric < GF_SURVEY_METRICS; metric++) {
+    if (plan->wants[GF_KEY_SURVEY_BYTES])
+        reply_field(reply, "total-net-bytes",
+                    total_of(fanout, GF_KEY_SURVEY_BYTES, GF_KEY_SURVEY_SAMPLED));
+    for (int metric = 0; metric < GF_KEY_SURVEY_METRICS; metric++) {
         if (plan->wants[metric])
             reply_keys(reply, get, metric);
     }
@@ -175,6 +176,6 @@ void gf_hotkeys_get(struct gf_exec *x)
     get = gf_container(gf_fanout_command_create(x, &get_kind), struct get_fanout, fanout);
     get->plan = worker->usage->survey.plan;
     if (get->plan.is_active)
-        get->plan.stop = gf_survey_clocks_now(worker);
+        get->plan.stop = gf_key_survey_clocks_now(worker);
     gf_fanout_command_start(&get->fanout);
 }

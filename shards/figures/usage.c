@@ -14,7 +14,7 @@ void gf_usage_init(struct gf_worker *worker)
 
 void gf_usage_deinit(struct gf_worker *worker)
 {
-    gf_survey_deinit(&worker->usage->survey);
+    gf_key_survey_deinit(&worker->usage->survey);
     gf_free(GF_MEMORY_OTHER, worker->usage->slots);
     gf_free(GF_MEMORY_OTHER, worker->usage);
 }
@@ -49,20 +49,20 @@ void gf_usage_apply_settings(struct gf_worker *worker)
     gf_usage_reset_slots(worker);
 }
 
-void gf_usage_adopt(struct gf_worker *worker, const struct gf_survey_plan *plan)
+void gf_usage_adopt(struct gf_worker *worker, const struct gf_key_survey_plan *plan)
 {
-    gf_survey_adopt(&worker->usage->survey, plan);
+    gf_key_survey_adopt(&worker->usage->survey, plan);
     attention_update(worker);
 }
 
 void gf_usage_tick(struct gf_worker *worker)
 {
-    struct gf_survey_plan *plan = &worker->usage->survey.plan;
+    struct gf_key_survey_plan *plan = &worker->usage->survey.plan;
 
     if (!plan->is_active || plan->duration_s == 0 ||
         worker->core->now_ns < plan->start.now_ns + plan->duration_s * UINT64_C(1000000000))
         return;
-    gf_survey_plan_stop(plan, worker);
+    gf_key_survey_plan_stop(plan, worker);
     attention_update(worker);
 }
 
@@ -90,7 +90,7 @@ size_t gf_usage_mark(const struct gf_run *run)
 
 void gf_usage_add(struct gf_worker *worker, const struct gf_run *run, size_t mark)
 {
-    struct gf_survey *survey = &worker->usage->survey;
+    struct gf_key_survey *survey = &worker->usage->survey;
     bool is_sampled = survey->plan.is_active && gf_worker_seed(worker) % survey->plan.sample == 0;
     size_t end = gf_usage_mark(run);
     uint64_t out = end > mark ? end - mark : 0; /* a reply over its limit is dropped */
@@ -112,8 +112,8 @@ void gf_usage_add(struct gf_worker *worker, const struct gf_run *run, size_t mar
             slot->bytes_out += (out + i) / keys.count;
         }
         if (survey->plan.is_active)
-            gf_survey_add(survey, key, is_sampled,
-                          (uint64_t[]){duration_ns, (in + out) / keys.count});
+            gf_key_survey_add(survey, key, is_sampled,
+                              (uint64_t[]){duration_ns, (in + out) / keys.count});
     }
     gf_keys_deinit(&keys);
 }

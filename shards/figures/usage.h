@@ -18,7 +18,7 @@ struct gf_slot_usage {
 };
 
 struct gf_usage {
-    struct gf_survey survey;
+    struct gf_key_survey survey;
     uint32_t slot_metrics;       /* enum gf_slot_metric */
     struct gf_slot_usage *slots; /* GF_SLOTS of them; NULL without slot_metrics; owned */
 };
@@ -30,8 +30,8 @@ void gf_usage_deinit(struct gf_worker *worker);
 void gf_usage_apply_settings(struct gf_worker *worker);
 void gf_usage_reset_slots(struct gf_worker *worker);
 
-/* gf_usage_adopt - gf_survey_adopt, for this core. */
-void gf_usage_adopt(struct gf_worker *worker, const struct gf_survey_plan *plan);
+/* gf_usage_adopt - gf_key_survey_adopt, for this core. */
+void gf_usage_adopt(struct gf_worker *worker, const struct gf_key_survey_plan *plan);
 
 /* gf_usage_tick - stops a survey whose DURATION is over. */
 void gf_usage_tick(struct gf_worker *worker);
