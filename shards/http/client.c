@@ -178,6 +178,7 @@ static void login_step(struct client *client)
         gf_http_response_fail(&call->response, 401, gf_bytes_of(gf_message_text(GF_MSG_WRONGPASS)));
         call->response.closes = true;
     }
+    client->login.needs_reset = call->route->is_transaction;
     if (call->route->is_transaction)
         gf_http_batch_add_command(&call->batch, "MULTI");
     client_submit(client, BEGIN);
@@ -225,7 +226,7 @@ static void ask_step(struct client *client)
     if (call->is_unfinished)
         return;
     gf_buf_deinit(&call->request.body);
-    client->login.needs_reset = route->is_transaction || call->changes_session;
+    client->login.needs_reset |= call->changes_session;
     client_submit(client, RUN);
     if (route->audience != GF_HTTP_FOR_USERS && client->bridge.owed_count > 0)
         gf_http_login_as_server(client->bridge.conn);

@@ -307,6 +307,22 @@ class Limits(Case):
             self.send_raw(SET + b"Content-Length: 2000000\r\n\r\n" + bytes(1000000))
         self.wait_figure("evicted_clients", 1)
 
+    def test_a_refused_transaction_queues_no_later_request(self):
+        self.start("--http-max-body-size", "128mb")
+        size, connection = 70 << 20, self.rest.connection
+        connection.request("POST", "/multi-exec", b" " * size, {"Authorization": "Bearer x", "Content-Length": size + 1})
+        self.assertTrue(eventually(lambda: int(info(self.admin, "memory")["used_memory"]) >= size, 60))
+        for _ in range(500):    # turns in which it reads the rest
+            self.admin.call("PING")
+        self.configure("maxmemory", "2mb")
+        try:
+            connection.send(b" ")
+            self.assertEqual(self.rest.receive()[0], 503)
+        except ConnectionError:     # it was refused before its last bytes
+            connection.close()
+        self.configure("maxmemory", 0)
+        self.assertEqual(self.rest.ask("/set/x/1"), result("OK"))
+
     @unittest.skipIf(SANITIZED, "a sanitizer needs its address space")
     def test_under_a_memory_cap(self):
         self.start("--http-max-body-size", "256mb")

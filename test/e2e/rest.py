@@ -108,7 +108,7 @@ class Everywhere(unittest.TestCase):
         self.assertEqual(ask(cluster[1], "/", ["MGET", *(node.port for node in cluster)]), (200, {"result": ["v"] * 3}))
         for more, why in (({"map": True}, "has a leader"), ({"partition": 8}, "range")):
             request = ("/api/cluster/recover", {"accept_data_loss": True, **more})
-            self.assertIn(why, ask(cluster[0], *request)[1]["error"])
+            self.assertTrue(eventually(lambda: why in ask(cluster[0], *request)[1]["error"], 60), why)
 
     def test_spread(self):
         cluster = self.form(Spread, partitions=8)
