@@ -147,13 +147,14 @@ uint64_t gf_stream_idle_find(const struct gf_stream *stream, const struct gf_str
     struct gf_stream_idle_walk walk = gf_stream_idle_walk(group);
     const struct gf_stream_pending *pending;
     struct gf_stream_entry entry;
+    struct gf_id first = gf_stream_first_id(stream);
     uint64_t count = 0;
 
     GF_ASSERT(group->idle_has_all);
     while (count < query->count_max && (pending = gf_stream_idle_next(&walk)) &&
            gf_stream_pending_time(group, pending) <= query->until_ms) {
         gf_pace_step(query->pace, 2);
-        if (!gf_stream_find(stream, pending->id, &entry))
+        if (gf_id_compare(pending->id, first) < 0 || !gf_stream_find(stream, pending->id, &entry))
             continue;
         if (query->ids)
             query->ids[count] = pending->id;
