@@ -67,6 +67,7 @@ static void edit_run(struct gf_worker *keeper, struct users_change *it)
     struct gf_users_edit *edit = &it->edit;
 
     edit->settings = &keeper->settings;
+    edit->start_settings = &keeper->server->settings;
     edit->users = &keeper->users;
     edit->registry = keeper->plugins->registry;
     edit->is_spread = keeper->directory != NULL;

@@ -88,6 +88,16 @@ static void passwords_restore(struct gf_user *user, struct gf_bytes entry)
     gf_user_release(stored);
 }
 
+/* The configuration has the password of the start, or after CONFIG REWRITE the present one. */
+static uint64_t options_replaced(const struct gf_users_edit *edit, const struct gf_user *user)
+{
+    uint64_t first = edit->start_settings ? gf_users_option_digest(edit->start_settings) : 0;
+
+    if (!edit->settings->requirepass[0])
+        return first << 32 | (uint32_t)user->replaced_options;
+    return edit->clears_options ? first << 32 | gf_users_option_digest(edit->settings) : 0;
+}
+
 void gf_users_edit_set(struct gf_users_edit *edit, const struct gf_bytes *words, uint32_t count)
 {
     struct gf_bytes entry = gf_users_entry_find(edit->settings->user, words[0]);
@@ -106,12 +116,10 @@ void gf_users_edit_set(struct gf_users_edit *edit, const struct gf_bytes *words,
         user = entry.size > 0 ? gf_users_entry_parse(entry) : user_create(edit, words[0]);
     if (gf_user_apply(user, words + 1, count - 1, context_of(edit), &edit->why)) {
         edit->clears_options = is_default && replaces_options(edit, user, words, count);
-        if (is_default && edit->settings->requirepass[0]) {
-            user->replaced_option =
-                edit->clears_options ? gf_users_option_digest(edit->settings) : 0;
-            if (!edit->clears_options)
-                passwords_restore(user, entry);
-        }
+        if (is_default && edit->settings->requirepass[0] && !edit->clears_options)
+            passwords_restore(user, entry);
+        if (is_default)
+            user->replaced_options = options_replaced(edit, user);
         others_add(edit, words, 1);
         user_add(edit, user);
     }

@@ -46,7 +46,7 @@ struct gf_user *gf_users_entry_parse(struct gf_bytes entry)
 
     if (gf_text_take(&entry, "@") && gf_bytes_parse_u64(gf_text_cut(&entry, ' '), &id) &&
         id > GF_USER_DEFAULT)
-        *(user->id == GF_USER_DEFAULT ? &user->replaced_option : &user->id) = id;
+        *(user->id == GF_USER_DEFAULT ? &user->replaced_options : &user->id) = id;
     user_apply_or_reset(user, entry);
     return user;
 }
@@ -57,7 +57,7 @@ void gf_users_entry_format(const struct gf_user *user, struct gf_buf *out)
 
     gf_user_format(user, &text);
     gf_text_format(out, "%s @%" PRIu64, user->name,
-                   user->id == GF_USER_DEFAULT ? user->replaced_option : user->id);
+                   user->id == GF_USER_DEFAULT ? user->replaced_options : user->id);
     gf_buf_add(out, gf_text_skip(gf_buf_bytes(&text), strlen(user->name)));
     gf_buf_add_text(out, "\t");
     gf_buf_deinit(&text);
@@ -78,10 +78,13 @@ struct gf_user *gf_users_make_default(const struct gf_settings *settings)
     return user;
 }
 
-uint64_t gf_users_option_digest(const struct gf_settings *settings)
+uint32_t gf_users_option_digest(const struct gf_settings *settings)
 {
-    return gf_hash64(gf_password_hash_of_option(gf_bytes_of(settings->requirepass)).text,
-                     GF_PASSWORD_HASH_SIZE, 0);
+    if (!settings->requirepass[0])
+        return 0;
+    return 2 |
+           (uint32_t)gf_hash64(gf_password_hash_of_option(gf_bytes_of(settings->requirepass)).text,
+                               GF_PASSWORD_HASH_SIZE, 0);
 }
 
 bool gf_users_drop_replaced_option(struct gf_settings *settings)
@@ -89,8 +92,10 @@ bool gf_users_drop_replaced_option(struct gf_settings *settings)
     static const char *const names[] = {"second-password", "requirepass"};
     struct gf_user *user =
         gf_users_entry_parse(gf_users_entry_find(settings->user, GF_BYTES("default")));
+    uint32_t digest = gf_users_option_digest(settings);
     bool is_replaced =
-        !user->takes_any_password && user->replaced_option == gf_users_option_digest(settings);
+        !user->takes_any_password && digest != 0 &&
+        (digest == (uint32_t)user->replaced_options || digest == user->replaced_options >> 32);
     char why[512];
 
     gf_user_release(user);

@@ -16,8 +16,8 @@
 struct gf_user {
     uint32_t refs;
     uint64_t id;
-    uint64_t digest;          /* of the text that a table has made it of */
-    uint64_t replaced_option; /* of `default`: the requirepass that its rules have replaced; or 0 */
+    uint64_t digest;           /* of the text that a table has made it of */
+    uint64_t replaced_options; /* of `default`: see gf_users_option_digest */
     bool is_on;
     bool takes_any_password;
     const char *sanitizing;        /* Redis's flag for RESTORE, which is only shown; or NULL */

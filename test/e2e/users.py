@@ -398,6 +398,12 @@ class Stored(Case):
         self.assertTrue(eventually(lambda: working() == ["b"], 30))
         self.restart("--requirepass", "c")
         self.assertEqual(working(), ["c"])
+        self.admin.call("AUTH", "c")
+        for request in ("DBSIZE", "CONFIG SET requirepass a", "ACL SETUSER default resetpass >b"):
+            self.assertTrue(eventually(lambda: not self.admin.call(*request.split()).is_error(), 30))
+        for configured in "ac":
+            self.restart("--requirepass", configured)
+            self.assertEqual(working(), ["b"])
 
     def test_a_spread_node_keeps_no_change_that_the_cluster_lacks(self):
         cluster = self.enterContext(Spread(secret=True, election_ms=ELECTION_MS))
