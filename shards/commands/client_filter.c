@@ -151,7 +151,7 @@ static bool read_idle(const struct reading *r)
     int64_t seconds;
 
     if (!gf_bytes_parse_i64(r->value, &seconds))
-        return refuse_named(r, GF_MSG_FILTER_INTEGER, "idle", GF_BYTES(""));
+        return refuse_named(r, GF_MSG_NAMED_NOT_INTEGER, "idle", GF_BYTES(""));
     r->condition->number = (uint64_t)seconds;
     return seconds > 0 || refuse_named(r, GF_MSG_FILTER_POSITIVE, "idle", GF_BYTES(""));
 }
@@ -164,7 +164,7 @@ static bool read_db(const struct reading *r)
     int64_t db;
 
     if (!gf_bytes_parse_i64(r->value, &db) || db < INT32_MIN || db > INT32_MAX)
-        return refuse_named(r, GF_MSG_FILTER_INTEGER, name, GF_BYTES(""));
+        return refuse_named(r, GF_MSG_NAMED_NOT_INTEGER, name, GF_BYTES(""));
     r->condition->number = (uint64_t)db;
     snprintf(text, sizeof(text), "%llu", (unsigned long long)last);
     return (uint64_t)db <= last || refuse_named(r, GF_MSG_FILTER_DB, name, gf_bytes_of(text));

@@ -262,7 +262,8 @@ class Interactive(CliCase):
         self.shows("select 2\r", f":{self.server.port}[2]> ")
 
     def test_hint_of_set(self):
-        self.shows("set ", "key value [NX|XX] [GET] [EX seconds|PX milliseconds|"
+        self.shows("set ", "key value [NX|XX|IFEQ ifeq-value|IFNE ifne-value|IFDEQ ifdeq-digest|"
+                           "IFDNE ifdne-digest] [GET] [EX seconds|PX milliseconds|"
                            "EXAT unix-time-seconds|PXAT unix-time-milliseconds|KEEPTTL]")
 
     def test_hint_of_subcommands(self):
