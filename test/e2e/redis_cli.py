@@ -189,7 +189,7 @@ class Terminal:
             os.environ["TERM"] = "xterm"
             os.environ["HOME"] = "/nonexistent"
             os.execvp("redis-cli", ["redis-cli", *arguments])
-        fcntl.ioctl(self.fd, termios.TIOCSWINSZ, struct.pack("HHHH", 24, 200, 0, 0))
+        fcntl.ioctl(self.fd, termios.TIOCSWINSZ, struct.pack("HHHH", 24, 300, 0, 0))
         self.seen = ""
 
     def type(self, text):
