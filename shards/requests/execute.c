@@ -214,6 +214,7 @@ static inline void exec_init(struct gf_worker *worker, const struct gf_run *run,
     x->may_postpone = run->may_postpone;
     x->postponed = false;
     x->changed = false;
+    x->in_script = false;
     _Static_assert(sizeof(*x) == 144, "all fields are set above");
 }
 
@@ -305,6 +306,7 @@ void gf_execute_here(struct gf_conn *conn, const struct gf_ahead *ahead,
         .one_core = gf_conn_sees_one_core(conn),
         .may_postpone = gf_command_may_postpone(ahead->command),
         /* All others, too: with one missing, gcc clears the whole of it first. */
+        .in_script = false,
         .admitted = false,
         .part = false,
         .wait = NULL,
