@@ -318,6 +318,7 @@ static void command_run(struct copies *copies, struct gf_wait *wait, struct gf_c
               .registry = worker->plugins->registry,
               .events = &copies->events,
               .wait = wait,
+              .in_script = call->in_script,
               .pace.pause = exec_pause,
               .at_once = UINT32_MAX},
         .hold = hold,
