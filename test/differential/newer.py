@@ -52,9 +52,10 @@ def valkeys_texts(pair):
 
 
 def valkey_is_stricter(pair):
+    if pair.release[0] == "valkey" and pair.name == b"scan":
+        return pair.left.is_error() and pair.left.value.startswith(b"ERR unknown type name")
     if not _valkey_9_refuses(pair):
         return False
     if pair.name == b"getex":
         return pair.right.value is None or pair.right.value.startswith(b"WRONGTYPE")
-    return pair.left.value.startswith(b"ERR unknown type name") \
-        or bool(NO_FLOAT.match(pair.left.value)) and any(map(OLD_FLOAT.fullmatch, pair.words[2:]))
+    return bool(NO_FLOAT.match(pair.left.value)) and any(map(OLD_FLOAT.fullmatch, pair.words[2:]))
