@@ -261,8 +261,10 @@ static struct gf_object *draft_put(struct gf_keyspace *keyspace, uint64_t hash,
     return object;
 }
 
-struct gf_object *gf_keyspace_put(struct gf_keyspace *keyspace, uint64_t hash, struct gf_bytes key,
-                                  const struct gf_value *value, uint64_t expire_ms, uint64_t now_ms)
+/* `inline` keeps it inside SET, in a build with link-time optimization. */
+inline struct gf_object *gf_keyspace_put(struct gf_keyspace *keyspace, uint64_t hash,
+                                         struct gf_bytes key, const struct gf_value *value,
+                                         uint64_t expire_ms, uint64_t now_ms)
 {
     struct gf_object_draft draft = {.key = key,
                                     .bytes = value->bytes,

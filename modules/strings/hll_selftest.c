@@ -4,6 +4,7 @@
 
 #include "core/alloc.h"
 #include "core/assert.h"
+#include "core/text.h"
 #include "modules/module.h"
 #include "modules/strings/hll.h"
 
@@ -35,7 +36,7 @@ static const char *trial_count(struct trial *trial, uint64_t count, bool is_dens
         if (raises)
             trial->expected[mark.index] = mark.rank;
     }
-    bytes = (struct gf_bytes){.data = trial->hll.data, .size = trial->hll.size};
+    bytes = gf_buf_bytes(&trial->hll);
     if (!gf_hll_valid(bytes) || gf_hll_is_dense(bytes) != is_dense)
         return "the encoding is wrong";
     memset(trial->found, 0, GF_HLL_REGISTERS);
@@ -50,10 +51,9 @@ static const char *trial_count(struct trial *trial, uint64_t count, bool is_dens
 
 static void pfselftest(struct gf_exec *x)
 {
-    struct trial *trial = gf_alloc(GF_MEMORY_OTHER, sizeof(*trial));
+    struct trial *trial = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*trial));
     const char *fault;
 
-    memset(trial, 0, sizeof(*trial));
     gf_hll_init(&trial->hll);
     fault = trial_count(trial, SPARSE_COUNT, false);
     if (fault == NULL)

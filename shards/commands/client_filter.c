@@ -1,7 +1,6 @@
 /* The table of conditions, how each is read, and what it asks. See client_filter.h. */
 #include "shards/commands/client_filter.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "core/alloc.h"
@@ -160,14 +159,14 @@ static bool read_db(const struct reading *r)
 {
     uint64_t last = gf_session_of(r->x)->worker->settings.databases - 1;
     const char *name = r->is_negated ? "NOT-DB" : "DB";
-    char text[24];
+    char text[GF_I64_TEXT_MAX];
     int64_t db;
 
     if (!gf_bytes_parse_i64(r->value, &db) || db < INT32_MIN || db > INT32_MAX)
         return refuse_named(r, GF_MSG_NAMED_NOT_INTEGER, name, GF_BYTES(""));
     r->condition->number = (uint64_t)db;
-    snprintf(text, sizeof(text), "%llu", (unsigned long long)last);
-    return (uint64_t)db <= last || refuse_named(r, GF_MSG_FILTER_DB, name, gf_bytes_of(text));
+    return (uint64_t)db <= last ||
+           refuse_named(r, GF_MSG_FILTER_DB, name, gf_bytes_of_u64(text, last));
 }
 
 static bool read_flags(const struct reading *r)

@@ -7,7 +7,7 @@
 #include "shards/spread/job.h"
 
 /* gf_wishes_send - for a CONFIG SET, a change of libraries, or a CLUSTER DRAIN or RECOVER
- * that has succeeded on this node with this reply. When the connected nodes have it, that becomes
+ * that has succeeded on this node with this reply. When all serving nodes have it, that becomes
  * the reply of the call; or else an error does. */
 void gf_wishes_send(struct gf_batch *batch, const struct gf_call *call, struct gf_bytes reply);
 

@@ -19,7 +19,8 @@ static struct gf_rule_context context_of(const struct gf_users_edit *edit)
     };
 }
 
-/* A user that exists keeps its id, and with that its connections. */
+/* A user that exists keeps its id, and with that its connections. `default` keeps its record of
+ * replaced options, or they would return at the next start. */
 static struct gf_user *user_create(const struct gf_users_edit *edit, struct gf_bytes name)
 {
     const struct gf_user *old = gf_users_find(edit->users, name);
@@ -27,6 +28,8 @@ static struct gf_user *user_create(const struct gf_users_edit *edit, struct gf_b
 
     if (user->id != GF_USER_DEFAULT)
         user->id = old ? old->id : (user->id ^ edit->salt) | (GF_USER_DEFAULT + 1);
+    else if (old)
+        user->replaced_options = old->replaced_options;
     return user;
 }
 
@@ -91,7 +94,7 @@ static void passwords_restore(struct gf_user *user, struct gf_bytes entry)
 /* The configuration has the password of the start, or after CONFIG REWRITE the present one. */
 static uint64_t options_replaced(const struct gf_users_edit *edit, const struct gf_user *user)
 {
-    uint64_t first = edit->start_settings ? gf_users_option_digest(edit->start_settings) : 0;
+    uint64_t first = gf_users_option_digest(edit->start_settings);
 
     if (!edit->settings->requirepass[0])
         return first << 32 | (uint32_t)user->replaced_options;

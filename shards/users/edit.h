@@ -8,12 +8,11 @@ struct gf_driver;
 struct gf_users_edit {
     /* Set by the caller; borrowed. */
     const struct gf_settings *settings;
-    const struct gf_settings *start_settings; /* for gf_users_edit_set; or NULL */
+    const struct gf_settings *start_settings; /* for gf_users_edit_set */
     const struct gf_users *users;             /* those of the settings; none at the start */
     const struct gf_registry *registry;
-    uint64_t salt; /* for the ids of new users; 0 at the start, so that all nodes agree */
-    bool
-        is_spread; /* other nodes take the result, and may have a requirepass that this one lacks */
+    uint64_t salt;  /* for the ids of new users; 0 at the start, so that all nodes agree */
+    bool is_spread; /* other nodes take the result, and their requirepass may differ */
 
     /* The result. */
     struct gf_buf setting;

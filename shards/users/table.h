@@ -48,8 +48,9 @@ void gf_users_entry_format(const struct gf_user *user, struct gf_buf *out);
 /* gf_users_make_default - gives a new `default`, with the passwords of the options. */
 struct gf_user *gf_users_make_default(const struct gf_settings *settings);
 
-/* gf_users_option_digest - of requirepass: 0 for none, and never 1. In place of an id, the entry of
- * `default` has the digests of up to two that ACL SETUSER has replaced. */
+/* gf_users_option_digest - a digest of requirepass: 0 for none, and never 1.
+ * ACL SETUSER may replace that password. The entry of `default` then records up to two such
+ * digests, where other entries have their id. */
 uint32_t gf_users_option_digest(const struct gf_settings *settings);
 
 /* gf_users_drop_replaced_option - empties both password options, if a start has brought a replaced

@@ -29,6 +29,7 @@ def _new_in_7_2(pair):
     new |= {b"hexpire", b"hpexpire", b"hexpireat", b"hpexpireat", b"httl", b"hpttl", b"hexpiretime",
             b"hpexpiretime", b"hpersist", b"hgetdel", b"hgetex", b"hsetex"}
     new |= {b"xdelex", b"xackdel", b"xnack", b"xcfgset", b"xidmprecord"}
+    new |= {b"delex", b"delifeq", b"digest", b"msetex", b"increx"}
     if (pair.name, pair.sub) == (b"command", b"list") and pair.left.kind == pair.right.kind == "*":
         more = {item.value for item in set(pair.right.value) - set(pair.left.value)}
         return {name for name in more if not name.startswith((b"debug|", b"sentinel"))} <= new

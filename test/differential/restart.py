@@ -214,7 +214,8 @@ class Run:
         self.choice = streams.Choice(FAMILIES, frozenset() if flavour_of(settings.binary) == "gofish"
                                      else UNWRITTEN_IN_REDIS, settings.scripts, compared=False)
         if settings.newer:
-            self.choice = self.choice._replace(families=("redis_data", "valkey_data", "strings", "zsets", "geo"))
+            self.choice = self.choice._replace(families=("redis_data", "valkey_data", "redis_fields",
+                                                         "stream_queues", "strings", "zsets", "geo"))
         self.streams_count = self.restarts_count = self.keys_count = 0
 
     def options(self, number):

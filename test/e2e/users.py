@@ -405,6 +405,18 @@ class Stored(Case):
             self.restart("--requirepass", configured)
             self.assertEqual(working(), ["b"])
 
+    def test_acl_load_does_not_bring_a_replaced_requirepass_back(self):
+        self.file.touch()
+        self.start("--aclfile", self.file, "--requirepass", "a", "--durability", "sync")
+        self.admin.call("AUTH", "a")
+        self.assertTrue(eventually(lambda: self.admin.call("ACL", "SETUSER", "default", "resetpass", ">b") == OK, 30))
+        for rules in ("on >b ~* +@all", "reset on >b ~* +@all"):
+            self.file.write_text("user default " + rules)
+            self.admin.call("AUTH", "b")
+            self.assertTrue(eventually(lambda: self.admin.call("ACL", "LOAD") == OK, 30))
+            self.restart()
+            self.assertEqual([word for word in "ab" if admits(self.server, word)], ["b"], rules)
+
     def test_a_spread_node_keeps_no_change_that_the_cluster_lacks(self):
         cluster = self.enterContext(Spread(secret=True, election_ms=ELECTION_MS))
         cluster.wait_settled()
