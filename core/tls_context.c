@@ -4,6 +4,7 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -59,6 +60,9 @@ static const char *certificates_take(struct build *build,
     X509 *certificate;
 
     while ((certificate = PEM_read_bio_X509_AUX(build->file, NULL, NULL, NO_PASSWORD))) {
+        /* Parses the extensions now. Otherwise the first handshake writes them, and shares them
+         * with other threads by an atomic flag that ThreadSanitizer cannot see. */
+        (void)X509_check_purpose(certificate, -1, 0);
         failure = failure_of(take(build, certificate));
         X509_free(certificate);
         if (failure)
