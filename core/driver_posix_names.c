@@ -13,6 +13,8 @@
 #include "core/alloc.h"
 #include "core/driver_posix.h"
 
+#define LOOKUPS_MAX 64 /* then the oldest is dropped: its caller may have given up */
+
 struct gf_posix_lookup {
     struct gf_posix_lookup *next;
     int socket;
@@ -85,13 +87,17 @@ static void lookup_remove(struct gf_posix_lookup **place)
 
 bool gf_posix_look_up(struct gf_driver *driver, const char *host, char ret_ip[GF_ADDRESS_TEXT_MAX])
 {
-    struct gf_posix_lookup **place = &((struct gf_posix_driver *)driver)->lookups;
+    struct gf_posix_lookup **oldest = &((struct gf_posix_driver *)driver)->lookups;
+    struct gf_posix_lookup **place = oldest;
+    uint32_t count = 0;
     ssize_t size;
 
-    while (*place && strcmp((*place)->host, host) != 0)
+    for (; *place && strcmp((*place)->host, host) != 0; count++)
         place = &(*place)->next;
     if (!*place) {
         *place = lookup_begin(host);
+        if (count == LOOKUPS_MAX)
+            lookup_remove(oldest);
         return false;
     }
     size = recv((*place)->socket, ret_ip, GF_ADDRESS_TEXT_MAX, 0);

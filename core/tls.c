@@ -44,9 +44,10 @@ static void load_init(struct load *load, const struct gf_tls_options *options,
 {
     *load = (struct load){.options = *options, .driver = driver, .ops = driver->ops};
     for (int i = 0; i < GF_TLS_TEXTS_COUNT; i++) {
-        size_t size = strlen(options->texts[i]) + 1;
+        const char *text = options->texts[i] ? options->texts[i] : "";
+        size_t size = strlen(text) + 1;
 
-        load->options.texts[i] = memcpy(gf_alloc(GF_MEMORY_OTHER, size), options->texts[i], size);
+        load->options.texts[i] = memcpy(gf_alloc(GF_MEMORY_OTHER, size), text, size);
     }
 }
 
@@ -195,6 +196,24 @@ struct gf_tls_certificates gf_tls_certificates(struct gf_tls *tls)
     return certificates;
 }
 
+/* An address is not sent as a name (RFC 6066, section 3). */
+SSL *gf_tls_make_client_ssl(struct gf_tls *tls)
+{
+    char *host = tls->current.options.texts[GF_TLS_SERVER_NAME];
+    SSL *ssl;
+
+    load_run(&tls->current);
+    ssl = tls->current.context ? SSL_new(tls->current.context) : NULL;
+    if (ssl && !strchr(host, ':') && host[strspn(host, ".0123456789")])
+        (void)SSL_set_tlsext_host_name(ssl, host); /* a server that needs it refuses then */
+    return ssl;
+}
+
+const char *gf_tls_client_failure(const struct gf_tls *tls, const char *otherwise)
+{
+    return tls->current.why[0] ? tls->current.why : otherwise;
+}
+
 /* A core may wait for the lock, so SSL_new runs without it. */
 SSL *gf_tls_make_ssl(struct gf_tls *tls)
 {
@@ -215,6 +234,14 @@ struct gf_tls *gf_tls_create(void)
     struct gf_tls *tls = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*tls));
 
     pthread_mutex_init(&tls->lock, NULL);
+    return tls;
+}
+
+struct gf_tls *gf_tls_create_client(const struct gf_tls_options *options, struct gf_driver *driver)
+{
+    struct gf_tls *tls = gf_tls_create();
+
+    load_init(&tls->current, options, driver);
     return tls;
 }
 

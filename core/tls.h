@@ -28,3 +28,10 @@ bool gf_tls_is_reloading(const struct gf_tls *tls);
 
 /* gf_tls_make_ssl - for tls_session.c, after gf_tls_configure. NULL: there is no memory. */
 struct ssl_st *gf_tls_make_ssl(struct gf_tls *tls);
+
+/* gf_tls_create_client - for one session with GF_TLS_SERVER_NAME. It copies the options.
+ * gf_tls_make_client_ssl - for tls_session.c, off the core: it reads the files.
+ * gf_tls_client_failure - once the session has ended: what is wrong with those. */
+struct gf_tls *gf_tls_create_client(const struct gf_tls_options *options, struct gf_driver *driver);
+struct ssl_st *gf_tls_make_client_ssl(struct gf_tls *tls);
+const char *gf_tls_client_failure(const struct gf_tls *tls, const char *otherwise);

@@ -177,6 +177,18 @@ static const char *take_groups(struct build *build)
                : "it must name groups like X25519:P-256";
 }
 
+/* A CA of the operator's vouches for any name, as in Redis. Those of the system do not. */
+static const char *take_server_name(struct build *build)
+{
+    X509_VERIFY_PARAM *checks = SSL_CTX_get0_param(build->context);
+
+    if (build->options->texts[GF_TLS_CA_FILE][0] || build->options->texts[GF_TLS_CA_DIR][0])
+        return NULL;
+    return failure_of(SSL_CTX_set_default_verify_paths(build->context) == 1 &&
+                      (X509_VERIFY_PARAM_set1_ip_asc(checks, build->text) == 1 ||
+                       X509_VERIFY_PARAM_set1_host(checks, build->text, 0) == 1));
+}
+
 /* The ciphers come first, because they may set the level of security that keys must meet. */
 static const struct step {
     enum gf_tls_text option;
@@ -192,6 +204,7 @@ static const struct step {
     {.option = GF_TLS_CA_FILE, .name = "tls-ca-cert-file", .take = take_ca_file},
     {.option = GF_TLS_CA_DIR, .name = "tls-ca-cert-dir", .take = take_ca_dir},
     {.option = GF_TLS_DH_FILE, .name = "tls-dh-params-file", .take = take_dh},
+    {.option = GF_TLS_SERVER_NAME, .name = "the host", .take = take_server_name},
 };
 
 static const char *step_take(struct build *build, const struct step *step,
@@ -257,9 +270,10 @@ SSL_CTX *gf_tls_context_create(const struct gf_tls_options *options,
                                struct gf_tls_certificates *ret_certificates,
                                char ret_why[GF_TLS_WHY_MAX])
 {
-    const char *failure = lack_of(options);
-    struct build build = {.options = options,
-                          .context = failure ? NULL : SSL_CTX_new(TLS_server_method())};
+    bool is_client = options->texts[GF_TLS_SERVER_NAME][0];
+    const SSL_METHOD *side = is_client ? TLS_client_method() : TLS_server_method();
+    const char *failure = is_client ? NULL : lack_of(options);
+    struct build build = {.options = options, .context = failure ? NULL : SSL_CTX_new(side)};
 
     if (!build.context) {
         snprintf(ret_why, GF_TLS_WHY_MAX, "tls-port: %s", failure ? failure : gf_tls_take_error());

@@ -1,4 +1,4 @@
-/* A server's certificate and rules for TLS, as OpenSSL's context.
+/* The certificate and rules for one side of TLS, as OpenSSL's context.
  *
  * Each context has its own key for session tickets. So a client cannot resume a session that an
  * earlier CA has admitted.
@@ -23,6 +23,7 @@ enum gf_tls_text {
     GF_TLS_CIPHERS,
     GF_TLS_CIPHERSUITES,
     GF_TLS_GROUPS,
+    GF_TLS_SERVER_NAME, /* given: this side is a client of that host */
     GF_TLS_TEXTS_COUNT
 };
 #define GF_TLS_FILES_COUNT (GF_TLS_DH_FILE + 1)

@@ -76,7 +76,10 @@ static bool session_begin(struct gf_tls_session *session, struct gf_tls *tls)
 {
     BIO *bio;
 
-    session->ssl = session->psk.context ? gf_tls_psk_make_ssl(&session->psk) : gf_tls_make_ssl(tls);
+    if (session->psk.context)
+        session->ssl = gf_tls_psk_make_ssl(&session->psk);
+    else
+        session->ssl = session->psk.is_client ? gf_tls_make_client_ssl(tls) : gf_tls_make_ssl(tls);
     session->method = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "gofish");
     if (!session->ssl || !session->method)
         return false;

@@ -24,7 +24,7 @@ enum gf_tls_state {
 struct gf_tls_session {
     struct ssl_st *ssl;           /* owned */
     struct bio_method_st *method; /* owned */
-    struct gf_tls_psk psk;        /* zeroed: it uses certificates */
+    struct gf_tls_psk psk;        /* without a context, it uses certificates */
     uint32_t records_count;       /* written, with `psk` */
     enum gf_tls_state state;
     struct gf_bytes in;    /* from the client; borrowed; what has been used is taken off */

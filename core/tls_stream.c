@@ -160,8 +160,9 @@ static void handshake_advance(struct stream *stream, struct gf_core *core)
         return;
     gf_timer_stop(core, &stream->timer);
     if (stream->early.size == 0 && !session->needs_room) {
-        gf_tls_session_end(session,
-                           stream->tls ? "the client has left during the handshake" : NULL);
+        gf_tls_session_end(session, stream->tls && !session->psk.is_client
+                                        ? "the client has left during the handshake"
+                                        : NULL);
     } else if (gf_buf_try_reserve(&session->out, FLIGHT_SIZE) != GF_OK) {
         gf_tls_session_end(session, gf_error_text(GF_ENOMEM));
     } else {
@@ -561,6 +562,15 @@ struct gf_driver *gf_tls_stream_create_psk(const struct gf_tls_psk *psk, struct 
     stream->session.psk = *psk;
     stream->session.needs_room = psk->is_client; /* for its hello */
     return &stream->driver;
+}
+
+struct gf_driver *gf_tls_stream_create_client(struct gf_tls *tls, int handle)
+{
+    const struct gf_tls_psk no_key = {.is_client = true};
+    struct gf_driver *driver = gf_tls_stream_create_psk(&no_key, NULL, handle, &(struct gf_buf){0});
+
+    stream_of(driver)->tls = tls;
+    return driver;
 }
 
 void gf_tls_stream_set_wide(struct gf_driver *driver, bool is_wide)

@@ -39,6 +39,9 @@ struct gf_driver *gf_tls_stream_create(struct gf_tls *tls, int handle, struct gf
 struct gf_driver *gf_tls_stream_create_psk(const struct gf_tls_psk *psk, struct gf_ration *ration,
                                            int handle, struct gf_buf *received);
 
+/* gf_tls_stream_create_client - the end that has connected; `tls` is of gf_tls_create_client. */
+struct gf_driver *gf_tls_stream_create_client(struct gf_tls *tls, int handle);
+
 /* gf_tls_stream_set_wide - a stream with a shared key then sends 512 KiB in a turn, and not 64. */
 void gf_tls_stream_set_wide(struct gf_driver *driver, bool is_wide);
 

@@ -7,7 +7,6 @@ gf_library(shards
   worker.c
 
   http/batch.c
-  http/bridge.c
   http/client.c
   http/cluster_action.c
   http/cluster_state.c
@@ -76,6 +75,8 @@ gf_library(shards
   console/metric_table.c
   console/metrics.c
 
+  caller/bridge.c
+  caller/outbound.c
   spread/announcement.c
   spread/blocked.c
   spread/calls.c

@@ -137,7 +137,7 @@ bool gf_auth_is_local(const struct gf_conn *conn)
 
     if (conn->session.from_peer)
         return conn->session.tunnel.is_local;
-    if (conn->session.on_unix_socket)
+    if (conn->session.on_unix_socket || conn->session.is_internal)
         return true;
     driver->ops->addresses(driver, conn->handle, &local, &peer);
     for (size_t i = 0; i < GF_COUNT(beginnings); i++) {

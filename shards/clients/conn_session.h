@@ -48,6 +48,7 @@ struct gf_session {
     bool on_balancer_port;    /* to this client, the node is the master */
     bool on_http_port;        /* its driver translates HTTP (http/); it stays on its core */
     bool runs_own_commands;   /* ... and sends fixed ones now, which no renaming affects */
+    bool is_internal;         /* the server is its client (caller/); it stays on its core */
     bool from_peer;           /* another node of the cluster opened it (peers/dial.h)    */
     bool is_circuit;          /* ... as a circuit of a relay, without a socket (relay/) */
     bool read_only;           /* READONLY: a follower may answer its reads               */
@@ -58,6 +59,8 @@ struct gf_session {
     struct gf_driver *tls; /* its stream (encryption.h), until the close; or NULL; owned */
 };
 
+/* gf_session_begin - that of a new client, with its id. */
+struct gf_session gf_session_begin(struct gf_worker *worker);
 void gf_session_deinit(struct gf_session *session);
 
 /* gf_conn_turn_ms - for created_ms and active_ms. gf_conn_age_ms, gf_conn_idle_ms - since then. */

@@ -11,10 +11,9 @@
 #include "shards/server.h"
 #include "shards/worker.h"
 
-int gf_encryption_configure(struct gf_server *server, const struct gf_settings *settings,
-                            struct gf_driver *driver, char *ret_why, size_t why_size)
+static struct gf_tls_options options_of(const struct gf_settings *settings)
 {
-    const struct gf_tls_options options = {
+    return (struct gf_tls_options){
         .texts = {[GF_TLS_CERT_FILE] = settings->tls_cert_file,
                   [GF_TLS_KEY_FILE] = settings->tls_key_file,
                   [GF_TLS_CA_FILE] = settings->tls_ca_cert_file,
@@ -30,6 +29,27 @@ int gf_encryption_configure(struct gf_server *server, const struct gf_settings *
         .ticket_s =
             settings->tls_session_caching ? (uint32_t)settings->tls_session_cache_timeout : 0,
     };
+}
+
+struct gf_tls *gf_encryption_create_client(struct gf_worker *worker, char *host)
+{
+    const struct gf_settings *settings = &worker->settings;
+    struct gf_tls_options options = options_of(settings);
+
+    options.texts[GF_TLS_SERVER_NAME] = host;
+    options.auth = GF_TLS_AUTH_YES;
+    if (settings->tls_client_cert_file[0]) {
+        options.texts[GF_TLS_CERT_FILE] = settings->tls_client_cert_file;
+        options.texts[GF_TLS_KEY_FILE] = settings->tls_client_key_file;
+        options.texts[GF_TLS_KEY_PASSWORD] = settings->tls_client_key_file_pass;
+    }
+    return gf_tls_create_client(&options, worker->core->driver);
+}
+
+int gf_encryption_configure(struct gf_server *server, const struct gf_settings *settings,
+                            struct gf_driver *driver, char *ret_why, size_t why_size)
+{
+    const struct gf_tls_options options = options_of(settings);
     char why[GF_TLS_WHY_MAX] = "tls-port: this I/O driver has no thread for handshakes";
 
     if (settings->tls_port == 0 ||

@@ -25,6 +25,9 @@ struct gf_worker;
 int gf_encryption_configure(struct gf_server *server, const struct gf_settings *settings,
                             struct gf_driver *driver, char *ret_why, size_t why_size);
 
+/* gf_encryption_create_client - the certificate and rules for one connection to `host`. */
+struct gf_tls *gf_encryption_create_client(struct gf_worker *worker, char *host);
+
 /* gf_encryption_tick - on core 0, starts a reload of the files when one is due. */
 void gf_encryption_tick(struct gf_worker *worker);
 /* gf_encryption_is_quiet - this core has no reload under way. */

@@ -68,7 +68,7 @@ static bool is_over_maxclients(const struct gf_worker *worker)
     return clients_of_node(worker->server) > gf_listener_clients_max(worker);
 }
 
-static struct gf_session session_begin(struct gf_worker *worker)
+struct gf_session gf_session_begin(struct gf_worker *worker)
 {
     return (struct gf_session){
         .id = worker->view.self * IDS_PER_SEAT +
@@ -83,7 +83,7 @@ static struct gf_session session_begin(struct gf_worker *worker)
 
 struct gf_conn *gf_listener_admit_peer(struct gf_worker *worker, int handle, struct gf_driver *tls)
 {
-    struct gf_session session = session_begin(worker);
+    struct gf_session session = gf_session_begin(worker);
     uint64_t files = worker->server->files.connections_max;
 
     if (worker->listeners.stopping || (files != 0 && clients_of_node(worker->server) >= files))
@@ -111,7 +111,7 @@ static void listener_accept_done(struct gf_op *op, int result)
                             gf_error_text(result));
         return;
     }
-    session = session_begin(worker);
+    session = gf_session_begin(worker);
     session.on_sentinel_port = listener->kind == LISTENER_SENTINEL_PORT;
     session.on_balancer_port = listener->kind == LISTENER_BALANCER_PORT;
     session.on_core_port = listener->kind == LISTENER_CORE_PORT;

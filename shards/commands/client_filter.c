@@ -367,7 +367,7 @@ bool gf_client_filter_matches(const struct gf_client_filter *filter, struct gf_c
 {
     if (conn->state != GF_CONN_OPEN && conn->state != GF_CONN_DRAINING)
         return false;
-    if (conn->session.is_circuit || conn == filter->skipped)
+    if (conn->session.is_circuit || conn->session.is_internal || conn == filter->skipped)
         return false;
     for (size_t i = 0; i < GF_COUNT(fields); i++) {
         const struct condition *plain = &filter->conditions[i][false];

@@ -4,7 +4,7 @@
 #include "core/alloc.h"
 #include "core/text.h"
 #include "shards/clients/conn_log.h"
-#include "shards/http/bridge.h"
+#include "shards/caller/bridge.h"
 #include "shards/http/guard.h"
 #include "shards/http/login.h"
 #include "shards/http/result.h"
@@ -28,7 +28,7 @@ enum state {
 
 struct client {
     struct gf_http_socket socket;
-    struct gf_http_bridge bridge;
+    struct gf_bridge bridge;
     struct gf_http_call call;
     struct gf_http_login login;
     enum state state;
@@ -86,7 +86,7 @@ static void client_respond(struct client *client)
     if (call->request.method == GF_HTTP_HEAD)
         gf_buf_deinit(&response->body);
     gf_http_socket_send(&client->socket, &head, &response->body);
-    gf_http_bridge_consume(&client->bridge);
+    gf_bridge_consume(&client->bridge);
     gf_buf_deinit(&call->request.body);
     conn->session.active_ms = gf_conn_turn_ms(call->worker);
     if (response->is_stream) {
@@ -110,7 +110,8 @@ static void client_submit(struct client *client, enum state state)
         client_respond(client);
         return;
     }
-    gf_http_bridge_submit(&client->bridge, &call->batch);
+    gf_bridge_submit(&client->bridge, &call->batch.bytes, call->batch.count);
+    call->batch = (struct gf_http_batch){0};
     client_enter(client, state, 0);
 }
 
@@ -193,14 +194,14 @@ static void begin_step(struct client *client)
     if (client->bridge.has_overflowed)
         gf_http_response_refuse(&call->response, 503);
     if (client->bridge.has_overflowed ||
-        gf_http_result_fails(call, gf_http_bridge_replies(&client->bridge))) {
+        gf_http_result_fails(call, gf_bridge_replies(&client->bridge))) {
         call->response.closes = true;
         client_respond(client);
         return;
     }
     if (client->bridge.owed_count > 0)
         return;
-    gf_http_bridge_consume(&client->bridge);
+    gf_bridge_consume(&client->bridge);
     client_enter(client, BODY, call->worker->settings.client_request_timeout);
     if (gf_bytes_is(call->request.fields[GF_HTTP_EXPECT], "100-continue")) {
         gf_buf_add_text(&head, "HTTP/1.1 100 Continue\r\n\r\n");
@@ -239,9 +240,9 @@ static bool route_answer(struct client *client)
 
     if (client->bridge.has_overflowed)
         return false;
-    call->route->answer(call, gf_http_bridge_replies(&client->bridge));
+    call->route->answer(call, gf_bridge_replies(&client->bridge));
     if (!call->is_unfinished)
-        gf_http_bridge_consume(&client->bridge);
+        gf_bridge_consume(&client->bridge);
     return !call->response.json.has_failed &&
            gf_maxmemory_may_reply(call->worker, call->response.body.size);
 }
@@ -312,7 +313,7 @@ static size_t replies_size_max(const struct gf_http_call *call)
 static bool lobby_refuses(struct client *client)
 {
     return client->bridge.conn->lobby_state == GF_LOBBY_REFUSED &&
-           gf_http_result_fails(&client->call, gf_http_bridge_replies(&client->bridge));
+           gf_http_result_fails(&client->call, gf_bridge_replies(&client->bridge));
 }
 
 static void client_advance(struct client *client)
@@ -325,7 +326,7 @@ static void client_advance(struct client *client)
     while (may_step(client)) {
         enum state state = client->state;
 
-        gf_http_bridge_collect(&client->bridge, replies_size_max(&client->call));
+        gf_bridge_collect(&client->bridge, replies_size_max(&client->call));
         if (state != LAST && lobby_refuses(client))
             client_respond(client);
         else
@@ -336,9 +337,9 @@ static void client_advance(struct client *client)
     if (may_step(client) && client->call.is_unfinished)
         client_wake(client);
     else if (may_step(client))
-        gf_http_bridge_confirm(&client->bridge);
-    gf_http_bridge_deliver(&client->bridge, client->socket.has_ended &&
-                                                (client->state == RUN || client->state == STREAM));
+        gf_bridge_confirm(&client->bridge);
+    gf_bridge_deliver(&client->bridge, client->socket.has_ended &&
+                                           (client->state == RUN || client->state == STREAM));
     gf_http_socket_balance(&client->socket);
     gf_client_memory_count(client->bridge.conn);
 }
@@ -346,7 +347,7 @@ static void client_advance(struct client *client)
 static void client_destroy(struct client *client)
 {
     gf_timer_stop(client->bridge.core, &client->timer);
-    gf_http_bridge_deinit(&client->bridge);
+    gf_bridge_deinit(&client->bridge);
     gf_http_socket_deinit(&client->socket);
     call_renew(&client->call, NULL);
     GF_ASSERT(!gf_op_is_deferred(&client->wake));
@@ -378,7 +379,7 @@ struct gf_conn *gf_http_client_open(struct gf_worker *worker, int handle,
     client->needs_tls = session->needs_tls;
     call_renew(&client->call, worker);
     gf_http_socket_init(&client->socket, worker, handle, &client->wake);
-    gf_http_bridge_init(&client->bridge, worker->core, &client->wake);
+    gf_bridge_init(&client->bridge, worker->core, &client->wake);
     client->bridge.conn = gf_conn_open_on(worker, &client->bridge.driver, handle, session);
     client->bridge.conn->session.needs_tls = false; /* the connection never sees the handshake */
     head_expect(client);

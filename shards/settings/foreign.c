@@ -102,8 +102,7 @@ bool gf_foreign_take(struct gf_loader *loader, struct gf_bytes name, struct gf_b
 
 void gf_foreign_check(struct gf_loader *loader)
 {
-    static const char *const promises[] = {"bind-source-addr", "syslog-enabled", "tls-cluster",
-                                           "tls-replication"};
+    static const char *const promises[] = {"bind-source-addr", "syslog-enabled", "tls-cluster"};
 
     for (size_t i = 0; i < GF_COUNT(promises); i++) {
         const struct gf_option *row = gf_settings_find(gf_bytes_of(promises[i]));

@@ -1,18 +1,20 @@
 /* See bridge.h. */
-#include "shards/http/bridge.h"
+#include "shards/caller/bridge.h"
+
+#include <string.h>
 
 #include "core/text.h"
 #include "shards/worker.h"
 
 #define PIECE_SIZE (64u << 10) /* of commands, in one turn */
 
-static void owner_wake(struct gf_http_bridge *bridge)
+static void owner_wake(struct gf_bridge *bridge)
 {
     if (!gf_op_is_deferred(bridge->wake))
         gf_core_defer(bridge->core, GF_PHASE_WORK, bridge->wake);
 }
 
-static void recv_end(struct gf_http_bridge *bridge, int result)
+static void recv_end(struct gf_bridge *bridge, int result)
 {
     struct gf_recv_op *recv = bridge->recv;
 
@@ -20,7 +22,7 @@ static void recv_end(struct gf_http_bridge *bridge, int result)
     recv->op.done(&recv->op, result);
 }
 
-static void send_end(struct gf_http_bridge *bridge, int result)
+static void send_end(struct gf_bridge *bridge, int result)
 {
     struct gf_send_op *send = bridge->send;
 
@@ -30,17 +32,17 @@ static void send_end(struct gf_http_bridge *bridge, int result)
 
 /* ---- commands -------------------------------------------------------------------------------- */
 
-void gf_http_bridge_submit(struct gf_http_bridge *bridge, struct gf_http_batch *batch)
+void gf_bridge_submit(struct gf_bridge *bridge, struct gf_buf *commands, uint32_t count)
 {
-    GF_ASSERT(bridge->owed_count == 0 && !batch->has_failed && batch->words_count == 0);
+    GF_ASSERT(bridge->commands.size == 0 || bridge->owed_count == 0);
     gf_buf_deinit(&bridge->commands);
-    bridge->commands = batch->bytes;
+    bridge->commands = *commands;
     bridge->delivered_size = 0;
-    bridge->owed_count = batch->count;
-    *batch = (struct gf_http_batch){0};
+    bridge->owed_count += count;
+    *commands = (struct gf_buf){0};
 }
 
-static void piece_deliver(struct gf_http_bridge *bridge)
+static void piece_deliver(struct gf_bridge *bridge)
 {
     struct gf_bytes rest = gf_text_skip(gf_buf_bytes(&bridge->commands), bridge->delivered_size);
     struct gf_bytes piece = gf_text_head(rest, PIECE_SIZE);
@@ -53,7 +55,7 @@ static void piece_deliver(struct gf_http_bridge *bridge)
     owner_wake(bridge);
 }
 
-void gf_http_bridge_deliver(struct gf_http_bridge *bridge, bool is_last)
+void gf_bridge_deliver(struct gf_bridge *bridge, bool is_last)
 {
     if (!bridge->recv)
         return;
@@ -68,7 +70,7 @@ void gf_http_bridge_deliver(struct gf_http_bridge *bridge, bool is_last)
 /* ---- replies --------------------------------------------------------------------------------- */
 
 /* Replies that are dropped are still counted, so that all commands run. */
-static void part_collect(struct gf_http_bridge *bridge, struct gf_bytes part, size_t size_max)
+static void part_collect(struct gf_bridge *bridge, struct gf_bytes part, size_t size_max)
 {
     size_t size = bridge->replies.size + part.size;
 
@@ -87,7 +89,7 @@ static void part_collect(struct gf_http_bridge *bridge, struct gf_bytes part, si
     }
 }
 
-void gf_http_bridge_collect(struct gf_http_bridge *bridge, size_t size_max)
+void gf_bridge_collect(struct gf_bridge *bridge, size_t size_max)
 {
     for (struct gf_send_op *send = bridge->send; send && send->parts_count > 0; send->parts++) {
         if (send->parts->size > 0)
@@ -97,18 +99,18 @@ void gf_http_bridge_collect(struct gf_http_bridge *bridge, size_t size_max)
     }
 }
 
-void gf_http_bridge_confirm(struct gf_http_bridge *bridge)
+void gf_bridge_confirm(struct gf_bridge *bridge)
 {
     if (bridge->send && bridge->send->parts_count == 0)
         send_end(bridge, bridge->send->sent < INT32_MAX ? (int)bridge->send->sent : INT32_MAX);
 }
 
-struct gf_bytes gf_http_bridge_replies(const struct gf_http_bridge *bridge)
+struct gf_bytes gf_bridge_replies(const struct gf_bridge *bridge)
 {
     return gf_text_head(gf_buf_bytes(&bridge->replies), bridge->whole_size);
 }
 
-void gf_http_bridge_consume(struct gf_http_bridge *bridge)
+void gf_bridge_consume(struct gf_bridge *bridge)
 {
     if (bridge->whole_size == bridge->replies.size)
         gf_buf_deinit(&bridge->replies);
@@ -120,9 +122,9 @@ void gf_http_bridge_consume(struct gf_http_bridge *bridge)
 
 /* ---- the driver ------------------------------------------------------------------------------ */
 
-static struct gf_http_bridge *bridge_woken(struct gf_driver *driver)
+static struct gf_bridge *bridge_woken(struct gf_driver *driver)
 {
-    struct gf_http_bridge *bridge = gf_container(driver, struct gf_http_bridge, driver);
+    struct gf_bridge *bridge = gf_container(driver, struct gf_bridge, driver);
 
     owner_wake(bridge);
     return bridge;
@@ -130,7 +132,7 @@ static struct gf_http_bridge *bridge_woken(struct gf_driver *driver)
 
 static void driver_recv_start(struct gf_driver *driver, int handle, struct gf_recv_op *op)
 {
-    struct gf_http_bridge *bridge = bridge_woken(driver);
+    struct gf_bridge *bridge = bridge_woken(driver);
 
     (void)handle; /* it is the socket's */
     bridge->recv = op;
@@ -151,7 +153,7 @@ static void driver_send(struct gf_driver *driver, int handle, struct gf_send_op 
 
 static void driver_close(struct gf_driver *driver, int handle, bool linger, struct gf_op *op)
 {
-    struct gf_http_bridge *bridge = bridge_woken(driver);
+    struct gf_bridge *bridge = bridge_woken(driver);
 
     (void)handle; /* it is the socket's */
     bridge->close = op;
@@ -161,11 +163,11 @@ static void driver_close(struct gf_driver *driver, int handle, bool linger, stru
 static bool driver_hung_up(struct gf_driver *driver, int handle)
 {
     driver = gf_core_here()->driver;
-    return driver->ops->hung_up(driver, handle);
+    return handle >= 0 && driver->ops->hung_up(driver, handle);
 }
 
 static const struct gf_driver_ops driver_ops = {
-    .name = "http",
+    .name = "bridge",
     .recv_start = driver_recv_start,
     .recv_stop = driver_recv_stop,
     .send = driver_send,
@@ -173,12 +175,32 @@ static const struct gf_driver_ops driver_ops = {
     .hung_up = driver_hung_up,
 };
 
-void gf_http_bridge_init(struct gf_http_bridge *bridge, struct gf_core *core, struct gf_op *wake)
+void gf_bridge_init(struct gf_bridge *bridge, struct gf_core *core, struct gf_op *wake)
 {
-    *bridge = (struct gf_http_bridge){.driver.ops = &driver_ops, .core = core, .wake = wake};
+    *bridge = (struct gf_bridge){.driver.ops = &driver_ops, .core = core, .wake = wake};
 }
 
-void gf_http_bridge_deinit(struct gf_http_bridge *bridge)
+static char *address_create(void)
+{
+    static const char text[] = "internal:0";
+
+    return memcpy(gf_alloc(GF_MEMORY_OTHER, sizeof(text)), text, sizeof(text));
+}
+
+void gf_bridge_open(struct gf_bridge *bridge, struct gf_worker *worker, struct gf_op *wake)
+{
+    struct gf_session session = gf_session_begin(worker);
+
+    session.user = GF_USER_UNCHECKED;
+    session.authenticated = session.is_internal = session.runs_own_commands = true;
+    session.no_evict = true;
+    session.peer = address_create();
+    session.local = address_create();
+    gf_bridge_init(bridge, worker->core, wake);
+    bridge->conn = gf_conn_open_on(worker, &bridge->driver, -1, &session);
+}
+
+void gf_bridge_deinit(struct gf_bridge *bridge)
 {
     if (bridge->send)
         send_end(bridge, GF_ECANCELED);
