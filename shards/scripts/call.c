@@ -141,9 +141,7 @@ enum gf_txn_verdict gf_call_on_keys_here(struct gf_batch *batch, struct gf_call 
     enum gf_txn_verdict verdict;
     struct gf_plan plan;
 
-    /* A transaction over nodes locks what a command names, and cannot ask for more here. */
-    if (gf_command_has_one_key(command) ||
-        ((command->traits & GF_ROUTED_ONLY) && batch->hold.worker->directory)) {
+    if (gf_command_has_one_key(command)) {
         struct gf_hold_key key =
             gf_hold_key_of(batch->hold.worker, call->words[command->key_first]);
 

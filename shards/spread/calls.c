@@ -200,6 +200,16 @@ static void run_on_party(struct gf_coordinator *c, struct gf_party *party,
         gf_call_reply_with(call, reply);
 }
 
+static bool has_cursor(const struct gf_call *call)
+{
+    return (call->command->flags & GF_CURSOR) || (call->command->traits & GF_ROUTED_ONLY);
+}
+
+static bool needs_all_keys(const struct gf_call *call)
+{
+    return (call->command->flags & GF_ALL_KEYS) || has_cursor(call);
+}
+
 /* One stop of a SCAN runs on the node of its cursor; any node can refuse a wrong cursor. */
 static void run_on_all(struct gf_coordinator *c, const struct gf_call *call)
 {
@@ -212,6 +222,8 @@ static void run_on_all(struct gf_coordinator *c, const struct gf_call *call)
         return;
     if (call->command->flags & GF_CURSOR)
         (void)gf_walk_partition_of(worker, call->words[1], &partition);
+    else if (has_cursor(call))
+        partition = gf_hold_key_of(worker, call->words[1]).partition;
     for (uint32_t i = 0; i < c->round.count; i++) {
         struct gf_party *party = c->round.parties[i];
         uint16_t node = party == c->own ? worker->directory->self : party->node;
@@ -219,12 +231,12 @@ static void run_on_all(struct gf_coordinator *c, const struct gf_call *call)
         party->is_asked = party == c->own || (party->has_begun && !party->is_token);
         if (party->is_asked && node == worker->directory->map.partitions[partition].owner)
             scanner = party;
-        if (party->is_asked && !(call->command->flags & GF_CURSOR))
+        if (party->is_asked && !has_cursor(call))
             gf_coordinator_send(c, party, call, call->words, call->words_count);
     }
-    if ((call->command->flags & GF_CURSOR) && scanner)
+    if (has_cursor(call) && scanner)
         run_on_party(c, scanner, call);
-    else if ((call->command->flags & GF_CURSOR) || !gf_coordinator_await(c) ||
+    else if (has_cursor(call) || !gf_coordinator_await(c) ||
              !gf_calls_merge(&c->round, call, NULL, 0))
         (void)gf_coordinator_fail(c, GF_TXN_LOST);
 }
@@ -253,7 +265,7 @@ static struct gf_party *party_of_queued(const struct gf_coordinator *c, const st
     struct gf_party *party;
     struct gf_keys keys;
 
-    if ((call->command->flags & (GF_HOME | GF_ALL_KEYS | GF_CURSOR)) || finds_more(call))
+    if ((call->command->flags & GF_HOME) || needs_all_keys(call) || finds_more(call))
         return NULL;
     gf_keys_init(&keys, call->command, call->words, call->words_count);
     party = keys.count > 0 ? party_of_all(c, call, &keys) : NULL;
@@ -385,7 +397,7 @@ static bool is_all_own(struct gf_batch *batch, const struct gf_call *call,
         if (batch->coordinator || !gf_node_locks_is_own(batch, places[i]))
             return false;
     }
-    return !(call->command->flags & (GF_ALL_KEYS | GF_CURSOR)) && !(count > 0 && finds_more(call));
+    return !needs_all_keys(call) && !(count > 0 && finds_more(call));
 }
 
 /* For a script that has begun on this node alone. Its hold keeps no undo records, and no node sees
@@ -420,7 +432,7 @@ static void run_by_own_name(struct gf_coordinator *c, struct gf_call call,
         call.words = words = memcpy(gf_alloc(GF_MEMORY_OTHER, size), call.words, size);
         words[0] = gf_bytes_of(named->name);
     }
-    if (call.command->flags & (GF_ALL_KEYS | GF_CURSOR))
+    if (needs_all_keys(&call))
         run_on_all(c, &call);
     else
         run_on_keys(c, &call, keys, places);

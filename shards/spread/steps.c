@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "modules/registry.h"
+#include "modules/row.h"
 #include "shards/nodes/parcel.h"
 #include "shards/placement/wire_format.h"
 #include "shards/relay/resp.h"
@@ -62,7 +63,8 @@ static bool answer_error(const struct step *step, enum gf_message_id message)
 static bool keys_are_held(const struct step *step, const struct gf_call *call)
 {
     bool are_held =
-        !(call->command->flags & (GF_ALL_KEYS | GF_CURSOR)) || step->batch->hold.all_since_ms != 0;
+        !((call->command->flags & GF_ALL_KEYS) || gf_command_sees_names(call->command)) ||
+        step->batch->hold.all_since_ms != 0;
     struct gf_keys keys;
 
     gf_keys_init(&keys, call->command, call->words, call->words_count);
