@@ -11,6 +11,8 @@ foreach(direction import export)
 endforeach()
 add_executable(cluster cluster.c cluster_ask.c cluster_map.c cluster_spread.c)
 target_link_libraries(cluster PRIVATE tools_client)
+add_executable(compare compare.c compare_digest.c compare_side.c)
+target_link_libraries(compare PRIVATE tools_client gf_shards)
 add_executable(inspect inspect.c about.c log_check.c log_line.c log_records.c log_table.c look.c
                        print.c)
 target_include_directories(inspect PRIVATE ${CMAKE_SOURCE_DIR})
@@ -41,7 +43,7 @@ tool_test(soak debug tools/soak --build ${CMAKE_BINARY_DIR} --minutes 0 --first 
           ^parser_fuzz ^settings_fuzz NEEDS parser_fuzz settings_fuzz)
 tool_test(soak_tells_failures debug test/tools/soak_test.py ${CMAKE_BINARY_DIR} NEEDS parser_fuzz)
 tool_test(build_and_install release test/tools/build_test.py ${CMAKE_BINARY_DIR}
-          NEEDS gofish rdb_import rdb_export inspect cluster)
+          NEEDS gofish rdb_import rdb_export inspect cluster compare)
 tool_test(runner debug test/tools/runner_test.py)
 tool_test(setup quick test/tools/setup_test.py)
 if(NOT GF_VERIFY) # these need no build, and so run in one
