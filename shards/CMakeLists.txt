@@ -53,6 +53,7 @@ gf_library(shards
   commands/key_walk.c
   commands/latency_command.c
   commands/memory_command.c
+  commands/migrate_command.c
   commands/module_command.c
   commands/office_command.c
   commands/pubsub_info.c
@@ -63,7 +64,6 @@ gf_library(shards
   commands/sentinel_command.c
   commands/server_command.c
   commands/slowlog_command.c
-  commands/slot_args.c
   commands/slot_stats.c
   commands/spread_status.c
   commands/topology.c
@@ -76,6 +76,7 @@ gf_library(shards
   console/metrics.c
 
   caller/bridge.c
+  caller/migration.c
   caller/outbound.c
   spread/announcement.c
   spread/blocked.c

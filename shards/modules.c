@@ -24,6 +24,7 @@ extern const struct gf_module gf_function_module;
 extern const struct gf_module gf_hotkeys_module;
 extern const struct gf_module gf_info_module;
 extern const struct gf_module gf_latency_module;
+extern const struct gf_module gf_migrate_module;
 extern const struct gf_module gf_monitor_module;
 extern const struct gf_module gf_node_memory_module;
 extern const struct gf_module gf_plugin_module;
@@ -66,6 +67,7 @@ const struct gf_module *const gf_server_modules[] = {
     &gf_hotkeys_module,
     &gf_info_module,
     &gf_latency_module,
+    &gf_migrate_module,
     &gf_node_memory_module,
     &gf_server_module,
     &gf_role_module,

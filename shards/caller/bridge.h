@@ -1,5 +1,5 @@
-/* The driver under a connection whose client is inside the server. To the rest of the server, that is an ordinary
- * connection: it receives the commands that are put in here, and sends its replies here.
+/* The driver under a connection whose client is inside the server. To the other rooms, that is an
+ * ordinary connection: it receives the commands that are put in here, and sends its replies here.
  *
  * Whatever the connection starts defers `wake`. Its operations end only in the calls below.
  * So on each wake the owner calls gf_bridge_deinit if `close` is set; otherwise gf_bridge_collect,
@@ -47,7 +47,7 @@ void gf_bridge_open(struct gf_bridge *bridge, struct gf_worker *worker, struct g
 /* gf_bridge_deinit - ends the connection's close. The connection may be gone afterwards. */
 void gf_bridge_deinit(struct gf_bridge *bridge);
 
-/* gf_bridge_submit - takes `count` commands. Earlier ones are delivered: bridge->commands is empty. */
+/* gf_bridge_submit - takes `count` commands, once bridge->commands is empty. */
 void gf_bridge_submit(struct gf_bridge *bridge, struct gf_buf *commands, uint32_t count);
 
 /* gf_bridge_deliver - gives the connection the next piece of the commands.

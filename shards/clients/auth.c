@@ -194,6 +194,10 @@ bool gf_auth_secret(const struct gf_bytes *words, uint32_t count, uint32_t index
         return true;
     if (gf_bytes_is(words[0], "ACL"))
         return index > 2 && gf_bytes_is(words[1], "SETUSER");
+    if (gf_bytes_is(words[0], "MIGRATE"))
+        return index > 6 &&
+               (gf_bytes_is(words[index - 1], "AUTH") || gf_bytes_is(words[index - 1], "AUTH2") ||
+                gf_bytes_is(words[index - 2], "AUTH2"));
     if (!gf_bytes_is(words[0], "HELLO"))
         return false;
     /* HELLO version [AUTH user password] [SETNAME name]: also where the rest makes no sense. */

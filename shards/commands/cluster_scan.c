@@ -15,7 +15,7 @@
 #include "modules/keyspace/keyspace.h"
 #include "modules/registry.h"
 #include "modules/trait.h"
-#include "shards/commands/slot_args.h"
+#include "shards/map/slot.h"
 
 #define COUNT_DEFAULT 10
 #define VISITS_MAX 2000 /* keys that one call looks at, whatever COUNT says */
@@ -42,8 +42,8 @@ static bool type_read(struct gf_exec *x, struct scan *scan)
         if (types[scan->type] && gf_bytes_is(name, types[scan->type]->name))
             return true;
     }
-    return gf_slot_args_refuse(x, "unknown type name '%.*s'",
-                               (int)(name.size < 128 ? name.size : 128), name.data);
+    gf_reply_error_format(x->reply, GF_MSG_UNKNOWN_TYPE, name, GF_BYTES(""));
+    return false;
 }
 
 static bool option_read(struct gf_exec *x, struct scan *scan)
@@ -54,10 +54,11 @@ static bool option_read(struct gf_exec *x, struct scan *scan)
 
     if (has_value && gf_bytes_is(name, "TYPE"))
         return type_read(x, scan);
-    if (has_value && gf_bytes_is(name, "SLOT"))
-        return scan->slot == ANY ? gf_slot_args_slot(x, &scan->slot)
-                                 : gf_slot_args_refuse(x, "SLOT option can only be specified once");
-    if (gf_bytes_is(name, "COUNT"))
+    if (has_value && gf_bytes_is(name, "SLOT") && scan->slot != ANY)
+        gf_args_fail(args, GF_MSG_SLOT_TWICE);
+    else if (has_value && gf_bytes_is(name, "SLOT"))
+        scan->slot = (int)gf_args_next_within(args, 0, GF_SLOTS - 1, GF_MSG_BAD_SLOT);
+    else if (gf_bytes_is(name, "COUNT"))
         scan->count = gf_args_next_range(args, 1, INT64_MAX, GF_MSG_SYNTAX);
     else if (gf_bytes_is(name, "MATCH"))
         scan->pattern = gf_args_next(args);
@@ -75,13 +76,13 @@ static bool cursor_read(struct gf_exec *x, struct scan *scan, struct gf_bytes cu
     (void)gf_text_cut(&rest, '}');
     if (!has_tag || !gf_text_take(&rest, "-") || rest.size == 0 ||
         !gf_scan_cursor_parse(rest, &scan->position))
-        return gf_slot_args_refuse(x, "Invalid cursor");
+        gf_args_fail(x->args, GF_MSG_SLOT_CURSOR);
     scan->first = gf_slot_of(cursor);
     if (scan->slot != ANY && scan->slot != scan->first)
-        return gf_slot_args_refuse(x, "Cursor slot mismatch with SLOT argument");
+        gf_args_fail(x->args, GF_MSG_SLOT_MISMATCH);
     if (!gf_bytes_is(fingerprint, scan->fingerprint))
         scan->position = 0;
-    return true;
+    return gf_args_ok(x->args, x->reply);
 }
 
 /* The slot of all keys that match, or ANY. */

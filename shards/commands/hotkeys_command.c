@@ -2,8 +2,8 @@
 #include "core/assert.h"
 #include "modules/command/command.h"
 #include "shards/commands/hotkeys_get.h"
-#include "shards/commands/slot_args.h"
 #include "shards/figures/usage.h"
+#include "shards/map/slot.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
 #include "shards/worker.h"
@@ -47,72 +47,72 @@ static void plan_announce(struct gf_exec *x, struct gf_key_survey_plan *plan)
     gf_fanout_command_start(fanout);
 }
 
+static uint32_t count_read(struct gf_args *args, uint32_t max, enum gf_message_id error)
+{
+    return (uint32_t)gf_args_next_within(args, 1, max, error);
+}
+
 /* Like Redis, it skips unknown metrics. */
-static bool metrics_read(struct gf_exec *x, struct gf_key_survey_plan *plan)
+static void metrics_read(struct gf_args *args, struct gf_key_survey_plan *plan)
 {
     static const char *const names[GF_KEY_SURVEY_METRICS] = {"CPU", "NET"};
-    uint32_t count = 0;
+    uint32_t count;
 
-    if (gf_args_left(x->args) < 2 || !gf_args_skip_if(x->args, "METRICS"))
-        return gf_slot_args_refuse(x, "METRICS parameter is required");
-    if (!gf_slot_args_count(x, GF_KEY_SURVEY_METRICS, "METRICS count must be > 0 and <= 2", &count))
-        return false;
-    if (gf_args_left(x->args) < count)
-        return gf_slot_args_refuse(x,
-                                   "METRICS count does not match number of metric types provided");
-    for (uint32_t i = 0; i < count; i++) {
-        struct gf_bytes name = gf_args_next(x->args);
+    if (gf_args_left(args) < 2 || !gf_args_skip_if(args, "METRICS"))
+        gf_args_fail(args, GF_MSG_HOTKEYS_NO_METRICS);
+    count = count_read(args, GF_KEY_SURVEY_METRICS, GF_MSG_HOTKEYS_METRICS);
+    if (gf_args_left(args) < count)
+        gf_args_fail(args, GF_MSG_HOTKEYS_FEW_METRICS);
+    for (uint32_t i = 0; i < count && args->error == GF_MSG_NONE; i++) {
+        struct gf_bytes name = gf_args_next(args);
         int metric = gf_bytes_is(name, "CPU") ? GF_KEY_SURVEY_NS : GF_KEY_SURVEY_BYTES;
 
         if (!gf_bytes_is(name, names[metric]))
             continue;
+        args->error_name = names[metric];
         if (plan->wants[metric])
-            return gf_slot_args_refuse(x, "METRICS %s defined more than once!", names[metric]);
+            gf_args_fail(args, GF_MSG_HOTKEYS_METRIC_TWICE);
         plan->wants[metric] = true;
     }
-    return plan->wants[GF_KEY_SURVEY_NS] || plan->wants[GF_KEY_SURVEY_BYTES] ||
-           gf_slot_args_refuse(x, "METRICS no valid metrics passed. Supported: CPU|NET");
+    if (!plan->wants[GF_KEY_SURVEY_NS] && !plan->wants[GF_KEY_SURVEY_BYTES])
+        gf_args_fail(args, GF_MSG_HOTKEYS_BAD_METRICS);
 }
 
-static bool slots_read(struct gf_exec *x, struct gf_key_survey_plan *plan)
+static void slots_read(struct gf_args *args, struct gf_key_survey_plan *plan)
 {
-    if (!gf_session_of(x)->worker->settings.cluster_enabled)
-        return gf_slot_args_refuse(x, "SLOTS parameter cannot be used in non-cluster mode");
     if (plan->slots_count > 0)
-        return gf_slot_args_refuse(x, "SLOTS parameter already specified");
-    if (!gf_slot_args_count(x, GF_SLOTS, "SLOTS count must be between 1 and 16384",
-                            &plan->slots_count))
-        return false;
-    if (gf_args_left(x->args) < plan->slots_count)
-        return gf_slot_args_refuse(x, "not enough slot numbers provided");
+        gf_args_fail(args, GF_MSG_HOTKEYS_SLOTS_TWICE);
+    plan->slots_count = count_read(args, GF_SLOTS, GF_MSG_HOTKEYS_SLOTS);
+    if (gf_args_left(args) < plan->slots_count)
+        gf_args_fail(args, GF_MSG_HOTKEYS_FEW_SLOTS);
     for (uint32_t i = 0; i < plan->slots_count; i++) {
-        int slot = 0;
+        uint32_t slot = (uint32_t)gf_args_next_within(args, 0, GF_SLOTS - 1, GF_MSG_BAD_SLOT);
 
-        if (!gf_slot_args_slot(x, &slot))
-            return false;
-        if (gf_key_survey_plan_has_slot(plan, (uint32_t)slot))
-            return gf_slot_args_refuse(x, "duplicate slot number");
+        if (args->error != GF_MSG_NONE)
+            return;
+        if (gf_key_survey_plan_has_slot(plan, slot))
+            gf_args_fail(args, GF_MSG_HOTKEYS_SLOT_TWICE);
         plan->slots[slot / 8] |= (uint8_t)(1u << slot % 8);
     }
-    return true;
 }
 
-static bool option_read(struct gf_exec *x, struct gf_key_survey_plan *plan)
+static void option_read(struct gf_exec *x, struct gf_key_survey_plan *plan)
 {
-    struct gf_bytes name = gf_args_left(x->args) > 1 ? gf_args_next(x->args) : GF_BYTES("");
+    struct gf_args *args = x->args;
+    struct gf_bytes name = gf_args_left(args) > 1 ? gf_args_next(args) : GF_BYTES("");
 
     if (gf_bytes_is(name, "COUNT"))
-        return gf_slot_args_count(x, GF_HOTKEYS_MAX, "COUNT must be between 1 and 64",
-                                  &plan->keys_count);
-    if (gf_bytes_is(name, "DURATION"))
-        return gf_slot_args_count(x, 1000000, "DURATION must be between 1 and 1000000",
-                                  &plan->duration_s);
-    if (gf_bytes_is(name, "SAMPLE"))
-        return gf_slot_args_count(x, INT32_MAX, "SAMPLE ratio must be positive", &plan->sample);
-    if (gf_bytes_is(name, "SLOTS"))
-        return slots_read(x, plan);
-    gf_reply_error(x->reply, GF_MSG_SYNTAX);
-    return false;
+        plan->keys_count = count_read(args, GF_HOTKEYS_MAX, GF_MSG_HOTKEYS_COUNT);
+    else if (gf_bytes_is(name, "DURATION"))
+        plan->duration_s = count_read(args, 1000000, GF_MSG_HOTKEYS_DURATION);
+    else if (gf_bytes_is(name, "SAMPLE"))
+        plan->sample = count_read(args, INT32_MAX, GF_MSG_HOTKEYS_SAMPLE);
+    else if (!gf_bytes_is(name, "SLOTS"))
+        gf_args_fail(args, GF_MSG_SYNTAX);
+    else if (!gf_session_of(x)->worker->settings.cluster_enabled)
+        gf_args_fail(args, GF_MSG_HOTKEYS_NO_CLUSTER);
+    else
+        slots_read(args, plan);
 }
 
 static void hotkeys_start(struct gf_exec *x)
@@ -125,15 +125,14 @@ static void hotkeys_start(struct gf_exec *x)
         .started_ms = x->now_ms,
         .start = gf_key_survey_clocks_now(gf_session_of(x)->worker),
     };
-    bool is_good;
 
     x->args->index = 2;
-    is_good = plan_of(x)->is_active
-                  ? gf_slot_args_refuse(x, "hotkey tracking session already in progress")
-                  : metrics_read(x, &plan);
-    while (is_good && gf_args_left(x->args) > 0)
-        is_good = option_read(x, &plan);
-    if (is_good)
+    if (plan_of(x)->is_active)
+        gf_args_fail(x->args, GF_MSG_HOTKEYS_ACTIVE);
+    metrics_read(x->args, &plan);
+    while (x->args->error == GF_MSG_NONE && gf_args_left(x->args) > 0)
+        option_read(x, &plan);
+    if (gf_args_finish(x->args, x->reply))
         plan_announce(x, &plan);
 }
 
@@ -152,7 +151,7 @@ static void hotkeys_stop(struct gf_exec *x)
 static void hotkeys_reset(struct gf_exec *x)
 {
     if (plan_of(x)->is_active)
-        (void)gf_slot_args_refuse(x, "hotkey tracking session in progress, stop tracking first");
+        gf_reply_error(x->reply, GF_MSG_HOTKEYS_STOP_FIRST);
     else
         plan_announce(x, &(struct gf_key_survey_plan){0});
 }

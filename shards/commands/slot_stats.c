@@ -7,21 +7,25 @@
 #include <stdlib.h>
 
 #include "core/assert.h"
+#include "modules/registry.h"
 #include "modules/trait.h"
 #include "shards/commands/key_walk.h"
-#include "shards/commands/slot_args.h"
 #include "shards/figures/usage.h"
+#include "shards/map/slot.h"
 #include "shards/placement/directory.h"
 #include "shards/requests/fanout_command.h"
 #include "shards/requests/session.h"
+#include "shards/scripts/hold.h"
 #include "shards/server.h"
 #include "shards/settings/slot_metrics.h"
 #include "shards/worker.h"
 
 #define LIMIT_DEFAULT 16
-#define ROUND_KEYS 1024 /* a core begins no other partition in a round that has seen so many */
+#define MEMORY_SAMPLES 5 /* as MEMORY USAGE */
+#define ROUND_KEYS 1024  /* a core begins no other partition in a round that has seen so many */
 
-enum column { KEYS, CPU, BYTES_IN, BYTES_OUT, COLUMNS };
+/* The first two come from a walk through the keys. */
+enum column { KEYS, MEMORY, CPU, BYTES_IN, BYTES_OUT, COLUMNS };
 
 static const struct {
     const char *name;
@@ -29,6 +33,7 @@ static const struct {
     uint64_t unit;
 } columns[COLUMNS] = {
     {.name = "key-count", .unit = 1},
+    {.name = "memory-bytes", .needs = GF_SLOT_METRIC_MEM, .unit = 1},
     {.name = "cpu-usec", .needs = GF_SLOT_METRIC_CPU, .unit = 1000},
     {.name = "network-bytes-in", .needs = GF_SLOT_METRIC_NET, .unit = 1},
     {.name = "network-bytes-out", .needs = GF_SLOT_METRIC_NET, .unit = 1},
@@ -61,6 +66,7 @@ struct stats_fanout {
 
 struct core_walk {
     struct stats_fanout *stats;
+    const struct gf_worker *worker;
     struct gf_key_walk walk;
     uint32_t index; /* among the core's partitions */
     uint32_t seen;  /* keys in this round */
@@ -85,11 +91,24 @@ static void costs_add(struct stats_fanout *stats, const struct gf_slot_usage *sl
     }
 }
 
+/* A long command may be in the middle of a value whose key it has locked. */
+static size_t key_memory(const struct gf_worker *worker, const struct gf_object *object)
+{
+    const struct gf_type *const *types = gf_registry_types(worker->plugins->registry);
+
+    if (gf_locks_has_holder(&worker->locks, gf_hold_key_of(worker, gf_object_key(object)).hash))
+        return gf_object_memory(object);
+    return gf_type_memory(types[gf_object_type(object)], object, MEMORY_SAMPLES, NULL);
+}
+
 static void key_count(void *context, struct gf_object *object)
 {
     struct core_walk *own = context;
+    _Atomic uint64_t *figures = own->stats->figures[gf_slot_of(gf_object_key(object))];
 
-    own->stats->figures[gf_slot_of(gf_object_key(object))][KEYS]++;
+    figures[KEYS]++;
+    if (query_shows(&own->stats->query, MEMORY))
+        figures[MEMORY] += key_memory(own->worker, object);
     own->seen++;
 }
 
@@ -101,6 +120,7 @@ static void stats_on_core(struct gf_worker *worker, struct gf_fanout_command *fa
         costs_add(own->stats, worker->usage->slots);
         return;
     }
+    own->worker = worker;
     for (own->seen = 0; own->index < worker->owned_count; own->index++) {
         own->walk.partition = worker->owned[own->index];
         if (!own->stats->is_needed[own->walk.partition])
@@ -150,7 +170,7 @@ static void rows_choose(struct stats_fanout *stats)
         if (one_core ? core == worker->core->id : core != GF_NOT_HERE)
             stats->rows[stats->rows_count++].slot = slot;
     }
-    if (stats->query.order != KEYS && stats->query.order != COLUMNS)
+    if (stats->query.order > MEMORY && stats->query.order != COLUMNS)
         rows_sort_and_limit(stats);
     for (uint32_t i = 0; i < stats->rows_count; i++)
         stats->is_needed[stats->rows[i].slot >> shift] = true;
@@ -198,7 +218,7 @@ static void stats_answer(struct gf_fanout_command *fanout, struct gf_reply *repl
         gf_reply_error(reply, GF_MSG_SLOT_IN_USE);
         return;
     }
-    if (stats->query.order == KEYS)
+    if (stats->query.order <= MEMORY)
         rows_sort_and_limit(stats);
     gf_reply_array(reply, stats->rows_count);
     for (uint32_t i = 0; i < stats->rows_count; i++)
@@ -217,16 +237,17 @@ static const struct gf_fanout_command_kind stats_kind = {
 
 static bool range_read(struct gf_exec *x, struct query *query)
 {
-    if (!gf_slot_args_slot(x, &query->first) || !gf_slot_args_slot(x, &query->last))
+    query->first = (int)gf_args_next_within(x->args, 0, GF_SLOTS - 1, GF_MSG_BAD_SLOT);
+    query->last = (int)gf_args_next_within(x->args, 0, GF_SLOTS - 1, GF_MSG_BAD_SLOT);
+    if (!gf_args_ok(x->args, x->reply))
         return false;
-    return query->first <= query->last ||
-           gf_slot_args_refuse(x, "Start slot number %d is greater than end slot number %d",
-                               query->first, query->last);
+    if (query->first > query->last)
+        gf_reply_error_format(x->reply, GF_MSG_SLOT_RANGE, x->args->words[3], x->args->words[4]);
+    return query->first <= query->last;
 }
 
 static bool order_read(struct gf_exec *x, struct query *query)
 {
-    const char *bad_limit = "Limit has to lie in between 1 and 16384 (maximum number of slots).";
     uint32_t directions = 0;
     uint32_t limits = 0;
 
@@ -234,11 +255,11 @@ static bool order_read(struct gf_exec *x, struct query *query)
     while (query->order < COLUMNS && !gf_args_skip_if(x->args, columns[query->order].name))
         query->order++;
     if (query->order == COLUMNS || !query_shows(query, query->order))
-        return gf_slot_args_refuse(x, "Unrecognized sort metric for ORDERBY.");
+        gf_args_fail(x->args, GF_MSG_SLOT_STATS_METRIC);
     while (limits < 2 && directions < 2) {
         if (gf_args_left(x->args) > 1 && gf_args_skip_if(x->args, "LIMIT")) {
-            if (!gf_slot_args_count(x, GF_SLOTS, bad_limit, &query->limit))
-                return false;
+            query->limit =
+                (uint32_t)gf_args_next_within(x->args, 1, GF_SLOTS, GF_MSG_SLOT_STATS_LIMIT);
             limits++;
         } else if (gf_args_skip_if(x->args, "ASC")) {
             query->ascends = true;
@@ -249,7 +270,8 @@ static bool order_read(struct gf_exec *x, struct query *query)
             return gf_args_finish(x->args, x->reply);
         }
     }
-    return gf_slot_args_refuse(x, "Multiple filters of the same type are disallowed.");
+    gf_args_fail(x->args, GF_MSG_SLOT_STATS_TWICE);
+    return gf_args_ok(x->args, x->reply);
 }
 
 static bool query_read(struct gf_exec *x, struct query *query)

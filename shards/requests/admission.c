@@ -291,7 +291,7 @@ static enum gf_admission_verdict check_transaction(struct gf_admission *a)
         gf_reply_error(a->reply, GF_MSG_NOT_IN_MULTI);
         return GF_ADMIT_REFUSE;
     }
-    if (gf_transaction_ends(a->command) || was_queued_elsewhere(a))
+    if (gf_transaction_ends(a->command) || was_queued_elsewhere(a) || a->conn->session.is_internal)
         return GF_ADMIT_GO;
     for (uint32_t i = 0; i < a->words_count; i++)
         size += a->words[i].size;

@@ -11,12 +11,14 @@ bool gf_slot_metrics_parse(const char *text, uint32_t *ret_metrics)
 
     do {
         if (gf_bytes_is(word, "yes"))
-            metrics |= GF_SLOT_METRIC_CPU | GF_SLOT_METRIC_NET;
+            metrics |= GF_SLOT_METRIC_CPU | GF_SLOT_METRIC_NET | GF_SLOT_METRIC_MEM;
         else if (gf_bytes_is(word, "cpu"))
             metrics |= GF_SLOT_METRIC_CPU;
         else if (gf_bytes_is(word, "net"))
             metrics |= GF_SLOT_METRIC_NET;
-        else if (!gf_bytes_is(word, "no") && !gf_bytes_is(word, "mem"))
+        else if (gf_bytes_is(word, "mem"))
+            metrics |= GF_SLOT_METRIC_MEM;
+        else if (!gf_bytes_is(word, "no"))
             return false;
         word = gf_word_list_next(&rest);
     } while (word.size > 0);

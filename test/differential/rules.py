@@ -51,6 +51,7 @@ class Comparison:
         for category, (left, right) in members.items():
             self.expect_same(["ACL", "CAT", category], [left - right, right - left])
         self.harmless = (members["read"][1] | members["write"][1] | {"publish"}) - members["blocking"][1]
+        self.harmless.discard("migrate")    # it would look up made-up hosts
 
     def expect_same(self, what, both):
         if both[0] != both[1]:

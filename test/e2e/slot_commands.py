@@ -199,6 +199,13 @@ class SlotStats(Case):
         self.assertEqual(stats(self.client, "SLOTSRANGE 3000 4200"),
                          {slot: {"key-count": counts[slot]} for slot in range(3000, 4201)})
 
+    def test_memory(self):
+        self.enable("mem")
+        self.client.pipeline([("RPUSH", "a", *range(5000)), ("SET", "b", 1), ("HSET", "{b}1", 1, 2)])
+        a, *b = (directly(self.client, "MEMORY", "USAGE", key) for key in ("a", "b", "{b}1"))
+        self.assertEqual(list(stats(self.client, "ORDERBY memory-bytes LIMIT 2").items()), [
+            (A, {"key-count": 1, "memory-bytes": a}), (B, {"key-count": 2, "memory-bytes": sum(b)})])
+
     def test_costs(self):
         self.enable("net")
         self.client.pipeline([("SET", "a", 1), ("GET", "a"), ("MGET", "b", "{b}1")])
@@ -210,7 +217,7 @@ class SlotStats(Case):
         self.client.pipeline([("GET", "b")] * 1000)
         self.assertEqual(list(stats(self.client, "ORDERBY cpu-usec LIMIT 1")), [B])
         self.check(OK, "CONFIG", "RESETSTAT")
-        self.assertEqual(list(stats(self.client, f"SLOTSRANGE {B} {B}")[B].values()), [0] * 4)
+        self.assertEqual(list(stats(self.client, f"SLOTSRANGE {B} {B}")[B].values()), [0] * 5)
 
     def test_refusals(self):
         self.check_refusals("CLUSTER SLOT-STATS", {
@@ -226,6 +233,16 @@ class Nodes(unittest.TestCase):
         fill(client)
         for way in WAYS:
             self.assertEqual(scan(client, way=way), KEYS)
+
+    def check_isolation(self, cluster, writer, reader):
+        """A key that exists only within a script over nodes is never listed."""
+        flicker = ("redis.call('SET', KEYS[1], 1) for i = 1, 30 do redis.call('MGET', unpack(KEYS)) end "
+                   "return redis.call('DEL', KEYS[1])")
+        for _ in range(20):
+            writer.send("EVAL", flicker, 4, "{a}ghost", *(cluster.key_on(node, "x") for node in cluster.live()))
+            for way in WAYS:
+                self.assertEqual(way(reader, "CLUSTERSCAN", "0-{a}-0", "SLOT", A), [b"0", []], way)
+            self.assertEqual(plain(writer.read()), 1)
 
     def test_through_a_follower(self):
         cluster = self.enterContext(Cluster(*OPTIONS, cores=(1, 2, 1), secret=True))
@@ -243,6 +260,7 @@ class Nodes(unittest.TestCase):
         cluster.wait_settled()
         clients = [self.enterContext(cluster[i].client(SECONDS_MAX)) for i in range(3)]
         self.check_scans(clients[0])
+        self.check_isolation(cluster, *clients[:2])
         self.assertCountEqual([stats(client, f"SLOTSRANGE {B} {B}") for client in clients],
                               [{}, {}, {B: {"key-count": len(TAGGED)}}])
         for client in clients:
