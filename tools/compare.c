@@ -36,6 +36,8 @@ static const char usage[] =
     "  --quiet            show no progress\n\n"
     "For a port with TLS:\n" CLIENT_TLS_USAGE "\n"
     "A key that differs is read three more times, in case it has just changed.\n"
+    "Left out: users, cached scripts, the counters and times of streams, and consumers that have\n"
+    "nothing pending. The functions of a Redis Cluster are those of one primary.\n"
     "status: 0 the same, 1 a server failed, 2 wrong arguments, 3 different\n";
 
 struct comparison {

@@ -18,9 +18,8 @@
 enum state { READ, GREET, COPY, DELETE, END };
 
 enum key_state {
-    KEY_HERE,      /* the target has nothing of it */
+    KEY_HERE,      /* it is not sent yet, was refused, or has gone here */
     KEY_RESTORING, /* the reply to its RESTORE is awaited */
-    KEY_REMOVING,  /* ... to its DEL: it has gone here since the last round */
     KEY_ARRIVED,
 };
 
@@ -35,6 +34,7 @@ struct migration {
     struct gf_outbound target;
 
     /* Of a round. */
+    uint32_t first, end;     /* its keys */
     struct gf_bytes dumps;   /* the replies to PTTL and DUMP from key `sent_count` on */
     struct gf_bytes payload; /* what is still to be sent of the key before that */
     bool payload_replaces;
@@ -62,7 +62,7 @@ static void migration_wake(struct migration *m)
 static void state_enter(struct migration *m, enum state state)
 {
     m->state = state;
-    m->heard_count = 0;
+    m->sent_count = m->heard_count = m->first;
     m->progress_ms = gf_conn_turn_ms(m->fanout.worker);
     migration_wake(m);
 }
@@ -94,13 +94,13 @@ static void own_add(struct gf_buf *commands, const char *name, struct gf_bytes k
 static void read_start(struct migration *m)
 {
     struct gf_buf commands = {0};
-    uint32_t count = m->order.keys_count;
+    uint32_t count = m->end - m->first;
 
     if (m->order.keeps)
         gf_buf_add_text(&commands, "MULTI\r\n");
-    for (uint32_t i = 0; i < count && !m->order.keeps; i++)
+    for (uint32_t i = m->first; i < m->end && !m->order.keeps; i++)
         own_add(&commands, "WATCH", key_of(m, i));
-    for (uint32_t i = 0; i < count; i++) {
+    for (uint32_t i = m->first; i < m->end; i++) {
         own_add(&commands, "PTTL", key_of(m, i));
         own_add(&commands, "DUMP", key_of(m, i));
     }
@@ -108,8 +108,6 @@ static void read_start(struct migration *m)
         gf_buf_add_text(&commands, "EXEC\r\n");
     gf_bridge_consume(&m->bridge);
     gf_bridge_submit(&m->bridge, &commands, 2 * count + (m->order.keeps ? 2 : count));
-    gf_chain_clear(&m->outcome);
-    m->sent_count = 0;
     state_enter(m, READ);
 }
 
@@ -119,7 +117,7 @@ static void delete_start(struct migration *m)
     uint32_t count = 2;
 
     gf_buf_add_text(&commands, "MULTI\r\n");
-    for (uint32_t i = 0; i < m->order.keys_count; i++) {
+    for (uint32_t i = m->first; i < m->end; i++) {
         if (m->keys[i] == KEY_ARRIVED) {
             own_add(&commands, "DEL", key_of(m, i));
             count++;
@@ -187,19 +185,18 @@ static void key_send(struct migration *m, uint32_t index)
     int64_t ttl_ms = gf_resp_number(gf_resp_next(&m->dumps));
     struct gf_bytes dump = gf_resp_next(&m->dumps);
 
-    if (!gf_resp_is_null(dump)) {
-        m->payload = gf_resp_body(dump);
-        m->payload_replaces = m->order.replaces || m->keys[index] == KEY_ARRIVED;
-        m->keys[index] = KEY_RESTORING;
-        gf_resp_put_header(out, '*', 4 + m->payload_replaces);
-        gf_resp_put_word(out, GF_BYTES("RESTORE"));
-        gf_resp_put_word(out, key_of(m, index));
-        gf_resp_put_number(out, ttl_ms < 0 ? 0 : (uint64_t)ttl_ms + (ttl_ms == 0));
-        gf_resp_put_header(out, '$', m->payload.size);
-    } else if (m->keys[index] == KEY_ARRIVED) {
-        m->keys[index] = KEY_REMOVING;
-        gf_resp_put_request(out, (struct gf_bytes[]){GF_BYTES("DEL"), key_of(m, index)}, 2);
+    if (gf_resp_is_null(dump)) {
+        m->keys[index] = KEY_HERE;
+        return;
     }
+    m->payload = gf_resp_body(dump);
+    m->payload_replaces = m->order.replaces || m->keys[index] == KEY_ARRIVED;
+    m->keys[index] = KEY_RESTORING;
+    gf_resp_put_header(out, '*', 4 + m->payload_replaces);
+    gf_resp_put_word(out, GF_BYTES("RESTORE"));
+    gf_resp_put_word(out, key_of(m, index));
+    gf_resp_put_number(out, ttl_ms < 0 ? 0 : (uint64_t)ttl_ms + (ttl_ms == 0));
+    gf_resp_put_header(out, '$', m->payload.size);
 }
 
 static void payload_send(struct migration *m)
@@ -215,16 +212,15 @@ static void payload_send(struct migration *m)
         gf_resp_put_word(&m->target.out, GF_BYTES("REPLACE"));
 }
 
-/* Takes one reply off `rest`; false: it is not there yet. The first one of another type than
- * `wanted` becomes the outcome. */
-static bool reply_take(struct migration *m, struct gf_bytes *rest, char wanted, bool *ret_is_fine)
+/* Takes one reply off `rest`; false: it is not there yet. The first refusal becomes the outcome. */
+static bool reply_take(struct migration *m, struct gf_bytes *rest, bool *ret_is_fine)
 {
     struct gf_bytes line;
 
     if (!memchr(rest->data, '\n', rest->size))
         return false;
     line = gf_text_cut(rest, '\n');
-    *ret_is_fine = gf_resp_is(line, wanted);
+    *ret_is_fine = gf_resp_is(line, '+');
     if (!*ret_is_fine && gf_chain_empty(&m->outcome))
         gf_reply_error_format(outcome_begin(m), GF_MSG_MIGRATE_REFUSED,
                               gf_text_take(&line, "-") ? gf_text_cut(&line, '\r')
@@ -276,21 +272,21 @@ static void read_step(struct migration *m)
         (void)gf_resp_next(&rest);
         has_key = !gf_resp_is_null(gf_resp_next(&rest));
     }
-    if (!has_key)
-        gf_reply_status(outcome_begin(m), GF_BYTES("NOKEY"));
-    if (m->rounds_count++ > 0)
+    if (m->target.was_open) {
         state_enter(m, COPY);
-    else if (has_key)
+    } else if (has_key) {
         greet_start(m);
-    else
+    } else {
+        gf_reply_status(outcome_begin(m), GF_BYTES("NOKEY"));
         state_enter(m, END);
+    }
 }
 
 static void greet_step(struct migration *m, struct gf_bytes *input)
 {
     bool is_fine;
 
-    while (m->state == GREET && reply_take(m, input, '+', &is_fine)) {
+    while (m->state == GREET && reply_take(m, input, &is_fine)) {
         if (!is_fine)
             state_enter(m, END);
         else if (++m->heard_count > (m->order.login_count > 0))
@@ -301,7 +297,7 @@ static void greet_step(struct migration *m, struct gf_bytes *input)
 static void copy_step(struct migration *m, struct gf_bytes *input)
 {
     while (gf_chain_size(&m->target.out) < PIECE_SIZE &&
-           (m->payload.size > 0 || m->sent_count < m->order.keys_count)) {
+           (m->payload.size > 0 || m->sent_count < m->end)) {
         if (m->payload.size > 0)
             payload_send(m);
         else
@@ -311,11 +307,11 @@ static void copy_step(struct migration *m, struct gf_bytes *input)
         uint8_t *key = &m->keys[m->heard_count];
         bool is_fine = false;
 
-        if (*key != KEY_HERE && !reply_take(m, input, *key == KEY_RESTORING ? '+' : ':', &is_fine))
+        if (*key == KEY_RESTORING && !reply_take(m, input, &is_fine))
             return;
-        *key = is_fine && *key == KEY_RESTORING ? KEY_ARRIVED : KEY_HERE;
+        *key = is_fine ? KEY_ARRIVED : KEY_HERE;
     }
-    if (m->heard_count < m->order.keys_count || m->payload.size > 0)
+    if (m->heard_count < m->end || m->payload.size > 0)
         return;
     if (m->order.keeps)
         state_enter(m, END);
@@ -323,12 +319,22 @@ static void copy_step(struct migration *m, struct gf_bytes *input)
         delete_start(m);
 }
 
+/* After a conflict the keys go one by one, so that a busy one does not hold back the others. */
 static void delete_step(struct migration *m)
 {
-    if (!gf_resp_is_null(own_results(m)))
+    bool has_changed = gf_resp_is_null(own_results(m));
+
+    if (!has_changed || ++m->rounds_count == ROUNDS_MAX) {
+        if (has_changed)
+            gf_reply_error(outcome_begin(m), GF_MSG_MIGRATE_CHANGING);
+        m->first = m->end;
+        m->rounds_count = 0;
+    }
+    while (m->first < m->order.keys_count && m->keys[m->first] != KEY_ARRIVED)
+        m->first++;
+    m->end = m->first + 1;
+    if (m->first == m->order.keys_count)
         state_enter(m, END);
-    else if (m->rounds_count == ROUNDS_MAX)
-        migration_fail(m, GF_MSG_MIGRATE_CHANGING);
     else
         read_start(m);
 }
@@ -415,6 +421,7 @@ void gf_migration_start(struct gf_exec *x, const struct gf_migration_order *orde
 
     GF_ASSERT(order->keys_count > 0 && !fanout->queued);
     m->order = *order;
+    m->end = order->keys_count;
     m->words = gf_words_copy(x->args->words, x->args->count);
     m->keys = gf_alloc_zero(GF_MEMORY_BUFFERS, order->keys_count);
     m->wake.done = wake_done;

@@ -7,8 +7,9 @@
  *     } while (here: MULTI, DEL those that arrived, EXEC       // DELETE
  *              finds that a key has changed);
  *
- * A later round replaces or deletes what an earlier one has brought. So a key leaves only in the
- * state in which the target has it.
+ * A later round replaces what an earlier one has brought. So a key leaves only in the state in
+ * which the target has it. One that has gone here meanwhile stays there: another MIGRATE may have
+ * moved it.
  *
  * Failure: a key that the target refuses stays here. After any other error the keys may be on both
  * sides, as in Redis.

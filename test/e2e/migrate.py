@@ -14,7 +14,7 @@ from spread_nodes import Spread
 from support.certificates import Certificate, Setup
 from support.fixture import ServerCase, eventually, run, start_server
 from support.rdb_keys import content, fill, noise
-from support.resp import OK, Client, error, plain
+from support.resp import OK, Client, Closed, error, plain
 from support.server import Server, free_port
 
 SECONDS_MAX = 60
@@ -134,10 +134,26 @@ class Trouble(Case):
         self.assertEqual([plain(target.read())[:2] for _ in "ab"], [[b"RESTORE", b"a"], [b"RESTORE", b"b"]])
         dump = plain(self.client.pipeline([("SET", "a", "new"), ("DEL", "b"), ("DUMP", "a")])[-1])
         target.send_raw(b"+OK\r\n+OK\r\n")
-        self.assertEqual([plain(target.read()) for _ in "ab"],
-                         [[b"RESTORE", b"a", b"0", dump, b"REPLACE"], [b"DEL", b"b"]])
-        target.send_raw(b"+OK\r\n:1\r\n")
+        self.assertEqual(plain(target.read()), [b"RESTORE", b"a", b"0", dump, b"REPLACE"])
+        target.send_raw(b"+OK\r\n")
         self.assertEqual((self.mover.read(), plain(self.client.call("DBSIZE"))), (OK, 0))
+
+    def test_a_second_move_of_a_key_does_not_take_it_from_the_target(self):
+        moves = [(self.begin("a"), self.mover) for _ in range(2)]
+        for target, mover in moves:
+            self.assertEqual(plain(target.read())[0], b"RESTORE")
+            target.send_raw(b"+OK\r\n")
+            self.assertRaises(Closed, target.read)
+            self.assertEqual(mover.read(), OK)
+
+    def test_a_busy_key_does_not_hold_back_the_others(self):
+        target = self.begin("a", "b")
+        with self.assertRaises(Closed):
+            while target.read():
+                self.client.call("APPEND", "a", "x")
+                target.send_raw(b"+OK\r\n")
+        self.assertIn("TRYAGAIN", str(self.mover.read()))
+        self.assertEqual(plain(self.client.call("KEYS", "*")), [b"a"])
 
     def test_a_key_that_moves_onto_itself_is_not_lost(self):
         self.check_error("TRYAGAIN", *migrate(self.server.port, "a", "REPLACE"))
