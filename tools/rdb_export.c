@@ -14,10 +14,10 @@
 
 #include "core/assert.h"
 #include "core/error.h"
+#include "protocol/rdb/convert.h"
 #include "protocol/rdb/functions.h"
 #include "protocol/rdb/payload.h"
 #include "protocol/rdb/requests.h"
-#include "protocol/rdb/stream_reader.h"
 #include "protocol/rdb/writer.h"
 #include "tools/about.h"
 #include "tools/client.h"
@@ -82,58 +82,6 @@ struct page {
     uint64_t capacity;
 };
 
-/* ---- values -------------------------------------------------------------------------------- */
-
-static void field_count(void *hash, const struct gf_rdb_element *field)
-{
-    gf_rdb_collection_count(hash, field->expire_ms);
-}
-
-static void field_write(void *hash, const struct gf_rdb_element *field)
-{
-    gf_rdb_collection_add(hash, field);
-}
-
-/* A hash whose fields expire, in the type that the file's version has for it. */
-static void expiring_hash_write(struct export *export, struct gf_bytes key,
-                                struct gf_rdb_reader *reader)
-{
-    struct gf_rdb_collection hash = {.chain = &export->file.out, .type = GF_RDB_HASH};
-    const char *start = reader->cursor.at;
-
-    if (export->version >= GF_RDB_VERSION_VALKEY)
-        hash.type = GF_RDB_HASH_2;
-    else if (export->version >= GF_RDB_VERSION_FIELD_EXPIRY)
-        hash.type = GF_RDB_HASH_EXPIRING;
-    else
-        export->expiring_hashes++;
-    gf_rdb_elements_read(reader, field_count, &hash);
-    reader->cursor.at = start;
-    gf_rdb_write_number(hash.chain, hash.type, 1);
-    gf_rdb_write_string(hash.chain, key);
-    gf_rdb_collection_begin(&hash);
-    gf_rdb_elements_read(reader, field_write, &hash);
-}
-
-/* Any other value has the same bytes in a file as in a payload. */
-static void value_copy(struct export *export, struct gf_bytes key, struct gf_rdb_reader *reader)
-{
-    struct gf_chain *out = &export->file.out;
-    const char *start = reader->cursor.at;
-    const char *end = reader->cursor.end;
-
-    if (reader->version > export->version)
-        gf_rdb_fail(&reader->cursor, "it is of a later version than the file");
-    if (gf_rdb_value_kind(reader) ==
-        GF_RDB_KIND_STREAM) { /* more may follow: modules/streams/stream_rdb.h */
-        gf_rdb_stream_read(reader, &(struct gf_rdb_stream_visitor){0}, NULL);
-        end = reader->cursor.at;
-    }
-    gf_rdb_write_number(out, reader->type, 1);
-    gf_rdb_write_string(out, key);
-    gf_chain_append(out, (struct gf_bytes){.data = start, .size = (size_t)(end - start)});
-}
-
 /* ---- keys ---------------------------------------------------------------------------------- */
 
 static void request_add(struct export *export, const char *command, struct gf_bytes key)
@@ -157,14 +105,11 @@ static void key_write(struct export *export, struct gf_bytes key, int64_t expire
 
     if (!gf_rdb_payload_open(&reader, payload, NULL))
         key_fail(key, GF_BYTES("the RDB format cannot hold its value, or it is damaged"));
-    if (expire_ms > 0) {
-        gf_rdb_write_number(&export->file.out, GF_RDB_EXPIRE_MS, 1);
-        gf_rdb_write_number(&export->file.out, (uint64_t)expire_ms, 8);
-    }
-    if (reader.type == GF_RDB_HASH_EXPIRING && !reader.is_valkey)
-        expiring_hash_write(export, key, &reader);
-    else
-        value_copy(export, key, &reader);
+    if (gf_rdb_has_field_expiry(&reader) && export->version < GF_RDB_VERSION_FIELD_EXPIRY)
+        export->expiring_hashes++;
+    gf_rdb_convert_to_record(&reader, export->version,
+                             (struct gf_rdb_key){key, expire_ms > 0 ? (uint64_t)expire_ms : 0},
+                             &export->file.out);
     if (!gf_rdb_ok(&reader.cursor))
         key_fail(key, gf_bytes_of(reader.cursor.problem));
     gf_rdb_reader_deinit(&reader);
