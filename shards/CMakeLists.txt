@@ -6,6 +6,18 @@ gf_library(shards
   tick.c
   worker.c
 
+  export/catch_up.c
+  export/feed.c
+  export/fetch.c
+  export/key_queue.c
+  export/query.c
+  export/resend.c
+  export/roster.c
+  export/rounds.c
+  export/snapshot.c
+  export/sources.c
+  export/sync_command.c
+  export/tap.c
   http/batch.c
   http/client.c
   http/cluster_action.c

@@ -36,6 +36,7 @@ extern const struct gf_module gf_role_module;
 extern const struct gf_module gf_sentinel_module;
 extern const struct gf_module gf_server_module;
 extern const struct gf_module gf_slowlog_module;
+extern const struct gf_module gf_sync_module;
 extern const struct gf_module gf_tracking_module;
 extern const struct gf_module gf_transaction_module;
 
@@ -74,6 +75,7 @@ const struct gf_module *const gf_server_modules[] = {
     &gf_office_module,
     &gf_sentinel_module,
     &gf_slowlog_module,
+    &gf_sync_module,
     &gf_eval_module,
     &gf_script_kill_module,
 };

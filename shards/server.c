@@ -17,6 +17,7 @@
 #include "shards/clients/listener.h"
 #include "shards/clients/ports.h"
 #include "shards/cluster/node.h"
+#include "shards/export/roster.h"
 #include "shards/memory/footprint.h"
 #include "shards/commands/renaming.h"
 #include "shards/settings/scope.h"
@@ -278,6 +279,7 @@ static int server_make_driver(struct gf_server *server, struct gf_driver **ret_d
 static void server_free_configuration(struct gf_server *server)
 {
     gf_tls_destroy(server->tls);
+    gf_free(GF_MEMORY_OTHER, server->roster);
     gf_identity_destroy(server->identity);
     gf_free(GF_MEMORY_OTHER, server->access);
     gf_settings_deinit(&server->settings);
@@ -291,6 +293,7 @@ int gf_server_init(struct gf_server *server, const struct gf_settings *settings,
     int error;
 
     *server = (struct gf_server){.tls = gf_tls_create()};
+    server->roster = gf_alloc_zero(GF_MEMORY_OTHER, sizeof(*server->roster));
     gf_settings_copy(&server->settings, settings);
     server->cores_count = cores;
     server->make_driver = server_make_driver;

@@ -62,6 +62,7 @@ struct gf_server {
     struct gf_charter charter;    /* the same, for its place in a cluster */
     struct gf_identity *identity; /* the rest of that (peers/identity.h); or NULL; owned */
     struct gf_beacon *beacon;     /* in a cluster, while its threads run; or NULL; owned */
+    struct gf_roster *roster;     /* its replicas; all atomic; owned */
     struct gf_tls *tls;           /* has a lock of its own; owned */
     char *access;                 /* the file of clients/access.h, at the start; or NULL; owned */
     size_t access_size;

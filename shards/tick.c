@@ -6,6 +6,7 @@
 #include "shards/catalog/catalog.h"
 #include "shards/clients/encryption.h"
 #include "shards/clients/slow_event.h"
+#include "shards/export/tap.h"
 #include "shards/figures/usage.h"
 #include "shards/memory/background.h"
 #include "shards/memory/footprint.h"
@@ -53,6 +54,7 @@ static void (*const jobs[])(struct gf_worker *worker) = {
     gf_maxmemory_tick,
     gf_headroom_tick,
     gf_tracking_tick,
+    gf_taps_tick,
     gf_heat_tick,
     gf_stamps_tick,
     gf_durable_tick,

@@ -17,6 +17,8 @@
 #include "shards/commands/config_apply.h"
 #include "shards/commands/config_log.h"
 #include "shards/commands/conversion_record.h"
+#include "shards/export/sync_command.h"
+#include "shards/export/tap.h"
 #include "shards/figures/usage.h"
 #include "shards/forward/gate.h"
 #include "shards/forward/tunnel_request.h"
@@ -125,6 +127,7 @@ static void (*const conn_leave[])(struct gf_conn *conn) = {
     gf_watch_forget,
     gf_pubsub_leave,
     gf_tracking_leave,
+    gf_export_leave,
     gf_monitor_remove,
 };
 /* clang-format on */
@@ -349,6 +352,7 @@ void gf_worker_deinit(struct gf_worker *worker)
     gf_background_destroy(worker->background);
     gf_monitors_deinit(worker);
     gf_tracking_deinit(worker);
+    gf_taps_deinit(worker);
     gf_notify_deinit(worker);
     gf_pubsub_deinit(worker);
     gf_waiters_deinit(worker);

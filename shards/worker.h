@@ -168,7 +168,8 @@ struct gf_worker {
     struct gf_hot_keys hot_keys;
     struct gf_users users;
     struct gf_denials denials;
-    struct gf_usage *usage; /* for HOTKEYS and CLUSTER SLOT-STATS; owned */
+    struct gf_tap_notes *tap_notes; /* changes that replicas lack; a list; owned */
+    struct gf_usage *usage;         /* for HOTKEYS and CLUSTER SLOT-STATS; owned */
 
     const struct gf_request_hooks *request_hooks;
     const struct gf_txn_hooks *txn_hooks;

@@ -71,6 +71,7 @@ static void entry_remove(struct gf_library_set *set, struct gf_library_entry *en
     gf_name_table_remove(&set->libraries, &entry->named);
     gf_list_remove(&entry->link);
     set->shared_size -= entry->library->size;
+    set->changes_count++;
     for (uint32_t i = 0; i < entry->idle_count; i++)
         gf_lua_library_deinit(&entry->idle[i]);
     gf_library_release(entry->library);
@@ -100,6 +101,7 @@ void gf_library_set_add(struct gf_library_set *set, struct gf_library *library)
 
     entry->library = gf_library_acquire(library);
     gf_library_set_remove(set, library->name);
+    set->changes_count++;
     for (uint32_t i = 0; i < library->functions_count; i++) {
         entry->functions[i].function = &library->functions[i];
         gf_name_table_add(&set->functions, &entry->functions[i].named,

@@ -33,7 +33,8 @@ struct gf_library_set {
     struct gf_name_table functions;
     struct gf_list entries; /* oldest first; owned */
     uint64_t seed;
-    size_t shared_size; /* bytes of the libraries */
+    size_t shared_size;     /* bytes of the libraries */
+    uint64_t changes_count; /* libraries ever added or removed */
 };
 
 void gf_library_set_init(struct gf_library_set *set, uint64_t seed);

@@ -139,6 +139,7 @@ struct gf_conn {
     struct gf_link throttle_link; /* it is held for the log (throttle.h) */
     struct gf_link lobby_link;    /* it has no place as a client (lobby.h) */
     uint8_t lobby_state;          /* enum gf_lobby_state */
+    struct gf_export *exporting;  /* since its first REPLCONF; or NULL; owned */
 
     /* In a cluster (forward/, spread/). */
     struct gf_remote *remote;     /* what it has on other nodes; or NULL */

@@ -24,6 +24,8 @@ struct gf_session {
     bool hasty;     /* CLIENT DURABILITY: its answers do not wait for the disk  */
     bool was_hasty; /* at any time since `failover` was set */
     bool monitor;
+    bool is_anchored;     /* it has sent REPLCONF, and stays on its core (export/) */
+    bool is_replica;      /* ... and then SYNC or PSYNC */
     bool takes_redirects; /* CLIENT CAPA redirect */
     enum gf_reply_mode reply_mode;
     uint64_t user;            /* its id (users/user.h); set by gf_permit_bind */

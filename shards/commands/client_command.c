@@ -29,13 +29,13 @@ bool gf_client_type_parse(struct gf_bytes word, enum gf_client_type *ret_type)
     return false;
 }
 
-/* There are no replicas. A monitor is a normal one, as in Redis. */
+/* A monitor is a normal client, as in Redis. */
 bool gf_client_is(const struct gf_conn *conn, enum gf_client_type type)
 {
     enum gf_client_type own =
         gf_client_state(conn) & GF_STATE_SUBSCRIBED ? GF_CLIENT_PUBSUB : GF_CLIENT_NORMAL;
 
-    return type == own;
+    return type == (conn->session.is_replica ? GF_CLIENT_REPLICA : own);
 }
 
 void gf_client_format_flags(const struct gf_conn *conn, char text[GF_CLIENT_FLAGS_SIZE])
@@ -45,6 +45,8 @@ void gf_client_format_flags(const struct gf_conn *conn, char text[GF_CLIENT_FLAG
 
     if (state & GF_STATE_MONITORS)
         *p++ = 'O';
+    if (conn->session.is_replica)
+        *p++ = 'S';
     if (state & GF_STATE_SUBSCRIBED)
         *p++ = 'P';
     if (state & GF_STATE_TRACKS)

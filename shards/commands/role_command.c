@@ -1,6 +1,7 @@
 /* Who leads and who follows: ROLE, INFO replication, HEALTH and REPLICAOF.
  *
- * An offset counts the log entries that a node has applied. Redis counts bytes.
+ * An offset counts the log entries that a node has applied. Redis counts bytes, and so does a node
+ * without such followers for the replicas that it feeds (export/).
  */
 #include "shards/commands/role_command.h"
 
@@ -11,6 +12,7 @@
 #include "shards/commands/info.h"
 #include "shards/commands/sentinel_command.h"
 #include "shards/commands/topology.h"
+#include "shards/export/roster.h"
 #include "shards/forward/gate.h"
 #include "shards/peers/identity.h"
 #include "shards/placement/directory.h"
@@ -72,17 +74,24 @@ static uint64_t own_offset(const struct gf_view *view)
     return view->seats[view->self].status.offset;
 }
 
+static uint64_t master_offset(const struct gf_view *view, const struct gf_replicas *fed)
+{
+    return gf_view_is_cluster(view) ? own_offset(view) : fed->offset;
+}
+
 /* ---- ROLE ---------------------------------------------------------------------------------- */
 
 static void role_of_master(const struct gf_worker *worker, struct gf_reply *reply)
 {
     const struct gf_view *view = &worker->view;
     uint32_t replicas = replicas_of(view);
+    struct gf_replicas fed = gf_roster_read(worker->server->roster);
+    uint64_t offset = master_offset(view, &fed);
 
     gf_reply_array(reply, 3);
     gf_reply_bulk_text(reply, "master");
-    gf_reply_int(reply, (int64_t)own_offset(view));
-    gf_reply_array(reply, (uint64_t)__builtin_popcount(replicas));
+    gf_reply_int(reply, (int64_t)offset);
+    gf_reply_array(reply, (uint64_t)__builtin_popcount(replicas) + fed.count);
     for (; replicas != 0; replicas &= replicas - 1) {
         uint32_t seat = (uint32_t)__builtin_ctz(replicas);
 
@@ -90,6 +99,12 @@ static void role_of_master(const struct gf_worker *worker, struct gf_reply *repl
         gf_reply_bulk_text(reply, gf_cluster_seat_host(worker, seat).endpoint);
         gf_reply_bulk_int(reply, view->seats[seat].port);
         gf_reply_bulk_int(reply, (int64_t)view->seats[seat].status.offset);
+    }
+    for (uint32_t i = 0; i < fed.count; i++) {
+        gf_reply_array(reply, 3);
+        gf_reply_bulk_text(reply, fed.items[i].ip);
+        gf_reply_bulk_int(reply, fed.items[i].port);
+        gf_reply_bulk_int(reply, (int64_t)gf_replica_offset(&fed.items[i], offset));
     }
 }
 
@@ -153,9 +168,33 @@ static void info_master(const struct gf_report *report, struct gf_buf *text)
     gf_info_number(text, "replica_announced", !is_witness);
 }
 
-static void info_replicas(const struct gf_worker *worker, uint32_t replicas, struct gf_buf *text)
+/* Another core's clock may be a little ahead. */
+static uint64_t ms_since(const struct gf_worker *worker, uint64_t then_ns)
 {
-    gf_info_number(text, "connected_slaves", (uint64_t)__builtin_popcount(replicas));
+    return worker->core->now_ns > then_ns ? (worker->core->now_ns - then_ns) / 1000000 : 0;
+}
+
+static void info_fed(const struct gf_worker *worker, const struct gf_replicas *fed, uint32_t first,
+                     struct gf_buf *text)
+{
+    for (uint32_t i = 0; i < fed->count; i++) {
+        const struct gf_replica *it = &fed->items[i];
+
+        gf_info_line(text,
+                     "slave%u:ip=%s,port=%u,state=%s,offset=%" PRIu64 ",lag=%" PRIu64
+                     ",behind_ms=%" PRIu64,
+                     first + i, it->ip, it->port, it->is_online ? "online" : "send_bulk",
+                     gf_replica_offset(it, master_offset(&worker->view, fed)),
+                     ms_since(worker, it->heard_ns) / 1000, ms_since(worker, it->synced_ns));
+    }
+}
+
+static void info_replicas(const struct gf_worker *worker, uint32_t replicas,
+                          const struct gf_replicas *fed, struct gf_buf *text)
+{
+    uint32_t followers_count = (uint32_t)__builtin_popcount(replicas);
+
+    gf_info_number(text, "connected_slaves", followers_count + fed->count);
     for (uint32_t i = 0; replicas != 0; i++, replicas &= replicas - 1) {
         uint32_t seat = (uint32_t)__builtin_ctz(replicas);
         const struct gf_seat_view *node = &worker->view.seats[seat];
@@ -165,6 +204,7 @@ static void info_replicas(const struct gf_worker *worker, uint32_t replicas, str
                      node->status.flags & GF_NODE_LOADING ? "send_bulk" : "online",
                      node->status.offset, node->status.lag_ms / 1000);
     }
+    info_fed(worker, fed, followers_count, text);
 }
 
 /* What is wrong with a node, apart from being down. The result ends with a zero byte. */
@@ -233,17 +273,18 @@ void gf_info_replication(const struct gf_report *report, struct gf_buf *text)
     const struct gf_view *view = &report->worker->view;
     bool is_master = gf_role_says_master(report->conn);
     char cluster_id[GF_NODE_ID_SIZE + 1];
+    struct gf_replicas fed = gf_roster_read(server->roster);
 
     gf_topology_id(server, GF_NO_SEAT, 0, cluster_id);
     gf_info_line(text, "role:%s", is_master ? "master" : "slave");
     if (!is_master)
         info_master(report, text);
-    info_replicas(report->worker, is_master ? replicas_of(view) : 0, text);
+    info_replicas(report->worker, is_master ? replicas_of(view) : 0, &fed, text);
     gf_info_line(text, "master_failover_state:%s",
                  view->role == GF_ROLE_YIELDING ? "failover-in-progress" : "no-failover");
     gf_info_line(text, "master_replid:%s", gf_view_is_cluster(view) ? cluster_id : server->run_id);
     gf_info_line(text, "master_replid2:%040d", 0);
-    gf_info_number(text, "master_repl_offset", own_offset(view));
+    gf_info_number(text, "master_repl_offset", master_offset(view, &fed));
     gf_info_line(text, "second_repl_offset:-1");
     GF_INFO_ZEROS(text, "repl_backlog_active", "repl_backlog_size",
                   "repl_backlog_first_byte_offset", "repl_backlog_histlen");

@@ -22,10 +22,12 @@ struct gf_worker;
     X(AUTH_FAILED,     WARNING, 10,    60,      "failed authentication") \
     X(TLS,             WARNING, 10,    60,      "failures of TLS")       \
     X(PEER,            WARNING, 20,    60,      "trouble with peers")    \
+    X(REPLICA_LOST,    WARNING, 10,    60,      "dropped replicas")      \
     X(MEMORY_FULL,     WARNING, 1,     60,      NULL)                    \
     X(EVICTION_BEHIND, WARNING, 1,     60,      NULL)                    \
     X(EVICTING,        NOTICE,  1,     3600,    NULL)                    \
     X(CLOSED,          NOTICE,  20,    60,      "closed clients")        \
+    X(REPLICA,         NOTICE,  20,    60,      "replicas")              \
     X(CONFIG_SET,      NOTICE,  100,   60,      "CONFIG SET")            \
     X(FLUSH,           NOTICE,  20,    60,      "flushes")               \
     X(REWRITE,         NOTICE,  20,    60,      "rewrites")              \

@@ -99,6 +99,12 @@ static enum gf_place of_watch(const struct request *r)
     return leader_if(!r->conn->transaction);
 }
 
+/* A feed runs on the node that has the replica, and taps the leader (export/tap.h). */
+static enum gf_place of_replconf(const struct request *r)
+{
+    return leader_if(r->count > 1 && gf_bytes_is(r->words[1], "tap"));
+}
+
 /* A client must see its own CONFIG SET, which this node may not have applied yet. */
 static enum gf_place of_config_get(const struct request *r)
 {
@@ -145,6 +151,9 @@ static const struct row {
     {.name = "READONLY"},
     {.name = "READWRITE"},
     {.name = "ASKING"},
+    {.name = "SYNC"},
+    {.name = "PSYNC"},
+    {.name = "REPLCONF", .choose = of_replconf},
     {.name = "MULTI"},
     {.name = "DISCARD"},
     {.name = "EXEC"}, /* without MULTI */

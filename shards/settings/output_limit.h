@@ -14,13 +14,8 @@ struct gf_output_limit {
     uint64_t soft_ns;   /* how long it may stay over soft_size */
 };
 
-/* In Redis's order. Followers are no clients here, but what is set for replicas is shown. */
-enum gf_output_class {
-    GF_OUTPUT_NORMAL,
-    GF_OUTPUT_REPLICA,
-    GF_OUTPUT_PUBSUB,
-    GF_OUTPUT_CLASSES
-};
+/* In Redis's order. The hard limit for replicas bounds the notes of export/tap.h. */
+enum gf_output_class { GF_OUTPUT_NORMAL, GF_OUTPUT_REPLICA, GF_OUTPUT_PUBSUB, GF_OUTPUT_CLASSES };
 
 /* gf_output_limit_parse - "normal 1gb 256mb 60 replica 0 0 0": classes and their limits.
  *

@@ -10,6 +10,8 @@ static const size_t own_offsets[] = {
     offsetof(struct gf_settings, port),
     offsetof(struct gf_settings, bind),
     offsetof(struct gf_settings, loglevel),
+    offsetof(struct gf_settings, export_rdb_version),
+    offsetof(struct gf_settings, export_databases),
     offsetof(struct gf_settings, cluster_announce_ip),
     offsetof(struct gf_settings, cluster_announce_port),
     offsetof(struct gf_settings, cluster_announce_tls_port),

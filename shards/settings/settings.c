@@ -9,6 +9,7 @@
 #include "core/assert.h"
 #include "core/daemon.h"
 #include "core/error.h"
+#include "protocol/rdb/format.h"
 #include "shards/settings/notify_flags.h"
 #include "shards/settings/output_limit.h"
 #include "shards/settings/slot_metrics.h"
@@ -99,6 +100,13 @@ static const struct gf_option_value gf_debug_values[] = {
     {.name = "yes", .value = GF_DEBUG_YES},
     {.name = "local", .value = GF_DEBUG_LOCAL},
     {.name = NULL},
+};
+
+static const struct gf_option_value gf_export_rdb_values[] = {
+    {.name = "auto", .value = GF_RDB_VERSION_STREAM_2},
+    {.name = "12", .value = GF_RDB_VERSION_FIELD_EXPIRY},
+    {.name = "80", .value = GF_RDB_VERSION_VALKEY},
+    {0},
 };
 
 static const struct gf_option_value gf_supervisor_values[] = {

@@ -267,6 +267,18 @@ bool gf_rights_allow_channel(const struct gf_user *user, struct gf_bytes name, b
     return false;
 }
 
+bool gf_rights_allow_reading_all(const struct gf_user *user)
+{
+    for (uint32_t i = 0; i < user->selectors_count; i++) {
+        const struct gf_rules *rules = user->selectors[i].rules;
+
+        if (rules[GF_RULES_DATABASES].has_all &&
+            rules_include(&rules[GF_RULES_KEYS], GF_BYTES("*"), GF_GRANT_READ))
+            return true;
+    }
+    return false;
+}
+
 /* Any pattern will do, as it does for EXISTS. */
 bool gf_rights_allow_news(const struct gf_user *user, struct gf_bytes db, struct gf_bytes key)
 {

@@ -56,5 +56,8 @@ bool gf_rights_allow_channel(const struct gf_user *user, struct gf_bytes name, b
  */
 bool gf_rights_allow_news(const struct gf_user *user, struct gf_bytes db, struct gf_bytes key);
 
+/* gf_rights_allow_reading_all - every key of every database. */
+bool gf_rights_allow_reading_all(const struct gf_user *user);
+
 /* gf_rights_db_after - the connection's database once the request has run. */
 uint32_t gf_rights_db_after(const struct gf_rights_request *request);

@@ -1,0 +1,38 @@
+/* Reads keys and libraries for a feed, on its fiber. What the replica cannot take fails the feed.
+ *
+ * It holds about a megabyte of values at a time, or one larger value.
+ */
+#pragma once
+
+#include "protocol/rdb/convert.h"
+
+#define GF_FETCH_NO_FIELD_EXPIRY                                                                   \
+    "fields that expire, which need Redis 8 or Valkey 9; for Redis 7.4 set export-rdb-version 12"
+
+struct gf_feed;
+struct gf_query;
+
+struct gf_fetched {
+    uint32_t db;
+    struct gf_rdb_key key;
+    struct gf_bytes payload;     /* empty: there is no such key */
+    struct gf_rdb_reader reader; /* of the payload, if there is one */
+};
+
+/* Embedded in whoever wants the keys. */
+struct gf_fetch {
+    struct gf_feed *feed;
+    void (*take)(struct gf_fetch *fetch, struct gf_fetched *fetched);
+};
+
+/* gf_fetch_keys - `names` is a row of RESP strings. */
+void gf_fetch_keys(struct gf_fetch *fetch, uint32_t db, struct gf_bytes names);
+
+/* gf_fetch_database - takes no key twice, and misses none that is there all the time. */
+void gf_fetch_database(struct gf_fetch *fetch, uint32_t db);
+
+/* gf_fetch_libraries - the payload of FUNCTION DUMP, which lies in `query`. */
+struct gf_bytes gf_fetch_libraries(struct gf_query *query);
+
+/* gf_fetch_has_database - the replica has it, as far as the settings tell. */
+bool gf_fetch_has_database(const struct gf_feed *feed, uint64_t db);

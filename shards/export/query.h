@@ -1,0 +1,33 @@
+/* A feed's pipeline of commands through its bridge, and their replies. For the feed's fiber. */
+#pragma once
+
+#include "core/buf.h"
+
+struct gf_feed;
+
+/* Begins as {.feed = feed}. */
+struct gf_query {
+    struct gf_feed *feed;
+    struct gf_buf bytes;  /* the commands; after gf_query_run, the replies */
+    uint32_t count;       /* of commands */
+    struct gf_bytes rest; /* replies that are not taken yet */
+};
+
+/* The two arguments `words, count`. */
+#define GF_QUERY_WORDS(...)                                                                        \
+    (const struct gf_bytes[]){__VA_ARGS__},                                                        \
+        (uint32_t)(sizeof((const struct gf_bytes[]){__VA_ARGS__}) / sizeof(struct gf_bytes))
+
+void gf_query_add(struct gf_query *query, const struct gf_bytes *words, uint32_t count);
+void gf_query_run(struct gf_query *query);
+
+/* gf_query_next - the next reply, valid until gf_query_deinit. It passes gf_query_check. */
+struct gf_bytes gf_query_next(struct gf_query *query);
+
+/* gf_query_ask - all three, for one command. */
+struct gf_bytes gf_query_ask(struct gf_query *query, const struct gf_bytes *words, uint32_t count);
+
+/* gf_query_check - an error fails the feed. Returns the reply; or nothing after a failure. */
+struct gf_bytes gf_query_check(struct gf_feed *feed, struct gf_bytes reply);
+
+void gf_query_deinit(struct gf_query *query);

@@ -1,0 +1,203 @@
+/* See rounds.h. */
+#include "shards/export/rounds.h"
+
+#include "core/alloc.h"
+#include "shards/clients/conn_log.h"
+#include "shards/export/feed.h"
+#include "shards/export/query.h"
+#include "shards/export/resend.h"
+#include "shards/export/snapshot.h"
+#include "shards/export/sources.h"
+#include "shards/export/tap.h"
+#include "shards/worker.h"
+
+#define PING_NS 1000000000u
+
+/* A replica with this offset has all writes from before this time. */
+struct checkpoint {
+    uint64_t offset;
+    uint64_t time_ns;
+};
+
+struct rounds {
+    struct gf_feed *feed;
+    struct gf_export_sources *sources;
+    struct gf_resend resend;
+    uint64_t reported_ns; /* the taps have reported all changes from before this time */
+    uint64_t pinged_ns;
+    struct checkpoint sent;
+    struct checkpoint awaited; /* an earlier `sent`, which stays until it is acknowledged */
+};
+
+/* The sum of one poll's reports. */
+struct news {
+    bool has_libraries;
+    bool *is_replaced; /* by database; owned */
+    int64_t age_ns;
+};
+
+static uint64_t earlier_of(uint64_t a_ns, uint64_t b_ns)
+{
+    return a_ns < b_ns ? a_ns : b_ns;
+}
+
+/* ---- progress -------------------------------------------------------------------------------- */
+
+static void progress_show(struct rounds *rounds, bool has_unsent)
+{
+    struct gf_feed *feed = rounds->feed;
+
+    feed->status.offset = feed->offset + has_unsent;
+    feed->status.lacking = has_unsent;
+    if (rounds->sent.offset > feed->acked_offset)
+        feed->status.lacking += rounds->sent.offset - feed->acked_offset;
+}
+
+static void checkpoint_advance(struct rounds *rounds)
+{
+    struct gf_feed *feed = rounds->feed;
+
+    if (feed->acked_offset < rounds->awaited.offset)
+        return;
+    feed->status.synced_ns = rounds->awaited.time_ns;
+    rounds->awaited = rounds->sent;
+    if (feed->acked_offset >= rounds->sent.offset)
+        feed->status.synced_ns = rounds->sent.time_ns;
+    else if (feed->terms.is_psync)
+        gf_resp_put_request(
+            &feed->out, GF_QUERY_WORDS(GF_BYTES("REPLCONF"), GF_BYTES("GETACK"), GF_BYTES("*")));
+}
+
+static void ping_if_due(struct rounds *rounds)
+{
+    uint64_t now_ns = rounds->feed->worker->core->now_ns;
+
+    if (now_ns - rounds->pinged_ns < PING_NS)
+        return;
+    rounds->pinged_ns = now_ns;
+    gf_resp_put_request(&rounds->feed->out, &GF_BYTES("PING"), 1);
+}
+
+/* ---- a round --------------------------------------------------------------------------------- */
+
+/* Sends the keys of one core's report (tap.h), and adds the rest to `news`. */
+static void report_take(struct rounds *rounds, struct gf_bytes fields, struct news *news)
+{
+    const struct gf_worker *worker = rounds->feed->worker;
+    int64_t ownership = gf_resp_number(gf_resp_next(&fields));
+    bool has_libraries = gf_resp_number(gf_resp_next(&fields)) != 0;
+    struct gf_bytes databases = gf_resp_next_text(&fields);
+    struct gf_bytes pairs = gf_resp_next(&fields);
+    int64_t age_ns = gf_resp_number(gf_resp_next(&fields));
+    struct gf_bytes db;
+
+    if (worker->directory && ownership != rounds->sources->ownership)
+        gf_feed_fail(rounds->feed, GF_TAP_MOVED);
+    if (has_libraries || databases.size > 0 || gf_resp_count(pairs) > 0)
+        progress_show(rounds, true);
+    news->has_libraries |= has_libraries;
+    news->age_ns = age_ns > news->age_ns ? age_ns : news->age_ns;
+    while ((db = gf_resp_next(&databases)).size > 0) {
+        if ((uint64_t)gf_resp_number(db) < worker->settings.databases)
+            news->is_replaced[gf_resp_number(db)] = true;
+    }
+    gf_resend_keys(&rounds->resend, pairs, rounds->reported_ns);
+}
+
+/* Returns the age of the oldest change that the taps have not reported; or -1. */
+static int64_t changes_send(struct rounds *rounds)
+{
+    uint64_t databases = rounds->feed->worker->settings.databases;
+    struct news news = {.is_replaced = gf_alloc_zero(GF_MEMORY_OTHER, databases * sizeof(bool)),
+                        .age_ns = -1};
+
+    gf_export_sources_ask(rounds->sources,
+                          GF_QUERY_WORDS(GF_BYTES("REPLCONF"), GF_BYTES("tap"), GF_BYTES("poll")));
+    for (uint32_t i = 0; i < rounds->sources->count; i++) {
+        struct gf_bytes reports = gf_export_sources_text(rounds->sources, i);
+        struct gf_bytes report;
+
+        while ((report = gf_resp_next(&reports)).size > 0)
+            report_take(rounds, gf_resp_body(report), &news);
+    }
+    if (news.has_libraries)
+        gf_resend_libraries(&rounds->resend);
+    for (uint32_t db = 0; db < databases; db++) {
+        if (news.is_replaced[db])
+            gf_resend_database(&rounds->resend, db);
+    }
+    gf_free(GF_MEMORY_OTHER, news.is_replaced);
+    return news.age_ns;
+}
+
+/* Returns whether the next round is due at once. */
+static bool round_run(struct rounds *rounds)
+{
+    struct gf_feed *feed = rounds->feed;
+    uint64_t offset = feed->offset;
+    uint64_t start_ns = feed->worker->core->now_ns;
+    int64_t age_ns = changes_send(rounds);
+    uint64_t postponed_ns = gf_resend_rested(&rounds->resend);
+    bool has_sent;
+
+    gf_feed_flush(feed);
+    has_sent = feed->offset != offset;
+    if (has_sent)
+        rounds->sent.offset = feed->offset;
+    if (age_ns < (int64_t)(start_ns - rounds->reported_ns))
+        rounds->reported_ns = start_ns - (age_ns > 0 ? (uint64_t)age_ns : 0);
+    rounds->sent.time_ns = earlier_of(rounds->reported_ns, postponed_ns);
+    checkpoint_advance(rounds);
+    ping_if_due(rounds);
+    gf_feed_flush(feed);
+    progress_show(rounds, age_ns >= 0 || postponed_ns != UINT64_MAX);
+    return has_sent && age_ns >= 0;
+}
+
+static void rounds_run(struct gf_feed *feed, struct gf_export_sources *sources)
+{
+    struct rounds rounds = {
+        .feed = feed,
+        .sources = sources,
+        .reported_ns = feed->status.synced_ns,
+        .awaited.time_ns = feed->status.synced_ns,
+    };
+
+    gf_resend_init(&rounds.resend, feed);
+    while (round_run(&rounds) || gf_feed_await_replica(feed))
+        continue;
+    gf_resend_deinit(&rounds.resend);
+}
+
+/* A replica finds the end of the snapshot only if nothing follows it. */
+static void replica_serve(struct gf_feed *feed, struct gf_export_sources *sources)
+{
+    gf_export_sources_ask(sources,
+                          GF_QUERY_WORDS(GF_BYTES("REPLCONF"), GF_BYTES("tap"), GF_BYTES("open")));
+    gf_export_snapshot_send(feed);
+    while (!feed->has_acked && gf_feed_await_replica(feed))
+        continue;
+    if (!gf_feed_is_on(feed))
+        return;
+    gf_conn_log(feed->conn, GF_INCIDENT_REPLICA, "has loaded the snapshot, and follows");
+    feed->offset = feed->acked_offset = 0;
+    feed->status.is_online = true;
+    rounds_run(feed, sources);
+}
+
+void gf_export_run(struct gf_feed *feed)
+{
+    struct gf_query query = {.feed = feed};
+    struct gf_export_sources sources;
+
+    (void)gf_query_ask(&query,
+                       GF_QUERY_WORDS(GF_BYTES("CLIENT"), GF_BYTES("NO-TOUCH"), GF_BYTES("ON")));
+    gf_query_deinit(&query);
+    gf_export_sources_open(&sources, feed);
+    gf_export_snapshot_prepare(&sources);
+    if (feed->terms.is_file)
+        gf_export_snapshot_send(feed);
+    else
+        replica_serve(feed, &sources);
+    gf_export_sources_close(&sources);
+}

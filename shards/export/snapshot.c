@@ -1,0 +1,132 @@
+/* See snapshot.h. */
+#include "shards/export/snapshot.h"
+
+#include "core/text.h"
+#include "protocol/rdb/functions.h"
+#include "protocol/rdb/payload.h"
+#include "protocol/rdb/writer.h"
+#include "shards/export/feed.h"
+#include "shards/export/fetch.h"
+#include "shards/export/query.h"
+#include "shards/export/sources.h"
+#include "shards/worker.h"
+
+#define ID_SIZE 40u /* hex digits of a replication id, and of the mark around the file */
+
+struct snapshot {
+    struct gf_fetch fetch;
+    uint32_t db; /* of the last key; UINT32_MAX before the first */
+};
+
+/* A line of INFO: "db0:keys=12,expires=3,avg_ttl=9,subexpiry=1". */
+static void database_check(struct gf_feed *feed, struct gf_bytes line)
+{
+    struct gf_feed_terms *terms = &feed->terms;
+    uint64_t db;
+
+    if (!gf_text_take(&line, "db") || !gf_bytes_parse_u64(gf_text_cut(&line, ':'), &db))
+        return;
+    if (!gf_fetch_has_database(feed, db))
+        gf_feed_fail(feed, "database %u has keys, and is beyond export-databases", (uint32_t)db);
+    if (terms->rdb_version >= GF_RDB_VERSION_FIELD_EXPIRY ||
+        !gf_bytes_match(GF_BYTES("*subexpiry=[1-9]*"), line, false))
+        return;
+    if (terms->is_file)
+        terms->rdb_version = GF_RDB_VERSION_FIELD_EXPIRY;
+    else
+        gf_feed_fail(feed, "database %u has " GF_FETCH_NO_FIELD_EXPIRY, (uint32_t)db);
+}
+
+void gf_export_snapshot_prepare(struct gf_export_sources *sources)
+{
+    struct gf_feed *feed = sources->feed;
+
+    if (feed->terms.rdb_version == 0)
+        feed->terms.rdb_version = (uint32_t)feed->worker->settings.export_rdb_version;
+    if (feed->terms.omits_keys)
+        return;
+    gf_export_sources_ask(sources, GF_QUERY_WORDS(GF_BYTES("INFO"), GF_BYTES("keyspace")));
+    for (uint32_t i = 0; i < sources->count; i++) {
+        for (struct gf_bytes lines = gf_export_sources_text(sources, i); lines.size > 0;)
+            database_check(feed, gf_text_cut(&lines, '\n'));
+    }
+}
+
+static void libraries_write(struct gf_feed *feed, struct gf_bytes payload)
+{
+    struct gf_rdb_reader reader;
+
+    if (!gf_rdb_payload_verify(&reader, payload, &feed->pace)) {
+        gf_feed_fail(feed, "the libraries are damaged");
+        return;
+    }
+    while (gf_rdb_functions_next(&reader))
+        gf_rdb_function_write(&feed->out, reader.library);
+    gf_rdb_reader_deinit(&reader);
+}
+
+static void key_write(struct gf_fetch *fetch, struct gf_fetched *fetched)
+{
+    struct snapshot *snapshot = gf_container(fetch, struct snapshot, fetch);
+    struct gf_feed *feed = fetch->feed;
+
+    if (fetched->payload.size == 0)
+        return;
+    if (snapshot->db != fetched->db) {
+        snapshot->db = fetched->db;
+        gf_rdb_write_number(&feed->out, GF_RDB_DATABASE, 1);
+        gf_rdb_write_length(&feed->out, fetched->db);
+    }
+    gf_rdb_convert_to_record(&fetched->reader, feed->terms.rdb_version, fetched->key, &feed->out);
+}
+
+static void file_write(struct gf_feed *feed, struct gf_bytes libraries)
+{
+    struct snapshot snapshot = {.fetch = {feed, key_write}, .db = UINT32_MAX};
+    uint64_t checksum = 0;
+
+    gf_feed_flush(feed);
+    feed->checksum = &checksum;
+    gf_rdb_write_header(&feed->out, feed->terms.rdb_version);
+    if (!feed->terms.omits_libraries)
+        libraries_write(feed, libraries);
+    for (uint32_t db = 0; db < feed->worker->settings.databases && !feed->terms.omits_keys; db++)
+        gf_fetch_database(&snapshot.fetch, db);
+    gf_rdb_write_number(&feed->out, GF_RDB_END, 1);
+    gf_feed_flush(feed);
+    feed->checksum = NULL;
+    gf_rdb_write_number(&feed->out, checksum, GF_RDB_CHECKSUM_SIZE);
+}
+
+static struct gf_bytes id_draw(const struct gf_feed *feed, char id[ID_SIZE])
+{
+    struct gf_driver *driver = feed->worker->core->driver;
+
+    driver->ops->random(driver, id, ID_SIZE);
+    for (uint32_t i = 0; i < ID_SIZE; i++)
+        id[i] = "0123456789abcdef"[id[i] & 15];
+    return (struct gf_bytes){id, ID_SIZE};
+}
+
+/* No two feeds send the same bytes, so each has a replication id of its own. */
+void gf_export_snapshot_send(struct gf_feed *feed)
+{
+    struct gf_query query = {.feed = feed};
+    struct gf_bytes libraries = gf_fetch_libraries(&query);
+    char id[ID_SIZE];
+    struct gf_bytes mark;
+
+    if (feed->terms.is_psync) {
+        gf_chain_append(&feed->out, GF_BYTES("+FULLRESYNC "));
+        gf_chain_append(&feed->out, id_draw(feed, id));
+        gf_chain_append(&feed->out, GF_BYTES(" 0\r\n"));
+    }
+    mark = id_draw(feed, id);
+    gf_chain_append(&feed->out, GF_BYTES("$EOF:"));
+    gf_chain_append(&feed->out, mark);
+    gf_chain_append(&feed->out, GF_BYTES("\r\n"));
+    file_write(feed, libraries);
+    gf_chain_append(&feed->out, mark);
+    gf_feed_flush(feed);
+    gf_query_deinit(&query);
+}
