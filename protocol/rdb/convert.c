@@ -1,13 +1,41 @@
 /* See convert.h. */
 #include "protocol/rdb/convert.h"
 
+#include <string.h>
+
+#include "core/text.h"
 #include "protocol/rdb/payload.h"
 #include "protocol/rdb/stream_reader.h"
 #include "protocol/rdb/writer.h"
 
+#define SEARCH_SIZE 65536u /* bytes between two steps of the pace */
+#define ELEMENT_HEAD_SIZE 5u
+
 bool gf_rdb_has_field_expiry(const struct gf_rdb_reader *reader)
 {
     return reader->type == GF_RDB_HASH_EXPIRING && !reader->is_valkey;
+}
+
+bool gf_rdb_is_portable(const struct gf_rdb_reader *reader)
+{
+    /* How a listpack begins a text of 16,378, 2,097,146 and 268,435,450 bytes. */
+    static const char *const heads[] = {"\xf0\xfa\x3f\x00\x00", "\xf0\xfa\xff\x1f\x00",
+                                        "\xf0\xfa\xff\xff\x0f"};
+    struct gf_bytes value = {reader->cursor.at, (size_t)(reader->cursor.end - reader->cursor.at)};
+
+    if (gf_rdb_value_kind(reader) != GF_RDB_KIND_STREAM)
+        return true;
+    for (size_t at = 0; at < value.size; at += SEARCH_SIZE) {
+        struct gf_bytes piece =
+            gf_text_head(gf_text_skip(value, at), SEARCH_SIZE + ELEMENT_HEAD_SIZE);
+
+        for (size_t i = 0; i < GF_COUNT(heads); i++) {
+            if (memmem(piece.data, piece.size, heads[i], ELEMENT_HEAD_SIZE))
+                return false;
+        }
+        gf_pace_step(reader->cursor.pace, (uint32_t)(piece.size / GF_PACE_STEP_SIZE));
+    }
+    return true;
 }
 
 static enum gf_rdb_type type_in(const struct gf_rdb_reader *reader, uint32_t version)

@@ -15,6 +15,10 @@ struct gf_rdb_key {
 /* gf_rdb_has_field_expiry - below GF_RDB_VERSION_FIELD_EXPIRY, such fields are written without. */
 bool gf_rdb_has_field_expiry(const struct gf_rdb_reader *reader);
 
+/* gf_rdb_is_portable - false for a stream that may have an element of one of the three sizes which
+ * Redis 8.8 and Valkey 9.1 end differently from earlier servers. The wrong form crashes Redis. */
+bool gf_rdb_is_portable(const struct gf_rdb_reader *reader);
+
 /* gf_rdb_convert_to_record - appends the key as a file has it. */
 void gf_rdb_convert_to_record(struct gf_rdb_reader *reader, uint32_t version, struct gf_rdb_key key,
                               struct gf_chain *out);

@@ -101,6 +101,8 @@ void gf_feed_flush(struct gf_feed *feed)
 {
     uint64_t since_ns = feed->worker->core->now_ns;
 
+    if (gf_chain_is_cut(&feed->out))
+        gf_feed_fail(feed, "there is no memory to send a value");
     if (gf_feed_is_on(feed) && !gf_chain_empty(&feed->out))
         out_send(feed);
     gf_chain_clear(&feed->out);

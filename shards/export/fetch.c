@@ -39,7 +39,9 @@ static void value_hand_over(struct gf_fetch *fetch, struct gf_fetched *fetched)
     if (!gf_fetch_has_database(feed, fetched->db))
         key_refuse(feed, fetched, "is beyond export-databases");
     else if (reader->version > feed->terms.rdb_version)
-        key_refuse(feed, fetched, "has " GF_FETCH_NO_FIELD_EXPIRY);
+        key_refuse(feed, fetched,
+                   "has fields that expire, which need Redis 8 or Valkey 9; "
+                   "for Redis 7.4 set export-rdb-version 12");
     else
         fetch->take(fetch, fetched);
     if (!gf_rdb_ok(&reader->cursor))
@@ -153,7 +155,7 @@ void gf_fetch_database(struct gf_fetch *fetch, uint32_t db)
         else
             gf_feed_fail(fetch->feed, "SCAN has given no keys");
         gf_query_deinit(&query);
-    } while (cursor != 0 && gf_feed_is_on(fetch->feed));
+    } while (cursor != 0 && !fetch->has_enough && gf_feed_is_on(fetch->feed));
 }
 
 struct gf_bytes gf_fetch_libraries(struct gf_query *query)

@@ -6,9 +6,6 @@
 
 #include "protocol/rdb/convert.h"
 
-#define GF_FETCH_NO_FIELD_EXPIRY                                                                   \
-    "fields that expire, which need Redis 8 or Valkey 9; for Redis 7.4 set export-rdb-version 12"
-
 struct gf_feed;
 struct gf_query;
 
@@ -23,6 +20,7 @@ struct gf_fetched {
 struct gf_fetch {
     struct gf_feed *feed;
     void (*take)(struct gf_fetch *fetch, struct gf_fetched *fetched);
+    bool has_enough; /* set by `take`: the walk of a database may end */
 };
 
 /* gf_fetch_keys - `names` is a row of RESP strings. */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "core/text.h"
+#include "protocol/rdb/value_requests.h"
 #include "shards/export/feed.h"
 #include "shards/export/query.h"
 #include "shards/export/tap.h"
@@ -78,6 +79,38 @@ static void restore_write(struct gf_feed *feed, struct gf_fetched *fetched)
     word_write(feed, GF_BYTES("ABSTTL"));
 }
 
+struct rebuild {
+    struct gf_rdb_requests requests;
+    struct gf_feed *feed;
+};
+
+static bool request_done(struct gf_rdb_requests *requests)
+{
+    struct gf_feed *feed = gf_container(requests, struct rebuild, requests)->feed;
+    size_t size = gf_chain_size(&requests->chain);
+
+    gf_chain_splice(&feed->out, &requests->chain);
+    gf_pace_step(&feed->pace, 1 + (uint32_t)(size / GF_PACE_STEP_SIZE));
+    return gf_feed_is_on(feed);
+}
+
+/* By the commands of its type, where a payload would not do. */
+static void rebuild_write(struct gf_feed *feed, struct gf_fetched *fetched)
+{
+    struct rebuild rebuild = {.feed = feed};
+    struct gf_rdb_key key = fetched->key;
+    char text[GF_I64_TEXT_MAX];
+
+    command_write(feed, GF_QUERY_WORDS(GF_BYTES("UNLINK"), key.name));
+    fetched->reader.key = key.name;
+    gf_rdb_requests_init(&rebuild.requests, request_done);
+    gf_rdb_value_read(&fetched->reader, &rebuild.requests);
+    gf_rdb_requests_deinit(&rebuild.requests);
+    if (key.expire_ms != 0)
+        command_write(feed, GF_QUERY_WORDS(GF_BYTES("PEXPIREAT"), key.name,
+                                           gf_bytes_of_u64(text, key.expire_ms)));
+}
+
 static void key_write(struct gf_fetch *fetch, struct gf_fetched *fetched)
 {
     struct gf_resend *resend = gf_container(fetch, struct gf_resend, fetch);
@@ -87,8 +120,10 @@ static void key_write(struct gf_fetch *fetch, struct gf_fetched *fetched)
     select_write(resend, fetched->db);
     if (size == 0)
         command_write(feed, GF_QUERY_WORDS(GF_BYTES("UNLINK"), fetched->key.name));
-    else
+    else if (gf_rdb_is_portable(&fetched->reader))
         restore_write(feed, fetched);
+    else
+        rebuild_write(feed, fetched);
     if (size >= LARGE_SIZE && resend->resting.size < RESTING_SIZE_MAX)
         (void)gf_key_queue_push(&resend->resting, fetched->db, fetched->key.name,
                                 feed->worker->core->now_ns + size * REST_NS_PER_BYTE);
@@ -192,7 +227,7 @@ uint64_t gf_resend_rested(struct gf_resend *resend)
 
 void gf_resend_init(struct gf_resend *resend, struct gf_feed *feed)
 {
-    resend->fetch = (struct gf_fetch){feed, key_write};
+    resend->fetch = (struct gf_fetch){.feed = feed, .take = key_write};
     resend->db = UINT32_MAX;
     gf_key_queue_init(&resend->resting, feed->worker->server->hash_seed);
     gf_key_queue_init(&resend->postponed, feed->worker->server->hash_seed);

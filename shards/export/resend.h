@@ -12,7 +12,7 @@ struct gf_resend {
     struct gf_fetch fetch;
     uint32_t db;                   /* that the replica has selected; UINT32_MAX at first */
     struct gf_key_queue resting;   /* each until its time */
-    struct gf_key_queue postponed; /* those of them that have changed, none before its time */
+    struct gf_key_queue postponed; /* unsent since their time; each goes once it does not rest */
 };
 
 void gf_resend_init(struct gf_resend *resend, struct gf_feed *feed);

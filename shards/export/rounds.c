@@ -154,7 +154,23 @@ static bool round_run(struct rounds *rounds)
     return has_sent && age_ns >= 0;
 }
 
-static void rounds_run(struct gf_feed *feed, struct gf_export_sources *sources)
+/* A replica finds the end of the snapshot only if nothing follows it. */
+static void rounds_run(struct rounds *rounds)
+{
+    struct gf_feed *feed = rounds->feed;
+
+    while (!feed->has_acked && gf_feed_await_replica(feed))
+        continue;
+    if (!gf_feed_is_on(feed))
+        return;
+    gf_conn_log(feed->conn, GF_INCIDENT_REPLICA, "has loaded the snapshot, and follows");
+    feed->offset = feed->acked_offset = 0;
+    feed->status.is_online = true;
+    while (round_run(rounds) || gf_feed_await_replica(feed))
+        continue;
+}
+
+static void replica_serve(struct gf_feed *feed, struct gf_export_sources *sources)
 {
     struct rounds rounds = {
         .feed = feed,
@@ -164,25 +180,11 @@ static void rounds_run(struct gf_feed *feed, struct gf_export_sources *sources)
     };
 
     gf_resend_init(&rounds.resend, feed);
-    while (round_run(&rounds) || gf_feed_await_replica(feed))
-        continue;
-    gf_resend_deinit(&rounds.resend);
-}
-
-/* A replica finds the end of the snapshot only if nothing follows it. */
-static void replica_serve(struct gf_feed *feed, struct gf_export_sources *sources)
-{
     gf_export_sources_ask(sources,
                           GF_QUERY_WORDS(GF_BYTES("REPLCONF"), GF_BYTES("tap"), GF_BYTES("open")));
-    gf_export_snapshot_send(feed);
-    while (!feed->has_acked && gf_feed_await_replica(feed))
-        continue;
-    if (!gf_feed_is_on(feed))
-        return;
-    gf_conn_log(feed->conn, GF_INCIDENT_REPLICA, "has loaded the snapshot, and follows");
-    feed->offset = feed->acked_offset = 0;
-    feed->status.is_online = true;
-    rounds_run(feed, sources);
+    gf_export_snapshot_send(feed, &rounds.resend.postponed);
+    rounds_run(&rounds);
+    gf_resend_deinit(&rounds.resend);
 }
 
 void gf_export_run(struct gf_feed *feed)
@@ -196,7 +198,7 @@ void gf_export_run(struct gf_feed *feed)
     gf_export_sources_open(&sources, feed);
     gf_export_snapshot_prepare(&sources);
     if (feed->terms.is_file)
-        gf_export_snapshot_send(feed);
+        gf_export_snapshot_send(feed, NULL);
     else
         replica_serve(feed, &sources);
     gf_export_sources_close(&sources);

@@ -1,40 +1,81 @@
 /* See snapshot.h. */
 #include "shards/export/snapshot.h"
 
+#include <stdio.h>
+
 #include "core/text.h"
 #include "protocol/rdb/functions.h"
 #include "protocol/rdb/payload.h"
 #include "protocol/rdb/writer.h"
 #include "shards/export/feed.h"
 #include "shards/export/fetch.h"
+#include "shards/export/key_queue.h"
 #include "shards/export/query.h"
 #include "shards/export/sources.h"
 #include "shards/worker.h"
 
 #define ID_SIZE 40u /* hex digits of a replication id, and of the mark around the file */
+#define NEWLINE_NS 1000000000u
 
 struct snapshot {
     struct gf_fetch fetch;
+    struct gf_key_queue *postponed;
     uint32_t db; /* of the last key; UINT32_MAX before the first */
 };
 
-/* A line of INFO: "db0:keys=12,expires=3,avg_ttl=9,subexpiry=1". */
-static void database_check(struct gf_feed *feed, struct gf_bytes line)
-{
-    struct gf_feed_terms *terms = &feed->terms;
-    uint64_t db;
+/* A walk that sends no key. */
+struct trial {
+    struct gf_fetch fetch;
+    uint64_t newline_ns;
+};
 
-    if (!gf_text_take(&line, "db") || !gf_bytes_parse_u64(gf_text_cut(&line, ':'), &db))
+/* ---- before the reply ------------------------------------------------------------------------ */
+
+/* Lines of INFO are like "db0:keys=12,expires=3,avg_ttl=9,subexpiry=1". That last count also has
+ * hashes whose fields no longer expire. */
+static bool database_is_suspect(const struct gf_export_sources *sources, uint32_t db)
+{
+    bool is_any_suspect = !gf_fetch_has_database(sources->feed, db);
+    char pattern[40];
+
+    if (!is_any_suspect && sources->feed->terms.rdb_version >= GF_RDB_VERSION_FIELD_EXPIRY)
+        return false;
+    snprintf(pattern, sizeof(pattern), "db%u:*%s", db, is_any_suspect ? "" : "subexpiry=[1-9]*");
+    for (uint32_t i = 0; i < sources->count; i++) {
+        for (struct gf_bytes lines = gf_export_sources_text(sources, i); lines.size > 0;) {
+            if (gf_bytes_match(gf_bytes_of(pattern), gf_text_cut(&lines, '\n'), false))
+                return true;
+            gf_pace_step(&sources->feed->pace, 1);
+        }
+    }
+    return false;
+}
+
+/* Bare newlines keep a replica waiting for its reply. */
+static void key_try(struct gf_fetch *fetch, struct gf_fetched *fetched)
+{
+    struct trial *trial = gf_container(fetch, struct trial, fetch);
+    struct gf_feed *feed = fetch->feed;
+
+    fetch->has_enough |= gf_rdb_has_field_expiry(&fetched->reader);
+    if (!gf_feed_is_on(feed) || feed->worker->core->now_ns - trial->newline_ns < NEWLINE_NS)
         return;
-    if (!gf_fetch_has_database(feed, db))
-        gf_feed_fail(feed, "database %u has keys, and is beyond export-databases", (uint32_t)db);
-    if (terms->rdb_version >= GF_RDB_VERSION_FIELD_EXPIRY ||
-        !gf_bytes_match(GF_BYTES("*subexpiry=[1-9]*"), line, false))
-        return;
-    if (terms->is_file)
-        terms->rdb_version = GF_RDB_VERSION_FIELD_EXPIRY;
-    else
-        gf_feed_fail(feed, "database %u has " GF_FETCH_NO_FIELD_EXPIRY, (uint32_t)db);
+    trial->newline_ns = feed->worker->core->now_ns;
+    gf_chain_append(&feed->conn->out, GF_BYTES("\n"));
+    gf_conn_flush_later(feed->conn);
+}
+
+/* A file takes the later version if a key needs it. For a replica, that key fails the feed. */
+static void database_try(struct gf_feed *feed, uint32_t db)
+{
+    struct trial trial = {{.feed = feed, .take = key_try}, feed->worker->core->now_ns};
+    uint32_t version = feed->terms.rdb_version;
+
+    if (feed->terms.is_file)
+        feed->terms.rdb_version = GF_RDB_VERSION_FIELD_EXPIRY;
+    gf_fetch_database(&trial.fetch, db);
+    if (!trial.fetch.has_enough)
+        feed->terms.rdb_version = version;
 }
 
 void gf_export_snapshot_prepare(struct gf_export_sources *sources)
@@ -46,11 +87,13 @@ void gf_export_snapshot_prepare(struct gf_export_sources *sources)
     if (feed->terms.omits_keys)
         return;
     gf_export_sources_ask(sources, GF_QUERY_WORDS(GF_BYTES("INFO"), GF_BYTES("keyspace")));
-    for (uint32_t i = 0; i < sources->count; i++) {
-        for (struct gf_bytes lines = gf_export_sources_text(sources, i); lines.size > 0;)
-            database_check(feed, gf_text_cut(&lines, '\n'));
+    for (uint32_t db = 0; db < feed->worker->settings.databases; db++) {
+        if (database_is_suspect(sources, db))
+            database_try(feed, db);
     }
 }
+
+/* ---- the file -------------------------------------------------------------------------------- */
 
 static void libraries_write(struct gf_feed *feed, struct gf_bytes payload)
 {
@@ -72,6 +115,12 @@ static void key_write(struct gf_fetch *fetch, struct gf_fetched *fetched)
 
     if (fetched->payload.size == 0)
         return;
+    if (snapshot->postponed && !gf_rdb_is_portable(&fetched->reader)) {
+        if (!gf_key_queue_push(snapshot->postponed, fetched->db, fetched->key.name,
+                               feed->status.synced_ns))
+            gf_feed_fail(feed, "there is no memory for the name of a key");
+        return;
+    }
     if (snapshot->db != fetched->db) {
         snapshot->db = fetched->db;
         gf_rdb_write_number(&feed->out, GF_RDB_DATABASE, 1);
@@ -80,9 +129,11 @@ static void key_write(struct gf_fetch *fetch, struct gf_fetched *fetched)
     gf_rdb_convert_to_record(&fetched->reader, feed->terms.rdb_version, fetched->key, &feed->out);
 }
 
-static void file_write(struct gf_feed *feed, struct gf_bytes libraries)
+static void file_write(struct gf_feed *feed, struct gf_bytes libraries,
+                       struct gf_key_queue *postponed)
 {
-    struct snapshot snapshot = {.fetch = {feed, key_write}, .db = UINT32_MAX};
+    struct snapshot snapshot = {
+        .fetch = {.feed = feed, .take = key_write}, .postponed = postponed, .db = UINT32_MAX};
     uint64_t checksum = 0;
 
     gf_feed_flush(feed);
@@ -109,7 +160,7 @@ static struct gf_bytes id_draw(const struct gf_feed *feed, char id[ID_SIZE])
 }
 
 /* No two feeds send the same bytes, so each has a replication id of its own. */
-void gf_export_snapshot_send(struct gf_feed *feed)
+void gf_export_snapshot_send(struct gf_feed *feed, struct gf_key_queue *postponed)
 {
     struct gf_query query = {.feed = feed};
     struct gf_bytes libraries = gf_fetch_libraries(&query);
@@ -125,7 +176,7 @@ void gf_export_snapshot_send(struct gf_feed *feed)
     gf_chain_append(&feed->out, GF_BYTES("$EOF:"));
     gf_chain_append(&feed->out, mark);
     gf_chain_append(&feed->out, GF_BYTES("\r\n"));
-    file_write(feed, libraries);
+    file_write(feed, libraries, postponed);
     gf_chain_append(&feed->out, mark);
     gf_feed_flush(feed);
     gf_query_deinit(&query);

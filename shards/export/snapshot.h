@@ -3,10 +3,14 @@
 
 struct gf_export_sources;
 struct gf_feed;
+struct gf_key_queue;
 
-/* gf_export_snapshot_prepare - chooses the RDB version. It fails the feed if the counts of keys
- * already show that the replica cannot take them, while the replica can still be told why. */
+/* gf_export_snapshot_prepare - chooses the RDB version. If the counts of keys suggest that the
+ * replica cannot take them, it finds out now, while the replica can still be told why. */
 void gf_export_snapshot_prepare(struct gf_export_sources *sources);
 
-/* gf_export_snapshot_send - with the reply to SYNC or PSYNC. */
-void gf_export_snapshot_send(struct gf_feed *feed);
+/* gf_export_snapshot_send - with the reply to SYNC or PSYNC.
+ *
+ * postponed  takes the keys that fail gf_rdb_is_portable; NULL: they are in the file too
+ */
+void gf_export_snapshot_send(struct gf_feed *feed, struct gf_key_queue *postponed);

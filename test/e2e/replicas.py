@@ -41,7 +41,10 @@ def content(node):
 
 
 def differences(*nodes):
-    ours, theirs = map(content, nodes)
+    try:
+        ours, theirs = map(content, nodes)
+    except (KeyError, TypeError, ValueError, AttributeError) as error:   # a key has expired, or a node loads
+        return {"unreadable": repr(error)}
     return {key: (repr(ours.get(key))[:900], repr(theirs.get(key))[:900])
             for key in ours.keys() | theirs.keys() if ours.get(key) != theirs.get(key)}
 
@@ -98,8 +101,14 @@ class Case(unittest.TestCase):
                         master.log())
 
     def check_same(self, master, replica):
-        self.catch_up(master)
-        self.assertEqual(differences(master, replica), {})
+        """In a cluster, a late move may make the replica load again while it is read."""
+        for _ in range(10):
+            drops = master.log().count("is dropped")
+            self.catch_up(master)
+            found = differences(master, replica)
+            if not found or master.log().count("is dropped") == drops:
+                break
+        self.assertEqual(found, {})
         self.assertEqual(info(replica, "stats")["unexpected_error_replies"], "0", replica.log())
 
     def fetch(self, master, option="--rdb"):
@@ -141,6 +150,12 @@ class Files(Case):
             with open(self.fetch(master), "rb") as file:
                 self.assertEqual(file.read(len(header)), header)
 
+    def test_fields_that_no_longer_expire_do_not(self):
+        master = self.start()
+        write(master, ("HSETEX", "h", "EX", 9999, "FIELDS", 1, "f", "v"), ("HPERSIST", "h", "FIELDS", 1, "f"))
+        self.assertEqual(differences(master, self.load(self.fetch(master))), {})
+        self.check_same(master, self.follow(master))
+
 
 class OneNode(Case):
     def test_all_types_and_all_kinds_of_changes(self):
@@ -163,6 +178,17 @@ class OneNode(Case):
             self.assertTrue(eventually(lambda: not differences(master, replica)), differences(master, replica))
             write(master, ("FLUSHALL",))
         self.check_same(master, replica)
+
+    def test_a_stream_that_servers_pack_differently_goes_as_commands(self):
+        for program in ("redis-server", *NEWEST):
+            master = self.start()
+            write(master, *rdb_keys.streams(), ("XADD", "stream:long", "*", "f", "v" * 16378),
+                  ("EXPIRE", "stream:long", 99999))
+            replica = self.follow(master, program=program)
+            self.check_same(master, replica)
+            write(master, ("XADD", "other", "*", "f", "v" * 2097146))
+            self.check_same(master, replica)
+            self.assertEqual(info(replica, "commandstats")["cmdstat_xsetid"].split(",")[0], "calls=2")
 
     def test_writes_during_the_snapshot(self):
         master = self.start()
