@@ -66,6 +66,8 @@ if(TARGET sim_world) # not with ThreadSanitizer
   math(EXPR rounds "${rounds} / 5")
   gf_fuzz(http_fuzz.c sim_world ${rounds})
   target_sources(http_fuzz PRIVATE lone_client.c)
+  gf_fuzz(replica_fuzz.c sim_world ${rounds})
+  target_sources(replica_fuzz PRIVATE lone_client.c)
   gf_fuzz(relay_fuzz.c sim_world ${rounds})
   target_sources(relay_fuzz PRIVATE fake_node.c relay_seeds.c)
   gf_fuzz(entry_fuzz.c sim_world 300)

@@ -34,7 +34,7 @@ static void end_write(struct end *end)
 {
     int result;
 
-    if (end->ended)
+    if (end->ended || (end->out.size == 0 && end->client->stays_open))
         return;
     if (end->out.size == 0) {
         sim_end(end->socket);

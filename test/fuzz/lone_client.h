@@ -11,6 +11,7 @@
 
 struct lone_client {
     bool uses_http;
+    bool stays_open; /* it does not shut its socket for sending behind the input */
     /* Checks the first answer in `rest`. Returns its size, or 0 if it is not whole yet. */
     size_t (*answer_size)(struct sim_world *world, struct gf_bytes rest);
 };
