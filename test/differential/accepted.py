@@ -25,7 +25,7 @@ def _new_in_7_2(pair):
            b"hotkeys|get", b"hotkeys|reset", b"hotkeys|help",
            b"cluster|drain", b"cluster|status", b"cluster|spread"}
     new |= {b"commandlog", b"commandlog|get", b"commandlog|len", b"commandlog|reset",
-            b"commandlog|help"}
+            b"commandlog|help", b"script|show"}
     new |= {b"hexpire", b"hpexpire", b"hexpireat", b"hpexpireat", b"httl", b"hpttl", b"hexpiretime",
             b"hpexpiretime", b"hpersist", b"hgetdel", b"hgetex", b"hsetex"}
     new |= {b"xdelex", b"xackdel", b"xnack", b"xcfgset", b"xidmprecord"}
