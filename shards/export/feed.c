@@ -193,7 +193,8 @@ static void wake_done(struct gf_op *op, int result)
         replica_look(feed);
     fiber_run(feed);
     if (gf_feed_is_on(feed)) {
-        gf_roster_write(feed->entry, &feed->status);
+        if (!feed->terms.is_file)
+            gf_roster_write(feed->entry, &feed->status);
         gf_bridge_deliver(&feed->bridge, false);
     } else if (!feed->bridge.close) {
         gf_conn_close(feed->bridge.conn, false);

@@ -7,9 +7,11 @@
 #include "protocol/rdb/payload.h"
 #include "shards/export/feed.h"
 #include "shards/export/query.h"
+#include "shards/server.h"
 #include "shards/worker.h"
 
 #define BATCH_SIZE (1u << 20) /* bytes of memory of the values that are read together */
+#define BARRED_NS UINT64_C(30000000000)
 #define SCAN_COUNT "512"
 #define RETRIES 8u      /* of a key whose expiry changes around its DUMP */
 #define QUOTED_MAX 100u /* bytes of a key in the log */
@@ -33,6 +35,7 @@ static void value_hand_over(struct gf_fetch *fetch, struct gf_fetched *fetched)
     struct gf_rdb_reader *reader = &fetched->reader;
 
     if (!gf_rdb_payload_open(reader, fetched->payload, &feed->pace)) {
+        feed->worker->server->roster->barred_until_ns = feed->worker->core->now_ns + BARRED_NS;
         key_refuse(feed, fetched, "has a value that Redis cannot hold, such as a module's");
         return;
     }

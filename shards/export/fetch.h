@@ -26,7 +26,8 @@ struct gf_fetch {
 /* gf_fetch_keys - `names` is a row of RESP strings. */
 void gf_fetch_keys(struct gf_fetch *fetch, uint32_t db, struct gf_bytes names);
 
-/* gf_fetch_database - takes no key twice, and misses none that is there all the time. */
+/* gf_fetch_database - misses no key that is there all the time. It takes none twice, because our
+ * SCAN repeats none: Redis would abort on such a file. */
 void gf_fetch_database(struct gf_fetch *fetch, uint32_t db);
 
 /* gf_fetch_libraries - the payload of FUNCTION DUMP, which lies in `query`. */

@@ -1,9 +1,12 @@
 /* See query.h. */
 #include "shards/export/query.h"
 
+#include "core/core.h"
 #include "core/error.h"
 #include "core/text.h"
 #include "shards/export/feed.h"
+
+#define BUSY_NS 50000000u
 
 static void header_add(struct gf_buf *bytes, char type, uint64_t number)
 {
@@ -27,22 +30,52 @@ void gf_query_add(struct gf_query *query, const struct gf_bytes *words, uint32_t
     query->count++;
 }
 
-void gf_query_run(struct gf_query *query)
+bool gf_query_outwait(struct gf_feed *feed, struct gf_bytes replies)
 {
-    struct gf_bridge *bridge = &query->feed->bridge;
+    const struct gf_core *core = feed->bridge.core;
+    uint64_t end_ns = core->now_ns + BUSY_NS;
 
-    query->rest = GF_BYTES("");
-    if (!gf_feed_is_on(query->feed))
-        return;
-    gf_bridge_submit(bridge, &query->bytes, query->count);
-    while (bridge->owed_count > 0) {
-        if (!gf_feed_wait(query->feed))
-            return;
+    while (!gf_text_take(&replies, "-BUSY ")) {
+        if (gf_resp_next(&replies).size == 0)
+            return false;
     }
-    query->bytes = bridge->replies;
-    query->rest = gf_buf_bytes(&query->bytes);
+    while (gf_feed_wait(feed) && core->now_ns < end_ns)
+        continue;
+    return gf_feed_is_on(feed);
+}
+
+/* Returns the replies; none if the feed has failed. */
+static struct gf_buf commands_run(struct gf_feed *feed, struct gf_bytes commands, uint32_t count)
+{
+    struct gf_bridge *bridge = &feed->bridge;
+    struct gf_buf bytes = {0};
+
+    if (gf_feed_is_on(feed) && gf_buf_append(&bytes, commands) != GF_OK)
+        gf_feed_fail(feed, "there is no memory for the name of a key");
+    if (!gf_feed_is_on(feed))
+        return bytes;
+    gf_bridge_submit(bridge, &bytes, count);
+    while (bridge->owed_count > 0) {
+        if (!gf_feed_wait(feed))
+            return bytes;
+    }
+    bytes = bridge->replies;
     bridge->replies = (struct gf_buf){0};
     bridge->whole_size = 0;
+    return bytes;
+}
+
+void gf_query_run(struct gf_query *query)
+{
+    struct gf_buf replies = {0};
+
+    do {
+        gf_buf_deinit(&replies);
+        replies = commands_run(query->feed, gf_buf_bytes(&query->bytes), query->count);
+    } while (gf_query_outwait(query->feed, gf_buf_bytes(&replies)));
+    gf_buf_deinit(&query->bytes);
+    query->bytes = replies;
+    query->rest = gf_buf_bytes(&replies);
 }
 
 struct gf_bytes gf_query_check(struct gf_feed *feed, struct gf_bytes reply)

@@ -19,7 +19,12 @@ struct gf_query {
         (uint32_t)(sizeof((const struct gf_bytes[]){__VA_ARGS__}) / sizeof(struct gf_bytes))
 
 void gf_query_add(struct gf_query *query, const struct gf_bytes *words, uint32_t count);
+
+/* gf_query_run - it runs them all again while a slow script keeps any from running. */
 void gf_query_run(struct gf_query *query);
+
+/* gf_query_outwait - if one of the replies is BUSY, it waits a little and returns true. */
+bool gf_query_outwait(struct gf_feed *feed, struct gf_bytes replies);
 
 /* gf_query_next - the next reply, valid until gf_query_deinit. It passes gf_query_check. */
 struct gf_bytes gf_query_next(struct gf_query *query);

@@ -28,6 +28,7 @@ struct gf_roster_entry {
 
 struct gf_roster {
     struct gf_roster_entry entries[GF_REPLICAS_MAX];
+    _Atomic uint64_t barred_until_ns; /* a new replica would only fail at the same key */
 };
 
 struct gf_replicas {

@@ -9,6 +9,7 @@
 #include "shards/export/snapshot.h"
 #include "shards/export/sources.h"
 #include "shards/export/tap.h"
+#include "shards/server.h"
 #include "shards/worker.h"
 
 #define PING_NS 1000000000u
@@ -111,8 +112,7 @@ static int64_t changes_send(struct rounds *rounds)
     struct news news = {.is_replaced = gf_alloc_zero(GF_MEMORY_OTHER, databases * sizeof(bool)),
                         .age_ns = -1};
 
-    gf_export_sources_ask(rounds->sources,
-                          GF_QUERY_WORDS(GF_BYTES("REPLCONF"), GF_BYTES("tap"), GF_BYTES("poll")));
+    gf_export_sources_tap(rounds->sources, "poll");
     for (uint32_t i = 0; i < rounds->sources->count; i++) {
         struct gf_bytes reports = gf_export_sources_text(rounds->sources, i);
         struct gf_bytes report;
@@ -180,9 +180,7 @@ static void replica_serve(struct gf_feed *feed, struct gf_export_sources *source
     };
 
     gf_resend_init(&rounds.resend, feed);
-    gf_export_sources_ask(sources,
-                          GF_QUERY_WORDS(GF_BYTES("REPLCONF"), GF_BYTES("tap"), GF_BYTES("open")));
-    gf_export_snapshot_send(feed, &rounds.resend.postponed);
+    gf_export_snapshot_send(sources, &rounds.resend.postponed);
     rounds_run(&rounds);
     gf_resend_deinit(&rounds.resend);
 }
@@ -195,10 +193,14 @@ void gf_export_run(struct gf_feed *feed)
     (void)gf_query_ask(&query,
                        GF_QUERY_WORDS(GF_BYTES("CLIENT"), GF_BYTES("NO-TOUCH"), GF_BYTES("ON")));
     gf_query_deinit(&query);
+    if (!feed->terms.is_file &&
+        feed->worker->core->now_ns < feed->worker->server->roster->barred_until_ns)
+        gf_feed_fail(feed, "a key had a value that Redis cannot hold, moments ago: see the log");
     gf_export_sources_open(&sources, feed);
     gf_export_snapshot_prepare(&sources);
+    gf_export_sources_tap(&sources, feed->terms.is_file ? "guard" : "open");
     if (feed->terms.is_file)
-        gf_export_snapshot_send(feed, NULL);
+        gf_export_snapshot_send(&sources, NULL);
     else
         replica_serve(feed, &sources);
     gf_export_sources_close(&sources);

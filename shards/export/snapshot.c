@@ -108,6 +108,22 @@ static void libraries_write(struct gf_feed *feed, struct gf_bytes payload)
     gf_rdb_reader_deinit(&reader);
 }
 
+/* Returns false for a file, which has no later chance. */
+static bool key_postpone(struct snapshot *snapshot, const struct gf_fetched *fetched)
+{
+    struct gf_feed *feed = snapshot->fetch.feed;
+
+    if (!snapshot->postponed)
+        gf_incident_log(feed->worker, GF_INCIDENT_REPLICA_LOST,
+                        "SYNC: Redis 8.8 and Valkey 9.1 cannot read a stream of database %u "
+                        "from this file; let them follow with REPLICAOF",
+                        fetched->db);
+    else if (!gf_key_queue_push(snapshot->postponed, fetched->db, fetched->key.name,
+                                feed->status.synced_ns))
+        gf_feed_fail(feed, "there is no memory for the name of a key");
+    return snapshot->postponed != NULL;
+}
+
 static void key_write(struct gf_fetch *fetch, struct gf_fetched *fetched)
 {
     struct snapshot *snapshot = gf_container(fetch, struct snapshot, fetch);
@@ -115,12 +131,8 @@ static void key_write(struct gf_fetch *fetch, struct gf_fetched *fetched)
 
     if (fetched->payload.size == 0)
         return;
-    if (snapshot->postponed && !gf_rdb_is_portable(&fetched->reader)) {
-        if (!gf_key_queue_push(snapshot->postponed, fetched->db, fetched->key.name,
-                               feed->status.synced_ns))
-            gf_feed_fail(feed, "there is no memory for the name of a key");
+    if (!gf_rdb_is_portable(&fetched->reader) && key_postpone(snapshot, fetched))
         return;
-    }
     if (snapshot->db != fetched->db) {
         snapshot->db = fetched->db;
         gf_rdb_write_number(&feed->out, GF_RDB_DATABASE, 1);
@@ -129,9 +141,10 @@ static void key_write(struct gf_fetch *fetch, struct gf_fetched *fetched)
     gf_rdb_convert_to_record(&fetched->reader, feed->terms.rdb_version, fetched->key, &feed->out);
 }
 
-static void file_write(struct gf_feed *feed, struct gf_bytes libraries,
+static void file_write(struct gf_export_sources *sources, struct gf_bytes libraries,
                        struct gf_key_queue *postponed)
 {
+    struct gf_feed *feed = sources->feed;
     struct snapshot snapshot = {
         .fetch = {.feed = feed, .take = key_write}, .postponed = postponed, .db = UINT32_MAX};
     uint64_t checksum = 0;
@@ -143,6 +156,8 @@ static void file_write(struct gf_feed *feed, struct gf_bytes libraries,
         libraries_write(feed, libraries);
     for (uint32_t db = 0; db < feed->worker->settings.databases && !feed->terms.omits_keys; db++)
         gf_fetch_database(&snapshot.fetch, db);
+    if (feed->terms.is_file)
+        gf_export_sources_tap(sources, "poll");
     gf_rdb_write_number(&feed->out, GF_RDB_END, 1);
     gf_feed_flush(feed);
     feed->checksum = NULL;
@@ -160,8 +175,9 @@ static struct gf_bytes id_draw(const struct gf_feed *feed, char id[ID_SIZE])
 }
 
 /* No two feeds send the same bytes, so each has a replication id of its own. */
-void gf_export_snapshot_send(struct gf_feed *feed, struct gf_key_queue *postponed)
+void gf_export_snapshot_send(struct gf_export_sources *sources, struct gf_key_queue *postponed)
 {
+    struct gf_feed *feed = sources->feed;
     struct gf_query query = {.feed = feed};
     struct gf_bytes libraries = gf_fetch_libraries(&query);
     char id[ID_SIZE];
@@ -176,7 +192,7 @@ void gf_export_snapshot_send(struct gf_feed *feed, struct gf_key_queue *postpone
     gf_chain_append(&feed->out, GF_BYTES("$EOF:"));
     gf_chain_append(&feed->out, mark);
     gf_chain_append(&feed->out, GF_BYTES("\r\n"));
-    file_write(feed, libraries, postponed);
+    file_write(sources, libraries, postponed);
     gf_chain_append(&feed->out, mark);
     gf_feed_flush(feed);
     gf_query_deinit(&query);

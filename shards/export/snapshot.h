@@ -2,7 +2,6 @@
 #pragma once
 
 struct gf_export_sources;
-struct gf_feed;
 struct gf_key_queue;
 
 /* gf_export_snapshot_prepare - chooses the RDB version. If the counts of keys suggest that the
@@ -13,4 +12,4 @@ void gf_export_snapshot_prepare(struct gf_export_sources *sources);
  *
  * postponed  takes the keys that fail gf_rdb_is_portable; NULL: they are in the file too
  */
-void gf_export_snapshot_send(struct gf_feed *feed, struct gf_key_queue *postponed);
+void gf_export_snapshot_send(struct gf_export_sources *sources, struct gf_key_queue *postponed);

@@ -74,10 +74,17 @@ void gf_export_sources_close(struct gf_export_sources *sources)
     gf_free(GF_MEMORY_OTHER, sources->items);
 }
 
-static void reply_await(struct gf_feed *feed, const struct gf_export_source *source)
+static void reply_await(struct gf_feed *feed, struct gf_export_source *source,
+                        const struct gf_bytes *words, uint32_t count)
 {
-    while (source->reply.size == 0 && gf_feed_wait(feed))
-        continue;
+    for (;;) {
+        while (source->reply.size == 0 && gf_feed_wait(feed))
+            continue;
+        if (!source->circuit || !gf_query_outwait(feed, gf_buf_bytes(&source->reply)))
+            break;
+        gf_buf_deinit(&source->reply);
+        gf_resp_put_request(gf_circuit_out(source->circuit), words, count);
+    }
     if (!gf_resp_is(gf_query_check(feed, gf_buf_bytes(&source->reply)), '$'))
         gf_feed_fail(feed, GF_TAP_MOVED);
 }
@@ -98,7 +105,13 @@ void gf_export_sources_ask(struct gf_export_sources *sources, const struct gf_by
         }
     }
     for (uint32_t i = 0; i < sources->count; i++)
-        reply_await(sources->feed, &sources->items[i]);
+        reply_await(sources->feed, &sources->items[i], words, count);
+}
+
+void gf_export_sources_tap(struct gf_export_sources *sources, const char *verb)
+{
+    gf_export_sources_ask(sources,
+                          GF_QUERY_WORDS(GF_BYTES("REPLCONF"), GF_BYTES("tap"), gf_bytes_of(verb)));
 }
 
 struct gf_bytes gf_export_sources_text(const struct gf_export_sources *sources, uint32_t index)

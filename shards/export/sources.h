@@ -30,5 +30,8 @@ void gf_export_sources_close(struct gf_export_sources *sources);
 void gf_export_sources_ask(struct gf_export_sources *sources, const struct gf_bytes *words,
                            uint32_t count);
 
+/* gf_export_sources_tap - asks "REPLCONF tap verb" (tap.h). */
+void gf_export_sources_tap(struct gf_export_sources *sources, const char *verb);
+
 /* gf_export_sources_text - that string, until the next question. Empty if the feed has failed. */
 struct gf_bytes gf_export_sources_text(const struct gf_export_sources *sources, uint32_t index);

@@ -181,8 +181,8 @@ static void tap_run(struct gf_exec *x, struct gf_export *state, struct gf_bytes 
         refuse(x, "only the server itself uses taps");
         return;
     }
-    if (!state->tap && gf_bytes_is(value, "open"))
-        state->tap = gf_tap_create(conn->worker);
+    if (!state->tap && !gf_bytes_is(value, "poll"))
+        state->tap = gf_tap_create(conn->worker, gf_bytes_is(value, "guard"));
     if (state->tap)
         gf_tap_poll(state->tap, x);
     else
@@ -247,7 +247,7 @@ static const struct gf_command commands[] = {
         .name = "SYNC", .run = sync_run, .arity = 1,
         .flags = GF_HOME | GF_ADMIN | GF_NOSCRIPT | GF_NO_ASYNC_LOADING | GF_NO_MULTI,
         .since = "1.0.0", .group = "server", .complexity = "O(N), N = bytes of all keys",
-        .summary = "Sends all keys as an RDB file, then their changes. `redis-cli --rdb` uses it.",
+        .summary = "Sends the keys as an RDB file, which is not of one moment; then their changes.",
     },
     {
         .name = "PSYNC", .run = sync_run, .arity = -3,

@@ -19,6 +19,7 @@
 struct gf_tap {
     _Atomic uint32_t references; /* by its connection, a poll, and the notes of each core */
     _Atomic bool is_closed;
+    bool is_guard;
     struct gf_tap_notes *notes[]; /* by core, for that core; NULL before the first poll */
 };
 
@@ -106,6 +107,10 @@ static void database_cleared(struct gf_event_sink *sink, struct gf_partition *pa
 static void databases_swapped(struct gf_event_sink *sink, struct gf_partition *partition,
                               uint32_t a, uint32_t b)
 {
+    struct gf_tap_notes *notes = gf_container(sink, struct gf_tap_notes, sink);
+
+    if (notes->tap->is_guard)
+        notes_give_up(notes, "after a SWAPDB, the file may lack a database");
     database_cleared(sink, partition, a);
     database_cleared(sink, partition, b);
 }
@@ -128,9 +133,9 @@ static struct gf_tap_notes *notes_create(struct gf_worker *worker, struct gf_tap
     notes->next = worker->tap_notes;
     notes->worker = worker;
     notes->tap = tap;
-    notes->sink = (struct gf_event_sink){.wanted = GF_EVENT_CHANGED,
+    notes->sink = (struct gf_event_sink){.wanted = tap->is_guard ? 0 : GF_EVENT_CHANGED,
                                          .take = key_changed,
-                                         .cleared = database_cleared,
+                                         .cleared = tap->is_guard ? NULL : database_cleared,
                                          .swapped = databases_swapped};
     notes->sweep.done = sweep_done;
     notes->ownership = gf_tap_ownership(worker);
@@ -259,7 +264,7 @@ static void poll_on_core(struct gf_worker *worker, struct gf_fanout_command *fan
     }
     if (!notes)
         notes = tap->notes[worker->core->id] = notes_create(worker, tap);
-    if (notes->ownership != gf_tap_ownership(worker))
+    if (!tap->is_guard && notes->ownership != gf_tap_ownership(worker))
         notes_give_up(notes, GF_TAP_MOVED);
     report->gap = notes->gap;
     if (!notes->gap)
@@ -306,12 +311,13 @@ void gf_tap_poll(struct gf_tap *tap, struct gf_exec *x)
     gf_fanout_command_start(fanout);
 }
 
-struct gf_tap *gf_tap_create(const struct gf_worker *worker)
+struct gf_tap *gf_tap_create(const struct gf_worker *worker, bool is_guard)
 {
     struct gf_tap *tap = gf_alloc_zero(
         GF_MEMORY_OTHER, sizeof(*tap) + worker->core->count * sizeof(struct gf_tap_notes *));
 
     tap->references = 1;
+    tap->is_guard = is_guard;
     return tap;
 }
 

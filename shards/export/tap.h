@@ -12,10 +12,14 @@
  * Failure: if a change may be missing, this poll and all later ones answer an error. That is so
  * when the notes outgrow their limit, and when the node may not have served its keys all the time.
  *
+ * "REPLCONF tap guard" makes a tap for a file. It takes no notes, and fails only after a SWAPDB,
+ * which could take a whole database past the walk.
+ *
  * On close: each core frees its notes in slices, from its next tick on.
  */
 #pragma once
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #define GF_TAP_KEYS_MAX 1024u /* in one report */
@@ -25,7 +29,7 @@ struct gf_exec;
 struct gf_tap;
 struct gf_worker;
 
-struct gf_tap *gf_tap_create(const struct gf_worker *worker);
+struct gf_tap *gf_tap_create(const struct gf_worker *worker, bool is_guard);
 /* gf_tap_close - accepts NULL. */
 void gf_tap_close(struct gf_tap *tap);
 

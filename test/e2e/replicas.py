@@ -67,6 +67,10 @@ def fed(node):
             for text in info(node, "replication").values() if "behind_ms" in text]
 
 
+def link_id(node):
+    return node.call("CLIENT", "LIST", "TYPE", "replica").value.partition(b" ")[0]
+
+
 class Case(unittest.TestCase):
     maxDiff = 6000
 
@@ -103,10 +107,10 @@ class Case(unittest.TestCase):
     def check_same(self, master, replica):
         """In a cluster, a late move may make the replica load again while it is read."""
         for _ in range(10):
-            drops = master.log().count("is dropped")
+            link = link_id(master)
             self.catch_up(master)
             found = differences(master, replica)
-            if not found or master.log().count("is dropped") == drops:
+            if not found or link and link == link_id(master):
                 break
         self.assertEqual(found, {})
         self.assertEqual(info(replica, "stats")["unexpected_error_replies"], "0", replica.log())
@@ -208,6 +212,18 @@ class OneNode(Case):
         for page in pages:
             self.assertEqual(replica.call("MGET", *page), master.call("MGET", *page))
 
+    def test_a_slow_script_does_not_drop_it(self):
+        master = self.start("--busy-reply-threshold", 10)
+        write(master, ("SET", "k", 1))
+        script = self.enterContext(master.client(30))
+        script.send("EVAL", "redis.call('dbsize') while true do end", 0)
+        self.assertTrue(eventually(lambda: master.call("SET", "k", 1).is_error(), 30))
+        before = info(master, "errorstats")["errorstat_BUSY"]
+        link = self.ask(master)
+        self.assertTrue(eventually(lambda: info(master, "errorstats")["errorstat_BUSY"] != before, 30))
+        write(master, ("SCRIPT", "KILL"))
+        self.assertIn(b"\x00\x01k", self.snapshot(link))
+
     def test_evicted_keys_go(self):
         master = self.start("--maxmemory-policy", "volatile-random", "--durability", "none")
         write(master, ("SET", "stays", 1), *(("SETEX", i, 99999, "v" * 40000) for i in range(500)))
@@ -283,20 +299,28 @@ class OneNode(Case):
 class Refusals(Case):
     def test_what_a_replica_cannot_take_drops_it(self):
         tally = os.path.join(os.path.dirname(binary()), "test", "module", "tally.so")
-        for why, is_told, *requests in (
-                ("fields that expire", True, ("HSETEX", "h", "EX", 9999, "FIELDS", 1, "f", "v")),
-                ("beyond export-databases", True, ("SELECT", 16), ("SET", "k", 1)),
-                ("Redis lacks", True, ("FUNCTION", "LOAD", LIBRARY.format("f").replace("redis.", "server."))),
-                ("Redis cannot hold", False, ("TALLY.ADD", "t", "apples", 3))):
+        for why, *requests in (
+                ("fields that expire", ("HSETEX", "h", "EX", 9999, "FIELDS", 1, "f", "v")),
+                ("beyond export-databases", ("SELECT", 16), ("SET", "k", 1)),
+                ("Redis lacks", ("FUNCTION", "LOAD", LIBRARY.format("f").replace("redis.", "server."))),
+                ("Redis cannot hold", ("TALLY.ADD", "t", "apples", 3))):
             master = self.start("--databases", 17, "--load-module", tally)
             link = self.ask(master)
             self.snapshot(link)
             write(master, *requests)
             master.wait_log(why)
             self.assertNotIn(b"RESTORE", link.read_until_closed())
-            again = self.ask(master)
-            master.wait_log(why, times=2)
-            self.assertEqual(why.encode() in again.read_until_closed(), is_told)
+            self.assertIn(why.encode(), b"".join(self.ask(master).read_until_closed() for _ in range(2)))
+
+    def test_swapdb_fails_a_file(self):
+        master = self.start("--durability", "none")
+        write(master, ("SELECT", 1), *(("SET", i, "v" * 100000) for i in range(400)))
+        link = self.ask(master, "rdb-only", 1)
+        link.read()
+        mark = link._line().removeprefix(b"$EOF:")
+        write(master, ("SWAPDB", 0, 1))
+        self.assertFalse(link.read_until_closed(1 << 30).endswith(mark))
+        master.wait_log("after a SWAPDB")
 
     def test_a_replica_that_does_not_read_holds_little_memory(self):
         master = self.start("--client-output-buffer-limit", "replica 64kb 0 0", "--durability", "none")
