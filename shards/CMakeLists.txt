@@ -70,6 +70,7 @@ gf_library(shards
   commands/office_command.c
   commands/pubsub_info.c
   commands/renaming.c
+  commands/replicaof_command.c
   commands/report.c
   commands/role_command.c
   commands/script_command.c
@@ -86,6 +87,20 @@ gf_library(shards
 
   console/metric_table.c
   console/metrics.c
+
+  source/applier.c
+  source/attempt.c
+  source/copy.c
+  source/dialog.c
+  source/link.c
+  source/primaries.c
+  source/routine.c
+  source/sink.c
+  source/snapshot.c
+  source/source.c
+  source/spool.c
+  source/translate.c
+  source/writer.c
 
   caller/bridge.c
   caller/migration.c
@@ -267,6 +282,7 @@ gf_library(shards
   requests/session.c
   requests/slice.c
   requests/slice_pace.c
+  requests/source_mode.c
   requests/subscriber_mode.c
   requests/transaction.c
   requests/transaction_run.c
@@ -403,6 +419,7 @@ gf_library(shards
   map/router.c
   map/scan_space.c
   map/slot.c
+  map/source_clock.c
 
   settings/slot_metrics.c
   settings/user_line.c
@@ -414,6 +431,7 @@ gf_library(shards
   settings/old_line.c
   settings/output_limit.c
   settings/password.c
+  settings/replicaof.c
   settings/scope.c
   settings/secret.c
   settings/settings.c

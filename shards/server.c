@@ -356,6 +356,11 @@ int gf_server_load(struct gf_server *server, struct gf_driver *driver, char *ret
     struct gf_bytes word;
     int error = GF_OK;
 
+    /* As one member's option, it would replace the data whenever that member came to lead. */
+    if (server->identity && server->settings.replicaof[0]) {
+        snprintf(ret_why, why_size, "replicaof: in a cluster, send REPLICAOF instead");
+        return GF_EINVAL;
+    }
     while (error == GF_OK && (word = gf_word_list_next(&rest)).size > 0) {
         const struct gf_module *module;
         char *path = gf_alloc_zero(GF_MEMORY_OTHER, word.size + 1);

@@ -18,6 +18,7 @@
 #include "shards/peers/identity.h"
 #include "shards/scripts/scripts.h"
 #include "shards/server.h"
+#include "shards/source/source.h"
 #include "shards/spread/spread.h"
 #include "shards/worker.h"
 
@@ -93,7 +94,7 @@ bool gf_shutdown_is_quiet(const struct gf_worker *worker)
            worker->waiting.alive == 0 && worker->handovers_live == 0 && !worker->pressure.out &&
            gf_monitors_quiet(worker) && gf_deliveries_quiet(worker) &&
            gf_list_empty(&worker->outbox) && gf_catalog_is_quiet(worker) &&
-           gf_locks_idle(&worker->locks) && log_is_quiet(worker);
+           gf_locks_idle(&worker->locks) && gf_source_is_quiet(worker) && log_is_quiet(worker);
 }
 
 /* Clients have had their time. A log that has no place on the disk may never get one. */
@@ -155,12 +156,13 @@ void gf_shutdown_poll(struct gf_worker *worker)
 
 void gf_shutdown_now(struct gf_worker *worker)
 {
+    gf_source_leave(worker);
     gf_spread_leave(worker);
     gf_node_leave(worker);
     gf_listeners_stop(worker);
     gf_loading_leave(worker);
     while (!gf_listeners_stopped(worker) || !gf_list_empty(&worker->conns) ||
-           !gf_gate_is_quiet(worker) || !log_is_quiet(worker)) {
+           !gf_gate_is_quiet(worker) || !gf_source_is_quiet(worker) || !log_is_quiet(worker)) {
         close_clients(worker, false);
         gf_core_turn(worker->core, true);
     }

@@ -15,6 +15,7 @@
 #include "shards/requests/request.h"
 #include "shards/server.h"
 #include "shards/shutdown.h"
+#include "shards/source/source.h"
 #include "shards/worker.h"
 
 static void tell_locks_time(struct gf_worker *worker)
@@ -68,6 +69,7 @@ static void (*const jobs[])(struct gf_worker *worker) = {
     gf_incidents_tick,
     log_status,
     gf_clock_watch_tick,
+    gf_source_tick,
     gf_shutdown_poll,
     gf_conns_tick,
     gf_encryption_tick,

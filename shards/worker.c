@@ -38,6 +38,7 @@
 #include "shards/requests/transaction.h"
 #include "shards/scripts/scripts.h"
 #include "shards/server.h"
+#include "shards/source/source.h"
 #include "shards/spread/blocked.h"
 #include "shards/spread/events.h"
 #include "shards/spread/route.h"
@@ -314,6 +315,7 @@ int gf_worker_init(struct gf_worker *worker, struct gf_core *core, struct gf_ser
     gf_watch_init(worker);
     gf_usage_init(worker);
     gf_slicing_init(worker);
+    gf_source_init(worker);
     gf_balance_init(worker);
     gf_scripts_init(worker);
     worker_take_partitions(worker);
@@ -344,6 +346,7 @@ void gf_worker_deinit(struct gf_worker *worker)
         return;
     gf_core_assert_here(worker->core->id);
     GF_ASSERT(gf_list_empty(&worker->conns));
+    gf_source_deinit(worker);
     gf_incidents_stop(worker);
     gf_spread_stop(worker);
     gf_node_stop(worker);

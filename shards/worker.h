@@ -46,6 +46,7 @@
 #include "shards/map/partition.h"
 #include "shards/map/plugin.h"
 #include "shards/map/scan_space.h"
+#include "shards/map/source_clock.h"
 #include "shards/map/view.h"
 #include "shards/memory/headroom.h"
 #include "shards/memory/hooks.h"
@@ -170,6 +171,9 @@ struct gf_worker {
     struct gf_denials denials;
     struct gf_tap_notes *tap_notes; /* changes that replicas lack; a list; owned */
     struct gf_usage *usage;         /* for HOTKEYS and CLUSTER SLOT-STATS; owned */
+
+    struct gf_source_clock source_clock;
+    struct gf_source *source; /* REPLICAOF, on core 0; owned */
 
     const struct gf_request_hooks *request_hooks;
     const struct gf_txn_hooks *txn_hooks;

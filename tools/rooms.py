@@ -22,6 +22,7 @@ ROOMS = {
         "console": "the metrics for Prometheus, and the console's page",
         "commands": "commands about the server, its connections and its figures",
         "export": "SYNC and PSYNC: a Redis or Valkey follows this server",
+        "source": "REPLICAOF: following a Redis or Valkey",
         "caller": "the server as a client of itself, and of other servers",
         "spread": "a request's way in a spread cluster; transactions over nodes",
         "nodes": "the map's leader, leases, and moves of partitions between nodes",

@@ -1,5 +1,6 @@
 /* Adding and deleting entries: XADD, XTRIM, XDEL, XSETID. */
 #include "core/alloc.h"
+#include "core/text.h"
 #include "modules/streams/stream_idmp.h"
 #include "modules/streams/streams.h"
 
@@ -38,13 +39,17 @@ static bool read_idmp(struct gf_args *args, struct add_options *options)
     return true;
 }
 
-/* read_add_id - "*", "ms-*" or an id. */
+/* read_add_id - "*", "ms-*" or an id. An idempotent XADD that a followed server has run has "=" and
+ * the id that it got there. */
 static void read_add_id(struct gf_args *args, struct add_options *options)
 {
     struct gf_bytes word = gf_args_next(args);
 
     if (word.size == 1 && word.data[0] == '*')
         return;
+
+    bool is_copy = options->idempotent && gf_text_take(&word, "=");
+
     options->id_given = true;
     options->seq_given = true;
     if (word.size > 2 && word.data[word.size - 1] == '*' && word.data[word.size - 2] == '-') {
@@ -55,7 +60,7 @@ static void read_add_id(struct gf_args *args, struct add_options *options)
     }
     if (!gf_streams_parse_id(word, 0, &options->id))
         gf_args_fail(args, GF_MSG_STREAM_ID);
-    if (options->idempotent)
+    if (options->idempotent && !is_copy)
         gf_args_fail(args, GF_MSG_STREAM_IDMP_ID_GIVEN);
 }
 
@@ -194,7 +199,8 @@ static void xadd(struct gf_exec *x)
         gf_reply_null(x->reply);
         return;
     }
-    if (stream && options.idempotent && reply_if_repeated(x, &place, stream, &options))
+    if (stream && options.idempotent && !options.id_given &&
+        reply_if_repeated(x, &place, stream, &options))
         return;
     if (!add_prepare(x, stream, &options, &id) || trim_is_long(x, stream, &options.trimming.trim))
         return;

@@ -6,6 +6,7 @@
 #include "protocol/rdb/lzf.h"
 
 #define TRUNCATED "it ends too early"
+#define TOO_MANY "more elements than the rest of the file has room for"
 #define WORD_4 0x80 /* first bytes of lengths */
 #define WORD_8 0x81
 #define SPECIAL 0xc0
@@ -43,6 +44,12 @@ void gf_rdb_fail_inside(struct gf_rdb_cursor *cursor, uint64_t offset, const cha
         return;
     cursor->problem = problem;
     cursor->problem_offset = offset;
+}
+
+bool gf_rdb_is_cut_short(const struct gf_rdb_cursor *cursor)
+{
+    return cursor->problem &&
+           (strcmp(cursor->problem, TRUNCATED) == 0 || strcmp(cursor->problem, TOO_MANY) == 0);
 }
 
 struct gf_bytes gf_rdb_read_raw(struct gf_rdb_cursor *cursor, uint64_t size)
@@ -116,7 +123,7 @@ uint64_t gf_rdb_read_count(struct gf_rdb_cursor *cursor, uint64_t size_min)
 
     if (count <= (uint64_t)(cursor->end - cursor->at) / size_min)
         return count;
-    gf_rdb_fail(cursor, "more elements than the rest of the file has room for");
+    gf_rdb_fail(cursor, TOO_MANY);
     return 0;
 }
 

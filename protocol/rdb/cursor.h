@@ -40,6 +40,9 @@ static inline bool gf_rdb_ok(const struct gf_rdb_cursor *cursor)
     return cursor->problem == NULL;
 }
 
+/* gf_rdb_is_cut_short - its problem may be only that the bytes end too early. */
+bool gf_rdb_is_cut_short(const struct gf_rdb_cursor *cursor);
+
 static inline uint64_t gf_rdb_offset(const struct gf_rdb_cursor *cursor)
 {
     return (uint64_t)(cursor->at - cursor->start);

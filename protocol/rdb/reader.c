@@ -62,10 +62,13 @@ static void aux_read(struct gf_rdb_reader *reader)
 {
     struct gf_bytes name = gf_rdb_read_string(&reader->cursor, &reader->text_room);
     bool is_version = gf_bytes_is(name, "redis-ver") || gf_bytes_is(name, "valkey-ver");
+    bool is_database = gf_bytes_is(name, "repl-stream-db");
     struct gf_bytes value = gf_rdb_read_string(&reader->cursor, &reader->text_room);
 
     if (is_version && value.data != reader->text_room.data)
         reader->made_by = value;
+    if (is_database)
+        (void)gf_bytes_parse_u64(value, &reader->stream_database); /* -1: a SELECT comes first */
 }
 
 /* The end of the file is where it should be, and what is before is as it was written. */
@@ -78,7 +81,7 @@ static void end_read(struct gf_rdb_reader *reader)
 
     if (reader->version >= GF_RDB_VERSION_CHECKED)
         checksum = gf_rdb_read_number(cursor, GF_RDB_CHECKSUM_SIZE);
-    if (checksum != 0 && checksum != gf_rdb_crc64(0, before, cursor->pace))
+    if (checksum != 0 && checksum != gf_rdb_crc64(reader->crc, before, cursor->pace))
         gf_rdb_fail_inside(cursor, offset, "its checksum is wrong: something before is damaged");
     if (cursor->at != cursor->end)
         gf_rdb_fail(cursor, "something follows its end");

@@ -31,9 +31,11 @@ enum gf_rdb_found {
 struct gf_rdb_reader {
     struct gf_rdb_cursor cursor;
     uint32_t version;
-    bool is_valkey;          /* types have the numbers of Valkey 9 */
-    struct gf_bytes made_by; /* version of the server, as far as the file says */
-    struct gf_bytes library; /* text of a function library; valid until the next record */
+    bool is_valkey;           /* types have the numbers of Valkey 9 */
+    struct gf_bytes made_by;  /* version of the server, as far as the file says */
+    struct gf_bytes library;  /* text of a function library; valid until the next record */
+    uint64_t stream_database; /* in which the replication stream behind the file begins */
+    uint64_t crc; /* of the bytes before cursor.start, for a caller that reads in windows */
     /* The last key. */
     uint64_t database;
     uint64_t key_offset; /* of its record */

@@ -170,6 +170,7 @@ bool gf_auth_is_stranger(const struct gf_conn *conn)
     const struct gf_user *user = gf_users_find_id(&conn->worker->users, session->user);
 
     return session->authenticated && session->user != GF_USER_UNCHECKED &&
+           !GF_USER_IS_SOURCE(session->user) &&
            (!user || !user->is_on || !has_shown_password(session, user) || gf_auth_keeps_out(conn));
 }
 

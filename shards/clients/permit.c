@@ -12,7 +12,8 @@ struct gf_user *gf_permit_limits_of(const struct gf_worker *worker, uint64_t use
 {
     struct gf_user *user;
 
-    if (user_id == GF_USER_UNCHECKED || (user_id == GF_USER_DEFAULT && !worker->settings.user[0]))
+    if (user_id == GF_USER_UNCHECKED || GF_USER_IS_SOURCE(user_id) ||
+        (user_id == GF_USER_DEFAULT && !worker->settings.user[0]))
         return NULL;
     user = gf_users_find_id(&worker->users, user_id);
     user = user ? user : worker->users.nobody;
@@ -26,7 +27,9 @@ void gf_permit_bind(struct gf_conn *conn, uint64_t user_id)
 {
     conn->session.user = user_id;
     conn->limits = gf_permit_limits_of(conn->worker, user_id);
-    conn->attention &= ~(uint32_t)GF_ATTENTION_USER;
+    conn->attention &= ~(uint32_t)(GF_ATTENTION_USER | GF_ATTENTION_SOURCE);
+    if (GF_USER_IS_SOURCE(user_id))
+        conn->attention |= GF_ATTENTION_SOURCE;
     if (conn->limits)
         conn->attention |= GF_ATTENTION_USER;
 }

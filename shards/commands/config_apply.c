@@ -10,6 +10,7 @@
 #include "shards/memory/footprint.h"
 #include "shards/messages/notify.h"
 #include "shards/requests/request.h"
+#include "shards/source/source.h"
 #include "shards/worker.h"
 
 /* Longer words are refused whatever proto-max-bulk-len says: what a packed value can hold. */
@@ -81,6 +82,7 @@ void gf_worker_apply_settings(struct gf_worker *worker)
     gf_listeners_apply_settings(worker);
     gf_catalog_apply_settings(worker);
     gf_usage_apply_settings(worker);
+    gf_source_apply_settings(worker);
     gf_notify_apply(worker);
     gf_slow_event_settings(worker);
     gf_requests_trim(worker, gf_footprint_requests_size(worker));

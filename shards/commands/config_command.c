@@ -271,7 +271,8 @@ static bool name_is_repeated(const struct gf_args *args, uint32_t index)
 static bool names_are_good(struct gf_exec *x)
 {
     const struct gf_session *session = &gf_session_of(x)->conn->session;
-    bool is_adopted = session->is_circuit && session->user == GF_USER_UNCHECKED;
+    bool is_own = (session->is_circuit && session->user == GF_USER_UNCHECKED) ||
+                  GF_USER_IS_SOURCE(session->user);
 
     for (uint32_t i = 2; i < x->args->count; i += 2) {
         struct gf_bytes name = x->args->words[i];
@@ -281,7 +282,7 @@ static bool names_are_good(struct gf_exec *x)
             gf_reply_error_format(x->reply, GF_MSG_CONFIG_UNKNOWN, name, GF_BYTES(""));
             return false;
         }
-        if (!gf_option_is_settable(row) && !(gf_settings_is_users(row) && is_adopted)) {
+        if (!gf_option_is_settable(row) && !(gf_settings_is_shared(row) && is_own)) {
             refuse_name(x, name, "can't set immutable config");
             return false;
         }
@@ -456,7 +457,8 @@ static void config_set(struct gf_exec *x)
 {
     struct gf_server *server = gf_session_of(x)->worker->server;
     uint32_t count = (x->args->count - 2) / 2;
-    bool is_shared = gf_view_is_cluster(&gf_session_of(x)->worker->view) &&
+    bool is_of_source = GF_USER_IS_SOURCE(gf_session_of(x)->conn->session.user);
+    bool is_shared = (gf_view_is_cluster(&gf_session_of(x)->worker->view) || is_of_source) &&
                      gf_config_set_is_shared(x->args->words, x->args->count);
     struct rebind rebind = {0};
 
@@ -481,7 +483,7 @@ static void config_set(struct gf_exec *x)
         set->pairs[i] = pair_make(fanout->worker, &x->args->words[2 + 2 * i]);
         if (set->is_adopted)
             log_adopted(fanout->worker, &set->pairs[i]);
-        else
+        else if (!is_of_source)
             log_pair(fanout->conn, &set->pairs[i]);
     }
     gf_fanout_command_start(fanout);
@@ -543,6 +545,9 @@ static void config_rewrite(struct gf_exec *x)
         gf_users_format(&worker->users, "", "\t", &users);
     gf_buf_add(&users, GF_BYTES("\0"));
     settings.user = users.data;
+    settings.replicaof_status = (char[]){""};
+    if (has_peers(worker))
+        settings.replicaof = settings.replicaof_status;
     error = rewrite_file(worker, &settings);
     gf_buf_deinit(&users);
     if (error != GF_OK) {

@@ -10,6 +10,7 @@
 #include "shards/catalog/change.h"
 #include "shards/commands/config_apply.h"
 #include "shards/server.h"
+#include "shards/settings/replicaof.h"
 #include "shards/settings/scope.h"
 #include "shards/worker.h"
 
@@ -62,11 +63,16 @@ static void record_write(struct gf_worker *keeper, const struct gf_option *row)
     gf_entry_add_word(entry, gf_settings_value(&keeper->config_log->settings, row, number));
 }
 
+static bool is_logged_alone(const struct gf_option *row)
+{
+    return gf_settings_is_users(row) || gf_settings_is_of_source(row);
+}
+
 static bool is_logged(const struct gf_worker *worker, const struct gf_option *row)
 {
     if (gf_view_is_cluster(&worker->view))
         return gf_settings_is_shared(row);
-    return gf_settings_is_users(row) && !worker->server->identity;
+    return is_logged_alone(row) && !worker->server->identity;
 }
 
 void gf_config_log_add(struct gf_worker *worker, const struct gf_option *row)
@@ -171,7 +177,7 @@ void gf_config_log_adopt(struct gf_worker *worker, const struct gf_worker *keepe
 
 static void share_apply(struct gf_worker *worker, const struct gf_change *change)
 {
-    rows_adopt(worker, change->round.home, gf_settings_is_users);
+    rows_adopt(worker, change->round.home, is_logged_alone);
 }
 
 static void share_done(struct gf_worker *keeper, struct gf_change *change)
@@ -187,7 +193,7 @@ void gf_config_log_share(struct gf_worker *keeper)
 
     if (keeper->server->identity || (!keeper->config_log && keeper->access.logged == 0))
         return;
-    rows_adopt(keeper, keeper, gf_settings_is_users);
+    rows_adopt(keeper, keeper, is_logged_alone);
     change = gf_alloc(GF_MEMORY_OTHER, sizeof(*change));
     *change =
         (struct gf_change){.decide = gf_change_spread, .apply = share_apply, .done = share_done};

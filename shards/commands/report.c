@@ -21,6 +21,7 @@
 #include "shards/requests/session.h"
 #include "shards/scripts/scripts.h"
 #include "shards/server.h"
+#include "shards/source/source.h"
 #include "shards/spread/blocked.h"
 #include "shards/worker.h"
 
@@ -94,6 +95,7 @@ static void gauge_max(uint64_t *gauge, uint64_t value)
 static void read_gauges(const struct gf_worker *worker, struct gf_report_core *core)
 {
 #define GAUGE_READ(name, section, how, value) gauge_##how(&core->name, (value));
+    core->source = gf_source_progress(worker);
     GF_CORE_GAUGES(GAUGE_READ)
     for (struct gf_link *link = gf_list_peek_front(&worker->conns); link;
          link = gf_list_next(&worker->conns, link)) {

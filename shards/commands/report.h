@@ -9,6 +9,7 @@
 #include "shards/figures/stats.h"
 #include "shards/map/router.h"
 #include "shards/messages/pubsub.h"
+#include "shards/source/progress.h"
 
 struct gf_conn;
 struct gf_exec;
@@ -41,6 +42,7 @@ struct gf_report_core {
     struct gf_error_codes script_errors;    /* not of a sum */
     uint8_t counted[GF_PARTITIONS_MAX / 8]; /* a bit for each partition that is in `databases` */
     uint32_t uncounted;
+    struct gf_source_progress source;  /* not of a sum */
     struct gf_report_db *databases;    /* by number; owned by the report */
     struct gf_command_stats *commands; /* by row id; owned. Of a sum, without histograms */
 };

@@ -10,6 +10,7 @@
 
 #include "modules/trait.h"
 #include "shards/commands/info.h"
+#include "shards/commands/replicaof_command.h"
 #include "shards/commands/sentinel_command.h"
 #include "shards/commands/topology.h"
 #include "shards/export/roster.h"
@@ -41,6 +42,13 @@ bool gf_role_says_master(const struct gf_conn *conn)
     return conn->session.on_balancer_port || gf_role_is_master(&conn->worker->view);
 }
 
+/* A member of a cluster keeps its role there, because its clients find the leader by that. */
+static bool is_sources_replica(const struct gf_conn *conn)
+{
+    return conn->worker->settings.replicaof[0] && !conn->worker->server->identity &&
+           !conn->session.on_balancer_port;
+}
+
 const char *gf_role_setting(const struct gf_conn *conn, const struct gf_option *row,
                             char text[GF_ROLE_SETTING_SIZE])
 {
@@ -50,7 +58,8 @@ const char *gf_role_setting(const struct gf_conn *conn, const struct gf_option *
         return NULL;
     if (row->offset == offsetof(struct gf_settings, replica_read_only))
         return "no"; /* a follower passes writes on */
-    if (row->offset != offsetof(struct gf_settings, replicaof) || gf_role_says_master(conn))
+    if (row->offset != offsetof(struct gf_settings, replicaof) || gf_role_says_master(conn) ||
+        conn->worker->settings.replicaof[0])
         return NULL;
     master = master_of(conn->worker);
     snprintf(text, GF_ROLE_SETTING_SIZE, "%s %u", master.host, master.port);
@@ -130,6 +139,8 @@ static void role(struct gf_exec *x)
 
     if (conn->session.on_sentinel_port)
         gf_sentinel_role(x);
+    else if (is_sources_replica(conn))
+        gf_replicaof_role(x);
     else if (gf_role_says_master(conn))
         role_of_master(conn->worker, x->reply);
     else
@@ -276,9 +287,13 @@ void gf_info_replication(const struct gf_report *report, struct gf_buf *text)
     struct gf_replicas fed = gf_roster_read(server->roster);
 
     gf_topology_id(server, GF_NO_SEAT, 0, cluster_id);
-    gf_info_line(text, "role:%s", is_master ? "master" : "slave");
-    if (!is_master)
+    gf_info_line(text, "role:%s",
+                 is_master && !is_sources_replica(report->conn) ? "master" : "slave");
+    if (is_master)
+        gf_replicaof_info_master(&report->cores[0]->source, text);
+    else
         info_master(report, text);
+    gf_replicaof_info_source(&report->cores[0]->source, text);
     info_replicas(report->worker, is_master ? replicas_of(view) : 0, &fed, text);
     gf_info_line(text, "master_failover_state:%s",
                  view->role == GF_ROLE_YIELDING ? "failover-in-progress" : "no-failover");
@@ -374,21 +389,6 @@ static void health(struct gf_exec *x)
         gf_reply_ok(x->reply);
 }
 
-static void replicaof(struct gf_exec *x)
-{
-    const struct gf_bytes *words = x->args->words;
-    int64_t port;
-
-    if (gf_view_is_cluster(&gf_session_of(x)->worker->view))
-        gf_reply_error(x->reply, GF_MSG_REPLICAOF_IN_CLUSTER);
-    else if (gf_bytes_is(words[1], "NO") && gf_bytes_is(words[2], "ONE"))
-        gf_reply_ok(x->reply);
-    else if (!gf_bytes_parse_i64(words[2], &port) || port < 0 || port > UINT16_MAX)
-        gf_reply_error(x->reply, GF_MSG_INVALID_MASTER_PORT);
-    else
-        gf_reply_error(x->reply, GF_MSG_NO_REPLICATION);
-}
-
 /* clang-format off */
 #define REPLICAOF_ARGS \
     GF_ARGS({.name = "args", .type = GF_ARG_ONEOF, \
@@ -407,14 +407,14 @@ static const struct gf_command commands[] = {
         .summary = "Whether this is a master or a replica.",
     },
     {
-        .name = "REPLICAOF", .run = replicaof, .arity = 3,
+        .name = "REPLICAOF", .run = gf_replicaof_run, .arity = 3,
         .flags = GF_HOME | GF_ADMIN | GF_NOSCRIPT | GF_STALE_OK | GF_NO_ASYNC_LOADING,
         .since = "5.0.0", .group = "server", .complexity = "O(1)",
-        .summary = "Refused, except NO ONE on a single node. Replicas come from --peers.",
+        .summary = "Follows a Redis or Valkey. NO ONE cuts over; NO WAIT stops at once.",
         REPLICAOF_ARGS,
     },
     {
-        .name = "SLAVEOF", .run = replicaof, .arity = 3,
+        .name = "SLAVEOF", .run = gf_replicaof_run, .arity = 3,
         .flags = GF_HOME | GF_ADMIN | GF_NOSCRIPT | GF_STALE_OK | GF_NO_ASYNC_LOADING,
         .since = "1.0.0", .group = "server", .complexity = "O(1)",
         .summary = "The old name of REPLICAOF.",

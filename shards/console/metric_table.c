@@ -210,6 +210,20 @@ const struct gf_metric gf_metric_table[] = {
     {GAUGE("gofish_copy_entries"), .line = "copy_entries",
      .help = "Those of them that have arrived."},
 
+    /* REPLICAOF. */
+    {GAUGE("gofish_source_following"), .line = "source_state", .is = "following",
+     .help = "1 while the copy of the source is whole, and all links are up."},
+    {GAUGE("gofish_source_stopped"), .line = "source_state", .is = "stopped",
+     .help = "1 if following has failed, and needs an operator."},
+    {GAUGE("gofish_source_snapshot_keys"), .line = "source_snapshot_keys",
+     .help = "Keys in the source's snapshot."},
+    {GAUGE("gofish_source_loaded_keys"), .line = "source_loaded_keys",
+     .help = "Those of them that are loaded."},
+    {GAUGE("gofish_source_lag_bytes"), .line = "source_lag_bytes",
+     .help = "Of the source's stream: received, and not applied yet."},
+    {COUNTER("gofish_source_full_syncs_total"), .line = "source_full_syncs",
+     .help = "Snapshots of the source that have replaced the data."},
+
     /* TLS. */
     {GAUGE("gofish_certificate_expires_in_seconds"), .line = "tls_server_cert_expires_in_seconds",
      .help = "Of the server's certificate; 0 once it has expired."},

@@ -187,8 +187,6 @@ static const struct row {
     {.name = "HEALTH"},
     {.name = "SENTINEL", .subcommand = "FAILOVER", .place = GF_PLACE_LEADER},
     {.name = "SENTINEL"},
-    {.name = "REPLICAOF"},
-    {.name = "SLAVEOF"},
     {.name = "SHUTDOWN"},
     {.name = "DEBUG"},
     {.name = "SLOWLOG"},

@@ -119,7 +119,7 @@ static void keys_write(struct gf_worker *worker, struct gf_keyspace *keyspace, u
                           .written = written};
 
     walk->cursor = gf_keyspace_scan_while(keyspace, from, elements ? elements : SCAN_KEYS,
-                                          gf_core_now_ms(worker->core), visit_key, &visit);
+                                          gf_source_clock_now_ms(worker), visit_key, &visit);
     if (visit.stop != NO_STOP && (walk->cursor == 0 || walk->cursor > visit.stop))
         walk->cursor = visit.stop; /* also when a locked key is not there: it may just have gone */
     if (visit.large)
@@ -134,7 +134,7 @@ static struct gf_tap *tap_find(const struct gf_worker *worker, struct gf_keyspac
     struct gf_tap *tap = gf_keyspace_tap(keyspace);
 
     if (tap && worker->compact.is_in_pieces &&
-        gf_keyspace_peek(keyspace, tap->hash, tap->key, gf_core_now_ms(worker->core)))
+        gf_keyspace_peek(keyspace, tap->hash, tap->key, gf_source_clock_now_ms(worker)))
         return tap;
     gf_tap_detach(keyspace);
     return NULL;

@@ -51,7 +51,7 @@ bool gf_serving_may_begin(struct gf_worker *worker, uint16_t partition)
  * to that time, and the new one none of those. */
 static bool announces_expiry(const struct gf_worker *worker)
 {
-    return worker->settings.notify_keyspace_events[0] != '\0' &&
+    return worker->settings.notify_keyspace_events[0] != '\0' && worker->source_clock.lag_ms == 0 &&
            (worker->events.events.wanted & (GF_EVENT_EXPIRED | GF_EVENT_HASH | GF_EVENT_GENERIC));
 }
 

@@ -29,6 +29,8 @@ void gf_upkeep_limit_log(struct gf_worker *worker, size_t size)
 /* A leader frees only what it can tell its successor about, whose clock may be behind. */
 bool gf_upkeep_keeps_expired(const struct gf_worker *worker)
 {
+    if (worker->source_clock.lag_ms != 0)
+        return true;
     return gf_record_is_replicated(&worker->record) &&
            (gf_journal_room(worker->durable.journal) != SIZE_MAX ||
             worker->shutdown.since_ms != 0 || worker->view.role == GF_ROLE_DEPOSED);

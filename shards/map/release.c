@@ -79,6 +79,9 @@ static bool is_new_setting(struct gf_bytes name, struct gf_bytes value)
 {
     const struct gf_option *row = gf_settings_find(name);
 
+    if (row && (strstr(row->name, "replicaof") || strcmp(row->name, "masterauth") == 0 ||
+                strcmp(row->name, "masteruser") == 0))
+        return true;
     if (gf_bytes_is(name, "maxmemory-policy"))
         return gf_bytes_is(value, "allkeys-lrm") || gf_bytes_is(value, "volatile-lrm");
     return gf_bytes_is(name, "second-password") || gf_bytes_is(name, "maxmemory-clients") ||
@@ -123,6 +126,8 @@ static const struct gf_novelty novelties[] = {
     {.name = "xnack", .version = 2},
     {.name = "xcfgset", .version = 2},
     {.name = "xidmprecord", .version = 2},
+    {.name = "replicaof", .version = 2},
+    {.name = "slaveof", .version = 2},
     {.name = "acl|setuser", .version = 2},
     {.name = "acl|deluser", .version = 2},
     {.name = "acl|load", .version = 2},

@@ -714,6 +714,8 @@ void gf_maxmemory_apply(struct gf_worker *worker)
     enum gf_eviction_policy policy = (enum gf_eviction_policy)worker->settings.maxmemory_policy;
     uint32_t samples = (uint32_t)worker->settings.maxmemory_samples;
 
+    if (worker->source_clock.lag_ms != 0)
+        policy = GF_NOEVICTION; /* the source's next INCR of an evicted key would be wrong */
     if (samples > GF_EVICT_SAMPLES_MAX)
         samples = GF_EVICT_SAMPLES_MAX;
     if (memory->evictor.policy != policy || memory->limit != worker->settings.maxmemory)

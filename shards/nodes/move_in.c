@@ -155,7 +155,7 @@ static bool piece_store(struct gf_worker *worker, struct arrival *arrival,
 static bool parcel_store(struct gf_worker *worker, struct arrival *arrival,
                          struct gf_loader *loader)
 {
-    struct gf_parcel_place place = {.now_ms = gf_core_now_ms(worker->core), .pace = loader->pace};
+    struct gf_parcel_place place = {.now_ms = gf_source_clock_now_ms(worker), .pace = loader->pace};
     struct gf_parcel parcel;
 
     if (!gf_parcel_load(loader, arrival->partition->databases_count, &parcel) ||

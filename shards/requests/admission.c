@@ -18,6 +18,7 @@
 #include "shards/requests/execute.h"
 #include "shards/requests/script_mode.h"
 #include "shards/requests/sentinel_mode.h"
+#include "shards/requests/source_mode.h"
 #include "shards/requests/subscriber_mode.h"
 #include "shards/requests/transaction.h"
 #include "shards/requests/words.h"
@@ -438,6 +439,7 @@ const struct gf_check gf_checks[] = {
     {check_headroom,                 CLIENT | QUEUE | EXEC,                     GF_ATTENTION_LARGE |
                                                                                 GF_ATTENTION_MULTI,        0},
     {check_wait,                     CLIENT         | EXEC,                     0,                         GF_ODD_HOME},
+    {gf_source_mode_check,           CLIENT | QUEUE | EXEC            | SCRIPT, GF_ATTENTION_SOURCE,       0},
     {check_gate,                     CLIENT | QUEUE | EXEC | SENTINEL,          GF_ATTENTION_GATE,         0},
     {check_version,                  CLIENT | QUEUE | EXEC            | SCRIPT, GF_ATTENTION_VERSION,      0},
     {gf_script_mode_check_write,                                        SCRIPT, 0,                         GF_ODD_SCRIPT},

@@ -60,14 +60,17 @@ static void run_refuse(struct gf_worker *worker, const struct gf_run *run,
 }
 
 /* The home core has checked too. But it may not have known yet that this core's disk is full, or
- * that the data is being rebuilt. */
-static inline enum gf_message_id run_obstacle(struct gf_worker *worker, const struct gf_run *run)
+ * that the data is being rebuilt. The source's clock shares the one test of the bits. */
+static inline enum gf_message_id run_obstacle(struct gf_worker *worker, const struct gf_run *run,
+                                              struct gf_exec *x)
 {
-    if (GF_LIKELY(!(worker->attention & (GF_ATTENTION_DISK | GF_ATTENTION_REBUILD))))
+    if (GF_LIKELY(!(worker->attention &
+                    (GF_ATTENTION_DISK | GF_ATTENTION_REBUILD | GF_ATTENTION_SOURCE))))
         return GF_MSG_NONE;
+    gf_source_clock_set(worker, x);
     if (worker->attention & GF_ATTENTION_REBUILD)
         return gf_command_has_keys(run->command) ? GF_MSG_LOADING : GF_MSG_NONE;
-    if (!run->part && !run->admitted &&
+    if ((worker->attention & GF_ATTENTION_DISK) && !run->part && !run->admitted &&
         gf_durable_admits(worker, run->command->flags) == GF_DURABLE_FULL)
         return GF_MSG_DISK_FULL;
     return GF_MSG_NONE;
@@ -248,7 +251,7 @@ static inline __attribute__((always_inline)) void run_command(struct gf_worker *
         run_refuse(worker, run, GF_MSG_OOM);
         return;
     }
-    obstacle = run_obstacle(worker, run);
+    obstacle = run_obstacle(worker, run, &x);
     if (GF_UNLIKELY(obstacle != GF_MSG_NONE)) {
         run_refuse(worker, run, obstacle);
         return;

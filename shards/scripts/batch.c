@@ -134,6 +134,14 @@ static enum gf_txn_verdict job_run(struct gf_batch *batch, struct gf_job *job)
     return GF_UNLIKELY(batch->coordinator != NULL) ? hooks->end(batch, verdict) : verdict;
 }
 
+uint64_t gf_batch_clock_ms(const struct gf_batch *batch)
+{
+    const struct gf_worker *worker = batch->hold.worker;
+
+    return batch->job && GF_USER_IS_SOURCE(batch->job->user) ? gf_source_clock_now_ms(worker)
+                                                             : gf_core_now_ms(worker->core);
+}
+
 /* Afterwards batch->job is the job that has to begin again; or NULL. */
 static void jobs_run(struct gf_batch *batch)
 {
@@ -153,7 +161,7 @@ static void jobs_run(struct gf_batch *batch)
 
         hold->may_restart = true;
         batch->now_us = worker->core->wall_us;
-        hold->slice.now_ms = gf_core_now_ms(worker->core);
+        hold->slice.now_ms = gf_batch_clock_ms(batch);
         if (verdict == GF_TXN_GO)
             verdict = job_run(batch, job);
         if (verdict == GF_TXN_RESTART)

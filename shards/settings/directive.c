@@ -8,6 +8,7 @@
 #include "core/text.h"
 #include "shards/settings/user_line.h"
 #include "shards/settings/foreign.h"
+#include "shards/settings/replicaof.h"
 #include "shards/settings/secret.h"
 #include "shards/settings/settings.h"
 #include "shards/settings/word_list.h"
@@ -103,6 +104,9 @@ static void set_option(struct gf_loader *loader, const struct gf_option *row, st
 
     if (gf_settings_set(loader->settings, row, value, why, sizeof(why)) != GF_OK)
         refuse_value(loader, row, value, why);
+    else if (row->offset == offsetof(struct gf_settings, replicaof) && value.size > 0 &&
+             !gf_source_address_parse(loader->settings->replicaof).host[0])
+        refuse_value(loader, row, value, "it takes a host and a port");
     else if (row->offset == offsetof(struct gf_settings, durability))
         loader->names_durability = true;
     else if (row->offset == offsetof(struct gf_settings, appendfsync))
@@ -156,8 +160,16 @@ static void add_items(struct gf_loader *loader, const struct gf_option *row, str
 bool gf_settings_takes_words(struct gf_bytes name)
 {
     static const char *const lists[] = {
-        "bind",           "client-output-buffer-limit", "oom-score-adj-values", "rdma-bind",
-        "rename-command", "shutdown-on-sigint",         "shutdown-on-sigterm",  "user",
+        "bind",
+        "client-output-buffer-limit",
+        "oom-score-adj-values",
+        "rdma-bind",
+        "rename-command",
+        "shutdown-on-sigint",
+        "shutdown-on-sigterm",
+        "user",
+        "replicaof",
+        "slaveof",
     };
     const struct gf_option *row = gf_settings_find(name);
 

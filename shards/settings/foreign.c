@@ -89,8 +89,10 @@ bool gf_foreign_take(struct gf_loader *loader, struct gf_bytes name, struct gf_b
                                option->only);
         return true;
     }
-    if (row->offset == offsetof(struct gf_settings, replicaof))
-        return gf_bytes_is(value, "no one");
+    if (row->offset == offsetof(struct gf_settings, replicaof) && gf_bytes_is(value, "no one")) {
+        loader->settings->replicaof[0] = '\0';
+        return true;
+    }
     if (row->offset == offsetof(struct gf_settings, latency_tracking_info_percentiles) &&
         !gf_bytes_match(GF_BYTES("*[^0-9. ]*"), value, false)) {
         if (!gf_bytes_is(value, row->initial.text))

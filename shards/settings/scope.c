@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "core/assert.h"
+#include "shards/settings/replicaof.h"
 #include "shards/settings/settings.h"
 
 static const size_t own_offsets[] = {
@@ -27,7 +28,8 @@ bool gf_settings_is_of_tls(const struct gf_option *row)
 bool gf_settings_is_shared(const struct gf_option *row)
 {
     if (!row || row->when != GF_OPTION_LIVE || gf_settings_is_of_tls(row))
-        return gf_settings_is_users(row); /* ACL changes it */
+        return gf_settings_is_users(row) ||
+               gf_settings_is_of_source(row); /* commands change them */
     for (size_t i = 0; i < GF_COUNT(own_offsets); i++) {
         if (row->offset == own_offsets[i])
             return false;

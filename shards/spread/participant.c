@@ -152,7 +152,7 @@ static bool lock_step(struct gf_node_participant *p)
         }
         gf_resp_put_header(&p->answer, ':', lock_take(p, &lock));
         if (is_first)
-            hold->slice.now_ms = gf_core_now_ms(hold->worker->core);
+            hold->slice.now_ms = gf_batch_clock_ms(p->batch);
     } else {
         gf_chain_append(&p->answer, GF_BYTES("@0\r\n"));
     }

@@ -213,6 +213,8 @@ void gf_round_init(struct gf_round_of_nodes *round, struct gf_batch *batch)
     *round = (struct gf_round_of_nodes){
         .hold = &batch->hold,
         .terms = {.client = request->client,
+                  .user =
+                      GF_USER_IS_SOURCE(batch->job->user) ? batch->job->user : GF_USER_UNCHECKED,
                   .db = request->db,
                   .flags = (request->resp == 3 ? GF_CIRCUIT_RESP3 : 0) |
                            (request->no_touch ? GF_CIRCUIT_NO_TOUCH : 0) |

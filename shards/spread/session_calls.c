@@ -256,6 +256,23 @@ static void need_all(struct span *span)
     gf_call_reply_with(span->call, span->own);
 }
 
+static void ask_leader(struct span *span)
+{
+    const struct gf_cluster_map *map = &span->batch->hold.worker->directory->map;
+    const struct gf_call *call = span->call;
+    struct gf_party *party =
+        gf_round_add(&span->round, gf_cluster_map_find_life(map, map->leader_life));
+    struct gf_bytes reply;
+
+    gf_resp_put_request(gf_party_request(party), call->words, call->words_count);
+    (void)gf_round_await(&span->round, 0);
+    reply = gf_party_reply(party);
+    if (reply.size > 0)
+        gf_call_reply_with(call, reply);
+    else
+        refuse(call, GF_MSG_CLUSTER_DOWN);
+}
+
 /* A node that the last change has not waited for has no lease until it has run that change. */
 static enum gf_message_id adoption_await(struct span *span)
 {
@@ -347,6 +364,8 @@ static const struct row {
     {.name = "ACL", .subcommand = "LOAD", .run = wish_users, .check = adoption_await},
     {.name = "CONFIG", .subcommand = "SET", .run = wish, .applies = sets_shared},
     {.name = "CLUSTER", .subcommand = "DRAIN", .run = wish},
+    {.name = "REPLICAOF", .run = ask_leader},
+    {.name = "SLAVEOF", .run = ask_leader},
     {.name = "SAVE", .run = need_all, .applies = has_logs, .is_per_port = true},
     {.name = "BGSAVE", .run = take_any, .applies = cancels_save, .is_per_port = true},
     {.name = "BGSAVE", .run = tell_all, .applies = has_logs, .is_per_port = true},
@@ -427,11 +446,13 @@ bool gf_session_call_on_conn(struct gf_batch *batch, const struct gf_call *call,
     struct span span = {.batch = batch, .call = call, .conn = conn};
     enum gf_message_id error;
 
-    if (!row)
+    if (!row || (row->run == ask_leader && batch->job->transaction))
         return false;
     gf_round_init(&span.round, batch);
     error = row->check ? row->check(&span) : GF_MSG_NONE;
-    if (error == GF_MSG_NONE)
+    if (row->run == ask_leader)
+        ask_leader(&span);
+    else if (error == GF_MSG_NONE)
         span_run(&span, row);
     else
         refuse(call, error);

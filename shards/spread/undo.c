@@ -6,6 +6,7 @@
 #include "shards/memory/background.h"
 #include "shards/nodes/move_notes.h"
 #include "shards/placement/wire_format.h"
+#include "shards/scripts/batch.h"
 #include "shards/server.h"
 #include "shards/spread/job.h"
 #include "shards/spread/where.h"
@@ -39,7 +40,7 @@ struct gf_parcel_place gf_undo_place_of(struct gf_hold *hold, uint32_t db, struc
         .keyspace = gf_partition_keyspace(hold->worker->partitions[place.partition], db),
         .db = db,
         .key = key,
-        .now_ms = gf_core_now_ms(hold->worker->core),
+        .now_ms = gf_batch_clock_ms(gf_container(hold, struct gf_batch, hold)),
     };
 }
 

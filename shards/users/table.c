@@ -45,7 +45,7 @@ struct gf_user *gf_users_entry_parse(struct gf_bytes entry)
     uint64_t id;
 
     if (gf_text_take(&entry, "@") && gf_bytes_parse_u64(gf_text_cut(&entry, ' '), &id) &&
-        id > GF_USER_DEFAULT)
+        id > GF_USER_DEFAULT && (user->id == GF_USER_DEFAULT || !GF_USER_IS_SOURCE(id)))
         *(user->id == GF_USER_DEFAULT ? &user->replaced_options : &user->id) = id;
     user_apply_or_reset(user, entry);
     return user;

@@ -9,6 +9,9 @@
 /* An id is the same on all nodes. A user that is deleted and made again has another one. */
 #define GF_USER_UNCHECKED 0u /* of the server's own requests, and on sentinel-port */
 #define GF_USER_DEFAULT 1u
+/* Unchecked too: who writes for the server that REPLICAOF follows. All named users have bit 1. */
+#define GF_USER_SOURCE(life) ((uint64_t)(life) << 3 | 4)
+#define GF_USER_IS_SOURCE(id) ((id) % 8 == 4)
 
 #define GF_USER_NAME_MAX 1024u /* bytes */
 #define GF_SELECTORS_MAX 256u

@@ -42,6 +42,9 @@ function(seeded_test name limit program cores streams seeds)
   if(name MATCHES "_copies")
     set(builds release)
   endif()
+  if(program STREQUAL "followed.py") # the source has chances of its own, so a seed does not repeat
+    set(builds full)
+  endif()
   if(program MATCHES "restart|wire")
     set(waits WAITS)
   endif()
@@ -92,6 +95,8 @@ seeded_test(differential_moving 180 differential.py 2 20 311 --first 0 --session
 seeded_test(differential_copies 180 differential.py 2 12 321 --first 0 --sessions --scripts
             --through spread)
 set_property(TEST differential_copies_2 APPEND PROPERTY ENVIRONMENT GF_COPIES=3)
+seeded_test(followed 240 followed.py 1 25 1)
+seeded_test(followed_valkey 240 followed.py 1 25 2 --reference valkey-server)
 seeded_test(restart_newer 240 restart.py 2 10 341 --newer)
 seeded_test(restart_copies 240 restart.py 2 10 331 --scripts --copies)
 seeded_test(together_follower 180 together.py 2 30 291 --first 0 --through follower)

@@ -112,7 +112,7 @@ class Files(FolderCase):
 
     def test_all_mistakes_are_reported_at_once(self):
         other = self.write("\nbogus 1\n", "other.conf")
-        path = self.write(f"tls-port 65536\ntimeout 1\nreplicaof 127.0.0.1 1\ninclude {other}\n"
+        path = self.write(f"tls-port 65536\ntimeout 1\nreplicaof 127.0.0.1 0\ninclude {other}\n"
                           "loadmodule json.so\nsave 60 1 # often\nbind 127.0.0.1 # only here\n"
                           "masterauth sesame # mine\nunixsocketperm 680\n")
         errors = self.mistakes("--config", path, "--timeout", "long")

@@ -336,7 +336,7 @@ class Starting(unittest.TestCase):
         for line, expected in (
                 ("loadmodule /usr/lib/redis/rejson.so", "load-module"),
                 ("server_cpulist 0-3", "taskset -c"),
-                ("replicaof 10.0.0.1 6379", "Replicas come from the option peers"),
+                ("replicaof 127.0.0.1", "a host and a port"),
                 ("timeout 5 # seconds", "followed by a comment"),
                 ('unixsocket "path', "quote")):
             with self.subTest(line=line), tempfile.NamedTemporaryFile("w") as config:

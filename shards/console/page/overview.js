@@ -19,12 +19,22 @@ const charts = {
 };
 let previous = {};
 
+function sourceNote(info) {
+  const progress = info.source_links > 0 && ({
+    receiving: `${size(info.source_snapshot_bytes)} so far`,
+    loading: `${count(info.source_loaded_keys)} of ${count(info.source_snapshot_keys)} keys`,
+  }[info.source_state] ?? `${size(info.source_lag_bytes)} behind`);
+  const words = [info.source_state, progress, info.source_error].filter(Boolean).join(', ');
+  return `Read-only replica of ${info.source_host}:${info.source_port}: ${words}.`;
+}
+
 function ownWarnings(info) {
   const used = info.maxmemory && info.used_memory / info.maxmemory;
   const left = info.tls_server_cert_expires_in_seconds;
   return [
     used > NEARLY_FULL && info.maxmemory_policy === 'noeviction'
       && `Memory is at ${percent(used)} of maxmemory. At the limit, writes fail.`,
+    info.source_state && sourceNote(info),
     info.connected_clients > NEARLY_FULL * info.maxclients && 'Connections are close to maxclients.',
     left > 0 && left < CERTIFICATE_WARNING_S && `The certificate expires in ${seconds(left)}.`,
   ].filter(Boolean);

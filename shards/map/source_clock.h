@@ -1,0 +1,25 @@
+/* The clock of writes while the data is that of a source, the server that REPLICAOF follows.
+ *
+ * The source may have extended a key's life in a command that has not come yet. So nothing may
+ * expire for its writes, and they run at a time far in the past. The log holds that time like any
+ * other, so the replay and the followers agree. Clients read by the true clock.
+ */
+#pragma once
+
+#include <stdint.h>
+
+struct gf_exec;
+struct gf_worker;
+
+/* 198 days. After just this time, the access times of LRU and LFU come round, so they stay true. */
+#define GF_SOURCE_CLOCK_LAG_MS (UINT64_C(1) << 34)
+
+struct gf_source_clock {
+    uint64_t lag_ms; /* 0: this server expires its keys itself */
+};
+
+/* gf_source_clock_now_ms - what has not expired by then must be kept. */
+uint64_t gf_source_clock_now_ms(const struct gf_worker *worker);
+
+/* gf_source_clock_set - gives a write its time, if the clock lags. */
+void gf_source_clock_set(const struct gf_worker *worker, struct gf_exec *x);

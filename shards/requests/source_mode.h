@@ -1,0 +1,10 @@
+/* Who may write while REPLICAOF is on: only the node that talks to the source, and only for it. */
+#pragma once
+
+#include "shards/requests/admission.h"
+
+/* gf_source_mode_user - the user that writes for the source now. In a spread cluster it changes
+ * with the map's leader, so that a former one cannot write on. */
+uint64_t gf_source_mode_user(const struct gf_worker *worker);
+
+enum gf_admission_verdict gf_source_mode_check(struct gf_admission *a);

@@ -1,0 +1,20 @@
+/* Runs what one link has spooled: the snapshot, and then the stream until the attempt ends. */
+#pragma once
+
+#include "shards/source/link.h"
+#include "shards/source/snapshot.h"
+
+struct gf_source_applier {
+    struct gf_source_link link;
+    struct gf_source_snapshot snapshot;
+    struct gf_routine routine;
+    bool is_one_of_several;
+    bool is_loaded;
+    uint64_t handled_offset; /* all whole commands and transactions before it have run */
+};
+
+/* gf_source_applier_check - the link's snapshot, on the caller's routine. false: the attempt has
+ * ended. */
+bool gf_source_applier_check(struct gf_source_applier *applier);
+
+void gf_source_applier_start(struct gf_source_applier *applier, bool is_one_of_several);

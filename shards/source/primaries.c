@@ -1,0 +1,115 @@
+/* See primaries.h. */
+#include "shards/source/primaries.h"
+
+#include "core/hash.h"
+#include "core/text.h"
+#include "shards/map/slot.h"
+#include "shards/relay/resp.h"
+#include "shards/source/dialog.h"
+
+#define PATIENCE_NS (10 * GF_SECOND_NS)
+
+static bool primary_add(struct gf_primaries *primaries, const struct gf_source_address *address)
+{
+    for (uint32_t i = 0; i < primaries->count; i++) {
+        if (gf_source_address_equal(&primaries->addresses[i], address))
+            return true;
+    }
+    if (!address->host[0] || primaries->count == GF_PRIMARIES_MAX)
+        return false;
+    primaries->addresses[primaries->count++] = *address;
+    return true;
+}
+
+bool gf_primaries_parse(struct gf_bytes reply, const struct gf_source_address *asked,
+                        struct gf_primaries *ret_primaries)
+{
+    struct gf_bytes ranges = gf_resp_body(reply);
+    struct gf_bytes range;
+    uint64_t slots = 0;
+
+    *ret_primaries = (struct gf_primaries){.is_cluster = true};
+    while ((range = gf_resp_next_text(&ranges)).size > 0) {
+        uint64_t first = (uint64_t)gf_resp_number(gf_resp_next(&range));
+        uint64_t last = (uint64_t)gf_resp_number(gf_resp_next(&range));
+        struct gf_bytes node = gf_resp_next_text(&range);
+        struct gf_bytes host = gf_resp_next_text(&node);
+        struct gf_source_address address = gf_source_address_of(
+            host.size > 0 ? host : gf_bytes_of(asked->host), gf_resp_number(gf_resp_next(&node)));
+        struct gf_bytes id = gf_resp_next_text(&node);
+
+        if (first > last || last >= GF_SLOTS || !primary_add(ret_primaries, &address))
+            return false;
+        slots += last - first + 1;
+        ret_primaries->digest += gf_hash64(id.data, id.size, first * GF_SLOTS + last);
+    }
+    return slots == GF_SLOTS;
+}
+
+/* The value of a field of INFO, whose name ends with the colon; or empty. */
+static struct gf_bytes field_of(struct gf_bytes text, const char *name)
+{
+    while (text.size > 0) {
+        struct gf_bytes line = gf_text_cut(&text, '\n');
+
+        if (gf_text_take(&line, name))
+            return gf_text_cut(&line, '\r');
+    }
+    return GF_BYTES("");
+}
+
+/* A go-fish may be this very one, which would flush the data that it is about to send. */
+static bool primaries_read(struct gf_dialog *dialog, const struct gf_source_address *asked,
+                           struct gf_primaries *ret_primaries)
+{
+    struct gf_bytes reply;
+    bool is_alone;
+
+    gf_dialog_send(dialog, "INFO");
+    reply = gf_dialog_reply(dialog);
+    if (field_of(reply, "gofish_version:").size > 0)
+        return gf_attempt_end(dialog->attempt, GF_ATTEMPT_STOP,
+                              "it is a go-fish; those replicate with the option peers");
+    is_alone = gf_bytes_is(field_of(reply, "cluster_enabled:"), "0");
+    if (!is_alone) {
+        bool is_cluster = field_of(reply, "cluster_enabled:").size > 0;
+
+        gf_dialog_send(dialog, "CLUSTER SLOTS");
+        reply = gf_dialog_reply(dialog);
+        if (gf_resp_is(reply, '*'))
+            return gf_primaries_parse(reply, asked, ret_primaries) ||
+                   gf_dialog_reject(dialog, "CLUSTER SLOTS",
+                                    GF_BYTES("unserved slots, or over 128 primaries"));
+        if (is_cluster || reply.size == 0)
+            return gf_dialog_reject(dialog, "CLUSTER SLOTS", reply);
+    }
+    *ret_primaries = (struct gf_primaries){.is_guess = !is_alone};
+    return primary_add(ret_primaries, asked);
+}
+
+bool gf_primaries_ask(struct gf_attempt *attempt, const struct gf_source_address *asked,
+                      struct gf_primaries *ret_primaries, char ret_why[GF_SOURCE_WHY_MAX])
+{
+    struct gf_dialog dialog;
+    bool is_known = gf_dialog_open(&dialog, attempt, asked, PATIENCE_NS) &&
+                    primaries_read(&dialog, asked, ret_primaries);
+
+    gf_dialog_close(&dialog);
+    memcpy(ret_why, dialog.why, sizeof(dialog.why));
+    return is_known;
+}
+
+enum gf_offset_answer gf_primaries_ask_offset(struct gf_attempt *attempt,
+                                              const struct gf_source_address *asked,
+                                              uint64_t *ret_offset)
+{
+    enum gf_offset_answer answer = GF_OFFSET_TOLD;
+    struct gf_dialog dialog;
+
+    if (gf_dialog_open(&dialog, attempt, asked, PATIENCE_NS))
+        gf_dialog_send(&dialog, "INFO replication");
+    if (!gf_bytes_parse_u64(field_of(gf_dialog_reply(&dialog), "master_repl_offset:"), ret_offset))
+        answer = dialog.outbound.was_open ? GF_OFFSET_WITHHELD : GF_OFFSET_GONE;
+    gf_dialog_close(&dialog);
+    return answer;
+}

@@ -1,0 +1,34 @@
+/* Questions to the source, each on a connection of its own: who has its data, and how much. */
+#pragma once
+
+#include "shards/source/attempt.h"
+
+#define GF_PRIMARIES_MAX 128u
+
+struct gf_primaries {
+    uint32_t count;
+    bool is_cluster;
+    bool is_guess;   /* the source does not tell whether it is a cluster */
+    uint64_t digest; /* of who has which slots */
+    struct gf_source_address addresses[GF_PRIMARIES_MAX];
+};
+
+/* gf_primaries_parse - the reply of `asked` to CLUSTER SLOTS. false: it is malformed, leaves out
+ * slots, or names too many. */
+bool gf_primaries_parse(struct gf_bytes reply, const struct gf_source_address *asked,
+                        struct gf_primaries *ret_primaries);
+
+/* gf_primaries_ask - a server outside of a cluster is its only primary. */
+bool gf_primaries_ask(struct gf_attempt *attempt, const struct gf_source_address *asked,
+                      struct gf_primaries *ret_primaries, char ret_why[GF_SOURCE_WHY_MAX]);
+
+enum gf_offset_answer {
+    GF_OFFSET_TOLD,
+    GF_OFFSET_WITHHELD, /* it takes a connection, but refuses INFO or is silent */
+    GF_OFFSET_GONE,
+};
+
+/* gf_primaries_ask_offset - the end of a server's stream. */
+enum gf_offset_answer gf_primaries_ask_offset(struct gf_attempt *attempt,
+                                              const struct gf_source_address *asked,
+                                              uint64_t *ret_offset);

@@ -1,0 +1,28 @@
+/* What becomes of each command in a source's stream.
+ *
+ * Only writes, messages and transactions pass, so a source cannot run the commands of an operator.
+ * Relative times become absolute, because the clock of writes lags (map/source_clock.h).
+ */
+#pragma once
+
+#include "shards/source/sink.h"
+
+struct gf_registry;
+
+struct gf_translator {
+    const struct gf_registry *registry;
+    struct gf_sink *sink;
+    uint64_t now_ms;
+    bool is_one_of_several; /* primaries */
+
+    /* Results. */
+    bool is_in_transaction;
+    bool wants_ack;
+    bool wants_new_copy; /* instead of the command that was refused */
+};
+
+/* gf_translate - one command. It may change `words`.
+ *
+ * Returns    NULL, or why the command cannot be taken
+ */
+const char *gf_translate(struct gf_translator *translator, struct gf_bytes *words, uint32_t count);

@@ -1,0 +1,442 @@
+#!/usr/bin/python3
+"""REPLICAOF: go-fish follows real servers, and a mock that sends what those never would.
+
+GF_SOURCE names the program to follow, GF_KEYS how many keys it has, GF_LOAD how many requests
+redis-benchmark sends meanwhile, and GF_VALUE_MB the size of the large string.
+"""
+
+import contextlib
+import itertools
+import os
+import socket
+import subprocess
+import sys
+import threading
+import time
+import unittest
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+sys.path.insert(0, os.path.join(sys.path[0], "differential"))
+
+from cluster_nodes import Cluster                                            # noqa: E402
+from spread_nodes import Spread                                              # noqa: E402
+from support import certificates, rdb_keys, resp                             # noqa: E402
+from support.fixture import eventually, run, shell, start_server             # noqa: E402
+from support.following import (WAIT_S, call, catch_up, differences, follow, info, order,   # noqa: E402
+                               start_source, wait_for)
+from support.server import PATIENCE, free_port                               # noqa: E402
+
+SOURCE = os.environ.get("GF_SOURCE", "redis-server")
+KEYS = int(os.environ.get("GF_KEYS", "3000"))
+LOAD = int(os.environ.get("GF_LOAD", "20000"))
+VALUE_MB = int(os.environ.get("GF_VALUE_MB", "6"))
+LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)"
+PATIENT = ("--repl-timeout", 100000)   # the mock sends no PING
+READONLY = b"READONLY You can't write against a read only replica."
+
+# Keys of all types. A tenth of them lives for a moment, and half of those are then kept.
+WRITES = """
+for i = ARGV[1], ARGV[2] do
+  local key = KEYS[1] .. i
+  redis.call(unpack(({{'INCR', key}, {'RPUSH', key, i}, {'SADD', key, i, 'x'}, {'ZINCRBY', key, i, 'm'},
+                      {'HINCRBY', key, 'f', i}, {'XADD', key, '*', 'f', i}})[i % 6 + 1]))
+  if i % 11 == 0 then redis.call('PEXPIRE', key, 20) end
+  if i % 22 == 0 then redis.call('PEXPIREAT', key, 4000000000000) end
+end"""
+
+
+def populate(source, prefix="key:", count=KEYS):
+    with source.client() as client:
+        for first in range(0, count, 1000):
+            reply = client.call("EVAL", WRITES, 1, prefix, first, first + 999)
+            assert not reply.is_error(), reply
+
+
+@contextlib.contextmanager
+def load(source, prefix="key:"):
+    ends = threading.Event()
+
+    def write():
+        with source.client(WAIT_S) as client:
+            for first in itertools.cycle(range(0, KEYS, 20)):
+                client.call("EVAL", WRITES, 1, prefix, first, first + 19)
+                if ends.wait(0.02 * PATIENCE):
+                    return
+
+    thread = threading.Thread(target=write)
+    thread.start()
+    try:
+        yield
+    finally:
+        ends.set()
+        thread.join()
+
+
+def snapshot(records=b""):
+    return b"REDIS0009" + records + b"\xff" + bytes(8)
+
+
+class Mock:
+    """A source that sends what the test says."""
+
+    def __init__(self):
+        self.port = free_port()
+        self.listener = socket.create_server(("127.0.0.1", self.port))
+        self.listener.settimeout(WAIT_S * PATIENCE)
+        self.link = None
+        self.offset = 1
+
+    def close(self):
+        self.listener.close()
+        if self.link:
+            self.link.close()
+
+    def accept(self):
+        """Answers all up to a PSYNC, and gives that."""
+        while True:
+            if self.link:
+                self.link.close()
+            self.link = resp.Client.__new__(resp.Client)
+            self.link.sock, self.link.buffer, self.link.offset = self.listener.accept()[0], bytearray(), 0
+            self.link.sock.settimeout(WAIT_S * PATIENCE)
+            with contextlib.suppress(resp.Closed):
+                while (words := resp.plain(self.link.read()))[0] != b"PSYNC":
+                    self.link.send_raw(b"$17\r\ncluster_enabled:0\r\n" if words[0] == b"INFO" else b"+OK\r\n")
+                return words
+
+    def begin(self, server, file=snapshot(), header=None):
+        order(server, "127.0.0.1", self.port)
+        self.accept()
+        self.link.send_raw(b"\n+FULLRESYNC %s 1\r\n\n%s\r\n%s" % (b"a" * 40, header or b"$%d" % len(file), file))
+
+    def send(self, data):
+        self.link.send_raw(data)
+        self.offset += len(data)
+
+    def apply(self, *lines):
+        self.send(b"".join(resp.encode(line.split()) for line in (*lines, "REPLCONF GETACK *")))
+        while int(resp.plain(self.link.read())[2]) < self.offset:
+            pass
+
+
+class Case(unittest.TestCase):
+    def mock(self):
+        return self.enterContext(contextlib.closing(Mock()))
+
+    def cut_over(self, server, source):
+        order(server, "NO", "ONE")
+        self.assertEqual(differences(server, source), "")
+        self.assertEqual(call(server, "SET", "mine", 1, "EX", 10000), resp.OK)
+        self.assertGreater(call(server, "TTL", "mine").value, 0)
+
+    def revive_expired_keys(self, server, meanwhile=lambda: None):
+        """The source changes keys, and extends their lives, long after their times here."""
+        past = int(time.time() * 1000) - 60000
+        mock = self.mock()
+        mock.begin(server, snapshot(b"\xfc" + past.to_bytes(8, "little") + b"\0\3old\1a"))
+        mock.apply("HSET h f 1", f"HPEXPIREAT h {past} FIELDS 1 f", "XADD x 1-1 f v", f"PEXPIREAT x {past}",
+                   f"SET gone 1 PXAT {past}", *(f"RPUSH l{i} a b" for i in range(8)),
+                   *(f"PEXPIREAT l{i} {past}" for i in range(8)))
+        self.assertEqual(call(server, "EXISTS", "old", "h", "x", "l0").value, 0)
+        call(server, "EVAL", "for i = 1, 300000 do end return redis.call('GET', 'old')", 0)
+        meanwhile()
+        time.sleep(0.3)   # the search for expired keys has its turn
+        mock.apply("APPEND old b", "PERSIST old", "HINCRBY h f 1", "HPERSIST h FIELDS 1 f", "XADD x 2-1 f v",
+                   "PERSIST x", *(f"RPOPLPUSH l{i} all" for i in range(8)),
+                   *(f"RENAME l{i} m{i}" for i in range(8)), "MULTI", *(f"PERSIST m{i}" for i in range(8)), "EXEC")
+        mock.close()
+        order(server, "NO", "ONE")
+        self.check_revived(server)
+
+    def check_revived(self, server):
+        lines = "GET old", "HGET h f", "XLEN x", "LLEN all", "EXISTS m0 m1 m2 m3 m4 m5 m6 m7"
+        self.assertEqual([call(server, *line.split()).value for line in lines], [b"ab", b"2", 2, 8, 8])
+        self.assertTrue(eventually(lambda: call(server, "DBSIZE").value == 12, WAIT_S))
+
+
+class OneNode(Case):
+    def setUp(self):
+        self.server = self.enterContext(start_server())
+
+    def test_all_types_through_a_broken_link_and_a_restart(self):
+        for program, diskless in (SOURCE, "no"), ("valkey-server", "yes"):
+            with start_source(program, "--repl-diskless-sync", diskless) as source, source.client() as client:
+                rdb_keys.fill(client, rdb_keys.knows(client, "HPEXPIREAT"))
+                client.call("FUNCTION", "LOAD", LIBRARY)
+                populate(source)
+                with load(source):
+                    follow(self.server, source)
+                    self.server.kill()
+                    self.server.restart()
+                    wait_for(self.server, state="following")
+                    client.call("CLIENT", "KILL", "TYPE", "replica")
+                    wait_for(self.server, state="following", partial_syncs=1, full_syncs=1)
+                self.cut_over(self.server, source)
+
+    def test_large_values(self):
+        with start_source(SOURCE, "--client-output-buffer-limit", "replica", 0, 0, 0) as source:
+            call(source, "SET", "text", os.urandom(VALUE_MB << 20))
+            call(source, "RPUSH", "list", *(os.urandom(1000) for _ in range(1500)))
+            call(source, "PEXPIREAT", "list", 4000000000000)
+            follow(self.server, source)
+            call(self.server, "CLIENT", "PAUSE", 1000000, "WRITE")
+            call(source, "SET", "first", 1)
+            call(source, "SET", "later", os.urandom(VALUE_MB << 20))
+            call(source, "SET", "last", os.urandom(5 << 20))
+            self.assertTrue(eventually(lambda: int(info(self.server)["source_lag_bytes"]) > VALUE_MB + 5 << 20,
+                                       WAIT_S))
+            call(self.server, "CLIENT", "UNPAUSE")
+            self.cut_over(self.server, source)
+
+    def test_a_source_at_full_speed(self):
+        with start_source(SOURCE) as source:
+            follow(self.server, source)
+            lags = [0]
+            with subprocess.Popen(f"redis-benchmark -p {source.port} -n {LOAD} -r {KEYS} -P 32 -t set,hset".split(),
+                                  stdout=subprocess.DEVNULL) as benchmark:
+                while benchmark.poll() is None:
+                    lags.append(int(info(source)["master_repl_offset"]) - int(info(self.server)["slave_repl_offset"]))
+                    time.sleep(0.1)
+            catch_up(self.server, source)
+            print(f"largest lag: {max(lags)} bytes; CPU: {source.cpu_seconds()} s there,",
+                  f"{self.server.cpu_seconds()} s here", file=sys.stderr)
+            wait_for(self.server, full_syncs=1, partial_syncs=0)
+            self.cut_over(self.server, source)
+
+    def test_clients_only_read(self):
+        with start_source(SOURCE) as source, self.server.client() as blocked, self.server.client() as queued:
+            queued.pipeline([["MULTI"], ["DEL", "list"]])
+            blocked.send("BLPOP", "list", 0)
+            self.assertTrue(eventually(lambda: info(self.server, "clients")["blocked_clients"] == "1", WAIT_S))
+            call(source, "RPUSH", "list", "a")
+            follow(self.server, source)
+            self.assertIn(b"UNBLOCKED", blocked.read().value)
+            self.assertIn(READONLY, queued.call("EXEC").value)
+            for words in (["SET", "a", 1], ["FLUSHALL"], ["FUNCTION", "LOAD", LIBRARY],
+                          ["EVAL", "return redis.call('DEL', 'list')", 0]):
+                self.assertIn(READONLY, call(self.server, *words).value)
+            self.assertIn(b"immutable", call(self.server, "CONFIG", "SET", "replicaof-status", "ending").value)
+            self.assertEqual(call(self.server, "EVAL", "return redis.call('LLEN', 'list')", 0).value, 1)
+            self.assertEqual(resp.plain(call(self.server, "ROLE"))[:4],
+                             [b"slave", b"127.0.0.1", source.port, b"connected"])
+            self.assertLessEqual({"role": "slave", "master_link_status": "up", "source_loaded_keys": "1"}.items(),
+                                 info(self.server).items())
+
+    def test_the_option_with_tls_and_a_user_counts_until_the_cut_over(self):
+        tls, port, http = certificates.Setup(), free_port(), free_port()
+        with start_source("redis-server", "--tls-port", port, *tls.options, password="other") as source:
+            call(source, *"ACL SETUSER copy on >sesame +psync +replconf +info".split())
+            call(source, "SET", "key", "theirs")
+            options = ("--replicaof", "127.0.0.1", port, "--masteruser", "copy", "--masterauth", "wrong",
+                       "--tls-replication", "yes", *tls.options, "--disabled-commands", "FLUSHALL")
+            self.server.end()
+            self.server.restart(*options, "--http-port", http)
+            wait_for(self.server, error="WRONGPASS")
+            call(self.server, "CONFIG", "SET", "masterauth", "sesame")
+            wait_for(self.server, state="following")
+            with resp.Client(http, timeout=WAIT_S) as client:
+                client.send_raw(b"GET /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
+                self.assertIn(b"\ngofish_source_following 1\n", client.read_until_closed())
+            order(self.server, "NO", "ONE")
+            self.server.end()
+            self.server.restart(*options)
+            self.assertEqual(call(self.server, "GETDEL", "key").value, b"theirs")
+            self.assertNotIn("sesame", self.server.stderr())
+
+    def test_a_source_that_restarts_is_copied_again(self):
+        with start_source(SOURCE) as source:
+            call(source, "SET", "before", 1)
+            follow(self.server, source)
+            source.kill()
+            wait_for(self.server, state="reconnecting")
+            source.restart("--repl-diskless-sync-delay", 0, "--dbfilename", "other.rdb")
+            call(source, "SET", "after", 1)
+            wait_for(self.server, state="following", full_syncs=2)
+            self.cut_over(self.server, source)
+
+    def test_a_source_that_hides_its_last_writes_is_not_cut_over(self):
+        with start_source(SOURCE) as source, source.client() as client:
+            follow(self.server, source)
+            client.pipeline([line.split() for line in
+                             ("CONFIG SET requirepass new", "AUTH new", "CLIENT KILL TYPE replica", "SET last 1")])
+            self.assertIn(b"does not answer INFO", call(self.server, "REPLICAOF", "NO", "ONE").value)
+            call(self.server, "CONFIG", "SET", "masterauth", "new")
+            order(self.server, "NO", "ONE")
+            self.assertEqual(call(self.server, "GET", "last").value, b"1")
+
+    def test_a_waiting_cut_over_loses_its_client_and_is_forced(self):
+        with start_source(SOURCE) as source, self.server.client() as client:
+            follow(self.server, source)
+            call(self.server, "CLIENT", "PAUSE", 1000000, "WRITE")
+            call(source, "SET", "last", 1)
+            number = client.call("CLIENT", "ID").value
+            client.send("REPLICAOF", "NO", "ONE")
+            self.assertTrue(eventually(lambda: b"cmd=replicaof" in call(self.server, "CLIENT", "LIST", "ID",
+                                                                        number).value, WAIT_S))
+            self.assertEqual(call(self.server, "CLIENT", "KILL", "ID", number).value, 1)
+            self.assertEqual(call(self.server, "REPLICAOF", "NO", "WAIT"), resp.OK)
+            self.assertEqual(info(self.server)["role"], "master")
+
+    def test_it_stops_rather_than_evict(self):
+        with start_source(SOURCE) as source:
+            call(self.server, *"CONFIG SET maxmemory 20mb maxmemory-policy allkeys-lru".split())
+            follow(self.server, source)
+            for number in range(100):
+                call(source, "SETRANGE", number, 500000, "x")
+            wait_for(self.server, state="stopped", error="OOM")
+            self.assertEqual(info(self.server, "stats")["evicted_keys"], "0")
+
+    def test_a_redis_cluster(self):
+        sources = [self.enterContext(start_source(SOURCE, "--cluster-enabled", "yes",
+                                                  "--cluster-node-timeout", 600000)) for _ in range(3)]
+        self.assertEqual(shell(["redis-cli", "--cluster", "create", *(f"127.0.0.1:{it.port}" for it in sources),
+                                "--cluster-yes"], WAIT_S)[0], 0)
+        for source, tag in zip(sources, "bca"):
+            self.assertTrue(eventually(lambda: b"state:ok" in call(source, "CLUSTER", "INFO").value, WAIT_S))
+            populate(source, f"{{{tag}}}", KEYS // 3)
+        with load(sources[0], "{b}"), load(sources[2], "{a}"):
+            follow(self.server, sources[1])
+            call(sources[1], "FLUSHALL")
+            wait_for(self.server, state="following", full_syncs=2, links_up=3)
+            populate(sources[1], "{c}", KEYS // 6)
+            call(sources[2], "CLIENT", "KILL", "TYPE", "replica")
+            for words in ("LOAD", LIBRARY), ("DELETE", "lib"), ("LOAD", LIBRARY):
+                for source in sources:
+                    call(source, "FUNCTION", *words)
+            wait_for(self.server, state="following", partial_syncs=1)
+        self.cut_over(self.server, sources[0])
+
+
+class Mocked(Case):
+    def setUp(self):
+        self.server = self.enterContext(start_server("--replicaof-spool-size", "6mb", *PATIENT,
+                                                     "--durability-segment-size", "64kb"))
+        call(self.server, "SET", "mine", 1)
+
+    def rewrite_log(self):
+        call(self.server, "BGREWRITEAOF")
+        self.assertTrue(eventually(lambda: info(self.server, "persistence")["aof_rewrite_in_progress"] == "0", WAIT_S))
+
+    def test_only_the_source_expires_keys_also_in_the_log(self):
+        self.revive_expired_keys(self.server, self.rewrite_log)
+        self.server.kill()
+        self.server.restart()
+        self.check_revived(self.server)
+
+    def test_relative_times_and_a_link_that_breaks_inside_a_command(self):
+        mock = self.mock()
+        mock.begin(self.server, snapshot(b"\xfa\x0erepl-stream-db\xc0\3") + b"m" * 40, b"$EOF:" + b"m" * 40)
+        mock.apply("SET third 1", "SELECT 0", "set a 1 ex 9000", "SETEX b 9000 1", "PSETEX c 9000000 1",
+                   "MSET d 1 e 1", "EXPIRE d 9000", "PEXPIRE e 9000000", "MSETEX 1 ex 1 EX 9000",
+                   "PFCOUNT none", "XADD x MAXLEN = 5 LIMIT 3 1-1 LIMIT v",
+                   "XADD x IDMP p i 4000000000000-1 f v", "XADD x IDMP p duplicate * f v")
+        request = resp.encode(["RESTORE", "f", 9000000, call(self.server, "DUMP", "a").value])
+        mock.send(request[:20])
+        wait_for(self.server, lag_bytes=20)
+        self.assertEqual(mock.accept(), [b"PSYNC", b"a" * 40, b"%d" % (mock.offset + 1)])
+        mock.link.send_raw(b"+CONTINUE\r\n")
+        mock.send(request[20:])
+        mock.apply()
+        for key in *"abcdef", "ex":
+            self.assertIn(call(self.server, "TTL", key).value, range(5000, 9002), key)
+        self.assertLess(call(self.server, "OBJECT", "IDLETIME", "b").value, 4000)
+        self.assertIn("db3", info(self.server, "keyspace"))
+        self.assertEqual(call(self.server, "XLEN", "x").value, 2)
+        order(self.server, "NO", "WAIT")
+        self.assertEqual(call(self.server, *"XADD x IDMP p i * f v".split()).value, b"4000000000000-1")
+
+    def test_bad_snapshots_harm_nothing(self):
+        for file, why in ((b"no snapshot at all", "does not begin"), (snapshot(b"\0\1k\1v")[:-10], "too early"),
+                          (snapshot()[:-1] + b"\1", "checksum"), (snapshot(b"\x63\1k"), "not known"),
+                          (snapshot(b"\7\3doc\1\0"), "module"), (snapshot(b"\xfe\x20\0\1k\1v"), "databases")):
+            self.mock().begin(self.server, file)
+            wait_for(self.server, state="stopped", error=why)
+        with contextlib.suppress(resp.Closed):
+            self.mock().begin(self.server, bytes(16 << 20), b"$EOF:" + b"m" * 40)
+        wait_for(self.server, state="stopped", error="replicaof-spool-size")
+        order(self.server, "127.0.0.1", self.server.port)
+        wait_for(self.server, state="stopped", error="it is a go-fish")
+        order(self.server, "127.0.0.1", free_port())
+        self.assertEqual(call(self.server, "SLAVEOF", "NO", "ONE"), resp.OK)
+        self.assertEqual(call(self.server, "INCR", "mine").value, 2)
+
+    def test_an_unfinished_copy_is_not_cut_over(self):
+        self.mock().begin(self.server, b"REDIS", b"$100")
+        wait_for(self.server, state="receiving", snapshot_bytes=5)
+        self.assertIn(b"not complete", call(self.server, "REPLICAOF", "NO", "ONE").value)
+        self.assertEqual(call(self.server, "REPLICAOF", "NO", "WAIT"), resp.OK)
+        self.assertEqual(call(self.server, "INCR", "mine").value, 2)
+
+    def test_bad_commands_stop_it_for_good(self):
+        for lines, why in ((["NOSUCH k"], "'NOSUCH'"), (["SHUTDOWN"], "no place"), (["BLPOP l 0"], "no place"),
+                           (["EVAL return 0"], "script"), (["LPUSH k a"], "'LPUSH k' has failed here: WRONGTYPE"),
+                           (["MULTI", "INCR k", "EXEC"], "'INCR k'"), ([], "no command")):
+            mock = self.mock()
+            mock.begin(self.server, snapshot(b"\0\1k\1v"))
+            mock.send(b"".join(resp.encode(line.split()) for line in lines) or b"FLUSHALL\r\n")
+            wait_for(self.server, state="stopped", error=why)
+            self.assertTrue(eventually(lambda: why in self.server.stderr(), WAIT_S))
+        self.assertIn(b"has stopped", call(self.server, "REPLICAOF", "NO", "ONE").value)
+        self.server.end()
+        self.server.restart()
+        self.assertIn(b"has stopped", call(self.server, "REPLICAOF", "NO", "ONE").value)
+        self.assertEqual(call(self.server, "GET", "k").value, b"v")
+
+
+class Clusters(Case):
+    def through_a_failure(self, cluster, kills_talker):
+        def talker():
+            found = []
+            self.assertTrue(eventually(lambda: found.extend(
+                node for node in cluster if node.runs() and "source_links" in info(node)) or found, WAIT_S))
+            return found[0]
+
+        with start_source(SOURCE) as source:
+            call(source, "FUNCTION", "LOAD", LIBRARY)
+            call(source, *"ACL SETUSER copy on >sesame +psync +replconf +info".split())
+            populate(source)
+            with load(source):
+                self.assertEqual(call(cluster[2], *"CONFIG SET masteruser copy masterauth sesame".split()), resp.OK)
+                follow(cluster[1], source)
+                for node in cluster:
+                    self.assertEqual(call(node, "SET", "a", 1).value, READONLY)
+                call(source, "CLIENT", "KILL", "TYPE", "replica")
+                wait_for(talker(), state="following", partial_syncs=1)
+                victim = talker() if kills_talker else cluster.others(talker())[0]
+                victim.kill()
+                self.assertTrue(eventually(lambda: int(info(source, "stats")["sync_full"]) > 1, WAIT_S))
+                wait_for(talker(), state="following")
+            self.cut_over(cluster.others(victim, talker())[0], source)
+
+    def test_a_member_refuses_the_option(self):
+        with Cluster(start=False) as cluster:
+            cluster[0].start("--replicaof", "127.0.0.1", free_port())
+            self.assertEqual(cluster[0].wait_exit(), 1)
+            self.assertIn("send REPLICAOF", cluster[0].stderr())
+
+    def test_one_leader(self):
+        with Cluster(*PATIENT, cores=(2, 1, 2)) as cluster:
+            cluster.wait_ready()
+            leader = cluster.wait_leader()
+            self.revive_expired_keys(leader)
+            leader.end()
+            self.check_revived(cluster.wait_leader(other_than=leader))
+            leader.start()
+            cluster.wait_ready()
+            self.through_a_failure(cluster, kills_talker=True)
+
+    def test_spread_with_copies(self):
+        with Spread(*PATIENT, cores=(2, 1, 1), partitions=16, copies_count=3) as cluster:
+            cluster.wait_settled()
+            self.revive_expired_keys(cluster[1])
+            self.through_a_failure(cluster, kills_talker=True)
+
+    def test_spread_cache(self):
+        with Spread(*PATIENT, partitions=16) as cluster:
+            cluster.wait_settled()
+            self.revive_expired_keys(cluster[1], lambda: (cluster.add(), cluster.wait_settled()))
+            self.through_a_failure(cluster, kills_talker=False)
+
+
+if __name__ == "__main__":
+    run()
