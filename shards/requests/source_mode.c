@@ -40,6 +40,12 @@ enum gf_admission_verdict gf_source_mode_check(struct gf_admission *a)
 {
     enum gf_message_id why = why_refused(a);
 
+    /* Two servers that follow each other would both end up empty. After any other error than
+     * LOADING, Redis would try SYNC. */
+    if (gf_bytes_is(a->words[0], "PSYNC")) {
+        gf_reply_error(a->reply, GF_MSG_LOADING);
+        return GF_ADMIT_REFUSE;
+    }
     if (why == GF_MSG_NONE)
         return GF_ADMIT_GO;
     gf_reply_error(a->reply, why);

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "shards/clients/conn_log.h"
 #include "shards/placement/directory.h"
 #include "shards/requests/waiter.h"
 #include "shards/server.h"
@@ -389,14 +390,16 @@ struct gf_source_progress gf_source_progress(const struct gf_worker *worker)
     return progress;
 }
 
-/* A blocked client would pop what the source pushes. */
-static void waits_end(struct gf_worker *worker)
+/* A blocked client would pop what the source pushes, and a replica may be the source. */
+static void clients_interrupt(struct gf_worker *worker)
 {
     for (struct gf_link *link = gf_list_peek_front(&worker->conns); link;
          link = gf_list_next(&worker->conns, link)) {
         struct gf_conn *conn = gf_container(link, struct gf_conn, link);
 
-        if (conn->waiter && !conn->waiter->is_scout)
+        if (conn->session.is_replica && gf_conn_is_open(conn))
+            gf_conn_cut_off(conn, GF_INCIDENT_REPLICA_LOST, "this server now follows another");
+        else if (conn->waiter && !conn->waiter->is_scout)
             (void)gf_waiters_unblock(conn, GF_WAIT_UNBLOCKED);
         else
             (void)gf_blocked_end(conn, GF_WAIT_UNBLOCKED);
@@ -411,7 +414,7 @@ void gf_source_apply_settings(struct gf_worker *worker)
 
     if ((follows && !(worker->attention & GF_ATTENTION_SOURCE)) ||
         (lags && worker->source_clock.lag_ms == 0))
-        waits_end(worker);
+        clients_interrupt(worker);
     worker->attention &= ~(uint32_t)GF_ATTENTION_SOURCE;
     worker->attention |= follows ? GF_ATTENTION_SOURCE : 0;
     worker->source_clock.lag_ms = lags ? GF_SOURCE_CLOCK_LAG_MS : 0;

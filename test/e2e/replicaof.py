@@ -277,6 +277,16 @@ class OneNode(Case):
             self.assertEqual(call(self.server, "REPLICAOF", "NO", "WAIT"), resp.OK)
             self.assertEqual(info(self.server)["role"], "master")
 
+    def test_two_servers_that_follow_each_other_keep_their_data(self):
+        with start_source(SOURCE) as source:
+            call(self.server, "SET", "key", 1)
+            call(source, "REPLICAOF", "127.0.0.1", self.server.port)
+            self.assertTrue(eventually(lambda: call(source, "GET", "key").value == b"1", WAIT_S))
+            order(self.server, "127.0.0.1", source.port)
+            self.assertTrue(eventually(lambda: "errorstat_LOADING" in info(self.server, "errorstats"), WAIT_S))
+            self.assertEqual(call(source, "GET", "key").value, b"1")
+            self.assertTrue(eventually(lambda: call(self.server, "GET", "key").value == b"1", WAIT_S))
+
     def test_it_stops_rather_than_evict(self):
         with start_source(SOURCE) as source:
             call(self.server, *"CONFIG SET maxmemory 20mb maxmemory-policy allkeys-lru".split())
