@@ -1,7 +1,7 @@
 gf_library(raft
   batch.c copy.c draft.c group.c journal.c journal_end.c large.c members.c mend.c reader.c recover.c segment.c
   segments.c step.c
-  scan.c survey.c wal.c
+  scan.c survey.c tail.c wal.c
 
   consensus.c election.c entry_memory.c feed.c flow.c history.c history_restore.c lane.c membership.c play.c replica.c
   replicas.c serve.c standing.c rpc.c

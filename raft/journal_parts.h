@@ -1,4 +1,4 @@
-/* What journal.c and journal_end.c share. Private to them. */
+/* What journal.c, journal_end.c and tail.c share. Private to them. */
 #pragma once
 
 #include "core/core.h"

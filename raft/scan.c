@@ -56,6 +56,7 @@ struct gf_scan {
     struct gf_frame frame;
     struct gf_bytes records; /* the rest of that frame */
     struct gf_large large;
+    uint64_t record_position; /* of the frame in which the record begins */
 };
 
 static struct gf_driver *driver_of(const struct gf_scan *scan)
@@ -205,6 +206,8 @@ static void frame_take(struct gf_scan *scan, struct piece *piece)
     /* The scan may begin inside a large record, which lies before its position then. */
     if (scan->frame.position < scan->position || (scan->frame.is_rest && scan->large.left == 0))
         return;
+    if (!scan->frame.is_rest)
+        scan->record_position = scan->frame.position;
     scan->records.data = blocks.data + GF_FRAME_HEADER_SIZE;
     scan->records.size = scan->frame.size - GF_FRAME_HEADER_SIZE;
 }
@@ -245,6 +248,11 @@ enum gf_scan_result gf_scan_next(struct gf_scan *scan, struct gf_record *ret_rec
     return GF_SCAN_FAILED;
 }
 
+uint64_t gf_scan_position(const struct gf_scan *scan)
+{
+    return scan->record_position;
+}
+
 char *gf_scan_take(struct gf_scan *scan)
 {
     char *payload = scan->large.data;
@@ -261,16 +269,11 @@ int gf_scan_error(const struct gf_scan *scan)
 /* ---- Opening and closing ---- */
 
 /* Finds the stretch that holds the scan's position. */
-static void scan_seek(struct gf_scan *scan)
+static void scan_seek(struct gf_scan *scan, uint64_t oldest)
 {
-    const struct gf_segments *segments = scan->segments;
-    uint32_t index = segments->count - 1;
-    const struct gf_segments_item *item;
+    const struct gf_segments_item *item =
+        gf_segments_holding(scan->segments, scan->position, oldest);
 
-    while (index > segments->old_count && (segments->items[index].stretches_count == 0 ||
-                                           segments->items[index].position > scan->position))
-        index--;
-    item = &segments->items[index];
     scan->number = item->number;
     while (scan->stretch + 1 < item->stretches_count &&
            item->stretches[scan->stretch + 1].position <= scan->position)
@@ -278,6 +281,12 @@ static void scan_seek(struct gf_scan *scan)
 }
 
 struct gf_scan *gf_scan_open(struct gf_wal *wal, uint64_t position, struct gf_op *ready)
+{
+    return gf_scan_open_pinned(wal, &(struct gf_segments_pin){0}, position, ready);
+}
+
+struct gf_scan *gf_scan_open_pinned(struct gf_wal *wal, const struct gf_segments_pin *pin,
+                                    uint64_t position, struct gf_op *ready)
 {
     struct gf_scan *scan = gf_alloc_zero(GF_MEMORY_LOG, sizeof(*scan));
 
@@ -290,7 +299,7 @@ struct gf_scan *gf_scan_open(struct gf_wal *wal, uint64_t position, struct gf_op
     for (int i = 0; i < GF_READER_PIECES; i++)
         scan->pieces[i] = (struct piece){.scan = scan, .handle = -1};
     if (position < scan->end.position) {
-        scan_seek(scan);
+        scan_seek(scan, pin->number);
         scan_read_ahead(scan);
     }
     return scan;

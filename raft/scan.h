@@ -12,6 +12,7 @@
 
 struct gf_op;
 struct gf_scan;
+struct gf_segments_pin;
 struct gf_wal;
 
 enum gf_scan_result {
@@ -24,8 +25,14 @@ enum gf_scan_result {
 /* gf_scan_open - `ready` is deferred (GF_PHASE_WORK, unless it already is) when a GF_SCAN_WAIT is
  * over. A position before the oldest segment means that segment. */
 struct gf_scan *gf_scan_open(struct gf_wal *wal, uint64_t position, struct gf_op *ready);
+/* gf_scan_open_pinned - the same, and it may begin in a released segment that `pin` keeps. */
+struct gf_scan *gf_scan_open_pinned(struct gf_wal *wal, const struct gf_segments_pin *pin,
+                                    uint64_t position, struct gf_op *ready);
 
 enum gf_scan_result gf_scan_next(struct gf_scan *scan, struct gf_record *ret_record);
+
+/* gf_scan_position - a scan from there gives the last record again. */
+uint64_t gf_scan_position(const struct gf_scan *scan);
 
 /* gf_scan_take - the payload of the last record, if it was larger than a frame; else NULL.
  *

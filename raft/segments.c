@@ -75,6 +75,18 @@ struct gf_segments_item *gf_segments_find(struct gf_segments *segments, uint64_t
 
 /* ---- The index ---- */
 
+const struct gf_segments_item *gf_segments_holding(const struct gf_segments *segments,
+                                                   uint64_t position, uint64_t oldest)
+{
+    const struct gf_segments_item *item = &segments->items[segments->count - 1];
+
+    if (oldest == 0)
+        oldest = segments->items[segments->old_count].number;
+    while (item->number > oldest && (item->stretches_count == 0 || item->position > position))
+        item--;
+    return item;
+}
+
 static struct gf_stretch *stretch_add(struct gf_segments_item *item, uint64_t position,
                                       uint32_t offset)
 {

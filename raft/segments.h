@@ -110,6 +110,13 @@ static inline struct gf_segments_item *gf_segments_last(struct gf_segments *segm
 /* gf_segments_find - the segment must be on the list. */
 struct gf_segments_item *gf_segments_find(struct gf_segments *segments, uint64_t number);
 
+/* gf_segments_holding - the segment in which a reader of `position` begins.
+ *
+ * oldest     the number of a pinned one; or 0, which leaves out all old ones
+ */
+const struct gf_segments_item *gf_segments_holding(const struct gf_segments *segments,
+                                                   uint64_t position, uint64_t oldest);
+
 /* gf_segments_index - note the next frame of the log, which lies in `segment`. */
 void gf_segments_index(struct gf_segments *segments, const struct gf_segment *segment,
                        const struct gf_frame *frame);
