@@ -38,6 +38,8 @@ gf_library(shards
   commands/acl_command.c
   commands/acl_log.c
   commands/acl_review.c
+  commands/archive_command.c
+  commands/archive_source.c
   commands/auth_command.c
   commands/client_command.c
   commands/client_filter.c
@@ -318,6 +320,8 @@ gf_library(shards
   log/progress.c
   log/promise.c
   log/ahead.c
+  log/archive.c
+  log/archive_format.c
   log/read_ahead.c
   log/record.c
   log/record_rewrite.c

@@ -3,6 +3,7 @@
 
 #include "core/assert.h"
 
+extern const struct gf_module gf_archive_module;
 extern const struct gf_module gf_auth_module;
 extern const struct gf_module gf_client_kill_module;
 extern const struct gf_module gf_client_list_module;
@@ -65,6 +66,7 @@ const struct gf_module *const gf_server_modules[] = {
     &gf_config_module,
     &gf_debug_module,
     &gf_disk_module,
+    &gf_archive_module,
     &gf_hotkeys_module,
     &gf_info_module,
     &gf_latency_module,

@@ -103,6 +103,7 @@ struct gf_server {
     _Atomic uint32_t disk[GF_DISK_STATES]; /* cores whose logs say so (durable.h)          */
     _Atomic uint32_t disk_states;          /* the sum of these: one look for a request */
     _Atomic uint64_t saved_ms;             /* Unix time of the last SAVE or BGSAVE             */
+    _Atomic uint64_t backed_up_ms;         /* ... and of the last backup's cut; 0: not known   */
     _Atomic uint64_t saves;                /* of both, that have ended                         */
     _Atomic uint32_t saving;               /* cores that write their logs anew, as asked for   */
     _Atomic uint64_t saving_ms;            /* Unix time when the first of them began           */

@@ -16,11 +16,13 @@ _Static_assert(GF_SCRIPT_NO_WRITES == 1 && GF_SCRIPT_ALLOW_OOM == 2 && GF_SCRIPT
                    GF_SCRIPT_NO_CLUSTER == 8 && GF_SCRIPT_ALLOW_CROSS_SLOT == 16,
                "logs hold these numbers");
 
-static void record_load(struct gf_worker *keeper, const struct gf_library *library)
+static uint32_t load_words_count(const struct gf_library *library)
 {
-    struct gf_buf *entry = gf_record_command(
-        keeper, GF_LIBRARIES_PARTITION, HEAD_WORDS + library->functions_count * FUNCTION_WORDS);
+    return HEAD_WORDS + library->functions_count * FUNCTION_WORDS;
+}
 
+static void load_words_add(struct gf_buf *entry, const struct gf_library *library)
+{
     gf_entry_add_word(entry, GF_BYTES("FUNCTION"));
     gf_entry_add_word(entry, GF_BYTES("LOAD"));
     gf_entry_add_word(entry, library->name);
@@ -39,8 +41,20 @@ static void record_load(struct gf_worker *keeper, const struct gf_library *libra
 
 void gf_library_record_all(struct gf_worker *keeper, const struct gf_library_set *set)
 {
-    for (const struct gf_library_entry *at = NULL; (at = gf_library_set_next(set, at));)
-        record_load(keeper, at->library);
+    for (const struct gf_library_entry *at = NULL; (at = gf_library_set_next(set, at));) {
+        uint32_t count = load_words_count(at->library);
+
+        load_words_add(gf_record_command(keeper, GF_LIBRARIES_PARTITION, count), at->library);
+    }
+}
+
+void gf_library_record_into(struct gf_buf *entry, struct gf_entry_state *state,
+                            const struct gf_library_set *set)
+{
+    for (const struct gf_library_entry *at = NULL; (at = gf_library_set_next(set, at));) {
+        gf_entry_add(entry, state, &(struct gf_entry_seen){0}, load_words_count(at->library));
+        load_words_add(entry, at->library);
+    }
 }
 
 void gf_library_record_delete(struct gf_worker *keeper, struct gf_bytes name)

@@ -16,12 +16,18 @@
 
 #include "shards/catalog/library_set.h"
 
+struct gf_buf;
+struct gf_entry_state;
 struct gf_worker;
 
 /* Called while the log is on. */
 void gf_library_record_all(struct gf_worker *keeper, const struct gf_library_set *set);
 void gf_library_record_delete(struct gf_worker *keeper, struct gf_bytes name);
 void gf_library_record_flush(struct gf_worker *keeper);
+
+/* gf_library_record_into - as gf_library_record_all, into an entry that is in no log. */
+void gf_library_record_into(struct gf_buf *entry, struct gf_entry_state *state,
+                            const struct gf_library_set *set);
 
 /* The hooks `replay` and `forget` of log/hooks.h. */
 bool gf_library_record_replay(struct gf_worker *keeper, const struct gf_bytes *words,

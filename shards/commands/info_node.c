@@ -170,6 +170,16 @@ static void info_log(const struct gf_report *report, struct gf_buf *text)
     GF_INFO_ZEROS(text, "aof_pending_rewrite");
 }
 
+static void info_backup(const struct gf_worker *worker, struct gf_buf *text)
+{
+    uint64_t time_ms = atomic_load(&worker->server->backed_up_ms);
+    uint64_t now_ms = gf_core_now_ms(worker->core);
+    long long age_s = now_ms > time_ms ? (long long)(now_ms - time_ms) / 1000 : 0;
+
+    gf_info_number(text, "last_backup_time", time_ms / 1000);
+    gf_info_line(text, "last_backup_age_sec:%lld", time_ms != 0 ? age_s : -1);
+}
+
 /* The log in Redis's words: it is an append only file, and saving is to write it anew. */
 void gf_info_persistence(const struct gf_report *report, struct gf_buf *text)
 {
@@ -195,6 +205,7 @@ void gf_info_persistence(const struct gf_report *report, struct gf_buf *text)
                  atomic_load(&server->disk[GF_DISK_FULL]) > 0 ? "err" : "ok");
     if (log)
         info_log(report, text);
+    info_backup(report->worker, text);
     /* The server never forks to save. */
     GF_INFO_ZEROS(text, "current_cow_peak", "current_cow_size", "current_cow_size_age",
                   "rdb_last_cow_size", "aof_last_cow_size", "module_fork_in_progress",

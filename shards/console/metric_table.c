@@ -103,6 +103,8 @@ const struct gf_metric gf_metric_table[] = {
     {GAUGE("redis_aof_delayed_fsync"), .line = "aof_delayed_fsync"},
     {GAUGE("redis_aof_last_write_status"), .line = "aof_last_write_status", .is = "ok"},
     {GAUGE("redis_aof_last_bgrewrite_status"), .line = "aof_last_bgrewrite_status", .is = "ok"},
+    {GAUGE("gofish_last_backup_timestamp_seconds"), .line = "last_backup_time",
+     .help = "Unix time of the latest backup; 0 if none was reported since the start."},
 
     /* Replicas and slots. */
     {GAUGE("redis_connected_slaves"), .line = "connected_slaves"},

@@ -185,6 +185,7 @@ static const struct row {
     {.name = "INFO"},
     {.name = "ROLE"},
     {.name = "HEALTH"},
+    {.name = "ARCHIVE", .subcommand = "STORED"},
     {.name = "SENTINEL", .subcommand = "FAILOVER", .place = GF_PLACE_LEADER},
     {.name = "SENTINEL"},
     {.name = "SHUTDOWN"},

@@ -9,6 +9,7 @@
 #include "core/core.h"
 #include "core/log.h"
 #include "core/reserve.h"
+#include "shards/log/archive.h"
 #include "shards/log/compact.h"
 #include "shards/log/compact_reserve.h"
 #include "shards/log/compact_room.h"
@@ -323,6 +324,7 @@ void gf_durable_tick(struct gf_worker *worker)
         gf_journal_look_for_room(worker->durable.journal);
         gf_journal_trim_memory(worker->durable.journal);
         gf_compact_tick(worker);
+        gf_archive_tick(worker);
     }
     gf_durable_look(worker);
     gf_epochs_tick(worker);
@@ -510,6 +512,7 @@ bool gf_durable_is_quiet(const struct gf_worker *worker)
 
     if (!durable->journal)
         return !worker->loading.copy;
+    gf_archive_leave(worker);
     gf_journal_leave(durable->journal);
     if (gf_journal_is_stalled(durable->journal) && has_nothing_to_lose(worker))
         return durable->open || gf_loading_has_left(worker);
@@ -546,6 +549,8 @@ void gf_durable_stop(struct gf_worker *worker)
     for (uint32_t i = 0; i < GF_DURABLE_BATCHES; i++)
         GF_ASSERT(gf_list_empty(&durable->waits[i]));
     gf_loading_stop(worker);
+    gf_archive_leave(worker);
+    gf_free(GF_MEMORY_OTHER, durable->readers);
     gf_journal_close(durable->journal);
     durable->journal = NULL;
 }

@@ -94,9 +94,10 @@ struct gf_durable {
     _Atomic uint64_t settled_shared; /* the same, for other cores */
     struct gf_disk_use use;
     struct gf_list waits[GF_DURABLE_BATCHES]; /* gf_settle.link, by position */
-    uint64_t *marks;           /* by hash of key: position of the last change; owned */
-    uint64_t changed;          /* position of the last change of several keys, or all */
-    struct gf_promise promise; /* in a cluster */
+    uint64_t *marks;                   /* by hash of key: position of the last change; owned */
+    uint64_t changed;                  /* position of the last change of several keys, or all */
+    struct gf_promise promise;         /* in a cluster */
+    struct gf_archive_reader *readers; /* of backups (archive.h); or NULL; owned */
 };
 
 /* gf_durable_init - all but the journal. A node of a cluster opens that by itself. */

@@ -465,6 +465,7 @@ static inline struct gf_bytes load_word(struct gf_loader *loader)
 /* Every word takes a byte at least, so `count` is no more than there are bytes. */
 static void load_words(struct gf_entry_reader *reader)
 {
+    const char *step = reader->loader.at - 1;
     uint64_t count = gf_load_count(&reader->loader, 1);
 
     if (count == 0 || count > UINT32_MAX)
@@ -475,6 +476,7 @@ static void load_words(struct gf_entry_reader *reader)
     reader->words_count = (uint32_t)count;
     for (uint64_t i = 0; i < count; i++)
         reader->words[i] = load_word(&reader->loader);
+    reader->command = (struct gf_bytes){.data = step, .size = (size_t)(reader->loader.at - step)};
 }
 
 static enum gf_entry_result load_value(struct gf_entry_reader *reader, enum entry_step step)

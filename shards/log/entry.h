@@ -178,6 +178,7 @@ struct gf_entry_reader {
     struct gf_loader loader;
     struct gf_limits *limits;  /* of this log; changed by LIMITS; the caller's    */
     struct gf_entry_seen seen; /* of the command that was read last               */
+    struct gf_bytes command;   /* ... its whole COMMAND step                      */
     struct gf_bytes *words;    /* ... its words: views of the entry; owned        */
     uint32_t words_count;
     uint32_t words_capacity;

@@ -280,6 +280,11 @@ void gf_adoption_take(struct gf_worker *worker, struct gf_bytes list)
         commands_send(adoption);
 }
 
+struct gf_bytes gf_adoption_list(const struct gf_worker *worker)
+{
+    return gf_buf_bytes(&worker->nodes->adoption->list);
+}
+
 void gf_adoption_look(struct gf_worker *worker)
 {
     struct gf_adoption *adoption = worker->nodes->adoption;

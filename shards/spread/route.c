@@ -181,7 +181,7 @@ static enum gf_admission_verdict route_on_all_keys(const struct request *r)
         return route_stop(r);
     if (is_final && gf_served_terms(conn)->version < directory->map.version)
         return bounce(r, directory->map.version);
-    if (!is_final && (r->command->flags & GF_WRITE))
+    if (!is_final && !(r->command->flags & GF_READ))
         return as_job(r, gf_spread_job_command);
     if (!is_final && !gf_conn_sees_one_core(conn))
         return as_job(r, gf_walk_run);

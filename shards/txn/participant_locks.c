@@ -2,6 +2,7 @@
 #include "core/assert.h"
 #include "core/core.h"
 #include "modules/keyspace/heap.h"
+#include "shards/log/archive.h"
 #include "shards/memory/background.h"
 #include "shards/txn/participant_parts.h"
 #include "shards/worker.h"
@@ -320,6 +321,7 @@ static void claim_use(struct gf_worker *worker, struct gf_participant *p)
             partition_list(p, worker->owned[i]);
         partitions_take(worker, p, 0);
         p->has_all = true;
+        gf_archive_note_ends(worker);
     } else {
         wanted_locked(worker, p);
     }
