@@ -5,6 +5,7 @@
 #include <netdb.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,10 +23,35 @@
 #define READ_SIZE 65536
 #define PROBE_TRIES_MAX 10
 
+/* Of the client_try that is running. */
+static _Thread_local struct {
+    jmp_buf way_out;
+    char *why; /* NULL: there is none */
+} attempt;
+
+bool client_try(void (*step)(void *context), void *context, char ret_why[CLIENT_WHY_MAX])
+{
+    GF_ASSERT(!attempt.why);
+    attempt.why = ret_why;
+    if (setjmp(attempt.way_out) != 0) {
+        attempt.why = NULL;
+        return false;
+    }
+    step(context);
+    attempt.why = NULL;
+    return true;
+}
+
 void client_fail(int status, const char *format, ...)
 {
     va_list arguments;
 
+    if (attempt.why && status == CLIENT_FAILED) {
+        va_start(arguments, format);
+        vsnprintf(attempt.why, CLIENT_WHY_MAX, format, arguments);
+        va_end(arguments);
+        longjmp(attempt.way_out, 1);
+    }
     fprintf(stderr, "%s%s: ", isatty(STDERR_FILENO) ? PROGRESS_CLEAR : "",
             program_invocation_short_name);
     va_start(arguments, format);
@@ -69,6 +95,19 @@ bool client_option(struct client_options *options, char **argv, int *place)
 
 /* ---- the socket ---------------------------------------------------------------------------- */
 
+/* The limits hold for connect, and for the handshake of TLS. */
+static int socket_open(const struct addrinfo *address, int timeout_s)
+{
+    int fd = socket(address->ai_family, address->ai_socktype | SOCK_CLOEXEC, address->ai_protocol);
+    const struct timeval limit = {.tv_sec = timeout_s};
+
+    if (fd >= 0) {
+        (void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit));
+        (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
+    }
+    return fd;
+}
+
 static int connect_any(const struct client_options *options)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
@@ -80,9 +119,9 @@ static int connect_any(const struct client_options *options)
     if (error != 0)
         client_fail(CLIENT_FAILED, "%s: %s", options->host, gai_strerror(error));
     for (struct addrinfo *at = addresses; at && fd < 0; at = at->ai_next) {
-        fd = socket(at->ai_family, at->ai_socktype | SOCK_CLOEXEC, at->ai_protocol);
+        fd = socket_open(at, options->timeout_s);
         if (fd >= 0 && connect(fd, at->ai_addr, at->ai_addrlen) != 0) {
-            error = errno;
+            error = errno == EINPROGRESS ? ETIMEDOUT : errno;
             close(fd);
             fd = -1;
             errno = error;
@@ -96,6 +135,16 @@ static int connect_any(const struct client_options *options)
     return fd;
 }
 
+/* Returns the events that have come; none after a signal. */
+static int events_await(const struct client *client, short events)
+{
+    struct pollfd wait = {.fd = client->fd, .events = events};
+
+    if (poll(&wait, 1, client->timeout_ms) == 0)
+        client_fail(client->failure, "the server does not answer");
+    return wait.revents;
+}
+
 /* Take what has arrived; waits when that is nothing. */
 static void receive(struct client *client)
 {
@@ -107,6 +156,8 @@ static void receive(struct client *client)
     }
     if (gf_buf_reserve(&client->in, READ_SIZE) != GF_OK)
         client_fail(client->failure, "no memory for an answer");
+    if (events_await(client, POLLIN) == 0)
+        return;
     if (client->tls) {
         client_tls_receive(client);
         return;
@@ -124,14 +175,12 @@ static void receive(struct client *client)
 /* As much as the socket takes now. */
 static size_t send_some(struct client *client, const char *data, size_t size)
 {
-    struct pollfd wait = {.fd = client->fd, .events = POLLIN | POLLOUT};
+    int events = events_await(client, POLLIN | POLLOUT);
     ssize_t sent;
 
-    if (poll(&wait, 1, -1) < 0)
-        return 0; /* a signal */
-    if (wait.revents & ~POLLOUT)
+    if (events & ~POLLOUT)
         receive(client);
-    if (!(wait.revents & POLLOUT))
+    if (!(events & POLLOUT))
         return 0;
     if (client->tls)
         return client_tls_send(client, data, size);
@@ -233,7 +282,11 @@ void client_skip(struct client *client, const struct client_element *element)
 
 static void client_connect(struct client *client, const struct client_options *options)
 {
-    *client = (struct client){.fd = connect_any(options), .failure = CLIENT_FAILED};
+    *client =
+        (struct client){.fd = -1,
+                        .failure = CLIENT_FAILED,
+                        .timeout_ms = options->timeout_s > 0 ? options->timeout_s * 1000 : -1};
+    client->fd = connect_any(options);
     if (options->uses_tls)
         client_tls_open(client, options);
 }
@@ -320,6 +373,7 @@ void client_wait(struct client *client, bool is_quiet)
 void client_close(struct client *client)
 {
     client_tls_close(client);
-    close(client->fd);
+    if (client->fd >= 0)
+        close(client->fd);
     gf_buf_deinit(&client->in);
 }

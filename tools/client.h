@@ -21,6 +21,7 @@ struct client_options {
     const char *password; /* or NULL */
     bool uses_tls;
     const char *cacert, *cert, *key, *sni; /* or NULL */
+    int timeout_s;                         /* of each wait for the server; 0: none */
 };
 
 /* What redis-cli takes, too. */
@@ -43,6 +44,7 @@ struct client {
     struct gf_buf in;   /* what has arrived; owned */
     size_t in_used;     /* of it, understood */
     int failure;        /* the program's status when the connection fails */
+    int timeout_ms;     /* as for poll */
 };
 
 /* One element of an answer. Those of an array are read one by one behind it. */
@@ -80,6 +82,13 @@ void client_skip(struct client *client, const struct client_element *element);
 /* client_quote - a key as a message names it: what cannot be printed is a question mark. */
 #define CLIENT_QUOTED_MAX 100 /* bytes of it */
 const char *client_quote(struct gf_bytes key, char text[CLIENT_QUOTED_MAX + 4]);
+
+/* client_try - a CLIENT_FAILED within `step` ends only the step. Its client must be closed then.
+ *
+ * Returns    false: it has failed, and ret_why has the line
+ */
+#define CLIENT_WHY_MAX 256
+bool client_try(void (*step)(void *context), void *context, char ret_why[CLIENT_WHY_MAX]);
 
 /* client_fail - end the program with this status: its name, and why. */
 _Noreturn void client_fail(int status, const char *format, ...)

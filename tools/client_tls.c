@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
-#include <poll.h>
 #include <signal.h>
 
 static _Noreturn void tls_fail(const struct client *client)
@@ -12,6 +11,7 @@ static _Noreturn void tls_fail(const struct client *client)
     long verdict = SSL_get_verify_result(client->tls);
     const char *reason = ERR_reason_error_string(ERR_peek_error());
 
+    ERR_clear_error(); /* after client_try, other connections go on */
     if (verdict != X509_V_OK)
         client_fail(client->failure, "the server's certificate: %s; see --cacert and --sni",
                     X509_verify_cert_error_string(verdict));
@@ -77,10 +77,8 @@ static size_t size_of(const struct client *client, int result)
 
 void client_tls_receive(struct client *client)
 {
-    struct pollfd wait = {.fd = client->fd, .events = POLLIN};
     char *end = client->in.data + client->in.size;
 
-    (void)poll(&wait, 1, -1); /* after a signal, the caller asks again */
     client->in.size += size_of(client, SSL_read(client->tls, end, SSL3_RT_MAX_PLAIN_LENGTH));
 }
 

@@ -8,7 +8,7 @@ void client_tls_open(struct client *client, const struct client_options *options
 /* client_tls_close - fine without TLS. */
 void client_tls_close(struct client *client);
 
-/* client_tls_receive - waits for the socket, and adds a record to `in` if one is whole. `in` has
+/* client_tls_receive - never waits. Adds a record to `in` if one is whole. `in` has
  * room for one. */
 void client_tls_receive(struct client *client);
 
